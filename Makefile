@@ -34,37 +34,37 @@ demo: ## a plain consumer and rabbitonce side by side under failures (RABBITMQ_U
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@echo "==> building" >&2
 	@mkdir -p .cache
-	@go build -o .cache/demo ./proxy/internal/demo
+	@go build -o .cache/demo ./proxy/internal/cmd/demo
 	@exec .cache/demo
 
 servers: ## a RabbitMQ (5672, management 15672) and a Redis (6379) to try things with, until Ctrl-C; docs/quickstart.md begins with it
 	@.ci/install rabbitmq redis
 	@mkdir -p .cache
-	@go build -o .cache/servers ./proxy/internal/servers
+	@go build -o .cache/servers ./proxy/internal/cmd/servers
 	@exec .cache/servers
 
 bench: ## CPU, speed, memory and latency beside a baseline and a floor, under 5 minutes (SCENARIO='dups|growth-.*' chooses, ROUNDS=3, BENCH_RECORD=1 writes docs/benchmarks.md, BENCH_STRICT=1 fails on a missed bound, RABBITMQ_URL, REDIS_URL: use these servers)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@mkdir -p .cache
-	@go build -o .cache/bench ./proxy/internal/bench
+	@go build -o .cache/bench ./proxy/internal/cmd/bench
 	@exec .cache/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
 		$(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
 
 test: ## all tests against real servers that they start themselves, with the race detector, but those with targets of their own: a broker cluster (make matrix), HTTP servers (services), the examples (examples), a browser (page), the documentation's commands (docs-check), Kubernetes (kube), the image (image), random faults (faults)
 	@.ci/install
 	go test -count=1 ./forward/... # without the race detector its system calls are others
-	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/(cluster|services|examples|faults|browser|docscheck|kube|image)$$') # -count=1: the cache does not see the binaries that tests build
+	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image)$$') # -count=1: the cache does not see the binaries that tests build
 
 services: ## tests with the HTTP servers that services run on: php, php-fpm, gunicorn, uWSGI, Node, Java, nginx, Apache (SERVER=nginx, SCENARIO=reload: only these)
 	@.ci/install
 	@.ci/install services
-	go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/services
+	go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
 
 page: ## the status page in a headless browser, in light, dark, at a phone's width and without script; pictures in .cache/page
 	@.ci/install
 	@.ci/install browser
-	go test -count=1 -timeout 10m ./proxy/internal/browser
+	go test -count=1 -timeout 10m ./proxy/internal/suite/browser
 
 check: lint ## the quick loop: format, vet, lint, unit tests
 	go test -short $(UNIT)
@@ -73,7 +73,7 @@ docs-check: ## as root: run what the documentation tells people to type, as it i
 	@.ci/install rabbitmq redis php node curl clients
 	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
 	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
-	go test -count=1 -timeout 10m -v ./proxy/internal/docscheck
+	go test -count=1 -timeout 10m -v ./proxy/internal/suite/docscheck
 
 reference: ## write the rows of docs/configuration.md from the structs
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
@@ -83,11 +83,11 @@ simulate: ## the long simulation: SCHEDULES (100000) random schedules of message
 
 faults: ## random failures of everything at once for FAULTS_SECONDS (300), from FAULTS_SEED on; see docs/guarantees.md (RABBITONCE_TEST_BROKER_ROOT, RABBITONCE_TEST_QUEUES=classic: other servers)
 	@.ci/install
-	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -run 'TestFaults|TestFailOver' ./proxy/internal/faults
+	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -run 'TestFaults|TestFailOver' ./proxy/internal/suite/faults
 
 mutations: ## take the rules out of the program one by one: the faults have to notice each; and run those faults on the program as it is (MUTATION='replay-.*': only these)
 	@.ci/install
-	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/faults
+	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/suite/faults
 
 records: ## SEQUENCES (10000) random histories of a record, on Redis and in memory
 	@.ci/install redis
@@ -111,17 +111,17 @@ kube: ## tests on a real Kubernetes: the image beside a service, rolled, deleted
 
 image: ## build the Dockerfile without a container engine, into .cache/image, and run it: read-only, without a capability, beside a service; as root
 	@.ci/install
-	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/image
+	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/suite/image
 
 examples: ## the services of docs/examples/inbox under kills of everything: one invoice for each of ORDERS (2000) orders (EXAMPLES='php|legacy-.*' chooses, EXAMPLES_SEED=N repeats the kills)
 	@.ci/install
 	@.ci/install examples
-	ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/examples
+	ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
 
 compare: ## the same kills and failures for a plain consumer, SET NX before the work, a mark after it, and rabbitonce (TROUBLE='Redis|killed' chooses rows, COMPARE_RECORD=1 writes docs/comparison.md)
 	@.ci/install rabbitmq redis
 	@mkdir -p .cache
-	@go build -o .cache/compare ./proxy/internal/compare
+	@go build -o .cache/compare ./proxy/internal/cmd/compare
 	@exec .cache/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
 
 build: ## a static binary, ./rabbitonce

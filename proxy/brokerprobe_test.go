@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/internal/testkit"
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestQuestionsToTheBroker asks a real broker: versions differ in their words and in what they look at first.

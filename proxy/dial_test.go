@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/testkit"
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 func TestHostsAreTriedAtRandomAndThoseThatFailedLast(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/testkit"
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // BenchmarkDeadLetters publishes letters from four goroutines, as four worker slots do whose messages are rejected, to

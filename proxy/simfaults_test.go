@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"rabbitonce/proxy/internal/fakebroker"
-	judge "rabbitonce/proxy/internal/faults/check"
-	"rabbitonce/proxy/internal/simnet"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/simnet"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 // simFault is one that a schedule has. It comes at a time, or a little after a instant of its kind.

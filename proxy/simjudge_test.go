@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/proxy/internal/fakebroker"
-	judge "rabbitonce/proxy/internal/faults/check"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 // How long a run may take to settle after its last fault: a brake has pauses that grow.

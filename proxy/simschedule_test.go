@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	judge "rabbitonce/proxy/internal/faults/check"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 // schedule is all that a seed decides about a simulated run.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	judge "rabbitonce/proxy/internal/faults/check"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 // simService is the HTTP service: it does with each request what the schedule says, and writes down what came of it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	judge "rabbitonce/proxy/internal/faults/check"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	judge "rabbitonce/proxy/internal/faults/check"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 var (

@@ -15,9 +15,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/fakebroker"
-	judge "rabbitonce/proxy/internal/faults/check"
-	"rabbitonce/proxy/internal/simnet"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/simnet"
+	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 const (

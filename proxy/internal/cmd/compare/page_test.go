@@ -1,0 +1,51 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestPageShowsThisTable holds docs/comparison.md to the troubles and contenders here. That its cells are right is for make compare to say.
+func TestPageShowsThisTable(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", filepath.FromSlash(pagePath)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, inside, _, err := splitPage(string(page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	results := parse(inside)
+	if err := results.complete(make(table, len(troubles))); err != nil {
+		t.Fatal(err)
+	}
+	for i, row := range results {
+		for _, cell := range row {
+			if !slices.Contains([]string{once, twice, lost, byHand}, cell) {
+				t.Errorf("%s: %q is no result", troubles[i].name, cell)
+			}
+		}
+	}
+	if results.markdown() != inside {
+		t.Errorf("the page has another table than make compare writes:\n%s\nwant, with its results:\n%s", inside, results.markdown())
+	}
+}
+
+func TestCountsWantAQueueEmptyForAWhile(t *testing.T) {
+	c := counts{empty: map[string]time.Time{}}
+	begin := time.Now()
+	at := func(steps int) time.Time { return begin.Add(time.Duration(steps) * countEvery) }
+	c.note(at(0), "a\t0\nb\t0\n")
+	c.note(at(1), "a\t0\nb\t2\n")
+	c.note(at(2), "a\t0\nb\t0\n")
+	if !c.emptySince("a", begin) || c.emptySince("b", begin) || c.emptySince("a", at(1)) || c.emptySince("c", begin) {
+		t.Errorf("only a has been empty since the beginning: %v", c.empty)
+	}
+	c.note(at(3), "a\t0\nb\t0\n")
+	if !c.emptySince("a", at(1)) {
+		t.Error("a has been empty for two counts since then")
+	}
+}

@@ -1,0 +1,317 @@
+package browser
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// traffic is how long messages are published before the page is looked at: minutes, for a chart that has something to show.
+var traffic = flag.Duration("page.traffic", 12*time.Second, "how long messages are published before the page is looked at")
+
+// patience bounds a test, beyond its traffic.
+const patience = 2 * time.Minute
+
+const (
+	longName = "warehouse.eu-central-1.stock-corrections.from-the-nightly-inventory-run.priority-high.version-2"
+	oddName  = "<script>alert(1)</script>"
+)
+
+// stand is a process of the program in front of a service, its ways to the servers, and a browser.
+type stand struct {
+	ctx           context.Context
+	client        *testkit.Client
+	service       *testkit.Service
+	broker, store *testkit.FaultProxy
+	replica       *testkit.Replica
+	browser       *chromium
+}
+
+func newStand(t *testing.T, behaviour testkit.Behaviour, queues []string, settings map[string]string) *stand {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience+*traffic)
+	t.Cleanup(cancel)
+	s := &stand{ctx: ctx}
+	var err error
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	closing := func(closer interface{ Close() error }) {
+		t.Cleanup(func() {
+			if err := closer.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	s.client, err = testkit.Dial(shared.Broker.URL)
+	must(err)
+	closing(s.client)
+	for _, queue := range queues {
+		must(s.client.DeclareClassic(queue, nil))
+		must(s.client.DeclareClassic(queue+".dead", nil))
+	}
+	s.service, err = testkit.StartService(behaviour)
+	must(err)
+	closing(s.service)
+	s.broker, err = testkit.NewFaultProxy(shared.Broker.Addr, testkit.AMQP)
+	must(err)
+	closing(s.broker)
+	s.store, err = testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP)
+	must(err)
+	closing(s.store)
+	env := map[string]string{
+		"RABBITMQ_URL": shared.Broker.URLVia(s.broker.Addr), "REDIS_URL": shared.Redis.URLVia(s.store.Addr), "QUEUES": strings.Join(queues, ","),
+		"FORWARD_URL": s.service.URL + "/work", "DEDUP_PREFIX": t.Name(), "ADMIN_ADDR": "", "RETRY_BACKOFF": "2s,4s", "RETRY_MAX_ATTEMPTS": "3",
+	}
+	for name, value := range settings {
+		env[name] = value
+	}
+	s.replica, err = testkit.StartReplica(shared.Binary.Path, env)
+	must(err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the end of the log:\n%s", s.replica.Logs.Tail(20))
+		}
+	})
+	closing(s.replica)
+	s.browser = startChromium(t)
+	return s
+}
+
+// sampled waits until the page knows what was just counted, which takes a few seconds.
+func (s *stand) sampled(t *testing.T) {
+	t.Helper()
+	err := s.replica.WaitFor(s.ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "went to the dead letters") })
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// until waits until /status has these words, each as often as it is given.
+func (s *stand) until(t *testing.T, words ...string) {
+	t.Helper()
+	err := s.replica.WaitFor(s.ctx, "/status", func(_ int, body []byte) bool {
+		rest := string(body)
+		for _, w := range words {
+			if !strings.Contains(rest, w) {
+				return false
+			}
+			rest = strings.Replace(rest, w, "", 1)
+		}
+		return true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s *stand) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
+	t.Helper()
+	if err := s.client.PublishTo(s.ctx, queue, messages...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func order(id, kind string) amqp.Publishing {
+	return amqp.Publishing{MessageId: id, ContentType: "application/json", Body: []byte("{}"), Headers: amqp.Table{"do": kind}}
+}
+
+// wants fails unless the page says all of this.
+func (s seen) wants(t *testing.T, headline string, words ...string) {
+	t.Helper()
+	if s.Headline != headline {
+		t.Errorf("headline %q, want %q", s.Headline, headline)
+	}
+	for _, w := range words {
+		if !strings.Contains(s.Text, w) {
+			t.Errorf("the page does not say %q:\n%s", w, s.Text)
+		}
+	}
+}
+
+// work obeys a message's header: most are done.
+func work(r testkit.Received) testkit.Action {
+	switch r.Header.Get("RabbitMQ-Header-do") {
+	case "fail":
+		if r.Attempt == "1" {
+			return testkit.Action{Status: 500}
+		}
+	case "reject":
+		return testkit.Action{Status: 422}
+	case "lose":
+		if r.Attempt == "1" {
+			return testkit.Action{Close: true}
+		}
+	}
+	return testkit.Action{Delay: 5 * time.Millisecond}
+}
+
+// TestPage goes through the states of one process, each looked at in several ways.
+func TestPage(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, work, []string{"orders", "refunds", longName}, nil)
+	s.until(t, `"state": "consuming"`)
+
+	t.Run("quiet", func(t *testing.T) {
+		page := s.browser.see(t, s.replica.HealthURL, "quiet", desk)
+		page.wants(t, "All 3 queues are consumed", "No message has come")
+	})
+
+	s.traffic(t)
+	s.sampled(t)
+	t.Run("all well, with traffic", func(t *testing.T) {
+		for _, l := range []look{desk, night, phone, plain, docsDay, docsNight} {
+			page := s.browser.see(t, s.replica.HealthURL, "traffic", l)
+			page.wants(t, "All 3 queues are consumed, but somebody should look: messages went to the dead letters in the last 15 minutes", "Duplicates stopped", "rejected", "rabbitonce redrive QUEUE", longName)
+			if page.Charts < 5 {
+				t.Errorf("%d charts", page.Charts)
+			}
+		}
+	})
+
+	t.Run("it keeps itself up to date, and what was opened open", func(t *testing.T) {
+		s.browser.at(t, desk)
+		s.browser.open(t, s.replica.HealthURL+"/")
+		var kept bool
+		s.browser.ask(t, `(async () => {
+			const before = document.body.dataset.now, main = document.querySelector("main");
+			document.getElementById("q1").open = false;
+			while (document.querySelector("main") === main) await new Promise(done => setTimeout(done, 50));
+			return !document.getElementById("q1").open && document.getElementById("q0").open;
+		})()`, &kept)
+		if !kept {
+			t.Error("what the reader had closed is open again")
+		}
+		s.browser.quiet(t, s.replica.HealthURL)
+	})
+
+	t.Run("store down", func(t *testing.T) {
+		s.store.Refuse()
+		s.store.Reset()
+		s.publish(t, "orders", order("noticed", "work")) // the store is asked when there is something to claim
+		s.until(t, `"missing"`, "store: ", `"waiting": 1`)
+		for _, l := range []look{desk, night, phone} {
+			page := s.browser.see(t, s.replica.HealthURL, "store-down", l)
+			page.wants(t, "All 3 queues stand still: the store (Redis) does not answer, or takes no writes", "REDIS_URL", "all 3 queues", "1 waiting")
+		}
+		if err := s.store.Reopen(); err != nil {
+			t.Fatal(err)
+		}
+		s.until(t, `"state": "consuming"`)
+	})
+
+	t.Run("broker down", func(t *testing.T) {
+		s.broker.Refuse()
+		s.broker.Reset()
+		const unreachable = `"why": "unreachable"`
+		s.until(t, unreachable, unreachable, unreachable)
+		for _, l := range []look{desk, phone} {
+			page := s.browser.see(t, s.replica.HealthURL, "broker-down", l)
+			page.wants(t, "All 3 queues stand still: the broker cannot be reached", "RABBITMQ_URL")
+		}
+		if err := s.broker.Reopen(); err != nil {
+			t.Fatal(err)
+		}
+		s.until(t, `"state": "consuming"`)
+	})
+
+	t.Run("one queue is missing", func(t *testing.T) {
+		if err := s.client.Delete("refunds"); err != nil {
+			t.Fatal(err)
+		}
+		s.until(t, `"why": "queue-missing"`)
+		page := s.browser.see(t, s.replica.HealthURL, "queue-missing", desk)
+		page.wants(t, "1 of 3 queues stands still: there is no such queue", "Create the queue", "NOT_FOUND")
+	})
+
+	t.Run("an old page says so", func(t *testing.T) {
+		s.browser.at(t, desk)
+		s.browser.open(t, s.replica.HealthURL+"/")
+		if err := s.replica.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		var said string
+		s.browser.ask(t, `(async () => {
+			const age = document.getElementById("age");
+			while (age.hidden) await new Promise(done => setTimeout(done, 50));
+			return age.textContent;
+		})()`, &said)
+		if !strings.Contains(said, "does not answer") {
+			t.Errorf("it says %q", said)
+		}
+		s.browser.picture(t, "old-light", true)
+	})
+}
+
+// traffic publishes messages of all kinds for a while, more and fewer.
+func (s *stand) traffic(t *testing.T) {
+	t.Helper()
+	const pause = 250 * time.Millisecond
+	rounds := int(*traffic / pause)
+	tick := time.NewTicker(pause)
+	defer tick.Stop()
+	for round := range rounds {
+		for i := range 6 + 8*(round%120)/60 {
+			id := fmt.Sprintf("order-%d-%d", round, i)
+			s.publish(t, "orders", order(id, "work"))
+			if i == 0 && round%7 == 0 {
+				s.publish(t, "orders", order(id, "work"))
+			}
+		}
+		s.publish(t, "refunds", order(fmt.Sprintf("refund-%d", round), "work"))
+		switch {
+		case round == rounds/2:
+			s.publish(t, "refunds", order("refused", "reject"))
+		case round == rounds/2+4:
+			s.publish(t, "orders", order("lost", "lose"))
+		case round%40 == 20:
+			s.publish(t, "orders", order(fmt.Sprintf("failed-%d", round), "fail"))
+		}
+		<-tick.C
+	}
+	s.until(t, `"duplicates": `+fmt.Sprint((rounds+6)/7))
+}
+
+// TestPageBrake shows the brake of a queue whose service refuses everything.
+func TestPageBrake(t *testing.T) {
+	t.Parallel()
+	refuse := func(testkit.Received) testkit.Action { return testkit.Action{Status: 404} }
+	s := newStand(t, refuse, []string{"invoices"}, nil)
+	s.until(t, `"state": "consuming"`)
+	for i := range 8 {
+		s.publish(t, "invoices", order(fmt.Sprint(i), "work"))
+	}
+	s.until(t, `"brake"`)
+	for _, l := range []look{desk, night, phone} {
+		page := s.browser.see(t, s.replica.HealthURL, "brake", l)
+		if want := "The queue goes on slowly: the brake is on"; !strings.HasPrefix(page.Headline, want) {
+			t.Errorf("headline %q, want %q", page.Headline, want)
+		}
+		page.wants(t, page.Headline, "FORWARD_URL", "404")
+	}
+}
+
+// TestPageOfManyQueues has fifty, one of which has a name that is a script, and a service that is away.
+func TestPageOfManyQueues(t *testing.T) {
+	t.Parallel()
+	queues := []string{oddName}
+	for i := range 49 {
+		queues = append(queues, fmt.Sprintf("tenant-%02d.orders", i))
+	}
+	s := newStand(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://127.0.0.1:1/"})
+	s.until(t, `"problem"`, "tenant-48.orders")
+	for _, l := range []look{desk, phone} {
+		page := s.browser.see(t, s.replica.HealthURL, "many", l)
+		page.wants(t, "1 of 50 queues stands still: its service cannot be reached", oddName, "tenant-07.orders", "FORWARD_URL")
+	}
+}

@@ -1,0 +1,313 @@
+package docscheck
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// copiesWithin is how many messages later the last copy of a message comes: less than a stage has.
+const copiesWithin, stage = 40, 100
+
+// testMigration goes the way of docs/migration.md and back, while messages and copies of them arrive. Every message has to be done
+// once, whoever did it. Catches: a stage that loses what is under way, records of observe that do not count afterwards.
+func testMigration(t *testing.T, s *stand, page []block) {
+	observe := migrationSettings(t, page)
+	enforce := maps.Clone(observe)
+	delete(enforce, "DEDUP_MODE")
+	shop := startMigratingShop(t, observe["FORWARD_URL"])
+	orders := &orders{stand: s, queue: observe["QUEUES"], name: fmt.Sprintf("order-%d", time.Now().Unix()), later: map[int][]int{}}
+	s.declare(t, orders.queue)
+
+	old := startOldConsumer(t, s, orders.queue, shop)
+	orders.publish(t)
+
+	sidecar := s.startSidecar(t, observe) // 2. a share, and no decision
+	orders.publish(t)
+	old.stop(t) // 3.
+	orders.publish(t)
+	sidecar.stop(t)
+	sidecar = s.startSidecar(t, enforce) // 4.
+	shop.stopWriting()                   // 5. what the old consumer did is known; what came since is not
+	orders.publish(t)
+	orders.publish(t)
+
+	orders.caughtUp(t)
+	shop.writeAgain() // back: 1.
+	orders.publish(t)
+	orders.caughtUp(t)
+	sidecar.stop(t)
+	sidecar = s.startSidecar(t, observe) // 2.
+	orders.publish(t)
+	old = startOldConsumer(t, s, orders.queue, shop) // 3.
+	orders.publish(t)
+	sidecar.stop(t) // 4.
+	orders.publish(t)
+	orders.end(t)
+	old.stop(t)
+
+	shop.judge(t, orders)
+}
+
+// migrationSettings are those that the page shows.
+func migrationSettings(t *testing.T, page []block) map[string]string {
+	t.Helper()
+	for _, b := range page {
+		if settings := settingsOf(b.text); settings["DEDUP_MODE"] == "observe" {
+			return settings
+		}
+	}
+	t.Fatal("docs/migration.md shows no settings with DEDUP_MODE=observe")
+	return nil
+}
+
+// orders publishes messages: a third of them once, the others two or three times.
+type orders struct {
+	stand *stand
+	queue string
+	name  string // begins the IDs
+	next  int
+	later map[int][]int // copies by the number of the message that they come after
+	batch []amqp.Publishing
+	sent  int
+}
+
+func (o *orders) id(number int) string { return fmt.Sprintf("%s-%d", o.name, number) }
+
+// publish sends one stage of messages, with the copies that are due.
+func (o *orders) publish(t *testing.T) {
+	t.Helper()
+	for range stage {
+		o.send(t, o.next)
+		for range rand.IntN(3) {
+			due := o.next + 1 + rand.IntN(copiesWithin)
+			o.later[due] = append(o.later[due], o.next)
+		}
+		o.sendCopies(t)
+		o.next++
+	}
+	o.flush(t)
+}
+
+func (o *orders) sendCopies(t *testing.T) {
+	t.Helper()
+	for _, id := range o.later[o.next] {
+		o.send(t, id)
+	}
+	delete(o.later, o.next)
+}
+
+func (o *orders) send(t *testing.T, id int) {
+	t.Helper()
+	o.batch = append(o.batch, amqp.Publishing{MessageId: o.id(id), Body: fmt.Appendf(nil, `{"order": %d}`, id)})
+	if len(o.batch) >= 10 {
+		o.flush(t)
+	}
+}
+
+// flush publishes what was sent, and waits for the broker's confirms.
+func (o *orders) flush(t *testing.T) {
+	t.Helper()
+	if err := o.stand.client.PublishTo(t.Context(), o.queue, o.batch...); err != nil {
+		t.Fatal(err)
+	}
+	o.sent += len(o.batch)
+	o.batch = nil
+}
+
+// end sends the copies that are left, and waits until all is done.
+func (o *orders) end(t *testing.T) {
+	t.Helper()
+	for range copiesWithin + 1 {
+		o.sendCopies(t)
+		o.next++
+	}
+	o.next -= copiesWithin + 1
+	o.flush(t)
+	o.caughtUp(t)
+}
+
+// caughtUp waits until nothing is in the queue or with a consumer.
+func (o *orders) caughtUp(t *testing.T) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	for {
+		if err := o.stand.client.WaitEmpty(ctx, o.queue); err != nil {
+			t.Fatal(err)
+		}
+		ready, held, err := o.stand.broker.QueueCounts(ctx, o.queue)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if ready+held == 0 {
+			return
+		}
+	}
+}
+
+// migratingShop does the work for both of its callers, behind the check that the old consumer has always had.
+type migratingShop struct {
+	mu      sync.Mutex
+	known   map[string]string // the table of processed messages: who asked for the work
+	writing bool
+	worked  map[string]int
+}
+
+// Who asks for work.
+const byConsumer, byRequest = "consumer", "request"
+
+func startMigratingShop(t *testing.T, forwardURL string) *migratingShop {
+	t.Helper()
+	shop := &migratingShop{known: map[string]string{}, worked: map[string]int{}, writing: true}
+	to, err := url.Parse(forwardURL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", to.Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost || r.URL.Path != to.Path {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		shop.work(r.Header.Get("Idempotency-Key"), byRequest)
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(listener) })
+	t.Cleanup(func() { _ = server.Close(); serving.Wait() })
+	return shop
+}
+
+// work is the function that the page speaks of, with its check in one transaction.
+func (m *migratingShop) work(id, by string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.known[id] != "" {
+		return
+	}
+	if m.writing {
+		m.known[id] = by
+	}
+	m.worked[id]++
+}
+
+// stopWriting leaves the check with what the old consumer did: the rest is for rabbitonce to know.
+func (m *migratingShop) stopWriting() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.writing = false
+	maps.DeleteFunc(m.known, func(_, by string) bool { return by == byRequest })
+}
+
+func (m *migratingShop) writeAgain() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.writing = true
+}
+
+func (m *migratingShop) judge(t *testing.T, o *orders) {
+	t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range o.next {
+		if id := o.id(i); m.worked[id] != 1 {
+			t.Errorf("%s was done %d times", id, m.worked[id])
+		}
+	}
+	if !t.Failed() {
+		t.Logf("%d messages, %d with their copies, each done once", len(m.worked), o.sent)
+	}
+}
+
+// oldConsumer is what rabbitonce replaces: it works, then acks.
+type oldConsumer struct {
+	channel *amqp.Channel
+	close   func() error
+	done    chan struct{}
+}
+
+func startOldConsumer(t *testing.T, s *stand, queue string, shop *migratingShop) *oldConsumer {
+	t.Helper()
+	connection, err := amqp.Dial(s.broker.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	channel, err := connection.Channel()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := channel.Qos(10, 0, false); err != nil {
+		t.Fatal(err)
+	}
+	deliveries, err := channel.Consume(queue, "old", false, false, false, false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &oldConsumer{channel: channel, close: connection.Close, done: make(chan struct{})}
+	go func() {
+		defer close(c.done)
+		for d := range deliveries {
+			shop.work(d.MessageId, byConsumer)
+			if err := d.Ack(false); err != nil {
+				t.Errorf("old consumer: %v", err)
+			}
+		}
+	}()
+	return c
+}
+
+// stop is in good order: no more messages, finish, ack.
+func (c *oldConsumer) stop(t *testing.T) {
+	t.Helper()
+	if err := c.channel.Cancel("old", false); err != nil {
+		t.Fatal(err)
+	}
+	<-c.done
+	if err := c.close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// sidecar is a rabbitonce that can be stopped before its test ends.
+type sidecar struct{ replica *testkit.Replica }
+
+func (s *stand) startSidecar(t *testing.T, settings map[string]string) *sidecar {
+	t.Helper()
+	env := maps.Clone(s.settings)
+	maps.Copy(env, settings)
+	replica, err := testkit.StartReplica(s.program, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = replica.Close() })
+	return &sidecar{replica}
+}
+
+func (s *sidecar) stop(t *testing.T) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := s.replica.Term(); err != nil {
+		t.Fatal(err)
+	}
+	if code, err := s.replica.Wait(ctx); code != 0 || err != nil {
+		t.Errorf("rabbitonce ended with %d, %v", code, err)
+	}
+	if err := s.replica.Close(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,318 @@
+package examples
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// patience bounds the test, on a busy machine too.
+const patience = 15 * time.Minute
+
+// slow has each invoice take as long as real work does, so that kills meet some of it.
+const slow = `create function slow() returns trigger language plpgsql as $$ begin perform pg_sleep(0.02); return new; end $$;
+create trigger slow before insert on invoices for each row execute function slow();`
+
+// stage is what the test runs on.
+type stage struct {
+	t          *testing.T
+	ctx        context.Context
+	postgres   *testkit.Postgres
+	forgetful  *testkit.Redis // comes back empty
+	contenders []*contender
+	kills      map[string]int // by kind; read when chaos has ended
+}
+
+// entrant is an example with the settings of its sidecar, and what has to hold for its invoices in the end.
+type entrant struct {
+	name     string
+	language language
+	source   string // its folder
+	file     string // with settings; empty: the defaults
+	judge    func(*stage, *contender, int)
+}
+
+func entrants() []entrant {
+	var all []entrant
+	for _, l := range languages {
+		all = append(all, entrant{l.name, l, l.name, "", (*stage).once})
+	}
+	legacy := language{"legacy-php", runPHP}
+	return append(
+		all,
+		entrant{"legacy-lookup", legacy, "legacy-php", "legacy-php/lookup.env", (*stage).once},
+		entrant{"legacy-deadletter", legacy, "legacy-php", "legacy-php/deadletter.env", (*stage).onceByHand},
+		entrant{"unprotected", legacy, "legacy-php", "", (*stage).notOnce},
+	)
+}
+
+// TestOneInvoiceAnOrder: under kills of everything, each order has exactly one invoice. EXAMPLES chooses entrants by an expression.
+func TestOneInvoiceAnOrder(t *testing.T) {
+	n := ordersWanted(t)
+	chosen := regexp.MustCompile("^(" + cmp.Or(os.Getenv("EXAMPLES"), ".*") + "|unprotected)$")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	s := &stage{t: t, ctx: ctx, postgres: startPostgres(t), kills: map[string]int{}}
+	var err error
+	s.forgetful, err = testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true})
+	must(t, err)
+	t.Cleanup(func() { must(t, s.forgetful.Close()) })
+	judges := map[*contender]func(*stage, *contender, int){}
+	for _, e := range entrants() {
+		if chosen.MatchString(e.name) {
+			judges[s.enter(e)] = e.judge
+		}
+	}
+
+	s.loseAnswers()
+	s.underKills(func() error { return publish(ctx, 2, n) })
+	s.settle(n)
+	t.Logf("%d orders, killed: %v", n, s.kills)
+	for _, c := range s.contenders {
+		judges[c](s, c, n)
+	}
+}
+
+// ordersWanted is ORDERS.
+func ordersWanted(t *testing.T) int {
+	t.Helper()
+	text := os.Getenv("ORDERS")
+	if text == "" {
+		return 2000
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 10 {
+		t.Fatalf("ORDERS is %q: it must be a number from 10 on", text)
+	}
+	return n
+}
+
+// enter starts an example, its sidecar and all that it needs. With an inbox not even the loss of all claims matters, so those get the Redis
+// that comes back empty.
+func (s *stage) enter(e entrant) *contender {
+	s.t.Helper()
+	createDatabase(s.t, s.postgres, e.name)
+	_, err := s.postgres.Query(s.ctx, e.name, slow)
+	must(s.t, err)
+	client, err := testkit.Dial(shared.Broker.URL)
+	must(s.t, err)
+	must(s.t, client.DeclareExchange(orders, "fanout"))
+	must(s.t, declare(client, e.name))
+	must(s.t, client.Close())
+	redis := s.forgetful
+	if e.source == "legacy-php" {
+		redis = shared.Redis
+	}
+	c := newContender(s.t, e.name, startService(s.t, e.language, e.source, s.postgres, e.name), redis, e.file)
+	s.contenders = append(s.contenders, c)
+	return c
+}
+
+// loseAnswers kills each sidecar while the answer to the first order is on its way: the invoice is there, and nobody knows.
+func (s *stage) loseAnswers() {
+	s.t.Helper()
+	var answers []*testkit.Barrier
+	for _, c := range s.contenders {
+		answers = append(answers, c.way.Barrier(testkit.ToClient, testkit.Contains("HTTP/1.")))
+	}
+	must(s.t, publish(s.ctx, 1, 1))
+	for i, c := range s.contenders {
+		must(s.t, answers[i].Wait(s.ctx))
+		must(s.t, c.restart())
+		answers[i].Drop()
+	}
+}
+
+// underKills does something while everything is killed at random, in an order that EXAMPLES_SEED repeats.
+func (s *stage) underKills(do func() error) {
+	s.t.Helper()
+	seed := uint64(time.Now().UnixNano())
+	if text := os.Getenv("EXAMPLES_SEED"); text != "" {
+		var err error
+		seed, err = strconv.ParseUint(text, 10, 64)
+		must(s.t, err)
+	}
+	s.t.Logf("EXAMPLES_SEED=%d", seed)
+	over := make(chan struct{})
+	var lanes sync.WaitGroup
+	var mu sync.Mutex
+	var problems []error
+	for i, kinds := range [][]kind{s.processes(), s.servers()} {
+		lanes.Go(func() {
+			err := s.follow(kinds, rand.New(rand.NewPCG(seed, uint64(i))), over, &mu)
+			mu.Lock()
+			defer mu.Unlock()
+			problems = append(problems, err)
+		})
+	}
+	err := do()
+	close(over)
+	lanes.Wait()
+	must(s.t, errors.Join(append(problems, err)...))
+}
+
+// kind is something to kill. hit starts it again.
+type kind struct {
+	name  string
+	pause time.Duration // before it, at most
+	hit   func(draw *rand.Rand) error
+}
+
+// follow kills until it is over, and each kind once at least.
+func (s *stage) follow(kinds []kind, draw *rand.Rand, over <-chan struct{}, mu *sync.Mutex) error {
+	for {
+		for _, i := range draw.Perm(len(kinds)) {
+			k := kinds[i]
+			time.Sleep(time.Duration(draw.Int64N(int64(k.pause))))
+			if err := k.hit(draw); err != nil {
+				return fmt.Errorf("kill %s: %w", k.name, err)
+			}
+			mu.Lock()
+			s.kills[k.name]++
+			mu.Unlock()
+		}
+		select {
+		case <-over:
+			return nil
+		default:
+		}
+	}
+}
+
+// processes are those that each contender has for itself. Each is killed about every 20 seconds: what a kill has cut off waits for 5.
+func (s *stage) processes() []kind {
+	pause := 20 * time.Second / time.Duration(len(s.contenders))
+	var all []kind
+	for _, c := range s.contenders {
+		all = append(
+			all,
+			kind{"sidecar", pause, func(*rand.Rand) error { return c.restart() }},
+			kind{"service", pause, func(draw *rand.Rand) error {
+				err := c.service.kill()
+				time.Sleep(time.Duration(draw.Int64N(int64(time.Second)))) // some requests are refused
+				return errors.Join(err, c.service.start(s.ctx))
+			}},
+		)
+	}
+	return all
+}
+
+// servers are those that all share.
+func (s *stage) servers() []kind {
+	const pause = 12 * time.Second
+	return []kind{
+		{"broker", pause, func(*rand.Rand) error { return errors.Join(shared.Broker.Kill(), shared.Broker.Start(s.ctx)) }},
+		{"Redis", pause, func(*rand.Rand) error { return errors.Join(shared.Redis.Kill(), shared.Redis.Start(s.ctx)) }},
+		{"Redis, and it forgets all", pause, func(*rand.Rand) error { return errors.Join(s.forgetful.Kill(), s.forgetful.Start(s.ctx)) }},
+		{"PostgreSQL", pause, func(*rand.Rand) error { return errors.Join(s.postgres.Crash(), s.postgres.Start(s.ctx)) }},
+	}
+}
+
+// settle returns when nothing has been under way for some seconds.
+func (s *stage) settle(n int) {
+	s.t.Helper()
+	const looks = 8
+	for quiet := 0; quiet < looks; quiet++ {
+		for _, c := range s.contenders {
+			must(s.t, c.service.gone())
+		}
+		if why := s.busy(n); why != "" {
+			quiet = -1
+			if s.ctx.Err() != nil {
+				s.t.Fatalf("not settled: %s", why)
+			}
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// busy says what is still to be done.
+func (s *stage) busy(n int) string {
+	for _, c := range s.contenders {
+		done := s.ask(c, "select count(distinct order_id) from invoices")
+		if done != strconv.Itoa(n) && c.env["FORWARD_ON_UNKNOWN"] != "deadletter" {
+			return fmt.Sprintf("%s has invoices for %s of %d orders", c.name, done, n)
+		}
+	}
+	counts, err := shared.Broker.Ctl(s.ctx, "list_queues", "--no-table-headers", "name", "messages")
+	if err != nil {
+		return err.Error()
+	}
+	for line := range strings.Lines(counts) {
+		name, count, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		if count != "0" && !strings.HasSuffix(name, ".dead") {
+			return fmt.Sprintf("%s messages in %s", count, name)
+		}
+	}
+	return ""
+}
+
+// once wants exactly one invoice for each order.
+func (s *stage) once(c *contender, n int) {
+	s.t.Helper()
+	if got, want := s.ask(c, "select count(*), count(distinct order_id) from invoices"), fmt.Sprintf("%d|%d", n, n); got != want {
+		s.t.Errorf("%s: invoices and orders with one: %s, want %s; more than one: %s", c.name, got, want,
+			s.ask(c, "select order_id, count(*) from invoices group by order_id having count(*) > 1 limit 10"))
+		return
+	}
+	s.t.Logf("%s: one invoice for each of %d orders", c.name, n)
+}
+
+// onceByHand does what the README tells a person to do with orders that may have been invoiced: look into the invoices, and put back
+// those that have none.
+func (s *stage) onceByHand(c *contender, n int) {
+	s.t.Helper()
+	letters, err := c.letters(s.ctx)
+	must(s.t, err)
+	invoiced := strings.Fields(s.ask(c, "select distinct order_id from invoices"))
+	var again []string
+	for _, id := range letters {
+		// An order can have two letters: they are at least once.
+		if !slices.Contains(invoiced, strings.TrimPrefix(id, messagePrefix)) && !slices.Contains(again, id) {
+			again = append(again, id)
+		}
+	}
+	s.t.Logf("%s: %d letters, %d orders of them without an invoice", c.name, len(letters), len(again))
+	if len(letters) == 0 {
+		s.t.Error("no order went to the dead letters: the kills have hit nothing")
+	}
+	for some := range slices.Chunk(again, 100) {
+		_, err := c.command(s.ctx, "redrive", c.name, "--id", strings.Join(some, ","))
+		must(s.t, err)
+	}
+	for s.ctx.Err() == nil && s.ask(c, "select count(distinct order_id) from invoices") != strconv.Itoa(n) {
+		time.Sleep(500 * time.Millisecond)
+	}
+	s.settle(n)
+	s.once(c, n)
+}
+
+// notOnce wants what happens without protection, or the kills would have shown nothing.
+func (s *stage) notOnce(c *contender, _ int) {
+	s.t.Helper()
+	twice := s.ask(c, "select count(*) from (select 1 from invoices group by order_id having count(*) > 1) as twice")
+	if twice == "0" {
+		s.t.Errorf("%s: no order was invoiced twice: the kills have hit nothing", c.name)
+	}
+	s.t.Logf("%s: %s orders were invoiced more than once", c.name, twice)
+}
+
+// ask returns what a contender's database says.
+func (s *stage) ask(c *contender, query string) string {
+	s.t.Helper()
+	answer, err := s.postgres.Query(s.ctx, c.name, query)
+	must(s.t, err)
+	return answer
+}

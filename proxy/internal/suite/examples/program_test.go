@@ -1,0 +1,174 @@
+package examples
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+const folder = "../../../../docs/examples/inbox"
+
+// Debian's, which finds its Python whatever python3 is on PATH; and the driver for Java.
+const (
+	gunicornPath = "/usr/bin/gunicorn"
+	jdbcPath     = "/usr/share/java/postgresql.jar"
+)
+
+// language is an example that keeps an inbox. run returns its command line, given its folder and where to listen.
+type language struct {
+	name string
+	run  func(t *testing.T, source, addr string) (path string, args []string)
+}
+
+var languages = []language{
+	{"php", runPHP},
+	{"python", runPython},
+	{"node", runNode},
+	{"java", runJava},
+}
+
+func runPHP(_ *testing.T, source, addr string) (string, []string) {
+	return "php", []string{"-S", addr, "-t", source}
+}
+
+func runPython(_ *testing.T, source, addr string) (string, []string) {
+	return gunicornPath, []string{"--chdir", source, "--bind", addr, "--threads", "4", "app:app"}
+}
+
+// runNode installs the driver as a user would, in a copy of the folder.
+func runNode(t *testing.T, source, _ string) (string, []string) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
+		t.Fatal(err)
+	}
+	build(t, dir, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund")
+	return "node", []string{filepath.Join(dir, "server.js")}
+}
+
+func runJava(t *testing.T, source, _ string) (string, []string) {
+	t.Helper()
+	dir := t.TempDir()
+	build(t, source, "javac", "-d", dir, "Inbox.java")
+	return "java", []string{"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", dir + ":" + jdbcPath, "Inbox"}
+}
+
+func build(t *testing.T, dir, name string, args ...string) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), name, args...)
+	command.Dir = dir
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v:\n%s", name, err, out)
+	}
+}
+
+// service is a running example.
+type service struct {
+	addr    string // 127.0.0.1:PORT
+	options testkit.ProgramOptions
+	program *testkit.Program
+}
+
+// startService runs an example on a database that has its tables.
+func startService(t *testing.T, l language, source string, postgres *testkit.Postgres, database string) *service {
+	t.Helper()
+	addr, release, err := testkit.ReserveAddr()
+	must(t, err)
+	t.Cleanup(release)
+	source, err = filepath.Abs(filepath.Join(folder, source))
+	must(t, err)
+	_, port, err := net.SplitHostPort(addr)
+	must(t, err)
+	dir := t.TempDir()
+	env := postgres.Environment(database)
+	env["DATABASE_URL"] = "jdbc:postgresql://" + net.JoinHostPort(env["PGHOST"], env["PGPORT"]) + "/" + database + "?user=" + env["PGUSER"]
+	maps.Copy(env, map[string]string{"PATH": os.Getenv("PATH"), "HOME": dir, "TMPDIR": dir, "LANG": "C.UTF-8", "PORT": port, "PYTHONDONTWRITEBYTECODE": "1", "PHP_CLI_SERVER_WORKERS": "4"})
+	path, args := l.run(t, source, addr)
+	s := &service{addr: addr, options: testkit.ProgramOptions{
+		Name: database, Path: path, Args: args, Env: env, Dir: dir, LogPath: filepath.Join(dir, "log"),
+	}}
+	must(t, s.start(t.Context()))
+	t.Cleanup(func() {
+		if err := s.kill(); err != nil {
+			t.Error(err)
+		}
+		if t.Failed() {
+			text, _ := os.ReadFile(s.options.LogPath)
+			t.Logf("the end of the log of %s:\n%s", database, text[max(0, len(text)-3000):])
+		}
+	})
+	return s
+}
+
+// startTime bounds the start of a service on a busy machine.
+const startTime = 2 * time.Minute
+
+func (s *service) start(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	var err error
+	s.program, err = testkit.StartProgram(ctx, s.options, func() error {
+		connection, err := net.DialTimeout("tcp", s.addr, time.Second)
+		if err == nil {
+			err = connection.Close()
+		}
+		return err
+	})
+	return err
+}
+
+// kill is an error for a service that was not there any more: nobody else ends one.
+func (s *service) kill() error {
+	if err := s.gone(); err != nil {
+		return err
+	}
+	return s.program.Kill()
+}
+
+func (s *service) gone() error {
+	select {
+	case <-s.program.Exited():
+		return fmt.Errorf("%s has ended by itself", s.options.Name)
+	default:
+		return nil
+	}
+}
+
+// startPostgres returns a server that lives as long as the test.
+func startPostgres(t *testing.T) *testkit.Postgres {
+	t.Helper()
+	postgres, err := testkit.StartPostgres(t.Context())
+	must(t, err)
+	t.Cleanup(func() {
+		if err := postgres.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return postgres
+}
+
+// createDatabase makes a database with the tables of the examples.
+func createDatabase(t *testing.T, postgres *testkit.Postgres, name string) {
+	t.Helper()
+	_, err := postgres.Query(t.Context(), "postgres", `create database "`+name+`"`)
+	must(t, err)
+	schema, err := os.ReadFile(filepath.Join(folder, "schema.sql"))
+	must(t, err)
+	_, err = postgres.Query(t.Context(), name, string(schema))
+	must(t, err)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,120 @@
+package kube
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// lead is how many messages the load may be ahead of the service: some wait in the queue at any time.
+const lead = 40
+
+// brief takes a moment for each POST, so that some are under way at any time.
+func brief(testkit.Received) testkit.Action {
+	return testkit.Action{Delay: 50*time.Millisecond + rand.N(200*time.Millisecond)}
+}
+
+func order(n int) amqp.Publishing {
+	id := fmt.Sprintf("order-%d", n)
+	return amqp.Publishing{MessageId: id, DeliveryMode: amqp.Persistent, Body: []byte(id)}
+}
+
+// load publishes new IDs until it is told to stop.
+type load struct {
+	stand *stand
+	stop  chan struct{}
+	ended chan error
+	n     int // published and confirmed: order-0 and so on. Read after ended
+}
+
+func (s *stand) startLoad() *load {
+	l := &load{stand: s, stop: make(chan struct{}), ended: make(chan error, 1)}
+	go func() { l.ended <- l.run() }()
+	s.must(s.service.Journal.WaitAnswered(s.ctx, lead))
+	return l
+}
+
+func (l *load) run() error {
+	client, err := testkit.Dial(shared.broker.URL)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for {
+		select {
+		case <-l.stop:
+			return nil
+		default:
+		}
+		if err := client.PublishTo(l.stand.ctx, l.stand.name, order(l.n)); err != nil {
+			return err
+		}
+		l.n++
+		if err := l.stand.service.Journal.WaitAnswered(l.stand.ctx, l.n-lead); err != nil {
+			return err
+		}
+	}
+}
+
+// finish stops the load and waits until everything is done and nothing is left.
+func (l *load) finish() {
+	s := l.stand
+	s.t.Helper()
+	close(l.stop)
+	s.must(<-l.ended)
+	s.eventually("every ID is answered", func() error {
+		keys := s.service.Journal.Keys()
+		for i := range l.n {
+			if id := order(i).MessageId; !answered(keys[id]) {
+				return fmt.Errorf("%s is not: %+v", id, keys[id])
+			}
+		}
+		return nil
+	})
+	s.eventually("the queue is empty", func() error {
+		ready, unacknowledged, err := shared.broker.QueueCounts(s.ctx, s.name)
+		if err == nil && ready+unacknowledged > 0 {
+			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
+		}
+		return err
+	})
+	if letters, _, err := s.client.Depth(s.name + ".dead"); err != nil || letters > 0 {
+		s.t.Errorf("%d dead letters, %v", letters, err)
+	}
+}
+
+func answered(entries []testkit.Entry) bool {
+	for _, e := range entries {
+		if e.Status/100 == 2 {
+			return true
+		}
+	}
+	return false
+}
+
+// eachOnce wants one POST of each ID: the first attempt, of known outcome, to a service that was not told to stop.
+func (l *load) eachOnce() {
+	s := l.stand
+	s.t.Helper()
+	keys := s.service.Journal.Keys()
+	for i := range l.n {
+		id := order(i).MessageId
+		if len(keys[id]) != 1 {
+			s.t.Errorf("%d POSTs of %s, want 1: %+v", len(keys[id]), id, keys[id])
+			continue
+		}
+		if e := keys[id][0]; e.Attempt != "1" || e.Unknown || e.Header.Get("Stopping") != "" {
+			s.t.Errorf("POST of %s: attempt %s, unknown %t, to a stopping service %q", id, e.Attempt, e.Unknown, e.Header.Get("Stopping"))
+		}
+	}
+	for _, e := range s.heard("stopping") {
+		if e.open != "0" {
+			s.t.Errorf("the service of %s had %s requests under way when SIGTERM came", e.pod, e.open)
+		}
+	}
+	s.t.Logf("%d messages, each POSTed once", l.n)
+}

@@ -1,0 +1,51 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// hostAddress is where the pods reach this process: see .ci/cluster.
+const hostAddress = "10.77.0.1"
+
+// shared is what all tests use: set by TestMain. The addresses are those that the pods know.
+var shared struct {
+	broker                *testkit.Broker
+	redis                 *testkit.Redis
+	brokerRelay, redisWay *relay
+}
+
+func TestMain(m *testing.M) { os.Exit(around(m)) }
+
+func around(m *testing.M) (code int) {
+	if os.Getenv("KUBECONFIG") == "" {
+		fmt.Fprintln(os.Stderr, "these tests need a cluster: make kube")
+		return 1
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	var problems [4]error
+	shared.broker, problems[0] = testkit.StartBroker(ctx, testkit.BrokerOptions{})
+	shared.redis, problems[1] = testkit.StartRedis(ctx, testkit.RedisOptions{})
+	if err := errors.Join(problems[:]...); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	shared.brokerRelay, problems[0] = startRelay(shared.broker.Addr)
+	shared.redisWay, problems[1] = startRelay(shared.redis.Addr)
+	if errors.Join(problems[:]...) == nil {
+		code = m.Run()
+		problems = [4]error{shared.brokerRelay.Close(), shared.redisWay.Close(), shared.broker.Close(), shared.redis.Close()}
+	}
+	if err := errors.Join(problems[:]...); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return code
+}

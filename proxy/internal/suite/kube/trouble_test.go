@@ -1,0 +1,108 @@
+package kube
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"strconv"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// TestServiceCrashes ends the service's process under load, three times: nobody was asked to wait. The kubelet starts that container anew, and
+// rabbitonce stays.
+//
+// Catches: a request that was cut off taken for a failure, or not flagged when it comes again; an attempt used by a message whose request had
+// not begun; a sidecar that goes with its service.
+func TestServiceCrashes(t *testing.T) {
+	s := newStand(t, brief)
+	s.install("{replicas: 1, rabbitonce: {env: {DEDUP_LEASE: 5s}, forwardTimeoutSeconds: 5}}")
+	l := s.startLoad()
+	for crash := range 2 { // the kubelet waits longer before each restart
+		p := s.pods(1)[0]
+		if response, err := http.Get("http://" + p.Status.PodIP + ":8080/crash"); err == nil {
+			_ = response.Body.Close()
+			t.Fatalf("the service answered %s instead of crashing", response.Status)
+		}
+		s.eventually("the service's container is started anew", func() error {
+			restarts := s.pods(1)[0].restarts()
+			if want := map[string]int{"service": crash + 1, "rabbitonce": 0}; !maps.Equal(restarts, want) {
+				return fmt.Errorf("restarts are %v, want %v", restarts, want)
+			}
+			return nil
+		})
+		s.must(s.service.Journal.WaitAnswered(s.ctx, s.service.Journal.Count()+lead))
+	}
+	l.finish()
+	cut := 0
+	for id, entries := range s.service.Journal.Keys() {
+		last := 0
+		for _, e := range entries { // one that the crash cut off before it was passed on is not in the journal
+			attempt, err := strconv.Atoi(e.Attempt)
+			if err != nil || attempt <= last || e.Unknown != (attempt > 1) {
+				t.Errorf("POST of %s after attempt %d: attempt %s, unknown %t", id, last, e.Attempt, e.Unknown)
+			}
+			last = attempt
+		}
+		cut += len(entries) - 1
+	}
+	if cut > 2*4 {
+		t.Errorf("%d POSTs were repeated, more than were under way", cut)
+	}
+	t.Logf("%d messages; %d requests were cut off, and repeated with a flag", l.n, cut)
+}
+
+// TestBrokerIsDown stops the broker for longer than the probes' patience. The service has traffic of its own, which must not suffer.
+//
+// Catches: a pod that leaves its Service, or is restarted, for a broker that is down; a sidecar that does not come back.
+func TestBrokerIsDown(t *testing.T) {
+	s := newStand(t, brief)
+	s.install("")
+	l := s.startLoad()
+	close(l.stop)
+	s.must(<-l.ended)
+	before := s.pods(2)
+	s.must(shared.broker.Stop(s.ctx))
+	for end := time.Now().Add(45 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
+		now, err := pods(s.ctx, s.name)
+		s.must(err)
+		for i, p := range now {
+			if !p.ready() || p.Metadata.Name != before[i].Metadata.Name || !maps.Equal(p.restarts(), map[string]int{"service": 0, "rabbitonce": 0}) {
+				t.Fatalf("ready %t, restarts %v while the broker is down", p.ready(), p.restarts())
+			}
+		}
+	}
+	s.must(shared.broker.Start(s.ctx))
+	client, err := testkit.Dial(shared.broker.URL)
+	s.must(err)
+	s.client = client
+	t.Cleanup(func() { _ = client.Close() })
+	again := &load{stand: s, stop: make(chan struct{}), ended: make(chan error, 1), n: l.n}
+	go func() { again.ended <- again.run() }()
+	s.must(s.service.Journal.WaitAnswered(s.ctx, l.n+lead))
+	again.finish()
+	again.eachOnce()
+}
+
+// TestStartsBeforeTheBroker installs the chart while the broker is down: the pod has to become ready all the same.
+//
+// Catches: a startup probe that waits for the broker, which would keep the service from starting.
+func TestStartsBeforeTheBroker(t *testing.T) {
+	s := newStand(t, brief)
+	s.must(shared.broker.Stop(s.ctx))
+	t.Cleanup(func() {
+		if !shared.broker.Running() {
+			_ = shared.broker.Start(t.Context())
+		}
+	})
+	s.install("replicas: 1")
+	s.pods(1)
+	s.must(shared.broker.Start(s.ctx))
+	client, err := testkit.Dial(shared.broker.URL)
+	s.must(err)
+	s.client = client
+	t.Cleanup(func() { _ = client.Close() })
+	s.startLoad().finish()
+}
