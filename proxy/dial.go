@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"rabbitonce/forward/socket"
 )
 
 const (
@@ -72,7 +70,7 @@ func dialTCP(ctx context.Context, address string, limit time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return socket.Prompt(conn), nil
+	return conn, nil
 }
 
 // dialHost connects to one host and logs in.

@@ -14,7 +14,7 @@ import (
 // sampledQueue is a queue with its counters, and a history of it that runs until the returned function is called.
 func sampledQueue() (*queueMetrics, *history, func()) {
 	q := &queue{metrics: newMetrics(prometheus.NewRegistry(), "test").queue("orders")}
-	h := newHistory([]*queue{q})
+	h := newHistory([]func() counts{q.metrics.counts})
 	return q.metrics, h, h.start()
 }
 
@@ -83,7 +83,7 @@ func TestForecastOfTheStore(t *testing.T) {
 func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &queue{metrics: newMetrics(prometheus.NewRegistry(), "test").queue("orders")}
-		h := newHistory([]*queue{q})
+		h := newHistory([]func() counts{q.metrics.counts})
 		time.Sleep(5 * time.Second)
 		h.take()
 		q.metrics.fates[fateDone].Add(100)
@@ -98,7 +98,7 @@ func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 // TestHistoryAllocatesLittle: what it reads every few seconds is garbage, of which a process that has nothing to do should have little.
 func TestHistoryAllocatesLittle(t *testing.T) {
 	q := &queue{metrics: newMetrics(prometheus.NewRegistry(), "test").queue("orders")}
-	h := newHistory([]*queue{q})
+	h := newHistory([]func() counts{q.metrics.counts})
 	if got := testing.AllocsPerRun(20, h.take); got > 200 { // some 9 KB
 		t.Errorf("a step of one queue allocates %v times", got)
 	}

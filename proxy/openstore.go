@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"rabbitonce/dedup"
-	"rabbitonce/forward/socket"
 )
 
 // openStore opens the claim store. User and password are read again at each new connection.
@@ -17,7 +16,6 @@ func openStore(cfg dedup.Config, reload func() (*Config, error), options ...dedu
 		}
 		return now.Dedup.Login()
 	}
-	cfg.Wrap = socket.Prompt
 	store, err := dedup.New(cfg, options...)
 	if err != nil {
 		return nil, fmt.Errorf("open store: %w", err)

@@ -61,7 +61,7 @@ func TestPageEscapes(t *testing.T) {
 // TestPageIsGuarded: a browser may load the page's own files and nothing else, and nobody can send anything.
 func TestPageIsGuarded(t *testing.T) {
 	p := documentedProxy(t)
-	for path := range p.pageRoutes() {
+	for path := range pageRoutes(p.situations) {
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
 			r := pageOf(t, p, method, path)
 			if r.StatusCode != http.StatusOK {

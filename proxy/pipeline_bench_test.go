@@ -38,11 +38,20 @@ func newBench(t *testing.T, service http.Handler, more ...string) *bench {
 	cfg := mustLoad(t, lastWins(four(append([]string{
 		"DEDUP_STORE=memory", "REDIS_URL=", "FORWARD_URL=" + server.URL, "RETRY_BACKOFF=10ms", "FORWARD_TIMEOUT=2s", "DEDUP_LEASE=1s", "FORWARD_BRAKE_AFTER=0",
 	}, more...)...)))
-	p, err := New(cfg, slog.New(slog.DiscardHandler))
+	store, err := openStore(cfg.Dedup, func() (*Config, error) { return cfg, nil })
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{queue: p.queues[0]}
+	log, m := slog.New(slog.DiscardHandler), newMetrics(prometheus.NewRegistry(), cfg.Version)
+	p := &shared{
+		cfg: cfg, log: log, store: store, holder: dedup.NewHolder(), publisher: newPublisher(newBroker(cfg)), traces: newTraces(&cfg.Traces, cfg.Version, log),
+		storeGate: newGate(newPart("store", log, m.storeUp), func(ctx context.Context) error { return store.Probe(ctx, probeKey(cfg)) }),
+	}
+	q, err := newQueue(p, cfg.Queues[0], m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &bench{queue: q}
 	b.work, b.abort = context.WithCancelCause(context.Background())
 	b.hold, b.drain = context.WithCancelCause(b.work)
 	b.session = &session{settled: make(chan settlement, 100), ended: make(chan struct{})}
