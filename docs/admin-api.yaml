@@ -1,5 +1,5 @@
 # What the running process answers on ADMIN_ADDR. docs/operations.md#admin says who may ask, and what each order does to the messages.
-# proxy/openapi_test.go holds this file to the code.
+# proxy/admin/openapi_test.go holds this file to the code.
 openapi: 3.1.0
 info:
   title: rabbitonce, orders to the running process

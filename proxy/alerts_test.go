@@ -89,7 +89,7 @@ func TestEveryAlertIsTried(t *testing.T) {
 
 // What the alerts and the dashboard ask Prometheus for is what /metrics has: names, labels, and values of labels.
 func TestAlertsAndDashboardNameWhatThereIs(t *testing.T) {
-	families, err := documentedProxy(t).registry.Gather()
+	families, err := documentedProxy(t).Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestAlertsAndDashboardNameWhatThereIs(t *testing.T) {
 
 // Names, units and help texts are as Prometheus wants them: what promtool check metrics looks for.
 func TestMetricsFollowConventions(t *testing.T) {
-	families, err := documentedProxy(t).registry.Gather()
+	families, err := documentedProxy(t).Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/command"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/process"
+	"rabbitonce/proxy/republish"
+	"rabbitonce/proxy/status"
 )
 
 // The documentation is part of the product: these tests hold its tables to the code. Each compares whole sets, so
@@ -27,11 +35,11 @@ func TestPagesListClosedSets(t *testing.T) {
 	}{
 		{"docs/dead-letters.md", "## Reasons", texts(dedup.Reasons())},
 		{"docs/dead-letters.md", "## Headers", letterHeaders()},
-		{"docs/operations.md", "### Counts and rates", texts(tallies())},
-		{"docs/operations.md", "### How deliveries end", texts(fates())},
-		{"docs/operations.md", "### How copies meet their message", texts(duplicates())},
-		{"docs/operations.md", "### Why a queue is not consumed", texts(sessionEnds())},
-		{"docs/operations.md", "## Pausing and draining", texts(haltReasons())},
+		{"docs/operations.md", "### Counts and rates", texts(status.Tallies())},
+		{"docs/operations.md", "### How deliveries end", texts(pipeline.Dispositions())},
+		{"docs/operations.md", "### How copies meet their message", texts(pipeline.Duplicates())},
+		{"docs/operations.md", "### Why a queue is not consumed", texts(broker.EndReasons())},
+		{"docs/operations.md", "## Pausing and draining", texts(status.PauseReasons())},
 	} {
 		t.Run(c.heading, func(t *testing.T) {
 			got := slices.Sorted(maps.Keys(quotedRows(t, c.page, c.heading)))
@@ -44,13 +52,13 @@ func TestPagesListClosedSets(t *testing.T) {
 
 // TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
-	for _, c := range Commands() {
+	for _, c := range command.Commands() {
 		section := pageSection(t, "docs/commands.md", "## "+c.Name)
 		if own, err := os.ReadFile("../docs/" + c.Name + ".md"); err == nil {
 			section += string(own)
 		}
 		flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
-		c.setup(flags)
+		c.Setup(flags)
 		flags.VisitAll(func(f *flag.Flag) {
 			if !strings.Contains(section, "`--"+f.Name) {
 				t.Errorf("docs/commands.md does not tell of %s --%s", c.Name, f.Name)
@@ -61,16 +69,16 @@ func TestCommandsPageHasEveryCommand(t *testing.T) {
 
 // letterHeaders are the names that a letter can carry, from one that carries all of them.
 func letterHeaders() []string {
-	m := &message{delivery: &delivery{Expiration: "60000", UserId: "guest"}}
-	full := obituary{reason: dedup.ReasonRejected, deadID: "0123456789abcdef", status: 400, problem: "why", response: []byte("what")}
-	q := &queue{cfg: QueueConfig{Name: "orders"}, publisher: newPublisher(&broker{})}
-	sent, _ := q.compose(m, full)
-	return append(slices.Collect(maps.Keys(sent.Headers)), headerPrefix+"left-out")
+	m := &pipeline.Message{Delivery: &broker.Delivery{Expiration: "60000", UserId: "guest"}}
+	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}
+	q := &pipeline.Queue{Cfg: config.Queue{Name: "orders"}, Publisher: publish.New(&broker.Broker{})}
+	sent, _ := q.Compose(m, full)
+	return append(slices.Collect(maps.Keys(sent.Headers)), republish.HeaderPrefix+"left-out")
 }
 
 func TestOperationsPageListsEveryMetric(t *testing.T) {
 	want := map[string][]string{}
-	families, err := documentedProxy(t).registry.Gather()
+	families, err := documentedProxy(t).Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,15 +111,15 @@ func TestOperationsPageListsEveryMetric(t *testing.T) {
 }
 
 // documentedProxy is a Proxy that connects to nothing.
-func documentedProxy(t *testing.T) *Proxy {
+func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
-	cfg, err := Load([]string{
+	cfg, err := config.Load([]string{
 		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/",
 	}, "test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := New(cfg, slog.New(slog.DiscardHandler))
+	p, err := process.New(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,20 +155,16 @@ func TestOperationsPageQuotesLogLines(t *testing.T) {
 	}
 }
 
-// productSource is main.go and this package without its tests.
+// productSource is the text of all packages of proxy, without their tests.
 func productSource(t *testing.T) string {
 	t.Helper()
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := readPage(t, "main.go")
-	for _, file := range files {
-		if !strings.HasSuffix(file, "_test.go") {
-			text += readPage(t, filepath.Join("proxy", file))
+	var text strings.Builder
+	for file := range productImports(t) {
+		if strings.HasPrefix(file, "proxy/") {
+			text.WriteString(readPage(t, file))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // namedVariable is a setting with its value, in code: between backquotes, or on a line of its own.
@@ -187,7 +191,7 @@ func TestPagesSetWhatThereIs(t *testing.T) {
 				more = []string{"REDIS_CLUSTER=true"}
 			}
 			environ := slices.DeleteFunc(slices.Clone(least), func(given string) bool { return strings.HasPrefix(given, name+"=") })
-			cfg, err := Load(append(environ, append(more, name+"="+value)...), "test")
+			cfg, err := config.Load(append(environ, append(more, name+"="+value)...), "test")
 			if err != nil {
 				t.Errorf("%s shows %s: %v", page, setting, err)
 			} else if i := slices.IndexFunc(cfg.Warnings, func(w string) bool { return strings.Contains(w, "is not a variable") }); i >= 0 {
@@ -240,7 +244,7 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 	}
 	for _, name := range names {
 		found := 0
-		for _, dir := range []string{".", "..", "../docs"} {
+		for _, dir := range []string{".", "*", "*/*", "..", "../docs"} {
 			files, err := filepath.Glob(filepath.Join(dir, name))
 			if err != nil {
 				t.Fatal(err)

@@ -34,8 +34,8 @@ func TestImportsAreAFork(t *testing.T) {
 		}
 	}
 	want := map[string][]string{
-		"github.com/rabbitmq/amqp091-go": {"proxy/amqp.go"}, "github.com/redis/go-redis/v9": {"dedup/redis.go"}, "github.com/go-chi/chi/v5": {"proxy/routes.go"},
-		"go.opentelemetry.io/otel/exporters/otlp/otlptrace": {"proxy/traces.go"}, "google.golang.org/protobuf/proto": {"proxy/tracesupload.go"},
+		"github.com/rabbitmq/amqp091-go": {"proxy/broker/amqp.go"}, "github.com/redis/go-redis/v9": {"dedup/redis.go"}, "github.com/go-chi/chi/v5": {"proxy/admin/routes.go"},
+		"go.opentelemetry.io/otel/exporters/otlp/otlptrace": {"proxy/tracing/traces.go"}, "google.golang.org/protobuf/proto": {"proxy/tracing/tracesupload.go"},
 	}
 	if diff := cmp.Diff(want, users); diff != "" {
 		t.Errorf("files that import a library (-want +got):\n%s", diff)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/proxy/config"
 )
 
 var writeReference = flag.Bool("reference.write", false, "write docs/configuration.md instead of comparing it (make reference)")
@@ -53,11 +55,11 @@ type documentedVariable struct {
 
 func allVariables() []documentedVariable {
 	var all []documentedVariable
-	for _, v := range processVariables() {
-		all = append(all, documentedVariable{name: v.name, fallback: v.fallback})
+	for _, v := range config.ProcessVariables() {
+		all = append(all, documentedVariable{name: v.Name, fallback: v.Fallback})
 	}
-	for _, v := range queueVariables() {
-		all = append(all, documentedVariable{name: v.name, fallback: v.fallback, perQueue: true})
+	for _, v := range config.QueueVariables() {
+		all = append(all, documentedVariable{name: v.Name, fallback: v.Fallback, perQueue: true})
 	}
 	return all
 }
@@ -74,7 +76,7 @@ func configurationPage(page string, all []documentedVariable, comments map[strin
 	}
 	var out strings.Builder
 	for line := range strings.Lines(page) {
-		row := settingRow.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
+		row := config.SettingRow.FindStringSubmatch(strings.TrimSuffix(line, "\n"))
 		if row == nil {
 			out.WriteString(line)
 			continue
@@ -106,7 +108,7 @@ func writeRow(out *strings.Builder, v documentedVariable, words, meaning string)
 func fieldComments(t *testing.T) map[string]string {
 	t.Helper()
 	comments := map[string]string{}
-	for _, dir := range []string{".", "../dedup", "../forward"} {
+	for _, dir := range []string{"config", "../dedup", "../forward"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)

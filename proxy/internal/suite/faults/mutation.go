@@ -27,8 +27,8 @@ func mutations() []mutation {
 		{
 			name: "ack before record",
 			edits: []edit{
-				{"proxy/record.go", "\tq.store.SucceedThen(", "\tm.session.settle(m.DeliveryTag, settleAck)\n\tq.store.SucceedThen("},
-				{"proxy/record.go", "\tend := fateDone\n", "\tend := fateUnrecorded\n"},
+				{"proxy/pipeline/record.go", "\tq.store.SucceedThen(", "\tm.session.settle(m.DeliveryTag, settleAck)\n\tq.store.SucceedThen("},
+				{"proxy/pipeline/record.go", "\tend := fateDone\n", "\tend := fateUnrecorded\n"},
 			},
 			own: []kind{{name: "killed while the store is stalled", part: check.PartStore, fatal: true, hit: killedUnrecorded}}, each: true,
 			rules: []check.Rule{check.Unrecorded},
@@ -53,14 +53,14 @@ func mutations() []mutation {
 		{
 			name: "settle on a new session",
 			edits: []edit{
-				{"proxy/session.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"sync\"\n"},
+				{"proxy/broker/session/session.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"sync\"\n"},
 				{
-					"proxy/session.go", "func newSession(c *consumer, prefetch int) *session {\n\treturn &session{",
+					"proxy/broker/session/session.go", "func newSession(c *consumer, prefetch int) *session {\n\treturn &session{",
 					"var latest sync.Map\n\nfunc newSession(c *consumer, prefetch int) *session {\n\ts := newSessionOf(c, prefetch)\n\tlatest.Store(c.queue, s)\n\treturn s\n}\n\n" +
 						"func newSessionOf(c *consumer, prefetch int) *session {\n\treturn &session{",
 				},
 				{
-					"proxy/session.go", "func (s *session) settle(tag uint64, verb settleVerb) {\n",
+					"proxy/broker/session/session.go", "func (s *session) settle(tag uint64, verb settleVerb) {\n",
 					"func (s *session) settle(tag uint64, verb settleVerb) {\n\tif now, ok := latest.Load(s.consumer.queue); ok {\n\t\ts = now.(*session)\n\t}\n",
 				},
 			},
@@ -76,7 +76,7 @@ func mutations() []mutation {
 		{
 			name: "retry without confirm",
 			edits: []edit{{
-				"proxy/link.go", "\tselect {\n\tcase <-confirm.Done():\n\tcase <-giveUp:\n", "\tselect {\n\tdefault:\n\t\treturn nil\n\tcase <-giveUp:\n",
+				"proxy/broker/publish/link.go", "\tselect {\n\tcase <-confirm.Done():\n\tcase <-giveUp:\n", "\tselect {\n\tdefault:\n\t\treturn nil\n\tcase <-giveUp:\n",
 			}},
 			own:   []kind{{name: "network cut under a memory alarm", part: check.PartBroker, hit: cutUnderAlarm}},
 			rules: []check.Rule{check.Lost},
@@ -88,7 +88,7 @@ func mutations() []mutation {
 					"dedup/scripts/protocol.lua", "      not_before = math.max(not_before, nearest((struct.unpack('>I5', found, 39))))\n    end\n    return write(struct.pack(HEAD, letter('w')",
 					"    end\n    return write(struct.pack(HEAD, letter('w')",
 				},
-				{"proxy/attempt.go", "pause = max(pause, claim.Lease.DeadlineLeft()+clockSlack+apart(mv.pause))", "_ = apart"},
+				{"proxy/pipeline/attempt.go", "pause = max(pause, claim.Lease.DeadlineLeft()+clockSlack+apart(mv.pause))", "_ = apart"},
 			},
 			kinds: []string{service}, rules: []check.Rule{check.TooEarly},
 		},

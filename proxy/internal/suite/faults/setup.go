@@ -64,7 +64,7 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 		// Under faults many messages in a row do not end done. The brake has tests of its own; here it would wait for minutes.
 		"FORWARD_BRAKE_AFTER": "0",
 	}
-	if strings.HasPrefix(name, "r1.") { // one core is enough for the others (proxy/cores.go), and shows fewer races
+	if strings.HasPrefix(name, "r1.") { // one core is enough for the others (proxy/process/cores.go), and shows fewer races
 		env["GOMAXPROCS"] = "4"
 	}
 	set := func(queue, setting, value string) { env["QUEUE_"+queue+"_"+setting] = value }

@@ -1,0 +1,34 @@
+package admin
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/configtest"
+)
+
+// A token, from a file too, allows any address; a short one is warned of.
+func TestAdminWithAToken(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("0123456789abcdef\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg := configtest.Load(t, configtest.Env("ADMIN_ADDR=:8086", "ADMIN_TOKEN_FILE="+file))
+	if got := cfg.AdminToken.Reveal(); got != "0123456789abcdef" {
+		t.Errorf("the token is %q", got)
+	}
+	if len(configtest.Load(t, configtest.Env()).Warnings) != len(cfg.Warnings) {
+		t.Errorf("warnings %q", cfg.Warnings)
+	}
+	short := configtest.Load(t, configtest.Env("ADMIN_TOKEN=secret"))
+	if !slices.ContainsFunc(short.Warnings, func(w string) bool { return strings.Contains(w, "ADMIN_TOKEN is shorter") }) {
+		t.Errorf("warnings %q", short.Warnings)
+	}
+	if cfg := configtest.Load(t, configtest.Env("ADMIN_ADDR=none")); cfg.AdminAddr != config.AdminOff {
+		t.Errorf("ADMIN_ADDR is %q", cfg.AdminAddr)
+	}
+}

@@ -1,0 +1,317 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/process"
+	"rabbitonce/proxy/status"
+)
+
+// oddNames are names that a path has to carry as they are.
+var oddNames = []string{"orders", "a/b", "a%2Fb", "100% x", "..", "ü?#;&=+", "messages", `"\x`}
+
+// adminOf returns the routes of a Proxy that connects to nothing. Its store runs.
+func adminOf(t *testing.T, settings ...string) (http.Handler, *process.Process) {
+	t.Helper()
+	p, err := process.New(configtest.Load(t, append([]string{
+		"RABBITMQ_URL=amqp://127.0.0.1:1/", "DEDUP_STORE=memory", "FORWARD_URL=http://127.0.0.1:1/", "QUEUES=orders",
+	}, settings...)), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = p.Store.Run(ctx) })
+	t.Cleanup(func() { stop(); running.Wait() })
+	return AdminRoutes(&Admin{Proxy: p, Guard: NewGuard(p.Cfg.AdminToken), Log: p.Log, Stop: func() {}}), p
+}
+
+// ask makes one request, which is a program's on the same machine unless headers say otherwise.
+func ask(h http.Handler, method, target, body string, headers ...string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(method, target, strings.NewReader(body))
+	r.Host = "127.0.0.1:8086"
+	for i := 0; i < len(headers); i += 2 {
+		if headers[i] == "Host" {
+			r.Host = headers[i+1]
+		}
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w
+}
+
+func TestAdminGuard(t *testing.T) {
+	const token = "0123456789abcdef-token"
+	for name, tt := range map[string]struct {
+		token   string
+		headers []string
+		want    int
+	}{
+		"a program":              {"", nil, 200},
+		"localhost":              {"", []string{"Host", "localhost:8086"}, 200},
+		"v6":                     {"", []string{"Host", "[::1]:8086"}, 200},
+		"v6, no port":            {"", []string{"Host", "[::1]"}, 200},
+		"127.1.2.3":              {"", []string{"Host", "127.1.2.3"}, 200},
+		"rebound name":           {"", []string{"Host", "attacker.example.com:8086"}, 403},
+		"name like localhost":    {"", []string{"Host", "localhost.example.com"}, 403},
+		"address in a name":      {"", []string{"Host", "127.0.0.1.example.com:8086"}, 403},
+		"address of the pod":     {"", []string{"Host", "10.0.0.7:8086"}, 403},
+		"no host":                {"", []string{"Host", ""}, 403},
+		"a page":                 {"", []string{"Origin", "https://attacker.example.com"}, 403},
+		"a sandboxed page":       {"", []string{"Origin", "null"}, 403},
+		"an image":               {"", []string{"Sec-Fetch-Site", "cross-site"}, 403},
+		"a page of the same":     {"", []string{"Sec-Fetch-Site", "same-site"}, 403},
+		"typed into a browser":   {"", []string{"Sec-Fetch-Site", "none"}, 200},
+		"useless token":          {"", []string{"Authorization", "Bearer whatever"}, 200},
+		"token":                  {token, []string{"Authorization", "Bearer " + token}, 200},
+		"token, small letters":   {token, []string{"Authorization", "bearer " + token}, 200},
+		"token, another host":    {token, []string{"Authorization", "Bearer " + token, "Host", "pod.example.com"}, 200},
+		"token, from a page":     {token, []string{"Authorization", "Bearer " + token, "Origin", "https://x"}, 403},
+		"no token":               {token, nil, 401},
+		"empty token":            {token, []string{"Authorization", "Bearer "}, 401},
+		"another token":          {token, []string{"Authorization", "Bearer " + token + "x"}, 401},
+		"beginning of the token": {token, []string{"Authorization", "Bearer " + token[:len(token)-1]}, 401},
+		"another scheme":         {token, []string{"Authorization", "Basic " + token}, 401},
+		"bare":                   {token, []string{"Authorization", token}, 401},
+		"two spaces":             {token, []string{"Authorization", "Bearer  " + token}, 401},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, p := adminOf(t, "ADMIN_TOKEN="+tt.token)
+			if got := ask(h, http.MethodGet, "/queues", "", tt.headers...); got.Code != tt.want {
+				t.Errorf("got %d, want %d: %s", got.Code, tt.want, got.Body)
+			}
+			if got := ask(h, http.MethodPost, "/queues/orders/pause", "", tt.headers...); got.Code != tt.want {
+				t.Errorf("pause: got %d, want %d: %s", got.Code, tt.want, got.Body)
+			}
+			if halted := p.Queues[0].Halt.IsPaused(); halted != (tt.want == 200) {
+				t.Errorf("paused: %t", halted)
+			}
+		})
+	}
+}
+
+// The one thing that HEALTH_ADDR changes is for a preStop hook: not for a page in somebody's browser, which may do no more than
+// load an image, nor for a body that fills the memory.
+func TestHealthDrainIsForHooks(t *testing.T) {
+	_, p := adminOf(t, "HEALTH_DRAIN=true")
+	h := healthRoutes(p, prometheus.NewRegistry())
+	for name, tt := range map[string]struct {
+		header, value, body string
+		want                int
+	}{
+		"a page":          {"Origin", "https://attacker.example.com", "", http.StatusForbidden},
+		"a page nearby":   {"Sec-Fetch-Site", "cross-site", "", http.StatusForbidden},
+		"an image":        {"User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0", "", http.StatusForbidden},
+		"an endless body": {"User-Agent", "curl/8.5.0", `"` + strings.Repeat("x", 2*mostBody), http.StatusRequestEntityTooLarge},
+	} {
+		if got := ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Halt.IsPaused() {
+			t.Errorf("%s: %d, want %d; paused %t", name, got.Code, tt.want, p.Queues[0].Halt.IsPaused())
+		}
+	}
+	hook, leave := context.WithCancel(t.Context())
+	leave() // nothing runs here that would end the drain
+	r := httptest.NewRequestWithContext(hook, http.MethodGet, "http://10.0.0.7:8085/drain", http.NoBody)
+	r.Header.Set("User-Agent", "kube-lifecycle/1.34")
+	if h.ServeHTTP(httptest.NewRecorder(), r); !p.Queues[0].Halt.IsPaused() {
+		t.Error("the kubelet's request is refused")
+	}
+}
+
+// TestHealthIsForEveryHost: probes come by address, Prometheus by a name that only the cluster knows.
+func TestHealthIsForEveryHost(t *testing.T) {
+	_, p := adminOf(t)
+	h := healthRoutes(p, prometheus.NewRegistry())
+	for _, host := range []string{"10.0.0.7:8085", "[fd00::7]:8085", "orders-rabbitonce.shop.svc:8085", ""} {
+		for _, path := range []string{"/livez", "/startupz", "/readyz", "/status", "/metrics", "/"} {
+			if got := ask(h, http.MethodGet, path, "", "Host", host, "User-Agent", "Mozilla/5.0"); got.Code != http.StatusOK {
+				t.Errorf("%s of %q: %d", path, host, got.Code)
+			}
+		}
+	}
+}
+
+// Every error has one form, whoever finds it.
+func TestAdminErrors(t *testing.T) {
+	for _, tt := range []struct {
+		method, target, body string
+		want                 int
+		words                string
+	}{
+		{"GET", "/", "", 404, "there is no / here"},
+		{"GET", "/queue", "", 404, "/queue"},
+		{"GET", "/queues/", "", 404, ""},
+		{"GET", "/queues/orders/messages/", "", 404, ""},
+		{"GET", "/queues/orders/pause", "", 405, "GET"},
+		{"GET", "/drain", "", 405, "GET"},
+		{"GET", "/quit", "", 405, "GET"},
+		{"POST", "/queues", "", 405, "POST"},
+		{"POST", "/queues/orders/messages/1", "", 405, "POST"},
+		{"PATCH", "/queues/orders/resume", "", 405, "PATCH"},
+		{"POST", "/queues/order/pause", "", 404, `"order" is none of QUEUES (orders)`},
+		{"POST", "/queues/order/resume", "", 404, "none of QUEUES"},
+		{"POST", "/queues/order/redrive", "", 404, "none of QUEUES"},
+		{"GET", "/queues/order/messages/1", "", 404, "none of QUEUES"},
+		{"POST", "/queues/orders/pause?wait=yes", "", 400, "true or false"},
+		{"POST", "/queues/orders/pause?wait", "", 400, "true or false"},
+		{"POST", "/queues/orders/pause?wait=true&wait=false", "", 400, "more than once"},
+		{"POST", "/queues/orders/pause?Wait=true", "", 400, `no option "Wait"`},
+		{"POST", "/quit?now=true", "", 400, "no option"},
+		{"POST", "/queues/orders/pause", `{"wait": true}`, 400, `unknown field "wait"`},
+		{"POST", "/queues/orders/pause", strings.Repeat(" ", 70_000), 413, "larger than 65536 bytes"},
+		{"POST", "/drain", `wait`, 400, "not the JSON"},
+		{"POST", "/quit", `{"now": true}`, 400, "unknown field"},
+		{"GET", "/queues/orders/messages/1", "", 404, "nothing is recorded"},
+		{"DELETE", "/queues/orders/messages/1", "", 404, "nothing is recorded"},
+		{"GET", "/queues/orders/messages/1?source=elsewhere", "", 400, "source"},
+		{"GET", "/queues/orders/messages/1?force=true", "", 400, "no option"},
+		{"POST", "/queues/orders/redrive?dryrun=true", "", 400, `no option "dryrun"`},
+		{"POST", "/queues/orders/redrive?dry_run=1", "", 400, "dry_run=1"},
+		{"POST", "/queues/orders/redrive?dry_run=true;limit=1", "", 400, "semicolon"},
+		{"POST", "/queues/orders/redrive?dry_run=%zz", "", 400, "cannot be read"},
+		{"POST", "/queues/orders/redrive?limit=many", "", 400, "limit=many: not a number"},
+		{"POST", "/queues/orders/redrive?rate=NaN", "", 400, "rate: NaN is out of range"},
+		{"POST", "/queues/orders/redrive?reason=bored", "", 400, `there is no reason "bored"`},
+		{"POST", "/queues/orders/redrive?from=orders", "", 400, "the queue to put letters back to"},
+		{"POST", "/queues/orders/redrive", `{"dryRun": true}`, 400, "unknown field"},
+		{"POST", "/queues/orders/redrive", `{"limit": -1}`, 400, "limit: -1 is less than 0"},
+		{"POST", "/queues/orders/redrive", `{} {"dry_run": true}`, 400, "more than one value"},
+		{"POST", "/queues/orders/redrive", `{"from": "` + strings.Repeat("x", 70_000) + `"}`, 413, "larger than 65536 bytes"},
+		{"PUT", "/log-level", `{"level": "loud"}`, 400, `"loud" is not a log level`},
+		{"PUT", "/log-level", `level=debug`, 400, "not the JSON"},
+		{"PUT", "/log-level", ``, 400, "not a log level"},
+	} {
+		t.Run(tt.method+" "+tt.target[:min(40, len(tt.target))], func(t *testing.T) {
+			h, p := adminOf(t)
+			got := ask(h, tt.method, tt.target, tt.body)
+			var answer map[string]string
+			if err := json.Unmarshal(got.Body.Bytes(), &answer); err != nil || len(answer) != 1 || answer["error"] == "" {
+				t.Errorf("the error is %q", got.Body)
+			}
+			if got.Code != tt.want || !strings.Contains(answer["error"], tt.words) {
+				t.Errorf("got %d %q, want %d %q", got.Code, answer["error"], tt.want, tt.words)
+			}
+			if kind := got.Header().Get("Content-Type"); kind != "application/json" {
+				t.Errorf("content type %q", kind)
+			}
+			if got.Code == http.StatusMethodNotAllowed && got.Header().Get("Allow") == "" {
+				t.Error("405 without Allow")
+			}
+			if p.Queues[0].Halt.IsPaused() {
+				t.Error("the queue is paused")
+			}
+		})
+	}
+}
+
+func TestAdminOddNames(t *testing.T) {
+	h, p := adminOf(t, "QUEUES="+strings.Join(oddNames, ","), "DEADLETTER_QUEUE={queue}.x")
+	for i, q := range p.Queues {
+		name := oddNames[i]
+		path := "/queues/" + url.PathEscape(name)
+		if got := ask(h, http.MethodPost, path+"/pause", ""); got.Code != http.StatusOK {
+			t.Fatalf("pause of %q: %d %s", name, got.Code, got.Body)
+		}
+		for _, other := range p.Queues {
+			if other.Halt.IsPaused() != (other == q) {
+				t.Errorf("after the pause of %q: %q paused %t", name, other.Cfg.Name, other.Halt.IsPaused())
+			}
+		}
+		if got := ask(h, http.MethodPost, path+"/resume", ""); got.Code != http.StatusOK || q.Halt.IsPaused() {
+			t.Errorf("resume of %q: %d %s", name, got.Code, got.Body)
+		}
+		for _, id := range oddNames {
+			recorded(t, p, q, id)
+			var answer RecordsAnswer
+			got := ask(h, http.MethodGet, path+"/messages/"+url.PathEscape(id), "")
+			if err := json.Unmarshal(got.Body.Bytes(), &answer); err != nil || answer.ID != id || answer.Queue != name {
+				t.Errorf("record of %q in %q: %d %s", id, name, got.Code, got.Body)
+			}
+			forgets(t, h, path+"/messages/"+url.PathEscape(id))
+		}
+	}
+}
+
+// recorded records a message as done.
+func recorded(t *testing.T, p *process.Process, q *pipeline.Queue, id string) {
+	t.Helper()
+	key := dedup.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, q.Cfg.Dedup.Candidates(id)[0])
+	if err := p.Store.Succeed(t.Context(), key, 200, dedup.FingerprintOf(nil), time.Hour); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// forgets wants that a record of a message that is done is deleted when that is asked for in so many words.
+func forgets(t *testing.T, h http.Handler, path string) {
+	t.Helper()
+	for _, step := range []struct {
+		query string
+		want  int
+		words string
+	}{
+		{"", http.StatusConflict, "add ?done=true"},
+		{"?force=true", http.StatusConflict, "add ?done=true"},
+		{"?done=true", http.StatusOK, `"forgotten": true`},
+		{"?done=true", http.StatusNotFound, "nothing to forget"},
+	} {
+		if got := ask(h, http.MethodDelete, path+step.query, ""); got.Code != step.want || !strings.Contains(got.Body.String(), step.words) {
+			t.Errorf("DELETE %s%s: %d %s", path, step.query, got.Code, got.Body)
+		}
+	}
+}
+
+func TestAdminLogLevel(t *testing.T) {
+	h, p := adminOf(t, "LOG_LEVEL=warn")
+	var out strings.Builder
+	log := slog.New(p.Cfg.LogHandler(&out)).With("queue", "orders")
+	log.Info("before")
+	for _, step := range []struct{ method, body, want string }{
+		{http.MethodGet, "", "warn"},
+		{http.MethodPut, `{"level": "DEBUG"}`, "debug"},
+		{http.MethodGet, "", "debug"},
+	} {
+		got := ask(h, step.method, "/log-level", step.body)
+		if diff := cmp.Diff("{\n  \"level\": \""+step.want+"\"\n}\n", got.Body.String()); diff != "" || got.Code != http.StatusOK {
+			t.Errorf("%s: %d (-want +got):\n%s", step.method, got.Code, diff)
+		}
+	}
+	log.Debug("after")
+	if strings.Contains(out.String(), "before") || !strings.Contains(out.String(), "after") {
+		t.Errorf("logged:\n%s", &out)
+	}
+}
+
+// A pause that waits ends with its caller, and stays.
+func TestAdminWaitEndsWithItsCaller(t *testing.T) {
+	h, p := adminOf(t)
+	ctx, leave := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer leave()
+	r := httptest.NewRequest(http.MethodPost, "/drain", nil).WithContext(ctx)
+	r.Host = "localhost"
+	h.ServeHTTP(httptest.NewRecorder(), r)
+	if !p.Queues[0].Halt.Has(status.PauseDrain) {
+		t.Error("the drain is gone with its caller")
+	}
+	if s := p.Status(); s.State != "paused" || len(s.Queues[0].Paused) != 1 || s.Queues[0].Paused[0].Why != "drain" {
+		t.Errorf("status %+v", s)
+	}
+	ask(h, http.MethodPost, "/queues/orders/pause", "")
+	if got := ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Halt.Has(status.PauseAdmin) || p.Queues[0].Halt.Has(status.PauseDrain) {
+		t.Errorf("undo: %d %s", got.Code, got.Body)
+	}
+}

@@ -1,0 +1,125 @@
+package admin
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/page"
+	"rabbitonce/proxy/process"
+)
+
+// pageOf asks a proxy of its own, that connects to nothing, for a path.
+func pageOf(t *testing.T, p *process.Process, method, path string) *http.Response {
+	t.Helper()
+	w := httptest.NewRecorder()
+	healthRoutes(p, p.Registry).ServeHTTP(w, httptest.NewRequest(method, path, nil))
+	return w.Result()
+}
+
+func bodyOf(t *testing.T, r *http.Response) string {
+	t.Helper()
+	b, err := io.ReadAll(r.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// Catches: a name or an error that reaches the browser as markup.
+func TestPageEscapes(t *testing.T) {
+	const evil = `<script>alert("1")</script>'"&`
+	env := configtest.Env()
+	for i, v := range env {
+		if strings.HasPrefix(v, "QUEUES=") {
+			env[i] = "QUEUES=<script>alert(1)</script>"
+		}
+	}
+	p, err := process.New(configtest.Load(t, env), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.StoreGate.Part.Down(errors.New(evil))
+	p.Queues[0].SessionPart.Down(broker.NewError(broker.EndChannelClosed, errors.New(evil)))
+	p.Queues[0].Letters.Down(errors.New(evil))
+	hint := evil
+	p.Queues[0].Hint.Store(&hint)
+	p.Cfg.Warnings = []string{evil}
+	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
+	if strings.Contains(text, "<script>") || strings.Contains(text, `alert("1")`) || strings.Count(text, "<script ") != 1 {
+		t.Errorf("the page holds markup from outside:\n%s", text)
+	}
+	if !strings.Contains(text, "&lt;script&gt;alert(&#34;1&#34;)&lt;/script&gt;&#39;&#34;&amp;") || !strings.Contains(text, "&lt;script&gt;alert(1)&lt;/script&gt;") {
+		t.Errorf("the page does not show what it was told:\n%s", text)
+	}
+}
+
+// TestPageIsGuarded: a browser may load the page's own files and nothing else, and nobody can send anything.
+func TestPageIsGuarded(t *testing.T) {
+	p := documentedProxy(t)
+	for path := range page.Routes(p.Snapshots) {
+		for _, method := range []string{http.MethodGet, http.MethodHead} {
+			r := pageOf(t, p, method, path)
+			if r.StatusCode != http.StatusOK {
+				t.Errorf("%s %s: %s", method, path, r.Status)
+			}
+			for name, want := range map[string]string{
+				"Content-Security-Policy": page.PagePolicy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
+			} {
+				if got := r.Header.Get(name); got != want {
+					t.Errorf("%s: %s is %q", path, name, got)
+				}
+			}
+		}
+		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
+			if r := pageOf(t, p, method, path); r.StatusCode != http.StatusMethodNotAllowed {
+				t.Errorf("%s %s: %s", method, path, r.Status)
+			}
+		}
+	}
+	for _, source := range strings.Split(page.PagePolicy, "; ") {
+		_, allowed, _ := strings.Cut(source, " ")
+		if allowed != "'none'" && allowed != "'self'" {
+			t.Errorf("the policy allows %s", source)
+		}
+	}
+}
+
+// TestPageAsksForNothingElse: what the policy would block is not in the page either.
+func TestPageAsksForNothingElse(t *testing.T) {
+	p := documentedProxy(t)
+	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
+	for _, refused := range []string{"<style", " style=", "javascript:", " onclick", " onload", "//"} {
+		if strings.Contains(text, refused) {
+			t.Errorf("the page has %q", refused)
+		}
+	}
+	for _, m := range regexp.MustCompile(`(?:src|href)="([^"]*)"`).FindAllStringSubmatch(text, -1) {
+		if m[1] == "" {
+			continue
+		}
+		if r := pageOf(t, p, http.MethodGet, "/"+m[1]); r.StatusCode != http.StatusOK {
+			t.Errorf("the page links to %s: %s", m[1], r.Status)
+		}
+	}
+	for _, file := range []string{"/page.css", "/page.js"} {
+		if content := bodyOf(t, pageOf(t, p, http.MethodGet, file)); regexp.MustCompile(`https?:|url\(|@import|innerHTML|eval\(`).MatchString(content) {
+			t.Errorf("%s asks for something else, or writes markup", file)
+		}
+	}
+}
+
+// TestPageReloadsWithoutScript, with script it does not.
+func TestPageReloadsWithoutScript(t *testing.T) {
+	text := bodyOf(t, pageOf(t, documentedProxy(t), http.MethodGet, "/"))
+	if !strings.Contains(text, `<noscript><meta http-equiv="refresh" content="10"></noscript>`) || strings.Count(text, "http-equiv") != 1 {
+		t.Error("the page does not reload, or always does")
+	}
+}

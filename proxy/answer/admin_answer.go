@@ -1,0 +1,6 @@
+package answer
+
+// Error is how every error looks.
+type Error struct {
+	Error string `json:"error"`
+}

@@ -1,0 +1,25 @@
+package backoff
+
+import (
+	"testing"
+	"time"
+)
+
+// Requests that were cut off together have about the same deadline. Among as many as are under way at once no more than a few may
+// come back within the time of a quick request.
+func TestUnknownOutcomesAreRepeatedApart(t *testing.T) {
+	const step, quick, requests = time.Second, 5 * time.Millisecond, 1000
+	together := 0
+	for range requests {
+		first, second := Spread(step), Spread(step)
+		if first < 0 || first > step {
+			t.Fatalf("%v after the deadline, want up to %v", first, step)
+		}
+		if (first - second).Abs() < quick {
+			together++
+		}
+	}
+	if together > requests/20 { // one in a hundred is expected
+		t.Errorf("%d of %d pairs came back within %v of each other", together, requests, quick)
+	}
+}

@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	configpkg "rabbitonce/proxy/config"
+)
+
+// broker dials RabbitMQ. Each queue has a connection of its own, so that whatever ends one disturbs no other queue,
+// and so has publishing, because the broker stops reading a connection that published while an alarm is on, acks
+// included.
+type Broker struct {
+	config  func() (configpkg.BrokerConfig, error) // read again at each dial: credentials may have been rotated
+	version string                                 // of the program, for the broker's list of connections
+	Declare Table                                  // how a source queue that is missing is declared; nil: it is waited for
+	Grants  grants                                 // what a user needs, for the words of errors
+	hosts   hostOrder
+	connect configpkg.DialBroker // nil: by the network
+	Frame   atomic.Int64         // bytes a frame may have on the latest connection; 0 before the first
+
+	mu   sync.Mutex
+	conn *Connection // the consumer's connection; nil or closed when there is none
+}
+
+func New(cfg *configpkg.Config) *Broker {
+	config := cfg.ReloadBroker
+	if config == nil {
+		config = func() (configpkg.BrokerConfig, error) { return cfg.BrokerConfig, nil }
+	}
+	return &Broker{config: config, connect: cfg.DialBroker, version: cfg.Version, Grants: NeededGrants(cfg)}
+}
+
+// sourceArguments declare a source queue that is missing, with RABBITMQ_DECLARE; nil without. Order needs one consumer
+// at a time.
+func SourceArguments(c *configpkg.Config, q configpkg.Queue) Table {
+	switch {
+	case !c.RabbitMQDeclare:
+		return nil
+	case q.Ordering.Enabled():
+		return Table{"x-queue-type": "quorum", "x-single-active-consumer": true}
+	}
+	return Table{"x-queue-type": "quorum"}
+}
+
+// consuming returns the consumer's connection, dialling when there is none.
+func (b *Broker) consuming(ctx context.Context) (*Connection, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.conn != nil && !b.conn.IsClosed() {
+		return b.conn, nil
+	}
+	conn, err := b.Dial(ctx, forConsuming)
+	if err != nil {
+		return nil, err
+	}
+	b.conn = conn
+	return conn, nil
+}
+
+// close ends the consumer's connection; unacknowledged deliveries go back to their queues.
+func (b *Broker) Close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.conn != nil {
+		_ = b.conn.CloseDeadline(time.Now().Add(CloseTimeout))
+	}
+}

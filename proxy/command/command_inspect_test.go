@@ -1,0 +1,66 @@
+package command
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/status"
+)
+
+func undoneText(answer admin.FailuresAnswer, now time.Time) string {
+	var out bytes.Buffer
+	answer.Queue = "orders"
+	printUndone(&out, answer, now)
+	return out.String()
+}
+
+// TestInspectCountsDeadLettersWithoutAnID: nothing names them, and they are not passed over.
+func TestInspectCountsDeadLettersWithoutAnID(t *testing.T) {
+	text := undoneText(admin.FailuresAnswer{Nameless: 3}, storyTime())
+	for _, words := range []string{"3 message(s) without an ID went to the dead letters", "rabbitonce redrive orders --dry-run", "no other message"} {
+		if !strings.Contains(text, words) {
+			t.Errorf("it does not say %q:\n%s", words, text)
+		}
+	}
+	if text = undoneText(admin.FailuresAnswer{}, storyTime()); strings.Contains(text, "without an ID") || !strings.Contains(text, "knows of no message") {
+		t.Errorf("there are none:\n%s", text)
+	}
+}
+
+// TestInspectSaysWhenNext: a try that is overdue is not told as one of the past.
+func TestInspectSaysWhenNext(t *testing.T) {
+	now := storyTime()
+	past, soon := now.Add(-8*time.Second), now.Add(9*time.Second)
+	tried := now.Add(-time.Minute)
+	text := undoneText(admin.FailuresAnswer{Messages: []status.RecentFailure{
+		{ID: "a", At: tried, Why: "fail", Next: &past}, {ID: "b", At: tried, Why: "fail", Next: &soon}, {ID: "c", At: tried, Why: "dead letter: rejected"},
+	}}, now)
+	for _, words := range []string{"  due    fail", "  in 9s  fail", "  never  dead letter"} {
+		if !strings.Contains(text, words) {
+			t.Errorf("it does not say %q:\n%s", words, text)
+		}
+	}
+}
+
+// TestInspectTellsTwoMessagesWithOneIDApart: the record is that of the first, the dead letter the other one.
+func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
+	now := storyTime()
+	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DiedOf + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
+	for _, words := range []string{"the message that came first", "different body, went to the dead letters 5s ago", "new ID"} {
+		if text := lastTryText(conflict, now); !strings.Contains(text, words) {
+			t.Errorf("it does not say %q: %s", words, text)
+		}
+	}
+	conflict.Why += status.Unpublished
+	if text := lastTryText(conflict, now); !strings.Contains(text, "different body, is on its way to the dead letters") {
+		t.Error(text)
+	}
+	if text := lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now); !strings.Contains(text, "not done: fail (status 500)") {
+		t.Error(text)
+	}
+}

@@ -1,0 +1,179 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
+
+	"rabbitonce/dedup"
+)
+
+// Traces says where spans go, by the standard variables of OpenTelemetry
+// (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). Where two name the same thing, the one with TRACES wins.
+// Without an endpoint there are no traces. The containers of a pod often share these variables, so a value that is not for
+// this program turns its traces off with a warning, and stops nothing.
+type Traces struct {
+	// Disabled turns traces off, whatever else is set.
+	Disabled bool `env:"OTEL_SDK_DISABLED, default=false"`
+	// Exporter is otlp or none; empty is otlp.
+	Exporter string `env:"OTEL_TRACES_EXPORTER"`
+	// Endpoint is the base of the receiver's URL, which gets /v1/traces appended.
+	Endpoint string `env:"OTEL_EXPORTER_OTLP_ENDPOINT"`
+	// TracesEndpoint is the whole URL.
+	TracesEndpoint string `env:"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"`
+	// Protocol is http/protobuf.
+	Protocol       string `env:"OTEL_EXPORTER_OTLP_PROTOCOL"`
+	TracesProtocol string `env:"OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"`
+	// Headers go with each export: name=value, comma-separated, values percent-encoded. They may hold a key: never print them.
+	Headers       dedup.Secret `env:"OTEL_EXPORTER_OTLP_HEADERS"`
+	TracesHeaders dedup.Secret `env:"OTEL_EXPORTER_OTLP_TRACES_HEADERS"`
+	// Timeout bounds one try to export, in milliseconds. 0 is 10000.
+	Timeout       int `env:"OTEL_EXPORTER_OTLP_TIMEOUT, default=0"`
+	TracesTimeout int `env:"OTEL_EXPORTER_OTLP_TRACES_TIMEOUT, default=0"`
+	// Compression is none or gzip.
+	Compression       string `env:"OTEL_EXPORTER_OTLP_COMPRESSION"`
+	TracesCompression string `env:"OTEL_EXPORTER_OTLP_TRACES_COMPRESSION"`
+	// Certificate is a file of authorities (PEM) that the receiver's certificate is checked against. Empty: the system's.
+	Certificate       string `env:"OTEL_EXPORTER_OTLP_CERTIFICATE"`
+	TracesCertificate string `env:"OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE"`
+	// ServiceName names this program in traces. Empty: the attribute service.name, else rabbitonce.
+	ServiceName string `env:"OTEL_SERVICE_NAME"`
+	// ResourceAttributes are of all spans: name=value, comma-separated, values percent-encoded.
+	ResourceAttributes string `env:"OTEL_RESOURCE_ATTRIBUTES"`
+	// Sampler is one of always_on, always_off, traceidratio and the same with parentbased_ before it.
+	Sampler string `env:"OTEL_TRACES_SAMPLER, default=parentbased_always_on"`
+	// SamplerArg is the share of traces for traceidratio, 0 to 1.
+	SamplerArg string `env:"OTEL_TRACES_SAMPLER_ARG"`
+}
+
+// traceSettings are a TracesConfig that can be used.
+type TraceSettings struct {
+	Endpoint   string
+	Headers    []attribute.KeyValue
+	Timeout    time.Duration
+	Gzip       bool
+	CaFile     string
+	Attributes []attribute.KeyValue
+	Sampler    sdk.Sampler
+}
+
+// settings returns nil when traces are off; an error says what has turned them off.
+func (c *Traces) Settings() (*TraceSettings, error) {
+	if c.Disabled || c.Exporter == "none" || c.Endpoint == "" && c.TracesEndpoint == "" {
+		return nil, nil
+	}
+	if c.Exporter != "" && c.Exporter != "otlp" {
+		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER: %q is not supported: only otlp", c.Exporter)
+	}
+	if name, protocol := oneOf("PROTOCOL", c.Protocol, c.TracesProtocol); protocol != "" && protocol != "http/protobuf" {
+		return nil, fmt.Errorf("%s: %q is not supported: only http/protobuf, which receivers take on port 4318", name, protocol)
+	}
+	s := &TraceSettings{Timeout: 10 * time.Second}
+	var err error
+	if s.Endpoint, err = c.url(); err != nil {
+		return nil, err
+	}
+	name, headers := oneOf("HEADERS", c.Headers, c.TracesHeaders)
+	if s.Headers, err = keyValues(headers.Reveal()); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if _, ms := oneOf("TIMEOUT", c.Timeout, c.TracesTimeout); ms > 0 {
+		s.Timeout = time.Duration(ms) * time.Millisecond
+	}
+	name, compression := oneOf("COMPRESSION", c.Compression, c.TracesCompression)
+	if s.Gzip = compression == "gzip"; !s.Gzip && compression != "" && compression != "none" {
+		return nil, fmt.Errorf("%s: %q is neither none nor gzip", name, compression)
+	}
+	_, s.CaFile = oneOf("CERTIFICATE", c.Certificate, c.TracesCertificate)
+	attributes, err := keyValues(c.ResourceAttributes)
+	if err != nil {
+		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+	}
+	s.Attributes = append([]attribute.KeyValue{attribute.String("service.name", "rabbitonce")}, attributes...) // the last one counts
+	if c.ServiceName != "" {
+		s.Attributes = append(s.Attributes, attribute.String("service.name", c.ServiceName))
+	}
+	if s.Sampler, err = c.sampler(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// warnings says why there are no traces although there is an endpoint.
+func (c *Traces) warnings() []string {
+	if _, err := c.Settings(); err != nil {
+		return []string{err.Error() + "; there are no traces"}
+	}
+	return nil
+}
+
+// oneOf chooses between a setting for everything and one for traces, and names the variable.
+func oneOf[T comparable](what string, general, traces T) (name string, value T) {
+	var zero T
+	if traces != zero {
+		return "OTEL_EXPORTER_OTLP_TRACES_" + what, traces
+	}
+	return "OTEL_EXPORTER_OTLP_" + what, general
+}
+
+func (c *Traces) url() (string, error) {
+	name, text := oneOf("ENDPOINT", c.Endpoint, c.TracesEndpoint)
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return "", fmt.Errorf("%s: is not a URL like http://127.0.0.1:4318", name)
+	}
+	if c.TracesEndpoint == "" {
+		u.Path = path.Join("/", u.Path, "v1/traces")
+	}
+	return u.String(), nil
+}
+
+// keyValues reads name=value,name=value, as W3C Baggage has it. The error does not show the text, which may hold a key.
+func keyValues(text string) ([]attribute.KeyValue, error) {
+	var all []attribute.KeyValue
+	for member := range strings.SplitSeq(text, ",") {
+		name, value, found := strings.Cut(member, "=")
+		if name = strings.TrimSpace(name); name == "" && !found && strings.TrimSpace(member) == "" {
+			continue
+		}
+		decoded, err := url.PathUnescape(strings.TrimSpace(value))
+		if !found || name == "" || err != nil {
+			return nil, errors.New("is not a list of name=value, comma-separated, with percent-encoded values")
+		}
+		all = append(all, attribute.String(name, decoded))
+	}
+	return all, nil
+}
+
+func (c *Traces) sampler() (sdk.Sampler, error) {
+	name, byParent := strings.CutPrefix(c.Sampler, "parentbased_")
+	var s sdk.Sampler
+	switch name {
+	case "always_on":
+		s = sdk.AlwaysSample()
+	case "always_off":
+		s = sdk.NeverSample()
+	case "traceidratio":
+		share, err := 1.0, error(nil)
+		if c.SamplerArg != "" {
+			share, err = strconv.ParseFloat(c.SamplerArg, 64)
+		}
+		if err != nil || !(share >= 0 && share <= 1) {
+			return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", c.SamplerArg)
+		}
+		s = sdk.TraceIDRatioBased(share)
+	default:
+		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, or one of these with parentbased_ before it", c.Sampler)
+	}
+	if byParent {
+		s = sdk.ParentBased(s)
+	}
+	return s, nil
+}

@@ -1,0 +1,371 @@
+package flow
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+)
+
+// free is how many slots could be had at once.
+func free(th *Throttle) int {
+	th.Mu.Lock()
+	defer th.Mu.Unlock()
+	limit, _ := th.LimitLocked()
+	return max(limit-th.Taken, 0)
+}
+
+func TestThrottleRamp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(10, 0)
+		defer th.Stop()
+		time.Sleep(time.Minute) // it begins with the first who asks
+		for _, want := range []int{1, 2, 4, 8, 10, 10} {
+			if got := free(th); got != want {
+				t.Errorf("%d slots, want %d", got, want)
+			}
+			time.Sleep(rampStep)
+		}
+		th.Restart()
+		time.Sleep(time.Minute)
+		if got := free(th); got != 1 {
+			t.Errorf("after the service was away: %d slots, want 1", got)
+		}
+		var taken atomic.Int32 // those who wait get theirs as the ramp goes on
+		for range 10 {
+			go func() { _ = th.Take(t.Context(), time.Now()); taken.Add(1) }()
+		}
+		for _, want := range []int32{1, 2, 4, 8, 10} {
+			synctest.Wait()
+			if got := taken.Load(); got != want {
+				t.Errorf("%d have a slot, want %d", got, want)
+			}
+			time.Sleep(rampStep)
+		}
+	})
+}
+
+// Each message that ends done makes room for three more: a service that is quick gets all there are at once.
+func TestThrottleRampOfAQuickService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(10, 0)
+		defer th.Stop()
+		for successes, want := range []int{1, 4, 7, 10, 10} {
+			if got := free(th); got != want {
+				t.Errorf("%d slots after %d successes, want %d", got, successes, want)
+			}
+			th.Succeeded()
+		}
+		th.Restart()
+		if got := free(th); got != 1 {
+			t.Errorf("after the service was away: %d slots, want 1", got)
+		}
+		var taken atomic.Int32 // those who wait get theirs with a success of somebody else
+		for range 5 {
+			go func() { _ = th.Take(t.Context(), time.Now()); taken.Add(1) }()
+		}
+		synctest.Wait()
+		th.Succeeded()
+		synctest.Wait()
+		if got := taken.Load(); got != 4 {
+			t.Errorf("%d have a slot after one success, want 4", got)
+		}
+		time.Sleep(2 * rampStep)
+	})
+}
+
+// A person who has repaired what was wrong need not wait for the end of the pause; where it was not, the next one is longer.
+func TestThrottleHurries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(4, 1)
+		defer th.Stop()
+		if th.Hurry() {
+			t.Error("there is no brake")
+		}
+		th.Failed(Failure{Outcome: forward.Fail, Status: 404})
+		granted := make(chan error)
+		go func() { granted <- th.Take(t.Context(), time.Now()) }()
+		synctest.Wait()
+		if got := free(th); got != 0 {
+			t.Errorf("%d slots in the pause", got)
+		}
+		began := time.Now()
+		if !th.Hurry() || <-granted != nil || time.Since(began) > 0 {
+			t.Errorf("it waited for %v", time.Since(began))
+		}
+		if free(th) != 0 || th.Hurry() {
+			t.Error("more than one is tried")
+		}
+		th.Failed(Failure{Outcome: forward.Fail, Status: 404})
+		th.Give()
+		if brake, _ := th.State(); brake == nil || time.Until(brake.Until) <= BrakeFirst {
+			t.Errorf("after another failure: %+v", brake)
+		}
+	})
+}
+
+// Before the first success no more than a few can fail at once.
+func TestThrottleUnproven(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(64, 20)
+		defer th.Stop()
+		_ = free(th)
+		time.Sleep(time.Minute)
+		if got := free(th); got != unprovenMost {
+			t.Errorf("%d slots before the first success", got)
+		}
+		th.Succeeded()
+		if got := free(th); got != 64 {
+			t.Errorf("%d slots after it", got)
+		}
+		if got := free(NewThrottle(2, 20)); got != 1 {
+			t.Errorf("%d slots", got)
+		}
+	})
+}
+
+func TestThrottleBrake(t *testing.T) {
+	bad, missing := Failure{Outcome: forward.Fail, Status: 404}, Failure{Reason: dedup.ReasonMissingID}
+	cases := map[string]struct {
+		after, successes, failures int
+		brakes                     bool
+		last                       Failure
+	}{
+		"off":                     {0, 0, 1000, false, bad},
+		"third before a success":  {20, 0, 3, true, bad},
+		"second before a success": {20, 0, 2, false, bad},
+		"after a success":         {20, 1, 19, false, bad},
+		"twentieth":               {20, 1, 20, true, bad},
+		"first of one":            {1, 1, 1, true, bad},
+		"third without ID":        {20, 1, 3, true, missing},
+		"second without ID":       {20, 1, 2, false, missing},
+		"without ID, off":         {0, 1, 3, false, missing},
+		"second of two":           {2, 0, 2, true, bad},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			th := NewThrottle(8, c.after)
+			defer th.Stop()
+			for range c.successes {
+				th.Succeeded()
+			}
+			began := 0
+			for range c.failures {
+				if th.Failed(c.last) {
+					began++
+				}
+			}
+			brake, streak := th.State()
+			if (brake != nil) != c.brakes || (began == 1) != c.brakes || streak != c.failures {
+				t.Errorf("brake %v, begun %d times, streak %d", brake, began, streak)
+			}
+			if c.brakes && brake.Last != c.last {
+				t.Errorf("remembers %v", brake.Last)
+			}
+		})
+	}
+}
+
+// failing is a kind of message that never ends done.
+type failing struct {
+	Failure
+	attempts int  // until it is a dead letter
+	proven   bool // a message ended done before
+	inTurn   bool // they wait for each other, as messages of one ID do
+}
+
+// replicaOf works at such messages with the prefetch always full, until ctx ends, and counts.
+func replicaOf(ctx context.Context, kind failing, slots int, took time.Duration, requests, letters *atomic.Int32) {
+	th := NewThrottle(slots, 20)
+	defer th.Stop()
+	if kind.proven {
+		_ = th.Take(ctx, time.Now())
+		time.Sleep(took)
+		th.Succeeded()
+		th.Give()
+	}
+	turns := make(chan struct{}, 4*slots)
+	if kind.inTurn {
+		turns = make(chan struct{}, 1)
+	}
+	once := func() error {
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		if err := th.Take(ctx, time.Now()); err != nil {
+			return err
+		}
+		defer th.Give()
+		s := kind.Failure
+		s.Began = time.Now()
+		time.Sleep(took)
+		th.Failed(s)
+		requests.Add(1)
+		return nil
+	}
+	var messages sync.WaitGroup
+	for range 4 * slots {
+		messages.Go(func() {
+			for attempt := 1; once() == nil; attempt++ {
+				if attempt%kind.attempts == 0 {
+					letters.Add(1)
+				}
+			}
+		})
+	}
+	messages.Wait()
+}
+
+// A queue whose messages all fail, of whatever kind, loses fewer than ten of them in ten minutes at each replica: with
+// few slots and many, a quick service and a slow one.
+func TestThrottleKeepsAQueue(t *testing.T) {
+	for name, kind := range map[string]failing{
+		"wrong path": {Failure: Failure{Outcome: forward.Fail, Status: 404}, attempts: 6},
+		"rejected":   {Failure: Failure{Outcome: forward.Reject, Status: 400}, attempts: 1},
+		"no answer":  {Failure: Failure{Outcome: forward.Unknown}, attempts: 1}, // with FORWARD_ON_UNKNOWN=deadletter
+		"missing ID": {Failure: Failure{Reason: dedup.ReasonMissingID}, attempts: 1},
+		"conflict":   {Failure: Failure{Reason: dedup.ReasonConflict}, attempts: 1, proven: true, inTurn: true},
+	} {
+		for _, slots := range []int{4, 100} {
+			for _, took := range []time.Duration{time.Millisecond, 2 * time.Second} {
+				t.Run(fmt.Sprintf("%s, %d slots, %s", name, slots, took), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+						defer cancel()
+						var requests, letters [3]atomic.Int32 // of each replica
+						var replicas sync.WaitGroup
+						for i := range requests {
+							replicas.Go(func() { replicaOf(ctx, kind, slots, took, &requests[i], &letters[i]) })
+						}
+						replicas.Wait()
+						for i := range requests {
+							// It goes on trying, too.
+							if r, l := requests[i].Load(), letters[i].Load(); l >= 10 || r < brakeEarly+3 || r >= 10 {
+								t.Errorf("replica %d: %d dead letters of %d attempts in ten minutes", i+1, l, r)
+							}
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+// One at a time, pauses that grow to five minutes, and all at once free again after one success.
+func TestThrottleBrakePauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(8, 20)
+		defer th.Stop()
+		for range brakeEarly {
+			th.Failed(Failure{Outcome: forward.Fail, Status: 500})
+		}
+		began, tried := time.Now(), 0
+		for time.Since(began) < 10*time.Minute {
+			if err := th.Take(t.Context(), time.Now()); err != nil {
+				t.Fatal(err)
+			}
+			if n := free(th); n != 0 {
+				t.Fatalf("%d more slots while it brakes", n)
+			}
+			th.Failed(Failure{Outcome: forward.Fail, Status: 500})
+			th.Give()
+			tried++
+		}
+		if tried < 4 || brakeEarly+tried > 9 {
+			t.Errorf("%d tries in ten minutes", tried)
+		}
+		_ = th.Take(t.Context(), time.Now())
+		if !th.Succeeded() {
+			t.Error("a success does not release the brake")
+		}
+		th.Give()
+		if n := free(th); n != 1 {
+			t.Errorf("%d slots after the brake, want the ramp to begin", n)
+		}
+		time.Sleep(time.Second)
+		if n := free(th); n != 8 {
+			t.Errorf("%d slots a second later", n)
+		}
+	})
+}
+
+// A slot that is given while its taker gives up is not lost.
+func TestThrottleLosesNoSlot(t *testing.T) {
+	th := NewThrottle(3, 0)
+	defer th.Stop()
+	th.Began = th.Began.Add(-time.Minute)
+	var all sync.WaitGroup
+	for range 200 {
+		all.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			if th.Take(ctx, time.Now()) == nil {
+				th.Give()
+			}
+		})
+	}
+	all.Wait()
+	if th.Taken != 0 || th.waiting.Len() != 0 || free(th) != 3 {
+		t.Errorf("%d taken, %d waiting", th.Taken, th.waiting.Len())
+	}
+}
+
+// Who waits longest comes first.
+func TestThrottleIsFair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := NewThrottle(1, 0)
+		_ = th.Take(t.Context(), time.Now())
+		order := make(chan int, 3)
+		for i := range 3 {
+			go func() { _ = th.Take(t.Context(), time.Now()); order <- i; th.Give() }()
+			synctest.Wait()
+		}
+		th.Give()
+		for want := range 3 {
+			if got := <-order; got != want {
+				t.Errorf("%d came instead of %d", got, want)
+			}
+		}
+	})
+}
+
+// What a person reads where the reason belongs is never "unknown" alone.
+func TestSetbackText(t *testing.T) {
+	for want, s := range map[string]Failure{
+		"fail (status 500)":         {Outcome: forward.Fail, Status: 500},
+		"unknown (status 502)":      {Outcome: forward.Unknown, Status: 502},
+		"unknown (no whole answer)": {Outcome: forward.Unknown},
+		"conflict":                  {Reason: dedup.ReasonConflict},
+	} {
+		if got := s.String(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestSetbackAdvice(t *testing.T) {
+	for want, s := range map[string]Failure{
+		"DEDUP_ID_FROM":                      {Reason: dedup.ReasonMissingID},
+		"not unique":                         {Reason: dedup.ReasonConflict},
+		"check FORWARD_URL":                  {Outcome: forward.Fail, Status: 404},
+		"FORWARD_STATUS_DONE=200-299,409":    {Outcome: forward.Defer, Status: 409},
+		"FORWARD_HEADERS":                    {Outcome: forward.Fail, Status: 401},
+		"FORWARD_TIMEOUT":                    {Outcome: forward.Unknown},
+		"FORWARD_BODY":                       {Outcome: forward.Reject, Status: 400},
+		"look at its log":                    {Outcome: forward.Fail, Status: 500},
+		"where it redirects to":              {Outcome: forward.Fail, Status: 302},
+		"FORWARD_RATE":                       {Outcome: forward.Defer, Status: 503},
+		"FORWARD_CONTENT_TYPE":               {Outcome: forward.Reject, Status: 415},
+		"a proxy before the service gets no": {Outcome: forward.Unknown, Status: 502},
+	} {
+		if got := s.Advice(); !strings.Contains(got, want) {
+			t.Errorf("%v: %q does not say %q", s, got, want)
+		}
+	}
+}

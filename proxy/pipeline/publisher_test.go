@@ -1,0 +1,7 @@
+package pipeline
+
+import (
+	"errors"
+)
+
+var errLinkLost = errors.New("connection lost")

@@ -1,0 +1,55 @@
+package process
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/status"
+)
+
+// TestPageShowsFigures of queues with traffic, and those of the whole.
+func TestPageShowsFigures(t *testing.T) {
+	busy, quiet := allWell(), allWell()
+	busy.InFlight, busy.Waiting = 4, 12
+	busy.Counts = map[string]uint64{"done": 1234567, "duplicates": 12, "unknown": 1, "dead_letters": 3}
+	busy.Reasons = map[string]uint64{"rejected": 2, "unknown-outcome": 1, "missing-id": 0}
+	busy.Recent.Rates[status.TallyDone], busy.Recent.Bars[status.TallyDone][status.HistoryBars-1], busy.Recent.Known = 12.34, 20, 30
+	quiet.Name = strings.Repeat("long-", 50)
+	v := viewOf(busy, quiet)
+	if v.Headline != "All 2 queues are consumed" || v.Sub != "12.3/s done in the last minute." {
+		t.Errorf("%q, %q", v.Headline, v.Sub)
+	}
+	text := v.Write()
+	for _, want := range []string{"1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome", "ask the service first", quiet.Name, "<b>12</b> waiting", "All queues together"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the page does not show %q", want)
+		}
+	}
+	if strings.Contains(text, "missing-id") {
+		t.Error("the page shows a reason that nothing was dead-lettered for")
+	}
+}
+
+// TestPageOfFiftyQueuesIsSmall enough to be read again every few seconds.
+func TestPageOfFiftyQueuesIsSmall(t *testing.T) {
+	queues := make([]status.Snapshot, 50)
+	for i := range queues {
+		q := allWell()
+		q.Name, q.Counts, q.Recent.Known = fmt.Sprintf("tenant-%02d.orders", i), map[string]uint64{}, status.HistoryBars
+		for _, tally := range status.Tallies() {
+			q.Counts[tally.String()] = 1000000
+			for bar := range status.HistoryBars {
+				q.Recent.Bars[tally][bar] = float64(bar%7 + 1)
+			}
+		}
+		queues[i] = q
+	}
+	began := time.Now()
+	if size := len(viewOf(queues...).Write()); size > 700<<10 {
+		t.Errorf("the page has %d bytes", size)
+	} else {
+		t.Logf("%d bytes in %v", size, time.Since(began))
+	}
+}

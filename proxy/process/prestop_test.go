@@ -1,0 +1,122 @@
+package process
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/status"
+)
+
+// preStopBench is two queues, of which one's service can be taken away.
+type preStopBench struct {
+	*preStop
+	away atomic.Bool
+}
+
+func newPreStopBench(t *testing.T) *preStopBench {
+	b := &preStopBench{}
+	first := testGate(func(context.Context) error {
+		if b.away.Load() {
+			return errAway
+		}
+		return nil
+	})
+	second := testGate(func(context.Context) error { return nil })
+	var queues []*pipeline.Queue
+	for _, g := range []*flow.Gate{first, second} {
+		queues = append(queues, &pipeline.Queue{Halt: flow.NewPause(), ServiceGate: g, Log: slog.New(slog.DiscardHandler)})
+	}
+	b.preStop = newPreStop(queues)
+	ctx, stop := context.WithCancel(t.Context())
+	done := make(chan struct{}, 3)
+	for _, run := range []func(context.Context){first.Run, second.Run, b.run} {
+		go func() { run(ctx); done <- struct{}{} }()
+	}
+	t.Cleanup(func() {
+		stop()
+		for range cap(done) {
+			<-done
+		}
+	})
+	time.Sleep(time.Second)
+	synctest.Wait()
+	return b
+}
+
+func (b *preStopBench) halted() int {
+	synctest.Wait()
+	n := 0
+	for _, q := range b.queues {
+		if q.Halt.Has(status.PausePreStop) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestPreStopEndsAfterAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newPreStopBench(t)
+		b.begin()
+		time.Sleep(10 * time.Minute) // without an answer
+		if b.halted() != 2 {
+			t.Error("consumed before the answer")
+		}
+		b.end()
+		time.Sleep(4 * time.Minute)
+		b.begin()
+		b.end() // asked again
+		time.Sleep(4 * time.Minute)
+		if b.halted() != 2 {
+			t.Error("consumed 4 minutes after the second answer")
+		}
+		time.Sleep(2 * time.Minute)
+		if b.halted() != 0 {
+			t.Error("not consumed 6 minutes after the second answer")
+		}
+		b.begin()
+		b.end()
+		if b.halted() != 2 {
+			t.Error("a second time does nothing")
+		}
+	})
+}
+
+func TestPreStopEndsWithTheRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newPreStopBench(t)
+		b.begin()
+		b.end()
+		time.Sleep(10 * time.Second)
+		b.away.Store(true)
+		time.Sleep(20 * time.Second)
+		if b.halted() != 2 {
+			t.Error("consumed while the service is away")
+		}
+		b.away.Store(false)
+		time.Sleep(5 * time.Second)
+		if b.halted() != 0 {
+			t.Error("not consumed although the service is back")
+		}
+	})
+}
+
+// A service that stays away is waited for by its gate.
+func TestPreStopOfAServiceThatStaysAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newPreStopBench(t)
+		b.begin()
+		b.end()
+		b.away.Store(true)
+		time.Sleep(6 * time.Minute)
+		if b.halted() != 0 || b.queues[0].ServiceGate.IsOpen() {
+			t.Errorf("%d halted, gate open %t", b.halted(), b.queues[0].ServiceGate.IsOpen())
+		}
+	})
+}
