@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/doctest"
+
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	dto "github.com/prometheus/client_model/go"
 	"gopkg.in/yaml.v3"
@@ -23,7 +25,7 @@ type alertRule struct {
 func alertRules(t *testing.T) []alertRule {
 	t.Helper()
 	var file struct{ Groups []struct{ Rules []alertRule } }
-	if err := yaml.Unmarshal([]byte(readPage(t, "docs/alerts/rabbitonce.rules.yaml")), &file); err != nil || len(file.Groups) != 1 {
+	if err := yaml.Unmarshal([]byte(doctest.Read(t, "docs/alerts/rabbitonce.rules.yaml")), &file); err != nil || len(file.Groups) != 1 {
 		t.Fatal(err, len(file.Groups))
 	}
 	return file.Groups[0].Rules
@@ -31,7 +33,7 @@ func alertRules(t *testing.T) []alertRule {
 
 // Every alert has a runbook, which its annotation and the list of runbooks lead to, and every runbook an alert.
 func TestEveryAlertHasARunbook(t *testing.T) {
-	list := readPage(t, "docs/runbooks/README.md")
+	list := doctest.Read(t, "docs/runbooks/README.md")
 	var names []string
 	for _, r := range alertRules(t) {
 		names = append(names, r.Alert)
@@ -45,7 +47,7 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 		if !strings.Contains(list, "| ["+r.Alert+"]("+r.Alert+".md) | "+severity+" |") {
 			t.Errorf("docs/runbooks/README.md does not list %s as %s", r.Alert, severity)
 		}
-		page := readPage(t, "docs/runbooks/"+r.Alert+".md")
+		page := doctest.Read(t, "docs/runbooks/"+r.Alert+".md")
 		for _, part := range []string{"# " + r.Alert + "\n", "**What it means.** ", "**Can it wait?** ", "\n## Look\n", "\n## Do\n", "\n## Never\n"} {
 			if !strings.Contains(page, part) {
 				t.Errorf("the runbook of %s has no %q", r.Alert, part)
@@ -70,7 +72,7 @@ func TestEveryAlertIsTried(t *testing.T) {
 			} `yaml:"alert_rule_test"`
 		}
 	}
-	if err := yaml.Unmarshal([]byte(readPage(t, "docs/alerts/rabbitonce.rules.test.yaml")), &file); err != nil {
+	if err := yaml.Unmarshal([]byte(doctest.Read(t, "docs/alerts/rabbitonce.rules.test.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
 	fires, silent := map[string]bool{}, map[string]bool{}

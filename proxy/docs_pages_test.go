@@ -2,11 +2,12 @@ package proxy
 
 import (
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 // pages are README.md and every page under docs, by their paths from the root.
@@ -25,35 +26,12 @@ func pages(t *testing.T) []string {
 	return all
 }
 
-// readPage reads a file by its path from the root.
-func readPage(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(filepath.Join("..", path))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
-
-// pageSection is what stands between a heading and the next one of any level.
-func pageSection(t *testing.T, page, heading string) string {
-	t.Helper()
-	_, rest, found := strings.Cut(readPage(t, page), "\n"+heading+"\n")
-	if !found {
-		t.Fatalf("%s has no heading %q", page, heading)
-	}
-	if end := regexp.MustCompile(`(?m)^#+ `).FindStringIndex(rest); end != nil {
-		rest = rest[:end[0]]
-	}
-	return rest
-}
-
 // pageRows are the cells of the tables under a heading, of the whole page when it is "".
 func pageRows(t *testing.T, page, heading string) [][]string {
 	t.Helper()
-	text := readPage(t, page)
+	text := doctest.Read(t, page)
 	if heading != "" {
-		text = pageSection(t, page, heading)
+		text = doctest.Section(t, page, heading)
 	}
 	var rows [][]string
 	for line := range strings.Lines(text) {

@@ -18,6 +18,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/command"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/republish"
@@ -53,7 +54,7 @@ func TestPagesListClosedSets(t *testing.T) {
 // TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
 	for _, c := range command.Commands() {
-		section := pageSection(t, "docs/commands.md", "## "+c.Name)
+		section := doctest.Section(t, "docs/commands.md", "## "+c.Name)
 		if own, err := os.ReadFile("../docs/" + c.Name + ".md"); err == nil {
 			section += string(own)
 		}
@@ -159,9 +160,9 @@ func TestOperationsPageQuotesLogLines(t *testing.T) {
 func productSource(t *testing.T) string {
 	t.Helper()
 	var text strings.Builder
-	for file := range productImports(t) {
+	for file := range productFiles(t) {
 		if strings.HasPrefix(file, "proxy/") {
-			text.WriteString(readPage(t, file))
+			text.WriteString(doctest.Read(t, file))
 		}
 	}
 	return text.String()
@@ -175,7 +176,7 @@ func TestPagesSetWhatThereIs(t *testing.T) {
 	least := []string{"RABBITMQ_URL=amqp://localhost/", "REDIS_URL=redis://localhost/", "QUEUES=orders", "FORWARD_URL=http://localhost/"}
 	shown := 0
 	for _, page := range pages(t) {
-		for _, m := range namedVariable.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range namedVariable.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			setting, _, _ := strings.Cut(m[1], " #")
 			name, value, _ := strings.Cut(strings.TrimSpace(setting), "=")
 			if strings.HasPrefix(name, "RABBITONCE_TEST_") || strings.HasPrefix(name, "RABBITONCE_BENCH_") || strings.Contains(value, "...") || value == "n" {
@@ -212,7 +213,7 @@ func TestPagesNameVariablesThatExist(t *testing.T) {
 		known[v.name] = true
 	}
 	for _, page := range pages(t) {
-		for _, m := range named.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range named.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			if !known[m[1]] && !known[strings.TrimSuffix(m[1], "_FILE")] {
 				t.Errorf("%s speaks of %s, which is no variable", page, m[1])
 			}
@@ -227,7 +228,7 @@ func TestPagesOfDecisionsAreWhole(t *testing.T) {
 		t.Fatalf("%d records, %v", len(records), err)
 	}
 	for _, record := range records {
-		text := readPage(t, strings.TrimPrefix(record, "../"))
+		text := doctest.Read(t, strings.TrimPrefix(record, "../"))
 		for _, part := range []string{"# " + filepath.Base(record)[:4] + ": ", "**Decision", "**What it costs"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s has no %q", record, part)
@@ -238,7 +239,7 @@ func TestPagesOfDecisionsAreWhole(t *testing.T) {
 
 // TestArchitectureNamesFilesThatExist, in its picture too, where no link says so.
 func TestArchitectureNamesFilesThatExist(t *testing.T) {
-	names := regexp.MustCompile(`[a-z0-9_/*]+\.(?:go|lua)\b`).FindAllString(readPage(t, "docs/architecture.md"), -1)
+	names := regexp.MustCompile(`[a-z0-9_/*]+\.(?:go|lua)\b`).FindAllString(doctest.Read(t, "docs/architecture.md"), -1)
 	if len(names) < 20 {
 		t.Errorf("only %d files are named", len(names))
 	}
@@ -268,7 +269,7 @@ var pageLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 func TestLinksLeadSomewhere(t *testing.T) {
 	followed := 0
 	for _, page := range pages(t) {
-		for _, link := range pageLink.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			file, anchor, _ := strings.Cut(link[1], "#")
 			if strings.Contains(link[1], "://") {
 				continue
@@ -282,7 +283,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 				t.Errorf("%s links to %s, which does not exist", page, link[1])
 				continue
 			}
-			if anchor != "" && !slices.Contains(anchors(readPage(t, target)), anchor) {
+			if anchor != "" && !slices.Contains(anchors(doctest.Read(t, target)), anchor) {
 				t.Errorf("%s links to %s, but %s has no such heading", page, link[1], target)
 			}
 		}
@@ -296,7 +297,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 func TestPicturesAreThere(t *testing.T) {
 	picture := regexp.MustCompile(`(?:src|srcset)="([^":]+)"`)
 	for _, page := range pages(t) {
-		for _, m := range picture.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, m := range picture.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			info, err := os.Stat(filepath.Join("..", filepath.Dir(page), m[1]))
 			if err != nil {
 				t.Errorf("%s shows %s, which does not exist", page, m[1])
@@ -311,7 +312,7 @@ func TestPicturesAreThere(t *testing.T) {
 func TestMapNamesEveryPage(t *testing.T) {
 	var linked []string
 	for _, page := range []string{"docs/README.md", "docs/runbooks/README.md"} {
-		for _, link := range pageLink.FindAllStringSubmatch(readPage(t, page), -1) {
+		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			linked = append(linked, filepath.Join(filepath.Dir(page), link[1]))
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 var writeReference = flag.Bool("reference.write", false, "write docs/configuration.md instead of comparing it (make reference)")
@@ -22,7 +23,7 @@ var writeReference = flag.Bool("reference.write", false, "write docs/configurati
 // own. The words are the page's; those of a new variable begin as the comment of its field.
 func TestConfigurationPageIsGenerated(t *testing.T) {
 	const page = "docs/configuration.md"
-	before := readPage(t, page)
+	before := doctest.Read(t, page)
 	after := configurationPage(before, allVariables(), fieldComments(t))
 	if *writeReference {
 		if err := os.WriteFile(filepath.Join("..", page), []byte(after), 0o644); err != nil {

@@ -19,6 +19,7 @@ import (
 	"rabbitonce/dedup"
 	answerpkg "rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
 )
@@ -46,7 +47,7 @@ type operation struct {
 func readOpenAPI(t *testing.T) openAPI {
 	t.Helper()
 	var page openAPI
-	if err := yaml.Unmarshal([]byte(readPage(t, "docs/admin-api.yaml")), &page); err != nil {
+	if err := yaml.Unmarshal([]byte(doctest.Read(t, "docs/admin-api.yaml")), &page); err != nil {
 		t.Fatal(err)
 	}
 	return page

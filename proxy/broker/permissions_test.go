@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 func loaded(t *testing.T, settings ...string) *config.Config {
@@ -55,7 +56,7 @@ func TestPermissionsCommand(t *testing.T) {
 // TestConfigurationPageShowsThePermissions: the line there is the one that is said.
 func TestConfigurationPageShowsThePermissions(t *testing.T) {
 	want := NeededGrants(loaded(t)).Command("shop", "orders-sidecar")
-	page := strings.ReplaceAll(pageSection(t, "docs/configuration.md", "### Permissions on the broker"), "\\\n  ", "")
+	page := strings.ReplaceAll(doctest.Section(t, "docs/configuration.md", "### Permissions on the broker"), "\\\n  ", "")
 	if !strings.Contains(page, want) {
 		t.Errorf("the page does not show\n%s", want)
 	}

@@ -1,0 +1,42 @@
+// Package doctest reads the manual, for tests that compare it with the code.
+package doctest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Read returns a file of the repository by its path from the root.
+func Read(t testing.TB, path string) string {
+	t.Helper()
+	root, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ; root != filepath.Dir(root); root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			break
+		}
+	}
+	text, err := os.ReadFile(filepath.Join(root, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// Section returns the text between a heading and the next one of any level.
+func Section(t testing.TB, page, heading string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(Read(t, page), "\n"+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	if end := regexp.MustCompile(`(?m)^#+ `).FindStringIndex(rest); end != nil {
+		rest = rest[:end[0]]
+	}
+	return rest
+}
