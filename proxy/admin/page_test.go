@@ -71,7 +71,7 @@ func TestPageIsGuarded(t *testing.T) {
 				t.Errorf("%s %s: %s", method, path, r.Status)
 			}
 			for name, want := range map[string]string{
-				"Content-Security-Policy": page.PagePolicy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
+				"Content-Security-Policy": page.ContentSecurityPolicy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
 			} {
 				if got := r.Header.Get(name); got != want {
 					t.Errorf("%s: %s is %q", path, name, got)
@@ -84,7 +84,7 @@ func TestPageIsGuarded(t *testing.T) {
 			}
 		}
 	}
-	for _, source := range strings.Split(page.PagePolicy, "; ") {
+	for _, source := range strings.Split(page.ContentSecurityPolicy, "; ") {
 		_, allowed, _ := strings.Cut(source, " ")
 		if allowed != "'none'" && allowed != "'self'" {
 			t.Errorf("the policy allows %s", source)

@@ -69,7 +69,7 @@ func inspect(ctx context.Context, c *invocation, source string, asJSON bool) err
 
 func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := answerpkg.RelativeTime(last.At, now)
-	if why, waits := strings.CutSuffix(last.Why, status.Unpublished); why == status.DiedOf+dedup.ReasonConflict.String() {
+	if why, waits := strings.CutSuffix(last.Why, status.UnpublishedSuffix); why == status.DeadLetterPrefix+dedup.ReasonConflict.String() {
 		went := "went to the dead letters " + ago
 		if waits {
 			went = "is on its way to the dead letters"

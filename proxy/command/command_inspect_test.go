@@ -50,13 +50,13 @@ func TestInspectSaysWhenNext(t *testing.T) {
 // TestInspectTellsTwoMessagesWithOneIDApart: the record is that of the first, the dead letter the other one.
 func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
 	now := storyTime()
-	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DiedOf + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
+	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DeadLetterPrefix + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
 	for _, words := range []string{"the message that came first", "different body, went to the dead letters 5s ago", "new ID"} {
 		if text := lastTryText(conflict, now); !strings.Contains(text, words) {
 			t.Errorf("it does not say %q: %s", words, text)
 		}
 	}
-	conflict.Why += status.Unpublished
+	conflict.Why += status.UnpublishedSuffix
 	if text := lastTryText(conflict, now); !strings.Contains(text, "different body, is on its way to the dead letters") {
 		t.Error(text)
 	}

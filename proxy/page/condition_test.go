@@ -288,7 +288,7 @@ func TestNoticesOfManyQueues(t *testing.T) {
 	if len(v.Notices) != 1 || len(v.Notices[0].Queues) != namedQueues || v.Notices[0].More != 22 || len(v.Notices[0].Words) != saidMost {
 		t.Errorf("%d notices, the first: %+v", len(v.Notices), v.Notices[0])
 	}
-	if v.Queues[0].Grade != status.GradeStill || v.Queues[49].Grade != status.GradeFine || v.Queues[0].Open {
+	if v.Queues[0].Grade != status.SeverityStopped || v.Queues[49].Grade != status.SeverityOK || v.Queues[0].Open {
 		t.Error("those that stand still do not come first, or many queues are open")
 	}
 	if !slices.Contains(v.Queues[29].Words, "refused by "+v.Queues[29].Name) {

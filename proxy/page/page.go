@@ -14,9 +14,9 @@ import (
 //go:embed page/page.css page/page.js page/icon.svg
 var pageFiles embed.FS
 
-// pagePolicy lets a browser load the page's own files and nothing else, and run no script within the page: a name or an
+// ContentSecurityPolicy lets a browser load the page's own files and nothing else, and run no script within the page: a name or an
 // error that came through unescaped would still do nothing.
-const PagePolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+const ContentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // Routes are the status page and its files: what /status says, for a person who is on call. It shows no payloads and no
 // message IDs, and works without its script.
@@ -55,7 +55,7 @@ func pageFile(name, contentType string) http.HandlerFunc {
 // protectPage has the browser take nothing but what comes from here.
 func protectPage(h http.Header, contentType string) {
 	h.Set("Content-Type", contentType)
-	h.Set("Content-Security-Policy", PagePolicy)
+	h.Set("Content-Security-Policy", ContentSecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")

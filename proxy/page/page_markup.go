@@ -76,11 +76,11 @@ func (v PageView) footer() markup {
 func mark(g status.Severity) markup {
 	sign := "!"
 	switch g {
-	case status.GradeFine:
+	case status.SeverityOK:
 		sign = "✓"
-	case status.GradeNote:
+	case status.SeverityInfo:
 		sign = "…"
-	case status.GradeStill:
+	case status.SeverityStopped:
 		sign = "■"
 	}
 	return el("span", class("mark", g.String()), is("aria-hidden", "true"), words(sign))
@@ -97,7 +97,7 @@ func (n noticeView) section() markup {
 		whose = append(whose, when(i > 0, words(", ")), el("span", class("name"), words(name)))
 	}
 	whose = append(whose, when(n.More > 0, words(fmt.Sprintf(" and %d more", n.More))), when(n.For != "", words(" · for "+n.For)))
-	return el("section", class("notice", n.Grade.String()),
+	return el("section", class("notice", n.Severity.String()),
 		el("h2", words(n.Heading)), el("p", whose),
 		el("p", el("b", words("What to do")), words(" "+n.Remedy)),
 		el("p", el("b", words("Meanwhile")), words(" "+n.Meanwhile)),

@@ -105,9 +105,9 @@ func (v *PageView) dropRepeated() {
 // headline says first how many queues stand still, and why where there is one reason.
 func headline(s status.Status, queues []queueView, found []noticeView) (status.Severity, string) {
 	if s.State == status.StateDraining {
-		return status.GradeNote, "Shutting down: " + underWay(s)
+		return status.SeverityInfo, "Shutting down: " + underWay(s)
 	}
-	worst := status.GradeFine
+	worst := status.SeverityOK
 	for _, q := range queues {
 		worst = max(worst, q.Grade)
 	}
@@ -119,14 +119,14 @@ func headline(s status.Status, queues []queueView, found []noticeView) (status.S
 	}
 	reason := because(found, worst)
 	switch worst {
-	case status.GradeStill:
+	case status.SeverityStopped:
 		return worst, some(concerned, len(queues), "stands still", "stand still") + reason
-	case status.GradeSlow:
+	case status.SeveritySlowed:
 		return worst, some(concerned, len(queues), "goes on slowly", "go on slowly") + reason
-	case status.GradeLook:
+	case status.SeverityWarning:
 		return worst, all(len(queues)) + ", but somebody should look" + reason
 	}
-	return status.GradeFine, all(len(queues))
+	return status.SeverityOK, all(len(queues))
 }
 
 func all(queues int) string {
@@ -152,7 +152,7 @@ func some(n, of int, singular, plural string) string {
 func because(found []noticeView, g status.Severity) string {
 	var reasons []string
 	for _, n := range found {
-		if n.Grade == g && !slices.Contains(reasons, n.What) {
+		if n.Severity == g && !slices.Contains(reasons, n.What) {
 			reasons = append(reasons, n.What)
 		}
 	}
@@ -241,7 +241,7 @@ func groupNotices(found []status.Notice, names []string, of int, now time.Time) 
 			g.More, g.Queues = len(g.Queues)-namedQueues, g.Queues[:namedQueues]
 		}
 	}
-	slices.SortStableFunc(groups, func(a, b noticeView) int { return cmp.Compare(b.Grade, a.Grade) })
+	slices.SortStableFunc(groups, func(a, b noticeView) int { return cmp.Compare(b.Severity, a.Severity) })
 	return groups
 }
 
@@ -257,10 +257,10 @@ func lasts(since, now time.Time) string {
 func viewParts(s status.Status, brokerTrouble bool, now time.Time) []partView {
 	store := partView{Name: "Store (Redis)", State: "answers, for " + span(now.Sub(s.Store.Since))}
 	switch {
-	case s.Store.NotAsked():
-		store.State, store.Grade = "has not answered yet", status.GradeNote
+	case s.Store.Pending():
+		store.State, store.Grade = "has not answered yet", status.SeverityInfo
 	case !s.Store.Up:
-		store.State, store.Grade = "does not answer, for "+span(now.Sub(s.Store.Since)), status.GradeStill
+		store.State, store.Grade = "does not answer, for "+span(now.Sub(s.Store.Since)), status.SeverityStopped
 	}
 	consumed, answering := 0, 0
 	for _, q := range s.Queues {
@@ -272,8 +272,8 @@ func viewParts(s status.Status, brokerTrouble bool, now time.Time) []partView {
 		}
 	}
 	broker := countedPart("Broker (RabbitMQ)", consumed, len(s.Queues), "consumer")
-	if !brokerTrouble && broker.Grade != status.GradeFine {
-		broker.Grade = status.GradeNote
+	if !brokerTrouble && broker.Grade != status.SeverityOK {
+		broker.Grade = status.SeverityInfo
 	}
 	return []partView{store, broker, countedPart("Services", answering, len(s.Queues), "service that answers")}
 }
@@ -289,9 +289,9 @@ func countedPart(name string, n, of int, what string) partView {
 	}
 	switch {
 	case n == 0:
-		p.Grade = status.GradeStill
+		p.Grade = status.SeverityStopped
 	case n < of:
-		p.Grade = status.GradeLook
+		p.Grade = status.SeverityWarning
 	}
 	return p
 }
@@ -302,11 +302,11 @@ func viewQueue(place int, q status.Snapshot, found []status.Notice, open bool, n
 		Table: viewTable(q.Name, q.Recent, q.Counts), Letters: viewLetters(q.Reasons), Facts: viewFacts(q, now),
 	}
 	if q.State == status.StateDraining {
-		v.State, v.Grade = "shutting down", status.GradeNote
+		v.State, v.Grade = "shutting down", status.SeverityInfo
 	}
 	for _, n := range found {
-		if n.Grade > v.Grade {
-			v.Grade, v.State = n.Grade, gradeState(n.Grade)+n.What
+		if n.Severity > v.Grade {
+			v.Grade, v.State = n.Severity, gradeState(n.Severity)+n.What
 		}
 		if n.Said != "" {
 			v.Words = append(v.Words, n.Said)
@@ -318,9 +318,9 @@ func viewQueue(place int, q status.Snapshot, found []status.Notice, open bool, n
 // gradeState begins the state of a queue.
 func gradeState(g status.Severity) string {
 	switch g {
-	case status.GradeStill:
+	case status.SeverityStopped:
 		return "stands still: "
-	case status.GradeSlow:
+	case status.SeveritySlowed:
 		return "goes on slowly: "
 	}
 	return "consumed: "

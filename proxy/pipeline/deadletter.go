@@ -92,7 +92,7 @@ func (q *Queue) publishLetter(hold context.Context, m *Message, o DeadLetterInfo
 	q.held(1)
 	defer q.held(-1)
 	if m.key != "" { // those without an ID are counted once they are there
-		q.notDone(o.keyOf(m), m, o.Attempts, status.DiedOf+o.Cause()+status.Unpublished, 0)
+		q.notDone(o.keyOf(m), m, o.Attempts, status.DeadLetterPrefix+o.Cause()+status.UnpublishedSuffix, 0)
 	}
 	pauses := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
 	for {
@@ -142,7 +142,7 @@ func (q *Queue) publishOut(hold context.Context, to broker.Destination, sent bro
 func (q *Queue) noteDead(m *Message, o DeadLetterInfo) {
 	q.Metrics.deadLetters[o.Reason].Inc()
 	m.dead(o.Reason)
-	q.notDone(o.keyOf(m), m, o.Attempts, status.DiedOf+o.Cause(), 0)
+	q.notDone(o.keyOf(m), m, o.Attempts, status.DeadLetterPrefix+o.Cause(), 0)
 	q.Log.Warn("dead letter", "id", m.logID(), "reason", o.Reason.String(), "attempts", o.Attempts, "status", o.Status,
 		"error", o.Problem, "dead_letter_queue", q.Cfg.DeadLetterQueue)
 }

@@ -25,32 +25,32 @@ func TestHistoryFollowsTheCounters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, h, stop := sampledQueue()
 		defer stop()
-		if r := h.Of(0); r != (status.Recent{}) {
+		if r := h.Recent(0); r != (status.Recent{}) {
 			t.Errorf("before the first step: %v", r)
 		}
 		m.fates[fateDone].Add(60)
 		m.requests[forward.Unknown].Observe(1)
 		time.Sleep(15*time.Second + time.Millisecond)
-		r := h.Of(0)
+		r := h.Recent(0)
 		if r.Known != 1 || r.Rates[status.TallyDone] != 4 || r.Sums[status.TallyDone] != 60 || r.Sums[status.TallyUnknown] != 1 || r.Bars[status.TallyDone][status.HistoryBars-1] != 4 {
 			t.Errorf("after 15 s: %d bars, rate %v, sums %v, last bar %v", r.Known, r.Rates[status.TallyDone], r.Sums, r.Bars[status.TallyDone][status.HistoryBars-1])
 		}
 		time.Sleep(45 * time.Second)
-		if r = h.Of(0); r.Known != 4 || r.Rates[status.TallyDone] != 1 || r.Bars[status.TallyDone][status.HistoryBars-4] != 4 || r.Bars[status.TallyDone][status.HistoryBars-1] != 0 {
+		if r = h.Recent(0); r.Known != 4 || r.Rates[status.TallyDone] != 1 || r.Bars[status.TallyDone][status.HistoryBars-4] != 4 || r.Bars[status.TallyDone][status.HistoryBars-1] != 0 {
 			t.Errorf("after a minute: %d bars, rate %v, bars %v", r.Known, r.Rates[status.TallyDone], r.Bars[status.TallyDone])
 		}
 		time.Sleep(5 * time.Second)
-		if r = h.Of(0); r.Rates[status.TallyDone] != 0 && r.Rates[status.TallyDone] >= 1 {
+		if r = h.Recent(0); r.Rates[status.TallyDone] != 0 && r.Rates[status.TallyDone] >= 1 {
 			t.Errorf("after more than a minute: rate %v", r.Rates[status.TallyDone])
 		}
 		time.Sleep(14 * time.Minute)
 		m.fates[fateDone].Add(5)
 		time.Sleep(status.HistoryStep)
-		if r = h.Of(0); r.Known != status.HistoryBars || r.Sums[status.TallyDone] != 5 || r.Rates[status.TallyDone] != 5.0/60 {
+		if r = h.Recent(0); r.Known != status.HistoryBars || r.Sums[status.TallyDone] != 5 || r.Rates[status.TallyDone] != 5.0/60 {
 			t.Errorf("after 15 minutes: %d bars, sum %d, rate %v", r.Known, r.Sums[status.TallyDone], r.Rates[status.TallyDone])
 		}
 		time.Sleep(16 * time.Minute)
-		if r = h.Of(0); r.Sums != (status.Counts{}) || r.Known < status.HistoryBars-1 {
+		if r = h.Recent(0); r.Sums != (status.Counts{}) || r.Known < status.HistoryBars-1 {
 			t.Errorf("half an hour later: %d bars, sums %v", r.Known, r.Sums)
 		}
 	})
@@ -86,11 +86,11 @@ func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 		q := &Queue{Metrics: NewMetrics(prometheus.NewRegistry(), "test").queue("orders")}
 		h := status.NewHistory([]func() status.Counts{q.Metrics.Counts})
 		time.Sleep(5 * time.Second)
-		h.Take()
+		h.Sample()
 		q.Metrics.fates[fateDone].Add(100)
 		time.Sleep(95 * time.Second)
-		h.Take()
-		if r := h.Of(0); r.Rates[status.TallyDone] != 1 {
+		h.Sample()
+		if r := h.Recent(0); r.Rates[status.TallyDone] != 1 {
 			t.Errorf("rate %v, want 1: 100 in 100 seconds", r.Rates[status.TallyDone])
 		}
 	})
@@ -100,7 +100,7 @@ func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 func TestHistoryAllocatesLittle(t *testing.T) {
 	q := &Queue{Metrics: NewMetrics(prometheus.NewRegistry(), "test").queue("orders")}
 	h := status.NewHistory([]func() status.Counts{q.Metrics.Counts})
-	if got := testing.AllocsPerRun(20, h.Take); got > 200 { // some 9 KB
+	if got := testing.AllocsPerRun(20, h.Sample); got > 200 { // some 9 KB
 		t.Errorf("a step of one queue allocates %v times", got)
 	}
 }

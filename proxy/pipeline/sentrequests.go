@@ -18,7 +18,7 @@ type sentRequests struct {
 func (s *sentRequests) Begin(m *Message, at time.Time, attempt int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m.sent = status.InFlightRequest{Since: at, Attempt: attempt, Place: len(s.all)}
+	m.sent = status.InFlightRequest{Since: at, Attempt: attempt, Index: len(s.all)}
 	s.all = append(s.all, m)
 }
 
@@ -26,8 +26,8 @@ func (s *sentRequests) End(m *Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := len(s.all) - 1
-	s.all[m.sent.Place] = s.all[last]
-	s.all[m.sent.Place].sent.Place = m.sent.Place
+	s.all[m.sent.Index] = s.all[last]
+	s.all[m.sent.Index].sent.Index = m.sent.Index
 	s.all[last], s.all = nil, s.all[:last]
 }
 

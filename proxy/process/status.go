@@ -18,7 +18,7 @@ func (p *Process) Status() status.Status {
 	paused := 0
 	for i, q := range p.Queues {
 		qs := q.Status()
-		qs.Rates = p.History.Of(i).RatesByName()
+		qs.Rates = p.History.Recent(i).RatesByName()
 		s.Queues = append(s.Queues, qs)
 		if len(qs.Paused) > 0 {
 			paused++

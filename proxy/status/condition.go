@@ -13,14 +13,14 @@ import (
 type Severity uint8
 
 const (
-	GradeFine  Severity = iota
-	GradeNote           // on its way, or to know
-	GradeLook           // goes on, and a person should look
-	GradeSlow           // goes on slowly
-	GradeStill          // stands still
+	SeverityOK      Severity = iota
+	SeverityInfo             // on its way, or to know
+	SeverityWarning          // goes on, and a person should look
+	SeveritySlowed           // goes on slowly
+	SeverityStopped          // stands still
 )
 
-var gradeNames = [...]string{GradeFine: "fine", GradeNote: "note", GradeLook: "look", GradeSlow: "slow", GradeStill: "still"}
+var gradeNames = [...]string{SeverityOK: "fine", SeverityInfo: "note", SeverityWarning: "look", SeveritySlowed: "slow", SeverityStopped: "still"}
 
 func (g Severity) String() string { return gradeNames[g] }
 
@@ -41,7 +41,7 @@ type Snapshot struct {
 // notice is a condition that a queue is in.
 type Notice struct {
 	Name      string    `json:"name"`
-	Grade     Severity  `json:"-"`
+	Severity  Severity  `json:"-"`
 	What      string    `json:"what"`           // a sentence without its full stop, which follows "orders: "
 	Meanwhile string    `json:"meanwhile"`      // what happens to the messages
 	Remedy    string    `json:"remedy"`         // what to do
@@ -55,20 +55,20 @@ const ConditionBroker = "broker"
 // notConsumed leave that out.
 func Conditions() []condition {
 	return []condition{
-		{"paused", GradeStill, pausedOnRequest},
-		{"store", GradeStill, storeAway},
-		{"service", GradeStill, serviceAway},
-		{ConditionBroker, GradeStill, notConsumed},
-		{"brake", GradeSlow, brakeOn},
-		{"dead-letter-publishing", GradeLook, lettersStuck},
-		{"wait-queue-publishing", GradeLook, waitsStuck},
-		{"without-store", GradeLook, withoutStore},
-		{"unrecorded", GradeLook, someUnrecorded},
-		{"unclaimable", GradeLook, unclaimable},
-		{"hanging", GradeLook, requestsHang},
-		{"waiting", GradeLook, noneDone},
-		{"dead-letters", GradeLook, newLetters},
-		{"hint", GradeNote, hinted},
+		{"paused", SeverityStopped, pausedOnRequest},
+		{"store", SeverityStopped, storeAway},
+		{"service", SeverityStopped, serviceAway},
+		{ConditionBroker, SeverityStopped, notConsumed},
+		{"brake", SeveritySlowed, brakeOn},
+		{"dead-letter-publishing", SeverityWarning, lettersStuck},
+		{"wait-queue-publishing", SeverityWarning, waitsStuck},
+		{"without-store", SeverityWarning, withoutStore},
+		{"unrecorded", SeverityWarning, someUnrecorded},
+		{"unclaimable", SeverityWarning, unclaimable},
+		{"hanging", SeverityWarning, requestsHang},
+		{"waiting", SeverityWarning, noneDone},
+		{"dead-letters", SeverityWarning, newLetters},
+		{"hint", SeverityInfo, hinted},
 	}
 }
 
@@ -80,7 +80,7 @@ func Notices(s Snapshot) []Notice {
 	var found []Notice
 	for _, c := range Conditions() {
 		if n := c.find(s); n != nil {
-			n.Name, n.Grade = c.Name, c.Grade
+			n.Name, n.Severity = c.Name, c.Grade
 			found = append(found, *n)
 		}
 	}
@@ -107,12 +107,12 @@ func pausedOnRequest(s Snapshot) *Notice {
 	}
 }
 
-// notAsked tells of a part that has not given an answer since the start of the process.
-func (p Dependency) NotAsked() bool { return !p.Up && p.Problem == NotReachedYet }
+// Pending tells of a part that has not given an answer since the start of the process.
+func (p Dependency) Pending() bool { return !p.Up && p.Problem == NotReachedYet }
 
 func (p Dependency) said(n Notice) *Notice {
 	n.Since = p.Since
-	if !p.NotAsked() {
+	if !p.Pending() {
 		n.Said = p.Problem
 	}
 	return &n
@@ -122,7 +122,7 @@ func storeAway(s Snapshot) *Notice {
 	if s.Store.Up || s.GoesOnWithoutStore {
 		return nil
 	}
-	if s.Store.NotAsked() {
+	if s.Store.Pending() {
 		return s.Store.said(Notice{What: "the store (Redis) has not answered yet", Meanwhile: startsWhenAnswered, Remedy: "Nothing, if the process has just started. Otherwise look at Redis, and at REDIS_URL."})
 	}
 	return s.Store.said(Notice{
@@ -133,7 +133,7 @@ func storeAway(s Snapshot) *Notice {
 }
 
 func withoutStore(s Snapshot) *Notice {
-	if s.Store.Up || s.Store.NotAsked() || !s.GoesOnWithoutStore {
+	if s.Store.Up || s.Store.Pending() || !s.GoesOnWithoutStore {
 		return nil
 	}
 	return s.Store.said(Notice{
@@ -149,7 +149,7 @@ func serviceAway(s Snapshot) *Notice {
 	if s.Service.Up {
 		return nil
 	}
-	if s.Service.NotAsked() {
+	if s.Service.Pending() {
 		return s.Service.said(Notice{What: "its service has not answered yet", Meanwhile: startsWhenAnswered, Remedy: "Nothing, if the process has just started. Otherwise look at the service, and at FORWARD_URL."})
 	}
 	return s.Service.said(Notice{
@@ -164,9 +164,9 @@ func notConsumed(s Snapshot) *Notice {
 	c := s.Consumer
 	othersAway := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore
 	switch {
-	case c.Up, len(s.Paused) > 0, othersAway && (c.NotAsked() || c.Why == broker.EndServiceDown.String()):
+	case c.Up, len(s.Paused) > 0, othersAway && (c.Pending() || c.Why == broker.EndServiceDown.String()):
 		return nil
-	case c.NotAsked():
+	case c.Pending():
 		return c.said(Notice{What: "the broker has not answered yet", Meanwhile: startsWhenAnswered, Remedy: "Nothing, if the process has just started. Otherwise look at RabbitMQ, and at RABBITMQ_URL."})
 	}
 	reason := broker.ConsumerWords(c.Why)

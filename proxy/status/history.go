@@ -68,15 +68,15 @@ func (h *History) run(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			h.Take()
+			h.Sample()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// take takes one step.
-func (h *History) Take() {
+// Sample takes one step.
+func (h *History) Sample() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	place := h.taken % HistoryLength
@@ -92,8 +92,8 @@ func (h *History) Take() {
 	h.taken++
 }
 
-// of returns what is known of a queue, by its place among the queues.
-func (h *History) Of(queue int) Recent {
+// Recent returns what is known of a queue, by its place among the queues.
+func (h *History) Recent(queue int) Recent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var r Recent

@@ -10,5 +10,5 @@ type InFlightRequest struct {
 	Since   time.Time `json:"since"`   // when it was sent
 	Attempt int       `json:"attempt"` // as in Delivery-Attempt
 
-	Place int `json:"-"` // in the list
+	Index int `json:"-"` // in the list
 }

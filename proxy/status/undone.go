@@ -13,11 +13,11 @@ type RecentFailure struct {
 	Next     *time.Time `json:"next"`     // when it is tried again, about; null for a dead letter
 }
 
-// diedOf begins the Why of a dead letter; its reason follows.
-const DiedOf = "dead letter: "
+// DeadLetterPrefix begins the Why of a dead letter; its reason follows.
+const DeadLetterPrefix = "dead letter: "
 
-// unpublished ends the Why of a dead letter that the broker does not have yet.
-const Unpublished = ", not published yet"
+// UnpublishedSuffix ends the Why of a dead letter that the broker does not have yet.
+const UnpublishedSuffix = ", not published yet"
 
 // foreignKey is why a message is not claimed whose key holds no record.
 const ForeignKey = "its key in the store holds what another program wrote"
