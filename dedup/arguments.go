@@ -34,7 +34,7 @@ func appendText(b []byte, op *operation) []byte {
 	switch op.word {
 	case wordClaim:
 		b = appendHolder(b, op)
-		b = append(b, op.fingerprint.bytes()...)
+		b = appendDuration(b, int64(op.fingerprint))
 		b = append(b, flag(op.compare))
 		b = appendDuration(b, op.lease)
 		b = appendDuration(b, op.deadline)
@@ -44,7 +44,7 @@ func appendText(b []byte, op *operation) []byte {
 		return b
 	case wordSucceed:
 		b = appendDuration(b, op.retention)
-		b = append(b, op.fingerprint.bytes()...)
+		b = appendDuration(b, int64(op.fingerprint))
 		return binary.BigEndian.AppendUint16(b, op.status)
 	case wordRenew:
 		return appendDuration(appendHolder(b, op), op.lease)

@@ -1,53 +1,30 @@
 package dedup
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"slices"
+
+	"rabbitonce/dedup/id"
 )
 
-// Candidates are the IDs under which a message may be recorded of which a person knows the value, but not where it was
-// found: one for each place that DEDUP_ID_FROM and DEDUP_ON_MISSING_ID name, in their order.
-func (c *QueueConfig) Candidates(value string) []ID {
-	var all []ID
-	for _, entry := range c.IDFrom.entries {
-		all = append(all, c.IDFrom.idFrom(entry.text, value))
-	}
-	if hashed := c.IDFrom.idFrom(sourceHash, value); c.OnMissingID == MissingHash && !slices.Contains(all, hashed) {
+// Candidates returns the IDs under which a message may be recorded when only the ID's value is known:
+// one for each source in DEDUP_ID_FROM and DEDUP_ON_MISSING_ID, in that order.
+func (c *QueueConfig) Candidates(value string) []id.ID {
+	all := c.IDFrom.Candidates(value)
+	if hashed := c.IDFrom.FoundAt(id.SourceHash, value); c.OnMissingID == MissingHash && !slices.Contains(all, hashed) {
 		all = append(all, hashed)
 	}
 	return all
 }
 
-// Candidate is the ID of a message whose value was found in one place, named as in DEDUP_ID_FROM. It need not be
-// listed there: it may have been when the message was claimed.
-func (c *QueueConfig) Candidate(source, value string) (ID, error) {
-	if _, problem := finder(source); problem != "" {
-		return ID{}, errors.New(problem)
+// Candidate returns the ID of a message whose value was found at source. DEDUP_ID_FROM need not list the source,
+// because the setting may have changed since the message was claimed.
+func (c *QueueConfig) Candidate(source, value string) (id.ID, error) {
+	if err := id.CheckSource(source); err != nil {
+		return id.ID{}, err
 	}
-	return c.IDFrom.idFrom(source, value), nil
+	return c.IDFrom.FoundAt(source, value), nil
 }
 
-// idFrom is what Identify returns when this place gives the value.
-func (s Sources) idFrom(source, value string) ID {
-	if len(s.entries) > 0 && s.entries[0].text == source {
-		return ID{Value: value}
-	}
-	return ID{Source: source, Value: value}
-}
-
-// Place names where an ID was found, as in DEDUP_ID_FROM.
-func (c *QueueConfig) Place(id ID) string {
-	if id.Source == "" && len(c.IDFrom.entries) > 0 {
-		return c.IDFrom.entries[0].text
-	}
-	return id.Source
-}
-
-// CheckID tells whether a text can be an ID at all.
-func CheckID(value string) error {
-	if blank(value) {
-		return fmt.Errorf("%q is no message ID: empty ones, and those of white space alone, count as missing", value)
-	}
-	return nil
-}
+// Place returns the source of an ID, as written in DEDUP_ID_FROM.
+func (c *QueueConfig) Place(of id.ID) string { return cmp.Or(of.Source, c.IDFrom.First()) }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // ClaimRequest asks to work on an ID.
@@ -11,7 +13,7 @@ type ClaimRequest struct {
 	Key   string // see Key
 	Token Token  // of this claim and its repeats alone, see NewToken
 
-	Fingerprint Fingerprint
+	Fingerprint id.Fingerprint
 	Compare     bool // another payload's record is a conflict
 
 	Lease     time.Duration // how long the claim holds without being renewed

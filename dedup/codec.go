@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+
+	"rabbitonce/dedup/id"
 )
 
 // The stored form of a record, big endian, the same in scripts/protocol.lua:
@@ -60,7 +62,7 @@ func appendRecord(b []byte, r *record) []byte {
 	}
 	b = append(b, letter)
 	b = appendTime(b, r.first)
-	b = append(b, r.fingerprint.bytes()...)
+	b = appendDuration(b, int64(r.fingerprint))
 	if r.state == StateDone {
 		b = appendTime(b, r.at)
 		b = binary.BigEndian.AppendUint16(b, r.status)
@@ -148,7 +150,7 @@ func parseFlat(text string, now int64) (*record, error) {
 	}
 	r := &record{everUnknown: text[0] < 'a', first: readTime(text[1:], now)}
 	for _, c := range []byte(text[6:headSize]) {
-		r.fingerprint = r.fingerprint<<8 | Fingerprint(c)
+		r.fingerprint = r.fingerprint<<8 | id.Fingerprint(c)
 	}
 	body := text[headSize+countersSize:]
 	switch letter := text[0] | upper; {

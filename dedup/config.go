@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"rabbitonce/dedup/id"
+	"rabbitonce/dedup/secure"
 )
 
 // The values of DEDUP_STORE.
@@ -27,14 +30,14 @@ type Config struct {
 	// RedisURL is redis://, rediss:// (TLS) or unix://, with an optional
 	// user, password and database number. Several hosts, comma-separated, are
 	// the nodes of a cluster, or sentinels. Required unless Store is memory.
-	RedisURL Secret `env:"REDIS_URL"`
+	RedisURL secure.Secret `env:"REDIS_URL"`
 
 	// RedisUsername wins over the user name in RedisURL. Default: the URL's.
 	RedisUsername string `env:"REDIS_USERNAME"`
 
 	// RedisPassword is taken verbatim, without percent-decoding, and wins over
 	// the password in RedisURL. Default: the URL's.
-	RedisPassword Secret `env:"REDIS_PASSWORD"`
+	RedisPassword secure.Secret `env:"REDIS_PASSWORD"`
 
 	// Credentials, when set, is asked for user and password at each new
 	// connection and wins over the fields above, for credentials that change
@@ -55,7 +58,7 @@ type Config struct {
 
 	// RedisSentinelPassword is for the sentinels themselves, taken verbatim.
 	// Default: none.
-	RedisSentinelPassword Secret `env:"REDIS_SENTINEL_PASSWORD"`
+	RedisSentinelPassword secure.Secret `env:"REDIS_SENTINEL_PASSWORD"`
 
 	// RedisTLSCAFile holds the authorities (PEM) that a server's certificate is
 	// checked against. Default: the system's.
@@ -122,7 +125,7 @@ type QueueConfig struct {
 	// IDFrom lists where the ID is looked for, in order: message-id,
 	// correlation-id, header:NAME, json:/POINTER, hash.
 	// Default message-id,header:x-message-id.
-	IDFrom Sources `env:"DEDUP_ID_FROM, default=message-id,header:x-message-id"`
+	IDFrom id.Sources `env:"DEDUP_ID_FROM, default=message-id,header:x-message-id"`
 
 	// OnMissingID is what happens to a message without an ID: deadletter,
 	// hash (identify it by its content) or forward (without a claim).
@@ -160,7 +163,7 @@ func (c *QueueConfig) Validate() []error {
 	if c.Prefix == "" {
 		add("DEDUP_PREFIX: is empty; give a name such as rabbitonce")
 	}
-	for _, problem := range c.IDFrom.problems {
+	for _, problem := range c.IDFrom.Problems() {
 		add("DEDUP_ID_FROM: %s", problem)
 	}
 	if !c.Mode.known() {

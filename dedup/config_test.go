@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/secure"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/sethvargo/go-envconfig"
 )
@@ -64,7 +66,7 @@ func TestConfigValidate(t *testing.T) {
 		{"redis://:" + secret + " \n@host", "REDIS_URL: is not a URL"},
 	}
 	for _, test := range tests {
-		cfg := Config{Store: StoreRedis, RedisURL: Secret(test.url)}
+		cfg := Config{Store: StoreRedis, RedisURL: secure.Secret(test.url)}
 		text := fmt.Sprint(cfg.Validate())
 		if test.want == "" && text != "[]" || !strings.Contains(text, test.want) {
 			t.Errorf("%q: got %s, want %q in it", test.url, text, test.want)
@@ -117,7 +119,7 @@ func TestHostsOfAURL(t *testing.T) {
 		"unix:///run/redis,cache.sock":             {"/run/redis,cache.sock"},
 		"redis://user:p,w@one?read_timeout=1s,two": nil,
 	} {
-		options, err := redisOptions(Config{RedisURL: Secret(url)})
+		options, err := redisOptions(Config{RedisURL: secure.Secret(url)})
 		if want == nil {
 			if err == nil {
 				t.Errorf("%s: %q", url, options.Addrs)
@@ -177,7 +179,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 			t.Errorf("shows the secret, or hides that there is one: %s", text)
 		}
 	}
-	if cfg.RedisPassword.Reveal() != "hunter2" || Secret("").String() != "" {
+	if cfg.RedisPassword.Reveal() != "hunter2" || secure.Secret("").String() != "" {
 		t.Error("a secret reveals itself, and an empty one is empty")
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
@@ -18,8 +20,8 @@ const (
 )
 
 var (
-	payload      = FingerprintOf([]byte("the payload"))
-	otherPayload = FingerprintOf([]byte("another payload"))
+	payload      = id.FingerprintOf([]byte("the payload"))
+	otherPayload = id.FingerprintOf([]byte("another payload"))
 )
 
 func TestAFreshIDIsClaimed(t *testing.T) {

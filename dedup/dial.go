@@ -9,20 +9,22 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+
+	"rabbitonce/dedup/secure"
 )
 
 // dialer makes the connections to Redis and remembers them, so that those to a
 // server that is not the right one any more can be given up before anything is
 // sent on them.
 type dialer struct {
-	tls  *TLSFiles // nil: plain text
+	tls  *secure.TLSFiles // nil: plain text
 	wrap func(net.Conn) net.Conn
 
 	mu   sync.Mutex
 	open map[*connection]struct{}
 }
 
-func newDialer(files *TLSFiles, wrap func(net.Conn) net.Conn) *dialer {
+func newDialer(files *secure.TLSFiles, wrap func(net.Conn) net.Conn) *dialer {
 	if wrap == nil {
 		wrap = func(c net.Conn) net.Conn { return c }
 	}

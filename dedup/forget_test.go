@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
@@ -232,23 +234,23 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 
 func TestCandidates(t *testing.T) {
 	config := func(from string, missing MissingPolicy) *QueueConfig {
-		return &QueueConfig{IDFrom: ParseSources(from), OnMissingID: missing}
+		return &QueueConfig{IDFrom: id.ParseSources(from), OnMissingID: missing}
 	}
 	for name, c := range map[string]struct {
 		config *QueueConfig
 		want   []ID
 	}{
-		"the default":    {config("message-id,header:x-message-id", MissingDeadletter), []ID{{Value: "one"}, {"header:x-message-id", "one"}}},
-		"hash by policy": {config("message-id", MissingHash), []ID{{Value: "one"}, {"hash", "one"}}},
-		"hash twice":     {config("message-id,hash", MissingHash), []ID{{Value: "one"}, {"hash", "one"}}},
-		"hash first":     {config("hash", MissingHash), []ID{{Value: "one"}}},
+		"the default":    {config("message-id,header:x-message-id", MissingDeadletter), []id.ID{{Value: "one"}, {"header:x-message-id", "one"}}},
+		"hash by policy": {config("message-id", MissingHash), []id.ID{{Value: "one"}, {"hash", "one"}}},
+		"hash twice":     {config("message-id,hash", MissingHash), []id.ID{{Value: "one"}, {"hash", "one"}}},
+		"hash first":     {config("hash", MissingHash), []id.ID{{Value: "one"}}},
 	} {
 		if diff := cmp.Diff(c.want, c.config.Candidates("one")); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 	c := config("message-id,header:x-id", MissingDeadletter)
-	for source, want := range map[string]ID{
+	for source, want := range map[string]id.ID{
 		"message-id": {Value: "one"}, "header:x-id": {"header:x-id", "one"}, "json:/id": {"json:/id", "one"}, "hash": {"hash", "one"},
 	} {
 		got, err := c.Candidate(source, "one")
@@ -266,7 +268,7 @@ func TestCandidates(t *testing.T) {
 
 // TestCandidatesAreWhatIdentifyFinds: an ID is looked for where a message with it is recorded.
 func TestCandidatesAreWhatIdentifyFinds(t *testing.T) {
-	c := &QueueConfig{IDFrom: ParseSources("message-id,correlation-id,header:x-id,json:/id,hash")}
+	c := &QueueConfig{IDFrom: id.ParseSources("message-id,correlation-id,header:x-id,json:/id,hash")}
 	e := Envelope{MessageID: "v", CorrelationID: "v", Headers: map[string]any{"x-id": "v"}, Body: []byte(`{"id":"v"}`)}
 	for _, blank := range []func(){
 		func() {}, func() { e.MessageID = "" }, func() { e.CorrelationID = "" }, func() { e.Headers = nil }, func() { e.Body = nil },

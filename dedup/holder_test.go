@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rabbitonce/dedup/secure"
 )
 
 // holderVariable makes the test binary a process that holds a lease; its value
@@ -19,7 +21,7 @@ const holderVariable = "DEDUP_TEST_HOLDER"
 // holder claims a key, says so, and tells when it lost the lease.
 func holder(task string) int {
 	address, key, _ := strings.Cut(task, " ")
-	s, err := New(Config{Store: StoreRedis, RedisURL: Secret("redis://" + address)})
+	s, err := New(Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + address)})
 	if err != nil {
 		fmt.Println(err)
 		return 1

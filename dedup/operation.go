@@ -3,6 +3,8 @@ package dedup
 import (
 	"fmt"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // word names an operation on the wire, in metrics and in errors.
@@ -30,7 +32,7 @@ type operation struct {
 	word        word
 	key         string
 	token       Token
-	fingerprint Fingerprint
+	fingerprint id.Fingerprint
 	compare     bool
 	lease       int64
 	deadline    int64

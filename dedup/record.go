@@ -3,6 +3,8 @@ package dedup
 import (
 	"fmt"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // State is what a record says about its ID.
@@ -41,7 +43,7 @@ type Record struct {
 	Unknown  int // how many of them had an unknown outcome
 
 	FirstClaimed time.Time
-	Fingerprint  Fingerprint
+	Fingerprint  id.Fingerprint
 
 	LeaseUntil time.Time // processing
 	Deadline   time.Time // processing: when the request at work has ended for certain
@@ -62,7 +64,7 @@ type record struct {
 	deferred    uint16
 	unknowns    uint8
 	first       int64
-	fingerprint Fingerprint
+	fingerprint id.Fingerprint
 
 	token      Token // processing, and the four below
 	leaseUntil int64

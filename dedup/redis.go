@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
@@ -87,7 +89,7 @@ func newRedisWith(cfg Config, options *redisSettings) *redisBackend {
 type redisSettings struct {
 	redis.UniversalOptions
 	network string
-	files   *TLSFiles // nil: no TLS
+	files   *secure.TLSFiles // nil: no TLS
 }
 
 // checkRedisOptions says whether the library understands the URL. Its errors

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -134,7 +136,7 @@ func (c *redisCluster) stop() error {
 func (c *redisCluster) config() Config {
 	return Config{
 		Store: StoreRedis, RedisCluster: true,
-		RedisURL: Secret("redis://" + c.primaries[1].address + "," + c.primaries[2].address),
+		RedisURL: secure.Secret("redis://" + c.primaries[1].address + "," + c.primaries[2].address),
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"rabbitonce/dedup/secure"
 )
 
 // maxReplicas bounds DEDUP_WAIT_REPLICAS: more is a slip of the pen.
@@ -54,8 +56,8 @@ func (c *Config) checkKind() error {
 	return nil
 }
 
-func (c *Config) tlsFiles() *TLSFiles {
-	return &TLSFiles{
+func (c *Config) tlsFiles() *secure.TLSFiles {
+	return &secure.TLSFiles{
 		Variables: "REDIS_TLS",
 		CA:        c.RedisTLSCAFile, Cert: c.RedisTLSCertFile, Key: c.RedisTLSKeyFile, ServerName: c.RedisTLSServerName,
 	}

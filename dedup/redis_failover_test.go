@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rabbitonce/dedup/secure"
 )
 
 // patience is how long a fail-over may take on a busy machine.
@@ -100,7 +102,7 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 	old, promoted := newServer(t), newServer(t)
 	proxy := newLossyProxy(t, old.address)
 	t.Cleanup(proxy.close)
-	s := openStore(t, Config{Store: StoreRedis, RedisURL: Secret("redis://" + proxy.listener.Addr().String())})
+	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + proxy.listener.Addr().String())})
 	ctx := context.Background()
 
 	// As many connections as the store ever has at a time: the server answers
@@ -313,11 +315,11 @@ func TestWrongKindsOfServers(t *testing.T) {
 		cfg  Config
 		want string
 	}{
-		"a node of a cluster as one server": {Config{Store: StoreRedis, RedisURL: Secret("redis://" + c.primaries[1].address)}, "set REDIS_CLUSTER=true"},
+		"a node of a cluster as one server": {Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + c.primaries[1].address)}, "set REDIS_CLUSTER=true"},
 		"one server as a cluster":           {with(shared.config(), func(c *Config) { c.RedisCluster = true }), "unset REDIS_CLUSTER"},
 		"one server as a sentinel":          {with(shared.config(), func(c *Config) { c.RedisSentinelMaster = "main" }), "no sentinel of REDIS_URL"},
 		"another name of the primary":       {with(tr.config(), func(c *Config) { c.RedisSentinelMaster = "other" }), "REDIS_SENTINEL_MASTER"},
-		"a sentinel as one server":          {Config{Store: StoreRedis, RedisURL: Secret("redis://" + tr.sentinels[0].address)}, "unknown command"},
+		"a sentinel as one server":          {Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + tr.sentinels[0].address)}, "unknown command"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, test.cfg)

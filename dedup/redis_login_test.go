@@ -5,13 +5,15 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"rabbitonce/dedup/secure"
 )
 
 // TestARefusedLoginIsTheStoresTrouble: operations that share a round trip on a connection that the server refuses to set
 // up have no answer. None of them may be taken for a key that holds something else.
 func TestARefusedLoginIsTheStoresTrouble(t *testing.T) {
 	server := newServer(t, "--requirepass", "right")
-	for name, password := range map[string]Secret{"wrong password": "wrong", "no password": ""} {
+	for name, password := range map[string]secure.Secret{"wrong password": "wrong", "no password": ""} {
 		t.Run(name, func(t *testing.T) {
 			cfg := server.config()
 			cfg.RedisPassword = password

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -18,7 +20,7 @@ func TestCredentials(t *testing.T) {
 	cfg := server.config()
 	withPassword := func(user, password string) Config {
 		with := cfg
-		with.RedisUsername, with.RedisPassword = user, Secret(password)
+		with.RedisUsername, with.RedisPassword = user, secure.Secret(password)
 		return with
 	}
 	admin := redis.NewClient(&redis.Options{Addr: server.address, Password: password, DisableIdentity: true})
@@ -44,7 +46,7 @@ func TestCredentials(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			if name == "wins over the URL" {
-				test.cfg.RedisURL = Secret("redis://user:hunter2@" + server.address)
+				test.cfg.RedisURL = secure.Secret("redis://user:hunter2@" + server.address)
 				test.cfg.RedisUsername = "default"
 			}
 			s := openStore(t, test.cfg)

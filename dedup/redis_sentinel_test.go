@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -105,7 +107,7 @@ func (tr *trio) config() Config {
 		hosts[i] = s.address
 	}
 	return Config{
-		Store: StoreRedis, RedisURL: Secret("redis://" + strings.Join(hosts, ",")),
+		Store: StoreRedis, RedisURL: secure.Secret("redis://" + strings.Join(hosts, ",")),
 		RedisSentinelMaster: sentinelName,
 	}
 }

@@ -16,6 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -120,7 +123,7 @@ func (s *redisServer) client() *redis.Client {
 }
 
 func (s *redisServer) config() Config {
-	return Config{Store: StoreRedis, RedisURL: Secret("redis://" + s.address)}
+	return Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + s.address)}
 }
 
 // newServer starts a server for one test.
@@ -194,5 +197,5 @@ func freePort() (string, error) {
 
 // testKey returns a key that no other test uses.
 func testKey(t *testing.T) string {
-	return Key("test", strings.ReplaceAll(t.Name(), "/", "."), ID{Value: NewDeadID()})
+	return id.Key("test", strings.ReplaceAll(t.Name(), "/", "."), id.ID{Value: NewDeadID()})
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"rabbitonce/dedup/secure"
 )
 
 func request(key string) ClaimRequest {
@@ -19,7 +21,7 @@ func request(key string) ClaimRequest {
 func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	proxy := newLossyProxy(t, shared.address)
 	t.Cleanup(proxy.close)
-	s := openStore(t, Config{Store: StoreRedis, RedisURL: Secret("redis://" + proxy.listener.Addr().String())})
+	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + proxy.listener.Addr().String())})
 	r := request(testKey(t))
 	ctx := context.Background()
 
@@ -229,7 +231,7 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 }
 
 func TestAUnixSocket(t *testing.T) {
-	s := openStore(t, Config{Store: StoreRedis, RedisURL: Secret("unix://" + filepath.Join(shared.dir, "redis.sock"))})
+	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("unix://" + filepath.Join(shared.dir, "redis.sock"))})
 	if c, err := s.Claim(context.Background(), request(testKey(t))); err != nil || c.Verdict != Claimed {
 		t.Errorf("claim: %v, %v", c.Verdict, err)
 	}

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rabbitonce/dedup/secure"
 )
 
 // authority signs certificates for one test.
@@ -118,7 +120,7 @@ func TestTLS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, Config{
-				Store: StoreRedis, RedisURL: Secret(test.url),
+				Store: StoreRedis, RedisURL: secure.Secret(test.url),
 				RedisTLSCAFile: test.ca, RedisTLSCertFile: test.cert, RedisTLSKeyFile: test.key, RedisTLSServerName: test.serverName,
 			})
 			c, err := s.Claim(context.Background(), request(testKey(t)))
@@ -138,7 +140,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	server := newTLSServer(t, dir, ours)
 	cert, key := foreign.issue(t, dir, "client")
 	s := openStore(t, Config{
-		Store: StoreRedis, RedisURL: Secret("rediss://" + server.address),
+		Store: StoreRedis, RedisURL: secure.Secret("rediss://" + server.address),
 		RedisTLSCAFile: ours.file, RedisTLSCertFile: cert, RedisTLSKeyFile: key,
 	})
 	r := request(testKey(t))

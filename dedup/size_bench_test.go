@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+	"rabbitonce/dedup/secure"
+
 	"github.com/redis/go-redis/v9"
 )
 
@@ -34,7 +37,7 @@ func BenchmarkRecordBytes(b *testing.B) {
 	}
 	keys := make([]string, b.N)
 	for i := range keys {
-		keys[i] = Key("rabbitonce", "//orders", ID{Value: newUUID()})
+		keys[i] = id.Key("rabbitonce", "//orders", id.ID{Value: newUUID()})
 	}
 	least := bytesOf(b, address, 8, len(keys), func(client *redis.Client) {
 		for chunk := range slices.Chunk(keys, 1000) {
@@ -55,7 +58,7 @@ func BenchmarkRecordBytes(b *testing.B) {
 
 // recordAll claims every key and records a success, as messages do.
 func recordAll(b *testing.B, address string, keys []string) {
-	s, err := New(Config{Store: StoreRedis, RedisURL: Secret("redis://" + address + "/9")})
+	s, err := New(Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + address + "/9")})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup/id"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -105,12 +107,12 @@ func (s *Store) Advise(ctx context.Context) []string {
 // record: a success is a fact. Repeat it until it returns nil; an error may
 // also say that too few replicas have it. Whoever holds the lease drops it
 // afterwards.
-func (s *Store) Succeed(ctx context.Context, key string, status int, fp Fingerprint, keep time.Duration) error {
+func (s *Store) Succeed(ctx context.Context, key string, status int, fp id.Fingerprint, keep time.Duration) error {
 	_, err := s.settle(ctx, success(key, status, fp, retention(keep)))
 	return err
 }
 
-func success(key string, status int, fp Fingerprint, retention int64) operation {
+func success(key string, status int, fp id.Fingerprint, retention int64) operation {
 	return operation{
 		word: wordSucceed, key: key, status: clampStatus(status), fingerprint: fp, retention: retention, confirm: true,
 	}

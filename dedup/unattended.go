@@ -4,11 +4,13 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // SucceedThen is Succeed for the holder of a lease, who goes on meanwhile. then is called once, with what Succeed would return, on a goroutine that
 // it must not hold up; after the timeout, and up to a tenth later, that is context.DeadlineExceeded.
-func (s *Store) SucceedThen(l *Lease, status int, fp Fingerprint, timeout time.Duration, then func(error)) {
+func (s *Store) SucceedThen(l *Lease, status int, fp id.Fingerprint, timeout time.Duration, then func(error)) {
 	c := s.calls.Get().(*call)
 	c.op, c.sent, c.finish = success(l.key, status, fp, l.retention), time.Now(), s.unattended.finish
 	if !l.IsLost() {

@@ -1,4 +1,4 @@
-package dedup
+package id
 
 import (
 	"strings"
@@ -80,13 +80,13 @@ func TestHeaderValuesAsIDs(t *testing.T) {
 
 func TestHashID(t *testing.T) {
 	base := Envelope{Exchange: "orders", RoutingKey: "created", Type: "order", Body: []byte("{}")}
-	id := HashID(base)
+	id := Hash(base)
 	if id.Source != "hash" || len(id.Value) != 64 {
 		t.Fatalf("hash: %+v", id)
 	}
 	same := base
 	same.MessageID, same.Headers = "other", map[string]any{"x": "y"}
-	if HashID(same) != id {
+	if Hash(same) != id {
 		t.Error("the hash depends on more than exchange, routing key, type and body")
 	}
 	// The same bytes, split otherwise.
@@ -97,7 +97,7 @@ func TestHashID(t *testing.T) {
 		{Exchange: "orders", RoutingKey: "created", Type: "order{}"},
 		{},
 	} {
-		if got := HashID(other); seen[got] {
+		if got := Hash(other); seen[got] {
 			t.Errorf("%+v has the hash of another", other)
 		} else {
 			seen[got] = true

@@ -1,10 +1,12 @@
-package dedup
+package advice
 
 import (
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+
+	"rabbitonce/dedup/id"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -15,7 +17,7 @@ import (
 //
 // It needs some 100 KB for each place. Safe for concurrent use.
 type Learner struct {
-	from Sources
+	from id.Sources
 
 	mu       sync.Mutex
 	messages uint64
@@ -25,13 +27,13 @@ type Learner struct {
 }
 
 // NewLearner returns a Learner for a queue whose IDs come from these places now.
-func NewLearner(from Sources) *Learner {
+func NewLearner(from id.Sources) *Learner {
 	return &Learner{from: from, contents: newLearned(), places: map[string]*learned{}}
 }
 
 // Learn takes in a message that was published: not one that the broker hands out again. It reports whether it is time to say
 // something: when there are enough messages, and each time that they have doubled.
-func (l *Learner) Learn(e *Envelope) (time bool) {
+func (l *Learner) Learn(e *id.Envelope) (time bool) {
 	content := contentOf(e)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,7 +73,7 @@ func (l *Learner) Learn(e *Envelope) (time bool) {
 }
 
 // contentOf is the hash of what is to be done: the body, and what says how it is meant. Placed and paid can have the same body.
-func contentOf(e *Envelope) uint64 {
+func contentOf(e *id.Envelope) uint64 {
 	hash := xxhash.New()
 	add := func(text string) { _, _ = hash.WriteString(text + "\x00") }
 	add(e.Exchange)
@@ -79,7 +81,7 @@ func contentOf(e *Envelope) uint64 {
 	add(e.Type)
 	for _, name := range sortedNames(e.Headers) {
 		if namesKind(name) {
-			text, _ := headerText(e.Headers[name])
+			text, _ := id.HeaderText(e.Headers[name])
 			add(text)
 		}
 	}

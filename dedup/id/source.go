@@ -1,9 +1,10 @@
-package dedup
+package id
 
 import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -39,8 +40,8 @@ type source struct {
 	find func(*Envelope) (string, bool)
 }
 
-// sourceHash is the entry that always finds an ID.
-const sourceHash = "hash"
+// SourceHash is the entry that always finds an ID.
+const SourceHash = "hash"
 
 // ParseSources reads the text of DEDUP_ID_FROM. It never fails at once: what
 // is wrong is reported by QueueConfig.Validate, with all the rest.
@@ -54,7 +55,7 @@ func ParseSources(text string) Sources {
 		case problem != "":
 		case seen[entry]:
 			problem = fmt.Sprintf("%q is listed twice; once is enough", entry)
-		case seen[sourceHash]:
+		case seen[SourceHash]:
 			problem = fmt.Sprintf("%q comes after hash, which always finds an ID; put hash last", entry)
 		}
 		seen[entry] = true
@@ -93,10 +94,10 @@ func finder(entry string) (find func(*Envelope) (string, bool), problem string) 
 		return func(e *Envelope) (string, bool) { return e.MessageID, true }, ""
 	case entry == "correlation-id":
 		return func(e *Envelope) (string, bool) { return e.CorrelationID, true }, ""
-	case entry == sourceHash:
+	case entry == SourceHash:
 		return func(e *Envelope) (string, bool) { return contentHash(e), true }, ""
 	case kind == "header" && rest != "":
-		return func(e *Envelope) (string, bool) { return headerText(e.Headers[rest]) }, ""
+		return func(e *Envelope) (string, bool) { return HeaderText(e.Headers[rest]) }, ""
 	case kind == "json" && rest != "":
 		pointer, err := parsePointer(rest)
 		if err != nil {
@@ -112,7 +113,7 @@ func finder(entry string) (find func(*Envelope) (string, bool), problem string) 
 func (s Sources) Identify(e Envelope) (ID, bool) {
 	for i, entry := range s.entries {
 		value, ok := entry.find(&e)
-		if !ok || blank(value) {
+		if !ok || IsBlank(value) {
 			continue
 		}
 		if i == 0 {
@@ -123,16 +124,16 @@ func (s Sources) Identify(e Envelope) (ID, bool) {
 	return ID{}, false
 }
 
-func blank(value string) bool {
+func IsBlank(value string) bool {
 	return strings.TrimFunc(value, func(r rune) bool { return r == 0 || unicode.IsSpace(r) }) == ""
 }
 
-// headerText renders a header's value as an ID. Only strings and integers
+// HeaderText renders a header's value as an ID. Only strings and integers
 // have one text that every publisher would agree on. The integer 0 counts as
-// missing, see isZero.
-func headerText(value any) (string, bool) {
+// missing, see IsZeroNumber.
+func HeaderText(value any) (string, bool) {
 	text, isNumber, ok := headerScalar(value)
-	return text, ok && !(isNumber && isZero(text))
+	return text, ok && !(isNumber && IsZeroNumber(text))
 }
 
 func headerScalar(value any) (text string, isNumber, ok bool) {
@@ -163,9 +164,9 @@ func headerScalar(value any) (text string, isNumber, ok bool) {
 	return "", false, false
 }
 
-// HashID identifies a message by its content. Its source is "hash".
-func HashID(e Envelope) ID {
-	return ID{Source: sourceHash, Value: contentHash(&e)}
+// Hash identifies a message by its content. Its source is "hash".
+func Hash(e Envelope) ID {
+	return ID{Source: SourceHash, Value: contentHash(&e)}
 }
 
 // contentHash is the SHA-256 of exchange, routing key, type and body. Each is
@@ -182,4 +183,44 @@ func contentHash(e *Envelope) string {
 	hash.Write(length[:])
 	hash.Write(e.Body)
 	return hex.EncodeToString(hash.Sum(nil))
+}
+
+// First returns the first source, or "" if the list is empty.
+func (s Sources) First() string {
+	if len(s.entries) == 0 {
+		return ""
+	}
+	return s.entries[0].text
+}
+
+// FoundAt returns the ID that Identify returns when it finds value at source.
+func (s Sources) FoundAt(source, value string) ID {
+	if source == s.First() {
+		return ID{Value: value}
+	}
+	return ID{Source: source, Value: value}
+}
+
+// Candidates returns the ID that value would have at each source.
+func (s Sources) Candidates(value string) (all []ID) {
+	for _, entry := range s.entries {
+		all = append(all, s.FoundAt(entry.text, value))
+	}
+	return all
+}
+
+// CheckSource returns an error unless text is a valid entry of DEDUP_ID_FROM.
+func CheckSource(text string) error {
+	if _, problem := finder(text); problem != "" {
+		return errors.New(problem)
+	}
+	return nil
+}
+
+// Check returns an error if value cannot be an ID.
+func Check(value string) error {
+	if IsBlank(value) {
+		return fmt.Errorf("%q is no message ID: empty ones, and those of white space alone, count as missing", value)
+	}
+	return nil
 }

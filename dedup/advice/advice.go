@@ -1,10 +1,12 @@
-package dedup
+package advice
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"rabbitonce/dedup/id"
 )
 
 const (
@@ -14,31 +16,31 @@ const (
 	fewOf = 10
 )
 
-// AdviceVerdict is what can be said about the places where messages could have an ID.
-type AdviceVerdict uint8
+// Verdict is what can be said about the places where messages could have an ID.
+type Verdict uint8
 
 // The verdicts.
 const (
-	AdviceLearning  AdviceVerdict = iota // too few messages yet
-	AdviceUse                            // one place is right
-	AdviceUndecided                      // places differ about what is a copy: a person has to look
-	AdviceNone                           // no place has an ID of the message
+	Learning  Verdict = iota // too few messages yet
+	Use                      // one place is right
+	Undecided                // places differ about what is a copy: a person has to look
+	None                     // no place has an ID of the message
 )
 
-// AdviceVerdicts are all of them.
-func AdviceVerdicts() []AdviceVerdict {
-	return []AdviceVerdict{AdviceLearning, AdviceUse, AdviceUndecided, AdviceNone}
+// Verdicts are all of them.
+func Verdicts() []Verdict {
+	return []Verdict{Learning, Use, Undecided, None}
 }
 
-func (v AdviceVerdict) String() string {
+func (v Verdict) String() string {
 	return [...]string{"learning", "use", "undecided", "none"}[v]
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (v AdviceVerdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (v *AdviceVerdict) UnmarshalText(text []byte) error { return fromText(v, AdviceVerdicts(), text) }
+func (v *Verdict) UnmarshalText(text []byte) error { return fromText(v, Verdicts(), text) }
 
 // fromText finds a value by its text.
 func fromText[T fmt.Stringer](v *T, all []T, text []byte) error {
@@ -93,8 +95,8 @@ type PlaceFacts struct {
 
 // Advice is which DEDUP_ID_FROM is right for a queue, as far as its messages tell.
 type Advice struct {
-	Verdict AdviceVerdict `json:"verdict"`
-	// Place is what to set: of AdviceUse alone.
+	Verdict Verdict `json:"verdict"`
+	// Place is what to set: of Use alone.
 	Place string `json:"place,omitempty"`
 	// Proven says that messages came again with the ID that they have in Place.
 	Proven   bool         `json:"proven"`
@@ -109,7 +111,7 @@ type Advice struct {
 // the same in all messages whose contents are the same, unless most are. Otherwise the messages alone cannot tell: two messages
 // with one content may be one sent again with a new ID, or two; and the number of an order is the ID of a message as long as
 // there is one for each order.
-func advise(messages uint64, repeated comings, facts []PlaceFacts, now Sources) Advice {
+func advise(messages uint64, repeated comings, facts []PlaceFacts, now id.Sources) Advice {
 	a := Advice{Messages: messages, Places: facts}
 	for i := range facts {
 		facts[i].Verdict = facts[i].judge(messages)
@@ -139,17 +141,17 @@ func advise(messages uint64, repeated comings, facts []PlaceFacts, now Sources) 
 	blind := slices.IndexFunc(named, func(f PlaceFacts) bool { return repeated.beyond(f.again) })
 	switch {
 	case len(named) == 0 && (len(facts) == 0 || facts[0].Verdict != PlaceFits):
-		a.Verdict, a.Text = AdviceNone, whyNone(messages, facts)
+		a.Verdict, a.Text = None, whyNone(messages, facts)
 	case len(named) == 0:
-		a.Verdict, a.Text = AdviceUndecided, whyUnnamed(facts[0], repeated.all())
+		a.Verdict, a.Text = Undecided, whyUnnamed(facts[0], repeated.all())
 	case named[0].Verdict == PlaceShared:
-		a.Verdict, a.Text = AdviceUndecided, whyChanged(named[0])
+		a.Verdict, a.Text = Undecided, whyChanged(named[0])
 	case blind >= 0:
-		a.Verdict, a.Text = AdviceUndecided, whyBlind(named[blind], repeated.all())
+		a.Verdict, a.Text = Undecided, whyBlind(named[blind], repeated.all())
 	case named[0].often > 0 || !few(named[0].Repeats, messages):
-		a.Verdict, a.Text = AdviceUndecided, whyOften(named[0])
+		a.Verdict, a.Text = Undecided, whyOften(named[0])
 	default:
-		a.Verdict, a.Place, a.Proven = AdviceUse, named[0].Place, named[0].Repeats > 0
+		a.Verdict, a.Place, a.Proven = Use, named[0].Place, named[0].Repeats > 0
 		a.Text = whyUse(messages, named[0])
 	}
 	return a
@@ -176,9 +178,9 @@ func (f *PlaceFacts) judge(messages uint64) PlaceVerdict {
 const lastRank = 4
 
 // rank orders places that say the same: what is set now, and then what was made to name a message.
-func rank(place string, now Sources) int {
+func rank(place string, now id.Sources) int {
 	switch {
-	case len(now.entries) > 0 && now.entries[0].text == place:
+	case now.First() == place:
 		return 0
 	case place == "message-id":
 		return 1

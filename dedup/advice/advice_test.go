@@ -1,4 +1,4 @@
-package dedup
+package advice
 
 import (
 	"crypto/sha256"
@@ -8,20 +8,22 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+
 	"github.com/google/go-cmp/cmp"
 )
 
 // publication is a message as it was published, and which message it is in truth.
 type publication struct {
 	identity int
-	envelope Envelope
+	envelope id.Envelope
 }
 
 // traffic makes publications of one publisher: messages of their own, copies of earlier ones, and twins, which are messages of
 // their own with the body of an earlier one.
 type traffic struct {
 	random *rand.Rand
-	shape  Envelope
+	shape  id.Envelope
 	orders int  // how many different orders the messages are about; 0: each is about another one
 	copies int  // of 100
 	again  bool // a copy is built again: it has new IDs where the publisher makes them as it sends
@@ -55,7 +57,7 @@ func (tr *traffic) next() publication {
 }
 
 // message is the shape with fresh values: of the message itself, of a conversation of five, of the order, of the moment.
-func (tr *traffic) message(identity, sending int) Envelope {
+func (tr *traffic) message(identity, sending int) id.Envelope {
 	order := 1000 + identity
 	if tr.orders > 0 {
 		order = 1000 + tr.random.IntN(tr.orders)
@@ -88,19 +90,19 @@ func (tr *traffic) message(identity, sending int) Envelope {
 // truth tells whether the IDs of a place are those of the messages: the same for copies, another one for every other.
 func (tr *traffic) truth(place string) error {
 	ids, messages := map[string]int{}, map[int]string{}
-	sources := ParseSources(place)
+	sources := id.ParseSources(place)
 	for i, p := range tr.sent {
-		id, found := sources.Identify(p.envelope)
+		got, found := sources.Identify(p.envelope)
 		if !found {
 			return fmt.Errorf("message %d has none", i)
 		}
-		if other, taken := ids[id.Value]; taken && other != p.identity {
-			return fmt.Errorf("messages %d and %d have %q", other, p.identity, id.Value)
+		if other, taken := ids[got.Value]; taken && other != p.identity {
+			return fmt.Errorf("messages %d and %d have %q", other, p.identity, got.Value)
 		}
-		if own, known := messages[p.identity]; known && own != id.Value {
-			return fmt.Errorf("a copy of message %d has %q and not %q", p.identity, id.Value, own)
+		if own, known := messages[p.identity]; known && own != got.Value {
+			return fmt.Errorf("a copy of message %d has %q and not %q", p.identity, got.Value, own)
 		}
-		ids[id.Value], messages[p.identity] = p.identity, id.Value
+		ids[got.Value], messages[p.identity] = p.identity, got.Value
 	}
 	return nil
 }
@@ -139,14 +141,14 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 				if m.want != publisherUUID && tr.again || strings.HasPrefix(m.from, "message-id,header") {
 					return // this shape has one ID, and the publisher keeps it
 				}
-				l := NewLearner(ParseSources("message-id,header:x-message-id"))
+				l := NewLearner(id.ParseSources("message-id,header:x-message-id"))
 				for range 600 {
 					p := tr.next()
 					l.Learn(&p.envelope)
 				}
 				a := l.Advice()
 				t.Log(a.Verdict, a.Place)
-				if a.Verdict == AdviceUse {
+				if a.Verdict == Use {
 					for range 600 {
 						tr.next()
 					}
@@ -154,7 +156,7 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 						t.Errorf("%s: %v", a.Text, err)
 					}
 				}
-				if a.Verdict != AdviceUse && tr.copies == 3 && !tr.again && !noAdvice[m.publisher] {
+				if a.Verdict != Use && tr.copies == 3 && !tr.again && !noAdvice[m.publisher] {
 					t.Errorf("no advice: %s", a.Text)
 				}
 			})
@@ -166,58 +168,58 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 func TestAdviceOnOddQueues(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for name, c := range map[string]struct {
-		message func(n int) Envelope
-		want    AdviceVerdict
+		message func(n int) id.Envelope
+		want    Verdict
 		place   string
 		words   string // in the text
 	}{
-		"a plain ID": {func(n int) Envelope {
-			return Envelope{MessageID: uuid("1", n), Body: []byte(`{"tick":1}`)} // and equal bodies
-		}, AdviceUse, "message-id", "None came again with the same ID"},
-		"one in a hundred has none": {func(n int) Envelope {
+		"a plain ID": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: uuid("1", n), Body: []byte(`{"tick":1}`)} // and equal bodies
+		}, Use, "message-id", "None came again with the same ID"},
+		"one in a hundred has none": {func(n int) id.Envelope {
 			if n%100 == 99 {
-				return Envelope{Body: fmt.Append(nil, n)}
+				return id.Envelope{Body: fmt.Append(nil, n)}
 			}
-			return Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n)}
-		}, AdviceNone, "", "message-id is missing in 20"},
-		"a counter that begins again": {func(n int) Envelope {
-			return Envelope{MessageID: fmt.Sprint(n % 1700), Body: fmt.Append(nil, n)}
-		}, AdviceNone, "", "message-id is that of an earlier message with another content in 300"},
-		"requests and replies": {func(n int) Envelope {
-			return Envelope{CorrelationID: uuid("1", n/2), Type: []string{"request", "reply"}[n%2], Body: fmt.Append(nil, n)}
-		}, AdviceNone, "", "correlation-id is that of an earlier message with another content"},
-		"a saga's time-outs": {func(n int) Envelope { // two of each saga, with the same body
-			return Envelope{MessageID: uuid("1", n), CorrelationID: uuid("2", n/2), Body: fmt.Appendf(nil, `{"timeout":true,"saga":"%d"}`, n/2)}
-		}, AdviceUndecided, "", "message-id has an ID for each message, but 1000 messages came again"},
-		"the number of an order": {func(n int) Envelope {
-			return Envelope{Body: fmt.Appendf(nil, `{"orderId":"%d","placed":"2026-01-05T10:00:00.%09dZ"}`, n+1, n)}
-		}, AdviceUndecided, "", "json:/orderId is another one in each message with another content, but it may name what the message is about"},
-		"only a time": {func(n int) Envelope {
-			return Envelope{Body: fmt.Appendf(nil, `{"at":%d,"value":%d}`, n+1, random.IntN(5))}
-		}, AdviceNone, "", "no place has an ID of its own for each of 2000 messages. "},
-		"only a trace": {func(n int) Envelope {
-			return Envelope{Headers: map[string]any{"traceparent": uuid("1", n), "x-trace-id": uuid("2", n)}, Body: fmt.Append(nil, n)}
-		}, AdviceNone, "", "Have the publisher send a message_id"},
-		"no JSON": {func(n int) Envelope {
-			return Envelope{Body: fmt.Appendf(nil, "<order id='%d'/>", n)}
-		}, AdviceNone, "", "Have the publisher send a message_id"},
-		"a new ID each time it is sent": {func(n int) Envelope {
-			return Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n-n%50/49)} // each 50th is sent again
-		}, AdviceUndecided, "", "40 messages came again by their content or another ID, and only 0 of them by this one"},
-		"two IDs that differ": {func(n int) Envelope {
-			return Envelope{MessageID: uuid("1", n), Headers: map[string]any{"x-event-id": uuid("2", n-n%50/49)}, Body: fmt.Append(nil, n-n%50/49)}
-		}, AdviceUndecided, "", "message-id has an ID for each message"},
-		"too few": {func(n int) Envelope {
-			return Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n)}
-		}, AdviceLearning, "", "400 messages were seen"},
-		"places without end": {func(n int) Envelope {
-			return Envelope{MessageID: uuid("1", n), Headers: map[string]any{fmt.Sprintf("x-%d-id", n): n}, Body: fmt.Appendf(nil, `{"f%d":%d}`, n, n)}
-		}, AdviceUse, "message-id", "each of 2000"},
+			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n)}
+		}, None, "", "message-id is missing in 20"},
+		"a counter that begins again": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: fmt.Sprint(n % 1700), Body: fmt.Append(nil, n)}
+		}, None, "", "message-id is that of an earlier message with another content in 300"},
+		"requests and replies": {func(n int) id.Envelope {
+			return id.Envelope{CorrelationID: uuid("1", n/2), Type: []string{"request", "reply"}[n%2], Body: fmt.Append(nil, n)}
+		}, None, "", "correlation-id is that of an earlier message with another content"},
+		"a saga's time-outs": {func(n int) id.Envelope { // two of each saga, with the same body
+			return id.Envelope{MessageID: uuid("1", n), CorrelationID: uuid("2", n/2), Body: fmt.Appendf(nil, `{"timeout":true,"saga":"%d"}`, n/2)}
+		}, Undecided, "", "message-id has an ID for each message, but 1000 messages came again"},
+		"the number of an order": {func(n int) id.Envelope {
+			return id.Envelope{Body: fmt.Appendf(nil, `{"orderId":"%d","placed":"2026-01-05T10:00:00.%09dZ"}`, n+1, n)}
+		}, Undecided, "", "json:/orderId is another one in each message with another content, but it may name what the message is about"},
+		"only a time": {func(n int) id.Envelope {
+			return id.Envelope{Body: fmt.Appendf(nil, `{"at":%d,"value":%d}`, n+1, random.IntN(5))}
+		}, None, "", "no place has an ID of its own for each of 2000 messages. "},
+		"only a trace": {func(n int) id.Envelope {
+			return id.Envelope{Headers: map[string]any{"traceparent": uuid("1", n), "x-trace-id": uuid("2", n)}, Body: fmt.Append(nil, n)}
+		}, None, "", "Have the publisher send a message_id"},
+		"no JSON": {func(n int) id.Envelope {
+			return id.Envelope{Body: fmt.Appendf(nil, "<order id='%d'/>", n)}
+		}, None, "", "Have the publisher send a message_id"},
+		"a new ID each time it is sent": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n-n%50/49)} // each 50th is sent again
+		}, Undecided, "", "40 messages came again by their content or another ID, and only 0 of them by this one"},
+		"two IDs that differ": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{"x-event-id": uuid("2", n-n%50/49)}, Body: fmt.Append(nil, n-n%50/49)}
+		}, Undecided, "", "message-id has an ID for each message"},
+		"too few": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n)}
+		}, Learning, "", "400 messages were seen"},
+		"places without end": {func(n int) id.Envelope {
+			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{fmt.Sprintf("x-%d-id", n): n}, Body: fmt.Appendf(nil, `{"f%d":%d}`, n, n)}
+		}, Use, "message-id", "each of 2000"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := NewLearner(ParseSources("message-id,header:x-message-id"))
+			l := NewLearner(id.ParseSources("message-id,header:x-message-id"))
 			messages := 2000
-			if c.want == AdviceLearning {
+			if c.want == Learning {
 				messages = 400
 			}
 			for n := range messages {
@@ -242,11 +244,11 @@ func TestAdviceOnOddQueues(t *testing.T) {
 
 // A counter that begins again long after its value was seen is found by the sample.
 func TestTheSampleRemembersForGood(t *testing.T) {
-	l := NewLearner(ParseSources("message-id"))
+	l := NewLearner(id.ParseSources("message-id"))
 	for n := range 40_000 {
-		l.Learn(&Envelope{MessageID: fmt.Sprint(n % 20_000), Body: fmt.Append(nil, n)})
+		l.Learn(&id.Envelope{MessageID: fmt.Sprint(n % 20_000), Body: fmt.Append(nil, n)})
 	}
-	if a := l.Advice(); a.Verdict != AdviceNone {
+	if a := l.Advice(); a.Verdict != None {
 		t.Errorf("%v: %s", a.Verdict, a.Text)
 	}
 	if p := l.places["message-id"]; len(p.sample) > sampleSize || len(p.current)+len(p.previous) > 2*windowSize {
@@ -256,7 +258,7 @@ func TestTheSampleRemembersForGood(t *testing.T) {
 
 func TestPlacesOfAMessage(t *testing.T) {
 	var got []string
-	places(&Envelope{
+	places(&id.Envelope{
 		MessageID: "m", CorrelationID: " ", Headers: map[string]any{"a,b": "x", "n": int32(7), "zero": int32(0), "t": true, "text": "v"},
 		Body: []byte(`{"id":1,"zero":0,"a/b":"x","deep":{"id":"y","list":[{"id":2}],"d":{"d":{"d":{"id":3}}}},"none":null,"empty":""}`),
 	}, func(place, value string) { got = append(got, place+"="+value) })
@@ -266,9 +268,9 @@ func TestPlacesOfAMessage(t *testing.T) {
 	}
 	for _, place := range got {
 		name, value, _ := strings.Cut(place, "=")
-		e := Envelope{MessageID: "m", Headers: map[string]any{"n": int32(7), "text": "v"}, Body: []byte(`{"id":1,"a/b":"x","deep":{"id":"y"}}`)}
-		if id, found := ParseSources(name).Identify(e); !found || id.Value != value {
-			t.Errorf("%s finds %q", name, id.Value)
+		e := id.Envelope{MessageID: "m", Headers: map[string]any{"n": int32(7), "text": "v"}, Body: []byte(`{"id":1,"a/b":"x","deep":{"id":"y"}}`)}
+		if got, found := id.ParseSources(name).Identify(e); !found || got.Value != value {
+			t.Errorf("%s finds %q", name, got.Value)
 		}
 	}
 }

@@ -1,9 +1,11 @@
-package dedup
+package advice
 
 import (
 	"bytes"
 	"encoding/json"
 	"strings"
+
+	"rabbitonce/dedup/id"
 )
 
 const (
@@ -19,10 +21,10 @@ const (
 var pointerNames = strings.NewReplacer("~", "~0", "/", "~1")
 
 // places calls found for each place of a message where DEDUP_ID_FROM could find an ID, named as there, with what it would find.
-func places(e *Envelope, found func(place, value string)) {
+func places(e *id.Envelope, found func(place, value string)) {
 	count := 0
 	report := func(place, value string) {
-		if count < maxPlaces && !blank(value) {
+		if count < maxPlaces && !id.IsBlank(value) {
 			count++
 			found(place, value)
 		}
@@ -30,7 +32,7 @@ func places(e *Envelope, found func(place, value string)) {
 	report("message-id", e.MessageID)
 	report("correlation-id", e.CorrelationID)
 	for _, name := range sortedNames(e.Headers) {
-		if text, ok := headerText(e.Headers[name]); ok && !strings.Contains(name, ",") {
+		if text, ok := id.HeaderText(e.Headers[name]); ok && !strings.Contains(name, ",") {
 			report("header:"+name, text)
 		}
 	}
@@ -63,7 +65,7 @@ func fields(value any, at string, depth int, report func(place, value string)) {
 			report(at, v)
 		}
 	case json.Number:
-		if depth > 0 && !isZero(v.String()) {
+		if depth > 0 && !id.IsZeroNumber(v.String()) {
 			report(at, v.String())
 		}
 	}

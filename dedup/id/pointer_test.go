@@ -1,4 +1,4 @@
-package dedup
+package id
 
 import (
 	"encoding/json"
@@ -140,7 +140,7 @@ func TestZeroIsNoID(t *testing.T) {
 	for number, want := range map[string]bool{
 		"0": true, "-0": true, "0.0": true, "0e5": true, "0.00E+3": true, "1": false, "10": false, "0.1": false, "-7": false, "1e-5": false,
 	} {
-		if got := isZero(number); got != want {
+		if got := IsZeroNumber(number); got != want {
 			t.Errorf("%s: %v", number, got)
 		}
 		id, ok := ParseSources("json:/id").Identify(Envelope{Body: []byte(`{"id": ` + number + `}`)})

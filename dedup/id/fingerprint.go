@@ -1,8 +1,6 @@
-package dedup
+package id
 
 import (
-	"encoding/binary"
-
 	"github.com/cespare/xxhash/v2"
 )
 
@@ -16,9 +14,4 @@ const fingerprintMask = 1<<48 - 1
 // FingerprintOf returns 48 bits of the body's xxHash64.
 func FingerprintOf(body []byte) Fingerprint {
 	return Fingerprint(xxhash.Sum64(body)) & fingerprintMask
-}
-
-// bytes returns the six bytes that are stored.
-func (f Fingerprint) bytes() []byte {
-	return binary.BigEndian.AppendUint64(nil, uint64(f))[2:]
 }

@@ -1,4 +1,4 @@
-package dedup
+package id
 
 import (
 	"bytes"
@@ -41,7 +41,7 @@ func (p pointer) find(body []byte) (string, bool) {
 		return unquote(value[:valueEnd(value)])
 	case c == '-' || '0' <= c && c <= '9':
 		number := string(value[:valueEnd(value)])
-		return number, !isZero(number)
+		return number, !IsZeroNumber(number)
 	}
 	return "", false
 }
@@ -88,9 +88,9 @@ func (p Part) Of(body []byte) ([]byte, bool) {
 	return value[:end:end], true
 }
 
-// isZero tells a number that is zero however it is written: the value of a field that nobody set. As an ID it would make one message of
+// IsZeroNumber tells a number that is zero however it is written: the value of a field that nobody set. As an ID it would make one message of
 // many; where zero really is one, it has to be sent as text.
-func isZero(number string) bool {
+func IsZeroNumber(number string) bool {
 	digits, _, _ := strings.Cut(strings.ToLower(number), "e")
 	return strings.Trim(digits, "-0.") == ""
 }

@@ -1,4 +1,4 @@
-package dedup
+package secure
 
 import "log/slog"
 

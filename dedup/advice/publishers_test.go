@@ -1,4 +1,4 @@
-package dedup
+package advice
 
 import (
 	"os"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/dedup/id"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -16,7 +18,7 @@ import (
 type publisherMessage struct {
 	publisher string // as the first column of the table in docs/message-ids.md
 	from      string
-	envelope  Envelope
+	envelope  id.Envelope
 	want      string
 }
 
@@ -32,7 +34,7 @@ func publisherMessages() []publisherMessage {
 }
 
 func dotnetMessages() []publisherMessage {
-	nServiceBus := Envelope{
+	nServiceBus := id.Envelope{
 		MessageID: publisherUUID, CorrelationID: conversationUUID,
 		Type: "Shop.Messages.ChargeOrder", RoutingKey: "Billing",
 		Headers: map[string]any{
@@ -46,7 +48,7 @@ func dotnetMessages() []publisherMessage {
 		},
 		Body: []byte("\ufeff" + `{"OrderId":42}`), // no ID is read from it: a byte order mark does no harm
 	}
-	massTransit := Envelope{
+	massTransit := id.Envelope{
 		MessageID: publisherUUID, CorrelationID: conversationUUID, Exchange: "Shop.Contracts:OrderSubmitted",
 		Headers: map[string]any{"Content-Type": "application/vnd.masstransit+json"},
 		Body: []byte(`{
@@ -68,14 +70,14 @@ func dotnetMessages() []publisherMessage {
 		{"NServiceBus", "header:NServiceBus.MessageId", nServiceBus, publisherUUID},
 		{"MassTransit", "message-id", massTransit, publisherUUID},
 		{"MassTransit", "json:/messageId", massTransit, publisherUUID},
-		{"Wolverine", "message-id", Envelope{
+		{"Wolverine", "message-id", id.Envelope{
 			MessageID: publisherUUID, CorrelationID: conversationUUID, Type: "Shop.OrderPlaced",
 			Headers: map[string]any{"conversation-id": conversationUUID, "attempts": "0"}, Body: []byte(`{"orderId":42}`),
 		}, publisherUUID},
-		{"EasyNetQ", "correlation-id", Envelope{
+		{"EasyNetQ", "correlation-id", id.Envelope{
 			CorrelationID: publisherUUID, Type: "Shop.OrderPlaced, Shop", Exchange: "Shop.OrderPlaced, Shop", Body: []byte(`{"OrderId":42}`),
 		}, publisherUUID},
-		{"CAP", "header:cap-msg-id", Envelope{
+		{"CAP", "header:cap-msg-id", id.Envelope{
 			Exchange: "cap.default.router", RoutingKey: "orders.placed",
 			Headers: map[string]any{
 				"cap-msg-id": "1449332658174590977", "cap-corr-id": "1449332658174590977", "cap-corr-seq": "0",
@@ -88,11 +90,11 @@ func dotnetMessages() []publisherMessage {
 
 func springMessages() []publisherMessage {
 	return []publisherMessage{
-		{"Spring Cloud Stream, Spring Integration", "message-id", Envelope{
+		{"Spring Cloud Stream, Spring Integration", "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "orders", RoutingKey: "orders",
 			Headers: map[string]any{"contentType": "application/json", "id": "not the message's"}, Body: []byte(`{"orderId":42}`),
 		}, publisherUUID},
-		{"Spring AMQP", "message-id", Envelope{
+		{"Spring AMQP", "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "orders", RoutingKey: "order.placed",
 			Headers: map[string]any{"__TypeId__": "shop.OrderPlaced"}, Body: []byte(`{"orderId":42}`),
 		}, publisherUUID},
@@ -100,7 +102,7 @@ func springMessages() []publisherMessage {
 }
 
 func pythonMessages() []publisherMessage {
-	celery2 := Envelope{
+	celery2 := id.Envelope{
 		CorrelationID: publisherUUID, RoutingKey: "celery",
 		Headers: map[string]any{
 			"lang": "py", "task": "shop.tasks.charge", "id": publisherUUID, "root_id": publisherUUID, "parent_id": nil,
@@ -109,7 +111,7 @@ func pythonMessages() []publisherMessage {
 		},
 		Body: []byte(`[[42], {}, {"callbacks": null, "errbacks": null, "chain": null, "chord": null}]`),
 	}
-	celery1 := Envelope{
+	celery1 := id.Envelope{
 		CorrelationID: publisherUUID, RoutingKey: "celery", Headers: map[string]any{},
 		Body: []byte(`{"task": "shop.tasks.charge", "id": "` + publisherUUID + `", "args": [42], "kwargs": {"id": "an argument"}, ` +
 			`"group": null, "retries": 0, "eta": null, "expires": null, "utc": true, "callbacks": null, "errbacks": null, ` +
@@ -124,7 +126,7 @@ func pythonMessages() []publisherMessage {
 }
 
 func phpMessages() []publisherMessage {
-	laravel := Envelope{
+	laravel := id.Envelope{
 		CorrelationID: publisherUUID, RoutingKey: "default",
 		Headers: map[string]any{"laravel": map[string]any{"attempts": int32(0)}},
 		Body: []byte(`{"uuid":"9a3d2c1b-0000-4000-8000-1234567890ab","displayName":"App\\Jobs\\ChargeOrder",` +
@@ -135,7 +137,7 @@ func phpMessages() []publisherMessage {
 	return []publisherMessage{
 		{"Laravel queue", "correlation-id", laravel, publisherUUID},
 		{"Laravel queue", "json:/id", laravel, publisherUUID},
-		{"Symfony Messenger", "message-id", Envelope{
+		{"Symfony Messenger", "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "messages",
 			Headers: map[string]any{"type": `App\Message\ChargeOrder`, "X-Message-Stamp-Symfony\\Component\\Messenger\\Stamp\\BusNameStamp": "[]"},
 			Body:    []byte(`{"orderId":42}`),
@@ -144,7 +146,7 @@ func phpMessages() []publisherMessage {
 }
 
 func eventMessages() []publisherMessage {
-	structured := Envelope{
+	structured := id.Envelope{
 		Exchange: "orders",
 		Body: []byte(`{"specversion":"1.0","type":"com.example.order.placed","source":"/shop","id":"` + publisherUUID + `",` +
 			`"time":"2026-01-05T10:00:00Z","datacontenttype":"application/json","data":{"id":"the order's","orderId":42}}`),
@@ -153,8 +155,8 @@ func eventMessages() []publisherMessage {
 	dapr.Body = []byte(`{"data":{"orderId":42},"datacontenttype":"application/json","id":"` + publisherUUID + `","pubsubname":"pubsub",` +
 		`"source":"checkout","specversion":"1.0","time":"2026-01-05T10:00:00Z","topic":"orders",` +
 		`"traceid":"00-113ad9c4e42b27583ae98ba698d54255-e3743e35ff56f219-01","type":"com.dapr.event.sent"}`)
-	binary := func(prefix string) Envelope {
-		return Envelope{
+	binary := func(prefix string) id.Envelope {
+		return id.Envelope{
 			Headers: map[string]any{
 				prefix + "specversion": "1.0", prefix + "type": "com.example.order.placed",
 				prefix + "source": "/shop", prefix + "id": publisherUUID,
@@ -168,10 +170,10 @@ func eventMessages() []publisherMessage {
 		{"CloudEvents, binary mode", "header:cloudEvents_id", binary("cloudEvents_"), publisherUUID},
 		{"Dapr", "json:/id", dapr, publisherUUID},
 		// A Java client sends a byte array as such, and the value may be JSON itself.
-		{"Debezium Server, outbox event router", "header:id", Envelope{
+		{"Debezium Server, outbox event router", "header:id", id.Envelope{
 			Exchange: "outbox.event.order", Headers: map[string]any{"id": []byte(publisherUUID)}, Body: []byte(`{"orderId":42}`),
 		}, publisherUUID},
-		{"Debezium Server, outbox event router", "header:id", Envelope{
+		{"Debezium Server, outbox event router", "header:id", id.Envelope{
 			Exchange: "outbox.event.order", Headers: map[string]any{"id": `"` + publisherUUID + `"`}, Body: []byte(`{"orderId":42}`),
 		}, `"` + publisherUUID + `"`},
 	}
@@ -182,13 +184,13 @@ func clientMessages() []publisherMessage {
 	long := strings.Repeat("urn:shop:order:", 20)
 	messages := []publisherMessage{
 		// RabbitMQ's conversions: a UUID, an unsigned long, a text that is no short string, bytes.
-		{"AMQP 1.0 clients", both, Envelope{MessageID: "urn:uuid:" + publisherUUID}, "urn:uuid:" + publisherUUID},
-		{"AMQP 1.0 clients", both, Envelope{MessageID: "18446744073709551615"}, "18446744073709551615"},
-		{"AMQP 1.0 clients", both, Envelope{Headers: map[string]any{"x-message-id": long}}, long},
-		{"AMQP 1.0 clients", both, Envelope{Headers: map[string]any{"x-message-id": []byte{0xff, 0x00, 0x01}}}, "\xff\x00\x01"},
+		{"AMQP 1.0 clients", both, id.Envelope{MessageID: "urn:uuid:" + publisherUUID}, "urn:uuid:" + publisherUUID},
+		{"AMQP 1.0 clients", both, id.Envelope{MessageID: "18446744073709551615"}, "18446744073709551615"},
+		{"AMQP 1.0 clients", both, id.Envelope{Headers: map[string]any{"x-message-id": long}}, long},
+		{"AMQP 1.0 clients", both, id.Envelope{Headers: map[string]any{"x-message-id": []byte{0xff, 0x00, 0x01}}}, "\xff\x00\x01"},
 	}
 	for _, client := range []string{"Java client", "pika", "php-amqplib", "amqplib", "RabbitMQ.Client", "amqp091-go"} {
-		messages = append(messages, publisherMessage{client, "message-id", Envelope{
+		messages = append(messages, publisherMessage{client, "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "orders", RoutingKey: "order.placed", Body: []byte(`{"orderId":42}`),
 		}, publisherUUID})
 	}
@@ -198,9 +200,9 @@ func clientMessages() []publisherMessage {
 func TestPublishersAsTheySend(t *testing.T) {
 	for _, message := range publisherMessages() {
 		t.Run(message.publisher+" "+message.from, func(t *testing.T) {
-			sources := ParseSources(message.from)
-			if len(sources.problems) > 0 {
-				t.Fatal(sources.problems)
+			sources := id.ParseSources(message.from)
+			if len(sources.Problems()) > 0 {
+				t.Fatal(sources.Problems())
 			}
 			got, found := sources.Identify(message.envelope)
 			if !found || got.Value != message.want {
@@ -213,7 +215,7 @@ func TestPublishersAsTheySend(t *testing.T) {
 // TestPublishersWithoutAnID: what these send of their own accord has no ID, and
 // nothing else in the message is taken for one.
 func TestPublishersWithoutAnID(t *testing.T) {
-	for name, envelope := range map[string]Envelope{
+	for name, envelope := range map[string]id.Envelope{
 		"a plain client": {Exchange: "orders", RoutingKey: "order.placed", Body: []byte(`{"orderId":42}`)},
 		"Spring AMQP": {
 			Exchange: "orders", Headers: map[string]any{"__TypeId__": "shop.OrderPlaced"}, Body: []byte(`{"orderId":42}`),
@@ -223,7 +225,7 @@ func TestPublishersWithoutAnID(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			all := ParseSources("message-id,header:x-message-id,correlation-id,header:id,json:/id,json:/messageId")
+			all := id.ParseSources("message-id,header:x-message-id,correlation-id,header:id,json:/id,json:/messageId")
 			if got, found := all.Identify(envelope); found {
 				t.Errorf("found %q", got)
 			}
@@ -244,7 +246,7 @@ func TestBodiesThatPointersCannotRead(t *testing.T) {
 		"an ID that is a map": `{"id":{"$oid":"596e275826f08b2730779e1f"}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got, found := ParseSources("json:/id").Identify(Envelope{Body: []byte(body)}); found {
+			if got, found := id.ParseSources("json:/id").Identify(id.Envelope{Body: []byte(body)}); found {
 				t.Errorf("found %q", got)
 			}
 		})
@@ -254,7 +256,7 @@ func TestBodiesThatPointersCannotRead(t *testing.T) {
 // TestConversationsShareTheirCorrelationID: three messages of one conversation are
 // three by message-id and one by correlation-id, which would drop two of them.
 func TestConversationsShareTheirCorrelationID(t *testing.T) {
-	conversation := []Envelope{
+	conversation := []id.Envelope{
 		{MessageID: "m-1", CorrelationID: conversationUUID, Type: "PlaceOrder"},
 		{MessageID: "m-2", CorrelationID: conversationUUID, Type: "OrderPlaced"},
 		{MessageID: "m-3", CorrelationID: conversationUUID, Type: "PlaceOrderReply"},
@@ -262,8 +264,8 @@ func TestConversationsShareTheirCorrelationID(t *testing.T) {
 	for from, want := range map[string]int{"message-id": 3, "correlation-id": 1} {
 		keys := map[string]bool{}
 		for _, envelope := range conversation {
-			id, _ := ParseSources(from).Identify(envelope)
-			keys[Key("rabbitonce", "//orders", id)] = true
+			id, _ := id.ParseSources(from).Identify(envelope)
+			keys[id.Key("rabbitonce", "//orders", id)] = true
 		}
 		if len(keys) != want {
 			t.Errorf("%s: %d keys for 3 messages, want %d", from, len(keys), want)
@@ -274,19 +276,19 @@ func TestConversationsShareTheirCorrelationID(t *testing.T) {
 // TestFallbacksDoNotMeet: with a list of sources one message's message ID is not
 // another one's correlation ID, though the text is the same.
 func TestFallbacksDoNotMeet(t *testing.T) {
-	sources := ParseSources("message-id,correlation-id,header:id,json:/id")
+	sources := id.ParseSources("message-id,correlation-id,header:id,json:/id")
 	keys := map[string]bool{}
-	for _, envelope := range []Envelope{
+	for _, envelope := range []id.Envelope{
 		{MessageID: "42"},
 		{CorrelationID: "42"},
 		{Headers: map[string]any{"id": "42"}},
 		{Body: []byte(`{"id":42}`)},
 	} {
-		id, found := sources.Identify(envelope)
-		if !found || id.Value != "42" {
-			t.Fatalf("%+v: found %q, %v", envelope, id, found)
+		got, found := sources.Identify(envelope)
+		if !found || got.Value != "42" {
+			t.Fatalf("%+v: found %q, %v", envelope, got, found)
 		}
-		keys[Key("rabbitonce", "//orders", id)] = true
+		keys[id.Key("rabbitonce", "//orders", id)] = true
 	}
 	if len(keys) != 4 {
 		t.Errorf("4 messages have %d keys", len(keys))
@@ -317,7 +319,7 @@ func TestMessageIDsPageRecommendsWhatIsTested(t *testing.T) {
 // of docs/message-ids.md.
 func documentedSettings(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/message-ids.md")
+	page, err := os.ReadFile("../../docs/message-ids.md")
 	if err != nil {
 		t.Fatal(err)
 	}
