@@ -34,8 +34,8 @@ func TestAdviceTraps(t *testing.T) {
 			return id.Envelope{MessageID: customers(10_000_000), Body: fmt.Appendf(nil, "<changed at='%d'/>", n)}
 		}, Undecided, ""},
 		"the number of a customer, with a prefix, and copies": {2000, func(n int) id.Envelope {
-			id := customers(20_000)
-			return id.Envelope{MessageID: "customer-" + id, Body: []byte("<refresh customer='" + id + "'/>")}
+			value := customers(20_000)
+			return id.Envelope{MessageID: "customer-" + value, Body: []byte("<refresh customer='" + value + "'/>")}
 		}, Undecided, ""},
 		"the ID of a customer, which the body has, too": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Appendf(nil, `{"customerId":%q,"city":"Ulm"}`, uuid("1", n))}
@@ -148,9 +148,9 @@ func TestAdviceTraps(t *testing.T) {
 			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{"x-correlation-id": uuid("1", n)}, Body: fmt.Append(nil, n)}
 		}, Undecided, "says the same as header:x-correlation-id"},
 		"NServiceBus, where each message begins a conversation": {600, func(n int) id.Envelope {
-			id := uuid("1", n)
-			return id.Envelope{MessageID: id, CorrelationID: id, Headers: map[string]any{
-				"NServiceBus.MessageId": id, "NServiceBus.CorrelationId": id, "NServiceBus.ConversationId": uuid("2", n),
+			value := uuid("1", n)
+			return id.Envelope{MessageID: value, CorrelationID: value, Headers: map[string]any{
+				"NServiceBus.MessageId": value, "NServiceBus.CorrelationId": value, "NServiceBus.ConversationId": uuid("2", n),
 			}, Body: fmt.Append(nil, n)}
 		}, Use, ""},
 		"the key of a web request, which may send several": {600, func(n int) id.Envelope {

@@ -264,8 +264,8 @@ func TestConversationsShareTheirCorrelationID(t *testing.T) {
 	for from, want := range map[string]int{"message-id": 3, "correlation-id": 1} {
 		keys := map[string]bool{}
 		for _, envelope := range conversation {
-			id, _ := id.ParseSources(from).Identify(envelope)
-			keys[id.Key("rabbitonce", "//orders", id)] = true
+			got, _ := id.ParseSources(from).Identify(envelope)
+			keys[id.Key("rabbitonce", "//orders", got)] = true
 		}
 		if len(keys) != want {
 			t.Errorf("%s: %d keys for 3 messages, want %d", from, len(keys), want)
@@ -276,19 +276,19 @@ func TestConversationsShareTheirCorrelationID(t *testing.T) {
 // TestFallbacksDoNotMeet: with a list of sources one message's message ID is not
 // another one's correlation ID, though the text is the same.
 func TestFallbacksDoNotMeet(t *testing.T) {
-	sources := id.ParseSources("message-id,correlation-id,header:id,json:/id")
+	sources := id.ParseSources("message-id,correlation-id,header:got,json:/got")
 	keys := map[string]bool{}
 	for _, envelope := range []id.Envelope{
 		{MessageID: "42"},
 		{CorrelationID: "42"},
-		{Headers: map[string]any{"id": "42"}},
-		{Body: []byte(`{"id":42}`)},
+		{Headers: map[string]any{"got": "42"}},
+		{Body: []byte(`{"got":42}`)},
 	} {
 		got, found := sources.Identify(envelope)
 		if !found || got.Value != "42" {
 			t.Fatalf("%+v: found %q, %v", envelope, got, found)
 		}
-		keys[id.Key("rabbitonce", "//orders", id)] = true
+		keys[id.Key("rabbitonce", "//orders", got)] = true
 	}
 	if len(keys) != 4 {
 		t.Errorf("4 messages have %d keys", len(keys))

@@ -10,7 +10,7 @@ import (
 	"net"
 	"net/http"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	answerpkg "rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 )
@@ -18,7 +18,7 @@ import (
 // adminClient gives orders to the process that runs with the same environment, at ADMIN_ADDR with ADMIN_TOKEN.
 type adminClient struct {
 	address string
-	token   dedup.Secret
+	token   secure.Secret
 	http    *http.Client
 }
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
 )
 
@@ -18,7 +18,7 @@ type guard struct {
 	token [sha256.Size]byte
 }
 
-func NewGuard(token dedup.Secret) guard {
+func NewGuard(token secure.Secret) guard {
 	return guard{open: token == "", token: sha256.Sum256([]byte(token.Reveal()))}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
@@ -248,10 +248,10 @@ func TestAdminOddNames(t *testing.T) {
 }
 
 // recorded records a message as done.
-func recorded(t *testing.T, p *process.Process, q *pipeline.Queue, id string) {
+func recorded(t *testing.T, p *process.Process, q *pipeline.Queue, messageID string) {
 	t.Helper()
-	key := dedup.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, q.Cfg.Dedup.Candidates(id)[0])
-	if err := p.Store.Succeed(t.Context(), key, 200, dedup.FingerprintOf(nil), time.Hour); err != nil {
+	key := id.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, q.Cfg.Dedup.Candidates(messageID)[0])
+	if err := p.Store.Succeed(t.Context(), key, 200, id.FingerprintOf(nil), time.Hour); err != nil {
 		t.Fatal(err)
 	}
 }

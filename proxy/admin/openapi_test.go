@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/advice"
 	answerpkg "rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/kit/doctest"
@@ -58,7 +58,7 @@ func apiSchemas() map[string]reflect.Type {
 	return map[string]reflect.Type{
 		"Queues": reflect.TypeFor[QueuesAnswer](), "Queue": reflect.TypeFor[QueueAnswer](), "QueueStatus": reflect.TypeFor[statuspkg.Queue](),
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
-		"Advice": reflect.TypeFor[dedup.Advice](), "Place": reflect.TypeFor[dedup.PlaceFacts](),
+		"Advice": reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Records": reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
 		"Undone": reflect.TypeFor[FailuresAnswer](), "UndoneMessage": reflect.TypeFor[statuspkg.RecentFailure](), "SentRequest": reflect.TypeFor[statuspkg.InFlightRequest](), "Notice": reflect.TypeFor[statuspkg.Notice](),
 		"RedriveRequest": reflect.TypeFor[redriveRequest](), "RedriveEnd": reflect.TypeFor[redrive.Answer](), "RedriveSummary": reflect.TypeFor[redrive.Report](),

@@ -13,8 +13,8 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// secure turns a TCP connection to an endpoint into a TLS one, with the files as they are now.
-func secure(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, address string) (net.Conn, error) {
+// startTLS turns a TCP connection to an endpoint into a TLS one, with the files as they are now.
+func startTLS(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, address string) (net.Conn, error) {
 	settings, err := cfg.TLSFiles().Load(address)
 	if err != nil {
 		return nil, NewError(endSettings, err)

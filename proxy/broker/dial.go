@@ -103,7 +103,7 @@ func (b *Broker) handshake(ctx context.Context, cfg *config.BrokerConfig, plain 
 	conn, refusal := plain, func() error { return nil }
 	if e.Tls {
 		var err error
-		if conn, err = secure(ctx, cfg, plain, e.Address()); err != nil {
+		if conn, err = startTLS(ctx, cfg, plain, e.Address()); err != nil {
 			return nil, err
 		}
 		watched := newAlertConn(conn)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
@@ -123,7 +123,7 @@ func TestAHostThatSaysNothingIsLeft(t *testing.T) {
 	silent := listen(t, readAll)
 	for scheme, want := range map[string]EndReason{"amqp": endNetwork, "amqps": endTLS} {
 		began := time.Now()
-		err := dialOnce(t, config.BrokerConfig{RabbitMQURL: dedup.Secret(scheme + "://" + silent)}, 100*time.Millisecond)
+		err := dialOnce(t, config.BrokerConfig{RabbitMQURL: secure.Secret(scheme + "://" + silent)}, 100*time.Millisecond)
 		if got := EndReasonOf(err); err == nil || got != want || !strings.Contains(err.Error(), "timeout") {
 			t.Errorf("%s: %v (%v), want %v", scheme, err, got, want)
 		}
@@ -140,7 +140,7 @@ func TestShutdownEndsADial(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { <-reached; cancel() }()
 	b := &Broker{config: func() (config.BrokerConfig, error) {
-		return config.BrokerConfig{RabbitMQURL: dedup.Secret("amqp://" + silent + "," + silent)}, nil
+		return config.BrokerConfig{RabbitMQURL: secure.Secret("amqp://" + silent + "," + silent)}, nil
 	}}
 	began := time.Now()
 	if _, err := b.Dial(ctx, forConsuming); err == nil {
@@ -184,7 +184,7 @@ func TestTheBrokersCertificate(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.cfg.RabbitMQURL = dedup.Secret("amqps://" + listen(t, func(conn net.Conn) {
+			c.cfg.RabbitMQURL = secure.Secret("amqps://" + listen(t, func(conn net.Conn) {
 				_ = tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}).Handshake()
 			}))
 			err = dialOnce(t, c.cfg, time.Minute)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/pipeline"
 )
@@ -15,7 +15,7 @@ import (
 func TestRequestsThatHangAreTold(t *testing.T) {
 	h, p := adminOf(t)
 	q, now := p.Queues[0], time.Now()
-	young, old := &pipeline.Message{Id: dedup.ID{Value: "young"}}, &pipeline.Message{Id: dedup.ID{Value: "old"}}
+	young, old := &pipeline.Message{Id: id.ID{Value: "young"}}, &pipeline.Message{Id: id.ID{Value: "old"}}
 	q.UnderWay.Begin(young, now.Add(-time.Second), 1)
 	q.UnderWay.Begin(old, now.Add(-time.Hour), 3)
 	if s := q.Status(); s.InFlight != 2 || s.Oldest == nil || !s.Oldest.Equal(now.Add(-time.Hour)) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 )
 
 // AdminConfig is how the running process is told what to do.
@@ -17,7 +17,7 @@ type AdminConfig struct {
 	AdminAddr string `env:"ADMIN_ADDR, default=127.0.0.1:8086"`
 	// AdminToken is what each request has to bring along, as Authorization: Bearer. Default: none, which takes a loopback
 	// address.
-	AdminToken dedup.Secret `env:"ADMIN_TOKEN"`
+	AdminToken secure.Secret `env:"ADMIN_TOKEN"`
 }
 
 // DefaultAdminAddr is where nobody has asked for the listener: a process that cannot have it works all the same.

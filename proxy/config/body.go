@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 )
 
 // BodySource is what of a message becomes the body of the request: all of it, or one value of its JSON.
 type BodySource struct {
 	text string
-	part *dedup.Part // nil: all
+	part *id.Part // nil: all
 }
 
 // EnvDecode implements envconfig's decoder.
@@ -25,7 +25,7 @@ func (b *BodySource) EnvDecode(text string) error {
 	if !ok {
 		return fmt.Errorf("%q is neither raw nor json:/POINTER, like json:/message", text)
 	}
-	part, err := dedup.ParsePart(pointer)
+	part, err := id.ParsePart(pointer)
 	if err != nil {
 		return fmt.Errorf("%q: %w", text, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 )
 
 // BrokerConfig is how RabbitMQ is reached. All of it is read again at each dial, so that a password or a certificate
@@ -13,11 +13,11 @@ import (
 type BrokerConfig struct {
 	// RabbitMQURL is amqp(s)://user:password@host:port/vhost; several hosts, comma-separated, are tried in turn.
 	// Required.
-	RabbitMQURL dedup.Secret `env:"RABBITMQ_URL"`
+	RabbitMQURL secure.Secret `env:"RABBITMQ_URL"`
 	// RabbitMQUsername is taken verbatim and wins over the URL's. Default: from the URL.
 	RabbitMQUsername string `env:"RABBITMQ_USERNAME"`
 	// RabbitMQPassword is taken verbatim and wins over the URL's. Default: from the URL.
-	RabbitMQPassword dedup.Secret `env:"RABBITMQ_PASSWORD"`
+	RabbitMQPassword secure.Secret `env:"RABBITMQ_PASSWORD"`
 	// RabbitMQTLSCAFile holds the authorities (PEM) that the broker's certificate is checked against. Default: the
 	// system's.
 	RabbitMQTLSCAFile string `env:"RABBITMQ_TLS_CA_FILE"`
@@ -95,8 +95,8 @@ func (c *BrokerConfig) Vhost() string {
 	return endpoints[0].Vhost
 }
 
-func (c *BrokerConfig) TLSFiles() *dedup.TLSFiles {
-	return &dedup.TLSFiles{
+func (c *BrokerConfig) TLSFiles() *secure.TLSFiles {
+	return &secure.TLSFiles{
 		Variables: "RABBITMQ_TLS",
 		CA:        c.RabbitMQTLSCAFile, Cert: c.RabbitMQTLSCertFile, Key: c.RabbitMQTLSKeyFile, ServerName: c.RabbitMQTLSServerName,
 	}

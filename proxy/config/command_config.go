@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/docs"
 )
 
@@ -97,7 +97,7 @@ const hidden = "***"
 // withoutSecrets is a value as it may be shown: headers can hold credentials, and so can URLs.
 func withoutSecrets(name, value string, kind reflect.Type) string {
 	switch {
-	case kind == reflect.TypeFor[dedup.Secret](), name == "FORWARD_HEADERS":
+	case kind == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
 		return hidden
 	case strings.HasSuffix(name, "_URL"), strings.HasSuffix(name, "_ENDPOINT"):
 		return urlWithoutSecrets(value)

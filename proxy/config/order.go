@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 )
 
 // Ordering is the setting ORDERING: which messages of a queue wait for each other. A message that waits for its next
@@ -13,7 +13,7 @@ import (
 // zero value is none.
 type Ordering struct {
 	text string
-	Keys dedup.Sources // where key:SOURCE looks
+	Keys id.Sources // where key:SOURCE looks
 }
 
 // ParseOrdering reads none, queue, or key:SOURCE with a place that DEDUP_ID_FROM knows.
@@ -29,7 +29,7 @@ func ParseOrdering(text string) (Ordering, error) {
 	case strings.Contains(source, ","):
 		return Ordering{}, errors.New("a key has one place: name one, without a comma")
 	}
-	keys := dedup.ParseSources(source)
+	keys := id.ParseSources(source)
 	if problems := keys.Problems(); len(problems) > 0 {
 		return Ordering{}, errors.New(problems[0])
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 )
 
 // probeKey is a fresh key under the prefix of the queues, which a user may be limited to.
@@ -13,5 +14,5 @@ func ProbeKey(cfg *Config) string {
 		prefix, consumer = cfg.Queues[0].Dedup.Prefix, cfg.Queues[0].Dedup.Consumer
 	}
 	token := dedup.NewToken()
-	return dedup.Key(prefix, consumer, dedup.ID{Source: "probe", Value: hex.EncodeToString(token[:])})
+	return id.Key(prefix, consumer, id.ID{Source: "probe", Value: hex.EncodeToString(token[:])})
 }

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/dedup/secure"
+
 	"go.opentelemetry.io/otel/attribute"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
-
-	"rabbitonce/dedup"
 )
 
 // Traces says where spans go, by the standard variables of OpenTelemetry
@@ -32,8 +32,8 @@ type Traces struct {
 	Protocol       string `env:"OTEL_EXPORTER_OTLP_PROTOCOL"`
 	TracesProtocol string `env:"OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"`
 	// Headers go with each export: name=value, comma-separated, values percent-encoded. They may hold a key: never print them.
-	Headers       dedup.Secret `env:"OTEL_EXPORTER_OTLP_HEADERS"`
-	TracesHeaders dedup.Secret `env:"OTEL_EXPORTER_OTLP_TRACES_HEADERS"`
+	Headers       secure.Secret `env:"OTEL_EXPORTER_OTLP_HEADERS"`
+	TracesHeaders secure.Secret `env:"OTEL_EXPORTER_OTLP_TRACES_HEADERS"`
 	// Timeout bounds one try to export, in milliseconds. 0 is 10000.
 	Timeout       int `env:"OTEL_EXPORTER_OTLP_TIMEOUT, default=0"`
 	TracesTimeout int `env:"OTEL_EXPORTER_OTLP_TRACES_TIMEOUT, default=0"`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 )
@@ -19,7 +20,7 @@ const storePatience = 10 * time.Second
 type Query struct {
 	Queue config.Queue
 	Id    string
-	ids   []dedup.ID
+	ids   []id.ID
 	Store *dedup.Store
 	say   answer.Dialect
 }
@@ -33,18 +34,18 @@ type recordPlace struct {
 }
 
 // NewQuery is a query without a store yet.
-func NewQuery(queue config.Queue, id, source string, say answer.Dialect) (*Query, error) {
-	q := &Query{Queue: queue, Id: id, say: say}
-	if err := dedup.CheckID(q.Id); err != nil {
+func NewQuery(queue config.Queue, messageID, source string, say answer.Dialect) (*Query, error) {
+	q := &Query{Queue: queue, Id: messageID, say: say}
+	if err := id.Check(q.Id); err != nil {
 		return nil, answer.ErrUsage{err.Error()}
 	}
 	q.ids = q.Queue.Dedup.Candidates(q.Id)
 	if source != "" {
-		id, err := q.Queue.Dedup.Candidate(source, q.Id)
+		candidate, err := q.Queue.Dedup.Candidate(source, q.Id)
 		if err != nil {
 			return nil, answer.ErrUsage{say.Source + ": " + err.Error()}
 		}
-		q.ids = []dedup.ID{id}
+		q.ids = []id.ID{candidate}
 	}
 	return q, nil
 }
@@ -54,8 +55,8 @@ func (q *Query) look(ctx context.Context) ([]recordPlace, error) {
 	ctx, cancel := context.WithTimeout(ctx, storePatience)
 	defer cancel()
 	var all []recordPlace
-	for _, id := range q.ids {
-		p := recordPlace{source: q.Queue.Dedup.Place(id), key: dedup.Key(q.Queue.Dedup.Prefix, q.Queue.Dedup.Consumer, id)}
+	for _, candidate := range q.ids {
+		p := recordPlace{source: q.Queue.Dedup.Place(candidate), key: id.Key(q.Queue.Dedup.Prefix, q.Queue.Dedup.Consumer, candidate)}
 		var err error
 		p.sighting, err = q.Store.Look(ctx, p.key)
 		if errors.Is(err, dedup.ErrForeignRecord) {

@@ -3,7 +3,7 @@ package pipeline
 import (
 	"slices"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/republish"
 )
@@ -36,7 +36,7 @@ func diedIn(queue string, headers broker.Table) bool {
 }
 
 // advice is what /status shows; nil when nothing is observed.
-func (q *Queue) advice() *dedup.Advice {
+func (q *Queue) advice() *advice.Advice {
 	if q.learner == nil {
 		return nil
 	}

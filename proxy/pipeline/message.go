@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
@@ -19,9 +20,9 @@ type Message struct {
 	*broker.Delivery
 	session     *session.Session
 	place       *place // in line, under ORDERING
-	Id          dedup.ID
+	Id          id.ID
 	key         string // of its record; "" when it has no ID and is forwarded without a claim
-	fingerprint dedup.Fingerprint
+	fingerprint id.Fingerprint
 	received    time.Time
 	seen        time.Time              // when it first came, wait queues not counted
 	busySince   time.Time              // when it was first found with somebody else; zero when it was not
@@ -79,10 +80,10 @@ func (q *Queue) Unletter(d *broker.Delivery) bool {
 	return true
 }
 
-func (q *Queue) setID(m *Message, id dedup.ID) {
-	m.Id = id
-	m.key = dedup.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, id)
-	m.fingerprint = dedup.FingerprintOf(m.Body)
+func (q *Queue) setID(m *Message, messageID id.ID) {
+	m.Id = messageID
+	m.key = id.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, messageID)
+	m.fingerprint = id.FingerprintOf(m.Body)
 }
 
 // deadID is the dead-id that a message brings back with it when it was put back from the dead letters.

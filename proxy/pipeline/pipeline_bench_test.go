@@ -16,6 +16,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/broker/session"
@@ -147,9 +148,9 @@ func counterValue(c prometheus.Counter) float64 {
 	return m.GetCounter().GetValue()
 }
 
-func (b *bench) record(t *testing.T, id string) dedup.Record {
+func (b *bench) record(t *testing.T, messageID string) dedup.Record {
 	t.Helper()
-	key := dedup.Key(b.queue.Cfg.Dedup.Prefix, b.queue.Cfg.Dedup.Consumer, dedup.ID{Value: id})
+	key := id.Key(b.queue.Cfg.Dedup.Prefix, b.queue.Cfg.Dedup.Consumer, id.ID{Value: messageID})
 	rec, _, err := b.queue.store.Inspect(context.Background(), key)
 	if err != nil {
 		t.Fatal(err)

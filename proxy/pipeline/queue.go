@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
@@ -51,9 +52,9 @@ type Queue struct {
 	spanTarget []attribute.KeyValue
 	storeDown  dedup.StoreDownPolicy
 	waitSteps  []time.Duration
-	learner    *dedup.Learner // nil unless observing
-	advised    *dedup.Advice  // the latest in the log; the session's goroutine has it
-	late       chan struct{}  // one token a success that waits to be recorded without a claim
+	learner    *advice.Learner // nil unless observing
+	advised    *advice.Advice  // the latest in the log; the session's goroutine has it
+	late       chan struct{}   // one token a success that waits to be recorded without a claim
 
 	Halt      *flow.Pause
 	intake    *intake
@@ -292,7 +293,7 @@ func NewQueue(p *Shared, cfg config.Queue, m *metrics) (*Queue, error) {
 		q.lanes = newLanes()
 	}
 	if cfg.Dedup.Mode == dedup.ModeObserve {
-		q.learner = dedup.NewLearner(cfg.Dedup.IDFrom)
+		q.learner = advice.NewLearner(cfg.Dedup.IDFrom)
 	}
 	m.counts(cfg.Name, q.UnderWay.count, q.waiting.Load)
 	m.unclaimable(cfg.Name, func() float64 {

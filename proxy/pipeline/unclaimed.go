@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
@@ -29,7 +30,7 @@ func (q *Queue) withoutID(work, hold context.Context, m *Message) ending {
 	q.Metrics.missingID.Inc()
 	switch {
 	case q.Cfg.Dedup.OnMissingID == dedup.MissingHash:
-		q.setID(m, dedup.HashID(republish.Envelope(m.Delivery)))
+		q.setID(m, id.Hash(republish.Envelope(m.Delivery)))
 		return q.process(work, hold, m)
 	case q.Cfg.Dedup.OnMissingID == dedup.MissingForward, q.Cfg.Dedup.Mode == dedup.ModeObserve:
 		return q.process(work, hold, m)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
@@ -61,7 +61,7 @@ func TestALetterPutBackIsWhatItWas(t *testing.T) {
 	sent, _ := q.Compose(&Message{Delivery: &before}, DeadLetterInfo{DeadID: "0011223344556677"})
 	back := broker.Delivery{Headers: sent.Headers, RoutingKey: "orders", Body: sent.Body}
 	q.Unletter(&back)
-	if got, want := dedup.HashID(republish.Envelope(&back)), dedup.HashID(republish.Envelope(&before)); got != want {
+	if got, want := id.Hash(republish.Envelope(&back)), id.Hash(republish.Envelope(&before)); got != want {
 		t.Errorf("the ID became %v, was %v", got, want)
 	}
 	other := &Queue{Cfg: config.Queue{Name: "other"}}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/republish"
@@ -44,7 +44,7 @@ var errInterrupted = errors.New("interrupted: nothing is lost, run it again for 
 type Redrive struct {
 	selection
 	DeadQueue string
-	identify  func(dedup.Envelope) string
+	identify  func(id.Envelope) string
 	retention time.Duration // of records
 	total     int           // how many letters were there at the start: no more of them are looked at, so that it ends
 	limit     int           // how many go back; 0 is all

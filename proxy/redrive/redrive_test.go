@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	brokerpkg "rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
@@ -18,7 +19,7 @@ import (
 )
 
 // byMessageID is how most queues find IDs.
-func byMessageID(e dedup.Envelope) string { return e.MessageID }
+func byMessageID(e id.Envelope) string { return e.MessageID }
 
 // odd is a message with everything that changes on the way through the dead letters and back.
 func odd() brokerpkg.Delivery {
@@ -221,10 +222,10 @@ func TestSelection(t *testing.T) {
 }
 
 func TestIdentifierOfLetters(t *testing.T) {
-	e := dedup.Envelope{Body: []byte("x")}
-	hash := republish.Identifier(dedup.QueueConfig{IDFrom: dedup.ParseSources("message-id"), OnMissingID: dedup.MissingHash})(e)
-	none := republish.Identifier(dedup.QueueConfig{IDFrom: dedup.ParseSources("message-id"), OnMissingID: dedup.MissingDeadletter})(e)
-	if hash != dedup.HashID(e).Value || none != "" {
+	e := id.Envelope{Body: []byte("x")}
+	hash := republish.Identifier(dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), OnMissingID: dedup.MissingHash})(e)
+	none := republish.Identifier(dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), OnMissingID: dedup.MissingDeadletter})(e)
+	if hash != id.Hash(e).Value || none != "" {
 		t.Errorf("without an ID: hash %q, none %q", hash, none)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
@@ -24,7 +24,7 @@ func BenchmarkDeadLetters(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = server.Close() }()
-	p := publish.New(broker.New(&config.Config{BrokerConfig: config.BrokerConfig{RabbitMQURL: dedup.Secret(server.URL)}}))
+	p := publish.New(broker.New(&config.Config{BrokerConfig: config.BrokerConfig{RabbitMQURL: secure.Secret(server.URL)}}))
 	defer p.CloseNow()
 	to := broker.Destination{Queue: "bench.dead", Arguments: broker.Table{"x-queue-type": "quorum"}}
 	send := func(i int) error {

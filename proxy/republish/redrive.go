@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 )
 
@@ -46,7 +47,7 @@ func RedriveReasons() []string {
 
 // ReadDeadLetter finds out what a letter tells. A header with the source queue's name is this program's and wins: a letter
 // that expired in one dead-letter queue and went on to another still belongs where its message died first.
-func ReadDeadLetter(d *broker.Delivery, identify func(dedup.Envelope) string) DeadLetter {
+func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadLetter {
 	l := DeadLetter{Delivery: d, Attempts: -1}
 	text := func(name string) string { s, _ := d.Headers[HeaderPrefix+name].(string); return s }
 	_, l.LeftOut = d.Headers[HeaderPrefix+"left-out"]
@@ -160,12 +161,12 @@ func (l DeadLetter) Moved() broker.Publishing {
 }
 
 // identifier finds the ID of a message by the queue's settings.
-func Identifier(cfg dedup.QueueConfig) func(dedup.Envelope) string {
-	return func(e dedup.Envelope) string {
-		id, ok := cfg.IDFrom.Identify(e)
+func Identifier(cfg dedup.QueueConfig) func(id.Envelope) string {
+	return func(e id.Envelope) string {
+		found, ok := cfg.IDFrom.Identify(e)
 		if !ok && cfg.OnMissingID == dedup.MissingHash {
-			id = dedup.HashID(e)
+			found = id.Hash(e)
 		}
-		return id.Value
+		return found.Value
 	}
 }

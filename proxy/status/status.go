@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/answer"
 )
 
@@ -59,7 +59,7 @@ type Queue struct {
 	// Brake is set while the queue goes on with one message at a time.
 	Brake *Brake `json:"brake,omitempty"`
 	// Advice is which DEDUP_ID_FROM is right, with DEDUP_MODE=observe alone.
-	Advice *dedup.Advice `json:"advice,omitempty"`
+	Advice *advice.Advice `json:"advice,omitempty"`
 	// Hint is what the answers of the service suggest to change.
 	Hint string `json:"hint,omitempty"`
 }

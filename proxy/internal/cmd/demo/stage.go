@@ -11,7 +11,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -168,8 +168,8 @@ func (s *stage) forget() error {
 	}
 	var keys []string
 	for number := range s.orders {
-		id := dedup.ID{Value: newOrder(number + 1).MessageID}
-		keys = append(keys, dedup.Key(s.name, consumerName, id))
+		messageID := id.ID{Value: newOrder(number + 1).MessageID}
+		keys = append(keys, id.Key(s.name, consumerName, messageID))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
@@ -29,7 +30,7 @@ func TestStoreLogHasEveryChange(t *testing.T) {
 	for key = range ids {
 	}
 	act := func(do func(*dedup.Store)) {
-		store, err := dedup.New(dedup.Config{Store: dedup.StoreRedis, RedisURL: dedup.Secret(redis.URL)})
+		store, err := dedup.New(dedup.Config{Store: dedup.StoreRedis, RedisURL: secure.Secret(redis.URL)})
 		must(t, err)
 		do(store)
 		must(t, store.Close())

@@ -10,7 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
@@ -190,7 +190,7 @@ func (s *stage) collect() (letters []check.Letter, left []check.Left, err error)
 func keys(publications []check.Publication) map[string]check.ID {
 	ids := map[string]check.ID{}
 	for _, p := range publications {
-		ids[dedup.Key("rabbitonce", "//"+p.ID.Queue, dedup.ID{Value: p.ID.Value})] = p.ID
+		ids[id.Key("rabbitonce", "//"+p.ID.Queue, id.ID{Value: p.ID.Value})] = p.ID
 	}
 	return ids
 }
