@@ -32,9 +32,9 @@ func fail(w http.ResponseWriter, err error) {
 
 func statusOf(err error) int {
 	var p *httpProblem
-	var usage answerpkg.ErrUsage
-	var absent answerpkg.ErrAbsent
-	var refused answerpkg.ErrRefused
+	var usage answerpkg.UsageError
+	var absent answerpkg.NotFoundError
+	var refused answerpkg.RefusedError
 	switch {
 	case errors.As(err, &p):
 		return p.status

@@ -31,14 +31,14 @@ func openAdmin(environ []string) (*adminClient, error) {
 		return nil, config.Error{Problems: env.Problems}
 	}
 	if cfg.AdminAddr == config.AdminOff {
-		return nil, answerpkg.ErrUsage{"ADMIN_ADDR=none: the process takes no orders"}
+		return nil, answerpkg.UsageError{"ADMIN_ADDR=none: the process takes no orders"}
 	}
 	address, err := reachable(cfg.AdminAddr)
 	if err != nil {
 		return nil, fmt.Errorf("ADMIN_ADDR: %w", err)
 	}
 	if _, port, _ := net.SplitHostPort(address); port == "0" {
-		return nil, answerpkg.ErrUsage{"ADMIN_ADDR: port 0 is a port of the system's choice, which nobody can find: write the one that the log line \"started\" shows"}
+		return nil, answerpkg.UsageError{"ADMIN_ADDR: port 0 is a port of the system's choice, which nobody can find: write the one that the log line \"started\" shows"}
 	}
 	return &adminClient{address: address, token: cfg.AdminToken, http: localClient(0)}, nil
 }
@@ -89,7 +89,7 @@ func (c *adminClient) refused(res *http.Response, text []byte) error {
 	}
 	switch res.StatusCode {
 	case http.StatusBadRequest, http.StatusNotFound:
-		return answerpkg.ErrUsage{answer.Error}
+		return answerpkg.UsageError{answer.Error}
 	case http.StatusUnauthorized:
 		has := "another one"
 		if c.token == "" {

@@ -68,11 +68,11 @@ func (a *Admin) inspect(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	takeYourTime(w)
-	found, err := records.Found(r.Context())
+	found, err := records.Records(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	return RecordsAnswer{Queue: records.Queue.Name, ID: records.Id, Records: found}, nil
+	return RecordsAnswer{Queue: records.Queue.Name, ID: records.ID, Records: found}, nil
 }
 
 func (a *Admin) forget(w http.ResponseWriter, r *http.Request) (any, error) {
@@ -96,7 +96,7 @@ func (a *Admin) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.Log.Info("a record was deleted on request", "queue", records.Queue.Name, "id", answerpkg.Printable(records.Id), "state", was.State)
+	a.Log.Info("a record was deleted on request", "queue", records.Queue.Name, "id", answerpkg.Printable(records.ID), "state", was.State)
 	return forgottenAnswer{Forgotten: true, Was: was, Next: inspect.AfterForget(records.Queue, was)}, nil
 }
 

@@ -38,7 +38,7 @@ func (a *Admin) redrive(w http.ResponseWriter, r *http.Request) {
 	defer end()
 	lines := &lineWriter{w: w}
 	out := &redrive.Output{Out: lines, Notes: io.Discard, Json: true, Began: time.Now()}
-	a.Log.Info("redrive on request", "queue", run.Queue, "from", run.DeadQueue, "dry_run", o.Dry, "delete", o.Delete)
+	a.Log.Info("redrive on request", "queue", run.Queue, "from", run.DeadQueue, "dry_run", o.DryRun, "delete", o.Delete)
 	err = run.Execute(soft, hard, a.Proxy.Cfg, o, out)
 	last := redrive.Answer{Summary: &run.Report}
 	status := http.StatusOK
@@ -75,7 +75,7 @@ func (a *Admin) newRedrive(r *http.Request) (*redrive.Redrive, *redrive.Options,
 	if err := asked.readQuery(r); err != nil {
 		return nil, nil, err
 	}
-	o := &redrive.Options{From: asked.From, Reasons: asked.Reason, Ids: asked.ID, Limit: asked.Limit, Rate: asked.Rate, Dry: asked.DryRun, Delete: asked.Delete, Json: true}
+	o := &redrive.Options{From: asked.From, Reasons: asked.Reason, IDs: asked.ID, Limit: asked.Limit, Rate: asked.Rate, DryRun: asked.DryRun, Delete: asked.Delete, Json: true}
 	run, err := redrive.Prepare(q.Cfg, o, answerpkg.OnHTTP)
 	return run, o, err
 }
@@ -145,5 +145,5 @@ func (l *lineWriter) begin(status int) {
 
 func (l *lineWriter) end(status int, last any) {
 	l.begin(status)
-	_ = answerpkg.PrintLine(l, last) // an error is that the caller is gone
+	_ = answerpkg.PrintJSONLine(l, last) // an error is that the caller is gone
 }

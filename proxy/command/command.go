@@ -95,7 +95,7 @@ func (c Command) execute(ctx context.Context, call *invocation) int {
 	if err != nil && asJSON() && !result.written {
 		_ = answer.PrintJSON(call.out, answer.Error{err.Error()}) // whoever reads JSON is told in JSON
 	}
-	var usage answer.ErrUsage
+	var usage answer.UsageError
 	var config configpkg.Error
 	switch {
 	case err == nil:

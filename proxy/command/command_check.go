@@ -28,7 +28,7 @@ Exit code 0 when nothing failed, 1 when something did, 2 when the configuration 
 			asJSON := flags.Bool("json", false, "print JSON")
 			return func(ctx context.Context, c *invocation) error {
 				if *timeout <= 0 || *rate < 0 {
-					return answer.ErrUsage{"--timeout must be longer than 0, and --rate not negative"}
+					return answer.UsageError{"--timeout must be longer than 0, and --rate not negative"}
 				}
 				return check(ctx, c, *timeout, *rate, dry, *asJSON)
 			}
@@ -39,7 +39,7 @@ Exit code 0 when nothing failed, 1 when something did, 2 when the configuration 
 // errCheckFailed and errCheckConfig end a check that has printed what is wrong.
 var (
 	errCheckFailed = errors.New("check: something failed")
-	errCheckConfig = answer.ErrUsage{"check: the configuration is wrong"}
+	errCheckConfig = answer.UsageError{"check: the configuration is wrong"}
 )
 
 func check(ctx context.Context, c *invocation, timeout time.Duration, rate float64, dry checkpkg.DryRequest, asJSON bool) error {

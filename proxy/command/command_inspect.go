@@ -47,13 +47,13 @@ func inspect(ctx context.Context, c *invocation, source string, asJSON bool) err
 		return err
 	}
 	defer func() { _ = q.Store.Close() }()
-	found, err := q.Found(ctx)
-	if absent := (answerpkg.ErrAbsent{}); err != nil && !errors.As(err, &absent) {
+	found, err := q.Records(ctx)
+	if absent := (answerpkg.NotFoundError{}); err != nil && !errors.As(err, &absent) {
 		return err
 	}
-	request, last := knownHere(ctx, c, q.Id)
+	request, last := knownHere(ctx, c, q.ID)
 	if asJSON {
-		return errors.Join(err, answerpkg.PrintJSON(c.out, admin.RecordsAnswer{Queue: q.Queue.Name, ID: q.Id, Records: found, Request: request, LastTry: last}))
+		return errors.Join(err, answerpkg.PrintJSON(c.out, admin.RecordsAnswer{Queue: q.Queue.Name, ID: q.ID, Records: found, Request: request, LastTry: last}))
 	}
 	for _, s := range found {
 		_, _ = fmt.Fprintln(c.out, s.Text(q.Queue))

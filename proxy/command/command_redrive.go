@@ -29,10 +29,10 @@ Exit code: 0; 1 when it was interrupted, something failed, or an ID of --id was 
 			o := &redrive.Options{}
 			flags.StringVar(&o.From, "from", "", "take the letters from this `queue`; the default is DEADLETTER_QUEUE")
 			flags.Var(&o.Reasons, "reason", "only letters of these `reasons`, comma-separated: "+strings.Join(republish.RedriveReasons(), ", "))
-			flags.Var(&o.Ids, "id", "only letters with these message `IDs`, comma-separated (\\, for a comma in an ID); may be given more than once")
+			flags.Var(&o.IDs, "id", "only letters with these message `IDs`, comma-separated (\\, for a comma in an ID); may be given more than once")
 			flags.IntVar(&o.Limit, "limit", 0, "at most `N` letters; 0 is all")
 			flags.Float64Var(&o.Rate, "rate", redrive.DefaultRate, "at most `N` letters a second; 0 is as fast as the broker confirms them, and not in order")
-			flags.BoolVar(&o.Dry, "dry-run", false, "list what would be put back, and put nothing back")
+			flags.BoolVar(&o.DryRun, "dry-run", false, "list what would be put back, and put nothing back")
 			flags.BoolVar(&o.Delete, "delete", false, "delete the letters instead, for good: of work that was done after all, or that nobody wants. Only with --id")
 			flags.BoolVar(&o.Json, "json", false, "print JSON, one object a line; the last one is the summary")
 			return func(ctx context.Context, c *invocation) error { return redriveQueue(ctx, c, o) }

@@ -25,7 +25,7 @@ Exit code 0 as soon as it is so, 1 when it is not within --timeout; the text say
 			asJSON := flags.Bool("json", false, "print JSON")
 			return func(ctx context.Context, c *invocation) error {
 				if *timeout <= 0 {
-					return answer.ErrUsage{"--timeout must be longer than 0"}
+					return answer.UsageError{"--timeout must be longer than 0"}
 				}
 				return waitReady(ctx, c, *timeout, *process, *asJSON)
 			}

@@ -13,5 +13,5 @@ func (c *Config) QueueNamed(name string) (Queue, error) {
 			return q, nil
 		}
 	}
-	return Queue{}, answer.ErrUsage{fmt.Sprintf("%q is none of QUEUES (%s)", name, c.QueueNames.List())}
+	return Queue{}, answer.UsageError{fmt.Sprintf("%q is none of QUEUES (%s)", name, c.QueueNames.List())}
 }

@@ -45,7 +45,7 @@ func (q *Query) Forget(ctx context.Context, o ForgetOptions) (was RecordInfo, er
 			return was, err
 		}
 	}
-	return RecordInfo{}, answer.ErrRefused{"the record changes faster than it can be looked at; nothing was deleted: try again"}
+	return RecordInfo{}, answer.RefusedError{"the record changes faster than it can be looked at; nothing was deleted: try again"}
 }
 
 // forgetOnce looks, decides and deletes. forgotten is false when the record changed in between.
@@ -57,13 +57,13 @@ func (q *Query) forgetOnce(ctx context.Context, o ForgetOptions) (was RecordInfo
 	found := taken(all)
 	switch len(found) {
 	case 0:
-		return RecordInfo{}, false, answer.ErrAbsent{fmt.Sprintf("nothing is recorded of message ID %s in queue %s, so there is nothing to forget. Looked for as\n%s%s",
-			answer.Printable(q.Id), q.Queue.Name, placesText(all), nothingRecorded(q.Queue, q.Id))}
+		return RecordInfo{}, false, answer.NotFoundError{fmt.Sprintf("nothing is recorded of message ID %s in queue %s, so there is nothing to forget. Looked for as\n%s%s",
+			answer.Printable(q.ID), q.Queue.Name, placesText(all), nothingRecorded(q.Queue, q.ID))}
 	case 1:
 	default:
-		return RecordInfo{}, false, answer.ErrUsage{fmt.Sprintf("message ID %s has more than one record; say which with %s:\n%s", answer.Printable(q.Id), q.say.Source, placesText(found))}
+		return RecordInfo{}, false, answer.UsageError{fmt.Sprintf("message ID %s has more than one record; say which with %s:\n%s", answer.Printable(q.ID), q.say.Source, placesText(found))}
 	}
-	was = tell(q.Queue, q.Id, found[0])
+	was = tell(q.Queue, q.ID, found[0])
 	if err := q.refuse(was, found[0], o); err != nil {
 		return was, false, err
 	}
@@ -76,13 +76,13 @@ func (q *Query) forgetOnce(ctx context.Context, o ForgetOptions) (was RecordInfo
 // refuse is why a record is not deleted; nil when it may be.
 func (q *Query) refuse(was RecordInfo, p recordPlace, o ForgetOptions) error {
 	if p.foreign != nil {
-		return answer.ErrRefused{"nothing was deleted: " + was.Where + ". To do: " + was.ToDo}
+		return answer.RefusedError{"nothing was deleted: " + was.Where + ". To do: " + was.ToDo}
 	}
 	switch decideForget(p.sighting, o) {
 	case isDone:
-		return answer.ErrRefused{fmt.Sprintf("refused: the message is done, and nothing but this record keeps a copy of it from being executed a second time. If that is wanted, add %s\n\n%s", q.say.Done, was.Text(q.Queue))}
+		return answer.RefusedError{fmt.Sprintf("refused: the message is done, and nothing but this record keeps a copy of it from being executed a second time. If that is wanted, add %s\n\n%s", q.say.Done, was.Text(q.Queue))}
 	case atWork:
-		return answer.ErrRefused{fmt.Sprintf("refused: a request for this message may be at work in the service, and a copy would run beside it. Wait until it is over, or add %s\n\n%s", q.say.Force, was.Text(q.Queue))}
+		return answer.RefusedError{fmt.Sprintf("refused: a request for this message may be at work in the service, and a copy would run beside it. Wait until it is over, or add %s\n\n%s", q.say.Force, was.Text(q.Queue))}
 	}
 	return nil
 }

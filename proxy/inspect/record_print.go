@@ -61,7 +61,7 @@ func (s RecordInfo) Text(q config.Queue) string {
 func (q *Query) stories(found []recordPlace) []RecordInfo {
 	all := make([]RecordInfo, 0, len(found))
 	for _, p := range found {
-		all = append(all, tell(q.Queue, q.Id, p))
+		all = append(all, tell(q.Queue, q.ID, p))
 	}
 	return all
 }

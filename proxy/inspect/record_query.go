@@ -19,10 +19,10 @@ const storePatience = 10 * time.Second
 // looked for wherever DEDUP_ID_FROM can have found it.
 type Query struct {
 	Queue config.Queue
-	Id    string
+	ID    string
 	ids   []id.ID
 	Store *dedup.Store
-	say   answer.Dialect
+	say   answer.Syntax
 }
 
 // recordPlace is one key of a query and what it holds.
@@ -34,16 +34,16 @@ type recordPlace struct {
 }
 
 // NewQuery is a query without a store yet.
-func NewQuery(queue config.Queue, messageID, source string, say answer.Dialect) (*Query, error) {
-	q := &Query{Queue: queue, Id: messageID, say: say}
-	if err := id.Check(q.Id); err != nil {
-		return nil, answer.ErrUsage{err.Error()}
+func NewQuery(queue config.Queue, messageID, source string, say answer.Syntax) (*Query, error) {
+	q := &Query{Queue: queue, ID: messageID, say: say}
+	if err := id.Check(q.ID); err != nil {
+		return nil, answer.UsageError{err.Error()}
 	}
-	q.ids = q.Queue.Dedup.Candidates(q.Id)
+	q.ids = q.Queue.Dedup.Candidates(q.ID)
 	if source != "" {
-		candidate, err := q.Queue.Dedup.Candidate(source, q.Id)
+		candidate, err := q.Queue.Dedup.Candidate(source, q.ID)
 		if err != nil {
-			return nil, answer.ErrUsage{say.Source + ": " + err.Error()}
+			return nil, answer.UsageError{say.Source + ": " + err.Error()}
 		}
 		q.ids = []id.ID{candidate}
 	}
@@ -81,16 +81,16 @@ func taken(all []recordPlace) []recordPlace {
 	return some
 }
 
-// found tells of all records; errAbsent when there is none.
-func (q *Query) Found(ctx context.Context) ([]RecordInfo, error) {
+// Records tells of all records; errAbsent when there is none.
+func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
 	all, err := q.look(ctx)
 	if err != nil {
 		return nil, err
 	}
 	some := q.stories(taken(all))
 	if len(some) == 0 {
-		return some, answer.ErrAbsent{fmt.Sprintf("nothing is recorded of message ID %s in queue %s. Looked for as\n%s%s",
-			answer.Printable(q.Id), q.Queue.Name, placesText(all), nothingRecorded(q.Queue, q.Id))}
+		return some, answer.NotFoundError{fmt.Sprintf("nothing is recorded of message ID %s in queue %s. Looked for as\n%s%s",
+			answer.Printable(q.ID), q.Queue.Name, placesText(all), nothingRecorded(q.Queue, q.ID))}
 	}
 	return some, nil
 }

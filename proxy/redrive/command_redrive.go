@@ -28,10 +28,10 @@ const DefaultRate = 100
 type Options struct {
 	From    string
 	Reasons listFlag
-	Ids     listFlag
+	IDs     listFlag
 	Limit   int
 	Rate    float64
-	Dry     bool
+	DryRun  bool
 	Delete  bool
 	Json    bool
 }
@@ -53,20 +53,20 @@ func (l *listFlag) Set(text string) error {
 	return nil
 }
 
-func (o *Options) Validate(say answer.Dialect) error {
+func (o *Options) Validate(say answer.Syntax) error {
 	for _, reason := range o.Reasons {
 		if !slices.Contains(republish.RedriveReasons(), reason) {
-			return answer.ErrUsage{fmt.Sprintf("%sreason: there is no reason %q: %s", say.Prefix, reason, strings.Join(republish.RedriveReasons(), ", "))}
+			return answer.UsageError{fmt.Sprintf("%sreason: there is no reason %q: %s", say.Prefix, reason, strings.Join(republish.RedriveReasons(), ", "))}
 		}
 	}
-	if o.Delete && len(o.Ids) == 0 {
-		return answer.ErrUsage{say.Prefix + "delete: name the letters with " + say.Prefix + "id, for they are gone then"}
+	if o.Delete && len(o.IDs) == 0 {
+		return answer.UsageError{say.Prefix + "delete: name the letters with " + say.Prefix + "id, for they are gone then"}
 	}
 	if o.Limit < 0 {
-		return answer.ErrUsage{fmt.Sprintf("%slimit: %d is less than 0", say.Prefix, o.Limit)}
+		return answer.UsageError{fmt.Sprintf("%slimit: %d is less than 0", say.Prefix, o.Limit)}
 	}
 	if o.Rate < 0 || math.IsNaN(o.Rate) || math.IsInf(o.Rate, 0) || o.Rate > 0 && o.Rate < slowestRate {
-		return answer.ErrUsage{fmt.Sprintf("%srate: %v is out of range: at least %v letters a second, or 0", say.Prefix, o.Rate, slowestRate)}
+		return answer.UsageError{fmt.Sprintf("%srate: %v is out of range: at least %v letters a second, or 0", say.Prefix, o.Rate, slowestRate)}
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (o *Options) Validate(say answer.Dialect) error {
 const slowestRate = 1.0 / 300
 
 // Prepare makes sure that what is asked for makes sense. Its errors are for the person who asked.
-func Prepare(q config.Queue, o *Options, say answer.Dialect) (*Redrive, error) {
+func Prepare(q config.Queue, o *Options, say answer.Syntax) (*Redrive, error) {
 	if err := o.Validate(say); err != nil {
 		return nil, err
 	}
@@ -84,15 +84,15 @@ func Prepare(q config.Queue, o *Options, say answer.Dialect) (*Redrive, error) {
 	}
 	switch q.DeadLetterQueue {
 	case "":
-		return nil, answer.ErrUsage{"with DEADLETTER_MODE=reject only the broker knows where dead letters go: name that queue with " + say.Prefix + "from"}
+		return nil, answer.UsageError{"with DEADLETTER_MODE=reject only the broker knows where dead letters go: name that queue with " + say.Prefix + "from"}
 	case q.Name:
-		return nil, answer.ErrUsage{fmt.Sprintf("%sfrom: %q is the queue to put letters back to", say.Prefix, q.Name)}
+		return nil, answer.UsageError{fmt.Sprintf("%sfrom: %q is the queue to put letters back to", say.Prefix, q.Name)}
 	}
 	r := &Redrive{
-		selection: selection{Queue: q.Name, reasons: o.Reasons, ids: o.Ids},
+		selection: selection{Queue: q.Name, reasons: o.Reasons, ids: o.IDs},
 		DeadQueue: q.DeadLetterQueue, identify: republish.Identifier(q.Dedup), retention: q.Dedup.Retention,
-		limit: o.Limit, rate: o.Rate, dry: o.Dry, delete: o.Delete,
-		Report: newRedriveReport(q.Name, q.DeadLetterQueue, o.Dry),
+		limit: o.Limit, rate: o.Rate, dry: o.DryRun, delete: o.Delete,
+		Report: newRedriveReport(q.Name, q.DeadLetterQueue, o.DryRun),
 	}
 	r.Report.delete = o.Delete
 	return r, nil
@@ -103,10 +103,10 @@ func (r *Redrive) Execute(ctx, hard context.Context, cfg *config.Config, o *Opti
 	r.list, r.progress = out.letter, out.progress
 	err := r.connectAndRun(ctx, hard, cfg, out)
 	if err == nil && (o.Limit == 0 || r.started < o.Limit) { // it has looked everywhere
-		r.Report.IDsNotFound = r.Report.missing(o.Ids)
+		r.Report.IDsNotFound = r.Report.missing(o.IDs)
 	}
 	if len(r.Report.IDsNotFound) > 0 {
-		err = answer.ErrAbsent{fmt.Sprintf("%d of the IDs were not found in %s", len(r.Report.IDsNotFound), r.DeadQueue)}
+		err = answer.NotFoundError{fmt.Sprintf("%d of the IDs were not found in %s", len(r.Report.IDsNotFound), r.DeadQueue)}
 	}
 	if err != nil {
 		r.Report.Error = err.Error()
@@ -188,7 +188,7 @@ type Output struct {
 func (o *Output) letter(l republish.DeadLetter) {
 	line := lineOf(l)
 	if o.Json {
-		_ = answer.PrintLine(o.Out, struct {
+		_ = answer.PrintJSONLine(o.Out, struct {
 			Letter letterLine `json:"letter"`
 		}{line})
 		return
@@ -222,7 +222,7 @@ func (o *Output) note(format string, args ...any) {
 
 func (o *Output) Summary(r *Report) error {
 	if o.Json {
-		return answer.PrintLine(o.Out, Answer{Summary: r})
+		return answer.PrintJSONLine(o.Out, Answer{Summary: r})
 	}
 	r.write(o.Out)
 	return nil

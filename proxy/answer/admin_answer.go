@@ -1,6 +1,0 @@
-package answer
-
-// Error is how every error looks.
-type Error struct {
-	Error string `json:"error"`
-}

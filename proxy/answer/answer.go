@@ -1,0 +1,55 @@
+package answer
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+)
+
+// Error is the JSON form of every error.
+type Error struct {
+	Error string `json:"error"`
+}
+
+type (
+	// UsageError reports invalid arguments: exit code 2, HTTP 400.
+	UsageError struct{ Text string }
+	// NotFoundError reports that a record or a dead letter does not exist: exit code 1, HTTP 404.
+	NotFoundError struct{ Text string }
+	// RefusedError reports that a record was not deleted: exit code 1, HTTP 409.
+	RefusedError struct{ Text string }
+)
+
+func (e UsageError) Error() string    { return e.Text }
+func (e NotFoundError) Error() string { return e.Text }
+func (e RefusedError) Error() string  { return e.Text }
+
+// Usagef returns a UsageError.
+func Usagef(format string, args ...any) error { return UsageError{fmt.Sprintf(format, args...)} }
+
+// Syntax is how the caller writes options, so that an error can name them the same way.
+type Syntax struct{ Source, Force, Done, Prefix string }
+
+// The syntax of the commands and of the admin API.
+var (
+	OnCommandLine = Syntax{Source: "--source", Force: "--force", Done: "--done", Prefix: "--"}
+	OnHTTP        = Syntax{Source: "?source=", Force: "?force=true", Done: "?done=true"}
+)
+
+// PrintJSON prints value as indented JSON.
+func PrintJSON(out io.Writer, value any) error {
+	e := json.NewEncoder(out)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false)
+	return encode(e, value)
+}
+
+// PrintJSONLine prints value as one line of JSON.
+func PrintJSONLine(out io.Writer, value any) error { return encode(json.NewEncoder(out), value) }
+
+func encode(e *json.Encoder, value any) error {
+	if err := e.Encode(value); err != nil {
+		return fmt.Errorf("print: %w", err)
+	}
+	return nil
+}

@@ -1,8 +1,0 @@
-package answer
-
-func ErrText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
-}
