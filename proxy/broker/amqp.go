@@ -28,7 +28,7 @@ type (
 	Channel    = amqp.Channel
 	Returned   = amqp.Return
 	Blocking   = amqp.Blocking
-	Closing    = amqp.Error
+	AMQPError  = amqp.Error
 	Decimal    = amqp.Decimal
 )
 
@@ -44,7 +44,7 @@ const (
 func syntaxErrorReason() string { return amqp.ErrSyntax.Reason }
 
 // isNoMechanism tells whether the broker offers no kind of login that we have.
-func isNoMechanism(e *Closing) bool { return e == amqp.ErrSASL }
+func isNoMechanism(e *AMQPError) bool { return e == amqp.ErrSASL }
 
 // defaultFrameSize is RabbitMQ's (frame_max, https://www.rabbitmq.com/docs/configure).
 const DefaultFrameSize = 128 << 10
@@ -254,7 +254,7 @@ type Source struct {
 	Conn   *Connection
 	ch     *Channel
 	queue  string
-	closed chan *Closing
+	closed chan *AMQPError
 	grants grants // what its user needs
 }
 
@@ -272,7 +272,7 @@ func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready
 		_ = conn.CloseDeadline(time.Now().Add(CloseTimeout))
 		return nil, 0, fmt.Errorf("open channel: %w", Explain(err))
 	}
-	s = &Source{Conn: conn, ch: ch, queue: queue, closed: ch.NotifyClose(make(chan *Closing, 1)), grants: b.Grants}
+	s = &Source{Conn: conn, ch: ch, queue: queue, closed: ch.NotifyClose(make(chan *AMQPError, 1)), grants: b.Grants}
 	declared, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 	if err != nil {
 		_ = conn.CloseDeadline(time.Now().Add(CloseTimeout))
@@ -285,7 +285,7 @@ func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready
 func (s *Source) Take() (d *Delivery, ok bool, err error) {
 	taken, ok, err := s.ch.Get(s.queue, false)
 	if err != nil {
-		var refused *Closing
+		var refused *AMQPError
 		if !errors.As(err, &refused) || !refused.Server {
 			err = s.why(err)
 		}
@@ -314,8 +314,8 @@ func (s *Source) why(err error) error {
 // giveBackPatience bounds the wait for letters that were given back to be there again.
 const giveBackPatience = 2 * time.Second
 
-// cut ends the connection without an orderly end of the channel; an operation that waits for the broker fails.
-func (s *Source) Cut() { _ = s.Conn.CloseDeadline(time.Now().Add(CloseTimeout)) }
+// Abort ends the connection without an orderly end of the channel; an operation that waits for the broker fails.
+func (s *Source) Abort() { _ = s.Conn.CloseDeadline(time.Now().Add(CloseTimeout)) }
 
 // close gives back the n letters that are unacknowledged by ending the channel: a classic queue puts them in their place, a
 // quorum queue at its head, many of them perhaps in another order. (What a nack returns goes to the end of a quorum queue
@@ -324,7 +324,7 @@ func (s *Source) Cut() { _ = s.Conn.CloseDeadline(time.Now().Add(CloseTimeout)) 
 // A quorum queue takes a moment. What looks into the queue after this should find the letters, so it waits for that, for
 // a while: somebody else may take letters meanwhile.
 func (s *Source) Close(ctx context.Context, n int) error {
-	defer s.Cut()
+	defer s.Abort()
 	returned := s.countsUp(n)
 	if err := s.ch.Close(); err != nil {
 		return fmt.Errorf("close channel: %w", s.why(err))

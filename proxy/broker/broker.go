@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,4 +68,17 @@ func (b *Broker) Close() {
 	if b.conn != nil {
 		_ = b.conn.CloseDeadline(time.Now().Add(CloseTimeout))
 	}
+}
+
+// Disconnect closes conn, which fails every call that waits on it. It does not wait long for an unresponsive broker.
+func Disconnect(conn *Connection) { _ = conn.CloseDeadline(time.Now().Add(CloseTimeout)) }
+
+// WithChannel runs f on a temporary channel, because the broker closes the channel of an operation that it refuses.
+func WithChannel(conn *Connection, f func(*Channel) error) error {
+	ch, err := conn.Channel()
+	if err != nil {
+		return fmt.Errorf("open channel: %w", Explain(err))
+	}
+	defer func() { _ = ch.Close() }()
+	return f(ch)
 }

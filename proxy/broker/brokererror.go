@@ -46,7 +46,7 @@ var errCancelled = NewError(endCancelled, errors.New("the broker cancelled the c
 var errConsumerGone = NewError(endOther, errors.New("consumer ended"))
 
 // channelEnd puts a close notice into words; an orderly close carries no error.
-func ChannelEnd(err *Closing) error {
+func ChannelEnd(err *AMQPError) error {
 	switch {
 	case err == nil:
 		return NewError(endNetwork, errors.New("connection closed"))
@@ -62,7 +62,7 @@ func Explain(err error) error { return ExplainOn("", err) }
 // ExplainOn is brokerError of an operation that needs a permission: brokers up to 3.11 do not say which one.
 func ExplainOn(needed Access, err error) error {
 	var known *Error
-	var e *Closing
+	var e *AMQPError
 	switch {
 	case errors.As(err, &known) || !errors.As(err, &e):
 		return err
@@ -81,7 +81,7 @@ func ExplainOn(needed Access, err error) error {
 // RabbitMQ 3.10 to 4.3 (rabbit_access_control, rabbit_amqqueue, rabbit_channel, rabbit_queue_type and rabbit_reader in
 // https://github.com/rabbitmq/rabbitmq-server/tree/main/deps/rabbit/src). Of words that are not known only the code
 // counts.
-func replyReason(e *Closing) EndReason {
+func replyReason(e *AMQPError) EndReason {
 	says := func(all ...string) bool {
 		return !slices.ContainsFunc(all, func(w string) bool { return !strings.Contains(e.Reason, w) })
 	}

@@ -3,8 +3,8 @@ package broker
 // consumerWord is a reason why a queue is not consumed, for a person: the table in docs/operations.md, in short.
 type consumerWord struct{ What, Remedy string }
 
-// consumerWords finds the words of a reason; one that is not known reads as endOther.
-func ConsumerWords(why string) consumerWord {
+// DescribeEndReason finds the words of a reason; one that is not known reads as endOther.
+func DescribeEndReason(why string) consumerWord {
 	for _, e := range EndReasons() {
 		if e.String() == why {
 			return e.words()

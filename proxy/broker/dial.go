@@ -17,8 +17,8 @@ import (
 const (
 	// reachTimeout is how long a host has to accept a connection, and once more to say its first word.
 	reachTimeout = 10 * time.Second
-	// reachTimeoutOfSeveral is the same when there are other hosts to try.
-	ReachTimeoutOfSeveral = 3 * time.Second
+	// FailoverTimeout is the same when there are other hosts to try.
+	FailoverTimeout = 3 * time.Second
 	// loginTimeout bounds the rest of the handshake: a broker may ask others about a user.
 	loginTimeout = 10 * time.Second
 	// heartbeat is the interval asked of the broker, and how long it may be silent.
@@ -47,7 +47,7 @@ func (b *Broker) Dial(ctx context.Context, why Purpose) (*Connection, error) {
 	}
 	reach := reachTimeout
 	if len(endpoints) > 1 {
-		reach = ReachTimeoutOfSeveral
+		reach = FailoverTimeout
 	}
 	var failures dialFailures
 	for _, e := range b.hosts.order(endpoints) {
@@ -125,7 +125,7 @@ func (b *Broker) handshake(ctx context.Context, cfg *config.BrokerConfig, plain 
 // loginError says what is wrong with a handshake. The library takes every loss of the connection in the handshake for
 // a refusal; a broker that refuses says so, since it is asked to (see wordedAuth).
 func loginError(err error, who config.Login, overTLS bool) error {
-	e, ok := errors.AsType[*Closing](err)
+	e, ok := errors.AsType[*AMQPError](err)
 	switch {
 	case !ok && overTLS && alertRemedy(err.Error()) != "":
 		return NewError(endTLS, errors.New(err.Error()+alertRemedy(err.Error())))

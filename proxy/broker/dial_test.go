@@ -146,7 +146,7 @@ func TestShutdownEndsADial(t *testing.T) {
 	if _, err := b.Dial(ctx, forConsuming); err == nil {
 		t.Error("no error")
 	}
-	if took := time.Since(began); took > ReachTimeoutOfSeveral {
+	if took := time.Since(began); took > FailoverTimeout {
 		t.Errorf("took %v", took)
 	}
 }

@@ -153,8 +153,8 @@ type refusedNames struct {
 	Names   []string
 }
 
-// take notes a refusal. It reports whether the error is one, of a queue.
-func (all *Refusals) Take(err error) bool {
+// Add notes a refusal. It reports whether the error is one, of a queue.
+func (all *Refusals) Add(err error) bool {
 	t, ok := errors.AsType[*Error](err)
 	if !ok || t.Refused == nil || t.Refused.name == "" {
 		return false

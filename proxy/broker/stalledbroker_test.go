@@ -100,7 +100,7 @@ func TestABrokerThatStandsStillEndsTheConnection(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			closed := ch.NotifyClose(make(chan *Closing, 1))
+			closed := ch.NotifyClose(make(chan *AMQPError, 1))
 			acked := make(chan error, 1)
 			go func() { acked <- ch.Ack(1, false) }()
 			select {

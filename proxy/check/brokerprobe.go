@@ -101,7 +101,7 @@ func wouldDeclare(conn *broker.Connection, queue string, arguments broker.Table)
 }
 
 func isPrecondition(err error) bool {
-	e, ok := errors.AsType[*broker.Closing](err)
+	e, ok := errors.AsType[*broker.AMQPError](err)
 	return ok && e.Code == broker.PreconditionFailed
 }
 
@@ -121,7 +121,7 @@ func tryPublishing(ctx context.Context, conn *broker.Connection) error {
 		return broker.Explain(err)
 	}
 	returns := ch.NotifyReturn(make(chan broker.Returned, 1))
-	closed := ch.NotifyClose(make(chan *broker.Closing, 1))
+	closed := ch.NotifyClose(make(chan *broker.AMQPError, 1))
 	for range 2 { // a broker with an alarm may let the first pass, and blocks then
 		if err := ch.PublishWithContext(ctx, "", "rabbitonce.check."+dedup.NewDeadID(), true, false, broker.Publishing{}); err != nil {
 			return broker.Explain(err)

@@ -37,7 +37,7 @@ func hostChecks(ctx context.Context, b *broker.Broker, cfg *config.Config) []fun
 // checkHost dials one host: TCP, TLS, login, vhost.
 func checkHost(ctx context.Context, b *broker.Broker, cfg *config.Config, e config.Endpoint) Finding {
 	subject := about("broker " + e.Address())
-	conn, err := b.DialHost(ctx, &cfg.BrokerConfig, e, forChecking, broker.ReachTimeoutOfSeveral)
+	conn, err := b.DialHost(ctx, &cfg.BrokerConfig, e, forChecking, broker.FailoverTimeout)
 	if err != nil {
 		return subject.failed(err)
 	}

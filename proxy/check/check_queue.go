@@ -68,7 +68,7 @@ func (c *queueCheck) graveyard(subject about, exchange string) Finding {
 	err := onChannel(c.conn, func(ch *broker.Channel) error {
 		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
 	})
-	if e, ok := errors.AsType[*broker.Closing](err); ok && e.Code == broker.NotFound {
+	if e, ok := errors.AsType[*broker.AMQPError](err); ok && e.Code == broker.NotFound {
 		return subject.fail(fmt.Sprintf("its dead-letter exchange %s does not exist, so the broker drops dead letters (DEADLETTER_MODE=reject)", exchange),
 			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
 	}
@@ -235,7 +235,7 @@ func (c *queueCheck) waitQueues() []Finding {
 			good = append(good, name+" (when first needed)")
 		case differs:
 			all = append(all, subject.fail(fmt.Sprintf("%s was declared otherwise: %v", name, err), "delete it when it is empty; it is declared anew when it is needed"))
-		case !refused.Take(err):
+		case !refused.Add(err):
 			all = append(all, subject.failed(fmt.Errorf("%s: %w", name, err)))
 		}
 	}

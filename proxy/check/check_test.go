@@ -23,7 +23,7 @@ func levels(all []Finding) (l []level) {
 }
 
 func refusalWith(words string) error {
-	return &broker.Closing{Code: broker.PreconditionFailed, Server: true, Recover: true, Reason: "PRECONDITION_FAILED - " + words}
+	return &broker.AMQPError{Code: broker.PreconditionFailed, Server: true, Recover: true, Reason: "PRECONDITION_FAILED - " + words}
 }
 
 func TestParseDifference(t *testing.T) {
@@ -46,7 +46,7 @@ func TestParseDifference(t *testing.T) {
 		refusalWith(`invalid arg 'x-max-age' for queue 'q' in vhost '/' of queue type rabbit_quorum_queue`),
 		refusalWith(`inequivalent arg 'x-delivery-limit' for queue 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa`),
 		refusalWith(`inequivalent arg 'x-delivery-limit' for queue 'q' in vhost '/': received none but current is the value '[1]' of type 'array'`),
-		&broker.Closing{Code: broker.AccessRefused, Reason: `inequivalent arg 'a' for queue 'q' in vhost '/': received none but current is none`},
+		&broker.AMQPError{Code: broker.AccessRefused, Reason: `inequivalent arg 'a' for queue 'q' in vhost '/': received none but current is none`},
 	} {
 		if d, ok := parseDifference(err); ok {
 			t.Errorf("%v: %+v", err, d)

@@ -96,7 +96,7 @@ var (
 
 // parseDifference reads the broker's refusal. Words that were cut off, as after a long queue name, are not understood.
 func parseDifference(err error) (difference, bool) {
-	e, ok := errors.AsType[*broker.Closing](err)
+	e, ok := errors.AsType[*broker.AMQPError](err)
 	if !ok || e.Code != broker.PreconditionFailed {
 		return difference{}, false
 	}

@@ -28,7 +28,7 @@ func TestMessageAllocations(t *testing.T) {
 	work := func() {
 		id++
 		b.deliver(uint64(id), strconv.Itoa(id), `{"amount":42}`)
-		if s := <-b.session.Settled; s.Verb != session.Ack {
+		if s := <-b.session.Settled; s.Action != session.Ack {
 			t.Fatal("not acknowledged")
 		}
 	}

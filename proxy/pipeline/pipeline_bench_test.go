@@ -92,7 +92,7 @@ func (b *bench) settled(t *testing.T, n int) map[uint64]string {
 	for range n {
 		select {
 		case s := <-b.session.Settled:
-			got[s.Tag] = map[session.Action]string{session.Ack: "ack", session.Requeue: "back", session.Reject: "reject"}[s.Verb]
+			got[s.Tag] = map[session.Action]string{session.Ack: "ack", session.Requeue: "back", session.Reject: "reject"}[s.Action]
 			if s.Sent != nil {
 				close(s.Sent)
 			}

@@ -41,7 +41,7 @@ func newFakeBroker() *fakeBroker {
 func (b *fakeBroker) publisher(t *testing.T) *publish.Publisher {
 	p := publish.New(&broker.Broker{})
 	p.Dial = b.dial
-	t.Cleanup(p.CloseNow)
+	t.Cleanup(p.Close)
 	return p
 }
 

@@ -165,7 +165,7 @@ func (p *Process) shutdown(queues *sync.WaitGroup, drain, abort context.CancelCa
 // closeConnections ends all connections side by side; a peer that does not answer in time is left.
 func (p *Process) closeConnections(limit time.Duration) {
 	var closing sync.WaitGroup
-	closing.Go(p.publisher.CloseNow)
+	closing.Go(p.publisher.Close)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	closing.Go(func() { p.traces.Close(ctx) })

@@ -143,7 +143,7 @@ func (r *Redrive) connectAndRun(ctx, hard context.Context, cfg *config.Config, o
 		return missingQueue(err, r.DeadQueue, "it is declared with the first dead letter; if letters go elsewhere, set DEADLETTER_QUEUE")
 	}
 	// A broker that does not answer must not keep an interrupted command from ending.
-	stop := context.AfterFunc(hard, shelf.Cut)
+	stop := context.AfterFunc(hard, shelf.Abort)
 	// A quorum queue without a leader says 0, but fails to hand one out.
 	r.total, r.Report.Letters, r.shelf = max(ready, 1), ready, shelf
 	p := publish.New(b)
@@ -154,7 +154,7 @@ func (r *Redrive) connectAndRun(ctx, hard context.Context, cfg *config.Config, o
 	}
 	closed := shelf.Close(hard, r.unacked)
 	stop()
-	p.CloseNow()
+	p.Close()
 	switch {
 	case err == nil && closed != nil:
 		return fmt.Errorf("the last acknowledgements may not have reached the broker, and their letters are in both queues then; run it again: %w", closed)
@@ -167,7 +167,7 @@ func (r *Redrive) connectAndRun(ctx, hard context.Context, cfg *config.Config, o
 // missingQueue replaces the broker's words for a queue that does not exist: what it has to say to a program that waits
 // for the queue does not fit here.
 func missingQueue(err error, queue, remedy string) error {
-	var e *broker.Closing
+	var e *broker.AMQPError
 	if errors.As(err, &e) && e.Code == broker.NotFound {
 		return fmt.Errorf("the queue %s does not exist: %s", queue, remedy)
 	}

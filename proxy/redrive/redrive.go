@@ -28,7 +28,7 @@ func (s selection) judge(l republish.DeadLetter) selected {
 		return selectedOther
 	case len(s.reasons) > 0 && !slices.Contains(s.reasons, l.Reason):
 		return selectedStays
-	case len(s.ids) > 0 && (l.Id == "" || !slices.Contains(s.ids, l.Id)):
+	case len(s.ids) > 0 && (l.ID == "" || !slices.Contains(s.ids, l.ID)):
 		return selectedStays
 	}
 	return selectedGo

@@ -48,7 +48,7 @@ func newRedriveReport(queue, deadLetterQueue string, dry bool) Report {
 // count notes a letter that was put back, or would be.
 func (r *Report) count(l republish.DeadLetter, retention time.Duration) {
 	r.ByReason[l.Reason]++
-	r.found[l.Id] = true
+	r.found[l.ID] = true
 	if r.delete {
 		r.Deleted++
 		return
@@ -142,7 +142,7 @@ type letterLine struct {
 }
 
 func lineOf(l republish.DeadLetter) letterLine {
-	line := letterLine{ID: l.Id, Reason: l.Reason}
+	line := letterLine{ID: l.ID, Reason: l.Reason}
 	line.DeadID, _ = l.Headers[republish.HeaderPrefix+"dead-id"].(string)
 	if l.Attempts >= 0 {
 		line.Attempts = &l.Attempts

@@ -20,11 +20,11 @@ func fullReport() *Report {
 	r := newRedriveReport("orders", "orders.dead", false)
 	r.Letters, r.LookedAt, r.OtherQueues, r.NotSelected, r.MovedToEnd, r.DiedSince = 9, 7, 1, 2, 1, 3
 	for _, l := range []republish.DeadLetter{
-		{Reason: "rejected", Id: "a", DeadAt: time.Now().Add(-3 * time.Hour)},
-		{Reason: "unknown-outcome", Id: "b", DeadAt: time.Now()},
-		{Reason: "unknown-outcome", Id: "c", DeadAt: time.Now().Add(-3 * time.Hour), LeftOut: true},
-		{Reason: "broker-rejected", Id: "d", ByBroker: true},
-		{Reason: "conflict", Id: "f"},
+		{Reason: "rejected", ID: "a", DeadAt: time.Now().Add(-3 * time.Hour)},
+		{Reason: "unknown-outcome", ID: "b", DeadAt: time.Now()},
+		{Reason: "unknown-outcome", ID: "c", DeadAt: time.Now().Add(-3 * time.Hour), LeftOut: true},
+		{Reason: "broker-rejected", ID: "d", ByBroker: true},
+		{Reason: "conflict", ID: "f"},
 	} {
 		r.count(l, 2*time.Hour)
 	}
@@ -56,9 +56,9 @@ func TestRedriveJSON(t *testing.T) {
 	var text bytes.Buffer
 	out := &Output{Out: &text, Json: true}
 	out.letter(republish.DeadLetter{
-		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, Id: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
+		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, ID: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
 	})
-	out.letter(republish.DeadLetter{Delivery: &broker.Delivery{}, Id: "b", Reason: "broker-expired", Attempts: -1})
+	out.letter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
 	empty := newRedriveReport("orders", "orders.dead", true)
 	if err := out.Summary(&empty); err != nil {
 		t.Fatal(err)

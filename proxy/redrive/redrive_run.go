@@ -269,10 +269,10 @@ func (r *Redrive) await(ctx context.Context, until <-chan time.Time) error {
 func (r *Redrive) conclude(p publication) error {
 	r.underWay--
 	if p.err != nil {
-		return fmt.Errorf("letter %s stays where it is: %w", answer.DisplayID(p.letter.Id), p.err)
+		return fmt.Errorf("letter %s stays where it is: %w", answer.DisplayID(p.letter.ID), p.err)
 	}
 	if err := r.shelf.Ack(p.letter.DeliveryTag); err != nil {
-		return fmt.Errorf("acknowledge letter %s, which is in both queues now: %w", answer.DisplayID(p.letter.Id), err)
+		return fmt.Errorf("acknowledge letter %s, which is in both queues now: %w", answer.DisplayID(p.letter.ID), err)
 	}
 	r.unacked--
 	if p.move {

@@ -192,7 +192,7 @@ func TestRedriveDryRun(t *testing.T) {
 	r, s, p := newRedrive(lettersFrom("orders", "a", "b")...)
 	r.dry = true
 	var listed []string
-	r.list = func(l republish.DeadLetter) { listed = append(listed, l.Id) }
+	r.list = func(l republish.DeadLetter) { listed = append(listed, l.ID) }
 	if err := r.run(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -121,7 +121,7 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 func TestRedrivenTellsNothingOfItsDeath(t *testing.T) {
 	var stays []string
 	for _, name := range letterHeaders() {
-		if !slices.Contains(republish.DeathNotes, name[len(republish.HeaderPrefix):]) {
+		if !slices.Contains(republish.DeadLetterHeaders, name[len(republish.HeaderPrefix):]) {
 			stays = append(stays, name)
 		}
 	}
@@ -180,7 +180,7 @@ func TestReadLetter(t *testing.T) {
 		"x-death of nobody":        {brokerpkg.Delivery{Headers: amqp.Table{"x-death": []any{amqp.Table{"queue": int32(1)}}}}, told{attempts: -1}},
 	} {
 		l := republish.ReadDeadLetter(&tt.d, byMessageID)
-		got := told{l.Queue, l.Reason, l.Id, l.Attempts, l.ByBroker, l.LeftOut, !l.DeadAt.IsZero()}
+		got := told{l.Queue, l.Reason, l.ID, l.Attempts, l.ByBroker, l.LeftOut, !l.DeadAt.IsZero()}
 		if got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
 		}
@@ -189,11 +189,11 @@ func TestReadLetter(t *testing.T) {
 
 func TestSelection(t *testing.T) {
 	letters := map[string]republish.DeadLetter{
-		"rejected":     {Queue: "orders", Reason: "rejected", Id: "a"},
-		"unknown":      {Queue: "orders", Reason: "unknown-outcome", Id: "b"},
+		"rejected":     {Queue: "orders", Reason: "rejected", ID: "a"},
+		"unknown":      {Queue: "orders", Reason: "unknown-outcome", ID: "b"},
 		"without ID":   {Queue: "orders", Reason: "missing-id"},
-		"another's":    {Queue: "billing", Reason: "rejected", Id: "a"},
-		"a stranger's": {Id: "a"},
+		"another's":    {Queue: "billing", Reason: "rejected", ID: "a"},
+		"a stranger's": {ID: "a"},
 	}
 	for name, tt := range map[string]struct {
 		s     selection

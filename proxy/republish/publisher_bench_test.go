@@ -25,7 +25,7 @@ func BenchmarkDeadLetters(b *testing.B) {
 	}
 	defer func() { _ = server.Close() }()
 	p := publish.New(broker.New(&config.Config{BrokerConfig: config.BrokerConfig{RabbitMQURL: secure.Secret(server.URL)}}))
-	defer p.CloseNow()
+	defer p.Close()
 	to := broker.Destination{Queue: "bench.dead", Arguments: broker.Table{"x-queue-type": "quorum"}}
 	send := func(i int) error {
 		return p.Publish(ctx, to, broker.Publishing{MessageId: fmt.Sprint(i), DeliveryMode: Persistent, Body: make([]byte, 1024)})

@@ -26,7 +26,7 @@ type DeadLetter struct {
 	DeadAt   time.Time        // zero when nothing tells
 	ByBroker bool             // the broker dead-lettered it: it has no dead-id
 	LeftOut  bool             // headers of the message did not fit into the letter
-	Id       string           // as the queue's settings find it; "" when it has none
+	ID       string           // as the queue's settings find it; "" when it has none
 }
 
 // brokerReasons are why a broker dead-letters, as selections and lists name them.
@@ -65,7 +65,7 @@ func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadL
 		l.DeadAt, _ = death["time"].(time.Time)
 	}
 	l.message = beforeDeath(d, death, !l.ByBroker)
-	l.Id = identify(Envelope(l.message))
+	l.ID = identify(Envelope(l.message))
 	return l
 }
 
@@ -87,9 +87,9 @@ func latestDeath(headers broker.Table) broker.Table {
 	return latest
 }
 
-// deathNotes are headers of a letter that tell of the death, or of what the way through the dead letters would have
+// DeadLetterHeaders are headers of a letter that tell of the death, or of what the way through the dead letters would have
 // changed. The dead-id is none of them, it opens the record; nor is what was left out, which stays true.
-var DeathNotes = []string{
+var DeadLetterHeaders = []string{
 	"reason", "attempts", "status", "error", "response", "queue", "exchange", "routing-key", "first-seen", "dead-at",
 	"expiration", "user-id", "priority",
 }
@@ -120,7 +120,7 @@ func beforeDeath(d *broker.Delivery, death broker.Table, ours bool) *broker.Deli
 			putBack(m.Headers, HeaderPrefix, name)
 		}
 	}
-	for _, name := range DeathNotes {
+	for _, name := range DeadLetterHeaders {
 		delete(m.Headers, HeaderPrefix+name)
 	}
 	for _, name := range slices.Concat(deathHeaders, countHeaders) {

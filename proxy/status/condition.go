@@ -169,7 +169,7 @@ func notConsumed(s Snapshot) *Notice {
 	case c.Pending():
 		return c.said(Notice{What: "the broker has not answered yet", Meanwhile: startsWhenAnswered, Remedy: "Nothing, if the process has just started. Otherwise look at RabbitMQ, and at RABBITMQ_URL."})
 	}
-	reason := broker.ConsumerWords(c.Why)
+	reason := broker.DescribeEndReason(c.Why)
 	return c.said(Notice{What: reason.What, Remedy: reason.Remedy, Meanwhile: "Messages wait in the queue. rabbitonce tries again every few seconds, for ever, over all hosts of RABBITMQ_URL."})
 }
 

@@ -11,7 +11,7 @@ import (
 func TestConsumerWords(t *testing.T) {
 	said := map[string]string{}
 	for _, e := range broker.EndReasons() {
-		w := broker.ConsumerWords(e.String())
+		w := broker.DescribeEndReason(e.String())
 		if w.What == "" || w.Remedy == "" {
 			t.Errorf("%s has no words", e)
 		}

@@ -197,7 +197,7 @@ type ConfirmChannel interface {
 type confirming struct {
 	ch      *broker.Channel
 	returns chan broker.Returned
-	ended   chan *broker.Closing
+	ended   chan *broker.AMQPError
 	owed    bool // a message was given up whose confirm may still come
 }
 
@@ -207,7 +207,7 @@ func openChannel(conn *broker.Connection) (ConfirmChannel, error) {
 		return nil, fmt.Errorf("open channel: %w", broker.Explain(err))
 	}
 	c := &confirming{
-		ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, 1)), ended: ch.NotifyClose(make(chan *broker.Closing, 1)),
+		ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, 1)), ended: ch.NotifyClose(make(chan *broker.AMQPError, 1)),
 	}
 	if err := ch.Confirm(false); err != nil {
 		c.Close()

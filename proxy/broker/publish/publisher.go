@@ -201,8 +201,8 @@ func (p *Publisher) unblock(l *Connection) {
 	}
 }
 
-// closeNow ends the connection and everything that waits on it.
-func (p *Publisher) CloseNow() {
+// Close ends the connection and everything that waits on it.
+func (p *Publisher) Close() {
 	p.mu.Lock()
 	p.closed = true
 	l := p.link

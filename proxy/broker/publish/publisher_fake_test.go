@@ -40,7 +40,7 @@ func newFakeBroker() *fakeBroker {
 func (b *fakeBroker) publisher(t *testing.T) *Publisher {
 	p := New(&broker.Broker{})
 	p.Dial = b.dial
-	t.Cleanup(p.CloseNow)
+	t.Cleanup(p.Close)
 	return p
 }
 

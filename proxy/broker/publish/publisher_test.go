@@ -206,7 +206,7 @@ func TestCloseEndsWhatIsUnderWay(t *testing.T) {
 			go func() { results <- p.Publish(t.Context(), broker.Destination{Queue: "a"}, broker.Publishing{}) }()
 		}
 		synctest.Wait()
-		p.CloseNow()
+		p.Close()
 		for range 6 {
 			if err := <-results; !errors.Is(err, errLinkLost) && !errors.Is(err, ErrClosing) {
 				t.Errorf("got %v", err)
@@ -225,15 +225,15 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		says string
 	}{
 		"too large": {
-			&broker.Closing{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - message size 200 is larger than configured max size 100"},
+			&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - message size 200 is larger than configured max size 100"},
 			errTooLarge, "raise max_message_size",
 		},
 		"unlike": {
-			&broker.Closing{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-message-ttl' for queue 'a'"},
+			&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-message-ttl' for queue 'a'"},
 			errUnlike, "delete it when it is empty",
 		},
-		"anything else of that code": {&broker.Closing{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - unknown delivery tag"}, nil, "unknown delivery tag"},
-		"another code":               {&broker.Closing{Server: true, Code: 404, Reason: "NOT_FOUND - larger than configured max size"}, nil, "NOT_FOUND"},
+		"anything else of that code": {&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - unknown delivery tag"}, nil, "unknown delivery tag"},
+		"another code":               {&broker.AMQPError{Server: true, Code: 404, Reason: "NOT_FOUND - larger than configured max size"}, nil, "NOT_FOUND"},
 		"none of the broker's":       {ErrNacked, ErrNacked, "length limit"},
 	} {
 		got := publishError(broker.Explain(tt.err), 200)

@@ -20,7 +20,7 @@ var (
 // publishError puts a remedy to what the broker says of a message with so many bytes, or of its queue. Any other error stays
 // as it is.
 func publishError(err error, size int) error {
-	var e *broker.Closing
+	var e *broker.AMQPError
 	if !errors.As(err, &e) || e.Code != broker.PreconditionFailed {
 		return err
 	}

@@ -11,9 +11,9 @@ import (
 
 // settlement is what a delivery's handler wants done with it on the channel that brought it.
 type Settlement struct {
-	Tag  uint64
-	Verb Action
-	Sent chan<- struct{} // closed once the broker has the ack or reject; nil when nobody waits for that
+	Tag    uint64
+	Action Action
+	Sent   chan<- struct{} // closed once the broker has the ack or reject; nil when nobody waits for that
 }
 
 type Action uint8
@@ -61,7 +61,7 @@ func New(c *broker.Consumer, prefetch int) *Session {
 
 // settle hands a settlement over, without waiting; it is dropped when the session has ended.
 func (s *Session) Settle(tag uint64, verb Action) {
-	st := Settlement{Tag: tag, Verb: verb}
+	st := Settlement{Tag: tag, Action: verb}
 	select {
 	case s.Settled <- st:
 	case <-s.Ended:
@@ -85,7 +85,7 @@ func (s *Session) RejectNow(tag uint64) bool { return s.settleNow(tag, Reject) }
 func (s *Session) settleNow(tag uint64, verb Action) bool {
 	sent := make(chan struct{})
 	select {
-	case s.Settled <- Settlement{Tag: tag, Verb: verb, Sent: sent}:
+	case s.Settled <- Settlement{Tag: tag, Action: verb, Sent: sent}:
 	case <-s.Ended:
 		return false
 	}
@@ -207,7 +207,7 @@ func (s *Session) takeIn(inner context.Context, d *broker.Delivery, start func(c
 	}
 	s.open++
 	if inner.Err() != nil && broker.DeliveryCount(d) < broker.ReturnsLimit {
-		back := Settlement{Tag: d.DeliveryTag, Verb: Requeue}
+		back := Settlement{Tag: d.DeliveryTag, Action: Requeue}
 		select {
 		case s.Settled <- back:
 			return nil
@@ -271,18 +271,18 @@ func (s *Session) ackFinished(patience *time.Timer, waited bool) error {
 
 func (s *Session) settleOne(st Settlement) error {
 	s.open--
-	s.Handled = s.Handled || st.Verb != Requeue
+	s.Handled = s.Handled || st.Action != Requeue
 	switch {
-	case st.Verb == Requeue && s.Ordered:
+	case st.Action == Requeue && s.Ordered:
 		return nil // still open for the book: no ack may cover it
-	case st.Verb == Requeue:
+	case st.Action == Requeue:
 		s.book.forgo(st.Tag)
 		s.burst.add(time.Now())
 		return s.Consumer.Requeue(st.Tag)
 	case st.Sent != nil:
 		s.book.forgo(st.Tag)
 		act := func(tag uint64) error { return s.ack(tag, false) }
-		if st.Verb == Reject {
+		if st.Action == Reject {
 			act = s.Consumer.Reject
 		}
 		s.burst.add(time.Now())
