@@ -53,7 +53,6 @@ bench: ## CPU, speed, memory and latency beside a baseline and a floor, under 5 
 
 test: ## all tests against real servers that they start themselves, with the race detector, but those with targets of their own: a broker cluster (make matrix), HTTP servers (services), the examples (examples), a browser (page), the documentation's commands (docs-check), Kubernetes (kube), the image (image), random faults (faults)
 	@.ci/install
-	go test -count=1 ./forward/... # without the race detector its system calls are others
 	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image)$$') # -count=1: the cache does not see the binaries that tests build
 
 services: ## tests with the HTTP servers that services run on: php, php-fpm, gunicorn, uWSGI, Node, Java, nginx, Apache (SERVER=nginx, SCENARIO=reload: only these)

@@ -32,14 +32,14 @@ var (
 type conn struct {
 	net.Conn
 	socket    net.Conn
-	secure    bool            // Conn is TLS over socket: a failed write may have sent bytes
-	raw       syscall.RawConn // of the socket, to look at what it holds; nil if it has none
-	in        *bufio.Reader   // of what is read from here
-	room      int             // how many bytes may still be read
-	used      bool            // it has carried a request
-	late      bool            // an answer did not come in time
-	idleSince time.Time       // when it was last kept; zero before
-	atWork    time.Duration   // for how long the service had been seen then
+	secure    bool // Conn is TLS over socket: a failed write may have sent bytes
+	peek      func() socketState
+	in        *bufio.Reader // of what is read from here
+	room      int           // how many bytes may still be read
+	used      bool          // it has carried a request
+	late      bool          // an answer did not come in time
+	idleSince time.Time     // when it was last kept; zero before
+	atWork    time.Duration // for how long the service had been seen then
 
 	interrupt func()          // ends whatever waits on the connection, for good
 	ends      <-chan struct{} // of the context that does so when it ends
@@ -48,10 +48,7 @@ type conn struct {
 
 // newConn wraps a connection whose socket is socket; they differ over TLS.
 func newConn(c, socket net.Conn) *conn {
-	k := &conn{Conn: c, socket: socket, secure: c != socket}
-	if s, ok := socket.(syscall.Conn); ok { // else nobody can look ahead
-		k.raw, _ = s.SyscallConn()
-	}
+	k := &conn{Conn: c, socket: socket, secure: c != socket, peek: newPeek(socket)}
 	k.in = bufio.NewReader(k)
 	k.interrupt = func() { _ = k.SetDeadline(time.Unix(1, 0)) }
 	return k
@@ -62,10 +59,7 @@ func newConn(c, socket net.Conn) *conn {
 // moment. Bytes that wait there are no answer to a request that was not sent. Over TLS they may be what ends the handshake
 // (session tickets, RFC 8446, 4.6.1) unless the connection was used before.
 func (k *conn) stale() bool {
-	if k.raw == nil {
-		return false
-	}
-	state := peek(k.raw)
+	state := k.peek()
 	return state == socketClosed || (state == socketHasData && (!k.secure || k.used))
 }
 
@@ -156,4 +150,29 @@ func (k *conn) answer() (*http.Response, error) {
 		}
 	}
 	return nil, errManyInterim
+}
+
+type socketState uint8
+
+const (
+	socketIdle socketState = iota // open, with nothing to read
+	socketHasData
+	socketClosed // closed or reset
+)
+
+// newPeek returns a function that reports the state of a socket without allocating. A connection without a file descriptor always
+// counts as idle.
+func newPeek(socket net.Conn) func() socketState {
+	var raw syscall.RawConn
+	if s, ok := socket.(syscall.Conn); ok {
+		raw, _ = s.SyscallConn()
+	}
+	state := socketIdle
+	inspect := func(fd uintptr) { state = peekSocket(fd) }
+	return func() socketState {
+		if raw != nil && raw.Control(inspect) != nil {
+			return socketClosed
+		}
+		return state
+	}
 }

@@ -18,7 +18,7 @@ func dialReturning(k *conn) func(context.Context) (*conn, error) {
 
 func waitForState(t *testing.T, k *conn, want socketState) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); peek(k.raw) != want; runtime.Gosched() {
+	for deadline := time.Now().Add(10 * time.Second); k.peek() != want; runtime.Gosched() {
 		if time.Now().After(deadline) {
 			t.Fatal("the socket never showed it")
 		}
@@ -120,4 +120,26 @@ func TestStaleConnection(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The check before each request consumes no data and does not allocate.
+func TestPeek(t *testing.T) {
+	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) { _, _ = io.Copy(c.Conn, c.reader) })
+	socket, err := net.Dial("tcp", server.listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := newConn(socket, socket)
+	if got := testing.AllocsPerRun(1000, func() { k.peek() }); got > 0 {
+		t.Errorf("%v allocations per peek, want none", got)
+	}
+	waitForState(t, k, socketIdle)
+	_, _ = io.WriteString(socket, "x")
+	waitForState(t, k, socketHasData)
+	if n, err := socket.Read(make([]byte, 2)); n != 1 {
+		t.Errorf("read %d bytes after the peek (%v), want 1", n, err)
+	}
+	waitForState(t, k, socketIdle)
+	_ = socket.Close()
+	waitForState(t, k, socketClosed)
 }

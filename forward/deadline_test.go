@@ -50,7 +50,7 @@ func waitForClose(c *rawConn) <-chan struct{} {
 		defer close(closed)
 		// The runtime wakes the waiter whenever the socket has news; it never takes
 		// any of it, and ends with the connection.
-		_ = raw.Read(func(uintptr) bool { return peek(raw) == socketClosed })
+		_ = raw.Read(func(fd uintptr) bool { return peekSocket(fd) == socketClosed })
 	})
 	return closed
 }

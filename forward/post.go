@@ -17,17 +17,11 @@ type post struct {
 	head    []byte    // request line and headers, and a small body
 	rest    []byte    // a body that is not small
 	refused bool      // by Permit
-	begun   bool      // the request was allowed to begin
-
-	onSocket func(uintptr) bool // see ask
-	asked    bool
-	sent     int
-	failed   error
 }
 
 // over readies the post for another message.
 func (p *post) over() {
-	*p = post{client: p.client, head: p.head, onSocket: p.onSocket}
+	*p = post{client: p.client, head: p.head}
 	p.client.posts.Put(p)
 }
 
@@ -134,27 +128,17 @@ func (p *post) exchange(k *conn) (result Result, began, reusable bool) {
 }
 
 // begin writes the beginning of the request, if the connection is not stale and the request may begin, and reports whether a byte of
-// it may have left. It may have waited for the answer.
+// it may have left.
 func (p *post) begin(k *conn) (began bool, err error) {
-	p.begun = false
-	n, err := p.ask(k)
-	if !p.begun {
-		return false, err
-	}
-	k.used, k.room = true, maxAnswerHeader
-	return err == nil || n > 0 || k.secure, err
-}
-
-// say writes the beginning of the request, if the connection is not stale and the request may begin.
-func (p *post) say(k *conn) (n int, err error) {
 	if k.stale() {
-		return 0, errStale
+		return false, errStale
 	}
 	if err := p.admit(); err != nil {
-		return 0, err
+		return false, err
 	}
-	p.begun = true
-	return k.Write(p.head)
+	n, err := k.Write(p.head)
+	k.used, k.room = true, maxAnswerHeader
+	return err == nil || n > 0 || k.secure, err
 }
 
 // receive reads the answer to a request that has begun.

@@ -12,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"rabbitonce/forward/socket"
 )
 
 const (
@@ -264,7 +262,7 @@ func (t *target) dial(ctx context.Context) (net.Conn, error) {
 	for _, address := range t.addresses {
 		conn, err := connect(ctx, t.network, address)
 		if err == nil {
-			return socket.Prompt(conn), nil
+			return conn, nil
 		}
 		if failed == nil {
 			failed = err
