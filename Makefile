@@ -78,7 +78,7 @@ reference: ## write the rows of docs/configuration.md from the structs
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
 
 simulate: ## the long simulation: SCHEDULES (100000) random schedules of messages and faults
-	go test -count=1 -timeout 5h -run TestSimulation -v ./proxy -simulation.schedules=$(SCHEDULES)
+	go test -count=1 -timeout 5h -run TestSimulation -v ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 faults: ## random failures of everything at once for FAULTS_SECONDS (300), from FAULTS_SEED on; see docs/guarantees.md (RABBITONCE_TEST_BROKER_ROOT, RABBITONCE_TEST_QUEUES=classic: other servers)
 	@.ci/install

@@ -68,7 +68,7 @@ func (a *Admin) queue(r *http.Request) (*pipeline.Queue, error) {
 		return nil, err
 	}
 	for _, q := range a.Proxy.Queues {
-		if q.Cfg.Name == name {
+		if q.Config().Name == name {
 			return q, nil
 		}
 	}
@@ -92,7 +92,7 @@ func (a *Admin) pause(w http.ResponseWriter, r *http.Request) (any, error) {
 	q.Pause(status.PauseAdmin)
 	if wait {
 		takeYourTime(w)
-		if err := q.Halt.WaitDrained(r.Context()); err != nil {
+		if err := q.Pauses().WaitDrained(r.Context()); err != nil {
 			return nil, err
 		}
 	}
@@ -109,9 +109,7 @@ func (a *Admin) resume(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	q.Resume(status.PauseReasons()...)
-	if q.Throttle.Hurry() {
-		q.Log.Info("the brake's pause was ended on request: the next message is tried now")
-	}
+	q.SkipBrakeWait()
 	return QueueAnswer{q.Status()}, nil
 }
 

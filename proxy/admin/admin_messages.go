@@ -47,10 +47,10 @@ func (a *Admin) listUndone(_ http.ResponseWriter, r *http.Request) (any, error) 
 	if _, err := options(r); err != nil {
 		return nil, err
 	}
-	answer := FailuresAnswer{Queue: q.Cfg.Name, Notices: []status.Notice{}, Requests: q.UnderWay.List(), Messages: q.RecentFailures(), Nameless: q.Undone.Nameless.Load()}
+	answer := FailuresAnswer{Queue: q.Config().Name, Notices: []status.Notice{}, Requests: q.InFlightRequests(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters()}
 	_, all := a.Proxy.Snapshots()
 	for _, s := range all {
-		if s.Name == q.Cfg.Name {
+		if s.Name == q.Config().Name {
 			answer.InFlight, answer.Waiting = s.InFlight, s.Waiting
 			answer.Notices = append(answer.Notices, status.Notices(s)...)
 		}
@@ -114,7 +114,7 @@ func (a *Admin) query(r *http.Request, options map[string][]string) (*inspect.Qu
 	if err != nil {
 		return nil, err
 	}
-	records, err := inspect.NewQuery(q.Cfg, id, source, answerpkg.OnHTTP)
+	records, err := inspect.NewQuery(q.Config(), id, source, answerpkg.OnHTTP)
 	if err != nil {
 		return nil, err
 	}

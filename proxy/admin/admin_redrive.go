@@ -76,7 +76,7 @@ func (a *Admin) newRedrive(r *http.Request) (*redrive.Redrive, *redrive.Options,
 		return nil, nil, err
 	}
 	o := &redrive.Options{From: asked.From, Reasons: asked.Reason, IDs: asked.ID, Limit: asked.Limit, Rate: asked.Rate, DryRun: asked.DryRun, Delete: asked.Delete, Json: true}
-	run, err := redrive.Prepare(q.Cfg, o, answerpkg.OnHTTP)
+	run, err := redrive.Prepare(q.Config(), o, answerpkg.OnHTTP)
 	return run, o, err
 }
 

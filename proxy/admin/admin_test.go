@@ -99,7 +99,7 @@ func TestAdminGuard(t *testing.T) {
 			if got := ask(h, http.MethodPost, "/queues/orders/pause", "", tt.headers...); got.Code != tt.want {
 				t.Errorf("pause: got %d, want %d: %s", got.Code, tt.want, got.Body)
 			}
-			if halted := p.Queues[0].Halt.IsPaused(); halted != (tt.want == 200) {
+			if halted := p.Queues[0].Pauses().IsPaused(); halted != (tt.want == 200) {
 				t.Errorf("paused: %t", halted)
 			}
 		})
@@ -120,15 +120,15 @@ func TestHealthDrainIsForHooks(t *testing.T) {
 		"an image":        {"User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0", "", http.StatusForbidden},
 		"an endless body": {"User-Agent", "curl/8.5.0", `"` + strings.Repeat("x", 2*mostBody), http.StatusRequestEntityTooLarge},
 	} {
-		if got := ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Halt.IsPaused() {
-			t.Errorf("%s: %d, want %d; paused %t", name, got.Code, tt.want, p.Queues[0].Halt.IsPaused())
+		if got := ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Pauses().IsPaused() {
+			t.Errorf("%s: %d, want %d; paused %t", name, got.Code, tt.want, p.Queues[0].Pauses().IsPaused())
 		}
 	}
 	hook, leave := context.WithCancel(t.Context())
 	leave() // nothing runs here that would end the drain
 	r := httptest.NewRequestWithContext(hook, http.MethodGet, "http://10.0.0.7:8085/drain", http.NoBody)
 	r.Header.Set("User-Agent", "kube-lifecycle/1.34")
-	if h.ServeHTTP(httptest.NewRecorder(), r); !p.Queues[0].Halt.IsPaused() {
+	if h.ServeHTTP(httptest.NewRecorder(), r); !p.Queues[0].Pauses().IsPaused() {
 		t.Error("the kubelet's request is refused")
 	}
 }
@@ -212,7 +212,7 @@ func TestAdminErrors(t *testing.T) {
 			if got.Code == http.StatusMethodNotAllowed && got.Header().Get("Allow") == "" {
 				t.Error("405 without Allow")
 			}
-			if p.Queues[0].Halt.IsPaused() {
+			if p.Queues[0].Pauses().IsPaused() {
 				t.Error("the queue is paused")
 			}
 		})
@@ -228,11 +228,11 @@ func TestAdminOddNames(t *testing.T) {
 			t.Fatalf("pause of %q: %d %s", name, got.Code, got.Body)
 		}
 		for _, other := range p.Queues {
-			if other.Halt.IsPaused() != (other == q) {
-				t.Errorf("after the pause of %q: %q paused %t", name, other.Cfg.Name, other.Halt.IsPaused())
+			if other.Pauses().IsPaused() != (other == q) {
+				t.Errorf("after the pause of %q: %q paused %t", name, other.Config().Name, other.Pauses().IsPaused())
 			}
 		}
-		if got := ask(h, http.MethodPost, path+"/resume", ""); got.Code != http.StatusOK || q.Halt.IsPaused() {
+		if got := ask(h, http.MethodPost, path+"/resume", ""); got.Code != http.StatusOK || q.Pauses().IsPaused() {
 			t.Errorf("resume of %q: %d %s", name, got.Code, got.Body)
 		}
 		for _, id := range oddNames {
@@ -250,7 +250,8 @@ func TestAdminOddNames(t *testing.T) {
 // recorded records a message as done.
 func recorded(t *testing.T, p *process.Process, q *pipeline.Queue, messageID string) {
 	t.Helper()
-	key := id.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, q.Cfg.Dedup.Candidates(messageID)[0])
+	cfg := q.Config()
+	key := id.Key(cfg.Dedup.Prefix, cfg.Dedup.Consumer, cfg.Dedup.Candidates(messageID)[0])
 	if err := p.Store.Succeed(t.Context(), key, 200, id.FingerprintOf(nil), time.Hour); err != nil {
 		t.Fatal(err)
 	}
@@ -304,14 +305,14 @@ func TestAdminWaitEndsWithItsCaller(t *testing.T) {
 	r := httptest.NewRequest(http.MethodPost, "/drain", nil).WithContext(ctx)
 	r.Host = "localhost"
 	h.ServeHTTP(httptest.NewRecorder(), r)
-	if !p.Queues[0].Halt.Has(status.PauseDrain) {
+	if !p.Queues[0].Pauses().Has(status.PauseDrain) {
 		t.Error("the drain is gone with its caller")
 	}
 	if s := p.Status(); s.State != "paused" || len(s.Queues[0].Paused) != 1 || s.Queues[0].Paused[0].Why != "drain" {
 		t.Errorf("status %+v", s)
 	}
 	ask(h, http.MethodPost, "/queues/orders/pause", "")
-	if got := ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Halt.Has(status.PauseAdmin) || p.Queues[0].Halt.Has(status.PauseDrain) {
+	if got := ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Pauses().Has(status.PauseAdmin) || p.Queues[0].Pauses().Has(status.PauseDrain) {
 		t.Errorf("undo: %d %s", got.Code, got.Body)
 	}
 }

@@ -211,7 +211,7 @@ func TestOpenAPIAnswersAreThose(t *testing.T) {
 			t.Run(method+" "+path, func(t *testing.T) {
 				h, p := adminOf(t)
 				recorded(t, p, p.Queues[0], "order-1")
-				p.Queues[0].Halt.Over() // nothing is under way: a drain need not wait
+				p.Queues[0].Pauses().MarkStopped() // nothing is under way: a drain need not wait
 				query, body := "", ""
 				if method == "delete" && strings.Contains(path, "{id}") {
 					query = "?done=true"

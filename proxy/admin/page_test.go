@@ -46,9 +46,9 @@ func TestPageEscapes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.StoreGate.Part.Down(errors.New(evil))
-	p.Queues[0].SessionPart.Down(broker.NewError(broker.EndChannelClosed, errors.New(evil)))
-	p.Queues[0].Letters.Down(errors.New(evil))
+	p.StoreGate.Dependency.Down(errors.New(evil))
+	p.Queues[0].Dependencies().Consumer.Down(broker.NewError(broker.EndChannelClosed, errors.New(evil)))
+	p.Queues[0].Dependencies().DeadLetters.Down(errors.New(evil))
 	hint := evil
 	p.Queues[0].Hint.Store(&hint)
 	p.Cfg.Warnings = []string{evil}

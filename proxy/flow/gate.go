@@ -12,9 +12,9 @@ import (
 // gate holds work back while something that it needs is away, and asks until it is back. A gate starts closed: the
 // first answer opens it. Safe for concurrent use; run must be running.
 type Gate struct {
-	Part  *Dependency
-	Probe func(context.Context) error
-	Ready func() // called before the gate opens; nil is nothing
+	Dependency *Dependency
+	Probe      func(context.Context) error
+	Ready      func() // called before the gate opens; nil is nothing
 	// patience bounds one question.
 	Patience time.Duration
 
@@ -43,7 +43,7 @@ const (
 
 func NewGate(p *Dependency, probe func(context.Context) error) *Gate {
 	g := &Gate{
-		Part: p, Probe: probe, Patience: ProbeTimeout, Asked: make(chan struct{}), opened: make(chan struct{}), shut: make(chan struct{}), turned: time.Now(),
+		Dependency: p, Probe: probe, Patience: ProbeTimeout, Asked: make(chan struct{}), opened: make(chan struct{}), shut: make(chan struct{}), turned: time.Now(),
 		pauses: backoff.Backoff{First: probeFirst, Last: probeLast},
 	}
 	close(g.shut)
@@ -54,7 +54,7 @@ func NewGate(p *Dependency, probe func(context.Context) error) *Gate {
 func (g *Gate) Close(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.Part.Down(err) // with the lock, so that the two never disagree
+	g.Dependency.Down(err) // with the lock, so that the two never disagree
 	if g.isUp.Load() {
 		g.wasSteady = time.Since(g.turned) > steady
 		g.opened, g.turned = make(chan struct{}), time.Now()
@@ -66,7 +66,7 @@ func (g *Gate) Close(err error) {
 func (g *Gate) Open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.Part.Up()
+	g.Dependency.Up()
 	if !g.isUp.Load() {
 		if g.Ready != nil {
 			g.Ready()
@@ -151,7 +151,7 @@ func (g *Gate) knock(ctx context.Context) {
 			return
 		}
 		if ctx.Err() == nil {
-			g.Part.Down(err)
+			g.Dependency.Down(err)
 		}
 		g.once.Do(func() { close(g.Asked) })
 		_ = backoff.Sleep(ctx, g.pauses.Next())
@@ -159,3 +159,23 @@ func (g *Gate) knock(ctx context.Context) {
 }
 
 func (g *Gate) IsOpen() bool { return g.isUp.Load() }
+
+// WaitRestart returns when the dependency was down and is up again.
+func (g *Gate) WaitRestart(ctx context.Context) error {
+	for g.IsOpen() {
+		probe, cancel := context.WithTimeout(ctx, g.Patience)
+		err := g.Probe(probe)
+		cancel()
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			g.Close(err)
+			break
+		}
+		if err := backoff.Sleep(ctx, 250*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return g.Wait(ctx)
+}

@@ -120,8 +120,8 @@ func (h *Pause) MarkDrained() {
 	}
 }
 
-// over tells that the queue's supervisor has returned: nothing comes after it.
-func (h *Pause) Over() {
+// MarkStopped tells that the queue's supervisor has returned: nothing comes after it.
+func (h *Pause) MarkStopped() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ended = true
@@ -163,8 +163,8 @@ func (h *Pause) WaitDrained(ctx context.Context) error {
 	}
 }
 
-// reasonsNow are the reasons that there are.
-func (h *Pause) ReasonsNow() []status.PauseReason {
+// Reasons are the reasons that there are.
+func (h *Pause) Reasons() []status.PauseReason {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Sorted(maps.Keys(h.reasons))

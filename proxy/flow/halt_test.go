@@ -64,7 +64,7 @@ func TestHaltTellsWhenNothingIsUnderWay(t *testing.T) {
 		if err := wait(); !errors.Is(err, ErrResumed) {
 			t.Errorf("resumed meanwhile: %v", err)
 		}
-		h.Over()
+		h.MarkStopped()
 		h.Begin(status.PauseDrain)
 		if err := wait(); err != nil {
 			t.Errorf("after the end: %v", err)

@@ -35,12 +35,12 @@ func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if g.IsOpen() || g.Part.Status().Problem != "away" {
-			t.Fatalf("open %v, status %+v", g.IsOpen(), g.Part.Status())
+		if g.IsOpen() || g.Dependency.Status().Problem != "away" {
+			t.Fatalf("open %v, status %+v", g.IsOpen(), g.Dependency.Status())
 		}
 		away.Store(false)
-		if err := g.Wait(ctx); err != nil || !g.Part.Status().Up {
-			t.Fatalf("wait: %v, status %+v", err, g.Part.Status())
+		if err := g.Wait(ctx); err != nil || !g.Dependency.Status().Up {
+			t.Fatalf("wait: %v, status %+v", err, g.Dependency.Status())
 		}
 		g.Close(errAway)
 		if g.IsOpen() {

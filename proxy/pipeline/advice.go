@@ -11,7 +11,7 @@ import (
 // learn takes a message in that was published, and says in the log what there is to advise when that changes. It is called by the
 // session's goroutine.
 func (q *Queue) learn(d *broker.Delivery) {
-	if diedIn(q.Cfg.Name, d.Headers) {
+	if diedIn(q.cfg.Name, d.Headers) {
 		return // and came back: no copy that the publisher sent
 	}
 	e := republish.Envelope(d)

@@ -16,7 +16,7 @@ func TestOnlyWhatWasPublishedIsLearnt(t *testing.T) {
 		return broker.Table{"x-death": []any{broker.Table{"queue": queue, "count": int64(1)}}}
 	}
 	for i, d := range []broker.Delivery{
-		{}, {Headers: died("orders.delay")}, {Headers: died(b.queue.Cfg.Name)}, {Redelivered: true},
+		{}, {Headers: died("orders.delay")}, {Headers: died(b.queue.cfg.Name)}, {Redelivered: true},
 	} {
 		d.DeliveryTag, d.MessageId = uint64(i+1), fmt.Sprint(i)
 		b.queue.begin(b.work, b.hold, b.session, &d)

@@ -16,9 +16,9 @@ import (
 // allocates no more than this.
 func TestMessageAllocations(t *testing.T) {
 	b := newBench(t, http.NotFoundHandler(), "FORWARD_CONCURRENCY=1")
-	cfg := b.queue.Cfg.Forward
+	cfg := b.queue.cfg.Forward
 	cfg.Dial = func(context.Context, string, string) (net.Conn, error) { return &echoConn{}, nil }
-	service, err := forward.New(cfg, b.queue.Cfg.Name)
+	service, err := forward.New(cfg, b.queue.cfg.Name)
 	if err != nil {
 		t.Fatal(err)
 	}

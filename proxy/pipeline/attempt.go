@@ -18,7 +18,7 @@ import (
 func (q *Queue) post(work context.Context, m *Message, claim dedup.Claim) forward.Result {
 	// An attempt without a claim, while the store was down, is known here alone.
 	unknown := claim.Record.EverUnknown || m.unclaimed.Unknown > 0
-	r, err := q.request(m, claim.Record.Attempts, unknown, q.Cfg.Forward.Timeout)
+	r, err := q.request(m, claim.Record.Attempts, unknown, q.cfg.Forward.Timeout)
 	if err != nil { // nor will there ever be anything to send
 		return forward.Result{Outcome: forward.Reject, Err: err}
 	}
@@ -38,7 +38,7 @@ func (q *Queue) send(ctx context.Context, m *Message, r *forward.Request) forwar
 	q.Metrics.requests[res.Outcome].Observe(time.Since(began).Seconds())
 	q.UnderWay.End(m)
 	if res.Outcome == forward.Unreachable && ctx.Err() == nil && !errors.Is(res.Err, errLeaseLost) {
-		q.ServiceGate.Close(res.Err)
+		q.serviceGate.Close(res.Err)
 	}
 	return res
 }

@@ -11,10 +11,10 @@ import (
 func (q *Queue) claimRequest(m *Message) dedup.ClaimRequest {
 	return dedup.ClaimRequest{
 		Key: m.key, Token: q.holder.NewToken(), Fingerprint: m.fingerprint, DeadID: m.deadID(),
-		Compare:   q.Cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
-		Lease:     q.Cfg.Dedup.Lease,
-		Deadline:  q.Cfg.Forward.Timeout + claimSlack,
-		Retention: q.Cfg.Dedup.Retention,
+		Compare:   q.cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
+		Lease:     q.cfg.Dedup.Lease,
+		Deadline:  q.cfg.Forward.Timeout + claimSlack,
+		Retention: q.cfg.Dedup.Retention,
 	}
 }
 
@@ -84,13 +84,13 @@ func drop(l *dedup.Lease) {
 // fresh tells whether a POST may begin under the lease: enough of it is left to renew it in time, and the request,
 // given its full timeout, ends before the deadline that the record states.
 func (q *Queue) fresh(l *dedup.Lease) bool {
-	return l.Left() >= q.Cfg.Dedup.Lease/3 && l.DeadlineLeft() >= q.Cfg.Forward.Timeout
+	return l.Left() >= q.cfg.Dedup.Lease/3 && l.DeadlineLeft() >= q.cfg.Forward.Timeout
 }
 
 // permit is asked right before the first byte of a request leaves: a process that was stopped since the claim may
 // wake up just there.
 func (q *Queue) permit(l *dedup.Lease) error {
-	if l.IsLost() || l.Left() < q.Cfg.Dedup.Lease/10 {
+	if l.IsLost() || l.Left() < q.cfg.Dedup.Lease/10 {
 		return errLeaseLost
 	}
 	return nil

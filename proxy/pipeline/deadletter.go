@@ -85,7 +85,7 @@ func (q *Queue) publishLetter(hold context.Context, m *Message, o DeadLetterInfo
 	if !o.keep {
 		end.clear = o.DeadID
 	}
-	if q.Cfg.DeadLetterMode == config.DeadLetterByReject {
+	if q.cfg.DeadLetterMode == config.DeadLetterByReject {
 		end.reject = &o
 		return over(end)
 	}
@@ -97,7 +97,7 @@ func (q *Queue) publishLetter(hold context.Context, m *Message, o DeadLetterInfo
 	pauses := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
 	for {
 		sent, leftOut := q.Compose(m, o)
-		err := q.publishOut(hold, broker.DeadLetterQueue(q.Cfg.DeadLetterQueue), sent)
+		err := q.publishOut(hold, broker.DeadLetterQueue(q.cfg.DeadLetterQueue), sent)
 		if err == nil {
 			q.noteLeftOut(m, leftOut)
 			break
@@ -105,12 +105,12 @@ func (q *Queue) publishLetter(hold context.Context, m *Message, o DeadLetterInfo
 		if hold.Err() != nil {
 			return over(ending{fate: fateReturned})
 		}
-		q.Letters.Down(err)
+		q.letters.Down(err)
 		if backoff.Sleep(hold, pauses.Next()) != nil {
 			return over(ending{fate: fateReturned})
 		}
 	}
-	q.Letters.Up()
+	q.letters.Up()
 	q.noteDead(m, o)
 	return over(end)
 }
@@ -144,7 +144,7 @@ func (q *Queue) noteDead(m *Message, o DeadLetterInfo) {
 	m.dead(o.Reason)
 	q.notDone(o.keyOf(m), m, o.Attempts, status.DeadLetterPrefix+o.Cause(), 0)
 	q.Log.Warn("dead letter", "id", m.logID(), "reason", o.Reason.String(), "attempts", o.Attempts, "status", o.Status,
-		"error", o.Problem, "dead_letter_queue", q.Cfg.DeadLetterQueue)
+		"error", o.Problem, "dead_letter_queue", q.cfg.DeadLetterQueue)
 }
 
 // clearPause is how long after its settlement the record of a dead letter is deleted: the broker may be told and a quorum
@@ -175,15 +175,19 @@ func (q *Queue) clearDead(m *Message, deadID string) {
 
 // compose makes the message as it goes to the dead letters: as it was, and why it is dead.
 func (q *Queue) Compose(m *Message, o DeadLetterInfo) (sent broker.Publishing, leftOut []string) {
-	sent = republish.Copy(m.Delivery, republish.HeaderPrefix)
+	if o.First.IsZero() {
+		o.First = m.seen
+	}
+	return ComposeDeadLetter(q.cfg.Name, m.Delivery, o, q.Publisher.HeaderRoom())
+}
+
+func ComposeDeadLetter(queue string, d *broker.Delivery, o DeadLetterInfo, room int) (sent broker.Publishing, leftOut []string) {
+	sent = republish.Copy(d, republish.HeaderPrefix)
 	set := func(name string, value any) { sent.Headers[republish.HeaderPrefix+name] = value }
 	set("reason", o.Reason.String())
 	set("attempts", int64(o.Attempts))
-	set("queue", q.Cfg.Name)
+	set("queue", queue)
 	first := o.First
-	if first.IsZero() {
-		first = m.seen
-	}
 	now := time.Now()
 	if first.After(now) { // by the store's clock
 		first = now
@@ -199,7 +203,7 @@ func (q *Queue) Compose(m *Message, o DeadLetterInfo) (sent broker.Publishing, l
 	if o.Status != 0 {
 		set("status", int64(o.Status))
 	}
-	return sent, republish.FitHeaders(sent.Headers, q.Publisher.HeaderRoom())
+	return sent, republish.FitHeaders(sent.Headers, room)
 }
 
 func (q *Queue) noteLeftOut(m *Message, names []string) {

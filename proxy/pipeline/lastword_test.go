@@ -33,10 +33,10 @@ func TestALetterUnderWayHasTheLastWord(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				q, b := restBench(t, 4)
-				q.Cfg.DeadLetterQueue = "orders.dead"
+				q.cfg.DeadLetterQueue = "orders.dead"
 				b.old = []string{"orders.dead"}
 				b.answer("orders.dead", func() error { time.Sleep(c.confirm); return nil })
-				q.Letters = flow.NewQuietDependency("dead letters", q.Log, prometheus.NewGauge(prometheus.GaugeOpts{}))
+				q.letters = flow.NewQuietDependency("dead letters", q.Log, prometheus.NewGauge(prometheus.GaugeOpts{}))
 				q.Metrics.deadLetters = map[dedup.Reason]prometheus.Counter{dedup.ReasonRejected: prometheus.NewCounter(prometheus.CounterOpts{Name: "letters"})}
 				hold, end := context.WithCancelCause(t.Context())
 				ended := make(chan ending)

@@ -31,14 +31,14 @@ func (q *Queue) lookUp(work, hold context.Context, m *Message, claim dedup.Claim
 	case finding == forward.FoundDone:
 		return over(q.recordSuccess(work, m, claim.Lease, 0)), false
 	case finding == forward.NoService && !ended:
-		q.ServiceGate.Close(err)
+		q.serviceGate.Close(err)
 		q.release(work, claim.Lease)
 		return again(0), false
-	case finding == forward.NotKnown && !ended && claim.Now.Sub(claim.Record.FirstClaimed) > q.Cfg.Retry.MaxAge:
+	case finding == forward.NotKnown && !ended && claim.Now.Sub(claim.Record.FirstClaimed) > q.cfg.Retry.MaxAge:
 		return q.bury(work, hold, m, claim, dedup.ReasonUnknownOutcome, nil), false
 	}
 	m.lookups++
-	pause := q.Cfg.Retry.Backoff.Step(m.lookups)
+	pause := q.cfg.Retry.Backoff.Step(m.lookups)
 	if !ended {
 		q.Log.Warn("the outcome of a request is unknown, and the service does not say what became of it: it is asked again later",
 			"id", m.logID(), "error", answer.ErrText(err), "pause", pause.String())

@@ -98,7 +98,7 @@ func TestLookupsAreCountedOverAWaitQueue(t *testing.T) {
 func TestLookupIsProbed(t *testing.T) {
 	b := newBench(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }),
 		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://SERVICE/of/{id}")
-	<-b.queue.ServiceGate.Asked
+	<-b.queue.serviceGate.Asked
 	status := b.queue.Status()
 	if status.Service.Up || !strings.Contains(status.Service.Problem, "FORWARD_LOOKUP_URL") || !strings.Contains(status.Service.Problem, "404") {
 		t.Errorf("service: %+v", status.Service)
@@ -110,7 +110,7 @@ func TestRampBeginsWithTheService(t *testing.T) {
 	b := newBench(t, &journal{}, "FORWARD_CONCURRENCY=8")
 	th := b.queue.Throttle
 	for range 2 {
-		if err := b.queue.ServiceGate.Wait(t.Context()); err != nil {
+		if err := b.queue.serviceGate.Wait(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if n := free(th); n != 1 {
@@ -119,10 +119,10 @@ func TestRampBeginsWithTheService(t *testing.T) {
 		th.Mu.Lock()
 		th.Began = th.Began.Add(-time.Minute)
 		th.Mu.Unlock()
-		if n, want := free(th), workerSlots(b.queue.Cfg.Forward); n != want {
+		if n, want := free(th), workerSlots(b.queue.cfg.Forward); n != want {
 			t.Errorf("%d slots a minute later, want %d", n, want)
 		}
-		b.queue.ServiceGate.Close(errors.New("gone"))
+		b.queue.serviceGate.Close(errors.New("gone"))
 	}
 }
 

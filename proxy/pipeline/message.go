@@ -41,7 +41,7 @@ func (q *Queue) restore(d *broker.Delivery) (seen time.Time, again bool) {
 	if !again {
 		seen = time.Now()
 	}
-	return seen, q.Unletter(d) || again || d.Redelivered
+	return seen, RestoreRedriven(q.cfg.Name, d) || again || d.Redelivered
 }
 
 // identify reads the message's ID by DEDUP_ID_FROM. ok is false when it has none.
@@ -50,9 +50,9 @@ func (q *Queue) identify(a arrival) (m *Message, ok bool) {
 		Delivery: a.delivery, session: a.session, place: a.place, received: a.at, seen: a.seen, entering: true, lookups: takeLookups(a.delivery),
 	}
 	if q.traces != nil {
-		m.span = q.traces.StartDelivery(q.Cfg.Name, m.Delivery, m.session.Consumer.Address(), m.received)
+		m.span = q.traces.StartDelivery(q.cfg.Name, m.Delivery, m.session.Consumer.Address(), m.received)
 	}
-	id, ok := q.Cfg.Dedup.IDFrom.Identify(republish.Envelope(a.delivery))
+	id, ok := q.cfg.Dedup.IDFrom.Identify(republish.Envelope(a.delivery))
 	if ok {
 		q.setID(m, id)
 	}
@@ -68,8 +68,8 @@ func takeLookups(d *broker.Delivery) int {
 
 // unletter gives a dead letter of this queue that was put back the exchange and routing key that it had, which any
 // tool changes on the way: an ID made by hash covers them. It changes the delivery, and tells whether it is one.
-func (q *Queue) Unletter(d *broker.Delivery) bool {
-	if _, ok := d.Headers[republish.HeaderPrefix+"dead-id"].(string); !ok || d.Headers[republish.HeaderPrefix+"queue"] != q.Cfg.Name {
+func RestoreRedriven(queue string, d *broker.Delivery) bool {
+	if _, ok := d.Headers[republish.HeaderPrefix+"dead-id"].(string); !ok || d.Headers[republish.HeaderPrefix+"queue"] != queue {
 		return false
 	}
 	exchange, hasExchange := d.Headers[republish.HeaderPrefix+"exchange"].(string)
@@ -82,7 +82,7 @@ func (q *Queue) Unletter(d *broker.Delivery) bool {
 
 func (q *Queue) setID(m *Message, messageID id.ID) {
 	m.Id = messageID
-	m.key = id.Key(q.Cfg.Dedup.Prefix, q.Cfg.Dedup.Consumer, messageID)
+	m.key = id.Key(q.cfg.Dedup.Prefix, q.cfg.Dedup.Consumer, messageID)
 	m.fingerprint = id.FingerprintOf(m.Body)
 }
 
@@ -113,7 +113,7 @@ func ShortID(id string) string {
 
 // request is the HTTP request of one attempt. The error is a message that has nothing to send.
 func (q *Queue) request(m *Message, attempt int, unknown bool, timeout time.Duration) (*forward.Request, error) {
-	body, contentType, err := q.Cfg.Body.Extract(m.Body, m.ContentType, q.Cfg.Forward.ContentType)
+	body, contentType, err := q.cfg.Body.Extract(m.Body, m.ContentType, q.cfg.Forward.ContentType)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (q *Queue) request(m *Message, attempt int, unknown bool, timeout time.Dura
 		headers = republish.PlainHeaders(m.Headers)
 	}
 	return &forward.Request{
-		Queue: q.Cfg.Name, Exchange: m.Exchange, RoutingKey: m.RoutingKey,
+		Queue: q.cfg.Name, Exchange: m.Exchange, RoutingKey: m.RoutingKey,
 		IdempotencyKey: m.Id.Value, Attempt: attempt, OutcomeUnknown: unknown, Timeout: timeout,
 		MessageID: m.MessageId, CorrelationID: m.CorrelationId, Type: m.Type, AppID: m.AppId, ReplyTo: m.ReplyTo,
 		ContentType: contentType, ContentEncoding: m.ContentEncoding,

@@ -13,10 +13,10 @@ import (
 // share one line, whose name no key can have. The delivery is
 // restored by now, since a key may be made of what it was when it was published.
 func (q *Queue) lane(d *broker.Delivery) string {
-	if q.Cfg.Ordering.Strict() {
+	if q.cfg.Ordering.Strict() {
 		return ""
 	}
-	key, _ := q.Cfg.Ordering.Keys.Identify(republish.Envelope(d))
+	key, _ := q.cfg.Ordering.Keys.Identify(republish.Envelope(d))
 	return key.Value // never empty when there is one
 }
 

@@ -85,7 +85,7 @@ func TestLaneOfADelivery(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			q := &Queue{Cfg: config.Queue{Name: "orders", Ordering: ordering}}
+			q := &Queue{cfg: config.Queue{Name: "orders", Ordering: ordering}}
 			q.restore(tt.one)
 			q.restore(tt.two)
 			if one, two := q.lane(tt.one), q.lane(tt.two); (one == two) != tt.same {

@@ -110,7 +110,7 @@ func (q *Queue) process(work, hold context.Context, m *Message) ending {
 			return t.ending
 		}
 		due := time.Now().Add(t.pause)
-		if t.free > q.Cfg.Retry.Hold && q.parkFor(hold, m, t.free) {
+		if t.free > q.cfg.Retry.Hold && q.parkFor(hold, m, t.free) {
 			return ending{fate: fateParked}
 		}
 		rest := time.Until(due)
@@ -178,7 +178,7 @@ func (q *Queue) turn(work, hold context.Context, m *Message, polls *backoff.Back
 
 	req := q.claimRequest(m)
 	claim, mv, err := q.claim(work, hold, m, req, nil, &slot)
-	if err == nil && mv.step == stepLookup && q.Cfg.Dedup.Mode != dedup.ModeObserve {
+	if err == nil && mv.step == stepLookup && q.cfg.Dedup.Mode != dedup.ModeObserve {
 		slot.begin() // it is a request, too; the POST that may follow goes with it
 		t, cleared := q.lookUp(work, hold, m, claim, &slot)
 		if !cleared {
@@ -197,7 +197,7 @@ func (q *Queue) turn(work, hold context.Context, m *Message, polls *backoff.Back
 		return later(foreignPause, foreignPause)
 	case err != nil:
 		return over(ending{fate: fateReturned})
-	case mv.step != stepPost && q.Cfg.Dedup.Mode == dedup.ModeObserve:
+	case mv.step != stepPost && q.cfg.Dedup.Mode == dedup.ModeObserve:
 		q.observe(work, m, claim)
 		return q.unclaimedAttempt(work, hold, m, &slot)
 	}
@@ -242,7 +242,7 @@ func (q *Queue) waitFor(m *Message, claim dedup.Claim, polls *backoff.Backoff) t
 	kind, pause := duplicateBusy, claim.Wait
 	if claim.Verdict == dedup.Waiting {
 		kind = duplicateWaiting
-	} else if q.lanes != nil || !m.busyTooLong(q.Cfg.Retry.Hold) { // a line stands still meanwhile
+	} else if q.lanes != nil || !m.busyTooLong(q.cfg.Retry.Hold) { // a line stands still meanwhile
 		pause = polls.Next()
 	}
 	if !m.met {

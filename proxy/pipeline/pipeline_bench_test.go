@@ -67,7 +67,7 @@ func newBench(t *testing.T, service http.Handler, more ...string) *bench {
 	life, die := context.WithCancel(context.Background())
 	background.Go(func() { _ = p.Store.Run(life) })
 	background.Go(func() { p.StoreGate.Run(life) })
-	background.Go(func() { b.queue.ServiceGate.Run(life) })
+	background.Go(func() { b.queue.serviceGate.Run(life) })
 	t.Cleanup(func() {
 		b.abort(ErrDraining)
 		b.queue.handlers.Wait()
@@ -150,7 +150,7 @@ func counterValue(c prometheus.Counter) float64 {
 
 func (b *bench) record(t *testing.T, messageID string) dedup.Record {
 	t.Helper()
-	key := id.Key(b.queue.Cfg.Dedup.Prefix, b.queue.Cfg.Dedup.Consumer, id.ID{Value: messageID})
+	key := id.Key(b.queue.cfg.Dedup.Prefix, b.queue.cfg.Dedup.Consumer, id.ID{Value: messageID})
 	rec, _, err := b.queue.store.Inspect(context.Background(), key)
 	if err != nil {
 		t.Fatal(err)

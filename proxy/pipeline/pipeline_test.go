@@ -130,10 +130,10 @@ func TestUnreachableUsesNoAttempt(t *testing.T) {
 	}
 	address := listener.Addr().String()
 	b := newBench(t, http.NotFoundHandler(), "FORWARD_URL=http://"+address)
-	waitUntil(t, b.queue.ServiceGate.IsOpen) // a listening socket counts as an answer
+	waitUntil(t, b.queue.serviceGate.IsOpen) // a listening socket counts as an answer
 	_ = listener.Close()
 	b.deliver(1, "m", "200")
-	waitUntil(t, func() bool { return !b.queue.ServiceGate.IsOpen() && b.queue.waiting.Load() == 1 })
+	waitUntil(t, func() bool { return !b.queue.serviceGate.IsOpen() && b.queue.waiting.Load() == 1 })
 	if got := b.record(t, "m"); got.Attempts != 0 {
 		t.Errorf("the claim was not given back: %+v", got)
 	}
@@ -157,10 +157,10 @@ func TestALeaseNearItsEndPermitsNoPOST(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := dedup.NewMemory()
 		defer func() { _ = store.Close() }()
-		q := &Queue{Cfg: config.Queue{}}
-		q.Cfg.Dedup.Lease, q.Cfg.Forward.Timeout = 30*time.Second, 20*time.Second
+		q := &Queue{cfg: config.Queue{}}
+		q.cfg.Dedup.Lease, q.cfg.Forward.Timeout = 30*time.Second, 20*time.Second
 		claim, err := store.Claim(t.Context(), dedup.ClaimRequest{
-			Key: "k", Token: dedup.NewToken(), Lease: q.Cfg.Dedup.Lease, Deadline: q.Cfg.Forward.Timeout + claimSlack, Retention: time.Hour,
+			Key: "k", Token: dedup.NewToken(), Lease: q.cfg.Dedup.Lease, Deadline: q.cfg.Forward.Timeout + claimSlack, Retention: time.Hour,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -7,5 +7,5 @@ import (
 
 var ErrGraceOver = errors.New("SHUTDOWN_GRACE is over")
 
-// longestReserve is how much of SHUTDOWN_GRACE is kept: half of it for what ends in the cut, the rest for closing.
-const LongestReserve = 3 * time.Second
+// ShutdownReserve is how much of SHUTDOWN_GRACE is kept: half of it for what ends in the cut, the rest for closing.
+const ShutdownReserve = 3 * time.Second

@@ -32,7 +32,7 @@ var (
 // queue moves the deliveries of one queue. run is its supervisor; everything else is called by run and by the
 // handlers that run's sessions start.
 type Queue struct {
-	Cfg       config.Queue
+	cfg       config.Queue
 	rules     rules
 	Log       *slog.Logger
 	Broker    *broker.Broker
@@ -43,10 +43,10 @@ type Queue struct {
 	Metrics   *queueMetrics
 	traces    *tracing.Tracer // nil: none
 
-	ServiceGate *flow.Gate
+	serviceGate *flow.Gate
 	storeGate   *flow.Gate
-	SessionPart *flow.Dependency // the consumer
-	Letters     *flow.Dependency // publishing of dead letters
+	consumer    *flow.Dependency // the consumer
+	letters     *flow.Dependency // publishing of dead letters
 	Parking     *parking
 
 	spanTarget []attribute.KeyValue
@@ -56,7 +56,7 @@ type Queue struct {
 	advised    *advice.Advice  // the latest in the log; the session's goroutine has it
 	late       chan struct{}   // one token a success that waits to be recorded without a claim
 
-	Halt      *flow.Pause
+	pause     *flow.Pause
 	intake    *intake
 	crowd     flow.InFlight // goroutines that handle deliveries
 	copies    *copies
@@ -81,15 +81,15 @@ const streamPause = 30 * time.Second
 // run opens one session after another until hold ends, standing still while somebody halts the queue, and returns when every
 // handler has returned. work ends the POSTs that are under way.
 func (q *Queue) Run(work, hold context.Context) {
-	defer q.Halt.Over()
+	defer q.pause.MarkStopped()
 	defer q.handlers.Wait()
 	defer q.Throttle.Stop()
 	var c consumption
 	for hold.Err() == nil {
-		going, end := q.Halt.During(hold)
+		going, end := q.pause.During(hold)
 		q.consume(work, going, &c)
 		end()
-		if hold.Err() == nil && q.Halt.IsPaused() && q.standStill(hold) == nil {
+		if hold.Err() == nil && q.pause.IsPaused() && q.standStill(hold) == nil {
 			c = consumption{} // whoever lets it go on wants it tried at once
 		}
 	}
@@ -105,13 +105,13 @@ type consumption struct {
 func (q *Queue) consume(work, going context.Context, last *consumption) {
 	last.pauses.First, last.pauses.Last = 200*time.Millisecond, 5*time.Second
 	for {
-		if q.ServiceGate.Wait(going) != nil || q.waitForStore(going) != nil {
+		if q.serviceGate.Wait(going) != nil || q.waitForStore(going) != nil {
 			return
 		}
 		handled := false
-		c, err := q.Broker.Consume(going, q.Cfg.Name, last.head.prefetch(q.Cfg.Prefetch))
+		c, err := q.Broker.Consume(going, q.cfg.Name, last.head.prefetch(q.cfg.Prefetch))
 		if err == nil {
-			q.SessionPart.Up()
+			q.consumer.Up()
 			if c.Declared {
 				q.Log.Warn("the queue was missing and was declared", "hint", "was it to be there? Then its name in QUEUES is wrong")
 			}
@@ -125,7 +125,7 @@ func (q *Queue) consume(work, going context.Context, last *consumption) {
 			return
 		}
 		q.Metrics.sessionEnds[broker.EndReasonOf(err)].Inc()
-		q.SessionPart.Down(err)
+		q.consumer.Down(err)
 		pause, giveUp := last.head.ended(err, handled)
 		switch {
 		case giveUp:
@@ -148,12 +148,12 @@ func (q *Queue) consume(work, going context.Context, last *consumption) {
 // still in a POST may have outlived it.
 func (q *Queue) standStill(hold context.Context) error {
 	q.Metrics.sessionEnds[broker.EndPausedByOperator].Inc()
-	q.SessionPart.Rest(flow.ErrPaused)
-	for q.Halt.IsPaused() {
-		lifted := q.Halt.LiftedSignal()
+	q.consumer.Rest(flow.ErrPaused)
+	for q.pause.IsPaused() {
+		lifted := q.pause.LiftedSignal()
 		select {
 		case <-q.crowd.Empty():
-			q.Halt.MarkDrained()
+			q.pause.MarkDrained()
 			q.Log.Info("standing still: nothing of the queue is under way")
 		case <-lifted:
 		case <-hold.Done():
@@ -189,8 +189,8 @@ func (q *Queue) leaveHandler() {
 
 // serve runs one session to its end.
 func (q *Queue) serve(work, hold context.Context, c *broker.Consumer) (handled bool, err error) {
-	s := session.New(c, q.Cfg.Prefetch)
-	s.Slots = workerSlots(q.Cfg.Forward)
+	s := session.New(c, q.cfg.Prefetch)
+	s.Slots = workerSlots(q.cfg.Forward)
 	s.Ordered = q.lanes != nil
 	hold, end := context.WithCancelCause(hold)
 	watched := make(chan struct{})
@@ -210,19 +210,19 @@ func (q *Queue) serve(work, hold context.Context, c *broker.Consumer) (handled b
 // back and other replicas can have them.
 func (q *Queue) pauseWhenServiceIsGone(hold context.Context, end context.CancelCauseFunc) {
 	for {
-		shut, _ := q.ServiceGate.Signals()
+		shut, _ := q.serviceGate.Signals()
 		select {
 		case <-shut:
 		case <-hold.Done():
 			return
 		}
-		_, opened := q.ServiceGate.Signals()
+		_, opened := q.serviceGate.Signals()
 		select {
 		case <-opened:
 			continue
 		case <-hold.Done():
 			return
-		case <-time.After(q.Cfg.Retry.Hold):
+		case <-time.After(q.cfg.Retry.Hold):
 		}
 		end(errPaused)
 		return
@@ -231,7 +231,7 @@ func (q *Queue) pauseWhenServiceIsGone(hold context.Context, end context.CancelC
 
 // needsNoStore tells whether the queue goes on while the store is down.
 func (q *Queue) needsNoStore() bool {
-	return q.storeDown == dedup.StoreDownForward || q.Cfg.Dedup.Mode == dedup.ModeObserve
+	return q.storeDown == dedup.StoreDownForward || q.cfg.Dedup.Mode == dedup.ModeObserve
 }
 
 func (q *Queue) waitForStore(hold context.Context) error {
@@ -265,29 +265,29 @@ func NewQueue(p *Shared, cfg config.Queue, m *metrics) (*Queue, error) {
 	}
 	log := p.Log.With("queue", cfg.Name)
 	q := &Queue{
-		Cfg: cfg, Log: log, Broker: broker.New(p.Cfg), Publisher: p.Publisher, store: p.Store, holder: p.Holder, Service: service,
+		cfg: cfg, Log: log, Broker: broker.New(p.Cfg), Publisher: p.Publisher, store: p.Store, holder: p.Holder, Service: service,
 		rules:       rules{retry: cfg.Retry, onUnknown: cfg.Forward.OnUnknown, unknownMax: cfg.Forward.UnknownMax},
 		Metrics:     m.queue(cfg.Name),
 		traces:      p.Traces,
 		spanTarget:  tracing.SpanTarget(cfg.Forward.URL, service.Target()),
-		ServiceGate: flow.NewGate(flow.NewDependency("service", log.With("url", service.Target()), m.serviceUp.WithLabelValues(cfg.Name)), probeService(service)),
+		serviceGate: flow.NewGate(flow.NewDependency("service", log.With("url", service.Target()), m.serviceUp.WithLabelValues(cfg.Name)), probeService(service)),
 		storeGate:   p.StoreGate,
-		SessionPart: flow.NewDependency("consumer", log, m.sessionUp.WithLabelValues(cfg.Name)),
-		Letters:     flow.NewQuietDependency("dead letters", log, m.lettersUp.WithLabelValues(cfg.Name)),
+		consumer:    flow.NewDependency("consumer", log, m.sessionUp.WithLabelValues(cfg.Name)),
+		letters:     flow.NewQuietDependency("dead letters", log, m.lettersUp.WithLabelValues(cfg.Name)),
 		Parking:     newParking(flow.NewQuietDependency("wait queues", log, m.parkingUp.WithLabelValues(cfg.Name))),
 		storeDown:   p.Cfg.Dedup.OnStoreDown,
 		waitSteps:   config.WaitSteps(cfg.Retry.Backoff, cfg.Retry.Hold),
 		late:        make(chan struct{}, lateSuccesses),
 		copies:      newCopies(),
 		room:        newRoom(cfg.Prefetch),
-		Halt:        flow.NewPause(),
+		pause:       flow.NewPause(),
 		Throttle:    flow.NewThrottle(workerSlots(cfg.Forward), cfg.BrakeAfter),
 		requests:    make(chan struct{}, cfg.Forward.Concurrency),
 		pacer:       flow.NewPacer(cfg.Forward.Rate),
 	}
 	q.intake = newIntake(q.handle, q.startHandler, q.held)
-	q.ServiceGate.Ready = q.Throttle.Restart
-	q.ServiceGate.Patience = flow.ProbeTimeout + forward.LookupTimeout
+	q.serviceGate.Ready = q.Throttle.Restart
+	q.serviceGate.Patience = flow.ProbeTimeout + forward.LookupTimeout
 	q.Broker.Declare = broker.SourceArguments(p.Cfg, cfg)
 	if cfg.Ordering.Enabled() {
 		q.lanes = newLanes()
@@ -300,12 +300,12 @@ func NewQueue(p *Shared, cfg config.Queue, m *metrics) (*Queue, error) {
 		_, foreign := q.Undone.due(time.Now())
 		return float64(foreign)
 	})
-	m.paused(cfg.Name, "service", func() bool { return !q.ServiceGate.IsOpen() })
+	m.paused(cfg.Name, "service", func() bool { return !q.serviceGate.IsOpen() })
 	m.paused(cfg.Name, "store", func() bool { return !q.needsNoStore() && !q.storeGate.IsOpen() })
 	m.paused(cfg.Name, "brake", func() bool { return q.brakeStatus() != nil })
-	m.paused(cfg.Name, "broker", func() bool { return !q.SessionPart.Status().Up && !q.Halt.IsPaused() })
+	m.paused(cfg.Name, "broker", func() bool { return !q.consumer.Status().Up && !q.pause.IsPaused() })
 	for _, r := range status.PauseReasons() {
-		m.paused(cfg.Name, r.String(), func() bool { return q.Halt.Has(r) })
+		m.paused(cfg.Name, r.String(), func() bool { return q.pause.Has(r) })
 	}
 	return q, nil
 }

@@ -15,7 +15,7 @@ import (
 // recordTimeout bounds one try to write a result, which goes on when the POSTs are cut off, so that what they ended in is
 // written down. With the tenth that may be added it ends before that half of the reserve is over, unless SHUTDOWN_GRACE is under 9 s: a
 // success that a silent store does not take is acknowledged in time.
-const recordTimeout = LongestReserve * 4 / 10
+const recordTimeout = ShutdownReserve * 4 / 10
 
 // patience hands out contexts that end after recordTimeout, or up to a tenth later: all results that are written at about the
 // same time have one, and its timer, in common. Safe for concurrent use; the zero value is ready.
@@ -107,7 +107,7 @@ func (q *Queue) insist(work context.Context, m *Message, lease *dedup.Lease, sta
 			return
 		}
 		try, over := context.WithTimeout(work, recordTimeout) // at the end there is no time for a store that has failed before
-		latest := q.store.Succeed(try, m.key, status, m.fingerprint, q.Cfg.Dedup.Retention)
+		latest := q.store.Succeed(try, m.key, status, m.fingerprint, q.cfg.Dedup.Retention)
 		over()
 		if latest == nil || work.Err() == nil {
 			err = latest

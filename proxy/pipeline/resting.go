@@ -41,7 +41,7 @@ func (q *Queue) rest(hold context.Context, m *Message, d, free time.Duration) (p
 func (q *Queue) makeRoom(hold context.Context, m *Message, pause time.Duration) bool {
 	step, ok := q.waitStep(pause)
 	if !ok {
-		step = q.Cfg.Retry.Hold
+		step = q.cfg.Retry.Hold
 	}
 	return q.parkSoon(hold, m, step)
 }

@@ -68,7 +68,7 @@ func TestAPrefetchOfOneIsNeverHeld(t *testing.T) {
 func restBench(t *testing.T, prefetch int) (*Queue, *fakeBroker) {
 	b := newFakeBroker()
 	q := &Queue{Log: slog.New(slog.DiscardHandler), Publisher: b.publisher(t), room: newRoom(prefetch), waitSteps: []time.Duration{5 * time.Second, 30 * time.Second}}
-	q.Cfg.Name, q.Cfg.Retry.Hold = "orders", 5*time.Second
+	q.cfg.Name, q.cfg.Retry.Hold = "orders", 5*time.Second
 	b.old = []string{"orders.wait.5s", "orders.wait.30s"}
 	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "up"})
 	q.Parking = newParking(flow.NewQuietDependency("wait queues", q.Log, gauge))

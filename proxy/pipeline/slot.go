@@ -50,7 +50,7 @@ func (s *heldSlot) admit(hold context.Context) error {
 		}
 	}
 	s.admitted = true
-	if s.queue.Throttle.HoldsBack() || !s.queue.ServiceGate.IsOpen() {
+	if s.queue.Throttle.HoldsBack() || !s.queue.serviceGate.IsOpen() {
 		return errHeldBack
 	}
 	return nil
@@ -91,7 +91,7 @@ func (q *Queue) takeSlot(hold context.Context, m *Message) (heldSlot, error) {
 	q.held(1)
 	defer q.held(-1)
 	for {
-		if err := q.ServiceGate.Wait(hold); err != nil {
+		if err := q.serviceGate.Wait(hold); err != nil {
 			return heldSlot{}, err
 		}
 		if err := q.waitForStore(hold); err != nil {
@@ -107,7 +107,7 @@ func (q *Queue) takeSlot(hold context.Context, m *Message) (heldSlot, error) {
 		}
 		slot.turn = q.pacer.Interval > 0
 		braked := slot.turn && q.Throttle.HoldsBack() // since the slot was given
-		if !braked && q.ServiceGate.IsOpen() && (q.needsNoStore() || q.storeGate.IsOpen()) && hold.Err() == nil {
+		if !braked && q.serviceGate.IsOpen() && (q.needsNoStore() || q.storeGate.IsOpen()) && hold.Err() == nil {
 			return slot, nil
 		}
 		slot.free()

@@ -22,7 +22,7 @@ func TestLetterHoldsNoSlot(t *testing.T) {
 	j := &journal{}
 	b := newBench(t, j, "FORWARD_CONCURRENCY=1") // there is no broker to publish to
 	b.deliver(1, "", "no ID")
-	waitUntil(t, func() bool { return !b.queue.Letters.Status().Up })
+	waitUntil(t, func() bool { return !b.queue.letters.Status().Up })
 	b.deliver(2, "good", "200")
 	if got := b.settled(t, 1)[2]; got != "ack" {
 		t.Errorf("settled by %q", got)
@@ -124,7 +124,7 @@ func TestBrakeHoldsBackWhoHasASlot(t *testing.T) {
 func TestNoRequestBeginsOnceHeldBack(t *testing.T) {
 	for name, hold := range map[string]func(*Queue){
 		"brake":           func(q *Queue) { q.Throttle.Failed(flow.Failure{Outcome: forward.Fail, Status: 500}) },
-		"service away":    func(q *Queue) { q.ServiceGate.Close(errors.New("refused")) },
+		"service away":    func(q *Queue) { q.serviceGate.Close(errors.New("refused")) },
 		"nothing happens": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestUnclaimedUnderLookupEnds(t *testing.T) {
 		w.WriteHeader(http.StatusNotFound)
 	}), "DEDUP_ON_MISSING_ID=forward", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_TIMEOUT=20ms", "FORWARD_LOOKUP_URL=http://SERVICE/of/{id}")
 	b.deliver(1, "", "x")
-	waitUntil(t, func() bool { return !b.queue.Letters.Status().Up }) // there is no broker to publish to
+	waitUntil(t, func() bool { return !b.queue.letters.Status().Up }) // there is no broker to publish to
 	if n := posts.Load(); n != 1 {
 		t.Errorf("%d requests, want 1", n)
 	}

@@ -15,10 +15,10 @@ func (q *Queue) Status() status.Queue {
 	return status.Queue{
 		Oldest: q.UnderWay.oldest(), Retrying: retrying,
 		Counts: q.Metrics.Counts().ByName(), Reasons: q.Metrics.letters(), GoesOnWithoutStore: q.needsNoStore(),
-		Paused: q.Halt.Status(), Brake: q.brakeStatus(), Hint: hint, Advice: q.advice(), Unclaimable: foreign,
-		Name: q.Cfg.Name, Consumer: q.SessionPart.Status(), Service: q.ServiceGate.Part.Status(), DeadLetters: q.Letters.Status(),
+		Paused: q.pause.Status(), Brake: q.brakeStatus(), Hint: hint, Advice: q.advice(), Unclaimable: foreign,
+		Name: q.cfg.Name, Consumer: q.consumer.Status(), Service: q.serviceGate.Dependency.Status(), DeadLetters: q.letters.Status(),
 		WaitQueues:      q.Parking.Part.Status(),
-		DeadLetterQueue: q.Cfg.DeadLetterQueue, Prefetch: q.Cfg.Prefetch, Concurrency: q.Cfg.Forward.Concurrency,
+		DeadLetterQueue: q.cfg.DeadLetterQueue, Prefetch: q.cfg.Prefetch, Concurrency: q.cfg.Forward.Concurrency,
 		InFlight: q.UnderWay.count(), Waiting: q.waiting.Load(),
 	}
 }

@@ -29,10 +29,10 @@ const lateSuccesses = 10_000
 func (q *Queue) withoutID(work, hold context.Context, m *Message) ending {
 	q.Metrics.missingID.Inc()
 	switch {
-	case q.Cfg.Dedup.OnMissingID == dedup.MissingHash:
+	case q.cfg.Dedup.OnMissingID == dedup.MissingHash:
 		q.setID(m, id.Hash(republish.Envelope(m.Delivery)))
 		return q.process(work, hold, m)
-	case q.Cfg.Dedup.OnMissingID == dedup.MissingForward, q.Cfg.Dedup.Mode == dedup.ModeObserve:
+	case q.cfg.Dedup.OnMissingID == dedup.MissingForward, q.cfg.Dedup.Mode == dedup.ModeObserve:
 		return q.process(work, hold, m)
 	}
 	for {
@@ -48,7 +48,7 @@ func (q *Queue) withoutID(work, hold context.Context, m *Message) ending {
 	}
 	return q.publishLetter(hold, m, DeadLetterInfo{
 		Reason:  dedup.ReasonMissingID,
-		Problem: "the message has no ID where DEDUP_ID_FROM looks (" + q.Cfg.Dedup.IDFrom.String() + "): " + flow.MissingIDRemedy,
+		Problem: "the message has no ID where DEDUP_ID_FROM looks (" + q.cfg.Dedup.IDFrom.String() + "): " + flow.MissingIDRemedy,
 	}).ending
 }
 
@@ -75,7 +75,7 @@ func (q *Queue) unclaimedAttempt(work, hold context.Context, m *Message, slot *h
 	rec.Attempts++
 	began := time.Now()
 	res := forward.Result{Outcome: forward.Reject}
-	r, err := q.request(m, rec.Attempts, true, q.Cfg.Forward.Timeout)
+	r, err := q.request(m, rec.Attempts, true, q.cfg.Forward.Timeout)
 	if err == nil {
 		slot.begin()
 		res = q.send(work, m, r)
@@ -109,7 +109,7 @@ func (q *Queue) unclaimedAttempt(work, hold context.Context, m *Message, slot *h
 		rec.Deferred++
 	case dedup.WaitUnknown:
 		rec.Unknown++
-		pause = max(pause, q.Cfg.Forward.Timeout-time.Since(began)) // the service may be at work until then
+		pause = max(pause, q.cfg.Forward.Timeout-time.Since(began)) // the service may be at work until then
 	}
 	q.logRetry(m, rec.Attempts, flow.Failure{Outcome: res.Outcome, Status: res.Status}, pause)
 	return again(pause)
@@ -133,7 +133,7 @@ func (q *Queue) recordLate(work context.Context, m *Message, status int) {
 		defer func() { <-q.late }()
 		pauses := backoff.Backoff{First: pollFirst, Last: pollLast}
 		for {
-			err := q.store.Succeed(q.patience.context(), key, status, fingerprint, q.Cfg.Dedup.Retention)
+			err := q.store.Succeed(q.patience.context(), key, status, fingerprint, q.cfg.Dedup.Retention)
 			if err == nil {
 				return
 			}

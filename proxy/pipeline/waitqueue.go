@@ -22,7 +22,7 @@ import (
 // round all the time.
 func (q *Queue) waitStep(pause time.Duration) (step time.Duration, ok bool) {
 	for _, s := range q.waitSteps {
-		if s > q.Cfg.Retry.Hold && s <= pause {
+		if s > q.cfg.Retry.Hold && s <= pause {
 			step, ok = s, true
 		}
 	}
@@ -63,7 +63,7 @@ func (q *Queue) park(ctx context.Context, m *Message, step time.Duration) bool {
 	if republish.TableSize(sent.Headers) > q.Publisher.HeaderRoom() {
 		return false // the next attempt needs its headers whole
 	}
-	err := q.Publisher.Publish(ctx, broker.WaitQueue(q.Cfg.Name, step), sent)
+	err := q.Publisher.Publish(ctx, broker.WaitQueue(q.cfg.Name, step), sent)
 	switch {
 	case err == nil:
 		q.Parking.succeeded()

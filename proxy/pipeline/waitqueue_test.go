@@ -33,7 +33,7 @@ func TestWaitSteps(t *testing.T) {
 		}
 	}
 	q := &Queue{waitSteps: []time.Duration{5 * s, 30 * s, 120 * s}}
-	q.Cfg.Retry.Hold = 5 * s // a step for what makes room, not for a pause
+	q.cfg.Retry.Hold = 5 * s // a step for what makes room, not for a pause
 	for pause, want := range map[time.Duration]time.Duration{
 		0: 0, 6 * s: 0, 29 * s: 0, 31 * s: 30 * s, 120 * s: 120 * s, time.Hour: 120 * s, // never later than asked
 	} {
@@ -56,17 +56,17 @@ func TestWaitQueueNames(t *testing.T) {
 
 // TestALetterPutBackIsWhatItWas also holds an ID made by hash, which covers exchange and routing key.
 func TestALetterPutBackIsWhatItWas(t *testing.T) {
-	q := &Queue{Cfg: config.Queue{Name: "orders"}, Publisher: publish.New(&broker.Broker{})}
+	q := &Queue{cfg: config.Queue{Name: "orders"}, Publisher: publish.New(&broker.Broker{})}
 	before := broker.Delivery{Exchange: "ex", RoutingKey: "rk", Body: []byte("b")}
 	sent, _ := q.Compose(&Message{Delivery: &before}, DeadLetterInfo{DeadID: "0011223344556677"})
 	back := broker.Delivery{Headers: sent.Headers, RoutingKey: "orders", Body: sent.Body}
-	q.Unletter(&back)
+	RestoreRedriven(q.cfg.Name, &back)
 	if got, want := id.Hash(republish.Envelope(&back)), id.Hash(republish.Envelope(&before)); got != want {
 		t.Errorf("the ID became %v, was %v", got, want)
 	}
-	other := &Queue{Cfg: config.Queue{Name: "other"}}
+	other := &Queue{cfg: config.Queue{Name: "other"}}
 	moved := broker.Delivery{Headers: sent.Headers, RoutingKey: "other"}
-	other.Unletter(&moved)
+	RestoreRedriven(other.cfg.Name, &moved)
 	if moved.RoutingKey != "other" {
 		t.Error("a letter moved to another queue keeps that queue's routing key")
 	}

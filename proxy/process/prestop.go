@@ -11,6 +11,9 @@ import (
 	"rabbitonce/proxy/status"
 )
 
+// preStopTimeout is how long the queues stay paused after GET /drain has answered, if the service is not seen to restart.
+const preStopTimeout = 5 * time.Minute
+
 // preStop is the drain that the service's container asks for before it stops (HEALTH_DRAIN). Nobody has to undo it: either
 // the whole pod ends, and SIGTERM follows, or the container alone is restarted, and consumption goes on when one of the queues'
 // services was seen gone and is back, or preStopLonging after the answer. Safe for concurrent use.
@@ -64,9 +67,9 @@ func (s *preStop) left() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.waiting > 0 {
-		return pipeline.PreStopLonging
+		return preStopTimeout
 	}
-	return time.Until(s.answered.Add(pipeline.PreStopLonging))
+	return time.Until(s.answered.Add(preStopTimeout))
 }
 
 // run lets the queues go on when it is time, until ctx ends.
@@ -100,7 +103,7 @@ func (s *preStop) watch(ctx context.Context) error {
 	defer watches.Wait()
 	for _, q := range s.queues {
 		watches.Go(func() {
-			if q.ServiceRestarts(restarted) == nil {
+			if q.ServiceGate().WaitRestart(restarted) == nil {
 				stop()
 			}
 		})

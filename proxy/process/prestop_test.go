@@ -8,8 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/status"
 )
 
@@ -21,18 +20,20 @@ type preStopBench struct {
 
 func newPreStopBench(t *testing.T) *preStopBench {
 	b := &preStopBench{}
-	first := testGate(func(context.Context) error {
+	p, err := New(configtest.Load(t, configtest.Env("QUEUES=orders,mails", "DEDUP_STORE=memory", "REDIS_URL=")), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.Store.Close() })
+	first, second := p.Queues[0].ServiceGate(), p.Queues[1].ServiceGate()
+	first.Probe = func(context.Context) error {
 		if b.away.Load() {
 			return errAway
 		}
 		return nil
-	})
-	second := testGate(func(context.Context) error { return nil })
-	var queues []*pipeline.Queue
-	for _, g := range []*flow.Gate{first, second} {
-		queues = append(queues, &pipeline.Queue{Halt: flow.NewPause(), ServiceGate: g, Log: slog.New(slog.DiscardHandler)})
 	}
-	b.preStop = newPreStop(queues)
+	second.Probe = func(context.Context) error { return nil }
+	b.preStop = newPreStop(p.Queues)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{}, 3)
 	for _, run := range []func(context.Context){first.Run, second.Run, b.run} {
@@ -53,7 +54,7 @@ func (b *preStopBench) halted() int {
 	synctest.Wait()
 	n := 0
 	for _, q := range b.queues {
-		if q.Halt.Has(status.PausePreStop) {
+		if q.Pauses().Has(status.PausePreStop) {
 			n++
 		}
 	}
@@ -115,8 +116,8 @@ func TestPreStopOfAServiceThatStaysAway(t *testing.T) {
 		b.end()
 		b.away.Store(true)
 		time.Sleep(6 * time.Minute)
-		if b.halted() != 0 || b.queues[0].ServiceGate.IsOpen() {
-			t.Errorf("%d halted, gate open %t", b.halted(), b.queues[0].ServiceGate.IsOpen())
+		if b.halted() != 0 || b.queues[0].ServiceGate().IsOpen() {
+			t.Errorf("%d halted, gate open %t", b.halted(), b.queues[0].ServiceGate().IsOpen())
 		}
 	})
 }

@@ -71,11 +71,11 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p.preStop = newPreStop(p.Queues)
 	var counters []func() status.Counts
 	for _, q := range p.Queues {
-		counters = append(counters, q.Metrics.Counts)
+		counters = append(counters, q.Counts)
 	}
 	p.History = status.NewHistory(counters)
 	for i, q := range p.Queues {
-		m.Forecast(q.Cfg.Name, func() float64 { return p.History.Forecast(i, q.Cfg.Dedup.Retention) })
+		m.Forecast(q.Config().Name, func() float64 { return p.History.Forecast(i, q.Config().Dedup.Retention) })
 	}
 	return p, nil
 }
@@ -84,9 +84,9 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 func (p *Process) publishingAlarm(err error) {
 	for _, q := range p.Queues {
 		if err != nil {
-			q.Letters.Down(err)
+			q.Dependencies().DeadLetters.Down(err)
 		} else {
-			q.Letters.Up()
+			q.Dependencies().DeadLetters.Up()
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (p *Process) Run(ctx context.Context) {
 	hold, drain := context.WithCancelCause(work)
 	var queues sync.WaitGroup
 	for _, q := range p.Queues {
-		background.Go(func() { q.ServiceGate.Run(hold) })
+		background.Go(func() { q.ServiceGate().Run(hold) })
 		queues.Go(func() { q.Run(work, hold) })
 	}
 	background.Go(func() { p.preStop.run(hold) })
@@ -149,7 +149,7 @@ func (p *Process) shutdown(queues *sync.WaitGroup, drain, abort context.CancelCa
 	began := time.Now()
 	drain(pipeline.ErrDraining)
 	ended := allOf(queues)
-	reserve := min(pipeline.LongestReserve, p.Cfg.ShutdownGrace/3)
+	reserve := min(pipeline.ShutdownReserve, p.Cfg.ShutdownGrace/3)
 	if !endedWithin(ended, p.Cfg.ShutdownGrace-reserve) {
 		p.Log.Warn("SHUTDOWN_GRACE is almost over: requests that are still under way are cut off; their outcome is unknown")
 		abort(pipeline.ErrGraceOver)
@@ -170,8 +170,7 @@ func (p *Process) closeConnections(limit time.Duration) {
 	defer cancel()
 	closing.Go(func() { p.traces.Close(ctx) })
 	for _, q := range p.Queues {
-		closing.Go(q.Broker.Close)
-		q.Service.Close()
+		closing.Go(q.Close)
 	}
 	endedWithin(allOf(&closing), limit)
 }

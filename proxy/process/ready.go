@@ -14,7 +14,7 @@ import (
 // drained tells whether somebody has asked for a drain, and no queue was resumed since.
 func (p *Process) drained() bool {
 	for _, q := range p.Queues {
-		if !q.Halt.Has(status.PauseDrain) && !q.Halt.Has(status.PausePreStop) {
+		if !q.Pauses().Has(status.PauseDrain) && !q.Pauses().Has(status.PausePreStop) {
 			return false
 		}
 	}
@@ -32,10 +32,10 @@ func (p *Process) notReady() []string {
 			all = append(all, name+": "+s.Problem)
 		}
 	}
-	need(config.ReadyStore, "store", p.StoreGate.Part)
+	need(config.ReadyStore, "store", p.StoreGate.Dependency)
 	for _, q := range p.Queues {
-		need(config.ReadyBroker, "consumer of queue "+q.Cfg.Name, q.SessionPart)
-		need(config.ReadyService, "service of queue "+q.Cfg.Name, q.ServiceGate.Part)
+		need(config.ReadyBroker, "consumer of queue "+q.Config().Name, q.Dependencies().Consumer)
+		need(config.ReadyService, "service of queue "+q.Config().Name, q.ServiceGate().Dependency)
 	}
 	return all
 }

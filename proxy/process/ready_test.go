@@ -31,7 +31,7 @@ func TestReady(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for name, part := range map[string]*flow.Dependency{"broker": p.Queues[0].SessionPart, "store": p.StoreGate.Part, "service": p.Queues[0].ServiceGate.Part} {
+			for name, part := range map[string]*flow.Dependency{"broker": p.Queues[0].Dependencies().Consumer, "store": p.StoreGate.Dependency, "service": p.Queues[0].ServiceGate().Dependency} {
 				part.Up()
 				if strings.Contains(c.down, name) {
 					part.Down(errors.New("it is down"))

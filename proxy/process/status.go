@@ -8,7 +8,7 @@ import (
 
 // Status is safe for concurrent use.
 func (p *Process) Status() status.Status {
-	s := status.Status{Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming, Started: p.started.UTC(), Store: p.StoreGate.Part.Status()}
+	s := status.Status{Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming, Started: p.started.UTC(), Store: p.StoreGate.Dependency.Status()}
 	need := func(name string, part status.Dependency) {
 		if !part.Up {
 			s.Missing = append(s.Missing, name+": "+part.Problem)
@@ -22,7 +22,7 @@ func (p *Process) Status() status.Status {
 		s.Queues = append(s.Queues, qs)
 		if len(qs.Paused) > 0 {
 			paused++
-			s.Missing = append(s.Missing, "consumer of queue "+qs.Name+": "+status.PausedText(qs.Name, q.Halt.ReasonsNow()))
+			s.Missing = append(s.Missing, "consumer of queue "+qs.Name+": "+status.PausedText(qs.Name, q.Pauses().Reasons()))
 		} else {
 			need("consumer of queue "+qs.Name, qs.Consumer)
 		}

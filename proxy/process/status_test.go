@@ -19,8 +19,8 @@ func TestStatusNamesEachPartThatIsDown(t *testing.T) {
 	}
 	q := p.Queues[0]
 	parts := map[string]*flow.Dependency{
-		"store": p.StoreGate.Part, "consumer of queue orders": q.SessionPart, "service of queue orders": q.ServiceGate.Part,
-		"dead letters of queue orders": q.Letters, "wait queues of queue orders": q.Parking.Part,
+		"store": p.StoreGate.Dependency, "consumer of queue orders": q.Dependencies().Consumer, "service of queue orders": q.ServiceGate().Dependency,
+		"dead letters of queue orders": q.Dependencies().DeadLetters, "wait queues of queue orders": q.Dependencies().WaitQueues,
 	}
 	for _, part := range parts {
 		part.Up()

@@ -2,21 +2,19 @@ package redrive
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/publish"
-	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/republish"
 )
 
 // letterHeaders are the names that a letter can carry, from one that carries all of them.
 func letterHeaders() []string {
-	m := &pipeline.Message{Delivery: &broker.Delivery{Expiration: "60000", UserId: "guest"}}
+	m := &broker.Delivery{Expiration: "60000", UserId: "guest"}
 	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}
-	q := &pipeline.Queue{Cfg: config.Queue{Name: "orders"}, Publisher: publish.New(&broker.Broker{})}
-	sent, _ := q.Compose(m, full)
+	sent, _ := pipeline.ComposeDeadLetter("orders", m, full, math.MaxInt)
 	return append(slices.Collect(maps.Keys(sent.Headers)), republish.HeaderPrefix+"left-out")
 }

@@ -1,6 +1,7 @@
 package redrive
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -12,8 +13,6 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	brokerpkg "rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/publish"
-	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/republish"
 )
@@ -44,8 +43,7 @@ func arrived(m brokerpkg.Publishing, queue string) brokerpkg.Delivery {
 
 // letterOf is the dead letter that a queue makes of a message.
 func letterOf(queueName string, m *brokerpkg.Delivery, o pipeline.DeadLetterInfo) brokerpkg.Delivery {
-	q := &pipeline.Queue{Cfg: config.Queue{Name: queueName}, Publisher: publish.New(&brokerpkg.Broker{})}
-	sent, _ := q.Compose(&pipeline.Message{Delivery: m}, o)
+	sent, _ := pipeline.ComposeDeadLetter(queueName, m, o, math.MaxInt)
 	return arrived(sent, queueName+".dead")
 }
 
@@ -105,7 +103,7 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 			}
 			back := arrived(sent, "orders")
 			republish.RestoreDelayed(&back)
-			(&pipeline.Queue{Cfg: config.Queue{Name: "orders"}}).Unletter(&back)
+			pipeline.RestoreRedriven("orders", &back)
 			want := odd()
 			for name, value := range tt.kept {
 				want.Headers[name] = value

@@ -1,4 +1,4 @@
-package process
+package simulation
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"rabbitonce/proxy/internal/kit/fakebroker"
 	"rabbitonce/proxy/internal/kit/simnet"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
+	"rabbitonce/proxy/process"
 )
 
 const (
@@ -198,7 +199,7 @@ func (w *world) start(slot int, before *replica) {
 			}}, nil
 		}
 	}
-	p, err := New(&cfg, w.logOf(r))
+	p, err := process.New(&cfg, w.logOf(r))
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package process
+package simulation
 
 import (
 	"flag"
@@ -81,7 +81,7 @@ func runSeed(t *testing.T, seed uint64, loud bool) bool {
 	if len(result.problems) == 0 {
 		return true
 	}
-	t.Errorf("schedule %d broke:\n  %s\nreplay it with: go test -race ./proxy -run TestSimulation -simulation.seed=%d", seed, strings.Join(result.problems, "\n  "), seed)
+	t.Errorf("schedule %d broke:\n  %s\nreplay it with: go test -race ./proxy/internal/suite/simulation -run TestSimulation -simulation.seed=%d", seed, strings.Join(result.problems, "\n  "), seed)
 	if loud {
 		t.Logf("settings: %s\n%s", strings.Join(s.environ, " "), strings.Join(result.story, "\n"))
 		for _, r := range slices.Sorted(maps.Keys(result.report.Remarks)) {

@@ -1,9 +1,10 @@
-package process
+package simulation
 
 import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
@@ -79,7 +80,7 @@ func (w *world) end() {
 	for _, r := range slots {
 		r.stop()
 	}
-	if !endedWithin(allOf(&w.work), time.Hour) { // heartbeats would go on for ever, and time with them
+	if !endedWithin(&w.work, time.Hour) { // heartbeats would go on for ever, and time with them
 		stacks := make([]byte, 1<<20)
 		panic(fmt.Sprintf("schedule %d: a replica does not end:\n%s", w.schedule.seed, stacks[:runtime.Stack(stacks, true)]))
 	}
@@ -125,4 +126,16 @@ func (w *world) deadLetterOf(id judge.ID, m fakebroker.Message) judge.Letter {
 	reason, _ := m.Headers[republish.HeaderPrefix+"reason"].(string)
 	attempts, _ := m.Headers[republish.HeaderPrefix+"attempts"].(int64)
 	return judge.Letter{ID: id, Reason: reason, Attempts: int(attempts), Payload: judge.Payload{Body: string(m.Body)}}
+}
+
+// endedWithin reports whether all goroutines of the group return in time.
+func endedWithin(group *sync.WaitGroup, limit time.Duration) bool {
+	ended := make(chan struct{})
+	go func() { defer close(ended); group.Wait() }()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(limit):
+		return false
+	}
 }
