@@ -3,9 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 
-	amqp "github.com/rabbitmq/amqp091-go"
+	"rabbitonce/proxy/internal/kit/plainconsumer"
 )
 
 // consumerConfig is what a yardstick is told, in the same variables as rabbitonce.
@@ -38,22 +39,9 @@ func positive(name string, getenv func(string) string) (int, error) {
 	return n, nil
 }
 
-// consume opens a connection for a consumer that ends with its process.
-func (c consumerConfig) consume() (*amqp.Channel, <-chan amqp.Delivery, error) {
-	connection, err := amqp.Dial(c.brokerURL)
-	if err != nil {
-		return nil, nil, fmt.Errorf("dial broker: %w", err)
+func (c consumerConfig) newConsumer() *plainconsumer.Consumer {
+	return &plainconsumer.Consumer{
+		BrokerURL: c.brokerURL, Queue: c.queue, Prefetch: c.prefetch,
+		ServiceURL: c.serviceURL, Client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: c.workers}},
 	}
-	channel, err := connection.Channel()
-	if err != nil {
-		return nil, nil, fmt.Errorf("open channel: %w", err)
-	}
-	if err := channel.Qos(c.prefetch, 0, false); err != nil {
-		return nil, nil, fmt.Errorf("set prefetch: %w", err)
-	}
-	deliveries, err := channel.Consume(c.queue, "", false, false, false, false, nil)
-	if err != nil {
-		return nil, nil, fmt.Errorf("consume: %w", err)
-	}
-	return channel, deliveries, nil
 }

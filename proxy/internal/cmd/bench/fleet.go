@@ -31,7 +31,7 @@ type fleet struct {
 func (r *run) launch() (*fleet, error) {
 	binary, args := r.session.self, []string{string(r.program)}
 	if r.program == programRabbitonce {
-		binary, args = r.session.servers.program, nil
+		binary, args = r.session.binary, nil
 	}
 	f := &fleet{program: r.program, began: time.Now(), ended: make(chan struct{})}
 	for range r.load.replicas {
@@ -47,7 +47,7 @@ func (r *run) launch() (*fleet, error) {
 
 func (r *run) environment() map[string]string {
 	env := map[string]string{
-		"RABBITMQ_URL": r.session.servers.brokerURL, "REDIS_URL": r.session.servers.redisURL, "QUEUES": r.queue, "FORWARD_URL": r.service.url,
+		"RABBITMQ_URL": r.session.servers.BrokerURL, "REDIS_URL": r.session.servers.RedisURL, "QUEUES": r.queue, "FORWARD_URL": r.service.url,
 		"FORWARD_CONCURRENCY": strconv.Itoa(r.load.concurrency), "PREFETCH": strconv.Itoa(r.load.prefetch),
 		"DEDUP_PREFIX": r.session.prefix, "LOG_LEVEL": "warn",
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -13,6 +12,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/proxy/internal/kit/plainconsumer"
 )
 
 const (
@@ -37,16 +38,16 @@ func floor(cfg consumerConfig) error {
 	if err != nil {
 		return fmt.Errorf("parse FORWARD_URL: %w", err)
 	}
-	channel, deliveries, err := cfg.consume()
+	subscription, err := cfg.newConsumer().Subscribe()
 	if err != nil {
 		return err
 	}
 	f := &flooring{
-		prefix: cfg.prefix + ":", client: redis.NewClient(parsed), channel: channel,
+		prefix: cfg.prefix + ":", client: redis.NewClient(parsed), channel: subscription.Channel,
 		work: make(chan amqp.Delivery, cfg.prefetch), finished: make(chan amqp.Delivery, cfg.prefetch),
 	}
 	ended := make(chan error, cfg.workers+2)
-	go func() { ended <- f.claim(deliveries) }()
+	go func() { ended <- f.claim(subscription.Deliveries) }()
 	for range cfg.workers {
 		go func() { ended <- f.post(service.Host) }()
 	}
@@ -68,7 +69,7 @@ func (f *flooring) claim(deliveries <-chan amqp.Delivery) error {
 	for {
 		group := nextGroup(deliveries)
 		if len(group) == 0 {
-			return errors.New("the broker ended the consumer")
+			return plainconsumer.ErrCancelled
 		}
 		claims := f.client.Pipeline()
 		for _, d := range group {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // outcomes are made up, one for each scenario.
@@ -145,7 +147,7 @@ func TestPageWithoutMarkersIsLeftAlone(t *testing.T) {
 
 // TestPageOfThisRepository can be recorded into.
 func TestPageOfThisRepository(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/" + pageFile)
+	page, err := os.ReadFile(testkit.RepositoryPath("docs/" + pageFile))
 	must(t, err)
 	if _, err := replaceGenerated(string(page), "new"); err != nil {
 		t.Error(err)

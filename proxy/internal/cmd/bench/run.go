@@ -58,7 +58,7 @@ func (r *run) open() error {
 	if r.service, err = startService(r.ledger, r.load.service); err != nil {
 		return err
 	}
-	if r.broker, err = amqp.Dial(r.session.servers.brokerURL); err != nil {
+	if r.broker, err = amqp.Dial(r.session.servers.BrokerURL); err != nil {
 		return fmt.Errorf("dial broker: %w", err)
 	}
 	if r.inspect, err = r.broker.Channel(); err != nil {

@@ -16,7 +16,8 @@ import (
 type session struct {
 	options
 	out      io.Writer
-	servers  *servers
+	servers  testkit.Servers
+	binary   string // path of rabbitonce, given or built
 	client   *testkit.Client
 	store    *store
 	self     string // this executable, which is the yardsticks too
@@ -42,29 +43,44 @@ func (s *session) open(ctx context.Context) error {
 	if s.self, err = os.Executable(); err != nil {
 		return err
 	}
-	if s.servers, err = startServers(ctx, s.options, s.out); err != nil {
+	if err := s.startServers(ctx); err != nil {
 		return err
 	}
-	info, err := os.Stat(s.servers.program)
+	info, err := os.Stat(s.binary)
 	if err != nil {
 		return fmt.Errorf("find rabbitonce: %w", err)
 	}
 	s.binaryMB = float64(info.Size()) / (1 << 20)
-	if s.client, err = testkit.Dial(s.servers.brokerURL); err != nil {
+	if s.client, err = testkit.Dial(s.servers.BrokerURL); err != nil {
 		return err
 	}
-	if s.store, err = openStore(s.servers.redisURL); err != nil {
+	if s.store, err = openStore(s.servers.RedisURL); err != nil {
 		return err
 	}
 	version := "given as a binary"
 	if s.program == "" {
 		version = revision(ctx)
 	}
-	if s.machine, err = describeMachine(ctx, s.servers.brokerURL, s.store, version); err != nil {
+	if s.machine, err = describeMachine(ctx, s.servers.BrokerURL, s.store, version); err != nil {
 		return err
 	}
 	s.say("%s", s.machine)
 	return nil
+}
+
+// startServers starts the servers and builds the binary, except those that the user gave.
+func (s *session) startServers(ctx context.Context) error {
+	s.say("preparing RabbitMQ, Redis and rabbitonce ...")
+	err := s.servers.Start(ctx, testkit.ServersOptions{
+		BrokerURL: s.brokerURL, RedisURL: s.redisURL, SkipBuild: s.program != "", Release: true,
+		// Sync every second, as docs/stores.md advises, and never rewrite the file in the middle of a run.
+		Redis: testkit.RedisOptions{Args: []string{"--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"}},
+	})
+	s.binary = s.program
+	if s.servers.Binary != nil {
+		s.binary = s.servers.Binary.Path
+	}
+	return err
 }
 
 func (s *session) close() error {
@@ -75,10 +91,7 @@ func (s *session) close() error {
 	if s.store != nil {
 		err = errors.Join(err, s.store.close())
 	}
-	if s.servers != nil {
-		err = errors.Join(err, s.servers.close())
-	}
-	return err
+	return errors.Join(err, s.servers.Close())
 }
 
 func (s *session) say(format string, args ...any) { _, _ = fmt.Fprintf(s.out, format+"\n", args...) }

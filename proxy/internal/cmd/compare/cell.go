@@ -38,7 +38,7 @@ type cell struct {
 
 // open makes all that a cell needs, and starts the consumer.
 func (c *cell) open(ctx context.Context) error {
-	client, err := testkit.Dial(c.servers.broker.URL)
+	client, err := testkit.Dial(c.servers.Broker.URL)
 	if err != nil {
 		return err
 	}
@@ -47,8 +47,8 @@ func (c *cell) open(ctx context.Context) error {
 		return err
 	}
 	var brokerErr, storeErr, serviceErr, wayErr error
-	c.broker, brokerErr = testkit.NewFaultProxy(c.servers.broker.Addr, testkit.AMQP)
-	c.store, storeErr = testkit.NewFaultProxy(c.servers.redis.Addr, testkit.RESP)
+	c.broker, brokerErr = testkit.NewFaultProxy(c.servers.Broker.Addr, testkit.AMQP)
+	c.store, storeErr = testkit.NewFaultProxy(c.servers.Redis.Addr, testkit.RESP)
 	c.service, serviceErr = testkit.StartService(c.serve)
 	if err := errors.Join(brokerErr, storeErr, serviceErr); err != nil {
 		return err
@@ -104,11 +104,11 @@ func (c *cell) start(ctx context.Context) error {
 	}
 	serviceURL := "http://" + c.way.Addr
 	env := map[string]string{
-		"RABBITMQ_URL": c.servers.broker.URLVia(c.broker.Addr), "QUEUES": c.queue, "FORWARD_URL": serviceURL + "/orders",
+		"RABBITMQ_URL": c.servers.Broker.URLVia(c.broker.Addr), "QUEUES": c.queue, "FORWARD_URL": serviceURL + "/orders",
 		"REDIS_URL": fmt.Sprintf("redis://%s/%d", c.store.Addr, c.database),
 	}
 	maps.Copy(env, c.contender.environment(serviceURL, c.queue))
-	program, args := c.servers.binary.Path, []string(nil)
+	program, args := c.servers.Binary.Path, []string(nil)
 	if c.contender.work != nil {
 		if program, err = os.Executable(); err != nil {
 			return err
@@ -183,17 +183,10 @@ func (c *cell) close() error {
 	return err
 }
 
-// until asks again and again.
+// until polls until the condition holds.
 func until(ctx context.Context, what string, holds func() (bool, error)) error {
-	for {
-		met, err := holds()
-		if err != nil || met {
-			return err
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("wait until %s: %w", what, context.Cause(ctx))
-		}
+	if err := testkit.Poll(ctx, 50*time.Millisecond, holds); err != nil {
+		return fmt.Errorf("wait until %s: %w", what, err)
 	}
+	return nil
 }

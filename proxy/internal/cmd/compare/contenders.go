@@ -3,28 +3,32 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net/http"
 	"os"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/proxy/internal/kit/plainconsumer"
 )
 
 // contender is a column of the table.
 type contender struct {
 	name    string
-	work    func(*consumer, context.Context, amqp.Delivery) error // of our small programs; nil is rabbitonce
-	unknown string                                                // rabbitonce's FORWARD_ON_UNKNOWN
-	inbox   bool                                                  // the service does the work of a key once
+	work    strategy // of our small programs; nil is rabbitonce
+	unknown string   // rabbitonce's FORWARD_ON_UNKNOWN
+	inbox   bool     // the service does the work of a key once
 }
 
 var contenders = []contender{
-	{name: "plain consumer", work: plain},
-	{name: "`SET NX` before the work", work: claimFirst},
-	{name: "mark after the work", work: markAfter},
+	{name: "plain consumer", work: (*consumer).Forward},
+	{name: "`SET NX` before the work", work: (*consumer).claimFirst},
+	{name: "mark after the work", work: (*consumer).markAfter},
 	{name: "rabbitonce, `retry`", unknown: "retry"},
 	{name: "rabbitonce, `deadletter`", unknown: "deadletter"},
 	{name: "rabbitonce, `lookup`", unknown: "lookup"},
-	{name: "plain consumer, inbox in the service", work: plain, inbox: true},
+	{name: "plain consumer, inbox in the service", work: (*consumer).Forward, inbox: true},
 	{name: "rabbitonce, inbox in the service", unknown: "retry", inbox: true},
 }
 
@@ -43,10 +47,12 @@ func consumeFrom(ctx context.Context, name string) error {
 		}
 		store := redis.NewClient(options)
 		defer func() { _ = store.Close() }()
-		c := consumer{
-			brokerURL: os.Getenv("RABBITMQ_URL"), queue: os.Getenv("QUEUES"), serviceURL: os.Getenv("FORWARD_URL"), store: store, work: one.work,
-		}
-		c.run(ctx, os.Stdout)
+		c := &consumer{store: store, Consumer: plainconsumer.Consumer{
+			BrokerURL: os.Getenv("RABBITMQ_URL"), Queue: os.Getenv("QUEUES"), Prefetch: 1,
+			ServiceURL: os.Getenv("FORWARD_URL"), Client: &http.Client{Timeout: timeout},
+			RetryDelay: retry, Log: slog.New(slog.NewJSONHandler(os.Stdout, nil)),
+		}}
+		c.Run(ctx, func(ctx context.Context, d *amqp.Delivery) plainconsumer.Settlement { return one.work(c, ctx, d) })
 		return nil
 	}
 	return fmt.Errorf("there is no program %q", name)

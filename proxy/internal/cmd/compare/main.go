@@ -68,11 +68,11 @@ func compare(ctx context.Context, chosen *regexp.Regexp, progress io.Writer) (re
 	}
 	var background, cells sync.WaitGroup
 	var countErr error
-	background.Go(func() { countErr = shared.counts.run(ctx, shared.broker) })
+	background.Go(func() { countErr = shared.counts.run(ctx, shared.Broker) })
 	defer func() {
 		cancel()
 		background.Wait()
-		err = errors.Join(err, countErr, shared.close())
+		err = errors.Join(err, countErr, shared.Close())
 	}()
 	results = make(table, len(troubles))
 	places := make(chan struct{}, together)

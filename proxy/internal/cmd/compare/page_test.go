@@ -2,15 +2,16 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestPageShowsThisTable holds docs/comparison.md to the troubles and contenders here. That its cells are right is for make compare to say.
 func TestPageShowsThisTable(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", "..", filepath.FromSlash(pagePath)))
+	page, err := os.ReadFile(testkit.RepositoryPath(pagePath))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -16,42 +15,22 @@ import (
 
 // servers are what all cells share.
 type servers struct {
-	binary *testkit.Binary
-	broker *testkit.Broker
-	redis  *testkit.Redis
+	testkit.Servers
 	counts *counts
 }
 
 func startServers(ctx context.Context, databases int, progress io.Writer) (*servers, error) {
 	logf := func(format string, args ...any) { _, _ = fmt.Fprintf(progress, format+"\n", args...) }
 	s := &servers{counts: &counts{empty: map[string]time.Time{}}}
-	var binaryErr, brokerErr, redisErr error
-	s.binary, binaryErr = testkit.Build(ctx, false)
-	s.broker, brokerErr = testkit.StartBroker(ctx, testkit.BrokerOptions{Logf: logf})
-	s.redis, redisErr = testkit.StartRedis(ctx, testkit.RedisOptions{Args: []string{"--databases", fmt.Sprint(databases)}, Logf: logf})
-	if err := errors.Join(binaryErr, brokerErr, redisErr); err != nil {
-		return nil, errors.Join(err, s.close())
-	}
-	return s, nil
-}
-
-func (s *servers) close() error {
-	var err error
-	if s.binary != nil {
-		err = s.binary.Remove()
-	}
-	if s.broker != nil {
-		err = errors.Join(err, s.broker.Close())
-	}
-	if s.redis != nil {
-		err = errors.Join(err, s.redis.Close())
-	}
-	return err
+	return s, s.Start(ctx, testkit.ServersOptions{
+		Broker: testkit.BrokerOptions{Logf: logf},
+		Redis:  testkit.RedisOptions{Args: []string{"--databases", fmt.Sprint(databases)}, Logf: logf},
+	})
 }
 
 // empty has Redis lose a database.
 func (s *servers) empty(ctx context.Context, database int) error {
-	client := redis.NewClient(&redis.Options{Addr: s.redis.Addr, DB: database})
+	client := redis.NewClient(&redis.Options{Addr: s.Redis.Addr, DB: database})
 	defer func() { _ = client.Close() }()
 	return client.FlushDB(ctx).Err()
 }
@@ -91,7 +70,7 @@ func (c *counts) run(ctx context.Context, broker *testkit.Broker) error {
 			return err
 		}
 		c.note(began, out)
-		pause(ctx, countEvery-time.Since(began))
+		testkit.Sleep(ctx, countEvery-time.Since(began))
 	}
 	return nil
 }

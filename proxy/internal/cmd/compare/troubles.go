@@ -102,7 +102,7 @@ func storeAway(c *cell, ctx context.Context) error {
 	if err := errors.Join(c.settled(ctx), c.store.Reopen()); err != nil {
 		return err
 	}
-	pause(ctx, 5*time.Second)
+	testkit.Sleep(ctx, 5*time.Second)
 	return c.publish(ctx, 1)
 }
 

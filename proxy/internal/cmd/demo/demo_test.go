@@ -18,12 +18,10 @@ import (
 func TestDemo(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	broker, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})
-	must(t, err)
-	defer func() { must(t, broker.Close()) }()
-	store, err := testkit.StartRedis(ctx, testkit.RedisOptions{})
-	must(t, err)
-	defer func() { must(t, store.Close()) }()
+	var servers testkit.Servers
+	must(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
+	defer func() { must(t, servers.Close()) }()
+	broker, store := servers.Broker, servers.Redis
 
 	var out bytes.Buffer
 	result, err := run(ctx, options{
@@ -38,11 +36,11 @@ func TestDemo(t *testing.T) {
 	for _, want := range []string{
 		`(?m)^10 orders +plain: 10 charged +\| rabbitonce: 10 charged$`,
 		`(?m)^order-11 published again.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
-		`(?m)^order-12 is poison.* plain: LOST +\| rabbitonce: dead letter$`,
+		`(?m)^order-12 is invalid.* plain: LOST +\| rabbitonce: dead letter$`,
 		`(?m)^publisher restarts.* plain: 3 CHARGED TWICE +\| rabbitonce: 3 skipped$`,
 		`(?m)^service crashes.* plain: 6 charged +\| rabbitonce: 6 charged$`,
-		`(?m)^order-19 charged, broker gone.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
-		`(?m)^order-23 charged, kill -9.* plain: CHARGED TWICE +\| rabbitonce: needs a person$`,
+		`(?m)^order-19 charged, broker lost.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
+		`(?m)^order-23 charged, kill -9.* plain: CHARGED TWICE +\| rabbitonce: needs review$`,
 		`(?m)^published +40 +40$`,
 		`(?m)^distinct orders +36 +36$`,
 		`(?m)^charges +41 +35$`,
@@ -51,8 +49,8 @@ func TestDemo(t *testing.T) {
 		`(?m)^dead letters +0 +2$`,
 		`(?m)^  rejected +0 +1$`,
 		`(?m)^  unknown-outcome +0 +1$`,
-		`(?m)^needs a person +0 +1$`,
-		`(?m)^needs a person: order-23: .* 1 charge\(s\)`,
+		`(?m)^needs review +0 +1$`,
+		`(?m)^needs review: order-23: .* 1 charge\(s\)`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no line of the output matches %s", want)

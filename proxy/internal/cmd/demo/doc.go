@@ -4,7 +4,7 @@
 //
 // # What is real
 //
-// RabbitMQ and Redis are servers of their own: throwaway ones, or those of RABBITMQ_URL and REDIS_URL, where the demo uses
+// RabbitMQ and Redis are servers of their own: temporary ones, or those of RABBITMQ_URL and REDIS_URL, where the demo uses
 // names that nobody else has and removes them at the end. Both consumers are processes and are killed with SIGKILL;
 // rabbitonce is the built binary. Connections are cut by a TCP proxy between the broker and the consumers. The services
 // answer over HTTP; a crash of theirs closes their listener and every connection.

@@ -37,7 +37,7 @@ func command(args []string, out *os.File) int {
 	case len(args) == 1 && args[0] == consumeCommand:
 		return consume(ctx, plainConfigFrom(os.Getenv), out)
 	}
-	_, _ = fmt.Fprint(out, "usage: demo\n\n  RABBITMQ_URL, REDIS_URL  servers to use; without them the demo starts throwaway ones\n  NO_COLOR                 plain text\n")
+	_, _ = fmt.Fprint(out, "usage: demo\n\n  RABBITMQ_URL, REDIS_URL  servers to use; without them the demo starts temporary ones\n  NO_COLOR                 turns colors off\n")
 	return exitUsage
 }
 
@@ -46,7 +46,7 @@ const longest = 5 * time.Minute
 
 // demonstrate runs the demo; stop is called when nobody reads it any more.
 func demonstrate(ctx context.Context, stop func(), out *os.File) int {
-	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("not done after %v", longest))
+	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("timed out after %v", longest))
 	defer cancel()
 	began := time.Now()
 	result, err := run(ctx, options{
@@ -57,11 +57,11 @@ func demonstrate(ctx context.Context, stop func(), out *os.File) int {
 	code := exitCode(result, err)
 	switch {
 	case err == errInterrupted:
-		_, _ = fmt.Fprintln(out, "\ninterrupted: nothing of the demo is left running")
+		_, _ = fmt.Fprintln(out, "\ninterrupted: nothing is left running")
 	case err != nil:
 		_, _ = fmt.Fprintf(out, "\nthe demo failed: %v\n", err)
 	case code != exitOK:
-		_, _ = fmt.Fprintln(out, "\nthe demo failed: rabbitonce charged an order twice or lost one; the end of its log is above")
+		_, _ = fmt.Fprintln(out, "\nthe demo failed: rabbitonce charged an order twice or lost one; its last log lines are above")
 	default:
 		printNext(out, time.Since(began))
 	}
@@ -91,7 +91,7 @@ func printNext(out io.Writer, took time.Duration) {
 	_, _ = fmt.Fprintf(out, `
 The demo took %.0f s. What to do next:
   make test            unit, conformance and end-to-end tests, against real servers
-  README.md            how to put it in front of your service: four environment variables
-  docs/guarantees.md   what it guarantees, what it cannot, and what to do about a dead letter
+  README.md            how to put rabbitonce in front of your service: four environment variables
+  docs/guarantees.md   the guarantees, their limits, and how to handle a dead letter
 `, took.Seconds())
 }

@@ -68,7 +68,7 @@ func (p *printer) table(plain, rabbitonce tally) {
 	for _, reason := range reasons(plain, rabbitonce) {
 		row("  "+reason, func(t tally) int { return occurrences(t.reasons())[reason] })
 	}
-	row("needs a person", func(t tally) int { return len(t.person) })
+	row("needs review", func(t tally) int { return len(t.person) })
 	p.line("")
 	p.faults("plain", plain)
 	p.faults("rabbitonce", rabbitonce)
@@ -76,7 +76,7 @@ func (p *printer) table(plain, rabbitonce tally) {
 		p.line("dead letter: %s, reason %s%s", l.id, l.reason, statusText(l))
 	}
 	for _, d := range rabbitonce.person {
-		text := fmt.Sprintf("needs a person: %s: its outcome is unknown; the service's journal has %d charge(s) of it", d.id, d.charges)
+		text := fmt.Sprintf("needs review: %s: the outcome is unknown; the service recorded %d charge(s)", d.id, d.charges)
 		p.line("%s", p.color.trouble(text))
 	}
 	if rabbitonce.kept() {

@@ -38,7 +38,7 @@ func write(color palette) string {
 const written = `
 an order                                      plain: charged         | rabbitonce: charged
 a copy                                        plain: CHARGED TWICE   | rabbitonce: skipped
-a kill                                        plain: CHARGED TWICE   | rabbitonce: needs a person
+a kill                                        plain: CHARGED TWICE   | rabbitonce: needs review
 broken off                                   
 
                        plain    rabbitonce
@@ -50,13 +50,13 @@ lost                       1             0
 dead letters               0             2
   rejected                 0             1
   unknown-outcome          0             1
-needs a person             0             1
+needs review               0             1
 
 plain charged twice: a, d
 plain lost: b
 dead letter: b, reason rejected, the service answered 400
 dead letter: d, reason unknown-outcome
-needs a person: d: its outcome is unknown; the service's journal has 1 charge(s) of it
+needs review: d: the outcome is unknown; the service recorded 1 charge(s)
 rabbitonce charged no order twice and lost none.
 `
 

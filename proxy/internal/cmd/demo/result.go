@@ -12,14 +12,14 @@ type result uint8
 const (
 	resultLost         result = iota // neither charged nor in the dead letters
 	resultChargedTwice               // or more often
-	resultPerson                     // in the dead letters: it may have been charged
+	resultReview                     // in the dead letters: it may have been charged
 	resultDead                       // in the dead letters, for another reason
 	resultSkipped                    // delivered again, and charged once
 	resultCharged                    // charged once
 )
 
 func (r result) String() string {
-	return [...]string{"LOST", "CHARGED TWICE", "needs a person", "dead letter", "skipped", "charged"}[r]
+	return [...]string{"LOST", "CHARGED TWICE", "needs review", "dead letter", "skipped", "charged"}[r]
 }
 
 // judge says what became of an order. again means that the side got it more than once.
@@ -29,7 +29,7 @@ func judge(b books, id string, again bool) result {
 	case charges > 1:
 		return resultChargedTwice
 	case slices.ContainsFunc(b.letters, func(l letter) bool { return l.id == id && l.reason == reasonUnknown }):
-		return resultPerson
+		return resultReview
 	case hasLetter(b.letters, id):
 		return resultDead
 	case charges == 0:

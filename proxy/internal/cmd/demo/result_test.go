@@ -22,7 +22,7 @@ func TestJudge(t *testing.T) {
 		{"twice", false, resultChargedTwice},
 		{"thrice", true, resultChargedTwice},
 		{"poison", false, resultDead},
-		{"doubtful", true, resultPerson},
+		{"doubtful", true, resultReview},
 		{"worse", true, resultChargedTwice},
 		{"absent", false, resultLost},
 		{"absent", true, resultLost},

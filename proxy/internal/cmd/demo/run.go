@@ -10,7 +10,7 @@ import (
 
 // options are what a run is told.
 type options struct {
-	brokerURL, redisURL string        // "" for throwaway ones
+	brokerURL, redisURL string        // "" for temporary ones
 	pace                time.Duration // between two orders
 	serviceDown         time.Duration
 	brokerGone          time.Duration
@@ -23,10 +23,10 @@ type options struct {
 func run(ctx context.Context, o options) (result tally, err error) {
 	p := &printer{out: o.out, color: palette(o.colored)}
 	servers, err := startServers(ctx, o, p)
-	defer func() { err = withClose(err, servers.close()) }()
 	if err != nil {
 		return tally{}, causeOf(ctx, err)
 	}
+	defer func() { err = withClose(err, servers.Close()) }()
 	s := &stage{options: o, printer: p, servers: servers}
 	defer func() { err = withClose(err, s.close()) }()
 	if err := s.play(ctx); err != nil {
@@ -50,7 +50,7 @@ func (s *stage) play(ctx context.Context) error {
 	if err := s.build(); err != nil {
 		return err
 	}
-	s.printer.line("\none stream of orders, two consumers, the same troubles:")
+	s.printer.line("\ntwo consumers get the same orders and the same failures:")
 	if err := s.story(ctx); err != nil {
 		return err
 	}

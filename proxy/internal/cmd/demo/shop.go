@@ -54,7 +54,7 @@ func (s *shop) charge(r testkit.Received) testkit.Action {
 	defer s.mu.Unlock()
 	s.posts[o.MessageID]++
 	if r.ReadError != nil || err != nil || o.Amount <= 0 {
-		return testkit.Action{Status: http.StatusBadRequest, Body: []byte("the amount is no number\n")}
+		return testkit.Action{Status: http.StatusBadRequest, Body: []byte("the amount is not a number\n")}
 	}
 	s.charges = append(s.charges, o.MessageID)
 	action := testkit.Action{Delay: workTime}

@@ -79,7 +79,7 @@ func (s *side) settled(id string) int {
 
 // await asks until the condition holds. It gives up when the consumer ends.
 func (s *side) await(ctx context.Context, what string, condition func() bool) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, settlePatience, fmt.Errorf("%s is not done after %v", s.name, settlePatience))
+	ctx, cancel := context.WithTimeoutCause(ctx, settlePatience, fmt.Errorf("%s did not finish within %v", s.name, settlePatience))
 	defer cancel()
 	tick := time.NewTicker(askAgain)
 	defer tick.Stop()
@@ -87,7 +87,7 @@ func (s *side) await(ctx context.Context, what string, condition func() bool) er
 		select {
 		case <-tick.C:
 		case <-s.current().Exited():
-			return fmt.Errorf("wait for %s: %s has ended", what, s.name)
+			return fmt.Errorf("wait for %s: %s exited", what, s.name)
 		case <-ctx.Done():
 			return fmt.Errorf("wait for %s: %w", what, context.Cause(ctx))
 		}
@@ -109,19 +109,7 @@ func (s *side) awaitSettled(ctx context.Context, ids []string, n int) error {
 func awaitGone(ctx context.Context, condition func() (bool, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, stopPatience, errors.New("the broker still lists a consumer"))
 	defer cancel()
-	tick := time.NewTicker(askAgain)
-	defer tick.Stop()
-	for {
-		met, err := condition()
-		if err != nil || met {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
+	return testkit.Poll(ctx, askAgain, condition)
 }
 
 // collect takes what came into the dead-letter queue.
@@ -149,7 +137,7 @@ func (s *side) books(confirmed []string) books {
 func (s *side) tail() string {
 	text := ""
 	for i, r := range s.runs {
-		text += fmt.Sprintf("the end of the log of %s, start %d:\n%s", s.name, i+1, r.Logs.Tail(tailLines))
+		text += fmt.Sprintf("last log lines of %s, run %d:\n%s", s.name, i+1, r.Logs.Tail(tailLines))
 	}
 	return text
 }

@@ -19,7 +19,7 @@ import (
 type stage struct {
 	options
 	printer *printer
-	servers *servers
+	servers *testkit.Servers
 
 	name       string // begins the name of all that the demo makes on a broker or in Redis; nobody else has it
 	exchange   string
@@ -55,11 +55,11 @@ func (s *stage) build() error {
 // connect opens the proxies and the connections of publisher and operator.
 func (s *stage) connect() error {
 	var err error
-	if s.operator, err = testkit.Dial(s.servers.brokerURL); err != nil {
+	if s.operator, err = testkit.Dial(s.servers.BrokerURL); err != nil {
 		return err
 	}
 	s.closing(s.operator.Close)
-	address, err := brokerAddress(s.servers.brokerURL)
+	address, err := brokerAddress(s.servers.BrokerURL)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *stage) connect() error {
 		return err
 	}
 	s.closing(slow.Close)
-	url, err := via(s.servers.brokerURL, slow.Addr)
+	url, err := via(s.servers.BrokerURL, slow.Addr)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *stage) openShops() error {
 // equip says what the consumers run with. rabbitonce's timeout and lease are shorter than their defaults so that nobody
 // waits long to see what becomes of the killed one.
 func (s *stage) equip() error {
-	url, err := via(s.servers.brokerURL, s.link.Addr)
+	url, err := via(s.servers.BrokerURL, s.link.Addr)
 	if err != nil {
 		return err
 	}
@@ -139,10 +139,10 @@ func (s *stage) equip() error {
 	}
 	s.plain.binary, s.plain.args = self, []string{consumeCommand}
 	s.plain.env = plainConfig{brokerURL: url, queue: s.plain.queue, serviceURL: s.plain.shop.URL + "/orders"}.environment()
-	s.rabbitonce.binary = s.servers.program
+	s.rabbitonce.binary = s.servers.Binary.Path
 	s.rabbitonce.env = map[string]string{
 		"RABBITMQ_URL":       url,
-		"REDIS_URL":          s.servers.redisURL,
+		"REDIS_URL":          s.servers.RedisURL,
 		"QUEUES":             s.rabbitonce.queue,
 		"FORWARD_URL":        s.rabbitonce.shop.URL + "/orders",
 		"DEDUP_ID_FROM":      "json:/messageId",
@@ -163,7 +163,7 @@ func (s *stage) equip() error {
 
 // forget removes the records of all orders.
 func (s *stage) forget() error {
-	if s.servers.redis != nil {
+	if s.servers.Redis != nil {
 		return nil // it goes as a whole
 	}
 	var keys []string
@@ -173,7 +173,7 @@ func (s *stage) forget() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	return deleteKeys(ctx, s.servers.redisURL, keys)
+	return deleteKeys(ctx, s.servers.RedisURL, keys)
 }
 
 // finish ends both consumers and makes sure that their queues are empty: what is left there could still be charged,

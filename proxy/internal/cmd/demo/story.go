@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // story plays the scenes, one after another. Each publishes, makes its trouble, waits until both consumers are done and
@@ -44,7 +46,7 @@ func (s *stage) lateConfirm(ctx context.Context) error {
 func (s *stage) poison(ctx context.Context) error {
 	o := s.nextOrder()
 	o.Amount = "twelve"
-	s.printer.trouble(o.MessageID + " is poison: the service answers 400")
+	s.printer.trouble(o.MessageID + " is invalid: the service answers 400")
 	if err := s.publisher.publish(ctx, o); err != nil {
 		return err
 	}
@@ -67,14 +69,14 @@ func (s *stage) replay(ctx context.Context) error {
 
 // serviceCrash ends both services between two requests; orders come while they are down.
 func (s *stage) serviceCrash(ctx context.Context) error {
-	s.printer.trouble(fmt.Sprintf("service crashes for %v, 6 orders come", s.serviceDown))
+	s.printer.trouble(fmt.Sprintf("service crashes for %v, 6 orders arrive", s.serviceDown))
 	s.plain.shop.Stop()
 	s.rabbitonce.shop.Stop()
 	ids, err := s.publish(ctx, 6)
 	if err != nil {
 		return err
 	}
-	pause(ctx, s.serviceDown)
+	testkit.Sleep(ctx, s.serviceDown)
 	for _, side := range []*side{s.plain, s.rabbitonce} {
 		if err := side.shop.Start(); err != nil {
 			return err
@@ -87,7 +89,7 @@ func (s *stage) serviceCrash(ctx context.Context) error {
 // that no ack can be on its way; orders come while the broker cannot be reached.
 func (s *stage) brokerDrop(ctx context.Context) error {
 	o := s.nextOrder()
-	s.printer.trouble(o.MessageID + " charged, broker gone before the ack")
+	s.printer.trouble(o.MessageID + " charged, broker lost before the ack")
 	release, err := s.publishHeld(ctx, o)
 	if err != nil {
 		return err
@@ -99,7 +101,7 @@ func (s *stage) brokerDrop(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pause(ctx, s.brokerGone)
+	testkit.Sleep(ctx, s.brokerGone)
 	if err := s.link.Reopen(); err != nil {
 		return err
 	}
@@ -156,7 +158,7 @@ func (s *stage) publish(ctx context.Context, n int) ([]string, error) {
 			return nil, err
 		}
 		ids = append(ids, o.MessageID)
-		pause(ctx, s.pace)
+		testkit.Sleep(ctx, s.pace)
 	}
 	return ids, nil
 }

@@ -56,7 +56,7 @@ func TestCount(t *testing.T) {
 			want:  tally{published: 1, distinct: 1, lost: []string{"a"}, letters: []letter{rejected}},
 		},
 		{
-			name: "an unknown outcome needs a person, once, whether it was charged",
+			name: "an unknown outcome needs review, once, whether it was charged",
 			books: books{
 				confirmed: []string{"a", "b"}, charges: []string{"a", "b"}, letters: []letter{unknown, unknown},
 			},

@@ -4,17 +4,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/signal"
-	"sync"
 	"syscall"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Where clients look for them when nobody says otherwise.
+// The standard ports.
 const (
 	brokerPort     = 5672
 	managementPort = 15672
@@ -31,36 +29,28 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	fmt.Println("starting RabbitMQ and Redis, some ten seconds ...")
-	var starting sync.WaitGroup
-	var broker *testkit.Broker
-	var store *testkit.Redis
-	var brokerErr, storeErr error
-	starting.Go(func() {
-		broker, brokerErr = testkit.StartBroker(ctx, testkit.BrokerOptions{
+	fmt.Println("starting RabbitMQ and Redis (about ten seconds) ...")
+	var servers testkit.Servers
+	err := servers.Start(ctx, testkit.ServersOptions{
+		SkipBuild: true,
+		Broker: testkit.BrokerOptions{
 			Port: brokerPort, Plugins: []string{"rabbitmq_management"},
 			Config: []string{"management.tcp.ip = 127.0.0.1", fmt.Sprintf("management.tcp.port = %d", managementPort)},
-		})
+		},
+		Redis: testkit.RedisOptions{Port: storePort},
 	})
-	starting.Go(func() { store, storeErr = testkit.StartRedis(ctx, testkit.RedisOptions{Port: storePort}) })
-	starting.Wait()
-	err := errors.Join(brokerErr, storeErr)
 	if ctx.Err() != nil {
-		err = nil // interrupted, and no failure
-	} else if err == nil {
-		fmt.Printf(`ready:
+		return servers.Close() // an interrupt is not a failure
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Printf(`ready:
   RabbitMQ  %s
-            management page http://127.0.0.1:%d/ (guest, guest)
+            management page http://127.0.0.1:%d/ (user guest, password guest)
   Redis     %s
-Ctrl-C ends both, and deletes what is in them.
-`, broker.URL, managementPort, store.URL)
-		<-ctx.Done()
-	}
-	if broker != nil {
-		err = errors.Join(err, broker.Close())
-	}
-	if store != nil {
-		err = errors.Join(err, store.Close())
-	}
-	return err
+Press Ctrl-C to stop both servers and delete their data.
+`, servers.BrokerURL, managementPort, servers.RedisURL)
+	<-ctx.Done()
+	return servers.Close()
 }

@@ -20,6 +20,13 @@ type Binary struct {
 // Build compiles the program into a folder of its own. Build it once a test process: the compiler's cache makes the
 // next one cheap, but the linker still runs. args are more arguments for go build.
 func Build(ctx context.Context, race bool, args ...string) (*Binary, error) {
+	if race {
+		args = append([]string{"-race"}, args...)
+	}
+	return build(ctx, nil, args...)
+}
+
+func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
 	root, err := ModuleRoot(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("build program: %w", err)
@@ -30,11 +37,9 @@ func Build(ctx context.Context, race bool, args ...string) (*Binary, error) {
 	}
 	b := &Binary{Path: filepath.Join(dir, "rabbitonce"), dir: dir}
 	args = append([]string{"build", "-o", b.Path}, args...)
-	if race {
-		args = append(args, "-race")
-	}
 	compile := exec.CommandContext(ctx, "go", append(args, ".")...)
 	compile.Dir = root
+	compile.Env = append(compile.Environ(), env...)
 	if out, err := compile.CombinedOutput(); err != nil {
 		return nil, errors.Join(fmt.Errorf("build program: %w:\n%s", err, out), b.Remove())
 	}
@@ -55,4 +60,21 @@ func ModuleRoot(ctx context.Context) (string, error) {
 		return "", errors.New("find module: the working folder is in none")
 	}
 	return filepath.Dir(file), nil
+}
+
+// RepositoryPath turns a slash-separated path from the repository's root into a path from the working directory. It is for
+// tests, which always run inside the repository, and panics elsewhere.
+func RepositoryPath(name string) string {
+	dir, err := os.Getwd()
+	if err != nil {
+		panic(err)
+	}
+	path := filepath.FromSlash(name)
+	for !isFile(filepath.Join(dir, "go.mod")) {
+		if dir == filepath.Dir(dir) {
+			panic("the working directory is outside the repository")
+		}
+		dir, path = filepath.Dir(dir), filepath.Join("..", path)
+	}
+	return path
 }

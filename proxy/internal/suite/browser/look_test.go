@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // look is how the page is looked at.
@@ -52,7 +54,7 @@ func (c *chromium) picture(t *testing.T, name string, whole bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join("..", "..", "..", "..", ".cache", "page")
+	dir := testkit.RepositoryPath(".cache/page")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}

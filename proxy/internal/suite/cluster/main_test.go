@@ -14,5 +14,5 @@ import (
 var shared testkit.Servers
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: withRace, Nodes: 3}))
+	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: testkit.RaceEnabled, Nodes: 3}))
 }

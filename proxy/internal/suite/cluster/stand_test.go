@@ -177,20 +177,10 @@ func (s *stand) closed(err error) {
 	}
 }
 
-// eventually asks again and again what can only be asked of a server; the error says why it does not hold.
-func (s *stand) eventually(what string, holds func() error) {
+// eventually polls until check returns nil, and fails the test if time runs out.
+func (s *stand) eventually(what string, check func() error) {
 	s.t.Helper()
-	tick := time.NewTicker(300 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := holds()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-s.ctx.Done():
-			s.t.Fatalf("%s: did not happen in time: %v", what, err)
-		}
+	if err := testkit.Eventually(s.ctx, 300*time.Millisecond, check); err != nil {
+		s.t.Fatalf("%s: did not happen in time: %v", what, err)
 	}
 }

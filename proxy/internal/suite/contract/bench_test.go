@@ -55,7 +55,7 @@ func idleBench(t *testing.T) *bench {
 // env is what the bench's replica needs. Retries come quickly.
 func (b *bench) env() env {
 	return env{
-		"RABBITMQ_URL": brokerURL(sidecarUser, sidecarPassword, shared.broker.Addr, "/"),
+		"RABBITMQ_URL": brokerURL(sidecarUser, sidecarPassword, shared.Broker.Addr, "/"),
 		"REDIS_URL":    storeURL(redisPassword),
 		"QUEUES":       b.queue,
 		"FORWARD_URL":  serviceURL(b.service) + "/messages",
@@ -69,7 +69,7 @@ func brokerURL(user, password, hosts, vhost string) string {
 }
 
 func storeURL(password string) string {
-	return "redis://" + url.UserPassword("", password).String() + "@" + shared.redis.Addr + "/0"
+	return "redis://" + url.UserPassword("", password).String() + "@" + shared.Redis.Addr + "/0"
 }
 
 func serviceURL(s *testkit.Service) string {

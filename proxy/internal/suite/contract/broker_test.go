@@ -17,13 +17,13 @@ func TestBrokerSaysNo(t *testing.T) {
 		user, password, host, vhost string
 		words                       []string
 	}{
-		"one host refuses":   {"login-refused", sidecarUser, "wrong", nobody + "," + shared.broker.Addr, "/", []string{nobody, "connection refused", shared.broker.Addr, "Login was refused"}},
+		"one host refuses":   {"login-refused", sidecarUser, "wrong", nobody + "," + shared.Broker.Addr, "/", []string{nobody, "connection refused", shared.Broker.Addr, "Login was refused"}},
 		"unreachable":        {"unreachable", sidecarUser, sidecarPassword, nobody, "/", []string{nobody, "connection refused"}},
-		"wrong password":     {"login-refused", sidecarUser, "wrong", shared.broker.Addr, "/", []string{"ACCESS_REFUSED", "Login was refused", "RABBITMQ_PASSWORD"}},
-		"no such user":       {"login-refused", "nobody", sidecarPassword, shared.broker.Addr, "/", []string{"ACCESS_REFUSED", "Login was refused"}},
-		"no such vhost":      {"vhost-missing", sidecarUser, sidecarPassword, shared.broker.Addr, "nowhere", []string{"vhost", "nowhere", "not found"}},
-		"vhost not allowed":  {"permission", strangerUser, sidecarPassword, shared.broker.Addr, "/", []string{"access to vhost '/' refused for user 'stranger'"}},
-		"queue not allowed":  {"permission", powerlessUser, sidecarPassword, shared.broker.Addr, "/", []string{"ACCESS_REFUSED", "access to queue 'TestBrokerSaysNo-queue-not-allowed'", "grant", "read ^TestBrokerSaysNo-queue-not-allowed$"}},
+		"wrong password":     {"login-refused", sidecarUser, "wrong", shared.Broker.Addr, "/", []string{"ACCESS_REFUSED", "Login was refused", "RABBITMQ_PASSWORD"}},
+		"no such user":       {"login-refused", "nobody", sidecarPassword, shared.Broker.Addr, "/", []string{"ACCESS_REFUSED", "Login was refused"}},
+		"no such vhost":      {"vhost-missing", sidecarUser, sidecarPassword, shared.Broker.Addr, "nowhere", []string{"vhost", "nowhere", "not found"}},
+		"vhost not allowed":  {"permission", strangerUser, sidecarPassword, shared.Broker.Addr, "/", []string{"access to vhost '/' refused for user 'stranger'"}},
+		"queue not allowed":  {"permission", powerlessUser, sidecarPassword, shared.Broker.Addr, "/", []string{"ACCESS_REFUSED", "access to queue 'TestBrokerSaysNo-queue-not-allowed'", "grant", "read ^TestBrokerSaysNo-queue-not-allowed$"}},
 		"no such host":       {"unreachable", sidecarUser, sidecarPassword, "rabbit.invalid:5672", "/", []string{"rabbit.invalid"}},
 		"every host missing": {"unreachable", sidecarUser, sidecarPassword, nobody + ",127.0.0.1:2", "/", []string{nobody, "127.0.0.1:2"}},
 	} {
@@ -95,7 +95,7 @@ func TestStreamHeaderOnly(t *testing.T) {
 func TestSeveralHosts(t *testing.T) {
 	t.Parallel()
 	for name, hosts := range map[string]string{
-		"first dead": nobody + "," + shared.broker.Addr, "last dead": shared.broker.Addr + "," + nobody, "with spaces": nobody + ", " + shared.broker.Addr,
+		"first dead": nobody + "," + shared.Broker.Addr, "last dead": shared.Broker.Addr + "," + nobody, "with spaces": nobody + ", " + shared.Broker.Addr,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -114,18 +114,18 @@ func TestOddPasswords(t *testing.T) {
 	for name, password := range oddPasswords() {
 		t.Run(name+" in the URL", func(t *testing.T) {
 			t.Parallel()
-			newBench(t, env{"RABBITMQ_URL": brokerURL(passwordPrefix+name, password, shared.broker.Addr, "/")})
+			newBench(t, env{"RABBITMQ_URL": brokerURL(passwordPrefix+name, password, shared.Broker.Addr, "/")})
 		})
 		t.Run(name+" verbatim", func(t *testing.T) {
 			t.Parallel()
 			newBench(t, env{
-				"RABBITMQ_URL": "amqp://" + shared.broker.Addr, "RABBITMQ_USERNAME": passwordPrefix + name, "RABBITMQ_PASSWORD": password,
+				"RABBITMQ_URL": "amqp://" + shared.Broker.Addr, "RABBITMQ_USERNAME": passwordPrefix + name, "RABBITMQ_PASSWORD": password,
 			})
 		})
 		t.Run(name+" in a file", func(t *testing.T) {
 			t.Parallel()
 			newBench(t, env{
-				"RABBITMQ_URL": "amqp://" + shared.broker.Addr, "RABBITMQ_USERNAME": passwordPrefix + name,
+				"RABBITMQ_URL": "amqp://" + shared.Broker.Addr, "RABBITMQ_USERNAME": passwordPrefix + name,
 				"RABBITMQ_PASSWORD_FILE": writeFile(t, password+"\n"),
 			})
 		})
@@ -136,7 +136,7 @@ func TestOddPasswords(t *testing.T) {
 func TestPasswordAgainstURL(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)
-	b.replica = launch(t, b.env().with(env{"RABBITMQ_URL": brokerURL(passwordPrefix+"hash", oddPasswords()["utf8"], shared.broker.Addr, "/")}))
+	b.replica = launch(t, b.env().with(env{"RABBITMQ_URL": brokerURL(passwordPrefix+"hash", oddPasswords()["utf8"], shared.Broker.Addr, "/")}))
 	b.waitMissing("ACCESS_REFUSED")
 	other := launch(t, b.env().with(env{"RABBITMQ_USERNAME": passwordPrefix + "hash", "RABBITMQ_PASSWORD": oddPasswords()["space"]}))
 	other.waitMissing("ACCESS_REFUSED")
@@ -147,7 +147,7 @@ func TestDeadLetterWithoutPermission(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)
 	b.answer(400, "why")
-	b.replica = launch(t, b.env().with(env{"RABBITMQ_URL": brokerURL(readerUser, sidecarPassword, shared.broker.Addr, "/")}))
+	b.replica = launch(t, b.env().with(env{"RABBITMQ_URL": brokerURL(readerUser, sidecarPassword, shared.Broker.Addr, "/")}))
 	b.waitState("consuming")
 	b.publish(text("one", "body"), text("one", "body"))
 	b.waitMissing("dead letters", "ACCESS_REFUSED", "refused for user 'reader'")

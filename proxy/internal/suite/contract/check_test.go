@@ -74,15 +74,15 @@ func TestCheckFindsAllWell(t *testing.T) {
 	}
 	output := b.lines(nil, 0, [][]string{
 		{"ok", "configuration", "1 queue(s): " + b.queue},
-		{"ok", "broker " + shared.broker.Addr, "RabbitMQ ", "without TLS", "logged in as sidecar", "vhost /"},
+		{"ok", "broker " + shared.Broker.Addr, "RabbitMQ ", "without TLS", "logged in as sidecar", "vhost /"},
 		{"ok", "publishing"},
 		{"ok", "queue " + b.queue, sourceType(t) + ", 1 message(s) ready, 0 consumer(s), durable"},
 		{"ok", "dead letters " + b.queue + ".dead", "declared when"},
 		{"ok", "wait queues of " + b.queue, b.queue + ".wait.30s (when first needed)"},
 		{"info", "policies", "list_policies -p /"},
 		{"ok", "store", "takes claims"},
-		{"ok", "store " + shared.redis.Addr, product, "master", "round trip"},
-		{"warn", "store " + shared.redis.Addr, "appendonly yes"},
+		{"ok", "store " + shared.Redis.Addr, product, "master", "round trip"},
+		{"warn", "store " + shared.Redis.Addr, "appendonly yes"},
 		{"ok", "service of " + b.queue, b.service.Addr, "takes connections"},
 	})
 	if strings.Contains(output, "FAIL") || strings.Contains(output, "permissions") {
@@ -149,13 +149,13 @@ func TestCheckPermissions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := &bench{t: t, queue: b.queue, service: startService(t)}
-			b.lines(env{"RABBITMQ_URL": brokerURL("checked-"+name, sidecarPassword, shared.broker.Addr, "/")}, 1, lines)
+			b.lines(env{"RABBITMQ_URL": brokerURL("checked-"+name, sidecarPassword, shared.Broker.Addr, "/")}, 1, lines)
 		})
 	}
 	t.Run("nothing", func(t *testing.T) {
 		t.Parallel()
 		b := &bench{t: t, queue: b.queue, service: startService(t)}
-		b.lines(env{"RABBITMQ_URL": brokerURL("checked-nothing", sidecarPassword, shared.broker.Addr, "/")}, 0, [][]string{
+		b.lines(env{"RABBITMQ_URL": brokerURL("checked-nothing", sidecarPassword, shared.Broker.Addr, "/")}, 0, [][]string{
 			{"ok", "publishing"},
 			{"ok", "queue " + b.queue, sourceType(t)},
 			{"ok", "dead letters"},
@@ -207,11 +207,11 @@ func TestCheckBroker(t *testing.T) {
 		lines [][]string
 	}{
 		"unreachable":    {brokerURL(sidecarUser, sidecarPassword, nobody, "/"), 1, [][]string{{"FAIL", "broker " + nobody, "connection refused"}, {"info", "queues", "not looked at"}}},
-		"one of two":     {brokerURL(sidecarUser, sidecarPassword, nobody+","+shared.broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + nobody}, {"ok", "broker " + shared.broker.Addr}, {"ok", "queue "}}},
-		"wrong password": {brokerURL(sidecarUser, "wrong", shared.broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + shared.broker.Addr, "Login was refused", "RABBITMQ_PASSWORD"}}},
-		"no such vhost":  {brokerURL(sidecarUser, sidecarPassword, shared.broker.Addr, "nowhere"), 1, [][]string{{"FAIL", "broker", "nowhere", "not found"}}},
-		"not allowed":    {brokerURL(strangerUser, sidecarPassword, shared.broker.Addr, "/"), 1, [][]string{{"FAIL", "broker", "vhost", "stranger"}, {"info", "permissions", "set_permissions -p / stranger"}}},
-		"another vhost":  {brokerURL(sidecarUser, sidecarPassword, shared.broker.Addr, slashVhost), 1, [][]string{{"ok", "broker", "vhost team/a"}, {"FAIL", "queue", "NOT_FOUND"}}},
+		"one of two":     {brokerURL(sidecarUser, sidecarPassword, nobody+","+shared.Broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + nobody}, {"ok", "broker " + shared.Broker.Addr}, {"ok", "queue "}}},
+		"wrong password": {brokerURL(sidecarUser, "wrong", shared.Broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + shared.Broker.Addr, "Login was refused", "RABBITMQ_PASSWORD"}}},
+		"no such vhost":  {brokerURL(sidecarUser, sidecarPassword, shared.Broker.Addr, "nowhere"), 1, [][]string{{"FAIL", "broker", "nowhere", "not found"}}},
+		"not allowed":    {brokerURL(strangerUser, sidecarPassword, shared.Broker.Addr, "/"), 1, [][]string{{"FAIL", "broker", "vhost", "stranger"}, {"info", "permissions", "set_permissions -p / stranger"}}},
+		"another vhost":  {brokerURL(sidecarUser, sidecarPassword, shared.Broker.Addr, slashVhost), 1, [][]string{{"ok", "broker", "vhost team/a"}, {"FAIL", "queue", "NOT_FOUND"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -251,7 +251,7 @@ func TestCheckStore(t *testing.T) {
 	}{
 		"unreachable":    {env{"REDIS_URL": "redis://" + nobody}, nil, 1, [][]string{{"FAIL", "store", nobody, "connection refused"}}},
 		"wrong password": {env{"REDIS_URL": storeURL("wrong")}, nil, 1, [][]string{{"FAIL", "store", "WRONGPASS", "REDIS_PASSWORD"}}},
-		"no permission":  {env{"REDIS_URL": "redis://checked:secret@" + shared.redis.Addr}, nil, 1, [][]string{{"FAIL", "store", "NOPERM", "+evalsha"}, {"info", "store " + shared.redis.Addr, "+info"}}},
+		"no permission":  {env{"REDIS_URL": "redis://checked:secret@" + shared.Redis.Addr}, nil, 1, [][]string{{"FAIL", "store", "NOPERM", "+evalsha"}, {"info", "store " + shared.Redis.Addr, "+info"}}},
 		"evicting":       {env{"REDIS_URL": evicting.URL}, nil, 0, [][]string{{"warn", "store " + evicting.Addr, "allkeys-lru", "noeviction"}, {"warn", "store", "appendonly"}}},
 		"too small":      {env{"REDIS_URL": evicting.URL}, []string{"--rate", "10"}, 0, [][]string{{"warn", "store memory", "10 a second x DEDUP_RETENTION 48h", "= 345 MB", "maxmemory is 104 MB"}}},
 		"forecast":       {nil, []string{"--rate", "0.5"}, 0, [][]string{{"info", "store memory", "0.5 a second", "= 17 MB"}}},

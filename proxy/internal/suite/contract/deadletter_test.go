@@ -186,7 +186,7 @@ func TestDeadLetterQueue(t *testing.T) {
 		lookAt(t, b.queue+".dead", 25) // more often than RabbitMQ 4 lets a message come back unless the queue says otherwise
 		b.letters(1)
 		var arguments amqp.Table
-		if version, err := shared.broker.Version(); err != nil || !strings.HasPrefix(version, "RabbitMQ 3.") {
+		if version, err := shared.Broker.Version(); err != nil || !strings.HasPrefix(version, "RabbitMQ 3.") {
 			must(t, err)
 			arguments = amqp.Table{"x-delivery-limit": int64(-1)}
 		}
@@ -214,7 +214,7 @@ func TestDeadLetterQueue(t *testing.T) {
 // lookAt takes the head of a queue and gives it back, as the management UI does, so often.
 func lookAt(t *testing.T, queue string, times int) {
 	t.Helper()
-	connection, err := amqp.Dial(shared.broker.URL)
+	connection, err := amqp.Dial(shared.Broker.URL)
 	must(t, err)
 	defer func() { must(t, connection.Close()) }()
 	ch, err := connection.Channel()

@@ -20,9 +20,7 @@ import (
 var shared servers
 
 type servers struct {
-	binary *testkit.Binary
-	broker *testkit.Broker
-	redis  *testkit.Redis
+	testkit.Servers
 	client *testkit.Client // an administrator's, on vhost /
 	store  *redis.Client
 }
@@ -58,22 +56,16 @@ func (s *servers) start(ctx context.Context) error {
 		return err
 	}
 	defer os.Remove(definitions)
-	built := make(chan error, 1)
-	go func() {
-		var err error
-		s.binary, err = testkit.Build(ctx, raceDetector)
-		built <- err
-	}()
-	s.broker, err = testkit.StartBroker(ctx, testkit.BrokerOptions{Config: []string{"load_definitions = " + definitions}})
-	if err := errors.Join(err, <-built); err != nil {
-		return err
-	}
-	s.redis, err = testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true, Args: []string{"--requirepass", redisPassword}})
+	err = s.Start(ctx, testkit.ServersOptions{
+		Race:   testkit.RaceEnabled,
+		Broker: testkit.BrokerOptions{Config: []string{"load_definitions = " + definitions}},
+		Redis:  testkit.RedisOptions{Volatile: true, Args: []string{"--requirepass", redisPassword}},
+	})
 	if err != nil {
 		return err
 	}
-	s.store = redis.NewClient(&redis.Options{Addr: s.redis.Addr, Password: redisPassword, PoolSize: 4})
-	s.client, err = testkit.Dial(s.broker.URL)
+	s.store = redis.NewClient(&redis.Options{Addr: s.Redis.Addr, Password: redisPassword, PoolSize: 4})
+	s.client, err = testkit.Dial(s.Broker.URL)
 	return err
 }
 
@@ -85,16 +77,7 @@ func (s *servers) close() error {
 	if s.store != nil {
 		err = errors.Join(err, s.store.Close())
 	}
-	if s.redis != nil {
-		err = errors.Join(err, s.redis.Close())
-	}
-	if s.broker != nil {
-		err = errors.Join(err, s.broker.Close())
-	}
-	if s.binary != nil {
-		err = errors.Join(err, s.binary.Remove())
-	}
-	return err
+	return errors.Join(err, s.Close())
 }
 
 // The vhosts of the broker. slashVhost has to be written team%2Fa in a URL.

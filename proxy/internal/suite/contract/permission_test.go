@@ -50,7 +50,7 @@ func TestLeastPermissions(t *testing.T) {
 		})
 		_, name, _ := strings.Cut(b.queue, "-")
 		b.replica = launch(t, b.env().with(env{
-			"RABBITMQ_URL": brokerURL("least-"+name, sidecarPassword, shared.broker.Addr, "/"), "RETRY_BACKOFF": "1s",
+			"RABBITMQ_URL": brokerURL("least-"+name, sidecarPassword, shared.Broker.Addr, "/"), "RETRY_BACKOFF": "1s",
 		}).with(settings))
 		return b
 	}
@@ -109,7 +109,7 @@ func TestLeastPermissions(t *testing.T) {
 		queue := nameOf(t)
 		b := &bench{t: t, queue: queue, service: startService(t)}
 		b.replica = launch(t, b.env().with(env{
-			"RABBITMQ_URL": brokerURL("least-declaring", sidecarPassword, shared.broker.Addr, "/"), "RABBITMQ_DECLARE": "true",
+			"RABBITMQ_URL": brokerURL("least-declaring", sidecarPassword, shared.Broker.Addr, "/"), "RABBITMQ_DECLARE": "true",
 		}))
 		b.waitMissing("consumer", "declare queue", "configure ^"+queue+"$")
 	})
@@ -123,7 +123,7 @@ func TestTheCommandThatIsSaidHelps(t *testing.T) {
 	b := idleBench(t)
 	b.answer(400, "")
 	b.replica = launch(t, b.env().with(env{
-		"RABBITMQ_URL": brokerURL(beginnerUser, sidecarPassword, shared.broker.Addr, "/"), "QUEUES": b.queue,
+		"RABBITMQ_URL": brokerURL(beginnerUser, sidecarPassword, shared.Broker.Addr, "/"), "QUEUES": b.queue,
 	}))
 	b.publish(text("one", "body"))
 	b.waitMissing("consumer", "the user "+beginnerUser+" has no permissions in the vhost /")
@@ -136,7 +136,7 @@ func TestTheCommandThatIsSaidHelps(t *testing.T) {
 	for word := range strings.FieldsSeq(m[1]) {
 		words = append(words, strings.Trim(word, "'"))
 	}
-	_, err := shared.broker.Ctl(within(t), words...)
+	_, err := shared.Broker.Ctl(within(t), words...)
 	must(t, err)
 	b.waitState("consuming")
 	b.letters(1)

@@ -354,7 +354,7 @@ func TestRecordsOutOfReach(t *testing.T) {
 		"memory":          {env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, []string{b.queue, "one"}, 2, []string{"DEDUP_STORE=memory", "no other process"}},
 		"store away":      {env{"REDIS_URL": "redis://" + nobody}, []string{b.queue, "one"}, 1, []string{nobody, "connection refused"}},
 		"wrong password":  {env{"REDIS_URL": storeURL("wrong")}, []string{b.queue, "one"}, 1, []string{"WRONGPASS", "REDIS_PASSWORD"}},
-		"no permission":   {env{"REDIS_URL": "redis://nothing:secret@" + shared.redis.Addr}, []string{b.queue, "one"}, 1, []string{"NOPERM", "+get"}},
+		"no permission":   {env{"REDIS_URL": "redis://nothing:secret@" + shared.Redis.Addr}, []string{b.queue, "one"}, 1, []string{"NOPERM", "+get"}},
 		"another service": {env{"REDIS_URL": "redis://" + b.service.Addr}, []string{b.queue, "one"}, 1, nil},
 	} {
 		for _, command := range []string{"inspect", "forget"} {

@@ -100,7 +100,7 @@ func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 		return // there is nothing to follow
 	}
 	runCtl(t, line)
-	queues, err := shared.broker.Ctl(within(t), "list_queues", "-p", "/", "name", "effective_policy_definition")
+	queues, err := shared.Broker.Ctl(within(t), "list_queues", "-p", "/", "name", "effective_policy_definition")
 	must(t, err)
 	if !hasLine(queues, []string{b.queue, "delivery-limit", "-1"}) {
 		t.Errorf("the command did not help:\n%s\n%s", line, queues)
@@ -109,7 +109,7 @@ func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 
 // declareTransient declares a classic queue that goes with its broker, or with its last consumer.
 func declareTransient(name string, durable, autoDelete bool) error {
-	connection, err := amqp.Dial(shared.broker.URL)
+	connection, err := amqp.Dial(shared.Broker.URL)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func command(t *testing.T, line, program string) []string {
 // runCtl runs the command for rabbitmqctl that a line ends with.
 func runCtl(t *testing.T, line string) {
 	t.Helper()
-	_, err := shared.broker.Ctl(within(t), command(t, line, "rabbitmqctl")...)
+	_, err := shared.Broker.Ctl(within(t), command(t, line, "rabbitmqctl")...)
 	must(t, err)
 }
 
@@ -190,7 +190,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	t.Parallel()
 	b := &bench{t: t, queue: nameOf(t), service: startService(t)}
 	const vhost = "led"
-	host, err := testkit.NewFaultProxy(shared.broker.Addr, testkit.Raw)
+	host, err := testkit.NewFaultProxy(shared.Broker.Addr, testkit.Raw)
 	must(t, err)
 	defer func() { must(t, host.Close()) }()
 	host.Refuse()
@@ -202,13 +202,13 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 		{[]string{"broker", "is the broker up"}, func(string) { must(t, host.Reopen()) }},
 		{[]string{"broker", "check RABBITMQ_URL, RABBITMQ_USERNAME and RABBITMQ_PASSWORD"}, func(string) { settings["RABBITMQ_PASSWORD"] = sidecarPassword }},
 		{[]string{"broker", "was it created?"}, func(string) {
-			_, err := shared.broker.Ctl(within(t), "add_vhost", vhost)
+			_, err := shared.Broker.Ctl(within(t), "add_vhost", vhost)
 			must(t, err)
-			_, err = shared.broker.Ctl(within(t), "set_vhost_limits", "-p", vhost, `{"max-connections": 0}`)
+			_, err = shared.Broker.Ctl(within(t), "set_vhost_limits", "-p", vhost, `{"max-connections": 0}`)
 			must(t, err)
 		}},
 		{[]string{"broker", "connection limit", "raise the limit on the broker"}, func(string) {
-			_, err := shared.broker.Ctl(within(t), "clear_vhost_limits", "-p", vhost)
+			_, err := shared.Broker.Ctl(within(t), "clear_vhost_limits", "-p", vhost)
 			must(t, err)
 		}},
 		{[]string{"broker", "grant them"}, nil}, // by the line about permissions
@@ -230,7 +230,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	b.lines(settings, 0, [][]string{{"ok", "broker"}, {"ok", "publishing"}, {"ok", "queue"}, {"ok", "dead letters"}, {"ok", "wait queues"}})
 	b.replica = launch(t, b.env().with(settings))
 	b.waitState("consuming")
-	client, err := testkit.Dial(brokerURL(ledUser, sidecarPassword, shared.broker.Addr, vhost))
+	client, err := testkit.Dial(brokerURL(ledUser, sidecarPassword, shared.Broker.Addr, vhost))
 	must(t, err)
 	defer client.Close()
 	must(t, client.PublishTo(within(t), b.queue, text("one", "body")))

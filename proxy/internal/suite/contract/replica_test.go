@@ -24,7 +24,7 @@ type replica struct {
 // launch starts the program and waits for nothing. It is stopped with SIGTERM at the end of the test.
 func launch(t *testing.T, e env) *replica {
 	t.Helper()
-	started, err := testkit.StartReplica(shared.binary.Path, e)
+	started, err := testkit.StartReplica(shared.Binary.Path, e)
 	must(t, err)
 	r := &replica{Replica: started, t: t, text: e["LOG_FORMAT"] == "text"}
 	t.Cleanup(func() {
@@ -207,7 +207,7 @@ func (m samples) sum(metric, queue string) float64 {
 // execute runs the program to its end with exactly this environment and returns exit code and output.
 func execute(t *testing.T, e env, args ...string) (code int, output string) {
 	t.Helper()
-	r, err := testkit.StartReplica(shared.binary.Path, e, args...)
+	r, err := testkit.StartReplica(shared.Binary.Path, e, args...)
 	must(t, err)
 	defer func() { must(t, r.Close()) }()
 	code, err = r.Wait(within(t))

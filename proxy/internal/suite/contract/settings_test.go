@@ -131,16 +131,16 @@ func TestWhereValuesComeFrom(t *testing.T) {
 	for name, settings := range map[string]func(*testing.T, env) env{
 		"files": func(t *testing.T, e env) env {
 			return env{
-				"RABBITMQ_URL": "", "RABBITMQ_URL_FILE": writeFile(t, "amqp://"+shared.broker.Addr+"\n"),
+				"RABBITMQ_URL": "", "RABBITMQ_URL_FILE": writeFile(t, "amqp://"+shared.Broker.Addr+"\n"),
 				"RABBITMQ_USERNAME": sidecarUser, "RABBITMQ_PASSWORD_FILE": writeFile(t, sidecarPassword+"\r\n"),
-				"REDIS_URL": "", "REDIS_URL_FILE": writeFile(t, "redis://"+shared.redis.Addr), "REDIS_PASSWORD_FILE": writeFile(t, redisPassword+"\n"),
+				"REDIS_URL": "", "REDIS_URL_FILE": writeFile(t, "redis://"+shared.Redis.Addr), "REDIS_PASSWORD_FILE": writeFile(t, redisPassword+"\n"),
 				"FORWARD_URL": "", "RABBITONCE_FORWARD_URL_FILE": writeFile(t, e["FORWARD_URL"]+"\n"),
 			}
 		},
 		"verbatim": func(*testing.T, env) env {
 			return env{
-				"RABBITMQ_URL": "amqp://nobody:nothing@" + shared.broker.Addr, "RABBITMQ_USERNAME": sidecarUser, "RABBITMQ_PASSWORD": sidecarPassword,
-				"REDIS_URL": "redis://:nothing@" + shared.redis.Addr, "REDIS_PASSWORD": redisPassword,
+				"RABBITMQ_URL": "amqp://nobody:nothing@" + shared.Broker.Addr, "RABBITMQ_USERNAME": sidecarUser, "RABBITMQ_PASSWORD": sidecarPassword,
+				"REDIS_URL": "redis://:nothing@" + shared.Redis.Addr, "REDIS_PASSWORD": redisPassword,
 			}
 		},
 		"the prefix wins": func(_ *testing.T, e env) env {
@@ -183,13 +183,13 @@ func TestConsumerNames(t *testing.T) {
 	first, second := idleBench(t), &bench{t: t, queue: nameOf(t) + "-2", service: startService(t)}
 	must(t, shared.client.DeclareSource(second.queue, nil))
 	prefix := env{"DEDUP_PREFIX": nameOf(t)}
-	elsewhere, err := testkit.Dial(brokerURL("guest", "guest", shared.broker.Addr, slashVhost))
+	elsewhere, err := testkit.Dial(brokerURL("guest", "guest", shared.Broker.Addr, slashVhost))
 	must(t, err)
 	defer elsewhere.Close()
 	must(t, elsewhere.DeclareSource(first.queue, nil))
 	first.replica = launch(t, first.env().with(prefix))
 	second.replica = launch(t, second.env().with(prefix))
-	third := launch(t, first.env().with(prefix).with(env{"RABBITMQ_URL": brokerURL(sidecarUser, sidecarPassword, shared.broker.Addr, slashVhost)}))
+	third := launch(t, first.env().with(prefix).with(env{"RABBITMQ_URL": brokerURL(sidecarUser, sidecarPassword, shared.Broker.Addr, slashVhost)}))
 	for _, r := range []*replica{first.replica, second.replica, third} {
 		r.waitState("consuming")
 	}

@@ -206,7 +206,7 @@ func TestRotatedPassword(t *testing.T) {
 	write := func(password string) { must(t, os.WriteFile(file, []byte(password+"\n"), 0o600)) }
 	write(oddPasswords()["hash"])
 	b.replica = launch(t, b.env().with(env{
-		"RABBITMQ_URL": "amqp://" + passwordPrefix + "slash@" + shared.broker.Addr, "RABBITMQ_PASSWORD_FILE": file,
+		"RABBITMQ_URL": "amqp://" + passwordPrefix + "slash@" + shared.Broker.Addr, "RABBITMQ_PASSWORD_FILE": file,
 	}))
 	b.waitMissing("consumer", "Login was refused", "RABBITMQ_PASSWORD")
 	must(t, os.Remove(file))

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // block is a fenced block of a page.
@@ -65,7 +67,7 @@ func TestBlocks(t *testing.T) {
 }
 
 // repository is the root of the repository.
-var repository = filepath.Join("..", "..", "..", "..")
+var repository = testkit.RepositoryPath(".")
 
 // files are those that git knows or would add, by their path from the root.
 func files(t *testing.T) []string {

@@ -33,29 +33,24 @@ func startStand(t *testing.T) *stand {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	closing := func(c io.Closer) { t.Cleanup(func() { _ = c.Close() }) }
-	binary, err := testkit.Build(ctx, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = binary.Remove() })
-	broker, err := testkit.StartBroker(ctx, testkit.BrokerOptions{
-		Port: 5672, Plugins: []string{"rabbitmq_management", "rabbitmq_shovel"}, Config: []string{"management.tcp.port = 15672"},
+	var servers testkit.Servers
+	err := servers.Start(ctx, testkit.ServersOptions{
+		Broker: testkit.BrokerOptions{
+			Port: 5672, Plugins: []string{"rabbitmq_management", "rabbitmq_shovel"}, Config: []string{"management.tcp.port = 15672"},
+		},
+		Redis: testkit.RedisOptions{Port: 6379},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	closing(broker)
-	store, err := testkit.StartRedis(ctx, testkit.RedisOptions{Port: 6379})
-	if err != nil {
-		t.Fatal(err)
-	}
-	closing(store)
+	closing(&servers)
+	broker, store := servers.Broker, servers.Redis
 	client, err := testkit.Dial(broker.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	closing(client)
-	s := &stand{broker: broker, client: client, program: binary.Path, settings: map[string]string{
+	s := &stand{broker: broker, client: client, program: servers.Binary.Path, settings: map[string]string{
 		"RABBITMQ_URL": broker.URL, "REDIS_URL": store.URL, "HEALTH_ADDR": "127.0.0.1:8085", "ADMIN_ADDR": "127.0.0.1:8086",
 	}}
 	s.define(t)

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-const folder = "../../../../docs/examples/inbox"
+var folder = testkit.RepositoryPath("docs/examples/inbox")
 
 // Debian's, which finds its Python whatever python3 is on PATH; and the driver for Java.
 const (

@@ -42,12 +42,10 @@ func TestImageBesideAService(t *testing.T) {
 		t.Errorf("that is more than %d bytes", sizeLimit)
 	}
 
-	broker, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})
-	must(err)
-	defer broker.Close()
-	redis, err := testkit.StartRedis(ctx, testkit.RedisOptions{})
-	must(err)
-	defer redis.Close()
+	var servers testkit.Servers
+	must(servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
+	defer servers.Close()
+	broker, redis := servers.Broker, servers.Redis
 	service, err := testkit.StartService(nil)
 	must(err)
 	defer service.Close()

@@ -32,7 +32,7 @@ func TestJob(t *testing.T) {
 				t.Fatalf("%d of %d messages were done: the test shows nothing", n, published)
 			}
 			s.eventually("the others are in the queue", func() error {
-				ready, unacknowledged, err := shared.broker.QueueCounts(s.ctx, s.name)
+				ready, unacknowledged, err := shared.Broker.QueueCounts(s.ctx, s.name)
 				if err == nil && (ready != published-len(entries) || unacknowledged != 0) {
 					err = fmt.Errorf("%d done, %d ready, %d unacknowledged", len(entries), ready, unacknowledged)
 				}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // run returns what a program prints, or an error with what it complains of.
@@ -23,11 +25,6 @@ func run(ctx context.Context, input, program string, args ...string) (string, er
 		return stdout.String(), fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, stderr.String())
 	}
 	return stdout.String(), nil
-}
-
-// repositoryPath is the path of a file given by its path from the root of the repository: go test runs in the package's folder.
-func repositoryPath(name string) string {
-	return filepath.Join("..", "..", "..", "..", filepath.FromSlash(name))
 }
 
 // namespace makes one that enforces the restricted Pod Security level, with the Secret that the charts' examples have.
@@ -64,7 +61,7 @@ stringData:
 // chart is what Helm makes of values, later ones laid over earlier ones.
 func chart(t *testing.T, namespace string, values ...string) string {
 	t.Helper()
-	args := []string{"template", "orders", repositoryPath("charts/rabbitonce"), "--namespace", namespace, "--kube-version", "1.37.0"}
+	args := []string{"template", "orders", testkit.RepositoryPath("charts/rabbitonce"), "--namespace", namespace, "--kube-version", "1.37.0"}
 	for i, document := range values {
 		file := filepath.Join(t.TempDir(), fmt.Sprintf("values-%d.yaml", i))
 		if err := os.WriteFile(file, []byte(document), 0o600); err != nil {

@@ -39,7 +39,7 @@ func (s *stand) startLoad() *load {
 }
 
 func (l *load) run() error {
-	client, err := testkit.Dial(shared.broker.URL)
+	client, err := testkit.Dial(shared.Broker.URL)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (l *load) finish() {
 		return nil
 	})
 	s.eventually("the queue is empty", func() error {
-		ready, unacknowledged, err := shared.broker.QueueCounts(s.ctx, s.name)
+		ready, unacknowledged, err := shared.Broker.QueueCounts(s.ctx, s.name)
 		if err == nil && ready+unacknowledged > 0 {
 			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
 		}

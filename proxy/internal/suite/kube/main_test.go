@@ -16,8 +16,7 @@ const hostAddress = "10.77.0.1"
 
 // shared is what all tests use: set by TestMain. The addresses are those that the pods know.
 var shared struct {
-	broker                *testkit.Broker
-	redis                 *testkit.Redis
+	testkit.Servers
 	brokerRelay, redisWay *relay
 }
 
@@ -30,20 +29,18 @@ func around(m *testing.M) (code int) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	var problems [4]error
-	shared.broker, problems[0] = testkit.StartBroker(ctx, testkit.BrokerOptions{})
-	shared.redis, problems[1] = testkit.StartRedis(ctx, testkit.RedisOptions{})
-	if err := errors.Join(problems[:]...); err != nil {
+	if err := shared.Start(ctx, testkit.ServersOptions{SkipBuild: true}); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	shared.brokerRelay, problems[0] = startRelay(shared.broker.Addr)
-	shared.redisWay, problems[1] = startRelay(shared.redis.Addr)
+	var problems [2]error
+	shared.brokerRelay, problems[0] = startRelay(shared.Broker.Addr)
+	shared.redisWay, problems[1] = startRelay(shared.Redis.Addr)
 	if errors.Join(problems[:]...) == nil {
 		code = m.Run()
-		problems = [4]error{shared.brokerRelay.Close(), shared.redisWay.Close(), shared.broker.Close(), shared.redis.Close()}
+		problems = [2]error{shared.brokerRelay.Close(), shared.redisWay.Close()}
 	}
-	if err := errors.Join(problems[:]...); err != nil {
+	if err := errors.Join(problems[0], problems[1], shared.Close()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // confined is what the restricted level demands of the service's container.
@@ -122,7 +124,7 @@ func policyStand(t *testing.T) *stand {
 	t.Helper()
 	s := newStand(t, brief)
 	// It stays for later tests: with client-side fields on it, the dry run in TestServerTakesEverythingRendered would meet a conflict.
-	_, err := run(s.ctx, "", "kubectl", "apply", "--server-side", "--kustomize", repositoryPath("charts/policy"))
+	_, err := run(s.ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
 	s.must(err)
 	_, err = run(s.ctx, "", "kubectl", "create", "configmap", "rabbitonce", "--namespace", s.name, "--from-literal", "image=localhost/rabbitonce:dev",
 		"--from-literal", "queues="+s.name, "--from-literal", "path=/orders", "--from-literal", "secret=orders-messaging")

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestServerTakesEverythingRendered gives the API server what both Helms and Kustomize made of every file in ci/ (charts/check leaves it in
@@ -24,11 +26,11 @@ func TestServerTakesEverythingRendered(t *testing.T) {
 	must(run(ctx, "", "kubectl", "wait", "--for", "condition=Established", "-f", definitions, "--timeout", "1m"))
 	must(run(ctx, "", "kubectl", "create", "namespace", "shop"))
 
-	files, err := filepath.Glob(repositoryPath(".cache/charts/*/*.yaml"))
+	files, err := filepath.Glob(testkit.RepositoryPath(".cache/charts/*/*.yaml"))
 	if err != nil || len(files) < 20 {
 		t.Fatalf("found %d renderings, %v: run make charts first", len(files), err)
 	}
-	for _, file := range append(files, repositoryPath("docs/examples/deployment.yaml")) {
+	for _, file := range append(files, testkit.RepositoryPath("docs/examples/deployment.yaml")) {
 		for _, way := range []string{"--server-side=false", "--server-side=true"} { // Helm 3 and kubectl; Helm 4
 			output, err := run(ctx, "", "kubectl", "apply", way, "--dry-run=server", "--validate=strict", "--namespace", "shop", "-f", file)
 			if err != nil || !strings.Contains(output, "server dry run") && !strings.Contains(output, "serverside-applied") {

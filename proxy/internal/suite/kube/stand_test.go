@@ -62,7 +62,7 @@ func newStand(t *testing.T, behaviour testkit.Behaviour) *stand {
 	s.must(err)
 	t.Cleanup(func() { _ = s.service.Close() })
 	s.service.Other(s.hear)
-	s.client, err = testkit.Dial(shared.broker.URL)
+	s.client, err = testkit.Dial(shared.Broker.URL)
 	s.must(err)
 	t.Cleanup(func() { _ = s.client.Close() })
 	s.must(s.client.DeclareQuorum(s.name, nil))

@@ -64,7 +64,7 @@ func TestBrokerIsDown(t *testing.T) {
 	close(l.stop)
 	s.must(<-l.ended)
 	before := s.pods(2)
-	s.must(shared.broker.Stop(s.ctx))
+	s.must(shared.Broker.Stop(s.ctx))
 	for end := time.Now().Add(45 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
 		now, err := pods(s.ctx, s.name)
 		s.must(err)
@@ -74,8 +74,8 @@ func TestBrokerIsDown(t *testing.T) {
 			}
 		}
 	}
-	s.must(shared.broker.Start(s.ctx))
-	client, err := testkit.Dial(shared.broker.URL)
+	s.must(shared.Broker.Start(s.ctx))
+	client, err := testkit.Dial(shared.Broker.URL)
 	s.must(err)
 	s.client = client
 	t.Cleanup(func() { _ = client.Close() })
@@ -91,16 +91,16 @@ func TestBrokerIsDown(t *testing.T) {
 // Catches: a startup probe that waits for the broker, which would keep the service from starting.
 func TestStartsBeforeTheBroker(t *testing.T) {
 	s := newStand(t, brief)
-	s.must(shared.broker.Stop(s.ctx))
+	s.must(shared.Broker.Stop(s.ctx))
 	t.Cleanup(func() {
-		if !shared.broker.Running() {
-			_ = shared.broker.Start(t.Context())
+		if !shared.Broker.Running() {
+			_ = shared.Broker.Start(t.Context())
 		}
 	})
 	s.install("replicas: 1")
 	s.pods(1)
-	s.must(shared.broker.Start(s.ctx))
-	client, err := testkit.Dial(shared.broker.URL)
+	s.must(shared.Broker.Start(s.ctx))
+	client, err := testkit.Dial(shared.Broker.URL)
 	s.must(err)
 	s.client = client
 	t.Cleanup(func() { _ = client.Close() })

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // The parts of a compose file that ours uses; decoding refuses every other field.
@@ -149,7 +151,7 @@ func TestComposeReferencesResolve(t *testing.T) {
 			if _, declared := compose.Volumes[source]; declared {
 				continue
 			}
-			if _, err := os.Stat(repositoryPath(source)); err != nil {
+			if _, err := os.Stat(testkit.RepositoryPath(source)); err != nil {
 				t.Errorf("service %s mounts %s: %v", name, source, err)
 			}
 		}
@@ -195,7 +197,7 @@ func checkSource(t *testing.T, service string, sources map[string]composeSource,
 		t.Errorf("service %s uses %s, which is not declared", service, name)
 		return
 	}
-	if _, err := os.Stat(repositoryPath(source.File)); err != nil {
+	if _, err := os.Stat(testkit.RepositoryPath(source.File)); err != nil {
 		t.Errorf("service %s uses %s: %v", service, name, err)
 	}
 }

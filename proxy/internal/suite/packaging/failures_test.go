@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestFailuresPageNamesTests holds docs/failures.md to the tests: each row names one at least, or says why there is none, and what it names exists. A part of a test, after the slash, is looked for in the
@@ -62,7 +64,7 @@ func testFolders(t *testing.T) map[string]string {
 	t.Helper()
 	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9]+)\([tf] \*testing\.[TF]\)`)
 	sources := map[string]string{}
-	err := filepath.WalkDir(repositoryPath("."), func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(testkit.RepositoryPath("."), func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			if entry != nil && entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && entry.Name() != ".." {
 				return filepath.SkipDir

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 const (
@@ -127,7 +129,7 @@ func buildLine(t *testing.T) string {
 func copyBuildContext(t *testing.T, target string) {
 	t.Helper()
 	rules := readIgnoreRules(t)
-	root := repositoryPath(".")
+	root := testkit.RepositoryPath(".")
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -4,21 +4,17 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"gopkg.in/yaml.v3"
-)
 
-// repositoryPath is the path of a file given by its path from the root of the repository.
-func repositoryPath(name string) string {
-	return filepath.Join("..", "..", "..", "..", filepath.FromSlash(name))
-}
+	"rabbitonce/proxy/internal/kit/testkit"
+)
 
 func readRepositoryFile(t *testing.T, name string) string {
 	t.Helper()
-	content, err := os.ReadFile(repositoryPath(name))
+	content, err := os.ReadFile(testkit.RepositoryPath(name))
 	if err != nil {
 		t.Fatalf("read repository file: %v", err)
 	}

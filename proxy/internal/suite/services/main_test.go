@@ -19,5 +19,5 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "10"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: withRace}))
+	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: testkit.RaceEnabled}))
 }
