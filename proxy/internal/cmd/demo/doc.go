@@ -1,29 +1,22 @@
-// Command demo shows in under a minute what rabbitonce is for: one stream of orders goes through a fan-out to two queues,
-// one read by a plain consumer (POST, then ack), one by rabbitonce, each in front of the same kind of service, which
-// charges orders and has no key check of its own. Both sides meet the same troubles at the same time. `make demo` runs it.
+// Command demo shows a plain consumer and rabbitonce side by side under the same failures.
 //
-// # What is real
+// Run it with `make demo`. A fanout exchange sends the same orders to two queues. Package plainconsumer reads one and
+// rabbitonce the other. Each calls a service that charges every order it receives, duplicates included. The plain consumer's
+// queue has no dead-letter exchange, so a message that it rejects is lost.
 //
-// RabbitMQ and Redis are servers of their own: temporary ones, or those of RABBITMQ_URL and REDIS_URL, where the demo uses
-// names that nobody else has and removes them at the end. Both consumers are processes and are killed with SIGKILL;
-// rabbitonce is the built binary. Connections are cut by a TCP proxy between the broker and the consumers. The services
-// answer over HTTP; a crash of theirs closes their listener and every connection.
+// # Servers
 //
-// The troubles come at chosen moments, so that each run shows the same: a service signals the charge of a chosen
-// order and holds its answer while the connection is cut or the consumer killed.
+// The demo starts a temporary RabbitMQ and Redis unless RABBITMQ_URL and REDIS_URL are set. On existing servers it uses
+// unique names and deletes its data at the end. No child process outlives the demo.
 //
-// # What the figures are made of
+// # Failures
 //
-// The table and the results of the events are counted from three things only: the broker's confirms to the publisher,
-// the services' journals of charges, and the dead letters (see books). What the consumers log serves to know when to look.
+// Both consumers are real processes and are killed with SIGKILL. A TCP proxy cuts their broker connections. A service
+// crashes by closing its listener and connections. Every run has the same result, because the service holds its response to
+// a chosen order while the failure is injected.
 //
-// # The plain consumer
+// # Results
 //
-// It is what many teams write by hand, and not a careless one: it acknowledges after the work, puts a message back when
-// the service is away or answers 5xx, connects again for ever, and rejects what the service refuses with a 4xx. Its queue
-// has no dead-letter exchange, so that a rejected message is gone.
-//
-// # Goroutines
-//
-// run owns all that it starts and waits for it; processes end with this one however it ends (see testkit).
+// The figures come only from the publisher's confirms, the services' journals and the dead letters (tally.go). The
+// consumers' logs only tell the demo when to count.
 package main

@@ -1,5 +1,3 @@
-// Command servers runs a throwaway RabbitMQ and a throwaway Redis where people expect them, for trying things by hand, until it
-// is interrupted. `make servers` runs it; docs/quickstart.md begins with it.
 package main
 
 import (

@@ -1,3 +1,5 @@
-// Package simnet is a network in memory for tests in a bubble of testing/synctest: connections take time, and can be cut, stalled
-// and refused. Everything waits on channels and timers, so that the bubble's time goes on; a write never waits.
+// Package simnet is an in-memory network for tests that use testing/synctest.
+//
+// Connections have latency and can be cut, stalled or refused. All blocking is on channels and timers, so the fake clock can
+// advance. Writes never block.
 package simnet

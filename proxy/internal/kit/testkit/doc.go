@@ -1,30 +1,29 @@
-// Package testkit runs the real things that rabbitonce works with, and breaks them on demand: a private RabbitMQ
-// node, a private Redis server, a TCP proxy that injects faults, an HTTP service that keeps a journal, and replicas of
-// the built binary. End-to-end tests, fault suites and the demo share it, so nothing here takes a *testing.T: every
-// function returns an error that says what went wrong, with the tail of the server's log where there is one.
+// Package testkit runs real servers and rabbitonce processes for tests, and injects faults.
 //
-// # What is private
+// Start with [Servers], which provides a RabbitMQ, a Redis and the built binary. [Replica] is a running rabbitonce,
+// [Service] is an HTTP service that records its requests, and [FaultProxy] cuts or holds TCP traffic. Commands such as the
+// demo use the kit too, so its functions return errors instead of taking a *testing.T. An error includes the server's last
+// log lines where there are any.
 //
-// Each server has its own folder under the system's temporary folder and its own loopback ports, which stay reserved
-// until Close (see port), so that a server that was stopped can start again on the same address while other test
-// processes run. A broker has a port mapper (epmd) of its own too.
+// The kit needs Linux (/proc, abstract sockets) and the packages that .ci/install installs.
 //
-// # Which versions
+// # Isolation
 //
-// Servers are this machine's, or those of another root: a folder with a whole system, made by .ci/servers, which a program enters with
-// mounts of its own. The environment chooses them for a whole test run (environment.go), so every suite runs on every version
-// unchanged; make matrix does that. The type of the source queues is chosen alike.
+// Each server has its own temporary directory and loopback ports, and each broker its own port mapper (epmd). Ports stay
+// reserved until Close, so a stopped server can restart on the same address while other tests run.
 //
-// # What is left behind: nothing
+// # Server versions
 //
-// Every child runs in a process group of its own, led by a guard: a shell that waits on a pipe to this process and
-// kills the group when the pipe closes. Close kills the group; so does the death of this process by any cause, kill -9
-// included. Folders are removed by Close only.
+// By default the kit runs the installed servers. .ci/servers installs other versions into chroot directories. The variables
+// in environment.go select one of those, and the queue type, for a whole test run. `make matrix` uses them.
+//
+// # Cleanup
+//
+// Each child runs in its own process group, led by a shell that kills the group when its pipe to this process closes. No
+// child outlives this process, even after kill -9. Only Close removes the directories.
 //
 // # Goroutines
 //
-// A started child has one goroutine that waits for it; a Replica has one more that reads its output. A FaultProxy owns
-// its accept loop and two goroutines a connection, a Service its HTTP server. Close of each waits for all of its own.
-//
-// The kit needs Linux (/proc, abstract sockets) and the packages that .ci/install brings.
+// One goroutine waits for each child, and another reads a Replica's output. A FaultProxy owns its accept loop and two
+// goroutines per connection. A Service owns its HTTP server. Each Close waits for the goroutines that its type owns.
 package testkit

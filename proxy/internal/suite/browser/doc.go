@@ -1,15 +1,13 @@
-// Package browser holds the tests of the status page in a real browser: Debian's Chromium, installed by .ci/install browser,
-// against a process of the program with a real broker and a real Redis.
+// Package browser tests the status page in Chromium.
 //
-// # How the browser is driven
+// `.ci/install browser` installs Chromium. The tests drive it with the DevTools protocol, as NUL-terminated JSON over two
+// pipes (chromium_test.go). A rabbitonce process with a real RabbitMQ and Redis serves the page.
 //
-// By the DevTools protocol over two pipes (--remote-debugging-pipe): messages are JSON, with a NUL byte after each. There
-// is no library in between (chromium_test.go).
+// Each state is checked in light mode, in dark mode, at phone width and without JavaScript (look_test.go):
 //
-// # What is judged
+//   - The headline is correct, and nothing is wider than the window.
+//   - All text meets the contrast of WCAG 2.1 AA, and every table row and column has a header.
+//   - The browser requests only the page's own files, and reports no policy or script errors.
 //
-// In each state of the program, in light, dark, at the width of a phone and without script (look_test.go): the headline; that nothing
-// is wider than the window; that all text has the contrast that WCAG 2.1 AA asks for; that every column and row of a table
-// has a header; that the browser asked for nothing but the page's own files, and that neither its policy nor its script was complained of. The
-// pictures are kept in .cache/page, to be looked at.
+// Screenshots are saved in .cache/page.
 package browser

@@ -1,13 +1,9 @@
-// Package cluster holds the tests of a RabbitMQ cluster that loses nodes: three real nodes on loopback, a quorum queue with a member
-// on each, and the built binary, given all three addresses, under a load that does not stop for the fault.
+// Package cluster tests rabbitonce against a RabbitMQ cluster that loses nodes.
 //
-// # What is judged
+// Three real nodes host a quorum queue. rabbitonce has all three addresses, and publishing continues during each fault.
+// Every confirmed message must be POSTed exactly once, as an unflagged first attempt. rabbitonce must recover without help,
+// and leave an empty queue and no dead letters.
 //
-// As in package e2e: the service's journal, the broker's own counts, the dead letters. Every ID that the broker confirmed is POSTed once, as
-// its first attempt and not flagged, whatever the cluster goes through; nothing is left and nothing is dead; and nobody helps the program.
-//
-// # Order
-//
-// The tests share one cluster, since making one takes as long as a test. So they run one after another, and each leaves all nodes
-// running. Each has a queue, a service and a replica of its own.
+// A cluster is slow to start, so the tests share one and run one at a time. Each has its own queue, service and replica, and
+// leaves all nodes running.
 package cluster

@@ -1,9 +1,8 @@
-// Package contract holds the tests that look at the program from the outside: the built binary as a process of its own,
-// between a real RabbitMQ, a real Redis and an HTTP service. They hold it to what its documents promise to a user: what
-// the service receives, what a dead letter carries, which messages count as the same, what a wrong setting or a missing
-// part says, what probes, metrics and log lines show. Crashes and outages under load are the end-to-end tests' subject.
+// Package contract tests the built binary against its documented behaviour.
 //
-// TestMain starts one broker and one Redis for all tests; each test has queues and a key prefix of its own. Every
-// replica that a test starts is checked when it ends: exit code 0 after SIGTERM, no data race, each log line valid JSON,
-// and no password in anything it wrote or served.
+// With a real RabbitMQ, Redis and HTTP service, it checks requests, dead letters, message identity, configuration errors,
+// probes, metrics and logs. Package e2e covers crashes and outages.
+//
+// The tests share one broker and one Redis, and each has its own queues and key prefix. Every replica must exit with code 0
+// after SIGTERM, have no data race, log only valid JSON, and never reveal a password.
 package contract

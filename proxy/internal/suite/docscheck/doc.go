@@ -1,29 +1,21 @@
-// Package docscheck runs what the documentation tells people to type. It has no code of its own; `make docs-check` runs it.
+// Package docscheck runs the commands shown in the documentation.
 //
-// # As it is written
+// Run it with `make docs-check`. The tests have their own network and hosts file (world_test.go), so the standard ports are
+// free and names such as rabbitmq, BROKER and POD resolve locally. Each code block runs unchanged in bash.
 //
-// The tests give themselves a network and a file of host names of their own (world_test.go). So ports such as 5672 are free,
-// the names that pages use for other machines, such as rabbitmq, BROKER and POD, lead to this one, and a block of a page is
-// run as it stands there, in bash.
+// docs/quickstart.md runs from top to bottom in a copy of the repository, and must produce the output that it shows
+// (tutorial_test.go). Blocks of other pages run one by one against a running rabbitonce that has succeeded and dead-lettered
+// messages (stand_test.go). There, kubectl and make are fakes (standins_test.go).
 //
-// # Two kinds of pages
+// # Directives
 //
-// docs/quickstart.md is followed from top to bottom in a copy of the repository, with nothing in the way but what it installs
-// itself (tutorial_test.go). What it shows as output has to come.
-//
-// Blocks of all other pages are run one by one beside a rabbitonce that works, with messages that are done and dead
-// (stand_test.go). Some programs are stand-ins there (standins_test.go): kubectl knows the one pod, make says whether there is
-// such a target.
-//
-// # What is not run
-//
-// is listed at the end of the output, each with its reason: what a stand-in could not do, and blocks with a comment above them:
+// A comment above a block skips it. The output ends with a list of skipped blocks and of commands that a fake could not run.
 //
 //	<!-- docs-check: not run: it needs a cluster -->
 //
-// A command that goes on in a terminal of its own says when the next one may begin:
+// For a command that keeps running, a comment names the output to wait for before the next block starts:
 //
 //	<!-- docs-check: a terminal of its own, until it says ready -->
 //
-// Links, anchors and tables are checked by the quick tests in proxy/docs_test.go and forward/docs_test.go.
+// The unit tests of packages proxy and forward check links, anchors and tables.
 package docscheck

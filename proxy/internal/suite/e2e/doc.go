@@ -1,20 +1,18 @@
-// Package e2e holds the end-to-end tests of crashes and outages: a real RabbitMQ, a real Redis, an HTTP service that keeps
-// a journal, and replicas of the built binary as processes of their own.
+// Package e2e tests the built binary through crashes and outages.
 //
-// # Where the faults come from
+// Replicas run as separate processes with a real RabbitMQ, a real Redis and an HTTP service that keeps a journal.
 //
-// The program has no hooks for tests. Everything is done to it from outside: SIGKILL, SIGTERM and SIGSTOP to its process;
-// stops and kills of the servers; and a fault proxy on each of its two connections to servers, which can hold a chosen
-// message (a claim's reply, a record of success, an ack). The service itself is the third barrier: it holds a POST as
-// long as a test wants. A kill happens at such a barrier, and the test asserts that it was reached.
+// # Faults
 //
-// # What is judged
+// rabbitonce has no test hooks, so all faults come from outside: SIGKILL, SIGTERM and SIGSTOP, stopped or killed servers,
+// and a fault proxy in front of each server. A proxy can hold a chosen message, such as a claim's reply or an ack, and the
+// service can hold a POST. A test asserts that such a barrier was reached before it kills the replica.
 //
-// The service's journal (who was POSTed when, with which headers), the broker's own counts, and the dead letters. The
-// program's log, metrics and status only serve as signals, except where a test is about them.
+// # Assertions
 //
-// # Names
+// The tests check the service's journal, the broker's message counts and the dead letters. They use rabbitonce's logs,
+// metrics and status only to know when to continue, unless those are the test's subject.
 //
-// A [stand] is one test's corner of the shared servers. Each test says in a line beginning "Catches" which mistake in the program
-// turns it red.
+// A [stand] is one test's fixture on the shared servers. Each test has a comment beginning "Catches" that names the bug it
+// detects.
 package e2e

@@ -1,12 +1,11 @@
-// Package examples proves the programs of docs/examples/inbox: each runs as its README says, in front of a PostgreSQL server of
-// its own kind, behind the built sidecar. `make examples` runs it.
+// Package examples tests the inbox services in docs/examples/inbox.
 //
-// TestInboxKeys asks the services themselves, without a sidecar: one key twice, at the same time, from two queues, and after
-// work that failed.
+// Run it with `make examples`. Each service runs as its README describes, with PostgreSQL. The C# example is not run,
+// because Debian has no .NET.
 //
-// TestOneInvoiceAnOrder sends ORDERS (2000) orders through all of them at once, and kills sidecars, services, broker, Redis and
-// PostgreSQL at random meanwhile. Then the invoices are counted, in PostgreSQL. One service more takes part without any protection:
-// were no order invoiced twice there, the kills would have shown nothing.
+// TestInboxKeys calls the services directly with the same key: twice, concurrently, from two queues, and after a failure.
 //
-// The C# example does not run here: Debian has no .NET. See docs/examples/inbox/README.md.
+// TestOneInvoiceAnOrder sends ORDERS orders (default 2000) through rabbitonce to all services, while it kills sidecars,
+// services, RabbitMQ, Redis and PostgreSQL at random. It then counts the invoices. A service without an inbox is the
+// control: its duplicate invoices show that the kills had an effect.
 package examples

@@ -1,4 +1,6 @@
-// Package faults hunts for lost messages and doubled work: several processes of the program, a real broker, a real store, a
-// service that misbehaves, and failures of all of them, at random and on top of each other. What everybody wrote down is
-// judged by package check. See docs/guarantees.md for how to run it, and what it found.
+// Package faults looks for lost messages and duplicate work under random failures.
+//
+// It runs several replicas with a real RabbitMQ, a real Redis and an unreliable service, and injects overlapping faults into
+// all of them. Package check verifies the recorded history. docs/guarantees.md explains how to run the suite and lists its
+// findings.
 package faults

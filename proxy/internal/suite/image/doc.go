@@ -1,3 +1,5 @@
-// Package image holds the test of the container image as it is built: run by runc, confined as the charts have it, beside a service in one
-// network namespace, with a real broker and a real Redis. `make image` builds the image and runs it, as root.
+// Package image tests the built container image.
+//
+// runc runs the image with the charts' security settings, in one network namespace with a service, against a real RabbitMQ
+// and Redis. Run it as root with `make image`.
 package image

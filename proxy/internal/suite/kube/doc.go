@@ -1,14 +1,12 @@
-// Package kube holds the tests on a real Kubernetes: its API server, and a kubelet with containerd that runs the image beside a service which
-// knows nothing of RabbitMQ (package service), with a real broker and a real Redis. `make kube` runs them, within .ci/cluster.
+// Package kube tests the chart and the image on a real Kubernetes node.
 //
-// # What is judged
+// Run it with `make kube`, which starts an API server, a kubelet and containerd through .ci/cluster. RabbitMQ and Redis are
+// real too.
 //
-// As in package cluster: the journal of what the service was asked to do, the broker's own counts, the dead letters. The service here ends a second
-// after SIGTERM and cuts off what it has not finished, so every request that reaches it too late, or is not finished before, shows: as an unknown
-// outcome, as a second POST of an ID, or by the header that the service adds once it is stopping.
+// The tests check the service's journal, the broker's message counts and the dead letters. The service (package service)
+// exits one second after SIGTERM and drops its requests in flight. A late request therefore shows as an unknown outcome, as
+// a second POST, or by a header that the service adds while it stops.
 //
-// # Order
-//
-// The tests share one node and one broker, and run one after another. Each has a namespace, with the restricted Pod Security level enforced, and a
-// queue of its own. The workload is what the chart makes of the test's values.
+// The tests share the node and the broker, so they run one at a time. Each renders the chart with its own values, and has
+// its own queue and a namespace that enforces the restricted Pod Security level.
 package kube

@@ -1,9 +1,7 @@
-// Package packaging holds the tests of what surrounds the program: the Dockerfile, the compose file, the Deployment
-// example, and what the Helm charts and the Kustomize component repeat. It has no code of its own but schemas, a tool of
-// the charts' check.
+// Package packaging checks the Dockerfile, compose file, charts and manifests against the documented settings.
 //
-// Nothing is rendered here: charts/check does that (make charts), with the templates' own tests. The image itself is not
-// built either (make image does): the Dockerfile's build line is run on the same files that the image's build context
-// would hold. Every variable that a file here sets must be one that docs/configuration.md describes, and every default
-// that a file repeats must be the one written there.
+// Every variable that these files set must be in docs/configuration.md, and every default that they repeat must match it.
+// The Dockerfile's build command is run on the files of the image's build context.
+//
+// The tests do not render the charts or build the image. `make charts` and `make image` do that.
 package packaging

@@ -1,7 +1,7 @@
-// Package check decides whether a run under faults kept the promises. It knows nothing of the program: it reads what the
-// publisher, the network, the service, the store and the broker's queues wrote down, and compares that with what
-// docs/guarantees.md says.
+// Package check verifies the history of a fault run against the guarantees.
 //
-// A rule that is broken is a Violation. What the promises leave open is counted as a Remark, so that a run shows how often it
-// came to that.
+// It is independent of rabbitonce's code. It compares what was recorded at the publisher, the network, the service, Redis
+// and the queues with docs/guarantees.md.
+//
+// A broken guarantee is a Violation. An event that the guarantees allow but that is worth counting is a Remark.
 package check

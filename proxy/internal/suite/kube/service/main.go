@@ -1,8 +1,3 @@
-// Command service is the HTTP service of the tests on Kubernetes: one that knows nothing of RabbitMQ and does not end well. After SIGTERM it
-// goes on listening for a second, as many do, and then ends at once, with whatever it has not finished. Its work is done by the test: each
-// POST is passed on to COLLECTOR, whose journal outlives the pod.
-//
-// Without an argument it only waits for a signal: the image is the pods' pause image too.
 package main
 
 import (

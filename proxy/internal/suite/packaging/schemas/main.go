@@ -1,7 +1,3 @@
-// Command schemas writes strict JSON schemas of Kubernetes objects, one file a kind, for kubeconform: a field that the
-// API server would drop or refuse is an error in them.
-//
-//	schemas FOLDER swagger.json [CUSTOM-RESOURCE-DEFINITION.yaml]...
 package main
 
 import (
