@@ -1,4 +1,3 @@
-// Package configtest makes valid configurations for unit tests.
 package configtest
 
 import (

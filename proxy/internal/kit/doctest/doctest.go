@@ -1,27 +1,18 @@
-// Package doctest reads the manual, for tests that compare it with the code.
 package doctest
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // Read returns a file of the repository by its path from the root.
 func Read(t testing.TB, path string) string {
 	t.Helper()
-	root, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for ; root != filepath.Dir(root); root = filepath.Dir(root) {
-		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
-			break
-		}
-	}
-	text, err := os.ReadFile(filepath.Join(root, path))
+	text, err := os.ReadFile(testkit.RepositoryPath(path))
 	if err != nil {
 		t.Fatal(err)
 	}

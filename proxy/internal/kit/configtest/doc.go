@@ -1,0 +1,2 @@
+// Package configtest makes valid configurations for unit tests.
+package configtest
