@@ -23,12 +23,9 @@ type adminClient struct {
 }
 
 func openAdmin(environ []string) (*adminClient, error) {
-	env := config.NewEnvironment(environ)
-	var cfg config.AdminConfig
-	env.Decode(&cfg)
-	env.Add(cfg.Validate())
-	if len(env.Problems) > 0 {
-		return nil, config.Error{Problems: env.Problems}
+	cfg, err := config.LoadAdmin(environ)
+	if err != nil {
+		return nil, err
 	}
 	if cfg.AdminAddr == config.AdminOff {
 		return nil, answerpkg.UsageError{"ADMIN_ADDR=none: the process takes no orders"}

@@ -21,10 +21,7 @@ type healthClient struct {
 }
 
 func OpenHealth(environ []string) (*healthClient, error) {
-	env := config.NewEnvironment(environ)
-	cfg := &config.Config{}
-	env.Decode(cfg)
-	address, err := reachable(cfg.HealthAddr)
+	address, err := reachable(config.HealthAddr(environ))
 	if err != nil {
 		return nil, fmt.Errorf("HEALTH_ADDR: %w", err)
 	}

@@ -19,7 +19,7 @@ type Broker struct {
 	Declare Table                                  // how a source queue that is missing is declared; nil: it is waited for
 	Grants  grants                                 // what a user needs, for the words of errors
 	hosts   hostOrder
-	connect configpkg.DialBroker // nil: by the network
+	connect configpkg.Dialer // nil: by the network
 	Frame   atomic.Int64         // bytes a frame may have on the latest connection; 0 before the first
 
 	mu   sync.Mutex
@@ -27,11 +27,7 @@ type Broker struct {
 }
 
 func New(cfg *configpkg.Config) *Broker {
-	config := cfg.ReloadBroker
-	if config == nil {
-		config = func() (configpkg.BrokerConfig, error) { return cfg.BrokerConfig, nil }
-	}
-	return &Broker{config: config, connect: cfg.DialBroker, version: cfg.Version, Grants: NeededGrants(cfg)}
+	return &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version, Grants: NeededGrants(cfg)}
 }
 
 // sourceArguments declare a source queue that is missing, with RABBITMQ_DECLARE; nil without. Order needs one consumer

@@ -101,7 +101,7 @@ func (b *Broker) DialHost(ctx context.Context, cfg *config.BrokerConfig, e confi
 
 func (b *Broker) handshake(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, e config.Endpoint, who config.Login, why Purpose) (*Connection, error) {
 	conn, refusal := plain, func() error { return nil }
-	if e.Tls {
+	if e.TLS {
 		var err error
 		if conn, err = startTLS(ctx, cfg, plain, e.Address()); err != nil {
 			return nil, err
@@ -117,7 +117,7 @@ func (b *Broker) handshake(ctx context.Context, cfg *config.BrokerConfig, plain 
 		err = alert // the library may only say that the connection is closed
 	}
 	if err != nil {
-		return nil, loginError(err, who, e.Tls)
+		return nil, loginError(err, who, e.TLS)
 	}
 	return opened, nil
 }

@@ -43,7 +43,7 @@ func checkHost(ctx context.Context, b *broker.Broker, cfg *config.Config, e conf
 	}
 	defer hangUp(conn)
 	transport := "without TLS"
-	if e.Tls {
+	if e.TLS {
 		transport = "by TLS"
 	}
 	return subject.ok("%s, reached %s, logged in%s, vhost %s", brokerVersion(conn), transport, loginName(cfg, e), e.Vhost)

@@ -27,7 +27,7 @@ func Store(ctx context.Context, cfg *config.Config, rate float64) []Finding {
 	if len(cfg.Dedup.Validate()) > 0 {
 		return []Finding{subject.info("not looked at: the configuration is wrong")}
 	}
-	store, err := config.OpenStore(cfg.Dedup, func() (*config.Config, error) { return cfg, nil })
+	store, err := config.OpenStore(cfg)
 	if err != nil {
 		return []Finding{subject.failed(err)}
 	}

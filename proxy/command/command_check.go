@@ -45,7 +45,7 @@ var (
 func check(ctx context.Context, c *invocation, timeout time.Duration, rate float64, dry checkpkg.DryRequest, asJSON bool) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v (--timeout)", timeout))
 	defer cancel()
-	cfg, problems := config.LoadOnce(c.environ)
+	cfg, problems := config.Parse(c.environ)
 	cfg.Version = c.version
 	all := checkpkg.InParallel(
 		func() []checkpkg.Finding { return checkpkg.Config(cfg, problems) },

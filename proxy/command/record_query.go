@@ -25,6 +25,6 @@ func openQuery(c *invocation, source string) (*inspectpkg.Query, error) {
 	if cfg.Dedup.Store == dedup.StoreMemory {
 		return nil, answer.UsageError{"DEDUP_STORE=memory: the records are in the memory of the running process, and no other process can see or change them; ask that one, at ADMIN_ADDR: GET or DELETE /queues/{queue}/messages/{id}"}
 	}
-	q.Store, err = config.OpenStore(cfg.Dedup, cfg.Reload)
+	q.Store, err = config.OpenStore(cfg)
 	return q, err
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,19 +16,18 @@ import (
 	"github.com/sethvargo/go-envconfig"
 )
 
-// environment reads variables the way section 9 of the configuration reference says: RABBITONCE_NAME wins over NAME,
-// NAME_FILE names a file that holds the value, set-but-empty counts as unset. It collects problems instead of
-// stopping at the first.
+// environment looks variables up and collects their problems. RABBITONCE_NAME overrides NAME, NAME_FILE names a file that holds
+// the value, and an empty value counts as unset.
 type environment struct {
 	vars     map[string]string
-	prefix   string // "QUEUE_ORDERS_" while one queue's settings are read: looked up before the plain name
-	last     string // variable that answered the latest lookup, or the plain name when none did
-	masked   map[string]bool
-	Problems []string
+	prefix   string          // "QUEUE_ORDERS_" while that queue's settings are read
+	last     string          // the variable of the latest lookup
+	invalid  map[string]bool // variables that failed to decode; lookups skip them
+	problems []string
 }
 
-func NewEnvironment(environ []string) *environment {
-	e := &environment{vars: map[string]string{}, masked: map[string]bool{}}
+func newEnvironment(environ []string) *environment {
+	e := &environment{vars: map[string]string{}, invalid: map[string]bool{}}
 	for _, kv := range environ {
 		if name, value, ok := strings.Cut(kv, "="); ok && value != "" {
 			e.vars[name] = value
@@ -36,16 +36,18 @@ func NewEnvironment(environ []string) *environment {
 	return e
 }
 
+var notAlphanumeric = regexp.MustCompile(`[^a-zA-Z0-9]`)
+
+// queuePrefix returns the prefix of a queue's own variables.
+func queuePrefix(queue string) string {
+	return "QUEUE_" + strings.ToUpper(notAlphanumeric.ReplaceAllString(queue, "_")) + "_"
+}
+
 // Lookup implements envconfig.Lookuper.
 func (e *environment) Lookup(name string) (string, bool) {
-	candidates := []string{"RABBITONCE_" + name, name}
-	if e.prefix != "" {
-		candidates = append([]string{"RABBITONCE_" + e.prefix + name, e.prefix + name}, candidates...)
-	}
-	for _, c := range candidates {
-		value, found := e.value(c)
-		if found && !e.masked[c] {
-			e.last = c
+	for _, candidate := range []string{"RABBITONCE_" + e.prefix + name, e.prefix + name, "RABBITONCE_" + name, name} {
+		if value, found := e.value(candidate); found && !e.invalid[candidate] {
+			e.last = candidate
 			return value, true
 		}
 	}
@@ -61,8 +63,8 @@ func (e *environment) value(name string) (string, bool) {
 	case set && fileSet:
 		e.problem(name, "is set, and so is %s_FILE: keep one of the two", name)
 		return value, true
-	case set && inQuotes(value) && !verbatim(name):
-		e.problem(name, "the value is in quotes, which belong to it here: leave them out (what a shell takes off, `docker run --env-file` and `env $(cat FILE)` do not)")
+	case set && inQuotes(value) && !isCredential(name):
+		e.problem(name, "the value is in quotes: remove them (unlike a shell, `docker run --env-file` and `env $(cat FILE)` keep them)")
 		return value[1 : len(value)-1], true
 	case set:
 		return value, true
@@ -78,18 +80,16 @@ func (e *environment) value(name string) (string, bool) {
 	return value, value != ""
 }
 
-// inQuotes tells a value that somebody wrote for a shell.
 func inQuotes(value string) bool {
 	return len(value) > 1 && value[0] == value[len(value)-1] && (value[0] == '"' || value[0] == '\'')
 }
 
-// verbatim names what may hold anything.
-func verbatim(name string) bool {
+func isCredential(name string) bool {
 	return strings.HasSuffix(name, "_USERNAME") || strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_TOKEN")
 }
 
-// sets tells whether a setting was given, for all queues or for one.
-func (e *environment) sets(setting string) bool {
+// isSet reports whether a setting is given, for all queues or for one.
+func (e *environment) isSet(setting string) bool {
 	for name := range e.vars {
 		if strings.HasSuffix(strings.TrimSuffix(name, "_FILE"), setting) {
 			return true
@@ -98,50 +98,60 @@ func (e *environment) sets(setting string) bool {
 	return false
 }
 
-// problem notes what is wrong with a variable, once.
 func (e *environment) problem(name, format string, args ...any) {
-	text := name + ": " + fmt.Sprintf(format, args...)
-	if !slices.Contains(e.Problems, text) {
-		e.Problems = append(e.Problems, text)
+	e.addOnce(name + ": " + fmt.Sprintf(format, args...))
+}
+
+// report adds validation errors. The variable that each begins with gets the queue's prefix if the value came from there.
+func (e *environment) report(problems ...error) {
+	for _, p := range problems {
+		text := p.Error()
+		name := text[:len(text)-len(strings.TrimLeft(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_"))]
+		if _, own := e.vars[e.prefix+name]; own && name != "" {
+			text = e.prefix + text
+		}
+		if !e.invalid[name] && !e.invalid[e.prefix+name] { // otherwise decode has reported it
+			e.addOnce(text)
+		}
 	}
 }
 
-// decode fills target's `env` fields. A value that does not decode becomes a problem, its field keeps the default,
-// and decoding goes on with the next: the user sees every mistake at once. envconfig itself stops at the first error.
-func (e *environment) Decode(target any) {
-	durations := durationVariables(reflect.TypeOf(target).Elem())
-	for range 1000 {
+func (e *environment) addOnce(text string) {
+	if !slices.Contains(e.problems, text) {
+		e.problems = append(e.problems, text)
+	}
+}
+
+// decode fills the `env` fields of target. envconfig stops at the first invalid value, so decode reports that value and starts
+// again without it: the operator sees all mistakes at once.
+func (e *environment) decode(target any) {
+	types := typesByName(variables(reflect.TypeOf(target).Elem()))
+	allowDays := envconfig.MutatorFunc(func(_ context.Context, key, _, _, value string) (string, bool, error) {
+		if types[key] == reflect.TypeFor[time.Duration]() {
+			value = daysToHours(value)
+		}
+		return value, false, nil
+	})
+	for {
 		err := envconfig.ProcessWith(context.Background(), &envconfig.Config{
-			Target: target, Lookuper: e, DefaultOverwrite: true,
-			Mutators: []envconfig.Mutator{envconfig.MutatorFunc(func(_ context.Context, key, _, _, value string) (string, bool, error) {
-				if durations[key] {
-					return days(value), false, nil
-				}
-				return value, false, nil
-			})},
+			Target: target, Lookuper: e, DefaultOverwrite: true, Mutators: []envconfig.Mutator{allowDays},
 		})
 		if err == nil {
 			return
 		}
 		e.problem(e.last, "%s", decodeProblem(err))
-		if e.masked[e.last] {
+		if e.invalid[e.last] {
 			return
 		}
-		e.masked[e.last] = true
+		e.invalid[e.last] = true
 	}
 }
 
 // decodeProblem says what is wrong with a value, without the library's path of Go field names.
 func decodeProblem(err error) string {
-	var number *strconv.NumError
-	if errors.As(err, &number) && number.Func == "ParseBool" {
-		return fmt.Sprintf("%q is neither true nor false", number.Num)
-	}
-	if errors.As(err, &number) {
-		if number.Func == "ParseFloat" {
-			return fmt.Sprintf("%q is not a number", number.Num)
-		}
-		return fmt.Sprintf("%q is not a whole number", number.Num)
+	if number, ok := errors.AsType[*strconv.NumError](err); ok {
+		what := map[string]string{"ParseBool": "neither true nor false", "ParseFloat": "not a number"}[number.Func]
+		return fmt.Sprintf("%q is %s", number.Num, cmp.Or(what, "not a whole number"))
 	}
 	for inner := err; inner != nil; inner = errors.Unwrap(inner) {
 		err = inner
@@ -155,50 +165,12 @@ func decodeProblem(err error) string {
 
 var dayDuration = regexp.MustCompile(`^([0-9]{1,6})d$`)
 
-// days turns "7d" into "168h"; anything else passes through.
-func days(value string) string {
+// daysToHours turns "7d" into "168h". Other values are only trimmed.
+func daysToHours(value string) string {
 	m := dayDuration.FindStringSubmatch(strings.TrimSpace(value))
 	if m == nil {
 		return strings.TrimSpace(value)
 	}
 	n, _ := strconv.Atoi(m[1])
 	return strconv.Itoa(n*24) + "h"
-}
-
-// parseDuration reads a duration in Go's syntax or in days.
-func parseDuration(value string) (time.Duration, error) { return time.ParseDuration(days(value)) }
-
-// variable is one environment variable as a config struct declares it.
-type variable struct {
-	Name, Fallback string
-	kind           reflect.Type
-}
-
-// variables lists the `env` tags of a config struct, nested structs included.
-func variables(t reflect.Type) []variable {
-	var all []variable
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag := f.Tag.Get("env")
-		if tag == "" {
-			if f.Type.Kind() == reflect.Struct {
-				all = append(all, variables(f.Type)...)
-			}
-			continue
-		}
-		name, options, _ := strings.Cut(tag, ",")
-		_, fallback, _ := strings.Cut(options, "default=")
-		all = append(all, variable{Name: name, Fallback: fallback, kind: f.Type})
-	}
-	return all
-}
-
-func durationVariables(t reflect.Type) map[string]bool {
-	set := map[string]bool{}
-	for _, v := range variables(t) {
-		if v.kind == reflect.TypeFor[time.Duration]() {
-			set[v.Name] = true
-		}
-	}
-	return set
 }

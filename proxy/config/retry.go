@@ -2,21 +2,19 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
 
-// maxStep bounds a step of the ladder; a message-ttl is limited by the broker to some weeks.
-const maxStep = 7 * 24 * time.Hour
-
-// Ladder is the pauses between the attempts of one message; the last step repeats.
+// Ladder lists the pauses between the attempts of a message; the last one repeats.
 type Ladder []time.Duration
 
 // EnvDecode implements envconfig's decoder: durations, comma-separated.
 func (l *Ladder) EnvDecode(value string) error {
 	*l = nil
 	for part := range strings.SplitSeq(value, ",") {
-		d, err := parseDuration(part)
+		d, err := time.ParseDuration(daysToHours(part))
 		if err != nil {
 			return err
 		}
@@ -28,7 +26,39 @@ func (l *Ladder) EnvDecode(value string) error {
 	return nil
 }
 
-// step is the pause after n attempts of its kind, n from 1.
-func (l Ladder) Step(n int) time.Duration {
-	return l[min(max(n, 1), len(l))-1]
+// Step returns the pause after attempt n, counted from 1.
+func (l Ladder) Step(n int) time.Duration { return l[min(max(n, 1), len(l))-1] }
+
+// ReturnStep delays a message that cannot be requeued because the broker counts redeliveries. Every queue has this wait queue,
+// which also serves Retry-After when the ladder has few or long steps.
+const ReturnStep = 30 * time.Second
+
+// WaitSteps returns the sorted delays of the wait queues: the steps longer than hold, ReturnStep, and hold itself, which is for
+// deliveries that must free their prefetch slot.
+func WaitSteps(ladder Ladder, hold time.Duration) []time.Duration {
+	steps := []time.Duration{ReturnStep, hold}
+	for _, step := range ladder {
+		if step > hold {
+			steps = append(steps, step)
+		}
+	}
+	slices.Sort(steps)
+	return slices.Compact(steps)
+}
+
+// WaitQueueName is the name of a wait queue: {queue}.wait.{duration}.
+func WaitQueueName(queue string, step time.Duration) string {
+	return queue + ".wait." + ShortDuration(step)
+}
+
+// ShortDuration formats d without trailing zero units: 1h, 10m, 1m30s, 500ms.
+func ShortDuration(d time.Duration) string {
+	s := d.String()
+	if strings.HasSuffix(s, "m0s") {
+		s = strings.TrimSuffix(s, "0s")
+	}
+	if strings.HasSuffix(s, "h0m") {
+		s = strings.TrimSuffix(s, "0m")
+	}
+	return s
 }

@@ -46,7 +46,7 @@ func newBench(t *testing.T, service http.Handler, more ...string) *bench {
 	cfg := configtest.Load(t, configtest.Env(append([]string{
 		"DEDUP_STORE=memory", "REDIS_URL=", "FORWARD_URL=" + server.URL, "RETRY_BACKOFF=10ms", "FORWARD_TIMEOUT=2s", "DEDUP_LEASE=1s", "FORWARD_BRAKE_AFTER=0",
 	}, more...)...))
-	store, err := config.OpenStore(cfg.Dedup, func() (*config.Config, error) { return cfg, nil })
+	store, err := config.OpenStore(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

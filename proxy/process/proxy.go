@@ -46,17 +46,13 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m := pipeline.NewMetrics(registry, cfg.Version)
-	reload := cfg.Reload
-	if reload == nil {
-		reload = func() (*config.Config, error) { return cfg, nil }
-	}
-	store, err := config.OpenStore(cfg.Dedup, reload, dedup.WithRegisterer(registry))
+	store, err := config.OpenStore(cfg, dedup.WithRegisterer(registry))
 	if err != nil {
 		return nil, err
 	}
 	p := &Process{
 		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
-		reload: reload, publisher: publish.New(broker.New(cfg)),
+		publisher: publish.New(broker.New(cfg)),
 		Stopping: make(chan struct{}), Listening: make(chan string, 1), Admitting: make(chan string, 1), traces: tracing.New(&cfg.Traces, cfg.Version, log),
 	}
 	p.publisher.Alarm = p.publishingAlarm

@@ -68,11 +68,11 @@ func simulate(t *testing.T, s *schedule, loud bool) simResult {
 		t: t, schedule: s, loud: loud, began: time.Now(), random: rand.New(rand.NewPCG(s.seed, 1)),
 		slots: make([]*replica, s.replicas), published: make(chan struct{}), store: storeState{away: map[string]int{}},
 	}
-	cfg, err := config.Load(s.environ, "simulated")
-	if err != nil {
-		t.Fatal(err)
+	cfg, problems := config.Parse(s.environ) // unlike Load, without reloads
+	if len(problems) > 0 {
+		t.Fatal(problems)
 	}
-	cfg.Reload, cfg.ReloadBroker = nil, nil // nothing changes
+	cfg.Version = "simulated"
 	w.config = *cfg
 	w.net = simnet.New(func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) })
 	w.broker = fakebroker.New(fakebroker.Options{CommitTime: w.commitTime})
@@ -180,11 +180,11 @@ func (w *world) start(slot int, before *replica) {
 
 	cfg := w.config
 	cfg.Queues = slices.Clone(cfg.Queues)
-	cfg.DialBroker = func(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
+	cfg.SetBrokerDialer(func(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		return w.net.Dial(ctx, r.name, address)
-	}
+	})
 	cfg.Dedup.Memory = func() *dedup.Memory { return w.memory.By(w.wayOf(r)) }
 	for i := range cfg.Queues {
 		cfg.Queues[i].Forward.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {

@@ -13,37 +13,42 @@ import (
 	"rabbitonce/docs"
 )
 
-// setting is a variable as the command shows it.
-type setting struct {
+// Setting is a variable as `rabbitonce config` shows it.
+type Setting struct {
 	Name     string     `json:"name"`
 	Default  string     `json:"default"` // in words where it is no fixed value
 	Meaning  string     `json:"meaning"`
 	PerQueue bool       `json:"per_queue"`
-	Set      *SetValue  `json:"set,omitempty"`    // what holds for all queues that have no value of their own
-	Queues   []SetValue `json:"queues,omitempty"` // queues that have one
+	Set      *SetValue  `json:"set,omitempty"`    // the common value
+	Queues   []SetValue `json:"queues,omitempty"` // overrides for single queues
 }
 
-// setValue is what the environment sets a variable to.
+// SetValue is the value of a setting in the environment, with secrets hidden.
 type SetValue struct {
 	Queue string `json:"queue,omitempty"`
 	By    string `json:"by"` // the variable that it comes from, which may have a prefix or end in _FILE
 	Value string `json:"value"`
 }
 
-// listSettings lists the variables in the order of docs/configuration.md, where their meanings come from.
-func ListSettings(environ []string, onlySet bool) []setting {
-	env := NewEnvironment(environ)
-	cfg := &Config{}
-	env.Decode(cfg)
-	kinds := map[string]reflect.Type{}
-	for _, v := range append(ProcessVariables(), QueueVariables()...) {
-		kinds[v.Name] = v.kind
-	}
-	all := []setting{}
-	for _, s := range documentedSettings() {
-		s.Set = env.setting(s.Name, "", kinds[s.Name])
+var (
+	// SettingRow matches a row of docs/configuration.md: name, default, meaning, per queue.
+	SettingRow   = regexp.MustCompile("(?m)^\\| `([A-Z][A-Z0-9_]+)` \\| (.*) \\| (.*) \\| (yes|no) \\|$")
+	markdownLink = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
+	plainText    = strings.NewReplacer("`", "", "**", "")
+)
+
+// ListSettings returns the settings with the order and descriptions of docs/configuration.md.
+func ListSettings(environ []string, onlySet bool) []Setting {
+	env, cfg := newEnvironment(environ), &Config{}
+	env.decode(cfg)
+	types := typesByName(ProcessVariables(), QueueVariables())
+	plain := func(cell string) string { return plainText.Replace(markdownLink.ReplaceAllString(cell, "$1")) }
+	all := []Setting{}
+	for _, row := range SettingRow.FindAllStringSubmatch(docs.Configuration, -1) {
+		s := Setting{Name: row[1], Default: plain(row[2]), Meaning: plain(row[3]), PerQueue: row[4] == "yes"}
+		s.Set = env.setValue(s.Name, "", types[s.Name])
 		for _, name := range cfg.QueueNames {
-			if v := env.setting(s.Name, name, kinds[s.Name]); s.PerQueue && v != nil {
+			if v := env.setValue(s.Name, name, types[s.Name]); s.PerQueue && v != nil {
 				s.Queues = append(s.Queues, *v)
 			}
 		}
@@ -54,30 +59,13 @@ func ListSettings(environ []string, onlySet bool) []setting {
 	return all
 }
 
-var (
-	SettingRow   = regexp.MustCompile("(?m)^\\| `([A-Z][A-Z0-9_]+)` \\| (.*) \\| (.*) \\| (yes|no) \\|$")
-	markdownLink = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
-	plainText    = strings.NewReplacer("`", "", "**", "")
-)
-
-// documentedSettings reads the tables of docs/configuration.md.
-func documentedSettings() []setting {
-	var all []setting
-	plain := func(cell string) string { return plainText.Replace(markdownLink.ReplaceAllString(cell, "$1")) }
-	for _, row := range SettingRow.FindAllStringSubmatch(docs.Configuration, -1) {
-		all = append(all, setting{Name: row[1], Default: plain(row[2]), Meaning: plain(row[3]), PerQueue: row[4] == "yes"})
-	}
-	return all
-}
-
-// setting is what the environment sets a variable to, for one queue alone or ("") for all; nil when it does not.
-func (e *environment) setting(name, queue string, kind reflect.Type) *SetValue {
-	candidates := []string{"RABBITONCE_" + name, name}
+// setValue returns a variable's value for one queue, or for all if queue is empty. It returns nil if the variable is unset.
+func (e *environment) setValue(name, queue string, kind reflect.Type) *SetValue {
+	full := name
 	if queue != "" {
-		own := queuePrefix(queue) + name
-		candidates = []string{"RABBITONCE_" + own, own}
+		full = queuePrefix(queue) + name
 	}
-	for _, by := range candidates {
+	for _, by := range []string{"RABBITONCE_" + full, full} {
 		if file, fromFile := e.vars[by+"_FILE"]; fromFile && e.vars[by] == "" {
 			if content, err := os.ReadFile(file); err == nil && strings.TrimRight(string(content), "\r\n") == "" {
 				continue // an empty file counts as unset
@@ -91,10 +79,9 @@ func (e *environment) setting(name, queue string, kind reflect.Type) *SetValue {
 	return nil
 }
 
-// hidden is shown instead of what nobody should see.
 const hidden = "***"
 
-// withoutSecrets is a value as it may be shown: headers can hold credentials, and so can URLs.
+// withoutSecrets hides secrets, and the credentials that headers and URLs can contain.
 func withoutSecrets(name, value string, kind reflect.Type) string {
 	switch {
 	case kind == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
@@ -105,10 +92,10 @@ func withoutSecrets(name, value string, kind reflect.Type) string {
 	return value
 }
 
-// urlWithoutSecrets leaves out what stands before the host, and the query.
+// urlWithoutSecrets hides the user info and the query.
 func urlWithoutSecrets(text string) string {
 	u, err := url.Parse(text)
-	if err != nil || strings.Contains(text, "@") && u.User == nil { // not what it looks like
+	if err != nil || strings.Contains(text, "@") && u.User == nil { // a password may have been parsed as another part
 		return hidden
 	}
 	shown, query, _ := strings.Cut(text, "?")
@@ -123,7 +110,8 @@ func urlWithoutSecrets(text string) string {
 	return shown
 }
 
-func (s setting) Print(out io.Writer) {
+// Print writes the setting as text.
+func (s Setting) Print(out io.Writer) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
 	scope := ""
 	if s.PerQueue {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -15,10 +16,9 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// Traces says where spans go, by the standard variables of OpenTelemetry
-// (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). Where two name the same thing, the one with TRACES wins.
-// Without an endpoint there are no traces. The containers of a pod often share these variables, so a value that is not for
-// this program turns its traces off with a warning, and stops nothing.
+// Traces configures the export of spans (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). The containers of a pod often
+// share these variables, so an unsupported value only turns tracing off, with a warning.
+// It has many fields because OpenTelemetry defines most variables twice; the one with TRACES overrides the other.
 type Traces struct {
 	// Disabled turns traces off, whatever else is set.
 	Disabled bool `env:"OTEL_SDK_DISABLED, default=false"`
@@ -34,7 +34,7 @@ type Traces struct {
 	// Headers go with each export: name=value, comma-separated, values percent-encoded. They may hold a key: never print them.
 	Headers       secure.Secret `env:"OTEL_EXPORTER_OTLP_HEADERS"`
 	TracesHeaders secure.Secret `env:"OTEL_EXPORTER_OTLP_TRACES_HEADERS"`
-	// Timeout bounds one try to export, in milliseconds. 0 is 10000.
+	// Timeout bounds one export attempt, in milliseconds. 0 is 10000.
 	Timeout       int `env:"OTEL_EXPORTER_OTLP_TIMEOUT, default=0"`
 	TracesTimeout int `env:"OTEL_EXPORTER_OTLP_TRACES_TIMEOUT, default=0"`
 	// Compression is none or gzip.
@@ -45,7 +45,7 @@ type Traces struct {
 	TracesCertificate string `env:"OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE"`
 	// ServiceName names this program in traces. Empty: the attribute service.name, else rabbitonce.
 	ServiceName string `env:"OTEL_SERVICE_NAME"`
-	// ResourceAttributes are of all spans: name=value, comma-separated, values percent-encoded.
+	// ResourceAttributes are added to all spans: name=value, comma-separated, values percent-encoded.
 	ResourceAttributes string `env:"OTEL_RESOURCE_ATTRIBUTES"`
 	// Sampler is one of always_on, always_off, traceidratio and the same with parentbased_ before it.
 	Sampler string `env:"OTEL_TRACES_SAMPLER, default=parentbased_always_on"`
@@ -53,7 +53,7 @@ type Traces struct {
 	SamplerArg string `env:"OTEL_TRACES_SAMPLER_ARG"`
 }
 
-// traceSettings are a TracesConfig that can be used.
+// TraceSettings is the parsed form of Traces.
 type TraceSettings struct {
 	Endpoint   string
 	Headers    []attribute.KeyValue
@@ -64,7 +64,7 @@ type TraceSettings struct {
 	Sampler    sdk.Sampler
 }
 
-// settings returns nil when traces are off; an error says what has turned them off.
+// Settings returns nil if tracing is off, with an error if an unsupported value is the cause.
 func (c *Traces) Settings() (*TraceSettings, error) {
 	if c.Disabled || c.Exporter == "none" || c.Endpoint == "" && c.TracesEndpoint == "" {
 		return nil, nil
@@ -72,7 +72,7 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 	if c.Exporter != "" && c.Exporter != "otlp" {
 		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER: %q is not supported: only otlp", c.Exporter)
 	}
-	if name, protocol := oneOf("PROTOCOL", c.Protocol, c.TracesProtocol); protocol != "" && protocol != "http/protobuf" {
+	if name, protocol := otlpVariable("PROTOCOL", c.Protocol, c.TracesProtocol); protocol != "" && protocol != "http/protobuf" {
 		return nil, fmt.Errorf("%s: %q is not supported: only http/protobuf, which receivers take on port 4318", name, protocol)
 	}
 	s := &TraceSettings{Timeout: 10 * time.Second}
@@ -80,18 +80,18 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 	if s.Endpoint, err = c.url(); err != nil {
 		return nil, err
 	}
-	name, headers := oneOf("HEADERS", c.Headers, c.TracesHeaders)
+	name, headers := otlpVariable("HEADERS", c.Headers, c.TracesHeaders)
 	if s.Headers, err = keyValues(headers.Reveal()); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	if _, ms := oneOf("TIMEOUT", c.Timeout, c.TracesTimeout); ms > 0 {
+	if _, ms := otlpVariable("TIMEOUT", c.Timeout, c.TracesTimeout); ms > 0 {
 		s.Timeout = time.Duration(ms) * time.Millisecond
 	}
-	name, compression := oneOf("COMPRESSION", c.Compression, c.TracesCompression)
+	name, compression := otlpVariable("COMPRESSION", c.Compression, c.TracesCompression)
 	if s.Gzip = compression == "gzip"; !s.Gzip && compression != "" && compression != "none" {
 		return nil, fmt.Errorf("%s: %q is neither none nor gzip", name, compression)
 	}
-	_, s.CaFile = oneOf("CERTIFICATE", c.Certificate, c.TracesCertificate)
+	_, s.CaFile = otlpVariable("CERTIFICATE", c.Certificate, c.TracesCertificate)
 	attributes, err := keyValues(c.ResourceAttributes)
 	if err != nil {
 		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
@@ -106,16 +106,8 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 	return s, nil
 }
 
-// warnings says why there are no traces although there is an endpoint.
-func (c *Traces) warnings() []string {
-	if _, err := c.Settings(); err != nil {
-		return []string{err.Error() + "; there are no traces"}
-	}
-	return nil
-}
-
-// oneOf chooses between a setting for everything and one for traces, and names the variable.
-func oneOf[T comparable](what string, general, traces T) (name string, value T) {
+// otlpVariable returns the name and value of the variable for traces if it is set, otherwise of the general one.
+func otlpVariable[T comparable](what string, general, traces T) (name string, value T) {
 	var zero T
 	if traces != zero {
 		return "OTEL_EXPORTER_OTLP_TRACES_" + what, traces
@@ -124,7 +116,7 @@ func oneOf[T comparable](what string, general, traces T) (name string, value T) 
 }
 
 func (c *Traces) url() (string, error) {
-	name, text := oneOf("ENDPOINT", c.Endpoint, c.TracesEndpoint)
+	name, text := otlpVariable("ENDPOINT", c.Endpoint, c.TracesEndpoint)
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", fmt.Errorf("%s: is not a URL like http://127.0.0.1:4318", name)
@@ -135,12 +127,12 @@ func (c *Traces) url() (string, error) {
 	return u.String(), nil
 }
 
-// keyValues reads name=value,name=value, as W3C Baggage has it. The error does not show the text, which may hold a key.
+// keyValues parses name=value,name=value (W3C Baggage). The error omits the text, which may contain a secret.
 func keyValues(text string) ([]attribute.KeyValue, error) {
 	var all []attribute.KeyValue
 	for member := range strings.SplitSeq(text, ",") {
 		name, value, found := strings.Cut(member, "=")
-		if name = strings.TrimSpace(name); name == "" && !found && strings.TrimSpace(member) == "" {
+		if name = strings.TrimSpace(name); name == "" && !found {
 			continue
 		}
 		decoded, err := url.PathUnescape(strings.TrimSpace(value))
@@ -161,16 +153,14 @@ func (c *Traces) sampler() (sdk.Sampler, error) {
 	case "always_off":
 		s = sdk.NeverSample()
 	case "traceidratio":
-		share, err := 1.0, error(nil)
-		if c.SamplerArg != "" {
-			share, err = strconv.ParseFloat(c.SamplerArg, 64)
-		}
+		share, err := strconv.ParseFloat(cmp.Or(c.SamplerArg, "1"), 64)
 		if err != nil || !(share >= 0 && share <= 1) {
 			return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", c.SamplerArg)
 		}
 		s = sdk.TraceIDRatioBased(share)
 	default:
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, or one of these with parentbased_ before it", c.Sampler)
+		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, "+
+			"or one of these with parentbased_ before it", c.Sampler)
 	}
 	if byParent {
 		s = sdk.ParentBased(s)

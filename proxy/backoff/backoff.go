@@ -1,0 +1,50 @@
+package backoff
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// Backoff is a pause that doubles from First to Last.
+type Backoff struct {
+	First, Last time.Duration
+	next        time.Duration
+}
+
+// Next returns the next pause, with jitter.
+func (b *Backoff) Next() time.Duration {
+	d := cmp.Or(b.next, b.First)
+	b.next = min(2*d, b.Last)
+	return Jitter(d)
+}
+
+// Reset starts again at First.
+func (b *Backoff) Reset() { b.next = 0 }
+
+// Jitter varies d by up to 20% either way, so that messages that failed together are not retried together.
+func Jitter(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * (0.8 + 0.4*rand.Float64()))
+}
+
+// Shortened is like Jitter, but never returns more than d.
+func Shortened(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * (0.8 + 0.2*rand.Float64()))
+}
+
+// Spread returns a random delay of up to step, for the retry of a request whose outcome is unknown. If one request crashes the
+// service, those that were cut off with it must not be retried with it, or all of them would become dead letters.
+func Spread(step time.Duration) time.Duration {
+	return time.Duration(rand.Float64() * float64(step))
+}
+
+// Sleep waits for d. If ctx ends first, it returns the cause.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,2 @@
+// Package backoff computes growing pauses with jitter.
+package backoff

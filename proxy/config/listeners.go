@@ -1,0 +1,107 @@
+package config
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"rabbitonce/dedup/secure"
+)
+
+// AdminConfig configures the admin API.
+type AdminConfig struct {
+	// AdminAddr is the address of the admin API, or none. Without AdminToken it must be a loopback address.
+	AdminAddr string `env:"ADMIN_ADDR, default=127.0.0.1:8086"`
+	// AdminToken is the bearer token that every request must send. Default: none.
+	AdminToken secure.Secret `env:"ADMIN_TOKEN"`
+}
+
+// Special values of ADMIN_ADDR.
+const (
+	DefaultAdminAddr = "127.0.0.1:8086" // if it is in use, the process runs without the admin API
+	AdminOff         = "none"
+)
+
+// LoadAdmin reads only the settings of the admin API, for its client.
+func LoadAdmin(environ []string) (cfg AdminConfig, err error) {
+	env := newEnvironment(environ)
+	env.decode(&cfg)
+	if env.report(cfg.Validate()...); len(env.problems) > 0 {
+		return cfg, Error{Problems: env.problems}
+	}
+	return cfg, nil
+}
+
+// HealthAddr reads HEALTH_ADDR and ignores the problems of other settings.
+func HealthAddr(environ []string) string {
+	var cfg Config
+	newEnvironment(environ).decode(&cfg)
+	return cfg.HealthAddr
+}
+
+// Validate returns every problem.
+func (c *AdminConfig) Validate() []error {
+	var problems errorList
+	if strings.ContainsFunc(c.AdminToken.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
+		problems.addf("ADMIN_TOKEN: has characters that no HTTP header can carry: use letters, digits and punctuation, " +
+			"without spaces, such as the output of `openssl rand -hex 32`")
+	}
+	if c.AdminAddr == AdminOff {
+		return problems
+	}
+	host, port, err := net.SplitHostPort(c.AdminAddr)
+	if err != nil {
+		return append(problems, fmt.Errorf("ADMIN_ADDR: %q is no address: write host:port, like 127.0.0.1:8086, or none", c.AdminAddr))
+	}
+	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
+		problems.addf("ADMIN_ADDR: %q is no port: use a number up to 65535", port)
+	}
+	if c.AdminToken == "" && !IsLoopback(host) {
+		problems.addf("ADMIN_ADDR: %s can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), "+
+			"or keep to a loopback address such as 127.0.0.1:8086", c.AdminAddr)
+	}
+	return problems
+}
+
+func (c *AdminConfig) warnings() []string {
+	if c.AdminToken != "" && len(c.AdminToken) < 16 {
+		return []string{"ADMIN_TOKEN is shorter than 16 characters and could be guessed: generate one with `openssl rand -hex 32`"}
+	}
+	return nil
+}
+
+// IsLoopback reports whether host is localhost or a loopback address.
+func IsLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// ReadyParts lists the dependencies that must be up for /readyz. It is empty by default: a sidecar's readiness is its pod's, and a
+// broker outage must not stop the service's other traffic.
+type ReadyParts []string
+
+// The values of READY_REQUIRES.
+const (
+	ReadyBroker  = "broker"  // every queue is being consumed
+	ReadyStore   = "store"   // the store answers
+	ReadyService = "service" // the service of every queue answers
+)
+
+// EnvDecode implements envconfig's decoder.
+func (r *ReadyParts) EnvDecode(value string) error {
+	*r = nil
+	if strings.TrimSpace(value) == "none" {
+		return nil
+	}
+	for part := range strings.SplitSeq(value, ",") {
+		part = strings.TrimSpace(part)
+		if !slices.Contains([]string{ReadyBroker, ReadyStore, ReadyService}, part) {
+			return fmt.Errorf("%q is not one of broker, store, service; or none alone", part)
+		}
+		if !slices.Contains(*r, part) {
+			*r = append(*r, part)
+		}
+	}
+	return nil
+}

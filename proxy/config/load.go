@@ -1,0 +1,212 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"rabbitonce/forward"
+)
+
+// Error lists every problem of a configuration. Each begins with its variable and contains no secret.
+type Error struct{ Problems []string }
+
+func (e Error) Error() string {
+	return fmt.Sprintf("configuration: %d problem(s)\n  %s", len(e.Problems), strings.Join(e.Problems, "\n  "))
+}
+
+// Load reads the configuration from environ, in the format of os.Environ. Its error is an [Error].
+func Load(environ []string, version string) (*Config, error) {
+	cfg, problems := Parse(environ)
+	if len(problems) > 0 {
+		return nil, Error{Problems: problems}
+	}
+	cfg.Version, cfg.environ = version, func() []string { return environ }
+	return cfg, nil
+}
+
+// Reload reads the configuration again, for secret files that have changed. A Config that is not from Load returns itself.
+func (c *Config) Reload() (*Config, error) {
+	if c.environ == nil {
+		return c, nil
+	}
+	return Load(c.environ(), c.Version)
+}
+
+// Parse is like Load, but returns what it could read even if there are problems.
+func Parse(environ []string) (*Config, []string) {
+	env := newEnvironment(environ)
+	cfg := &Config{level: new(slog.LevelVar)}
+	env.decode(cfg)
+	cfg.SetLogLevel(cfg.LogLevel)
+	env.report(cfg.BrokerConfig.Validate()...)
+	env.report(cfg.AdminConfig.Validate()...)
+	cfg.Warnings = slices.Concat(cfg.BrokerConfig.warnings(), cfg.AdminConfig.warnings())
+	if len(cfg.QueueNames) == 0 {
+		env.problem("QUEUES", "is required: the queues to consume, comma-separated")
+		cfg.loadQueue(env, "queue", "") // report the problems of the common queue settings too
+	}
+	env.report(cfg.validate()...)
+	prefixes := map[string]string{}
+	for _, name := range cfg.QueueNames {
+		prefix := queuePrefix(name)
+		if other, taken := prefixes[prefix]; taken {
+			env.problem("QUEUES", "%q and %q both read their settings from %s*: rename one", other, name, prefix)
+		}
+		prefixes[prefix] = name
+		cfg.Queues = append(cfg.Queues, cfg.loadQueue(env, name, prefix))
+	}
+	cfg.checkConsumerNames(env)
+	cfg.checkDeadLetterCycles(env)
+	cfg.checkGrace(env)
+	if _, err := cfg.Traces.Settings(); err != nil {
+		cfg.warnf("%v; there are no traces", err)
+	}
+	cfg.checkUnknownVariables(env, prefixes)
+	return cfg, env.problems
+}
+
+func (c *Config) warnf(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+// loadQueue reads and validates the settings of one queue, and fills in the derived ones.
+func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
+	q := Queue{Name: name}
+	env.prefix = prefix
+	defer func() { env.prefix = "" }()
+	env.decode(&q)
+	env.report(q.Dedup.Validate()...)
+	env.report(validateForward(q.Forward, name)...)
+	env.report(q.validate()...)
+	q.Dedup.Consumer = cmp.Or(q.Dedup.Consumer, defaultConsumer(c.Vhost(), name))
+	q.DeadLetterQueue = strings.ReplaceAll(q.DeadLetterQueue, "{queue}", name)
+	if q.DeadLetterMode == DeadLetterByReject {
+		q.DeadLetterQueue = ""
+		// Always a warning: an AMQP client cannot see whether a policy sets the exchange, or whether it routes.
+		c.warnf("DEADLETTER_MODE=reject: dead letters of queue %s go to the dead-letter exchange of that queue; "+
+			"without one, or when no queue is bound to it, the broker drops the message", q.Name)
+	}
+	q.checkQueueNames(env)
+	if q.Ordering.Enabled() {
+		c.warnf("ORDERING=%s of queue %s holds with one replica, or when the queue was declared with x-single-active-consumer. "+
+			"Messages stay unacknowledged while earlier ones are retried: give the queue no delivery limit "+
+			"(RabbitMQ 4.0 to 4.2 have one by default) and the broker a consumer_timeout longer than the retries", q.Ordering, name)
+	}
+	if q.Ordering.Strict() {
+		q.Forward.Concurrency = min(q.Forward.Concurrency, 1)
+	}
+	c.fitPrefetch(&q)
+	return q
+}
+
+// validateForward also builds a client, because some problems appear only with the queue's name in FORWARD_URL.
+func validateForward(cfg forward.Config, queue string) []error {
+	if problems := cfg.Validate(); len(problems) > 0 {
+		return problems
+	}
+	client, err := forward.New(cfg, queue)
+	if err != nil {
+		return []error{err}
+	}
+	client.Close()
+	return nil
+}
+
+// defaultConsumer is {vhost}/{queue}, escaped so that queue eu/orders of vhost shop differs from queue orders of vhost shop/eu.
+func defaultConsumer(vhost, queue string) string {
+	return vhost + "/" + strings.NewReplacer("%", "%25", "/", "%2F").Replace(queue)
+}
+
+// checkQueueNames checks the names of the dead-letter queue and the wait queues.
+func (q *Queue) checkQueueNames(env *environment) {
+	if len(q.DeadLetterQueue) > maxQueueName {
+		env.problem("DEADLETTER_QUEUE", "%q is longer than the %d bytes that a queue name may have: set a shorter one",
+			q.DeadLetterQueue, maxQueueName)
+	}
+	for _, step := range WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
+		if len(WaitQueueName(q.Name, step)) > maxQueueName {
+			env.problem("QUEUES", "%q is too long: its wait queue %s would have more than %d bytes",
+				q.Name, WaitQueueName("{queue}", step), maxQueueName)
+			break
+		}
+	}
+	if q.DeadLetterQueue == q.Name {
+		env.problem("DEADLETTER_QUEUE", "is the source queue %q itself: a dead letter would be consumed again", q.Name)
+	}
+}
+
+// LongestHold is how long a delivery may stay unacknowledged: half of RabbitMQ's default consumer_timeout
+// (https://www.rabbitmq.com/docs/consumers#acknowledgement-timeout).
+const LongestHold = 15 * time.Minute
+
+// fitPrefetch sets the default prefetch, and lowers the prefetch to what can be processed within LongestHold.
+func (c *Config) fitPrefetch(q *Queue) {
+	slots := q.Forward.Concurrency
+	q.Prefetch = cmp.Or(q.Prefetch, 4*slots)
+	if slots < 1 || q.Forward.Timeout <= 0 {
+		return // already reported
+	}
+	limit, rule := max(slots, slots*int(LongestHold/q.Forward.Timeout)), "PREFETCH / FORWARD_CONCURRENCY x FORWARD_TIMEOUT"
+	if perHold := q.Forward.Rate * LongestHold.Seconds(); perHold > 0 && perHold < float64(limit) {
+		limit, rule = max(1, int(perHold)), "PREFETCH / FORWARD_RATE"
+	}
+	if q.Prefetch > limit {
+		c.warnf("PREFETCH of queue %s lowered from %d to %d: %s must stay within %v, or the broker requeues waiting deliveries",
+			q.Name, q.Prefetch, limit, rule, LongestHold)
+		q.Prefetch = limit
+	}
+}
+
+func (c *Config) checkConsumerNames(env *environment) {
+	seen := map[string]string{}
+	for _, q := range c.Queues {
+		name := q.Dedup.Prefix + "\x00" + q.Dedup.Consumer
+		if other, taken := seen[name]; taken {
+			env.problem("DEDUP_CONSUMER", "%q is the consumer name of queues %q and %q: a message routed to both would be "+
+				"processed only once; leave it unset or set QUEUE_<NAME>_DEDUP_CONSUMER", q.Dedup.Consumer, other, q.Name)
+		}
+		seen[name] = q.Name
+	}
+}
+
+func (c *Config) checkDeadLetterCycles(env *environment) {
+	next := map[string]string{}
+	for _, q := range c.Queues {
+		next[q.Name] = q.DeadLetterQueue
+	}
+	for _, q := range c.Queues {
+		at, steps := q.DeadLetterQueue, 1
+		for ; at != q.Name && next[at] != "" && steps <= len(next); steps++ {
+			at = next[at]
+		}
+		if at == q.Name && steps > 1 {
+			env.problem("DEADLETTER_QUEUE", "the dead letters of queue %q come back to it by way of %q and would loop forever",
+				q.Name, q.DeadLetterQueue)
+		}
+	}
+}
+
+// checkGrace reports that a request can outlast the shutdown. That is true of the defaults (a pod has 30 seconds, and most requests
+// are short), so it is only a note unless the operator set one of the two values.
+func (c *Config) checkGrace(env *environment) {
+	const settleTime = 5 * time.Second // to record and acknowledge the last results
+	var longest time.Duration
+	for _, q := range c.Queues {
+		longest = max(longest, q.Forward.Timeout)
+	}
+	if c.ShutdownGrace >= longest {
+		return
+	}
+	list := &c.Notes
+	if env.isSet("SHUTDOWN_GRACE") || env.isSet("FORWARD_TIMEOUT") {
+		list = &c.Warnings
+	}
+	*list = append(*list, fmt.Sprintf(
+		"SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: a slow POST can be cut off at shutdown, "+
+			"which leaves its outcome unknown: set SHUTDOWN_GRACE=%v, or a shorter FORWARD_TIMEOUT",
+		c.ShutdownGrace, longest, longest+settleTime))
+}

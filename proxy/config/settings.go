@@ -1,0 +1,152 @@
+package config
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/answer"
+)
+
+// To add a setting:
+//
+//  1. Add a field with an `env` tag and a comment to one of these structs, and check its value in the struct's validate or
+//     Validate method. Each error begins with the variable's name.
+//
+//     for the process                           for each queue
+//     Config (below)                            Queue (below)
+//     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (below)
+//     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/config.go)
+//     REDIS_*     dedup.Config                  FORWARD_*  forward.Config (forward/config.go)
+//     OTEL_*      Traces (traces.go)
+//
+//     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
+//     secure.Secret; a value with its own syntax has an EnvDecode method (values.go). Rules that span queues are in load.go.
+//  2. Run `make reference`. It adds a row to docs/configuration.md, which is also what `rabbitonce config` prints.
+//  3. The chart passes any setting through its `env` map. For a value of its own, edit values.yaml, values.schema.json and
+//     templates/_env.tpl in charts/rabbitonce-library.
+
+// Config holds the settings of one process. It has many fields because most of them are one variable each.
+type Config struct {
+	BrokerConfig
+	AdminConfig
+
+	// QueueNames are the queues to consume, comma-separated. Required.
+	QueueNames Names `env:"QUEUES"`
+	// HealthAddr is where /livez, /startupz, /readyz, /status and /metrics are served; read-only, no payloads.
+	HealthAddr string `env:"HEALTH_ADDR, default=:8085"`
+	// ReadyRequires lists what must be up for /readyz: broker, store, service, comma-separated; or none.
+	ReadyRequires ReadyParts `env:"READY_REQUIRES, default=none"`
+	// HealthDrain serves GET /drain on HealthAddr, for the preStop hook of the service's container.
+	HealthDrain bool `env:"HEALTH_DRAIN, default=false"`
+	// ShutdownGrace bounds the time between SIGTERM and exit.
+	ShutdownGrace time.Duration `env:"SHUTDOWN_GRACE, default=25s"`
+	// LogLevel is debug, info, warn or error.
+	LogLevel LogLevel `env:"LOG_LEVEL, default=info"`
+	// LogFormat is json or text.
+	LogFormat LogFormat `env:"LOG_FORMAT, default=json"`
+
+	Dedup  dedup.Config
+	Traces Traces
+	Queues []Queue
+
+	Version  string   // of the program, for the broker's connection list and build_info
+	Warnings []string // probable mistakes, logged at start
+	Notes    []string // remarks about defaults, logged at start
+
+	environ func() []string // for reloads; a function, so that printing a Config shows no secret
+	dialer  Dialer
+	level   *slog.LevelVar
+}
+
+func (c *Config) validate() (problems errorList) {
+	if c.ShutdownGrace < time.Second {
+		problems.addf("SHUTDOWN_GRACE: %v is too short: at least 1s", c.ShutdownGrace)
+	}
+	return append(problems, c.Dedup.Validate()...)
+}
+
+// QueueNamed returns the settings of a queue in QUEUES, or a usage error.
+func (c *Config) QueueNamed(name string) (Queue, error) {
+	for _, q := range c.Queues {
+		if q.Name == name {
+			return q, nil
+		}
+	}
+	return Queue{}, answer.Usagef("%q is none of QUEUES (%s)", name, c.QueueNames.List())
+}
+
+// Queue holds the settings of one queue. QUEUE_<NAME>_<SETTING> overrides a setting for that queue.
+type Queue struct {
+	Name string
+	// Prefetch limits unacknowledged deliveries. 0 is 4 x FORWARD_CONCURRENCY. It is lowered to what LongestHold allows.
+	Prefetch int `env:"PREFETCH, default=0"`
+	// DeadLetterMode is queue (publish to DeadLetterQueue) or reject (use the source queue's dead-letter exchange).
+	DeadLetterMode DeadLetterMode `env:"DEADLETTER_MODE, default=queue"`
+	// DeadLetterQueue is where dead letters go; {queue} is the source queue's name.
+	DeadLetterQueue string `env:"DEADLETTER_QUEUE, default={queue}.dead"`
+	// Ordering is none, queue (one message at a time) or key:SOURCE (one at a time per key; SOURCE as in DEDUP_ID_FROM).
+	Ordering Ordering `env:"ORDERING, default=none"`
+	// Body selects the request body: raw (the whole message) or json:/POINTER (one JSON value, byte for byte).
+	Body BodySource `env:"FORWARD_BODY, default=raw"`
+	// BrakeAfter is how many failures in a row slow the queue to one message at a time, with growing pauses. 0 is off.
+	BrakeAfter int `env:"FORWARD_BRAKE_AFTER, default=20"`
+
+	Retry   Retry
+	Dedup   dedup.QueueConfig
+	Forward forward.Config
+}
+
+// Retry says when a failed message is retried.
+type Retry struct {
+	// Backoff lists the pauses between attempts, each with 20% jitter; the last one repeats.
+	Backoff Ladder `env:"RETRY_BACKOFF, default=1s,5s,30s,2m,10m"`
+	// MaxAttempts is how many counted attempts a message has; deferred ones do not count.
+	MaxAttempts int `env:"RETRY_MAX_ATTEMPTS, default=6"`
+	// MaxAge ends the retries of a message this long after its ID was first claimed.
+	MaxAge time.Duration `env:"RETRY_MAX_AGE, default=24h"`
+	// Hold is the longest wait in the process, unacknowledged; longer ones go through wait queues. Deliveries that
+	// wait for an unreachable service go back to the queue after it, for other replicas.
+	Hold time.Duration `env:"RETRY_HOLD, default=5s"`
+}
+
+const (
+	maxQueueName = 255                // bytes: an AMQP short string
+	maxPrefetch  = 65535              // a 16-bit field of basic.qos
+	maxStep      = 7 * 24 * time.Hour // the broker limits a message TTL to some weeks
+)
+
+func (q *Queue) validate() (problems errorList) {
+	if q.Prefetch < 0 || q.Prefetch > maxPrefetch {
+		problems.addf("PREFETCH: %d is out of range: 1 to %d, or unset for 4 x FORWARD_CONCURRENCY", q.Prefetch, maxPrefetch)
+	}
+	if q.BrakeAfter < 0 {
+		problems.addf("FORWARD_BRAKE_AFTER: %d must be 0 (off) or more", q.BrakeAfter)
+	}
+	if q.Retry.MaxAttempts < 1 || q.Retry.MaxAttempts > 60000 {
+		problems.addf("RETRY_MAX_ATTEMPTS: %d is out of range: 1 to 60000", q.Retry.MaxAttempts)
+	}
+	if q.Retry.MaxAge <= 0 {
+		problems.addf("RETRY_MAX_AGE: %v must be longer than 0", q.Retry.MaxAge)
+	}
+	if q.Retry.Hold <= 0 || q.Retry.Hold > LongestHold {
+		problems.addf("RETRY_HOLD: %v is out of range: longer than 0, at most %v, or the broker requeues waiting deliveries",
+			q.Retry.Hold, LongestHold)
+	}
+	longest := slices.Max(append([]time.Duration{0}, q.Retry.Backoff...))
+	if longest > maxStep {
+		problems.addf("RETRY_BACKOFF: %v is longer than %v", longest, maxStep)
+	}
+	if need := q.Retry.MaxAge + longest + q.Dedup.Lease; q.Dedup.Retention <= need {
+		problems.addf("DEDUP_RETENTION: %v must be longer than RETRY_MAX_AGE + the longest step of RETRY_BACKOFF + DEDUP_LEASE = %v: "+
+			"a record must outlive the last retry", q.Dedup.Retention, need)
+	}
+	return problems
+}
+
+type errorList []error
+
+func (l *errorList) addf(format string, args ...any) { *l = append(*l, fmt.Errorf(format, args...)) }

@@ -1,0 +1,37 @@
+package config
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
+)
+
+// OpenStore opens the claim store. The credentials are reloaded for each new connection.
+func OpenStore(c *Config, options ...dedup.Option) (*dedup.Store, error) {
+	cfg := c.Dedup
+	cfg.Credentials = func(context.Context) (string, string, error) {
+		now, err := c.Reload()
+		if err != nil {
+			return "", "", fmt.Errorf("read credentials again: %w", err)
+		}
+		return now.Dedup.Login()
+	}
+	store, err := dedup.New(cfg, options...)
+	if err != nil {
+		return nil, fmt.Errorf("open store: %w", err)
+	}
+	return store, nil
+}
+
+// ProbeKey returns an unused key under the queues' prefix, because a Redis ACL may allow no other.
+func ProbeKey(cfg *Config) string {
+	prefix, consumer := "rabbitonce", "probe"
+	if len(cfg.Queues) > 0 {
+		prefix, consumer = cfg.Queues[0].Dedup.Prefix, cfg.Queues[0].Dedup.Consumer
+	}
+	token := dedup.NewToken()
+	return id.Key(prefix, consumer, id.ID{Source: "probe", Value: hex.EncodeToString(token[:])})
+}
