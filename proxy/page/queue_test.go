@@ -18,10 +18,10 @@ func TestPageShowsFigures(t *testing.T) {
 	busy.Recent.Rates[status.TallyDone], busy.Recent.Bars[status.TallyDone][status.HistoryBars-1], busy.Recent.Known = 12.34, 20, 30
 	quiet.Name = strings.Repeat("long-", 50)
 	v := viewOf(busy, quiet)
-	if v.Headline != "All 2 queues are consumed" || v.Sub != "12.3/s done in the last minute." {
-		t.Errorf("%q, %q", v.Headline, v.Sub)
+	if headlineOf(v) != "All 2 queues are consumed" || v.subheading() != "12.3/s done in the last minute." {
+		t.Errorf("%q, %q", headlineOf(v), v.subheading())
 	}
-	text := v.Write()
+	text := htmlOf(t, v)
 	for _, want := range []string{"1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome", "ask the service first", quiet.Name, "<b>12</b> waiting", "All queues together"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page does not show %q", want)
@@ -47,9 +47,22 @@ func TestPageOfFiftyQueuesIsSmall(t *testing.T) {
 		queues[i] = q
 	}
 	began := time.Now()
-	if size := len(viewOf(queues...).Write()); size > 700<<10 {
+	if size := len(htmlOf(t, viewOf(queues...))); size > 700<<10 {
 		t.Errorf("the page has %d bytes", size)
 	} else {
 		t.Logf("%d bytes in %v", size, time.Since(began))
+	}
+}
+
+func TestPageShowsDepthOnlyWhenKnown(t *testing.T) {
+	q := allWell()
+	if strings.Contains(htmlOf(t, viewOf(q)), "in RabbitMQ") {
+		t.Error("the page shows an unknown depth")
+	}
+	for depth, want := range map[int]string{0: "<b>0</b> in RabbitMQ", 12005: "<b>12,005</b> in RabbitMQ"} {
+		q.Depth = &depth
+		if !strings.Contains(htmlOf(t, viewOf(q)), want) {
+			t.Errorf("the page does not show %q", want)
+		}
 	}
 }

@@ -7,45 +7,76 @@ import (
 	"time"
 )
 
-const (
-	HistoryStep   = 5 * time.Second
-	HistoryLength = 180 // steps: 15 minutes
-	historyBar    = 3   // steps that are one bar of the chart
-	HistoryBars   = HistoryLength / historyBar
-	rateSteps     = 12 // steps that make a rate: a minute
+// Tally is a counter of a queue: a key of `counts` and `rates` in /status, and a row on the status page.
+type Tally uint8
 
-	// recordBytes is what a record takes up, as docs/stores.md measured it, rounded up.
+const (
+	TallyDone        Tally = iota // messages processed and recorded
+	TallyDuplicates               // messages acknowledged without a request
+	TallyDeferred                 // requests that the service asked to repeat later
+	TallyFailed                   // requests that failed
+	TallyUnknown                  // requests with an unknown outcome
+	TallyDeadLetters              // messages dead-lettered
+	TallyUnrecorded               // messages processed, but not recorded in time
+	tallyLength
+)
+
+// Tallies lists all values.
+func Tallies() []Tally {
+	return []Tally{TallyDone, TallyDuplicates, TallyDeferred, TallyFailed, TallyUnknown, TallyDeadLetters, TallyUnrecorded}
+}
+
+func (t Tally) String() string {
+	return [...]string{"done", "duplicates", "deferred", "failed", "unknown", "dead_letters", "unrecorded"}[t]
+}
+
+// Counts holds a value for each Tally.
+type Counts [tallyLength]uint64
+
+// ByName returns the counts as /status reports them.
+func (c Counts) ByName() map[string]uint64 {
+	named := make(map[string]uint64, tallyLength)
+	for t := range tallyLength {
+		named[t.String()] = c[t]
+	}
+	return named
+}
+
+const (
+	HistoryStep    = 5 * time.Second // between two samples
+	HistoryLength  = 180             // samples kept: 15 minutes
+	HistoryBars    = HistoryLength / samplesPerBar
+	samplesPerBar  = 3
+	samplesPerRate = 12 // one minute
+
+	// RecordBytes is the size of a record in Redis, as measured in docs/stores.md and rounded up.
 	RecordBytes = 200
 )
 
-// history knows what was counted in the last minutes. A goroutine of its own reads the counters every few seconds: a
-// message does nothing for it. Memory is fixed. Safe for concurrent use.
+// History samples the queues' counters into rings of fixed size, so it costs a message nothing. It is safe for concurrent use.
 type History struct {
 	mu     sync.Mutex
 	queues []queueHistory
-	taken  int                          // steps since the start
-	ends   [HistoryLength]time.Duration // when each step was taken, since the start; a ring
+	taken  int                          // samples since the start
+	ends   [HistoryLength]time.Duration // ring: when each sample was taken, since began
 	began  time.Time
 }
 
-// queueHistory is one queue's part of a history.
 type queueHistory struct {
-	read  func() Counts
-	last  Counts
-	steps [HistoryLength]increments // a ring
+	read   func() Counts
+	last   Counts
+	deltas [HistoryLength][tallyLength]uint32 // ring: the increase since the previous sample
 }
 
-// increments are what was counted in one step.
-type increments [tallyLength]uint32
-
-// recent is what was counted of a queue in the last minutes.
+// Recent is the activity of a queue in the last 15 minutes.
 type Recent struct {
-	Rates [tallyLength]float64              // a second, in the last minute or since the start
-	Sums  Counts                            // in the time of the chart
-	Bars  [tallyLength][HistoryBars]float64 // a second; the last bar is now
-	Known int                               // so many of the last bars have been; the others were before the start
+	Rates [tallyLength]float64              // per second, over the last minute or since the start
+	Sums  Counts                            // over all bars
+	Bars  [tallyLength][HistoryBars]float64 // per second; the last bar is now
+	Known int                               // how many bars lie after the start of the process
 }
 
+// NewHistory takes one function for each queue, which reads its counters.
 func NewHistory(queues []func() Counts) *History {
 	h := &History{began: time.Now(), queues: make([]queueHistory, len(queues))}
 	for i, read := range queues {
@@ -54,7 +85,7 @@ func NewHistory(queues []func() Counts) *History {
 	return h
 }
 
-// start begins to read; the function that it returns ends that, and waits for it.
+// Start samples in the background. stop ends the sampling and waits for it.
 func (h *History) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var reading sync.WaitGroup
@@ -75,24 +106,24 @@ func (h *History) run(ctx context.Context) {
 	}
 }
 
-// Sample takes one step.
+// Sample reads all counters once.
 func (h *History) Sample() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	place := h.taken % HistoryLength
-	h.ends[place] = time.Since(h.began)
+	slot := h.taken % HistoryLength
+	h.ends[slot] = time.Since(h.began)
 	for i := range h.queues {
 		q := &h.queues[i]
 		now := q.read()
 		for t := range now {
-			q.steps[place][t] = uint32(min(now[t]-q.last[t], math.MaxUint32))
+			q.deltas[slot][t] = uint32(min(now[t]-q.last[t], math.MaxUint32))
 		}
 		q.last = now
 	}
 	h.taken++
 }
 
-// Recent returns what is known of a queue, by its place among the queues.
+// Recent returns the activity of the queue with this index.
 func (h *History) Recent(queue int) Recent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -101,28 +132,28 @@ func (h *History) Recent(queue int) Recent {
 	if last < 0 {
 		return r
 	}
-	// A bar begins with a step whose number is a multiple of its length, so that bars move, and do not change.
-	newest := last / historyBar
-	kept := max(h.taken-HistoryLength, 0) // the oldest step that the rings have
-	oldest := max(newest-HistoryBars+1, (kept+historyBar-1)/historyBar)
+	// Bars are aligned to multiples of their length, so a finished bar moves left without changing its height.
+	newest := last / samplesPerBar
+	kept := max(h.taken-HistoryLength, 0) // the oldest sample still in the rings
+	oldest := max(newest-HistoryBars+1, (kept+samplesPerBar-1)/samplesPerBar)
 	r.Known = newest - oldest + 1
 	for bar := oldest; bar <= newest; bar++ {
-		first, end := bar*historyBar, min(bar*historyBar+historyBar-1, last)
-		counted := h.countedLocked(queue, first, end)
+		first, end := bar*samplesPerBar, min(bar*samplesPerBar+samplesPerBar-1, last)
+		counted := h.sumLocked(queue, first, end)
 		for t, c := range counted {
 			r.Sums[t] += c
 			r.Bars[t][bar-newest+HistoryBars-1] = float64(c) / h.secondsLocked(first, end)
 		}
 	}
-	first := max(h.taken-rateSteps, 0)
-	for t, c := range h.countedLocked(queue, first, last) {
+	first := max(h.taken-samplesPerRate, 0)
+	for t, c := range h.sumLocked(queue, first, last) {
 		r.Rates[t] = float64(c) / h.secondsLocked(first, last)
 	}
 	return r
 }
 
-// forecast is how many bytes the records of a queue will take up in the store, when as many messages go on to come as in the last
-// 15 minutes, and each is remembered for so long. 0 before the first step.
+// Forecast estimates the bytes that a queue's records will need in the store, at the rate of the last 15 minutes.
+// It returns 0 before the first sample.
 func (h *History) Forecast(queue int, retention time.Duration) float64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -131,34 +162,34 @@ func (h *History) Forecast(queue int, retention time.Duration) float64 {
 		return 0
 	}
 	first := max(h.taken-HistoryLength, 0)
-	counted := h.countedLocked(queue, first, last)
+	counted := h.sumLocked(queue, first, last)
 	perSecond := float64(counted[TallyDone]+counted[TallyDeadLetters]) / h.secondsLocked(first, last)
 	return perSecond * retention.Seconds() * RecordBytes
 }
 
-// countedLocked is what the steps from first to last have counted.
-func (h *History) countedLocked(queue, first, last int) (c Counts) {
+// sumLocked adds up the samples from first to last, inclusive.
+func (h *History) sumLocked(queue, first, last int) (c Counts) {
 	for n := first; n <= last; n++ {
-		for t, counted := range h.queues[queue].steps[n%HistoryLength] {
+		for t, counted := range h.queues[queue].deltas[n%HistoryLength] {
 			c[t] += uint64(counted)
 		}
 	}
 	return c
 }
 
-// secondsLocked is how long the steps from first to last took: longer than planned when the process was stopped meanwhile.
+// secondsLocked returns the time that the samples cover. It is longer than planned if the process was suspended.
 func (h *History) secondsLocked(first, last int) float64 {
 	began := time.Duration(0)
 	switch {
 	case first > h.taken-HistoryLength && first > 0:
 		began = h.ends[(first-1)%HistoryLength]
-	case first > 0: // the step before is forgotten
+	case first > 0: // the previous sample was overwritten
 		began = h.ends[first%HistoryLength] - HistoryStep
 	}
 	return max(h.ends[last%HistoryLength]-began, time.Millisecond).Seconds()
 }
 
-// ratesByName are the rates in /status.
+// RatesByName returns the rates as /status reports them.
 func (r Recent) RatesByName() map[string]float64 {
 	named := make(map[string]float64, tallyLength)
 	for _, t := range Tallies() {
@@ -167,7 +198,7 @@ func (r Recent) RatesByName() map[string]float64 {
 	return named
 }
 
-// add adds another queue's.
+// Add adds the activity of another queue.
 func (r *Recent) Add(other Recent) {
 	for t := range tallyLength {
 		r.Rates[t] += other.Rates[t]

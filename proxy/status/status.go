@@ -1,74 +1,103 @@
 package status
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"rabbitonce/dedup/advice"
-	"rabbitonce/proxy/answer"
 )
 
-// Status is what /status answers: each part, up or what is missing.
+// Status is the response of /status.
 type Status struct {
-	Version string   `json:"version"`
-	Replica string   `json:"replica"` // the name of this process in the records of messages that it is at work on
-	State   string   `json:"state"`   // consuming, waiting (something is missing), paused (every queue, by somebody) or draining
-	Missing []string `json:"missing,omitempty"`
-	// Warnings are what was odd about the configuration at start.
-	Warnings []string   `json:"warnings,omitempty"`
+	Version  string     `json:"version"`
+	Replica  string     `json:"replica"` // the name of this process in the claims it holds
+	State    string     `json:"state"`
+	Missing  []string   `json:"missing,omitempty"`  // one line for each dependency that is down
+	Warnings []string   `json:"warnings,omitempty"` // about the configuration, found at start
 	Started  time.Time  `json:"started"`
 	Store    Dependency `json:"store"`
 	Queues   []Queue    `json:"queues"`
 }
 
+// The values of Status.State.
 const (
 	StateConsuming = "consuming"
-	StateWaiting   = "waiting" // something is missing
-	StatePaused    = "paused"  // every queue, because somebody asked for it
+	StateWaiting   = "waiting" // Missing is not empty
+	StatePaused    = "paused"  // every queue is paused on request
 	StateDraining  = "draining"
 )
 
-// Queue is one queue in /status.
+// Queue is one queue in /status. It has many fields because it mirrors a flat, published JSON object.
 type Queue struct {
 	Name            string     `json:"name"`
 	Consumer        Dependency `json:"consumer"`
 	Service         Dependency `json:"service"`
 	DeadLetters     Dependency `json:"dead_letter_publishing"`
 	WaitQueues      Dependency `json:"wait_queue_publishing"`
-	DeadLetterQueue string     `json:"dead_letter_queue"`
+	DeadLetterQueue string     `json:"dead_letter_queue"` // empty with DEADLETTER_MODE=reject
 	Prefetch        int        `json:"prefetch"`
 	Concurrency     int        `json:"concurrency"`
-	InFlight        int64      `json:"posts_in_flight"`
-	Waiting         int64      `json:"waiting"`
-	// Oldest is when the oldest request under way was sent.
-	Oldest *time.Time `json:"oldest_post,omitempty"`
-	// Retrying counts messages that were not done when they were last tried here and are tried again, of the latest.
-	Retrying int `json:"retrying,omitempty"`
-	// Paused lists why the queue stands still, when somebody asked for it.
-	Paused []Pause `json:"paused,omitempty"`
-	// Counts are since the start of the process, Rates a second in the last minute; the keys are tallies.
-	Counts map[string]uint64  `json:"counts"`
-	Rates  map[string]float64 `json:"rates"`
-	// Reasons are those of the dead letters since the start.
-	Reasons map[string]uint64 `json:"dead_letters_by_reason"`
-	// GoesOnWithoutStore tells that the queue does not stand still while the store is away.
-	GoesOnWithoutStore bool `json:"goes_on_without_store,omitempty"`
-	// Unclaimable counts messages whose keys in the store hold what another program wrote.
-	Unclaimable int `json:"unclaimable,omitempty"`
-	// Brake is set while the queue goes on with one message at a time.
-	Brake *Brake `json:"brake,omitempty"`
-	// Advice is which DEDUP_ID_FROM is right, with DEDUP_MODE=observe alone.
-	Advice *advice.Advice `json:"advice,omitempty"`
-	// Hint is what the answers of the service suggest to change.
-	Hint string `json:"hint,omitempty"`
+
+	InFlight int64      `json:"posts_in_flight"`
+	Waiting  int64      `json:"waiting"`                  // deliveries held by this process without a request
+	Depth    *int       `json:"messages_ready,omitempty"` // messages waiting in RabbitMQ; nil when unknown
+	Oldest   *time.Time `json:"oldest_post,omitempty"`    // when the oldest request in flight was sent
+	Retrying int        `json:"retrying,omitempty"`       // recent failures that will be retried
+	Paused   []Pause    `json:"paused,omitempty"`
+
+	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
+	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute
+	Reasons map[string]uint64  `json:"dead_letters_by_reason"` // since the start
+
+	GoesOnWithoutStore bool           `json:"goes_on_without_store,omitempty"`
+	Unclaimable        int            `json:"unclaimable,omitempty"` // messages whose keys hold another program's data
+	Brake              *Brake         `json:"brake,omitempty"`       // nil while the brake is off
+	Advice             *advice.Advice `json:"advice,omitempty"`      // which DEDUP_ID_FROM fits; only with DEDUP_MODE=observe
+	Hint               string         `json:"hint,omitempty"`        // a setting that the service's responses suggest
 }
 
-// pausedText says why a queue stands still, and what lets it go on.
-func PausedText(queue string, reasons []PauseReason) string {
-	var parts []string
-	for _, r := range reasons {
-		parts = append(parts, fmt.Sprintf("paused (%s): %s", r, strings.ReplaceAll(r.remedy(), "QUEUE", answer.ShellQuote(queue))))
-	}
-	return strings.Join(parts, "; ")
+// Dependency is the state of something a queue needs: store, service, consumer or publisher.
+type Dependency struct {
+	Up      bool      `json:"up"`
+	Problem string    `json:"problem,omitempty"`
+	Why     string    `json:"why,omitempty"` // the reason from a closed set, if the dependency has one
+	Since   time.Time `json:"since"`
 }
+
+// NotReachedYet is the Problem of a dependency until its first success or failure.
+const NotReachedYet = "not reached yet"
+
+// Pending reports whether the dependency has neither succeeded nor failed since the start.
+func (d Dependency) Pending() bool { return !d.Up && d.Problem == NotReachedYet }
+
+// Brake describes a queue that processes one message at a time because too many failed in a row.
+type Brake struct {
+	Since  time.Time `json:"since"`
+	Next   time.Time `json:"next"` // the earliest time of the next attempt
+	InARow int       `json:"in_a_row"`
+	Last   string    `json:"last"` // the latest failure, such as "fail (status 500)"
+	Hint   string    `json:"hint"`
+}
+
+// InFlightRequest is a request that the service has not answered yet.
+type InFlightRequest struct {
+	ID      string    `json:"id"` // shortened, as in the log
+	Since   time.Time `json:"since"`
+	Attempt int       `json:"attempt"` // as in Delivery-Attempt
+	Index   int       `json:"-"`       // in the pipeline's list of requests
+}
+
+// RecentFailure is a message whose latest attempt did not succeed.
+type RecentFailure struct {
+	ID       string     `json:"id"` // shortened, as in the log
+	At       time.Time  `json:"at"`
+	Attempts int        `json:"attempts"`
+	Why      string     `json:"why"`
+	Next     *time.Time `json:"next"` // the approximate time of the retry; nil for a dead letter
+}
+
+// Parts of RecentFailure.Why that its readers branch on.
+const (
+	DeadLetterPrefix  = "dead letter: "       // the reason follows
+	UnpublishedSuffix = ", not published yet" // the broker has not confirmed the dead letter
+	ForeignKey        = "its key in the store holds what another program wrote"
+)

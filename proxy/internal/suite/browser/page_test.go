@@ -16,16 +16,16 @@ import (
 // traffic is how long messages are published before the page is looked at: minutes, for a chart that has something to show.
 var traffic = flag.Duration("page.traffic", 12*time.Second, "how long messages are published before the page is looked at")
 
-// patience bounds a test, beyond its traffic.
-const patience = 2 * time.Minute
+// testTimeout bounds a test, beyond its traffic.
+const testTimeout = 2 * time.Minute
 
 const (
 	longName = "warehouse.eu-central-1.stock-corrections.from-the-nightly-inventory-run.priority-high.version-2"
 	oddName  = "<script>alert(1)</script>"
 )
 
-// stand is a process of the program in front of a service, its ways to the servers, and a browser.
-type stand struct {
+// fixture is a process of the program in front of a service, its ways to the servers, and a browser.
+type fixture struct {
 	ctx           context.Context
 	client        *testkit.Client
 	service       *testkit.Service
@@ -34,11 +34,11 @@ type stand struct {
 	browser       *chromium
 }
 
-func newStand(t *testing.T, behaviour testkit.Behaviour, queues []string, settings map[string]string) *stand {
+func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, settings map[string]string) *fixture {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience+*traffic)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout+*traffic)
 	t.Cleanup(cancel)
-	s := &stand{ctx: ctx}
+	s := &fixture{ctx: ctx}
 	var err error
 	must := func(err error) {
 		t.Helper()
@@ -89,16 +89,16 @@ func newStand(t *testing.T, behaviour testkit.Behaviour, queues []string, settin
 }
 
 // sampled waits until the page knows what was just counted, which takes a few seconds.
-func (s *stand) sampled(t *testing.T) {
+func (s *fixture) sampled(t *testing.T) {
 	t.Helper()
-	err := s.replica.WaitFor(s.ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "went to the dead letters") })
+	err := s.replica.WaitFor(s.ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "were dead-lettered") })
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
 // until waits until /status has these words, each as often as it is given.
-func (s *stand) until(t *testing.T, words ...string) {
+func (s *fixture) until(t *testing.T, words ...string) {
 	t.Helper()
 	err := s.replica.WaitFor(s.ctx, "/status", func(_ int, body []byte) bool {
 		rest := string(body)
@@ -115,7 +115,7 @@ func (s *stand) until(t *testing.T, words ...string) {
 	}
 }
 
-func (s *stand) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
+func (s *fixture) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
 	t.Helper()
 	if err := s.client.PublishTo(s.ctx, queue, messages...); err != nil {
 		t.Fatal(err)
@@ -159,12 +159,12 @@ func work(r testkit.Received) testkit.Action {
 // TestPage goes through the states of one process, each looked at in several ways.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, work, []string{"orders", "refunds", longName}, nil)
+	s := newFixture(t, work, []string{"orders", "refunds", longName}, nil)
 	s.until(t, `"state": "consuming"`)
 
 	t.Run("quiet", func(t *testing.T) {
 		page := s.browser.see(t, s.replica.HealthURL, "quiet", desk)
-		page.wants(t, "All 3 queues are consumed", "No message has come")
+		page.wants(t, "All 3 queues are consumed", "No message arrived")
 	})
 
 	s.traffic(t)
@@ -172,7 +172,8 @@ func TestPage(t *testing.T) {
 	t.Run("all well, with traffic", func(t *testing.T) {
 		for _, l := range []look{desk, night, phone, plain, docsDay, docsNight} {
 			page := s.browser.see(t, s.replica.HealthURL, "traffic", l)
-			page.wants(t, "All 3 queues are consumed, but somebody should look: messages went to the dead letters in the last 15 minutes", "Duplicates stopped", "rejected", "rabbitonce redrive QUEUE", longName)
+			page.wants(t, "Messages were dead-lettered in the last 15 minutes (refunds)",
+				"All 3 queues are consumed", "Duplicates stopped", "rejected", "rabbitonce redrive refunds", "0 in RabbitMQ", longName)
 			if page.Charts < 5 {
 				t.Errorf("%d charts", page.Charts)
 			}
@@ -202,7 +203,7 @@ func TestPage(t *testing.T) {
 		s.until(t, `"missing"`, "store: ", `"waiting": 1`)
 		for _, l := range []look{desk, night, phone} {
 			page := s.browser.see(t, s.replica.HealthURL, "store-down", l)
-			page.wants(t, "All 3 queues stand still: the store (Redis) does not answer, or takes no writes", "REDIS_URL", "all 3 queues", "1 waiting")
+			page.wants(t, "The store (Redis) does not answer or refuses writes", "All 3 queues are stopped", "REDIS_URL", "all 3 queues", "1 waiting")
 		}
 		if err := s.store.Reopen(); err != nil {
 			t.Fatal(err)
@@ -217,7 +218,7 @@ func TestPage(t *testing.T) {
 		s.until(t, unreachable, unreachable, unreachable)
 		for _, l := range []look{desk, phone} {
 			page := s.browser.see(t, s.replica.HealthURL, "broker-down", l)
-			page.wants(t, "All 3 queues stand still: the broker cannot be reached", "RABBITMQ_URL")
+			page.wants(t, "The broker cannot be reached", "All 3 queues are stopped", "RABBITMQ_URL")
 		}
 		if err := s.broker.Reopen(); err != nil {
 			t.Fatal(err)
@@ -231,7 +232,7 @@ func TestPage(t *testing.T) {
 		}
 		s.until(t, `"why": "queue-missing"`)
 		page := s.browser.see(t, s.replica.HealthURL, "queue-missing", desk)
-		page.wants(t, "1 of 3 queues stands still: there is no such queue", "Create the queue", "NOT_FOUND")
+		page.wants(t, "There is no such queue (refunds)", "1 of 3 queues is stopped", "Create the queue", "NOT_FOUND")
 	})
 
 	t.Run("an old page says so", func(t *testing.T) {
@@ -254,7 +255,7 @@ func TestPage(t *testing.T) {
 }
 
 // traffic publishes messages of all kinds for a while, more and fewer.
-func (s *stand) traffic(t *testing.T) {
+func (s *fixture) traffic(t *testing.T) {
 	t.Helper()
 	const pause = 250 * time.Millisecond
 	rounds := int(*traffic / pause)
@@ -286,7 +287,7 @@ func (s *stand) traffic(t *testing.T) {
 func TestPageBrake(t *testing.T) {
 	t.Parallel()
 	refuse := func(testkit.Received) testkit.Action { return testkit.Action{Status: 404} }
-	s := newStand(t, refuse, []string{"invoices"}, nil)
+	s := newFixture(t, refuse, []string{"invoices"}, nil)
 	s.until(t, `"state": "consuming"`)
 	for i := range 8 {
 		s.publish(t, "invoices", order(fmt.Sprint(i), "work"))
@@ -294,10 +295,8 @@ func TestPageBrake(t *testing.T) {
 	s.until(t, `"brake"`)
 	for _, l := range []look{desk, night, phone} {
 		page := s.browser.see(t, s.replica.HealthURL, "brake", l)
-		if want := "The queue goes on slowly: the brake is on"; !strings.HasPrefix(page.Headline, want) {
-			t.Errorf("headline %q, want %q", page.Headline, want)
-		}
-		page.wants(t, page.Headline, "FORWARD_URL", "404")
+		page.wants(t, "The service of invoices answers 404",
+			"The queue is slowed down", "The brake is on", "FORWARD_URL", "rabbitonce resume invoices")
 	}
 }
 
@@ -308,10 +307,10 @@ func TestPageOfManyQueues(t *testing.T) {
 	for i := range 49 {
 		queues = append(queues, fmt.Sprintf("tenant-%02d.orders", i))
 	}
-	s := newStand(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://127.0.0.1:1/"})
+	s := newFixture(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://127.0.0.1:1/"})
 	s.until(t, `"problem"`, "tenant-48.orders")
 	for _, l := range []look{desk, phone} {
 		page := s.browser.see(t, s.replica.HealthURL, "many", l)
-		page.wants(t, "1 of 50 queues stands still: its service cannot be reached", oddName, "tenant-07.orders", "FORWARD_URL")
+		page.wants(t, "The service of tenant-07.orders cannot be reached", "1 of 50 queues is stopped", oddName, "tenant-07.orders", "FORWARD_URL")
 	}
 }

@@ -3,39 +3,40 @@ package page
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 )
 
-// number writes a count with its thousands apart: 1,234,567.
-func number(n uint64) string {
-	digits := strconv.FormatUint(n, 10)
-	var b strings.Builder
-	for i, d := range digits {
-		if i > 0 && (len(digits)-i)%3 == 0 {
-			b.WriteByte(',')
-		}
-		b.WriteRune(d)
+// formatNumber separates the thousands of a count: 1,234,567.
+func formatNumber[N int | int64 | uint64](n N) string {
+	if n < 1000 {
+		return fmt.Sprint(n)
 	}
-	return b.String()
+	return fmt.Sprintf("%s,%03d", formatNumber(n/1000), n%1000)
 }
 
-// pace writes a rate: by the second, or by the minute where that is easier to grasp.
-func pace(perSecond float64) string {
+func plural[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return formatNumber(n) + " " + noun + "s"
+}
+
+// formatRate switches to a rate per minute below 1/s.
+func formatRate(perSecond float64) string {
 	perMinute := uint64(60*perSecond + .5)
 	switch {
 	case perSecond >= 99.5:
-		return number(uint64(perSecond+.5)) + "/s"
+		return formatNumber(uint64(perSecond+.5)) + "/s"
 	case perSecond >= 1:
 		return strconv.FormatFloat(perSecond, 'f', 1, 64) + "/s"
 	case perMinute > 0:
-		return number(perMinute) + "/min"
+		return formatNumber(perMinute) + "/min"
 	}
 	return "0"
 }
 
-// span writes how long something has lasted, in one unit or two.
-func span(d time.Duration) string {
+// formatDuration uses at most two units.
+func formatDuration(d time.Duration) string {
 	days, hours, minutes := int(d.Hours())/24, int(d.Hours()), int(d.Minutes())
 	switch {
 	case d < time.Second:
@@ -54,12 +55,4 @@ func span(d time.Duration) string {
 		return fmt.Sprintf("%d d", days)
 	}
 	return fmt.Sprintf("%d d %d h", days, hours%24)
-}
-
-// ofMessages counts messages.
-func ofMessages(n int) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return number(uint64(max(n, 0))) + " messages"
 }

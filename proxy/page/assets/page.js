@@ -1,14 +1,14 @@
-// Reads the page again every few seconds and puts the new one in the place of the old. Without it the page reloads itself.
+// Fetches the page every few seconds and swaps it in. Without this script the page reloads itself.
 "use strict";
 
-const every = 5000;
-const patience = 4000;
+const interval = 5000;
+const timeout = 4000;
 const age = document.getElementById("age");
 const spoken = document.getElementById("spoken");
 let fresh = Date.now();
 let since = document.body.dataset.now;
 
-// What a reader has opened and closed stays so, and what is being selected is left alone.
+// Keeps the focus, and which queues are expanded.
 function replace(next) {
   const main = document.querySelector("main");
   const active = document.activeElement && document.activeElement.closest("details");
@@ -28,27 +28,27 @@ function replace(next) {
 async function refresh() {
   if (document.hidden || !getSelection().isCollapsed) return;
   try {
-    const answer = await fetch(location.href, { cache: "no-store", signal: AbortSignal.timeout(patience) });
+    const answer = await fetch(location.href, { cache: "no-store", signal: AbortSignal.timeout(timeout) });
     if (!answer.ok) throw new Error(answer.status);
     replace(new DOMParser().parseFromString(await answer.text(), "text/html"));
     fresh = Date.now();
   } catch {
-    // Said by tell: the page is old.
+    // warnIfStale reports it.
   }
 }
 
-// A page that is old must not look calm.
-function tell() {
-  const old = Date.now() - fresh > 3 * every && !document.hidden && getSelection().isCollapsed;
+// A stale page must not look healthy.
+function warnIfStale() {
+  const old = Date.now() - fresh > 3 * interval && !document.hidden && getSelection().isCollapsed;
   age.textContent = old ? "rabbitonce does not answer: what you see is from " + since + ". Is the process running?" : "";
   age.hidden = !old;
 }
 
-setInterval(refresh, every);
-setInterval(tell, 1000);
+setInterval(refresh, interval);
+setInterval(warnIfStale, 1000);
 document.addEventListener("visibilitychange", () => {
   if (!document.hidden) {
-    fresh = Math.max(fresh, Date.now() - 2 * every);
+    fresh = Math.max(fresh, Date.now() - 2 * interval);
     refresh();
   }
 });

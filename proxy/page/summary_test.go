@@ -1,6 +1,7 @@
 package page
 
 import (
+	"html"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/status"
 )
 
@@ -44,46 +47,46 @@ func TestConditions(t *testing.T) {
 				s.Paused, s.Consumer = []status.Pause{{Why: "admin", Since: time.Now()}}, downWith("paused on request", "halted")
 			},
 			[]string{"paused"},
-			"The queue stands still: somebody paused it (rabbitonce pause)",
-			[]string{"rabbitonce resume QUEUE"},
+			"An operator paused the queue with rabbitonce pause | The queue is stopped",
+			[]string{"rabbitonce resume orders"},
 		},
 		"drained": {
 			func(s *status.Snapshot) {
 				s.Paused, s.Consumer = []status.Pause{{Why: "drain", Since: time.Now()}}, downWith("paused on request", "halted")
 			},
 			[]string{"paused"},
-			"The queue stands still: somebody drains the process (rabbitonce drain)", nil,
+			"An operator drained the process with rabbitonce drain | The queue is stopped", nil,
 		},
 		"before the service stops": {
 			func(s *status.Snapshot) {
 				s.Paused, s.Consumer = []status.Pause{{Why: "pre-stop", Since: time.Now()}}, downWith("paused on request", "halted")
 			},
 			[]string{"paused"},
-			"The queue stands still: its service is about to stop (GET /drain)",
+			"The service of orders is about to stop (GET /drain) | The queue is stopped",
 			[]string{"by itself"},
 		},
-		"store away": {
+		"store down": {
 			func(s *status.Snapshot) { s.Store = downWith("dial tcp: refused", "") },
 			[]string{"store"},
-			"The queue stands still: the store (Redis) does not answer, or takes no writes",
+			"The store (Redis) does not answer or refuses writes | The queue is stopped",
 			[]string{"REDIS_URL", "dial tcp: refused", "Nothing is lost"},
 		},
 		"store not asked yet": {
 			func(s *status.Snapshot) { s.Store = downWith(status.NotReachedYet, "") },
 			[]string{"store"},
-			"The queue stands still: the store (Redis) has not answered yet",
+			"The store (Redis) has not answered yet | The queue is stopped",
 			[]string{"just started"},
 		},
 		"store away, not needed": {
 			func(s *status.Snapshot) { s.Store = downWith("gone", ""); s.GoesOnWithoutStore = true },
 			[]string{"without-store"},
-			"The queue is consumed, but somebody should look: the store (Redis) does not answer, and the queue goes on without it",
+			"The store (Redis) does not answer, and the queue continues without it | The queue is consumed",
 			[]string{"twice", "DEDUP_ON_STORE_DOWN"},
 		},
-		"service away": {
+		"service down": {
 			func(s *status.Snapshot) { s.Service = downWith("connection refused", "") },
 			[]string{"service"},
-			"The queue stands still: its service cannot be reached",
+			"The service of orders cannot be reached | The queue is stopped",
 			[]string{"FORWARD_URL", "connection refused", "nothing is dead-lettered"},
 		},
 		"service away for long: the consumer was given up": {
@@ -91,47 +94,47 @@ func TestConditions(t *testing.T) {
 				s.Service, s.Consumer = downWith("connection refused", ""), downWith("paused: the service does not answer", "paused")
 			},
 			[]string{"service"},
-			"The queue stands still: its service cannot be reached", nil,
+			"The service of orders cannot be reached | The queue is stopped", nil,
 		},
 		"service not there yet, so nothing consumed yet": {
 			func(s *status.Snapshot) {
 				s.Service, s.Consumer = downWith("refused", ""), downWith(status.NotReachedYet, "")
 			},
 			[]string{"service"},
-			"The queue stands still: its service cannot be reached", nil,
+			"The service of orders cannot be reached | The queue is stopped", nil,
 		},
 		"service not asked yet": {
 			func(s *status.Snapshot) { s.Service = downWith(status.NotReachedYet, "") },
 			[]string{"service"},
-			"The queue stands still: its service has not answered yet", nil,
+			"The service of orders has not answered yet | The queue is stopped", nil,
 		},
 		"service back, consumer not yet": {
 			func(s *status.Snapshot) { s.Consumer = downWith("paused: the service does not answer", "paused") },
 			[]string{"broker"},
-			"The queue stands still: its service was away, and consuming begins again", nil,
+			"Its service was away, and consuming begins again | The queue is stopped", nil,
 		},
 		"broker not asked yet": {
 			func(s *status.Snapshot) { s.Consumer = downWith(status.NotReachedYet, "") },
 			[]string{"broker"},
-			"The queue stands still: the broker has not answered yet", nil,
+			"The broker has not answered yet | The queue is stopped", nil,
 		},
-		"broker away": {
+		"broker down": {
 			func(s *status.Snapshot) { s.Consumer = downWith("dial tcp: refused", "unreachable") },
 			[]string{"broker"},
-			"The queue stands still: the broker cannot be reached",
+			"The broker cannot be reached | The queue is stopped",
 			[]string{"RABBITMQ_URL", "dial tcp: refused"},
 		},
-		"broker and store away": {
+		"broker and store down": {
 			func(s *status.Snapshot) {
 				s.Consumer, s.Store = downWith("refused", "unreachable"), downWith("refused", "")
 			},
 			[]string{"store", "broker"},
-			"The queue stands still: the store (Redis) does not answer, or takes no writes, and 1 more reason", nil,
+			"The store (Redis) does not answer or refuses writes, and 1 more problem | The queue is stopped", nil,
 		},
 		"a reason from a newer version": {
 			func(s *status.Snapshot) { s.Consumer = downWith("odd", "eclipse") },
 			[]string{"broker"},
-			"The queue stands still: consuming ended",
+			"Consuming ended | The queue is stopped",
 			[]string{"odd"},
 		},
 		"brake": {
@@ -139,38 +142,38 @@ func TestConditions(t *testing.T) {
 				s.Brake = &status.Brake{InARow: 21, Last: "fail (status 404)", Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
 			},
 			[]string{"brake"},
-			"The queue goes on slowly: the brake is on: messages in a row did not end done",
-			[]string{"Check FORWARD_URL.", "fail (status 404)", "00:01:00 UTC", "rabbitonce resume QUEUE", "FORWARD_BRAKE_AFTER=0"},
+			"The service of orders answers 404 | The queue is slowed down",
+			[]string{"Check FORWARD_URL.", "fail (status 404)", "00:01:00 UTC", "rabbitonce resume orders", "FORWARD_BRAKE_AFTER=0"},
 		},
 		"letters stuck": {
 			func(s *status.Snapshot) { s.DeadLetters = downWith("access refused", "permission") },
 			[]string{"dead-letter-publishing"},
-			"The queue is consumed, but somebody should look: dead letters cannot be published",
+			"Dead letters cannot be published | The queue is consumed",
 			[]string{"access refused"},
 		},
 		"waits stuck": {
 			func(s *status.Snapshot) { s.WaitQueues = downWith("alarm", "") },
 			[]string{"wait-queue-publishing"},
-			"The queue is consumed, but somebody should look: messages cannot be moved to wait queues",
+			"Messages cannot be moved to wait queues | The queue is consumed",
 			[]string{"alarm"},
 		},
 		"unrecorded": {
 			func(s *status.Snapshot) { s.Recent.Sums[status.TallyUnrecorded] = 2 },
 			[]string{"unrecorded"},
-			"The queue is consumed, but somebody should look: messages done in the last 15 minutes could not be recorded",
+			"Results could not be recorded in the last 15 minutes | The queue is consumed",
 			[]string{"second time"},
 		},
 		"foreign keys": {
 			func(s *status.Snapshot) { s.Unclaimable = 1 },
 			[]string{"unclaimable"},
-			"The queue is consumed, but somebody should look: messages cannot be claimed",
+			"Messages cannot be claimed | The queue is consumed",
 			[]string{"rabbitonce inspect"},
 		},
 		"none is done": {
 			func(s *status.Snapshot) { s.Retrying = 1 },
 			[]string{"waiting"},
-			"The queue is consumed, but somebody should look: nothing was done in the last minute, and messages wait for their next attempt",
-			[]string{"503", "rabbitonce inspect QUEUE"},
+			"No message succeeded in the last minute, and messages wait for their next attempt | The queue is consumed",
+			[]string{"503", "rabbitonce inspect orders"},
 		},
 		"some wait, and some are done": {
 			func(s *status.Snapshot) { s.Retrying, s.Recent.Rates[status.TallyDone] = 16, 1 }, nil, "The queue is consumed", nil,
@@ -178,8 +181,8 @@ func TestConditions(t *testing.T) {
 		"a hanging service": {
 			func(s *status.Snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Minute), 4, 12 },
 			[]string{"hanging"},
-			"The queue is consumed, but somebody should look: the service takes requests and does not answer them",
-			[]string{"FORWARD_TIMEOUT", "rabbitonce inspect QUEUE", "4 of 4 requests at once (FORWARD_CONCURRENCY), the oldest for 1 min"},
+			"The service of orders accepts requests but does not answer them | The queue is consumed",
+			[]string{"FORWARD_TIMEOUT", "rabbitonce inspect orders", "4 of 4 requests at once (FORWARD_CONCURRENCY), the oldest for 1 min"},
 		},
 		"a long request that nobody waits for": {
 			func(s *status.Snapshot) { s.Oldest, s.InFlight = ago(time.Minute), 1 }, nil, "The queue is consumed", nil,
@@ -190,21 +193,21 @@ func TestConditions(t *testing.T) {
 		"new dead letters": {
 			func(s *status.Snapshot) { s.Recent.Sums[status.TallyDeadLetters] = 1 },
 			[]string{"dead-letters"},
-			"The queue is consumed, but somebody should look: messages went to the dead letters in the last 15 minutes",
+			"Messages were dead-lettered in the last 15 minutes | The queue is consumed",
 			[]string{"redrive", "unknown-outcome"},
 		},
 		"new dead letters, by reject": {
 			func(s *status.Snapshot) { s.Recent.Sums[status.TallyDeadLetters], s.DeadLetterQueue = 1, "" },
 			[]string{"dead-letters"},
-			"The queue is consumed, but somebody should look: messages went to the dead letters in the last 15 minutes",
-			[]string{"it has dropped them", "redrive QUEUE --from"},
+			"Messages were dead-lettered in the last 15 minutes | The queue is consumed",
+			[]string{"it has dropped them", "redrive orders --from"},
 		},
 		"new dead letters, conflicts among them": {
 			func(s *status.Snapshot) {
 				s.Recent.Sums[status.TallyDeadLetters], s.Reasons = 1, map[string]uint64{"conflict": 1}
 			},
 			[]string{"dead-letters"},
-			"The queue is consumed, but somebody should look: messages went to the dead letters in the last 15 minutes",
+			"Messages were dead-lettered in the last 15 minutes | The queue is consumed",
 			[]string{"publish the message under a new ID instead", "the ID of another message, with a different body"},
 		},
 		"hint": {
@@ -215,7 +218,7 @@ func TestConditions(t *testing.T) {
 		},
 		"draining": {
 			func(s *status.Snapshot) { s.State, s.Store, s.InFlight = status.StateDraining, downWith("gone", ""), 2 },
-			nil, "Shutting down: 2 requests are still under way", nil,
+			nil, "Shutting down: 2 requests in flight", nil,
 		},
 	}
 	tried := map[string]bool{}
@@ -225,7 +228,7 @@ func TestConditions(t *testing.T) {
 			c.change(&s)
 			v := viewOf(s)
 			var got []string
-			for _, n := range v.Notices {
+			for _, n := range v.notices {
 				got = append(got, n.Name)
 				tried[n.Name] = true
 				if n.What == "" || n.Meanwhile == "" || n.Remedy == "" {
@@ -235,10 +238,10 @@ func TestConditions(t *testing.T) {
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("notices (-want +got):\n%s", diff)
 			}
-			if v.Headline != c.headline {
-				t.Errorf("headline %q, want %q", v.Headline, c.headline)
+			if headlineOf(v) != c.headline {
+				t.Errorf("headline %q, want %q", headlineOf(v), c.headline)
 			}
-			text := v.Write()
+			text := htmlOf(t, v)
 			for _, words := range c.says {
 				if !strings.Contains(text, words) {
 					t.Errorf("the page does not say %q", words)
@@ -254,18 +257,18 @@ func TestConditions(t *testing.T) {
 }
 
 // viewOf is the page of these queues, which have one state and store: the first one's.
-func viewOf(queues ...status.Snapshot) PageView {
+func viewOf(queues ...status.Snapshot) *view {
 	s := queues[0].Status
 	for _, q := range queues {
 		s.Queues = append(s.Queues, q.Queue)
 	}
-	return ViewPage(s, queues, time.Unix(3600, 0))
+	return newView(s, queues, time.Unix(3600, 0))
 }
 
 // TestReasonWords: every reason of a dead letter has words.
 func TestReasonWords(t *testing.T) {
 	for _, r := range dedup.Reasons() {
-		if reasonWords(r) == "" {
+		if reasonTexts[r] == "" {
 			t.Errorf("%s has no words", r)
 		}
 	}
@@ -282,22 +285,80 @@ func TestNoticesOfManyQueues(t *testing.T) {
 		}
 	}
 	v := viewOf(queues...)
-	if want := "30 of 50 queues stand still: its service cannot be reached"; v.Headline != want {
-		t.Errorf("headline %q, want %q", v.Headline, want)
+	if want := "The service of 30 queues cannot be reached | 30 of 50 queues are stopped"; headlineOf(v) != want {
+		t.Errorf("headline %q, want %q", headlineOf(v), want)
 	}
-	if len(v.Notices) != 1 || len(v.Notices[0].Queues) != namedQueues || v.Notices[0].More != 22 || len(v.Notices[0].Words) != saidMost {
-		t.Errorf("%d notices, the first: %+v", len(v.Notices), v.Notices[0])
+	if len(v.notices) != 1 || !strings.Contains(htmlOf(t, v), "tenant-bb</span> and 22 more") || len(v.notices[0].errors) != maxNoticeErrors {
+		t.Errorf("%d notices, the first: %+v", len(v.notices), v.notices[0])
 	}
-	if v.Queues[0].Grade != status.SeverityStopped || v.Queues[49].Grade != status.SeverityOK || v.Queues[0].Open {
-		t.Error("those that stand still do not come first, or many queues are open")
+	if v.queues[0].severity != status.SeverityStopped || v.queues[49].severity != status.SeverityOK || strings.Contains(htmlOf(t, v), " open>") {
+		t.Error("stopped queues do not come first, or many queues are open")
 	}
-	if !slices.Contains(v.Queues[29].Words, "refused by "+v.Queues[29].Name) {
-		t.Errorf("%s does not say its own error", v.Queues[29].Name)
+	if !slices.Contains(v.queues[29].errors, "refused by "+v.queues[29].Name) {
+		t.Errorf("%s does not say its own error", v.queues[29].Name)
 	}
 	for i := range queues {
 		queues[i].Service = downWith("refused", "")
 	}
-	if v = viewOf(queues...); v.Headline != "All 50 queues stand still: its service cannot be reached" || !v.Notices[0].All || len(v.Queues[0].Words) > 0 {
-		t.Errorf("%s: %+v, %v", v.Headline, v.Notices[0], v.Queues[0].Words)
+	if v = viewOf(queues...); headlineOf(v) != "The service of 50 queues cannot be reached | All 50 queues are stopped" || !strings.Contains(htmlOf(t, v), ">all 50 queues") || len(v.queues[0].errors) > 0 {
+		t.Errorf("%s: %+v, %v", headlineOf(v), v.notices[0], v.queues[0].errors)
 	}
+}
+
+func TestHeadlineNamesTheCause(t *testing.T) {
+	for want, failure := range map[string]flow.Failure{
+		"The service of orders answers 500":                    {Outcome: forward.Fail, Status: 500},
+		"The service of orders answers 504":                    {Outcome: forward.Unknown, Status: 504},
+		"The service of orders times out or drops connections": {Outcome: forward.Unknown},
+		"Messages have no ID (orders)":                         {Reason: dedup.ReasonMissingID},
+		"Different messages have the same ID (orders)":         {Reason: dedup.ReasonConflict},
+	} {
+		healthy, braked, retrying := allWell(), allWell(), allWell()
+		healthy.Name = "refunds"
+		braked.Brake = &status.Brake{Last: failure.String()}
+		retrying.Retrying = 1
+		retrying.Failures = []status.RecentFailure{{Why: "dead letter: rejected (status 422)"}, {Why: failure.String(), Next: ago(0)}}
+		for _, q := range []status.Snapshot{braked, retrying} {
+			if _, got := viewOf(healthy, q).headline(); got != want {
+				t.Errorf("headline %q, want %q", got, want)
+			}
+		}
+	}
+}
+
+func TestCommandsNameTheQueue(t *testing.T) {
+	for name, argument := range map[string]string{"orders": "orders", "new orders": "'new orders'", "it's $1": `'it'\''s $1'`} {
+		q := allWell()
+		q.Name, q.Paused = name, []status.Pause{{Why: "admin"}}
+		other := q
+		other.Name = "refunds"
+		for _, queues := range [][]status.Snapshot{{q}, {q, other}} {
+			text := html.UnescapeString(htmlOf(t, viewOf(queues...)))
+			if !strings.Contains(text, "rabbitonce resume "+argument+" ") || strings.Contains(text, "QUEUE") {
+				t.Errorf("the command does not name %s:\n%s", argument, text)
+			}
+			if got := strings.Contains(text, "other affected queues"); got != (len(queues) > 1) {
+				t.Errorf("%d queues: mentions other queues: %v", len(queues), got)
+			}
+		}
+	}
+}
+
+// headlineOf returns the headline and, if it names a problem, the first sentence below it.
+func headlineOf(v *view) string {
+	severity, text := v.headline()
+	if severity < status.SeverityWarning {
+		return text
+	}
+	impact, _, _ := strings.Cut(v.subheading(), ". ")
+	return text + " | " + impact
+}
+
+func htmlOf(t *testing.T, v *view) string {
+	t.Helper()
+	var b strings.Builder
+	if err := v.render(&b); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
 }

@@ -7,8 +7,8 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// TestConsumerWords: every reason why a queue is not consumed says what happened and what to do.
-func TestConsumerWords(t *testing.T) {
+// TestDescribeEndReason: every reason why a queue is not consumed says what happened and what to do.
+func TestDescribeEndReason(t *testing.T) {
 	said := map[string]string{}
 	for _, e := range broker.EndReasons() {
 		w := broker.DescribeEndReason(e.String())

@@ -1,0 +1,130 @@
+package status
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/answer"
+)
+
+// The conditions in this file are messages that fail or hang.
+
+func brakeOn(s Snapshot) *Notice {
+	b := s.Brake
+	if b == nil {
+		return nil
+	}
+	return &Notice{
+		What:  "the brake is on: too many messages failed in a row",
+		Cause: failureCause(b.Last),
+		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
+			"dead-letter the whole queue. The first success releases the brake.",
+		Remedy: answer.Sentence(b.Hint) + " After the fix, rabbitonce resume QUEUE tries the next message at once. " +
+			"If the messages themselves are at fault and may be dead-lettered, set FORWARD_BRAKE_AFTER=0 and restart.",
+		Said:  fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later", b.InARow, b.Last, Clock(b.Next)),
+		Since: b.Since,
+	}
+}
+
+var httpStatus = regexp.MustCompile(`\(status (\d+)\)`)
+
+// failureCause turns a Brake.Last or RecentFailure.Why into a Notice.Cause. It returns "" if the failure names no cause.
+func failureCause(failure string) string {
+	switch code := httpStatus.FindStringSubmatch(failure); {
+	case code != nil:
+		return "the service answers " + code[1]
+	case strings.HasPrefix(failure, forward.Unknown.String()):
+		return "the service times out or drops connections"
+	case failure == dedup.ReasonMissingID.String():
+		return "messages have no ID"
+	case failure == dedup.ReasonConflict.String():
+		return "different messages have the same ID"
+	}
+	return ""
+}
+
+func unrecordedResults(s Snapshot) *Notice {
+	if s.Recent.Sums[TallyUnrecorded] == 0 {
+		return nil
+	}
+	return &Notice{
+		What:      "results could not be recorded in the last 15 minutes",
+		Meanwhile: "The messages were processed and acknowledged. A duplicate of one would be processed a second time.",
+		Remedy:    "Check Redis: it was down or slow. The log names the messages.",
+	}
+}
+
+func unclaimableMessages(s Snapshot) *Notice {
+	if s.Unclaimable == 0 {
+		return nil
+	}
+	return &Notice{
+		What:      "messages cannot be claimed",
+		Meanwhile: "Their keys in Redis hold another program's data. They are retried every 30 seconds. Other messages are processed.",
+		Remedy:    "rabbitonce inspect QUEUE lists them. Find the program that writes under the same DEDUP_PREFIX, then delete the keys.",
+	}
+}
+
+func hangingRequests(s Snapshot) *Notice {
+	const hangingAfter = 30 * time.Second
+	if s.Oldest == nil || time.Since(*s.Oldest) < hangingAfter || s.Waiting == 0 || s.Recent.Rates[TallyDone] > 0 {
+		return nil
+	}
+	return &Notice{
+		What:      "the service accepts requests but does not answer them",
+		Meanwhile: "Other messages wait for a free slot. A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
+		Remedy: "Check the service for a lock, a full pool or a slow database. rabbitonce inspect QUEUE lists the requests in flight. " +
+			"If the work really takes this long, increase FORWARD_CONCURRENCY.",
+		Since: *s.Oldest,
+	}
+}
+
+func onlyRetries(s Snapshot) *Notice {
+	if s.Brake != nil || s.Retrying == 0 || s.Recent.Rates[TallyDone] > 0 {
+		return nil
+	}
+	n := &Notice{
+		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
+		Meanwhile: "Each message is retried with growing pauses.",
+		Remedy: "rabbitonce inspect QUEUE lists them with their reasons. If the service failed or deferred them (5xx, 429, 503), " +
+			"check its log. Messages of a killed replica are retried automatically after the request timeout.",
+	}
+	if i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Next != nil }); i >= 0 {
+		n.Cause = failureCause(s.Failures[i].Why)
+	}
+	return n
+}
+
+func recentDeadLetters(s Snapshot) *Notice {
+	if s.Recent.Sums[TallyDeadLetters] == 0 {
+		return nil
+	}
+	n := &Notice{
+		What:      "messages were dead-lettered in the last 15 minutes",
+		Meanwhile: "The dead-letter queue keeps each message with its reason.",
+		Remedy: "rabbitonce redrive QUEUE --dry-run lists them with their reasons. Fix the cause, then run rabbitonce redrive QUEUE " +
+			"to retry them. If the reason is unknown-outcome, first check whether the service did the work.",
+	}
+	switch {
+	case s.DeadLetterQueue == "":
+		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
+			"If it could not route them to a queue, it has dropped them."
+		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. Check that a queue is bound to that exchange. " +
+			"Fix the cause, then run rabbitonce redrive QUEUE --from with the name of that queue."
+	case s.Reasons[dedup.ReasonConflict.String()] > 0:
+		n.Remedy += " If it is conflict, publish the message under a new ID instead, because a redrive is refused again."
+	}
+	return n
+}
+
+func settingHint(s Snapshot) *Notice {
+	if s.Hint == "" {
+		return nil
+	}
+	return &Notice{What: "the service's responses suggest a setting", Meanwhile: "Processing continues.", Remedy: answer.Sentence(s.Hint)}
+}

@@ -1,0 +1,100 @@
+package status
+
+import (
+	"regexp"
+	"time"
+
+	"rabbitonce/proxy/answer"
+)
+
+// Severity is how much a condition affects a queue. Higher is worse.
+type Severity uint8
+
+const (
+	SeverityOK Severity = iota
+	SeverityInfo
+	SeverityWarning // the queue is consumed, but needs attention
+	SeveritySlowed
+	SeverityStopped
+)
+
+func (s Severity) String() string {
+	return [...]string{"ok", "info", "warning", "slowed", "stopped"}[s]
+}
+
+// Snapshot is everything known about one queue and its process at one moment.
+type Snapshot struct {
+	Status
+	Queue
+	Recent   Recent
+	Failures []RecentFailure // latest first
+}
+
+// Notice explains a condition of a queue to an operator who does not know rabbitonce.
+type Notice struct {
+	Name      string    `json:"name"`
+	Severity  Severity  `json:"-"`
+	What      string    `json:"what"`           // a clause that can follow "orders: "
+	Cause     string    `json:"-"`              // a clause too; set when What is only a symptom and the cause is known
+	Meanwhile string    `json:"meanwhile"`      // what happens to the messages
+	Remedy    string    `json:"remedy"`         // what to do; QUEUE stands for the queue's name
+	Said      string    `json:"said,omitempty"` // the error from the broker, the store or the service
+	Since     time.Time `json:"since,omitzero"`
+}
+
+// RemedyFor returns the remedy with the queue's name, quoted for a shell, in its commands.
+func (n Notice) RemedyFor(queue string) string { return withQueueName(n.Remedy, queue) }
+
+var queuePlaceholder = regexp.MustCompile(`\bQUEUE\b`)
+
+func withQueueName(text, queue string) string {
+	return queuePlaceholder.ReplaceAllLiteralString(text, answer.ShellQuote(queue))
+}
+
+// Condition is one way in which a queue does not work normally.
+type Condition struct {
+	Name     string // equal to the label `why` of queue_paused, where there is one
+	severity Severity
+	detect   func(Snapshot) *Notice // returns nil if the queue is not in this condition
+}
+
+// ConditionBroker names the condition of a queue that has no consumer because of the broker.
+const ConditionBroker = "broker"
+
+// Conditions lists all conditions, causes before their effects. If a new one ends the consumer, exclude it in consumerDown.
+func Conditions() []Condition {
+	return []Condition{
+		{"paused", SeverityStopped, pausedOnRequest},
+		{"store", SeverityStopped, storeDown},
+		{"service", SeverityStopped, serviceDown},
+		{ConditionBroker, SeverityStopped, consumerDown},
+		{"brake", SeveritySlowed, brakeOn},
+		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
+		{"wait-queue-publishing", SeverityWarning, waitQueuePublishingDown},
+		{"without-store", SeverityWarning, forwardingWithoutStore},
+		{"unrecorded", SeverityWarning, unrecordedResults},
+		{"unclaimable", SeverityWarning, unclaimableMessages},
+		{"hanging", SeverityWarning, hangingRequests},
+		{"waiting", SeverityWarning, onlyRetries},
+		{"dead-letters", SeverityWarning, recentDeadLetters},
+		{"hint", SeverityInfo, settingHint},
+	}
+}
+
+// Notices returns a notice for each condition that the queue is in, in the order of Conditions.
+func Notices(s Snapshot) []Notice {
+	if s.State == StateDraining {
+		return nil // dependencies are expected to go down during a shutdown
+	}
+	var notices []Notice
+	for _, c := range Conditions() {
+		if n := c.detect(s); n != nil {
+			n.Name, n.Severity = c.Name, c.severity
+			notices = append(notices, *n)
+		}
+	}
+	return notices
+}
+
+// Clock formats a time of day in UTC, the zone of the log.
+func Clock(t time.Time) string { return t.UTC().Format("15:04:05 UTC") }

@@ -1,0 +1,97 @@
+package status
+
+import "rabbitonce/proxy/broker"
+
+// The conditions in this file are dependencies that are down.
+
+func storeDown(s Snapshot) *Notice {
+	switch {
+	case s.Store.Up, s.GoesOnWithoutStore:
+		return nil
+	case s.Store.Pending():
+		return s.Store.pendingNotice("the store (Redis)", "REDIS_URL")
+	}
+	return s.Store.ifDown(Notice{
+		What:      "the store (Redis) does not answer or refuses writes",
+		Meanwhile: "Nothing is sent to the service, because duplicates cannot be detected. Nothing is lost: messages stay in the queue.",
+		Remedy: "Bring Redis back, or correct REDIS_URL and the related settings. The error often names the cause: " +
+			"password, permission, memory, or a replica instead of the primary. No restart is needed.",
+	})
+}
+
+func forwardingWithoutStore(s Snapshot) *Notice {
+	if s.Store.Pending() || !s.GoesOnWithoutStore {
+		return nil
+	}
+	return s.Store.ifDown(Notice{
+		What:      "the store (Redis) does not answer, and the queue continues without it",
+		Meanwhile: "Messages are sent without a check for duplicates, so the service may get the same message twice.",
+		Remedy:    "Bring Redis back, or correct REDIS_URL. The queue continues because of DEDUP_ON_STORE_DOWN=forward or DEDUP_MODE=observe.",
+	})
+}
+
+func serviceDown(s Snapshot) *Notice {
+	if s.Service.Pending() {
+		return s.Service.pendingNotice("the service", "FORWARD_URL")
+	}
+	return s.Service.ifDown(Notice{
+		What:      "the service cannot be reached",
+		Meanwhile: "Messages go back to the queue and wait there. No attempt is used up and nothing is dead-lettered.",
+		Remedy: "Check the service and its log, then FORWARD_URL and FORWARD_HEALTH_PATH. " +
+			"The queue resumes within about 2 seconds after the service is back.",
+	})
+}
+
+// consumerDown ignores a consumer that is down only because of a pause, the store or the service.
+func consumerDown(s Snapshot) *Notice {
+	c := s.Consumer
+	othersDown := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore
+	switch {
+	case len(s.Paused) > 0, othersDown && (c.Pending() || c.Why == broker.EndServiceDown.String()):
+		return nil
+	case c.Pending():
+		return c.pendingNotice("the broker", "RABBITMQ_URL")
+	}
+	reason := broker.DescribeEndReason(c.Why)
+	return c.ifDown(Notice{
+		What:      reason.What,
+		Meanwhile: "Messages wait in the queue. rabbitonce keeps retrying every few seconds, on all hosts of RABBITMQ_URL.",
+		Remedy:    reason.Remedy,
+	})
+}
+
+func deadLetterPublishingDown(s Snapshot) *Notice {
+	return s.DeadLetters.ifDown(Notice{
+		What:      "dead letters cannot be published",
+		Meanwhile: "Dead letters wait in this process. Other messages are processed until the waiting ones fill the prefetch.",
+		Remedy:    "The broker's error names the cause: a missing or full dead-letter queue, a permission, or an alarm (memory, disk).",
+	})
+}
+
+func waitQueuePublishingDown(s Snapshot) *Notice {
+	return s.WaitQueues.ifDown(Notice{
+		What:      "messages cannot be moved to wait queues",
+		Meanwhile: "Messages wait for their retry in this process and count against the prefetch. Nothing is lost.",
+		Remedy:    "The broker's error names the cause: a permission, a limit, or an alarm (memory, disk).",
+	})
+}
+
+// ifDown completes n with the dependency's error. It returns nil if the dependency is up.
+func (d Dependency) ifDown(n Notice) *Notice {
+	if d.Up {
+		return nil
+	}
+	n.Since = d.Since
+	if !d.Pending() {
+		n.Said = d.Problem
+	}
+	return &n
+}
+
+func (d Dependency) pendingNotice(name, setting string) *Notice {
+	return d.ifDown(Notice{
+		What:      name + " has not answered yet",
+		Meanwhile: "Consuming starts as soon as it answers.",
+		Remedy:    "Nothing, if the process has just started. Otherwise check " + name + " and " + setting + ".",
+	})
+}
