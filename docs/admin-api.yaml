@@ -228,6 +228,7 @@ components:
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
         goes_on_without_store: {type: boolean, description: "only when true"}
         hint: {type: string, description: "what the service's answers suggest to change"}
+        messages_ready: {type: integer, description: "messages waiting in RabbitMQ; only while the status page is in use and the broker answers"}
         oldest_post: {type: string, format: date-time, description: "when the oldest request under way was sent; only while there is one"}
         retrying: {type: integer, description: "messages that were not done when they were last tried here, and are tried again; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}

@@ -175,7 +175,7 @@ func TestRemediesOfTheProcess(t *testing.T) {
 	if code, output := execute(t, b.env().with(running), "pause", b.queue); code != 0 {
 		t.Fatalf("exit code %d:\n%s", code, output)
 	}
-	b.heal(ailment{running, nil, []string{"warn  process of ", "somebody paused it"}, follow})
+	b.heal(ailment{running, nil, []string{"warn  process of ", "an operator paused the queue"}, follow})
 
 	b.answer(http.StatusNotFound, "")
 	b.publish(text("one", "body"))
