@@ -29,7 +29,7 @@ func healthRoutes(p *process.Process, metrics prometheus.Gatherer) http.Handler 
 	r.Get("/startupz", ok) // depends on nothing: a native sidecar starts before its service
 	r.Get("/readyz", p.ServeReady)
 	r.Get("/status", p.ServeStatus)
-	for path, handler := range page.Routes(p.Snapshots) {
+	for path, handler := range page.Routes(p.PageSnapshots) {
 		r.Get(path, handler)
 		r.Head(path, handler)
 	}

@@ -35,6 +35,7 @@ type Process struct {
 	Queues    []*pipeline.Queue
 	preStop   *preStop
 	History   *status.History
+	depths    *depthCache
 	draining  atomic.Bool
 	Stopping  chan struct{} // closed when the shutdown begins
 	Listening chan string   // the health listener's address, once
@@ -53,7 +54,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p := &Process{
 		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
 		publisher: publish.New(broker.New(cfg)),
-		Stopping: make(chan struct{}), Listening: make(chan string, 1), Admitting: make(chan string, 1), traces: tracing.New(&cfg.Traces, cfg.Version, log),
+		Stopping:  make(chan struct{}), Listening: make(chan string, 1), Admitting: make(chan string, 1), traces: tracing.New(&cfg.Traces, cfg.Version, log),
 	}
 	p.publisher.Alarm = p.publishingAlarm
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), p.probeStore())
@@ -70,6 +71,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 		counters = append(counters, q.Counts)
 	}
 	p.History = status.NewHistory(counters)
+	p.depths = newDepthCache(broker.New(cfg).QueueDepths, cfg.QueueNames)
 	for i, q := range p.Queues {
 		m.Forecast(q.Config().Name, func() float64 { return p.History.Forecast(i, q.Config().Dedup.Retention) })
 	}
@@ -132,6 +134,7 @@ func (p *Process) Run(ctx context.Context) {
 		queues.Go(func() { q.Run(work, hold) })
 	}
 	background.Go(func() { p.preStop.run(hold) })
+	background.Go(func() { p.depths.run(hold) })
 	<-ctx.Done()
 	p.shutdown(&queues, drain, abort)
 }

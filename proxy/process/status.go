@@ -19,6 +19,7 @@ func (p *Process) Status() status.Status {
 	for i, q := range p.Queues {
 		qs := q.Status()
 		qs.Rates = p.History.Recent(i).RatesByName()
+		qs.Depth = p.depths.get(qs.Name)
 		s.Queues = append(s.Queues, qs)
 		if len(qs.Paused) > 0 {
 			paused++

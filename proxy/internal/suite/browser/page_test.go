@@ -314,3 +314,13 @@ func TestPageOfManyQueues(t *testing.T) {
 		page.wants(t, "The service of tenant-07.orders cannot be reached", "1 of 50 queues is stopped", oddName, "tenant-07.orders", "FORWARD_URL")
 	}
 }
+
+// TestPageNamesTheCauseOfRetries has one failing message, too few for the brake.
+func TestPageNamesTheCauseOfRetries(t *testing.T) {
+	t.Parallel()
+	s := newFixture(t, work, []string{"new payments"}, map[string]string{"RETRY_BACKOFF": "1h"})
+	s.publish(t, "new payments", order("1", "fail"))
+	s.until(t, `"retrying": 1`)
+	page := s.browser.see(t, s.replica.HealthURL, "retrying", desk)
+	page.wants(t, "The service of new payments answers 500", "rabbitonce inspect 'new payments'")
+}

@@ -19,6 +19,7 @@ func leastUsers() map[string]allowed {
 	users := map[string]allowed{}
 	for name, without := range map[string]func(*allowed, string){
 		"nothing":     func(*allowed, string) {},
+		"depth":       func(*allowed, string) {},
 		"consuming":   func(a *allowed, q string) { a.read = `^` + q + `\.wait\.(5|30)s$` },
 		"letters":     func(a *allowed, q string) { a.configure = `^` + q + `\.wait\.(5|30)s$` },
 		"publishing":  func(a *allowed, q string) { a.write = "^$" },
@@ -67,6 +68,28 @@ func TestLeastPermissions(t *testing.T) {
 		b.waitState("consuming")
 		b.publish(text("good", "body"), text("bad", "body"), text("later", "body"))
 		b.waitOutcomes(map[string]float64{"done": 1, "dead_letter": 1, "parked": 1})
+	})
+	t.Run("depth", func(t *testing.T) { // the status page needs no extra permission
+		t.Parallel()
+		store, err := testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP)
+		must(t, err)
+		t.Cleanup(func() { must(t, store.Close()) })
+		store.Refuse() // so that the messages stay in RabbitMQ
+		b := start(t, env{"REDIS_URL": shared.Redis.URLVia(store.Addr)})
+		b.publish(text("1", "body"), text("2", "body"), text("3", "body"))
+		b.waitMissing("store")
+		get := func(path string) string {
+			_, body, err := b.Get(within(t), path)
+			must(t, err)
+			return string(body)
+		}
+		if body := get("/status"); strings.Contains(body, "messages_ready") {
+			t.Errorf("the depth was read without a request for the page:\n%s", body)
+		}
+		must(t, b.WaitFor(within(t), "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in RabbitMQ") }))
+		if body := get("/status"); !strings.Contains(body, `"messages_ready": 3`) {
+			t.Errorf("/status lacks the depth:\n%s", body)
+		}
 	})
 	t.Run("consuming", func(t *testing.T) {
 		t.Parallel()
