@@ -65,7 +65,10 @@ func Load(environ []string, version string) (*Config, error) { return config.Loa
 func ParseOrdering(text string) (Ordering, error) { return config.ParseOrdering(text) }
 
 // Deprecated: use packages process and admin.
-type Proxy struct{ *process.Process }
+type Proxy struct {
+	process *process.Process
+	server  *admin.Server
+}
 
 // Deprecated: use packages process and admin.
 func New(cfg *Config, log *slog.Logger) (*Proxy, error) {
@@ -73,8 +76,23 @@ func New(cfg *Config, log *slog.Logger) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Proxy{p}, nil
+	return &Proxy{p, admin.NewServer(p)}, nil
 }
 
 // Run serves until ctx ends, then drains.
-func (p *Proxy) Run(ctx context.Context) error { return admin.Serve(ctx, p.Process) }
+func (p *Proxy) Run(ctx context.Context) error { return p.server.Run(ctx) }
+
+// Addr waits for the health listener and returns its address.
+func (p *Proxy) Addr() string {
+	addr, _ := p.server.Addrs()
+	return addr
+}
+
+// AdminAddr waits for the admin listener and returns its address, or "" if there is none.
+func (p *Proxy) AdminAddr() string {
+	_, addr := p.server.Addrs()
+	return addr
+}
+
+// Status returns the content of /status.
+func (p *Proxy) Status() Status { return p.process.Status() }

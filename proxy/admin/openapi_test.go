@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"rabbitonce/dedup/advice"
-	answerpkg "rabbitonce/proxy/answer"
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/redrive"
@@ -62,7 +62,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Records": reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
 		"Undone": reflect.TypeFor[FailuresAnswer](), "UndoneMessage": reflect.TypeFor[statuspkg.RecentFailure](), "SentRequest": reflect.TypeFor[statuspkg.InFlightRequest](), "Notice": reflect.TypeFor[statuspkg.Notice](),
 		"RedriveRequest": reflect.TypeFor[redriveRequest](), "RedriveEnd": reflect.TypeFor[redrive.Answer](), "RedriveSummary": reflect.TypeFor[redrive.Report](),
-		"Level": reflect.TypeFor[LevelAnswer](), "Stopping": reflect.TypeFor[stoppingAnswer](), "Error": reflect.TypeFor[answerpkg.Error](),
+		"Level": reflect.TypeFor[LevelAnswer](), "Stopping": reflect.TypeFor[stoppingAnswer](), "Error": reflect.TypeFor[answer.Error](),
 	}
 }
 
@@ -185,7 +185,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 func acceptedOptions(t *testing.T, h http.Handler, method, route string) []string {
 	t.Helper()
 	refusal := ask(h, method, fill(route)+"?no-such-option=1", "")
-	var said answerpkg.Error
+	var said answer.Error
 	if err := json.Unmarshal(refusal.Body.Bytes(), &said); err != nil || refusal.Code != http.StatusBadRequest {
 		t.Fatalf("%s %s with an unknown option: %d %s", method, route, refusal.Code, refusal.Body)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
@@ -20,7 +21,7 @@ import (
 func pageOf(t *testing.T, p *process.Process, method, path string) *http.Response {
 	t.Helper()
 	w := httptest.NewRecorder()
-	healthRoutes(p, p.Registry).ServeHTTP(w, httptest.NewRequest(method, path, nil))
+	healthRoutes(p).ServeHTTP(w, httptest.NewRequest(method, path, nil))
 	return w.Result()
 }
 
@@ -122,4 +123,20 @@ func TestPageReloadsWithoutScript(t *testing.T) {
 	if !strings.Contains(text, `<noscript><meta http-equiv="refresh" content="10"></noscript>`) || strings.Count(text, "http-equiv") != 1 {
 		t.Error("the page does not reload, or always does")
 	}
+}
+
+// documentedProxy is a Proxy that connects to nothing.
+func documentedProxy(t *testing.T) *process.Process {
+	t.Helper()
+	cfg, err := config.Load([]string{
+		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/",
+	}, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := process.New(cfg, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
 }

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -8,70 +10,82 @@ import (
 	"strings"
 
 	"github.com/go-chi/chi/v5"
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
 )
 
-// mostBody bounds the body of a request.
-const mostBody = 64 << 10
-
-func boundBody(next http.Handler) http.Handler { return http.MaxBytesHandler(next, mostBody) }
-
-// healthRoutes are what HEALTH_ADDR serves. It is read-only but for /drain, and shows no payloads.
-func healthRoutes(p *process.Process, metrics prometheus.Gatherer) http.Handler {
+// healthRoutes serves HEALTH_ADDR. It shows no payloads, and only /drain changes anything.
+func healthRoutes(p *process.Process) http.Handler {
 	r := chi.NewRouter()
-	r.Use(boundBody)
+	r.Use(limitBody)
 	ok := func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") }
 	r.Get("/livez", ok)
 	r.Get("/startupz", ok) // depends on nothing: a native sidecar starts before its service
-	r.Get("/readyz", p.ServeReady)
-	r.Get("/status", p.ServeStatus)
+	r.Get("/readyz", func(w http.ResponseWriter, r *http.Request) {
+		if why := p.NotReady(); len(why) > 0 {
+			http.Error(w, strings.Join(why, "\n"), http.StatusServiceUnavailable)
+			return
+		}
+		ok(w, r)
+	})
+	r.Get("/status", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		_ = e.Encode(p.Status())
+	})
 	for path, handler := range page.Routes(p.PageSnapshots) {
 		r.Get(path, handler)
 		r.Head(path, handler)
 	}
-	r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
 	if p.Cfg.HealthDrain {
-		r.With(withoutBrowsers, withoutBody).Get("/drain", servePreStop(p))
+		r.With(refuseBrowsers, refuseBody).Get("/drain", func(w http.ResponseWriter, r *http.Request) {
+			clearDeadlines(w)
+			if err := p.PreStop(r.Context()); err != nil {
+				http.Error(w, err.Error(), http.StatusConflict)
+				return
+			}
+			_, _ = w.Write([]byte("drained\n"))
+		})
 	}
 	return r
 }
 
-// adminRoutes are what ADMIN_ADDR serves. Queue names and IDs may hold any character: one segment of the path each,
-// percent-encoded.
-func AdminRoutes(a *Admin) http.Handler {
+// Routes serves the admin API (docs/admin-api.yaml). quit begins the shutdown; ctx ends when it begins.
+func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
+	a := &api{Process: p, stop: quit}
 	r := chi.NewRouter()
-	r.Use(boundBody, a.Guard.protect, routeEscaped)
+	r.Use(limitBody, authorize(p.Cfg.AdminToken), routeEscaped)
 	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		fail(w, problem(http.StatusNotFound, "there is no %s here", r.URL.EscapedPath()))
+		writeError(w, errorf(http.StatusNotFound, "there is no %s here", r.URL.EscapedPath()))
 	})
 	r.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Allow", strings.Join(allowed(r), ", "))
-		fail(w, problem(http.StatusMethodNotAllowed, "%s cannot be asked with %s", r.URL.EscapedPath(), r.Method))
+		w.Header().Set("Allow", strings.Join(allowedMethods(r), ", "))
+		writeError(w, errorf(http.StatusMethodNotAllowed, "%s does not allow %s", r.URL.EscapedPath(), r.Method))
 	})
-	r.Post("/queues/{queue}/redrive", a.redrive)
-	r.Put("/log-level", answer(a.setLevel))
+	redrive := func(r *request) (any, error) { return nil, a.redrive(ctx, r) }
+	r.Post("/queues/{queue}/redrive", a.handle(redrive, "from", "reason", "id", "limit", "rate", "dry_run", "delete"))
+	r.Put("/log-level", a.handle(a.setLevel))
 	r.Group(func(r chi.Router) {
-		r.Use(withoutBody)
-		r.Get("/queues", answer(a.listQueues))
-		r.Post("/queues/{queue}/pause", answer(a.pause))
-		r.Post("/queues/{queue}/resume", answer(a.resume))
-		r.Get("/queues/{queue}/messages", answer(a.listUndone))
-		r.Get("/queues/{queue}/messages/{id}", answer(a.inspect))
-		r.Delete("/queues/{queue}/messages/{id}", answer(a.forget))
-		r.Post("/drain", answer(a.drain))
-		r.Delete("/drain", answer(a.undoDrain))
-		r.Post("/quit", answer(a.quit))
-		r.Get("/log-level", answer(a.showLevel))
+		r.Use(refuseBody)
+		r.Get("/queues", a.handle(a.listQueues))
+		r.Post("/queues/{queue}/pause", a.handle(a.pause, "wait"))
+		r.Post("/queues/{queue}/resume", a.handle(a.resume))
+		r.Get("/queues/{queue}/messages", a.handle(a.listFailures))
+		r.Get("/queues/{queue}/messages/{id}", a.handle(a.inspect, "source"))
+		r.Delete("/queues/{queue}/messages/{id}", a.handle(a.forget, "source", "force", "done"))
+		r.Post("/drain", a.handle(a.drain))
+		r.Delete("/drain", a.handle(a.undoDrain))
+		r.Post("/quit", a.handle(a.quit))
+		r.Get("/log-level", a.handle(a.showLevel))
 	})
 	return r
 }
 
-// routeEscaped has the router look at the path as it was sent, always: it does so by itself only where the path cannot be
-// written otherwise, and an encoded slash must not part two segments.
+// routeEscaped routes by the escaped path, so that an encoded slash in a queue name or ID does not split its segment.
 func routeEscaped(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		chi.RouteContext(r.Context()).RoutePath = r.URL.EscapedPath()
@@ -79,26 +93,15 @@ func routeEscaped(next http.Handler) http.Handler {
 	})
 }
 
-// allowed are the methods that the request's path can be asked with.
-func allowed(r *http.Request) []string {
+func allowedMethods(r *http.Request) []string {
 	routes := chi.RouteContext(r.Context()).Routes
 	return slices.DeleteFunc([]string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}, func(method string) bool {
 		return !routes.Match(chi.NewRouteContext(), method, r.URL.EscapedPath())
 	})
 }
 
-// pathValue is a segment of the path, decoded.
-func pathValue(r *http.Request, name string) (string, error) {
-	value, err := url.PathUnescape(chi.URLParam(r, name))
-	if err != nil {
-		return "", problem(http.StatusBadRequest, "the %s in the path cannot be decoded: %v", name, err)
-	}
-	return value, nil
-}
-
-func servePreStop(p *process.Process) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		takeYourTime(w)
-		p.ServePreStop(w, r)
-	}
+// pathValue returns a decoded path parameter, and whether the route has it.
+func pathValue(r *http.Request, name string) (string, bool) {
+	value, _ := url.PathUnescape(chi.URLParam(r, name)) // EscapedPath is always valid
+	return value, slices.Contains(chi.RouteContext(r.Context()).URLParams.Keys, name)
 }

@@ -20,7 +20,7 @@ func TestCommandsWithoutTheProcess(t *testing.T) {
 	}{
 		"nobody there":    {[]string{"pause", "orders"}, []string{"ADMIN_ADDR=127.0.0.1:1"}, ExitFailed, "is rabbitonce running, with this ADMIN_ADDR?"},
 		"nobody, drain":   {[]string{"drain", "--timeout=1s"}, []string{"ADMIN_ADDR=127.0.0.1:1"}, ExitFailed, "is rabbitonce running"},
-		"turned off":      {[]string{"resume", "orders"}, []string{"ADMIN_ADDR=none"}, ExitUsage, "takes no orders"},
+		"turned off":      {[]string{"resume", "orders"}, []string{"ADMIN_ADDR=none"}, ExitUsage, "admin API is off"},
 		"port of choice":  {[]string{"log-level"}, []string{"ADMIN_ADDR=127.0.0.1:0"}, ExitUsage, "port 0"},
 		"not allowed":     {[]string{"log-level"}, []string{"ADMIN_ADDR=:8086"}, ExitUsage, "set ADMIN_TOKEN"},
 		"stranger":        {[]string{"log-level"}, []string{"ADMIN_ADDR=" + address(stranger)}, ExitFailed, "is not this program"},

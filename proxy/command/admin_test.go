@@ -27,7 +27,7 @@ func adminOf(t *testing.T, settings ...string) (http.Handler, *process.Process) 
 	var running sync.WaitGroup
 	running.Go(func() { _ = p.Store.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	return admin.AdminRoutes(&admin.Admin{Proxy: p, Guard: admin.NewGuard(p.Cfg.AdminToken), Log: p.Log, Stop: func() {}}), p
+	return admin.Routes(ctx, p, func() {}), p
 }
 
 // ask makes one request, which is a program's on the same machine unless headers say otherwise.

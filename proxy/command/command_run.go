@@ -40,7 +40,7 @@ func run(ctx context.Context, c *invocation) error {
 	go process.PaceCores(ctx, os.Getenv("GOMAXPROCS"))
 	p, err := process.New(cfg, log)
 	if err == nil {
-		err = admin.Serve(ctx, p)
+		err = admin.NewServer(p).Run(ctx)
 	}
 	if err != nil {
 		log.Error("cannot start", "error", err.Error())

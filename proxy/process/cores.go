@@ -7,23 +7,21 @@ import (
 )
 
 const (
-	// coresPause is the time between two looks at what the process has used.
-	coresPause = time.Second
-	// coresFull and coresSpare are the parts of the cores in use above which there is one more, and of all but one below which there is
-	// one less. What runs on more cores uses more, so they are far enough apart to stay with what was chosen.
+	coresInterval = time.Second
+	// A core is added above coresFull of the current cores, and removed below coresSpare of one core fewer. The gap prevents
+	// oscillation, because the same work uses more CPU on more cores.
 	coresFull, coresSpare = 0.9, 0.7
 )
 
-// corePacer sets GOMAXPROCS by what the process uses. Go spreads work over all cores it may use, even when one can do it: waking
-// threads and looking for work took a fifth of the CPU of a message under load, and a third at 100 messages a second.
+// corePacer adapts GOMAXPROCS to the load. Go spreads work over all cores even when one is enough, which costs a fifth of a message's
+// CPU time under load, and a third at 100 messages a second.
 type corePacer struct {
-	spent func() time.Duration // the CPU time of the process; 0 where the system does not tell
+	spent func() time.Duration // the CPU time of the process; 0 if unavailable
 	set   func(cores int)
 	most  func() int // how many cores may be used now
 }
 
-// paceCores works until ctx ends, and then leaves all cores to the process; not at all when the operator has set GOMAXPROCS. It is called
-// once a process.
+// PaceCores adapts GOMAXPROCS until ctx ends, unless the operator has set it. Call it once per process.
 func PaceCores(ctx context.Context, gomaxprocs string) {
 	p := corePacer{
 		spent: processTime,
@@ -39,7 +37,7 @@ func (p *corePacer) run(ctx context.Context) {
 	cores := 1
 	p.set(cores)
 	defer p.most()
-	ticker := time.NewTicker(coresPause)
+	ticker := time.NewTicker(coresInterval)
 	defer ticker.Stop()
 	for before, last := p.spent(), time.Now(); ; {
 		select {

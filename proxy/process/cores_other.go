@@ -2,8 +2,6 @@
 
 package process
 
-import (
-	"time"
-)
+import "time"
 
 func processTime() time.Duration { return 0 }

@@ -24,12 +24,12 @@ func TestCorePacer(t *testing.T) {
 			t.Fatalf("begins with %d cores", cores.Load())
 		}
 		after := func(used float64) int64 {
-			spent.Add(int64(used * float64(coresPause)))
-			time.Sleep(coresPause)
+			spent.Add(int64(used * float64(coresInterval)))
+			time.Sleep(coresInterval)
 			synctest.Wait()
 			return cores.Load()
 		}
-		time.Sleep(coresPause / 2)
+		time.Sleep(coresInterval / 2)
 		for i, second := range []struct {
 			used float64 // cores
 			want int64

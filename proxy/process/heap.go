@@ -3,41 +3,39 @@ package process
 import (
 	"runtime"
 	"runtime/debug"
-	runtimemetrics "runtime/metrics"
+	"runtime/metrics"
 )
 
 const (
-	// heapRoom is by how many bytes a small heap may grow until garbage is collected. Go's default is the size of the heap,
-	// which is a few MB here: under load that would be dozens of collections a second, a fifth of all the work.
-	heapRoom = 12 << 20
-	// gcUsual and gcMost are the bounds of GOGC in per cent: Go's default, which a large heap gets, and what makes the least
-	// heap that Go collects at all, 4 MB at the default, as large as heapRoom.
+	// heapHeadroom is how much a small heap may grow between collections. With Go's default, a heap of a few MB is collected dozens
+	// of times a second under load, which costs a fifth of the CPU time.
+	heapHeadroom = 12 << 20
+	// The bounds of GOGC: Go's default, and the value that raises Go's minimum heap of 4 MB to heapHeadroom.
 	gcUsual, gcMost = 100, 300
-	// gcStep keeps GOGC from following every small change: to set it stops the program for some 20 µs.
+	// gcStep avoids small changes, because each stops the program for about 20 µs.
 	gcStep = 25
 )
 
-// heapPacer sets GOGC after each garbage collection by what it left, so that memory is bounded as with Go's default when
-// bodies are large, and time is saved when they are small. GOMEMLIMIT holds all the same.
+// heapPacer adapts GOGC to the live heap: small heaps save CPU, large ones get Go's default. GOMEMLIMIT still applies.
 type heapPacer struct {
 	percent int
-	samples []runtimemetrics.Sample
+	samples []metrics.Sample
 }
 
-// paceHeap begins, unless the operator has set GOGC. It is called once a process.
+// PaceHeap starts adapting GOGC, unless the operator has set it. Call it once per process.
 func PaceHeap(gogc string) {
 	if gogc != "" {
 		return
 	}
-	p := &heapPacer{percent: gcUsual, samples: []runtimemetrics.Sample{
+	p := &heapPacer{percent: gcUsual, samples: []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}, // what GOGC counts
 	}}
 	p.collected()
 }
 
-// collected is called after each garbage collection: p is garbage to all but itself, and so to be finalized.
+// collected runs after each garbage collection, as the finalizer of the otherwise unreachable p.
 func (p *heapPacer) collected() {
-	runtimemetrics.Read(p.samples)
+	metrics.Read(p.samples)
 	live := uint64(0)
 	for _, s := range p.samples {
 		live += s.Value.Uint64()
@@ -49,8 +47,7 @@ func (p *heapPacer) collected() {
 	runtime.SetFinalizer(p, (*heapPacer).collected)
 }
 
-// gcPercent is GOGC for a heap of so many live bytes.
 func gcPercent(live uint64) int {
-	percent := int(heapRoom * 100 / max(live, 1))
+	percent := int(heapHeadroom * 100 / max(live, 1))
 	return min(max(percent/gcStep*gcStep, gcUsual), gcMost)
 }

@@ -38,9 +38,20 @@ func TestPaceHeap(t *testing.T) {
 		})
 	}
 	becomes(true)
-	large := make([]byte, 4*heapRoom)
+	large := make([]byte, 4*heapHeadroom)
 	becomes(false)
 	runtime.KeepAlive(large)
 	large = nil
 	becomes(true)
+}
+
+// waitUntil polls for a state that no channel tells of.
+func waitUntil(t *testing.T, ok func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(10 * time.Second); !ok(); {
+		if time.Now().After(deadline) {
+			t.Fatal("waited in vain")
+		}
+		time.Sleep(time.Millisecond)
+	}
 }

@@ -2,16 +2,22 @@ package process
 
 import (
 	"fmt"
+	"slices"
 
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/status"
 )
 
-// Status is safe for concurrent use.
+// Status returns the content of /status. It is safe for concurrent use.
 func (p *Process) Status() status.Status {
-	s := status.Status{Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming, Started: p.started.UTC(), Store: p.StoreGate.Dependency.Status()}
-	need := func(name string, part status.Dependency) {
-		if !part.Up {
-			s.Missing = append(s.Missing, name+": "+part.Problem)
+	s := status.Status{
+		Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming,
+		Started: p.started.UTC(), Store: p.StoreGate.Dependency.Status(),
+	}
+	need := func(name string, dependency status.Dependency) {
+		if !dependency.Up {
+			s.Missing = append(s.Missing, name+": "+dependency.Problem)
 		}
 	}
 	need("store", s.Store)
@@ -31,7 +37,8 @@ func (p *Process) Status() status.Status {
 		need("dead letters of queue "+qs.Name, qs.DeadLetters)
 		need("wait queues of queue "+qs.Name, qs.WaitQueues)
 		if qs.Brake != nil {
-			s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages in a row did not end done, the last %s: %s", qs.Name, qs.Brake.InARow, qs.Brake.Last, qs.Brake.Hint))
+			s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages failed in a row, the last %s: %s",
+				qs.Name, qs.Brake.InARow, qs.Brake.Last, qs.Brake.Hint))
 		}
 	}
 	switch {
@@ -43,4 +50,43 @@ func (p *Process) Status() status.Status {
 		s.State = status.StateWaiting
 	}
 	return s
+}
+
+// Snapshots returns the status, and for each queue its status with its recent history.
+func (p *Process) Snapshots() (status.Status, []status.Snapshot) {
+	s := p.Status()
+	all := make([]status.Snapshot, len(s.Queues))
+	for i, q := range s.Queues {
+		all[i] = status.Snapshot{Status: s, Queue: q, Recent: p.History.Recent(i), Failures: p.Queues[i].RecentFailures()}
+	}
+	return s, all
+}
+
+// NotReady returns the reasons why the pod should get no traffic, if any.
+func (p *Process) NotReady() []string {
+	if p.draining.Load() || p.drained() {
+		return []string{"draining"}
+	}
+	var all []string
+	need := func(required, name string, dependency *flow.Dependency) {
+		if s := dependency.Status(); slices.Contains(p.Cfg.ReadyRequires, required) && !s.Up {
+			all = append(all, name+": "+s.Problem)
+		}
+	}
+	need(config.ReadyStore, "store", p.StoreGate.Dependency)
+	for _, q := range p.Queues {
+		need(config.ReadyBroker, "consumer of queue "+q.Config().Name, q.Dependencies().Consumer)
+		need(config.ReadyService, "service of queue "+q.Config().Name, q.Dependencies().Service)
+	}
+	return all
+}
+
+// drained reports whether every queue is paused by a drain.
+func (p *Process) drained() bool {
+	for _, q := range p.Queues {
+		if !q.Pauses().Has(status.PauseDrain) && !q.Pauses().Has(status.PausePreStop) {
+			return false
+		}
+	}
+	return len(p.Queues) > 0
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/kit/configtest"
 )
@@ -36,5 +37,44 @@ func TestStatusNamesEachPartThatIsDown(t *testing.T) {
 			t.Errorf("without %s: %s, %v", name, s.State, s.Missing)
 		}
 		part.Up()
+	}
+}
+
+func TestReady(t *testing.T) {
+	for name, c := range map[string]struct {
+		requires string
+		down     string
+		want     string // a part of the answer; "" is ready
+	}{
+		"nothing is required":   {"none", "broker store service", ""},
+		"the store is up":       {"store", "broker service", ""},
+		"the store is down":     {"store", "store", "store: it is down"},
+		"the broker is down":    {"store,broker", "broker service", "consumer of queue orders: it is down"},
+		"the service is down":   {"service", "broker service", "service of queue orders: it is down"},
+		"all are, and all down": {"service, broker,store", "broker service store", "service of queue orders"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, err := New(configtest.Load(t, configtest.Env("READY_REQUIRES="+c.requires)), slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for name, part := range map[string]*flow.Dependency{"broker": p.Queues[0].Dependencies().Consumer, "store": p.StoreGate.Dependency, "service": p.Queues[0].ServiceGate().Dependency} {
+				part.Up()
+				if strings.Contains(c.down, name) {
+					part.Down(errors.New("it is down"))
+				}
+			}
+			why := strings.Join(p.NotReady(), "\n")
+			if (why == "") != (c.want == "") || !strings.Contains(why, c.want) {
+				t.Errorf("not ready: %q", why)
+			}
+			p.draining.Store(true)
+			if why := p.NotReady(); !slices.Contains(why, "draining") {
+				t.Errorf("draining: %q", why)
+			}
+		})
+	}
+	if _, err := config.Load(configtest.Env("READY_REQUIRES=redis"), ""); err == nil || !strings.Contains(err.Error(), `READY_REQUIRES: "redis" is not one of broker, store, service; or none alone`) {
+		t.Errorf("error %v", err)
 	}
 }

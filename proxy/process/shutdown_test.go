@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -50,7 +51,7 @@ func newPreStopBench(t *testing.T) *preStopBench {
 	return b
 }
 
-func (b *preStopBench) halted() int {
+func (b *preStopBench) paused() int {
 	synctest.Wait()
 	n := 0
 	for _, q := range b.queues {
@@ -64,26 +65,26 @@ func (b *preStopBench) halted() int {
 func TestPreStopEndsAfterAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newPreStopBench(t)
-		b.begin()
+		b.beginRequest()
 		time.Sleep(10 * time.Minute) // without an answer
-		if b.halted() != 2 {
+		if b.paused() != 2 {
 			t.Error("consumed before the answer")
 		}
-		b.end()
+		b.endRequest()
 		time.Sleep(4 * time.Minute)
-		b.begin()
-		b.end() // asked again
+		b.beginRequest()
+		b.endRequest() // asked again
 		time.Sleep(4 * time.Minute)
-		if b.halted() != 2 {
+		if b.paused() != 2 {
 			t.Error("consumed 4 minutes after the second answer")
 		}
 		time.Sleep(2 * time.Minute)
-		if b.halted() != 0 {
+		if b.paused() != 0 {
 			t.Error("not consumed 6 minutes after the second answer")
 		}
-		b.begin()
-		b.end()
-		if b.halted() != 2 {
+		b.beginRequest()
+		b.endRequest()
+		if b.paused() != 2 {
 			t.Error("a second time does nothing")
 		}
 	})
@@ -92,17 +93,17 @@ func TestPreStopEndsAfterAWhile(t *testing.T) {
 func TestPreStopEndsWithTheRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newPreStopBench(t)
-		b.begin()
-		b.end()
+		b.beginRequest()
+		b.endRequest()
 		time.Sleep(10 * time.Second)
 		b.away.Store(true)
 		time.Sleep(20 * time.Second)
-		if b.halted() != 2 {
+		if b.paused() != 2 {
 			t.Error("consumed while the service is away")
 		}
 		b.away.Store(false)
 		time.Sleep(5 * time.Second)
-		if b.halted() != 0 {
+		if b.paused() != 0 {
 			t.Error("not consumed although the service is back")
 		}
 	})
@@ -112,12 +113,14 @@ func TestPreStopEndsWithTheRestart(t *testing.T) {
 func TestPreStopOfAServiceThatStaysAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newPreStopBench(t)
-		b.begin()
-		b.end()
+		b.beginRequest()
+		b.endRequest()
 		b.away.Store(true)
 		time.Sleep(6 * time.Minute)
-		if b.halted() != 0 || b.queues[0].ServiceGate().IsOpen() {
-			t.Errorf("%d halted, gate open %t", b.halted(), b.queues[0].ServiceGate().IsOpen())
+		if b.paused() != 0 || b.queues[0].ServiceGate().IsOpen() {
+			t.Errorf("%d paused, gate open %t", b.paused(), b.queues[0].ServiceGate().IsOpen())
 		}
 	})
 }
+
+var errAway = errors.New("away")

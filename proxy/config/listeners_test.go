@@ -1,4 +1,4 @@
-package admin
+package config_test
 
 import (
 	"os"

@@ -1,6 +1,7 @@
 package tracing
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -18,70 +19,59 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"rabbitonce/forward"
-	brokerpkg "rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
 
-// Tracer makes a span of each delivery, from its arrival to its settlement, and one of each POST, which the service is told
-// in traceparent. A delivery's span belongs to the trace that the publisher's traceparent names. The attributes are those of
-// the conventions for RabbitMQ (https://opentelemetry.io/docs/specs/semconv/messaging/rabbitmq/) and HTTP clients, and a few
-// of our own. Spans leave in the background; when there are too many they are dropped, and no message waits for them.
-//
-// A nil traces makes no spans. Safe for concurrent use between start and close.
+// Tracer creates spans; a nil Tracer creates none. It is safe for concurrent use between Start and Close.
 type Tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
-	uploader *traceUploader
-	exporter *otlptrace.Exporter
+	uploader *uploader
 }
 
-// conventions are those that the names of attributes follow. A receiver translates them by it.
+// Conventions is the schema of the attribute names.
 const Conventions = "https://opentelemetry.io/schemas/1.45.0"
 
-// New returns nil when traces are off.
+// New returns nil if tracing is off.
 func New(cfg *config.Traces, version string, log *slog.Logger) *Tracer {
-	settings, err := cfg.Settings()
-	if settings == nil || err != nil { // the configuration's warnings tell
+	settings, _ := cfg.Settings() // config.Load turns the error into a warning
+	if settings == nil {
 		return nil
 	}
-	uploader := newTraceUploader(settings, version, log)
-	t := &Tracer{uploader: uploader, exporter: otlptrace.NewUnstarted(uploader)}
-	about, err := resource.New(context.Background(), resource.WithTelemetrySDK(),
+	t := &Tracer{uploader: newUploader(settings, version, log)}
+	about, _ := resource.New(context.Background(), resource.WithTelemetrySDK(), // these detectors cannot fail
 		resource.WithAttributes(append(settings.Attributes, attribute.String("service.version", version))...))
-	if err != nil { // no detector that is used here fails
-		about = resource.NewSchemaless(settings.Attributes...)
-	}
 	t.provider = sdk.NewTracerProvider(sdk.WithSampler(settings.Sampler), sdk.WithResource(about))
 	t.tracer = t.provider.Tracer("rabbitonce", trace.WithInstrumentationVersion(version), trace.WithSchemaURL(Conventions))
 	return t
 }
 
-// start begins to export. It is called before the first delivery.
+// Start begins the export. Call it before the first delivery.
 func (t *Tracer) Start() {
 	if t != nil {
-		_ = t.exporter.Start(context.Background()) // only an exporter that was started before fails
-		t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(t.exporter))
+		exporter, _ := otlptrace.New(context.Background(), t.uploader) // uploader.Start cannot fail
+		t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(exporter))
 	}
 }
 
-// close exports what is left, for as long as ctx lives.
+// Close exports the remaining spans until ctx ends.
 func (t *Tracer) Close(ctx context.Context) {
 	if t != nil {
 		_ = t.provider.Shutdown(ctx) // the uploader logs what fails
-		t.uploader.abandon()
+		t.uploader.abort()
 	}
 }
 
-// traceFields carry a trace from one process to the next.
-var traceFields = propagation.TraceContext{}
+var propagator = propagation.TraceContext{}
 
-// StartDelivery begins the span of a delivery: nil when there are no traces.
-func (t *Tracer) StartDelivery(queue string, m *brokerpkg.Delivery, broker string, received time.Time) trace.Span {
+// StartDelivery starts the span of a delivery, in the trace of the publisher's traceparent header.
+func (t *Tracer) StartDelivery(queue string, m *broker.Delivery, server string, received time.Time) trace.Span {
 	if t == nil {
 		return nil
 	}
 	sent := propagation.MapCarrier{}
-	for _, name := range traceFields.Fields() {
+	for _, name := range propagator.Fields() {
 		if text, ok := m.Headers[name].(string); ok {
 			sent[name] = text
 		}
@@ -95,21 +85,22 @@ func (t *Tracer) StartDelivery(queue string, m *brokerpkg.Delivery, broker strin
 		attribute.Int("messaging.message.body.size", len(m.Body)),
 	}
 	for name, value := range map[string]string{
-		"rabbitmq.destination.routing_key": m.RoutingKey, "messaging.message.id": m.MessageId, "messaging.message.conversation_id": m.CorrelationId,
+		"rabbitmq.destination.routing_key": m.RoutingKey,
+		"messaging.message.id":             m.MessageId, "messaging.message.conversation_id": m.CorrelationId,
 	} {
 		if value != "" {
 			attributes = append(attributes, attribute.String(name, value))
 		}
 	}
-	attributes = append(attributes, addressAttributes(broker)...)
-	_, span := t.tracer.Start(traceFields.Extract(context.Background(), sent), "process "+queue,
+	attributes = append(attributes, addressAttributes(server)...)
+	_, span := t.tracer.Start(propagator.Extract(context.Background(), sent), "process "+queue,
 		trace.WithSpanKind(trace.SpanKindConsumer), trace.WithTimestamp(received), trace.WithAttributes(attributes...))
 	return span
 }
 
-// destinationName is exchange, routing key and queue, as far as each says something.
+// destinationName is exchange:key:queue, without empty parts and without a key that equals the queue.
 func destinationName(exchange, key, queue string) string {
-	parts := []string{exchange, key, queue}[:0]
+	parts := make([]string, 0, 3)
 	if exchange != "" {
 		parts = append(parts, exchange)
 	}
@@ -119,7 +110,7 @@ func destinationName(exchange, key, queue string) string {
 	return strings.Join(append(parts, queue), ":")
 }
 
-// StartPost begins the span of a request and puts it into the request's headers: nil when there are no traces.
+// StartPost starts the span of a request and sets the request's trace headers.
 func (t *Tracer) StartPost(parent trace.Span, r *forward.Request, target []attribute.KeyValue) trace.Span {
 	if t == nil || parent == nil {
 		return nil
@@ -133,11 +124,11 @@ func (t *Tracer) StartPost(parent trace.Span, r *forward.Request, target []attri
 	}
 	ctx, span := t.tracer.Start(trace.ContextWithSpan(context.Background(), parent), "POST",
 		trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attributes...))
-	for _, name := range traceFields.Fields() {
+	for _, name := range propagator.Fields() {
 		delete(r.Headers, name)
 	}
 	into := propagation.MapCarrier{}
-	traceFields.Inject(ctx, into)
+	propagator.Inject(ctx, into)
 	if r.Headers == nil {
 		r.Headers = map[string]any{}
 	}
@@ -167,21 +158,17 @@ func EndPost(span trace.Span, res forward.Result) {
 	span.End()
 }
 
-// spanTarget is where the requests of a queue go, for their spans: without credentials and query.
+// SpanTarget returns the attributes of a service. shown is its URL without credentials and query.
 func SpanTarget(address, shown string) []attribute.KeyValue {
 	all := []attribute.KeyValue{attribute.String("url.full", shown)}
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" {
 		return all
 	}
-	address = u.Host
-	if u.Port() == "" {
-		address = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-	}
-	return append(all, addressAttributes(address)...)
+	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+	return append(all, addressAttributes(net.JoinHostPort(u.Hostname(), port))...)
 }
 
-// addressAttributes name a server by its host:port; there are none of an address that is not known.
 func addressAttributes(address string) []attribute.KeyValue {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

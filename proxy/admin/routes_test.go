@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/kit/configtest"
@@ -38,7 +37,7 @@ func adminOf(t *testing.T, settings ...string) (http.Handler, *process.Process) 
 	var running sync.WaitGroup
 	running.Go(func() { _ = p.Store.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	return AdminRoutes(&Admin{Proxy: p, Guard: NewGuard(p.Cfg.AdminToken), Log: p.Log, Stop: func() {}}), p
+	return Routes(ctx, p, func() {}), p
 }
 
 // ask makes one request, which is a program's on the same machine unless headers say otherwise.
@@ -110,7 +109,7 @@ func TestAdminGuard(t *testing.T) {
 // load an image, nor for a body that fills the memory.
 func TestHealthDrainIsForHooks(t *testing.T) {
 	_, p := adminOf(t, "HEALTH_DRAIN=true")
-	h := healthRoutes(p, prometheus.NewRegistry())
+	h := healthRoutes(p)
 	for name, tt := range map[string]struct {
 		header, value, body string
 		want                int
@@ -118,7 +117,7 @@ func TestHealthDrainIsForHooks(t *testing.T) {
 		"a page":          {"Origin", "https://attacker.example.com", "", http.StatusForbidden},
 		"a page nearby":   {"Sec-Fetch-Site", "cross-site", "", http.StatusForbidden},
 		"an image":        {"User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0", "", http.StatusForbidden},
-		"an endless body": {"User-Agent", "curl/8.5.0", `"` + strings.Repeat("x", 2*mostBody), http.StatusRequestEntityTooLarge},
+		"an endless body": {"User-Agent", "curl/8.5.0", `"` + strings.Repeat("x", 2*maxBody), http.StatusRequestEntityTooLarge},
 	} {
 		if got := ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Pauses().IsPaused() {
 			t.Errorf("%s: %d, want %d; paused %t", name, got.Code, tt.want, p.Queues[0].Pauses().IsPaused())
@@ -136,7 +135,7 @@ func TestHealthDrainIsForHooks(t *testing.T) {
 // TestHealthIsForEveryHost: probes come by address, Prometheus by a name that only the cluster knows.
 func TestHealthIsForEveryHost(t *testing.T) {
 	_, p := adminOf(t)
-	h := healthRoutes(p, prometheus.NewRegistry())
+	h := healthRoutes(p)
 	for _, host := range []string{"10.0.0.7:8085", "[fd00::7]:8085", "orders-rabbitonce.shop.svc:8085", ""} {
 		for _, path := range []string{"/livez", "/startupz", "/readyz", "/status", "/metrics", "/"} {
 			if got := ask(h, http.MethodGet, path, "", "Host", host, "User-Agent", "Mozilla/5.0"); got.Code != http.StatusOK {
@@ -315,4 +314,20 @@ func TestAdminWaitEndsWithItsCaller(t *testing.T) {
 	if got := ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Pauses().Has(status.PauseAdmin) || p.Queues[0].Pauses().Has(status.PauseDrain) {
 		t.Errorf("undo: %d %s", got.Code, got.Body)
 	}
+}
+
+func TestReadyzAnswers503WithTheReason(t *testing.T) {
+	h, p := adminOf(t, "READY_REQUIRES=broker")
+	want := func(code int, text string) {
+		t.Helper()
+		if got := ask(healthRoutes(p), http.MethodGet, "/readyz", ""); got.Code != code || !strings.Contains(got.Body.String(), text) {
+			t.Errorf("got %d %q, want %d %q", got.Code, got.Body, code, text)
+		}
+	}
+	want(http.StatusServiceUnavailable, "consumer of queue orders")
+	p.Queues[0].Dependencies().Consumer.Up()
+	p.Queues[0].Pause(status.PauseDrain)
+	want(http.StatusServiceUnavailable, "draining")
+	ask(h, http.MethodDelete, "/drain", "")
+	want(http.StatusOK, "ok")
 }

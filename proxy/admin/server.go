@@ -1,0 +1,104 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/process"
+)
+
+// Server runs a process together with its listeners, HEALTH_ADDR and ADMIN_ADDR.
+type Server struct {
+	process               *process.Process
+	listening             chan struct{} // closed once the addresses are set
+	healthAddr, adminAddr string
+}
+
+// NewServer returns a Server that does not listen yet.
+func NewServer(p *process.Process) *Server {
+	return &Server{process: p, listening: make(chan struct{})}
+}
+
+// Addrs waits until Run listens and returns the addresses. admin is empty if the admin API is off.
+func (s *Server) Addrs() (health, admin string) {
+	<-s.listening
+	return s.healthAddr, s.adminAddr
+}
+
+// Run listens first, so that probes pass before anything is connected. Then it runs the process until ctx ends or POST /quit
+// arrives. It returns an error only if it cannot listen.
+func (s *Server) Run(ctx context.Context) error {
+	p := s.process
+	health, err := net.Listen("tcp", p.Cfg.HealthAddr)
+	if err != nil {
+		return fmt.Errorf("HEALTH_ADDR: listen: %w (if another rabbitonce has the address, give this one another)", err)
+	}
+	s.healthAddr = health.Addr().String()
+	defer serve(health, healthRoutes(p), p.Log)()
+	defer p.History.Start()()
+	ctx, quit := context.WithCancel(ctx)
+	defer quit()
+	switch admin, err := listenAdmin(p.Cfg.AdminConfig); {
+	case err != nil && p.Cfg.AdminAddr == config.DefaultAdminAddr: // the service or another sidecar may have the port
+		p.Log.Warn("the admin API is off: set ADMIN_ADDR to a free address, or to none", "error", err.Error())
+	case err != nil:
+		return err
+	case admin != nil:
+		s.adminAddr = admin.Addr().String()
+		defer serve(admin, Routes(ctx, p, quit), p.Log)()
+	}
+	close(s.listening)
+	p.Log.Info("started", "version", p.Cfg.Version, "replica", p.Holder.String(),
+		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(p.Queues))
+	p.Run(ctx)
+	return nil
+}
+
+// listenAdmin returns nil if the admin API is turned off.
+func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
+	if cfg.AdminAddr == "" || cfg.AdminAddr == config.AdminOff {
+		return nil, nil
+	}
+	l, err := net.Listen("tcp", cfg.AdminAddr)
+	if err != nil {
+		return nil, fmt.Errorf("ADMIN_ADDR: listen: %w (the containers of a pod share their loopback: "+
+			"give each process its own ADMIN_ADDR, or none)", err)
+	}
+	if tcp, ok := l.Addr().(*net.TCPAddr); ok && cfg.AdminToken == "" && !tcp.IP.IsLoopback() {
+		_ = l.Close()
+		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is no loopback address: set ADMIN_TOKEN", cfg.AdminAddr, tcp.IP)
+	}
+	return l, nil
+}
+
+// serve serves l in the background. stop gives open requests one second to finish.
+func serve(l net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
+	server := &http.Server{
+		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
+		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(l) })
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		if server.Shutdown(ctx) != nil {
+			_ = server.Close()
+		}
+		serving.Wait()
+	}
+}
+
+// clearDeadlines allows a slow response. The read deadline matters too: it would cancel the request's context.
+func clearDeadlines(w http.ResponseWriter) {
+	c := http.NewResponseController(w)
+	_ = c.SetReadDeadline(time.Time{})
+	_ = c.SetWriteDeadline(time.Time{})
+}

@@ -1,0 +1,121 @@
+package process
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/tracing"
+)
+
+// Process is one running replica. Package admin adds its HTTP listeners.
+type Process struct {
+	Cfg       *config.Config
+	Log       *slog.Logger
+	Registry  *prometheus.Registry
+	Store     *dedup.Store
+	StoreGate *flow.Gate
+	Holder    dedup.Holder // of all claims of this process
+	Queues    []*pipeline.Queue
+	History   *status.History
+
+	started   time.Time
+	publisher *publish.Publisher
+	traces    *tracing.Tracer
+	preStop   *preStop
+	depths    *depthCache
+	draining  atomic.Bool
+}
+
+// New builds a Process. It does not connect to anything.
+func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m := pipeline.NewMetrics(registry, cfg.Version)
+	store, err := config.OpenStore(cfg, dedup.WithRegisterer(registry))
+	if err != nil {
+		return nil, err
+	}
+	p := &Process{
+		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
+		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log),
+	}
+	p.publisher.Alarm = p.reportBlocked
+	probeKey := config.ProbeKey(cfg)
+	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
+	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
+	shared := &pipeline.Shared{
+		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, Publisher: p.publisher, Traces: p.traces, StoreGate: p.StoreGate,
+	}
+	var counters []func() status.Counts
+	for i, settings := range cfg.Queues {
+		q, err := pipeline.NewQueue(shared, settings, m)
+		if err != nil {
+			return nil, err
+		}
+		p.Queues = append(p.Queues, q)
+		counters = append(counters, q.Counts)
+		m.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, settings.Dedup.Retention) })
+	}
+	p.preStop = newPreStop(p.Queues)
+	p.History = status.NewHistory(counters)
+	p.depths = newDepthCache(broker.New(cfg).QueueDepths, cfg.QueueNames)
+	return p, nil
+}
+
+// reportBlocked shows in every queue's status whether the broker blocks publishers.
+func (p *Process) reportBlocked(err error) {
+	for _, q := range p.Queues {
+		if err != nil {
+			q.Dependencies().DeadLetters.Down(err)
+		} else {
+			q.Dependencies().DeadLetters.Up()
+		}
+	}
+}
+
+// Run consumes the queues until ctx ends, then shuts down. It waits for a broker, store or service that is unavailable.
+func (p *Process) Run(ctx context.Context) {
+	for _, n := range p.Cfg.Notes {
+		p.Log.Info(n)
+	}
+	for _, w := range p.Cfg.Warnings {
+		p.Log.Warn(w)
+	}
+
+	var t tasks
+	backgroundCtx, abortCtx, drainCtx := t.newContexts()
+	t.background.Go(func() { _ = p.Store.Run(backgroundCtx) })
+	t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
+	t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
+	p.traces.Start()
+	for _, q := range p.Queues {
+		t.background.Go(func() { q.ServiceGate().Run(drainCtx) })
+		t.queues.Go(func() { q.Run(abortCtx, drainCtx) })
+	}
+	t.background.Go(func() { p.preStop.run(drainCtx) })
+	t.background.Go(func() { p.depths.run(drainCtx) })
+	<-ctx.Done()
+	p.shutdown(&t)
+}
+
+// logStoreAdvice warns of risky server settings once the store is reachable.
+func (p *Process) logStoreAdvice(ctx context.Context) {
+	if p.StoreGate.Wait(ctx) != nil {
+		return
+	}
+	for _, w := range p.Store.Advise(ctx) {
+		p.Log.Warn(w)
+	}
+}

@@ -1,7 +1,0 @@
-package process
-
-import (
-	"errors"
-)
-
-var errAway = errors.New("away")
