@@ -60,7 +60,7 @@ func Call(ctx context.Context, environ []string, timeout time.Duration, method, 
 		if c.token == "" {
 			has = "none"
 		}
-		return fmt.Errorf("the running process wants its ADMIN_TOKEN, and this command has %s: give it the environment of the process", has)
+		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: give it the environment of the process", has)
 	}
 	return errors.New(failure.Error)
 }

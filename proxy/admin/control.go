@@ -77,7 +77,7 @@ type stoppingAnswer struct {
 }
 
 func (a *api) quit(*request) (any, error) {
-	a.Log.Info("asked to end by POST /quit")
+	a.Log.Info("shutdown requested by POST /quit")
 	a.stop()
 	return stoppingAnswer{true}, nil
 }

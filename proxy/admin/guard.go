@@ -22,7 +22,7 @@ func authorize(token secure.Secret) func(http.Handler) http.Handler {
 				writeError(w, errorf(http.StatusForbidden, "requests from a web page are refused"))
 			case token == "" && !isLoopbackHost(r.Host): // DNS rebinding
 				writeError(w, errorf(http.StatusForbidden,
-					"the Host header %q is no loopback name: use 127.0.0.1 or localhost, or set ADMIN_TOKEN", r.Host))
+					"the Host header %q is not a loopback name: use 127.0.0.1 or localhost, or set ADMIN_TOKEN", r.Host))
 			case token != "" && !hasToken(r, token):
 				w.Header().Set("WWW-Authenticate", `Bearer realm="rabbitonce"`)
 				writeError(w, errorf(http.StatusUnauthorized, "ADMIN_TOKEN is set: send it as Authorization: Bearer ..."))

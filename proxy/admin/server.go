@@ -37,7 +37,7 @@ func (s *Server) Run(ctx context.Context) error {
 	p := s.process
 	health, err := net.Listen("tcp", p.Cfg.HealthAddr)
 	if err != nil {
-		return fmt.Errorf("HEALTH_ADDR: listen: %w (if another rabbitonce has the address, give this one another)", err)
+		return fmt.Errorf("HEALTH_ADDR: listen: %w (if another rabbitonce has the address, set a different HEALTH_ADDR)", err)
 	}
 	s.healthAddr = health.Addr().String()
 	defer serve(health, healthRoutes(p), p.Log)()
@@ -72,7 +72,7 @@ func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
 	}
 	if tcp, ok := l.Addr().(*net.TCPAddr); ok && cfg.AdminToken == "" && !tcp.IP.IsLoopback() {
 		_ = l.Close()
-		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is no loopback address: set ADMIN_TOKEN", cfg.AdminAddr, tcp.IP)
+		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is not a loopback address: set ADMIN_TOKEN", cfg.AdminAddr, tcp.IP)
 	}
 	return l, nil
 }

@@ -53,14 +53,14 @@ func (c *AdminConfig) Validate() []error {
 	}
 	host, port, err := net.SplitHostPort(c.AdminAddr)
 	if err != nil {
-		return append(problems, fmt.Errorf("ADMIN_ADDR: %q is no address: write host:port, like 127.0.0.1:8086, or none", c.AdminAddr))
+		return append(problems, fmt.Errorf("ADMIN_ADDR: %q is not an address: write host:port, like 127.0.0.1:8086, or none", c.AdminAddr))
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		problems.addf("ADMIN_ADDR: %q is no port: use a number up to 65535", port)
+		problems.addf("ADMIN_ADDR: %q is not a port: use a number up to 65535", port)
 	}
 	if c.AdminToken == "" && !IsLoopback(host) {
 		problems.addf("ADMIN_ADDR: %s can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), "+
-			"or keep to a loopback address such as 127.0.0.1:8086", c.AdminAddr)
+			"or use a loopback address such as 127.0.0.1:8086", c.AdminAddr)
 	}
 	return problems
 }

@@ -80,16 +80,16 @@ func TestProblemsAreReportedTogether(t *testing.T) {
 		"wait queue name":    {four("QUEUES="+strings.Repeat("q", 248), "DEADLETTER_QUEUE=dead"), []string{"would have more than 255 bytes"}},
 		"password in URL":    {four("RABBITMQ_URL=amqp://u:hunter2#x@broker/"), []string{"RABBITMQ_URL: is not a valid URL"}},
 		"wrong scheme":       {four("RABBITMQ_URL=http://u:hunter2@broker/"), []string{"RABBITMQ_URL: must begin with amqp:// or amqps://"}},
-		"no order":           {four("ORDERING=strict"), []string{`ORDERING: "strict" is no order: none, queue, or key:SOURCE`}},
+		"no order":           {four("ORDERING=strict"), []string{`ORDERING: "strict" is not an ordering: none, queue, or key:SOURCE`}},
 		"no key":             {four("QUEUE_ORDERS_ORDERING=key:customer"), []string{`QUEUE_ORDERS_ORDERING: "customer" is no place`}},
-		"drain of a queue":   {four("QUEUE_ORDERS_HEALTH_DRAIN=true"), []string{"QUEUE_ORDERS_HEALTH_DRAIN: HEALTH_DRAIN holds for the whole process"}},
-		"admin for all":      {four("ADMIN_ADDR=:8086"), []string{"ADMIN_ADDR: :8086 can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), or keep to a loopback address"}},
+		"drain of a queue":   {four("QUEUE_ORDERS_HEALTH_DRAIN=true"), []string{"QUEUE_ORDERS_HEALTH_DRAIN: HEALTH_DRAIN applies to the whole process"}},
+		"admin for all":      {four("ADMIN_ADDR=:8086"), []string{"ADMIN_ADDR: :8086 can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), or use a loopback address"}},
 		"admin, any v6":      {four("ADMIN_ADDR=[::]:8086"), []string{"ADMIN_ADDR: [::]:8086 can be reached"}},
 		"admin, a name":      {four("ADMIN_ADDR=pod.example.com:8086"), []string{"ADMIN_ADDR: pod.example.com:8086 can be reached"}},
-		"admin, no port":     {four("ADMIN_ADDR=127.0.0.1"), []string{`ADMIN_ADDR: "127.0.0.1" is no address`}},
-		"admin, odd port":    {four("ADMIN_ADDR=127.0.0.1:http"), []string{`ADMIN_ADDR: "http" is no port`}},
+		"admin, no port":     {four("ADMIN_ADDR=127.0.0.1"), []string{`ADMIN_ADDR: "127.0.0.1" is not an address`}},
+		"admin, odd port":    {four("ADMIN_ADDR=127.0.0.1:http"), []string{`ADMIN_ADDR: "http" is not a port`}},
 		"token with a space": {four("ADMIN_TOKEN=hunter2 hunter2"), []string{"ADMIN_TOKEN: has characters that no HTTP header can carry"}},
-		"not for a queue":    {four("QUEUE_ORDERS_REDIS_URL=redis://x"), []string{"QUEUE_ORDERS_REDIS_URL: REDIS_URL holds for the whole process"}},
+		"not for a queue":    {four("QUEUE_ORDERS_REDIS_URL=redis://x"), []string{"QUEUE_ORDERS_REDIS_URL: REDIS_URL applies to the whole process"}},
 		"value and file":     {four("REDIS_URL_FILE=/x"), []string{"REDIS_URL: is set, and so is REDIS_URL_FILE"}},
 		"file missing":       {four("REDIS_PASSWORD_FILE=/does/not/exist"), []string{"REDIS_PASSWORD_FILE: read file"}},
 		"log level":          {four("LOG_LEVEL=loud", "LOG_FORMAT=xml"), []string{`LOG_LEVEL: "loud" is not a log level`, `LOG_FORMAT: "xml" is not`}},
@@ -254,8 +254,8 @@ func TestAMisspeltNameIsGuessed(t *testing.T) {
 	cfg := mustLoad(t, four("FORWARD_ON_UNKOWN=deadletter", "QUEUE_ORDERS_PREFECTH=3", "REDIS_SOMETHING=x"))
 	text := strings.Join(cfg.Warnings, "\n")
 	for _, want := range []string{
-		"FORWARD_ON_UNKOWN is not a variable of this program: is FORWARD_ON_UNKNOWN meant?",
-		"QUEUE_ORDERS_PREFECTH is not a variable of this program: is PREFETCH meant?",
+		"FORWARD_ON_UNKOWN is not a variable of this program: did you mean FORWARD_ON_UNKNOWN?",
+		"QUEUE_ORDERS_PREFECTH is not a variable of this program: did you mean PREFETCH?",
 		"REDIS_SOMETHING is not a variable of this program: misspelt, or",
 	} {
 		if !strings.Contains(text, want) {

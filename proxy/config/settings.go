@@ -20,7 +20,7 @@ import (
 //     Config (below)                            Queue (below)
 //     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (below)
 //     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/config.go)
-//     REDIS_*     dedup.Config                  FORWARD_*  forward.Config (forward/config.go)
+//     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
 //     OTEL_*      Traces (traces.go)
 //
 //     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
@@ -76,7 +76,7 @@ func (c *Config) QueueNamed(name string) (Queue, error) {
 			return q, nil
 		}
 	}
-	return Queue{}, answer.Usagef("%q is none of QUEUES (%s)", name, c.QueueNames.List())
+	return Queue{}, answer.Usagef("%q is not in QUEUES (%s)", name, c.QueueNames.List())
 }
 
 // Queue holds the settings of one queue. QUEUE_<NAME>_<SETTING> overrides a setting for that queue.

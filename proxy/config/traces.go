@@ -59,7 +59,7 @@ type TraceSettings struct {
 	Headers    []attribute.KeyValue
 	Timeout    time.Duration
 	Gzip       bool
-	CaFile     string
+	CAFile     string
 	Attributes []attribute.KeyValue
 	Sampler    sdk.Sampler
 }
@@ -91,7 +91,7 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 	if s.Gzip = compression == "gzip"; !s.Gzip && compression != "" && compression != "none" {
 		return nil, fmt.Errorf("%s: %q is neither none nor gzip", name, compression)
 	}
-	_, s.CaFile = otlpVariable("CERTIFICATE", c.Certificate, c.TracesCertificate)
+	_, s.CAFile = otlpVariable("CERTIFICATE", c.Certificate, c.TracesCertificate)
 	attributes, err := keyValues(c.ResourceAttributes)
 	if err != nil {
 		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)

@@ -73,9 +73,9 @@ func ParseOrdering(text string) (Ordering, error) {
 	case text == "queue":
 		return Ordering{text: text}, nil
 	case !keyed:
-		return Ordering{}, fmt.Errorf("%q is no order: none, queue, or key:SOURCE, like key:header:customer", text)
+		return Ordering{}, fmt.Errorf("%q is not an ordering: none, queue, or key:SOURCE, like key:header:customer", text)
 	case strings.Contains(source, ","):
-		return Ordering{}, errors.New("a key has one place: name one, without a comma")
+		return Ordering{}, errors.New("a key has exactly one source: write it without a comma")
 	}
 	keys := id.ParseSources(source)
 	if problems := keys.Problems(); len(problems) > 0 {

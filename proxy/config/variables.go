@@ -64,7 +64,7 @@ func (c *Config) checkUnknownVariables(env *environment, queuePrefixes map[strin
 		switch {
 		case allowed[plain] != nil, allowed[strings.TrimSuffix(plain, "_FILE")] != nil:
 		case known[plain] != nil:
-			env.problem(name, "%s holds for the whole process and cannot be set for one queue", plain)
+			env.problem(name, "%s applies to the whole process and cannot be set for one queue", plain)
 		case ownPrefix.MatchString(name) && !setByKubelet.MatchString(name):
 			c.warnf("%s is not a variable of this program%s", name, suggestName(plain, known))
 		}
@@ -81,5 +81,5 @@ func suggestName(name string, known map[string]reflect.Type) string {
 	if best == "" {
 		return ": misspelt, or a queue that QUEUES does not list?"
 	}
-	return ": is " + best + " meant?"
+	return ": did you mean " + best + "?"
 }

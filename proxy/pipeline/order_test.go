@@ -26,15 +26,15 @@ func TestParseOrdering(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"strict":                "no order",
-		"Queue":                 "no order",
-		"key":                   "no order",
-		"header:customer":       "no order",
+		"strict":                "not an ordering",
+		"Queue":                 "not an ordering",
+		"key":                   "not an ordering",
+		"header:customer":       "not an ordering",
 		"key:":                  "no place",
 		"key:customer":          "no place",
 		"key:header:":           "no place",
 		"key:json:order":        "json:order",
-		"key:header:a,header:b": "one place",
+		"key:header:a,header:b": "one source",
 	} {
 		if _, err := config.ParseOrdering(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want one with %q", text, err, want)

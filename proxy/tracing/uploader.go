@@ -57,13 +57,13 @@ func newUploader(s *config.TraceSettings, version string, log *slog.Logger) *upl
 func (u *uploader) Start(context.Context) error {
 	transport := &http.Transport{IdleConnTimeout: time.Minute, MaxIdleConns: 1}
 	u.client.Transport = transport
-	if u.settings.CaFile == "" {
+	if u.settings.CAFile == "" {
 		return nil
 	}
-	pem, err := os.ReadFile(u.settings.CaFile)
+	pem, err := os.ReadFile(u.settings.CAFile)
 	roots := x509.NewCertPool()
 	if err == nil && !roots.AppendCertsFromPEM(pem) {
-		err = fmt.Errorf("%s holds no certificate", u.settings.CaFile)
+		err = fmt.Errorf("%s holds no certificate", u.settings.CAFile)
 	}
 	if err != nil {
 		u.receiver.Down(fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)) // and no receiver will be trusted

@@ -119,7 +119,7 @@ func TestHealthcheck(t *testing.T) {
 		}
 	}
 	code, output := execute(t, b.env().with(env{"HEALTH_ADDR": address}))
-	if code != 1 || !strings.Contains(output, "HEALTH_ADDR") || !strings.Contains(output, "in use") || !strings.Contains(output, "give this one another") {
+	if code != 1 || !strings.Contains(output, "HEALTH_ADDR") || !strings.Contains(output, "in use") || !strings.Contains(output, "set a different HEALTH_ADDR") {
 		t.Errorf("a second process on one HEALTH_ADDR: exit code %d:\n%s", code, output)
 	}
 }

@@ -346,7 +346,7 @@ func TestRecordsOutOfReach(t *testing.T) {
 		code     int
 		words    []string
 	}{
-		"no such queue":   {nil, []string{"nowhere", "one"}, 2, []string{"nowhere", "none of QUEUES", b.queue}},
+		"no such queue":   {nil, []string{"nowhere", "one"}, 2, []string{"nowhere", "not in QUEUES", b.queue}},
 		"no queue, no ID": {nil, nil, 2, []string{"2 argument(s)", "usage: rabbitonce"}},
 		"blank ID":        {nil, []string{b.queue, " "}, 2, []string{"no message ID"}},
 		"no such place":   {nil, []string{b.queue, "one", "--source", "body"}, 2, []string{"--source", "header:NAME"}},

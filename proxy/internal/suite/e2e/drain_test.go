@@ -152,8 +152,8 @@ func TestCommandsOfARunningProcess(t *testing.T) {
 	replica.wants(nil, 0, `"ready": true`, "wait", "--json")
 	replica.wants(nil, 0, `"alive": true`, "healthcheck", "--json")
 	replica.wants(nil, 0, `"version": "dev"`, "version", "--json")
-	replica.wants(nil, 1, "wants its ADMIN_TOKEN, and this command has none", "pause", s.queue)
-	replica.wants(env{"ADMIN_TOKEN": token + "x"}, 1, "wants its ADMIN_TOKEN, and this command has another one", "drain", "--json")
+	replica.wants(nil, 1, "requires its ADMIN_TOKEN, and this command has none", "pause", s.queue)
+	replica.wants(env{"ADMIN_TOKEN": token + "x"}, 1, "requires its ADMIN_TOKEN, and this command has another one", "drain", "--json")
 	for _, queue := range []string{s.queue, odd} {
 		replica.wants(with, 0, "queue "+queue+": paused (admin since", "pause", queue)
 		replica.wants(with, 0, `"why": "admin"`, "pause", "--json", "--wait", queue)
@@ -163,7 +163,7 @@ func TestCommandsOfARunningProcess(t *testing.T) {
 		replica.wants(with, 0, "queue "+queue+": not paused", "resume", queue)
 		replica.wants(with, 0, `"name": "`+queue, "resume", queue, "--json")
 	}
-	replica.wants(with, 2, "none of QUEUES", "pause", "nothing")
+	replica.wants(with, 2, "not in QUEUES", "pause", "nothing")
 	replica.wants(with, 2, `"error"`, "resume", "nothing", "--json")
 	replica.wants(with, 0, "paused (drain since", "drain")
 	replica.wants(nil, 1, "/readyz answers 503", "wait", "--process", "--timeout=500ms")

@@ -75,7 +75,7 @@ func TestRedriveRefused(t *testing.T) {
 		code     int
 		words    string
 	}{
-		{name: "another queue", args: []string{"nobodys"}, code: 2, words: `"nobodys" is none of QUEUES (`},
+		{name: "another queue", args: []string{"nobodys"}, code: 2, words: `"nobodys" is not in QUEUES (`},
 		{name: "a reason", args: []string{"QUEUE", "--reason", "tired"}, code: 2, words: `there is no reason "tired": rejected, `},
 		{name: "a limit", args: []string{"QUEUE", "--limit", "-1"}, code: 2, words: "--limit"},
 		{name: "a rate", args: []string{"QUEUE", "--rate", "-1"}, code: 2, words: "--rate"},
