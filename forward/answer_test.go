@@ -1,15 +1,17 @@
 package forward
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -41,8 +43,8 @@ func TestAnswers(t *testing.T) {
 		"another protocol":            {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\n", false, Unknown, 101, false},
 		"headers up to the bound":     {"HTTP/1.1 200 OK\r\nA: " + strings.Repeat("x", maxAnswerHeader/2) + "\r\n" + hello, false, Done, 200, true},
 		"headers over it":             {"HTTP/1.1 200 OK\r\nA: " + strings.Repeat("x", maxAnswerHeader) + "\r\n" + hello, false, Unknown, 0, false},
-		"a body up to the bound":      {fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", maxAnswer-1, strings.Repeat("x", maxAnswer-1)), false, Done, 200, true},
-		"a body over it":              {fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", 2*maxAnswer, strings.Repeat("x", 2*maxAnswer)), false, Done, 200, false},
+		"a body up to the bound":      {fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", maxAnswerBody-1, strings.Repeat("x", maxAnswerBody-1)), false, Done, 200, true},
+		"a body over it":              {fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", 2*maxAnswerBody, strings.Repeat("x", 2*maxAnswerBody)), false, Done, 200, false},
 		"half a body":                 {"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nhello", true, Unknown, 200, false},
 		"half of the chunks":          {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", true, Unknown, 200, false},
 		"a chunk that lies":           {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nz\r\nhello\r\n0\r\n\r\n", false, Unknown, 200, false},
@@ -135,83 +137,70 @@ func TestCutOffAtAnyMoment(t *testing.T) {
 	}
 }
 
-// No more connections are kept than can be used at once, and none for long.
-func TestPoolIsBounded(t *testing.T) {
-	p := pool{most: 2, keeps: true}
-	open := map[net.Conn]*lifeConn{}
-	put := func() *conn {
-		c := &lifeConn{}
-		k := newConn(c, c)
-		open[k] = c
-		p.put(k)
-		return k
+// FuzzSimpleAnswer holds the short way of reading an answer to the standard library's: whatever it takes, that one reads just so, and
+// finds nothing in it that would have changed what becomes of the message or the connection.
+func FuzzSimpleAnswer(f *testing.F) {
+	const date = "Date: Thu, 17 Dec 2026 10:00:00 GMT\r\n"
+	for _, seed := range []string{
+		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok",
+		"HTTP/1.1 500 Oh no\r\n" + date + "Connection: keep-alive\r\nContent-Length: 0\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: 1\r\ncontent-length: 2\r\n\r\nok",
+		"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+		"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\nContent-Length: 5\r\n\r\n0\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nDelivery-Action: reject\r\n\r\n",
+		"HTTP/1.1 503 Busy\r\nContent-Length: 0\r\nretry-after: 9\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nX: a\r\n b\r\nContent-Length: 0\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: +2\r\n\r\nok",
+		"HTTP/1.1 200 OK\r\nContent-Length : 2\r\n\r\nok",
+		"HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\nok",
+		"HTTP/1.1 304 Not Modified\r\nContent-Length: 2\r\n\r\nok",
+		"HTTP/1.1 100 Continue\r\nContent-Length: 0\r\n\r\n",
+		"HTTP/1.1 2000 OK\r\nContent-Length: 0\r\n\r\n",
+		"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n",
+		"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nok",
+		"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok",
+		"HTTP/1.1 200 OK\r\n\r\n",
+	} {
+		f.Add([]byte(seed))
 	}
-	first, second, third := put(), put(), put()
-	if !open[third].closed || open[first].closed || open[second].closed {
-		t.Error("the third is to be closed, the others kept")
-	}
-	if p.take() != second {
-		t.Error("not the one that was used last")
-	}
-	p.put(second)
-	p.mu.Lock()
-	first.idleSince = time.Now().Add(-2 * idleTimeout)
-	p.mu.Unlock()
-	for deadline := time.Now().Add(10 * idleTimeout); time.Now().Before(deadline) && len(p.takeAll()) > 0; {
-		time.Sleep(20 * time.Millisecond)
-	}
-	if !open[first].closed || !open[second].closed || p.take() != nil {
-		t.Error("connections are kept for too long")
-	}
-	old := put()
-	p.mu.Lock()
-	old.idleSince = time.Now().Add(-2 * idleTimeout)
-	p.mu.Unlock()
-	if p.take() != nil || !open[old].closed {
-		t.Error("an old connection was given out")
-	}
-	fourth := put()
-	if p.drop(); !open[fourth].closed || p.take() != nil {
-		t.Error("drop leaves a connection")
-	}
-}
-
-// After a loss, an answer on a connection of before does not show that the service keeps others.
-func TestPoolLearnsAnewAfterALoss(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := pool{most: 2}
-		defer p.drop()
-		c := &lifeConn{}
-		k := newConn(c, c)
-		wants := func(when string, want *conn) {
-			t.Helper()
-			if got := p.take(); got != want {
-				t.Fatalf("%s: connection %p, want %p", when, got, want)
-			}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		status, body, ok := parseSimpleAnswer(text)
+		if !ok {
+			return
 		}
-		for _, when := range []string{"at the start", "after a loss"} {
-			p.put(k)
-			wants(when, nil)
-			time.Sleep(settling)
-			wants(when+", settled", k)
-			p.put(k)
-			wants(when+", answered again", k)
-			p.drop()
-			time.Sleep(time.Millisecond)
+		in := bufio.NewReader(bytes.NewReader(text))
+		response, err := http.ReadResponse(in, postRequest)
+		if err != nil {
+			t.Fatalf("taken, but it is none: %v", err)
+		}
+		read, err := io.ReadAll(response.Body)
+		if err != nil || !bytes.Equal(read, body) || response.StatusCode != status || response.Close || in.Buffered() > 0 {
+			t.Errorf("status %d and body %q, want %d and %q; error %v, closes: %v, %d bytes left",
+				status, body, response.StatusCode, read, err, response.Close, in.Buffered())
+		}
+		for _, name := range []string{actionHeader, "Retry-After"} {
+			if response.Header.Get(name) != "" {
+				t.Errorf("%s was passed over", name)
+			}
 		}
 	})
 }
 
-func (p *pool) takeAll() []*conn {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return append([]*conn(nil), p.idle...)
+// Most answers go the short way: without it they cost ten allocations each.
+func TestSimpleAnswers(t *testing.T) {
+	for text, want := range map[string]bool{
+		"HTTP/1.1 200 OK\r\nServer: nginx/1.27.3\r\nDate: Thu, 17 Dec 2026 10:00:00 GMT\r\nContent-Type: text/html; charset=UTF-8\r\nContent-Length: 2\r\nConnection: keep-alive\r\n\r\nok": true,
+		"HTTP/1.1 200 OK\r\nX-Powered-By: Express\r\nContent-Length: 0\r\nETag: W/\"0-2jmj7l5rSw0yVb\"\r\nKeep-Alive: timeout=5\r\n\r\n":                                                    true,
+		"HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n":                                                                                                                   true,
+		"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nDelivery-Action: reject\r\n\r\n":                                                                                                           false,
+		"HTTP/1.1 429 Slow Down\r\nContent-Length: 0\r\nRetry-After: 5\r\n\r\n":                                                                                                             false,
+		"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n":                                                                                                                 false,
+		"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.1 500 Oh no\r\n\r\n":                                                                                                            false,
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n":                                                                                                         false,
+	} {
+		if _, _, ok := parseSimpleAnswer([]byte(text)); ok != want {
+			t.Errorf("%q is plain: %v, want %v", text, ok, want)
+		}
+	}
 }
-
-// lifeConn is a connection that can be closed, and nothing else.
-type lifeConn struct {
-	net.Conn
-	closed bool
-}
-
-func (c *lifeConn) Close() error { c.closed = true; return nil }

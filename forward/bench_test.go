@@ -100,7 +100,7 @@ func TestPostAllocations(t *testing.T) {
 		c := &echoConn{}
 		return newConn(c, c), nil
 	}
-	client.pool.keeps = true
+	client.pool.keepsAlive = true
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	got := testing.AllocsPerRun(1000, func() {

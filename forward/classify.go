@@ -7,28 +7,63 @@ import (
 	"time"
 )
 
-// maxRetryAfter bounds what a service can ask for with Retry-After, so that one
-// wrong header cannot put a message off for days.
-const maxRetryAfter = time.Hour
+// Outcome is the result of a POST. Its text is the value in logs, the metric label and the first column of the table in
+// docs/handlers.md. The zero value is Unknown, which assumes the least.
+type Outcome uint8
 
-// actionHeader is the response header by which a service decides itself.
-const actionHeader = "Delivery-Action"
+const (
+	// Unknown means the service may or may not have done the work.
+	Unknown Outcome = iota
+	// Done means the service has done the work.
+	Done
+	// Defer means the service asks for the message again later.
+	Defer
+	// Fail means this attempt failed and another may succeed.
+	Fail
+	// Reject means the service will never accept this message.
+	Reject
+	// Unreachable means no byte of the request was sent.
+	Unreachable
+)
 
-// Classify says what an answer means by the default table, and how long the
-// service asks to wait. The wait is 0 when the service names none or when the
-// outcome is not Defer. It is pure: now is only used for a date in Retry-After.
-func Classify(status int, h http.Header, now time.Time) (Outcome, time.Duration) {
-	table := (&Config{}).outcomes()
-	return classify(&table, status, h, now)
+// Outcomes returns every outcome, in the order of the documentation.
+func Outcomes() []Outcome {
+	return []Outcome{Done, Defer, Fail, Reject, Unknown, Unreachable}
 }
 
-func classify(table *statusTable, status int, h http.Header, now time.Time) (Outcome, time.Duration) {
-	outcome := table.outcome(status)
-	// Statuses below 200 are no answers to a request (RFC 9110, 15.2): 101 hands
-	// the connection to another protocol. Nothing they carry can be trusted.
-	if status >= 200 {
-		if chosen, ok := action(h); ok {
-			outcome = chosen
+var outcomeNames = [...]string{Unknown: "unknown", Done: "done", Defer: "defer", Fail: "fail", Reject: "reject", Unreachable: "unreachable"}
+
+// String returns the outcome's name, or "unknown" for an undefined value.
+func (o Outcome) String() string {
+	if int(o) >= len(outcomeNames) {
+		o = Unknown
+	}
+	return outcomeNames[o]
+}
+
+const (
+	// actionHeader lets the service choose the outcome, whatever the status.
+	actionHeader = "Delivery-Action"
+	// maxRetryAfter keeps one wrong Retry-After from delaying a message for days.
+	maxRetryAfter = time.Hour
+)
+
+// Classify returns the outcome of an answer under the default settings and, for Defer, the delay that the service requested.
+// now is used only for a date in Retry-After.
+func Classify(status int, h http.Header, now time.Time) (Outcome, time.Duration) {
+	table := (&Config{}).outcomes()
+	return table.classify(status, h, now)
+}
+
+func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcome, time.Duration) {
+	if status < lowestStatus { // not a final answer, so its headers do not count
+		return Unknown, 0
+	}
+	outcome := t.outcome(status)
+	action := strings.ToLower(strings.TrimSpace(h.Get(actionHeader)))
+	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject} {
+		if action == allowed.String() {
+			outcome = allowed
 		}
 	}
 	if outcome != Defer {
@@ -37,34 +72,34 @@ func classify(table *statusTable, status int, h http.Header, now time.Time) (Out
 	return outcome, retryAfter(h, now)
 }
 
-// action reads Delivery-Action; any value but the four is as good as none.
-func action(h http.Header) (Outcome, bool) {
-	value := h.Get(actionHeader)
-	if value == "" {
-		return Unknown, false
+// defaultOutcome returns the outcome of a status unless a FORWARD_STATUS_* setting changes it.
+func defaultOutcome(status int) Outcome {
+	switch status {
+	case 409, 425, 429, 503:
+		return Defer
+	case 502, 504:
+		return Unknown
+	case 401, 403, 404, 405, 408:
+		return Fail
 	}
-	switch strings.ToLower(strings.TrimSpace(value)) {
-	case "done":
-		return Done, true
-	case "defer":
-		return Defer, true
-	case "fail":
-		return Fail, true
-	case "reject":
-		return Reject, true
-	default:
-		return Unknown, false
+	switch status / 100 {
+	case 2:
+		return Done
+	case 3, 5:
+		return Fail
+	case 4:
+		return Reject
 	}
+	return Unknown
 }
 
-// retryAfter reads Retry-After, seconds or a date (RFC 9110, 10.2.3), clamped to
-// 0..maxRetryAfter. A value that is neither counts as none.
+// retryAfter parses Retry-After as seconds or a date (RFC 9110, 10.2.3), up to maxRetryAfter. An invalid value counts as 0.
 func retryAfter(h http.Header, now time.Time) time.Duration {
 	value := strings.TrimSpace(h.Get("Retry-After"))
 	if value == "" {
 		return 0
 	}
-	if isDigits(value) {
+	if strings.Trim(value, "0123456789") == "" {
 		seconds, err := strconv.ParseUint(value, 10, 32)
 		if err != nil { // digits only, so the number is too large
 			return maxRetryAfter
@@ -76,13 +111,4 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 		return 0
 	}
 	return min(max(date.Sub(now), 0), maxRetryAfter)
-}
-
-func isDigits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
 }

@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// wantOutcome is section 5 of the contract, written another way than the code.
+// wantOutcome is the table of docs/handlers.md, written independently of the code.
 func wantOutcome(status int) Outcome {
 	switch {
 	case status < 200:
@@ -109,5 +111,23 @@ func TestClassifyRetryAfterOnlyWithDefer(t *testing.T) {
 	h.Set("Delivery-Action", "defer")
 	if _, wait := Classify(200, h, time.Now()); wait != 7*time.Second {
 		t.Errorf("with Delivery-Action: defer waits %s, want 7s", wait)
+	}
+}
+
+func TestOutcomeNames(t *testing.T) {
+	var names []string
+	for _, o := range Outcomes() {
+		names = append(names, o.String())
+	}
+	want := []string{"done", "defer", "fail", "reject", "unknown", "unreachable"}
+	if diff := cmp.Diff(want, names); diff != "" {
+		t.Errorf("names (-want +got):\n%s", diff)
+	}
+	if got := Outcome(200).String(); got != "unknown" {
+		t.Errorf("a value outside the set is %q, want unknown", got)
+	}
+	var zero Outcome
+	if zero != Unknown {
+		t.Errorf("zero value is %s, want unknown", zero)
 	}
 }

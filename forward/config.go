@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"net/url"
+	"slices"
 	"time"
 )
 
@@ -14,68 +16,69 @@ type UnknownPolicy string
 const (
 	// UnknownRetry sends the message again, flagged, at most UnknownMax times.
 	UnknownRetry UnknownPolicy = "retry"
-	// UnknownDeadLetter never sends a message twice: it goes to the dead letters.
+	// UnknownDeadLetter dead-letters the message, so it is never sent twice.
 	UnknownDeadLetter UnknownPolicy = "deadletter"
-	// UnknownLookup asks the service, at LookupURL, what became of it.
+	// UnknownLookup asks the service at LookupURL whether the work was done.
 	UnknownLookup UnknownPolicy = "lookup"
 )
 
-// minRate is one request in 500 seconds: a message may wait its turn for that long without an ack.
+// KeyFormat is the format of the Idempotency-Key header.
+type KeyFormat string
+
+const (
+	// KeyPlain sends the key as it is.
+	KeyPlain KeyFormat = "plain"
+	// KeyQuoted sends it as a structured-field string (RFC 8941, 3.3.3), as specified by
+	// https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/.
+	KeyQuoted KeyFormat = "quoted"
+)
+
+// minRate is one request in 500 seconds, the longest that an unacknowledged message may wait for its turn.
 const minRate = 0.002
 
-// Config is how the messages of one queue are sent to the service.
+// Config says how the messages of one queue are sent to the service.
+//
+// It has many fields because each FORWARD_* setting is one.
 type Config struct {
-	// URL is where messages are POSTed: http://, https:// or
-	// unix:/path/to.sock:/http/path. Its path and query may have placeholders:
-	// {queue}, {routing_key}, {type}, {id}, {header:NAME}. Required. It may hold
-	// credentials: never print it.
+	// URL is where messages are POSTed: http://, https:// or unix:/path/to.sock:/http/path. Required. Its path and query may contain
+	// {queue}, {routing_key}, {type}, {id} and {header:NAME}. It may contain credentials: never print it.
 	URL string `env:"FORWARD_URL"`
-	// Timeout bounds a whole request. It should be longer than the service's own
-	// limit: a request cut off here has an unknown outcome.
+	// Timeout limits a whole request. It should exceed the service's own limit, because a timeout here is an unknown outcome.
 	Timeout time.Duration `env:"FORWARD_TIMEOUT, default=60s"`
 	// Concurrency is how many POSTs may run at once.
 	Concurrency int `env:"FORWARD_CONCURRENCY, default=4"`
-	// HealthPath is asked with GET to see whether the service is ready: 2xx is.
-	// Empty means that a TCP connect is enough.
+	// HealthPath must answer GET with 2xx when the service is ready. If it is empty, accepting a connection is enough.
 	HealthPath string `env:"FORWARD_HEALTH_PATH"`
-	// Rate is how many requests a second may begin. 0 is no limit.
+	// Rate is how many requests may start per second. 0 means no limit.
 	Rate float64 `env:"FORWARD_RATE, default=0"`
-	// Headers are added to each request: lines of "Name: value", with the
-	// placeholders of URL. They may hold secrets: never print them.
-	// "Connection: close" gives each request a connection of its own.
+	// Headers are added to each request: lines of "Name: value", with the placeholders of URL. "Connection: close" disables
+	// connection reuse. They may contain secrets: never print them.
 	Headers string `env:"FORWARD_HEADERS"`
-	// CAFile holds the PEM certificates that https services are trusted by,
-	// instead of the system's. It is read again for each connection.
+	// CAFile contains the PEM certificates to trust instead of the system's. It is read again for each connection.
 	CAFile string `env:"FORWARD_TLS_CA_FILE"`
-	// IdempotencyKey is how the header Idempotency-Key is written: plain, or
-	// quoted as a structured-field string.
+	// IdempotencyKey is the format of the Idempotency-Key header: plain or quoted.
 	IdempotencyKey KeyFormat `env:"FORWARD_IDEMPOTENCY_KEY, default=plain"`
-	// ContentType is sent for messages without one. auto looks at the body.
+	// ContentType is sent for messages without one. auto guesses it from the body.
 	ContentType string `env:"FORWARD_CONTENT_TYPE, default=auto"`
-	// StatusDone, StatusDefer, StatusFail, StatusReject and StatusUnknown replace
-	// the statuses that have this outcome: 200-299,409. Empty keeps the defaults.
+	// StatusDone and the next four replace the statuses of their outcome, as in 200-299,409. Empty keeps the defaults.
 	StatusDone    Statuses `env:"FORWARD_STATUS_DONE"`
 	StatusDefer   Statuses `env:"FORWARD_STATUS_DEFER"`
 	StatusFail    Statuses `env:"FORWARD_STATUS_FAIL"`
 	StatusReject  Statuses `env:"FORWARD_STATUS_REJECT"`
 	StatusUnknown Statuses `env:"FORWARD_STATUS_UNKNOWN"`
-	// OnUnknown is what happens after an unknown outcome: retry, deadletter or
-	// lookup.
+	// OnUnknown is what happens after an unknown outcome: retry, deadletter or lookup.
 	OnUnknown UnknownPolicy `env:"FORWARD_ON_UNKNOWN, default=retry"`
-	// UnknownMax is how often a message may end unknown before it is
-	// dead-lettered. 0 dead-letters at the first one.
+	// UnknownMax is how many unknown outcomes a message may have before it is dead-lettered. 0 dead-letters at the first.
 	UnknownMax int `env:"FORWARD_UNKNOWN_MAX, default=3"`
-	// LookupURL is asked with GET what became of a request, for
-	// OnUnknown=lookup: 2xx says done, 404 neither done nor in progress. It must
-	// have {id} and may have {queue}. It may hold credentials: never print it.
+	// LookupURL is queried with GET if OnUnknown is lookup: 2xx means done, 404 means neither done nor in progress. It must contain
+	// {id} and may contain {queue}. It may contain credentials: never print it.
 	LookupURL string `env:"FORWARD_LOOKUP_URL"`
 
-	// Dial, when set, opens the connections to the service, as net.Dialer's DialContext does. Default: the network's.
+	// Dial, if set, opens the connections to the service instead of net.Dialer's DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 }
 
-// Validate returns every problem. Each starts with the name of its variable, says
-// what to do and repeats nothing of the URL, which may hold credentials.
+// Validate returns every problem. Each starts with the name of its variable and never quotes a URL, which may contain credentials.
 func (c *Config) Validate() []error {
 	var problems []error
 	report := func(err error) {
@@ -83,14 +86,11 @@ func (c *Config) Validate() []error {
 			problems = append(problems, err)
 		}
 	}
-	// The queue's own name is checked by New; any name will do for the rest.
+	// New checks the URL again with the real queue name.
 	_, err := newTarget("FORWARD_URL", c.URL, "queue")
 	report(err)
-	if err == nil {
-		report(checkHealthPath(c.HealthPath))
-	} else if c.HealthPath != "" && c.HealthPath[0] != '/' {
-		report(errHealthPath)
-	}
+	_, err = healthURL(url.URL{}, c.HealthPath)
+	report(err)
 	if c.Timeout <= 0 {
 		report(fmt.Errorf("FORWARD_TIMEOUT is %s: set a positive duration with a unit, such as 60s", c.Timeout))
 	}
@@ -98,32 +98,25 @@ func (c *Config) Validate() []error {
 		report(fmt.Errorf("FORWARD_CONCURRENCY is %d: set it to 1 or more", c.Concurrency))
 	}
 	if c.Rate != 0 && !(c.Rate >= minRate) || math.IsInf(c.Rate, 0) {
-		report(fmt.Errorf("FORWARD_RATE is %v: set requests a second, such as 50 or 0.5, %v at least, or leave it unset for no limit", c.Rate, minRate))
+		report(fmt.Errorf("FORWARD_RATE is %v: set requests per second (at least %v), or leave it unset for no limit", c.Rate, minRate))
 	}
-	_, err = parseOwnHeaders(c.Headers, "queue")
+	_, err = parseCustomHeaders(c.Headers, "queue")
 	report(err)
-	report(c.IdempotencyKey.validate())
+	if !slices.Contains([]KeyFormat{KeyPlain, KeyQuoted, ""}, c.IdempotencyKey) {
+		report(fmt.Errorf("FORWARD_IDEMPOTENCY_KEY is %q: set plain or quoted", c.IdempotencyKey))
+	}
 	if c.ContentType != "" && c.ContentType != AutoType && !isMediaType(c.ContentType) {
 		report(fmt.Errorf("FORWARD_CONTENT_TYPE is %q: set auto or a media type such as application/json", c.ContentType))
 	}
-	if c.CAFile != "" {
-		_, err := readPool(c.CAFile)
-		report(err)
-	}
+	_, err = readCAFile(c.CAFile)
+	report(err)
 	problems = append(problems, c.checkStatuses()...)
-	report(c.OnUnknown.validate())
+	if !slices.Contains([]UnknownPolicy{UnknownRetry, UnknownDeadLetter, UnknownLookup}, c.OnUnknown) {
+		report(fmt.Errorf("FORWARD_ON_UNKNOWN is %q: set retry, deadletter or lookup", c.OnUnknown))
+	}
 	report(c.checkLookup())
 	if c.UnknownMax < 0 {
 		report(fmt.Errorf("FORWARD_UNKNOWN_MAX is %d: set it to 0 or more", c.UnknownMax))
 	}
 	return problems
-}
-
-func (p UnknownPolicy) validate() error {
-	switch p {
-	case UnknownRetry, UnknownDeadLetter, UnknownLookup:
-		return nil
-	default:
-		return fmt.Errorf("FORWARD_ON_UNKNOWN is %q: set retry, deadletter or lookup", string(p))
-	}
 }

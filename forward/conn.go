@@ -4,152 +4,102 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"math"
 	"net"
-	"net/http"
 	"os"
 	"syscall"
 	"time"
 )
 
-const (
-	// maxAnswerHeader bounds the status lines and headers of an answer.
-	maxAnswerHeader = 64 << 10
-	// maxInterim bounds the answers that only say that one is to come (1xx).
-	maxInterim = 5
-)
-
 var (
-	// errStale refuses to begin a request on a connection that the service closed, or on which it sent something before it
-	// was asked.
-	errStale       = errors.New("connection closed by the service")
-	errHeaderSize  = errors.New("status line and headers of the answer are longer than 64 KiB")
-	errManyInterim = errors.New("more than 5 interim answers (1xx)")
+	errStale      = errors.New("connection closed by the service")
+	errHeaderSize = errors.New("status line and headers of the answer are longer than 64 KiB")
+
+	// longAgo is a deadline that has passed. Setting it wakes blocked reads or writes.
+	longAgo = time.Unix(1, 0)
 )
 
-// conn is a connection to the service, which carries one request after another. It is used by one goroutine at a time, but for
-// interrupt.
+// conn is a connection to the service that carries one request at a time. Only interrupt may be called by other goroutines.
 type conn struct {
 	net.Conn
 	socket    net.Conn
-	secure    bool // Conn is TLS over socket: a failed write may have sent bytes
+	secure    bool // Conn is TLS over socket
 	peek      func() socketState
-	in        *bufio.Reader // of what is read from here
-	room      int           // how many bytes may still be read
-	used      bool          // it has carried a request
-	late      bool          // an answer did not come in time
-	idleSince time.Time     // when it was last kept; zero before
-	atWork    time.Duration // for how long the service had been seen then
+	reader    *bufio.Reader
+	readLimit int  // bytes that may still be read
+	used      bool // a request was written
+	timedOut  bool // in the last read; the HTTP parser may report a malformed answer instead
 
-	interrupt func()          // ends whatever waits on the connection, for good
-	ends      <-chan struct{} // of the context that does so when it ends
-	unwatch   func() bool     // takes that back
+	idleSince   time.Time     // when the connection was last pooled
+	activeAtPut time.Duration // pool.active at that time
+
+	interrupt func()          // fails current and future reads and writes
+	watched   <-chan struct{} // Done of the context that calls interrupt
+	unwatch   func() bool     // false if that context has already ended
 }
 
-// newConn wraps a connection whose socket is socket; they differ over TLS.
-func newConn(c, socket net.Conn) *conn {
-	k := &conn{Conn: c, socket: socket, secure: c != socket, peek: newPeek(socket)}
-	k.in = bufio.NewReader(k)
-	k.interrupt = func() { _ = k.SetDeadline(time.Unix(1, 0)) }
-	return k
+// newConn wraps stream, which is either socket itself or TLS over it.
+func newConn(stream, socket net.Conn) *conn {
+	c := &conn{Conn: stream, socket: socket, secure: stream != socket, peek: newPeek(socket)}
+	c.reader = bufio.NewReader(c)
+	c.interrupt = func() { _ = c.SetDeadline(longAgo) }
+	c.unwatch = func() bool { return true }
+	return c
 }
 
-// stale looks into the socket: a service that closes an idle connection does so at any time, and a request written after that
-// is lost without anyone knowing whether it was read. Looking right before the first byte leaves only what is under way at that
-// moment. Bytes that wait there are no answer to a request that was not sent. Over TLS they may be what ends the handshake
-// (session tickets, RFC 8446, 4.6.1) unless the connection was used before.
-func (k *conn) stale() bool {
-	state := k.peek()
-	return state == socketClosed || (state == socketHasData && (!k.secure || k.used))
+// isStale reports whether the service closed the connection or sent unsolicited data. A service may close an idle connection at any
+// time, and a request written afterwards has an unknown outcome. Checking right before the first byte keeps that window small.
+// On a new TLS connection, pending data may be session tickets (RFC 8446, 4.6.1).
+func (c *conn) isStale() bool {
+	state := c.peek()
+	return state == socketClosed || (state == socketHasData && (!c.secure || c.used))
 }
 
-// unread tells that the service has sent more than was read, which is no longer in the socket: it was read ahead, or, over TLS,
-// decrypted or about to be. It ends the time for reading.
-func (k *conn) unread() bool {
-	if k.in.Buffered() > 0 || !k.secure {
-		return k.in.Buffered() > 0
+// hasUnread reports whether data is buffered above the socket, where peek cannot see it. It overwrites the read deadline.
+func (c *conn) hasUnread() bool {
+	if buffered := c.reader.Buffered() > 0; buffered || !c.secure {
+		return buffered
 	}
-	_ = k.SetReadDeadline(time.Unix(1, 0)) // what is here is read all the same
+	_ = c.SetReadDeadline(longAgo) // TLS still returns what it has buffered
 	var one [1]byte
-	n, err := k.Conn.Read(one[:])
+	n, err := c.Conn.Read(one[:])
 	return n > 0 || !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// watch has the connection interrupted when ctx ends, also while nobody uses it: most requests have the same context, and what they
-// share is set up once. It reports whether the connection can be used, which the end of the context before may have prevented.
-func (k *conn) watch(ctx context.Context) bool {
-	if k.ends == ctx.Done() {
+// watch interrupts the connection when ctx ends. The watch outlasts the request, because most requests share one context.
+// If the previously watched context has ended, watch closes the connection and returns false.
+func (c *conn) watch(ctx context.Context) bool {
+	if c.watched == ctx.Done() {
 		return true
 	}
-	if k.unwatch != nil && !k.unwatch() {
-		k.abandon()
+	if !c.unwatch() {
+		c.abort()
 		return false
 	}
-	k.ends, k.unwatch = ctx.Done(), context.AfterFunc(ctx, k.interrupt)
+	c.watched, c.unwatch = ctx.Done(), context.AfterFunc(ctx, c.interrupt)
 	return true
 }
 
-// Close closes the connection in order.
-func (k *conn) Close() error {
-	if k.unwatch != nil {
-		k.unwatch()
-	}
-	return k.Conn.Close()
-}
-
-// abandon closes the connection without a word: TLS would wait for up to five seconds to say that it ends, when the service takes
-// nothing.
-func (k *conn) abandon() {
-	if k.unwatch != nil {
-		k.unwatch()
-	}
-	_ = k.socket.Close()
-}
-
-// Read is what the reader of answers reads from.
-func (k *conn) Read(p []byte) (int, error) {
-	if k.room <= 0 {
+// Read reads within readLimit.
+func (c *conn) Read(p []byte) (int, error) {
+	if c.readLimit <= 0 {
 		return 0, errHeaderSize
 	}
-	n, err := k.Conn.Read(p[:min(len(p), k.room)])
-	k.room -= n
-	k.late = errors.Is(err, os.ErrDeadlineExceeded) // a parser may say something else of what there is until then
+	n, err := c.Conn.Read(p[:min(len(p), c.readLimit)])
+	c.readLimit -= n
+	c.timedOut = errors.Is(err, os.ErrDeadlineExceeded)
 	return n, err
 }
 
-// posted tells the parser of answers to what it is one.
-var posted = &http.Request{Method: http.MethodPost}
-
-// plainAnswer reads an answer whole if there is nothing special about it, and takes nothing of another. It returns the beginning of
-// its body.
-func (k *conn) plainAnswer() (status int, excerpt []byte, ok bool) {
-	if _, err := k.in.Peek(1); err != nil {
-		return 0, nil, false
-	}
-	text, _ := k.in.Peek(k.in.Buffered())
-	status, body, ok := plainAnswer(text)
-	if ok {
-		excerpt = append(excerpt, body[:min(len(body), maxExcerpt)]...)
-		_, _ = k.in.Discard(len(text))
-	}
-	return status, excerpt, ok
+// Close closes the connection gracefully.
+func (c *conn) Close() error {
+	c.unwatch()
+	return c.Conn.Close()
 }
 
-// answer reads the status and headers of an answer. Its body is to be read from it, and not to be closed, which would wait for
-// the rest.
-func (k *conn) answer() (*http.Response, error) {
-	for range maxInterim + 1 {
-		response, err := http.ReadResponse(k.in, posted)
-		if err != nil {
-			return nil, err
-		}
-		// 101 hands the connection to another protocol and is the last.
-		if response.StatusCode >= 200 || response.StatusCode == http.StatusSwitchingProtocols {
-			k.room = math.MaxInt
-			return response, nil
-		}
-	}
-	return nil, errManyInterim
+// abort closes the socket without the TLS close alert, which blocks for up to five seconds if the service does not read.
+func (c *conn) abort() {
+	c.unwatch()
+	_ = c.socket.Close()
 }
 
 type socketState uint8

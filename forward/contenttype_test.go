@@ -1,6 +1,10 @@
 package forward
 
-import "testing"
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
 
 func TestContentHeaders(t *testing.T) {
 	cases := []struct {
@@ -36,6 +40,19 @@ func TestContentHeaders(t *testing.T) {
 		if typ != c.wantType || encoding != c.wantEncoding {
 			t.Errorf("contentHeaders(%q, %q, %q) = %q, %q, want %q, %q",
 				c.contentType, c.contentEncoding, c.body, typ, encoding, c.wantType, c.wantEncoding)
+		}
+	}
+}
+
+func TestContentTypeSetting(t *testing.T) {
+	var got string
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = r.Header.Get("Content-Type") }))
+	t.Cleanup(server.Close)
+	client := newClient(t, Config{URL: server.URL, ContentType: "text/xml"})
+	for sent, want := range map[string]string{"": "text/xml", "application/x": "application/x", "b\x01d": "text/xml"} {
+		checkOutcome(t, client.Post(t.Context(), &Request{ContentType: sent, Body: []byte("{}")}), Done)
+		if got != want {
+			t.Errorf("%q was sent as %q, want %q", sent, got, want)
 		}
 	}
 }

@@ -13,9 +13,7 @@ import (
 
 const upperHex = "0123456789ABCDEF"
 
-// encodeValue makes any bytes a legal header value: what HTTP cannot carry
-// (control and non-ASCII bytes, a space at either end) and % itself become %XX.
-// Percent-decoding gives the bytes back.
+// encodeValue turns any bytes into a legal header value. It percent-encodes control and non-ASCII bytes, a space at either end, and %.
 func encodeValue(s string) string {
 	escapes := 0
 	for i := range len(s) {
@@ -41,16 +39,11 @@ func encodeValue(s string) string {
 }
 
 func mustEscape(s string, i int) bool {
-	switch c := s[i]; {
-	case c == ' ':
-		return i == 0 || i == len(s)-1
-	default:
-		return c < ' ' || c == '%' || c >= 0x7f
-	}
+	c := s[i]
+	return c < ' ' || c == '%' || c >= 0x7f || (c == ' ' && (i == 0 || i == len(s)-1))
 }
 
-// isLegalValue says whether s can be sent as a header value as it stands: visible
-// ASCII, with spaces only inside.
+// isLegalValue reports whether s can be sent unchanged: it is printable ASCII, not empty, and has no space at either end.
 func isLegalValue(s string) bool {
 	for i := range len(s) {
 		if s[i] != '%' && mustEscape(s, i) {
@@ -60,58 +53,55 @@ func isLegalValue(s string) bool {
 	return s != ""
 }
 
-// valueText is the text of an AMQP header value: scalars as they read, everything
-// else as JSON. It is not encoded yet.
+// valueText formats an AMQP header value: scalars as plain text, everything else as JSON. The result is not percent-encoded.
 func valueText(v any) string {
-	switch plain := plainValue(v).(type) {
+	switch converted := jsonValue(v).(type) {
 	case string:
-		return plain
+		return converted
 	case json.Number:
-		return string(plain)
+		return string(converted)
 	case bool:
-		return strconv.FormatBool(plain)
+		return strconv.FormatBool(converted)
 	default:
-		return jsonText(plain)
+		return jsonText(converted)
 	}
 }
 
-// jsonText is v as JSON on one line. v comes from plainValue.
+// jsonText formats a result of jsonValue as one line of JSON.
 func jsonText(v any) string {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(v); err != nil {
-		// A type that JSON has no form for; AMQP has none such.
+		// Only a type that AMQP does not have gets here.
 		return strconv.Quote(fmt.Sprint(v))
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// plainValue turns an AMQP value into what encoding/json writes without loss:
-// numbers as written, times as RFC 3339, bytes as they are (base64 in JSON), what
-// JSON has no number for as text.
-func plainValue(v any) any {
+// jsonValue converts an AMQP value so that encoding/json writes it without loss. Times become RFC 3339, NaN and infinities strings.
+func jsonValue(v any) any {
 	switch v := v.(type) {
 	case nil, bool, string, []byte:
 		return v
 	case time.Time:
-		return formatTime(v)
+		return v.UTC().Format(time.RFC3339Nano)
 	case float32:
-		return plainFloat(float64(v), 32)
+		return jsonFloat(float64(v), 32)
 	case float64:
-		return plainFloat(v, 64)
+		return jsonFloat(v, 64)
 	case []any:
-		return plainList(v)
+		return jsonArray(v)
 	case map[string]any:
-		return plainTable(v)
+		return jsonObject(v)
 	case fmt.Stringer:
 		return v.String()
 	default:
-		return plainReflected(v)
+		return jsonByKind(v)
 	}
 }
 
-func plainFloat(f float64, bits int) any {
+func jsonFloat(f float64, bits int) any {
 	text := strconv.FormatFloat(f, 'g', -1, bits)
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return text
@@ -119,25 +109,24 @@ func plainFloat(f float64, bits int) any {
 	return json.Number(text)
 }
 
-func plainList(list []any) []any {
-	plain := make([]any, len(list))
+func jsonArray(list []any) []any {
+	converted := make([]any, len(list))
 	for i, v := range list {
-		plain[i] = plainValue(v)
+		converted[i] = jsonValue(v)
 	}
-	return plain
+	return converted
 }
 
-func plainTable(table map[string]any) map[string]any {
-	plain := make(map[string]any, len(table))
+func jsonObject(table map[string]any) map[string]any {
+	converted := make(map[string]any, len(table))
 	for name, v := range table {
-		plain[name] = plainValue(v)
+		converted[name] = jsonValue(v)
 	}
-	return plain
+	return converted
 }
 
-// plainReflected handles integers of every size and types that are tables, lists
-// or scalars under another name, as AMQP libraries have.
-func plainReflected(v any) any {
+// jsonByKind converts integers, and the named types that AMQP libraries use for tables, lists and scalars.
+func jsonByKind(v any) any {
 	value := reflect.ValueOf(v)
 	switch value.Kind() {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -150,14 +139,12 @@ func plainReflected(v any) any {
 		return value.Bool()
 	case reflect.Map:
 		if table := reflect.TypeFor[map[string]any](); value.CanConvert(table) {
-			return plainTable(value.Convert(table).Interface().(map[string]any))
+			return jsonObject(value.Convert(table).Interface().(map[string]any))
 		}
 	case reflect.Slice:
 		if list := reflect.TypeFor[[]any](); value.CanConvert(list) {
-			return plainList(value.Convert(list).Interface().([]any))
+			return jsonArray(value.Convert(list).Interface().([]any))
 		}
 	}
 	return v
 }
-
-func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }

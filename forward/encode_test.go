@@ -98,7 +98,7 @@ func TestValueText(t *testing.T) {
 		{make(chan int), "", ""}, // only has to be harmless
 	}
 	for _, c := range cases {
-		text, member := valueText(c.value), jsonText(plainValue(c.value))
+		text, member := valueText(c.value), jsonText(jsonValue(c.value))
 		if !json.Valid([]byte(member)) {
 			t.Errorf("%T %v: %s is not JSON", c.value, c.value, member)
 		}

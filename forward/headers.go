@@ -9,197 +9,74 @@ import (
 )
 
 const (
-	userAgent   = "rabbitonce"
-	queueHeader = "RabbitMQ-Queue"
-	// maxKey bounds the Idempotency-Key; services keep it in a column of limited
-	// length, and servers limit a header.
+	queueHeader    = "RabbitMQ-Queue"
+	deadlineFormat = "2006-01-02T15:04:05.000Z07:00" // RFC 3339 with milliseconds
+	// maxKey limits the Idempotency-Key, because services store it in a column of limited length.
 	maxKey = 512
-	// maxOwnValue bounds a header of FORWARD_HEADERS that the message fills.
-	maxOwnValue = 1 << 10
-	// deadlineFormat is RFC 3339 to the millisecond.
-	deadlineFormat = "2006-01-02T15:04:05.000Z07:00"
+	// digestPrefix starts the key of an ID that is longer than maxKey.
+	digestPrefix = "sha256:"
+	// maxCustomValue limits a header of FORWARD_HEADERS after its placeholders are filled.
+	maxCustomValue = 1 << 10
 )
 
-// Request is one message to be sent.
-type Request struct {
-	// Queue, Exchange and RoutingKey say where the message came from.
-	Queue, Exchange, RoutingKey string
-	// IdempotencyKey names the message to the service; "" sends none.
-	IdempotencyKey string
-	// Attempt counts the requests for this message, from 1.
-	Attempt int
-	// OutcomeUnknown says that an earlier request for this message may have worked.
-	OutcomeUnknown bool
-	// Timeout bounds this request; 0, or more than Config.Timeout, is
-	// Config.Timeout.
-	Timeout time.Duration
-	// Permit is asked right before the first byte leaves, also after a pause of the
-	// whole process; an error stops the request, whose outcome is then Unreachable
-	// and wraps it. It must not block. nil permits. A request that failed has it
-	// asked again: its error says more than that of a connection that was cut off.
-	Permit func() error
-	// Lease is what the request is made under: once it is lost the request is cut
-	// off, as when its context ends. nil is none.
-	Lease Lease
-
-	// The message's properties; an empty one is not sent.
-	MessageID, CorrelationID, Type, AppID, ReplyTo string
-	ContentType, ContentEncoding                   string
-	Timestamp                                      time.Time
-	Priority                                       uint8
-	Redelivered                                    bool
-	// Headers are the message's headers: nil, bool, integers and floats of every
-	// size, string, []byte, time.Time, fmt.Stringer, []any and map[string]any, also
-	// as types of other names.
-	Headers map[string]any
-	// Body is sent as it is.
-	Body []byte
-}
-
-// Lease is what allows a request to go on.
-type Lease interface {
-	// AfterLost has f called, in a goroutine of its own, when the lease is lost,
-	// and reports whether it is held yet. f takes the place of the one before; nil
-	// takes that back, unless the lease is lost.
-	AfterLost(f func()) (held bool)
-}
-
-// staticHeader is a header that is the same for all requests of a queue. Its
-// values are shared: net/http does not change them.
-type staticHeader struct {
-	name   string
-	values []string
-}
-
-func staticHeaders(queue, auth string) []staticHeader {
-	static := []staticHeader{
-		{"User-Agent", []string{userAgent}},
-		{queueHeader, []string{encodeValue(queue)}},
+// appendHead appends the request line and all headers. It also returns how many headers were too large to send.
+func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time) (head []byte, dropped int) {
+	b = append(b, "POST "...)
+	b = append(b, uri...)
+	w := headerWriter{append(b, " HTTP/1.1\r\n"...)}
+	w.add("Host", c.headers.encodedHost)
+	dropped = c.writeHeaders(&w, r, deadline)
+	if c.headers.closeConn {
+		w.add("Connection", "close")
 	}
-	if auth != "" {
-		static = append(static, staticHeader{"Authorization", []string{auth}})
-	}
-	return static
+	w.addInt("Content-Length", len(r.Body))
+	return append(w.text, "\r\n"...), dropped
 }
 
-// renderStatic writes headers as they are sent.
-func renderStatic(static []staticHeader) []byte {
-	var s headerSet
-	for _, header := range static {
-		s.put(header.name, header.values[0])
-	}
-	return s.text
-}
-
-// headerSet is the text of headers.
-type headerSet struct{ text []byte }
-
-// set adds a header under exactly this spelling; an empty value adds none. The
-// value has to be legal.
-func (s *headerSet) set(name, value string) {
-	if value != "" {
-		s.put(name, value)
-	}
-}
-
-// put is set that also adds an empty value.
-func (s *headerSet) put(name, value string) {
-	s.begin(name)
-	s.text = append(s.text, value...)
-	s.end()
-}
-
-func (s *headerSet) begin(name string) {
-	s.text = append(s.text, name...)
-	s.text = append(s.text, ": "...)
-}
-
-func (s *headerSet) end() { s.text = append(s.text, "\r\n"...) }
-
-func (s *headerSet) putInt(name string, value int) {
-	s.begin(name)
-	s.text = strconv.AppendInt(s.text, int64(value), 10)
-	s.end()
-}
-
-func (s *headerSet) putTime(name string, value time.Time, format string) {
-	s.begin(name)
-	s.text = value.AppendFormat(s.text, format)
-	s.end()
-}
-
-// appendHead appends the request line and all headers of a request, and tells how much of what the publisher sent had no room
-// in them. Everything in it is legal in HTTP.
-func (c *Client) appendHead(b []byte, address string, r *Request, deadline time.Time) (head []byte, dropped int) {
-	s := headerSet{text: b}
-	s.text = append(s.text, "POST "...)
-	s.text = append(s.text, address...)
-	s.text = append(s.text, " HTTP/1.1\r\n"...)
-	s.put("Host", c.hostHeader)
-	dropped = c.appendHeaders(&s, r, deadline)
-	if c.keepsNone {
-		s.put("Connection", "close")
-	}
-	s.putInt("Content-Length", len(r.Body))
-	s.end()
-	return s.text, dropped
-}
-
-// appendHeaders appends the headers that tell of the message, and tells how much
-// of what the publisher sent had no room.
-func (c *Client) appendHeaders(s *headerSet, r *Request, deadline time.Time) (dropped int) {
-	if r.Queue == "" || r.Queue == c.queue {
-		s.text = append(s.text, c.common...)
-	} else {
-		for _, static := range c.static {
-			if static.name == queueHeader {
-				s.put(queueHeader, encodeValue(r.Queue))
-			} else {
-				s.put(static.name, static.values[0])
-			}
+// writeHeaders writes the headers that describe the message, and those of FORWARD_HEADERS.
+func (c *Client) writeHeaders(w *headerWriter, r *Request, deadline time.Time) (dropped int) {
+	otherQueue := r.Queue != "" && r.Queue != c.queue
+	for _, h := range c.headers.static {
+		if otherQueue && h.name == queueHeader {
+			h.value = encodeValue(r.Queue)
 		}
+		w.add(h.name, h.value)
 	}
-	s.set("Idempotency-Key", c.config.IdempotencyKey.write(idempotencyKey(r.IdempotencyKey)))
-	s.putInt("Delivery-Attempt", r.Attempt)
+	w.addNonEmpty("Idempotency-Key", c.config.IdempotencyKey.format(idempotencyKey(r.IdempotencyKey)))
+	w.addInt("Delivery-Attempt", r.Attempt)
 	if r.OutcomeUnknown {
-		s.put("Delivery-Outcome-Unknown", "true")
+		w.add("Delivery-Outcome-Unknown", "true")
 	}
-	s.putTime("Delivery-Deadline", deadline.UTC(), deadlineFormat)
-	s.set("RabbitMQ-Exchange", encodeValue(r.Exchange))
-	s.set("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
+	w.addTime("Delivery-Deadline", deadline, deadlineFormat)
+	w.addNonEmpty("RabbitMQ-Exchange", encodeValue(r.Exchange))
+	w.addNonEmpty("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
 	if !r.Timestamp.IsZero() {
-		s.put("RabbitMQ-Timestamp", formatTime(r.Timestamp))
+		w.addTime("RabbitMQ-Timestamp", r.Timestamp, time.RFC3339Nano)
 	}
 	if r.Priority > 0 {
-		s.putInt("RabbitMQ-Priority", int(r.Priority))
+		w.addInt("RabbitMQ-Priority", int(r.Priority))
 	}
 	if r.Redelivered {
-		s.put("RabbitMQ-Redelivered", "true")
+		w.add("RabbitMQ-Redelivered", "true")
 	}
 	typ, encoding := contentHeaders(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
-	s.put("Content-Type", typ)
-	s.set("Content-Encoding", encoding)
-	for _, own := range c.own {
-		value, _ := own.value.fill(r, encodeValue, nil)
-		if len(value) > maxOwnValue {
+	w.add("Content-Type", typ)
+	w.addNonEmpty("Content-Encoding", encoding)
+	for _, h := range c.headers.dynamic {
+		if value := h.value.fill(r, encodeValue); len(value) > maxCustomValue {
 			dropped++
-			continue
+		} else {
+			w.addNonEmpty(h.name, value)
 		}
-		s.set(own.name, value)
 	}
-	return dropped + addForeign(s, r)
+	return dropped + writeMessageHeaders(w, r)
 }
 
-// digestPrefix begins the key of an ID that is too long to be sent.
-const digestPrefix = "sha256:"
-
-// idempotencyKey makes an ID a legal header value of bounded length. An ID that is
-// too long is replaced by its digest: as unique, and short enough for a service to
-// store.
+// idempotencyKey turns an ID into a legal header value. An ID that is too long is replaced by its digest.
 func idempotencyKey(id string) string {
 	key := encodeValue(id)
 	if rest, ok := strings.CutPrefix(key, digestPrefix); ok {
-		key = "sha256%3A" + rest // so that no ID reads as another's digest
+		key = "sha256%3A" + rest // so that no ID collides with the digest of another
 	}
 	if len(key) <= maxKey {
 		return key
@@ -207,3 +84,35 @@ func idempotencyKey(id string) string {
 	sum := sha256.Sum256([]byte(id))
 	return digestPrefix + hex.EncodeToString(sum[:])
 }
+
+// format returns the header value for a result of idempotencyKey.
+func (f KeyFormat) format(key string) string {
+	if f != KeyQuoted || key == "" {
+		return key
+	}
+	return strconv.Quote(key) // the key is printable ASCII, so only \ and " are escaped
+}
+
+// headerWriter appends header lines. It keeps the spelling of names and does not check values.
+type headerWriter struct{ text []byte }
+
+func (w *headerWriter) add(name, value string) {
+	w.endLine(append(w.startLine(name), value...))
+}
+
+func (w *headerWriter) addNonEmpty(name, value string) {
+	if value != "" {
+		w.add(name, value)
+	}
+}
+
+func (w *headerWriter) addInt(name string, value int) {
+	w.endLine(strconv.AppendInt(w.startLine(name), int64(value), 10))
+}
+
+func (w *headerWriter) addTime(name string, value time.Time, layout string) {
+	w.endLine(value.UTC().AppendFormat(w.startLine(name), layout))
+}
+
+func (w *headerWriter) startLine(name string) []byte { return append(append(w.text, name...), ": "...) }
+func (w *headerWriter) endLine(text []byte)          { w.text = append(text, "\r\n"...) }

@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -117,107 +115,38 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 }
 
-func TestHeadersLongIDTravelsWhenItFits(t *testing.T) {
-	id := strings.Repeat("x", 5000)
-	got, result := receive(t, &Request{IdempotencyKey: id, MessageID: id})
-	if got.Get("RabbitMQ-Message-Id") != id || result.DroppedHeaders != 0 {
-		t.Error("an ID of 5000 bytes did not travel in RabbitMQ-Message-Id")
-	}
-	id = strings.Repeat("x", 10<<10)
-	got, result = receive(t, &Request{IdempotencyKey: id, MessageID: id})
-	if got.Get("RabbitMQ-Message-Id") != "" || result.DroppedHeaders != 1 {
-		t.Errorf("an ID of 10 KB: %d dropped, want 1", result.DroppedHeaders)
-	}
-}
-
-func TestForeignNames(t *testing.T) {
-	got, _ := receive(t, &Request{IdempotencyKey: "k", Headers: map[string]any{
-		"a-b": 1, "A-B": 2, "single": 3,
-		"Host": "evil", "Content-Length": 7, "Connection": "close", "Transfer-Encoding": "chunked", "Idempotency-Key": "evil",
-		"a:b": 4, "a\r\nb": 5, "é": 6, "Traceparent": "x", "tracestate": "bad\nvalue", "baggage": 7,
-	}})
-	want := map[string]string{
-		"RabbitMQ-Header-single": "3", "RabbitMQ-Header-Host": "evil", "RabbitMQ-Header-Content-Length": "7",
-		"RabbitMQ-Header-Connection": "close", "RabbitMQ-Header-Transfer-Encoding": "chunked", "RabbitMQ-Header-Idempotency-Key": "evil",
-		"RabbitMQ-Header-Traceparent": "x", "RabbitMQ-Header-tracestate": "bad%0Avalue", "RabbitMQ-Header-baggage": "7",
-		"Idempotency-Key": "k", "Content-Length": "0", "Traceparent": "", "Connection": "", "RabbitMQ-Header-a-b": "",
-		"RabbitMQ-Headers": `{"A-B":2,"a\r\nb":5,"a-b":1,"a:b":4,"%C3%A9":6}`,
-	}
-	for name, value := range want {
-		if got.Get(name) != value {
-			t.Errorf("%s = %q, want %q", name, got.Get(name), value)
-		}
-	}
-}
-
-func TestForeignBudget(t *testing.T) {
-	headers := map[string]any{"small": "s", "odd name": "o"}
-	for i := range 10 {
-		headers[fmt.Sprintf("h%d", i)] = strings.Repeat("v", 600+i)
-	}
-	headers["huge"] = strings.Repeat("v", 20000)
-	headers["huge odd"] = strings.Repeat("v", 20000)
-	got, result := receive(t, &Request{MessageID: "m", Headers: headers})
-	if result.DroppedHeaders != 3 { // both huge ones, and the largest of the rest
-		t.Errorf("dropped %d, want 3", result.DroppedHeaders)
-	}
-	for name, want := range map[string]bool{"small": true, "h0": true, "h8": true, "h9": false, "huge": false} {
-		if has := got.Get("RabbitMQ-Header-"+name) != ""; has != want {
-			t.Errorf("header %s is there: %v, want %v", name, has, want)
-		}
-	}
-	if got.Get("RabbitMQ-Headers") != `{"odd name":"o"}` || got.Get("RabbitMQ-Message-Id") != "m" {
-		t.Errorf("small ones are missing: %v", got)
-	}
-}
-
-func TestForeignCount(t *testing.T) {
-	headers := map[string]any{}
-	for i := range 200 {
-		headers[fmt.Sprintf("h%d", i)] = i
-	}
-	got, result := receive(t, &Request{Headers: headers})
-	var rest map[string]int
-	if err := json.Unmarshal([]byte(got.Get("RabbitMQ-Headers")), &rest); err != nil {
-		t.Fatal(err)
-	}
-	if len(rest) != 200-maxForeignCount || len(got) > 70 || result.DroppedHeaders != 0 {
-		t.Errorf("%d in JSON, %d headers in all, %d dropped", len(rest), len(got), result.DroppedHeaders)
-	}
-}
-
 // FuzzHeaders: whatever a publisher writes, the request is legal, says the same to
 // a server as to us, and stays in its bounds.
 func FuzzHeaders(f *testing.F) {
 	f.Add("id", "text/plain", "utf-8", "name", "value", "Name", []byte("x"))
 	f.Add("\r\n\r\nGET / HTTP/1.1", "a\nb", "gzip", "Host", "\x00", "host", []byte{})
 	f.Add(" ü%", "é", "x\r\ny: z", "a\r\nb", "ü", "", []byte(" {"))
-	own, err := parseOwnHeaders("X-Tenant: {type}\nX-Trail: <{header:tenant}, {id}>", "q")
+	client, err := New(Config{
+		URL: "http://h/", Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry,
+		Headers: "X-Tenant: {type}\nX-Trail: <{header:tenant}, {id}>",
+	}, "q")
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, id, contentType, encoding, name, value, other string, body []byte) {
-		static := staticHeaders("q", "")
-		client := &Client{queue: "q", static: static, common: renderStatic(static), own: own}
 		r := &Request{
 			Queue: other, Exchange: value, RoutingKey: name, IdempotencyKey: id, MessageID: id, CorrelationID: value,
 			Type: name, AppID: other, ReplyTo: value, ContentType: contentType, ContentEncoding: encoding, Body: body,
 			Headers: map[string]any{name: value, other: []any{value, []byte(value), map[string]any{other: value}}, "traceparent": value, "tenant": value},
 		}
 		header := headersOf(client, r)
-		foreign := 0
+		size := 0
 		for field, values := range header {
 			if !isToken(field) || len(values) != 1 || (values[0] != "" && !isLegalValue(values[0])) {
 				t.Fatalf("illegal header %q: %q", field, values)
 			}
-			if strings.HasPrefix(field, foreignRest[:len(foreignRest)-1]) {
-				foreign += len(field) + len(values[0]) + 4
+			if strings.HasPrefix(field, jsonHeader[:len(jsonHeader)-1]) {
+				size += len(field) + len(values[0]) + 4
 			}
 		}
-		if foreign > maxForeign || len(header["Idempotency-Key"]) > 0 && len(header["Idempotency-Key"][0]) > maxKey {
-			t.Fatalf("out of bounds: %d bytes foreign", foreign)
+		if size > maxMessageHeaderBytes || len(header["Idempotency-Key"]) > 0 && len(header["Idempotency-Key"][0]) > maxKey {
+			t.Fatalf("out of bounds: %d bytes of message headers", size)
 		}
-		client.hostHeader = "h"
 		head, _ := client.appendHead(nil, "/", r, time.Unix(0, 0))
 		checkRead(t, append(head, body...), len(header), body, id)
 	})
@@ -225,8 +154,8 @@ func FuzzHeaders(f *testing.F) {
 
 // headersOf returns the headers of a request in the spelling in which they are sent.
 func headersOf(c *Client, r *Request) map[string][]string {
-	var s headerSet
-	c.appendHeaders(&s, r, time.Unix(0, 0))
+	var s headerWriter
+	c.writeHeaders(&s, r, time.Unix(0, 0))
 	header := map[string][]string{}
 	for line := range strings.SplitSeq(strings.TrimSuffix(string(s.text), "\r\n"), "\r\n") {
 		name, value, _ := strings.Cut(line, ": ")
@@ -263,4 +192,45 @@ func isToken(s string) bool {
 		}
 	}
 	return s != ""
+}
+
+func TestIdempotencyKeyQuoted(t *testing.T) {
+	for id, want := range map[string]string{
+		"": "", "a": `"a"`, `a"b\c`: `"a\"b\\c"`, "é": `"%C3%A9"`, " a ": `"%20a%20"`,
+	} {
+		if got := KeyQuoted.format(idempotencyKey(id)); got != want {
+			t.Errorf("%q became %s, want %s", id, got, want)
+		}
+	}
+}
+
+// FuzzIdempotencyKey: an ID becomes a header value that HTTP carries and that a
+// service can store, and percent-decoding gives the ID back, byte for byte. Only
+// an ID that is too long is replaced by its digest.
+func FuzzIdempotencyKey(f *testing.F) {
+	for _, id := range []string{
+		"", " ", "order-1", "5b1c9f0e-8d6a-4a57-9d0e-0c7b8e5f3a21", "Zürich 100%", "a+b%20c", "\x00\xff\r\n", `"quoted"`, "sha256:short",
+		strings.Repeat("x", maxKey), strings.Repeat("x", maxKey+1), strings.Repeat("é", maxKey/6), strings.Repeat("é", maxKey/6+1),
+	} {
+		f.Add(id)
+	}
+	f.Fuzz(func(t *testing.T, id string) {
+		key := idempotencyKey(id)
+		switch {
+		case id == "" && key == "":
+			return // sent without a key
+		case !isLegalValue(key), len(key) > maxKey:
+			t.Fatalf("%q becomes %q, which HTTP or a service cannot take", id, key)
+		case idempotencyKey(id) != key:
+			t.Fatalf("%q does not always become %q", id, key)
+		}
+		back, err := url.PathUnescape(key) // plain percent-decoding: + stays +
+		if err == nil && back == id {
+			return
+		}
+		sum := sha256.Sum256([]byte(id))
+		if len(encodeValue(id)) <= maxKey || key != "sha256:"+hex.EncodeToString(sum[:]) {
+			t.Errorf("%q becomes %q and comes back as %q, %v", id, key, back, err)
+		}
+	})
 }

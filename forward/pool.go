@@ -6,126 +6,106 @@ import (
 	"time"
 )
 
-// idleTimeout is how long an unused connection is kept. It has to be shorter
-// than the service's own: a service that closes first may do so just when the
-// next request is on its way, and that request's outcome is then unknown. The
-// shortest common default is 2 s (gunicorn), then 5 s (Node, Apache, uvicorn).
-// A new connection to a neighbour costs some 50 µs, so little is lost. A service
-// that is set to 1 s counts from when it answered, which is a little earlier.
+// idleTimeout is how long an unused connection is kept. It must be shorter than the service's idle timeout: if the service closes just
+// as a request is sent, the outcome is unknown. Common defaults are 2 s (gunicorn) and 5 s (Node, Apache, uvicorn), and a service set
+// to 1 s starts counting slightly before the client does. A new local connection costs only about 50 µs.
 const idleTimeout = 900 * time.Millisecond
 
-// A connection is left alone after its answer while it is not known that the service keeps connections. Some close right behind each
-// answer and do not say so (uWSGI): a request that leaves in that moment is lost, and its outcome unknown. The moment is short, but a
-// container that has used up its CPU limit stands still in it, for some 100 ms at a time, and answers nobody.
+// Some servers (uWSGI) close the connection after each answer without announcing it, and a request sent in between has an unknown
+// outcome. That gap is short, but CPU throttling stretches it to about 100 ms. So until the service has proved that it keeps
+// connections alive, a connection is reused only after a quarantine.
 const (
-	settling     = 500 * time.Millisecond // is enough
-	settlingSeen = 50 * time.Millisecond  // is enough, too, of the time in which the service was seen at work
-	glimpse      = 2 * time.Millisecond   // is how long it is taken to have been at work before an answer
+	quarantine       = 500 * time.Millisecond
+	quarantineActive = 50 * time.Millisecond // the quarantine also ends when the service was active for this long
+	activePerAnswer  = 2 * time.Millisecond  // the most activity that one answer proves
 )
 
-// pool keeps connections between requests. Safe for concurrent use.
+// pool keeps connections between requests. It is safe for concurrent use.
 type pool struct {
-	most int // how many
+	maxIdle int
 
-	mu    sync.Mutex
-	keeps bool      // the service has answered again on a connection that it kept, and has closed none since
-	lost  time.Time // when it was last seen to have closed one
-	idle  []*conn   // the latest last
-
-	answered time.Time     // when it last did
-	atWork   time.Duration // for how long it was seen
-
-	sweep *time.Timer
-	armed bool // sweep will be called
+	mu         sync.Mutex
+	idle       []*conn // oldest first
+	keepsAlive bool    // the service answered on a reused connection and has closed none since
+	lastReset  time.Time
+	lastAnswer time.Time
+	active     time.Duration // total time for which the service was seen running
+	timer      *time.Timer   // calls closeExpired; nil if no call is pending
 }
 
-// take returns a connection, or nil when there is none to use: the one that was used last, so that the others have time to grow old,
-// but the first one as long as it is not known that the service keeps connections.
-func (p *pool) take() *conn {
+// get returns a connection, or nil. It picks the newest, so that surplus ones expire, or the oldest while the quarantine applies.
+func (p *pool) get() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.idle) == 0 {
 		return nil
 	}
 	i := len(p.idle) - 1
-	if !p.keeps {
+	if !p.keepsAlive {
 		i = 0
 	}
-	k := p.idle[i]
-	age := time.Since(k.idleSince)
-	if !p.keeps && age < settling && p.atWork-k.atWork < settlingSeen {
+	c := p.idle[i]
+	age := time.Since(c.idleSince)
+	if !p.keepsAlive && age < quarantine && p.active-c.activeAtPut < quarantineActive {
 		return nil
 	}
 	p.idle = slices.Delete(p.idle, i, i+1)
 	if age > idleTimeout {
-		_ = k.Close()
+		_ = c.Close()
 		return nil
 	}
-	return k
+	return c
 }
 
-// put keeps a connection, or closes it when there are enough.
-func (p *pool) put(k *conn) {
+// put keeps a connection after an answer, or closes it if the pool is full.
+func (p *pool) put(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A connection of before the last loss proves nothing: a service that is being reloaded closes them one by one.
-	p.keeps = p.keeps || k.idleSince.After(p.lost)
+	// A connection pooled before the last reset proves nothing: a reloading service closes its connections one by one.
+	p.keepsAlive = p.keepsAlive || c.idleSince.After(p.lastReset)
 	now := time.Now()
-	p.atWork += min(now.Sub(p.answered), glimpse)
-	p.answered = now
-	if len(p.idle) >= p.most {
-		_ = k.Close()
+	p.active += min(now.Sub(p.lastAnswer), activePerAnswer)
+	p.lastAnswer = now
+	if len(p.idle) >= p.maxIdle {
+		_ = c.Close()
 		return
 	}
-	k.idleSince, k.atWork = now, p.atWork
-	p.idle = append(p.idle, k)
-	p.armLocked(idleTimeout)
+	c.idleSince, c.activeAtPut = now, p.active
+	p.idle = append(p.idle, c)
+	if p.timer == nil {
+		p.timer = time.AfterFunc(idleTimeout, p.closeExpired)
+	}
 }
 
-func (p *pool) armLocked(d time.Duration) {
-	switch {
-	case p.armed:
+func (p *pool) closeExpired() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	expired := 0
+	for expired < len(p.idle) && time.Since(p.idle[expired].idleSince) >= idleTimeout {
+		expired++
+	}
+	p.closeOldestLocked(expired)
+	if len(p.idle) == 0 {
+		p.timer = nil
 		return
-	case p.sweep == nil:
-		p.sweep = time.AfterFunc(d, p.closeOld)
-	default:
-		p.sweep.Reset(d)
 	}
-	p.armed = true
+	p.timer.Reset(idleTimeout - time.Since(p.idle[0].idleSince))
 }
 
-// closeOld closes what has been idle for too long.
-func (p *pool) closeOld() {
+// reset closes all idle connections and brings the quarantine back.
+func (p *pool) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.armed = false
-	old := 0
-	for old < len(p.idle) && time.Since(p.idle[old].idleSince) >= idleTimeout {
-		old++
-	}
-	p.closeLocked(old)
-	if len(p.idle) > 0 {
-		p.armLocked(idleTimeout - time.Since(p.idle[0].idleSince))
+	p.keepsAlive, p.lastReset = false, time.Now()
+	p.closeOldestLocked(len(p.idle))
+	if p.timer != nil && p.timer.Stop() {
+		p.timer = nil
 	}
 }
 
-// drop closes all connections that are idle: the service has closed one, and likely others of that time.
-func (p *pool) drop() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.keeps, p.lost = false, time.Now()
-	p.closeLocked(len(p.idle))
-	if p.armed {
-		p.armed = !p.sweep.Stop()
+func (p *pool) closeOldestLocked(n int) {
+	for _, c := range p.idle[:n] {
+		_ = c.Close()
 	}
-}
-
-// closeLocked closes the n oldest.
-func (p *pool) closeLocked(n int) {
-	for _, k := range p.idle[:n] {
-		_ = k.Close()
-	}
-	rest := copy(p.idle, p.idle[n:])
-	clear(p.idle[rest:])
-	p.idle = p.idle[:rest]
+	p.idle = slices.Delete(p.idle, 0, n)
 }

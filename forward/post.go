@@ -8,82 +8,136 @@ import (
 	"time"
 )
 
-// post is one message on its way. It is used by one goroutine, for one message after another.
+// smallBody is the largest body that is written together with the headers. It fits into the buffer of an idle socket, so that write
+// never waits for the service.
+const smallBody = 16 << 10
+
+// post is the state of one call of Post. It is pooled to reuse its buffers.
 type post struct {
-	client  *Client
-	ctx     context.Context //nolint:containedctx // of the call that the post is for
-	request *Request
-	end     time.Time // there is no answer after that
-	head    []byte    // request line and headers, and a small body
-	rest    []byte    // a body that is not small
-	refused bool      // by Permit
+	client    *Client
+	request   *Request
+	deadline  time.Time
+	head      []byte // request line, headers and a small body
+	largeBody []byte
+	scratch   []byte // for reading the answer's body
+	refused   bool   // by Request.Permit
 }
 
-// over readies the post for another message.
-func (p *post) over() {
-	*p = post{client: p.client, head: p.head}
+// Post sends a message at most once and returns the result. If ctx ends or the lease is lost, the outcome is Unreachable before the
+// first byte was sent and Unknown afterwards. Post reads r.Body and r.Headers until it returns.
+func (c *Client) Post(ctx context.Context, r *Request) Result {
+	timeout := c.config.Timeout
+	if r.Timeout > 0 {
+		timeout = min(timeout, r.Timeout)
+	}
+	uri, err := c.target.requestURI(r)
+	if err != nil { // a retry would fail in the same way
+		return Result{Outcome: Reject, Err: err}
+	}
+	p := c.posts.Get().(*post)
+	defer p.release()
+	p.request, p.deadline = r, time.Now().Add(timeout)
+	var dropped int
+	p.head, dropped = c.appendHead(p.head[:0], uri, r, p.deadline)
+	if len(r.Body) <= smallBody {
+		p.head = append(p.head, r.Body...)
+	} else {
+		p.largeBody = r.Body
+	}
+
+	result, retry := p.send(ctx)
+	if retry {
+		result, _ = p.send(ctx)
+	}
+	result.DroppedHeaders = dropped
+	return result
+}
+
+func (p *post) release() {
+	*p = post{client: p.client, head: p.head, scratch: p.scratch}
 	p.client.posts.Put(p)
 }
 
-// send makes one request. again says that it failed only for want of a living
-// connection: nothing was sent and a fresh connection may do.
-func (p *post) send() (result Result, again bool) {
-	c := p.client
-	k := c.pool.take()
-	if k == nil || !k.watch(p.ctx) {
-		var unsent Result
-		if k, unsent = p.connect(); k == nil {
-			return unsent, false
+// send makes the request on a pooled or new connection. retry reports that a pooled connection was dead and no byte was sent.
+func (p *post) send(ctx context.Context) (result Result, retry bool) {
+	pool := &p.client.pool
+	conn := pool.get()
+	if conn == nil || !conn.watch(ctx) {
+		var err error
+		if conn, err = p.connect(ctx); err != nil {
+			return p.unreachable(ctx, err), false
 		}
 	}
-	reused := k.used
-	_ = k.SetDeadline(p.end) // one that fails says so when it is used
-	p.afterLost(k.interrupt)
-	result, began, reusable := p.exchange(k)
-	switch held := p.afterLost(nil); {
-	case !held || p.ctx.Err() != nil || !reusable: // it is interrupted, or will be
-		k.abandon()
-	case c.keepsNone:
-		_ = k.Close()
+	reused := conn.used
+	_ = conn.SetDeadline(p.deadline) // on a broken connection the write fails, too
+	p.afterLeaseLost(conn.interrupt)
+	result, began, reusable := p.roundTrip(ctx, conn)
+	switch held := p.afterLeaseLost(nil); {
+	case !held || ctx.Err() != nil || !reusable: // an interrupt may still be pending
+		conn.abort()
+	case p.client.headers.closeConn:
+		_ = conn.Close()
 	default:
-		c.pool.put(k)
+		pool.put(conn)
 	}
-	if reused && result.Status == 0 && !k.late { // the service has closed it
-		c.pool.drop()
+	if reused && result.Status == 0 && !conn.timedOut { // the service closed this connection, and probably the idle ones
+		pool.reset()
 	}
-	return result, !began && reused && p.ctx.Err() == nil && !p.refused
+	return result, !began && reused && ctx.Err() == nil && !p.refused
 }
 
-// connect opens a connection, or says why there is none.
-func (p *post) connect() (*conn, Result) {
-	dialing, cancel := context.WithDeadlineCause(p.ctx, p.end, ErrTimeout)
+func (p *post) connect(ctx context.Context) (*conn, error) {
+	dialCtx, cancel := context.WithDeadlineCause(ctx, p.deadline, ErrTimeout)
 	defer cancel()
-	p.afterLost(cancel)
-	defer p.afterLost(nil)
-	k, err := p.client.dial(dialing)
+	p.afterLeaseLost(cancel)
+	defer p.afterLeaseLost(nil)
+	conn, err := p.client.dial(dialCtx)
 	switch {
-	case err != nil && errors.Is(context.Cause(dialing), ErrTimeout):
-		return nil, p.unsent(ErrTimeout)
+	case err != nil && errors.Is(context.Cause(dialCtx), ErrTimeout):
+		return nil, ErrTimeout
 	case err != nil:
-		return nil, p.unsent(err)
+		return nil, err
+	case conn.hasUnread() || !conn.watch(ctx):
+		conn.abort()
+		return nil, errStale
 	}
-	if k.unread() || !k.watch(p.ctx) {
-		k.abandon()
-		return nil, p.unsent(errStale)
-	}
-	return k, Result{}
+	return conn, nil
 }
 
-// afterLost is the lease's; a request without one is never cut off for it.
-func (p *post) afterLost(f func()) (held bool) {
-	return p.request.Lease == nil || p.request.Lease.AfterLost(f)
+// roundTrip writes the request and reads the answer. began reports that a byte may have been sent. From then on a failed write does
+// not decide the outcome, because the service may have answered before it closed, for example with 413.
+func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began, reusable bool) {
+	if conn.isStale() {
+		return p.unreachable(ctx, errStale), false, false
+	}
+	if err := p.checkAllowed(ctx); err != nil {
+		return p.unreachable(ctx, err), false, false
+	}
+	conn.used = true
+	n, err := conn.Write(p.head)
+	if err != nil && n == 0 && !conn.secure { // TLS may have sent bytes although it reports none
+		return p.unreachable(ctx, err), false, false
+	}
+	if err != nil || len(p.largeBody) == 0 {
+		result, reusable = p.readAnswer(ctx, conn)
+		return result, true, reusable && err == nil
+	}
+	// Read while writing: the service may answer early and stop reading the body.
+	written := make(chan error, 1)
+	go func() {
+		_, err := conn.Write(p.largeBody)
+		written <- err
+	}()
+	result, reusable = p.readAnswer(ctx, conn)
+	_ = conn.SetWriteDeadline(longAgo)
+	return result, true, <-written == nil && reusable
 }
 
-// admit tells whether the request may begin, or go on. It looks at the clock last: the process may have been stopped since the
-// connection was told when the time is over.
-func (p *post) admit() error {
-	if p.ctx.Err() != nil {
-		return context.Cause(p.ctx)
+// checkAllowed returns why the request must not start or continue. It reads the clock last, because the process may have been
+// suspended since the connection's deadline was set.
+func (p *post) checkAllowed(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	if p.request.Permit != nil {
 		err := p.request.Permit()
@@ -91,82 +145,26 @@ func (p *post) admit() error {
 			return err
 		}
 	}
-	if !time.Now().Before(p.end) {
+	if !time.Now().Before(p.deadline) {
 		return ErrTimeout
 	}
 	return nil
 }
 
-// unsent is the result of a request of which no byte has left.
-func (p *post) unsent(err error) Result {
-	return Result{Outcome: Unreachable, Err: p.failure("before the request was sent", err)}
+func (p *post) afterLeaseLost(f func()) (held bool) {
+	return p.request.Lease == nil || p.request.Lease.AfterLost(f)
 }
 
-// exchange sends the request on a connection and reads the answer. began says whether a byte may have left, reusable that the
-// connection may carry another request.
-//
-// A write that fails later is no answer: the service may have given one before it closed (413 while the body is still being
-// sent), and the reading finds out in either case.
-func (p *post) exchange(k *conn) (result Result, began, reusable bool) {
-	began, err := p.begin(k)
-	if !began {
-		return p.unsent(err), false, false
-	}
-	if err != nil || len(p.rest) == 0 {
-		result, reusable = p.receive(k)
-		return result, true, reusable && err == nil
-	}
-	// A service may answer while the body is still being sent, and take no more of it.
-	wrote := make(chan error, 1)
-	go func() {
-		_, err := k.Write(p.rest)
-		wrote <- err
-	}()
-	result, reusable = p.receive(k)
-	_ = k.SetWriteDeadline(time.Unix(1, 0)) // no byte leaves any more
-	return result, true, <-wrote == nil && reusable
+func (p *post) unreachable(ctx context.Context, err error) Result {
+	return Result{Outcome: Unreachable, Err: p.wrapError(ctx, "before the request was sent", err)}
 }
 
-// begin writes the beginning of the request, if the connection is not stale and the request may begin, and reports whether a byte of
-// it may have left.
-func (p *post) begin(k *conn) (began bool, err error) {
-	if k.stale() {
-		return false, errStale
-	}
-	if err := p.admit(); err != nil {
-		return false, err
-	}
-	n, err := k.Write(p.head)
-	k.used, k.room = true, maxAnswerHeader
-	return err == nil || n > 0 || k.secure, err
-}
-
-// receive reads the answer to a request that has begun.
-func (p *post) receive(k *conn) (result Result, reusable bool) {
-	if status, excerpt, ok := k.plainAnswer(); ok {
-		outcome, _ := classify(&p.client.table, status, nil, time.Time{})
-		return Result{Outcome: outcome, Status: status, Excerpt: excerpt}, !k.unread()
-	}
-	response, err := k.answer()
-	if err != nil {
-		if k.late {
-			err = os.ErrDeadlineExceeded
-		}
-		return Result{Outcome: Unknown, Err: p.failure("after the request began to be sent", &unquotedError{err})}, false
-	}
-	result, whole := p.answer(response)
-	return result, whole && !response.Close && !k.unread()
-}
-
-// failure names the target and the moment. What ended the request says more than
-// the broken connection that followed.
-func (p *post) failure(when string, err error) error {
-	ended := p.admit()
-	switch {
-	case ended != nil:
-		err = ended
-	case errors.Is(err, os.ErrDeadlineExceeded):
+// wrapError adds the target and the phase. If the request was aborted, the reason replaces the connection error that it caused.
+func (p *post) wrapError(ctx context.Context, phase string, err error) error {
+	if reason := p.checkAllowed(ctx); reason != nil {
+		err = reason
+	} else if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = ErrTimeout
 	}
-	return p.client.hide(fmt.Errorf("post to %s: %s: %w", p.client.target, when, err))
+	return p.client.redact(fmt.Errorf("post to %s: %s: %w", p.client.target, phase, err))
 }

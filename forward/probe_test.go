@@ -82,3 +82,12 @@ func TestProbeOpensConnection(t *testing.T) {
 		t.Errorf("service saw %d connections, want 3", connections)
 	}
 }
+
+// The probe of an https service shakes hands: a service that is not trusted is not up.
+func TestProbeShakesHands(t *testing.T) {
+	server := newRawServer(t, "tcp", "127.0.0.1:0", func(*rawConn) {})
+	client := newTestClient(t, strings.Replace(server.url(), "http://", "https://", 1))
+	if err := client.Probe(t.Context()); err == nil {
+		t.Error("a server without TLS is up for https")
+	}
+}

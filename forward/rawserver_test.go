@@ -134,7 +134,7 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	c.pool.keeps = true // as after two answers on a connection
+	c.pool.keepsAlive = true // as after two answers on a connection
 	return c
 }
 
@@ -146,4 +146,17 @@ func checkOutcome(t *testing.T, got Result, want Outcome) {
 	if noAnswer := want == Unreachable; noAnswer && got.Err == nil {
 		t.Errorf("outcome %s without error", got.Outcome)
 	}
+}
+
+// newClient is a client with these settings, the rest as by default.
+func newClient(t *testing.T, cfg Config) *Client {
+	t.Helper()
+	return newTestClient(t, cfg.URL, func(c *Config) {
+		timeout, concurrency := c.Timeout, c.Concurrency
+		*c = cfg
+		c.Timeout, c.Concurrency = timeout, concurrency
+		if c.OnUnknown == "" {
+			c.OnUnknown = UnknownRetry
+		}
+	})
 }

@@ -17,7 +17,7 @@ func TestStatusesDecode(t *testing.T) {
 		if err := got.EnvDecode(text); err != nil {
 			t.Errorf("%q: %v", text, err)
 		}
-		if diff := cmp.Diff(want, got, cmp.AllowUnexported(statusSpan{})); diff != "" {
+		if diff := cmp.Diff(want, got, cmp.AllowUnexported(statusRange{})); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", text, diff)
 		}
 	}

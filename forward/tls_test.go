@@ -4,11 +4,15 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"encoding/pem"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -147,7 +151,7 @@ func TestTLSWaitingBytes(t *testing.T) {
 		conn := dialTrusting(t, client, server)
 		waitForState(t, conn, socketHasData)
 		conn.used = reused
-		if conn.stale() != reused {
+		if conn.isStale() != reused {
 			t.Errorf("%s: stale is %v", name, !reused)
 		}
 		_ = conn.Close()
@@ -171,4 +175,35 @@ func dialTrusting(t *testing.T, client *Client, server *httptest.Server) *conn {
 		t.Fatal(err)
 	}
 	return newConn(over, socket)
+}
+
+// The CA is read for each connection: a service behind a new one is reached without a restart.
+func TestCAFile(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
+	t.Cleanup(server.Close)
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	write := func(der []byte) {
+		if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(server.Certificate().Raw)
+	client := newClient(t, Config{URL: strings.Replace(server.URL, "127.0.0.1", "localhost", 1), CAFile: ca, Headers: ""})
+	client.target.url.Host = strings.Replace(client.target.url.Host, "localhost", "example.com", 1) // the name in the certificate
+	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
+	if err := os.WriteFile(ca, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	client.pool.reset()
+	result := client.Post(t.Context(), &Request{})
+	if result.Outcome != Unreachable || !strings.Contains(result.Err.Error(), "FORWARD_TLS_CA_FILE") {
+		t.Errorf("with an empty file: %+v", result)
+	}
+	write(server.Certificate().Raw)
+	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
+
+	untrusting := newClient(t, Config{URL: server.URL})
+	if result := untrusting.Post(t.Context(), &Request{}); result.Outcome != Unreachable || !strings.Contains(result.Err.Error(), "certificate") {
+		t.Errorf("without a CA: %+v", result)
+	}
 }

@@ -36,8 +36,8 @@ func mutations() []mutation {
 		{
 			name: "done on timeout",
 			edits: []edit{{
-				"forward/post.go", `return Result{Outcome: Unknown, Err: p.failure("after the request began to be sent", &unquotedError{err})}, false`,
-				`return Result{Outcome: Done, Err: p.failure("after the request began to be sent", &unquotedError{err})}, false`,
+				"forward/answer.go", `return Result{Outcome: Unknown, Err: p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))}, false`,
+				`return Result{Outcome: Done, Err: p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))}, false`,
 			}},
 			kinds: []string{service}, rules: []check.Rule{check.Lost},
 		},

@@ -116,7 +116,7 @@ func TestPostDialsAgainOnce(t *testing.T) {
 				failing := &failingConn{Conn: socket}
 				return newConn(failing, failing), err
 			}
-			client.pool.most = 1
+			client.pool.maxIdle = 1
 			for _, want := range c.posts {
 				checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: "k", Body: []byte("x")}), want)
 			}

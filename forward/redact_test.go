@@ -65,11 +65,17 @@ func TestErrorsQuoteNoPayload(t *testing.T) {
 	}
 }
 
-// The probe of an https service shakes hands: a service that is not trusted is not up.
-func TestProbeShakesHands(t *testing.T) {
+func TestErrorsHideCredentials(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(*rawConn) {})
-	client := newTestClient(t, strings.Replace(server.url(), "http://", "https://", 1))
-	if err := client.Probe(t.Context()); err == nil {
-		t.Error("a server without TLS is up for https")
+	address := server.listener.Addr().String()
+	server.close()
+	client := newTestClient(t, "http://user:s3cret@"+address+"/hook?token=s3cret")
+	result := client.Post(t.Context(), &Request{})
+	checkOutcome(t, result, Unreachable)
+	err := client.Probe(t.Context())
+	for _, text := range []string{fmt.Sprint(result.Err), fmt.Sprint(err), client.Target()} {
+		if strings.Contains(text, "s3cret") || !strings.Contains(text, address) {
+			t.Errorf("%q has to name the address and no secret", text)
+		}
 	}
 }

@@ -3,7 +3,6 @@ package forward
 import (
 	"bytes"
 	"crypto/rand"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -169,17 +168,5 @@ func TestPostEarlyAnswer(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestErrorsHideCredentials(t *testing.T) {
-	client := newTestClient(t, "http://user:s3cret@127.0.0.1:1/hook?token=s3cret")
-	result := client.Post(t.Context(), &Request{})
-	checkOutcome(t, result, Unreachable)
-	err := client.Probe(t.Context())
-	for _, text := range []string{fmt.Sprint(result.Err), fmt.Sprint(err), client.Target()} {
-		if strings.Contains(text, "s3cret") || !strings.Contains(text, "127.0.0.1:1") {
-			t.Errorf("%q has to name the address and no secret", text)
-		}
 	}
 }

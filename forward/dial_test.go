@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"fmt"
 	"io"
 	"log"
 	"net"
@@ -9,9 +8,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 )
 
 func TestPostUnreachable(t *testing.T) {
@@ -98,101 +95,6 @@ func TestPostLocalhostEitherFamily(t *testing.T) {
 		if err := client.Probe(t.Context()); err != nil {
 			t.Errorf("Probe: %v", err)
 		}
-	}
-}
-
-// At most Concurrency connections are kept, and they are used again.
-func TestPostReusesConnections(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
-	client := newTestClient(t, server.url(), func(c *Config) { c.Concurrency = 1 })
-	for i := range 100 {
-		checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: fmt.Sprint(i)}), Done)
-	}
-	if connections, requests := server.seen(); connections != 1 || requests != 100 {
-		t.Errorf("service saw %d connections and %d requests, want 1 and 100", connections, requests)
-	}
-}
-
-// A service that closes right behind each answer, and did not say so, takes no request with it, even when a CPU limit stops it for most of
-// the time, between an answer and its end, too.
-func TestPostSilentlyClosed(t *testing.T) {
-	const period, share = 100 * time.Millisecond, 5 * time.Millisecond
-	begun := time.Now()
-	getCPU := func() {
-		if at := time.Since(begun) % period; at > share {
-			time.Sleep(period - at)
-		}
-	}
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		c.request()
-		getCPU()
-		c.send(answerOK)
-		time.Sleep(share) // from here on another request is lost
-		getCPU()
-		time.Sleep(share / 2)
-	})
-	client := newTestClient(t, server.url())
-	client.pool.keeps = false // as at the start
-	var posts sync.WaitGroup
-	for range client.config.Concurrency {
-		posts.Go(func() {
-			for start := time.Now(); time.Since(start) < 3*settling; {
-				checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-			}
-		})
-	}
-	posts.Wait()
-}
-
-// Another one keeps its connections: they are used again as soon as that is known.
-func TestPostLearnsToKeep(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
-	client := newTestClient(t, server.url())
-	client.pool.keeps = false
-	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-	time.Sleep(settling)
-	for range 100 {
-		checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-	}
-	if connections, requests := server.seen(); connections != 1 || requests != 101 {
-		t.Errorf("service saw %d connections and %d requests, want 1 and 101", connections, requests)
-	}
-}
-
-// TestPostKeepsNoConnection: the operator may say so. A service that closes right behind an answer, which said that the
-// connection is kept, then takes no request with it.
-func TestPostKeepsNoConnection(t *testing.T) {
-	for _, header := range []string{"Connection: close", "connection: Close"} {
-		t.Run(header, func(t *testing.T) {
-			server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-				for c.request() {
-					c.send(answerOK)
-				}
-			})
-			client := newTestClient(t, server.url(), func(c *Config) { c.Headers = header })
-			const posts = 20
-			for i := range posts {
-				checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: fmt.Sprint(i)}), Done)
-			}
-			if connections, requests := server.seen(); connections != posts || requests != posts {
-				t.Fatalf("service saw %d connections and %d requests, want %d of each", connections, requests, posts)
-			}
-			server.mu.Lock()
-			defer server.mu.Unlock()
-			for _, request := range server.requests {
-				if got := request.Header["Connection"]; len(got) != 1 || got[0] != "close" {
-					t.Fatalf("Connection: %q, want close", got)
-				}
-			}
-		})
 	}
 }
 

@@ -1,0 +1,130 @@
+package forward
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// dialTimeout is short because the service runs nearby: a slower connect means a wrong address.
+	dialTimeout      = 3 * time.Second
+	handshakeTimeout = 5 * time.Second
+)
+
+// configureDialing prepares the target for connections. Its transport speaks plain HTTP/1.1, without proxy or compression. It keeps no
+// connection, so each health check shows that the service accepts new ones.
+func (t *target) configureDialing(cfg *Config) {
+	t.caFile, t.dialAddress = cfg.CAFile, cfg.Dial
+	if t.dialAddress == nil {
+		t.dialAddress = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	}
+	t.transport = &http.Transport{
+		Protocols:              new(http.Protocols),
+		DialContext:            func(ctx context.Context, _, _ string) (net.Conn, error) { return t.dial(ctx) },
+		DialTLSContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return t.dialTLS(ctx) },
+		DisableCompression:     true,
+		DisableKeepAlives:      true,
+		MaxResponseHeaderBytes: maxAnswerHeader,
+	}
+	t.transport.Protocols.SetHTTP1(true)
+}
+
+// openConn opens a connection, with TLS for an https URL.
+func (t *target) openConn(ctx context.Context) (*conn, error) {
+	if t.url.Scheme != "https" {
+		socket, err := t.dial(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return newConn(socket, socket), nil
+	}
+	secure, err := t.dialTLS(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return newConn(secure, secure.NetConn()), nil
+}
+
+// dial connects to the first address that accepts.
+func (t *target) dial(ctx context.Context) (net.Conn, error) {
+	var failed error
+	for _, address := range t.addresses {
+		conn, err := t.dialAddress(ctx, t.network, address)
+		if err == nil {
+			return conn, nil
+		}
+		if failed != nil {
+			err = fmt.Errorf("%w; %w", failed, err)
+		}
+		failed = err
+	}
+	return nil, failed
+}
+
+func (t *target) dialTLS(ctx context.Context) (*tls.Conn, error) {
+	roots, err := readCAFile(t.caFile)
+	if err != nil {
+		return nil, err
+	}
+	socket, err := t.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	conn := tls.Client(socket, &tls.Config{
+		ServerName: t.url.Hostname(),
+		RootCAs:    roots,
+		NextProtos: []string{"http/1.1"},
+		MinVersion: tls.VersionTLS12,
+	})
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = socket.Close()
+		return nil, fmt.Errorf("handshake with %s: %w", socket.RemoteAddr(), err)
+	}
+	return conn, nil
+}
+
+// readCAFile reads FORWARD_TLS_CA_FILE. Without a file it returns nil, which selects the system's certificates.
+func readCAFile(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("FORWARD_TLS_CA_FILE: read file: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("FORWARD_TLS_CA_FILE: %s contains no PEM certificate", file)
+	}
+	return roots, nil
+}
+
+// tcpAddresses returns the addresses to try. "localhost" needs no resolver (RFC 6761, 6.3), and a service may listen on IPv4 or IPv6.
+func tcpAddresses(u *url.URL) ([]string, error) {
+	port := u.Port()
+	if port == "" {
+		port = "80"
+		if u.Scheme == "https" {
+			port = "443"
+		}
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return nil, errURLPort
+	}
+	host := u.Hostname()
+	if strings.EqualFold(host, "localhost") {
+		return []string{net.JoinHostPort("127.0.0.1", port), net.JoinHostPort("::1", port)}, nil
+	}
+	return []string{net.JoinHostPort(host, port)}, nil
+}

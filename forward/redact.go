@@ -1,0 +1,70 @@
+package forward
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// minSecret is the length of the shortest text that is redacted. Shorter ones would match parts of ordinary words.
+const minSecret = 5
+
+// findSecrets lists the configured texts that errors must not show. A service may echo them in a malformed answer, which net/http
+// then quotes.
+func (c *Client) findSecrets(custom []customHeader) []string {
+	secrets := urlSecrets(c.target.url, c.target.auth)
+	if c.lookup != nil {
+		secrets = append(secrets, urlSecrets(c.lookup.url, c.lookup.auth)...)
+	}
+	if c.health != nil {
+		secrets = append(secrets, urlSecrets(c.health, "")...)
+	}
+	for _, h := range custom {
+		if h.name == "Host" || h.name == "Connection" {
+			continue
+		}
+		for _, part := range h.value {
+			secrets = append(secrets, strings.TrimSpace(part.literal))
+			secrets = append(secrets, strings.Fields(part.literal)...) // the token after Bearer or Basic
+		}
+	}
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
+	return slices.DeleteFunc(secrets, func(s string) bool { return len(s) < minSecret })
+}
+
+func urlSecrets(u *url.URL, auth string) []string {
+	secrets := []string{auth, strings.TrimPrefix(auth, "Basic "), u.RawQuery}
+	for _, values := range u.Query() {
+		for _, value := range values {
+			secrets = append(secrets, value, url.QueryEscape(value))
+		}
+	}
+	return secrets
+}
+
+// redact removes the secrets from an error's text.
+func (c *Client) redact(err error) error {
+	text := err.Error()
+	for _, secret := range c.secrets {
+		text = strings.ReplaceAll(text, secret, "***")
+	}
+	return &redactedError{text, err}
+}
+
+// redactQuotes cuts an error's text at the first quote. A crashing service may print the message instead of an answer, net/http quotes
+// malformed answers, and logs must not contain payloads.
+func redactQuotes(err error) error {
+	if before, _, found := strings.Cut(err.Error(), `"`); found {
+		return &redactedError{before + "...", err}
+	}
+	return err
+}
+
+// redactedError replaces the text of an error and still wraps it.
+type redactedError struct {
+	text string
+	err  error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.err }

@@ -1,0 +1,121 @@
+package forward
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// template is a text with placeholders for values of a message: {routing_key}, {type}, {id} and {header:NAME}.
+type template []templatePart
+
+// templatePart is literal text followed by a placeholder. The last part of a template has no placeholder.
+type templatePart struct{ literal, placeholder string }
+
+var (
+	textInBraces = regexp.MustCompile(`\{[^{}]*\}`)
+	// placeholderName tells a misspelled placeholder from other text in braces, such as JSON in a header value.
+	placeholderName = regexp.MustCompile(`^[A-Za-z_-]+$|^header:`)
+
+	errPlaceholder = errors.New("has a placeholder that does not exist: use {queue}, {routing_key}, {type}, {id} or {header:NAME}")
+	errNoURL       = errors.New("cannot build the URL for this message")
+)
+
+// parseTemplate parses a text and fills in {queue}, which is the same for all messages. Text in braces that is not a placeholder stays
+// literal and is listed in unknown.
+func parseTemplate(text, queue string, escape func(string) string) (t template, unknown []string) {
+	literal, end := "", 0
+	for _, match := range textInBraces.FindAllStringIndex(text, -1) {
+		literal += text[end:match[0]]
+		end = match[1]
+		switch name := text[match[0]+1 : end-1]; {
+		case name == "queue":
+			literal += escape(queue)
+		case name == "routing_key", name == "type", name == "id", strings.HasPrefix(name, "header:") && name != "header:":
+			t = append(t, templatePart{literal, name})
+			literal = ""
+		default:
+			unknown = append(unknown, name)
+			literal += "{" + name + "}"
+		}
+	}
+	return append(t, templatePart{literal: literal + text[end:]}), unknown
+}
+
+// expand replaces each placeholder with the result of value.
+func (t template) expand(value func(placeholder string) string) string {
+	var b strings.Builder
+	for _, part := range t {
+		b.WriteString(part.literal)
+		if part.placeholder != "" {
+			b.WriteString(value(part.placeholder))
+		}
+	}
+	return b.String()
+}
+
+// fill inserts the escaped values of a message.
+func (t template) fill(r *Request, escape func(string) string) string {
+	return t.expand(func(name string) string { return escape(r.placeholderValue(name)) })
+}
+
+// fillPath inserts each value of a message as one path segment.
+func (t template) fillPath(r *Request) (path string, err error) {
+	path = t.expand(func(name string) string {
+		value := r.placeholderValue(name)
+		err = cmp.Or(err, checkSegment(name, value))
+		return url.PathEscape(value)
+	})
+	return path, err
+}
+
+// sample inserts a harmless letter for each placeholder, so that the literal text can be validated.
+func (t template) sample() string {
+	return t.expand(func(string) string { return "x" })
+}
+
+// String returns the text with its placeholders in braces.
+func (t template) String() string {
+	return t.expand(func(name string) string { return "{" + name + "}" })
+}
+
+func (t template) placeholders() (names []string) {
+	for _, part := range t {
+		if part.placeholder != "" {
+			names = append(names, part.placeholder)
+		}
+	}
+	return names
+}
+
+// placeholderValue returns "" if the message has no such value.
+func (r *Request) placeholderValue(name string) string {
+	switch name {
+	case "routing_key":
+		return r.RoutingKey
+	case "type":
+		return r.Type
+	case "id":
+		return r.IdempotencyKey
+	}
+	if value := r.Headers[strings.TrimPrefix(name, "header:")]; value != nil {
+		return valueText(value)
+	}
+	return ""
+}
+
+// checkSegment refuses a value that would not stay one path segment. Some servers resolve . and .. after they decode slashes.
+func checkSegment(name, value string) error {
+	if value == "" {
+		return fmt.Errorf("%w: it has no value for {%s}", errNoURL, name)
+	}
+	for part := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == '/' || r == '\\' }) {
+		if part == "." || part == ".." {
+			return fmt.Errorf("%w: {%s} contains the path segment %q", errNoURL, name, part)
+		}
+	}
+	return nil
+}
