@@ -97,7 +97,7 @@ func TestRemediesOfTheConfiguration(t *testing.T) {
 		{env{"DEDUP_RETENTION": "1h"}, nil, []string{"FAIL  configuration", "DEDUP_RETENTION"}, longer},
 		{env{"SHUTDOWN_GRACE": "5s"}, nil, []string{"warn  configuration", "SHUTDOWN_GRACE"}, set("SHUTDOWN_GRACE", `set SHUTDOWN_GRACE=(\w+)`)},
 		{env{"DEDUP_RETENTIONS": "49h"}, nil, []string{"warn  configuration", "DEDUP_RETENTIONS"}, func(line string) env {
-			return env{"DEDUP_RETENTIONS": "", toldTo(t, line, `is (\w+) meant`): "49h"}
+			return env{"DEDUP_RETENTIONS": "", toldTo(t, line, `did you mean (\w+)`): "49h"}
 		}},
 		{env{"ADMIN_TOKEN": "short"}, nil, []string{"warn  configuration", "ADMIN_TOKEN"}, func(line string) env {
 			token, err := exec.CommandContext(t.Context(), "sh", "-c", toldTo(t, line, "`(.*)`")).Output()
