@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"flag"
 	"log/slog"
 	"maps"
 	"math"
@@ -16,7 +15,6 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/command"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/pipeline"
@@ -46,23 +44,6 @@ func TestPagesListClosedSets(t *testing.T) {
 			got := slices.Sorted(maps.Keys(quotedRows(t, c.page, c.heading)))
 			if diff := cmp.Diff(slices.Sorted(slices.Values(c.want)), got); diff != "" {
 				t.Errorf("%s differs from the code (-code +page):\n%s", c.page, diff)
-			}
-		})
-	}
-}
-
-// TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
-func TestCommandsPageHasEveryCommand(t *testing.T) {
-	for _, c := range command.Commands() {
-		section := doctest.Section(t, "docs/commands.md", "## "+c.Name)
-		if own, err := os.ReadFile("../docs/" + c.Name + ".md"); err == nil {
-			section += string(own)
-		}
-		flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
-		c.Setup(flags)
-		flags.VisitAll(func(f *flag.Flag) {
-			if !strings.Contains(section, "`--"+f.Name) {
-				t.Errorf("docs/commands.md does not tell of %s --%s", c.Name, f.Name)
 			}
 		})
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"time"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
@@ -112,7 +111,7 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 	); err != nil {
 		return err
 	}
-	o := &redrive.Options{From: in.From, Reasons: in.Reason, IDs: in.ID, Limit: in.Limit, Rate: in.Rate, DryRun: in.DryRun, Delete: in.Delete, Json: true}
+	o := &redrive.Options{From: in.From, Reasons: in.Reason, IDs: in.ID, Limit: in.Limit, Rate: in.Rate, DryRun: in.DryRun, Delete: in.Delete}
 	run, err := redrive.Prepare(r.queue.Config(), o, answer.OnHTTP)
 	if err != nil {
 		return err
@@ -121,13 +120,11 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(processCtx, cancel)()
-	hard, end := redrive.GraceAfter(ctx)
-	defer end()
 	lines := &lineWriter{w: r.w, status: http.StatusOK}
-	out := &redrive.Output{Out: lines, Notes: io.Discard, Json: true, Began: time.Now()}
-	a.Log.Info("redrive on request", "queue", run.Queue, "from", run.DeadQueue, "dry_run", o.DryRun, "delete", o.Delete)
+	out := &redrive.Output{Out: lines, Notes: io.Discard, JSON: true}
+	a.Log.Info("redrive on request", "queue", run.Report.Queue, "from", run.Report.DeadLetterQueue, "dry_run", o.DryRun, "delete", o.Delete)
 	last := redrive.Answer{Summary: &run.Report}
-	if err := run.Execute(ctx, hard, a.Cfg, o, out); err != nil {
+	if err := run.Run(ctx, a.Cfg, out); err != nil {
 		last.Error, lines.status = err.Error(), statusOf(err)
 	}
 	_ = answer.PrintJSONLine(lines, last) // fails only if the client is gone

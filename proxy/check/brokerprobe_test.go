@@ -11,30 +11,30 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	brokerpkg "rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestQuestionsToTheBroker asks a real broker: versions differ in their words and in what they look at first.
-func TestQuestionsToTheBroker(t *testing.T) {
+// TestProbes uses a real broker: versions differ in their error texts and in the order of their checks.
+func TestProbes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	broker, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})
+	server, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() {
-		if err := broker.Close(); err != nil {
+		if err := server.Close(); err != nil {
 			t.Error(err)
 		}
 	}()
-	conn, err := amqp.Dial(broker.URL)
+	conn, err := amqp.Dial(server.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	t.Run("facts", func(t *testing.T) { factsAreRead(t, conn) })
+	t.Run("facts", func(t *testing.T) { declarationsAreRead(t, conn) })
 	t.Run("nothing is created", func(t *testing.T) { nothingIsCreated(t, conn) })
 	t.Run("nothing is taken", func(t *testing.T) { nothingIsTaken(t, conn) })
 	t.Run("would declare", func(t *testing.T) { declarationsAreForeseen(t, conn) })
@@ -48,9 +48,9 @@ func TestQuestionsToTheBroker(t *testing.T) {
 	}
 }
 
-func declared(t *testing.T, conn *brokerpkg.Connection, name string, durable, autoDelete bool, arguments brokerpkg.Table) {
+func declared(t *testing.T, conn *broker.Connection, name string, durable, autoDelete bool, arguments broker.Table) {
 	t.Helper()
-	err := onChannel(conn, func(ch *brokerpkg.Channel) error {
+	err := broker.WithChannel(conn, func(ch *broker.Channel) error {
 		_, err := ch.QueueDeclare(name, durable, autoDelete, false, false, arguments)
 		return err
 	})
@@ -59,34 +59,34 @@ func declared(t *testing.T, conn *brokerpkg.Connection, name string, durable, au
 	}
 }
 
-func factsAreRead(t *testing.T, conn *brokerpkg.Connection) {
+func declarationsAreRead(t *testing.T, conn *broker.Connection) {
 	for name, c := range map[string]struct {
-		facts queueFacts
+		facts declaration
 		kind  string
-		sent  brokerpkg.Table
+		sent  broker.Table
 	}{
-		"plain quorum":  {queueFacts{durable: true, arguments: brokerpkg.Table{}}, typeQuorum, brokerpkg.Table{"x-queue-type": "quorum"}},
-		"plain classic": {queueFacts{durable: true, arguments: brokerpkg.Table{}}, typeClassic, nil},
-		"typed classic": {queueFacts{durable: true, arguments: brokerpkg.Table{}}, typeClassic, brokerpkg.Table{"x-queue-type": "classic"}},
-		"transient":     {queueFacts{durable: false, arguments: brokerpkg.Table{}}, typeClassic, nil},
-		"auto-delete":   {queueFacts{durable: true, autoDelete: true, arguments: brokerpkg.Table{}}, typeClassic, nil},
+		"plain quorum":  {declaration{durable: true, arguments: broker.Table{}}, typeQuorum, broker.Table{"x-queue-type": "quorum"}},
+		"plain classic": {declaration{durable: true, arguments: broker.Table{}}, typeClassic, nil},
+		"typed classic": {declaration{durable: true, arguments: broker.Table{}}, typeClassic, broker.Table{"x-queue-type": "classic"}},
+		"transient":     {declaration{durable: false, arguments: broker.Table{}}, typeClassic, nil},
+		"auto-delete":   {declaration{durable: true, autoDelete: true, arguments: broker.Table{}}, typeClassic, nil},
 		"full quorum": {
-			queueFacts{durable: true, arguments: brokerpkg.Table{
+			declaration{durable: true, arguments: broker.Table{
 				"x-delivery-limit": int64(5), "x-dead-letter-exchange": "it's", "x-dead-letter-routing-key": "of type", "x-single-active-consumer": true,
 				"x-max-length": int64(100), "x-overflow": "reject-publish",
 			}},
 			typeQuorum,
-			brokerpkg.Table{
+			broker.Table{
 				"x-queue-type": "quorum", "x-delivery-limit": 5, "x-dead-letter-exchange": "it's", "x-dead-letter-routing-key": "of type",
 				"x-single-active-consumer": true, "x-max-length": int64(100), "x-overflow": "reject-publish",
 			},
 		},
 		"full classic": {
-			queueFacts{durable: true, arguments: brokerpkg.Table{
+			declaration{durable: true, arguments: broker.Table{
 				"x-dead-letter-exchange": "", "x-message-ttl": int64(60000), "x-max-priority": int64(5), "x-single-active-consumer": false, "x-expires": int64(3600000),
 			}},
 			typeClassic,
-			brokerpkg.Table{"x-dead-letter-exchange": "", "x-message-ttl": 60000, "x-max-priority": 5, "x-single-active-consumer": false, "x-expires": 3600000},
+			broker.Table{"x-dead-letter-exchange": "", "x-message-ttl": 60000, "x-max-priority": 5, "x-single-active-consumer": false, "x-expires": 3600000},
 		},
 	} {
 		declared(t, conn, name, c.facts.durable, c.facts.autoDelete, c.sent)
@@ -96,52 +96,52 @@ func factsAreRead(t *testing.T, conn *brokerpkg.Connection) {
 			continue
 		}
 		c.facts.arguments["x-queue-type"] = c.kind
-		facts, err := factsOf(conn, name, kind)
+		facts, err := readDeclaration(conn, name, kind)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if diff := cmp.Diff(c.facts, facts, cmp.AllowUnexported(queueFacts{})); diff != "" {
+		if diff := cmp.Diff(c.facts, facts, cmp.AllowUnexported(declaration{})); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
-	declared(t, conn, "stream", true, false, brokerpkg.Table{"x-queue-type": "stream"})
+	declared(t, conn, "stream", true, false, broker.Table{"x-queue-type": "stream"})
 	if kind, err := queueType(conn, "stream"); err != nil || kind != typeStream {
 		t.Errorf("stream: type %q, %v", kind, err)
 	}
 }
 
 // nothingIsCreated asks about a queue that was deleted in the moment before.
-func nothingIsCreated(t *testing.T, conn *brokerpkg.Connection) {
+func nothingIsCreated(t *testing.T, conn *broker.Connection) {
 	for name, ask := range map[string]func(queue string) error{
-		"facts of quorum":  func(queue string) error { _, err := factsOf(conn, queue, typeQuorum); return err },
-		"facts of classic": func(queue string) error { _, err := factsOf(conn, queue, typeClassic); return err },
+		"facts of quorum":  func(queue string) error { _, err := readDeclaration(conn, queue, typeQuorum); return err },
+		"facts of classic": func(queue string) error { _, err := readDeclaration(conn, queue, typeClassic); return err },
 		"type":             func(queue string) error { _, err := queueType(conn, queue); return err },
-		"count":            func(queue string) error { _, _, err := countQueue(conn, queue, brokerpkg.AccessRead); return err },
+		"count":            func(queue string) error { _, _, err := countQueue(conn, queue, broker.AccessRead); return err },
 		"wait queue": func(queue string) error {
-			return wouldDeclare(conn, queue, brokerpkg.WaitArguments("orders", time.Minute))
+			return wouldDeclare(conn, queue, broker.WaitArguments("orders", time.Minute))
 		},
-		"letters": func(queue string) error { return wouldDeclare(conn, queue, brokerpkg.Table{"x-queue-type": "quorum"}) },
+		"letters": func(queue string) error { return wouldDeclare(conn, queue, broker.Table{"x-queue-type": "quorum"}) },
 	} {
 		queue := "gone " + name
 		if err := ask(queue); err == nil {
 			t.Errorf("%s: no error for a queue that is not there", name)
 		}
-		if _, _, err := countQueue(conn, queue, brokerpkg.AccessRead); brokerpkg.EndReasonOf(err) != brokerpkg.EndQueueMissing {
+		if _, _, err := countQueue(conn, queue, broker.AccessRead); broker.EndReasonOf(err) != broker.EndQueueMissing {
 			t.Errorf("%s: the queue was created (%v)", name, err)
 		}
 	}
 }
 
-func nothingIsTaken(t *testing.T, conn *brokerpkg.Connection) {
+func nothingIsTaken(t *testing.T, conn *broker.Connection) {
 	for _, kind := range []string{typeQuorum, typeClassic} {
 		name := "full of " + kind
-		declared(t, conn, name, true, false, brokerpkg.Table{"x-queue-type": kind})
-		err := onChannel(conn, func(ch *brokerpkg.Channel) error {
+		declared(t, conn, name, true, false, broker.Table{"x-queue-type": kind})
+		err := broker.WithChannel(conn, func(ch *broker.Channel) error {
 			if err := ch.Confirm(false); err != nil {
 				return err
 			}
-			confirm, err := ch.PublishWithDeferredConfirm("", name, true, false, brokerpkg.Publishing{})
+			confirm, err := ch.PublishWithDeferredConfirm("", name, true, false, broker.Publishing{})
 			if err == nil && !confirm.Wait() {
 				err = publish.ErrNacked
 			}
@@ -153,15 +153,15 @@ func nothingIsTaken(t *testing.T, conn *brokerpkg.Connection) {
 		if _, err := queueType(conn, name); err != nil {
 			t.Error(err)
 		}
-		if _, err := factsOf(conn, name, kind); err != nil {
+		if _, err := readDeclaration(conn, name, kind); err != nil {
 			t.Error(err)
 		}
-		if messages, consumers, err := countQueue(conn, name, brokerpkg.AccessRead); err != nil || messages != 1 || consumers != 0 {
+		if messages, consumers, err := countQueue(conn, name, broker.AccessRead); err != nil || messages != 1 || consumers != 0 {
 			t.Errorf("%s: %d message(s), %d consumer(s), %v", kind, messages, consumers, err)
 		}
-		err = onChannel(conn, func(ch *brokerpkg.Channel) error {
+		err = broker.WithChannel(conn, func(ch *broker.Channel) error {
 			d, ok, err := ch.Get(name, false)
-			if err == nil && (!ok || d.Redelivered || d.Headers["x-delivery-count"] != nil && brokerpkg.DeliveryCount(&d) > 0) {
+			if err == nil && (!ok || d.Redelivered || d.Headers["x-delivery-count"] != nil && broker.DeliveryCount(&d) > 0) {
 				t.Errorf("%s: got %v, redelivered %v, headers %v", kind, ok, d.Redelivered, d.Headers)
 			}
 			return err
@@ -172,19 +172,19 @@ func nothingIsTaken(t *testing.T, conn *brokerpkg.Connection) {
 	}
 }
 
-func declarationsAreForeseen(t *testing.T, conn *brokerpkg.Connection) {
-	arguments := brokerpkg.WaitArguments("orders", time.Minute)
+func declarationsAreForeseen(t *testing.T, conn *broker.Connection) {
+	arguments := broker.WaitArguments("orders", time.Minute)
 	if err := wouldDeclare(conn, "wait", arguments); !errors.Is(err, errNotDeclared) {
 		t.Errorf("missing: %v", err)
 	}
-	if !slices.Equal(slices.Sorted(maps.Keys(arguments)), slices.Sorted(maps.Keys(brokerpkg.WaitArguments("orders", time.Minute)))) {
+	if !slices.Equal(slices.Sorted(maps.Keys(arguments)), slices.Sorted(maps.Keys(broker.WaitArguments("orders", time.Minute)))) {
 		t.Error("the arguments were changed")
 	}
 	declared(t, conn, "wait", true, false, arguments)
 	if err := wouldDeclare(conn, "wait", arguments); err != nil {
 		t.Errorf("as it is: %v", err)
 	}
-	err := wouldDeclare(conn, "wait", brokerpkg.WaitArguments("orders", time.Hour))
+	err := wouldDeclare(conn, "wait", broker.WaitArguments("orders", time.Hour))
 	d, differs := parseDifference(err)
 	if !differs || d.name != "x-message-ttl" || d.current != "60000" && d.current != int64(60000) {
 		t.Errorf("another step: %+v, %v", d, err)

@@ -7,43 +7,42 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
+	"text/tabwriter"
 
 	"rabbitonce/proxy/answer"
-	configpkg "rabbitonce/proxy/config"
+	"rabbitonce/proxy/config"
 )
 
 // Exit codes of the program.
 const (
 	ExitOK     = 0
 	ExitFailed = 1
-	ExitUsage  = 2 // wrong arguments, or a wrong configuration
+	ExitUsage  = 2 // invalid arguments or configuration
 )
 
-// Command is one thing that the program can be asked to do on its command line.
+// Command is one subcommand of the program.
 type Command struct {
 	Name      string
-	Arguments string // as the usage line shows them: "QUEUE ID", "[LEVEL]" for one that may be left out
-	Short     string // its line in the list of commands
-	Long      string // what its own help adds
-	// setup declares the command's flags and returns what runs it once they are parsed.
-	Setup func(flags *flag.FlagSet) func(ctx context.Context, c *invocation) error
+	Arguments string // as in the usage line: "QUEUE ID", or "[LEVEL]" if optional
+	Short     string // shown in the list of commands
+	Long      string // shown in the command's help
+
+	// setup declares the command's flags, except --json, and returns the action to run once they are parsed.
+	setup  func(*flag.FlagSet) action
+	noJSON bool // the command has no --json
 }
 
-// invocation is one use of a command.
-type invocation struct {
-	environ []string
-	version string
-	args    []string  // without flags
-	out     io.Writer // the result
-	notes   io.Writer // progress, logs and problems
+type action func(context.Context, *invocation) error
+
+func withoutFlags(run action) func(*flag.FlagSet) action {
+	return func(*flag.FlagSet) action { return run }
 }
 
-// errLogged ends a command that has said in the log what went wrong.
+// errLogged fails a command that has already logged the cause.
 var errLogged = errors.New("see the log")
 
-// Commands are all commands but help, in the order in which help lists them.
+// Commands returns all commands except help, in the order in which help lists them.
 func Commands() []Command {
 	return []Command{
 		runCommand(), checkCommand(), configCommand(), inspectCommand(), forgetCommand(), redriveCommand(), adviseCommand(),
@@ -51,97 +50,67 @@ func Commands() []Command {
 	}
 }
 
-// Execute runs the command that args name (run when they name none) and returns the exit code.
-func Execute(ctx context.Context, version string, args, environ []string, out, notes io.Writer) int {
+// Execute runs the command that args name, by default "run", and returns the exit code.
+func Execute(ctx context.Context, version string, args, environ []string, stdout, stderr io.Writer) int {
 	if len(args) == 0 {
 		args = []string{"run"}
 	}
-	name, rest := strings.TrimPrefix(args[0], "--"), args[1:]
+	name := strings.TrimPrefix(args[0], "--")
 	if name == "help" || name == "h" || name == "-h" {
-		return help(rest, out, notes)
+		if len(args) == 1 {
+			_, _ = fmt.Fprint(stdout, usage())
+			return ExitOK
+		}
+		name, args = args[1], []string{args[1], "--help"}
 	}
-	command, ok := find(name)
-	if !ok {
-		_, _ = fmt.Fprintf(notes, "there is no command %q\n%s", args[0], usage())
-		return ExitUsage
+	for _, c := range Commands() {
+		if c.Name == name {
+			return c.execute(ctx, args[1:], &invocation{environ: environ, version: version, stdout: stdout, stderr: stderr})
+		}
 	}
-	return command.execute(ctx, &invocation{environ: environ, version: version, args: rest, out: out, notes: notes})
+	_, _ = fmt.Fprintf(stderr, "there is no command %q\n%s", args[0], usage())
+	return ExitUsage
 }
 
-func (c Command) execute(ctx context.Context, call *invocation) int {
-	flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
-	flags.SetOutput(io.Discard)
-	run := c.Setup(flags)
-	args, err := parseMixed(flags, call.args)
-	if errors.Is(err, flag.ErrHelp) {
-		_, _ = fmt.Fprint(call.out, c.help())
-		return ExitOK
+func (c Command) execute(ctx context.Context, args []string, call *invocation) int {
+	flags, run := c.declareFlags(&call.json)
+	var err error
+	if call.args, err = parseInterspersed(flags, args); err == nil {
+		err = c.checkArgumentCount(len(call.args))
 	}
-	if err == nil {
-		err = c.count(args)
-	}
-	asJSON := func() bool { json := flags.Lookup("json"); return json != nil && json.Value.String() == "true" }
-	if err != nil {
-		if asJSON() || flags.Lookup("json") != nil && slices.Contains(call.args, "--json") { // which may stand behind the mistake
-			_ = answer.PrintJSON(call.out, answer.Error{err.Error()})
-		}
-		_, _ = fmt.Fprintf(call.notes, "%v\n%s", err, c.help())
-		return ExitUsage
-	}
-	call.args = args
-	result := &noted{Writer: call.out}
-	call.out = result
-	err = run(ctx, call)
-	if err != nil && asJSON() && !result.written {
-		_ = answer.PrintJSON(call.out, answer.Error{err.Error()}) // whoever reads JSON is told in JSON
-	}
-	var usage answer.UsageError
-	var config configpkg.Error
 	switch {
-	case err == nil:
+	case errors.Is(err, flag.ErrHelp):
+		call.printf("%s", c.help())
 		return ExitOK
-	case errors.Is(err, errLogged):
-		return ExitFailed
-	case errors.As(err, &usage), errors.As(err, &config):
-		_, _ = fmt.Fprintln(call.notes, err)
+	case err != nil:
+		call.json = call.json || !c.noJSON && slices.Contains(args, "--json") // parsing may have stopped before it
+		call.printError(err)
+		_, _ = fmt.Fprint(call.stderr, c.help())
 		return ExitUsage
 	}
-	_, _ = fmt.Fprintln(call.notes, err)
+	if err = run(ctx, call); err == nil {
+		return ExitOK
+	}
+	if !errors.Is(err, errLogged) {
+		call.printError(err)
+	}
+	if errors.As(err, new(answer.UsageError)) || errors.As(err, new(config.Error)) {
+		return ExitUsage
+	}
 	return ExitFailed
 }
 
-// noted tells whether anything was written.
-type noted struct {
-	io.Writer
-	written bool
+func (c Command) declareFlags(asJSON *bool) (*flag.FlagSet, action) {
+	flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	if !c.noJSON {
+		flags.BoolVar(asJSON, "json", false, "print JSON")
+	}
+	return flags, c.setup(flags)
 }
 
-func (n *noted) Write(b []byte) (int, error) {
-	n.written = true
-	return n.Writer.Write(b)
-}
-
-// count returns what is wrong with the number of arguments.
-func (c Command) count(args []string) error {
-	names := strings.Fields(c.Arguments)
-	most, least := len(names), 0
-	for _, name := range names {
-		if !strings.HasPrefix(name, "[") {
-			least++
-		}
-	}
-	number := strconv.Itoa(most)
-	if least < most {
-		number = fmt.Sprintf("%d to %d", least, most)
-	}
-	if len(args) > most || len(args) < least {
-		return fmt.Errorf("%s takes %s argument(s), not %d", c.Name, number, len(args))
-	}
-	return nil
-}
-
-// parseMixed parses flags before, between and after the arguments; after "--" all are arguments.
-func parseMixed(flags *flag.FlagSet, given []string) (args []string, err error) {
+// parseInterspersed parses flags before, between and after the arguments. Everything after "--" is an argument.
+func parseInterspersed(flags *flag.FlagSet, given []string) (args []string, err error) {
 	for {
 		if err := flags.Parse(given); err != nil {
 			return nil, err
@@ -155,56 +124,89 @@ func parseMixed(flags *flag.FlagSet, given []string) (args []string, err error) 
 	}
 }
 
-func find(name string) (Command, bool) {
-	for _, c := range Commands() {
-		if c.Name == name {
-			return c, true
-		}
+func (c Command) checkArgumentCount(n int) error {
+	most := len(strings.Fields(c.Arguments))
+	switch least := most - strings.Count(c.Arguments, "["); {
+	case least <= n && n <= most:
+		return nil
+	case least < most:
+		return fmt.Errorf("%s takes %d to %d argument(s), not %d", c.Name, least, most, n)
 	}
-	return Command{}, false
+	return fmt.Errorf("%s takes %d argument(s), not %d", c.Name, most, n)
 }
 
-func help(args []string, out, notes io.Writer) int {
-	if len(args) == 0 {
-		_, _ = fmt.Fprint(out, usage())
-		return ExitOK
-	}
-	command, ok := find(args[0])
-	if !ok {
-		_, _ = fmt.Fprintf(notes, "there is no command %q\n%s", args[0], usage())
-		return ExitUsage
-	}
-	_, _ = fmt.Fprint(out, command.help())
-	return ExitOK
-}
-
-// usage lists the commands.
 func usage() string {
 	var b strings.Builder
 	b.WriteString("usage: rabbitonce [command]\n")
 	for _, c := range Commands() {
-		fmt.Fprintf(&b, "  %-20s %s\n", strings.TrimSpace(c.Name+" "+c.Arguments), c.Short)
+		fmt.Fprintf(&b, "  %-20s %s\n", c.Name+" "+c.Arguments, c.Short)
 	}
-	b.WriteString("  help [command]       this list, or a command's own help\n")
-	b.WriteString("It is configured with environment variables; docs/configuration.md lists them all.\n")
+	b.WriteString("  help [command]       show this list, or the help of a command\n")
+	b.WriteString("rabbitonce is configured with environment variables: see docs/configuration.md.\n")
 	return b.String()
 }
 
-// help is the command's own help text.
 func (c Command) help() string {
-	var b strings.Builder
-	flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
-	c.Setup(flags)
-	options := ""
-	flags.VisitAll(func(*flag.Flag) { options = " [options]" })
-	fmt.Fprintf(&b, "usage: rabbitonce %s%s\n%s\n", strings.TrimSpace(c.Name+" "+c.Arguments), options, c.Short)
-	if c.Long != "" {
-		fmt.Fprintf(&b, "\n%s\n", strings.TrimSpace(c.Long))
+	var defaults strings.Builder
+	flags, _ := c.declareFlags(new(bool))
+	flags.SetOutput(&defaults)
+	flags.PrintDefaults()
+	synopsis, options := strings.TrimSpace(c.Name+" "+c.Arguments), ""
+	if defaults.Len() > 0 {
+		synopsis += " [options]"
+		options = "\noptions:\n" + defaults.String()
 	}
-	if options != "" {
-		b.WriteString("\noptions:\n")
-		flags.SetOutput(&b)
-		flags.PrintDefaults()
+	return fmt.Sprintf("usage: rabbitonce %s\n%s\n\n%s\n%s", synopsis, c.Short, c.Long, options)
+}
+
+// invocation is the input and output of one run of a command. Writing to it prints the command's result.
+type invocation struct {
+	environ []string
+	version string
+	args    []string // without flags
+	json    bool     // --json
+	stdout  io.Writer
+	stderr  io.Writer // progress, logs and errors
+	written bool      // a result was printed
+}
+
+func (c *invocation) Write(b []byte) (int, error) {
+	c.written = true
+	return c.stdout.Write(b)
+}
+
+func (c *invocation) printf(format string, args ...any) { _, _ = fmt.Fprintf(c, format, args...) }
+
+// printResult prints value with --json, and text without.
+func (c *invocation) printResult(value any, text string) (err error) {
+	if c.json {
+		return answer.PrintJSON(c, value)
 	}
-	return b.String()
+	_, err = io.WriteString(c, text)
+	return err
+}
+
+// printError prints err on stderr. With --json, it also makes sure that stdout is not left empty.
+func (c *invocation) printError(err error) {
+	if c.json && !c.written {
+		_ = answer.PrintJSON(c, answer.Error{Error: err.Error()})
+	}
+	_, _ = fmt.Fprintln(c.stderr, err)
+}
+
+// printTable aligns rows of tab-separated cells.
+func (c *invocation) printTable(rows []string) error {
+	w := tabwriter.NewWriter(c, 0, 0, 2, ' ', 0)
+	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(rows, "\n"))
+	return errors.Join(err, w.Flush())
+}
+
+// loadQueue loads the configuration, and the settings of the queue that the first argument names.
+func (c *invocation) loadQueue() (*config.Config, config.Queue, error) {
+	cfg, err := config.Load(c.environ, c.version)
+	if err != nil {
+		return nil, config.Queue{}, err
+	}
+	queue, err := cfg.QueueNamed(c.args[0])
+	return cfg, queue, err
 }

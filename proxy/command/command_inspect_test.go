@@ -12,32 +12,32 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-func undoneText(answer admin.FailuresAnswer, now time.Time) string {
+func queueText(answer admin.FailuresAnswer, now time.Time) string {
 	var out bytes.Buffer
 	answer.Queue = "orders"
-	printUndone(&out, answer, now)
+	printQueue(&invocation{stdout: &out}, answer, now)
 	return out.String()
 }
 
 // TestInspectCountsDeadLettersWithoutAnID: nothing names them, and they are not passed over.
 func TestInspectCountsDeadLettersWithoutAnID(t *testing.T) {
-	text := undoneText(admin.FailuresAnswer{Nameless: 3}, storyTime())
-	for _, words := range []string{"3 message(s) without an ID went to the dead letters", "rabbitonce redrive orders --dry-run", "no other message"} {
+	text := queueText(admin.FailuresAnswer{Nameless: 3}, time.Now())
+	for _, words := range []string{"3 message(s) without an ID were dead-lettered", "rabbitonce redrive orders --dry-run", "no other message"} {
 		if !strings.Contains(text, words) {
 			t.Errorf("it does not say %q:\n%s", words, text)
 		}
 	}
-	if text = undoneText(admin.FailuresAnswer{}, storyTime()); strings.Contains(text, "without an ID") || !strings.Contains(text, "knows of no message") {
+	if text = queueText(admin.FailuresAnswer{}, time.Now()); strings.Contains(text, "without an ID") || !strings.Contains(text, "knows of no message") {
 		t.Errorf("there are none:\n%s", text)
 	}
 }
 
 // TestInspectSaysWhenNext: a try that is overdue is not told as one of the past.
 func TestInspectSaysWhenNext(t *testing.T) {
-	now := storyTime()
+	now := time.Now()
 	past, soon := now.Add(-8*time.Second), now.Add(9*time.Second)
 	tried := now.Add(-time.Minute)
-	text := undoneText(admin.FailuresAnswer{Messages: []status.RecentFailure{
+	text := queueText(admin.FailuresAnswer{Messages: []status.RecentFailure{
 		{ID: "a", At: tried, Why: "fail", Next: &past}, {ID: "b", At: tried, Why: "fail", Next: &soon}, {ID: "c", At: tried, Why: "dead letter: rejected"},
 	}}, now)
 	for _, words := range []string{"  due    fail", "  in 9s  fail", "  never  dead letter"} {
@@ -49,18 +49,18 @@ func TestInspectSaysWhenNext(t *testing.T) {
 
 // TestInspectTellsTwoMessagesWithOneIDApart: the record is that of the first, the dead letter the other one.
 func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
-	now := storyTime()
+	now := time.Now()
 	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DeadLetterPrefix + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
-	for _, words := range []string{"the message that came first", "different body, went to the dead letters 5s ago", "new ID"} {
+	for _, words := range []string{"the message that came first", "different body, was dead-lettered 5s ago", "new ID"} {
 		if text := lastTryText(conflict, now); !strings.Contains(text, words) {
 			t.Errorf("it does not say %q: %s", words, text)
 		}
 	}
 	conflict.Why += status.UnpublishedSuffix
-	if text := lastTryText(conflict, now); !strings.Contains(text, "different body, is on its way to the dead letters") {
+	if text := lastTryText(conflict, now); !strings.Contains(text, "different body, is being dead-lettered") {
 		t.Error(text)
 	}
-	if text := lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now); !strings.Contains(text, "not done: fail (status 500)") {
+	if text := lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now); !strings.Contains(text, "without success: fail (status 500)") {
 		t.Error(text)
 	}
 }

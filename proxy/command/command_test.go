@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"flag"
 	"io"
+	"os"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 // Every command says when it is to be used, what its exit codes mean, and tells a failure in JSON where it is asked for that.
@@ -15,8 +18,7 @@ func TestEveryCommand(t *testing.T) {
 			if help := strings.ToLower(c.help()); c.Short == "" || !strings.Contains(help, "exit code") {
 				t.Errorf("the help says nothing of exit codes:\n%s", c.help())
 			}
-			flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
-			c.Setup(flags)
+			flags, _ := c.declareFlags(new(bool))
 			if flags.Lookup("json") == nil {
 				if c.Name != "run" { // which writes a log
 					t.Error("has no --json")
@@ -37,6 +39,22 @@ func TestEveryCommand(t *testing.T) {
 			}
 			if !json.Valid([]byte(out.String())) {
 				t.Errorf("exit code %d, and no JSON:\n%s", code, &out)
+			}
+		})
+	}
+}
+
+// TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
+func TestCommandsPageHasEveryCommand(t *testing.T) {
+	for _, c := range Commands() {
+		section := doctest.Section(t, "docs/commands.md", "## "+c.Name)
+		if own, err := os.ReadFile("../../docs/" + c.Name + ".md"); err == nil {
+			section += string(own)
+		}
+		flags, _ := c.declareFlags(new(bool))
+		flags.VisitAll(func(f *flag.Flag) {
+			if !strings.Contains(section, "`--"+f.Name) {
+				t.Errorf("docs/commands.md does not mention %s --%s", c.Name, f.Name)
 			}
 		})
 	}

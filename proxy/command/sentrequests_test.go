@@ -25,7 +25,7 @@ func TestRequestsThatHangAreTold(t *testing.T) {
 	if first, second := strings.Index(answer, `"old"`), strings.Index(answer, `"young"`); first < 0 || second < first || !strings.Contains(answer, `"attempt": 3`) {
 		t.Errorf("the oldest does not come first:\n%s", answer)
 	}
-	text := undoneText(admin.FailuresAnswer{Requests: q.InFlightRequests()}, now)
+	text := queueText(admin.FailuresAnswer{Requests: q.InFlightRequests()}, now)
 	for _, words := range []string{"old         1h0m0s ago  3", "young       1s ago", "no other message"} {
 		if !strings.Contains(text, words) {
 			t.Errorf("it does not say %q:\n%s", words, text)

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -11,49 +10,49 @@ import (
 	"rabbitonce/proxy/internal/kit/configtest"
 )
 
-// storyTime is the store's clock in these tests.
-func storyTime() time.Time { return time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC) }
+// storeTime is the store's clock in these tests.
+func storeTime() time.Time { return time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC) }
 
-func storyOf(t *testing.T, rec dedup.Record, left time.Duration) (config.Queue, RecordInfo) {
+func infoOf(t *testing.T, rec dedup.Record, left time.Duration) (config.Queue, RecordInfo) {
 	t.Helper()
 	q := configtest.Load(t, configtest.Env()).Queues[0]
-	rec.FirstClaimed = storyTime().Add(-time.Minute)
-	return q, tell(q, "one", recordPlace{
+	rec.FirstClaimed = storeTime().Add(-time.Minute)
+	return q, describe(q, "one", entry{
 		source: "message-id", key: "rabbitonce:shop/orders:one",
-		sighting: dedup.Sighting{Key: "k", Found: true, Record: rec, Now: storyTime(), Left: left, Holder: dedup.Holder{10, 11, 12, 13}},
+		sighting: dedup.Sighting{Key: "k", Found: true, Record: rec, Now: storeTime(), Left: left, Holder: dedup.Holder{10, 11, 12, 13}},
 	})
 }
 
-func TestStories(t *testing.T) {
-	now := storyTime()
+func TestRecordText(t *testing.T) {
+	now := storeTime()
 	for name, c := range map[string]struct {
 		record dedup.Record
 		words  []string
 		not    []string
 	}{
-		"at work": {
+		"in flight": {
 			dedup.Record{State: dedup.StateProcessing, Attempts: 1, LeaseUntil: now.Add(20 * time.Second), Deadline: now.Add(50 * time.Second)},
-			[]string{"processing", "none yet", "2026-05-04T12:00:20Z, in 20s", "2026-05-04T12:00:50Z, in 50s at the latest", "at work in a replica", "or next to be sent", "1m0s ago", "held by          replica 0a0b0c0d"},
+			[]string{"processing", "none yet", "2026-05-04T12:00:20Z, in 20s", "2026-05-04T12:00:50Z, in 50s at the latest", "in flight in a replica", "or next to be sent", "1m0s ago", "held by          replica 0a0b0c0d"},
 			[]string{"not before"},
 		},
 		"holder gone": {
 			dedup.Record{State: dedup.StateProcessing, Attempts: 3, Unknown: 1, Deferred: 1, EverUnknown: true, LeaseUntil: now.Add(-time.Second), Deadline: now.Add(time.Second)},
-			[]string{"3, 1 of them deferred, 1 with an unknown outcome", "keeps no order", "later requests are flagged", "1s ago", "service may still be at work"},
+			[]string{"3, 1 of them deferred, 1 with an unknown outcome", "keeps no order", "later requests are flagged", "1s ago", "request may still be in flight"},
 			nil,
 		},
-		"nobody's": {
+		"abandoned": {
 			dedup.Record{State: dedup.StateProcessing, Attempts: 2, LeaseUntil: now.Add(-time.Minute), Deadline: now.Add(-time.Second)},
 			[]string{"claimed as another attempt, flagged", "  last outcome     failed\n"},
-			[]string{"at work in a replica"},
+			[]string{"in flight in a replica"},
 		},
 		"waiting": {
 			dedup.Record{State: dedup.StateWaiting, Attempts: 2, Deferred: 2, NotBefore: now.Add(90 * time.Second)},
 			[]string{"last outcome     deferred", "in 1m30s", "orders.wait.30s, orders.wait.2m, orders.wait.10m", "when it is due"},
-			[]string{"is a replica consuming"},
+			[]string{"a replica is consuming"},
 		},
 		"overdue": {
 			dedup.Record{State: dedup.StateWaiting, Attempts: 1, Unknown: 1, EverUnknown: true, NotBefore: now.Add(-time.Second)},
-			[]string{"last outcome     unknown", "It is due", "is a replica consuming"},
+			[]string{"last outcome     unknown", "It is due", "a replica is consuming"},
 			nil,
 		},
 		"done": {
@@ -67,82 +66,82 @@ func TestStories(t *testing.T) {
 				State: dedup.StateDead, Attempts: 1, Unknown: 1, EverUnknown: true, At: now, NotBefore: now.Add(time.Minute),
 				Reason: dedup.ReasonUnknownOutcome, DeadID: "0123456789abcdef",
 			},
-			[]string{"dead-lettered: unknown-outcome", "0123456789abcdef", "orders.dead", "Only that letter", "not before", "in 1m0s", "to do            look into the service", "`rabbitonce redrive orders --id one`"},
+			[]string{"dead-lettered: unknown-outcome", "0123456789abcdef", "orders.dead", "Only that dead letter", "not before", "in 1m0s", "to do            check whether the service", "`rabbitonce redrive orders --id one`"},
 			nil,
 		},
 		"dead for a moment": {
 			dedup.Record{State: dedup.StateDead, Attempts: 1, At: now, NotBefore: now, Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef"},
-			[]string{"rejected", "on its way there", "to do            when the cause is repaired, `rabbitonce redrive orders --id one`"},
-			[]string{"not before", "Only that letter", "look into the service"},
+			[]string{"rejected", "on its way there", "to do            fix the cause, then run `rabbitonce redrive orders --id one`"},
+			[]string{"not before", "Only that dead letter", "check whether the service"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			q, s := storyOf(t, c.record, 47*time.Hour)
+			q, s := infoOf(t, c.record, 47*time.Hour)
 			text := s.Text(q)
-			for _, w := range append(c.words, "queue orders, message ID one (message-id)", "rabbitonce:shop/orders:one", "in 47h0m0s; each change makes it 48h") {
+			for _, w := range append(c.words, "queue orders, message ID one (message-id)", "rabbitonce:shop/orders:one", "in 47h0m0s; each change resets it to 48h") {
 				if !strings.Contains(text, w) {
-					t.Errorf("the story does not say %q:\n%s", w, text)
+					t.Errorf("the text does not say %q:\n%s", w, text)
 				}
 			}
 			for _, w := range c.not {
 				if strings.Contains(text, w) {
-					t.Errorf("the story says %q:\n%s", w, text)
+					t.Errorf("the text says %q:\n%s", w, text)
 				}
 			}
 		})
 	}
 }
 
-func TestWhereaboutsFollowTheSettings(t *testing.T) {
+func TestLocationFollowsTheSettings(t *testing.T) {
 	dead := dedup.Record{State: dedup.StateDead, Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef"}
 	unknown := dead
 	unknown.EverUnknown = true
-	waiting := dedup.Record{State: dedup.StateWaiting, NotBefore: storyTime()}
+	waiting := dedup.Record{State: dedup.StateWaiting, NotBefore: storeTime()}
 	for name, c := range map[string]struct {
 		setting   string
 		record    dedup.Record
 		word, not string
 	}{
 		"rejected":          {"DEADLETTER_MODE=reject", dead, "dead-letter exchange of orders", "0123456789abcdef"},
-		"rejected, unknown": {"DEADLETTER_MODE=reject", unknown, "`rabbitonce forget` opens", "orders.dead"},
+		"rejected, unknown": {"DEADLETTER_MODE=reject", unknown, "until you run `rabbitonce forget`", "orders.dead"},
 		"in order":          {"ORDERING=queue", waiting, "(ORDERING)", "orders.wait"},
 	} {
 		q := configtest.Load(t, configtest.Env(c.setting)).Queues[0]
-		if where := whereabouts(q, c.record, storyTime()); !strings.Contains(where, c.word) || strings.Contains(where, c.not) {
+		if where := locate(q, c.record, storeTime()); !strings.Contains(where, c.word) || strings.Contains(where, c.not) {
 			t.Errorf("%s: %s", name, where)
 		}
 	}
 	q := configtest.Load(t, configtest.Env("DEADLETTER_MODE=reject")).Queues[0]
-	if text := nothingRecorded(q, "one"); strings.Contains(text, "orders.dead") {
+	if text := explainNoRecord(q, "one"); strings.Contains(text, "orders.dead") {
 		t.Error(text)
 	}
 }
 
-func TestRedriveIsSaidAsAShellTakesIt(t *testing.T) {
+func TestRedriveCommandIsQuoted(t *testing.T) {
 	q := configtest.Load(t, configtest.Env()).Queues[0]
 	for id, want := range map[string]string{
 		"one": "--id one", "a,b": `--id 'a\,b'`, "it's": `--id 'it'\''s'`, "a\x1b": "--id ID", "$(rm)": "--id '$(rm)'",
 	} {
-		if got := redriveOf(q, id); !strings.HasSuffix(got, want) {
+		if got := redriveCommand(q, id); !strings.HasSuffix(got, want) {
 			t.Errorf("%q: %s, want %s", id, got, want)
 		}
 	}
 }
 
-func TestStoryWithoutExpiry(t *testing.T) {
-	q, s := storyOf(t, dedup.Record{State: dedup.StateDone, At: storyTime()}, 0)
+func TestRecordWithoutExpiry(t *testing.T) {
+	q, s := infoOf(t, dedup.Record{State: dedup.StateDone, At: storeTime()}, 0)
 	if text := s.Text(q); s.Expires != nil || !strings.Contains(text, "+pttl") {
 		t.Error(text)
 	}
 }
 
-func TestStoryOfAForeignKey(t *testing.T) {
+func TestForeignKey(t *testing.T) {
 	q := configtest.Load(t, configtest.Env()).Queues[0]
-	s := tell(q, "one\n", recordPlace{source: "message-id", key: "k\x1b[2J", foreign: errors.New("garbage")})
+	s := describe(q, "one\n", entry{source: "message-id", key: "k\x1b[2J", foreign: true})
 	text := s.Text(q)
 	for _, w := range []string{`"one\n"`, `"k\x1b[2J"`, "foreign", "delete the key", "DEDUP_PREFIX", "redis-cli del KEY"} {
 		if !strings.Contains(text, w) {
-			t.Errorf("the story does not say %q:\n%s", w, text)
+			t.Errorf("the text does not say %q:\n%s", w, text)
 		}
 	}
 	if strings.Contains(text, "attempts") {
@@ -151,22 +150,22 @@ func TestStoryOfAForeignKey(t *testing.T) {
 }
 
 func TestDecideForget(t *testing.T) {
-	now := storyTime()
+	now := storeTime()
 	soon, past := now.Add(time.Second), now.Add(-time.Second)
 	for name, c := range map[string]struct {
 		record             dedup.Record
 		plain, force, done permission
 	}{
-		"lease":               {dedup.Record{State: dedup.StateProcessing, LeaseUntil: soon, Deadline: past}, atWork, mayForget, atWork},
-		"request":             {dedup.Record{State: dedup.StateProcessing, LeaseUntil: past, Deadline: soon}, atWork, mayForget, atWork},
+		"lease":               {dedup.Record{State: dedup.StateProcessing, LeaseUntil: soon, Deadline: past}, needsForce, mayForget, needsForce},
+		"request":             {dedup.Record{State: dedup.StateProcessing, LeaseUntil: past, Deadline: soon}, needsForce, mayForget, needsForce},
 		"both over":           {dedup.Record{State: dedup.StateProcessing, LeaseUntil: past, Deadline: past}, mayForget, mayForget, mayForget},
 		"waits":               {dedup.Record{State: dedup.StateWaiting, NotBefore: soon}, mayForget, mayForget, mayForget},
-		"waits after unknown": {dedup.Record{State: dedup.StateWaiting, NotBefore: soon, EverUnknown: true}, atWork, mayForget, atWork},
+		"waits after unknown": {dedup.Record{State: dedup.StateWaiting, NotBefore: soon, EverUnknown: true}, needsForce, mayForget, needsForce},
 		"overdue":             {dedup.Record{State: dedup.StateWaiting, NotBefore: past, EverUnknown: true}, mayForget, mayForget, mayForget},
-		"done":                {dedup.Record{State: dedup.StateDone}, isDone, isDone, mayForget},
-		"done, once unknown":  {dedup.Record{State: dedup.StateDone, EverUnknown: true}, isDone, isDone, mayForget},
+		"done":                {dedup.Record{State: dedup.StateDone}, needsDone, needsDone, mayForget},
+		"done, once unknown":  {dedup.Record{State: dedup.StateDone, EverUnknown: true}, needsDone, needsDone, mayForget},
 		"dead":                {dedup.Record{State: dedup.StateDead, NotBefore: past, EverUnknown: true}, mayForget, mayForget, mayForget},
-		"dead, request":       {dedup.Record{State: dedup.StateDead, NotBefore: soon, EverUnknown: true}, atWork, mayForget, atWork},
+		"dead, request":       {dedup.Record{State: dedup.StateDead, NotBefore: soon, EverUnknown: true}, needsForce, mayForget, needsForce},
 	} {
 		seen := dedup.Sighting{Found: true, Record: c.record, Now: now}
 		got := [...]permission{decideForget(seen, ForgetOptions{}), decideForget(seen, ForgetOptions{Force: true}), decideForget(seen, ForgetOptions{Done: true})}

@@ -3,20 +3,22 @@ package redrive
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/republish"
 )
 
-// memoryShelf is a dead-letter queue that obeys the broker's rules: first in, first out; what is taken is out of sight
+// fakeSource is a dead-letter queue that obeys the broker's rules: first in, first out; what is taken is out of sight
 // until it is acknowledged.
-type memoryShelf struct {
-	mu      sync.Mutex // the press puts moved letters in
+type fakeSource struct {
+	mu      sync.Mutex // the publisher puts moved letters in
 	ready   []broker.Delivery
 	taken   map[uint64]broker.Delivery
 	last    uint64
@@ -25,11 +27,11 @@ type memoryShelf struct {
 	ackFail error
 }
 
-func newMemoryShelf(letters ...broker.Delivery) *memoryShelf {
-	return &memoryShelf{ready: letters, taken: map[uint64]broker.Delivery{}}
+func newFakeSource(letters ...broker.Delivery) *fakeSource {
+	return &fakeSource{ready: letters, taken: map[uint64]broker.Delivery{}}
 }
 
-func (s *memoryShelf) Take() (*broker.Delivery, bool, error) {
+func (s *fakeSource) Take() (*broker.Delivery, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.broken != nil || len(s.ready) == 0 {
@@ -43,7 +45,7 @@ func (s *memoryShelf) Take() (*broker.Delivery, bool, error) {
 	return &d, true, nil
 }
 
-func (s *memoryShelf) Ack(tag uint64) error {
+func (s *fakeSource) Ack(tag uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, ok := s.taken[tag]
@@ -58,8 +60,8 @@ func (s *memoryShelf) Ack(tag uint64) error {
 	return nil
 }
 
-// left are the letters that are there when the shelf is closed, in no order.
-func (s *memoryShelf) left() []string {
+// left are the letters that are there when the source is closed, in no order.
+func (s *fakeSource) left() []string {
 	var all []string
 	for _, d := range s.taken {
 		all = append(all, d.MessageId)
@@ -71,19 +73,19 @@ func (s *memoryShelf) left() []string {
 	return all
 }
 
-// memoryPress takes publishes; before is called with each, and its error is the broker's answer.
-type memoryPress struct {
-	shelf  *memoryShelf
-	before func(ctx context.Context, id string) error
+// fakePublisher takes publishes; before is called with each, and its error is the broker's answer.
+type fakePublisher struct {
+	deadLetters *fakeSource
+	before      func(ctx context.Context, id string) error
 
 	mu     sync.Mutex
 	source []string
 	at     []time.Time
-	now    int // publishes under way
+	now    int // publishes in flight
 	most   int
 }
 
-func (p *memoryPress) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
+func (p *fakePublisher) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
 	if to.Arguments != nil {
 		return fmt.Errorf("queue %s would be declared", to.Queue)
 	}
@@ -102,9 +104,9 @@ func (p *memoryPress) Publish(ctx context.Context, to broker.Destination, m brok
 	case err != nil:
 		return err
 	case to.Queue == "orders.dead":
-		p.shelf.mu.Lock()
-		defer p.shelf.mu.Unlock()
-		p.shelf.ready = append(p.shelf.ready, arrived(m, to.Queue))
+		p.deadLetters.mu.Lock()
+		defer p.deadLetters.mu.Unlock()
+		p.deadLetters.ready = append(p.deadLetters.ready, arrived(m, to.Queue))
 	default:
 		p.source = append(p.source, m.MessageId)
 		p.at = append(p.at, time.Now())
@@ -130,12 +132,15 @@ func numbered(n int) []string {
 }
 
 // newRedrive is a redrive of the queue orders over letters in memory.
-func newRedrive(letters ...broker.Delivery) (*Redrive, *memoryShelf, *memoryPress) {
-	s := newMemoryShelf(letters...)
-	p := &memoryPress{shelf: s}
-	return &Redrive{
-		selection: selection{Queue: "orders"}, DeadQueue: "orders.dead", identify: byMessageID, retention: time.Hour, total: len(letters),
-		Report: newRedriveReport("orders", "orders.dead", false),
-		shelf:  s, press: p, progress: func(Report) {}, list: func(republish.DeadLetter) {},
-	}, s, p
+func newRedrive(letters ...broker.Delivery) (*Redrive, *fakeSource, *fakePublisher) {
+	s := newFakeSource(letters...)
+	p := &fakePublisher{deadLetters: s}
+	r := &Redrive{
+		Report: newReport("orders", "orders.dead", Options{}),
+		source: s, publisher: p, out: &Output{Out: io.Discard, Notes: io.Discard},
+	}
+	r.queue.Name, r.queue.DeadLetterQueue = "orders", "orders.dead"
+	r.queue.Dedup = dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), Retention: time.Hour}
+	r.Report.Letters = len(letters)
+	return r, s, p
 }

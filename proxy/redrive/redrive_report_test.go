@@ -10,14 +10,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/republish"
 )
 
 // fullReport is the report about letters of every kind.
 func fullReport() *Report {
-	r := newRedriveReport("orders", "orders.dead", false)
+	r := newReport("orders", "orders.dead", Options{})
 	r.Letters, r.LookedAt, r.OtherQueues, r.NotSelected, r.MovedToEnd, r.DiedSince = 9, 7, 1, 2, 1, 3
 	for _, l := range []republish.DeadLetter{
 		{Reason: "rejected", ID: "a", DeadAt: time.Now().Add(-3 * time.Hour)},
@@ -34,17 +33,17 @@ func fullReport() *Report {
 
 func TestRedriveSummary(t *testing.T) {
 	var text bytes.Buffer
-	fullReport().write(&text)
-	want := `looked at: 7 of the 9 letters of orders.dead
+	fullReport().writeText(&text)
+	want := `looked at: 7 of 9 dead letters in orders.dead
 put back to orders: 5 (broker-rejected 1, conflict 1, rejected 1, unknown-outcome 2)
-left where they are: 3 (of other queues 1, not selected 2)
-died since the start, and left too: 3
+skipped: 3 (from other queues 1, not selected 2)
+dead-lettered during the run and skipped: 3
 moved to the end of orders.dead: 1 of those that stay
-of unknown outcome: 2; the work may have been done already, and the next POST says Delivery-Outcome-Unknown: true, unless the record was forgotten
-of these, died longer than DEDUP_RETENTION ago: 1; the record is gone, and the next POST does not say so
-of reason conflict: 1; another message had the ID first, and they are refused again when they are put back (DEDUP_ON_CONFLICT=duplicate: dropped as copies); publish them under new IDs instead
-dead-lettered by the broker, without a dead-id: 1; where the record is closed the message dies again, until rabbitonce forget orders ID
-without some of their headers, which did not fit into the letter: 1; x-rabbitonce-left-out names them
+unknown outcome: 2; the service may have processed them. The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten
+of these, older than DEDUP_RETENTION: 1; the record has expired, so the next POST is not flagged
+conflict: 1; another message used the ID first, so they are refused again (or dropped, with DEDUP_ON_CONFLICT=duplicate). Publish them with new IDs
+dead-lettered by the broker, without a dead-id: 1; a message whose record is dead is dead-lettered again until you run rabbitonce forget orders ID
+missing headers that did not fit into the dead letter: 1; see x-rabbitonce-left-out
 not found: "e e"
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
@@ -54,12 +53,12 @@ not found: "e e"
 
 func TestRedriveJSON(t *testing.T) {
 	var text bytes.Buffer
-	out := &Output{Out: &text, Json: true}
-	out.letter(republish.DeadLetter{
+	out := &Output{Out: &text, JSON: true}
+	out.printLetter(republish.DeadLetter{
 		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, ID: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
 	})
-	out.letter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
-	empty := newRedriveReport("orders", "orders.dead", true)
+	out.printLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
+	empty := newReport("orders", "orders.dead", Options{DryRun: true})
 	if err := out.Summary(&empty); err != nil {
 		t.Fatal(err)
 	}
@@ -74,15 +73,5 @@ func TestRedriveJSON(t *testing.T) {
 	var last struct{ Summary map[string]any }
 	if err := json.Unmarshal([]byte(lines[2]), &last); err != nil || last.Summary["queue"] != "orders" || last.Summary["put_back"] != 0.0 || last.Summary["ids_not_found"] == nil {
 		t.Errorf("summary %s (%v)", lines[2], err)
-	}
-}
-
-func TestLineID(t *testing.T) {
-	for id, want := range map[string]string{
-		"order-1": "order-1", "ä%:": "ä%:", "": "(no ID)", "a b": `"a b"`, "a\nb": `"a\nb"`, "\x1b[2J": `"\x1b[2J"`, "\xff": `"\xff"`,
-	} {
-		if got := answer.DisplayID(id); got != want {
-			t.Errorf("%q: %s, want %s", id, got, want)
-		}
 	}
 }

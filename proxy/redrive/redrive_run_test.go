@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,26 +15,25 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/republish"
 )
 
 func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s, p := newRedrive(lettersFrom("orders", numbered(50)...)...)
-		r.rate = 10
+		r.options.Rate = 10
 		p.before = func(context.Context, string) error { time.Sleep(20 * time.Millisecond); return nil }
-		shown := 0
-		r.progress = func(Report) { shown++ }
-		if err := r.run(t.Context(), t.Context()); err != nil {
+		var notes strings.Builder
+		r.out.Notes = &notes
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(numbered(50), p.source); diff != "" {
 			t.Errorf("put back (-want +got):\n%s", diff)
 		}
 		if took := p.at[49].Sub(p.at[0]); took != 4900*time.Millisecond || p.most != 1 {
-			t.Errorf("50 letters at 10 a second took %v, %d under way at once", took, p.most)
+			t.Errorf("50 letters at 10 a second took %v, %d in flight at once", took, p.most)
 		}
-		if len(s.left()) > 0 || shown != 4 {
+		if shown := strings.Count(notes.String(), "\n"); len(s.left()) > 0 || shown != 4 {
 			t.Errorf("left %v, progress shown %d times", s.left(), shown)
 		}
 	})
@@ -43,12 +43,12 @@ func TestRedriveWithoutRatePublishesSeveralAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s, p := newRedrive(lettersFrom("orders", numbered(100)...)...)
 		p.before = func(context.Context, string) error { time.Sleep(time.Millisecond); return nil }
-		if err := r.run(t.Context(), t.Context()); err != nil {
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		slices.Sort(p.source)
-		if diff := cmp.Diff(numbered(100), p.source); diff != "" || p.most != redriveWidth || len(s.left()) > 0 {
-			t.Errorf("%d under way at once, left %v, put back (-want +got):\n%s", p.most, s.left(), diff)
+		if diff := cmp.Diff(numbered(100), p.source); diff != "" || p.most != maxInFlight || len(s.left()) > 0 {
+			t.Errorf("%d in flight at once, left %v, put back (-want +got):\n%s", p.most, s.left(), diff)
 		}
 	})
 }
@@ -56,14 +56,14 @@ func TestRedriveWithoutRatePublishesSeveralAtOnce(t *testing.T) {
 // TestRedriveEnds: letters that die again meanwhile are not looked at.
 func TestRedriveEnds(t *testing.T) {
 	r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c")...)
-	r.rate = 1e6
+	r.options.Rate = 1e6
 	p.before = func(_ context.Context, id string) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.ready = append(s.ready, lettersFrom("orders", id)...)
 		return nil
 	}
-	if err := r.run(t.Context(), t.Context()); err != nil {
+	if err := r.transfer(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"a", "b", "c"}, p.source); diff != "" {
@@ -76,7 +76,7 @@ func TestRedriveEnds(t *testing.T) {
 func TestRedriveIsNotOvertaken(t *testing.T) {
 	for _, holdable := range []bool{true, false} {
 		r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c", "d")...)
-		r.rate, r.rotating = 1e6, !holdable
+		r.options.Rate, r.held.expired = 1e6, !holdable
 		p.before = func(_ context.Context, id string) error { // one at a time, by the rate
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -86,7 +86,7 @@ func TestRedriveIsNotOvertaken(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.run(t.Context(), t.Context()); err != nil {
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		want := []string{"a", "b", "c", "d"}
@@ -102,8 +102,8 @@ func TestRedriveIsNotOvertaken(t *testing.T) {
 func TestRedriveLimit(t *testing.T) {
 	for _, rate := range []float64{0, 1e6} {
 		r, s, p := newRedrive(slices.Concat(lettersFrom("billing", "x"), lettersFrom("orders", numbered(9)...))...)
-		r.rate, r.limit = rate, 3
-		if err := r.run(t.Context(), t.Context()); err != nil {
+		r.options.Rate, r.options.Limit = rate, 3
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if len(p.source) != 3 || len(s.left()) != 7 || r.Report.PutBack != 3 {
@@ -117,8 +117,8 @@ func TestRedriveLeavesTheRest(t *testing.T) {
 	letters := slices.Concat(lettersFrom("orders", "a", "b"), lettersFrom("billing", "c"), []broker.Delivery{{MessageId: "stranger"}}, lettersFrom("orders", "d"))
 	letters[1].Headers["x-rabbitonce-reason"] = "unknown-outcome"
 	r, s, p := newRedrive(letters...)
-	r.reasons = []string{"rejected"}
-	if err := r.run(t.Context(), t.Context()); err != nil {
+	r.options.Reasons = []string{"rejected"}
+	if err := r.transfer(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	slices.Sort(p.source)
@@ -138,22 +138,22 @@ func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 	often := lettersFrom("billing", "a", "b", "c")
 	often[1].Redelivered, often[1].Headers["x-delivery-count"] = true, int64(broker.ReturnsLimit)
 	big := lettersFrom("billing", "a", "b", "c")
-	big[0].Body, big[1].Body = make([]byte, mostHeldBytes-10), make([]byte, 20)
+	big[0].Body, big[1].Body = make([]byte, maxHeldBytes-10), make([]byte, 20)
 	for name, tt := range map[string]struct {
 		letters []broker.Delivery
 		moved   []string
 	}{
 		"that came back often": {often, []string{"b"}},
 		"that are big":         {big, []string{"b"}},
-		"that are many":        {lettersFrom("billing", numbered(mostHeld+2)...), []string{fmt.Sprint("0", mostHeld), fmt.Sprint("0", mostHeld+1)}},
+		"that are many":        {lettersFrom("billing", numbered(maxHeld+2)...), []string{fmt.Sprint("0", maxHeld), fmt.Sprint("0", maxHeld+1)}},
 	} {
 		for _, dry := range []bool{false, true} {
 			r, s, _ := newRedrive(tt.letters...)
-			r.dry, r.rate = dry, 1e6 // in order
+			r.options.DryRun, r.options.Rate = dry, 1e6 // in order
 			if dry {
-				r.Queue = "billing" // all would go back
+				r.queue.Name = "billing" // all would go back
 			}
-			if err := r.run(t.Context(), t.Context()); err != nil {
+			if err := r.transfer(t.Context(), t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(tt.moved, s.acked); diff != "" || r.Report.MovedToEnd != len(tt.moved) {
@@ -171,8 +171,8 @@ func TestRedriveHoldsNothingForLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		letters := slices.Concat(lettersFrom("billing", "a", "b"), lettersFrom("orders", numbered(20)...), lettersFrom("billing", "c"))
 		r, s, p := newRedrive(letters...)
-		r.rate = 1.0 / 60
-		if err := r.run(t.Context(), t.Context()); err != nil {
+		r.options.Rate = 1.0 / 60
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		var order []string
@@ -190,12 +190,13 @@ func TestRedriveHoldsNothingForLong(t *testing.T) {
 
 func TestRedriveDryRun(t *testing.T) {
 	r, s, p := newRedrive(lettersFrom("orders", "a", "b")...)
-	r.dry = true
-	var listed []string
-	r.list = func(l republish.DeadLetter) { listed = append(listed, l.ID) }
-	if err := r.run(t.Context(), t.Context()); err != nil {
+	r.options.DryRun = true
+	var out strings.Builder
+	r.out.Out = &out
+	if err := r.transfer(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	listed := regexp.MustCompile(`(?m)\S+$`).FindAllString(out.String(), -1)[1:] // the last column, without its header
 	if diff := cmp.Diff([]string{"a", "b"}, listed); diff != "" || len(p.source)+len(s.acked) > 0 || r.Report.PutBack != 2 {
 		t.Errorf("put back %v, acknowledged %v, report %+v, listed (-want +got):\n%s", p.source, s.acked, r.Report, diff)
 	}
@@ -206,14 +207,14 @@ func TestRedriveStopsAtTrouble(t *testing.T) {
 	full := errors.New("the queue is full")
 	for _, rate := range []float64{0, 1e6} {
 		r, s, p := newRedrive(lettersFrom("orders", numbered(20)...)...)
-		r.rate = rate
+		r.options.Rate = rate
 		p.before = func(_ context.Context, id string) error {
 			if id == "00007" {
 				return full
 			}
 			return nil
 		}
-		err := r.run(t.Context(), t.Context())
+		err := r.transfer(t.Context(), t.Context())
 		if !errors.Is(err, full) || !strings.Contains(err.Error(), "00007") {
 			t.Errorf("rate %v: error %v", rate, err)
 		}
@@ -227,32 +228,32 @@ func TestRedriveStopsAtTrouble(t *testing.T) {
 	}
 	r, s, _ := newRedrive(lettersFrom("orders", "a")...)
 	s.ackFail = full
-	if err := r.run(t.Context(), t.Context()); !errors.Is(err, full) || !strings.Contains(err.Error(), "both queues") {
+	if err := r.transfer(t.Context(), t.Context()); !errors.Is(err, full) || !strings.Contains(err.Error(), "both queues") {
 		t.Errorf("an acknowledgement that fails: %v", err)
 	}
 	r, s, _ = newRedrive(lettersFrom("orders", "a")...)
 	s.broken = errors.New("connection closed")
-	if err := r.run(t.Context(), t.Context()); !errors.Is(err, s.broken) {
+	if err := r.transfer(t.Context(), t.Context()); !errors.Is(err, s.broken) {
 		t.Errorf("a broker that is gone: %v", err)
 	}
 }
 
-// TestRedriveInterrupted: the publish under way is finished, the rest stays, whatever it waited for.
+// TestRedriveInterrupted: the publish in flight is finished, the rest stays, whatever it waited for.
 func TestRedriveInterrupted(t *testing.T) {
 	for name, rate := range map[string]float64{"in a publish": 0, "in a pause": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			r, s, p := newRedrive(lettersFrom("orders", numbered(20)...)...)
-			r.rate = rate
+			r.options.Rate = rate
 			p.before = func(context.Context, string) error { time.Sleep(100 * time.Millisecond); return nil }
 			ctx, stop := context.WithTimeout(t.Context(), 2550*time.Millisecond)
 			if rate == 0 {
 				ctx, stop = context.WithTimeout(t.Context(), 150*time.Millisecond)
 			}
 			defer stop()
-			if err := r.run(ctx, t.Context()); !errors.Is(err, errInterrupted) {
+			if err := r.transfer(ctx, t.Context()); !errors.Is(err, errInterrupted) {
 				t.Errorf("%s: error %v", name, err)
 			}
-			want := map[string]int{"in a publish": 2 * redriveWidth, "in a pause": 3}[name]
+			want := map[string]int{"in a publish": 2 * maxInFlight, "in a pause": 3}[name]
 			if len(p.source) != want || len(s.acked) != want || len(s.left()) != 20-want || r.Report.PutBack != want {
 				t.Errorf("%s: put back %v, acknowledged %v, left %v", name, p.source, s.acked, s.left())
 			}
@@ -260,19 +261,19 @@ func TestRedriveInterrupted(t *testing.T) {
 	}
 }
 
-// TestRedriveGivesUpOnAStuckBroker: the end of hard ends a publish that nobody confirms, and its letter stays.
+// TestRedriveGivesUpOnAStuckBroker: the end of abortCtx ends a publish that nobody confirms, and its letter stays.
 func TestRedriveGivesUpOnAStuckBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s, p := newRedrive(lettersFrom("orders", "a", "b")...)
-		r.rate = 100
+		r.options.Rate = 100
 		p.before = func(ctx context.Context, _ string) error { <-ctx.Done(); return context.Cause(ctx) }
-		soft, stop := context.WithTimeout(t.Context(), time.Minute)
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
-		hard, end := context.WithTimeout(t.Context(), time.Minute+redriveGrace)
+		abortCtx, end := withGrace(ctx)
 		defer end()
 		began := time.Now()
-		err := r.run(soft, hard)
-		if !errors.Is(err, errInterrupted) || time.Since(began) != time.Minute+redriveGrace {
+		err := r.transfer(ctx, abortCtx)
+		if !errors.Is(err, errInterrupted) || time.Since(began) != time.Minute+interruptGrace {
 			t.Errorf("error %v after %v", err, time.Since(began))
 		}
 		if diff := cmp.Diff([]string{"a", "b"}, s.left()); diff != "" {
@@ -284,16 +285,44 @@ func TestRedriveGivesUpOnAStuckBroker(t *testing.T) {
 // TestRedriveDeletes what was asked for and nothing else, and publishes nothing.
 func TestRedriveDeletes(t *testing.T) {
 	r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c")...)
-	r.ids, r.delete, r.Report.delete = []string{"b"}, true, true
-	if err := r.run(t.Context(), t.Context()); err != nil {
+	r.options.IDs, r.options.Delete, r.Report.delete = []string{"b"}, true, true
+	if err := r.transfer(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var text strings.Builder
-	r.Report.write(&text)
+	r.Report.writeText(&text)
 	if len(p.source) > 0 || len(s.left()) != 2 || slices.Contains(s.left(), "b") || !strings.Contains(text.String(), "\ndeleted: 1 (") {
 		t.Errorf("published %v, left %v:\n%s", p.source, s.left(), &text)
 	}
 	if err := (&Options{Delete: true}).Validate(answer.OnCommandLine); err == nil || !strings.Contains(err.Error(), "--id") {
 		t.Errorf("without an ID: %v", err)
+	}
+}
+
+func TestSelection(t *testing.T) {
+	for name, tt := range map[string]struct {
+		queue       string
+		options     Options
+		putBack     []string
+		otherQueues int
+	}{
+		"all":           {"orders", Options{}, []string{"", "a", "b"}, 2},
+		"a reason":      {"orders", Options{Reasons: []string{"max-age", "rejected"}}, []string{"a"}, 2},
+		"IDs":           {"orders", Options{IDs: []string{"b", "c"}}, []string{"b"}, 2},
+		"both":          {"orders", Options{IDs: []string{"b"}, Reasons: []string{"rejected"}}, nil, 2},
+		"another queue": {"billing", Options{}, []string{"c"}, 4},
+	} {
+		letters := slices.Concat(lettersFrom("orders", "a", "b", ""), lettersFrom("billing", "c"), []broker.Delivery{{MessageId: "b"}})
+		letters[1].Headers["x-rabbitonce-reason"] = "unknown-outcome"
+		letters[2].Headers["x-rabbitonce-reason"] = "missing-id"
+		r, _, p := newRedrive(letters...)
+		r.queue.Name, r.options = tt.queue, tt.options
+		if err := r.transfer(t.Context(), t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		slices.Sort(p.source)
+		if diff := cmp.Diff(tt.putBack, p.source); diff != "" || r.Report.OtherQueues != tt.otherQueues {
+			t.Errorf("%s: %d from other queues, put back (-want +got):\n%s", name, r.Report.OtherQueues, diff)
+		}
 	}
 }

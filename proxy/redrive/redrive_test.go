@@ -12,7 +12,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
-	brokerpkg "rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/republish"
 )
@@ -21,8 +21,8 @@ import (
 func byMessageID(e id.Envelope) string { return e.MessageID }
 
 // odd is a message with everything that changes on the way through the dead letters and back.
-func odd() brokerpkg.Delivery {
-	return brokerpkg.Delivery{
+func odd() broker.Delivery {
+	return broker.Delivery{
 		Headers: amqp.Table{
 			"a": int32(1), "nested": amqp.Table{"list": []any{uint16(7), nil, []byte{0, 1}, amqp.Decimal{Scale: 2, Value: -314}}},
 			"CC": []any{"other"}, "x-rabbitonce-not-ours": "kept",
@@ -33,8 +33,8 @@ func odd() brokerpkg.Delivery {
 }
 
 // arrived is a publishing as a broker delivers it from a queue.
-func arrived(m brokerpkg.Publishing, queue string) brokerpkg.Delivery {
-	return brokerpkg.Delivery{
+func arrived(m broker.Publishing, queue string) broker.Delivery {
+	return broker.Delivery{
 		Headers: m.Headers, ContentType: m.ContentType, ContentEncoding: m.ContentEncoding, DeliveryMode: m.DeliveryMode, Priority: m.Priority,
 		CorrelationId: m.CorrelationId, ReplyTo: m.ReplyTo, Expiration: m.Expiration, MessageId: m.MessageId, Timestamp: m.Timestamp, Type: m.Type,
 		UserId: m.UserId, AppId: m.AppId, Body: m.Body, RoutingKey: queue,
@@ -42,13 +42,13 @@ func arrived(m brokerpkg.Publishing, queue string) brokerpkg.Delivery {
 }
 
 // letterOf is the dead letter that a queue makes of a message.
-func letterOf(queueName string, m *brokerpkg.Delivery, o pipeline.DeadLetterInfo) brokerpkg.Delivery {
+func letterOf(queueName string, m *broker.Delivery, o pipeline.DeadLetterInfo) broker.Delivery {
 	sent, _ := pipeline.ComposeDeadLetter(queueName, m, o, math.MaxInt)
 	return arrived(sent, queueName+".dead")
 }
 
 // rejectedByBroker is a message that the broker dead-lettered from a queue.
-func rejectedByBroker(queue, why string, m brokerpkg.Delivery) brokerpkg.Delivery {
+func rejectedByBroker(queue, why string, m broker.Delivery) broker.Delivery {
 	death := amqp.Table{
 		"queue": queue, "reason": why, "time": time.Unix(1700000100, 0), "count": int64(1), "exchange": m.Exchange, "routing-keys": []any{m.RoutingKey},
 	}
@@ -62,7 +62,7 @@ func rejectedByBroker(queue, why string, m brokerpkg.Delivery) brokerpkg.Deliver
 	return m
 }
 
-var sameMessage = cmp.Options{cmpopts.IgnoreFields(brokerpkg.Delivery{}, "Acknowledger")}
+var sameMessage = cmp.Options{cmpopts.IgnoreFields(broker.Delivery{}, "Acknowledger")}
 
 // TestRedrivenIsWhatItWas takes a message through its letter and back into its queue: what the pipeline works with is the
 // same as before, whoever wrote the letter, and nothing acts on it on the way.
@@ -71,22 +71,22 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 		Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 3, Status: 400, Problem: "why", Response: []byte("what"), First: time.Now(),
 	}
 	for name, tt := range map[string]struct {
-		die  func(m brokerpkg.Delivery) brokerpkg.Delivery
+		die  func(m broker.Delivery) broker.Delivery
 		kept amqp.Table // of the letter's own headers
 	}{
-		"written here": {func(m brokerpkg.Delivery) brokerpkg.Delivery { return letterOf("orders", &m, full) }, amqp.Table{"x-rabbitonce-dead-id": full.DeadID}},
-		"without an ID": {func(m brokerpkg.Delivery) brokerpkg.Delivery {
+		"written here": {func(m broker.Delivery) broker.Delivery { return letterOf("orders", &m, full) }, amqp.Table{"x-rabbitonce-dead-id": full.DeadID}},
+		"without an ID": {func(m broker.Delivery) broker.Delivery {
 			return letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonMissingID})
 		}, nil},
-		"by the broker": {func(m brokerpkg.Delivery) brokerpkg.Delivery { return rejectedByBroker("orders", "rejected", m) }, nil},
-		"by the broker, on the way back from a wait queue": {func(m brokerpkg.Delivery) brokerpkg.Delivery {
+		"by the broker": {func(m broker.Delivery) broker.Delivery { return rejectedByBroker("orders", "rejected", m) }, nil},
+		"by the broker, on the way back from a wait queue": {func(m broker.Delivery) broker.Delivery {
 			return rejectedByBroker("orders", "rejected", arrived(republish.DelayedCopy(&m, time.Now()), "orders"))
 		}, nil},
-		"written here, and moved": {func(m brokerpkg.Delivery) brokerpkg.Delivery {
+		"written here, and moved": {func(m broker.Delivery) broker.Delivery {
 			d := letterOf("orders", &m, full)
 			return arrived(republish.ReadDeadLetter(&d, byMessageID).Moved(), "orders.dead")
 		}, amqp.Table{"x-rabbitonce-dead-id": full.DeadID}},
-		"by the broker, and moved": {func(m brokerpkg.Delivery) brokerpkg.Delivery {
+		"by the broker, and moved": {func(m broker.Delivery) broker.Delivery {
 			d := rejectedByBroker("orders", "expired", m)
 			return arrived(republish.ReadDeadLetter(&d, byMessageID).Moved(), "orders.dead")
 		}, nil},
@@ -154,10 +154,10 @@ func TestReadLetter(t *testing.T) {
 	m := odd()
 	written := letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonAttemptsExhausted, DeadID: "00", Attempts: 6})
 	expired := rejectedByBroker("orders.dead", "expired", letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}))
-	broker := rejectedByBroker("orders", "delivery_limit", odd())
+	byBroker := rejectedByBroker("orders", "delivery_limit", odd())
 	named := rejectedByBroker("orders", "rejected", odd()) // the first is another's
 	named.Headers["x-last-death-queue"], named.Headers["x-last-death-reason"] = "earlier", "expired"
-	shortened := brokerpkg.Delivery{MessageId: "m", Headers: amqp.Table{"x-rabbitonce-queue": "orders", "x-rabbitonce-reason": "rejected", "x-rabbitonce-left-out": "a"}}
+	shortened := broker.Delivery{MessageId: "m", Headers: amqp.Table{"x-rabbitonce-queue": "orders", "x-rabbitonce-reason": "rejected", "x-rabbitonce-left-out": "a"}}
 	type told struct {
 		queue, reason, id string
 		attempts          int64
@@ -165,56 +165,22 @@ func TestReadLetter(t *testing.T) {
 		dated             bool
 	}
 	for name, tt := range map[string]struct {
-		d    brokerpkg.Delivery
+		d    broker.Delivery
 		want told
 	}{
 		"written here":             {written, told{"orders", "attempts-exhausted", "m", 6, false, false, true}},
 		"expired in another queue": {expired, told{"orders", "conflict", "m", 0, false, false, true}},
-		"by the broker":            {broker, told{"orders", "broker-delivery-limit", "m", -1, true, false, true}},
+		"by the broker":            {byBroker, told{"orders", "broker-delivery-limit", "m", -1, true, false, true}},
 		"by the broker, named":     {named, told{"earlier", "broker-expired", "m", -1, true, false, false}},
 		"shortened":                {shortened, told{"orders", "rejected", "m", -1, false, true, false}},
-		"a stranger":               {brokerpkg.Delivery{MessageId: "m"}, told{id: "m", attempts: -1}},
-		"x-death of another shape": {brokerpkg.Delivery{Headers: amqp.Table{"x-death": "once"}}, told{attempts: -1}},
-		"x-death of nobody":        {brokerpkg.Delivery{Headers: amqp.Table{"x-death": []any{amqp.Table{"queue": int32(1)}}}}, told{attempts: -1}},
+		"a stranger":               {broker.Delivery{MessageId: "m"}, told{id: "m", attempts: -1}},
+		"x-death of another shape": {broker.Delivery{Headers: amqp.Table{"x-death": "once"}}, told{attempts: -1}},
+		"x-death of nobody":        {broker.Delivery{Headers: amqp.Table{"x-death": []any{amqp.Table{"queue": int32(1)}}}}, told{attempts: -1}},
 	} {
 		l := republish.ReadDeadLetter(&tt.d, byMessageID)
 		got := told{l.Queue, l.Reason, l.ID, l.Attempts, l.ByBroker, l.LeftOut, !l.DeadAt.IsZero()}
 		if got != tt.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
-		}
-	}
-}
-
-func TestSelection(t *testing.T) {
-	letters := map[string]republish.DeadLetter{
-		"rejected":     {Queue: "orders", Reason: "rejected", ID: "a"},
-		"unknown":      {Queue: "orders", Reason: "unknown-outcome", ID: "b"},
-		"without ID":   {Queue: "orders", Reason: "missing-id"},
-		"another's":    {Queue: "billing", Reason: "rejected", ID: "a"},
-		"a stranger's": {ID: "a"},
-	}
-	for name, tt := range map[string]struct {
-		s     selection
-		going []string
-	}{
-		"all":       {selection{Queue: "orders"}, []string{"rejected", "unknown", "without ID"}},
-		"a reason":  {selection{Queue: "orders", reasons: []string{"max-age", "rejected"}}, []string{"rejected"}},
-		"IDs":       {selection{Queue: "orders", ids: []string{"b", "c"}}, []string{"unknown"}},
-		"both":      {selection{Queue: "orders", ids: []string{"b"}, reasons: []string{"rejected"}}, nil},
-		"another's": {selection{Queue: "billing"}, []string{"another's"}},
-	} {
-		var going []string
-		for who, l := range letters {
-			switch got := tt.s.judge(l); {
-			case got == selectedGo:
-				going = append(going, who)
-			case (got == selectedOther) != (l.Queue != tt.s.Queue):
-				t.Errorf("%s: %s is judged %d", name, who, got)
-			}
-		}
-		slices.Sort(going)
-		if diff := cmp.Diff(tt.going, going); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestCheckService(t *testing.T) {
 	}{
 		"unreachable":  {env{"FORWARD_URL": "http://" + serviceUser + ":Kx9%23service%2Fpw%40@" + nobody + "/messages"}, 1, []string{"FAIL", "service of ", nobody, "connection refused", "FORWARD_URL"}},
 		"not healthy":  {env{"FORWARD_HEALTH_PATH": "/unhealthy"}, 1, []string{"FAIL", "service of ", "/unhealthy", "503"}},
-		"healthy":      {env{"FORWARD_HEALTH_PATH": "/healthz"}, 0, []string{"ok", "service of ", "answers under /healthz"}},
+		"healthy":      {env{"FORWARD_HEALTH_PATH": "/healthz"}, 0, []string{"ok", "service of ", "answers at /healthz"}},
 		"no such host": {env{"FORWARD_URL": "http://service.invalid/messages"}, 1, []string{"FAIL", "service of ", "service.invalid"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -50,12 +50,12 @@ func TestCheckSendsADryRequest(t *testing.T) {
 		code     int
 		line     []string
 	}{
-		"done":       {200, nil, `{"order":1}`, `{"order":1}`, 0, []string{"ok", "service of ", "answered 200: a message would be done"}},
+		"done":       {200, nil, `{"order":1}`, `{"order":1}`, 0, []string{"ok", "service of ", "answered 200: a message would succeed"}},
 		"of a file":  {204, nil, "@" + file, `{"order":1}`, 0, []string{"ok", "service of ", "answered 204"}},
-		"wrong path": {404, nil, "", "", 1, []string{"FAIL", "service of ", "answered 404: a message would be tried again", "FORWARD_URL"}},
-		"refused":    {422, nil, "{}", "{}", 1, []string{"FAIL", "service of ", "answered 422: a message would go to the dead letters at once"}},
-		"done by us": {422, env{"FORWARD_STATUS_DONE": "200-299,422"}, "{}", "{}", 0, []string{"ok", "service of ", "answered 422: a message would be done"}},
-		"busy":       {503, nil, "{}", "{}", 0, []string{"warn", "service of ", "answered 503: a message would be tried again later"}},
+		"wrong path": {404, nil, "", "", 1, []string{"FAIL", "service of ", "answered 404: a message would be retried", "FORWARD_URL"}},
+		"refused":    {422, nil, "{}", "{}", 1, []string{"FAIL", "service of ", "answered 422: a message would be dead-lettered at once"}},
+		"done by us": {422, env{"FORWARD_STATUS_DONE": "200-299,422"}, "{}", "{}", 0, []string{"ok", "service of ", "answered 422: a message would succeed"}},
+		"busy":       {503, nil, "{}", "{}", 0, []string{"warn", "service of ", "answered 503: a message would be retried later"}},
 		"bad gateway": {
 			502, nil, "{}", "{}", 1, []string{"FAIL", "service of ", "answered 502: the outcome of a message would be unknown", "FORWARD_TIMEOUT"},
 		},

@@ -80,10 +80,10 @@ func TestCheckFindsAllWell(t *testing.T) {
 		{"ok", "dead letters " + b.queue + ".dead", "declared when"},
 		{"ok", "wait queues of " + b.queue, b.queue + ".wait.30s (when first needed)"},
 		{"info", "policies", "list_policies -p /"},
-		{"ok", "store", "takes claims"},
+		{"ok", "store", "accepts claims"},
 		{"ok", "store " + shared.Redis.Addr, product, "master", "round trip"},
 		{"warn", "store " + shared.Redis.Addr, "appendonly yes"},
-		{"ok", "service of " + b.queue, b.service.Addr, "takes connections"},
+		{"ok", "service of " + b.queue, b.service.Addr, "accepts connections"},
 	})
 	if strings.Contains(output, "FAIL") || strings.Contains(output, "permissions") {
 		t.Errorf("something failed:\n%s", output)
@@ -186,10 +186,10 @@ func TestCheckQueues(t *testing.T) {
 		{"ok", "queue " + name("low"), "quorum, ", "x-dead-letter-exchange graveyard", "x-delivery-limit 1", "x-single-active-consumer true"},
 		{"warn", "queue " + name("low"), "more than 1 time(s)", "without x-delivery-limit, or with 2 or more"},
 		{"ok", "queue " + name("classic"), "classic, 0 message(s)"},
-		{"ok", "dead letters " + name("classic") + ".dead", "is there"},
-		{"warn", "dead letters " + name("classic") + ".dead", "oldest letters"},
+		{"ok", "dead letters " + name("classic") + ".dead", "exists"},
+		{"warn", "dead letters " + name("classic") + ".dead", "oldest dead letters"},
 		{"warn", "dead letters " + name("classic") + ".dead", "x-message-ttl"},
-		{"FAIL", "wait queues of " + name("classic"), name("classic") + ".wait.30s was declared otherwise", "delete it when it is empty"},
+		{"FAIL", "wait queues of " + name("classic"), name("classic") + ".wait.30s was declared differently", "delete it when it is empty"},
 		{"ok", "wait queues of " + name("low")},
 	})
 	b.lines(settings.with(env{"QUEUES": name("missing"), "RABBITMQ_DECLARE": "true"}), 0, [][]string{{"ok", "queue " + name("missing"), "RABBITMQ_DECLARE"}})
@@ -206,7 +206,7 @@ func TestCheckBroker(t *testing.T) {
 		code  int
 		lines [][]string
 	}{
-		"unreachable":    {brokerURL(sidecarUser, sidecarPassword, nobody, "/"), 1, [][]string{{"FAIL", "broker " + nobody, "connection refused"}, {"info", "queues", "not looked at"}}},
+		"unreachable":    {brokerURL(sidecarUser, sidecarPassword, nobody, "/"), 1, [][]string{{"FAIL", "broker " + nobody, "connection refused"}, {"info", "queues", "not checked"}}},
 		"one of two":     {brokerURL(sidecarUser, sidecarPassword, nobody+","+shared.Broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + nobody}, {"ok", "broker " + shared.Broker.Addr}, {"ok", "queue "}}},
 		"wrong password": {brokerURL(sidecarUser, "wrong", shared.Broker.Addr, "/"), 1, [][]string{{"FAIL", "broker " + shared.Broker.Addr, "Login was refused", "RABBITMQ_PASSWORD"}}},
 		"no such vhost":  {brokerURL(sidecarUser, sidecarPassword, shared.Broker.Addr, "nowhere"), 1, [][]string{{"FAIL", "broker", "nowhere", "not found"}}},
@@ -216,12 +216,12 @@ func TestCheckBroker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := idleBench(t)
-			b.lines(env{"RABBITMQ_URL": c.url}, c.code, append(c.lines, []string{"ok", "store", "takes claims"}, []string{"ok", "service"}))
+			b.lines(env{"RABBITMQ_URL": c.url}, c.code, append(c.lines, []string{"ok", "store", "accepts claims"}, []string{"ok", "service"}))
 		})
 	}
 }
 
-// TestCheckIsBounded: a broker that takes connections and says nothing holds it up no longer than it was told.
+// TestCheckIsBounded: a broker that accepts connections and says nothing holds it up no longer than it was told.
 func TestCheckIsBounded(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -279,10 +279,10 @@ func TestCheckConfiguration(t *testing.T) {
 		"mistakes": {env{"RETRY_HOLD": "soon", "LOG_LEVEL": "loud"}, 2, [][]string{
 			{"FAIL", "configuration", "RETRY_HOLD"}, {"FAIL", "configuration", "LOG_LEVEL"}, {"ok", "queue " + b.queue}, {"ok", "store"}, {"ok", "service"},
 		}, nil},
-		"no broker":   {env{"RABBITMQ_URL": ""}, 2, [][]string{{"FAIL", "configuration", "RABBITMQ_URL"}, {"info", "broker", "not looked at"}, {"ok", "store"}, {"ok", "service"}}, nil},
-		"no store":    {env{"REDIS_URL": ""}, 2, [][]string{{"FAIL", "configuration", "REDIS_URL"}, {"info", "store", "not looked at"}, {"ok", "queue"}}, nil},
+		"no broker":   {env{"RABBITMQ_URL": ""}, 2, [][]string{{"FAIL", "configuration", "RABBITMQ_URL"}, {"info", "broker", "not checked"}, {"ok", "store"}, {"ok", "service"}}, nil},
+		"no store":    {env{"REDIS_URL": ""}, 2, [][]string{{"FAIL", "configuration", "REDIS_URL"}, {"info", "store", "not checked"}, {"ok", "queue"}}, nil},
 		"no queues":   {env{"QUEUES": ""}, 2, [][]string{{"FAIL", "configuration", "QUEUES"}, {"ok", "broker"}, {"ok", "publishing"}, {"ok", "store"}}, nil},
-		"no service":  {env{"FORWARD_URL": "ftp://x"}, 2, [][]string{{"FAIL", "configuration", "FORWARD_URL"}, {"info", "service", "not looked at"}, {"ok", "queue"}}, nil},
+		"no service":  {env{"FORWARD_URL": "ftp://x"}, 2, [][]string{{"FAIL", "configuration", "FORWARD_URL"}, {"info", "service", "not checked"}, {"ok", "queue"}}, nil},
 		"short grace": {env{"SHUTDOWN_GRACE": "5s"}, 0, [][]string{{"warn", "configuration", "SHUTDOWN_GRACE"}}, nil},
 		"misspelt":    {env{"DEDUP_RETENTIONS": "1"}, 0, [][]string{{"warn", "configuration", "DEDUP_RETENTION"}}, nil},
 		"no time":     {nil, 2, [][]string{{"--timeout"}}, []string{"--timeout", "0s"}},
@@ -317,7 +317,7 @@ func TestCheckAlarm(t *testing.T) {
 	const patience = 20 * time.Second
 	output := b.lines(env{"RABBITMQ_URL": broker.URL}, 1,
 		[][]string{{"FAIL", "publishing", "blocks publishers", "free memory"}, {"ok", "queue " + b.queue}}, "--timeout", patience.String())
-	if strings.Contains(output, "not done within") {
+	if strings.Contains(output, "timed out after") {
 		t.Errorf("the alarm held the check up until its end:\n%s", output)
 	}
 	ctx = within(t)

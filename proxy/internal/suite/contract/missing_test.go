@@ -69,7 +69,7 @@ func TestMissingIDToDeadLetters(t *testing.T) {
 		t.Errorf("records of messages without an ID: %q", left)
 	}
 	_, output := b.inspect(env{"ADMIN_ADDR": b.adminAddr()})
-	says(t, output, fmt.Sprintf("%d message(s) without an ID went to the dead letters", n), "rabbitonce redrive "+b.queue+" --dry-run")
+	says(t, output, fmt.Sprintf("%d message(s) without an ID were dead-lettered", n), "rabbitonce redrive "+b.queue+" --dry-run")
 	b.finish()
 }
 

@@ -86,7 +86,7 @@ func TestInspectAndForgetDone(t *testing.T) {
 	if code != 0 || strings.Contains(output, "secret body") {
 		t.Errorf("exit code %d:\n%s", code, output)
 	}
-	says(t, output, "done, HTTP status 201", "in no queue", r.Key, "each change makes it 48h")
+	says(t, output, "done, HTTP status 201", "in no queue", r.Key, "each change resets it to 48h")
 
 	b.forget(nil, 1, []string{"refused", "--done", "second time"}, "one")
 	b.forget(nil, 1, []string{"refused", "--done"}, "one", "--force")
@@ -107,7 +107,7 @@ func TestInspectWithoutAnID(t *testing.T) {
 	if code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	says(t, output, "queue "+b.queue+": 0 request(s) under way", "knows of no message")
+	says(t, output, "queue "+b.queue+": 0 request(s) in flight", "knows of no message")
 
 	must(t, shared.store.Set(within(t), b.queue+"://"+b.queue+":spoilt", "garbage", time.Hour).Err())
 	b.service.Behave(func(r testkit.Received) testkit.Action {
@@ -145,12 +145,12 @@ func TestInspectWithoutAnID(t *testing.T) {
 	if code != 0 || strings.Contains(output, "secret body") || strings.Contains(output, "fine") {
 		t.Errorf("exit code %d:\n%s", code, output)
 	}
-	says(t, output, "Messages cannot be claimed", "rabbitonce inspect "+b.queue+" lists them", "3 message(s) were not done", "fail (status 500)", "never", "rabbitonce inspect "+b.queue+" ID")
+	says(t, output, "Messages cannot be claimed", "rabbitonce inspect "+b.queue+" lists them", "3 message(s) did not succeed", "fail (status 500)", "never", "rabbitonce inspect "+b.queue+" ID")
 	code, output = b.inspect(admin, "failing")
 	if code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	says(t, output, "last outcome     failed", "tried it", "not done: fail (status 500)")
+	says(t, output, "last outcome     failed", "tried it", "without success: fail (status 500)")
 	code, output = b.inspect(env{"ADMIN_ADDR": nobody})
 	if code != 1 {
 		t.Errorf("exit code %d", code)
@@ -184,18 +184,18 @@ func TestInspectAndForgetAtWork(t *testing.T) {
 	b.publish(text("one", "body"))
 	must(t, b.service.Journal.WaitBegun(within(t), "one", 1))
 	r := b.record(nil, "one")
-	if r.State != "processing" || r.Lease == nil || r.Request == nil || !r.Request.After(r.Now) || !strings.Contains(r.Where, "at work") {
+	if r.State != "processing" || r.Lease == nil || r.Request == nil || !r.Request.After(r.Now) || !strings.Contains(r.Where, "in flight") {
 		t.Errorf("record: %+v", r)
 	}
 	if holder := b.waitState("consuming").Replica; r.HeldBy != holder || len(holder) != 8 {
 		t.Errorf("held by %q, and the replica is %q", r.HeldBy, holder)
 	}
-	b.forget(nil, 1, []string{"refused", "--force", "at work"}, "one")
+	b.forget(nil, 1, []string{"refused", "--force", "in flight"}, "one")
 	b.forget(nil, 1, []string{"refused", "--force"}, "one", "--done")
 	if got := b.record(nil, "one"); got.State != "processing" {
 		t.Errorf("after a refusal: %+v", got)
 	}
-	b.forget(nil, 0, []string{"forgotten", "claimed anew", "It was:"}, "--force", "one")
+	b.forget(nil, 0, []string{"forgotten", "claimed as new", "It was:"}, "--force", "one")
 	if code, output := b.inspect(nil, "one"); code != 1 {
 		t.Errorf("exit code %d:\n%s", code, output)
 	}

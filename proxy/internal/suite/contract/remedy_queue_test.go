@@ -92,7 +92,7 @@ func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 	must(t, shared.client.Delete(b.queue))
 	must(t, shared.client.DeclareQuorum(b.queue, amqp.Table{"x-single-active-consumer": true}))
 	_, output := b.check(env{"ORDERING": "queue"})
-	line := lineWith(output, []string{"warn  queue ", "the broker's own delivery limit holds"})
+	line := lineWith(output, []string{"warn  queue ", "the broker's default delivery limit"})
 	if limited := regexp.MustCompile(`RabbitMQ 4\.[0-2]\.`).MatchString(output); limited != (line != "") {
 		t.Fatalf("the broker has such a limit: %v\n%s", limited, output)
 	}

@@ -123,9 +123,9 @@ func TestRemediesOfTheService(t *testing.T) {
 		}
 	})
 	b.service.Stop()
-	b.heal(ailment{nil, nil, []string{"FAIL  service of ", "is it up"}, func(string) env { must(t, b.service.Start()); return nil }})
+	b.heal(ailment{nil, nil, []string{"FAIL  service of ", "start the service"}, func(string) env { must(t, b.service.Start()); return nil }})
 	b.heal(ailment{env{"FORWARD_HEALTH_PATH": "/healthz"}, nil, []string{"FAIL  service of ", "503"}, func(string) env { ready.Store(true); return nil }})
-	b.heal(ailment{env{"FORWARD_ON_UNKNOWN": "lookup", "FORWARD_LOOKUP_URL": serviceURL(b.service) + "/done/{id}"}, nil, []string{"FAIL  service of ", "FORWARD_LOOKUP_URL", "answered 404"}, func(string) env {
+	b.heal(ailment{env{"FORWARD_ON_UNKNOWN": "lookup", "FORWARD_LOOKUP_URL": serviceURL(b.service) + "/done/{id}"}, nil, []string{"FAIL  service of ", "FORWARD_LOOKUP_URL", "answers 404 for an unknown ID"}, func(string) env {
 		knows.Store(true)
 		return nil
 	}})
@@ -147,14 +147,14 @@ func TestRemediesOfTheService(t *testing.T) {
 	b.heal(ailment{env{"FORWARD_URL": serviceURL(b.service) + "/massages"}, []string{"--dry-request", "{}"}, []string{"FAIL  service of ", "path of FORWARD_URL"}, func(string) env {
 		return env{"FORWARD_URL": serviceURL(b.service) + "/messages"}
 	}})
-	b.heal(ailment{nil, []string{"--dry-request", "{"}, []string{"FAIL  service of ", "answered 422", "FORWARD_STATUS_* say what a status means"}, func(string) env {
+	b.heal(ailment{nil, []string{"--dry-request", "{"}, []string{"FAIL  service of ", "answered 422", "change the meaning of this status with FORWARD_STATUS_*"}, func(string) env {
 		return env{"FORWARD_STATUS_DONE": "200-299,422"}
 	}})
 	b.heal(ailment{nil, []string{"--dry-request", "busy"}, []string{"warn  service of ", "answered 503", "wait until the service is ready"}, func(string) env {
 		calm.Store(true)
 		return nil
 	}})
-	b.heal(ailment{env{"FORWARD_TIMEOUT": "1s"}, []string{"--dry-request", "slow"}, []string{"FAIL  service of ", "quicker than FORWARD_TIMEOUT"}, func(string) env {
+	b.heal(ailment{env{"FORWARD_TIMEOUT": "1s"}, []string{"--dry-request", "slow"}, []string{"FAIL  service of ", "within FORWARD_TIMEOUT"}, func(string) env {
 		return env{"FORWARD_TIMEOUT": "10s"}
 	}})
 }

@@ -1,0 +1,112 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+const forChecking broker.Purpose = "check"
+
+// checkBroker checks each host, publishing, and the queues.
+func checkBroker(ctx context.Context, cfg *config.Config) []finding {
+	if len(cfg.BrokerConfig.Validate()) > 0 {
+		return []finding{about("broker").info(invalidConfig)}
+	}
+	b := broker.New(cfg)
+	endpoints, _ := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal()) // validated above
+	var checks []func() []finding
+	for _, e := range endpoints {
+		checks = append(checks, func() []finding { return []finding{checkHost(ctx, cfg, b, e)} })
+	}
+	all := inParallel(append(checks, func() []finding { return checkQueues(ctx, cfg, b) }))
+	if i := slices.IndexFunc(all, func(f finding) bool { return f.refusedUser != "" }); i >= 0 {
+		grant := broker.NeededGrants(cfg).Command(cfg.Vhost(), all[i].refusedUser)
+		all = append(all, about("permissions").info("to grant all required permissions: %s", grant))
+	}
+	return all
+}
+
+// checkHost checks TCP, TLS, login and vhost.
+func checkHost(ctx context.Context, cfg *config.Config, b *broker.Broker, e config.Endpoint) finding {
+	subject := about("broker " + e.Address())
+	conn, err := b.DialHost(ctx, &cfg.BrokerConfig, e, forChecking, broker.FailoverTimeout)
+	if err != nil {
+		return subject.failWith(err)
+	}
+	defer broker.Disconnect(conn)
+	transport, user := "without TLS", ""
+	if e.TLS {
+		transport = "with TLS"
+	}
+	if login, err := cfg.Login(e); err == nil && login.External {
+		user = " by certificate"
+	} else if err == nil {
+		user = " as " + login.Username
+	}
+	product, _ := conn.Properties["product"].(string)
+	return subject.ok("%s %s, reached %s, logged in%s, vhost %s", product, brokerVersion(conn), transport, user, e.Vhost)
+}
+
+func checkQueues(ctx context.Context, cfg *config.Config, b *broker.Broker) []finding {
+	conn, disconnect, err := dial(ctx, b)
+	if err != nil {
+		return []finding{about("queues").info("not checked: no host of RABBITMQ_URL is usable")}
+	}
+	defer disconnect()
+	checks := []func() []finding{func() []finding { return []finding{checkPublishing(ctx, b)} }}
+	for _, q := range cfg.Queues {
+		checks = append(checks, (&queueCheck{cfg: cfg, queue: q, conn: conn}).run)
+	}
+	all := inParallel(checks)
+	if ctx.Err() != nil {
+		all = append(all, about("queues").failWith(context.Cause(ctx)))
+	}
+	return append(all, about("policies").info("clients cannot read policies. Make sure that none sets a length limit, a message TTL "+
+		"or an expiry on these queues: rabbitmqctl list_policies -p %s", answer.ShellQuote(cfg.Vhost())))
+}
+
+// checkPublishing uses its own connection, because the broker may block it (https://www.rabbitmq.com/docs/connection-blocked).
+func checkPublishing(ctx context.Context, b *broker.Broker) finding {
+	const subject = about("publishing")
+	conn, disconnect, err := dial(ctx, b)
+	if err == nil {
+		defer disconnect()
+		err = tryPublishing(ctx, conn)
+	}
+	switch {
+	case errors.Is(err, errPublishersBlocked):
+		return subject.fail(err.Error(), "free memory or disk on the broker; until then, messages cannot be dead-lettered or delayed")
+	case err != nil:
+		return subject.failWith(err)
+	}
+	return subject.ok("allowed (the broker returned an unroutable test message)")
+}
+
+// dial returns a connection that also closes when ctx ends, which aborts a probe that the broker does not answer.
+func dial(ctx context.Context, b *broker.Broker) (conn *broker.Connection, disconnect func(), err error) {
+	if conn, err = b.Dial(ctx, forChecking); err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	return conn, func() { stop(); broker.Disconnect(conn) }, nil
+}
+
+func brokerVersion(conn *broker.Connection) string {
+	version, _ := conn.Properties["version"].(string)
+	return version
+}
+
+// versionNumber makes a version comparable: "4.3.1" is 403. It returns 0 for an unknown format.
+func versionNumber(version string) int {
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return 0
+	}
+	return 100*major + minor
+}

@@ -1,0 +1,114 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
+)
+
+// Options are the flags of the command.
+type Options struct {
+	Timeout time.Duration // for all checks together
+	Rate    float64       // messages per second, for the memory forecast; 0 if unknown
+
+	dryRequest bool // off by default, because no request is harmless to every service
+	dryBody    []byte
+}
+
+// SetDryRequest makes the check POST body to each service. "@FILE" reads the body from a file.
+func (o *Options) SetDryRequest(body string) (err error) {
+	o.dryRequest, o.dryBody = true, []byte(body)
+	if file, ok := strings.CutPrefix(body, "@"); ok {
+		o.dryBody, err = os.ReadFile(file)
+	}
+	return err
+}
+
+// Run runs all checks and always returns a full report. The error is a UsageError if the configuration is invalid,
+// and another error if any other check failed.
+func Run(ctx context.Context, environ []string, version string, o Options) (Report, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("timed out after %v (--timeout)", o.Timeout))
+	defer cancel()
+	cfg, problems := config.Parse(environ)
+	cfg.Version = version
+	checks := []func() []finding{
+		func() []finding { return checkConfig(cfg, problems) },
+		func() []finding { return checkBroker(ctx, cfg) },
+		func() []finding { return checkStore(ctx, cfg, o.Rate) },
+	}
+	for _, q := range cfg.Queues {
+		checks = append(checks, func() []finding { return checkService(ctx, q, o) })
+	}
+	checks = append(checks, func() []finding { return checkProcess(ctx, environ, cfg) })
+	report := newReport(inParallel(checks))
+	switch {
+	case len(problems) > 0:
+		return report, answer.Usagef("check: the configuration is invalid")
+	case report.Worst == levelFail:
+		return report, errors.New("check: at least one check failed")
+	}
+	return report, nil
+}
+
+// inParallel runs checks concurrently and returns their findings in order.
+func inParallel(checks []func() []finding) []finding {
+	found := make([][]finding, len(checks))
+	var wg sync.WaitGroup
+	for i, check := range checks {
+		wg.Go(func() { found[i] = check() })
+	}
+	wg.Wait()
+	return slices.Concat(found...)
+}
+
+const invalidConfig = "not checked: the configuration is invalid"
+
+func checkConfig(cfg *config.Config, problems []string) (all []finding) {
+	const subject = about("configuration")
+	if len(problems) == 0 {
+		all = append(all, subject.ok("%d queue(s): %s", len(cfg.Queues), strings.Join(cfg.QueueNames, ", ")))
+	}
+	for _, p := range problems {
+		all = append(all, subject.fail(p, ""))
+	}
+	for _, n := range cfg.Notes {
+		all = append(all, subject.info("%s", n))
+	}
+	for _, w := range cfg.Warnings {
+		all = append(all, subject.warn(w, ""))
+	}
+	return all
+}
+
+// checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
+func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // short, because the process need not be running
+	defer cancel()
+	for _, name := range cfg.QueueNames {
+		var state admin.FailuresAnswer
+		if err := admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(name)+"/messages", nil, &state); err != nil {
+			return append(all, about("process").info("not checked: %v", err))
+		}
+		subject := about("process of " + name)
+		if len(state.Notices) == 0 {
+			all = append(all, subject.ok("consumes the queue"))
+		}
+		for _, n := range state.Notices {
+			if n.Said != "" {
+				n.What += " (" + answer.OneLine(n.Said) + ")"
+			}
+			all = append(all, subject.warn(n.What, n.RemedyFor(name)))
+		}
+	}
+	return all
+}

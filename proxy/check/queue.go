@@ -1,0 +1,225 @@
+package check
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+// queueCheck checks a consumed queue, its dead-letter queue and its wait queues.
+type queueCheck struct {
+	cfg   *config.Config
+	queue config.Queue
+	conn  *broker.Connection
+}
+
+func (c *queueCheck) run() []finding {
+	all := c.checkSource()
+	if c.queue.DeadLetterMode != config.DeadLetterByReject {
+		all = append(all, c.checkDeadLetterQueue()...)
+	}
+	if !c.queue.Ordering.Enabled() {
+		all = append(all, c.checkWaitQueues()...)
+	}
+	return all
+}
+
+func (c *queueCheck) checkSource() []finding {
+	name := c.queue.Name
+	subject := about("queue " + name)
+	messages, consumers, err := countQueue(c.conn, name, broker.AccessRead)
+	if broker.EndReasonOf(err) == broker.EndQueueMissing {
+		return c.checkMissingSource(subject, err)
+	} else if err != nil {
+		return []finding{subject.failWith(err)}
+	}
+	kind, err := queueType(c.conn, name)
+	found := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)", kind, messages, consumers)
+	switch {
+	case err != nil:
+		return []finding{subject.failWith(err)}
+	case kind == typeStream:
+		return []finding{subject.failWith(broker.ErrStream)}
+	case kind != typeClassic && kind != typeQuorum:
+		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
+	}
+	d, err := readDeclaration(c.conn, name, kind)
+	switch {
+	case broker.EndReasonOf(err) == broker.EndPermission:
+		return []finding{found, subject.info("cannot read the queue's arguments without the configure permission (optional): "+
+			"rabbitmqctl list_queues -p %s name arguments", answer.ShellQuote(c.cfg.Vhost()))}
+	case err != nil:
+		return []finding{found, subject.info("could not read the queue's arguments: %v", err)}
+	}
+	found.Message += ", " + d.String()
+	all := append([]finding{found}, adviseSource(subject, kind, d)...)
+	return append(all, c.checkSettings(subject, kind, d, versionNumber(brokerVersion(c.conn)))...)
+}
+
+// checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
+func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding {
+	found := subject.failWith(notFound)
+	if c.cfg.RabbitMQDeclare {
+		found = subject.ok("does not exist yet; it will be declared as a quorum queue (RABBITMQ_DECLARE)")
+		if err := wouldDeclare(c.conn, c.queue.Name, broker.SourceArguments(c.cfg, c.queue)); err != nil && !errors.Is(err, errNotDeclared) {
+			found = subject.failWith(err)
+		}
+	}
+	// The broker checks the read permission before it looks for the queue.
+	if _, err := queueType(c.conn, c.queue.Name); broker.EndReasonOf(err) == broker.EndPermission {
+		return []finding{found, subject.failWith(err)}
+	}
+	return []finding{found}
+}
+
+// checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue. version is the broker's versionNumber.
+func (c *queueCheck) checkSettings(subject about, kind string, d declaration, version int) (all []finding) {
+	if c.queue.DeadLetterMode == config.DeadLetterByReject {
+		if exchange, _ := d.arguments["x-dead-letter-exchange"].(string); exchange != "" {
+			all = append(all, c.checkDeadLetterExchange(subject, exchange))
+		} else if !d.has("x-dead-letter-exchange") {
+			all = append(all, subject.warn("DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. "+
+				"Unless a policy sets one, the broker drops dead letters", "set a policy with dead-letter-exchange, or DEADLETTER_MODE=queue"))
+		}
+	}
+	if c.queue.Ordering.Enabled() {
+		all = append(all, c.adviseOrdering(subject, kind, d, version)...)
+	}
+	return all
+}
+
+// checkDeadLetterExchange is needed because the broker lets a queue name an exchange that does not exist.
+func (c *queueCheck) checkDeadLetterExchange(subject about, exchange string) finding {
+	err := broker.WithChannel(c.conn, func(ch *broker.Channel) error {
+		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
+	})
+	if hasCode(err, broker.NotFound) {
+		return subject.fail("its dead-letter exchange "+exchange+" does not exist, so the broker drops dead letters (DEADLETTER_MODE=reject)",
+			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
+	}
+	return subject.info("dead letters go to the exchange %s, and are dropped unless a queue is bound to it: "+
+		"rabbitmqctl list_bindings -p %s source_name routing_key destination_name", exchange, answer.ShellQuote(c.cfg.Vhost()))
+}
+
+// checkDeadLetterQueue only warns about the declaration, because the process uses an existing queue as it is.
+func (c *queueCheck) checkDeadLetterQueue() []finding {
+	name := c.queue.DeadLetterQueue
+	subject := about("dead letters " + name)
+	messages, _, err := countQueue(c.conn, name, broker.AccessConfigure)
+	if broker.EndReasonOf(err) == broker.EndQueueMissing {
+		if err = wouldDeclare(c.conn, name, broker.Table{"x-queue-type": typeQuorum}); err == nil || errors.Is(err, errNotDeclared) {
+			return []finding{subject.ok("will be declared when first needed")}
+		}
+	}
+	if err != nil {
+		return []finding{subject.failWith(err)}
+	}
+	// The remaining probes need permissions that dead-lettering does not, so their errors are not failures.
+	all := []finding{subject.ok("exists, %d message(s) ready", messages)}
+	kind, err := queueType(c.conn, name)
+	if e, ok := errors.AsType[*broker.Error](err); ok && e.Refused != nil {
+		return append(all, subject.info("the user %s may not read it, which `rabbitonce redrive` requires. To allow that too: %s",
+			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Command(c.cfg.Vhost(), e.Refused.User)))
+	}
+	if kind == typeClassic || kind == typeQuorum {
+		if d, err := readDeclaration(c.conn, name, kind); err == nil {
+			all = append(all, adviseDeadLetterQueue(subject, d)...)
+		}
+	}
+	return all
+}
+
+// checkWaitQueues requires each existing wait queue to match what the process would declare.
+func (c *queueCheck) checkWaitQueues() (all []finding) {
+	subject := about("wait queues of " + c.queue.Name)
+	var usable []string
+	var refused broker.Refusals
+	for _, step := range config.WaitSteps(c.queue.Retry.Backoff, c.queue.Retry.Hold) {
+		name := config.WaitQueueName(c.queue.Name, step)
+		err := wouldDeclare(c.conn, name, broker.WaitArguments(c.queue.Name, step))
+		switch _, differs := parseDifference(err); {
+		case err == nil:
+			if n, _, err := countQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {
+				name += fmt.Sprintf(" (%d message(s) waiting)", n)
+			}
+			usable = append(usable, name)
+		case errors.Is(err, errNotDeclared):
+			usable = append(usable, name+" (when first needed)")
+		case differs:
+			all = append(all, subject.fail(name+" was declared differently: "+err.Error(), "delete it when it is empty; it will be recreated"))
+		case !refused.Add(err):
+			all = append(all, subject.failWith(fmt.Errorf("%s: %w", name, err)))
+		}
+	}
+	for _, r := range refused {
+		f := subject.fail(fmt.Sprintf("the user %s may not use %s", r.User, strings.Join(r.Names, ", ")), r.Remedy())
+		f.refusedUser = r.User
+		all = append(all, f)
+	}
+	if len(usable) > 0 {
+		all = slices.Insert(all, 0, subject.ok("%s", strings.Join(usable, ", ")))
+	}
+	return all
+}
+
+// redeclare starts the remedy for a risky declaration: the broker cannot change that of an existing queue.
+const redeclare = "when it is empty, delete it and declare it "
+
+// adviseSource warns of ways in which the consumed queue can lose messages.
+func adviseSource(subject about, kind string, d declaration) (all []finding) {
+	if !d.durable {
+		all = append(all, subject.warn("the queue is not durable, so a broker restart loses all its messages", redeclare+"as durable"))
+	}
+	if d.autoDelete {
+		all = append(all, subject.warn("the queue and its messages are deleted when its last consumer ends", redeclare+"without auto-delete"))
+	}
+	if limit, ok := d.arguments["x-delivery-limit"].(int64); ok && kind == typeQuorum && limit >= 0 && limit < broker.ReturnsLimit {
+		all = append(all, subject.warn(
+			fmt.Sprintf("the broker drops or dead-letters a message that is requeued more than %d time(s), also by a lost connection", limit),
+			fmt.Sprintf(redeclare+"without x-delivery-limit, or with %d or more", broker.ReturnsLimit)))
+	}
+	return all
+}
+
+func (c *queueCheck) adviseOrdering(subject about, kind string, d declaration, version int) (all []finding) {
+	if active, _ := d.arguments["x-single-active-consumer"].(bool); !active {
+		all = append(all, subject.warn("ORDERING holds with one replica only, because the queue has no single active consumer",
+			"run one replica, or "+redeclare+"with x-single-active-consumer"))
+	}
+	// Since 4.0, quorum queues have a default delivery limit. Since 4.3, an orderly requeue does not count towards it
+	// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
+	const risk = "with ORDERING, a message can be requeued often, and is then dropped or dead-lettered by "
+	switch limit, declared := d.arguments["x-delivery-limit"].(int64); {
+	case kind != typeQuorum:
+	case declared && limit >= 0: // a policy of -1 does not override it
+		all = append(all, subject.warn(risk+"the queue's delivery limit", redeclare+"without x-delivery-limit"))
+	case !declared && version >= 400 && version < 403:
+		quote, name := answer.ShellQuote, c.queue.Name
+		policy := fmt.Sprintf(`rabbitmqctl set_policy -p %s --apply-to queues %s %s '{"delivery-limit": -1}'`,
+			quote(c.cfg.Vhost()), quote("no-delivery-limit-"+name), quote(broker.Pattern([]string{name})))
+		all = append(all, subject.warn(risk+"the broker's default delivery limit, unless a policy removes it", policy))
+	}
+	return append(all, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
+		"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"))
+}
+
+// adviseDeadLetterQueue warns of ways in which the queue can lose dead letters.
+func adviseDeadLetterQueue(subject about, d declaration) (all []finding) {
+	warn := func(risk, how string) { all = append(all, subject.warn(risk, redeclare+how)) }
+	if !d.durable || d.autoDelete {
+		warn("dead letters can be lost: the queue is not durable, or is deleted with its last consumer", "as durable, without auto-delete")
+	}
+	limited := d.has("x-max-length") || d.has("x-max-length-bytes")
+	if overflow, _ := d.arguments["x-overflow"].(string); limited && !strings.HasPrefix(overflow, "reject-publish") {
+		warn("at its length limit, the queue drops its oldest dead letters", "with x-overflow reject-publish, or without a limit")
+	}
+	if d.has("x-message-ttl") || d.has("x-expires") {
+		warn("the dead letters or the whole queue can expire (x-message-ttl, x-expires)", "without them")
+	}
+	return all
+}

@@ -1,0 +1,2 @@
+// Package command implements the command line: arguments, help, output and exit codes.
+package command

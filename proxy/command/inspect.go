@@ -1,0 +1,165 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/pipeline"
+	"rabbitonce/proxy/status"
+)
+
+const sourceUsage = "look only under this entry of DEDUP_ID_FROM: message-id, correlation-id, header:NAME, json:/POINTER, hash"
+
+func inspectCommand() Command {
+	return Command{
+		Name: "inspect", Arguments: "QUEUE [ID]", Short: "show the record of a message ID; without ID, a queue's problems and recent failures",
+		Long: `With ID, reads the record from the store and shows where the message may be. This needs the environment of the rabbitonce
+process, but not the process. Without ID, queries the process at ADMIN_ADDR. Changes nothing.
+QUEUE is one of QUEUES. ID is looked up under every entry of DEDUP_ID_FROM. Put "--" before an ID that starts with a hyphen.
+Exit code 0 if there is a record; 1 if there is none or the store is unreachable; 2 for invalid arguments or configuration.`,
+		setup: func(flags *flag.FlagSet) action {
+			source := flags.String("source", "", sourceUsage)
+			return func(ctx context.Context, c *invocation) error {
+				if len(c.args) == 2 {
+					return withQuery(c, *source, func(q *inspect.Query) error { return inspectMessage(ctx, c, q) })
+				}
+				printText := func(a admin.FailuresAnswer) { printQueue(c, a, time.Now()) }
+				return callAdmin(ctx, c, admin.CallTimeout, http.MethodGet, admin.QueuePath(c.args[0])+"/messages", nil, printText)
+			}
+		},
+	}
+}
+
+// withQuery calls use with the query for the arguments QUEUE ID, and closes the query's store afterwards.
+func withQuery(c *invocation, source string, use func(*inspect.Query) error) error {
+	cfg, queue, err := c.loadQueue()
+	if err != nil {
+		return err
+	}
+	q, err := inspect.NewQuery(queue, c.args[1], source, answer.OnCommandLine)
+	if err != nil {
+		return err
+	}
+	if cfg.Dedup.Store == dedup.StoreMemory {
+		return answer.Usagef("DEDUP_STORE=memory: the running process holds the records, and no other process can access them. " +
+			"Use its admin API at ADMIN_ADDR: GET or DELETE /queues/{queue}/messages/{id}")
+	}
+	if q.Store, err = config.OpenStore(cfg); err != nil {
+		return err
+	}
+	defer func() { _ = q.Store.Close() }()
+	return use(q)
+}
+
+func inspectMessage(ctx context.Context, c *invocation, q *inspect.Query) error {
+	records, err := q.Records(ctx)
+	if err != nil && !errors.As(err, new(answer.NotFoundError)) {
+		return err
+	}
+	result := admin.RecordsAnswer{Queue: q.Queue.Name, ID: q.ID, Records: records}
+	addReplicaState(ctx, c.environ, &result)
+	if c.json {
+		return errors.Join(err, answer.PrintJSON(c, result))
+	}
+	for _, r := range records {
+		c.printf("%s\n", r.Text(q.Queue))
+	}
+	switch now := time.Now(); {
+	case result.Request != nil:
+		c.printf("This replica sent it to the service %s and has no answer yet\n", answer.RelativeTime(result.Request.Since, now))
+	case result.LastTry != nil:
+		c.printf("%s\n", lastTryText(*result.LastTry, now))
+	}
+	return err
+}
+
+// addReplicaState adds the message's request in flight and its last failure, if a running process knows them.
+func addReplicaState(ctx context.Context, environ []string, result *admin.RecordsAnswer) {
+	const timeout = 500 * time.Millisecond // short, because this information is optional
+	var state admin.FailuresAnswer
+	if admin.Call(ctx, environ, timeout, http.MethodGet, admin.QueuePath(result.Queue)+"/messages", nil, &state) != nil {
+		return
+	}
+	for _, r := range state.Requests {
+		if r.ID == pipeline.ShortID(result.ID) {
+			result.Request = &r
+		}
+	}
+	for _, m := range state.Messages {
+		if m.ID == pipeline.ShortID(result.ID) {
+			result.LastTry = &m
+		}
+	}
+}
+
+func lastTryText(last status.RecentFailure, now time.Time) string {
+	ago := answer.RelativeTime(last.At, now)
+	why, unpublished := strings.CutSuffix(last.Why, status.UnpublishedSuffix)
+	if why != status.DeadLetterPrefix+dedup.ReasonConflict.String() {
+		return "This replica tried it " + ago + " without success: " + last.Why
+	}
+	event := "was dead-lettered " + ago
+	if unpublished {
+		event = "is being dead-lettered"
+	}
+	return "The record belongs to the message that came first. Another message, with the same ID and a different body, " + event +
+		" (conflict). To process that message, publish it with a new ID"
+}
+
+func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
+	c.printf("queue %s: %d request(s) in flight, %d message(s) waiting in this replica\n", answer.Printable(a.Queue), a.InFlight, a.Waiting)
+	for _, n := range a.Notices {
+		c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n", answer.Sentence(n.What), n.Meanwhile, n.RemedyFor(a.Queue))
+		if n.Said != "" {
+			c.printf("  details    %s\n", answer.OneLine(n.Said))
+		}
+	}
+	queue, other := answer.ShellQuote(a.Queue), ""
+	if len(a.Requests) > 0 {
+		other = "other "
+		c.printf("\nRequests in flight, oldest first:\n")
+		rows := []string{"message ID\tsent\tattempt"}
+		for _, r := range a.Requests {
+			rows = append(rows, fmt.Sprintf("%s\t%s\t%d", answer.Printable(r.ID), answer.RelativeTime(r.Since, now), r.Attempt))
+		}
+		_ = c.printTable(rows)
+	}
+	if a.Nameless > 0 {
+		other = "other "
+		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", a.Nameless)
+		c.printf("List the dead letters: rabbitonce redrive %s --dry-run\n", queue)
+	}
+	if len(a.Messages) == 0 {
+		c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", other)
+		c.printf("Count the queued, delayed and dead-lettered messages: rabbitonce check\n")
+		c.printf("Other replicas or consumers may also hold messages: rabbitmqctl list_consumers\n")
+		return
+	}
+	printFailures(c, a.Messages, now)
+	c.printf("\nDetails of one message: rabbitonce inspect %s ID\n", queue)
+}
+
+func printFailures(c *invocation, failures []status.RecentFailure, now time.Time) {
+	c.printf("\n%d message(s) did not succeed when this replica last tried them, latest first:\n", len(failures))
+	rows := []string{"message ID\ttried\tattempts\tnext\twhy"}
+	for _, m := range failures {
+		next := "due"
+		if m.Next == nil {
+			next = "never"
+		} else if m.Next.After(now) {
+			next = answer.RelativeTime(*m.Next, now)
+		}
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s\t%s", answer.Printable(m.ID), answer.RelativeTime(m.At, now), m.Attempts, next, m.Why))
+	}
+	_ = c.printTable(rows)
+}
