@@ -1,6 +1,7 @@
 package redrive
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -115,8 +116,8 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 	}
 }
 
-// TestRedrivenTellsNothingOfItsDeath holds the list of what is taken off to what letters carry.
-func TestRedrivenTellsNothingOfItsDeath(t *testing.T) {
+// TestRedriveRemovesDeadLetterHeaders holds the list of what is taken off to what letters carry.
+func TestRedriveRemovesDeadLetterHeaders(t *testing.T) {
 	var stays []string
 	for _, name := range letterHeaders() {
 		if !slices.Contains(republish.DeadLetterHeaders, name[len(republish.HeaderPrefix):]) {
@@ -194,19 +195,10 @@ func TestIdentifierOfLetters(t *testing.T) {
 	}
 }
 
-func TestListFlag(t *testing.T) {
-	var l listFlag
-	for _, text := range []string{"a,b", `c\,d,e`} {
-		if err := l.Set(text); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if diff := cmp.Diff(listFlag{"a", "b", "c,d", "e"}, l); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-	for _, bad := range []string{"", "a,", ",a"} {
-		if new(listFlag).Set(bad) == nil {
-			t.Errorf("%q is taken", bad)
-		}
-	}
+// letterHeaders are the names that a letter can carry, from one that carries all of them.
+func letterHeaders() []string {
+	m := &broker.Delivery{Expiration: "60000", UserId: "guest"}
+	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}
+	sent, _ := pipeline.ComposeDeadLetter("orders", m, full, math.MaxInt)
+	return append(slices.Collect(maps.Keys(sent.Headers)), republish.HeaderPrefix+"left-out")
 }

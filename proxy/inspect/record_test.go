@@ -92,42 +92,6 @@ func TestRecordText(t *testing.T) {
 	}
 }
 
-func TestLocationFollowsTheSettings(t *testing.T) {
-	dead := dedup.Record{State: dedup.StateDead, Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef"}
-	unknown := dead
-	unknown.EverUnknown = true
-	waiting := dedup.Record{State: dedup.StateWaiting, NotBefore: storeTime()}
-	for name, c := range map[string]struct {
-		setting   string
-		record    dedup.Record
-		word, not string
-	}{
-		"rejected":          {"DEADLETTER_MODE=reject", dead, "dead-letter exchange of orders", "0123456789abcdef"},
-		"rejected, unknown": {"DEADLETTER_MODE=reject", unknown, "until you run `rabbitonce forget`", "orders.dead"},
-		"in order":          {"ORDERING=queue", waiting, "(ORDERING)", "orders.wait"},
-	} {
-		q := configtest.Load(t, configtest.Env(c.setting)).Queues[0]
-		if where := locate(q, c.record, storeTime()); !strings.Contains(where, c.word) || strings.Contains(where, c.not) {
-			t.Errorf("%s: %s", name, where)
-		}
-	}
-	q := configtest.Load(t, configtest.Env("DEADLETTER_MODE=reject")).Queues[0]
-	if text := explainNoRecord(q, "one"); strings.Contains(text, "orders.dead") {
-		t.Error(text)
-	}
-}
-
-func TestRedriveCommandIsQuoted(t *testing.T) {
-	q := configtest.Load(t, configtest.Env()).Queues[0]
-	for id, want := range map[string]string{
-		"one": "--id one", "a,b": `--id 'a\,b'`, "it's": `--id 'it'\''s'`, "a\x1b": "--id ID", "$(rm)": "--id '$(rm)'",
-	} {
-		if got := redriveCommand(q, id); !strings.HasSuffix(got, want) {
-			t.Errorf("%q: %s, want %s", id, got, want)
-		}
-	}
-}
-
 func TestRecordWithoutExpiry(t *testing.T) {
 	q, s := infoOf(t, dedup.Record{State: dedup.StateDone, At: storeTime()}, 0)
 	if text := s.Text(q); s.Expires != nil || !strings.Contains(text, "+pttl") {
@@ -146,31 +110,5 @@ func TestForeignKey(t *testing.T) {
 	}
 	if strings.Contains(text, "attempts") {
 		t.Errorf("a foreign key has no attempts:\n%s", text)
-	}
-}
-
-func TestDecideForget(t *testing.T) {
-	now := storeTime()
-	soon, past := now.Add(time.Second), now.Add(-time.Second)
-	for name, c := range map[string]struct {
-		record             dedup.Record
-		plain, force, done permission
-	}{
-		"lease":               {dedup.Record{State: dedup.StateProcessing, LeaseUntil: soon, Deadline: past}, needsForce, mayForget, needsForce},
-		"request":             {dedup.Record{State: dedup.StateProcessing, LeaseUntil: past, Deadline: soon}, needsForce, mayForget, needsForce},
-		"both over":           {dedup.Record{State: dedup.StateProcessing, LeaseUntil: past, Deadline: past}, mayForget, mayForget, mayForget},
-		"waits":               {dedup.Record{State: dedup.StateWaiting, NotBefore: soon}, mayForget, mayForget, mayForget},
-		"waits after unknown": {dedup.Record{State: dedup.StateWaiting, NotBefore: soon, EverUnknown: true}, needsForce, mayForget, needsForce},
-		"overdue":             {dedup.Record{State: dedup.StateWaiting, NotBefore: past, EverUnknown: true}, mayForget, mayForget, mayForget},
-		"done":                {dedup.Record{State: dedup.StateDone}, needsDone, needsDone, mayForget},
-		"done, once unknown":  {dedup.Record{State: dedup.StateDone, EverUnknown: true}, needsDone, needsDone, mayForget},
-		"dead":                {dedup.Record{State: dedup.StateDead, NotBefore: past, EverUnknown: true}, mayForget, mayForget, mayForget},
-		"dead, request":       {dedup.Record{State: dedup.StateDead, NotBefore: soon, EverUnknown: true}, needsForce, mayForget, needsForce},
-	} {
-		seen := dedup.Sighting{Found: true, Record: c.record, Now: now}
-		got := [...]permission{decideForget(seen, ForgetOptions{}), decideForget(seen, ForgetOptions{Force: true}), decideForget(seen, ForgetOptions{Done: true})}
-		if want := [...]permission{c.plain, c.force, c.done}; got != want {
-			t.Errorf("%s: plain, --force, --done: %v, want %v", name, got, want)
-		}
 	}
 }

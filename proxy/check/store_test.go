@@ -1,0 +1,97 @@
+package check
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/status"
+)
+
+func levels(all []finding) (l []level) {
+	for _, f := range all {
+		l = append(l, f.Level)
+	}
+	return l
+}
+
+func TestAdviseServer(t *testing.T) {
+	good := dedup.Server{
+		RoundTrip: time.Millisecond, Told: true, Product: "Redis", Version: "7.0.15", Role: "master", Replicas: 1, Eviction: "noeviction", AppendOnly: true,
+	}
+	for name, c := range map[string]struct {
+		change   func(*dedup.Server)
+		replicas int
+		want     []level
+		word     string
+	}{
+		"good":            {func(*dedup.Server) {}, 1, []level{levelOK}, "Redis 7.0.15, master, 1 replica(s), round trip 1ms, clock in sync, memory 0.0 MB, no limit"},
+		"valkey":          {func(s *dedup.Server) { s.Product, s.Version = "Valkey", "8.1.1" }, 0, []level{levelOK}, "Valkey 8.1.1"},
+		"just new enough": {func(s *dedup.Server) { s.Version = "6.2.0" }, 0, []level{levelOK}, "6.2.0"},
+		"too old":         {func(s *dedup.Server) { s.Version = "6.0.16" }, 0, []level{levelOK, levelFail}, "6.2"},
+		"odd version":     {func(s *dedup.Server) { s.Version = "unstable" }, 0, []level{levelOK}, "unstable"},
+		"replica":         {func(s *dedup.Server) { s.Role = "slave" }, 0, []level{levelOK, levelFail}, "REDIS_URL at the primary"},
+		"evicts":          {func(s *dedup.Server) { s.Eviction = "volatile-ttl" }, 0, []level{levelOK, levelWarn}, "volatile-ttl"},
+		"forgets":         {func(s *dedup.Server) { s.AppendOnly = false }, 0, []level{levelOK, levelWarn}, "appendonly yes"},
+		"cannot save":     {func(s *dedup.Server) { s.SavingFailed = true }, 0, []level{levelOK, levelWarn}, "save failed"},
+		"slow":            {func(s *dedup.Server) { s.RoundTrip = 30 * time.Millisecond }, 0, []level{levelOK, levelWarn}, "30ms"},
+		"clock a bit off": {func(s *dedup.Server) { s.Ahead = 1234 * time.Millisecond }, 0, []level{levelOK}, "clock 1.2s ahead"},
+		"clock behind":    {func(s *dedup.Server) { s.Ahead = -2 * time.Minute }, 0, []level{levelOK, levelWarn}, "2m0s"},
+		"few replicas":    {func(*dedup.Server) {}, 2, []level{levelOK, levelFail}, "DEDUP_WAIT_REPLICAS=2"},
+		"says nothing":    {func(s *dedup.Server) { *s = dedup.Server{RoundTrip: time.Millisecond} }, 0, []level{levelOK, levelInfo}, "+info"},
+		"limited":         {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 12_340_000, 200_000_000 }, 0, []level{levelOK}, "memory 12 MB of 200 MB"},
+		"almost full":     {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 95<<20, 100<<20 }, 0, []level{levelOK, levelWarn}, "maxmemory 250mb"},
+		"full":            {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 101<<20, 100<<20 }, 0, []level{levelOK, levelFail}, "maxmemory 253mb"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := good
+			c.change(&s)
+			all := adviseServer("store", s, dedup.Config{WaitReplicas: c.replicas})
+			if diff := cmp.Diff(c.want, levels(all)); diff != "" {
+				t.Errorf("levels (-want +got):\n%s\n%+v", diff, all)
+			}
+			if last := all[len(all)-1]; !strings.Contains(last.Message+last.Remedy, c.word) {
+				t.Errorf("does not say %q: %+v", c.word, last)
+			}
+		})
+	}
+}
+
+func TestForecast(t *testing.T) {
+	cfg := configtest.Load(t, configtest.Env("QUEUES=orders,bills", "QUEUE_BILLS_DEDUP_RETENTION=96h"))
+	with := func(limits ...int64) (all []dedup.Server) {
+		for _, l := range limits {
+			all = append(all, dedup.Server{MaxMemory: l})
+		}
+		return all
+	}
+	const need = 100 * 96 * 3600 * status.RecordBytes // 6.9 GB
+	for name, c := range map[string]struct {
+		servers []dedup.Server
+		rate    float64
+		want    []level
+	}{
+		"not asked":    {with(need), 0, []level{levelInfo}},
+		"no limit":     {with(0), 100, []level{levelInfo}},
+		"room":         {with(need), 100, []level{levelInfo}},
+		"too little":   {with(need - 1), 100, []level{levelWarn}},
+		"of a cluster": {with(need/2, need/2), 100, []level{levelInfo}},
+		"store away":   {nil, 100, []level{levelInfo}},
+	} {
+		all := forecastMemory(cfg, c.servers, c.rate)
+		if diff := cmp.Diff(c.want, levels(all)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+		text := "100 a second x DEDUP_RETENTION 96h x 200 bytes a record = 6912 MB"
+		if c.rate == 0 {
+			text = "maxmemory 6912 MB is enough for 100 message(s) a second"
+		}
+		if !strings.Contains(all[0].Message, text) {
+			t.Errorf("%s: %s", name, all[0].Message)
+		}
+	}
+}

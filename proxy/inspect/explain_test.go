@@ -1,0 +1,45 @@
+package inspect
+
+import (
+	"strings"
+	"testing"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/configtest"
+)
+
+func TestLocationFollowsTheSettings(t *testing.T) {
+	dead := dedup.Record{State: dedup.StateDead, Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef"}
+	unknown := dead
+	unknown.EverUnknown = true
+	waiting := dedup.Record{State: dedup.StateWaiting, NotBefore: storeTime()}
+	for name, c := range map[string]struct {
+		setting   string
+		record    dedup.Record
+		word, not string
+	}{
+		"rejected":          {"DEADLETTER_MODE=reject", dead, "dead-letter exchange of orders", "0123456789abcdef"},
+		"rejected, unknown": {"DEADLETTER_MODE=reject", unknown, "until you run `rabbitonce forget`", "orders.dead"},
+		"in order":          {"ORDERING=queue", waiting, "(ORDERING)", "orders.wait"},
+	} {
+		q := configtest.Load(t, configtest.Env(c.setting)).Queues[0]
+		if where := locate(q, c.record, storeTime()); !strings.Contains(where, c.word) || strings.Contains(where, c.not) {
+			t.Errorf("%s: %s", name, where)
+		}
+	}
+	q := configtest.Load(t, configtest.Env("DEADLETTER_MODE=reject")).Queues[0]
+	if text := explainNoRecord(q, "one"); strings.Contains(text, "orders.dead") {
+		t.Error(text)
+	}
+}
+
+func TestRedriveCommandIsQuoted(t *testing.T) {
+	q := configtest.Load(t, configtest.Env()).Queues[0]
+	for id, want := range map[string]string{
+		"one": "--id one", "a,b": `--id 'a\,b'`, "it's": `--id 'it'\''s'`, "a\x1b": "--id ID", "$(rm)": "--id '$(rm)'",
+	} {
+		if got := redriveCommand(q, id); !strings.HasSuffix(got, want) {
+			t.Errorf("%q: %s, want %s", id, got, want)
+		}
+	}
+}
