@@ -186,7 +186,7 @@ func TestAdminErrors(t *testing.T) {
 		{"POST", "/queues/orders/redrive?limit=many", "", 400, "limit=many: not a number"},
 		{"POST", "/queues/orders/redrive?rate=NaN", "", 400, "rate: NaN is out of range"},
 		{"POST", "/queues/orders/redrive?reason=bored", "", 400, `there is no reason "bored"`},
-		{"POST", "/queues/orders/redrive?from=orders", "", 400, "the queue to put letters back to"},
+		{"POST", "/queues/orders/redrive?from=orders", "", 400, "the destination of the redrive"},
 		{"POST", "/queues/orders/redrive", `{"dryRun": true}`, 400, "unknown field"},
 		{"POST", "/queues/orders/redrive", `{"limit": -1}`, 400, "limit: -1 is less than 0"},
 		{"POST", "/queues/orders/redrive", `{} {"dry_run": true}`, 400, "more than one value"},
