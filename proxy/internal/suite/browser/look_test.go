@@ -75,7 +75,7 @@ type seen struct {
 const judgeScript = `(() => {
   const faults = [];
   if (document.documentElement.scrollWidth > innerWidth) faults.push("the page is " + document.documentElement.scrollWidth + " wide, the window " + innerWidth);
-  const srOnly = e => !!e.closest(".sr-only, [hidden]") || !e.getClientRects().length;
+  const invisible = e => !!e.closest(".sr-only, [hidden]") || !e.getClientRects().length;
   const rgba = text => text.match(/[\d.]+/g).map(Number);
   const ground = e => {
     for (; e; e = e.parentElement) {
@@ -91,7 +91,7 @@ const judgeScript = `(() => {
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   for (let node; node = walker.nextNode();) {
     const e = node.parentElement;
-    if (!node.data.trim() || srOnly(e)) continue;
+    if (!node.data.trim() || invisible(e)) continue;
     const a = light(rgba(getComputedStyle(e).color)), b = light(ground(e));
     const contrast = (Math.max(a, b) + .05) / (Math.min(a, b) + .05);
     if (contrast < 4.5) faults.push("contrast " + contrast.toFixed(1) + ": " + node.data.trim().slice(0, 40));
@@ -99,7 +99,7 @@ const judgeScript = `(() => {
     range.selectNodeContents(node);
     for (const r of range.getClientRects()) if (r.right > innerWidth + 1) faults.push("beyond the edge: " + node.data.trim().slice(0, 40));
   }
-  const figures = [...document.querySelectorAll("summary > *, .tallies tr > *, .parts > *, .top > *")].filter(e => !srOnly(e) && !e.closest(".sr-only"));
+  const figures = [...document.querySelectorAll("summary > *, .tallies tr > *, .dependencies > *, .top > *")].filter(e => !invisible(e) && !e.closest(".sr-only"));
   for (const a of figures) for (const b of figures) {
     if (a === b || a.parentElement !== b.parentElement || !(a.compareDocumentPosition(b) & 4)) continue;
     const p = a.getBoundingClientRect(), q = b.getBoundingClientRect();

@@ -307,7 +307,13 @@ func TestPageOfManyQueues(t *testing.T) {
 	for i := range 49 {
 		queues = append(queues, fmt.Sprintf("tenant-%02d.orders", i))
 	}
-	s := newFixture(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://127.0.0.1:1/"})
+	down, err := testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP) // only for an address that refuses connections
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = down.Close() })
+	down.Refuse()
+	s := newFixture(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://" + down.Addr})
 	s.until(t, `"problem"`, "tenant-48.orders")
 	for _, l := range []look{desk, phone} {
 		page := s.browser.see(t, s.replica.HealthURL, "many", l)
