@@ -31,12 +31,12 @@ func TestMessageAllocations(t *testing.T) {
 
 func testKeyOf(id string) string { return "rabbitonce:%2F/orders:" + id }
 
-// So is what a group of operations costs on its way to Redis and back, without the library.
-func TestGroupAllocations(t *testing.T) {
+// So is what a batch of operations costs on its way to Redis and back, without the library.
+func TestBatchAllocations(t *testing.T) {
 	const size = 50
-	group := make([]*call, size)
-	for i := range group {
-		group[i] = &call{op: operation{word: wordClaim, key: testKeyOf("message"), token: NewToken(), compare: true, lease: 30_000, deadline: 61_000, retention: 60_000}}
+	batch := make([]*request, size)
+	for i := range batch {
+		batch[i] = &request{op: operation{kind: opClaim, key: testKeyOf("message"), token: NewToken(), compare: true, lease: 30_000, deadline: 61_000, retention: 60_000}}
 	}
 	answers := make([]any, size)
 	record := appendRecord(nil, &record{state: StateProcessing, attempts: 1})
@@ -44,11 +44,11 @@ func TestGroupAllocations(t *testing.T) {
 		answers[i] = "c" + string(appendTime([]byte{0}, time.Now().UnixMilli())) + string(record)
 	}
 	got := testing.AllocsPerRun(100, func() {
-		if args := arguments("EVALSHA", "hash", group); len(args) < size {
+		if args := scriptCommand("EVALSHA", "hash", batch); len(args) < size {
 			t.Fatal(len(args))
 		}
 		for i := range answers {
-			if _, err := readAnswer(answers, i); err != nil {
+			if _, err := readReply(answers, i); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -12,12 +12,12 @@ import (
 )
 
 // BenchmarkClaimAndRecord measures whole messages: a claim and a recorded
-// success each, at several numbers in flight. For comparison, "ungrouped" sends
-// every operation on its own, and "library" leaves the grouping to the Redis
+// success each, at several numbers in flight. For comparison, "unbatched" sends
+// every operation on its own, and "library" leaves the batching to the Redis
 // library's own auto-pipelining.
 func BenchmarkClaimAndRecord(b *testing.B) {
 	for _, inFlight := range []int{1, 16, 64} {
-		b.Run(fmt.Sprintf("grouped/%d", inFlight), func(b *testing.B) {
+		b.Run(fmt.Sprintf("batched/%d", inFlight), func(b *testing.B) {
 			s, err := New(shared.config())
 			if err != nil {
 				b.Fatal(err)
@@ -26,18 +26,18 @@ func BenchmarkClaimAndRecord(b *testing.B) {
 			measure(b, inFlight, s.await)
 		})
 		b.Run(fmt.Sprintf("library/%d", inFlight), func(b *testing.B) { measure(b, inFlight, libraryDo(b)) })
-		b.Run(fmt.Sprintf("ungrouped/%d", inFlight), func(b *testing.B) {
+		b.Run(fmt.Sprintf("unbatched/%d", inFlight), func(b *testing.B) {
 			options, err := redisOptions(shared.config())
 			if err != nil {
 				b.Fatal(err)
 			}
 			options.PoolSize = inFlight
-			backend := newRedisWith(shared.config(), options)
+			backend := newRedis(shared.config(), options)
 			defer backend.close()
-			measure(b, inFlight, func(ctx context.Context, op operation, _ time.Time) (answer, error) {
-				c := &call{op: op}
-				backend.run(ctx, []*call{c})
-				return c.answer, c.err
+			measure(b, inFlight, func(ctx context.Context, op operation) (reply, error) {
+				c := &request{op: op}
+				backend.run(ctx, []*request{c})
+				return c.reply, c.err
 			})
 		})
 	}
@@ -45,7 +45,7 @@ func BenchmarkClaimAndRecord(b *testing.B) {
 
 // libraryDo returns what runs an operation by the library's auto-pipelining,
 // with its own settings for it.
-func libraryDo(b *testing.B) func(context.Context, operation, time.Time) (answer, error) {
+func libraryDo(b *testing.B) func(context.Context, operation) (reply, error) {
 	settings, err := redisOptions(shared.config())
 	if err != nil {
 		b.Fatal(err)
@@ -53,7 +53,7 @@ func libraryDo(b *testing.B) func(context.Context, operation, time.Time) (answer
 	options := settings.Simple()
 	options.PipelinePoolSize = 0 // the library's default
 	client := redis.NewClient(options)
-	grouping, err := client.AutoPipeline()
+	batching, err := client.AutoPipeline()
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -62,19 +62,19 @@ func libraryDo(b *testing.B) func(context.Context, operation, time.Time) (answer
 	}
 	hash := redis.NewScript(protocolSource).Hash()
 	b.Cleanup(func() {
-		_ = grouping.Close()
+		_ = batching.Close()
 		_ = client.Close()
 	})
-	return func(ctx context.Context, op operation, _ time.Time) (answer, error) {
-		command := redis.NewSliceCmd(ctx, arguments("EVALSHA", hash, []*call{{op: op}})...)
-		if err := grouping.Process(ctx, command); err != nil {
-			return answer{}, err
+	return func(ctx context.Context, op operation) (reply, error) {
+		command := redis.NewSliceCmd(ctx, scriptCommand("EVALSHA", hash, []*request{{op: op}})...)
+		if err := batching.Process(ctx, command); err != nil {
+			return reply{}, err
 		}
-		return readAnswer(command.Val(), 0)
+		return readReply(command.Val(), 0)
 	}
 }
 
-func measure(b *testing.B, inFlight int, do func(context.Context, operation, time.Time) (answer, error)) {
+func measure(b *testing.B, inFlight int, do func(context.Context, operation) (reply, error)) {
 	ctx := context.Background()
 	work := make(chan struct{}, inFlight)
 	var workers sync.WaitGroup
@@ -86,12 +86,12 @@ func measure(b *testing.B, inFlight int, do func(context.Context, operation, tim
 		workers.Go(func() {
 			for range work {
 				claim := operation{
-					word: wordClaim, key: "test:bench:" + NewDeadID(), token: NewToken(), compare: true,
+					kind: opClaim, key: "test:bench:" + NewDeadID(), token: NewToken(), compare: true,
 					lease: 30_000, deadline: 60_000, retention: 60_000,
 				}
-				done := operation{word: wordSucceed, key: claim.key, status: 200, retention: 60_000}
+				done := operation{kind: opSucceed, key: claim.key, status: 200, retention: 60_000}
 				for _, op := range []operation{claim, done} {
-					if _, err := do(ctx, op, time.Now()); err != nil {
+					if _, err := do(ctx, op); err != nil {
 						b.Error(err)
 					}
 				}

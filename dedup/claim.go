@@ -8,67 +8,84 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-// ClaimRequest asks to work on an ID.
+// ClaimRequest asks for the right to process a message ID.
 type ClaimRequest struct {
-	Key   string // see Key
-	Token Token  // of this claim and its repeats alone, see NewToken
+	Key   string // see id.Key
+	Token Token  // used only for this claim and its retries
 
 	Fingerprint id.Fingerprint
-	Compare     bool // another payload's record is a conflict
+	Compare     bool // a record with a different fingerprint is a conflict
 
-	Lease     time.Duration // how long the claim holds without being renewed
-	Deadline  time.Duration // from now: when the request will have ended for certain
+	Lease     time.Duration // how long the claim holds without renewal
+	Deadline  time.Duration // from now until the HTTP request has certainly ended
 	Retention time.Duration // how long the record lives after each change
 
-	// DeadID is the dead-id that a dead letter carries; it opens the record
-	// that has the same. Anything that is no dead-id counts as none.
+	// DeadID comes from a redriven dead letter and reopens the dead record with the same dead-id. An invalid one is ignored.
 	DeadID string
 }
 
-// Claim is the answer to a ClaimRequest.
+// Claim is the result of a ClaimRequest.
 type Claim struct {
 	Verdict Verdict
-	Record  Record        // as it now is
-	Now     time.Time     // the store's clock; the record's times are its own
-	Wait    time.Duration // Busy, Waiting: ask again after this
+	Record  Record        // after the claim
+	Now     time.Time     // the store's clock, which the record's times refer to
+	Wait    time.Duration // Busy, Waiting: claim again after this long
 	Lease   *Lease        // Claimed: renewed from now on
 }
 
-// Claim asks for the ID. An error is never a verdict: the claim may have been
-// granted. Repeat it with the same token, which is also how to make sure,
-// right before the request, that a lease still holds; the same Lease is
-// returned, with its times renewed. After a failed Wait, Bury or Release do not
-// claim with that token again: the failed call may take effect later, and would
-// take the new claim away. Take a new token.
+// Verdict says whether a claim was granted, or why not.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Claimed  Verdict = iota + 1 // granted until the lease ends
+	Done                        // the message already succeeded
+	Busy                        // another claim holds the record
+	Waiting                     // the retry is not due yet
+	Dead                        // the message was dead-lettered
+	Conflict                    // the ID was used with a different body
+)
+
+func (v Verdict) String() string {
+	return enumName("verdict", v, Claimed, "claimed", "done", "busy", "waiting", "dead", "conflict")
+}
+
+// Claim asks for the right to process an ID. After an error the claim may have been granted, so retry with the same token.
+// This includes a cancelled context: prefer one that outlives a graceful shutdown.
 //
-// A cancelled context leaves the claim in doubt as any other error does, so
-// prefer one that outlives an orderly shutdown.
+// Repeating a granted claim verifies that the lease still holds, and returns the same Lease with renewed times.
+// After a failed Wait, Bury or Release use a new token, because the failed call may still take effect and end the new claim.
 func (s *Store) Claim(ctx context.Context, r ClaimRequest) (Claim, error) {
 	op := operation{
-		word: wordClaim, key: r.Key, token: r.Token,
-		fingerprint: r.Fingerprint, compare: r.Compare,
+		kind: opClaim, key: r.Key, token: r.Token, fingerprint: r.Fingerprint, compare: r.Compare,
 		lease: milliseconds(r.Lease), deadline: milliseconds(r.Deadline), retention: retention(r.Retention),
 	}
 	op.deadID, op.hasDeadID = parseDeadID(r.DeadID)
 
 	sent := time.Now()
-	answer, err := s.do(ctx, op, sent)
+	result, err := s.do(ctx, op)
 	s.metrics.claimSeconds.Observe(time.Since(sent).Seconds())
 	if err != nil {
 		return Claim{}, err
 	}
-	verdict, ok := answer.verdict()
-	if !ok || answer.record == nil {
-		return Claim{}, fmt.Errorf("claim: the store answered %q", answer.letter)
+	verdict := verdicts[result.code]
+	if verdict == 0 || result.record == nil {
+		return Claim{}, fmt.Errorf("claim: unexpected reply %q", result.code)
 	}
-	claim := Claim{Verdict: verdict, Record: answer.record.export(), Now: time.UnixMilli(answer.now)}
+	claim := Claim{Verdict: verdict, Record: result.record.export(), Now: time.UnixMilli(result.now)}
 	switch verdict {
 	case Claimed:
-		claim.Lease = s.keeper.claimed(&op, sent, r.Lease, r.Deadline, answer.record.createdByClaim())
+		claim.Lease = s.renewer.track(&op, sent, r.Lease, r.Deadline, result.record.createdByClaim())
 	case Busy:
-		claim.Wait = time.UnixMilli(answer.record.busyUntil()).Sub(claim.Now)
+		claim.Wait = claim.Record.BusyUntil().Sub(claim.Now)
 	case Waiting:
 		claim.Wait = claim.Record.NotBefore.Sub(claim.Now)
 	}
 	return claim, nil
+}
+
+// Abandon releases a claim whose reply was lost and that will not be retried. It changes nothing if the claim was not
+// granted. A claim that is still in flight can be granted afterwards; its lease then expires.
+func (s *Store) Abandon(ctx context.Context, r ClaimRequest) (Settlement, error) {
+	return s.settle(ctx, operation{kind: opRelease, key: r.Key, token: r.Token, retention: retention(r.Retention)})
 }

@@ -17,14 +17,10 @@ import (
 //	done        head, at 5, status 2, attempts 1 or counters
 //	dead        head, counters, reason 1, dead-id 8, at 5, not before 5
 //
-// The state is p, w, d or x; in upper case when an outcome was ever unknown.
+// The state is p, w, d or x, in upper case if an outcome was ever unknown. A time is the low 40 bits of Unix milliseconds.
 //
-// A time is the last 40 bits of the milliseconds since 1970: it is the one
-// nearest to now that ends in them, which is right for 17 years to either side.
-//
-// A done record, by far the most frequent, has 20 bytes when the attempts fit
-// one byte and the other counters are zero: the last length that Redis keeps in
-// an allocation of 40 bytes, or of 48 where the allocator has no such size.
+// Most records are done, with few attempts and no other counts. Those take 20 bytes, the most that Redis fits into an
+// allocation of 40 bytes (48 with allocators that lack this size).
 const (
 	headSize       = 12
 	countersSize   = 5
@@ -35,38 +31,25 @@ const (
 	deadSize       = headSize + countersSize + 19
 )
 
-// errCorrupt is a value that is no record: another program's key, or a
-// version this one does not know. It is an error and never a verdict.
-var errCorrupt = errors.New("the key holds no rabbitonce record; use a DEDUP_PREFIX of its own")
+// errCorrupt means that a value belongs to another program or has an unknown format.
+var errCorrupt = errors.New("invalid record; use a separate DEDUP_PREFIX")
 
-const upper = 'a' - 'A'
+const caseBit = 'a' - 'A'
 
-func (s State) letter() byte {
-	switch s {
-	case StateProcessing:
-		return 'p'
-	case StateWaiting:
-		return 'w'
-	case StateDone:
-		return 'd'
-	default:
-		return 'x'
-	}
-}
+var stateLetters = [...]byte{StateProcessing: 'p', StateWaiting: 'w', StateDone: 'd', StateDead: 'x'}
 
-// appendRecord appends the stored form.
 func appendRecord(b []byte, r *record) []byte {
-	letter := r.state.letter()
+	letter := stateLetters[r.state]
 	if r.everUnknown {
-		letter -= upper
+		letter -= caseBit
 	}
 	b = append(b, letter)
-	b = appendTime(b, r.first)
-	b = appendDuration(b, int64(r.fingerprint))
+	b = appendTime(b, r.firstClaimed)
+	b = appendUint48(b, r.fingerprint)
 	if r.state == StateDone {
 		b = appendTime(b, r.at)
 		b = binary.BigEndian.AppendUint16(b, r.status)
-		if r.fewCounters() {
+		if r.hasShortCounters() {
 			return append(b, byte(r.attempts))
 		}
 		return appendCounters(b, r)
@@ -92,8 +75,8 @@ func appendRecord(b []byte, r *record) []byte {
 	return b
 }
 
-// fewCounters tells whether a done record needs one byte for its counters.
-func (r *record) fewCounters() bool {
+// hasShortCounters reports whether the counters of a done record fit into one byte.
+func (r *record) hasShortCounters() bool {
 	return r.attempts <= math.MaxUint8 && r.deferred == 0 && r.unknowns == 0
 }
 
@@ -104,20 +87,29 @@ func appendCounters(b []byte, r *record) []byte {
 }
 
 func (r *record) readCounters(b string) {
-	r.attempts = uint16(b[0])<<8 | uint16(b[1])
-	r.deferred = uint16(b[2])<<8 | uint16(b[3])
-	r.unknowns = b[4]
+	r.attempts, r.deferred, r.unknowns = uint16(readUint(b[:2])), uint16(readUint(b[2:4])), b[4]
 }
 
 func appendTime(b []byte, ms int64) []byte {
 	return append(b, byte(ms>>32), byte(ms>>24), byte(ms>>16), byte(ms>>8), byte(ms))
 }
 
-// readTime returns the time nearest to now that ends in the 40 bits.
+func appendUint48[T int64 | id.Fingerprint](b []byte, n T) []byte {
+	return binary.BigEndian.AppendUint32(append(b, byte(n>>40), byte(n>>32)), uint32(n))
+}
+
+// readUint decodes all of b as a big-endian number.
+func readUint(b string) (n int64) {
+	for i := range len(b) {
+		n = n<<8 | int64(b[i])
+	}
+	return n
+}
+
+// readTime returns the time nearest to now that has the stored low 40 bits. That is correct for 17 years in both directions.
 func readTime(b string, now int64) int64 {
-	bits := int64(b[0])<<32 | int64(b[1])<<24 | int64(b[2])<<16 | int64(b[3])<<8 | int64(b[4])
 	const unused = 64 - 40
-	return now + (bits-now)<<unused>>unused // the shift back extends the sign
+	return now + (readUint(b[:5])-now)<<unused>>unused // the shift back extends the sign
 }
 
 // parseRecord reads the stored form; anything else is errCorrupt.
@@ -143,17 +135,15 @@ func parseRecord(text string, now int64) (*record, error) {
 	return r, nil
 }
 
-// parseFlat reads a record without what a processing record's undo restores.
+// parseFlat reads a record without its previous record.
 func parseFlat(text string, now int64) (*record, error) {
 	if len(text) < headSize+countersSize {
 		return nil, errCorrupt
 	}
-	r := &record{everUnknown: text[0] < 'a', first: readTime(text[1:], now)}
-	for _, c := range []byte(text[6:headSize]) {
-		r.fingerprint = r.fingerprint<<8 | id.Fingerprint(c)
-	}
+	r := &record{everUnknown: text[0] < 'a', firstClaimed: readTime(text[1:], now)}
+	r.fingerprint = id.Fingerprint(readUint(text[6:headSize]))
 	body := text[headSize+countersSize:]
-	switch letter := text[0] | upper; {
+	switch letter := text[0] | caseBit; {
 	case letter == 'p' && len(text) >= processingSize:
 		r.state = StateProcessing
 		copy(r.token[:], body)
@@ -184,14 +174,14 @@ func parseDone(r *record, body string, now int64) (*record, error) {
 	case doneSize - headSize:
 		r.attempts = uint16(body[7])
 	case longDoneSize - headSize:
-		if r.readCounters(body[7:]); r.fewCounters() {
-			return nil, errCorrupt // two forms of one record
+		if r.readCounters(body[7:]); r.hasShortCounters() {
+			return nil, errCorrupt // each record has exactly one encoding
 		}
 	default:
 		return nil, errCorrupt
 	}
 	r.state = StateDone
 	r.at = readTime(body, now)
-	r.status = uint16(body[5])<<8 | uint16(body[6])
+	r.status = uint16(readUint(body[5:7]))
 	return r, nil
 }

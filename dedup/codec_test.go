@@ -13,7 +13,7 @@ const sampleTime = 1_700_000_000_000
 // sampleRecords has one record of every shape.
 func sampleRecords() map[string]*record {
 	head := record{
-		attempts: 513, deferred: 258, unknowns: 3, first: 1_700_000_000_123, fingerprint: 0x010203040506,
+		attempts: 513, deferred: 258, unknowns: 3, firstClaimed: 1_700_000_000_123, fingerprint: 0x010203040506,
 	}
 	with := func(change func(*record)) *record {
 		r := head
@@ -125,8 +125,8 @@ func FuzzParseAnswer(f *testing.F) {
 		f.Add("c\x01\x02\x03\x04\x05\x06" + string(appendRecord(nil, r)))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		a, err := parseAnswer(text)
-		if err == nil && (a.now < 0 || a.letter != letter(text[0])) {
+		a, err := parseReply(text)
+		if err == nil && (a.now < 0 || a.code != replyCode(text[0])) {
 			t.Errorf("%x parses as %+v", text, a)
 		}
 	})

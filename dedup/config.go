@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"time"
+	"slices"
 
-	"rabbitonce/dedup/id"
 	"rabbitonce/dedup/secure"
 )
 
@@ -16,173 +15,115 @@ const (
 	StoreMemory = "memory"
 )
 
-// Config says which store a process uses.
+// StoreDownPolicy is what happens to messages while the store is unavailable. The zero value waits.
+type StoreDownPolicy string
+
+// The values of DEDUP_ON_STORE_DOWN.
+const (
+	StoreDownWait    StoreDownPolicy = "wait"    // send no request without a claim
+	StoreDownForward StoreDownPolicy = "forward" // send requests without a claim, flagged as of unknown outcome
+)
+
+// maxReplicas catches typing errors in DEDUP_WAIT_REPLICAS.
+const maxReplicas = 100
+
+// Config selects the store of a process. It has many fields because it mirrors a flat list of environment variables.
 type Config struct {
-	// Store is where claims are kept: redis, or memory (this process only, gone
-	// with it: one replica, for trying it out). Default redis.
+	// Store is redis, or memory (one replica only, lost on exit). Default redis.
 	Store string `env:"DEDUP_STORE, default=redis"`
 
-	// OnStoreDown is what happens while the store does not answer: wait, or
-	// forward (requests without a claim, flagged as of unknown outcome).
-	// Default wait.
+	// OnStoreDown is wait or forward. Default wait.
 	OnStoreDown StoreDownPolicy `env:"DEDUP_ON_STORE_DOWN, default=wait"`
 
-	// RedisURL is redis://, rediss:// (TLS) or unix://, with an optional
-	// user, password and database number. Several hosts, comma-separated, are
-	// the nodes of a cluster, or sentinels. Required unless Store is memory.
+	// RedisURL is redis://, rediss:// (TLS) or unix://, with an optional user, password and database number.
+	// Several comma-separated hosts are cluster nodes or sentinels. Required unless Store is memory.
 	RedisURL secure.Secret `env:"REDIS_URL"`
 
-	// RedisUsername wins over the user name in RedisURL. Default: the URL's.
+	// RedisUsername overrides the user name in RedisURL. Default: the URL's.
 	RedisUsername string `env:"REDIS_USERNAME"`
 
-	// RedisPassword is taken verbatim, without percent-decoding, and wins over
-	// the password in RedisURL. Default: the URL's.
+	// RedisPassword overrides the password in RedisURL and is not percent-decoded. Default: the URL's.
 	RedisPassword secure.Secret `env:"REDIS_PASSWORD"`
 
-	// Credentials, when set, is asked for user and password at each new
-	// connection and wins over the fields above, for credentials that change
-	// while the process runs.
+	// Credentials, if set, overrides the fields above. It is called for each new connection, so credentials can rotate.
 	Credentials func(context.Context) (username, password string, err error) `json:"-"`
 
-	// RedisCluster says that RedisURL names nodes of a Redis Cluster, any of
-	// which tells about the others. Default false.
+	// RedisCluster means that RedisURL lists seed nodes of a Redis Cluster. Default false.
 	RedisCluster bool `env:"REDIS_CLUSTER, default=false"`
 
-	// RedisSentinelMaster is the name under which Sentinel knows the primary;
-	// RedisURL then names sentinels, and its user, password and database are
-	// the primary's. Default: none, RedisURL names the server itself.
+	// RedisSentinelMaster is Sentinel's name for the primary. If set, RedisURL lists the sentinels, but its user, password
+	// and database are the primary's. Default: none.
 	RedisSentinelMaster string `env:"REDIS_SENTINEL_MASTER"`
 
-	// RedisSentinelUsername is for the sentinels themselves. Default: none.
+	// RedisSentinelUsername logs in to the sentinels. Default: none.
 	RedisSentinelUsername string `env:"REDIS_SENTINEL_USERNAME"`
 
-	// RedisSentinelPassword is for the sentinels themselves, taken verbatim.
-	// Default: none.
+	// RedisSentinelPassword logs in to the sentinels and is not percent-decoded. Default: none.
 	RedisSentinelPassword secure.Secret `env:"REDIS_SENTINEL_PASSWORD"`
 
-	// RedisTLSCAFile holds the authorities (PEM) that a server's certificate is
-	// checked against. Default: the system's.
+	// RedisTLSCAFile holds the CA certificates (PEM) that verify the server. Default: the system's.
 	RedisTLSCAFile string `env:"REDIS_TLS_CA_FILE"`
 
-	// RedisTLSCertFile holds our own certificate (PEM). Default: none.
+	// RedisTLSCertFile holds the client certificate (PEM). Default: none.
 	RedisTLSCertFile string `env:"REDIS_TLS_CERT_FILE"`
 
-	// RedisTLSKeyFile holds its private key (PEM). Default: none.
+	// RedisTLSKeyFile holds the client's private key (PEM). Default: none.
 	RedisTLSKeyFile string `env:"REDIS_TLS_KEY_FILE"`
 
-	// RedisTLSServerName is the name that a server's certificate must be for.
-	// Default: the host that is dialed.
+	// RedisTLSServerName is the name expected in the server's certificate. Default: the dialed host.
 	RedisTLSServerName string `env:"REDIS_TLS_SERVER_NAME"`
 
-	// Wrap, when set, is given each new connection to the server and returns
-	// what is used in its place, under TLS too. Its method Quiet() bool, if it
-	// has one, tells cheaply that the connection is open and has nothing to read.
-	// Default: the connection itself.
+	// Wrap, if set, wraps each new connection, below TLS. The result may have a method Quiet() bool that reports cheaply
+	// that the connection is open and has nothing to read.
 	Wrap func(net.Conn) net.Conn `json:"-"`
 
-	// Memory, when set, says where StoreMemory keeps records, so that several
-	// stores of a process can share them, as replicas share a server. Default:
-	// each has its own.
+	// Memory, if set, lets several memory stores share their records. Default: each has its own.
 	Memory func() *Memory `json:"-"`
 
-	// WaitReplicas is how many replicas must have a success before it counts as
-	// recorded. Default 0: the primary alone.
+	// WaitReplicas is how many Redis replicas must confirm a success before it counts as recorded. Default 0.
 	WaitReplicas int `env:"DEDUP_WAIT_REPLICAS, default=0"`
 }
 
-// Validate returns every problem. Each text begins with the variable's name
-// and shows no secret.
+// Validate returns every problem. Each text begins with the variable's name and shows no secret.
 func (c *Config) Validate() []error {
-	var problems []error
-	if !c.OnStoreDown.known() {
-		problems = append(problems, fmt.Errorf("DEDUP_ON_STORE_DOWN: %q is no policy; use wait or forward", string(c.OnStoreDown)))
+	var p problems
+	p.require(slices.Contains([]StoreDownPolicy{"", StoreDownWait, StoreDownForward}, c.OnStoreDown),
+		"DEDUP_ON_STORE_DOWN: %q is not a policy; use wait or forward", c.OnStoreDown)
+	if c.Store != StoreRedis {
+		p.require(c.Store == StoreMemory, "DEDUP_STORE: %q is not a store; use redis or memory", c.Store)
+		return p
 	}
-	switch c.Store {
-	case StoreMemory:
-		return problems
-	case StoreRedis:
-	default:
-		return append(problems, fmt.Errorf("DEDUP_STORE: %q is not a store; use redis or memory", c.Store))
+	if err := c.checkRedisURL(); err != nil {
+		p = append(p, err)
 	}
-	return append(problems, c.validateRedis()...)
+	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelUsername == "" && c.RedisSentinelPassword == "",
+		"REDIS_SENTINEL_PASSWORD: has no effect without REDIS_SENTINEL_MASTER")
+	p.require(c.WaitReplicas >= 0 && c.WaitReplicas <= maxReplicas,
+		"DEDUP_WAIT_REPLICAS: %d is not between 0 and %d", c.WaitReplicas, maxReplicas)
+	return append(p, c.tlsFiles().Check()...)
 }
 
-// QueueConfig says how the messages of one queue are identified and claimed.
-type QueueConfig struct {
-	// Prefix begins every key. Two brokers on one Redis need two prefixes.
-	// Default rabbitonce.
-	Prefix string `env:"DEDUP_PREFIX, default=rabbitonce"`
-
-	// Mode is enforce, or observe: every message is forwarded, and what would
-	// have been skipped is counted. Default enforce.
-	Mode Mode `env:"DEDUP_MODE, default=enforce"`
-
-	// Consumer is the second half of an ID's identity: one message ID in two
-	// queues is two pieces of work. Empty: {vhost}/{queue}, filled in by the
-	// caller of this package.
-	Consumer string `env:"DEDUP_CONSUMER"`
-
-	// IDFrom lists where the ID is looked for, in order: message-id,
-	// correlation-id, header:NAME, json:/POINTER, hash.
-	// Default message-id,header:x-message-id.
-	IDFrom id.Sources `env:"DEDUP_ID_FROM, default=message-id,header:x-message-id"`
-
-	// OnMissingID is what happens to a message without an ID: deadletter,
-	// hash (identify it by its content) or forward (without a claim).
-	// Default deadletter.
-	OnMissingID MissingPolicy `env:"DEDUP_ON_MISSING_ID, default=deadletter"`
-
-	// OnConflict is what happens to a message whose ID was seen with another
-	// payload: deadletter, or duplicate (payloads are not compared).
-	// Default deadletter.
-	OnConflict ConflictPolicy `env:"DEDUP_ON_CONFLICT, default=deadletter"`
-
-	// Lease is how long a claim holds without being renewed; it is renewed
-	// while a request runs, and a killed holder's work is taken over after it.
-	// At least 1s. Default 30s.
-	Lease time.Duration `env:"DEDUP_LEASE, default=30s"`
-
-	// Retention is how long a record lives after its last change, and so how
-	// long a duplicate is recognised. Longer than Lease. Default 48h.
-	Retention time.Duration `env:"DEDUP_RETENTION, default=48h"`
+// Login returns the configured user name and password, empty if there are none.
+// To implement Credentials, reload the configuration and return its Login.
+func (c *Config) Login() (username, password string, err error) {
+	s, err := redisOptions(*c)
+	if err != nil {
+		return "", "", err
+	}
+	return s.Username, s.Password, nil
 }
 
-// minLease is the shortest lease that a round trip to a store in trouble
-// (see groupTimeout) does not lose as a matter of course.
-const minLease = time.Second
+func (c *Config) tlsFiles() *secure.TLSFiles {
+	return &secure.TLSFiles{
+		Variables: "REDIS_TLS", CA: c.RedisTLSCAFile, Cert: c.RedisTLSCertFile, Key: c.RedisTLSKeyFile, ServerName: c.RedisTLSServerName,
+	}
+}
 
-// maxRetention keeps times within the 40 bits a record has for them, see
-// codec.go.
-const maxRetention = 10 * 365 * 24 * time.Hour
+type problems []error
 
-// Validate returns every problem. Each text begins with the variable's name.
-func (c *QueueConfig) Validate() []error {
-	var problems []error
-	add := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
-
-	if c.Prefix == "" {
-		add("DEDUP_PREFIX: is empty; give a name such as rabbitonce")
+// require adds a problem unless ok is true.
+func (p *problems) require(ok bool, format string, args ...any) {
+	if !ok {
+		*p = append(*p, fmt.Errorf(format, args...))
 	}
-	for _, problem := range c.IDFrom.Problems() {
-		add("DEDUP_ID_FROM: %s", problem)
-	}
-	if !c.Mode.known() {
-		add("DEDUP_MODE: %q is no mode; use enforce or observe", string(c.Mode))
-	}
-	if !c.OnMissingID.known() {
-		add("DEDUP_ON_MISSING_ID: %q is no policy; use deadletter, hash or forward", string(c.OnMissingID))
-	}
-	if !c.OnConflict.known() {
-		add("DEDUP_ON_CONFLICT: %q is no policy; use deadletter or duplicate", string(c.OnConflict))
-	}
-	if c.Lease < minLease {
-		add("DEDUP_LEASE: %s is too short; use %s or more", c.Lease, minLease)
-	}
-	switch {
-	case c.Retention <= c.Lease:
-		add("DEDUP_RETENTION: %s must be longer than DEDUP_LEASE (%s)", c.Retention, c.Lease)
-	case c.Retention > maxRetention:
-		add("DEDUP_RETENTION: %s is too long; use %s or less", c.Retention, maxRetention)
-	}
-	return problems
 }

@@ -40,8 +40,8 @@ func memoryBench(t *testing.T) *bench {
 	return &bench{
 		T: t, store: s, key: testKey(t),
 		raw: func(key string) (string, bool) {
-			value, found, _ := m.get(context.Background(), key)
-			return value, found
+			raw, _ := m.read(context.Background(), key)
+			return raw.value, raw.found
 		},
 		put: func(key, value string) {
 			m.mu.Lock()
@@ -96,7 +96,7 @@ func (b *bench) travel(d time.Duration) {
 
 // shift moves every time that the record has into the past.
 func (r *record) shift(ms int64) {
-	r.first -= ms
+	r.firstClaimed -= ms
 	switch r.state {
 	case StateProcessing:
 		r.leaseUntil -= ms

@@ -54,7 +54,7 @@ func TestReleaseDeletesOnlyWhatTheClaimCreated(t *testing.T) {
 	})
 }
 
-func TestAbandonReleasesAClaimThatNobodyHeardOf(t *testing.T) {
+func TestAbandonReleasesAClaimWhoseReplyWasLost(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		abandon := func(r ClaimRequest, want Settlement) {
 			b.Helper()

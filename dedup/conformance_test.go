@@ -159,7 +159,7 @@ func TestTheLeaseOutlivesAShortDeadline(t *testing.T) {
 	})
 }
 
-func TestNoCopyJumpsTheLadder(t *testing.T) {
+func TestADuplicateCannotSkipTheRetryDelay(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		b.wait(b.claim(Claimed).Lease, 5*time.Second, WaitFailed, Applied)
 		before := b.record()

@@ -88,7 +88,7 @@ func TestExamineWithFewPermissions(t *testing.T) {
 	}
 }
 
-func TestExamineNobody(t *testing.T) {
+func TestExamineUnreachableServer(t *testing.T) {
 	_, err := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"}).Examine(context.Background())
 	if err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
 		t.Errorf("%v", err)
@@ -97,7 +97,7 @@ func TestExamineNobody(t *testing.T) {
 
 func TestServerReadsValkey(t *testing.T) {
 	var got Server
-	got.read("# Server\r\nredis_version:7.2.4\r\nserver_name:valkey\r\nvalkey_version:8.1.1\r\n# Replication\r\nrole:slave\r\nconnected_slaves:2\r\n" +
+	got.parseInfo("# Server\r\nredis_version:7.2.4\r\nserver_name:valkey\r\nvalkey_version:8.1.1\r\n# Replication\r\nrole:slave\r\nconnected_slaves:2\r\n" +
 		"used_memory:15\r\nmem_not_counted_for_evict:3\r\nmaxmemory:34\r\nmaxmemory_policy:noeviction\r\naof_enabled:1\r\naof_last_write_status:err\r\n")
 	want := Server{
 		Told: true, Product: "Valkey", Version: "8.1.1", Role: "slave", Replicas: 2, Eviction: "noeviction",

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestForeignRecordsAreToldFromAStoreInTrouble(t *testing.T) {
+func TestForeignRecordsAreNotStoreFailures(t *testing.T) {
 	ctx := context.Background()
 	client := newClient(t, shared)
 	s := openStore(t, shared.config())
@@ -21,12 +21,12 @@ func TestForeignRecordsAreToldFromAStoreInTrouble(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Del(ctx, key)
-			if _, err := s.Claim(ctx, request(key)); !errors.Is(err, ErrForeignRecord) {
+			if _, err := s.Claim(ctx, claimRequest(key)); !errors.Is(err, ErrForeignRecord) {
 				t.Errorf("claim: %v", err)
 			}
 		})
 	}
-	if _, err := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"}).Claim(ctx, request("k")); err == nil || errors.Is(err, ErrForeignRecord) {
+	if _, err := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"}).Claim(ctx, claimRequest("k")); err == nil || errors.Is(err, ErrForeignRecord) {
 		t.Errorf("a store that is away: %v", err)
 	}
 }

@@ -7,7 +7,7 @@ type metrics struct {
 	claimSeconds prometheus.Histogram
 	leaseLost    prometheus.Counter
 	operations   *prometheus.CounterVec // operation, result
-	ok, failed   map[word]prometheus.Counter
+	ok, failed   map[opKind]prometheus.Counter
 }
 
 func newMetrics(registerer prometheus.Registerer) *metrics {
@@ -25,12 +25,12 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			Name: "rabbitonce_store_operations_total",
 			Help: "Operations on claim records, by whether the store answered.",
 		}, []string{"operation", "result"}),
-		ok:     map[word]prometheus.Counter{},
-		failed: map[word]prometheus.Counter{},
+		ok:     map[opKind]prometheus.Counter{},
+		failed: map[opKind]prometheus.Counter{},
 	}
-	for _, w := range words() {
-		m.ok[w] = m.operations.WithLabelValues(string(w), "ok")
-		m.failed[w] = m.operations.WithLabelValues(string(w), "error")
+	for _, kind := range opKinds() {
+		m.ok[kind] = m.operations.WithLabelValues(string(kind), "ok")
+		m.failed[kind] = m.operations.WithLabelValues(string(kind), "error")
 	}
 	if registerer != nil {
 		registerer.MustRegister(m.claimSeconds, m.leaseLost, m.operations)
@@ -38,11 +38,10 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 	return m
 }
 
-// count records that the store answered, or did not.
-func (m *metrics) count(w word, err error) {
+func (m *metrics) count(kind opKind, err error) {
 	if err != nil {
-		m.failed[w].Inc()
+		m.failed[kind].Inc()
 		return
 	}
-	m.ok[w].Inc()
+	m.ok[kind].Inc()
 }

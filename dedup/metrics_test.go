@@ -12,14 +12,14 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	s := openStore(t, shared.config(), WithRegisterer(registry))
 	want := map[string]float64{"rabbitonce_claim_seconds": 0, "rabbitonce_lease_lost_total": 0}
-	for _, w := range words() {
+	for _, w := range opKinds() {
 		want["rabbitonce_store_operations_total "+string(w)+" ok"] = 0
 		want["rabbitonce_store_operations_total "+string(w)+" error"] = 0
 	}
 	if diff := cmp.Diff(want, gather(t, registry)); diff != "" {
 		t.Errorf("at the start (-want +got):\n%s", diff)
 	}
-	if _, err := s.Claim(context.Background(), request(testKey(t))); err != nil {
+	if _, err := s.Claim(context.Background(), claimRequest(testKey(t))); err != nil {
 		t.Fatal(err)
 	}
 	want["rabbitonce_claim_seconds"] = 1

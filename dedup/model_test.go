@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/id"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/redis/go-redis/v9"
 	"pgregory.net/rapid"
@@ -31,29 +33,30 @@ func TestRedisAndMemoryAgree(t *testing.T) {
 			}
 			op := drawOperation(t, key)
 			op.expected = drawExpected(t, twin.entries[key].value)
-			if r, err := parseRecord(twin.entries[key].value, now); err == nil && r.state == StateProcessing && op.word == wordSucceed {
+			if r, err := parseRecord(twin.entries[key].value, now); err == nil && r.state == StateProcessing && op.kind == opSucceed {
 				op.created = r.createdByClaim() // as its holder knows
 			}
-			first := &call{op: op}
-			real.run(ctx, []*call{first})
+			first := &request{op: op}
+			real.run(ctx, []*request{first})
 			if first.err != nil {
 				t.Fatal(first.err)
 			}
-			now = first.answer.now
-			second := &call{op: op}
-			twin.run(ctx, []*call{second})
-			if diff := cmp.Diff(first.answer, second.answer, cmp.AllowUnexported(answer{}, record{})); diff != "" {
+			now = first.reply.now
+			second := &request{op: op}
+			twin.run(ctx, []*request{second})
+			if diff := cmp.Diff(first.reply, second.reply, cmp.AllowUnexported(reply{}, record{})); diff != "" {
 				t.Fatalf("%+v: answers differ (-redis +memory):\n%s", op, diff)
 			}
-			stored, _, err := real.get(ctx, key)
+			raw, err := real.read(ctx, key)
 			if err != nil {
 				t.Fatal(err)
 			}
+			stored := raw.value
 			if twinStored := twin.entries[key].value; stored != twinStored {
 				t.Fatalf("%+v: redis stores %x, memory %x", op, stored, twinStored)
 			}
-			if first.answer.record != nil && string(appendRecord(nil, first.answer.record)) != stored {
-				t.Fatalf("%+v: answered %+v, but stores %x", op, first.answer.record, stored)
+			if first.reply.record != nil && string(appendRecord(nil, first.reply.record)) != stored {
+				t.Fatalf("%+v: answered %+v, but stores %x", op, first.reply.record, stored)
 			}
 		}
 	})
@@ -82,10 +85,10 @@ func travelBoth(t *rapid.T, client *redis.Client, twin *memory, key string, ms i
 // meet often.
 func drawOperation(t *rapid.T, key string) operation {
 	return operation{
-		word:        rapid.SampledFrom(append(words(), wordClaim, wordClaim, wordClaim, wordWait)).Draw(t, "operation"),
+		kind:        rapid.SampledFrom(append(opKinds(), opClaim, opClaim, opClaim, opWait)).Draw(t, "operation"),
 		key:         key,
 		token:       Token{rapid.ByteRange(0, 3).Draw(t, "token")},
-		fingerprint: rapid.SampledFrom([]Fingerprint{payload, payload, payload, otherPayload}).Draw(t, "payload"),
+		fingerprint: rapid.SampledFrom([]id.Fingerprint{payload, payload, payload, otherPayload}).Draw(t, "payload"),
 		compare:     rapid.Bool().Draw(t, "compare"),
 		lease:       rapid.SampledFrom([]int64{1_000, 30_000}).Draw(t, "lease"),
 		deadline:    rapid.SampledFrom([]int64{0, 10_000, 60_000}).Draw(t, "deadline"),
@@ -150,17 +153,17 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 	if d.write {
 		after = d.record
 	}
-	granted := d.letter == letterClaimed
+	granted := d.code == codeClaimed
 	own := before != nil && before.state == StateProcessing && before.token == op.token
 	switch {
-	case op.word == wordForget && d.write != (before != nil && stored(before) == op.expected):
+	case op.kind == opForget && d.write != (before != nil && stored(before) == op.expected):
 		t.Fatal("forget deletes what was seen, and nothing else")
 	case before == nil:
 		return
-	case op.word == wordForget && d.write:
+	case op.kind == opForget && d.write:
 		return // an operator may forget anything
 	case before.state == StateDone && d.write && !cmp.Equal(before, d.record, cmp.AllowUnexported(record{})):
-		t.Fatalf("%s changed a done record", op.word)
+		t.Fatalf("%s changed a done record", op.kind)
 	case granted && before.state == StateProcessing && !own && now < before.leaseUntil:
 		t.Fatal("claim granted under a living lease")
 	case granted && before.state == StateProcessing && !own && now < before.deadline:
@@ -173,13 +176,13 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 		t.Fatal("a dead record was opened without its dead-id")
 	case granted && op.compare && !own && op.fingerprint != before.fingerprint:
 		t.Fatal("claim granted for another payload")
-	case d.write && !granted && op.word != wordSucceed && op.word != wordUndead && !own:
-		t.Fatalf("%s changed what is not its own", op.word)
-	case op.word == wordClear && d.write && (after.everUnknown || after.state != StateProcessing || after.attempts != before.attempts || after.deadline != before.deadline):
+	case d.write && !granted && op.kind != opSucceed && op.kind != opUndead && !own:
+		t.Fatalf("%s changed what is not its own", op.kind)
+	case op.kind == opClear && d.write && (after.everUnknown || after.state != StateProcessing || after.attempts != before.attempts || after.deadline != before.deadline):
 		t.Fatal("clear did more, or less, than clear the flag")
-	case before.everUnknown && op.word != wordRelease && op.word != wordClear && (after == nil || !after.everUnknown):
-		t.Fatalf("%s forgot an unknown outcome", op.word)
-	case op.word == wordRelease && d.write && after != nil && after.everUnknown != before.previous.everUnknown:
+	case before.everUnknown && op.kind != opRelease && op.kind != opClear && (after == nil || !after.everUnknown):
+		t.Fatalf("%s forgot an unknown outcome", op.kind)
+	case op.kind == opRelease && d.write && after != nil && after.everUnknown != before.previous.everUnknown:
 		t.Fatal("release did not restore")
 	}
 }

@@ -7,29 +7,29 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-// word names an operation on the wire, in metrics and in errors.
-type word string
+// opKind names an operation in the script's arguments, in metrics and in errors.
+type opKind string
 
 const (
-	wordClaim   word = "claim"
-	wordRenew   word = "renew"
-	wordSucceed word = "succeed"
-	wordWait    word = "wait"
-	wordBury    word = "bury"
-	wordRelease word = "release"
-	wordClear   word = "clear"
-	wordUndead  word = "undead"
-	wordForget  word = "forget"
+	opClaim   opKind = "claim"
+	opRenew   opKind = "renew"
+	opSucceed opKind = "succeed"
+	opWait    opKind = "wait"
+	opBury    opKind = "bury"
+	opRelease opKind = "release"
+	opClear   opKind = "clear"
+	opUndead  opKind = "undead"
+	opForget  opKind = "forget"
 )
 
-func words() []word {
-	return []word{wordClaim, wordRenew, wordSucceed, wordWait, wordBury, wordRelease, wordClear, wordUndead, wordForget}
+func opKinds() []opKind {
+	return []opKind{opClaim, opRenew, opSucceed, opWait, opBury, opRelease, opClear, opUndead, opForget}
 }
 
-// operation is one request to the protocol. Each word uses the fields that
-// scripts/protocol.lua lists for it. Durations are milliseconds.
+// operation is one step of the protocol, with durations in milliseconds. It has many fields because it holds the arguments
+// of every kind, which saves an allocation per operation. scripts/protocol.lua lists the arguments of each kind.
 type operation struct {
-	word        word
+	kind        opKind
 	key         string
 	token       Token
 	fingerprint id.Fingerprint
@@ -43,91 +43,60 @@ type operation struct {
 	reason      Reason
 	unknown     bool
 	deadID      deadID
-	hasDeadID   bool   // a claim may come without one
-	expected    string // the stored form of the record to forget
-	created     int64  // of a success: when the claim that has the record created it; 0 if another may have changed it
-
-	confirm bool // an answer counts only when DEDUP_WAIT_REPLICAS have it
+	hasDeadID   bool   // claim: deadID is set
+	expected    string // forget: the stored bytes to delete
+	created     int64  // succeed: when our claim created the record; 0 if another claim may have changed it
+	confirm     bool   // wait for DEDUP_WAIT_REPLICAS; a claim need not, because its holder notices when it is lost
 }
 
-// milliseconds rounds up, so that no positive duration becomes none; negative
-// ones count as none, and none is longer than what a record's times can tell.
+// wrapError names the operation in an error, and adds ErrForeignRecord where it applies. It returns nil for nil.
+func (op *operation) wrapError(err error) error {
+	if isForeign(err) {
+		err = fmt.Errorf("key %q: %w: %w", op.key, ErrForeignRecord, err)
+	}
+	return wrap(string(op.kind), err)
+}
+
+// milliseconds rounds up, so that a positive duration stays positive, and clamps to the range of a record's times.
 func milliseconds(d time.Duration) int64 {
-	d = min(d, maxRetention)
-	return max(0, int64((d+time.Millisecond-1)/time.Millisecond))
+	return max(0, (min(d, maxRetention) + time.Millisecond - 1).Milliseconds())
 }
 
-// WaitClass is why a message waits for another try.
-type WaitClass uint8
+// retention is at least one millisecond, so that every key expires.
+func retention(d time.Duration) int64 { return max(1, milliseconds(d)) }
 
-// The classes.
+// replyCode is the first byte of the script's reply.
+type replyCode byte
+
 const (
-	WaitFailed   WaitClass = iota // the attempt failed
-	WaitDeferred                  // the service asked for a later time
-	WaitUnknown                   // nobody knows whether the work was done
+	codeClaimed  replyCode = 'c'
+	codeDone     replyCode = 'd'
+	codeBusy     replyCode = 'b'
+	codeWaiting  replyCode = 'w'
+	codeDead     replyCode = 'x'
+	codeConflict replyCode = 'k'
+	codeApplied  replyCode = 'a'
+	codeNotOurs  replyCode = 'n'
 )
 
-func (c WaitClass) String() string {
-	switch c {
-	case WaitFailed:
-		return "failed"
-	case WaitDeferred:
-		return "deferred"
-	case WaitUnknown:
-		return "unknown"
+// The meaning of each code for a claim and for the other operations; 0 if the code is unexpected.
+var (
+	verdicts = [256]Verdict{
+		codeClaimed: Claimed, codeDone: Done, codeBusy: Busy, codeWaiting: Waiting, codeDead: Dead, codeConflict: Conflict,
 	}
-	return fmt.Sprintf("class-%d", uint8(c))
+	settlements = [256]Settlement{codeApplied: Applied, codeDone: FoundDone, codeNotOurs: NotOurs}
+)
+
+// reply is the result of an operation.
+type reply struct {
+	code   replyCode
+	now    int64   // the store's clock
+	record *record // after the operation; nil if there is none
 }
 
-// Verdict is the answer to a claim.
-type Verdict uint8
-
-// The verdicts.
-const (
-	Claimed  Verdict = iota + 1 // it is yours, until the lease ends
-	Done                        // the work is done
-	Busy                        // another claim holds it
-	Waiting                     // it is to be tried again, but not yet
-	Dead                        // it was dead-lettered
-	Conflict                    // the ID was seen with another payload
-)
-
-func (v Verdict) String() string {
-	switch v {
-	case Claimed:
-		return "claimed"
-	case Done:
-		return "done"
-	case Busy:
-		return "busy"
-	case Waiting:
-		return "waiting"
-	case Dead:
-		return "dead"
-	case Conflict:
-		return "conflict"
+func (r reply) settlement(kind opKind) (Settlement, error) {
+	if s := settlements[r.code]; s != 0 {
+		return s, nil
 	}
-	return fmt.Sprintf("verdict-%d", uint8(v))
-}
-
-// Settlement is the answer to the operations that only a holder may do.
-type Settlement uint8
-
-// The settlements.
-const (
-	Applied   Settlement = iota + 1 // the record was yours and is changed
-	FoundDone                       // the work is done: ack
-	NotOurs                         // it is somebody else's by now, or gone: claim anew
-)
-
-func (s Settlement) String() string {
-	switch s {
-	case Applied:
-		return "applied"
-	case FoundDone:
-		return "found-done"
-	case NotOurs:
-		return "not-ours"
-	}
-	return fmt.Sprintf("settlement-%d", uint8(s))
+	return 0, fmt.Errorf("%s: unexpected reply %q", kind, r.code)
 }

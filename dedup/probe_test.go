@@ -18,7 +18,7 @@ func TestProbeLeavesNothingBehind(t *testing.T) {
 			if rec, found, err := s.Inspect(ctx, key); found || err != nil {
 				t.Errorf("left %+v, %v", rec, err)
 			}
-			c, err := s.Claim(ctx, request(key))
+			c, err := s.Claim(ctx, claimRequest(key))
 			if err != nil || c.Verdict != Claimed {
 				t.Fatalf("claim: %v, %v", c.Verdict, err)
 			}

@@ -2,72 +2,57 @@ package dedup
 
 import "math"
 
-// letter is the first byte of an answer, as scripts/protocol.lua gives it.
-type letter byte
-
-const (
-	letterClaimed  letter = 'c'
-	letterDone     letter = 'd' // both as a verdict and as a settlement
-	letterBusy     letter = 'b'
-	letterWaiting  letter = 'w'
-	letterDead     letter = 'x'
-	letterConflict letter = 'k'
-	letterApplied  letter = 'a'
-	letterNotOurs  letter = 'n'
-)
-
 // decision is what an operation does to a record.
 type decision struct {
-	letter letter
-	record *record // as it now is; nil: there is none
+	code   replyCode
+	record *record // after the operation; nil if there is none
 	write  bool    // store record, or delete the key when it is nil
 }
 
-// decide is the claim protocol: what op does to the record found (nil: none)
-// at the time now. It is pure, changes neither argument, and follows
-// scripts/protocol.lua rule by rule; the reasons stand there.
+// decide applies the claim protocol to the record found, which is nil if there is none. It is a pure function and follows
+// scripts/protocol.lua rule by rule; the script gives the reasons.
 func decide(found *record, op *operation, now int64) decision {
-	switch op.word {
-	case wordClaim:
+	switch op.kind {
+	case opClaim:
 		return decideClaim(found, op, now)
-	case wordSucceed:
+	case opSucceed:
 		return decideSucceed(found, op, now)
-	case wordUndead:
+	case opUndead:
 		if found != nil && found.state == StateDead && !found.everUnknown && found.deadID == op.deadID {
-			return decision{letter: letterApplied, write: true}
+			return changed(codeApplied, nil)
 		}
 		return notOurs(found)
-	case wordForget:
+	case opForget:
 		if found != nil && string(appendRecord(nil, found)) == op.expected {
-			return decision{letter: letterApplied, write: true}
+			return changed(codeApplied, nil)
 		}
 		return notOurs(found)
 	}
-	if op.word == wordBury && found != nil && found.state == StateDead && found.deadID == op.deadID {
-		return unchanged(letterApplied, found) // a repeat
+	if op.kind == opBury && found != nil && found.state == StateDead && found.deadID == op.deadID {
+		return unchanged(codeApplied, found) // a retry after a lost reply
 	}
 	if found == nil || found.state != StateProcessing || found.token != op.token {
 		return notOurs(found)
 	}
-	switch op.word {
-	case wordRenew:
+	switch op.kind {
+	case opRenew:
 		renewed := *found
 		renewed.leaseUntil = now + op.lease
-		return changed(letterApplied, &renewed)
-	case wordClear:
+		return changed(codeApplied, &renewed)
+	case opClear:
 		cleared := *found
 		cleared.everUnknown, cleared.unknowns = false, 0
-		return changed(letterApplied, &cleared)
-	case wordWait:
+		return changed(codeApplied, &cleared)
+	case opWait:
 		return decideWait(found, op, now)
-	case wordBury:
-		dead := found.head(StateDead)
+	case opBury:
+		dead := found.withState(StateDead)
 		dead.reason, dead.deadID, dead.at, dead.notBefore = op.reason, op.deadID, now, now
 		if op.unknown {
 			dead.countUnknown()
 			dead.notBefore = max(now, found.deadline)
 		}
-		return changed(letterApplied, dead)
+		return changed(codeApplied, dead)
 	default:
 		return decideRelease(found)
 	}
@@ -76,96 +61,96 @@ func decide(found *record, op *operation, now int64) decision {
 func decideClaim(found *record, op *operation, now int64) decision {
 	switch {
 	case found == nil:
-		fresh := &record{attempts: 1, first: now, undo: undoDelete}
-		return changed(letterClaimed, fresh.claimedBy(op, now))
+		fresh := &record{attempts: 1, firstClaimed: now, undo: undoDelete}
+		return changed(codeClaimed, fresh.claimedBy(op, now))
 	case found.state == StateProcessing && found.token == op.token:
 		again := *found
 		again.leaseUntil, again.deadline = now+op.lease, now+op.deadline
-		return changed(letterClaimed, &again)
+		return changed(codeClaimed, &again)
 	case op.compare && found.fingerprint != op.fingerprint:
-		return unchanged(letterConflict, found)
+		return unchanged(codeConflict, found)
 	}
-	taken := found.head(StateProcessing)
+	taken := found.withState(StateProcessing)
 	switch found.state {
 	case StateDone:
-		return unchanged(letterDone, found)
+		return unchanged(codeDone, found)
 	case StateDead:
 		if !op.hasDeadID || op.deadID != found.deadID {
-			return unchanged(letterDead, found)
+			return unchanged(codeDead, found)
 		}
 		if now < found.notBefore {
-			return unchanged(letterWaiting, found)
+			return unchanged(codeWaiting, found)
 		}
-		taken.attempts, taken.deferred, taken.unknowns, taken.first = 0, 0, 0, now
+		taken.attempts, taken.deferred, taken.unknowns, taken.firstClaimed = 0, 0, 0, now
 	case StateProcessing:
 		if now < found.busyUntil() {
-			return unchanged(letterBusy, found)
+			return unchanged(codeBusy, found)
 		}
 		taken.countUnknown()
 	case StateWaiting:
 		if now < found.notBefore {
-			return unchanged(letterWaiting, found)
+			return unchanged(codeWaiting, found)
 		}
 	}
-	taken.attempts = more(taken.attempts)
-	taken.undo, taken.previous = undoRestore, found.stripped()
-	return changed(letterClaimed, taken.claimedBy(op, now))
+	taken.attempts = increment(taken.attempts)
+	taken.undo, taken.previous = undoRestore, found.withoutUndo()
+	return changed(codeClaimed, taken.claimedBy(op, now))
 }
 
 func decideSucceed(found *record, op *operation, now int64) decision {
 	var done *record
 	switch {
 	case found == nil:
-		done = &record{state: StateDone, attempts: 1, first: now}
+		done = &record{state: StateDone, attempts: 1, firstClaimed: now}
 	case found.state == StateDone:
-		return changed(letterDone, found)
+		return changed(codeDone, found)
 	default:
-		done = found.head(StateDone)
+		done = found.withState(StateDone)
 	}
 	done.fingerprint, done.at, done.status = op.fingerprint, now, op.status
-	return changed(letterApplied, done)
+	return changed(codeApplied, done)
 }
 
 func decideWait(found *record, op *operation, now int64) decision {
-	waiting := found.head(StateWaiting)
+	waiting := found.withState(StateWaiting)
 	waiting.notBefore = now + op.delay
 	switch op.class {
 	case WaitDeferred:
-		waiting.deferred = more(waiting.deferred)
+		waiting.deferred = increment(waiting.deferred)
 	case WaitUnknown:
 		waiting.countUnknown()
 		waiting.notBefore = max(waiting.notBefore, found.deadline)
 	}
-	return changed(letterApplied, waiting)
+	return changed(codeApplied, waiting)
 }
 
 func decideRelease(found *record) decision {
 	switch found.undo {
 	case undoDelete:
-		return decision{letter: letterApplied, write: true}
+		return changed(codeApplied, nil)
 	case undoRestore:
-		return changed(letterApplied, found.previous)
+		return changed(codeApplied, found.previous)
 	}
-	return unchanged(letterNotOurs, found)
+	return unchanged(codeNotOurs, found)
 }
 
-func changed(l letter, r *record) decision { return decision{letter: l, record: r, write: true} }
+func changed(c replyCode, r *record) decision { return decision{code: c, record: r, write: true} }
 
-func unchanged(l letter, r *record) decision { return decision{letter: l, record: r} }
+func unchanged(c replyCode, r *record) decision { return decision{code: c, record: r} }
 
 func notOurs(found *record) decision {
 	if found != nil && found.state == StateDone {
-		return unchanged(letterDone, found)
+		return unchanged(codeDone, found)
 	}
-	return unchanged(letterNotOurs, found)
+	return unchanged(codeNotOurs, found)
 }
 
-// head returns a record of another state with what every state has.
-func (r *record) head(state State) *record {
+// withState returns a new record that keeps only the fields common to all states.
+func (r *record) withState(state State) *record {
 	return &record{
 		state: state, everUnknown: r.everUnknown,
 		attempts: r.attempts, deferred: r.deferred, unknowns: r.unknowns,
-		first: r.first, fingerprint: r.fingerprint,
+		firstClaimed: r.firstClaimed, fingerprint: r.fingerprint,
 	}
 }
 
@@ -177,15 +162,8 @@ func (r *record) claimedBy(op *operation, now int64) *record {
 
 func (r *record) countUnknown() {
 	r.everUnknown = true
-	if r.unknowns < math.MaxUint8 {
-		r.unknowns++
-	}
+	r.unknowns = min(r.unknowns, math.MaxUint8-1) + 1
 }
 
-// more counts on, and stops at the end of the counter's width.
-func more(counter uint16) uint16 {
-	if counter == math.MaxUint16 {
-		return counter
-	}
-	return counter + 1
-}
+// increment saturates instead of wrapping around.
+func increment(counter uint16) uint16 { return min(counter, math.MaxUint16-1) + 1 }

@@ -53,7 +53,7 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 			s := openStore(t, cfg)
-			r := request("rabbitonce:c:" + NewDeadID())
+			r := claimRequest("rabbitonce:c:" + NewDeadID())
 			claim := eventually(t, s, r, Claimed)
 			if err := s.Ping(ctx); err != nil {
 				t.Error(err)
@@ -96,7 +96,7 @@ func TestCredentialsThatChange(t *testing.T) {
 	cfg.Credentials = func(context.Context) (string, string, error) { return "", password, problem }
 	cfg.RedisPassword = "something else"
 	s := openStore(t, cfg)
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	claim := func() error {
 		c, err := s.Claim(ctx, r)
 		if err == nil && c.Verdict != Claimed {
@@ -134,8 +134,8 @@ func TestSentinelsThatWantAPassword(t *testing.T) {
 		}
 	}
 	s := openStore(t, cfg)
-	_, err := s.Claim(ctx, request(testKey(t)))
+	_, err := s.Claim(ctx, claimRequest(testKey(t)))
 	wantError(t, "without a password", err, "REDIS_SENTINEL_PASSWORD")
 	cfg.RedisSentinelPassword = "of sentinels"
-	eventually(t, openStore(t, cfg), request(testKey(t)), Claimed)
+	eventually(t, openStore(t, cfg), claimRequest(testKey(t)), Claimed)
 }

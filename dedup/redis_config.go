@@ -1,64 +1,137 @@
 package dedup
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
+	"net"
 	"net/url"
 	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"rabbitonce/dedup/secure"
 )
 
-// maxReplicas bounds DEDUP_WAIT_REPLICAS: more is a slip of the pen.
-const maxReplicas = 100
+const (
+	redisPort      = "6379"
+	sentinelPort   = "26379"
+	dialTimeout    = 2 * time.Second
+	replyTimeout   = time.Second
+	replicaTimeout = 500 * time.Millisecond // of WAIT; counts towards replyTimeout
+	bufferSize     = 16 << 10               // a full batch takes only a few reads or writes
+	maxRedirects   = 3
+)
 
-// validateRedis returns every problem of the Redis settings.
-func (c *Config) validateRedis() []error {
-	var problems []error
-	add := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
-
-	if err := checkRedisURL(c.RedisURL.Reveal()); err != nil {
-		add("REDIS_URL: %w", err)
-	} else if err := c.checkKind(); err != nil {
-		problems = append(problems, err)
-	}
-	if c.RedisSentinelMaster == "" && (c.RedisSentinelUsername != "" || c.RedisSentinelPassword != "") {
-		add("REDIS_SENTINEL_PASSWORD: has no use without REDIS_SENTINEL_MASTER")
-	}
-	if c.WaitReplicas < 0 || c.WaitReplicas > maxReplicas {
-		add("DEDUP_WAIT_REPLICAS: %d is not between 0 and %d", c.WaitReplicas, maxReplicas)
-	}
-	return append(problems, c.tlsFiles().Check()...)
+// redisSettings adds what redis.UniversalOptions has no field for.
+type redisSettings struct {
+	redis.UniversalOptions
+	network string
+	tls     *secure.TLSFiles // nil without TLS
 }
 
-// checkKind holds a URL that can be read against the settings that say what it
-// leads to.
-func (c *Config) checkKind() error {
+func redisOptions(cfg Config) (*redisSettings, error) {
+	first, hosts := splitHosts(cfg.RedisURL.Reveal())
+	parsed, err := redis.ParseURL(first)
+	if err != nil {
+		return nil, errors.New("REDIS_URL: cannot be used") // err may quote the password; Validate gives the reason
+	}
+	s := &redisSettings{network: parsed.Network}
+	if parsed.TLSConfig != nil {
+		s.tls = cfg.tlsFiles()
+		s.tls.Unverified = parsed.TLSConfig.InsecureSkipVerify
+	}
+	defaultPort := redisPort
+	if cfg.RedisSentinelMaster != "" {
+		defaultPort = sentinelPort
+	}
+	s.Addrs = []string{parsed.Addr} // stays only for a Unix socket
+	for i, host := range hosts {
+		if _, _, err := net.SplitHostPort(host); err != nil {
+			host = net.JoinHostPort(strings.Trim(host, "[]"), defaultPort)
+		}
+		s.Addrs = append(s.Addrs[:i], host)
+	}
+	s.DB = parsed.DB
+	s.Username = cmp.Or(cfg.RedisUsername, parsed.Username)
+	s.Password = cmp.Or(cfg.RedisPassword.Reveal(), parsed.Password)
+	s.CredentialsProviderContext = cfg.Credentials
+	s.MasterName = cfg.RedisSentinelMaster
+	s.SentinelUsername, s.SentinelPassword = cfg.RedisSentinelUsername, cfg.RedisSentinelPassword.Reveal()
+
+	s.MaxRetries, s.DialerRetries = -1, 1 // no hidden retries: the caller decides, with the same token
+	s.MaxRedirects = maxRedirects
+	s.ContextTimeoutEnabled = true
+	s.DialTimeout = dialTimeout
+	s.ReadTimeout, s.WriteTimeout, s.PoolTimeout = replyTimeout, replyTimeout, replyTimeout
+	s.PoolSize = maxInFlight + 1 // per node: one for each batch in flight, and one for pings and reads
+	s.PipelinePoolSize = -1
+	s.ReadBufferSize, s.WriteBufferSize = bufferSize, bufferSize
+	// RESP2 and no handshake but the login, because the ACL would have to allow every further command.
+	s.Protocol = 2
+	s.DisableIdentity = true
+	s.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+	return s, nil
+}
+
+// splitHosts returns the hosts of a URL like redis://one:6379,two:6379/0, and the URL with only the first, for net/url.
+func splitHosts(text string) (first string, hosts []string) {
+	scheme, rest, found := strings.Cut(text, "://")
+	if !found || scheme == "unix" {
+		return text, nil
+	}
+	end := strings.IndexAny(rest+"/", "/?#")
+	begin := strings.LastIndexByte(rest[:end], '@') + 1 // 0 without a user
+	hosts = strings.Split(rest[begin:end], ",")
+	return scheme + "://" + rest[:begin] + hosts[0] + rest[end:], hosts
+}
+
+// checkRedisURL never shows a part of the URL or a parser's error, because an unescaped password can end up in any part.
+func (c *Config) checkRedisURL() error {
+	const form = "redis://host:6379/0, rediss:// for TLS, or unix:///path/to.sock"
 	first, hosts := splitHosts(c.RedisURL.Reveal())
 	u, err := url.Parse(first)
-	if err != nil {
-		return errors.New("REDIS_URL: is not a URL")
+	switch {
+	case c.RedisURL == "":
+		return errors.New("REDIS_URL: is required unless DEDUP_STORE=memory; write " + form)
+	case err != nil:
+		return errors.New("REDIS_URL: is not a URL; write " + form + ", and give a password with special characters in REDIS_PASSWORD")
+	case u.Scheme != "redis" && u.Scheme != "rediss" && u.Scheme != "unix":
+		return errors.New("REDIS_URL: has an unknown scheme; write " + form)
+	case u.Scheme == "unix" && u.Path == "":
+		return errors.New("REDIS_URL: names no socket; write unix:///path/to.sock")
+	case u.Fragment != "" || strings.Contains(u.Host, "@"):
+		return errors.New("REDIS_URL: contains an unescaped # or @; percent-encode the password or give it in REDIS_PASSWORD")
+	case u.Scheme != "unix" && u.Host == "":
+		return errors.New("REDIS_URL: names no host; write " + form)
 	}
-	several := c.RedisCluster || c.RedisSentinelMaster != ""
+	for _, host := range hosts {
+		if other, err := url.Parse("redis://" + host); err != nil || other.Hostname() == "" || other.Host != host {
+			return errors.New("REDIS_URL: has an invalid host; write one:6379,two:6379")
+		}
+	}
+	if _, err := redis.ParseURL(first); err != nil {
+		return errors.New("REDIS_URL: has a database or an option that is invalid; write " + form)
+	}
+	return c.checkTopology(u, hosts)
+}
+
+// checkTopology checks that the URL agrees with the cluster, Sentinel and TLS settings.
+func (c *Config) checkTopology(u *url.URL, hosts []string) error {
+	multiNode := c.RedisCluster || c.RedisSentinelMaster != ""
 	database := strings.Trim(u.Path, "/") + u.Query().Get("db")
 	switch {
 	case c.RedisCluster && c.RedisSentinelMaster != "":
-		return errors.New("REDIS_CLUSTER: excludes REDIS_SENTINEL_MASTER; a cluster does its own fail-over")
-	case len(hosts) > 1 && !several:
-		return errors.New("REDIS_URL: names several hosts; set REDIS_CLUSTER=true if they are nodes of a cluster, REDIS_SENTINEL_MASTER if they are sentinels")
-	case u.Scheme == "unix" && several:
-		return errors.New("REDIS_URL: is a socket, which leads to no cluster and no sentinel")
+		return errors.New("REDIS_CLUSTER: excludes REDIS_SENTINEL_MASTER; a cluster does its own failover")
+	case len(hosts) > 1 && !multiNode:
+		return errors.New("REDIS_URL: names several hosts; set REDIS_CLUSTER=true for cluster nodes, or REDIS_SENTINEL_MASTER for sentinels")
+	case u.Scheme == "unix" && multiNode:
+		return errors.New("REDIS_URL: is a socket, which does not work with a cluster or Sentinel")
 	case c.RedisCluster && database != "" && database != "0":
-		return errors.New("REDIS_URL: names a database, and a cluster has only 0")
+		return errors.New("REDIS_URL: names a database, but a cluster has only database 0")
 	case u.Scheme != "rediss" && !c.tlsFiles().IsZero():
-		return errors.New("REDIS_TLS_CA_FILE and the like: have no use without TLS; write rediss:// in REDIS_URL")
+		return errors.New("REDIS_TLS_CA_FILE and related settings: have no effect without TLS; write rediss:// in REDIS_URL")
 	}
 	return nil
-}
-
-func (c *Config) tlsFiles() *secure.TLSFiles {
-	return &secure.TLSFiles{
-		Variables: "REDIS_TLS",
-		CA:        c.RedisTLSCAFile, Cert: c.RedisTLSCertFile, Key: c.RedisTLSKeyFile, ServerName: c.RedisTLSServerName,
-	}
 }

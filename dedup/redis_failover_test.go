@@ -57,7 +57,7 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	cfg.WaitReplicas = 1
 	s, other := openStore(t, cfg), openStore(t, cfg)
 	ctx := context.Background()
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	lease := eventually(t, s, r, Claimed).Lease
 
 	// The replica does not answer: recorded, but not safe. However often it is
@@ -70,7 +70,7 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	wantError(t, "probe", s.Probe(ctx, testKey(t)), unsafe)
 	// What is no success waits for nobody.
 	start := time.Now()
-	if c, err := s.Claim(ctx, request(r.Key)); err != nil || c.Verdict != Done {
+	if c, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || c.Verdict != Done {
 		t.Errorf("claim: %v, %v", c.Verdict, err)
 	}
 	if took := time.Since(start); took >= replicaTimeout {
@@ -88,8 +88,8 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	if err := tr.primary.kill(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, s, request(r.Key), Done)
-	eventually(t, other, request(testKey(t)), Claimed) // the new primary takes writes
+	eventually(t, s, claimRequest(r.Key), Done)
+	eventually(t, other, claimRequest(testKey(t)), Claimed) // the new primary takes writes
 
 	wantError(t, "succeed without a replica", within(0, func() error {
 		return s.Succeed(ctx, testKey(t), 200, payload, keep)
@@ -106,21 +106,21 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 	ctx := context.Background()
 
 	// As many connections as the store ever has at a time: the server answers
-	// none of the groups before all of them are there.
+	// none of the batches before all of them are there.
 	if err := newClient(t, old).ClientPause(ctx, replyTimeout/2).Err(); err != nil {
 		t.Fatal(err)
 	}
 	var work sync.WaitGroup
 	for range maxInFlight {
 		work.Go(func() {
-			c := &call{op: operation{word: wordUndead, key: testKey(t)}}
-			if s.backend.run(ctx, []*call{c}); c.err != nil {
+			c := &request{op: operation{kind: opUndead, key: testKey(t)}}
+			if s.backend.run(ctx, []*request{c}); c.err != nil {
 				t.Error(c.err)
 			}
 		})
 	}
 	work.Wait()
-	if n := s.backend.(*redisBackend).any.PoolStats().TotalConns; n != maxInFlight {
+	if n := s.backend.(*redisBackend).client.PoolStats().TotalConns; n != maxInFlight {
 		t.Fatalf("%d connections, want %d", n, maxInFlight)
 	}
 
@@ -129,10 +129,10 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	proxy.lead(promoted.address)
-	_, err := s.Claim(ctx, request(testKey(t)))
+	_, err := s.Claim(ctx, claimRequest(testKey(t)))
 	wantError(t, "the first claim", err, "this is a replica")
 	for range maxInFlight + 1 {
-		if c, err := s.Claim(ctx, request(testKey(t))); err != nil || c.Verdict != Claimed {
+		if c, err := s.Claim(ctx, claimRequest(testKey(t))); err != nil || c.Verdict != Claimed {
 			t.Errorf("a later claim: %v, %v", c.Verdict, err)
 		}
 	}
@@ -142,7 +142,7 @@ func TestAServerThatLoads(t *testing.T) {
 	server := newServer(t)
 	s := openStore(t, server.config())
 	ctx := context.Background()
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	eventually(t, s, r, Claimed)
 	client := newClient(t, server)
 	for i := range 300 {
@@ -174,7 +174,7 @@ func TestMemoryThatIsFreed(t *testing.T) {
 	server := newServer(t, "--maxmemory", "100kb", "--maxmemory-policy", "noeviction")
 	s := openStore(t, server.config())
 	ctx := context.Background()
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	_, err := s.Claim(ctx, r)
 	wantError(t, "claim", err, "raise maxmemory")
 	if err := newClient(t, server).ConfigSet(ctx, "maxmemory", "0").Err(); err != nil {
@@ -197,10 +197,10 @@ func TestASlotThatMoves(t *testing.T) {
 
 	key, slot := keyOn(t, c, 0)
 	elsewhere, _ := keyOn(t, c, 2)
-	r := request(key)
+	r := claimRequest(key)
 	eventually(t, s, r, Claimed)
-	eventually(t, s, request(elsewhere), Claimed)
-	eventually(t, careful, request(elsewhere), Busy)
+	eventually(t, s, claimRequest(elsewhere), Claimed)
+	eventually(t, careful, claimRequest(elsewhere), Busy)
 
 	from, to := c.primaries[0].client(), c.primaries[1].client()
 	defer from.Close()
@@ -219,20 +219,20 @@ func TestASlotThatMoves(t *testing.T) {
 	must(from.Do(ctx, "CLUSTER", "SETSLOT", slot, "MIGRATING", toID).Err())
 	must(from.Do(ctx, "MIGRATE", "127.0.0.1", c.primaries[1].port(), key, 0, 5000).Err())
 
-	// A group with keys on two nodes, one of them on its way. The target has
+	// A batch with keys on two nodes, one of them on its way. The target has
 	// not seen the script yet.
-	group := []*call{
-		{op: operation{word: wordClaim, key: elsewhere, token: NewToken(), lease: 1000, deadline: 1000, retention: 60_000}},
-		{op: operation{word: wordRenew, key: key, token: r.Token, lease: 60_000, retention: 60_000}},
-		{op: operation{word: wordRenew, key: key, token: NewToken(), lease: 60_000, retention: 60_000}},
+	batch := []*request{
+		{op: operation{kind: opClaim, key: elsewhere, token: NewToken(), lease: 1000, deadline: 1000, retention: 60_000}},
+		{op: operation{kind: opRenew, key: key, token: r.Token, lease: 60_000, retention: 60_000}},
+		{op: operation{kind: opRenew, key: key, token: NewToken(), lease: 60_000, retention: 60_000}},
 	}
-	s.backend.run(ctx, group)
-	for i, want := range []letter{letterBusy, letterApplied, letterNotOurs} {
-		if group[i].err != nil || group[i].answer.letter != want {
-			t.Errorf("while the slot moves, call %d: %q, %v; want %q", i, group[i].answer.letter, group[i].err, want)
+	s.backend.run(ctx, batch)
+	for i, want := range []replyCode{codeBusy, codeApplied, codeNotOurs} {
+		if batch[i].err != nil || batch[i].reply.code != want {
+			t.Errorf("while the slot moves, call %d: %q, %v; want %q", i, batch[i].reply.code, batch[i].err, want)
 		}
 	}
-	wantError(t, "a success that replicas must have", careful.Succeed(ctx, key, 200, payload, keep), "its slot is moving")
+	wantError(t, "a success that replicas must have", careful.Succeed(ctx, key, 200, payload, keep), "the slot is moving")
 	if err := s.Succeed(ctx, key, 200, payload, keep); err != nil {
 		t.Error("while the slot moves: ", err)
 	}
@@ -242,7 +242,7 @@ func TestASlotThatMoves(t *testing.T) {
 		must(client.Do(ctx, "CLUSTER", "SETSLOT", slot, "NODE", toID).Err())
 		must(client.Close())
 	}
-	if got, err := s.Claim(ctx, request(key)); err != nil || got.Verdict != Done {
+	if got, err := s.Claim(ctx, claimRequest(key)); err != nil || got.Verdict != Done {
 		t.Errorf("after the move: %v, %v", got.Verdict, err)
 	}
 	// The new place is known before long: nothing is redirected any more.
@@ -272,8 +272,8 @@ func TestAClusterThatLosesANode(t *testing.T) {
 	ctx := context.Background()
 	onFirst, _ := keyOn(t, c, 0)
 	onThird, _ := keyOn(t, c, 2)
-	eventually(t, careful, request(onFirst), Claimed)
-	eventually(t, s, request(onThird), Claimed)
+	eventually(t, careful, claimRequest(onFirst), Claimed)
+	eventually(t, s, claimRequest(onThird), Claimed)
 	if err := within(patience, func() error { return careful.Succeed(ctx, onFirst, 200, payload, keep) }); err != nil {
 		t.Fatal(err)
 	}
@@ -282,26 +282,26 @@ func TestAClusterThatLosesANode(t *testing.T) {
 	if err := c.primaries[0].kill(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, careful, request(onFirst), Done)
-	eventually(t, s, request(onThird), Busy)
+	eventually(t, careful, claimRequest(onFirst), Done)
+	eventually(t, s, claimRequest(onThird), Busy)
 
 	// No replica: nothing of the cluster is served until the node is back.
 	if err := c.primaries[2].kill(); err != nil {
 		t.Fatal(err)
 	}
 	if err := within(patience, func() error {
-		_, err := s.Claim(ctx, request(onFirst))
+		_, err := s.Claim(ctx, claimRequest(onFirst))
 		return ignoring(err, "CLUSTERDOWN")
 	}); err != nil {
 		t.Error("without the third node: ", err)
 	}
-	_, err := s.Claim(ctx, request(onFirst))
+	_, err := s.Claim(ctx, claimRequest(onFirst))
 	wantError(t, "claim", err, "does not serve all slots")
 	if err := c.primaries[2].start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, s, request(onFirst), Done)
-	eventually(t, s, request(onThird), Busy)
+	eventually(t, s, claimRequest(onFirst), Done)
+	eventually(t, s, claimRequest(onThird), Busy)
 }
 
 func TestWrongKindsOfServers(t *testing.T) {
@@ -317,13 +317,13 @@ func TestWrongKindsOfServers(t *testing.T) {
 	}{
 		"a node of a cluster as one server": {Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + c.primaries[1].address)}, "set REDIS_CLUSTER=true"},
 		"one server as a cluster":           {with(shared.config(), func(c *Config) { c.RedisCluster = true }), "unset REDIS_CLUSTER"},
-		"one server as a sentinel":          {with(shared.config(), func(c *Config) { c.RedisSentinelMaster = "main" }), "no sentinel of REDIS_URL"},
+		"one server as a sentinel":          {with(shared.config(), func(c *Config) { c.RedisSentinelMaster = "main" }), "no sentinel in REDIS_URL"},
 		"another name of the primary":       {with(tr.config(), func(c *Config) { c.RedisSentinelMaster = "other" }), "REDIS_SENTINEL_MASTER"},
 		"a sentinel as one server":          {Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + tr.sentinels[0].address)}, "unknown command"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, test.cfg)
-			_, err := s.Claim(context.Background(), request(key))
+			_, err := s.Claim(context.Background(), claimRequest(key))
 			wantError(t, "claim", err, test.want)
 			if _, found, err := s.Inspect(context.Background(), key); err == nil && name != "a sentinel as one server" {
 				t.Errorf("inspect: found %v, no error", found)

@@ -1,142 +1,137 @@
 package dedup
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
-// Most messages are new and done at the first try, so that their records are known beforehand: the claim is a SET that takes a key
-// only where there is none (NX), and the success of the claim that created the record is a SET, too. Either costs the server half of
-// what the script does, to which everything else is left.
-
-// isPlain tells an operation whose record is known beforehand, unless a claim finds one.
+// isPlain reports whether a plain SET can run the operation, at half the server cost of the script. That covers most
+// messages: the claim of a new ID (SET NX) and the success of that claim write records that are known in advance.
 func (op *operation) isPlain() bool {
-	return op.word == wordClaim && !op.hasDeadID || op.word == wordSucceed && op.created != 0
+	return op.kind == opClaim && !op.hasDeadID || op.kind == opSucceed && op.created != 0
 }
 
-// plain is what a plain operation comes to at the time now: what it would make of no record.
-func (op *operation) plain(now int64) answer {
-	d := decide(nil, op, now)
-	if op.created != 0 {
-		d.record.first = op.created
+func splitPlain(batch []*request) (plain, scripted []*request) {
+	if !slices.ContainsFunc(batch, func(r *request) bool { return !r.op.isPlain() }) {
+		return batch, nil
 	}
-	return answer{letter: d.letter, now: now, record: d.record}
-}
-
-// runOn runs calls on one server.
-func (b *redisBackend) runOn(ctx context.Context, server *redisNode, group []*call) {
-	plain, others := split(group)
-	right := true
-	if len(others) > 0 { // first, as it may renew the lease of what succeeds now
-		right = b.perform(ctx, server, b.replicas, others)
-	}
-	if len(plain) > 0 {
-		left, stillRight := b.set(ctx, server, plain)
-		right = right && stillRight
-		if len(left) > 0 {
-			right = b.perform(ctx, server, b.replicas, left) && right
-		}
-	}
-	switch {
-	case right:
-	case b.cluster == nil:
-		b.leave("") // Sentinel may have named more than one
-	default:
-		b.leave(server.Options().Addr)
-	}
-}
-
-// split returns the plain operations of a group, and the others.
-func split(group []*call) (plain, others []*call) {
-	isOther := func(c *call) bool { return !c.op.isPlain() }
-	if !slices.ContainsFunc(group, isOther) {
-		return group, nil
-	}
-	for _, c := range group {
-		if isOther(c) {
-			others = append(others, c)
+	for _, r := range batch {
+		if r.op.isPlain() {
+			plain = append(plain, r)
 		} else {
-			plain = append(plain, c)
+			scripted = append(scripted, r)
 		}
 	}
-	return plain, others
+	return plain, scripted
 }
 
-// set runs plain operations in one round trip, and returns what is left to the script: claims that found a record, and those for which the
-// clock was not what it was reckoned to be. It reports whether this is the right server, as far as one can tell.
-func (b *redisBackend) set(ctx context.Context, server *redisNode, group []*call) (left []*call, right bool) {
-	address := server.Options().Addr
-	if err := b.knowClock(ctx, server, address); err != nil {
-		for _, c := range group {
-			c.err = explain(err)
-		}
-		return nil, !wrongServer(err)
+// runPlain runs plain operations in one round trip. It returns the requests that the script still has to run:
+// claims that found a record, and claims written with a wrong estimate of the server's clock.
+func (b *redisBackend) runPlain(ctx context.Context, server *redis.Client, batch []*request) (remaining []*request, healthy bool) {
+	reading, err := b.clocks.reading(ctx, server)
+	if err != nil {
+		failAll(batch, explain(err))
+		return nil, !needsReconnect(err)
 	}
 	sent := time.Now()
-	now := b.clocks.reckon(address, sent)
-	writeRecords(group, now)
+	now := reading.estimate(sent)
 	pipeline := server.Pipeline()
 	clock := pipeline.Time(ctx)
-	for _, c := range group {
-		retention := time.Duration(c.op.retention) * time.Millisecond
-		if c.op.word == wordClaim {
-			pipeline.SetNX(ctx, c.op.key, &c.text, retention)
-		} else {
-			pipeline.Set(ctx, c.op.key, &c.text, retention)
-		}
+	queueSets(ctx, pipeline, batch, now)
+	wait := waitCommand(ctx, b.replicas, batch)
+	if wait != nil {
+		_ = pipeline.Process(ctx, wait)
 	}
-	copies := askReplicas(ctx, b.replicas, group)
-	if copies != nil {
-		_ = pipeline.Process(ctx, copies)
-	}
-	commands, err := pipeline.Exec(ctx)
-	stamp(commands, err)
+	sets := execPipeline(ctx, pipeline)[1:]
 	if clock.Err() == nil {
-		b.clocks.show(address, reading{clock.Val().UnixMilli(), sent})
+		b.clocks.update(server.Options().Addr, clockReading{clock.Val().UnixMilli(), sent})
 	}
-	reckoned := clock.Err() == nil && isRight(now, clock.Val().UnixMilli(), time.Since(sent))
-	right = true
-	for i, c := range group {
-		taken, isClaim := commands[i+1].(*redisFlag)
-		switch err := commands[i+1].Err(); {
+	accurate := clock.Err() == nil && isAccurate(now, clock.Val().UnixMilli(), time.Since(sent))
+	healthy = true
+	for i, r := range batch {
+		created, isClaim := sets[i].(*redis.BoolCmd)
+		switch err := sets[i].Err(); {
 		case err != nil:
-			c.answer, c.err = answer{}, explain(err)
-			right = right && !wrongServer(err)
-		case isClaim && !taken.Val():
-			left = append(left, c)
-		case isClaim && !reckoned: // the record goes again, with all its times
-			undo := &call{op: operation{word: wordRelease, key: c.op.key, token: c.op.token, retention: c.op.retention}}
-			left = append(left, undo, c)
+			r.reply, r.err = reply{}, explain(err)
+			healthy = healthy && !needsReconnect(err)
+		case isClaim && !created.Val():
+			remaining = append(remaining, r)
+		case isClaim && !accurate: // all times in the record are wrong: delete it and claim again
+			release := &request{op: operation{kind: opRelease, key: r.op.key, token: r.op.token, retention: r.op.retention}}
+			remaining = append(remaining, release, r)
 		}
 	}
-	if copies != nil {
-		confirm(group, b.replicas, int(copies.Val()), copies.Err())
-	}
-	return left, right
+	checkReplicas(wait, b.replicas, batch)
+	return remaining, healthy
 }
 
-// knowClock asks a server for its clock if it was never asked.
-func (b *redisBackend) knowClock(ctx context.Context, server *redisNode, address string) error {
-	if b.clocks.reckon(address, time.Now()) != 0 {
-		return nil
+// queueSets queues one SET per request, and sets the reply that is right if the SET succeeds.
+func queueSets(ctx context.Context, pipeline redis.Pipeliner, batch []*request, now int64) {
+	buffer := make([]byte, 0, processingSize*len(batch))
+	for _, r := range batch {
+		d := decide(nil, &r.op, now)
+		d.record.firstClaimed = cmp.Or(r.op.created, now)
+		r.reply = reply{code: d.code, now: now, record: d.record}
+		buffer = appendRecord(buffer, d.record)
+		r.payloadEnd = len(buffer)
 	}
-	asked := time.Now()
+	slicePayloads(batch, string(buffer))
+	for _, r := range batch {
+		ttl := time.Duration(r.op.retention) * time.Millisecond
+		if r.op.kind == opClaim {
+			pipeline.SetNX(ctx, r.op.key, &r.payload, ttl)
+		} else {
+			pipeline.Set(ctx, r.op.key, &r.payload, ttl)
+		}
+	}
+}
+
+// clocks remembers the servers' clocks, because a record written by SET needs the server's time in advance.
+type clocks struct {
+	mu     sync.Mutex
+	latest map[string]clockReading // by address
+}
+
+// clockReading is a reply to TIME, in milliseconds, and the local time at which the command was sent.
+type clockReading struct {
+	clock int64
+	sent  time.Time
+}
+
+// reading returns the latest reading of a server's clock, and asks the server if there is none.
+func (c *clocks) reading(ctx context.Context, server *redis.Client) (clockReading, error) {
+	c.mu.Lock()
+	r, ok := c.latest[server.Options().Addr]
+	c.mu.Unlock()
+	if ok {
+		return r, nil
+	}
+	sent := time.Now()
 	clock, err := server.Time(ctx).Result()
 	if err == nil {
-		b.clocks.show(address, reading{clock.UnixMilli(), asked})
+		r = clockReading{clock.UnixMilli(), sent}
+		c.update(server.Options().Addr, r)
 	}
-	return err
+	return r, err
 }
 
-// writeRecords sets the answers that plain operations have unless there is a record, and the texts of their records.
-func writeRecords(group []*call, now int64) {
-	const usual = processingSize
-	texts := make([]byte, 0, usual*len(group))
-	for _, c := range group {
-		c.answer = c.op.plain(now)
-		texts = appendRecord(texts, c.answer.record)
-		c.textEnd = len(texts)
-	}
-	shareTexts(group, string(texts))
+func (c *clocks) update(address string, r clockReading) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.latest[address] = r
+}
+
+// estimate returns the server's clock at a local time. The result is up to a round trip ahead but never behind,
+// so no lease ends on the server before it ends here.
+func (r clockReading) estimate(at time.Time) int64 { return r.clock + milliseconds(at.Sub(r.sent)) }
+
+// isAccurate reports whether an estimate was good enough for a lease. It is not after a clock step or a suspend of this host.
+func isAccurate(estimate, actual int64, roundTrip time.Duration) bool {
+	const maxAhead = time.Second
+	return actual <= estimate+milliseconds(roundTrip) && estimate <= actual+milliseconds(maxAhead)
 }

@@ -64,9 +64,9 @@ func TestAClockThatWasSet(t *testing.T) {
 	b := s.backend.(*redisBackend)
 	for name, wrong := range map[string]time.Duration{"back": time.Hour, "forward": -time.Hour, "a little": -time.Second, "not": 0} {
 		t.Run(name, func(t *testing.T) {
-			b.clocks.show(b.single.Options().Addr, reading{time.Now().Add(wrong).UnixMilli(), time.Now()})
+			b.clocks.update(b.single.Options().Addr, clockReading{time.Now().Add(wrong).UnixMilli(), time.Now()})
 			for range 2 { // the second time it is known again
-				c, err := s.Claim(t.Context(), request(testKey(t)+NewDeadID()))
+				c, err := s.Claim(t.Context(), claimRequest(testKey(t)+NewDeadID()))
 				if err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
 					t.Fatalf("%v, %+v, %v", c.Verdict, c.Record, err)
 				}
@@ -84,16 +84,16 @@ func TestAClockThatWasSet(t *testing.T) {
 // Operations on one record that leave together: a renewal that comes with the success of its own claim finds the record as it was.
 func TestARenewalWithTheSuccess(t *testing.T) {
 	s := openStore(t, shared.config())
-	c, err := s.Claim(t.Context(), request(testKey(t)))
+	c, err := s.Claim(t.Context(), claimRequest(testKey(t)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	done := &call{op: success(c.Lease.key, 200, payload, c.Lease.retention)}
+	done := &request{op: success(c.Lease.key, 200, payload, c.Lease.retention)}
 	done.op.created = c.Lease.created
-	renewal := &call{op: c.Lease.operation(wordRenew)}
-	s.backend.run(context.Background(), []*call{done, renewal})
-	if done.answer.letter != letterApplied || renewal.answer.letter != letterApplied {
-		t.Errorf("success %q, renewal %q", done.answer.letter, renewal.answer.letter)
+	renewal := &request{op: c.Lease.operation(opRenew)}
+	s.backend.run(context.Background(), []*request{done, renewal})
+	if done.reply.code != codeApplied || renewal.reply.code != codeApplied {
+		t.Errorf("success %q, renewal %q", done.reply.code, renewal.reply.code)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	c := sharedCluster.get(t)
 	s := openStore(t, c.config())
 	key, _ := keyOn(t, c, 0)
-	r := request(key)
+	r := claimRequest(key)
 	address := c.primaries[0].address
 	dial := func() net.Conn {
 		connection, err := net.Dial("tcp", address)
@@ -127,7 +127,7 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 		}
 		return connection
 	}
-	stuck := &stuckAt{Conn: dial(), word: string(wordRelease)}
+	stuck := &stuckAt{Conn: dial(), word: string(opRelease)}
 	node := redis.NewClient(&redis.Options{
 		Addr: address, DisableIdentity: true, MaxRetries: -1, ReadTimeout: 100 * time.Millisecond,
 		Dialer: func(context.Context, string, string) (net.Conn, error) { return stuck, nil },
@@ -135,11 +135,11 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	defer node.Close()
 
 	b := s.backend.(*redisBackend)
-	b.clocks.show(address, reading{time.Now().Add(-time.Hour).UnixMilli(), time.Now()})
-	claim := &call{op: operation{word: wordClaim, key: key, token: r.Token, fingerprint: payload, lease: 1000, deadline: 1000, retention: 60_000}}
-	b.runOn(t.Context(), node, []*call{claim})
+	b.clocks.update(address, clockReading{time.Now().Add(-time.Hour).UnixMilli(), time.Now()})
+	claim := &request{op: operation{kind: opClaim, key: key, token: r.Token, fingerprint: payload, lease: 1000, deadline: 1000, retention: 60_000}}
+	b.runOn(t.Context(), node, []*request{claim})
 	if claim.err == nil || stuck.kept == nil {
-		t.Fatalf("it is not stuck: %+v", claim.answer)
+		t.Fatalf("it is not stuck: %+v", claim.reply)
 	}
 	if repeat, err := s.Claim(t.Context(), r); err != nil || repeat.Verdict != Claimed {
 		t.Fatalf("the repeat: %v, %v", repeat.Verdict, err)
@@ -153,7 +153,7 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	if _, err := io.ReadAll(late); err != nil { // the server has done what it can
 		t.Fatal(err)
 	}
-	if other, err := s.Claim(t.Context(), request(key)); err != nil || other.Verdict != Busy {
+	if other, err := s.Claim(t.Context(), claimRequest(key)); err != nil || other.Verdict != Busy {
 		t.Errorf("another's claim: %v, %v", other.Verdict, err)
 	}
 }

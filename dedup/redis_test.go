@@ -11,7 +11,7 @@ import (
 	"rabbitonce/dedup/secure"
 )
 
-func request(key string) ClaimRequest {
+func claimRequest(key string) ClaimRequest {
 	return ClaimRequest{
 		Key: key, Token: NewToken(), Fingerprint: payload, Compare: true,
 		Lease: lease, Deadline: deadline, Retention: keep,
@@ -22,7 +22,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	proxy := newLossyProxy(t, shared.address)
 	t.Cleanup(proxy.close)
 	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + proxy.listener.Addr().String())})
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	ctx := context.Background()
 
 	proxy.loseAnswerTo("nx") // of a claim
@@ -35,7 +35,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if record, found, err := s.Inspect(ctx, r.Key); err != nil || !found || record.State != StateProcessing {
 		t.Fatalf("the server did not see the claim: %+v, %v", record, err)
 	}
-	if other, err := s.Claim(ctx, request(r.Key)); err != nil || other.Verdict != Busy {
+	if other, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || other.Verdict != Busy {
 		t.Fatalf("another claim: %v, %v", other.Verdict, err)
 	}
 	again, err := s.Claim(ctx, r)
@@ -54,7 +54,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if record, _, _ := s.Inspect(ctx, r.Key); record.State != StateDone || record.Status != 200 {
 		t.Errorf("record: %+v", record)
 	}
-	held, err := s.Claim(ctx, request(testKey(t)+"2"))
+	held, err := s.Claim(ctx, claimRequest(testKey(t)+"2"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if err := succeedUnder(s, held.Lease, 200); err == nil {
 		t.Fatal("the holder's success: the answer was lost, but no error")
 	}
-	if c, err := s.Claim(ctx, request(held.Lease.Key())); err != nil || c.Verdict != Done {
+	if c, err := s.Claim(ctx, claimRequest(held.Lease.Key())); err != nil || c.Verdict != Done {
 		t.Errorf("after the holder's success: %v, %v", c.Verdict, err)
 	}
 	if proxy.lost() != 3 {
@@ -73,7 +73,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 func TestAPausedServer(t *testing.T) {
 	server := newServer(t)
 	s := openStore(t, server.config())
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	ctx := context.Background()
 	if err := s.Ping(ctx); err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestAPausedServer(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "did not answer in time") {
 		t.Errorf("claim: %v", err)
 	}
-	if took := time.Since(start); took > groupTimeout {
+	if took := time.Since(start); took > batchTimeout {
 		t.Errorf("the claim took %v", took)
 	}
 	for err != nil {
@@ -110,7 +110,7 @@ func TestALostScriptIsSentAgain(t *testing.T) {
 		var work sync.WaitGroup
 		for range 20 {
 			work.Go(func() {
-				c, err := s.Claim(ctx, request(NewDeadID()))
+				c, err := s.Claim(ctx, claimRequest(NewDeadID()))
 				if err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
 					t.Errorf("claim: %v, %+v, %v", c.Verdict, c.Record, err)
 				}
@@ -123,7 +123,7 @@ func TestALostScriptIsSentAgain(t *testing.T) {
 func TestARestartedServer(t *testing.T) {
 	server := newServer(t, "--appendonly", "yes", "--appendfsync", "always")
 	s := openStore(t, server.config())
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	ctx := context.Background()
 	if _, err := s.Claim(ctx, r); err != nil {
 		t.Fatal(err)
@@ -164,19 +164,19 @@ func TestOneBadKeyFailsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Del(ctx, foreign)
-	group := make([]*call, 3)
+	batch := make([]*request, 3)
 	for i, key := range []string{foreign, good, foreign} {
-		op := operation{word: wordClaim, key: key, token: NewToken(), lease: 1000, deadline: 1000, retention: 60_000}
-		group[i] = &call{op: op}
+		op := operation{kind: opClaim, key: key, token: NewToken(), lease: 1000, deadline: 1000, retention: 60_000}
+		batch[i] = &request{op: op}
 	}
-	s.backend.run(ctx, group)
-	if err := group[0].err; err == nil || !strings.Contains(err.Error(), "DEDUP_PREFIX") {
+	s.backend.run(ctx, batch)
+	if err := batch[0].err; err == nil || !strings.Contains(err.Error(), "DEDUP_PREFIX") {
 		t.Errorf("the bad key: %v", err)
 	}
-	if group[1].err != nil || group[1].answer.letter != letterClaimed {
-		t.Errorf("the good key: %q, %v", group[1].answer.letter, group[1].err)
+	if batch[1].err != nil || batch[1].reply.code != codeClaimed {
+		t.Errorf("the good key: %q, %v", batch[1].reply.code, batch[1].err)
 	}
-	if group[2].err == nil {
+	if batch[2].err == nil {
 		t.Error("the second bad key: no error")
 	}
 }
@@ -201,11 +201,11 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 	expires("a fresh claim")
 	c := b.claimAs(r, Claimed)
 	expires("a repeated claim")
-	renewal := &call{op: c.Lease.operation(wordRenew)}
+	renewal := &request{op: c.Lease.operation(opRenew)}
 	renewal.op.lease = lease.Milliseconds()
-	b.store.backend.run(ctx, []*call{renewal})
-	if renewal.err != nil || renewal.answer.letter != letterApplied {
-		t.Fatalf("renew: %q, %v", renewal.answer.letter, renewal.err)
+	b.store.backend.run(ctx, []*request{renewal})
+	if renewal.err != nil || renewal.reply.code != codeApplied {
+		t.Fatalf("renew: %q, %v", renewal.reply.code, renewal.err)
 	}
 	expires("a renewal")
 	b.wait(c.Lease, 0, WaitFailed, Applied)
@@ -232,7 +232,7 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 
 func TestAUnixSocket(t *testing.T) {
 	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("unix://" + filepath.Join(shared.dir, "redis.sock"))})
-	if c, err := s.Claim(context.Background(), request(testKey(t))); err != nil || c.Verdict != Claimed {
+	if c, err := s.Claim(context.Background(), claimRequest(testKey(t))); err != nil || c.Verdict != Claimed {
 		t.Errorf("claim: %v, %v", c.Verdict, err)
 	}
 }

@@ -123,7 +123,7 @@ func TestTLS(t *testing.T) {
 				Store: StoreRedis, RedisURL: secure.Secret(test.url),
 				RedisTLSCAFile: test.ca, RedisTLSCertFile: test.cert, RedisTLSKeyFile: test.key, RedisTLSServerName: test.serverName,
 			})
-			c, err := s.Claim(context.Background(), request(testKey(t)))
+			c, err := s.Claim(context.Background(), claimRequest(testKey(t)))
 			switch {
 			case test.want == "" && (err != nil || c.Verdict != Claimed):
 				t.Errorf("claim: %v, %v", c.Verdict, err)
@@ -143,7 +143,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 		Store: StoreRedis, RedisURL: secure.Secret("rediss://" + server.address),
 		RedisTLSCAFile: ours.file, RedisTLSCertFile: cert, RedisTLSKeyFile: key,
 	})
-	r := request(testKey(t))
+	r := claimRequest(testKey(t))
 	_, err := s.Claim(context.Background(), r)
 	wantError(t, "with a certificate of another authority", err, "unknown certificate authority|redis closed the connection")
 	ours.issue(t, dir, "client") // the same files
@@ -153,7 +153,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	if err := os.Remove(cert); err != nil {
 		t.Fatal(err)
 	}
-	s.backend.(*redisBackend).leave("")
+	s.backend.(*redisBackend).dropConnections("")
 	_, err = s.Claim(context.Background(), r)
 	wantError(t, "without the file", err, "REDIS_TLS_CERT_FILE")
 }

@@ -68,7 +68,7 @@ func recordAll(b *testing.B, address string, keys []string) {
 	for range 128 {
 		workers.Go(func() {
 			for key := range work {
-				r := request(key)
+				r := claimRequest(key)
 				r.Retention = 48 * time.Hour
 				c, err := s.Claim(context.Background(), r)
 				if err == nil {

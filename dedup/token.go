@@ -5,30 +5,24 @@ import (
 	"encoding/hex"
 )
 
-// Token is the name of one claim, unique for ever. Only the repeats of the
-// same claim share it: that is how a claim whose reply was lost is recognised
-// as one's own instead of being mistaken for a duplicate.
+// Token identifies one claim and its retries, so that a retry after a lost reply is not mistaken for a duplicate.
 type Token [16]byte
 
-// NewToken returns a token that no claim has had: 128 random bits, so that
-// neither a restart nor a cloned machine can bring one back.
-func NewToken() Token {
-	var t Token
+// NewToken returns a random token, which neither a restart nor a cloned machine can repeat.
+func NewToken() (t Token) {
 	rand.Read(t[:]) // never fails, see crypto/rand
 	return t
 }
 
-// Holder names a process among those that claim, in each token of its own: so a
-// record says who holds it.
+func (t Token) holder() Holder { return Holder(t[:len(Holder{})]) }
+
+// Holder identifies a process. Its tokens begin with it, so a record shows which replica holds the claim.
 type Holder [4]byte
 
-// NewHolder returns a name that hardly any other process has.
-func NewHolder() Holder {
-	t := NewToken()
-	return t.holder()
-}
+// NewHolder returns a random Holder.
+func NewHolder() Holder { return NewToken().holder() }
 
-// NewToken returns a token of the holder's; the other 96 bits are random.
+// NewToken returns a token made of the holder and 96 random bits.
 func (h Holder) NewToken() Token {
 	t := NewToken()
 	copy(t[:], h[:])
@@ -37,28 +31,25 @@ func (h Holder) NewToken() Token {
 
 func (h Holder) String() string { return hex.EncodeToString(h[:]) }
 
-func (t Token) holder() Holder { return Holder(t[:len(Holder{})]) }
-
-// deadID marks one dead letter and the record it left behind.
+// deadID links a dead letter to its record.
 type deadID [8]byte
 
-// NewDeadID returns a fresh dead-id: 16 hexadecimal digits.
+// NewDeadID returns a random dead-id of 16 hexadecimal digits.
 func NewDeadID() string {
-	var id deadID
-	rand.Read(id[:])
-	return id.String()
+	var d deadID
+	rand.Read(d[:])
+	return d.String()
 }
 
-func (id deadID) String() string { return hex.EncodeToString(id[:]) }
+func (d deadID) String() string { return hex.EncodeToString(d[:]) }
 
-// parseDeadID reads a dead-id in the one form that String writes.
-func parseDeadID(text string) (deadID, bool) {
-	var id deadID
-	if len(text) != 2*len(id) {
-		return id, false
+// parseDeadID accepts only the form that String writes.
+func parseDeadID(text string) (d deadID, ok bool) {
+	if len(text) != 2*len(d) {
+		return d, false
 	}
-	if _, err := hex.Decode(id[:], []byte(text)); err != nil || id.String() != text {
+	if _, err := hex.Decode(d[:], []byte(text)); err != nil || d.String() != text {
 		return deadID{}, false
 	}
-	return id, true
+	return d, true
 }

@@ -1,193 +1,127 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-
-	"rabbitonce/dedup/id"
 )
 
-const (
-	// enoughMessages is how many messages have to be seen before anything is advised.
-	enoughMessages = 500
-	// fewOf is the share of messages, one in so many, up to which those that come again may be copies.
-	fewOf = 10
-)
+// minMessages is how many messages are needed for any advice.
+const minMessages = 500
 
-// Verdict is what can be said about the places where messages could have an ID.
-type Verdict uint8
-
-// The verdicts.
-const (
-	Learning  Verdict = iota // too few messages yet
-	Use                      // one place is right
-	Undecided                // places differ about what is a copy: a person has to look
-	None                     // no place has an ID of the message
-)
-
-// Verdicts are all of them.
-func Verdicts() []Verdict {
-	return []Verdict{Learning, Use, Undecided, None}
-}
-
-func (v Verdict) String() string {
-	return [...]string{"learning", "use", "undecided", "none"}[v]
-}
-
-// MarshalText implements encoding.TextMarshaler.
-func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (v *Verdict) UnmarshalText(text []byte) error { return fromText(v, Verdicts(), text) }
-
-// fromText finds a value by its text.
-func fromText[T fmt.Stringer](v *T, all []T, text []byte) error {
-	i := slices.IndexFunc(all, func(one T) bool { return one.String() == string(text) })
-	if i < 0 {
-		return fmt.Errorf("%q is not known", text)
-	}
-	*v = all[i]
-	return nil
-}
-
-// PlaceVerdict is what is wrong with a place, if anything.
-type PlaceVerdict uint8
-
-// The verdicts, the worst first.
-const (
-	PlaceMissing  PlaceVerdict = iota // some messages have nothing there
-	PlaceShared                       // messages with different contents have the same there
-	PlaceConstant                     // hardly any value is another message's
-	PlaceOther                        // its name says that it is something else: a time, a checksum, a trace
-	PlaceFits                         // nothing
-)
-
-// PlaceVerdicts are all of them.
-func PlaceVerdicts() []PlaceVerdict {
-	return []PlaceVerdict{PlaceMissing, PlaceShared, PlaceConstant, PlaceOther, PlaceFits}
-}
-
-func (v PlaceVerdict) String() string {
-	return [...]string{"missing", "shared", "constant", "other", "fits"}[v]
-}
-
-// MarshalText implements encoding.TextMarshaler.
-func (v PlaceVerdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (v *PlaceVerdict) UnmarshalText(text []byte) error { return fromText(v, PlaceVerdicts(), text) }
-
-// PlaceFacts are the counts of one place.
-type PlaceFacts struct {
-	Place     string       `json:"place"`     // as DEDUP_ID_FROM has it
-	Carried   uint64       `json:"carried"`   // messages with a value there
-	Repeats   uint64       `json:"repeats"`   // those that have the value and the content of an earlier one
-	Conflicts uint64       `json:"conflicts"` // those that have the value of an earlier one, and another content
-	Verdict   PlaceVerdict `json:"verdict"`
-
-	names bool    // it has an ID of its own for each message
-	about string  // where messages say the same as here: their order, their customer
-	often uint64  // messages whose value had come maxComings times before
-	again comings // with the value of an earlier message
-}
-
-// Advice is which DEDUP_ID_FROM is right for a queue, as far as its messages tell.
+// Advice says which DEDUP_ID_FROM suits a queue, as far as its messages show.
 type Advice struct {
-	Verdict Verdict `json:"verdict"`
-	// Place is what to set: of Use alone.
-	Place string `json:"place,omitempty"`
-	// Proven says that messages came again with the ID that they have in Place.
-	Proven   bool         `json:"proven"`
-	Text     string       `json:"text"` // the same, for people
+	Verdict  Verdict      `json:"verdict"`
+	Place    string       `json:"place,omitempty"` // the recommended setting, if Verdict is Use
+	Proven   bool         `json:"proven"`          // duplicates were seen that kept their ID in Place
+	Text     string       `json:"text"`            // the explanation for operators
 	Messages uint64       `json:"messages"`
-	Places   []PlaceFacts `json:"places"` // the best first
+	Places   []PlaceFacts `json:"places"` // best first
 }
 
-// advise decides. repeated is how many messages had the content of an earlier one.
+// advise decides from the facts, which are sorted best first. repeated counts the messages with the content of an earlier one.
 //
-// It says "use" only of a place that is made to name the message, that every message has, that no two contents share, and that is
-// the same in all messages whose contents are the same, unless most are. Otherwise the messages alone cannot tell: two messages
-// with one content may be one sent again with a new ID, or two; and the number of an order is the ID of a message as long as
-// there is one for each order.
-func advise(messages uint64, repeated comings, facts []PlaceFacts, now id.Sources) Advice {
-	a := Advice{Messages: messages, Places: facts}
-	for i := range facts {
-		facts[i].Verdict = facts[i].judge(messages)
+// It recommends a place only if it is meant for a message ID, is present in every message, differs when the content differs,
+// and repeats when the content repeats. Anything else is ambiguous: equal content under two IDs can be a resend or two jobs,
+// and an order number identifies a message only while each order has one message.
+func advise(messages uint64, repeated matches, facts []PlaceFacts) Advice {
+	a := Advice{Verdict: Undecided, Messages: messages, Places: facts}
+	if repeated.total() > messages/2 {
+		repeated = matches{} // equal content is normal in this queue and proves nothing
 	}
-	slices.SortStableFunc(facts, func(a, b PlaceFacts) int {
-		return cmp.Or(cmp.Compare(b.Verdict, a.Verdict), cmp.Compare(rank(a.Place, now), rank(b.Place, now)), cmp.Compare(len(a.Place), len(b.Place)))
-	})
-	if messages < enoughMessages {
-		a.Text = fmt.Sprintf("%d messages were seen; advice needs %d", messages, enoughMessages)
-		return a
-	}
-	if repeated.all() > messages/2 {
-		repeated = comings{} // equal contents are usual here, and say nothing
-	}
-	var named []PlaceFacts // what may be the ID of the message, those that fit first
+	var candidates []PlaceFacts
 	for _, f := range facts {
-		if !f.names || f.Verdict != PlaceFits && (f.Verdict != PlaceShared || !few(f.Conflicts, messages)) {
+		if !f.ownID || f.Verdict != PlaceFits && (f.Verdict != PlaceShared || !isRare(f.Conflicts, messages)) {
 			continue
 		}
-		if f.again.beyond(repeated) {
-			repeated = f.again
+		if f.matches.exceeds(repeated) {
+			repeated = f.matches
 		}
-		if !maybeOther(f.Place) {
-			named = append(named, f)
+		if !hasAmbiguousName(f.Place) {
+			candidates = append(candidates, f)
 		}
 	}
-	blind := slices.IndexFunc(named, func(f PlaceFacts) bool { return repeated.beyond(f.again) })
+	missing := slices.IndexFunc(candidates, func(f PlaceFacts) bool { return repeated.exceeds(f.matches) })
 	switch {
-	case len(named) == 0 && (len(facts) == 0 || facts[0].Verdict != PlaceFits):
-		a.Verdict, a.Text = None, whyNone(messages, facts)
-	case len(named) == 0:
-		a.Verdict, a.Text = Undecided, whyUnnamed(facts[0], repeated.all())
-	case named[0].Verdict == PlaceShared:
-		a.Verdict, a.Text = Undecided, whyChanged(named[0])
-	case blind >= 0:
-		a.Verdict, a.Text = Undecided, whyBlind(named[blind], repeated.all())
-	case named[0].often > 0 || !few(named[0].Repeats, messages):
-		a.Verdict, a.Text = Undecided, whyOften(named[0])
+	case messages < minMessages:
+		a.Verdict, a.Text = Learning, fmt.Sprintf("%d messages were seen; advice needs %d", messages, minMessages)
+	case len(candidates) == 0 && (len(facts) == 0 || facts[0].Verdict != PlaceFits):
+		a.Verdict, a.Text = None, explainNone(messages, facts)
+	case len(candidates) == 0:
+		a.Text = explainDoubtful(facts[0], repeated.total())
+	case candidates[0].Verdict == PlaceShared:
+		a.Text = fmt.Sprintf(conflictsText, candidates[0].Place, candidates[0].Conflicts)
+	case missing >= 0:
+		a.Text = fmt.Sprintf(missedRepeatsText, candidates[missing].Place, repeated.total(), candidates[missing].matches.total())
+	case candidates[0].recurring || !isRare(candidates[0].Repeats, messages):
+		a.Text = fmt.Sprintf(recurringText, candidates[0].Place, candidates[0].Repeats)
 	default:
-		a.Verdict, a.Place, a.Proven = Use, named[0].Place, named[0].Repeats > 0
-		a.Text = whyUse(messages, named[0])
+		a.Verdict, a.Place, a.Proven = Use, candidates[0].Place, candidates[0].Repeats > 0
+		a.Text = explainUse(messages, candidates[0])
 	}
 	return a
 }
 
-// few tells whether so many of the messages may be copies.
-func few(n, messages uint64) bool { return n*fewOf <= messages }
+// isRare reports whether n is a plausible number of duplicates: at most a tenth of the messages.
+func isRare(n, messages uint64) bool { return n*10 <= messages }
 
-func (f *PlaceFacts) judge(messages uint64) PlaceVerdict {
-	switch {
-	case f.Carried < messages:
-		return PlaceMissing
-	case f.Conflicts > 0:
-		return PlaceShared
-	case f.Repeats > f.Carried/2:
-		return PlaceConstant
-	case !namedID(f.Place):
-		return PlaceOther
+const (
+	conflictsText = "%s is meant for a message ID, but %d messages reuse an earlier value with different content. " +
+		"If any of them must be processed, no setting is safe: have the publisher send a unique message_id. Only if all are duplicates " +
+		"with a changed detail, such as a timestamp, use %[1]s with DEDUP_ON_CONFLICT=duplicate. Inspect some of them"
+	missedRepeatsText = "%s has an ID for each message, but %d messages repeat earlier content or another ID, and only %d repeat this ID. " +
+		"If they are duplicates, the publisher creates a new ID when it resends, and they would not be detected. " +
+		"If each must be processed, use %[1]s. Inspect some of them"
+	recurringText = "%s has an ID for each message, but %d messages repeat an earlier ID and content, some of them many times. " +
+		"If they are duplicates, use %[1]s. If they are recurring jobs, all but the first would be skipped. Inspect some of them"
+)
+
+func explainUse(messages uint64, f PlaceFacts) string {
+	text := fmt.Sprintf("use DEDUP_ID_FROM=%s: all %d messages have an ID there, and no two different messages share one", f.Place, messages)
+	if f.Repeats > 0 {
+		return text + fmt.Sprintf(". %d repeated an earlier ID and content, and would be skipped: make sure that they are duplicates", f.Repeats)
 	}
-	return PlaceFits
+	return text + ". No ID was repeated, so it is not proven that a duplicate keeps its ID: send one message twice by hand"
 }
 
-// lastRank is that of places in the body.
-const lastRank = 4
-
-// rank orders places that say the same: what is set now, and then what was made to name a message.
-func rank(place string, now id.Sources) int {
+// explainDoubtful describes a place whose values are unique so far but may not identify the message.
+func explainDoubtful(f PlaceFacts, repeated uint64) string {
+	const entity = "may identify an entity, such as an order: it is safe only if this queue never gets two messages for one entity"
+	text := f.Place + " differs whenever the content differs, but "
 	switch {
-	case now.First() == place:
-		return 0
-	case place == "message-id":
-		return 1
-	case strings.HasPrefix(place, "header:"):
-		return 2
-	case place == "correlation-id":
-		return 3
+	case f.Place == "correlation-id":
+		text += "the messages of a conversation share it: it is safe only if each message gets a new one and this queue gets no replies"
+	case f.overlaps != "":
+		text += "overlaps with " + f.overlaps + " and " + entity
+	case !f.ownID && hasMessageIDName(f.Place, nil):
+		text += "is short enough to collide if a counter restarts, two publishers count, or it is a customer number: " +
+			"it is safe only if none of that can happen"
+	default:
+		text += entity
 	}
-	return lastRank
+	if repeated > 0 {
+		text += fmt.Sprintf(", and if the %d messages that repeat earlier content are duplicates", repeated)
+	}
+	return text + ". It is better to have the publisher send a unique message_id"
+}
+
+// explainNone lists what is wrong with up to four places that are named like an ID.
+func explainNone(messages uint64, facts []PlaceFacts) string {
+	var reasons []string
+	for _, f := range facts {
+		switch {
+		case !hasIDName(f.Place) || len(reasons) == 4:
+		case f.Verdict == PlaceMissing:
+			reasons = append(reasons, fmt.Sprintf("%s is missing in %d", f.Place, messages-f.Carried))
+		case f.Verdict == PlaceShared:
+			reasons = append(reasons, fmt.Sprintf("%s is reused with different content in %d", f.Place, f.Conflicts))
+		case f.Verdict == PlaceConstant:
+			reasons = append(reasons, fmt.Sprintf("%s is repeated in %d", f.Place, f.Repeats))
+		}
+	}
+	text := fmt.Sprintf("no place has a unique ID for each of %d messages", messages)
+	if len(reasons) > 0 {
+		text += ": " + strings.Join(reasons, "; ")
+	}
+	return text + ". Have the publisher send a message_id"
 }

@@ -175,7 +175,7 @@ func TestAdviceOnOddQueues(t *testing.T) {
 	}{
 		"a plain ID": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Body: []byte(`{"tick":1}`)} // and equal bodies
-		}, Use, "message-id", "None came again with the same ID"},
+		}, Use, "message-id", "No ID was repeated"},
 		"one in a hundred has none": {func(n int) id.Envelope {
 			if n%100 == 99 {
 				return id.Envelope{Body: fmt.Append(nil, n)}
@@ -184,19 +184,19 @@ func TestAdviceOnOddQueues(t *testing.T) {
 		}, None, "", "message-id is missing in 20"},
 		"a counter that begins again": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: fmt.Sprint(n % 1700), Body: fmt.Append(nil, n)}
-		}, None, "", "message-id is that of an earlier message with another content in 300"},
+		}, None, "", "message-id is reused with different content in 300"},
 		"requests and replies": {func(n int) id.Envelope {
 			return id.Envelope{CorrelationID: uuid("1", n/2), Type: []string{"request", "reply"}[n%2], Body: fmt.Append(nil, n)}
-		}, None, "", "correlation-id is that of an earlier message with another content"},
+		}, None, "", "correlation-id is reused with different content"},
 		"a saga's time-outs": {func(n int) id.Envelope { // two of each saga, with the same body
 			return id.Envelope{MessageID: uuid("1", n), CorrelationID: uuid("2", n/2), Body: fmt.Appendf(nil, `{"timeout":true,"saga":"%d"}`, n/2)}
-		}, Undecided, "", "message-id has an ID for each message, but 1000 messages came again"},
+		}, Undecided, "", "message-id has an ID for each message, but 1000 messages repeat"},
 		"the number of an order": {func(n int) id.Envelope {
 			return id.Envelope{Body: fmt.Appendf(nil, `{"orderId":"%d","placed":"2026-01-05T10:00:00.%09dZ"}`, n+1, n)}
-		}, Undecided, "", "json:/orderId is another one in each message with another content, but it may name what the message is about"},
+		}, Undecided, "", "json:/orderId differs whenever the content differs, but may identify an entity"},
 		"only a time": {func(n int) id.Envelope {
 			return id.Envelope{Body: fmt.Appendf(nil, `{"at":%d,"value":%d}`, n+1, random.IntN(5))}
-		}, None, "", "no place has an ID of its own for each of 2000 messages. "},
+		}, None, "", "no place has a unique ID for each of 2000 messages. "},
 		"only a trace": {func(n int) id.Envelope {
 			return id.Envelope{Headers: map[string]any{"traceparent": uuid("1", n), "x-trace-id": uuid("2", n)}, Body: fmt.Append(nil, n)}
 		}, None, "", "Have the publisher send a message_id"},
@@ -205,7 +205,7 @@ func TestAdviceOnOddQueues(t *testing.T) {
 		}, None, "", "Have the publisher send a message_id"},
 		"a new ID each time it is sent": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Append(nil, n-n%50/49)} // each 50th is sent again
-		}, Undecided, "", "40 messages came again by their content or another ID, and only 0 of them by this one"},
+		}, Undecided, "", "40 messages repeat earlier content or another ID, and only 0 repeat this ID"},
 		"two IDs that differ": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{"x-event-id": uuid("2", n-n%50/49)}, Body: fmt.Append(nil, n-n%50/49)}
 		}, Undecided, "", "message-id has an ID for each message"},
@@ -214,7 +214,7 @@ func TestAdviceOnOddQueues(t *testing.T) {
 		}, Learning, "", "400 messages were seen"},
 		"places without end": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{fmt.Sprintf("x-%d-id", n): n}, Body: fmt.Appendf(nil, `{"f%d":%d}`, n, n)}
-		}, Use, "message-id", "each of 2000"},
+		}, Use, "message-id", "all 2000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLearner(id.ParseSources("message-id,header:x-message-id"))
@@ -258,10 +258,12 @@ func TestTheSampleRemembersForGood(t *testing.T) {
 
 func TestPlacesOfAMessage(t *testing.T) {
 	var got []string
-	places(&id.Envelope{
+	for _, f := range fieldsOf(&id.Envelope{
 		MessageID: "m", CorrelationID: " ", Headers: map[string]any{"a,b": "x", "n": int32(7), "zero": int32(0), "t": true, "text": "v"},
 		Body: []byte(`{"id":1,"zero":0,"a/b":"x","deep":{"id":"y","list":[{"id":2}],"d":{"d":{"d":{"id":3}}}},"none":null,"empty":""}`),
-	}, func(place, value string) { got = append(got, place+"="+value) })
+	}) {
+		got = append(got, f.place+"="+f.value)
+	}
 	want := []string{"message-id=m", "header:n=7", "header:text=v", "json:/a~1b=x", "json:/deep/id=y", "json:/id=1"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -282,7 +284,7 @@ func TestNamesOfIDs(t *testing.T) {
 		"header:traceparent": false, "json:/traceid": false, "json:/paid": false, "json:/valid": false, "header:x-signature": false, "json:/time": false, "json:/created_at": false,
 		"json:/monkey": false, "header:x-session-id": false, "json:/span_id": false,
 	} {
-		if namedID(place) != want {
+		if hasIDName(place) != want {
 			t.Errorf("%s: %v", place, !want)
 		}
 	}

@@ -42,7 +42,7 @@ func TestAdviceTraps(t *testing.T) {
 		}, Undecided, ""},
 		"the ID of a web request, which may send several": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{"X-Request-ID": uuid("1", n)}, Body: fmt.Append(nil, n)}
-		}, Undecided, "says the same as header:X-Request-ID"},
+		}, Undecided, "overlaps with header:X-Request-ID"},
 		"the ID of a customer, which is the body": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Appendf(nil, `{"id":%q,"city":"Ulm"}`, uuid("1", n))}
 		}, Undecided, ""},
@@ -104,7 +104,7 @@ func TestAdviceTraps(t *testing.T) {
 		}, Undecided, ""},
 		"a counter, which begins again tomorrow": {2000, func(n int) id.Envelope {
 			return id.Envelope{MessageID: fmt.Sprintf("outbox-%06d", 1000+n), Body: fmt.Append(nil, n)}
-		}, Undecided, "a counter begins again"},
+		}, Undecided, "a counter restarts"},
 		"two publishers, each with a counter": {2000, func(n int) id.Envelope {
 			return id.Envelope{MessageID: fmt.Sprint(n%2*1_000_000 + n/2), Body: fmt.Append(nil, n)}
 		}, Undecided, ""},
@@ -113,26 +113,26 @@ func TestAdviceTraps(t *testing.T) {
 		}, Undecided, ""},
 		"a word before the ID of a customer": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: "customer:" + uuid("1", n), Body: fmt.Appendf(nil, `{"customer":%q,"city":"Ulm"}`, strings.ToUpper(uuid("1", n)))}
-		}, Undecided, "says the same as json:/customer"},
+		}, Undecided, "overlaps with json:/customer"},
 		"the order of a tenant": {600, func(n int) id.Envelope {
 			tenant := uuid("1", n%7)
 			return id.Envelope{MessageID: fmt.Sprintf("%s/%d", tenant, 1000+n), Headers: map[string]any{"tenant": tenant}, Body: fmt.Appendf(nil, `{"order":%d}`, 1000+n)}
-		}, Undecided, "says the same as"},
+		}, Undecided, "overlaps with"},
 		"an order, which only a link names": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Body: fmt.Appendf(nil, `{"link":"https://shop.example/v1/orders/%s"}`, uuid("1", n))}
-		}, Undecided, "says the same as json:/link"},
+		}, Undecided, "overlaps with json:/link"},
 		"an outbox whose IDs begin with that of the process": {2000, func(n int) id.Envelope {
 			return id.Envelope{MessageID: fmt.Sprintf("%s-%d", uuid("1", 0), n), Body: fmt.Appendf(nil, `{"order":%d}`, n)}
 		}, Use, ""},
 		"the subject of a CloudEvent as its ID": {600, func(n int) id.Envelope {
 			return id.Envelope{Body: fmt.Appendf(nil, `{"specversion":"1.0","id":%q,"source":"/shop","type":"placed","subject":%[1]q}`, uuid("1", n))}
-		}, Undecided, "says the same as json:/subject"},
+		}, Undecided, "overlaps with json:/subject"},
 		"batches of one message today, of many tomorrow": {600, func(n int) id.Envelope {
 			return id.Envelope{CorrelationID: uuid("1", n), Headers: map[string]any{"batch-id": uuid("1", n)}, Body: fmt.Append(nil, n)}
 		}, Undecided, ""},
 		"batches with one correlation ID": {600, func(n int) id.Envelope {
 			return id.Envelope{CorrelationID: uuid("1", n/20), Body: fmt.Append(nil, n)}
-		}, None, "correlation-id is that of an earlier message with another content in 570"},
+		}, None, "correlation-id is reused with different content in 570"},
 		"Shopify, whose event may cause several messages": {600, func(n int) id.Envelope {
 			return id.Envelope{Headers: map[string]any{
 				"X-Shopify-Event-Id": uuid("1", n), "X-Shopify-Topic": "orders/create", "X-Shopify-Shop-Domain": "a.myshopify.com", "X-Shopify-Triggered-At": fmt.Sprint(n),
@@ -143,10 +143,10 @@ func TestAdviceTraps(t *testing.T) {
 		}, Undecided, ""},
 		"the ID of a web request, as correlation ID, too": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), CorrelationID: uuid("1", n), Body: fmt.Append(nil, n)}
-		}, Undecided, "says the same as correlation-id"},
+		}, Undecided, "overlaps with correlation-id"},
 		"the ID of a web request, in a header of its own": {600, func(n int) id.Envelope {
 			return id.Envelope{MessageID: uuid("1", n), Headers: map[string]any{"x-correlation-id": uuid("1", n)}, Body: fmt.Append(nil, n)}
-		}, Undecided, "says the same as header:x-correlation-id"},
+		}, Undecided, "overlaps with header:x-correlation-id"},
 		"NServiceBus, where each message begins a conversation": {600, func(n int) id.Envelope {
 			value := uuid("1", n)
 			return id.Envelope{MessageID: value, CorrelationID: value, Headers: map[string]any{

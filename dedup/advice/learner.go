@@ -1,112 +1,163 @@
 package advice
 
 import (
+	"cmp"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"sync"
 
-	"rabbitonce/dedup/id"
-
 	"github.com/cespare/xxhash/v2"
+
+	"rabbitonce/dedup/id"
 )
 
-// Learner looks at the messages of a queue, and counts for each place that could hold an ID how many messages have one there, and
-// how many have the one of another message. Every place is compared over the same messages: the latest windowSize to twice as
-// many. Beside that a sample of all values is kept for good, which finds a counter that began again.
-//
-// It needs some 100 KB for each place. Safe for concurrent use.
+const (
+	windowSize     = 2500 // every repeat within this many messages is found
+	sampleSize     = 1000 // values per place that are kept beyond the window, to detect a counter that restarts
+	maxOccurrences = 5    // a value that occurs more often suggests a recurring job, not duplicates
+)
+
+// Learner collects statistics on the places of a queue's messages, in about 100 KB per place. It is safe for concurrent use.
 type Learner struct {
-	from id.Sources
+	configured string // the first entry of DEDUP_ID_FROM
 
 	mu       sync.Mutex
 	messages uint64
-	inWindow int
-	contents *learned
-	places   map[string]*learned
+	contents *placeStats // with the content hash as the value
+	places   map[string]*placeStats
 }
 
-// NewLearner returns a Learner for a queue whose IDs come from these places now.
+// NewLearner returns a Learner for a queue with the given DEDUP_ID_FROM.
 func NewLearner(from id.Sources) *Learner {
-	return &Learner{from: from, contents: newLearned(), places: map[string]*learned{}}
+	return &Learner{configured: from.First(), contents: newPlaceStats(), places: map[string]*placeStats{}}
 }
 
-// Learn takes in a message that was published: not one that the broker hands out again. It reports whether it is time to say
-// something: when there are enough messages, and each time that they have doubled.
-func (l *Learner) Learn(e *id.Envelope) (time bool) {
-	content := contentOf(e)
+// Learn counts a message, which must not be a redelivery. It reports whether advice is due:
+// when there are enough messages, and whenever their number has doubled since.
+func (l *Learner) Learn(e *id.Envelope) (due bool) {
+	content, fields := contentHash(e), fieldsOf(e)
+	known := frameworkIDs(fields)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.messages++
-	if l.inWindow++; l.inWindow > windowSize {
-		l.inWindow = 1
-		l.contents.turn()
+	if l.messages%windowSize == 0 { // for all places at once, so that their counts are comparable
+		l.contents.rotateWindow()
 		for _, p := range l.places {
-			p.turn()
+			p.rotateWindow()
 		}
 	}
-	l.contents.take(content, content)
-	var message []spot
-	places(e, func(place, value string) { message = append(message, spot{place, value, numbersOf(value)}) })
-	plain := plainIDs(message)
-	for _, s := range message {
-		p := l.places[s.place]
+	l.messages++
+	l.contents.add(content, content)
+	for _, f := range fields {
+		p := l.places[f.place]
 		if p == nil {
 			if len(l.places) >= maxPlaces {
 				continue
 			}
-			p = newLearned()
-			l.places[s.place] = p
+			p = newPlaceStats()
+			l.places[f.place] = p
 		}
-		p.take(xxhash.Sum64String(s.value), content)
-		if !namedMessage(s.place, plain) {
+		p.add(xxhash.Sum64String(f.value), content)
+		if !hasMessageIDName(f.place, known) {
 			continue
 		}
-		if own, about := isOwnID(s, message, plain); own {
-			p.named++
+		if own, overlaps := isOwnID(f, fields, known); own {
+			p.ownIDs++
 		} else {
-			p.about = about
+			p.overlaps = overlaps
 		}
 	}
-	times := l.messages / enoughMessages
-	return l.messages%enoughMessages == 0 && times&(times-1) == 0
+	return l.messages%minMessages == 0 && bits.OnesCount64(l.messages/minMessages) == 1
 }
 
-// contentOf is the hash of what is to be done: the body, and what says how it is meant. Placed and paid can have the same body.
-func contentOf(e *id.Envelope) uint64 {
-	hash := xxhash.New()
-	add := func(text string) { _, _ = hash.WriteString(text + "\x00") }
-	add(e.Exchange)
-	add(e.RoutingKey)
-	add(e.Type)
-	for _, name := range sortedNames(e.Headers) {
-		if namesKind(name) {
-			text, _ := id.HeaderText(e.Headers[name])
-			add(text)
-		}
-	}
-	_, _ = hash.Write(e.Body)
-	return hash.Sum64()
-}
-
-// Advice says what was learned so far. A header or field that fewer than half of the messages have is left out: it is no ID, and its
-// name may be data, where publishers use IDs or addresses as keys.
+// Advice returns the current advice. It omits headers and JSON fields that fewer than half of the messages have: they are
+// not IDs, and their names may be private data if the publisher uses IDs or addresses as keys.
 func (l *Learner) Advice() Advice {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	facts := make([]PlaceFacts, 0, len(l.places))
-	for _, place := range slices.Sorted(maps.Keys(l.places)) {
-		p := l.places[place]
+	for place, p := range l.places {
 		if strings.Contains(place, ":") && 2*p.carried < l.messages {
 			continue
 		}
-		facts = append(facts, PlaceFacts{
-			Place: place, Carried: p.carried, Repeats: p.repeats.all(), Conflicts: p.conflicts.all(),
-			names: p.named == l.messages, about: p.about, often: p.often,
-			again: comings{p.repeats.soon + p.conflicts.soon, p.repeats.late + p.conflicts.late},
-		})
+		f := PlaceFacts{
+			Place: place, Carried: p.carried, Repeats: p.repeats.total(), Conflicts: p.conflicts.total(),
+			ownID: p.ownIDs == l.messages, overlaps: p.overlaps, recurring: p.recurring,
+			matches: matches{p.repeats.inWindow + p.conflicts.inWindow, p.repeats.inSample + p.conflicts.inSample},
+		}
+		f.Verdict = f.judge(l.messages)
+		facts = append(facts, f)
 	}
-	return advise(l.messages, l.contents.repeats, facts, l.from)
+	slices.SortFunc(facts, func(a, b PlaceFacts) int {
+		return cmp.Or(cmp.Compare(b.Verdict, a.Verdict), l.rank(a.Place)-l.rank(b.Place), len(a.Place)-len(b.Place), cmp.Compare(a.Place, b.Place))
+	})
+	return advise(l.messages, l.contents.repeats, facts)
 }
 
-func sortedNames(m map[string]any) []string { return slices.Sorted(maps.Keys(m)) }
+// rank orders places with the same verdict: first the current setting, then by how likely they are meant for a message ID.
+func (l *Learner) rank(place string) int {
+	if place == l.configured {
+		return -1
+	}
+	kind, _, _ := strings.Cut(place, ":")
+	return slices.Index([]string{"message-id", "header", "correlation-id", "json"}, kind)
+}
+
+// placeStats tracks the hashed values of one place.
+type placeStats struct {
+	carried            uint64
+	repeats, conflicts matches // see PlaceFacts
+	recurring          bool    // a value occurred more than maxOccurrences times
+	ownIDs             uint64  // messages for which isOwnID was true
+	overlaps           string  // another place that held a part of the value, such as the customer
+
+	current, previous map[uint64]occurrence // the two halves of the window
+	sample            map[uint64]occurrence // the values with value&mask == 0
+	mask              uint64
+}
+
+type occurrence struct {
+	content uint32 // the low half of the content hash of the latest message with the value
+	count   uint32
+}
+
+func newPlaceStats() *placeStats {
+	return &placeStats{current: map[uint64]occurrence{}, sample: map[uint64]occurrence{}}
+}
+
+func (p *placeStats) rotateWindow() { p.previous, p.current = p.current, map[uint64]occurrence{} }
+
+func (p *placeStats) add(value, content uint64) {
+	p.carried++
+	recent := cmp.Or(p.current[value], p.previous[value])
+	before := cmp.Or(recent, p.sample[value])
+	counter := &p.repeats
+	if before.content != uint32(content) {
+		counter = &p.conflicts
+	}
+	if recent.count > 0 {
+		counter.inWindow++
+	} else if before.count > 0 {
+		counter.inSample++
+	}
+	p.recurring = p.recurring || before.count >= maxOccurrences
+	p.current[value] = occurrence{uint32(content), before.count + 1}
+	if value&p.mask == 0 {
+		p.sample[value] = p.current[value]
+	}
+	for len(p.sample) > sampleSize {
+		p.mask = p.mask<<1 | 1
+		maps.DeleteFunc(p.sample, func(v uint64, _ occurrence) bool { return v&p.mask != 0 })
+	}
+}
+
+// matches counts messages with the value of an earlier message, by where that value was found.
+type matches struct{ inWindow, inSample uint64 }
+
+func (m matches) total() uint64 { return m.inWindow + m.inSample }
+
+// exceeds reports whether m is significantly larger. Each place samples different messages, so there only many against none counts.
+func (m matches) exceeds(other matches) bool {
+	return m.inWindow > other.inWindow || m.inSample >= 8 && other.inSample == 0
+}

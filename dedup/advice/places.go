@@ -3,70 +3,98 @@ package advice
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
+	"unicode"
+
+	"github.com/cespare/xxhash/v2"
 
 	"rabbitonce/dedup/id"
 )
 
 const (
-	// maxPlaces bounds the places that are looked at in one message, and in all messages of a queue.
-	maxPlaces = 64
-	// maxDepth bounds how deep into a JSON body places are looked for.
-	maxDepth = 4
-	// maxLearned is the largest body that places are looked for in.
-	maxLearned = 64 << 10
+	maxPlaces   = 64       // per message and per queue
+	maxDepth    = 4        // of nested JSON objects
+	maxBodySize = 64 << 10 // larger bodies are not searched
 )
 
-// pointerNames writes a name of a member as a JSON pointer has it (RFC 6901).
-var pointerNames = strings.NewReplacer("~", "~0", "/", "~1")
+// pointerEscaper escapes a key for a JSON pointer (RFC 6901).
+var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
-// places calls found for each place of a message where DEDUP_ID_FROM could find an ID, named as there, with what it would find.
-func places(e *id.Envelope, found func(place, value string)) {
-	count := 0
-	report := func(place, value string) {
-		if count < maxPlaces && !id.IsBlank(value) {
-			count++
-			found(place, value)
+// field is the value of a place in one message.
+type field struct {
+	place, value string
+	numbers      []string // see numbersOf
+}
+
+// fieldsOf returns every value in a message that DEDUP_ID_FROM could select. It cannot select a name that contains a comma.
+func fieldsOf(e *id.Envelope) (fields []field) {
+	add := func(place, value string) {
+		if len(fields) < maxPlaces && !id.IsBlank(value) && !strings.Contains(place, ",") {
+			fields = append(fields, field{place, value, numbersOf(value)})
 		}
 	}
-	report("message-id", e.MessageID)
-	report("correlation-id", e.CorrelationID)
-	for _, name := range sortedNames(e.Headers) {
-		if text, ok := id.HeaderText(e.Headers[name]); ok && !strings.Contains(name, ",") {
-			report("header:"+name, text)
+	add("message-id", e.MessageID)
+	add("correlation-id", e.CorrelationID)
+	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
+		if text, ok := id.HeaderText(e.Headers[name]); ok {
+			add("header:"+name, text)
 		}
-	}
-	if len(e.Body) > maxLearned || !json.Valid(e.Body) {
-		return
 	}
 	decoder := json.NewDecoder(bytes.NewReader(e.Body))
 	decoder.UseNumber()
-	var body any
-	if decoder.Decode(&body) == nil {
-		fields(body, "json:", 0, report)
+	var body map[string]any
+	if len(e.Body) <= maxBodySize && json.Valid(e.Body) && decoder.Decode(&body) == nil {
+		walkObject(body, "json:", 1, add)
+	}
+	return fields
+}
+
+// walkObject visits strings and numbers in key order. It skips arrays, whose elements describe only a part of the message.
+func walkObject(object map[string]any, path string, depth int, visit func(place, value string)) {
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		place := path + "/" + pointerEscaper.Replace(key)
+		switch v := object[key].(type) {
+		case map[string]any:
+			if depth < maxDepth {
+				walkObject(v, place, depth+1, visit)
+			}
+		case string:
+			visit(place, v)
+		case json.Number:
+			if !id.IsZeroNumber(v.String()) {
+				visit(place, v.String())
+			}
+		}
 	}
 }
 
-// fields goes through the members of objects, in the order of their names. Lists are left out: what is in them belongs to a part
-// of the message.
-func fields(value any, at string, depth int, report func(place, value string)) {
-	switch v := value.(type) {
-	case map[string]any:
-		if depth == maxDepth {
-			return
-		}
-		for _, name := range sortedNames(v) {
-			if !strings.Contains(name, ",") {
-				fields(v[name], at+"/"+pointerNames.Replace(name), depth+1, report)
-			}
-		}
-	case string:
-		if depth > 0 {
-			report(at, v)
-		}
-	case json.Number:
-		if depth > 0 && !id.IsZeroNumber(v.String()) {
-			report(at, v.String())
+// numbersOf returns the parts of a value that are not words: 5b1c, beef and 7 for customer:5B1C/beef/7.
+// Hexadecimal words count as numbers, because a group of a UUID need not contain a digit.
+func numbersOf(value string) []string {
+	parts := strings.FieldsFunc(strings.ToLower(value), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	return slices.DeleteFunc(parts, func(part string) bool {
+		return !strings.ContainsAny(part, "0123456789") && strings.Trim(part, "abcdef") != ""
+	})
+}
+
+// contentHash covers the body and everything that gives the message's type, because "placed" and "paid" can have equal bodies.
+func contentHash(e *id.Envelope) uint64 {
+	hash := xxhash.New()
+	_, _ = hash.WriteString(e.Exchange + "\x00" + e.RoutingKey + "\x00" + e.Type + "\x00")
+	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
+		if isTypeHeader(name) {
+			text, _ := id.HeaderText(e.Headers[name])
+			_, _ = hash.WriteString(text + "\x00")
 		}
 	}
+	_, _ = hash.Write(e.Body)
+	return hash.Sum64()
+}
+
+func isTypeHeader(name string) bool {
+	name = strings.ToLower(name)
+	suffixes := []string{"task", "event", "command", "action", "subject", "msg-name"}
+	return strings.Contains(name, "type") || slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) })
 }

@@ -26,33 +26,40 @@ func parsePointer(text string) (pointer, error) {
 	return tokens, nil
 }
 
-// find returns the string or number at the pointer. A number comes back
-// exactly as it is written in the body: 9007199254740993 stays itself, and 1
-// is not 1.0. Everything without one certain text is missing: null, booleans,
-// objects, arrays, zero, invalid JSON or UTF-8, a key that stands twice on the path,
-// and a string with half a surrogate pair, which has no UTF-8 form.
+// find returns the string or number at the pointer. A number keeps its exact text, so 1 differs from 1.0.
+// Other types, zero, and a string with a lone surrogate, which has no UTF-8 form, count as missing.
 func (p pointer) find(body []byte) (string, bool) {
-	value, ok := p.walk(body)
+	value, ok := Part{p}.Of(body)
 	if !ok {
 		return "", false
 	}
 	switch c := value[0]; {
 	case c == '"':
-		return unquote(value[:valueEnd(value)])
+		return unquote(value)
 	case c == '-' || '0' <= c && c <= '9':
-		number := string(value[:valueEnd(value)])
+		number := string(value)
 		return number, !IsZeroNumber(number)
 	}
 	return "", false
 }
 
-// walk returns the body from the value at the pointer on.
-func (p pointer) walk(body []byte) (value []byte, ok bool) {
+// Part selects a value in a JSON body.
+type Part struct{ pointer pointer }
+
+// ParsePart reads a JSON pointer (RFC 6901), like /message or /0.
+func ParsePart(text string) (Part, error) {
+	p, err := parsePointer(text)
+	return Part{p}, err
+}
+
+// Of returns the selected value as a slice of body. It returns false if the body is not valid JSON in UTF-8,
+// or if a key on the path is absent or duplicated.
+func (p Part) Of(body []byte) (value []byte, ok bool) {
 	if !utf8.Valid(body) || !json.Valid(body) {
 		return nil, false
 	}
 	value = skipSpace(body)
-	for _, token := range p {
+	for _, token := range p.pointer {
 		switch value[0] {
 		case '{':
 			value, ok = member(value, token)
@@ -65,41 +72,13 @@ func (p pointer) walk(body []byte) (value []byte, ok bool) {
 			return nil, false
 		}
 	}
-	return value, true
-}
-
-// Part is a place in a JSON body.
-type Part struct{ pointer pointer }
-
-// ParsePart reads a JSON pointer (RFC 6901), like /message or /0.
-func ParsePart(text string) (Part, error) {
-	p, err := parsePointer(text)
-	return Part{p}, err
-}
-
-// Of returns the value at that place exactly as the body has it, byte for byte. It shares the body's memory. It is
-// missing where the body is no JSON or not UTF-8, and where a key on the path is absent or stands twice.
-func (p Part) Of(body []byte) ([]byte, bool) {
-	value, ok := p.pointer.walk(body)
-	if !ok {
-		return nil, false
-	}
 	end := valueEnd(value)
 	return value[:end:end], true
 }
 
-// IsZeroNumber tells a number that is zero however it is written: the value of a field that nobody set. As an ID it would make one message of
-// many; where zero really is one, it has to be sent as text.
-func IsZeroNumber(number string) bool {
-	digits, _, _ := strings.Cut(strings.ToLower(number), "e")
-	return strings.Trim(digits, "-0.") == ""
-}
+// The functions below require JSON that json.Valid has accepted.
 
-// The functions below walk JSON that json.Valid has accepted; none of them
-// checks the grammar again.
-
-// member returns the value of an object's key, and false when the key is
-// absent or stands there twice.
+// member returns the text from a key's value on, and false if the key is absent or duplicated.
 func member(object []byte, key string) (value []byte, ok bool) {
 	rest := skipSpace(object[1:])
 	for rest[0] != '}' {
@@ -118,8 +97,7 @@ func member(object []byte, key string) (value []byte, ok bool) {
 	return value, ok
 }
 
-// element returns an array's element. "-" and numbers with leading zeros name
-// none (RFC 6901, section 4).
+// element is like member for arrays. "-" and indexes with leading zeros select nothing (RFC 6901, section 4).
 func element(array []byte, token string) ([]byte, bool) {
 	index, err := strconv.Atoi(token)
 	if err != nil || strconv.Itoa(index) != token || index < 0 {
@@ -135,7 +113,7 @@ func element(array []byte, token string) ([]byte, bool) {
 	return nil, false
 }
 
-// nextItem skips the value at hand and a comma after it.
+// nextItem skips a value and the comma after it.
 func nextItem(rest []byte) []byte {
 	rest = skipSpace(rest[valueEnd(rest):])
 	if rest[0] == ',' {
@@ -144,9 +122,7 @@ func nextItem(rest []byte) []byte {
 	return rest
 }
 
-func skipSpace(text []byte) []byte {
-	return bytes.TrimLeft(text, " \t\r\n")
-}
+func skipSpace(text []byte) []byte { return bytes.TrimLeft(text, " \t\r\n") }
 
 // valueEnd returns the length of the value that text begins with.
 func valueEnd(text []byte) int {
@@ -186,8 +162,7 @@ func stringEnd(text []byte) int {
 	}
 }
 
-// unquote decodes a JSON string, and refuses one that encoding/json would
-// decode with a loss.
+// unquote decodes a JSON string. It rejects one that encoding/json would decode lossily.
 func unquote(quoted []byte) (string, bool) {
 	if bytes.IndexByte(quoted, '\\') < 0 {
 		return string(quoted[1 : len(quoted)-1]), true
@@ -200,8 +175,7 @@ func unquote(quoted []byte) (string, bool) {
 	return text, err == nil
 }
 
-// hasLoneSurrogate finds a \u escape that is half of a pair without the other
-// half.
+// hasLoneSurrogate reports whether a \u escape is an unpaired UTF-16 surrogate.
 func hasLoneSurrogate(quoted []byte) bool {
 	for i := 0; i < len(quoted); i++ {
 		if quoted[i] != '\\' {

@@ -113,13 +113,13 @@ func TestHashID(t *testing.T) {
 
 func TestSourcesThatAreWrong(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                           `"" is no place`,
-		"message-id,":                `"" is no place`,
-		"message_id":                 `"message_id" is no place`,
-		"header:":                    `"header:" is no place`,
+		"":                           `"" is not an ID source`,
+		"message-id,":                `"" is not an ID source`,
+		"message_id":                 `"message_id" is not an ID source`,
+		"header:":                    `"header:" is not an ID source`,
 		"json:messageId":             "begins with /",
 		"json:/a~b":                  "~0",
-		"json:":                      `"json:" is no place`,
+		"json:":                      `"json:" is not an ID source`,
 		"hash,message-id":            "hash last",
 		"message-id, message-id":     "twice",
 		"message-id,nonsense,json:x": "nonsense",

@@ -2,28 +2,23 @@ package secure
 
 import "log/slog"
 
-// redacted is what a Secret shows.
-const redacted = "***"
-
-// Secret is a text that no log line, error or encoder shows. An empty secret
-// shows as empty, so that "not set" stays visible.
+// Secret is a string that logs, errors and encoders show as "***". An empty secret stays empty, to show that it is not set.
 type Secret string
 
-// Reveal returns the text itself, for the one place that must send it.
+// Reveal returns the actual value.
 func (s Secret) Reveal() string { return string(s) }
 
-// String returns "***", or "" for an empty secret.
 func (s Secret) String() string {
 	if s == "" {
 		return ""
 	}
-	return redacted
+	return "***"
 }
 
 // GoString covers %#v.
 func (s Secret) GoString() string { return `"` + s.String() + `"` }
 
-// MarshalText covers encoding/json and its like.
+// MarshalText covers encoding/json and similar encoders.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // LogValue covers log/slog.

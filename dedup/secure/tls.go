@@ -3,20 +3,17 @@ package secure
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"os"
 )
 
-// TLSFiles are what a TLS connection is made with, to the store or to whatever
-// else the process speaks to. The files are read for each connection, so that a
-// certificate can be replaced while the process runs.
+// TLSFiles configures a TLS client. The files are read for each connection, so certificates can rotate without a restart.
 type TLSFiles struct {
-	Variables  string // how the variables begin that name the files, such as REDIS_TLS
-	CA         string // path; "": the system's authorities
-	Cert, Key  string // paths; "": no certificate of our own
-	ServerName string // "": the host that is dialed
+	Variables  string // prefix of the environment variables, such as REDIS_TLS, for error messages
+	CA         string // path; empty for the system's CAs
+	Cert, Key  string // paths; empty for no client certificate
+	ServerName string // empty for the dialed host
 	Unverified bool   // the server's certificate is not checked
 }
 
@@ -27,14 +24,14 @@ func (f *TLSFiles) Load(address string) (*tls.Config, error) {
 		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
 	var err error
-	if config.RootCAs, err = f.authorities(); err != nil {
+	if config.RootCAs, err = f.rootCAs(); err != nil {
 		return nil, err
 	}
 	config.Certificates, err = f.certificates()
 	return config, err
 }
 
-// IsZero tells whether no file and no name is set.
+// IsZero reports whether no file and no name is set.
 func (f *TLSFiles) IsZero() bool {
 	return f.CA == "" && f.Cert == "" && f.Key == "" && f.ServerName == ""
 }
@@ -42,7 +39,7 @@ func (f *TLSFiles) IsZero() bool {
 // Check returns every problem of the files. Each text begins with a variable.
 func (f *TLSFiles) Check() []error {
 	var problems []error
-	if _, err := f.authorities(); err != nil {
+	if _, err := f.rootCAs(); err != nil {
 		problems = append(problems, err)
 	}
 	switch {
@@ -58,8 +55,8 @@ func (f *TLSFiles) Check() []error {
 	return problems
 }
 
-// authorities returns nil for the system's.
-func (f *TLSFiles) authorities() (*x509.CertPool, error) {
+// rootCAs returns nil for the system's CAs.
+func (f *TLSFiles) rootCAs() (*x509.CertPool, error) {
 	if f.CA == "" {
 		return nil, nil
 	}
@@ -69,7 +66,7 @@ func (f *TLSFiles) authorities() (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, errors.New(f.Variables + "_CA_FILE: holds no PEM certificate")
+		return nil, fmt.Errorf("%s_CA_FILE: holds no PEM certificate", f.Variables)
 	}
 	return pool, nil
 }

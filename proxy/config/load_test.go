@@ -81,7 +81,7 @@ func TestProblemsAreReportedTogether(t *testing.T) {
 		"password in URL":    {four("RABBITMQ_URL=amqp://u:hunter2#x@broker/"), []string{"RABBITMQ_URL: is not a valid URL"}},
 		"wrong scheme":       {four("RABBITMQ_URL=http://u:hunter2@broker/"), []string{"RABBITMQ_URL: must begin with amqp:// or amqps://"}},
 		"no order":           {four("ORDERING=strict"), []string{`ORDERING: "strict" is not an ordering: none, queue, or key:SOURCE`}},
-		"no key":             {four("QUEUE_ORDERS_ORDERING=key:customer"), []string{`QUEUE_ORDERS_ORDERING: "customer" is no place`}},
+		"no key":             {four("QUEUE_ORDERS_ORDERING=key:customer"), []string{`QUEUE_ORDERS_ORDERING: "customer" is not an ID source`}},
 		"drain of a queue":   {four("QUEUE_ORDERS_HEALTH_DRAIN=true"), []string{"QUEUE_ORDERS_HEALTH_DRAIN: HEALTH_DRAIN applies to the whole process"}},
 		"admin for all":      {four("ADMIN_ADDR=:8086"), []string{"ADMIN_ADDR: :8086 can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), or use a loopback address"}},
 		"admin, any v6":      {four("ADMIN_ADDR=[::]:8086"), []string{"ADMIN_ADDR: [::]:8086 can be reached"}},

@@ -348,7 +348,7 @@ func TestRecordsOutOfReach(t *testing.T) {
 	}{
 		"no such queue":   {nil, []string{"nowhere", "one"}, 2, []string{"nowhere", "not in QUEUES", b.queue}},
 		"no queue, no ID": {nil, nil, 2, []string{"2 argument(s)", "usage: rabbitonce"}},
-		"blank ID":        {nil, []string{b.queue, " "}, 2, []string{"no message ID"}},
+		"blank ID":        {nil, []string{b.queue, " "}, 2, []string{"not a message ID"}},
 		"no such place":   {nil, []string{b.queue, "one", "--source", "body"}, 2, []string{"--source", "header:NAME"}},
 		"configuration":   {env{"DEDUP_LEASE": "soon"}, []string{b.queue, "one"}, 2, []string{"DEDUP_LEASE"}},
 		"memory":          {env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, []string{b.queue, "one"}, 2, []string{"DEDUP_STORE=memory", "no other process"}},

@@ -61,7 +61,7 @@ func TestRemediesOfTheStore(t *testing.T) {
 	b.heal(ailment{direct, nil, []string{"FAIL  store", "its memory is full"}, command})
 
 	must(t, client.ConfigSet(within(t), "min-replicas-to-write", "1").Err())
-	b.heal(ailment{direct, nil, []string{"FAIL  store", "NOREPLICAS", "min-replicas-to-write: bring them back, or lower it"}, repaired(func() error {
+	b.heal(ailment{direct, nil, []string{"FAIL  store", "NOREPLICAS", "min-replicas-to-write: restore them, or lower the setting"}, repaired(func() error {
 		return client.ConfigSet(within(t), "min-replicas-to-write", "0").Err()
 	})})
 

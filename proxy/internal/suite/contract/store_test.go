@@ -16,7 +16,7 @@ func TestStoreSaysNo(t *testing.T) {
 		words    []string
 	}{
 		"unreachable":     {env{"REDIS_URL": "redis://" + nobody}, []string{nobody, "connection refused"}},
-		"no password":     {env{"REDIS_URL": "redis://" + shared.Redis.Addr}, []string{"wants a password", "REDIS_PASSWORD"}},
+		"no password":     {env{"REDIS_URL": "redis://" + shared.Redis.Addr}, []string{"requires a password", "REDIS_PASSWORD"}},
 		"wrong password":  {env{"REDIS_URL": storeURL("wrong")}, []string{"WRONGPASS", "REDIS_PASSWORD"}},
 		"another service": {env{"REDIS_URL": "redis://" + shared.Broker.Addr}, []string{"store"}},
 	} {

@@ -21,7 +21,7 @@ func TestAdvise(t *testing.T) {
 	s.emptied()
 
 	got := s.run(asks, "advise", s.queue)
-	if got.code != 0 || !strings.Contains(got.out, "use DEDUP_ID_FROM=message-id: each of 510 messages has an ID there") || !strings.Contains(got.out, "20 came again with the same ID and content") {
+	if got.code != 0 || !strings.Contains(got.out, "use DEDUP_ID_FROM=message-id: all 510 messages have an ID there") || !strings.Contains(got.out, "20 repeated an earlier ID and content") {
 		t.Errorf("%+v", got)
 	}
 	var advice struct {

@@ -16,7 +16,7 @@ func TestOperationsTogether(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := newRedisWith(shared.config(), options)
+		b := newRedis(shared.config(), options)
 		t.Cleanup(func() { _ = b.close() })
 		ctx := t.Context()
 		fresh, list, text := testKey(t)+"fresh", testKey(t)+"list", testKey(t)+"text"
@@ -27,34 +27,34 @@ func TestOperationsTogether(t *testing.T) {
 		if err := b.single.Set(ctx, text, "no record", time.Hour).Err(); err != nil {
 			t.Fatal(err)
 		}
-		claim := func(key string) *call {
-			return &call{op: operation{word: wordClaim, key: key, token: NewToken(), fingerprint: payload, compare: true, lease: 30_000, deadline: 60_000, retention: 60_000}}
+		claim := func(key string) *request {
+			return &request{op: operation{kind: opClaim, key: key, token: NewToken(), fingerprint: payload, compare: true, lease: 30_000, deadline: 60_000, retention: 60_000}}
 		}
 		first, second, onList, onText := claim(fresh), claim(fresh), claim(list), claim(text)
-		done := &call{op: operation{word: wordSucceed, key: fresh, status: 200, fingerprint: payload, retention: 60_000}}
+		done := &request{op: operation{kind: opSucceed, key: fresh, status: 200, fingerprint: payload, retention: 60_000}}
 		third := claim(fresh)
-		group := []*call{onList, first, onText, second, done, third}
+		batch := []*request{onList, first, onText, second, done, third}
 		if reverse { // the failures last
-			group = []*call{first, second, done, third, onList, onText}
+			batch = []*request{first, second, done, third, onList, onText}
 		}
-		b.perform(ctx, b.single, 0, group)
+		b.runScript(ctx, b.single, 0, batch)
 		for name, want := range map[string]struct {
-			call   *call
-			letter letter
+			call   *request
+			letter replyCode
 			failed string
 		}{
-			"a claim":                  {first, letterClaimed, ""},
-			"a second claim":           {second, letterBusy, ""},
-			"a success":                {done, letterApplied, ""},
-			"a claim after it":         {third, letterDone, ""},
+			"a claim":                  {first, codeClaimed, ""},
+			"a second claim":           {second, codeBusy, ""},
+			"a success":                {done, codeApplied, ""},
+			"a claim after it":         {third, codeDone, ""},
 			"a key of another type":    {onList, 0, "WRONGTYPE Operation against a key holding the wrong kind of value"},
-			"a key of another program": {onText, 0, "NORECORD the key holds no rabbitonce record"},
+			"a key of another program": {onText, 0, "NORECORD invalid record"},
 		} {
 			got := want.call
-			if got.answer.letter != want.letter || (got.err == nil) != (want.failed == "") || (got.err != nil && !strings.HasPrefix(got.err.Error(), want.failed)) {
-				t.Errorf("%s: letter %q, error %v", name, got.answer.letter, got.err)
+			if got.reply.code != want.letter || (got.err == nil) != (want.failed == "") || (got.err != nil && !strings.HasPrefix(got.err.Error(), want.failed)) {
+				t.Errorf("%s: letter %q, error %v", name, got.reply.code, got.err)
 			}
-			if got.err != nil && wrongServer(got.err) {
+			if got.err != nil && needsReconnect(got.err) {
 				t.Errorf("%s: %v is taken for the wrong server's", name, got.err)
 			}
 		}
@@ -62,9 +62,9 @@ func TestOperationsTogether(t *testing.T) {
 }
 
 // An answer that is not understood is an error of its operation.
-func TestAnswersThatAreNone(t *testing.T) {
+func TestMalformedReplies(t *testing.T) {
 	for _, answers := range [][]any{nil, {}, {nil}, {int64(1)}, {"c"}, {redis.Nil}} {
-		if a, err := readAnswer(answers, 0); err == nil {
+		if a, err := readReply(answers, 0); err == nil {
 			t.Errorf("%v: %+v", answers, a)
 		}
 	}

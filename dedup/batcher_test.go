@@ -12,13 +12,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// gated is a backend whose groups wait until the test lets them go.
+// gated is a backend whose batches wait until the test lets them go.
 type gated struct {
 	*memory
-	gate chan error // one value lets one group go; an error fails it
+	gate chan error // one value lets one batch go; an error fails it
 
-	mu     sync.Mutex
-	groups []int // the sizes, in the order of leaving
+	mu      sync.Mutex
+	batches []int // the sizes, in the order of leaving
 }
 
 func newGated() *gated { return &gated{memory: newMemory(), gate: make(chan error)} }
@@ -31,23 +31,23 @@ func openGated(t *testing.T, g *gated) *Store {
 	return s
 }
 
-func (g *gated) run(ctx context.Context, group []*call) {
+func (g *gated) run(ctx context.Context, batch []*request) {
 	g.mu.Lock()
-	g.groups = append(g.groups, len(group))
+	g.batches = append(g.batches, len(batch))
 	g.mu.Unlock()
 	if err := <-g.gate; err != nil {
-		for _, c := range group {
+		for _, c := range batch {
 			c.err = err
 		}
 		return
 	}
-	g.memory.run(ctx, group)
+	g.memory.run(ctx, batch)
 }
 
 func (g *gated) left() []int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return append([]int(nil), g.groups...)
+	return append([]int(nil), g.batches...)
 }
 
 // claims starts a number of claims and returns where their errors arrive.
@@ -63,11 +63,11 @@ func claims(ctx context.Context, s *Store, count int) <-chan error {
 	return results
 }
 
-func expectGroups(t *testing.T, g *gated, want ...int) {
+func expectBatches(t *testing.T, g *gated, want ...int) {
 	t.Helper()
 	synctest.Wait()
 	if diff := cmp.Diff(want, g.left()); diff != "" {
-		t.Fatalf("sizes of the groups that left (-want +got):\n%s", diff)
+		t.Fatalf("sizes of the batches that left (-want +got):\n%s", diff)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestALoneOperationGoesAtOnce(t *testing.T) {
 		s := openGated(t, g)
 		start := time.Now()
 		result := claims(t.Context(), s, 1)
-		expectGroups(t, g, 1)
+		expectBatches(t, g, 1)
 		if waited := time.Since(start); waited != 0 {
 			t.Errorf("left after %v", waited)
 		}
@@ -102,52 +102,52 @@ func TestALoneOperationAfterALongRest(t *testing.T) {
 		for i, rest := range []time.Duration{0, linger / 2, linger, 2 * linger} {
 			time.Sleep(rest)
 			result := claims(t.Context(), s, 1)
-			expectGroups(t, g, []int{1, 1, 1, 1}[:i+1]...)
+			expectBatches(t, g, []int{1, 1, 1, 1}[:i+1]...)
 			g.gate <- nil
 			expectErrors(t, result, nil)
 		}
 	})
 }
 
-func TestOperationsGatherBehindAGroup(t *testing.T) {
+func TestOperationsGatherBehindABatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGated()
 		s := openGated(t, g)
 		first := claims(t.Context(), s, 1)
-		others := claims(t.Context(), s, 2*groupSize+44)
-		expectGroups(t, g, 1)
+		others := claims(t.Context(), s, 2*batchSize+44)
+		expectBatches(t, g, 1)
 		g.gate <- nil
 		expectErrors(t, first, nil)
-		expectGroups(t, g, 1, groupSize)
+		expectBatches(t, g, 1, batchSize)
 		g.gate <- nil
 		g.gate <- nil
 		g.gate <- nil
 		expectErrors(t, others, nil)
-		expectGroups(t, g, 1, groupSize, groupSize, 44)
+		expectBatches(t, g, 1, batchSize, batchSize, 44)
 	})
 }
 
-func TestASlowGroupHoldsUpNobodyForLong(t *testing.T) {
+func TestASlowBatchDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGated()
 		s := openGated(t, g)
 		broken := errors.New("broken")
 		first := claims(t.Context(), s, 1)
 		second := claims(t.Context(), s, 2)
-		expectGroups(t, g, 1)
+		expectBatches(t, g, 1)
 		time.Sleep(slowAfter)
-		expectGroups(t, g, 1, 2)
+		expectBatches(t, g, 1, 2)
 		third := claims(t.Context(), s, 3)
 		time.Sleep(slowAfter)
-		expectGroups(t, g, 1, 2, 3)
+		expectBatches(t, g, 1, 2, 3)
 		// No more than maxInFlight at a time.
 		fourth := claims(t.Context(), s, 4)
 		time.Sleep(10 * slowAfter)
-		expectGroups(t, g, 1, 2, 3)
-		// The gate hands out its values in the order in which groups came.
+		expectBatches(t, g, 1, 2, 3)
+		// The gate hands out its values in the order in which batches came.
 		g.gate <- broken
 		expectErrors(t, first, broken)
-		expectGroups(t, g, 1, 2, 3, 4)
+		expectBatches(t, g, 1, 2, 3, 4)
 		g.gate <- nil
 		g.gate <- nil
 		g.gate <- nil
@@ -172,7 +172,7 @@ func TestACancelledOperation(t *testing.T) {
 		g.gate <- nil
 		// What had not left never leaves.
 		time.Sleep(time.Second)
-		expectGroups(t, g, 1)
+		expectBatches(t, g, 1)
 	})
 }
 
@@ -201,9 +201,9 @@ func TestCloseWaitsForWhatIsInFlight(t *testing.T) {
 	})
 }
 
-// Whoever is ready to run when a group is about to leave is in it, but for what the scheduler does now and then: on a busy
+// Whoever is ready to run when a batch is about to leave is in it, but for what the scheduler does now and then: on a busy
 // processor operations do not leave alone.
-func TestThoseWhoAreReadyLeaveTogether(t *testing.T) {
+func TestRunnableCallersShareABatch(t *testing.T) {
 	usual := runtime.GOMAXPROCS(1) // so that one of them comes first
 	defer runtime.GOMAXPROCS(usual)
 	const tries = 20

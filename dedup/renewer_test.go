@@ -19,29 +19,29 @@ type meddler struct {
 	fail     error
 	hang     time.Duration // how long a renewal takes to be answered
 	renewals int
-	groups   int // that held a renewal
+	batches  int // that held a renewal
 }
 
-func (m *meddler) run(ctx context.Context, group []*call) {
+func (m *meddler) run(ctx context.Context, batch []*request) {
 	m.mu.Lock()
 	fail, hang := m.fail, m.hang
 	renewals := 0
-	for _, c := range group {
-		if c.op.word == wordRenew {
+	for _, c := range batch {
+		if c.op.kind == opRenew {
 			renewals++
 		}
 	}
 	m.renewals += renewals
-	m.groups += min(renewals, 1)
+	m.batches += min(renewals, 1)
 	m.mu.Unlock()
 	if renewals > 0 {
 		time.Sleep(hang)
 	}
 	if fail == nil {
-		m.memory.run(ctx, group)
+		m.memory.run(ctx, batch)
 		return
 	}
-	for _, c := range group {
+	for _, c := range batch {
 		c.err = fail
 	}
 }
@@ -52,10 +52,10 @@ func (m *meddler) set(fail error, hang time.Duration) {
 	m.fail, m.hang = fail, hang
 }
 
-func (m *meddler) counts() (renewals, groups int) {
+func (m *meddler) counts() (renewals, batches int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.renewals, m.groups
+	return m.renewals, m.batches
 }
 
 // keeping runs a test in a bubble with a running store on fake time.
@@ -127,16 +127,16 @@ func TestARenewalOvertakenByTheSuccessIsNoLoss(t *testing.T) {
 	})
 }
 
-func TestLeasesAreRenewedInGroups(t *testing.T) {
+func TestLeasesAreRenewedInBatches(t *testing.T) {
 	keeping(t, func(t *testing.T, s *Store, m *meddler) {
 		for i := range 50 {
 			hold(t, s, string(rune('a'+i)))
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(5 * lease)
-		renewals, groups := m.counts()
-		if renewals < 50*15 || groups > renewals/5 {
-			t.Errorf("%d renewals in %d groups", renewals, groups)
+		renewals, batches := m.counts()
+		if renewals < 50*15 || batches > renewals/5 {
+			t.Errorf("%d renewals in %d batches", renewals, batches)
 		}
 	})
 }
@@ -312,14 +312,14 @@ func TestClaimingAgainRefreshesTheLease(t *testing.T) {
 	})
 }
 
-// TestAStoppedKeeperGivesUpBeforeItRenews is what the keeper finds when the
+// TestAStoppedRenewerGivesUpBeforeItRenews is what the renewer finds when the
 // process was stopped for longer than the lease.
-func TestAStoppedKeeperGivesUpBeforeItRenews(t *testing.T) {
+func TestAStoppedRenewerGivesUpBeforeItRenews(t *testing.T) {
 	m := &meddler{memory: newMemory()}
 	s := newStore(m, nil)
 	op := operation{key: "key", token: NewToken()}
-	l := s.keeper.claimed(&op, time.Now().Add(-lease), lease, deadline, 0)
-	s.keeper.look()
+	l := s.renewer.track(&op, time.Now().Add(-lease), lease, deadline, 0)
+	s.renewer.checkLeases()
 	select {
 	case <-l.Lost():
 	default:

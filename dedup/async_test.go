@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// results collects what unattended calls end in.
+// results collects what async calls end in.
 type results struct {
 	mu  sync.Mutex
 	all []error
@@ -46,7 +46,7 @@ func (r *results) expect(t *testing.T, want ...error) {
 func heldLease(key string) *Lease { return &Lease{key: key, retention: keep.Milliseconds()} }
 
 // A success that nobody waits for ends once: with the store's answer, or when its time is over, whatever the store says later.
-func TestUnattendedSuccess(t *testing.T) {
+func TestAsyncSuccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = time.Second
 		g := newGated()
@@ -86,7 +86,7 @@ func TestUnattendedSuccess(t *testing.T) {
 }
 
 // The end of its time and the store's answer come together, again and again.
-func TestUnattendedSuccessEndsOnce(t *testing.T) {
+func TestAsyncSuccessEndsOnce(t *testing.T) {
 	s := NewMemory()
 	defer s.Close() //nolint:errcheck // nothing to lose
 	var all sync.WaitGroup
@@ -99,7 +99,7 @@ func TestUnattendedSuccessEndsOnce(t *testing.T) {
 
 // Calls are used again. While those whose time is over are told so, one after the other, the store answers them after all, and others
 // come: whoever those are, the end of the time before is not theirs.
-func TestTheEndOfAnUnattendedSuccessIsNobodyElses(t *testing.T) {
+func TestAsyncTimeoutDoesNotAffectOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, many = time.Second, 50
 		g := newGated()
@@ -113,7 +113,7 @@ func TestTheEndOfAnUnattendedSuccessIsNobodyElses(t *testing.T) {
 			g.gate <- nil
 			g.gate <- nil
 			synctest.Wait()
-			claimed = append(claimed, claims(t.Context(), s, 1), claims(t.Context(), s, many)) // the second group gathers behind the first
+			claimed = append(claimed, claims(t.Context(), s, 1), claims(t.Context(), s, many)) // the second batch gathers behind the first
 		}
 		s.SucceedThen(heldLease("in flight"), 200, 0, timeout, then)
 		synctest.Wait()

@@ -50,7 +50,7 @@ func TestCredentials(t *testing.T) {
 				test.cfg.RedisUsername = "default"
 			}
 			s := openStore(t, test.cfg)
-			c, err := s.Claim(ctx, request(test.key))
+			c, err := s.Claim(ctx, claimRequest(test.key))
 			if test.want == "" {
 				if err != nil || s.Ping(ctx) != nil {
 					t.Fatalf("claim: %v, ping: %v", err, s.Ping(ctx))
@@ -88,7 +88,7 @@ func TestServersThatRefuseWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, newServer(t, test.args...).config())
-			c, err := s.Claim(context.Background(), request(testKey(t)))
+			c, err := s.Claim(context.Background(), claimRequest(testKey(t)))
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("claim: %v, %v; want %q", c.Verdict, err, test.want)
 			}
@@ -122,8 +122,8 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// TestNobodyThere: the error of a network says nothing of a setting.
-func TestNobodyThere(t *testing.T) {
+// TestUnreachableServer: the error of a network says nothing of a setting.
+func TestUnreachableServer(t *testing.T) {
 	s := openStore(t, Config{RedisURL: "redis://127.0.0.1:1", Store: StoreRedis})
 	if err := s.Probe(t.Context(), "key"); err == nil || !strings.Contains(err.Error(), "is REDIS_URL right?") {
 		t.Errorf("%v", err)

@@ -45,7 +45,7 @@ func inEveryState() map[string]func(*bench) {
 	}
 }
 
-func TestLookTellsWhatInspectTells(t *testing.T) {
+func TestLookAgreesWithInspect(t *testing.T) {
 	for name, prepare := range inEveryState() {
 		t.Run(name, func(t *testing.T) {
 			eachStore(t, func(b *bench) {
@@ -141,10 +141,10 @@ func TestForgetKeepsWhatChangedMeanwhile(t *testing.T) {
 	}
 }
 
-// renew renews as the keeper does.
+// renew renews as the renewer does.
 func (b *bench) renew(c Claim) {
 	b.Helper()
-	op := c.Lease.operation(wordRenew)
+	op := c.Lease.operation(opRenew)
 	op.lease = milliseconds(lease)
 	b.settled(b.store.settle(context.Background(), op))(Applied)
 }
@@ -207,7 +207,7 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	cfg := server.config()
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	s := openStore(t, cfg)
-	r := request("rabbitonce:c:" + NewDeadID())
+	r := claimRequest("rabbitonce:c:" + NewDeadID())
 	if _, err := s.Claim(ctx, r); err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestCandidates(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		config *QueueConfig
-		want   []ID
+		want   []id.ID
 	}{
 		"the default":    {config("message-id,header:x-message-id", MissingDeadletter), []id.ID{{Value: "one"}, {"header:x-message-id", "one"}}},
 		"hash by policy": {config("message-id", MissingHash), []id.ID{{Value: "one"}, {"hash", "one"}}},
@@ -269,7 +269,7 @@ func TestCandidates(t *testing.T) {
 // TestCandidatesAreWhatIdentifyFinds: an ID is looked for where a message with it is recorded.
 func TestCandidatesAreWhatIdentifyFinds(t *testing.T) {
 	c := &QueueConfig{IDFrom: id.ParseSources("message-id,correlation-id,header:x-id,json:/id,hash")}
-	e := Envelope{MessageID: "v", CorrelationID: "v", Headers: map[string]any{"x-id": "v"}, Body: []byte(`{"id":"v"}`)}
+	e := id.Envelope{MessageID: "v", CorrelationID: "v", Headers: map[string]any{"x-id": "v"}, Body: []byte(`{"id":"v"}`)}
 	for _, blank := range []func(){
 		func() {}, func() { e.MessageID = "" }, func() { e.CorrelationID = "" }, func() { e.Headers = nil }, func() { e.Body = nil },
 	} {
@@ -290,7 +290,7 @@ func TestCandidatesAreWhatIdentifyFinds(t *testing.T) {
 
 func TestCheckID(t *testing.T) {
 	for value, ok := range map[string]bool{"one": true, "": false, " \t": false, "\x00": false, "%": true, ":": true} {
-		if err := CheckID(value); (err == nil) != ok {
+		if err := id.Check(value); (err == nil) != ok {
 			t.Errorf("%q: %v", value, err)
 		}
 	}

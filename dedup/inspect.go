@@ -1,0 +1,65 @@
+package dedup
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// Sighting is a snapshot of one key.
+type Sighting struct {
+	Key    string
+	Found  bool
+	Record Record        // if Found
+	Now    time.Time     // the store's clock, which the record's times refer to
+	Left   time.Duration // until the key expires; 0 if the Redis user lacks +pttl
+	Holder Holder        // processing: the replica that holds the claim
+
+	value string // the stored bytes, for Forget
+}
+
+// Live reports whether the message may be in flight, so that a claim would get the verdict Busy.
+func (s Sighting) Live() bool {
+	return s.Found && s.Record.State == StateProcessing && s.Now.Before(s.Record.BusyUntil())
+}
+
+// rawRecord is a key's value as a backend reads it.
+type rawRecord struct {
+	value string
+	found bool
+	now   int64         // the store's clock in milliseconds
+	ttl   time.Duration // 0 if unknown
+}
+
+// Look returns a snapshot of a key. It fails with ErrForeignRecord if the key holds anything but a record.
+func (s *Store) Look(ctx context.Context, key string) (Sighting, error) {
+	raw, err := s.backend.read(ctx, key)
+	var r *record
+	if err == nil && raw.found {
+		r, err = parseRecord(raw.value, raw.now)
+	}
+	switch {
+	case isForeign(err):
+		return Sighting{}, fmt.Errorf("read key %q: %w: %w", key, ErrForeignRecord, err)
+	case err != nil:
+		return Sighting{}, fmt.Errorf("ask the store (REDIS_URL) for the record: %w", err)
+	}
+	seen := Sighting{Key: key, Found: raw.found, Now: time.UnixMilli(raw.now), Left: raw.ttl, value: raw.value}
+	if raw.found {
+		seen.Record, seen.Holder = r.export(), r.token.holder()
+	}
+	return seen, nil
+}
+
+// Inspect returns the record of a key, and false if there is none.
+func (s *Store) Inspect(ctx context.Context, key string) (Record, bool, error) {
+	seen, err := s.Look(ctx, key)
+	return seen.Record, seen.Found, err
+}
+
+// Forget deletes a record in any state, unless it has changed since Look. The caller decides whether that is safe.
+// A holder of the deleted record loses its lease at the next renewal, but can still record a success.
+func (s *Store) Forget(ctx context.Context, seen Sighting) (forgotten bool, err error) {
+	settlement, err := s.settle(ctx, operation{kind: opForget, key: seen.Key, expected: seen.value})
+	return settlement == Applied, err
+}

@@ -1,0 +1,112 @@
+package dedup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"rabbitonce/dedup/id"
+)
+
+// Mode says whether duplicates are skipped or only counted. The zero value enforces.
+type Mode string
+
+// The values of DEDUP_MODE.
+const (
+	ModeEnforce Mode = "enforce"
+	ModeObserve Mode = "observe" // forward every message and count the verdicts
+)
+
+// MissingPolicy is what happens to a message without an ID.
+type MissingPolicy string
+
+// The values of DEDUP_ON_MISSING_ID.
+const (
+	MissingDeadletter MissingPolicy = "deadletter" // dead-letter it with reason missing-id
+	MissingHash       MissingPolicy = "hash"       // identify it by its content, see id.Hash
+	MissingForward    MissingPolicy = "forward"    // forward it without a claim
+)
+
+// ConflictPolicy is what happens to a message whose ID was already used with a different body.
+type ConflictPolicy string
+
+// The values of DEDUP_ON_CONFLICT.
+const (
+	ConflictDeadletter ConflictPolicy = "deadletter" // dead-letter it with reason conflict
+	ConflictDuplicate  ConflictPolicy = "duplicate"  // do not compare bodies
+)
+
+const (
+	minLease     = time.Second               // a shorter lease would be lost in every slow round trip
+	maxRetention = 10 * 365 * 24 * time.Hour // keeps a record's times within their 40 bits, see codec.go
+)
+
+// QueueConfig says how the messages of one queue are identified and claimed.
+type QueueConfig struct {
+	// Prefix begins every key. Two brokers that share a Redis need different prefixes. Default rabbitonce.
+	Prefix string `env:"DEDUP_PREFIX, default=rabbitonce"`
+
+	// Mode is enforce or observe. Default enforce.
+	Mode Mode `env:"DEDUP_MODE, default=enforce"`
+
+	// Consumer scopes IDs: each consumer processes an ID once. If empty, the caller fills in {vhost}/{queue}.
+	Consumer string `env:"DEDUP_CONSUMER"`
+
+	// IDFrom lists the sources of the ID, in order: message-id, correlation-id, header:NAME, json:/POINTER, hash.
+	// Default message-id,header:x-message-id.
+	IDFrom id.Sources `env:"DEDUP_ID_FROM, default=message-id,header:x-message-id"`
+
+	// OnMissingID is deadletter, hash or forward. Default deadletter.
+	OnMissingID MissingPolicy `env:"DEDUP_ON_MISSING_ID, default=deadletter"`
+
+	// OnConflict is deadletter or duplicate. Default deadletter.
+	OnConflict ConflictPolicy `env:"DEDUP_ON_CONFLICT, default=deadletter"`
+
+	// Lease is how long a claim holds without renewal, as after a replica was killed. At least 1s. Default 30s.
+	Lease time.Duration `env:"DEDUP_LEASE, default=30s"`
+
+	// Retention is how long a record lives after its last change, and so how long duplicates are detected.
+	// Longer than Lease. Default 48h.
+	Retention time.Duration `env:"DEDUP_RETENTION, default=48h"`
+}
+
+// Validate returns every problem. Each text begins with the variable's name.
+func (c *QueueConfig) Validate() []error {
+	var p problems
+	p.require(c.Prefix != "", "DEDUP_PREFIX: is empty; give a name such as rabbitonce")
+	for _, problem := range c.IDFrom.Problems() {
+		p = append(p, fmt.Errorf("DEDUP_ID_FROM: %s", problem))
+	}
+	p.require(slices.Contains([]Mode{"", ModeEnforce, ModeObserve}, c.Mode), "DEDUP_MODE: %q is not a mode; use enforce or observe", c.Mode)
+	p.require(slices.Contains([]MissingPolicy{MissingDeadletter, MissingHash, MissingForward}, c.OnMissingID),
+		"DEDUP_ON_MISSING_ID: %q is not a policy; use deadletter, hash or forward", c.OnMissingID)
+	p.require(c.OnConflict == ConflictDeadletter || c.OnConflict == ConflictDuplicate,
+		"DEDUP_ON_CONFLICT: %q is not a policy; use deadletter or duplicate", c.OnConflict)
+	p.require(c.Lease >= minLease, "DEDUP_LEASE: %s is too short; use %s or more", c.Lease, minLease)
+	p.require(c.Retention > c.Lease, "DEDUP_RETENTION: %s must be longer than DEDUP_LEASE (%s)", c.Retention, c.Lease)
+	p.require(c.Retention <= maxRetention, "DEDUP_RETENTION: %s is too long; use %s or less", c.Retention, maxRetention)
+	return p
+}
+
+// Candidates returns the IDs under which a message may be recorded when only the ID's value is known:
+// one for each source in DEDUP_ID_FROM and DEDUP_ON_MISSING_ID, in that order.
+func (c *QueueConfig) Candidates(value string) []id.ID {
+	all := c.IDFrom.Candidates(value)
+	if hashed := c.IDFrom.FoundAt(id.SourceHash, value); c.OnMissingID == MissingHash && !slices.Contains(all, hashed) {
+		all = append(all, hashed)
+	}
+	return all
+}
+
+// Candidate returns the ID of a message whose value was found at source. DEDUP_ID_FROM need not list the source,
+// because the setting may have changed since the message was claimed.
+func (c *QueueConfig) Candidate(source, value string) (id.ID, error) {
+	if err := id.CheckSource(source); err != nil {
+		return id.ID{}, err
+	}
+	return c.IDFrom.FoundAt(source, value), nil
+}
+
+// Place returns the source of an ID, as written in DEDUP_ID_FROM.
+func (c *QueueConfig) Place(of id.ID) string { return cmp.Or(of.Source, c.IDFrom.First()) }
