@@ -30,9 +30,9 @@ func TestParseOrdering(t *testing.T) {
 		"Queue":                 "not an ordering",
 		"key":                   "not an ordering",
 		"header:customer":       "not an ordering",
-		"key:":                  "no place",
-		"key:customer":          "no place",
-		"key:header:":           "no place",
+		"key:":                  "not an ID source",
+		"key:customer":          "not an ID source",
+		"key:header:":           "not an ID source",
 		"key:json:order":        "json:order",
 		"key:header:a,header:b": "one source",
 	} {
