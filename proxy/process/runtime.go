@@ -51,3 +51,11 @@ func gcPercent(live uint64) int {
 	percent := int(heapHeadroom * 100 / max(live, 1))
 	return min(max(percent/gcStep*gcStep, gcUsual), gcMost)
 }
+
+// UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further
+// threads cost more CPU time in wake-ups than they add in speed.
+func UseOneCore(gomaxprocs string) {
+	if gomaxprocs == "" {
+		runtime.GOMAXPROCS(1)
+	}
+}

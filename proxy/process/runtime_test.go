@@ -55,3 +55,14 @@ func waitUntil(t *testing.T, ok func() bool) {
 		time.Sleep(time.Millisecond)
 	}
 }
+
+func TestOneCoreUnlessTheOperatorChose(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for setting, want := range map[string]int{"": 1, "3": 3} {
+		runtime.GOMAXPROCS(3)
+		UseOneCore(setting)
+		if got := runtime.GOMAXPROCS(0); got != want {
+			t.Errorf("GOMAXPROCS=%q: %d cores, want %d", setting, got, want)
+		}
+	}
+}
