@@ -31,7 +31,7 @@ func (a *api) listFailures(r *request) (any, error) {
 	s := snapshots[slices.Index(a.Queues, q)]
 	return FailuresAnswer{
 		Queue: s.Name, InFlight: s.InFlight, Waiting: s.Waiting, Notices: append([]status.Notice{}, status.Notices(s)...),
-		Requests: q.InFlightRequests(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters(),
+		Requests: q.Requests().List(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters(),
 	}, nil
 }
 

@@ -9,173 +9,178 @@ import (
 	"rabbitonce/proxy/backoff"
 )
 
-// gate holds work back while something that it needs is away, and asks until it is back. A gate starts closed: the
-// first answer opens it. Safe for concurrent use; run must be running.
+const (
+	// ProbeTimeout is the default of [Gate.Timeout].
+	ProbeTimeout = 3 * time.Second
+	// stableAfter is how long a gate must stay open before its probe backoff is reset. Without it, a service that accepts
+	// connections but no requests would be tried in a tight loop.
+	stableAfter = 10 * time.Second
+	// restartProbeInterval is shorter than the restart of a container.
+	restartProbeInterval = 250 * time.Millisecond
+)
+
+// Gate holds work back while a dependency is down, and probes until it is up again. It starts closed, and needs [Gate.Run].
 type Gate struct {
 	Dependency *Dependency
 	Probe      func(context.Context) error
-	Ready      func() // called before the gate opens; nil is nothing
-	// patience bounds one question.
-	Patience time.Duration
+	Timeout    time.Duration // of one probe
 
-	isUp atomic.Bool // whether it is open; changed with mu
+	beforeOpen func()        // may be nil
+	probed     chan struct{} // closed after the first probe, whatever its result
+	isOpen     atomic.Bool   // written under mu
 
-	mu     sync.Mutex
-	opened chan struct{} // closed while the gate is open
-	shut   chan struct{} // closed while the gate is closed
-	turned time.Time     // when it last opened or closed
-	// wasSteady tells that the gate had been open for a while before it closed.
-	wasSteady bool
-
-	Asked  chan struct{} // closed once there was an answer, good or bad
-	once   sync.Once
-	pauses backoff.Backoff // owned by run
+	mu        sync.Mutex
+	opened    chan struct{} // closed while the gate is open
+	closed    chan struct{} // closed while the gate is closed
+	openedAt  time.Time
+	wasStable atomic.Bool // the gate had been open for stableAfter when it last closed
 }
 
-const (
-	probeFirst   = 100 * time.Millisecond
-	probeLast    = 2 * time.Second
-	ProbeTimeout = 3 * time.Second
-	// steady is how long a gate must have been open to be asked quickly again: a service that accepts connections and
-	// takes no request would otherwise be tried in a tight loop.
-	steady = 10 * time.Second
-)
-
-func NewGate(p *Dependency, probe func(context.Context) error) *Gate {
-	g := &Gate{
-		Dependency: p, Probe: probe, Patience: ProbeTimeout, Asked: make(chan struct{}), opened: make(chan struct{}), shut: make(chan struct{}), turned: time.Now(),
-		pauses: backoff.Backoff{First: probeFirst, Last: probeLast},
+// NewGate returns a closed gate.
+func NewGate(d *Dependency, probe func(context.Context) error) *Gate {
+	return &Gate{
+		Dependency: d, Probe: probe, Timeout: ProbeTimeout,
+		probed: make(chan struct{}), opened: make(chan struct{}), closed: closedSignal(),
 	}
-	close(g.shut)
-	return g
 }
 
-// close shuts the gate, because of err.
+// Run probes whenever the gate is closed, until ctx ends.
+func (g *Gate) Run(ctx context.Context) {
+	delays := backoff.Backoff{First: 100 * time.Millisecond, Last: 2 * time.Second}
+	for ctx.Err() == nil {
+		err := g.probe(ctx)
+		if err == nil {
+			g.Open()
+		} else if ctx.Err() == nil {
+			g.Dependency.Down(err)
+		}
+		closeOnce(g.probed)
+		if err == nil {
+			closed, _ := g.signals()
+			if await(ctx, closed) == nil && g.wasStable.Load() {
+				delays.Reset()
+			}
+		}
+		_ = backoff.Sleep(ctx, delays.Next())
+	}
+}
+
+func (g *Gate) probe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
+	defer cancel()
+	return g.Probe(ctx)
+}
+
+// Close closes the gate because of err.
 func (g *Gate) Close(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.Dependency.Down(err) // with the lock, so that the two never disagree
-	if g.isUp.Load() {
-		g.wasSteady = time.Since(g.turned) > steady
-		g.opened, g.turned = make(chan struct{}), time.Now()
-		g.isUp.Store(false)
-		close(g.shut)
+	g.Dependency.Down(err) // under the lock, so that gate and dependency never disagree
+	if g.IsOpen() {
+		g.wasStable.Store(time.Since(g.openedAt) > stableAfter)
+		g.opened = make(chan struct{})
+		g.isOpen.Store(false)
+		close(g.closed)
 	}
 }
 
+// Open opens the gate.
 func (g *Gate) Open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.Dependency.Up()
-	if !g.isUp.Load() {
-		if g.Ready != nil {
-			g.Ready()
+	if !g.IsOpen() {
+		if g.beforeOpen != nil {
+			g.beforeOpen()
 		}
-		g.shut, g.turned = make(chan struct{}), time.Now()
-		g.isUp.Store(true)
+		g.closed, g.openedAt = make(chan struct{}), time.Now()
+		g.isOpen.Store(true)
 		close(g.opened)
 	}
 }
 
-// wait returns once the gate is open, or with the cause of ctx's end, even when it is open.
+// IsOpen reports whether the dependency is believed to be up.
+func (g *Gate) IsOpen() bool { return g.isOpen.Load() }
+
+// Wait waits until the gate is open. If ctx has ended it fails, even at an open gate.
 func (g *Gate) Wait(ctx context.Context) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case g.isUp.Load():
+	case g.IsOpen():
 		return nil
 	}
-	g.mu.Lock()
-	opened := g.opened
-	g.mu.Unlock()
-	select {
-	case <-opened:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	_, opened := g.signals()
+	return await(ctx, opened)
 }
 
-// waitAsked returns once it is known whether the gate is open, or with the cause of ctx's end.
-func (g *Gate) WaitAsked(ctx context.Context) error {
-	select {
-	case <-g.Asked:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+// WaitProbed waits for the result of the first probe.
+func (g *Gate) WaitProbed(ctx context.Context) error { return await(ctx, g.probed) }
 
-// signals returns a channel that is closed once the gate is closed, and one that is closed once it is open again.
-func (g *Gate) Signals() (shut, opened <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.shut, g.opened
-}
-
-// run probes while the gate is closed, until ctx ends.
-func (g *Gate) Run(ctx context.Context) {
-	for first := true; ; first = false {
-		shut, _ := g.Signals()
+// WaitOutage waits until the gate has been closed for d without interruption.
+func (g *Gate) WaitOutage(ctx context.Context, d time.Duration) error {
+	for {
+		closed, _ := g.signals()
+		if err := await(ctx, closed); err != nil {
+			return err
+		}
+		_, opened := g.signals()
 		select {
-		case <-shut:
+		case <-opened:
 		case <-ctx.Done():
-			return
-		}
-		if !first && backoff.Sleep(ctx, g.firstPause()) != nil {
-			return
-		}
-		g.knock(ctx)
-	}
-}
-
-// firstPause comes before the first question after the gate was closed.
-func (g *Gate) firstPause() time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.wasSteady {
-		g.pauses.Reset()
-	}
-	return g.pauses.Next()
-}
-
-// knock probes until it succeeds, then opens the gate.
-func (g *Gate) knock(ctx context.Context) {
-	for ctx.Err() == nil {
-		probeCtx, cancel := context.WithTimeout(ctx, g.Patience)
-		err := g.Probe(probeCtx)
-		cancel()
-		if err == nil {
-			g.Open()
-			g.once.Do(func() { close(g.Asked) })
-			return
-		}
-		if ctx.Err() == nil {
-			g.Dependency.Down(err)
-		}
-		g.once.Do(func() { close(g.Asked) })
-		_ = backoff.Sleep(ctx, g.pauses.Next())
-	}
-}
-
-func (g *Gate) IsOpen() bool { return g.isUp.Load() }
-
-// WaitRestart returns when the dependency was down and is up again.
-func (g *Gate) WaitRestart(ctx context.Context) error {
-	for g.IsOpen() {
-		probe, cancel := context.WithTimeout(ctx, g.Patience)
-		err := g.Probe(probe)
-		cancel()
-		if ctx.Err() != nil {
 			return context.Cause(ctx)
+		case <-time.After(d):
+			return nil
 		}
-		if err != nil {
+	}
+}
+
+// WaitRestart waits until the dependency has gone down and come back. It probes the open gate, because a paused queue sends no
+// request that would notice the outage.
+func (g *Gate) WaitRestart(ctx context.Context) error {
+	for g.IsOpen() && ctx.Err() == nil {
+		if err := g.probe(ctx); err != nil && ctx.Err() == nil {
 			g.Close(err)
 			break
 		}
-		if err := backoff.Sleep(ctx, 250*time.Millisecond); err != nil {
-			return err
-		}
+		_ = backoff.Sleep(ctx, restartProbeInterval)
 	}
 	return g.Wait(ctx)
+}
+
+func (g *Gate) signals() (closed, opened <-chan struct{}) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.closed, g.opened
+}
+
+func await(ctx context.Context, signal <-chan struct{}) error {
+	select {
+	case <-signal:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func closedSignal() chan struct{} {
+	signal := make(chan struct{})
+	close(signal)
+	return signal
+}
+
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}
+
+// closeOnce must not be called concurrently for one channel.
+func closeOnce(signal chan struct{}) {
+	if !isClosed(signal) {
+		close(signal)
+	}
 }

@@ -15,17 +15,17 @@ import (
 )
 
 // free is how many slots could be had at once.
-func free(th *Throttle) int {
-	th.Mu.Lock()
-	defer th.Mu.Unlock()
-	limit, _ := th.LimitLocked()
-	return max(limit-th.Taken, 0)
+func free(th *throttle) int {
+	th.mu.Lock()
+	defer th.mu.Unlock()
+	limit, _ := th.limitLocked()
+	return max(limit-th.inUse, 0)
 }
 
 func TestThrottleRamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(10, 0)
-		defer th.Stop()
+		th := newThrottle(10, 0)
+		defer th.stop()
 		time.Sleep(time.Minute) // it begins with the first who asks
 		for _, want := range []int{1, 2, 4, 8, 10, 10} {
 			if got := free(th); got != want {
@@ -33,14 +33,14 @@ func TestThrottleRamp(t *testing.T) {
 			}
 			time.Sleep(rampStep)
 		}
-		th.Restart()
+		th.restartRamp()
 		time.Sleep(time.Minute)
 		if got := free(th); got != 1 {
 			t.Errorf("after the service was away: %d slots, want 1", got)
 		}
 		var taken atomic.Int32 // those who wait get theirs as the ramp goes on
 		for range 10 {
-			go func() { _ = th.Take(t.Context(), time.Now()); taken.Add(1) }()
+			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
 		}
 		for _, want := range []int32{1, 2, 4, 8, 10} {
 			synctest.Wait()
@@ -55,24 +55,24 @@ func TestThrottleRamp(t *testing.T) {
 // Each message that ends done makes room for three more: a service that is quick gets all there are at once.
 func TestThrottleRampOfAQuickService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(10, 0)
-		defer th.Stop()
+		th := newThrottle(10, 0)
+		defer th.stop()
 		for successes, want := range []int{1, 4, 7, 10, 10} {
 			if got := free(th); got != want {
 				t.Errorf("%d slots after %d successes, want %d", got, successes, want)
 			}
-			th.Succeeded()
+			th.recordSuccess()
 		}
-		th.Restart()
+		th.restartRamp()
 		if got := free(th); got != 1 {
 			t.Errorf("after the service was away: %d slots, want 1", got)
 		}
 		var taken atomic.Int32 // those who wait get theirs with a success of somebody else
 		for range 5 {
-			go func() { _ = th.Take(t.Context(), time.Now()); taken.Add(1) }()
+			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
 		}
 		synctest.Wait()
-		th.Succeeded()
+		th.recordSuccess()
 		synctest.Wait()
 		if got := taken.Load(); got != 4 {
 			t.Errorf("%d have a slot after one success, want 4", got)
@@ -84,28 +84,28 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 // A person who has repaired what was wrong need not wait for the end of the pause; where it was not, the next one is longer.
 func TestThrottleHurries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(4, 1)
-		defer th.Stop()
-		if th.Hurry() {
+		th := newThrottle(4, 1)
+		defer th.stop()
+		if th.skipBrakeWait() {
 			t.Error("there is no brake")
 		}
-		th.Failed(Failure{Outcome: forward.Fail, Status: 404})
+		th.recordFailure(Failure{Outcome: forward.Fail, Status: 404})
 		granted := make(chan error)
-		go func() { granted <- th.Take(t.Context(), time.Now()) }()
+		go func() { granted <- th.acquire(t.Context(), time.Now()) }()
 		synctest.Wait()
 		if got := free(th); got != 0 {
 			t.Errorf("%d slots in the pause", got)
 		}
 		began := time.Now()
-		if !th.Hurry() || <-granted != nil || time.Since(began) > 0 {
+		if !th.skipBrakeWait() || <-granted != nil || time.Since(began) > 0 {
 			t.Errorf("it waited for %v", time.Since(began))
 		}
-		if free(th) != 0 || th.Hurry() {
+		if free(th) != 0 || th.skipBrakeWait() {
 			t.Error("more than one is tried")
 		}
-		th.Failed(Failure{Outcome: forward.Fail, Status: 404})
-		th.Give()
-		if brake, _ := th.State(); brake == nil || time.Until(brake.Until) <= BrakeFirst {
+		th.recordFailure(Failure{Outcome: forward.Fail, Status: 404})
+		th.release()
+		if brake, _ := th.brakeState(); brake == nil || time.Until(brake.until) <= brakeFirst {
 			t.Errorf("after another failure: %+v", brake)
 		}
 	})
@@ -114,18 +114,18 @@ func TestThrottleHurries(t *testing.T) {
 // Before the first success no more than a few can fail at once.
 func TestThrottleUnproven(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(64, 20)
-		defer th.Stop()
+		th := newThrottle(64, 20)
+		defer th.stop()
 		_ = free(th)
 		time.Sleep(time.Minute)
-		if got := free(th); got != unprovenMost {
+		if got := free(th); got != unprovenSlots {
 			t.Errorf("%d slots before the first success", got)
 		}
-		th.Succeeded()
+		th.recordSuccess()
 		if got := free(th); got != 64 {
 			t.Errorf("%d slots after it", got)
 		}
-		if got := free(NewThrottle(2, 20)); got != 1 {
+		if got := free(newThrottle(2, 20)); got != 1 {
 			t.Errorf("%d slots", got)
 		}
 	})
@@ -151,23 +151,23 @@ func TestThrottleBrake(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			th := NewThrottle(8, c.after)
-			defer th.Stop()
+			th := newThrottle(8, c.after)
+			defer th.stop()
 			for range c.successes {
-				th.Succeeded()
+				th.recordSuccess()
 			}
 			began := 0
 			for range c.failures {
-				if th.Failed(c.last) {
+				if th.recordFailure(c.last) {
 					began++
 				}
 			}
-			brake, streak := th.State()
+			brake, streak := th.brakeState()
 			if (brake != nil) != c.brakes || (began == 1) != c.brakes || streak != c.failures {
 				t.Errorf("brake %v, begun %d times, streak %d", brake, began, streak)
 			}
-			if c.brakes && brake.Last != c.last {
-				t.Errorf("remembers %v", brake.Last)
+			if c.brakes && brake.last != c.last {
+				t.Errorf("remembers %v", brake.last)
 			}
 		})
 	}
@@ -183,13 +183,13 @@ type failing struct {
 
 // replicaOf works at such messages with the prefetch always full, until ctx ends, and counts.
 func replicaOf(ctx context.Context, kind failing, slots int, took time.Duration, requests, letters *atomic.Int32) {
-	th := NewThrottle(slots, 20)
-	defer th.Stop()
+	th := newThrottle(slots, 20)
+	defer th.stop()
 	if kind.proven {
-		_ = th.Take(ctx, time.Now())
+		_ = th.acquire(ctx, time.Now())
 		time.Sleep(took)
-		th.Succeeded()
-		th.Give()
+		th.recordSuccess()
+		th.release()
 	}
 	turns := make(chan struct{}, 4*slots)
 	if kind.inTurn {
@@ -198,14 +198,14 @@ func replicaOf(ctx context.Context, kind failing, slots int, took time.Duration,
 	once := func() error {
 		turns <- struct{}{}
 		defer func() { <-turns }()
-		if err := th.Take(ctx, time.Now()); err != nil {
+		if err := th.acquire(ctx, time.Now()); err != nil {
 			return err
 		}
-		defer th.Give()
+		defer th.release()
 		s := kind.Failure
 		s.Began = time.Now()
 		time.Sleep(took)
-		th.Failed(s)
+		th.recordFailure(s)
 		requests.Add(1)
 		return nil
 	}
@@ -260,31 +260,31 @@ func TestThrottleKeepsAQueue(t *testing.T) {
 // One at a time, pauses that grow to five minutes, and all at once free again after one success.
 func TestThrottleBrakePauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(8, 20)
-		defer th.Stop()
+		th := newThrottle(8, 20)
+		defer th.stop()
 		for range brakeEarly {
-			th.Failed(Failure{Outcome: forward.Fail, Status: 500})
+			th.recordFailure(Failure{Outcome: forward.Fail, Status: 500})
 		}
 		began, tried := time.Now(), 0
 		for time.Since(began) < 10*time.Minute {
-			if err := th.Take(t.Context(), time.Now()); err != nil {
+			if err := th.acquire(t.Context(), time.Now()); err != nil {
 				t.Fatal(err)
 			}
 			if n := free(th); n != 0 {
 				t.Fatalf("%d more slots while it brakes", n)
 			}
-			th.Failed(Failure{Outcome: forward.Fail, Status: 500})
-			th.Give()
+			th.recordFailure(Failure{Outcome: forward.Fail, Status: 500})
+			th.release()
 			tried++
 		}
 		if tried < 4 || brakeEarly+tried > 9 {
 			t.Errorf("%d tries in ten minutes", tried)
 		}
-		_ = th.Take(t.Context(), time.Now())
-		if !th.Succeeded() {
+		_ = th.acquire(t.Context(), time.Now())
+		if !th.recordSuccess() {
 			t.Error("a success does not release the brake")
 		}
-		th.Give()
+		th.release()
 		if n := free(th); n != 1 {
 			t.Errorf("%d slots after the brake, want the ramp to begin", n)
 		}
@@ -297,36 +297,36 @@ func TestThrottleBrakePauses(t *testing.T) {
 
 // A slot that is given while its taker gives up is not lost.
 func TestThrottleLosesNoSlot(t *testing.T) {
-	th := NewThrottle(3, 0)
-	defer th.Stop()
-	th.Began = th.Began.Add(-time.Minute)
+	th := newThrottle(3, 0)
+	defer th.stop()
+	th.rampStart = th.rampStart.Add(-time.Minute)
 	var all sync.WaitGroup
 	for range 200 {
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()
-			if th.Take(ctx, time.Now()) == nil {
-				th.Give()
+			if th.acquire(ctx, time.Now()) == nil {
+				th.release()
 			}
 		})
 	}
 	all.Wait()
-	if th.Taken != 0 || th.waiting.Len() != 0 || free(th) != 3 {
-		t.Errorf("%d taken, %d waiting", th.Taken, th.waiting.Len())
+	if th.inUse != 0 || th.waiting.Len() != 0 || free(th) != 3 {
+		t.Errorf("%d taken, %d waiting", th.inUse, th.waiting.Len())
 	}
 }
 
 // Who waits longest comes first.
 func TestThrottleIsFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := NewThrottle(1, 0)
-		_ = th.Take(t.Context(), time.Now())
+		th := newThrottle(1, 0)
+		_ = th.acquire(t.Context(), time.Now())
 		order := make(chan int, 3)
 		for i := range 3 {
-			go func() { _ = th.Take(t.Context(), time.Now()); order <- i; th.Give() }()
+			go func() { _ = th.acquire(t.Context(), time.Now()); order <- i; th.release() }()
 			synctest.Wait()
 		}
-		th.Give()
+		th.release()
 		for want := range 3 {
 			if got := <-order; got != want {
 				t.Errorf("%d came instead of %d", got, want)
@@ -336,7 +336,7 @@ func TestThrottleIsFair(t *testing.T) {
 }
 
 // What a person reads where the reason belongs is never "unknown" alone.
-func TestSetbackText(t *testing.T) {
+func TestFailureText(t *testing.T) {
 	for want, s := range map[string]Failure{
 		"fail (status 500)":         {Outcome: forward.Fail, Status: 500},
 		"unknown (status 502)":      {Outcome: forward.Unknown, Status: 502},
@@ -349,7 +349,7 @@ func TestSetbackText(t *testing.T) {
 	}
 }
 
-func TestSetbackAdvice(t *testing.T) {
+func TestFailureAdvice(t *testing.T) {
 	for want, s := range map[string]Failure{
 		"DEDUP_ID_FROM":                      {Reason: dedup.ReasonMissingID},
 		"not unique":                         {Reason: dedup.ReasonConflict},
@@ -364,7 +364,7 @@ func TestSetbackAdvice(t *testing.T) {
 		"FORWARD_CONTENT_TYPE":               {Outcome: forward.Reject, Status: 415},
 		"a proxy before the service gets no": {Outcome: forward.Unknown, Status: 502},
 	} {
-		if got := s.Advice(); !strings.Contains(got, want) {
+		if got := s.hint(); !strings.Contains(got, want) {
 			t.Errorf("%v: %q does not say %q", s, got, want)
 		}
 	}

@@ -22,8 +22,8 @@ func TestMessageAllocations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.queue.Service.Close()
-	b.queue.Service = service
+	b.queue.service.client.Close()
+	b.queue.service.client = service
 	id := 0
 	work := func() {
 		id++

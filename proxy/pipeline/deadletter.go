@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -12,202 +13,181 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
-	sessionpkg "rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/status"
 )
 
-// DeadLetterInfo is why a message is dead, as its dead letter tells.
+const (
+	// confirmGrace is how long a drain still waits for a confirm. Without one, the next consumer publishes the dead letter again.
+	confirmGrace = 2 * time.Second
+	// clearDelay is the time between settling a dead message and deleting its record. A quorum queue may not have committed the ack
+	// yet. If the channel is lost then, the message is redelivered and must still find its record dead.
+	clearDelay = time.Second
+)
+
+// DeadLetterInfo says why a message was dead-lettered.
 type DeadLetterInfo struct {
-	Reason   dedup.Reason
-	DeadID   string // "" when no record is dead: missing ID, conflict
-	Attempts int
-	Status   int       // of the last answer; 0 when there was none
-	Problem  string    // of the last attempt
-	Response []byte    // beginning of the last answer
-	First    time.Time // when the ID was first claimed; zero when it was not
-	keep     bool      // an outcome was unknown: the record stays after the letter
+	Reason     dedup.Reason
+	DeadID     string // "" without a dead record: missing ID, conflict, no claim
+	Attempts   int
+	Status     int    // of the last response; 0 without one
+	Problem    string // error of the last attempt
+	Response   []byte // beginning of the last response
+	FirstSeen  time.Time
+	keepRecord bool // an outcome was unknown, so the dead record must stay
 }
 
-// conflictProblem is what a letter of reason conflict says, and what helps.
-const conflictProblem = "another message had this ID first, with a different body: publish this one under a new ID; put back as it is, it is refused again"
-
-// cause is the reason with the last answer, if there was one.
-func (o DeadLetterInfo) Cause() string {
-	if o.Status == 0 {
-		return o.Reason.String()
+// Cause returns the reason, with the last status if there was one.
+func (i DeadLetterInfo) Cause() string {
+	if i.Status == 0 {
+		return i.Reason.String()
 	}
-	return fmt.Sprintf("%s (status %d)", o.Reason, o.Status)
+	return fmt.Sprintf("%s (status %d)", i.Reason, i.Status)
 }
 
-// keyOf is the message's among those that are not done.
-func (o DeadLetterInfo) keyOf(m *Message) string {
-	if o.Reason == dedup.ReasonConflict {
-		return m.key + " conflict" // the key alone is that of the other message, which may end done
+// deadLetters publishes all dead letters of a queue. The order is: record `dead`, publish, confirm, ack, delete the record.
+// Conflicts, messages without an ID or a claim, and duplicates of a dead message begin at publish. decide.go has the reasons.
+type deadLetters struct {
+	cfg        *config.Queue
+	log        *slog.Logger
+	publisher  Publisher
+	dependency *flow.Dependency
+	recorder   *recorder
+	journal    *journal
+	addWaiting func(int64)
+}
+
+// recordAndPublish writes `dead` first, so that no duplicate is POSTed meanwhile. res is nil if this claim made no POST.
+func (d *deadLetters) recordAndPublish(
+	abortCtx, drainCtx context.Context, m *message, claim dedup.Claim, reason dedup.Reason, res *forward.Result,
+) result {
+	rec, unknown := claim.Record, res != nil && res.Outcome == forward.Unknown
+	info := DeadLetterInfo{
+		Reason: reason, DeadID: dedup.NewDeadID(), Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed, keepRecord: rec.EverUnknown || unknown,
 	}
-	return m.key
-}
-
-// obituaryOf is what a dead record still knows, for a letter that is published again.
-func obituaryOf(rec dedup.Record) DeadLetterInfo {
-	return DeadLetterInfo{Reason: rec.Reason, DeadID: rec.DeadID, Attempts: rec.Attempts, First: rec.FirstClaimed, keep: rec.EverUnknown}
-}
-
-// bury writes `dead` before the letter is published, so that no copy is POSTed meanwhile and whoever finds the record
-// publishes the letter again. res is the POST that led here; nil when there was none.
-func (q *Queue) bury(work, hold context.Context, m *Message, claim dedup.Claim, reason dedup.Reason, res *forward.Result) turn {
-	o := DeadLetterInfo{Reason: reason, Attempts: claim.Record.Attempts, First: claim.Record.FirstClaimed, keep: claim.Record.EverUnknown}
-	unknown := false
 	if res == nil || res.Outcome == forward.Reject && res.Status == 0 {
-		o.Attempts-- // this one did not begin
+		info.Attempts-- // this attempt sent nothing
 	}
 	if res != nil {
-		o.Status, o.Response, o.Problem = res.Status, res.Excerpt, answer.ErrText(res.Err)
-		unknown = res.Outcome == forward.Unknown
-		o.keep = o.keep || unknown
+		info.Status, info.Response, info.Problem = res.Status, res.Excerpt, answer.ErrText(res.Err)
 	}
-	o.DeadID = dedup.NewDeadID()
-	result, err := q.record(work, func(ctx context.Context) (dedup.Settlement, error) {
-		return q.store.Bury(ctx, claim.Lease, reason, o.DeadID, unknown)
-	})
-	if t, stop := q.notApplied(result, err); stop {
-		return t
+	if r, ok := d.recorder.markDead(abortCtx, claim.Lease, info, unknown); !ok {
+		return r
 	}
-	return q.publishLetter(hold, m, o)
+	return d.publish(drainCtx, m, info)
 }
 
-// publishLetter puts the dead letter into its queue, trying until the broker has confirmed it or the delivery has to
-// go back; then whoever gets it next finds the record dead and publishes the letter. With DEADLETTER_MODE=reject
-// nothing is published: the settlement is all.
-func (q *Queue) publishLetter(hold context.Context, m *Message, o DeadLetterInfo) turn {
-	end := ending{fate: fateDead}
-	if !o.keep {
-		end.clear = o.DeadID
+// publish retries until the broker confirms the dead letter. If drainCtx ends first, the delivery is returned and its next consumer
+// publishes it. With DEADLETTER_MODE=reject nothing is published, and the settlement calls reject.
+func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLetterInfo) result {
+	dead := settleAs(dispositionDead)
+	if !info.keepRecord {
+		dead.clearDeadID = info.DeadID
 	}
-	if q.cfg.DeadLetterMode == config.DeadLetterByReject {
-		end.reject = &o
-		return over(end)
+	if d.cfg.DeadLetterMode == config.DeadLetterByReject {
+		dead.reject = &info
+		return dead
 	}
-	q.held(1)
-	defer q.held(-1)
-	if m.key != "" { // those without an ID are counted once they are there
-		q.notDone(o.keyOf(m), m, o.Attempts, status.DeadLetterPrefix+o.Cause()+status.UnpublishedSuffix, 0)
+	d.addWaiting(1)
+	defer d.addWaiting(-1)
+	if m.key != "" { // messages without an ID are only counted, after the confirm
+		d.journal.listDeadLetter(m, info, status.UnpublishedSuffix)
 	}
-	pauses := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
-	for {
-		sent, leftOut := q.Compose(m, o)
-		err := q.publishOut(hold, broker.DeadLetterQueue(q.cfg.DeadLetterQueue), sent)
+	if info.FirstSeen.IsZero() {
+		info.FirstSeen = m.firstSeen
+	}
+	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
+	for drainCtx.Err() == nil {
+		err := d.publishOnce(drainCtx, m, info)
 		if err == nil {
-			q.noteLeftOut(m, leftOut)
-			break
+			d.dependency.Up()
+			d.journal.noteDeadLetter(m, info, d.cfg.DeadLetterQueue)
+			return dead
 		}
-		if hold.Err() != nil {
-			return over(ending{fate: fateReturned})
-		}
-		q.letters.Down(err)
-		if backoff.Sleep(hold, pauses.Next()) != nil {
-			return over(ending{fate: fateReturned})
+		if drainCtx.Err() == nil {
+			d.dependency.Down(err)
+			_ = backoff.Sleep(drainCtx, delays.Next())
 		}
 	}
-	q.letters.Up()
-	q.noteDead(m, o)
-	return over(end)
+	return settleAs(dispositionReturned)
 }
 
-// lastWord is how long a letter that is under way at the end of its session may take for its confirm: one that is given
-// up is published again by whoever gets the message next.
-const lastWord = 2 * time.Second
-
-// publishOut publishes, and waits for the confirm a little longer when hold ends meanwhile, unless the session is lost.
-func (q *Queue) publishOut(hold context.Context, to broker.Destination, sent broker.Publishing) error {
-	if hold.Err() != nil {
-		return context.Cause(hold)
-	}
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(hold))
+// publishOnce publishes to DEADLETTER_QUEUE. It outlasts drainCtx by confirmGrace, unless the session is lost and cannot ack anyway.
+func (d *deadLetters) publishOnce(drainCtx context.Context, m *message, info DeadLetterInfo) error {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(drainCtx))
 	defer cancel(nil)
-	stop := context.AfterFunc(hold, func() {
-		cause := context.Cause(hold)
-		if errors.Is(cause, sessionpkg.ErrEnded) {
+	stop := context.AfterFunc(drainCtx, func() {
+		if cause := context.Cause(drainCtx); errors.Is(cause, session.ErrEnded) {
 			cancel(cause)
-			return
+		} else {
+			time.AfterFunc(confirmGrace, func() { cancel(cause) })
 		}
-		time.AfterFunc(lastWord, func() { cancel(cause) })
 	})
 	defer stop()
-	return q.Publisher.Publish(ctx, to, sent)
+	msg, leftOut := ComposeDeadLetter(d.cfg.Name, m.Delivery, info, d.publisher.HeaderRoom())
+	err := d.publisher.Publish(ctx, broker.DeadLetterQueue(d.cfg.DeadLetterQueue), msg)
+	if err == nil && len(leftOut) > 0 {
+		d.log.Warn("headers of the message did not fit into its dead letter and were left out, the largest first",
+			"id", m.logID(), "left_out", len(leftOut))
+	}
+	return err
 }
 
-// noteDead counts a dead letter that the broker has.
-func (q *Queue) noteDead(m *Message, o DeadLetterInfo) {
-	q.Metrics.deadLetters[o.Reason].Inc()
-	m.dead(o.Reason)
-	q.notDone(o.keyOf(m), m, o.Attempts, status.DeadLetterPrefix+o.Cause(), 0)
-	q.Log.Warn("dead letter", "id", m.logID(), "reason", o.Reason.String(), "attempts", o.Attempts, "status", o.Status,
-		"error", o.Problem, "dead_letter_queue", q.cfg.DeadLetterQueue)
+// reject sends the delivery to its queue's own dead-letter exchange. If the session ends first it reports false and counts nothing:
+// the message is redelivered and finds its record dead.
+func (d *deadLetters) reject(m *message, info DeadLetterInfo) bool {
+	if !m.session.RejectNow(m.DeliveryTag) {
+		return false
+	}
+	d.journal.noteDeadLetter(m, info, d.cfg.DeadLetterQueue)
+	return true
 }
 
-// clearPause is how long after its settlement the record of a dead letter is deleted: the broker may be told and a quorum
-// queue not have it yet (see burst), and if the channel is lost then, the message comes again and must find itself dead.
-const clearPause = time.Second
-
-// clearDead deletes the record of a message that is now in the dead letters and whose outcome was never unknown, so
-// that any tool can put it back to work. Until then it is kept, also when the session that settled the message is lost.
-func (q *Queue) clearDead(m *Message, deadID string) {
-	session, key, id := m.session, m.key, m.logID() // not the message: its body may be large
-	q.handlers.Go(func() {
-		pause := time.NewTimer(clearPause)
-		defer pause.Stop()
+// clearRecord deletes a dead record after clearDelay, so that any tool can redrive the message. The record stays if the session is
+// lost before then.
+func (d *deadLetters) clearRecord(m *message, deadID string) {
+	s, key, logID := m.session, m.key, m.logID() // do not keep the body alive
+	d.recorder.handlers.Go(func() {
+		due := time.After(clearDelay)
 		select {
-		case <-pause.C:
-		case <-session.Ended:
-			if session.Lost != nil {
+		case <-due:
+		case <-s.Ended:
+			if s.Lost != nil {
 				return
 			}
-			<-pause.C
+			<-due
 		}
-		if err := q.store.Undead(q.patience.context(), key, deadID); err != nil {
-			q.Log.Warn("the record of a dead letter could not be deleted: until it expires, a message with this ID and without the header x-rabbitonce-dead-id is dead-lettered again",
-				"id", id, "error", err.Error())
+		if err := d.recorder.store.Undead(d.recorder.timeout.context(), key, deadID); err != nil {
+			d.log.Warn("the record of a dead letter could not be deleted: until it expires, this ID is processed only with x-rabbitonce-dead-id",
+				"id", logID, "error", err.Error())
 		}
 	})
 }
 
-// compose makes the message as it goes to the dead letters: as it was, and why it is dead.
-func (q *Queue) Compose(m *Message, o DeadLetterInfo) (sent broker.Publishing, leftOut []string) {
-	if o.First.IsZero() {
-		o.First = m.seen
-	}
-	return ComposeDeadLetter(q.cfg.Name, m.Delivery, o, q.Publisher.HeaderRoom())
-}
-
-func ComposeDeadLetter(queue string, d *broker.Delivery, o DeadLetterInfo, room int) (sent broker.Publishing, leftOut []string) {
-	sent = republish.Copy(d, republish.HeaderPrefix)
-	set := func(name string, value any) { sent.Headers[republish.HeaderPrefix+name] = value }
-	set("reason", o.Reason.String())
-	set("attempts", int64(o.Attempts))
-	set("queue", queue)
-	first := o.First
+// ComposeDeadLetter returns the original message with info in its headers, and the names of headers that exceed headerRoom.
+func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, headerRoom int) (msg broker.Publishing, leftOut []string) {
+	const prefix = republish.HeaderPrefix
 	now := time.Now()
-	if first.After(now) { // by the store's clock
-		first = now
+	if info.FirstSeen.After(now) { // the store's clock may be ahead
+		info.FirstSeen = now
 	}
-	set("first-seen", republish.FormatTime(first))
-	set("dead-at", republish.FormatTime(now))
-	for name, value := range map[string]string{
-		"dead-id": o.DeadID, "error": republish.Shorten(o.Problem), "response": strings.ToValidUTF8(string(o.Response), "?"), "left-out": "",
-	} {
-		republish.SetOrClear(sent.Headers, republish.HeaderPrefix+name, value)
+	msg = republish.Copy(d, prefix)
+	h := msg.Headers
+	h[prefix+"reason"] = info.Reason.String()
+	h[prefix+"attempts"] = int64(info.Attempts)
+	h[prefix+"queue"] = queue
+	h[prefix+"first-seen"] = republish.FormatTime(info.FirstSeen)
+	h[prefix+"dead-at"] = republish.FormatTime(now)
+	republish.SetOrClear(h, prefix+"dead-id", info.DeadID)
+	republish.SetOrClear(h, prefix+"error", republish.Shorten(info.Problem))
+	republish.SetOrClear(h, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
+	delete(h, prefix+"left-out")
+	delete(h, prefix+"status")
+	if info.Status != 0 {
+		h[prefix+"status"] = int64(info.Status)
 	}
-	delete(sent.Headers, republish.HeaderPrefix+"status")
-	if o.Status != 0 {
-		set("status", int64(o.Status))
-	}
-	return sent, republish.FitHeaders(sent.Headers, room)
-}
-
-func (q *Queue) noteLeftOut(m *Message, names []string) {
-	if len(names) > 0 {
-		q.Log.Warn("headers of the message did not fit into its dead letter and were left out, the largest first", "id", m.logID(), "left_out", len(names))
-	}
+	return msg, republish.FitHeaders(h, headerRoom)
 }

@@ -1,7 +1,9 @@
 package pipeline
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,19 +11,19 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/session"
 )
 
 func TestLetterKeepsTheMessageAndTellsItsStory(t *testing.T) {
-	b := newBench(t, &journal{})
 	stamp := time.Unix(1700000000, 0)
-	m := &Message{seen: time.Unix(1750000000, 0), Delivery: &broker.Delivery{
+	m := &message{Delivery: &broker.Delivery{
 		Headers: amqp.Table{
 			"a": int32(1), "x-rabbitonce-status": int64(1), "x-rabbitonce-error": "old", "x-delivery-count": int64(3), "CC": []any{"orders"},
 		},
 		ContentType: "text/x", ContentEncoding: "gzip", DeliveryMode: 1, Priority: 3, CorrelationId: "c", ReplyTo: "r", Expiration: "60000",
 		MessageId: "m", Timestamp: stamp, Type: "t", UserId: "u", AppId: "app", Exchange: "ex", RoutingKey: "rk", Body: []byte("\x00body"),
 	}}
-	got, _ := b.queue.Compose(m, DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 2, Status: 422, Response: []byte("no\xff")})
+	got, _ := ComposeDeadLetter("orders", m.Delivery, DeadLetterInfo{FirstSeen: time.Unix(1750000000, 0), Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 2, Status: 422, Response: []byte("no\xff")}, headerRoom)
 	deadAt, _ := got.Headers["x-rabbitonce-dead-at"].(string)
 	if at, err := time.Parse(time.RFC3339Nano, deadAt); err != nil || time.Since(at) > time.Minute {
 		t.Errorf("dead-at is %q", deadAt)
@@ -46,9 +48,44 @@ func TestLetterKeepsTheMessageAndTellsItsStory(t *testing.T) {
 
 // The claim's time is that of the store, whose clock may be ahead.
 func TestNoLetterIsOlderThanItsMessage(t *testing.T) {
-	b := newBench(t, &journal{})
-	got, _ := b.queue.Compose(&Message{Delivery: &broker.Delivery{}}, DeadLetterInfo{First: time.Now().Add(time.Minute)})
+	got, _ := ComposeDeadLetter("orders", &broker.Delivery{}, DeadLetterInfo{FirstSeen: time.Now().Add(time.Minute)}, headerRoom)
 	if first, dead := got.Headers["x-rabbitonce-first-seen"], got.Headers["x-rabbitonce-dead-at"]; first != dead {
 		t.Errorf("first seen %v, dead at %v", first, dead)
+	}
+}
+
+// TestALetterUnderWayHasTheLastWord: at the end of a process a letter is not given up whose confirm is on its way, or whoever
+// gets the message next publishes it a second time. A lost session is another matter: the ack would reach nobody.
+func TestALetterUnderWayHasTheLastWord(t *testing.T) {
+	for name, c := range map[string]struct {
+		why     error
+		confirm time.Duration
+		want    disposition
+		took    time.Duration
+	}{
+		"shutdown":           {ErrDraining, time.Second, dispositionDead, time.Second},
+		"pause":              {errServiceDown, time.Second, dispositionDead, time.Second},
+		"shutdown, too late": {ErrDraining, time.Minute, dispositionReturned, confirmGrace},
+		"session lost":       {session.ErrEnded, time.Second, dispositionReturned, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				q, b := delayBench(t, 4)
+				b.answer("orders.dead", func() error { time.Sleep(c.confirm); return nil })
+				hold, end := context.WithCancelCause(t.Context())
+				ended := make(chan result)
+				go func() {
+					m := &message{Delivery: &broker.Delivery{}, received: time.Now(), firstSeen: time.Now()}
+					ended <- q.deadLetters.publish(hold, m, DeadLetterInfo{Reason: dedup.ReasonRejected})
+				}()
+				synctest.Wait()
+				began := time.Now()
+				end(c.why)
+				if got := <-ended; got.disposition != c.want || time.Since(began) != c.took {
+					t.Errorf("%s after %v, want %s after %v", got.disposition, time.Since(began), c.want, c.took)
+				}
+				time.Sleep(2 * time.Minute) // for what nobody waits for any more
+			})
+		})
 	}
 }

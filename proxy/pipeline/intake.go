@@ -2,103 +2,134 @@ package pipeline
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/flow"
 )
 
+// A handler is "entering" while it waits for its first worker slot. One that waits for anything else must not hold up the backlog.
 const (
-	// enteringMost is how many handlers wait for a worker slot before further deliveries wait in line: enough that a free slot
-	// never waits for a handler.
-	enteringMost = 64
-	// enteringFew is how many there are at least while deliveries wait in line. A goroutine is started for that; up to
-	// enteringMost, those that have ended a handler go on.
-	enteringFew = 8
+	minEntering = 8  // below this, new goroutines are started for the backlog
+	maxEntering = 64 // below this, finished handlers take from the backlog: enough that a free slot never waits for a handler
 )
 
-// intake starts the handlers of a queue's deliveries, in the order in which these came. Most of a prefetch waits for a worker
-// slot, which a delivery in line can do without a goroutine, whose stack would have to be grown first and looked through by
-// every garbage collection. Only those count that wait for their first slot: a handler that waits for anything else holds up
-// no other. Safe for concurrent use.
+// arrival is a delivery that has no handler yet.
+type arrival struct {
+	abortCtx, drainCtx  context.Context //nolint:containedctx // passed on to the handler's goroutine
+	session             *session.Session
+	delivery            *broker.Delivery
+	received, firstSeen time.Time
+	ticket              *ticket
+}
+
+// receive runs in the session's goroutine, so that tickets are issued in the order of delivery.
+func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, d *broker.Delivery) {
+	firstSeen, seenBefore := q.restore(d)
+	if q.advisor != nil && !seenBefore {
+		q.advisor.learn(d)
+	}
+	var t *ticket
+	if q.order != nil {
+		t = q.order.join(q.orderingKey(d))
+	}
+	q.intake.add(arrival{abortCtx: abortCtx, drainCtx: drainCtx, session: s, delivery: d, received: time.Now(), firstSeen: firstSeen, ticket: t})
+}
+
+// intake starts handlers in order of arrival. Most of a prefetch only waits for a worker slot, and does so in the backlog: a
+// goroutine for each delivery would have a stack to grow, and to scan in every garbage collection.
 type intake struct {
-	handle func(arrival)
-	start  func(func()) // in a goroutine
-	held   func(int64)  // told how many more deliveries wait in line, or fewer
+	handle     func(arrival)
+	start      func(func()) // starts a goroutine
+	addWaiting func(int64)
 
 	mu       sync.Mutex
-	line     []arrival // those that wait, the first at next
+	backlog  []arrival // begins at next
 	next     int
 	entering int
 }
 
-// arrival is a delivery that a session has taken in.
-type arrival struct {
-	work, hold context.Context //nolint:containedctx // a delivery's life begins in another goroutine
-	session    *session.Session
-	delivery   *broker.Delivery
-	at         time.Time
-	seen       time.Time // when the message first came, see unpark
-	place      *place
+func newIntake(handle func(arrival), start func(func()), addWaiting func(int64)) *intake {
+	return &intake{handle: handle, start: start, addWaiting: addWaiting}
 }
 
-func newIntake(handle func(arrival), start func(func()), held func(int64)) *intake {
-	return &intake{handle: handle, start: start, held: held}
-}
-
-// add has the delivery handled, at once or when those before it have entered.
 func (i *intake) add(a arrival) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.next > len(i.line)/2 {
-		rest := copy(i.line, i.line[i.next:])
-		clear(i.line[rest:])
-		i.line, i.next = i.line[:rest], 0
+	if i.next > len(i.backlog)/2 {
+		i.backlog, i.next = slices.Delete(i.backlog, 0, i.next), 0
 	}
-	i.line = append(i.line, a)
-	i.held(1)
-	i.startLocked()
+	i.backlog = append(i.backlog, a)
+	i.addWaiting(1)
+	i.startHandlersLocked()
 }
 
-// entered tells that a handler waits for its first slot no longer.
-func (i *intake) entered() {
+// markEntered records that m no longer waits for its first slot. Further calls do nothing.
+func (i *intake) markEntered(m *message) {
+	if !m.entering {
+		return
+	}
+	m.entering = false
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.entering--
-	i.startLocked()
+	i.startHandlersLocked()
 }
 
-// startLocked sees to it that nobody is left in line whom nobody would fetch: what a handler waits for ends with its session.
-func (i *intake) startLocked() {
-	for i.entering < enteringFew && i.next < len(i.line) {
-		first := i.takeLocked()
+// startHandlersLocked keeps the backlog moving, also after its session has ended: that ends every wait of an entering handler.
+func (i *intake) startHandlersLocked() {
+	for i.entering < minEntering && i.next < len(i.backlog) {
+		a := i.popLocked()
 		i.start(func() {
-			for more := true; more; first, more = i.take() {
-				i.handle(first)
+			for ok := true; ok; a, ok = i.pop() {
+				i.handle(a)
 			}
 		})
 	}
 }
 
-// take returns the next delivery for a goroutine that has ended a handler.
-func (i *intake) take() (first arrival, some bool) {
+func (i *intake) pop() (arrival, bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.entering >= enteringMost || i.next == len(i.line) {
+	if i.entering >= maxEntering || i.next == len(i.backlog) {
 		return arrival{}, false
 	}
-	return i.takeLocked(), true
+	return i.popLocked(), true
 }
 
-func (i *intake) takeLocked() arrival {
-	first := i.line[i.next]
-	i.line[i.next] = arrival{} // so that nothing keeps the message
+func (i *intake) popLocked() arrival {
+	a := i.backlog[i.next]
+	i.backlog[i.next] = arrival{} // do not keep the message alive
 	i.next++
-	if i.next == len(i.line) {
-		i.line, i.next = i.line[:0], 0
-	}
 	i.entering++
-	i.held(-1)
-	return first
+	i.addWaiting(-1)
+	return a
+}
+
+// handlerGroup tracks a queue's goroutines. Shutdown waits for all of them. A pause waits only for those that hold a delivery, and
+// not for background writes, which are started with Go.
+type handlerGroup struct {
+	sync.WaitGroup
+	inFlight flow.InFlight
+}
+
+func (g *handlerGroup) start(handler func()) {
+	g.enter()
+	go func() {
+		defer g.leave()
+		handler()
+	}()
+}
+
+func (g *handlerGroup) enter() {
+	g.inFlight.Enter()
+	g.Add(1)
+}
+
+func (g *handlerGroup) leave() {
+	g.inFlight.Leave()
+	g.Done()
 }

@@ -1,8 +1,6 @@
 package pipeline
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,7 +10,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/flow"
 )
 
 // Deliveries are handled in order, so many at a time, and each once; what waits in line is counted.
@@ -31,7 +28,7 @@ func TestIntake(t *testing.T) {
 			mu.Unlock()
 			<-next
 			entering.Add(-1)
-			i.entered()
+			i.markEntered(&message{entering: true})
 			time.Sleep(time.Second) // at work
 		}, handlers.Go, func(n int64) { held.Add(n) })
 		const all = 1000
@@ -39,14 +36,14 @@ func TestIntake(t *testing.T) {
 			i.add(arrival{delivery: &broker.Delivery{DeliveryTag: tag}})
 		}
 		synctest.Wait()
-		if held.Load() != all-enteringFew || entering.Load() != enteringFew {
+		if held.Load() != all-minEntering || entering.Load() != minEntering {
 			t.Errorf("%d in line, %d entering", held.Load(), entering.Load())
 		}
 		for range all {
 			next <- struct{}{}
 		}
 		handlers.Wait()
-		if held.Load() != 0 || most.Load() > enteringMost {
+		if held.Load() != 0 || most.Load() > maxEntering {
 			t.Errorf("%d still in line, at most %d entering", held.Load(), most.Load())
 		}
 		slices.Sort(begun)
@@ -61,8 +58,8 @@ func TestIntakeLineStaysShort(t *testing.T) {
 	enter := make(chan struct{})
 	var handlers sync.WaitGroup
 	var i *intake
-	i = newIntake(func(arrival) { <-enter; i.entered() }, handlers.Go, func(int64) {})
-	for range enteringFew + 100 {
+	i = newIntake(func(arrival) { <-enter; i.markEntered(&message{entering: true}) }, handlers.Go, func(int64) {})
+	for range minEntering + 100 {
 		i.add(arrival{delivery: &broker.Delivery{}})
 	}
 	for range 100_000 {
@@ -70,7 +67,7 @@ func TestIntakeLineStaysShort(t *testing.T) {
 		enter <- struct{}{}
 	}
 	i.mu.Lock()
-	size := cap(i.line)
+	size := cap(i.backlog)
 	i.mu.Unlock()
 	close(enter)
 	handlers.Wait()
@@ -81,38 +78,20 @@ func TestIntakeLineStaysShort(t *testing.T) {
 
 // What waits in line when its session ends goes back, however many wait and whatever they wait for.
 func TestIntakeGivesBack(t *testing.T) {
-	b := newBench(t, &journal{}, "FORWARD_CONCURRENCY=1", "PREFETCH=1000")
-	if err := b.queue.Throttle.Take(t.Context(), time.Now()); err != nil {
+	b := newBench(t, &fakeService{}, "FORWARD_CONCURRENCY=1", "PREFETCH=1000")
+	if _, err := b.queue.limiter.Acquire(t.Context(), time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	const all = 90 // the bench's session takes 100
 	for tag := range uint64(all) {
 		b.deliver(tag+1, fmt.Sprint(tag), "200")
 	}
-	waitUntil(t, func() bool { return b.queue.waiting.Load() == all })
+	waitUntil(t, func() bool { return b.queue.delayer.waiting.Load() == all })
 	b.drain(ErrDraining)
 	for tag, how := range b.settled(t, all) {
 		if how == "ack" {
 			t.Errorf("%d: settled by %q", tag, how)
 		}
 	}
-	waitUntil(t, func() bool { return b.queue.waiting.Load() == 0 })
-}
-
-// While the brake is on, a delivery that has waited in line for long is let go at once: no slot may come in time for all.
-func TestIntakeLetsGo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		th := flow.NewThrottle(4, 1)
-		defer th.Stop()
-		th.Failed(flow.Failure{Status: 404})
-		since := time.Now()
-		time.Sleep(flow.HeldMost + time.Second)
-		if err := th.Take(context.Background(), since); !errors.Is(err, flow.ErrHeldTooLong) {
-			t.Errorf("error %v", err)
-		}
-		th.Succeeded()
-		if err := th.Take(context.Background(), since); err != nil {
-			t.Errorf("without the brake: %v", err)
-		}
-	})
+	waitUntil(t, func() bool { return b.queue.delayer.waiting.Load() == 0 })
 }

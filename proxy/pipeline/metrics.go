@@ -1,135 +1,170 @@
 package pipeline
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	dto "github.com/prometheus/client_model/go"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/status"
 )
 
-// metrics are what this package counts. Every label value exists from the start, so that a rate over a first event is
-// right; an ID is never a label.
-type metrics struct {
-	deliveries  *prometheus.CounterVec
-	duplicates  *prometheus.CounterVec
-	deadLetters *prometheus.CounterVec
-	missingID   *prometheus.CounterVec
-	unrecorded  *prometheus.CounterVec
-	sessionEnds *prometheus.CounterVec
-	requests    *prometheus.HistogramVec
-	endToEnd    *prometheus.HistogramVec
-	sessionUp   *prometheus.GaugeVec
-	serviceUp   *prometheus.GaugeVec
-	lettersUp   *prometheus.GaugeVec
-	parkingUp   *prometheus.GaugeVec
-	StoreUp     prometheus.Gauge
-	registerer  prometheus.Registerer
+// disposition is how a delivery left this process. It is a log value and a metric label.
+type disposition uint8
+
+const (
+	dispositionDone       disposition = iota // processed, recorded, acked
+	dispositionUnrecorded                    // processed and acked, but not recorded in time
+	dispositionDuplicate                     // already done: acked without a POST
+	dispositionDead                          // dead-lettered
+	dispositionDelayed                       // moved to a wait queue, acked
+	dispositionReturned                      // requeued, or its session ended
+)
+
+// Dispositions lists the values of the label outcome of deliveries_total.
+func Dispositions() []disposition {
+	return []disposition{dispositionDone, dispositionUnrecorded, dispositionDuplicate, dispositionDead, dispositionDelayed, dispositionReturned}
 }
 
-// queueMetrics are one queue's, looked up once.
+func (d disposition) String() string {
+	return [...]string{"done", "unrecorded", "duplicate", "dead_letter", "parked", "returned"}[d]
+}
+
+// duplicateKind is the state in which a duplicate found its record.
+type duplicateKind string
+
+const (
+	duplicateDone     duplicateKind = "done"
+	duplicateBusy     duplicateKind = "busy"
+	duplicateWaiting  duplicateKind = "waiting"
+	duplicateDead     duplicateKind = "dead"
+	duplicateConflict duplicateKind = "conflict"
+)
+
+// Duplicates lists the values of the label kind of duplicates_total.
+func Duplicates() []duplicateKind {
+	return []duplicateKind{duplicateDone, duplicateBusy, duplicateWaiting, duplicateDead, duplicateConflict}
+}
+
+func (k duplicateKind) String() string { return string(k) }
+
+const namespace = "rabbitonce"
+
+// Metrics registers the metrics of all queues. A message ID is never a label.
+type Metrics struct {
+	StoreUp prometheus.Gauge
+	factory promauto.Factory
+}
+
+// NewMetrics registers the metrics that belong to no queue.
+func NewMetrics(r prometheus.Registerer, version string) *Metrics {
+	m := &Metrics{factory: promauto.With(r)}
+	m.gauge("build_info", "Always 1; the label is the program's version.", prometheus.Labels{"version": version}).Set(1)
+	m.StoreUp = m.gauge("store_up", "1 while the store answers.", nil)
+	return m
+}
+
 type queueMetrics struct {
-	fates       map[fate]prometheus.Counter
-	duplicates  map[duplicate]prometheus.Counter
+	deliveries  map[disposition]prometheus.Counter
+	duplicates  map[duplicateKind]prometheus.Counter
 	deadLetters map[dedup.Reason]prometheus.Counter
-	requests    map[forward.Outcome]prometheus.Observer
 	sessionEnds map[broker.EndReason]prometheus.Counter
+	requests    map[forward.Outcome]prometheus.Observer
 	missingID   prometheus.Counter
 	unrecorded  prometheus.Counter
 	endToEnd    prometheus.Observer
+
+	sessionUp, serviceUp, deadLettersUp, waitQueuesUp prometheus.Gauge
 }
 
-// seconds are histogram buckets from half a millisecond to two minutes.
-var seconds = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120}
-
-func NewMetrics(r prometheus.Registerer, version string) *metrics {
+func (m *Metrics) queue(name string) *queueMetrics {
+	queue := prometheus.Labels{"queue": name}
+	seconds := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120}
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		c := prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "rabbitonce", Name: name, Help: help}, labels)
-		r.MustRegister(c)
-		return c
-	}
-	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
-		g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "rabbitonce", Name: name, Help: help}, labels)
-		r.MustRegister(g)
-		return g
+		return m.factory.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: queue}, labels)
 	}
 	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
-		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: "rabbitonce", Name: name, Help: help, Buckets: seconds}, labels)
-		r.MustRegister(h)
-		return h
+		opts := prometheus.HistogramOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: queue, Buckets: seconds}
+		return m.factory.NewHistogramVec(opts, labels)
 	}
-	gauge("build_info", "Always 1; the label is the program's version.", "version").WithLabelValues(version).Set(1)
-	return &metrics{
-		registerer:  r,
-		deliveries:  counter("deliveries_total", "Deliveries that ended here, by how they ended.", "queue", "outcome"),
-		duplicates:  counter("duplicates_total", "Times a copy met its message, by the state the message was in.", "queue", "kind"),
-		deadLetters: counter("dead_letters_total", "Dead letters that the broker confirmed, by reason.", "queue", "reason"),
-		missingID:   counter("missing_id_total", "Deliveries without an ID where DEDUP_ID_FROM looks, whatever became of them.", "queue"),
-		unrecorded:  counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", "queue"),
-		sessionEnds: counter("session_ends_total", "Times that consuming the queue ended or could not begin, by the reason.", "queue", "why"),
-		requests:    histogram("request_seconds", "Time of a request to the service, by its outcome.", "queue", "outcome"),
-		endToEnd:    histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", "queue"),
-		sessionUp:   gauge("session_up", "1 while the queue is being consumed.", "queue"),
-		serviceUp:   gauge("service_up", "1 while the queue's service answers.", "queue"),
-		lettersUp:   gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.", "queue"),
-		parkingUp:   gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.", "queue"),
-		StoreUp:     gauge("store_up", "1 while the store answers.").WithLabelValues(),
+	return &queueMetrics{
+		deliveries:    byLabel(Dispositions(), counter("deliveries_total", "Settled deliveries, by outcome.", "outcome")),
+		duplicates:    byLabel(Duplicates(), counter("duplicates_total", "Duplicates, by the state of their record.", "kind")),
+		deadLetters:   byLabel(dedup.Reasons(), counter("dead_letters_total", "Dead letters that the broker confirmed, by reason.", "reason")),
+		sessionEnds:   byLabel(broker.EndReasons(), counter("session_ends_total", "Times consuming ended or could not start, by reason.", "why")),
+		requests:      byLabel(forward.Outcomes(), histogram("request_seconds", "Duration of requests to the service, by outcome.", "outcome")),
+		missingID:     counter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.").WithLabelValues(),
+		unrecorded:    counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.").WithLabelValues(),
+		endToEnd:      histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.").WithLabelValues(),
+		sessionUp:     m.gauge("session_up", "1 while the queue is being consumed.", queue),
+		serviceUp:     m.gauge("service_up", "1 while the queue's service answers.", queue),
+		deadLettersUp: m.gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.", queue),
+		waitQueuesUp:  m.gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.", queue),
 	}
 }
 
-func (m *metrics) queue(name string) *queueMetrics {
-	q := &queueMetrics{
-		fates: map[fate]prometheus.Counter{}, duplicates: map[duplicate]prometheus.Counter{},
-		deadLetters: map[dedup.Reason]prometheus.Counter{}, requests: map[forward.Outcome]prometheus.Observer{},
-		sessionEnds: map[broker.EndReason]prometheus.Counter{},
-		missingID:   m.missingID.WithLabelValues(name), unrecorded: m.unrecorded.WithLabelValues(name), endToEnd: m.endToEnd.WithLabelValues(name),
-	}
-	for _, f := range Dispositions() {
-		q.fates[f] = m.deliveries.WithLabelValues(name, f.String())
-	}
-	for _, d := range Duplicates() {
-		q.duplicates[d] = m.duplicates.WithLabelValues(name, d.String())
-	}
-	for _, e := range broker.EndReasons() {
-		q.sessionEnds[e] = m.sessionEnds.WithLabelValues(name, e.String())
-	}
-	for _, r := range dedup.Reasons() {
-		q.deadLetters[r] = m.deadLetters.WithLabelValues(name, r.String())
-	}
-	for _, o := range forward.Outcomes() {
-		q.requests[o] = m.requests.WithLabelValues(name, o.String())
-	}
-	return q
+type labelValue interface {
+	comparable
+	String() string
 }
 
-// counts shows what a queue counts itself: asked at each scrape.
-func (m *metrics) counts(queue string, inFlight, waiting func() int64) {
-	labels := prometheus.Labels{"queue": queue}
-	m.asked("posts_in_flight", "Requests to the service under way.", labels, func() float64 { return float64(inFlight()) })
-	m.asked("waiting", "Deliveries held here without a request under way.", labels, func() float64 { return float64(waiting()) })
+// byLabel creates every series at the start, so that a rate includes the first event.
+func byLabel[V labelValue, M any](values []V, vec interface{ WithLabelValues(...string) M }) map[V]M {
+	series := map[V]M{}
+	for _, v := range values {
+		series[v] = vec.WithLabelValues(v.String())
+	}
+	return series
 }
 
-// forecast shows how much memory the records of a queue will need.
-func (m *metrics) Forecast(queue string, bytes func() float64) {
-	m.asked("store_forecast_bytes", "Bytes that the queue's records will take up in the store at the pace of the last 15 minutes.", prometheus.Labels{"queue": queue}, bytes)
-}
-
-// unclaimable shows how many messages cannot be claimed.
-func (m *metrics) unclaimable(queue string, count func() float64) {
-	m.asked("unclaimable", "Messages whose keys in the store hold what another program wrote.", prometheus.Labels{"queue": queue}, count)
-}
-
-// paused shows whether a queue stands still, by what it waits for: asked at each scrape.
-func (m *metrics) paused(queue, why string, isPaused func() bool) {
-	m.asked("queue_paused", "1 while the queue stands still, by what it waits for.", prometheus.Labels{"queue": queue, "why": why}, func() float64 {
-		if isPaused() {
-			return 1
-		}
-		return 0
+func (q *Queue) registerStatusMetrics(m *Metrics) {
+	queue := prometheus.Labels{"queue": q.cfg.Name}
+	m.gaugeFunc("posts_in_flight", "Requests to the service in flight.", queue, func() float64 { return float64(len(q.Requests().List())) })
+	m.gaugeFunc("waiting", "Deliveries held without a request in flight.", queue, func() float64 { return float64(q.delayer.waiting.Load()) })
+	m.gaugeFunc("unclaimable", "Messages whose keys in the store hold another program's data.", queue, func() float64 {
+		_, unclaimable := q.journal.failures.due(time.Now())
+		return float64(unclaimable)
 	})
 }
 
-// asked is a gauge whose value is asked for at each scrape.
-func (m *metrics) asked(name, help string, labels prometheus.Labels, value func() float64) {
-	m.registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rabbitonce", Name: name, Help: help, ConstLabels: labels}, value))
+// Forecast registers the estimate of the memory that a queue's records will need.
+func (m *Metrics) Forecast(queue string, bytes func() float64) {
+	const help = "Bytes that the queue's records will take up in the store at the rate of the last 15 minutes."
+	m.gaugeFunc("store_forecast_bytes", help, prometheus.Labels{"queue": queue}, bytes)
+}
+
+func (m *Metrics) gauge(name, help string, labels prometheus.Labels) prometheus.Gauge {
+	return m.factory.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels})
+}
+
+func (m *Metrics) gaugeFunc(name, help string, labels prometheus.Labels, value func() float64) {
+	m.factory.NewGaugeFunc(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels}, value)
+}
+
+func (m *queueMetrics) counts() status.Counts {
+	counts := status.Counts{
+		status.TallyDone:       readCount(m.deliveries[dispositionDone]),
+		status.TallyDuplicates: readCount(m.deliveries[dispositionDuplicate]),
+		status.TallyDeferred:   readCount(m.requests[forward.Defer]),
+		status.TallyFailed:     readCount(m.requests[forward.Fail]),
+		status.TallyUnknown:    readCount(m.requests[forward.Unknown]),
+		status.TallyUnrecorded: readCount(m.unrecorded),
+	}
+	for _, counter := range m.deadLetters {
+		counts[status.TallyDeadLetters] += readCount(counter)
+	}
+	return counts
+}
+
+// readCount returns the value of a counter or the sample count of a histogram. The library has no getter for them.
+func readCount(metric any) uint64 {
+	var value dto.Metric
+	if m, ok := metric.(prometheus.Metric); !ok || m.Write(&value) != nil {
+		return 0
+	}
+	return uint64(value.GetCounter().GetValue()) + value.GetHistogram().GetSampleCount()
 }

@@ -8,137 +8,162 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/flow"
 )
 
-// recordTimeout bounds one try to write a result, which goes on when the POSTs are cut off, so that what they ended in is
-// written down. With the tenth that may be added it ends before that half of the reserve is over, unless SHUTDOWN_GRACE is under 9 s: a
-// success that a silent store does not take is acknowledged in time.
+// recordTimeout limits one try to write a result. Even with the tenth that sharedTimeout adds, it fits into half of the shutdown
+// reserve (unless SHUTDOWN_GRACE is under 9 s), so a success is still acked in time when the store hangs.
 const recordTimeout = ShutdownReserve * 4 / 10
 
-// patience hands out contexts that end after recordTimeout, or up to a tenth later: all results that are written at about the
-// same time have one, and its timer, in common. Safe for concurrent use; the zero value is ready.
-type patience struct {
-	mu   sync.Mutex
-	ends time.Time       // of the latest
-	ctx  context.Context //nolint:containedctx // it is what is handed out
-}
-
-func (p *patience) context() context.Context {
-	const shared = recordTimeout / 10
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now := time.Now(); p.ends.Sub(now) < recordTimeout {
-		ctx, cancel := context.WithCancelCause(context.Background())
-		time.AfterFunc(recordTimeout+shared, func() { cancel(context.DeadlineExceeded) })
-		p.ctx, p.ends = ctx, now.Add(recordTimeout+shared)
+// record writes the outcome of a POST to the store.
+func (q *Queue) record(abortCtx, drainCtx context.Context, m *message, claim dedup.Claim, res forward.Result, d decision) result {
+	attempt := claim.Record.Attempts
+	q.journal.noteOutcome(m, attempt, res, d.step)
+	if d.step == stepSucceed {
+		return q.recordSuccess(abortCtx, m, claim.Lease, res.Status)
 	}
-	return p.ctx
-}
-
-// record writes a result under the claim, trying until the store has answered or work has ended.
-func (q *Queue) record(work context.Context, write func(context.Context) (dedup.Settlement, error)) (dedup.Settlement, error) {
-	pauses := backoff.Backoff{First: pollFirst, Last: pollLast}
-	for {
-		result, err := write(q.patience.context())
-		if err == nil || errors.Is(err, dedup.ErrForeignRecord) {
-			return result, err
-		}
-		q.storeFailed(err)
-		if backoff.Sleep(work, pauses.Next()) != nil {
-			return write(q.patience.context()) // the last word
-		}
+	defer claim.Lease.Drop()
+	switch d.step {
+	case stepRelease:
+		q.recorder.release(abortCtx, claim.Lease)
+		return result{}
+	case stepDeadLetter:
+		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, claim, d.reason, &res)
 	}
+	retry, failure := retryDelay(d, claim.Lease), flow.Failure{Outcome: res.Outcome, Status: res.Status}
+	q.journal.noteFailure(m.key, m, attempt, failure.String(), retry.delay)
+	if res.Outcome != forward.Unknown { // noteOutcome has logged that
+		q.journal.logRetry(m, attempt, failure, retry.delay)
+	}
+	if r, ok := q.recorder.markWaiting(abortCtx, claim.Lease, retry.delay, d.class); !ok {
+		return r
+	}
+	return retry
 }
 
-// recordSuccess writes `done`, and has the delivery settled after that. It must be written before the ack: a crash between the two then
-// costs a duplicate that is recognised, not one that is executed. The handler does not wait for it and goes on with another delivery.
-func (q *Queue) recordSuccess(work context.Context, m *Message, lease *dedup.Lease, status int) ending {
-	q.enterHandler()
-	q.store.SucceedThen(lease, status, m.fingerprint, recordTimeout, func(err error) {
-		end := func() {
-			defer q.leaveHandler()
-			q.insist(work, m, lease, status, err)
+// recordSuccess writes `done` and only then acks, so that a crash in between causes a duplicate that is recognised, not executed.
+// It returns at once, which frees the handler for the next delivery.
+func (q *Queue) recordSuccess(abortCtx context.Context, m *message, lease *dedup.Lease, status int) result {
+	q.handlers.enter()
+	q.recorder.store.SucceedThen(lease, status, m.fingerprint, recordTimeout, func(err error) {
+		// This runs in a goroutine of the store, which must not block: neither on retries, nor on a log whose reader has stalled.
+		if err != nil || q.log.Enabled(abortCtx, slog.LevelDebug) {
+			go q.finishSuccess(abortCtx, m, lease, status, err)
+		} else {
+			q.finishSuccess(abortCtx, m, lease, status, nil)
 		}
-		if err != nil || q.Log.Enabled(work, slog.LevelDebug) { // a log that nobody reads holds up whoever writes to it
-			go end()
-			return
-		}
-		end()
 	})
-	return ending{fate: fateDone, later: true}
+	return result{final: true, async: true}
 }
 
-// recorded ends the life of a delivery whose success is written. It waits for nothing.
-func (q *Queue) recorded(work context.Context, m *Message, lease *dedup.Lease, end fate) {
-	q.wellDone()
-	q.Undone.over(m.key)
-	q.finish(work, m, lease, end)
-}
-
-// finish is what handle and turn leave undone when a success is recorded later.
-func (q *Queue) finish(work context.Context, m *Message, lease *dedup.Lease, end fate) {
+// finishSuccess ends the turn and settles the delivery. err is the result of the first try to write `done`.
+func (q *Queue) finishSuccess(abortCtx context.Context, m *message, lease *dedup.Lease, status int, err error) {
+	defer q.handlers.leave()
+	end, recorded := q.recorder.ensureDone(abortCtx, m, lease, status, err)
+	if recorded {
+		q.limiter.RecordSuccess()
+		q.journal.failures.forget(m.key)
+	}
 	lease.Drop()
-	q.copies.leave(m.key)
-	q.settle(work, m, ending{fate: end})
-	m.place.leave()
+	q.recorder.locks.unlock(m.key)
+	q.settle(m, settleAs(end))
 }
 
-// insist writes a success that was not written at first, for the reason given; nil is that it was. When that does not succeed while
-// the lease lives, or before work ends, the delivery is acknowledged all the same, since the work is done and a redelivery would do it
-// again; writing goes on as long as the process lives.
-func (q *Queue) insist(work context.Context, m *Message, lease *dedup.Lease, status int, err error) {
-	pauses := backoff.Backoff{First: pollFirst, Last: pollLast}
-	end := fateDone
+// ensureDone retries writing `done` after err, for as long as the process lives. If the lease or abortCtx ends first, it acks the
+// delivery anyway: the work is done, and a redelivery would repeat it.
+func (r *recorder) ensureDone(abortCtx context.Context, m *message, lease *dedup.Lease, status int, err error) (disposition, bool) {
+	delays := storeBackoff()
+	end := dispositionDone
 	for err != nil {
-		q.storeFailed(err)
-		stopped := errors.Is(err, dedup.ErrForeignRecord) || backoff.Sleep(work, pauses.Next()) != nil
-		if end == fateDone && (stopped || lease.Left() <= 0) {
-			end = fateUnrecorded
-			q.Metrics.unrecorded.Inc()
-			q.Log.Error("the success of a message could not be recorded: it is acknowledged, and recording goes on; a copy that comes meanwhile would be executed again",
+		giveUp := !r.closeGateOn(err) || backoff.Sleep(abortCtx, delays.Next()) != nil
+		if end == dispositionDone && (giveUp || lease.Left() <= 0) {
+			end = dispositionUnrecorded
+			r.metrics.unrecorded.Inc()
+			r.log.Error("the success of a message could not be recorded: acking it and retrying. Until then a duplicate would be processed again",
 				"id", m.logID(), "error", err.Error())
 			m.session.Settle(m.DeliveryTag, session.Ack)
-			m.place.leave() // it is settled: those behind it need not wait for the store
+			m.ticket.leave() // its successors need not wait for the store
 		}
-		if stopped {
-			q.finish(work, m, lease, end)
-			return
+		if giveUp {
+			return end, false
 		}
-		try, over := context.WithTimeout(work, recordTimeout) // at the end there is no time for a store that has failed before
-		latest := q.store.Succeed(try, m.key, status, m.fingerprint, q.cfg.Dedup.Retention)
-		over()
-		if latest == nil || work.Err() == nil {
+		ctx, cancel := context.WithTimeout(abortCtx, recordTimeout) // shutdown has no time for a store that has already failed
+		latest := r.store.Succeed(ctx, m.key, status, m.fingerprint, r.cfg.Dedup.Retention)
+		cancel()
+		if latest == nil || abortCtx.Err() == nil {
 			err = latest
 		}
 	}
-	q.recorded(work, m, lease, end)
+	return end, true
 }
 
-// release gives a claim back as it was found: nothing was sent under it.
-func (q *Queue) release(work context.Context, l *dedup.Lease) {
-	if _, err := q.record(work, func(ctx context.Context) (dedup.Settlement, error) { return q.store.Release(ctx, l) }); err != nil {
-		q.Log.Warn("a claim could not be given back; its next attempt will be flagged as of unknown outcome", "error", err.Error())
-	}
+func (r *recorder) markWaiting(abortCtx context.Context, l *dedup.Lease, delay time.Duration, class dedup.WaitClass) (result, bool) {
+	return r.checkApplied(r.write(abortCtx, func(ctx context.Context) (dedup.Settlement, error) {
+		return r.store.Wait(ctx, l, delay, class)
+	}))
 }
 
-// abandon gives back what a claim took that is no longer wanted: the lease held, if its reply came. claimErr is the
-// claim's error: its reply was lost, and it may have been granted.
-func (q *Queue) abandon(work context.Context, m *Message, req dedup.ClaimRequest, held *dedup.Lease, claimErr error) {
-	switch {
-	case held != nil:
-		q.release(work, held)
-	case claimErr != nil:
-		if _, err := q.store.Abandon(q.patience.context(), req); err != nil {
-			q.Log.Warn("a claim whose reply was lost could not be given back", "id", m.logID(), "error", err.Error())
+func (r *recorder) markDead(abortCtx context.Context, l *dedup.Lease, info DeadLetterInfo, unknown bool) (result, bool) {
+	return r.checkApplied(r.write(abortCtx, func(ctx context.Context) (dedup.Settlement, error) {
+		return r.store.Bury(ctx, l, info.Reason, info.DeadID, unknown)
+	}))
+}
+
+// write retries an operation until the store answers. When abortCtx ends it makes one last try.
+func (r *recorder) write(abortCtx context.Context, operation func(context.Context) (dedup.Settlement, error)) (dedup.Settlement, error) {
+	delays := storeBackoff()
+	for {
+		if settlement, err := operation(r.timeout.context()); !r.closeGateOn(err) {
+			return settlement, err
+		}
+		if backoff.Sleep(abortCtx, delays.Next()) != nil {
+			return operation(r.timeout.context())
 		}
 	}
 }
 
-// storeFailed closes the store's gate, unless the error is about one key alone.
-func (q *Queue) storeFailed(err error) {
-	if !errors.Is(err, dedup.ErrForeignRecord) {
-		q.storeGate.Close(err)
+// checkApplied reports whether a write took effect, and otherwise what follows.
+func (r *recorder) checkApplied(settlement dedup.Settlement, err error) (next result, ok bool) {
+	switch {
+	case errors.Is(err, dedup.ErrForeignRecord):
+		return retryIn(foreignKeyDelay), false
+	case err != nil: // no answer before shutdown: the lease will expire
+		return settleAs(dispositionReturned), false
+	case settlement == dedup.FoundDone:
+		r.metrics.duplicates[duplicateDone].Inc()
+		return settleAs(dispositionDuplicate), false
 	}
+	return result{}, settlement == dedup.Applied // if another holder has the record, claim again as a duplicate
+}
+
+// closeGateOn closes the store's gate if err concerns the whole store and not just one key.
+func (r *recorder) closeGateOn(err error) (closed bool) {
+	if err == nil || errors.Is(err, dedup.ErrForeignRecord) {
+		return false
+	}
+	r.gate.Close(err)
+	return true
+}
+
+// sharedTimeout hands out contexts that end after recordTimeout or up to a tenth later, so that writes made at about the same time
+// share one context and one timer.
+type sharedTimeout struct {
+	mu       sync.Mutex
+	deadline time.Time
+	ctx      context.Context //nolint:containedctx // it is what is handed out
+}
+
+func (s *sharedTimeout) context() context.Context {
+	const lifetime = recordTimeout + recordTimeout/10
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now := time.Now(); s.deadline.Sub(now) < recordTimeout {
+		ctx, cancel := context.WithCancelCause(context.Background())
+		time.AfterFunc(lifetime, func() { cancel(context.DeadlineExceeded) })
+		s.ctx, s.deadline = ctx, now.Add(lifetime)
+	}
+	return s.ctx
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rabbitonce/dedup"
@@ -29,11 +30,11 @@ func (l *stuckLog) Handle(_ context.Context, r slog.Record) error {
 
 // Whoever writes to the log may be held up, but not the goroutines that speak to the store: they renew the leases of what is in a POST.
 func TestAStuckLogHoldsUpNoClaim(t *testing.T) {
-	b := newBench(t, &journal{})
+	b := newBench(t, &fakeService{})
 	l := &stuckLog{Handler: slog.DiscardHandler, goesOn: make(chan struct{})}
 	goOn := sync.OnceFunc(func() { close(l.goesOn) })
 	t.Cleanup(goOn)
-	b.queue.Log = slog.New(l)
+	b.setLog(slog.New(l))
 	const many = 6
 	for tag := range uint64(many) {
 		b.deliver(tag+1, string(rune('a'+tag)), "200")
@@ -44,7 +45,7 @@ func TestAStuckLogHoldsUpNoClaim(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	for range 3 {
-		if _, err := b.queue.store.Claim(ctx, dedup.ClaimRequest{Key: dedup.NewDeadID(), Token: dedup.NewToken(), Lease: time.Second, Retention: time.Minute}); err != nil {
+		if _, err := b.queue.recorder.store.Claim(ctx, dedup.ClaimRequest{Key: dedup.NewDeadID(), Token: dedup.NewToken(), Lease: time.Second, Retention: time.Minute}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -54,8 +55,8 @@ func TestAStuckLogHoldsUpNoClaim(t *testing.T) {
 
 // A process that has to end does not wait for a store that has fallen silent: it has little time left to acknowledge what is done.
 func TestTheEndWaitsForNoSilentStore(t *testing.T) {
-	b := newBench(t, &journal{})
-	claim, err := b.queue.store.Claim(t.Context(), dedup.ClaimRequest{Key: "m", Token: dedup.NewToken(), Lease: time.Minute, Retention: time.Minute})
+	b := newBench(t, &fakeService{})
+	claim, err := b.queue.recorder.store.Claim(t.Context(), dedup.ClaimRequest{Key: "m", Token: dedup.NewToken(), Lease: time.Minute, Retention: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,13 +66,14 @@ func TestTheEndWaitsForNoSilentStore(t *testing.T) {
 		<-ctx.Done()
 		return context.Cause(ctx)
 	})
-	b.queue.store, err = dedup.New(dedup.Config{Store: dedup.StoreMemory, Memory: func() *dedup.Memory { return silent }})
+	b.queue.recorder.store, err = dedup.New(dedup.Config{Store: dedup.StoreMemory, Memory: func() *dedup.Memory { return silent }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.queue.store.Close() //nolint:errcheck // nothing to lose
-	m := &Message{Delivery: &broker.Delivery{DeliveryTag: 1}, session: b.session, key: "m"}
-	b.queue.startHandler(func() { b.queue.insist(b.work, m, claim.Lease, 200, errors.New("no answer")) })
+	defer b.queue.recorder.store.Close() //nolint:errcheck // nothing to lose
+	m := &message{Delivery: &broker.Delivery{DeliveryTag: 1}, session: b.session, key: "m"}
+	b.queue.handlers.enter()
+	go b.queue.finishSuccess(b.abortCtx, m, claim.Lease, 200, errors.New("no answer"))
 	<-asked
 	began := time.Now()
 	b.abort(ErrGraceOver)
@@ -81,4 +83,32 @@ func TestTheEndWaitsForNoSilentStore(t *testing.T) {
 	if took := time.Since(began); took > recordTimeout/2 {
 		t.Errorf("acknowledged after %v", took)
 	}
+}
+
+// Each write has its full time, and those at about the same time have one context in common.
+func TestSharedTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p sharedTimeout
+		contexts := map[context.Context]bool{}
+		for range 1000 {
+			ctx := p.context()
+			contexts[ctx] = true
+			time.Sleep(10 * time.Millisecond)
+			go func() {
+				time.Sleep(recordTimeout - 20*time.Millisecond)
+				if ctx.Err() != nil {
+					t.Errorf("ended early: %v", ctx.Err())
+				}
+				time.Sleep(recordTimeout/10 + 40*time.Millisecond)
+				if !errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+					t.Errorf("did not end: %v", context.Cause(ctx))
+				}
+			}()
+		}
+		const most = int(10*time.Second/(recordTimeout/10)) + 1
+		if n := len(contexts); n < most*4/5 || n > most {
+			t.Errorf("%d contexts in ten seconds, at most %d are needed", n, most)
+		}
+		time.Sleep(2 * recordTimeout)
+	})
 }

@@ -88,15 +88,15 @@ func attributesOf(attributes []*common.KeyValue) map[string]string {
 // tracedBench is a bench whose spans go to the receiver once flush is called.
 func tracedBench(t *testing.T, r *receiver, service http.Handler, more ...string) (b *bench, flush func()) {
 	b = newBench(t, service, append([]string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + r.server.URL + "/"}, more...)...)
-	if b.queue.traces == nil {
+	if b.queue.service.tracer == nil {
 		t.Fatal("traces are off")
 	}
-	b.queue.traces.Start()
+	b.queue.service.tracer.Start()
 	closed := sync.OnceFunc(func() {
 		b.queue.handlers.Wait()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		b.queue.traces.Close(ctx)
+		b.queue.service.tracer.Close(ctx)
 	})
 	t.Cleanup(closed)
 	return b, closed
@@ -109,7 +109,7 @@ func TestTraceShape(t *testing.T) {
 	r := newReceiver(t)
 	var mu sync.Mutex
 	var told []string
-	answers := &journal{}
+	answers := &fakeService{}
 	b, flush := tracedBench(t, r, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		mu.Lock()
 		told = append(told, req.Header.Get("Traceparent")+" "+req.Header.Get("Tracestate"))
@@ -118,7 +118,7 @@ func TestTraceShape(t *testing.T) {
 	}), "OTEL_RESOURCE_ATTRIBUTES=deployment.environment.name=test%20bed,service.name=x", "OTEL_SERVICE_NAME=payments", "DEADLETTER_MODE=reject",
 		"OTEL_EXPORTER_OTLP_HEADERS=api-key=a%20b", "OTEL_EXPORTER_OTLP_COMPRESSION=gzip")
 	deliver := func(tag uint64, id, body string, headers broker.Table) {
-		b.queue.begin(b.work, b.hold, b.session, &broker.Delivery{
+		b.queue.receive(b.abortCtx, b.drainCtx, b.session, &broker.Delivery{
 			DeliveryTag: tag, MessageId: id, CorrelationId: "c-1", Exchange: "shop", RoutingKey: "order.created", Body: []byte(body), Headers: headers,
 		})
 		b.settled(t, 1)
@@ -219,7 +219,7 @@ func TestTraceShape(t *testing.T) {
 func TestSpansShowNoCredentials(t *testing.T) {
 	b := newBench(t, http.NotFoundHandler(), "FORWARD_URL=https://shop:secret@127.0.0.1/work?token=secret")
 	got := map[string]string{}
-	for _, a := range b.queue.spanTarget {
+	for _, a := range b.queue.service.spanTarget {
 		got[string(a.Key)] = a.Value.String()
 	}
 	if strings.Contains(fmt.Sprint(got), "secret") || !strings.Contains(got["url.full"], "127.0.0.1/work") || got["server.address"] != "127.0.0.1" || got["server.port"] != "443" {
@@ -232,7 +232,7 @@ func TestAnUnsampledTraceIsPassedOn(t *testing.T) {
 	r := newReceiver(t)
 	told := make(chan string, 1)
 	b, flush := tracedBench(t, r, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { told <- req.Header.Get("Traceparent") }))
-	b.queue.begin(b.work, b.hold, b.session, &broker.Delivery{
+	b.queue.receive(b.abortCtx, b.drainCtx, b.session, &broker.Delivery{
 		DeliveryTag: 1, MessageId: "a", Headers: broker.Table{"traceparent": strings.TrimSuffix(published, "01") + "00"},
 	})
 	b.settled(t, 1)
@@ -249,7 +249,7 @@ func TestAnUnsampledTraceIsPassedOn(t *testing.T) {
 func TestWithoutTracesTraceparentPassesThrough(t *testing.T) {
 	told := make(chan string, 1)
 	b := newBench(t, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { told <- req.Header.Get("Traceparent") }))
-	b.queue.begin(b.work, b.hold, b.session, &broker.Delivery{DeliveryTag: 1, MessageId: "a", Headers: broker.Table{"traceparent": published}})
+	b.queue.receive(b.abortCtx, b.drainCtx, b.session, &broker.Delivery{DeliveryTag: 1, MessageId: "a", Headers: broker.Table{"traceparent": published}})
 	b.settled(t, 1)
 	if got := <-told; got != published {
 		t.Errorf("traceparent %q", got)
@@ -279,7 +279,7 @@ func TestReceiverTroubles(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	began := time.Now()
-	b.queue.traces.Close(ctx)
+	b.queue.service.tracer.Close(ctx)
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("closing took %v", took)
 	}

@@ -69,7 +69,7 @@ var sameMessage = cmp.Options{cmpopts.IgnoreFields(broker.Delivery{}, "Acknowled
 // same as before, whoever wrote the letter, and nothing acts on it on the way.
 func TestRedrivenIsWhatItWas(t *testing.T) {
 	full := pipeline.DeadLetterInfo{
-		Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 3, Status: 400, Problem: "why", Response: []byte("what"), First: time.Now(),
+		Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 3, Status: 400, Problem: "why", Response: []byte("what"), FirstSeen: time.Now(),
 	}
 	for name, tt := range map[string]struct {
 		die  func(m broker.Delivery) broker.Delivery

@@ -1,0 +1,39 @@
+package command
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/pipeline"
+)
+
+// TestHangingRequestsAreListed by name and age, until they end.
+func TestHangingRequestsAreListed(t *testing.T) {
+	h, p := adminOf(t)
+	q, now := p.Queues[0], time.Now()
+	young := &pipeline.Request{ID: "young", Since: now.Add(-time.Second), Attempt: 1}
+	old := &pipeline.Request{ID: "old", Since: now.Add(-time.Hour), Attempt: 3}
+	q.Requests().Add(young)
+	q.Requests().Add(old)
+	if s := q.Status(); s.InFlight != 2 || s.Oldest == nil || !s.Oldest.Equal(now.Add(-time.Hour)) {
+		t.Errorf("%d under way, the oldest since %v", s.InFlight, s.Oldest)
+	}
+	answer := ask(h, http.MethodGet, "/queues/orders/messages", "").Body.String()
+	if first, second := strings.Index(answer, `"old"`), strings.Index(answer, `"young"`); first < 0 || second < first || !strings.Contains(answer, `"attempt": 3`) {
+		t.Errorf("the oldest does not come first:\n%s", answer)
+	}
+	text := queueText(admin.FailuresAnswer{Requests: q.Requests().List()}, now)
+	for _, words := range []string{"old         1h0m0s ago  3", "young       1s ago", "no other message"} {
+		if !strings.Contains(text, words) {
+			t.Errorf("it does not say %q:\n%s", words, text)
+		}
+	}
+	q.Requests().Remove(old)
+	q.Requests().Remove(young)
+	if s := q.Status(); s.InFlight != 0 || s.Oldest != nil {
+		t.Errorf("%d under way, the oldest since %v", s.InFlight, s.Oldest)
+	}
+}

@@ -1,0 +1,147 @@
+package flow
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
+)
+
+// Failures of requests that were under way when the brake began make its pause no longer.
+func TestBrakeOfManyAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(50, 20)
+		defer th.stop()
+		th.recordSuccess()
+		for range 50 {
+			_ = th.acquire(t.Context(), time.Now())
+		}
+		for range 50 {
+			th.recordFailure(Failure{Outcome: forward.Fail, Status: 500})
+			th.release()
+		}
+		brake, streak := th.brakeState()
+		if pause := time.Until(brake.until); pause > 2*brakeFirst || streak != 50 {
+			t.Errorf("a pause of %v after %d failures", pause, streak)
+		}
+	})
+}
+
+// While the brake is on nobody waits until the broker takes the delivery back.
+func TestBrakeLetsGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(4, 1)
+		defer th.stop()
+		th.recordSuccess()
+		went := make(chan time.Duration, 16)
+		began := time.Now()
+		for range 16 {
+			go func() {
+				for th.acquire(t.Context(), time.Now()) == nil {
+					th.recordFailure(Failure{Outcome: forward.Fail, Status: 404})
+					th.release()
+					if time.Since(began) > 2*time.Hour { // a queue that nobody mends, long enough
+						break
+					}
+				}
+				went <- time.Since(began)
+			}()
+		}
+		let := 0
+		for range 16 {
+			if waited := <-went; waited < config.LongestHold+time.Minute {
+				let++
+			}
+		}
+		if let < 10 {
+			t.Errorf("%d of 16 were let go within %v", let, config.LongestHold)
+		}
+	})
+}
+
+// Who got a slot before the brake, and waits for a turn, has to look again.
+func TestBrakeHoldsBackWhoHasASlot(t *testing.T) {
+	th := newThrottle(4, 1)
+	defer th.stop()
+	th.recordSuccess()
+	if _ = th.acquire(t.Context(), time.Now()); th.holdsBack() {
+		t.Error("held back without a brake")
+	}
+	th.recordFailure(Failure{Outcome: forward.Fail, Status: 500})
+	if !th.holdsBack() {
+		t.Error("goes on in the pause")
+	}
+}
+
+// A restart of a service that worked cuts off what was under way: one failure, however many requests that were. What begins
+// after it counts by itself, however quickly it ends: a service that only closes connections is no restart.
+func TestRequestsCutOffTogetherCountOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(32, 20)
+		defer th.stop()
+		th.recordSuccess()
+		cut := Failure{Outcome: forward.Unknown, Began: time.Now()}
+		time.Sleep(time.Second)
+		for range 32 {
+			th.recordFailure(cut)
+		}
+		if brake, streak := th.brakeState(); brake != nil || streak != 1 {
+			t.Errorf("brake %v after %d", brake, streak)
+		}
+		for range 19 {
+			th.recordFailure(Failure{Outcome: forward.Unknown, Began: time.Now()})
+		}
+		if brake, _ := th.brakeState(); brake == nil {
+			t.Error("no brake for a service that answers nothing")
+		}
+		th.recordSuccess()
+		if th.recordFailure(Failure{Outcome: forward.Unknown, Began: time.Now()}); th.streak != 1 {
+			t.Errorf("%d in a row after a success", th.streak)
+		}
+	})
+}
+
+// While the brake is on, a delivery that has waited in line for long is let go at once: no slot may come in time for all.
+func TestIntakeLetsGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(4, 1)
+		defer th.stop()
+		th.recordFailure(Failure{Status: 404})
+		since := time.Now()
+		time.Sleep(maxSlotWait + time.Second)
+		if err := th.acquire(context.Background(), since); !errors.Is(err, ErrHeldTooLong) {
+			t.Errorf("error %v", err)
+		}
+		th.recordSuccess()
+		if err := th.acquire(context.Background(), since); err != nil {
+			t.Errorf("without the brake: %v", err)
+		}
+	})
+}
+
+// A service that says when it is ready for more paces itself.
+func TestBusyIsNoFailure(t *testing.T) {
+	for name, c := range map[string]struct {
+		res  forward.Result
+		want int
+	}{
+		"429":             {forward.Result{Outcome: forward.Defer, Status: 429}, 0},
+		"503":             {forward.Result{Outcome: forward.Defer, Status: 503}, 0},
+		"409, later":      {forward.Result{Outcome: forward.Defer, Status: 409, RetryAfter: time.Second}, 0},
+		"409":             {forward.Result{Outcome: forward.Defer, Status: 409}, 1},
+		"503 that fails":  {forward.Result{Outcome: forward.Fail, Status: 503}, 1},
+		"no answer":       {forward.Result{Outcome: forward.Unknown}, 1},
+		"not reached":     {forward.Result{Outcome: forward.Unreachable}, 0},
+		"done, as it was": {forward.Result{Outcome: forward.Done, Status: 200}, 0},
+	} {
+		l := testLimiter(t, 4, 20)
+		l.RecordResponse(c.res, time.Now())
+		if _, streak := l.throttle.brakeState(); streak != c.want {
+			t.Errorf("%s: %d failures, want %d", name, streak, c.want)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package flow
+
+import (
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/proxy/status"
+)
+
+// problemLogInterval limits how often a changed problem is logged: error texts often differ for every failed operation.
+const problemLogInterval = 10 * time.Second
+
+// Dependency tracks whether something that the process needs is up, for /status, the log and a gauge.
+type Dependency struct {
+	name  string // for log lines
+	log   *slog.Logger
+	gauge prometheus.Gauge // 1 while up
+
+	mu            sync.Mutex
+	state         status.Dependency
+	loggedAt      time.Time
+	loggedProblem string
+}
+
+// reasonError is an error whose reason comes from a closed set.
+type reasonError interface {
+	error
+	Why() string
+}
+
+// NewDependency returns a dependency that starts down.
+func NewDependency(name string, log *slog.Logger, gauge prometheus.Gauge) *Dependency {
+	return &Dependency{name: name, log: log, gauge: gauge, state: status.Dependency{Problem: status.NotReachedYet, Since: time.Now()}}
+}
+
+// NewQuietDependency returns a dependency that starts up, and so logs nothing until it fails.
+func NewQuietDependency(name string, log *slog.Logger, gauge prometheus.Gauge) *Dependency {
+	gauge.Set(1)
+	return &Dependency{name: name, log: log, gauge: gauge, state: status.Dependency{Up: true, Since: time.Now()}}
+}
+
+// Up marks the dependency as working.
+func (d *Dependency) Up() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.state.Up {
+		return
+	}
+	d.log.Info("up", "part", d.name, "after", time.Since(d.state.Since).Round(time.Millisecond).String())
+	d.state = status.Dependency{Up: true, Since: time.Now()}
+	d.gauge.Set(1)
+}
+
+// Down marks the dependency as failing. The error is logged when the dependency goes down and when its text changes.
+func (d *Dependency) Down(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	problem, why := err.Error(), ""
+	if reason, ok := errors.AsType[reasonError](err); ok {
+		why = reason.Why()
+	}
+	if d.state.Up || d.loggedProblem != problem && time.Since(d.loggedAt) > problemLogInterval {
+		d.loggedAt, d.loggedProblem = time.Now(), problem
+		attributes := []any{"part", d.name, "error", problem}
+		if why != "" {
+			attributes = append(attributes, "why", why)
+		}
+		d.log.Warn("waiting", attributes...)
+	}
+	d.setDownLocked(problem, why)
+}
+
+// Suspend marks the dependency as down because of a [Pause]. That is intended, so nothing is logged.
+func (d *Dependency) Suspend() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.loggedProblem = ""
+	d.setDownLocked(ErrPaused.Error(), ErrPaused.Why())
+}
+
+func (d *Dependency) setDownLocked(problem, why string) {
+	if d.state.Up {
+		d.state.Since = time.Now()
+	}
+	d.state.Up, d.state.Problem, d.state.Why = false, problem, why
+	d.gauge.Set(0)
+}
+
+// Status returns the current state.
+func (d *Dependency) Status() status.Dependency {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	state := d.state
+	state.Since = state.Since.UTC()
+	return state
+}

@@ -1,0 +1,79 @@
+package flow
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+)
+
+// MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.
+const MissingIDRemedy = "set it to the field that holds the ID. If there is none, have the publisher set message_id, " +
+	"or set DEDUP_ON_MISSING_ID=hash, which treats identical messages as duplicates"
+
+const conflictHint = "services often answer 409 for work that was done before: if yours does, set FORWARD_STATUS_DONE=200-299,409"
+
+// Failure describes why a message did not succeed.
+type Failure struct {
+	Outcome forward.Outcome // unused if Reason is set
+	Status  int             // 0 without a response
+	Reason  dedup.Reason    // missing ID or conflict: no request was made
+	Began   time.Time       // start of the request
+}
+
+// sent reports whether a request was made. One that cannot be built from the message is a reject without a status.
+func (f Failure) sent() bool { return f.Reason == 0 && (f.Outcome != forward.Reject || f.Status != 0) }
+
+// cutOff reports whether the request ended without a response.
+func (f Failure) cutOff() bool { return f.Outcome == forward.Unknown && f.Status == 0 && f.Reason == 0 }
+
+func (f Failure) String() string {
+	switch {
+	case f.Reason != 0:
+		return f.Reason.String()
+	case f.Status != 0:
+		return fmt.Sprintf("%s (status %d)", f.Outcome, f.Status)
+	case f.cutOff():
+		return f.Outcome.String() + " (no complete response)"
+	}
+	return f.Outcome.String()
+}
+
+// hint names the likely cause of repeated failures like f, and the setting to check.
+func (f Failure) hint() string {
+	switch {
+	case f.Reason == dedup.ReasonMissingID:
+		return "messages have no ID where DEDUP_ID_FROM looks: " + MissingIDRemedy
+	case f.Reason == dedup.ReasonConflict:
+		return "messages with the same ID have different bodies: DEDUP_ID_FROM names a field that is not unique"
+	case !f.sent():
+		return "cannot build requests from the messages: check FORWARD_BODY and the placeholders of FORWARD_URL, " +
+			"and see x-rabbitonce-error in the dead letters"
+	}
+	switch f.Status {
+	case 0:
+		return "the service sends no complete response: check its log, and set FORWARD_TIMEOUT longer than the service's own timeout"
+	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusGone:
+		return "the service does not know the path or does not accept POST there: check FORWARD_URL"
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
+		return "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
+	case http.StatusConflict:
+		return conflictHint
+	case http.StatusUnsupportedMediaType:
+		return "the service does not accept this content type: see FORWARD_CONTENT_TYPE"
+	case http.StatusRequestEntityTooLarge, http.StatusRequestHeaderFieldsTooLarge:
+		return "the request is too large for the service or a proxy in front of it: raise its limit"
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		return "the service redirects, and redirects are not followed: set FORWARD_URL to the final URL"
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusTooEarly:
+		return "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
+	case http.StatusBadGateway, http.StatusGatewayTimeout:
+		return "a proxy in front of the service gets no response from it: check the service and the proxy's timeout"
+	}
+	if f.Outcome == forward.Reject {
+		return "the service rejects the messages: check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+	}
+	return "the service fails: look at its log"
+}

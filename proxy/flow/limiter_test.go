@@ -1,0 +1,146 @@
+package flow
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
+)
+
+// What was reached again, or at first, is not hit by all at once.
+func TestRampBeginsWithTheService(t *testing.T) {
+	l := testLimiter(t, 8, 0)
+	th := l.throttle
+	for range 2 {
+		l.opts.Service.Open()
+		if n := free(th); n != 1 {
+			t.Errorf("%d slots once the service is there, want 1", n)
+		}
+		th.mu.Lock()
+		th.rampStart = th.rampStart.Add(-time.Minute)
+		th.mu.Unlock()
+		if n, want := free(th), WorkerSlots(forward.Config{Concurrency: 8}); n != want {
+			t.Errorf("%d slots a minute later, want %d", n, want)
+		}
+		l.opts.Service.Close(errors.New("gone"))
+	}
+}
+
+// TestNoRequestBeginsOnceHeldBack: the brake comes on, or the service goes away, while a claim is on its way, and there is a place at
+// the service.
+func TestNoRequestBeginsOnceHeldBack(t *testing.T) {
+	for name, hold := range map[string]func(*Limiter){
+		"brake":           func(l *Limiter) { l.throttle.recordFailure(Failure{Outcome: forward.Fail, Status: 500}) },
+		"service away":    func(l *Limiter) { l.opts.Service.Close(errors.New("refused")) },
+		"nothing happens": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := testLimiter(t, 4, 1)
+			l.RecordSuccess()
+			slot, err := l.Acquire(t.Context(), time.Now())
+			if err != nil {
+				t.Fatal(err)
+			}
+			var want error
+			if hold != nil {
+				want = ErrHeldBack
+				hold(l)
+			}
+			if err := slot.Admit(t.Context()); !errors.Is(err, want) {
+				t.Errorf("%v, want %v", err, want)
+			}
+			slot.Release()
+			if n := len(l.requests) + l.throttle.inUse; n != 0 {
+				t.Errorf("%d places and slots are still held", n)
+			}
+		})
+	}
+}
+
+func TestWorkerSlots(t *testing.T) {
+	for requests, want := range map[int]int{1: 1, 2: 3, 4: 7, 10: 14, 16: 20, 64: 80} {
+		if got := WorkerSlots(forward.Config{Concurrency: requests}); got != want {
+			t.Errorf("%d slots for %d requests at once, want %d", got, requests, want)
+		}
+	}
+}
+
+func TestPacer(t *testing.T) {
+	for rate, want := range map[float64]time.Duration{0: 0, 10: 2 * time.Second, 0.5: 40 * time.Second, 1000: 20 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			p, start := newPacer(rate), time.Now()
+			begin := func() {
+				_ = p.wait(t.Context())
+				p.useTurn()
+			}
+			var all sync.WaitGroup
+			for range 21 {
+				all.Go(begin)
+			}
+			all.Wait()
+			if took := time.Since(start); took != want {
+				t.Errorf("21 at %v a second took %v, want %v", rate, took, want)
+			}
+			time.Sleep(time.Hour) // what was not used is not saved up
+			start = time.Now()
+			for range 3 {
+				begin()
+			}
+			if took := time.Since(start); took != want/10 {
+				t.Errorf("3 after a pause took %v, want %v", took, want/10)
+			}
+			ended, cancel := context.WithCancelCause(t.Context())
+			cancel(errAway)
+			if err := p.wait(ended); rate != 0 && err != errAway {
+				t.Errorf("waited although ended: %v", err)
+			}
+		})
+	}
+}
+
+// Turns in which nothing begins, and those of sessions that end, cost nobody anything.
+func TestPacerPassed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPacer(1)
+		for range 100 { // copies of what is done
+			_ = p.wait(t.Context())
+			p.passTurn()
+		}
+		_ = p.wait(t.Context())
+		p.useTurn()
+		for range 20 {
+			ctx, cancel := context.WithTimeout(t.Context(), 40*time.Millisecond)
+			var all sync.WaitGroup
+			for range 4 {
+				all.Go(func() {
+					if p.wait(ctx) == nil {
+						p.passTurn()
+					}
+				})
+			}
+			all.Wait()
+			cancel()
+		}
+		start := time.Now()
+		_ = p.wait(t.Context())
+		p.passTurn()
+		if took := time.Since(start); took > 200*time.Millisecond {
+			t.Errorf("the next one waits %v", took)
+		}
+	})
+}
+
+func testLimiter(t *testing.T, concurrency, brakeAfter int) *Limiter {
+	l := NewLimiter(&config.Queue{Forward: forward.Config{Concurrency: concurrency}, BrakeAfter: brakeAfter},
+		LimiterOptions{Service: testGate(nil), Store: testGate(nil), AddWaiting: func(int64) {}, Log: slog.New(slog.DiscardHandler)})
+	l.opts.Service.Open()
+	l.opts.Store.Open()
+	t.Cleanup(l.Stop)
+	return l
+}

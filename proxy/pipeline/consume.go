@@ -1,0 +1,130 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/flow"
+)
+
+// The causes with which the process ends drainCtx and abortCtx.
+var (
+	ErrDraining  = errors.New("shutting down")
+	ErrGraceOver = errors.New("SHUTDOWN_GRACE is over")
+)
+
+const (
+	// ShutdownReserve is the most of SHUTDOWN_GRACE that is kept for after abortCtx: half to record outcomes, the rest for closing.
+	ShutdownReserve = 3 * time.Second
+	// streamDelay is the wait after the queue turned out to be a stream, which an operator has to replace.
+	streamDelay = 30 * time.Second
+	// undecodableTries limits how often an undecodable message is fetched alone. Each try counts towards its delivery limit.
+	undecodableTries = 2
+	undecodableDelay = time.Minute
+)
+
+// Run consumes the queue until drainCtx ends, and returns when all handlers have finished. abortCtx cuts off POSTs in flight.
+func (q *Queue) Run(abortCtx, drainCtx context.Context) {
+	defer q.pause.MarkStopped()
+	defer q.handlers.Wait()
+	defer q.limiter.Stop()
+	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 5 * time.Second}
+	var head undecodable
+	for drainCtx.Err() == nil {
+		untilPause, cancel := q.pause.During(drainCtx)
+		q.consume(abortCtx, untilPause, &delays, &head)
+		cancel()
+		if drainCtx.Err() == nil && q.pause.IsPaused() {
+			q.waitUntilResumed(drainCtx)
+			delays.Reset() // an operator who resumes the queue expects a fresh try at once
+			head = undecodable{}
+		}
+	}
+}
+
+// consume opens one session after another until drainCtx ends.
+func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Backoff, head *undecodable) {
+	for q.limiter.WaitGates(drainCtx) == nil {
+		handled := false
+		c, err := q.broker.Consume(drainCtx, q.cfg.Name, head.prefetch(q.cfg.Prefetch))
+		if err == nil {
+			began := time.Now()
+			handled, err = q.runSession(abortCtx, drainCtx, c)
+			if time.Since(began) > delays.Last {
+				delays.Reset()
+			}
+		}
+		if drainCtx.Err() != nil {
+			return
+		}
+		q.journal.metrics.sessionEnds[broker.EndReasonOf(err)].Inc()
+		q.consumer.Down(err)
+		delay, giveUp := head.sessionEnded(err, handled)
+		switch {
+		case giveUp:
+			<-drainCtx.Done()
+		case errors.Is(err, errServiceDown):
+			delays.Reset()
+		case errors.Is(err, broker.ErrStream):
+			delay = streamDelay
+		case !errors.Is(err, broker.ErrUndecodable):
+			delay = delays.Next()
+		}
+		_ = backoff.Sleep(drainCtx, delay)
+	}
+}
+
+// runSession runs one session to its end. handled reports whether it settled any delivery other than by returning it.
+func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consumer) (handled bool, err error) {
+	q.consumer.Up()
+	if c.Declared {
+		q.log.Warn("the queue was missing and was declared", "hint", "if this queue should already exist, check its name in QUEUES")
+	}
+	s := session.New(c, q.cfg.Prefetch)
+	s.Slots = flow.WorkerSlots(q.cfg.Forward)
+	s.Ordered = q.order != nil
+	drainCtx, drain := context.WithCancelCause(drainCtx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { q.drainOnServiceOutage(drainCtx, drain) })
+	err = s.Run(drainCtx, func(drainCtx context.Context, d *broker.Delivery) { q.receive(abortCtx, drainCtx, s, d) })
+	if errors.Is(context.Cause(drainCtx), errServiceDown) {
+		err = errServiceDown
+	}
+	drain(session.ErrEnded)
+	watcher.Wait()
+	return s.Handled, err
+}
+
+// undecodable handles a message whose headers the AMQP library cannot decode, which closes the whole connection. The queue then
+// fetches one message at a time, so that only that message is redelivered. After a few tries it waits for an operator to remove it.
+type undecodable struct {
+	isolating bool
+	tries     int // while isolating
+}
+
+func (u *undecodable) prefetch(usual int) int {
+	if u.isolating {
+		return 1
+	}
+	return usual
+}
+
+func (u *undecodable) sessionEnded(err error, handled bool) (delay time.Duration, giveUp bool) {
+	switch {
+	case !errors.Is(err, broker.ErrUndecodable):
+		if handled { // the message is gone
+			*u = undecodable{}
+		}
+		return 0, false
+	case !u.isolating:
+		u.isolating = true
+		return 0, false
+	}
+	u.tries++
+	return undecodableDelay, u.tries >= undecodableTries
+}

@@ -1,0 +1,292 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/republish"
+)
+
+const (
+	// foreignKeyDelay applies when a message's key in the store holds another program's data.
+	foreignKeyDelay = 30 * time.Second
+	// clockSlack allows for the store's deadline being later than ours. A claim that still comes too early waits for the rest.
+	clockSlack = 5 * time.Millisecond
+	// maxLocalWait is the longest wait in this process before the record is consulted again.
+	maxLocalWait = 5 * time.Minute
+	// minEvictableWait is the shortest wait that is worth a move to a wait queue.
+	minEvictableWait = 500 * time.Millisecond
+
+	moveTimeout      = publish.SettlingTime + 3*time.Second // for a message that can also wait here
+	finalMoveTimeout = publish.SettlingTime + 2*time.Second // at the end of its session
+)
+
+var errMoveTimeout = fmt.Errorf("no confirm within %v", moveTimeout)
+
+// delayer decides how long a message waits between turns, and where.
+//
+// Waits up to RETRY_HOLD, and all under ORDERING, are spent in this process, unacked and without a worker slot. Longer ones would
+// use up the prefetch and run into the broker's consumer timeout, so a copy is published to a wait queue and the delivery is acked.
+// The wait queue's TTL dead-letters the copy back. The due time is in the record: a message that returns early waits for the rest.
+type delayer struct {
+	cfg        *config.Queue
+	publisher  Publisher
+	dependency *flow.Dependency // publishing to wait queues
+	steps      []time.Duration  // TTLs of the wait queues, ascending
+	pool       *backoffPool
+	waiting    atomic.Int64 // deliveries held here without a request in flight, for any reason
+
+	mu           sync.Mutex
+	cooldowns    backoff.Backoff
+	noMovesUntil time.Time // after a failed move, messages wait here for a while
+}
+
+func newDelayer(cfg *config.Queue, publisher Publisher, dependency *flow.Dependency) *delayer {
+	return &delayer{
+		cfg: cfg, publisher: publisher, dependency: dependency, steps: config.WaitSteps(cfg.Retry.Backoff, cfg.Retry.Hold),
+		pool: newBackoffPool(cfg.Prefetch), cooldowns: backoff.Backoff{First: time.Second, Last: 30 * time.Second},
+	}
+}
+
+func retryIn(delay time.Duration) result { return result{delay: delay, nominal: delay} }
+
+// storeBackoff spaces polls of a busy record and retries of a failed write.
+func storeBackoff() backoff.Backoff {
+	return backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
+}
+
+// jittered shortens a step of RETRY_BACKOFF by up to a fifth, so that the message is due when it returns from that step's wait
+// queue. A Retry-After is only ever lengthened.
+func (d decision) jittered() time.Duration {
+	if d.requested {
+		return d.delay + backoff.Shortened(d.delay/5)
+	}
+	return backoff.Shortened(d.delay)
+}
+
+// retryDelay is the wait after an attempt. After an unknown outcome the service may be working until the request's deadline.
+func retryDelay(d decision, lease *dedup.Lease) result {
+	r := result{delay: d.jittered(), nominal: d.delay}
+	if d.class == dedup.WaitUnknown {
+		r.delay = max(r.delay, lease.DeadlineLeft()+clockSlack+backoff.Spread(d.delay))
+		r.nominal = max(r.nominal, r.delay)
+	}
+	return r
+}
+
+// unclaimedDelay is retryDelay without a claim. The message stays in this process, which has the only count of its attempts.
+func unclaimedDelay(d decision, deadline time.Time) result {
+	if d.class == dedup.WaitUnknown {
+		return result{delay: max(d.jittered(), time.Until(deadline))}
+	}
+	return result{delay: d.jittered()}
+}
+
+// lookupDelay is the wait after an inconclusive lookup.
+func (d *delayer) lookupDelay(m *message) result {
+	step := d.cfg.Retry.Backoff.Step(m.lookups)
+	return result{delay: backoff.Jitter(step), nominal: step}
+}
+
+// duplicateDelay is the wait of a duplicate. A waiting record states the time, so that no duplicate skips the backoff. A busy record
+// is polled for RETRY_HOLD, and then left until its claim ends. Under ORDERING polling continues, because successors are blocked.
+func (d *delayer) duplicateDelay(m *message, claim dedup.Claim, polls *backoff.Backoff) result {
+	if claim.Verdict != dedup.Waiting {
+		m.busySince = cmp.Or(m.busySince, time.Now())
+		if d.cfg.Ordering.Enabled() || time.Since(m.busySince) <= d.cfg.Retry.Hold {
+			return retryIn(polls.Next())
+		}
+	}
+	return retryIn(claim.Wait)
+}
+
+// wait spends the delay of r. The result is final if the message moved to a wait queue or drainCtx ended.
+func (d *delayer) wait(drainCtx context.Context, m *message, r result) result {
+	due := time.Now().Add(r.delay)
+	if step := d.stepFor(r.nominal); step > 0 && d.tryMove(drainCtx, m, step) {
+		return settleAs(dispositionDelayed)
+	}
+	left := time.Until(due)
+	if r.nominal > 0 {
+		left = min(left, maxLocalWait)
+	}
+	return d.waitLocally(drainCtx, m, left, r.nominal)
+}
+
+// waitLocally waits in the backoff pool. If the pool evicts the message, it moves to a wait queue after all.
+func (d *delayer) waitLocally(drainCtx context.Context, m *message, delay, nominal time.Duration) result {
+	d.addWaiting(1)
+	defer d.addWaiting(-1)
+	w := d.pool.add(m.received, nominal >= minEvictableWait)
+	defer d.pool.remove(w)
+	due, elapsed, evicted := time.Now().Add(delay), time.After(delay), w.evicted
+	for {
+		select {
+		case <-elapsed:
+			return result{}
+		case <-drainCtx.Done():
+			return settleAs(dispositionReturned)
+		case <-evicted:
+			if d.tryMove(drainCtx, m, cmp.Or(d.stepFor(time.Until(due)), d.cfg.Retry.Hold)) { // at most RETRY_HOLD late
+				return settleAs(dispositionDelayed)
+			}
+			evicted = nil
+			d.pool.readmit(w)
+		}
+	}
+}
+
+// withoutSlot says what follows when a wait for the limiter fails with err.
+func (d *delayer) withoutSlot(drainCtx context.Context, m *message, err error) result {
+	switch {
+	case errors.Is(err, flow.ErrHeldBack):
+	case !errors.Is(err, flow.ErrHeldTooLong):
+		return settleAs(dispositionReturned)
+	case d.tryMove(drainCtx, m, config.ReturnStep):
+		return settleAs(dispositionDelayed)
+	}
+	return result{}
+}
+
+// avoidDeliveryLimit returns a delivery through a wait queue if one more redelivery could make the broker drop it.
+func (d *delayer) avoidDeliveryLimit(abortCtx, drainCtx context.Context, m *message) result {
+	if broker.DeliveryCount(m.Delivery) >= broker.ReturnsLimit && !errors.Is(context.Cause(drainCtx), session.ErrEnded) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(abortCtx), finalMoveTimeout) // also after a POST was cut off
+		defer cancel()
+		if d.move(ctx, m, config.ReturnStep) {
+			return settleAs(dispositionDelayed)
+		}
+	}
+	return settleAs(dispositionReturned)
+}
+
+// stepFor returns the longest TTL that does not exceed delay, or 0. It skips RETRY_HOLD, which can be so short that the message
+// would circle constantly.
+func (d *delayer) stepFor(delay time.Duration) (step time.Duration) {
+	for _, s := range d.steps {
+		if s > d.cfg.Retry.Hold && s <= delay {
+			step = s
+		}
+	}
+	return step
+}
+
+// tryMove is move, unless that is likely to fail or takes long.
+func (d *delayer) tryMove(drainCtx context.Context, m *message, step time.Duration) bool {
+	d.mu.Lock()
+	coolingDown := time.Now().Before(d.noMovesUntil)
+	d.mu.Unlock()
+	if drainCtx.Err() != nil || d.publisher.IsBlocked() || coolingDown {
+		return false
+	}
+	ctx, cancel := context.WithTimeoutCause(drainCtx, moveTimeout, errMoveTimeout)
+	defer cancel()
+	return d.move(ctx, m, step)
+}
+
+// move publishes a copy to a wait queue and reports whether the broker confirmed it. The caller then acks the delivery.
+func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool {
+	if d.cfg.Ordering.Enabled() {
+		return false // it would lose its position
+	}
+	msg := republish.DelayedCopy(m.Delivery, m.firstSeen)
+	if m.lookups > 0 {
+		msg.Headers[republish.LookupsHeader] = int64(m.lookups)
+	}
+	if republish.TableSize(msg.Headers) > d.publisher.HeaderRoom() {
+		return false // the next attempt needs all headers
+	}
+	err := d.publisher.Publish(ctx, broker.WaitQueue(d.cfg.Name, step), msg)
+	interruptions := []error{session.ErrEnded, ErrDraining, errServiceDown, flow.ErrPaused, ErrGraceOver, publish.ErrClosing}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case err == nil:
+		d.cooldowns.Reset()
+		d.noMovesUntil = time.Time{}
+		d.dependency.Up()
+	case !slices.ContainsFunc(interruptions, func(target error) bool { return errors.Is(err, target) }):
+		if now := time.Now(); now.After(d.noMovesUntil) { // simultaneous failures count once
+			d.noMovesUntil = now.Add(d.cooldowns.Next())
+		}
+		d.dependency.Down(err)
+	}
+	return err == nil
+}
+
+// addWaiting clears a reported failure once no delivery waits, because no move would show that the problem is gone.
+func (d *delayer) addWaiting(delta int64) {
+	if d.waiting.Add(delta) == 0 {
+		d.dependency.Up()
+	}
+}
+
+// backoffPool tracks the deliveries that wait between turns in this process. When they take up more than half of the prefetch, it
+// evicts the oldest movable ones, so that other messages keep flowing.
+type backoffPool struct {
+	prefetch int
+
+	mu      sync.Mutex
+	size    int       // without the evicted
+	movable []*waiter // oldest first
+}
+
+type waiter struct {
+	received time.Time
+	evicted  chan struct{} // closed on eviction
+	counted  bool          // in size
+}
+
+func newBackoffPool(prefetch int) *backoffPool { return &backoffPool{prefetch: prefetch} }
+
+func (p *backoffPool) add(received time.Time, movable bool) *waiter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &waiter{received: received, evicted: make(chan struct{})}
+	if movable {
+		at := sort.Search(len(p.movable), func(i int) bool { return p.movable[i].received.After(received) })
+		p.movable = slices.Insert(p.movable, at, w)
+	}
+	p.admitLocked(w)
+	return w
+}
+
+// readmit takes back an evicted waiter that could not move. It is not evicted again.
+func (p *backoffPool) readmit(w *waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.admitLocked(w)
+}
+
+func (p *backoffPool) admitLocked(w *waiter) {
+	w.counted = true
+	for p.size++; 2*p.size > p.prefetch && len(p.movable) > 0; p.size-- {
+		oldest := p.movable[0]
+		p.movable = slices.Delete(p.movable, 0, 1)
+		oldest.counted = false
+		close(oldest.evicted)
+	}
+}
+
+func (p *backoffPool) remove(w *waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w.counted {
+		p.size--
+	}
+	p.movable = slices.DeleteFunc(p.movable, func(other *waiter) bool { return other == w })
+}

@@ -1,0 +1,22 @@
+// Package pipeline takes the messages of one queue from delivery to ack.
+//
+// Start at Queue.deliver in delivery.go: identify, wait for a turn, claim, POST, decide, record, settle.
+//
+// A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the broker confirmed
+// a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject. See docs/guarantees.md.
+//
+// # Goroutines
+//
+//   - [Queue.Run] opens one session after another, and waits for all handlers before it returns.
+//   - Only the session touches its channel: it receives the deliveries and sends every ack.
+//   - The intake starts handlers, each of which processes one delivery at a time. A POST that outlives its session continues: its
+//     outcome is recorded, and its settlement is dropped.
+//   - A delivery whose success is being recorded has no goroutine. One of the store's settles it.
+//   - The process runs the store, the publisher and the probes of the gates.
+//
+// # Contexts
+//
+// drainCtx ends when deliveries that are not in a POST must return to the broker: at the end of a session, on a pause and at
+// shutdown. abortCtx ends near the end of SHUTDOWN_GRACE and cuts POSTs off. Results are written under a third, short context that
+// outlives abortCtx, so that a POST that was cut off is recorded as unknown.
+package pipeline

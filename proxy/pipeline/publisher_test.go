@@ -1,7 +1,0 @@
-package pipeline
-
-import (
-	"errors"
-)
-
-var errLinkLost = errors.New("connection lost")

@@ -1,0 +1,75 @@
+package pipeline
+
+import (
+	"context"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/answer"
+)
+
+// decideUnknown decides what follows a timeout. The service may have done the work, so the outcome is unknown, not failed. The same
+// holds for a connection lost in mid-request, a 502 or 504, a lost lease and a POST cut off at shutdown. Each is logged as a
+// warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
+//
+//   - retry: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or RETRY_MAX_AGE the
+//     message is dead-lettered instead.
+//   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
+//   - lookup: ask the service first, see lookUp. A message without a claim is dead-lettered.
+//
+// Neither a retry nor a lookup starts before the deadline of the earlier request (retryDelay). After a crash the next claim finds
+// the expired lease, and decideGranted applies the same policy.
+func decideUnknown(rec dedup.Record, tooOld bool, r rules) decision {
+	exhausted := rec.Unknown+1 > r.unknownMax || countedAttempts(rec) >= r.retry.MaxAttempts || tooOld
+	if r.onUnknown == forward.UnknownDeadLetter || exhausted && r.onUnknown != forward.UnknownLookup {
+		return decision{step: stepDeadLetter, reason: dedup.ReasonUnknownOutcome}
+	}
+	return decision{step: stepRetry, class: dedup.WaitUnknown, delay: r.retry.Backoff.Step(countedAttempts(rec))}
+}
+
+// lookUp asks FORWARD_LOOKUP_URL what became of earlier requests. Done is recorded as a success. If the work was never done, ok is
+// true: claim again with the same token, and POST. After any other answer the lookup is repeated later, until RETRY_MAX_AGE.
+func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) (r result, ok bool) {
+	lease := t.claim.Lease
+	t.slot.StartRequest() // the lookup and its POST count as one request
+	finding, err := q.service.lookUp(abortCtx, m, lease)
+	q.log.Debug("looked up", "id", m.logID(), "finding", finding.String(), "error", answer.ErrText(err))
+	if finding == forward.NeverDone {
+		return q.recorder.clearUnknown(abortCtx, t)
+	}
+	t.slot.Release()
+	interrupted := drainCtx.Err() != nil || abortCtx.Err() != nil || lease.Left() <= 0
+	switch {
+	case finding == forward.FoundDone:
+		return q.recordSuccess(abortCtx, m, lease, 0), false
+	case finding == forward.NoService && !interrupted:
+		q.service.gate.Close(err)
+		q.recorder.release(abortCtx, lease)
+		return result{}, false
+	case finding == forward.NotKnown && !interrupted && age(t.claim) > q.cfg.Retry.MaxAge:
+		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, t.claim, dedup.ReasonUnknownOutcome, nil), false
+	}
+	m.lookups++
+	r = q.delayer.lookupDelay(m)
+	if !interrupted {
+		q.log.Warn("the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
+			"id", m.logID(), "error", answer.ErrText(err), "pause", r.nominal.String())
+	}
+	q.recorder.release(abortCtx, lease)
+	return r, false
+}
+
+// clearUnknown records that the service never did the work. If that fails, the turn ends.
+func (r *recorder) clearUnknown(abortCtx context.Context, t *turn) (next result, ok bool) {
+	settlement, err := r.store.Clear(r.timeout.context(), t.claim.Lease)
+	if err == nil && settlement == dedup.Applied {
+		return result{}, true
+	}
+	t.slot.Release()
+	if r.closeGateOn(err) {
+		r.release(abortCtx, t.claim.Lease) // restores what the claim found, even if the write did arrive
+		return result{}, false
+	}
+	defer t.claim.Lease.Drop()
+	return r.checkApplied(settlement, err)
+}

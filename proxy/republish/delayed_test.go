@@ -1,0 +1,55 @@
+package republish
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/broker"
+)
+
+// TestParkedAndBack sends a message through a wait queue and back: what the service and the ID see is the same.
+func TestParkedAndBack(t *testing.T) {
+	before := broker.Delivery{
+		Headers: amqp.Table{"a": int32(1), "CC": []any{"other"}}, ContentType: "text/x", ContentEncoding: "gzip", DeliveryMode: 2, Priority: 3,
+		CorrelationId: "c", ReplyTo: "r", Expiration: "60000", MessageId: "m", Timestamp: time.Unix(1700000000, 0), Type: "t", UserId: "u", AppId: "app",
+		Exchange: "ex", RoutingKey: "rk", Body: []byte("body"),
+	}
+	sent := before
+	death := []any{amqp.Table{"queue": "q", "reason": "rejected", "count": int64(1)}}
+	sent.Headers = amqp.Table{"a": int32(1), "CC": []any{"other"}, "x-death": death, "x-first-death-queue": "q", "x-delivery-count": int64(9)}
+	before.Headers["x-death"], before.Headers["x-first-death-queue"] = death, "q"
+	seen := time.Unix(1800000000, 5).UTC()
+	parked := DelayedCopy(&sent, seen)
+	for name, bad := range map[string]bool{
+		"an expiration": parked.Expiration != "", "a user-id": parked.UserId != "", "CC": parked.Headers["CC"] != nil,
+		"x-death": parked.Headers["x-death"] != nil, "x-delivery-count": parked.Headers["x-delivery-count"] != nil, "not persistent": parked.DeliveryMode != 2,
+	} {
+		if bad {
+			t.Errorf("in the wait queue it has %s", name)
+		}
+	}
+	back := broker.Delivery{
+		Headers: parked.Headers, ContentType: parked.ContentType, ContentEncoding: parked.ContentEncoding, DeliveryMode: parked.DeliveryMode,
+		Priority: parked.Priority, CorrelationId: parked.CorrelationId, ReplyTo: parked.ReplyTo, MessageId: parked.MessageId, Timestamp: parked.Timestamp,
+		Type: parked.Type, AppId: parked.AppId, Body: parked.Body, RoutingKey: "source",
+	}
+	back.Headers["x-death"], back.Headers["x-first-death-reason"], back.Headers["x-last-death-queue"] = []any{"the wait queue's"}, "expired", "w"
+	back.Headers["x-delivery-count"] = int64(2) // the source queue's own
+	if got, ok := RestoreDelayed(&back); !ok || !got.Equal(seen) {
+		t.Errorf("first seen %v %v, want %v", got, ok, seen)
+	}
+	before.Headers["x-delivery-count"] = int64(2)
+	if diff := cmp.Diff(before, back, cmp.FilterPath(func(p cmp.Path) bool { return p.String() == "Acknowledger" }, cmp.Ignore())); diff != "" {
+		t.Errorf("after the way through a wait queue (-before +after):\n%s", diff)
+	}
+	plain := broker.Delivery{Headers: amqp.Table{"x-death": []any{}}, Exchange: "ex"}
+	if _, ok := RestoreDelayed(&plain); ok {
+		t.Error("a message that was not parked counts as parked")
+	}
+	if plain.Exchange != "ex" || plain.Headers["x-death"] == nil {
+		t.Errorf("a message that was not parked changed: %+v", plain)
+	}
+}
