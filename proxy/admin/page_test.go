@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
+	"rabbitonce/proxy/status"
 )
 
 // pageOf asks a proxy of its own, that connects to nothing, for a path.
@@ -50,10 +51,12 @@ func TestPageEscapes(t *testing.T) {
 	p.StoreGate.Dependency.Down(errors.New(evil))
 	p.Queues[0].Dependencies().Consumer.Down(broker.NewError(broker.EndChannelClosed, errors.New(evil)))
 	p.Queues[0].Dependencies().DeadLetters.Down(errors.New(evil))
-	hint := evil
-	p.Queues[0].Hint.Store(&hint)
 	p.Cfg.Warnings = []string{evil}
-	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
+	s, queues := p.Snapshots()
+	s.Queues[0].Hint, queues[0].Hint = evil, evil
+	w := httptest.NewRecorder()
+	page.Routes(func() (status.Status, []status.Snapshot) { return s, queues })["/"](w, httptest.NewRequest(http.MethodGet, "/", nil))
+	text := bodyOf(t, w.Result())
 	if strings.Contains(text, "<script>") || strings.Contains(text, `alert("1")`) || strings.Count(text, "<script ") != 1 {
 		t.Errorf("the page holds markup from outside:\n%s", text)
 	}

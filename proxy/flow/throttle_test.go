@@ -340,7 +340,7 @@ func TestFailureText(t *testing.T) {
 	for want, s := range map[string]Failure{
 		"fail (status 500)":         {Outcome: forward.Fail, Status: 500},
 		"unknown (status 502)":      {Outcome: forward.Unknown, Status: 502},
-		"unknown (no whole answer)": {Outcome: forward.Unknown},
+		"unknown (no complete response)": {Outcome: forward.Unknown},
 		"conflict":                  {Reason: dedup.ReasonConflict},
 	} {
 		if got := s.String(); got != want {
@@ -359,10 +359,10 @@ func TestFailureAdvice(t *testing.T) {
 		"FORWARD_TIMEOUT":                    {Outcome: forward.Unknown},
 		"FORWARD_BODY":                       {Outcome: forward.Reject, Status: 400},
 		"look at its log":                    {Outcome: forward.Fail, Status: 500},
-		"where it redirects to":              {Outcome: forward.Fail, Status: 302},
+		"the final URL":              {Outcome: forward.Fail, Status: 302},
 		"FORWARD_RATE":                       {Outcome: forward.Defer, Status: 503},
 		"FORWARD_CONTENT_TYPE":               {Outcome: forward.Reject, Status: 415},
-		"a proxy before the service gets no": {Outcome: forward.Unknown, Status: 502},
+		"a proxy in front of the service gets no": {Outcome: forward.Unknown, Status: 502},
 	} {
 		if got := s.hint(); !strings.Contains(got, want) {
 			t.Errorf("%v: %q does not say %q", s, got, want)

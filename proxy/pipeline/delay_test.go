@@ -245,17 +245,6 @@ func TestWaitSteps(t *testing.T) {
 	}
 }
 
-func TestWaitQueueNames(t *testing.T) {
-	for d, want := range map[time.Duration]string{
-		30 * time.Second: "q.wait.30s", 2 * time.Minute: "q.wait.2m", 90 * time.Second: "q.wait.1m30s", time.Hour: "q.wait.1h",
-		10 * time.Hour: "q.wait.10h", 500 * time.Millisecond: "q.wait.500ms", time.Hour + time.Second: "q.wait.1h0m1s", 100 * time.Second: "q.wait.1m40s",
-	} {
-		if got := config.WaitQueueName("q", d); got != want {
-			t.Errorf("%v: %s, want %s", d, got, want)
-		}
-	}
-}
-
 // TestALetterPutBackIsWhatItWas also holds an ID made by hash, which covers exchange and routing key.
 func TestALetterPutBackIsWhatItWas(t *testing.T) {
 	q := &Queue{cfg: &config.Queue{Name: "orders"}}

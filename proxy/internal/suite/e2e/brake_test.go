@@ -87,7 +87,7 @@ func wrongSettings() map[string]wrongSetting {
 		},
 		"rejects everything": {
 			behaviour: func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} },
-			last:      "reject (status 400)", hint: "the service refuses the messages", lettersAt: 1,
+			last:      "reject (status 400)", hint: "the service rejects the messages", lettersAt: 1,
 		},
 		"no ID there": {
 			settings: env{"DEDUP_ID_FROM": "header:order-id"}, last: "missing-id", hint: "DEDUP_ID_FROM", lettersAt: 1,
@@ -137,7 +137,7 @@ func TestResumeUnderTheBrake(t *testing.T) {
 	if left := time.Until(b.Next); left < 5*time.Second {
 		t.Errorf("it was tried %v before its time", left)
 	}
-	r.waitLog("a message ended done: going on as usual")
+	r.waitLog("a message succeeded: back to normal speed")
 }
 
 // fill publishes the backlog.
@@ -165,7 +165,7 @@ func (r *replica) saysWhy(b *brake, c wrongSetting) {
 		s.t.Errorf("missing: %s", text)
 	}
 	line, err := r.Logs.Wait(s.ctx, func(l testkit.LogLine) bool {
-		return strings.HasPrefix(l.Message(), "messages in a row did not end done")
+		return strings.HasPrefix(l.Message(), "too many messages failed in a row")
 	})
 	s.must(err)
 	hint, _ := line.Fields["hint"].(string)
@@ -217,7 +217,7 @@ func (s *stand) heals(r *replica, c wrongSetting, failed int) {
 	s.answered(fresh...)
 	r.waitConsuming() // which it says only when it does not brake
 	if c.restart == nil {
-		r.waitLog("a message ended done: going on as usual")
+		r.waitLog("a message succeeded: back to normal speed")
 	}
 	s.eventually("the metric says that it does not brake", func() (bool, error) {
 		samples, err := r.Metrics(s.ctx)

@@ -27,8 +27,8 @@ func mutations() []mutation {
 		{
 			name: "ack before record",
 			edits: []edit{
-				{"proxy/pipeline/record.go", "\tq.store.SucceedThen(", "\tm.session.settle(m.DeliveryTag, settleAck)\n\tq.store.SucceedThen("},
-				{"proxy/pipeline/record.go", "\tend := fateDone\n", "\tend := fateUnrecorded\n"},
+				{"proxy/pipeline/record.go", "\tq.recorder.store.SucceedThen(", "\tm.session.Settle(m.DeliveryTag, session.Ack)\n\tq.recorder.store.SucceedThen("},
+				{"proxy/pipeline/record.go", "\tend := dispositionDone\n", "\tend := dispositionUnrecorded\n"},
 			},
 			own: []kind{{name: "killed while the store is stalled", part: check.PartStore, fatal: true, hit: killedUnrecorded}}, each: true,
 			rules: []check.Rule{check.Unrecorded},
@@ -88,7 +88,7 @@ func mutations() []mutation {
 					"dedup/scripts/protocol.lua", "      not_before = math.max(not_before, nearest((struct.unpack('>I5', found, 39))))\n    end\n    return write(struct.pack(HEAD, letter('w')",
 					"    end\n    return write(struct.pack(HEAD, letter('w')",
 				},
-				{"proxy/pipeline/attempt.go", "pause = max(pause, claim.Lease.DeadlineLeft()+clockSlack+apart(mv.pause))", "_ = apart"},
+				{"proxy/pipeline/delay.go", "r.delay = max(r.delay, lease.DeadlineLeft()+clockSlack+backoff.Spread(d.delay))", "_ = lease"},
 			},
 			kinds: []string{service}, rules: []check.Rule{check.TooEarly},
 		},

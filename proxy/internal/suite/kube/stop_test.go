@@ -88,7 +88,7 @@ func TestTimeline(t *testing.T) {
 	moments := []moment{{deleted, "the pod is deleted"}, {gone, "the pod is gone"}}
 	for _, line := range []struct{ message, what string }{
 		{"paused", "rabbitonce: GET /drain has come, nothing more is consumed"},
-		{"standing still: nothing of the queue is under way", "rabbitonce: the last request has ended, the hook is answered"},
+		{"drained: no message of the queue is in flight", "rabbitonce: the last request has ended, the hook is answered"},
 		{"draining", "rabbitonce: SIGTERM"},
 		{"stopped", "rabbitonce: ends"},
 	} {
