@@ -4,65 +4,67 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	configpkg "rabbitonce/proxy/config"
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/config"
 )
 
-// broker dials RabbitMQ. Each queue has a connection of its own, so that whatever ends one disturbs no other queue,
-// and so has publishing, because the broker stops reading a connection that published while an alarm is on, acks
-// included.
+// Types of the AMQP library, for packages that may not import it.
+type (
+	Delivery   = amqp.Delivery
+	Publishing = amqp.Publishing
+	Table      = amqp.Table
+	Decimal    = amqp.Decimal
+	Connection = amqp.Connection
+	Channel    = amqp.Channel
+	Returned   = amqp.Return
+	Blocking   = amqp.Blocking
+	AMQPError  = amqp.Error
+)
+
+const (
+	// NoticeTimeout bounds the wait for a channel's close notice, which the library may send just after a call has failed.
+	NoticeTimeout = 100 * time.Millisecond
+	CloseTimeout  = 500 * time.Millisecond
+)
+
+// Broker dials RabbitMQ. Each queue has its own Broker and connection, so that a lost connection affects no other queue.
 type Broker struct {
-	config  func() (configpkg.BrokerConfig, error) // read again at each dial: credentials may have been rotated
-	version string                                 // of the program, for the broker's list of connections
-	Declare Table                                  // how a source queue that is missing is declared; nil: it is waited for
-	Grants  grants                                 // what a user needs, for the words of errors
+	Declare Table  // arguments to declare a missing source queue with; nil: never declare it
+	Grants  Grants // named in permission errors
+
+	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated
+	version string                              // of this program, for the broker's connection list
+	connect config.Dialer                       // nil: TCP
 	hosts   hostOrder
-	connect configpkg.Dialer // nil: by the network
-	Frame   atomic.Int64         // bytes a frame may have on the latest connection; 0 before the first
 
 	mu   sync.Mutex
-	conn *Connection // the consumer's connection; nil or closed when there is none
+	conn *Connection // the consumer's; may be nil or closed
 }
 
-func New(cfg *configpkg.Config) *Broker {
+// New returns a Broker that has not connected yet.
+func New(cfg *config.Config) *Broker {
 	return &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version, Grants: NeededGrants(cfg)}
 }
 
-// sourceArguments declare a source queue that is missing, with RABBITMQ_DECLARE; nil without. Order needs one consumer
-// at a time.
-func SourceArguments(c *configpkg.Config, q configpkg.Queue) Table {
-	switch {
-	case !c.RabbitMQDeclare:
-		return nil
-	case q.Ordering.Enabled():
-		return Table{"x-queue-type": "quorum", "x-single-active-consumer": true}
-	}
-	return Table{"x-queue-type": "quorum"}
-}
-
-// consuming returns the consumer's connection, dialling when there is none.
-func (b *Broker) consuming(ctx context.Context) (*Connection, error) {
+// consumerConn returns the consumer's connection, and dials if it is not open.
+func (b *Broker) consumerConn(ctx context.Context) (_ *Connection, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.conn != nil && !b.conn.IsClosed() {
-		return b.conn, nil
+	if b.conn == nil || b.conn.IsClosed() {
+		b.conn, err = b.Dial(ctx, forConsuming)
 	}
-	conn, err := b.Dial(ctx, forConsuming)
-	if err != nil {
-		return nil, err
-	}
-	b.conn = conn
-	return conn, nil
+	return b.conn, err
 }
 
-// close ends the consumer's connection; unacknowledged deliveries go back to their queues.
+// Close closes the consumer's connection. The broker requeues unacknowledged deliveries.
 func (b *Broker) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.conn != nil {
-		_ = b.conn.CloseDeadline(time.Now().Add(CloseTimeout))
+		Disconnect(b.conn)
 	}
 }
 
@@ -77,4 +79,10 @@ func WithChannel(conn *Connection, f func(*Channel) error) error {
 	}
 	defer func() { _ = ch.Close() }()
 	return f(ch)
+}
+
+// ServerVersion is the version that the broker reports, such as 3.10.8.
+func ServerVersion(conn *Connection) string {
+	version, _ := conn.Properties["version"].(string)
+	return version
 }

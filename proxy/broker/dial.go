@@ -1,58 +1,59 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/config"
 )
 
 const (
-	// reachTimeout is how long a host has to accept a connection, and once more to say its first word.
-	reachTimeout = 10 * time.Second
-	// FailoverTimeout is the same when there are other hosts to try.
+	// connectTimeout is how long a host has to accept a connection, and again to send its first bytes.
+	connectTimeout = 10 * time.Second
+	// FailoverTimeout replaces connectTimeout when there are other hosts to try.
 	FailoverTimeout = 3 * time.Second
-	// loginTimeout bounds the rest of the handshake: a broker may ask others about a user.
+	// loginTimeout bounds the rest of the handshake, in which the broker may query an authentication backend.
 	loginTimeout = 10 * time.Second
-	// heartbeat is the interval asked of the broker, and how long it may be silent.
-	heartbeat = 10 * time.Second
-	// closeTimeout bounds an orderly close; a peer that does not answer is left.
-	CloseTimeout = 500 * time.Millisecond
+	// DefaultFrameSize is RabbitMQ's default frame_max (https://www.rabbitmq.com/docs/configure).
+	DefaultFrameSize = 128 << 10
 )
 
-// purpose is what a connection is for, as the broker's list of connections shows it.
+// Purpose names a connection in the broker's connection list.
 type Purpose string
 
+// Purposes that change how a connection is set up.
 const (
 	forConsuming  Purpose = "consumer"
 	ForPublishing Purpose = "publisher"
 )
 
-// dial opens a connection to the first host that takes one.
-func (b *Broker) Dial(ctx context.Context, why Purpose) (*Connection, error) {
+// Dial connects to the first host that accepts the login.
+func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error) {
 	cfg, err := b.config()
 	if err != nil {
 		return nil, NewError(endSettings, err)
 	}
 	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
 	if err != nil {
-		return nil, NewError(endSettings, fmt.Errorf("RABBITMQ_URL: %w", err))
+		return nil, errorf(endSettings, "RABBITMQ_URL: %w", err)
 	}
-	reach := reachTimeout
+	timeout := connectTimeout
 	if len(endpoints) > 1 {
-		reach = FailoverTimeout
+		timeout = FailoverTimeout
 	}
 	var failures dialFailures
 	for _, e := range b.hosts.order(endpoints) {
-		conn, err := b.DialHost(ctx, &cfg, e, why, reach)
-		b.hosts.tried(e, err)
+		conn, err := b.DialHost(ctx, &cfg, e, purpose, timeout)
+		b.hosts.recordDial(e, err)
 		if err == nil {
 			return conn, nil
 		}
@@ -61,150 +62,148 @@ func (b *Broker) Dial(ctx context.Context, why Purpose) (*Connection, error) {
 			break
 		}
 	}
-	return nil, failures.trouble()
+	return nil, failures.combine()
 }
 
-func dialTCP(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: limit}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	return conn, nil
-}
-
-// dialHost connects to one host and logs in.
-func (b *Broker) DialHost(ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, why Purpose, reach time.Duration) (*Connection, error) {
-	who, err := cfg.Login(e)
+// DialHost connects to one host and logs in.
+func (b *Broker) DialHost(
+	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration,
+) (*Connection, error) {
+	login, err := cfg.Login(e)
 	if err != nil {
 		return nil, NewError(endSettings, err)
 	}
-	connect := b.connect
-	if connect == nil {
-		connect = dialTCP
-	}
-	raw, err := connect(ctx, e.Address(), reach)
+	raw, err := b.dialTCP(ctx, e.Address(), timeout)
 	if err != nil {
 		return nil, NewError(endUnreachable, err)
 	}
-	watched := &watchedConn{Conn: raw, address: e.Address(), patience: heartbeat, writes: why == forConsuming}
-	watched.greeted = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // ends a handshake that shutdown interrupts
+	watched := &heartbeatConn{Conn: raw, address: e.Address(), timeout: heartbeat, watchWrites: purpose == forConsuming}
+	watched.onFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // shutdown interrupts the handshake
 	defer stop()
-	_ = watched.SetDeadline(time.Now().Add(reach))
-	conn, err := b.handshake(ctx, cfg, watched, e, who, why)
-	if err != nil {
-		_ = raw.Close()
-		return nil, err
-	}
-	return conn, nil
-}
+	_ = watched.SetDeadline(time.Now().Add(timeout))
 
-func (b *Broker) handshake(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, e config.Endpoint, who config.Login, why Purpose) (*Connection, error) {
-	conn, refusal := plain, func() error { return nil }
+	conn, alert := net.Conn(watched), func() error { return nil }
 	if e.TLS {
-		var err error
-		if conn, err = startTLS(ctx, cfg, plain, e.Address()); err != nil {
+		secured, err := startTLS(ctx, cfg, conn, e.Address())
+		if err != nil {
+			_ = raw.Close()
 			return nil, err
 		}
-		watched := newAlertConn(conn)
-		conn, refusal = watched, watched.alert
+		conn, alert = secured, secured.alert
 	}
-	if why != ForPublishing {
-		conn = newLongLongConn(conn)
+	if purpose != ForPublishing {
+		conn = newFieldTypeConn(conn)
 	}
-	opened, err := openConnection(conn, e.Vhost, who, "rabbitonce "+string(why), b.version)
-	if alert := refusal(); err != nil && alert != nil {
-		err = alert // the library may only say that the connection is closed
-	}
+	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
 	if err != nil {
-		return nil, loginError(err, who, e.TLS)
+		err = cmp.Or(alert(), err) // the library may report only that the connection is closed
+		_ = raw.Close()
+		return nil, loginError(err, login, e.TLS)
 	}
 	return opened, nil
 }
 
-// loginError says what is wrong with a handshake. The library takes every loss of the connection in the handshake for
-// a refusal; a broker that refuses says so, since it is asked to (see wordedAuth).
-func loginError(err error, who config.Login, overTLS bool) error {
-	e, ok := errors.AsType[*AMQPError](err)
-	switch {
-	case !ok && overTLS && alertRemedy(err.Error()) != "":
-		return NewError(endTLS, errors.New(err.Error()+alertRemedy(err.Error())))
-	case !ok && overTLS:
-		return NewError(endTLS, fmt.Errorf("connection lost before the login: %w%s", err, silentRefusal))
-	case !ok:
-		return NewError(endNetwork, fmt.Errorf("connection lost before the login: %w", err))
-	case isNoMechanism(e) && who.External:
-		t := NewError(endLoginRefused, errors.New("the broker does not offer a login by certificate (EXTERNAL)"))
-		t.remedy = "enable its plugin rabbitmq_auth_mechanism_ssl and auth_mechanisms, or give RABBITMQ_PASSWORD"
-		return t
-	case isNoMechanism(e):
-		t := NewError(endLoginRefused, errors.New("the broker does not offer a login by password (PLAIN)"))
-		t.remedy = "allow it in its auth_mechanisms, or give a client certificate and no password"
-		return t
-	case !e.Server && e.Code == AccessRefused:
-		return NewError(endNetwork, errors.New("connection lost during the login"))
-	case !e.Server && alertRemedy(e.Reason) != "":
-		return NewError(endTLS, errors.New(e.Reason+alertRemedy(e.Reason)))
-	case !e.Server && overTLS:
-		return NewError(endTLS, fmt.Errorf("connection lost before the login: %s%s", e.Reason, silentRefusal))
-	case !e.Server:
-		return NewError(endNetwork, fmt.Errorf("connection lost before the login: %s; is this the port of AMQP, and does it want TLS (amqps://)?", e.Reason))
+func (b *Broker) dialTCP(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	if b.connect != nil {
+		return b.connect(ctx, address, timeout)
 	}
-	said := Explain(err)
-	if t, ok := errors.AsType[*Error](said); ok && who.External && t.why == endLoginRefused {
-		t.remedy = "is the name in RABBITMQ_TLS_CERT_FILE that of a user? The broker's ssl_cert_login_from says which name counts"
-	}
-	return said
+	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)
 }
 
-// dialFailures is an error for each host.
+// openConnection does the AMQP handshake. On success the library clears conn's deadline; on failure it may leave conn open.
+func openConnection(conn net.Conn, vhost string, login config.Login, name, version string) (*Connection, error) {
+	properties := Table{"product": "rabbitonce", "version": version, "platform": "Go"}
+	properties.SetClientConnectionName(name)
+	var auth amqp.Authentication = &amqp.PlainAuth{Username: login.Username, Password: login.Password}
+	if login.External {
+		auth = &amqp.ExternalAuth{}
+	}
+	return amqp.Open(conn, amqp.Config{
+		Vhost: vhost, SASL: []amqp.Authentication{notifyingAuth{auth, properties}}, Properties: properties,
+		Heartbeat: heartbeat, FrameSize: DefaultFrameSize, Locale: "en_US",
+	})
+}
+
+// notifyingAuth announces the capability that makes the broker report a refused login instead of just closing the
+// connection (https://www.rabbitmq.com/docs/auth-notification). The library overwrites the capabilities just before Response.
+type notifyingAuth struct {
+	amqp.Authentication
+	properties Table
+}
+
+func (a notifyingAuth) Response() string {
+	if capabilities, ok := a.properties["capabilities"].(Table); ok {
+		capabilities["authentication_failure_close"] = true
+	}
+	return a.Authentication.Response()
+}
+
+// loginError explains a failed AMQP handshake. The library reports a lost connection as a refused login; a real refusal
+// comes from the server (see notifyingAuth).
+func loginError(err error, login config.Login, overTLS bool) error {
+	reply, isAMQP := errors.AsType[*AMQPError](err)
+	switch {
+	case reply == amqp.ErrSASL && login.External:
+		return &Error{reason: endLoginRefused, err: errors.New("the broker does not offer a login by certificate (EXTERNAL); " +
+			"enable its plugin rabbitmq_auth_mechanism_ssl and auth_mechanisms, or set RABBITMQ_PASSWORD")}
+	case reply == amqp.ErrSASL:
+		return &Error{reason: endLoginRefused, err: errors.New("the broker does not offer a login by password (PLAIN); " +
+			"allow it in its auth_mechanisms, or set a client certificate and no password")}
+	case isAMQP && reply.Server:
+		err = Explain(err)
+		if e, ok := errors.AsType[*Error](err); ok && login.External && e.reason == endLoginRefused {
+			e.hint = "the name in RABBITMQ_TLS_CERT_FILE must be a RabbitMQ user; the broker's ssl_cert_login_from selects the name"
+		}
+		return err
+	case isAMQP && reply.Code == AccessRefused:
+		return errorf(endNetwork, "connection lost during the login")
+	case isAMQP:
+		err = errors.New(reply.Reason)
+	}
+	switch {
+	case alertHint(err) != "":
+		return errorf(endTLS, "%w; %s", err, alertHint(err))
+	case overTLS:
+		return errorf(endTLS, "connection lost before the login: %w; %s", err, lostAlertHint)
+	case isAMQP:
+		return errorf(endNetwork, "connection lost before the login: %w; is this the AMQP port, and does it require TLS (amqps://)?", err)
+	}
+	return errorf(endNetwork, "connection lost before the login: %w", err)
+}
+
+// dialFailures has one error for each host.
 type dialFailures []error
 
-// trouble is one error that names all hosts. Its reason is the first that is not just an unreachable host: that one a
-// person has to do something about.
-func (f dialFailures) trouble() error {
-	why, words := endUnreachable, make([]string, len(f))
+// combine returns one error for all hosts, with the first reason other than "unreachable": that one needs the operator.
+func (f dialFailures) combine() error {
+	all, texts := &Error{reason: endUnreachable}, make([]string, len(f))
 	for i, err := range f {
-		words[i] = err.Error()
-		if end := EndReasonOf(err); why == endUnreachable {
-			why = end
+		texts[i] = err.Error()
+		all.Refused = cmp.Or(all.Refused, refusalOf(err))
+		if all.reason == endUnreachable {
+			all.reason = EndReasonOf(err)
 		}
 	}
-	t := &Error{why: why, err: errors.New(strings.Join(words, ", "))}
-	for _, err := range f {
-		if one, ok := errors.AsType[*Error](err); ok && t.Refused == nil {
-			t.Refused = one.Refused
-		}
-	}
-	return t
+	all.err = errors.New(strings.Join(texts, ", "))
+	return all
 }
 
-// hostOrder is in which order the hosts are tried: at random, so that not all replicas sit on one, and those that
-// failed last time after the others. Safe for concurrent use.
+// hostOrder shuffles the hosts to spread replicas over them, and puts those last whose latest dial failed.
 type hostOrder struct {
-	mu     sync.Mutex
-	failed map[string]bool
+	failed sync.Map // address to bool
 }
 
 func (o *hostOrder) order(endpoints []config.Endpoint) []config.Endpoint {
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	var good, bad []config.Endpoint
 	for _, i := range rand.Perm(len(endpoints)) {
-		if e := endpoints[i]; o.failed[e.Address()] {
-			bad = append(bad, e)
+		if failed, ok := o.failed.Load(endpoints[i].Address()); ok && failed.(bool) {
+			bad = append(bad, endpoints[i])
 		} else {
-			good = append(good, e)
+			good = append(good, endpoints[i])
 		}
 	}
-	return slices.Concat(good, bad)
+	return append(good, bad...)
 }
 
-func (o *hostOrder) tried(e config.Endpoint, err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.failed == nil {
-		o.failed = map[string]bool{}
-	}
-	o.failed[e.Address()] = err != nil
-}
+func (o *hostOrder) recordDial(e config.Endpoint, err error) { o.failed.Store(e.Address(), err != nil) }

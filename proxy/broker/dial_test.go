@@ -32,13 +32,13 @@ func TestHostsAreTriedAtRandomAndThoseThatFailedLast(t *testing.T) {
 			t.Errorf("%s was first %d times of 300", host, firsts[host])
 		}
 	}
-	hosts.tried(endpoints[1], errors.New("down"))
+	hosts.recordDial(endpoints[1], errors.New("down"))
 	for range 50 {
 		if got := hosts.order(endpoints); got[2].Host != "b" || len(got) != 3 {
 			t.Fatalf("b is down, and the order is %v", got)
 		}
 	}
-	hosts.tried(endpoints[1], nil)
+	hosts.recordDial(endpoints[1], nil)
 	for firsts["b"] = 0; firsts["b"] == 0; { // ends, in all likelihood, after a few rounds
 		firsts[hosts.order(endpoints)[0].Host]++
 	}
@@ -58,7 +58,7 @@ func TestDialFailuresNameEachHost(t *testing.T) {
 		"the other way":      {dialFailures{login, refused}, endLoginRefused},
 		"a file is unusable": {dialFailures{NewError(endSettings, errors.New("no file"))}, endSettings},
 	} {
-		err := c.errs.trouble()
+		err := c.errs.combine()
 		if got := EndReasonOf(err); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
@@ -118,8 +118,8 @@ func dialOnce(t *testing.T, cfg config.BrokerConfig, reach time.Duration) error 
 	return err
 }
 
-// TestAHostThatSaysNothingIsLeft, in time for the others: on the plain port and in the handshake of TLS.
-func TestAHostThatSaysNothingIsLeft(t *testing.T) {
+// TestASilentHostTimesOut, in time for the others: on the plain port and in the handshake of TLS.
+func TestASilentHostTimesOut(t *testing.T) {
 	silent := listen(t, readAll)
 	for scheme, want := range map[string]EndReason{"amqp": endNetwork, "amqps": endTLS} {
 		began := time.Now()

@@ -11,19 +11,18 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// access is a permission of RabbitMQ, which is a pattern of names for each user and vhost
-// (https://www.rabbitmq.com/docs/access-control#authorisation).
+// Access is a RabbitMQ permission (https://www.rabbitmq.com/docs/access-control#authorisation).
 type Access string
 
+// The permissions.
 const (
-	AccessConfigure Access = "configure"
-	AccessWrite     Access = "write"
-	AccessRead      Access = "read"
-	// accessOfWaitQueue is what declaring a queue with a dead-letter exchange takes beside writing to that exchange.
+	AccessConfigure   Access = "configure"
+	AccessWrite       Access = "write"
+	AccessRead        Access = "read"
 	accessOfWaitQueue Access = "configure and read"
 )
 
-// accessToDeclare is what declaring a queue with these arguments takes on the queue itself.
+// AccessToDeclare is the permission on a queue that declaring it requires. A dead-letter exchange adds read.
 func AccessToDeclare(arguments Table) Access {
 	if _, ok := arguments["x-dead-letter-exchange"]; ok {
 		return accessOfWaitQueue
@@ -31,28 +30,22 @@ func AccessToDeclare(arguments Table) Access {
 	return AccessConfigure
 }
 
-// defaultExchange is how permissions name the exchange without a name.
-const defaultExchange = "amq.default"
-
-// grants are the names that a user has to have each permission on, so that a process can do all that it may have to.
-type grants struct {
+// Grants lists, for each permission, the queues and exchanges on which the process needs it.
+type Grants struct {
 	configure, write, read []string
-
-	letters []string // the dead-letter queues, which only redrive reads
+	deadLetterQueues       []string // only redrive reads them
 }
 
-// neededGrants lists what the process may do: consume its queues; publish to the default exchange; declare dead-letter
-// and wait queues, which takes reading from a wait queue too, since it has a dead-letter exchange; and declare the
-// source queues if RABBITMQ_DECLARE says so.
-func NeededGrants(cfg *config.Config) grants {
-	g := grants{write: []string{defaultExchange}}
+// NeededGrants covers consuming, publishing to the default exchange, and declaring every queue that the process may declare.
+func NeededGrants(cfg *config.Config) Grants {
+	g := Grants{write: []string{"amq.default"}}
 	for _, q := range cfg.Queues {
 		g.read = append(g.read, q.Name)
 		if cfg.RabbitMQDeclare {
 			g.configure = append(g.configure, q.Name)
 		}
 		if q.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
-			g.configure, g.letters = append(g.configure, q.DeadLetterQueue), append(g.letters, q.DeadLetterQueue)
+			g.configure, g.deadLetterQueues = append(g.configure, q.DeadLetterQueue), append(g.deadLetterQueues, q.DeadLetterQueue)
 		}
 		if q.Ordering.Enabled() { // nothing goes through wait queues
 			continue
@@ -65,30 +58,36 @@ func NeededGrants(cfg *config.Config) grants {
 	return g
 }
 
-// redriving adds what redrive takes: to read the dead letters of every queue, and of this one.
-func (g grants) Redriving(from string) grants {
-	g.read = slices.Concat(g.read, g.letters, []string{from})
+// Redriving adds read access to all configured dead-letter queues and to from.
+func (g Grants) Redriving(from string) Grants {
+	g.read = slices.Concat(g.read, g.deadLetterQueues, []string{from})
 	return g
 }
 
-// command is the line that grants all of it.
-func (g grants) Command(vhost, user string) string {
-	words := []string{"rabbitmqctl", "set_permissions", "-p", vhost, user, Pattern(g.configure), Pattern(g.write), Pattern(g.read)}
-	for i := range words[3:] {
-		words[3+i] = answer.ShellQuote(words[3+i])
+// Command is the rabbitmqctl command that grants everything in g.
+func (g Grants) Command(vhost, user string) string {
+	command := "rabbitmqctl set_permissions -p"
+	for _, arg := range []string{vhost, user, Pattern(g.configure), Pattern(g.write), Pattern(g.read)} {
+		command += " " + answer.ShellQuote(arg)
 	}
-	return strings.Join(words, " ")
+	return command
 }
 
-// pattern matches exactly these names. It matches none, and so grants nothing, when there are none.
+// Advise appends Command to an error about a missing permission. It returns any other error unchanged.
+func (g Grants) Advise(err error) error {
+	if r := refusalOf(err); r != nil {
+		return fmt.Errorf("%w; all that this process needs: %s", err, g.Command(r.vhost, r.User))
+	}
+	return err
+}
+
+// Pattern is a regular expression that matches exactly these names. Without names it grants nothing.
 func Pattern(names []string) string {
-	quoted := make([]string, 0, len(names))
-	seen := map[string]bool{}
+	var quoted []string
 	for _, name := range names {
-		if !seen[name] {
-			quoted = append(quoted, regexp.QuoteMeta(name))
+		if q := regexp.QuoteMeta(name); !slices.Contains(quoted, q) {
+			quoted = append(quoted, q)
 		}
-		seen[name] = true
 	}
 	if len(quoted) == 1 {
 		return "^" + quoted[0] + "$"
@@ -96,11 +95,12 @@ func Pattern(names []string) string {
 	return "^(" + strings.Join(quoted, "|") + ")$"
 }
 
-// refusal is what the broker says when a permission is missing.
-type refusal struct {
-	needed      Access
-	name        string // of the queue or exchange; "" when the vhost itself is refused
-	vhost, User string
+// Refusal is a permission that the broker reported as missing.
+type Refusal struct {
+	User   string
+	Names  []string // of queues or exchanges; none if the whole vhost is refused
+	vhost  string
+	needed Access
 }
 
 var (
@@ -108,75 +108,58 @@ var (
 	refusedVhost    = regexp.MustCompile(`(?s)access to vhost '(.*)' refused for user '(.*)'`)
 )
 
-// parseRefusal reads the broker's words. needed is the permission that the operation takes on a queue, if it is known;
-// brokers from 3.12 on say which one is missing. An exchange is only ever written to.
-func parseRefusal(words string, needed Access) *refusal {
-	if m := refusedResource.FindStringSubmatch(words); m != nil {
-		r := &refusal{needed: needed, name: m[3], vhost: m[4], User: m[5]}
-		switch {
-		case m[1] == string(AccessConfigure) && needed != "":
-			// It is looked at first: what else is needed may lack too. And 4.3 says it to who may do nothing with a queue
-			// and only asks for it, which any permission would allow.
-		case m[1] != "":
-			r.needed = Access(m[1])
-		case m[2] == "exchange":
-			r.needed = AccessWrite
+// parseRefusal parses a reply text; nil if it has an unknown form. needed is the permission that the operation requires on
+// a queue, if known. RabbitMQ names the missing one since 3.12.
+func parseRefusal(text string, needed Access) *Refusal {
+	if m := refusedResource.FindStringSubmatch(text); m != nil {
+		switch named := Access(m[1]); {
+		case named == AccessConfigure && needed != "":
+		// The broker checks configure first, so more may be missing. 4.3 also names it for a passive declare, which
+		// any permission would allow.
+		case named != "":
+			needed = named
+		case m[2] == "exchange": // exchanges are only written to
+			needed = AccessWrite
 		}
-		return r
+		return &Refusal{needed: needed, Names: []string{m[3]}, vhost: m[4], User: m[5]}
 	}
-	if m := refusedVhost.FindStringSubmatch(words); m != nil {
-		return &refusal{vhost: m[1], User: m[2]}
+	if m := refusedVhost.FindStringSubmatch(text); m != nil {
+		return &Refusal{vhost: m[1], User: m[2]}
 	}
 	return nil
 }
 
-// remedy names the one pattern that is missing.
-func (r *refusal) remedy() string {
+func refusalOf(err error) *Refusal {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Refused
+	}
+	return nil
+}
+
+// Remedy names the pattern to grant. r may be nil.
+func (r *Refusal) Remedy() string {
 	switch {
 	case r == nil:
 		return "grant the user the permission named here"
-	case r.name == "":
+	case len(r.Names) == 0:
 		return fmt.Sprintf("the user %s has no permissions in the vhost %s: grant them", r.User, r.vhost)
 	}
-	return r.grant([]string{r.name})
+	return fmt.Sprintf("grant the user %s in the vhost %s: %s %s", r.User, r.vhost, r.needed, Pattern(r.Names))
 }
 
-func (r *refusal) grant(names []string) string {
-	return fmt.Sprintf("grant the user %s in the vhost %s: %s %s", r.User, r.vhost, r.needed, Pattern(names))
-}
+// Refusals collects the refusals of one user, grouped by permission.
+type Refusals []Refusal
 
-// refusals are what the broker refuses one user, those of one permission together.
-type Refusals []refusedNames
-
-type refusedNames struct {
-	refusal // of the first
-	Names   []string
-}
-
-// Add notes a refusal. It reports whether the error is one, of a queue.
+// Add records err if it refuses access to a queue or exchange, and reports whether it does.
 func (all *Refusals) Add(err error) bool {
-	t, ok := errors.AsType[*Error](err)
-	if !ok || t.Refused == nil || t.Refused.name == "" {
+	added := refusalOf(err)
+	if added == nil || len(added.Names) == 0 {
 		return false
 	}
-	for i, r := range *all {
-		if r.needed == t.Refused.needed {
-			(*all)[i].Names = append(r.Names, t.Refused.name)
-			return true
-		}
+	if i := slices.IndexFunc(*all, func(r Refusal) bool { return r.needed == added.needed }); i >= 0 {
+		(*all)[i].Names = slices.Concat((*all)[i].Names, added.Names)
+	} else {
+		*all = append(*all, *added)
 	}
-	*all = append(*all, refusedNames{*t.Refused, []string{t.Refused.name}})
 	return true
-}
-
-// remedy names the one pattern that is missing.
-func (r refusedNames) Remedy() string { return r.grant(r.Names) }
-
-// advise adds the command that grants everything that the process may need to an error about a missing permission.
-func (g grants) Advise(err error) error {
-	t, ok := errors.AsType[*Error](err)
-	if !ok || t.Refused == nil {
-		return err
-	}
-	return fmt.Errorf("%w; all that this process needs: %s", err, g.Command(t.Refused.vhost, t.Refused.User))
 }

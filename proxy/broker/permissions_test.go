@@ -106,7 +106,7 @@ func TestRefusalNamesThePattern(t *testing.T) {
 			t.Errorf("%s: no command, or no reason: %v", c.words, err)
 		}
 	}
-	if err := errors.New("anything"); (grants{}).Advise(err) != err {
+	if err := errors.New("anything"); (Grants{}).Advise(err) != err {
 		t.Error("an error about something else was changed")
 	}
 }

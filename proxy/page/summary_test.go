@@ -111,7 +111,7 @@ func TestConditions(t *testing.T) {
 		"service back, consumer not yet": {
 			func(s *status.Snapshot) { s.Consumer = downWith("paused: the service does not answer", "paused") },
 			[]string{"broker"},
-			"Its service was away, and consuming begins again | The queue is stopped", nil,
+			"The service of orders was down, and consuming is resuming | The queue is stopped", nil,
 		},
 		"broker not asked yet": {
 			func(s *status.Snapshot) { s.Consumer = downWith(status.NotReachedYet, "") },

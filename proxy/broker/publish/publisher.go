@@ -1,115 +1,129 @@
 package publish
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/broker"
 )
 
 const (
-	// confirmTimeout is how long a publish may wait for the broker's word before it is given up, with its channel. Time
-	// in which the broker blocks publishers does not count.
+	// confirmTimeout is when a publish and its channel are given up. Time during a broker alarm does not count.
 	confirmTimeout = 15 * time.Second
-	// outletsPerQueue is how many messages may be under way to one queue: one whose confirms do not come, as that of a
-	// quorum queue without a majority, holds up this many and nobody who publishes elsewhere.
-	outletsPerQueue = 4
+	// maxInFlightPerQueue keeps a queue that does not confirm, such as a quorum queue without a majority, from delaying others.
+	maxInFlightPerQueue = 4
+	// otherProperties is reserved in a header frame for eight short strings and some numbers.
+	otherProperties = 4 << 10
 )
 
-var ErrClosing = errors.New("publishing has ended with the process")
-
-// publisher puts messages into queues and returns only when the broker has confirmed them. It has one connection, with
-// as many channels as messages are under way. It is safe for concurrent use.
-//
-// It owns a goroutine for each message under way, which may outlive the publish that began it (the broker's word is
-// awaited all the same), and one for the connection's notices. closeNow waits for all of them.
+// Publisher has one connection, with one channel for each message in flight. It is safe for concurrent use. Close waits for
+// its goroutines: one that reads the connection's notices, and two for each message, which may outlive a cancelled Publish.
 type Publisher struct {
-	broker *broker.Broker
-	Dial   func(context.Context) (*Connection, error)
-	Alarm  func(error) // told when the broker begins to block publishers, and with nil when it ends; set before the first publish
+	// Alarm is called when the broker blocks publishers, and with nil when that ends. Set it before the first Publish.
+	Alarm func(error)
 
-	connecting chan struct{} // holds one token: who has it may dial
+	broker    *broker.Broker
+	dial      func(context.Context) (*connection, error)
+	dialLock  chan struct{}
+	frameSize atomic.Int64 // negotiated on the latest connection; 0 before the first
 
 	mu     sync.Mutex
-	link   *Connection              // nil before the first connection
-	places map[string]chan struct{} // by queue, one token a message under way
+	conn   *connection              // the latest; may be nil or closed
+	slots  map[string]chan struct{} // by queue, one token for each message in flight
 	closed bool
-	work   sync.WaitGroup // begun under mu, never once closed
+	work   sync.WaitGroup
 }
 
+// New returns a Publisher that connects on first use.
 func New(b *broker.Broker) *Publisher {
-	return &Publisher{broker: b, Dial: func(ctx context.Context) (*Connection, error) { return dialLink(ctx, b) }, connecting: make(chan struct{}, 1), places: map[string]chan struct{}{}}
+	p := &Publisher{Alarm: func(error) {}, broker: b, dialLock: make(chan struct{}, 1), slots: map[string]chan struct{}{}}
+	p.dial = p.dialBroker
+	return p
 }
 
-// publish puts m into a queue, which is declared when it does not exist. Nil means that the broker has it; after any
-// error it may have it all the same.
+// Publish puts m into a queue, and declares the queue if it is missing. Nil means that the broker has confirmed the
+// message. After an error the broker may have it all the same.
 func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
-	if err := p.tryPublish(ctx, to, m); err != nil {
+	if err := p.publish(ctx, to, m); err != nil {
 		return p.broker.Grants.Advise(fmt.Errorf("publish to queue %s: %w", to.Queue, err))
 	}
 	return nil
 }
 
-func (p *Publisher) tryPublish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
-	place := p.place(to.Queue)
+func (p *Publisher) publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
+	slots := p.slotsOf(to.Queue)
 	select {
-	case place <- struct{}{}:
+	case slots <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	leave := func() { <-place }
-	l, err := p.connect(ctx)
+	release := func() { <-slots }
+	conn, err := p.connect(ctx)
 	if err == nil {
-		err = l.blocked.wait(ctx) // what is sent now would fill the socket and wait there
+		err = await(ctx, conn.alarm.state().cleared) // a message sent during an alarm would only fill the socket
 	}
 	if err != nil {
-		leave()
+		release()
 		return err
 	}
-	answer, overdue := make(chan error, 1), make(chan struct{})
-	if !p.begin(func() { defer leave(); p.attempt(l, to, m, answer, overdue) }) {
-		leave()
+	result, done, timedOut := make(chan error, 1), make(chan struct{}), make(chan struct{})
+	started := p.goUnlessClosed(func() {
+		defer release()
+		p.work.Go(func() { conn.alarm.timeConfirm(done, timedOut) })
+		result <- conn.publish(to, m, timedOut)
+		close(done)
+	})
+	if !started {
+		release()
 		return ErrClosing
 	}
 	select {
-	case err := <-answer:
+	case err := <-result:
 		return err
-	case <-overdue:
+	case <-timedOut:
 		return ErrNoConfirm
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// attempt sends m and answers. It closes overdue when the broker's word does not come in time.
-func (p *Publisher) attempt(l *Connection, to broker.Destination, m broker.Publishing, answer chan<- error, overdue chan struct{}) {
-	answered := make(chan struct{})
-	p.work.Go(func() {
-		if l.blocked.outlasts(confirmTimeout, answered) {
-			close(overdue)
-		}
-	})
-	answer <- l.put(to, m, overdue)
-	close(answered)
+// HeaderRoom is how many bytes the headers of a message may have: they must fit into one frame.
+func (p *Publisher) HeaderRoom() int {
+	return cmp.Or(int(p.frameSize.Load()), broker.DefaultFrameSize) - otherProperties
 }
 
-// place is where a queue's messages under way take their tokens.
-func (p *Publisher) place(queue string) chan struct{} {
+// IsBlocked reports whether the broker blocks publishers now.
+func (p *Publisher) IsBlocked() bool {
+	conn, open := p.latestConn()
+	return open && conn.alarm.state().active
+}
+
+// Close closes the connection, which fails every publish in flight.
+func (p *Publisher) Close() {
+	p.mu.Lock()
+	p.closed = true
+	conn := p.conn
+	p.mu.Unlock()
+	if conn != nil {
+		conn.disconnect()
+	}
+	p.work.Wait()
+}
+
+func (p *Publisher) slotsOf(queue string) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	place, ok := p.places[queue]
-	if !ok {
-		place = make(chan struct{}, outletsPerQueue)
-		p.places[queue] = place
+	if p.slots[queue] == nil {
+		p.slots[queue] = make(chan struct{}, maxInFlightPerQueue)
 	}
-	return place
+	return p.slots[queue]
 }
 
-// begin starts a goroutine that closeNow waits for. False: it is too late.
-func (p *Publisher) begin(f func()) bool {
+func (p *Publisher) goUnlessClosed(f func()) (started bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
@@ -118,97 +132,58 @@ func (p *Publisher) begin(f func()) bool {
 	return !p.closed
 }
 
-// current is the link that works, nil when there is none; latest the last one, dead or alive, nil before the first.
-func (p *Publisher) current() (current, latest *Connection) {
+func (p *Publisher) latestConn() (conn *connection, open bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.link == nil || p.link.IsClosed() {
-		return nil, p.link
-	}
-	return p.link, p.link
+	return p.conn, p.conn != nil && !p.conn.isClosed()
 }
 
-// isBlocked tells whether the broker blocks publishers now.
-func (p *Publisher) IsBlocked() bool {
-	l, _ := p.current()
-	return l != nil && l.blocked.active()
-}
-
-// connect returns the link, dialling when there is none that works. The notices of the one before have ended by then,
-// so that nothing they say is taken for the new one's.
-func (p *Publisher) connect(ctx context.Context) (*Connection, error) {
-	if l, _ := p.current(); l != nil {
-		return l, nil
+// connect returns the open connection, and dials if there is none.
+func (p *Publisher) connect(ctx context.Context) (*connection, error) {
+	if conn, open := p.latestConn(); open {
+		return conn, nil
 	}
 	select {
-	case p.connecting <- struct{}{}:
-		defer func() { <-p.connecting }()
+	case p.dialLock <- struct{}{}:
+		defer func() { <-p.dialLock }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	l, before := p.current()
-	if l != nil {
-		return l, nil
+	conn, open := p.latestConn()
+	if open {
+		return conn, nil
 	}
-	if before != nil {
-		select {
-		case <-before.watched:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+	if conn != nil { // a late notice of the old connection must not clear an alarm of the new one
+		if err := await(ctx, conn.ended); err != nil {
+			return nil, err
 		}
 	}
-	l, err := p.Dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !p.adopt(l) {
-		l.HangUp()
+	conn, err := p.dial(ctx)
+	if err == nil && !p.adoptUnlessClosed(conn) {
+		conn.disconnect()
 		return nil, ErrClosing
 	}
-	return l, nil
+	return conn, err
 }
 
-// adopt makes l the link in use, unless it is too late for one.
-func (p *Publisher) adopt(l *Connection) bool {
+func (p *Publisher) adoptUnlessClosed(conn *connection) (adopted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
-		p.link = l
-		p.work.Go(func() { p.watch(l) })
+		p.conn = conn
+		p.work.Go(func() {
+			defer close(conn.ended)
+			conn.alarm.watch(p.Alarm)
+		})
 	}
 	return !p.closed
 }
 
-// watch follows the link's notices until it ends.
-func (p *Publisher) watch(l *Connection) {
-	defer close(l.watched)
-	defer p.unblock(l)
-	for notice := range l.notices {
-		if !notice.Active {
-			p.unblock(l)
-			continue
-		}
-		l.blocked.begin()
-		if p.Alarm != nil {
-			p.Alarm(fmt.Errorf("the broker blocks publishers (%s): free memory or disk on the broker", notice.Reason))
-		}
+func await(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
-}
-
-func (p *Publisher) unblock(l *Connection) {
-	if l.blocked.end() && p.Alarm != nil {
-		p.Alarm(nil)
-	}
-}
-
-// Close ends the connection and everything that waits on it.
-func (p *Publisher) Close() {
-	p.mu.Lock()
-	p.closed = true
-	l := p.link
-	p.mu.Unlock()
-	if l != nil {
-		l.HangUp()
-	}
-	p.work.Wait()
 }

@@ -9,29 +9,29 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// fakeBroker makes links whose queues answer as a test says. Its methods are for the test's goroutine and the
+// fakeBroker makes conns whose queues answer as a test says. Its methods are for the test's goroutine and the
 // publisher's.
 type fakeBroker struct {
 	mu       sync.Mutex
 	answers  map[string]func() error // by queue; nil means a confirm at once
 	declares chan struct{}           // a declaration waits for its end; nil does not
 	declared []string
-	old      []string // queues that a new link has known for long
-	links    []*fakeLink
-	outlets  int // opened
-	closed   int // outlets closed
+	old      []string // queues that a new conn has known for long
+	conns    []*fakeConn
+	channels int // opened
+	closed   int // channels closed
 	most     map[string]int
 	now      map[string]int
 }
 
-// fakeLink is one connection to it.
-type fakeLink struct {
+// fakeConn is one connection to it.
+type fakeConn struct {
 	notices chan broker.Blocking
 	dead    chan struct{}
 	once    sync.Once
 }
 
-func (l *fakeLink) end() { l.once.Do(func() { close(l.dead); close(l.notices) }) }
+func (l *fakeConn) end() { l.once.Do(func() { close(l.dead); close(l.notices) }) }
 
 func newFakeBroker() *fakeBroker {
 	return &fakeBroker{answers: map[string]func() error{}, most: map[string]int{}, now: map[string]int{}}
@@ -39,24 +39,24 @@ func newFakeBroker() *fakeBroker {
 
 func (b *fakeBroker) publisher(t *testing.T) *Publisher {
 	p := New(&broker.Broker{})
-	p.Dial = b.dial
+	p.dial = b.dial
 	t.Cleanup(p.Close)
 	return p
 }
 
-func (b *fakeBroker) dial(context.Context) (*Connection, error) {
-	f := &fakeLink{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
-	l := NewConnection(f.notices)
+func (b *fakeBroker) dial(context.Context) (*connection, error) {
+	f := &fakeConn{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
+	l := newConnection(f.notices)
 	for _, queue := range b.old {
-		l.Sightings[queue] = &Sighting{Turn: make(chan struct{}, 1), Since: time.Now().Add(-SettlingTime)}
+		l.queues[queue] = &knownQueue{lock: make(chan struct{}, 1), since: time.Now().Add(-SettlingTime)}
 	}
-	l.Open = func() (ConfirmChannel, error) {
+	l.openChannel = func() (channel, error) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.outlets++
-		return &fakeLane{broker: b, link: f}, nil
+		b.channels++
+		return &fakeChannel{broker: b, conn: f}, nil
 	}
-	l.Declare = func(to broker.Destination) error {
+	l.declare = func(to broker.Destination) error {
 		if b.declares != nil {
 			<-b.declares
 		}
@@ -65,7 +65,7 @@ func (b *fakeBroker) dial(context.Context) (*Connection, error) {
 		b.declared = append(b.declared, to.Queue)
 		return nil
 	}
-	l.IsClosed = func() bool {
+	l.isClosed = func() bool {
 		select {
 		case <-f.dead:
 			return true
@@ -73,10 +73,10 @@ func (b *fakeBroker) dial(context.Context) (*Connection, error) {
 			return false
 		}
 	}
-	l.HangUp = f.end
+	l.disconnect = f.end
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.links = append(b.links, f)
+	b.conns = append(b.conns, f)
 	return l, nil
 }
 
@@ -87,10 +87,10 @@ func (b *fakeBroker) answer(queue string, with func() error) {
 }
 
 // latest is the connection dialled last.
-func (b *fakeBroker) latest() *fakeLink {
+func (b *fakeBroker) latest() *fakeConn {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.links[len(b.links)-1]
+	return b.conns[len(b.conns)-1]
 }
 
 func (b *fakeBroker) enter(queue string, n int) {
@@ -100,14 +100,14 @@ func (b *fakeBroker) enter(queue string, n int) {
 	b.most[queue] = max(b.most[queue], b.now[queue])
 }
 
-type fakeLane struct {
+type fakeChannel struct {
 	broker *fakeBroker
-	link   *fakeLink
+	conn   *fakeConn
 	owed   bool
 	shut   bool
 }
 
-func (l *fakeLane) Send(queue string, _ broker.Publishing, giveUp <-chan struct{}) error {
+func (l *fakeChannel) send(queue string, _ broker.Publishing, giveUp <-chan struct{}) error {
 	l.broker.enter(queue, 1)
 	defer l.broker.enter(queue, -1)
 	l.broker.mu.Lock()
@@ -125,14 +125,14 @@ func (l *fakeLane) Send(queue string, _ broker.Publishing, giveUp <-chan struct{
 	case <-giveUp:
 		l.owed = true
 		return ErrNoConfirm
-	case <-l.link.dead:
-		return errLinkLost
+	case <-l.conn.dead:
+		return errConnLost
 	}
 }
 
-func (l *fakeLane) Reusable() bool { return !l.owed && !l.shut }
+func (l *fakeChannel) reusable() bool { return !l.owed && !l.shut }
 
-func (l *fakeLane) Close() {
+func (l *fakeChannel) close() {
 	l.broker.mu.Lock()
 	defer l.broker.mu.Unlock()
 	l.broker.closed++
@@ -143,10 +143,10 @@ func (l *fakeLane) Close() {
 func silence(t *testing.T) func() error {
 	ended := make(chan struct{})
 	t.Cleanup(func() { close(ended) })
-	return func() error { <-ended; return errLinkLost }
+	return func() error { <-ended; return errConnLost }
 }
 
-func (l *fakeLink) isDead() bool {
+func (l *fakeConn) isDead() bool {
 	select {
 	case <-l.dead:
 		return true

@@ -14,10 +14,10 @@ import (
 	"rabbitonce/proxy/broker/session"
 )
 
-var errLinkLost = errors.New("connection lost")
+var errConnLost = errors.New("connection lost")
 
-// TestAStuckQueueHoldsUpNobodyElse has more messages for a queue that never confirms than may be under way.
-func TestAStuckQueueHoldsUpNobodyElse(t *testing.T) {
+// TestAStuckQueueDelaysNoOtherQueue has more messages for a queue that never confirms than may be in flight.
+func TestAStuckQueueDelaysNoOtherQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker()
 		p := b.publisher(t)
@@ -39,10 +39,10 @@ func TestAStuckQueueHoldsUpNobodyElse(t *testing.T) {
 		}
 		stuck.Wait()
 		synctest.Wait()
-		if b.most["stuck"] != outletsPerQueue {
-			t.Errorf("%d under way to the stuck queue at once, want %d", b.most["stuck"], outletsPerQueue)
+		if b.most["stuck"] != maxInFlightPerQueue {
+			t.Errorf("%d in flight to the stuck queue at once, want %d", b.most["stuck"], maxInFlightPerQueue)
 		}
-		if len(b.links) != 1 || b.latest().isDead() {
+		if len(b.conns) != 1 || b.latest().isDead() {
 			t.Error("the connection was given up, and not the channels alone")
 		}
 		if b.closed != 10 {
@@ -60,8 +60,8 @@ func TestChannelsAreUsedAgain(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if b.outlets != 1 || len(b.declared) != 2 {
-			t.Errorf("%d channels and %v declared, want 1 and each queue once", b.outlets, b.declared)
+		if b.channels != 1 || len(b.declared) != 2 {
+			t.Errorf("%d channels and %v declared, want 1 and each queue once", b.channels, b.declared)
 		}
 	})
 }
@@ -92,9 +92,9 @@ func TestAReturnedMessageHasItsQueueDeclaredAgain(t *testing.T) {
 	})
 }
 
-// TestAPublishThatNobodyWaitsForGoesOn ends a publish while its confirm is on the way: the channel must not be used for
+// TestACancelledPublishKeepsItsChannel ends a publish while its confirm is on the way: the channel must not be used for
 // another message before that, nor be lost.
-func TestAPublishThatNobodyWaitsForGoesOn(t *testing.T) {
+func TestACancelledPublishKeepsItsChannel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker()
 		p := b.publisher(t)
@@ -108,8 +108,8 @@ func TestAPublishThatNobodyWaitsForGoesOn(t *testing.T) {
 		if err := <-ended; !errors.Is(err, session.ErrEnded) {
 			t.Errorf("got %v", err)
 		}
-		if err := p.Publish(t.Context(), broker.Destination{Queue: "b"}, broker.Publishing{}); err != nil || b.outlets != 2 {
-			t.Errorf("%v, %d channels, want another one", err, b.outlets)
+		if err := p.Publish(t.Context(), broker.Destination{Queue: "b"}, broker.Publishing{}); err != nil || b.channels != 2 {
+			t.Errorf("%v, %d channels, want another one", err, b.channels)
 		}
 		confirm <- nil
 		synctest.Wait()
@@ -119,13 +119,13 @@ func TestAPublishThatNobodyWaitsForGoesOn(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if b.outlets != 2 || b.closed != 0 {
-			t.Errorf("%d channels, %d closed", b.outlets, b.closed)
+		if b.channels != 2 || b.closed != 0 {
+			t.Errorf("%d channels, %d closed", b.channels, b.closed)
 		}
 	})
 }
 
-// TestAnAlarmIsWaitedOut blocks publishers for longer than a confirm may take: neither is the message under way given
+// TestAnAlarmIsWaitedOut blocks publishers for longer than a confirm may take: neither is the message in flight given
 // up, nor are others sent after it.
 func TestAnAlarmIsWaitedOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -181,7 +181,7 @@ func TestTheEndOfAnOldConnectionClearsNothing(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- p.Publish(t.Context(), broker.Destination{Queue: "b"}, broker.Publishing{}) }()
 		synctest.Wait()
-		if len(b.links) != 1 {
+		if len(b.conns) != 1 {
 			t.Fatal("a new connection before the old one's notices have ended")
 		}
 		close(old.notices)
@@ -196,7 +196,7 @@ func TestTheEndOfAnOldConnectionClearsNothing(t *testing.T) {
 	})
 }
 
-func TestCloseEndsWhatIsUnderWay(t *testing.T) {
+func TestCloseEndsWhatIsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker()
 		p := b.publisher(t)
@@ -208,7 +208,7 @@ func TestCloseEndsWhatIsUnderWay(t *testing.T) {
 		synctest.Wait()
 		p.Close()
 		for range 6 {
-			if err := <-results; !errors.Is(err, errLinkLost) && !errors.Is(err, ErrClosing) {
+			if err := <-results; !errors.Is(err, errConnLost) && !errors.Is(err, ErrClosing) {
 				t.Errorf("got %v", err)
 			}
 		}
@@ -230,7 +230,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		},
 		"unlike": {
 			&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-message-ttl' for queue 'a'"},
-			errUnlike, "delete it when it is empty",
+			errInequivalent, "delete it when it is empty",
 		},
 		"anything else of that code": {&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - unknown delivery tag"}, nil, "unknown delivery tag"},
 		"another code":               {&broker.AMQPError{Server: true, Code: 404, Reason: "NOT_FOUND - larger than configured max size"}, nil, "NOT_FOUND"},
@@ -240,27 +240,12 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		if !strings.Contains(got.Error(), tt.says) || (tt.is != nil && !errors.Is(got, tt.is)) {
 			t.Errorf("%s: %v", name, got)
 		}
-		if tt.is == nil && (errors.Is(got, errTooLarge) || errors.Is(got, errUnlike)) {
+		if tt.is == nil && (errors.Is(got, errTooLarge) || errors.Is(got, errInequivalent)) {
 			t.Errorf("%s is taken for another: %v", name, got)
 		}
 	}
 	if publishError(nil, 1) != nil {
 		t.Error("a confirm is no refusal")
-	}
-}
-
-func TestADeadLetterQueueHasNoLimitWhereThereIsOne(t *testing.T) {
-	for version, want := range map[string]any{"3.10.8": nil, "3.13.7": nil, "4.0.5": int64(-1), "4.3.1-rc.1": int64(-1), "10.0": int64(-1), "": nil, "x": nil} {
-		to := broker.DeadLetterQueue("q.dead")
-		if got := to.On(version).Arguments["x-delivery-limit"]; got != want {
-			t.Errorf("version %q: limit %v, want %v", version, got, want)
-		}
-		if _, there := to.Arguments["x-delivery-limit"]; there {
-			t.Errorf("version %q changed the original", version)
-		}
-		if got := broker.WaitQueue("q", time.Second).On(version); len(got.Arguments) != len(broker.WaitArguments("q", time.Second)) {
-			t.Errorf("version %q changes a wait queue's arguments, which must stay what they are over an upgrade", version)
-		}
 	}
 }
 
@@ -290,11 +275,11 @@ func TestAQueueIsDeclaredOnce(t *testing.T) {
 
 // TestAChannelThatIsOwedAConfirmIsNotUsedAgain holds what the broker's channel says of itself.
 func TestAChannelThatIsOwedAConfirmIsNotUsedAgain(t *testing.T) {
-	if c := (&confirming{ch: &broker.Channel{}}); !c.Reusable() {
+	if c := (&confirmChannel{ch: &broker.Channel{}}); !c.reusable() {
 		t.Error("an open channel is not used again")
 	}
-	if c := (&confirming{ch: &broker.Channel{}, owed: true}); c.Reusable() {
-		t.Error("a channel is used again on which the word on an earlier message is still to come")
+	if c := (&confirmChannel{ch: &broker.Channel{}, confirmPending: true}); c.reusable() {
+		t.Error("a channel is used again on which the confirm of an earlier message is still to come")
 	}
 }
 

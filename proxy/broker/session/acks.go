@@ -2,57 +2,79 @@ package session
 
 import (
 	"slices"
+	"time"
 )
 
-// ackBook turns settled deliveries into as few acks as is safe. One ack with `multiple` settles every outstanding tag
-// up to its own, so only a contiguous prefix of finished deliveries may share one. It belongs to one session's
-// goroutine.
-type ackBook struct {
-	low    uint64              // every tag up to here is settled
-	parked map[uint64]struct{} // finished and not yet acked, above a delivery that is still open
-	given  map[uint64]struct{} // given back, above a delivery that is still open: nothing left to send for them
-	ready  []uint64            // acked next, none of them part of a prefix
+// ackBatcher turns finished deliveries into as few acks as is safe. An ack with `multiple` settles every outstanding tag
+// up to its own, so only a contiguous prefix may share one.
+type ackBatcher struct {
+	low      uint64              // every tag up to this one is settled
+	finished map[uint64]struct{} // above low, still to be acked
+	skipped  map[uint64]struct{} // above low, already settled singly
+	buffer   []uint64            // reused by singles
 }
 
-func newAckBook() *ackBook {
-	return &ackBook{parked: map[uint64]struct{}{}, given: map[uint64]struct{}{}}
+func newAckBatcher() *ackBatcher {
+	return &ackBatcher{finished: map[uint64]struct{}{}, skipped: map[uint64]struct{}{}}
 }
 
-// finish notes that tag may be acked.
-func (b *ackBook) finish(tag uint64) { b.parked[tag] = struct{}{} }
+func (b *ackBatcher) finish(tag uint64) { b.finished[tag] = struct{}{} }
+func (b *ackBatcher) skip(tag uint64)   { b.skipped[tag] = struct{}{} }
+func (b *ackBatcher) waiting() int      { return len(b.finished) }
 
-// forgo notes that tag was settled otherwise.
-func (b *ackBook) forgo(tag uint64) { b.given[tag] = struct{}{} }
-
-// prefix returns the highest tag of the contiguous settled prefix and how many acks it carries; 0 acks when it did
-// not grow.
-func (b *ackBook) prefix() (tag uint64, acks int) {
-	last := uint64(0)
-	for {
+// prefix removes the tags below the first open delivery. It returns the highest that needs an ack, and how many do.
+func (b *ackBatcher) prefix() (tag uint64, acks int) {
+	for ; ; b.low++ {
 		next := b.low + 1
-		if _, ok := b.parked[next]; ok {
-			delete(b.parked, next)
-			acks, last = acks+1, next
-		} else if _, ok := b.given[next]; ok {
-			delete(b.given, next)
+		if _, ok := b.finished[next]; ok {
+			delete(b.finished, next)
+			tag, acks = next, acks+1
+		} else if _, ok := b.skipped[next]; ok {
+			delete(b.skipped, next)
 		} else {
-			return last, acks
+			return tag, acks
 		}
-		b.low = next
 	}
 }
 
-// waiting is how many finished deliveries wait behind an open one.
-func (b *ackBook) waiting() int { return len(b.parked) }
-
-// singles returns the tags that wait behind an open delivery, in order, to be acked one by one.
-func (b *ackBook) singles() []uint64 {
-	b.ready = b.ready[:0]
-	for tag := range b.parked {
-		b.ready = append(b.ready, tag)
-		b.given[tag] = struct{}{}
-		delete(b.parked, tag)
+// singles removes all finished tags and returns them in order, to be acked one by one.
+func (b *ackBatcher) singles() []uint64 {
+	b.buffer = b.buffer[:0]
+	for tag := range b.finished {
+		b.buffer = append(b.buffer, tag)
+		b.skip(tag)
 	}
-	slices.Sort(b.ready)
-	return b.ready
+	clear(b.finished)
+	slices.Sort(b.buffer)
+	return b.buffer
+}
+
+const (
+	burstLimit  = 32
+	burstWindow = 250 * time.Millisecond // what a healthy broker needs for burstLimit settlements
+)
+
+// burst counts recent settlements. While more than burstLimit commands wait for a quorum queue, RabbitMQ buffers further
+// ones in the channel, and drops them if the channel closes. A client cannot see this, because calls are still answered
+// (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_fifo_client.erl).
+type burst struct {
+	began time.Time
+	count int
+	until time.Time // when the previous burst will have been applied
+}
+
+func (b *burst) add(now time.Time) {
+	if now.Sub(b.began) > burstWindow {
+		*b = burst{began: now, until: now.Add(b.closeDelay(now))}
+	}
+	b.count++
+}
+
+// closeDelay is how long the channel must stay open for the queue to apply what was sent.
+func (b *burst) closeDelay(now time.Time) time.Duration {
+	until := b.until
+	if b.count > burstLimit/2 {
+		until = b.began.Add(2 * burstWindow)
+	}
+	return max(0, until.Sub(now))
 }

@@ -3,17 +3,18 @@ package session
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
 
-// TestAckBook settles deliveries in any order and plays the broker: an ack with `multiple` settles every outstanding
+// TestAckBatcher settles deliveries in any order and plays the broker: an ack with `multiple` settles every outstanding
 // tag up to its own. No tag may be settled before its delivery was finished, and in the end each is settled once.
-func TestAckBook(t *testing.T) {
+func TestAckBatcher(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 40).Draw(t, "deliveries")
 		order := rapid.Permutation(tagsTo(n)).Draw(t, "order")
-		book := newAckBook()
+		batcher := newAckBatcher()
 		finished, outstanding := map[uint64]bool{}, map[uint64]bool{}
 		for _, tag := range tagsTo(n) {
 			outstanding[tag] = true
@@ -25,7 +26,7 @@ func TestAckBook(t *testing.T) {
 			delete(outstanding, tag)
 		}
 		flush := func() {
-			tag, acks := book.prefix()
+			tag, acks := batcher.prefix()
 			if acks == 0 {
 				return
 			}
@@ -41,11 +42,11 @@ func TestAckBook(t *testing.T) {
 			}
 		}
 		for _, tag := range order {
-			if rapid.Bool().Draw(t, "given back") {
-				book.forgo(tag)
+			if rapid.Bool().Draw(t, "requeued") {
+				batcher.skip(tag)
 				delete(outstanding, tag) // the nack goes out at once
 			} else {
-				book.finish(tag)
+				batcher.finish(tag)
 				finished[tag] = true
 			}
 			if rapid.Bool().Draw(t, "flush") {
@@ -53,14 +54,14 @@ func TestAckBook(t *testing.T) {
 			}
 			if rapid.IntRange(0, 5).Draw(t, "singles") == 0 {
 				flush()
-				for _, one := range book.singles() {
+				for _, one := range batcher.singles() {
 					settle(one)
 				}
 			}
 		}
 		flush()
-		if len(outstanding) > 0 || book.waiting() > 0 || book.low != uint64(n) || len(book.given) > 0 {
-			t.Fatalf("left over: %v, %+v", outstanding, book)
+		if len(outstanding) > 0 || batcher.waiting() > 0 || batcher.low != uint64(n) || len(batcher.skipped) > 0 {
+			t.Fatalf("left over: %v, %+v", outstanding, batcher)
 		}
 	})
 }
@@ -73,21 +74,51 @@ func tagsTo(n int) []uint64 {
 	return tags
 }
 
-func TestAckBookNeverAcksAnOpenDelivery(t *testing.T) {
-	book := newAckBook()
-	book.finish(3)
-	if tag, acks := book.prefix(); acks != 0 {
+func TestAckBatcherNeverAcksAnOpenDelivery(t *testing.T) {
+	batcher := newAckBatcher()
+	batcher.finish(3)
+	if tag, acks := batcher.prefix(); acks != 0 {
 		t.Fatalf("acked up to %d with 1 and 2 open", tag)
 	}
-	if got := book.singles(); !slices.Equal(got, []uint64{3}) {
+	if got := batcher.singles(); !slices.Equal(got, []uint64{3}) {
 		t.Fatalf("singles are %v", got)
 	}
-	book.finish(1)
-	if tag, acks := book.prefix(); tag != 1 || acks != 1 {
+	batcher.finish(1)
+	if tag, acks := batcher.prefix(); tag != 1 || acks != 1 {
 		t.Fatalf("prefix is %d with %d acks", tag, acks)
 	}
-	book.finish(2)
-	if tag, acks := book.prefix(); tag != 2 || acks != 1 || book.low != 3 {
-		t.Fatalf("prefix is %d with %d acks, low %d", tag, acks, book.low)
+	batcher.finish(2)
+	if tag, acks := batcher.prefix(); tag != 2 || acks != 1 || batcher.low != 3 {
+		t.Fatalf("prefix is %d with %d acks, low %d", tag, acks, batcher.low)
+	}
+}
+
+func TestBurst(t *testing.T) {
+	start := time.Now()
+	var b burst
+	if b.closeDelay(start) != 0 {
+		t.Error("waits for nothing")
+	}
+	for i := range 16 {
+		b.add(start.Add(time.Duration(i) * time.Millisecond))
+	}
+	if got := b.closeDelay(start.Add(20 * time.Millisecond)); got != 0 {
+		t.Errorf("waits %v for a few", got)
+	}
+	b.add(start.Add(20 * time.Millisecond))
+	if got := b.closeDelay(start.Add(100 * time.Millisecond)); got != 400*time.Millisecond {
+		t.Errorf("waits %v for many", got)
+	}
+	if got := b.closeDelay(start.Add(time.Second)); got != 0 {
+		t.Errorf("waits %v long after", got)
+	}
+	late := b
+	late.add(start.Add(300 * time.Millisecond)) // one more, after the burst, does not hide it
+	if got := late.closeDelay(start.Add(300 * time.Millisecond)); got != 200*time.Millisecond {
+		t.Errorf("waits %v for an earlier burst", got)
+	}
+	b.add(start.Add(time.Second)) // another one begins
+	if got := b.closeDelay(start.Add(time.Second)); got != 0 {
+		t.Errorf("waits %v for one", got)
 	}
 }

@@ -181,7 +181,7 @@ func TestCheckQueues(t *testing.T) {
 	}
 	settings := env{"QUEUES": strings.Join(names, ",")}
 	b.lines(settings, 1, [][]string{
-		{"FAIL", "queue " + name("missing"), "NOT_FOUND", "is the name in QUEUES right"},
+		{"FAIL", "queue " + name("missing"), "NOT_FOUND", "check QUEUES and the vhost"},
 		{"FAIL", "queue " + name("stream"), "quorum or classic"},
 		{"ok", "queue " + name("low"), "quorum, ", "x-dead-letter-exchange graveyard", "x-delivery-limit 1", "x-single-active-consumer true"},
 		{"warn", "queue " + name("low"), "more than 1 time(s)", "without x-delivery-limit, or with 2 or more"},

@@ -201,7 +201,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	}{
 		{[]string{"broker", "is the broker up"}, func(string) { must(t, host.Reopen()) }},
 		{[]string{"broker", "check RABBITMQ_URL, RABBITMQ_USERNAME and RABBITMQ_PASSWORD"}, func(string) { settings["RABBITMQ_PASSWORD"] = sidecarPassword }},
-		{[]string{"broker", "was it created?"}, func(string) {
+		{[]string{"broker", "check that the vhost in RABBITMQ_URL exists"}, func(string) {
 			_, err := shared.Broker.Ctl(within(t), "add_vhost", vhost)
 			must(t, err)
 			_, err = shared.Broker.Ctl(within(t), "set_vhost_limits", "-p", vhost, `{"max-connections": 0}`)

@@ -136,7 +136,7 @@ func TestTLS(t *testing.T) {
 			"expired certificate":              {env{"RABBITMQ_TLS_CERT_FILE": expired.File, "RABBITMQ_TLS_KEY_FILE": expired.KeyFile}, "tls", []string{"expired", "RABBITMQ_TLS_CERT_FILE"}},
 			"certificate of another authority": {env{"RABBITMQ_TLS_CERT_FILE": foreign.File, "RABBITMQ_TLS_KEY_FILE": foreign.KeyFile}, "tls", []string{"RABBITMQ_TLS_CERT_FILE"}},
 			"certificate of nobody":            {env{"RABBITMQ_TLS_CERT_FILE": stranger.File, "RABBITMQ_TLS_KEY_FILE": stranger.KeyFile}, "login-refused", []string{"EXTERNAL", "ssl_cert_login_from"}},
-			"TLS on the plain port":            {env{"RABBITMQ_URL": "amqps://" + plain}, "tls", []string{"speaks no TLS", "amqp://"}},
+			"TLS on the plain port":            {env{"RABBITMQ_URL": "amqps://" + plain}, "tls", []string{"does not use TLS", "amqp://"}},
 			"plain text on the port for TLS": {
 				env{"RABBITMQ_URL": "amqp://" + withPassword + broker.TLSAddr, "RABBITMQ_TLS_CA_FILE": "", "RABBITMQ_TLS_CERT_FILE": "", "RABBITMQ_TLS_KEY_FILE": ""},
 				"network",

@@ -73,7 +73,7 @@ func TestQueueHeldByAnother(t *testing.T) {
 		s.must(s.client.Delete(s.queue))
 		s.must(s.client.DeclareClassic(s.queue, nil)) // RabbitMQ 3.10 keeps nobody from a quorum queue
 		other := s.keep(0, true)
-		s.leavesQueue(func() { s.must(other.Release()) }, "ACCESS_REFUSED", "exclusive use", "has the queue for itself")
+		s.leavesQueue(func() { s.must(other.Release()) }, "ACCESS_REFUSED", "exclusive use", "the other consumer releases the queue")
 	})
 	t.Run("exclusive queue", func(t *testing.T) {
 		t.Parallel()
@@ -89,7 +89,7 @@ func TestQueueHeldByAnother(t *testing.T) {
 				return !exists, err
 			})
 			s.declare(s.queue)
-		}, "RESOURCE_LOCKED", "exclusive", "has the queue for itself")
+		}, "RESOURCE_LOCKED", "exclusive", "the other consumer releases the queue")
 	})
 }
 

@@ -76,7 +76,7 @@ func mutations() []mutation {
 		{
 			name: "retry without confirm",
 			edits: []edit{{
-				"proxy/broker/publish/link.go", "\tselect {\n\tcase <-confirm.Done():\n\tcase <-giveUp:\n", "\tselect {\n\tdefault:\n\t\treturn nil\n\tcase <-giveUp:\n",
+				"proxy/broker/publish/confirm.go", "\tselect {\n\tcase <-confirm.Done():\n\tcase <-giveUp:\n", "\tselect {\n\tdefault:\n\t\treturn nil\n\tcase <-giveUp:\n",
 			}},
 			own:   []kind{{name: "network cut under a memory alarm", part: check.PartBroker, hit: cutUnderAlarm}},
 			rules: []check.Rule{check.Lost},

@@ -70,7 +70,7 @@ func TestIgnoreRulesAdmit(t *testing.T) {
 		{"main.go", false, true},
 		{"main_test.go", false, false},
 		{"proxy", true, true},
-		{"proxy/broker/amqp.go", false, true},
+		{"proxy/broker/broker.go", false, true},
 		{"proxy/internal/amqp_test.go", false, false},
 		{".git", true, false},
 		{"docs/main.go", false, false},

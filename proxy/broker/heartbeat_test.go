@@ -12,11 +12,11 @@ import (
 )
 
 // watchedPipe is a watched connection after its handshake, and the broker's end of it.
-func watchedPipe(t *testing.T, writes bool) (*watchedConn, net.Conn) {
+func watchedPipe(t *testing.T, writes bool) (*heartbeatConn, net.Conn) {
 	t.Helper()
 	ours, theirs := net.Pipe()
 	t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
-	c := &watchedConn{Conn: ours, patience: heartbeat, writes: writes}
+	c := &heartbeatConn{Conn: ours, timeout: heartbeat, watchWrites: writes}
 	if err := c.SetDeadline(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestWhatCameWhileTheProcessWasStoppedIsRead(t *testing.T) {
 	})
 }
 
-func TestAWriteThatStandsStillIsNoticed(t *testing.T) {
+func TestAStalledWriteIsNoticed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := watchedPipe(t, true)
 		began := time.Now()

@@ -1,4 +1,4 @@
-package republish
+package publish
 
 import (
 	"context"
@@ -9,9 +9,9 @@ import (
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/republish"
 )
 
 // BenchmarkDeadLetters publishes letters from four goroutines, as four worker slots do whose messages are rejected, to
@@ -24,11 +24,11 @@ func BenchmarkDeadLetters(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = server.Close() }()
-	p := publish.New(broker.New(&config.Config{BrokerConfig: config.BrokerConfig{RabbitMQURL: secure.Secret(server.URL)}}))
+	p := New(broker.New(&config.Config{BrokerConfig: config.BrokerConfig{RabbitMQURL: secure.Secret(server.URL)}}))
 	defer p.Close()
 	to := broker.Destination{Queue: "bench.dead", Arguments: broker.Table{"x-queue-type": "quorum"}}
 	send := func(i int) error {
-		return p.Publish(ctx, to, broker.Publishing{MessageId: fmt.Sprint(i), DeliveryMode: Persistent, Body: make([]byte, 1024)})
+		return p.Publish(ctx, to, broker.Publishing{MessageId: fmt.Sprint(i), DeliveryMode: republish.Persistent, Body: make([]byte, 1024)})
 	}
 	if err := send(0); err != nil { // declares the queue
 		b.Fatal(err)

@@ -56,8 +56,8 @@ func TestReplyReason(t *testing.T) {
 	}
 }
 
-// TestBrokerErrorKeepsTheBrokersWords, says what to do, and keeps the reason when it is wrapped.
-func TestBrokerErrorKeepsTheBrokersWords(t *testing.T) {
+// TestExplainKeepsTheReplyText, says what to do, and keeps the reason when it is wrapped.
+func TestExplainKeepsTheReplyText(t *testing.T) {
 	err := fmt.Errorf("consume: %w", Explain(reply(404, "NOT_FOUND - no queue 'orders' in vhost '/'")))
 	if !strings.Contains(err.Error(), "no queue 'orders'") || !strings.Contains(err.Error(), "RABBITMQ_DECLARE") {
 		t.Errorf("the words are: %v", err)

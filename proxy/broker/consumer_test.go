@@ -6,7 +6,7 @@ import (
 )
 
 // Catches: a publisher's header of the broker's name believed, a shape of it that crashes.
-func TestBrokerReturns(t *testing.T) {
+func TestDeliveryCount(t *testing.T) {
 	for name, c := range map[string]struct {
 		value       any
 		redelivered bool

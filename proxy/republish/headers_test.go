@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/proxy/broker"
 )
@@ -52,10 +52,33 @@ func TestFitHeaders(t *testing.T) {
 
 func TestTableSizeCountsEveryType(t *testing.T) {
 	for want, value := range map[int]any{
-		1: nil, 2: true, 3: int16(1), 5: int32(1), 9: int64(1), 8: "abc", 14: []any{nil, "abc"}, 12: amqp.Table{"a": int32(1)},
+		1: nil, 2: true, 3: int16(1), 5: int32(1), 9: int64(1), 8: "abc", 14: []any{nil, "abc"}, 12: broker.Table{"a": int32(1)},
 	} {
 		if got := fieldSize(value); got != want {
 			t.Errorf("%T has %d bytes, want %d", value, got, want)
+		}
+	}
+}
+
+func TestPlainHeaders(t *testing.T) {
+	got := PlainHeaders(broker.Table{
+		"text": "x", "table": broker.Table{"inner": broker.Table{"n": int32(1)}}, "list": []any{broker.Table{"a": nil}, broker.Decimal{Scale: 2, Value: 1999}},
+	})
+	want := map[string]any{
+		"text": "x", "table": map[string]any{"inner": map[string]any{"n": int32(1)}}, "list": []any{map[string]any{"a": nil}, "19.99"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("headers (-want +got):\n%s", diff)
+	}
+}
+
+func TestDecimalText(t *testing.T) {
+	for want, d := range map[string]broker.Decimal{
+		"0": {}, "19.99": {Scale: 2, Value: 1999}, "-19.99": {Scale: 2, Value: -1999}, "0.05": {Scale: 2, Value: 5}, "-0.005": {Scale: 3, Value: -5},
+		"7": {Value: 7}, "-2147483648": {Value: -2147483648},
+	} {
+		if got := decimalText(d); got != want {
+			t.Errorf("%+v is %q, want %q", d, got, want)
 		}
 	}
 }

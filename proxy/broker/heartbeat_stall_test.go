@@ -67,10 +67,10 @@ func acceptConnection(t *testing.T, conn net.Conn) {
 	send(method(1, 20, 11, 0, 0, 0, 0))
 }
 
-// TestABrokerThatStandsStillEndsTheConnection holds the AMQP library to it: it must not hang with the write that it
+// TestAStalledBrokerEndsTheConnection holds the AMQP library to it: it must not hang with the write that it
 // waits for. In real time: a library's goroutine that waits for a lock stops the clock of a bubble.
-func TestABrokerThatStandsStillEndsTheConnection(t *testing.T) {
-	const patience = 300 * time.Millisecond
+func TestAStalledBrokerEndsTheConnection(t *testing.T) {
+	const timeout = 300 * time.Millisecond
 	for name, heartbeats := range map[string]bool{"sends heartbeats and reads nothing": true, "does nothing": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -80,7 +80,7 @@ func TestABrokerThatStandsStillEndsTheConnection(t *testing.T) {
 			go func() {
 				defer close(brokerEnded)
 				acceptConnection(t, theirs)
-				beat := time.NewTicker(patience / 3)
+				beat := time.NewTicker(timeout / 3)
 				defer beat.Stop()
 				for heartbeats {
 					select {
@@ -91,7 +91,7 @@ func TestABrokerThatStandsStillEndsTheConnection(t *testing.T) {
 					}
 				}
 			}()
-			watched := &watchedConn{Conn: ours, patience: patience, writes: true}
+			watched := &heartbeatConn{Conn: ours, timeout: timeout, watchWrites: true}
 			conn, err := openConnection(watched, "/", config.Login{Username: "u", Password: "p"}, "test", "test")
 			if err != nil {
 				t.Fatal(err)

@@ -1,0 +1,145 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+const consumerTag = "rabbitonce"
+
+// Consumer is one channel with one consumer. Only the goroutine of its session uses the channel.
+type Consumer struct {
+	Declared   bool            // the queue was missing and has just been declared
+	Deliveries <-chan Delivery // closed when either side cancels the consumer, or the channel ends
+	Closed     <-chan *AMQPError
+
+	conn      *Connection
+	ch        *Channel
+	queue     string
+	prefetch  int
+	cancelled <-chan string
+}
+
+// Consume starts a consumer on a queue. If ctx ends during the call, the connection is closed.
+func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Consumer, error) {
+	conn, err := b.consumerConn(ctx)
+	if err != nil {
+		return nil, b.Grants.Advise(err)
+	}
+	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
+	defer stop()
+	c, err := startConsumer(conn, queue, prefetch, b.Declare)
+	return c, b.Grants.Advise(err)
+}
+
+func startConsumer(conn *Connection, queue string, prefetch int, declare Table) (*Consumer, error) {
+	err := CheckQueue(conn, queue, AccessRead)
+	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
+	if declared {
+		err = DeclareQueue(conn, Destination{Queue: queue, Arguments: declare})
+	}
+	if err != nil {
+		return nil, err
+	}
+	ch, err := conn.Channel()
+	if err != nil {
+		return nil, fmt.Errorf("open channel: %w", Explain(err))
+	}
+	c := &Consumer{
+		conn: conn, ch: ch, queue: queue, prefetch: prefetch, Declared: declared,
+		Closed: ch.NotifyClose(make(chan *AMQPError, 1)), cancelled: ch.NotifyCancel(make(chan string, 1)),
+	}
+	if err := ch.Qos(prefetch, 0, false); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("set prefetch of queue %s: %w", queue, Explain(err))
+	}
+	if c.Deliveries, err = ch.Consume(queue, consumerTag, false, false, false, false, nil); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("consume queue %s: %w", queue, ExplainOn(AccessRead, err))
+	}
+	return c, nil
+}
+
+// Address is the broker's host and port as configured; "" for a nil Consumer.
+func (c *Consumer) Address() string {
+	if c == nil {
+		return ""
+	}
+	return c.conn.RemoteAddr().String()
+}
+
+// Ack acknowledges one delivery, or with multiple all up to tag.
+func (c *Consumer) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag, multiple) }
+
+// Nack returns one delivery to its queue, or without requeue sends it to the queue's dead-letter exchange.
+func (c *Consumer) Nack(tag uint64, requeue bool) error { return c.ch.Nack(tag, false, requeue) }
+
+// Sync returns once the broker has received everything sent on the channel so far. The broker answers in order, and
+// repeating the prefetch has no effect.
+func (c *Consumer) Sync() error { return c.ch.Qos(c.prefetch, 0, false) }
+
+// Cancel stops new deliveries. Those in flight still arrive, then Deliveries is closed.
+func (c *Consumer) Cancel() error { return c.ch.Cancel(consumerTag, false) }
+
+// Close closes the channel. The broker requeues unsettled deliveries.
+func (c *Consumer) Close() { _ = c.ch.Close() }
+
+// EndCause returns why the consumer ended, with the broker's message if there is one.
+func (c *Consumer) EndCause() error {
+	cancelled, timeout := c.cancelled, time.After(NoticeTimeout)
+	for {
+		select {
+		case err := <-c.Closed:
+			return ChannelEnd(err)
+		case _, ok := <-cancelled:
+			if ok {
+				return errCancelled
+			}
+			cancelled = nil // closed with the channel: Closed has the reason
+		case <-timeout:
+			return errConsumerGone
+		}
+	}
+}
+
+// StreamOffset names both a header of every delivery from a stream and a consumer argument that only streams accept
+// (https://www.rabbitmq.com/docs/streams#consuming).
+const StreamOffset = "x-stream-offset"
+
+// IsStream asks the broker whether the queue is a stream.
+func (c *Consumer) IsStream() bool {
+	return WithChannel(c.conn, func(ch *Channel) error {
+		if err := ch.Qos(1, 0, false); err != nil {
+			return err
+		}
+		_, err := ch.Consume(c.queue, "", false, false, false, false, Table{StreamOffset: "next"})
+		return err
+	}) == nil
+}
+
+// A quorum queue drops or dead-letters a message that was returned more often than its delivery limit, by default 20
+// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling). Up to RabbitMQ 4.2 a requeue counts as a return.
+const (
+	// ReturnsLimit is the DeliveryCount from which a message goes through a wait queue instead of being requeued. Clients
+	// cannot see a limit that a policy sets, so this is low enough for any limit of 2 or more.
+	ReturnsLimit = 2
+	// ArrivalLimit is the same for a message on arrival. Only crashes and lost connections raise a count above
+	// ReturnsLimit, and one more of them could exceed the queue's limit.
+	ArrivalLimit = 3
+)
+
+// DeliveryCount is how often a quorum queue has delivered the message before. It is not an attempt count. On a first
+// delivery the header could only be the publisher's, so it is ignored.
+func DeliveryCount(d *Delivery) int64 {
+	if !d.Redelivered {
+		return 0
+	}
+	switch n := d.Headers["x-delivery-count"].(type) {
+	case int64:
+		return n
+	case int32:
+		return int64(n)
+	}
+	return 0
+}

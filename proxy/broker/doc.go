@@ -1,0 +1,5 @@
+// Package broker connects to RabbitMQ and explains its errors.
+//
+// Only this package and those below it import the AMQP library. The library's automatic recovery is not used: it reopens
+// a channel with delivery tags that restart at 1, so the ack of an old delivery would settle a new one.
+package broker

@@ -1,0 +1,122 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// Reply codes that callers tell apart (https://www.rabbitmq.com/amqp-0-9-1-reference#constants).
+const (
+	NotFound           = amqp.NotFound
+	AccessRefused      = amqp.AccessRefused
+	PreconditionFailed = amqp.PreconditionFailed
+)
+
+var (
+	// ErrUndecodable means that the AMQP library refused a delivery and closed the whole connection.
+	ErrUndecodable = errorf(endUndecodable, "a message's headers cannot be decoded (nested deeper than 32 levels, or more than 8192 "+
+		"elements in one list): move only the first message of the queue to another queue, then restart rabbitonce. Do not purge the queue")
+	// ErrStream refuses a stream: its messages cannot be settled one by one, and an ack removes nothing.
+	ErrStream = errorf(endStream, "the queue is a stream, which cannot be consumed: use a quorum or classic queue")
+
+	errCancelled = errorf(endCancelled, "the broker cancelled the consumer: the queue was deleted, or it moved to another node, "+
+		"or a message was held for longer than consumer_timeout (RabbitMQ 4.3 and later)")
+	errConsumerGone = errorf(endOther, "consumer ended")
+)
+
+// Error is a broker or connection error with its EndReason and, if known, what to do about it.
+type Error struct {
+	Refused *Refusal // the missing permission, if the broker named one
+	reason  EndReason
+	err     error
+	hint    string
+}
+
+// NewError classifies err.
+func NewError(reason EndReason, err error) *Error {
+	return &Error{reason: reason, err: err, hint: endReasons[reason].hint}
+}
+
+func errorf(reason EndReason, format string, args ...any) *Error {
+	return NewError(reason, fmt.Errorf(format, args...))
+}
+
+func (e *Error) Error() string {
+	if e.hint == "" {
+		return e.err.Error()
+	}
+	return e.err.Error() + "; " + e.hint
+}
+
+func (e *Error) Unwrap() error { return e.err }
+
+// Why is the reason as /status and the log show it.
+func (e *Error) Why() string { return e.reason.String() }
+
+// ChannelEnd explains a channel's close notice, which is nil after an orderly close.
+func ChannelEnd(notice *AMQPError) error {
+	switch {
+	case notice == nil:
+		return errorf(endNetwork, "connection closed")
+	case !notice.Server && strings.Contains(notice.Reason, amqp.ErrSyntax.Reason):
+		return ErrUndecodable
+	}
+	return Explain(notice)
+}
+
+// Explain turns an AMQPError into an Error. It returns any other error unchanged.
+func Explain(err error) error { return ExplainOn("", err) }
+
+// ExplainOn is Explain for an operation that needs a permission: RabbitMQ up to 3.11 does not say which one is missing.
+func ExplainOn(needed Access, err error) error {
+	_, done := errors.AsType[*Error](err)
+	reply, ok := errors.AsType[*AMQPError](err)
+	switch {
+	case done || !ok:
+		return err
+	case !reply.Server:
+		return errorf(endNetwork, "connection lost: %s", reply.Reason)
+	}
+	explained := errorf(replyReason(reply), "broker said: %w", err)
+	if explained.reason == EndPermission {
+		explained.Refused = parseRefusal(reply.Reason, needed)
+		explained.hint = explained.Refused.Remedy()
+	}
+	return explained
+}
+
+// replyReason classifies a reply. One code covers many reasons, so it also matches the texts of RabbitMQ 3.10 to 4.3
+// (rabbit_access_control, rabbit_amqqueue, rabbit_channel, rabbit_queue_type and rabbit_reader in
+// https://github.com/rabbitmq/rabbitmq-server/tree/main/deps/rabbit/src).
+func replyReason(e *AMQPError) EndReason {
+	says := func(all ...string) bool {
+		return !slices.ContainsFunc(all, func(w string) bool { return !strings.Contains(e.Reason, w) })
+	}
+	switch {
+	case says("limit", "is reached"), says("has reached the maximum allowed"), says("channel_max"):
+		return endLimit
+	case says("is down or inaccessible"):
+		return endQueueDown
+	case says("vhost", "not found"), says("vhost", "is down"):
+		return endVhostMissing
+	case e.Code == AccessRefused && says("Login was refused"):
+		return endLoginRefused
+	case says("in exclusive use"), says("cannot obtain exclusive access"):
+		return endExclusive
+	case says("access to", "refused for user"):
+		return EndPermission
+	case says("delivery acknowledgement", "timed out"):
+		return endAckTimeout
+	case says("failed to perform operation on"), says("timed out"), says("due to a timeout"):
+		return endQueueDown
+	case e.Code == NotFound && says("queue"):
+		return EndQueueMissing
+	case !e.Recover: // a "hard error" of AMQP closes the connection
+		return endConnectionClosed
+	}
+	return EndChannelClosed
+}

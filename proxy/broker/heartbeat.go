@@ -1,0 +1,135 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+// heartbeat is the interval requested from the broker, and how long the broker may be silent.
+const heartbeat = 10 * time.Second
+
+// heartbeatConn detects a dead broker. An idle broker sends a heartbeat every half interval
+// (https://www.rabbitmq.com/docs/heartbeats#heartbeats-interval), so a whole interval of silence means that it is gone.
+// The AMQP library waits longer, and cannot close a connection while a write is stalled.
+//
+// A missed deadline is followed by a grace period, so that a process that was suspended first reads what has arrived.
+type heartbeatConn struct {
+	net.Conn
+	address     string // as configured
+	timeout     time.Duration
+	watchWrites bool   // a stalled write also ends the connection
+	onFirstRead func() // only Read touches it
+
+	mu              sync.Mutex
+	watching        bool      // false during handshake and close, when the deadline of SetDeadline applies
+	readBy, writeBy time.Time // the deadlines while watching
+}
+
+// grace is also the slack added to a deadline, so that not every read and write has to move it.
+func (c *heartbeatConn) grace() time.Duration { return c.timeout / 10 }
+
+// RemoteAddr returns the configured address, so that traces show a host name.
+func (c *heartbeatConn) RemoteAddr() net.Addr { return namedAddr(c.address) }
+
+type namedAddr string
+
+func (namedAddr) Network() string  { return "tcp" }
+func (a namedAddr) String() string { return string(a) }
+
+// SetDeadline is called by the library with zero after the handshake, which starts the watch, and with a time on close.
+func (c *heartbeatConn) SetDeadline(t time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.watching = t.IsZero()
+	c.readBy, c.writeBy = time.Time{}, time.Time{}
+	return c.Conn.SetDeadline(t)
+}
+
+// SetReadDeadline ignores the longer deadline that the library sets after each frame.
+func (c *heartbeatConn) SetReadDeadline(time.Time) error { return nil }
+
+// Read implements net.Conn. The library calls it from one goroutine.
+func (c *heartbeatConn) Read(p []byte) (int, error) {
+	c.extendDeadline(&c.readBy, c.Conn.SetReadDeadline)
+	n, err := c.Conn.Read(p)
+	if n == 0 && c.timedOut(err) {
+		c.grantGrace(&c.readBy, c.Conn.SetReadDeadline)
+		if n, err = c.Conn.Read(p); n == 0 && c.timedOut(err) {
+			err = fmt.Errorf("no heartbeat and nothing else from the broker for %v", c.timeout)
+		}
+	}
+	if err != nil {
+		c.abortWrites()
+	}
+	if n > 0 && c.onFirstRead != nil {
+		c.onFirstRead()
+		c.onFirstRead = nil
+	}
+	return n, err
+}
+
+// Write implements net.Conn. The library calls it from one goroutine at a time.
+func (c *heartbeatConn) Write(p []byte) (int, error) {
+	if !c.watchWrites {
+		return c.Conn.Write(p)
+	}
+	c.extendDeadline(&c.writeBy, c.Conn.SetWriteDeadline)
+	written, granted := 0, false
+	for {
+		n, err := c.Conn.Write(p[written:])
+		written += n
+		switch {
+		case err == nil || !c.timedOut(err):
+			return written, err
+		case n > 0:
+			c.extendDeadline(&c.writeBy, c.Conn.SetWriteDeadline) // slow, but not stalled
+			granted = false
+		case granted:
+			return written, fmt.Errorf("the broker took no data for %v", c.timeout)
+		default:
+			c.grantGrace(&c.writeBy, c.Conn.SetWriteDeadline)
+			granted = true
+		}
+	}
+}
+
+// abortWrites fails writes in progress, because the library waits for them before it closes the connection.
+func (c *heartbeatConn) abortWrites() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.watching = false
+	_ = c.Conn.SetWriteDeadline(time.Unix(1, 0))
+}
+
+func (c *heartbeatConn) extendDeadline(by *time.Time, set func(time.Time) error) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.watching && by.Sub(now) < c.timeout {
+		*by = now.Add(c.timeout + c.grace())
+		_ = set(*by)
+	}
+}
+
+func (c *heartbeatConn) grantGrace(by *time.Time, set func(time.Time) error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.watching {
+		*by = time.Now().Add(c.grace())
+		_ = set(*by)
+	}
+}
+
+// timedOut reports whether err comes from a deadline of the watch.
+func (c *heartbeatConn) timedOut(err error) bool {
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.watching
+}

@@ -1,0 +1,146 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/broker"
+)
+
+// SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ 3.10
+// node that is killed within a second of declaring a quorum queue restarts with a queue that has no leader, and the
+// confirmed messages are lost: the queue's log is registered on disk only after half a second of idleness
+// (https://github.com/rabbitmq/ra/blob/main/src/ra_directory.erl). The wait also applies to an existing queue, because
+// another replica may have just declared it.
+const SettlingTime = 2 * time.Second
+
+const maxIdleChannels = 16
+
+// connection is one AMQP connection with its channels. It is never reopened, and is safe for concurrent use.
+type connection struct {
+	// The operations on the broker. They block until it answers or the connection ends.
+	openChannel func() (channel, error)
+	declare     func(broker.Destination) error
+	isClosed    func() bool
+	disconnect  func()
+
+	alarm *alarm
+	ended chan struct{} // closed after the last notice of the connection was handled
+
+	mu     sync.Mutex
+	idle   []channel
+	queues map[string]*knownQueue
+}
+
+// knownQueue serializes the declaration of a queue. A quorum queue that is being declared has no leader yet: a second
+// publisher would find that it exists, and have its message refused.
+type knownQueue struct {
+	lock  chan struct{}
+	since time.Time // zero: not seen yet, or deleted
+}
+
+func newConnection(notices <-chan broker.Blocking) *connection {
+	return &connection{alarm: newAlarm(notices), ended: make(chan struct{}), queues: map[string]*knownQueue{}}
+}
+
+func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
+	conn, err := p.broker.Dial(ctx, broker.ForPublishing)
+	if err != nil {
+		return nil, err
+	}
+	p.frameSize.Store(int64(conn.Config.FrameSize))
+	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)))
+	c.openChannel = func() (channel, error) { return openConfirmChannel(conn) }
+	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn, to) }
+	c.isClosed = conn.IsClosed
+	c.disconnect = func() { broker.Disconnect(conn) }
+	return c, nil
+}
+
+// publish sends m and waits for the confirm until giveUp is closed.
+func (c *connection) publish(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
+	err := c.publishOnce(to, m, giveUp)
+	if errors.Is(err, errUnroutable) { // the queue was deleted: declare it again
+		q, unlock := c.lockQueue(to.Queue)
+		q.since = time.Time{}
+		unlock()
+		err = c.publishOnce(to, m, giveUp)
+	}
+	return publishError(err, len(m.Body))
+}
+
+func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
+	since, err := c.ensureQueue(to)
+	if err != nil {
+		return err
+	}
+	if left := SettlingTime - time.Since(since); to.Arguments != nil && left > 0 {
+		select {
+		case <-time.After(left):
+		case <-c.ended: // the next step fails with the reason
+		case <-giveUp:
+			return ErrNoConfirm
+		}
+	}
+	ch, err := c.acquireChannel()
+	if err != nil {
+		return err
+	}
+	defer c.releaseChannel(ch)
+	return ch.send(to.Queue, m, giveUp)
+}
+
+// ensureQueue declares the queue unless it is known, and returns since when it has been known.
+func (c *connection) ensureQueue(to broker.Destination) (time.Time, error) {
+	q, unlock := c.lockQueue(to.Queue)
+	defer unlock()
+	if q.since.IsZero() {
+		if err := c.declare(to); err != nil {
+			return time.Time{}, err
+		}
+		q.since = time.Now()
+	}
+	return q.since, nil
+}
+
+func (c *connection) lockQueue(name string) (q *knownQueue, unlock func()) {
+	c.mu.Lock()
+	if q = c.queues[name]; q == nil {
+		q = &knownQueue{lock: make(chan struct{}, 1)}
+		c.queues[name] = q
+	}
+	c.mu.Unlock()
+	q.lock <- struct{}{}
+	return q, func() { <-q.lock }
+}
+
+func (c *connection) acquireChannel() (channel, error) {
+	for {
+		c.mu.Lock()
+		n := len(c.idle)
+		if n == 0 {
+			c.mu.Unlock()
+			return c.openChannel()
+		}
+		ch := c.idle[n-1]
+		c.idle = c.idle[:n-1]
+		c.mu.Unlock()
+		if ch.reusable() {
+			return ch, nil
+		}
+		ch.close()
+	}
+}
+
+func (c *connection) releaseChannel(ch channel) {
+	c.mu.Lock()
+	if ch.reusable() && len(c.idle) < maxIdleChannels {
+		c.idle = append(c.idle, ch)
+		c.mu.Unlock()
+		return
+	}
+	c.mu.Unlock()
+	ch.close()
+}

@@ -1,0 +1,75 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/proxy/broker"
+)
+
+// Catches: an ack for each message, which costs the broker as much as the message; one that somebody waits for held back; what is
+// finished behind an open delivery never acknowledged.
+func TestAcksWaitForEachOther(t *testing.T) {
+	type sent struct {
+		Tag      uint64
+		Multiple bool
+	}
+	singles := func(from, to uint64) (list []sent) {
+		for ; from <= to; from++ {
+			list = append(list, sent{from, false})
+		}
+		return list
+	}
+	const prefetch, slots = 40, 4
+	for name, c := range map[string]struct {
+		finished     []uint64
+		open         int // after that
+		atOnce, then []sent
+	}{
+		"more to do than slots":       {[]uint64{2, 1, 3}, 20, nil, []sent{{3, true}}},
+		"a slot could be free":        {[]uint64{2, 1, 3}, slots, []sent{{3, true}}, nil},
+		"a lone message":              {[]uint64{1}, 0, []sent{{1, false}}, nil},
+		"a quarter of the prefetch":   {tagsTo(prefetch/4 + 1), 20, []sent{{prefetch/4 + 1, true}}, nil},
+		"a quarter, stuck":            {tagsTo(prefetch/4 + 2)[1:], 20, nil, singles(2, prefetch/4+2)},
+		"half of it, stuck":           {tagsTo(prefetch/2 + 2)[1:], 20, singles(2, prefetch/2+2), nil},
+		"stuck behind an open one":    {[]uint64{3, 2}, 20, nil, []sent{{2, false}, {3, false}}},
+		"the first ones, and a stuck": {[]uint64{1, 3}, 20, nil, []sent{{1, false}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var got []sent
+			s := New(&broker.Consumer{}, prefetch)
+			s.Slots, s.open = slots, c.open+len(c.finished)
+			s.ack = func(tag uint64, multiple bool) error {
+				got = append(got, sent{tag, multiple})
+				return nil
+			}
+			for _, tag := range c.finished[1:] {
+				s.Settle(tag, Ack)
+			}
+			ackTimer := time.NewTimer(time.Hour)
+			defer ackTimer.Stop()
+			if err := s.settleAll(Settlement{Tag: c.finished[0]}, ackTimer); err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(c.atOnce, got); diff != "" {
+				t.Errorf("at once (-want +got):\n%s", diff)
+			}
+			if s.timerArmed != (c.then != nil) {
+				t.Fatalf("the timer runs: %t", s.timerArmed)
+			}
+			if got = nil; !s.timerArmed {
+				return
+			}
+			<-ackTimer.C
+			s.timerArmed = false
+			if err := s.ackFinished(ackTimer, true); err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(c.then, got); diff != "" {
+				t.Errorf("after a while (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

@@ -1,0 +1,114 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rabbitonce/proxy/backoff"
+)
+
+// requeueTimeout bounds the wait for requeued messages to be ready again: another client may take them meanwhile.
+const requeueTimeout = 2 * time.Second
+
+// Source reads dead letters one at a time for a redrive, on its own connection. It is used by one goroutine.
+type Source struct {
+	Conn   *Connection
+	ch     *Channel
+	queue  string
+	closed <-chan *AMQPError
+	grants Grants
+}
+
+// OpenSource connects and returns how many messages are ready. If ctx ends during the call, the connection is closed.
+func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready int, err error) {
+	s = &Source{queue: queue, grants: b.Grants}
+	if s.Conn, err = b.Dial(ctx, "redrive"); err != nil {
+		return nil, 0, fmt.Errorf("connect: %w", err)
+	}
+	stop := context.AfterFunc(ctx, s.Abort)
+	defer stop()
+	if s.ch, err = s.Conn.Channel(); err != nil {
+		s.Abort()
+		return nil, 0, fmt.Errorf("open channel: %w", Explain(err))
+	}
+	s.closed = s.ch.NotifyClose(make(chan *AMQPError, 1))
+	if ready, err = countReady(s.ch, queue); err != nil {
+		s.Abort()
+		return nil, 0, fmt.Errorf("check queue %s: %w", queue, Explain(err))
+	}
+	return s, ready, nil
+}
+
+// Take gets the first message of the queue without acknowledging it. ok is false if none is ready.
+func (s *Source) Take() (d *Delivery, ok bool, err error) {
+	taken, ok, err := s.ch.Get(s.queue, false)
+	if err == nil {
+		return &taken, ok, nil
+	}
+	if reply, ok := errors.AsType[*AMQPError](err); !ok || !reply.Server {
+		err = s.endCause(err)
+	}
+	return nil, false, s.grants.Advise(fmt.Errorf("get a dead letter from queue %s: %w", s.queue, ExplainOn(AccessRead, err)))
+}
+
+// Ack removes a taken message from the queue.
+func (s *Source) Ack(tag uint64) error {
+	if err := s.ch.Ack(tag, false); err != nil {
+		return s.endCause(err)
+	}
+	return nil
+}
+
+// endCause prefers the channel's close notice to err, which says only that the channel is closed.
+func (s *Source) endCause(err error) error {
+	select {
+	case notice := <-s.closed:
+		return ChannelEnd(notice)
+	case <-time.After(NoticeTimeout):
+		return Explain(err)
+	}
+}
+
+// Abort closes the connection, which fails a call that waits for the broker.
+func (s *Source) Abort() { Disconnect(s.Conn) }
+
+// Close requeues the unacked messages by closing the channel: a classic queue puts them back in place, a quorum queue at
+// its head, possibly reordered. (A nack would send them to the tail of a quorum queue without a delivery limit.) Close
+// waits until they are ready again, so that the next command finds them. Nil means that the broker received every ack.
+func (s *Source) Close(ctx context.Context, unacked int) error {
+	defer s.Abort()
+	requeued := s.watchRequeue(unacked)
+	if err := s.ch.Close(); err != nil {
+		return fmt.Errorf("close channel: %w", s.endCause(err))
+	}
+	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
+	defer cancel()
+	for requeued != nil && !requeued() {
+		if backoff.Sleep(ctx, 20*time.Millisecond) != nil {
+			break
+		}
+	}
+	return nil
+}
+
+// watchRequeue returns a function that reports whether n more messages are ready than now; nil if there is nothing to
+// wait for, or no way to count.
+func (s *Source) watchRequeue(n int) func() bool {
+	if n == 0 {
+		return nil
+	}
+	ch, err := s.Conn.Channel()
+	if err != nil {
+		return nil
+	}
+	before, err := countReady(ch, s.queue)
+	if err != nil {
+		return nil
+	}
+	return func() bool {
+		now, err := countReady(ch, s.queue)
+		return err != nil || now >= before+n
+	}
+}

@@ -1,0 +1,129 @@
+package republish
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"rabbitonce/proxy/broker"
+)
+
+// TableSize is the encoded size of a table in bytes (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3).
+func TableSize(t broker.Table) int {
+	size := 4
+	for name, value := range t {
+		size += 1 + len(name) + fieldSize(value)
+	}
+	return size
+}
+
+// fieldSize includes the type byte.
+func fieldSize(value any) int {
+	switch v := value.(type) {
+	case string:
+		return 5 + len(v)
+	case []byte:
+		return 5 + len(v)
+	case broker.Table:
+		return 1 + TableSize(v)
+	case []any:
+		size := 5
+		for _, e := range v {
+			size += fieldSize(e)
+		}
+		return size
+	case nil:
+		return 1
+	case bool, int8, uint8:
+		return 2
+	case int16, uint16:
+		return 3
+	case int32, uint32, float32, int:
+		return 5
+	}
+	return 9 // 64-bit numbers and timestamps; a decimal has only 6
+}
+
+// FitHeaders drops headers until the table fits into room: the response, then the error, then the message's original
+// headers, largest first. It returns the names of the dropped original headers and lists them in x-rabbitonce-left-out.
+func FitHeaders(headers broker.Table, room int) (leftOut []string) {
+	for _, name := range []string{"", "response", "error"} {
+		delete(headers, HeaderPrefix+name)
+		if TableSize(headers) <= room {
+			return nil
+		}
+	}
+	const listRoom = 512
+	for size := TableSize(headers); size > room-listRoom; size = TableSize(headers) {
+		name := largestOriginal(headers)
+		if name == "" {
+			break
+		}
+		delete(headers, name)
+		leftOut = append(leftOut, name)
+	}
+	if len(leftOut) > 0 {
+		headers[HeaderPrefix+"left-out"] = shortenTo(strings.Join(leftOut, ","), listRoom-64)
+	}
+	return leftOut
+}
+
+// largestOriginal names the largest header that rabbitonce did not add.
+func largestOriginal(headers broker.Table) string {
+	largest, most := "", 0
+	for name, value := range headers {
+		size := len(name) + fieldSize(value)
+		if !strings.HasPrefix(name, HeaderPrefix) && (size > most || size == most && name < largest) {
+			largest, most = name, size
+		}
+	}
+	return largest
+}
+
+// FormatTime formats a time for a header.
+func FormatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// Shorten cuts an error text to a length that suits a header.
+func Shorten(s string) string { return shortenTo(s, 512) }
+
+func shortenTo(s string, limit int) string { return strings.ToValidUTF8(s[:min(len(s), limit)], "?") }
+
+// PlainHeaders turns AMQP header values into plain Go values: nested tables become maps, decimals their text.
+func PlainHeaders(t broker.Table) map[string]any {
+	m := make(map[string]any, len(t))
+	for k, v := range t {
+		m[k] = plainValue(v)
+	}
+	return m
+}
+
+func plainValue(v any) any {
+	switch v := v.(type) {
+	case broker.Table:
+		return PlainHeaders(v)
+	case []any:
+		list := make([]any, len(v))
+		for i, e := range v {
+			list[i] = plainValue(e)
+		}
+		return list
+	case broker.Decimal:
+		return decimalText(v)
+	}
+	return v
+}
+
+func decimalText(d broker.Decimal) string {
+	sign, digits := "", fmt.Sprint(d.Value)
+	if d.Value < 0 {
+		sign, digits = "-", digits[1:]
+	}
+	scale := int(d.Scale)
+	if scale == 0 {
+		return sign + digits
+	}
+	if len(digits) <= scale {
+		digits = strings.Repeat("0", scale-len(digits)+1) + digits
+	}
+	return sign + digits[:len(digits)-scale] + "." + digits[len(digits)-scale:]
+}
