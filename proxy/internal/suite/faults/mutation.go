@@ -53,15 +53,13 @@ func mutations() []mutation {
 		{
 			name: "settle on a new session",
 			edits: []edit{
+				{"proxy/broker/consumer.go", "// Address is", "func (c *Consumer) Queue() string { return c.queue }\n\n// Address is"},
 				{"proxy/broker/session/session.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"sync\"\n"},
+				{"proxy/broker/session/session.go", "// Run calls", "var latest sync.Map\n\n// Run calls"},
+				{"proxy/broker/session/session.go", "\tackTimer := ", "\tlatest.Store(s.Consumer.Queue(), s)\n\tackTimer := "},
 				{
-					"proxy/broker/session/session.go", "func newSession(c *consumer, prefetch int) *session {\n\treturn &session{",
-					"var latest sync.Map\n\nfunc newSession(c *consumer, prefetch int) *session {\n\ts := newSessionOf(c, prefetch)\n\tlatest.Store(c.queue, s)\n\treturn s\n}\n\n" +
-						"func newSessionOf(c *consumer, prefetch int) *session {\n\treturn &session{",
-				},
-				{
-					"proxy/broker/session/session.go", "func (s *session) settle(tag uint64, verb settleVerb) {\n",
-					"func (s *session) settle(tag uint64, verb settleVerb) {\n\tif now, ok := latest.Load(s.consumer.queue); ok {\n\t\ts = now.(*session)\n\t}\n",
+					"proxy/broker/session/settle.go", "\tst := Settlement{",
+					"\tif now, ok := latest.Load(s.Consumer.Queue()); ok {\n\t\ts = now.(*Session)\n\t}\n\tst := Settlement{",
 				},
 			},
 			kinds: []string{"broker network cut", "broker network reset"}, rules: []check.Rule{check.Lost},
