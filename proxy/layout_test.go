@@ -10,26 +10,82 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// packageOrder lists the packages of proxy. Each may import only those before it.
-var packageOrder = strings.Fields("answer backoff config broker broker/session broker/publish republish status flow tracing pipeline redrive inspect page process admin check command")
+// documentedPackages reads the table of packages: their order, and the job of each.
+func documentedPackages(t *testing.T) (order []string, jobs map[string]string) {
+	t.Helper()
+	jobs = map[string]string{}
+	for _, row := range pageRows(t, "docs/architecture.md", "## Packages") {
+		if name, ok := quoted(row[0]); ok {
+			order, jobs[name] = append(order, name), row[1]
+		}
+	}
+	return order, jobs
+}
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
 func TestImportsPointOneWay(t *testing.T) {
-	rank := func(pkg string) int { return slices.Index(packageOrder, strings.TrimPrefix(pkg, "proxy/")) }
+	order, _ := documentedPackages(t)
 	for name, file := range productFiles(t) {
-		from := path.Dir(name)
-		tree, _, _ := strings.Cut(from, "/")
+		tree, _, _ := strings.Cut(name, "/")
+		allowed := order[:max(slices.Index(order, path.Dir(name)), 0)]
 		for _, imported := range importsOf(file) {
 			to, ours := strings.CutPrefix(imported, "rabbitonce/")
 			switch {
-			case !ours || from == "proxy":
+			case !ours:
 			case tree != "proxy" && !within(to, tree):
 				t.Errorf("%s imports %s: dedup and forward know neither each other nor proxy", name, to)
-			case within(to, "proxy") && (rank(to) < 0 || rank(to) >= rank(from)):
-				t.Errorf("%s imports %s, which is not below it", name, to)
+			case to != "docs" && !slices.Contains(allowed, to):
+				t.Errorf("%s imports %s, which the table of packages does not list before it", name, to)
+			}
+		}
+	}
+}
+
+func TestPackagesStateTheirJobs(t *testing.T) {
+	stated := map[string]string{}
+	for name, file := range productFiles(t) {
+		line, _, _ := strings.Cut(file.Doc.Text(), "\n")
+		job, _, _ := strings.Cut(strings.TrimPrefix(line, "Package "+file.Name.Name+" "), ". ")
+		stated[path.Dir(name)] += strings.TrimSuffix(job, ".")
+	}
+	_, jobs := documentedPackages(t)
+	if diff := cmp.Diff(stated, jobs); diff != "" {
+		t.Errorf("jobs differ (-first line of doc.go +table of packages):\n%s", diff)
+	}
+}
+
+func TestPackagesStaySmall(t *testing.T) {
+	lines := map[string]int{}
+	for name := range productFiles(t) {
+		lines[path.Dir(name)] += strings.Count(doctest.Read(t, name), "\n")
+	}
+	large := []string{"proxy/pipeline", "proxy/broker", "proxy/config"}
+	for pkg, n := range lines {
+		if n > 1600 && within(pkg, "proxy") && !slices.Contains(large, pkg) {
+			t.Errorf("%s has %d lines: split it", pkg, n)
+		}
+	}
+}
+
+func TestLargeTypesGiveAReason(t *testing.T) {
+	const reason = "It has many fields because"
+	for name, file := range productFiles(t) {
+		var comment string
+		for node := range ast.Preorder(file) {
+			switch node := node.(type) {
+			case *ast.GenDecl:
+				comment = strings.ReplaceAll(node.Doc.Text(), "\n", " ")
+			case *ast.TypeSpec:
+				if s, ok := node.Type.(*ast.StructType); ok && s.Fields.NumFields() > 15 && !strings.Contains(comment, reason) {
+					t.Errorf("%s: %s has %d fields: divide it, or add %q to its comment", name, node.Name, s.Fields.NumFields(), reason)
+				}
 			}
 		}
 	}
