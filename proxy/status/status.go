@@ -83,7 +83,6 @@ type InFlightRequest struct {
 	ID      string    `json:"id"` // shortened, as in the log
 	Since   time.Time `json:"since"`
 	Attempt int       `json:"attempt"` // as in Delivery-Attempt
-	Index   int       `json:"-"`       // in the pipeline's list of requests
 }
 
 // RecentFailure is a message whose latest attempt did not succeed.
