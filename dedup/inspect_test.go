@@ -240,9 +240,9 @@ func TestCandidates(t *testing.T) {
 		config *QueueConfig
 		want   []id.ID
 	}{
-		"the default":    {config("message-id,header:x-message-id", MissingDeadletter), []id.ID{{Value: "one"}, {"header:x-message-id", "one"}}},
-		"hash by policy": {config("message-id", MissingHash), []id.ID{{Value: "one"}, {"hash", "one"}}},
-		"hash twice":     {config("message-id,hash", MissingHash), []id.ID{{Value: "one"}, {"hash", "one"}}},
+		"the default":    {config("message-id,header:x-message-id", MissingDeadletter), []id.ID{{Value: "one"}, {Source: "header:x-message-id", Value: "one"}}},
+		"hash by policy": {config("message-id", MissingHash), []id.ID{{Value: "one"}, {Source: "hash", Value: "one"}}},
+		"hash twice":     {config("message-id,hash", MissingHash), []id.ID{{Value: "one"}, {Source: "hash", Value: "one"}}},
 		"hash first":     {config("hash", MissingHash), []id.ID{{Value: "one"}}},
 	} {
 		if diff := cmp.Diff(c.want, c.config.Candidates("one")); diff != "" {
@@ -251,7 +251,7 @@ func TestCandidates(t *testing.T) {
 	}
 	c := config("message-id,header:x-id", MissingDeadletter)
 	for source, want := range map[string]id.ID{
-		"message-id": {Value: "one"}, "header:x-id": {"header:x-id", "one"}, "json:/id": {"json:/id", "one"}, "hash": {"hash", "one"},
+		"message-id": {Value: "one"}, "header:x-id": {Source: "header:x-id", Value: "one"}, "json:/id": {Source: "json:/id", Value: "one"}, "hash": {Source: "hash", Value: "one"},
 	} {
 		got, err := c.Candidate(source, "one")
 		if err != nil || got != want {

@@ -338,10 +338,10 @@ func TestThrottleIsFair(t *testing.T) {
 // What a person reads where the reason belongs is never "unknown" alone.
 func TestFailureText(t *testing.T) {
 	for want, s := range map[string]Failure{
-		"fail (status 500)":         {Outcome: forward.Fail, Status: 500},
-		"unknown (status 502)":      {Outcome: forward.Unknown, Status: 502},
+		"fail (status 500)":              {Outcome: forward.Fail, Status: 500},
+		"unknown (status 502)":           {Outcome: forward.Unknown, Status: 502},
 		"unknown (no complete response)": {Outcome: forward.Unknown},
-		"conflict":                  {Reason: dedup.ReasonConflict},
+		"conflict":                       {Reason: dedup.ReasonConflict},
 	} {
 		if got := s.String(); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -351,17 +351,17 @@ func TestFailureText(t *testing.T) {
 
 func TestFailureAdvice(t *testing.T) {
 	for want, s := range map[string]Failure{
-		"DEDUP_ID_FROM":                      {Reason: dedup.ReasonMissingID},
-		"not unique":                         {Reason: dedup.ReasonConflict},
-		"check FORWARD_URL":                  {Outcome: forward.Fail, Status: 404},
-		"FORWARD_STATUS_DONE=200-299,409":    {Outcome: forward.Defer, Status: 409},
-		"FORWARD_HEADERS":                    {Outcome: forward.Fail, Status: 401},
-		"FORWARD_TIMEOUT":                    {Outcome: forward.Unknown},
-		"FORWARD_BODY":                       {Outcome: forward.Reject, Status: 400},
-		"look at its log":                    {Outcome: forward.Fail, Status: 500},
-		"the final URL":              {Outcome: forward.Fail, Status: 302},
-		"FORWARD_RATE":                       {Outcome: forward.Defer, Status: 503},
-		"FORWARD_CONTENT_TYPE":               {Outcome: forward.Reject, Status: 415},
+		"DEDUP_ID_FROM":                           {Reason: dedup.ReasonMissingID},
+		"not unique":                              {Reason: dedup.ReasonConflict},
+		"check FORWARD_URL":                       {Outcome: forward.Fail, Status: 404},
+		"FORWARD_STATUS_DONE=200-299,409":         {Outcome: forward.Defer, Status: 409},
+		"FORWARD_HEADERS":                         {Outcome: forward.Fail, Status: 401},
+		"FORWARD_TIMEOUT":                         {Outcome: forward.Unknown},
+		"FORWARD_BODY":                            {Outcome: forward.Reject, Status: 400},
+		"look at its log":                         {Outcome: forward.Fail, Status: 500},
+		"the final URL":                           {Outcome: forward.Fail, Status: 302},
+		"FORWARD_RATE":                            {Outcome: forward.Defer, Status: 503},
+		"FORWARD_CONTENT_TYPE":                    {Outcome: forward.Reject, Status: 415},
 		"a proxy in front of the service gets no": {Outcome: forward.Unknown, Status: 502},
 	} {
 		if got := s.hint(); !strings.Contains(got, want) {
