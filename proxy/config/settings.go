@@ -18,8 +18,8 @@ import (
 //
 //     for the process                           for each queue
 //     Config (below)                            Queue (below)
-//     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (below)
-//     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/config.go)
+//     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (retry.go)
+//     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/queue_config.go)
 //     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
 //     OTEL_*      Traces (traces.go)
 //
@@ -98,19 +98,6 @@ type Queue struct {
 	Retry   Retry
 	Dedup   dedup.QueueConfig
 	Forward forward.Config
-}
-
-// Retry says when a failed message is retried.
-type Retry struct {
-	// Backoff lists the pauses between attempts, each with 20% jitter; the last one repeats.
-	Backoff Ladder `env:"RETRY_BACKOFF, default=1s,5s,30s,2m,10m"`
-	// MaxAttempts is how many counted attempts a message has; deferred ones do not count.
-	MaxAttempts int `env:"RETRY_MAX_ATTEMPTS, default=6"`
-	// MaxAge ends the retries of a message this long after its ID was first claimed.
-	MaxAge time.Duration `env:"RETRY_MAX_AGE, default=24h"`
-	// Hold is the longest wait in the process, unacknowledged; longer ones go through wait queues. Deliveries that
-	// wait for an unreachable service go back to the queue after it, for other replicas.
-	Hold time.Duration `env:"RETRY_HOLD, default=5s"`
 }
 
 const (
