@@ -215,8 +215,9 @@ func newFakePublisher() *fakePublisher {
 	return &fakePublisher{answers: map[string]func() error{}, published: map[string]int{}}
 }
 
-func (*fakePublisher) HeaderRoom() int { return headerRoom }
-func (*fakePublisher) IsBlocked() bool { return false }
+func (*fakePublisher) FrameSize(context.Context) (int, error)      { return headerRoom, nil }
+func (*fakePublisher) Prepare(context.Context, broker.Destination) {}
+func (*fakePublisher) IsBlocked() bool                             { return false }
 
 func (p *fakePublisher) answer(queue string, with func() error) {
 	p.mu.Lock()

@@ -63,6 +63,9 @@ func (r *recorder) claim(abortCtx, drainCtx context.Context, m *message, t *turn
 	for tries := 1; ; tries++ {
 		t.claim, err = r.store.Claim(abortCtx, req)
 		held = cmp.Or(t.claim.Lease, held)
+		if err == nil && begunEarlier(t.claim) {
+			m.markBegun()
+		}
 		if errors.Is(err, dedup.ErrForeignRecord) {
 			dropLease(held)
 			return d, err

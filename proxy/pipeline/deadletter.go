@@ -127,8 +127,12 @@ func (d *deadLetters) publishOnce(drainCtx context.Context, m *message, info Dea
 		}
 	})
 	defer stop()
-	msg, leftOut := ComposeDeadLetter(d.cfg.Name, m.Delivery, info, d.publisher.HeaderRoom())
-	err := d.publisher.Publish(ctx, broker.DeadLetterQueue(d.cfg.DeadLetterQueue), msg)
+	frameSize, err := d.publisher.FrameSize(ctx)
+	if err != nil {
+		return err
+	}
+	msg, leftOut := ComposeDeadLetter(d.cfg.Name, m.Delivery, info, frameSize)
+	err = d.publisher.Publish(ctx, broker.DeadLetterQueue(d.cfg.DeadLetterQueue), msg)
 	if err == nil && len(leftOut) > 0 {
 		d.log.Warn("headers of the message did not fit into its dead letter and were left out, the largest first",
 			"id", m.logID(), "left_out", len(leftOut))
@@ -167,8 +171,8 @@ func (d *deadLetters) clearRecord(m *message, deadID string) {
 	})
 }
 
-// ComposeDeadLetter returns the original message with info in its headers, and the names of headers that exceed headerRoom.
-func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, headerRoom int) (msg broker.Publishing, leftOut []string) {
+// ComposeDeadLetter returns the original message with info in its headers, and the names of headers that did not fit.
+func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, frameSize int) (msg broker.Publishing, leftOut []string) {
 	const prefix = republish.HeaderPrefix
 	now := time.Now()
 	if info.FirstSeen.After(now) { // the store's clock may be ahead
@@ -189,5 +193,5 @@ func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, he
 	if info.Status != 0 {
 		h[prefix+"status"] = int64(info.Status)
 	}
-	return msg, republish.FitHeaders(h, headerRoom)
+	return msg, republish.FitHeaders(h, republish.HeaderRoom(msg, frameSize))
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,6 +48,7 @@ type delayer struct {
 	steps      []time.Duration  // TTLs of the wait queues, ascending
 	pool       *backoffPool
 	waiting    atomic.Int64 // deliveries held here without a request in flight, for any reason
+	prepared   atomic.Int64 // Unix time of the latest prepareRescue
 
 	mu           sync.Mutex
 	cooldowns    backoff.Backoff
@@ -117,7 +117,11 @@ func (d *delayer) duplicateDelay(m *message, claim dedup.Claim, polls *backoff.B
 // wait spends the delay of r. The result is final if the message moved to a wait queue or drainCtx ended.
 func (d *delayer) wait(drainCtx context.Context, m *message, r result) result {
 	due := time.Now().Add(r.delay)
-	if step := d.stepFor(r.nominal); step > 0 && d.tryMove(drainCtx, m, step) {
+	step := d.stepFor(r.nominal)
+	if m.expiry == expiryBegun && r.nominal > 0 { // a crash during a wait in this process would lose it
+		step = cmp.Or(step, d.steps[0])
+	}
+	if step > 0 && d.tryMove(drainCtx, m, step) {
 		return settleAs(dispositionDelayed)
 	}
 	left := time.Until(due)
@@ -207,10 +211,14 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 	if m.lookups > 0 {
 		msg.Headers[republish.LookupsHeader] = int64(m.lookups)
 	}
-	if republish.TableSize(msg.Headers) > d.publisher.HeaderRoom() {
-		return false // the next attempt needs all headers
+	to := broker.WaitQueue(d.cfg.Name, step)
+	frameSize, err := d.publisher.FrameSize(ctx)
+	if err == nil {
+		if !republish.FitsWaitQueue(msg, to.Queue, frameSize) {
+			return false // the next attempt needs all headers
+		}
+		err = d.publisher.Publish(ctx, to, msg)
 	}
-	err := d.publisher.Publish(ctx, broker.WaitQueue(d.cfg.Name, step), msg)
 	interruptions := []error{session.ErrEnded, ErrDraining, errServiceDown, flow.ErrPaused, ErrGraceOver, publish.ErrClosing}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -233,60 +241,4 @@ func (d *delayer) addWaiting(delta int64) {
 	if d.waiting.Add(delta) == 0 {
 		d.dependency.Up()
 	}
-}
-
-// backoffPool tracks the deliveries that wait between turns in this process. When they take up more than half of the prefetch, it
-// evicts the oldest movable ones, so that other messages keep flowing.
-type backoffPool struct {
-	prefetch int
-
-	mu      sync.Mutex
-	size    int       // without the evicted
-	movable []*waiter // oldest first
-}
-
-type waiter struct {
-	received time.Time
-	evicted  chan struct{} // closed on eviction
-	counted  bool          // in size
-}
-
-func newBackoffPool(prefetch int) *backoffPool { return &backoffPool{prefetch: prefetch} }
-
-func (p *backoffPool) add(received time.Time, movable bool) *waiter {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	w := &waiter{received: received, evicted: make(chan struct{})}
-	if movable {
-		at := sort.Search(len(p.movable), func(i int) bool { return p.movable[i].received.After(received) })
-		p.movable = slices.Insert(p.movable, at, w)
-	}
-	p.admitLocked(w)
-	return w
-}
-
-// readmit takes back an evicted waiter that could not move. It is not evicted again.
-func (p *backoffPool) readmit(w *waiter) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.admitLocked(w)
-}
-
-func (p *backoffPool) admitLocked(w *waiter) {
-	w.counted = true
-	for p.size++; 2*p.size > p.prefetch && len(p.movable) > 0; p.size-- {
-		oldest := p.movable[0]
-		p.movable = slices.Delete(p.movable, 0, 1)
-		oldest.counted = false
-		close(oldest.evicted)
-	}
-}
-
-func (p *backoffPool) remove(w *waiter) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w.counted {
-		p.size--
-	}
-	p.movable = slices.DeleteFunc(p.movable, func(other *waiter) bool { return other == w })
 }

@@ -30,6 +30,7 @@ func (q *Queue) deliver(a arrival) {
 		)
 		r, ok = q.awaitTurn(drainCtx, m, &t) // 2. wait for a turn
 		if ok {
+			q.prepareRescue(abortCtx, m)
 			r, ok = q.claim(abortCtx, drainCtx, m, &t, &polls) // 3. claim
 		}
 		if ok {
@@ -50,7 +51,7 @@ func (q *Queue) deliver(a arrival) {
 	}
 	q.intake.markEntered(m)
 	if r.disposition == dispositionReturned {
-		r = q.delayer.avoidDeliveryLimit(abortCtx, drainCtx, m)
+		r = q.giveBack(abortCtx, drainCtx, m)
 	}
 	q.settle(m, r) // 7. settle
 }

@@ -24,10 +24,12 @@ type arrival struct {
 	delivery            *broker.Delivery
 	received, firstSeen time.Time
 	ticket              *ticket
+	expiry              expiry
 }
 
 // receive runs in the session's goroutine, so that tickets are issued in the order of delivery.
 func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, d *broker.Delivery) {
+	expiry := expiryOf(d)
 	firstSeen, seenBefore := q.restore(d)
 	if q.advisor != nil && !seenBefore {
 		q.advisor.learn(d)
@@ -36,7 +38,9 @@ func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, 
 	if q.order != nil {
 		t = q.order.join(q.orderingKey(d))
 	}
-	q.intake.add(arrival{abortCtx: abortCtx, drainCtx: drainCtx, session: s, delivery: d, received: time.Now(), firstSeen: firstSeen, ticket: t})
+	q.intake.add(arrival{
+		abortCtx: abortCtx, drainCtx: drainCtx, session: s, delivery: d, received: time.Now(), firstSeen: firstSeen, ticket: t, expiry: expiry,
+	})
 }
 
 // intake starts handlers in order of arrival. Most of a prefetch only waits for a worker slot, and does so in the backlog: a

@@ -27,18 +27,25 @@ type message struct {
 	fingerprint id.Fingerprint
 
 	received  time.Time
-	firstSeen time.Time    // kept across wait queues
+	firstSeen time.Time // kept across wait queues
+	entering  bool      // see intake
+	progress
+}
+
+// progress is what a message carries from one turn to the next.
+type progress struct {
+	expiry    expiry
 	busySince time.Time    // when a claim first found another holder
 	unclaimed dedup.Record // counts the attempts made without a claim
 	lookups   int          // inconclusive ones so far
 	request   Request      // the latest
-	entering  bool         // see intake
 	counted   bool         // was claimed or counted as a duplicate, and is not counted again
 }
 
 // identify reads the ID by DEDUP_ID_FROM. The message's key stays empty if there is none.
 func (q *Queue) identify(a arrival) *message {
 	m := &message{Delivery: a.delivery, session: a.session, ticket: a.ticket, received: a.received, firstSeen: a.firstSeen, entering: true}
+	m.expiry = a.expiry
 	lookups, _ := m.Headers[republish.LookupsHeader].(int64) // so that their delays keep growing after a wait queue
 	m.lookups = int(lookups)
 	delete(m.Headers, republish.LookupsHeader)

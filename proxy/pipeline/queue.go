@@ -17,8 +17,10 @@ import (
 type Publisher interface {
 	// Publish returns nil only after the broker has confirmed the message.
 	Publish(ctx context.Context, to broker.Destination, msg broker.Publishing) error
-	// HeaderRoom is the size limit of a message's headers.
-	HeaderRoom() int
+	// Prepare declares a queue in the background.
+	Prepare(ctx context.Context, to broker.Destination)
+	// FrameSize is the size limit of a message's properties and headers.
+	FrameSize(ctx context.Context) (int, error)
 	// IsBlocked reports whether the broker currently blocks publishers.
 	IsBlocked() bool
 }

@@ -67,6 +67,9 @@ func (s *service) post(abortCtx context.Context, m *message, req *forward.Reques
 	tracing.EndPost(span, res)
 	s.metrics.requests[res.Outcome].Observe(time.Since(m.request.Since).Seconds())
 	s.inFlight.Remove(&m.request)
+	if res.Outcome != forward.Unreachable {
+		m.markBegun()
+	}
 	if res.Outcome == forward.Unreachable && abortCtx.Err() == nil && !errors.Is(res.Err, errLeaseLost) {
 		s.gate.Close(res.Err)
 	}

@@ -53,3 +53,24 @@ func TestParkedAndBack(t *testing.T) {
 		t.Errorf("a message that was not parked changed: %+v", plain)
 	}
 }
+
+// Earlier versions leave the priority in the property, and pass on the header that they do not know.
+func TestPriorityAcrossVersions(t *testing.T) {
+	original := &broker.Delivery{Priority: 7}
+	current := DelayedCopy(original, time.Now())
+	if current.Priority != 0 {
+		t.Errorf("priority %d in the wait queue", current.Priority)
+	}
+	passedOn := &broker.Delivery{Headers: broker.Table{priorityHeader: current.Headers[priorityHeader]}}
+	for name, p := range map[string]broker.Publishing{
+		"current": current, "earlier": restorableCopy(original, time.Now()), "current, then earlier": restorableCopy(passedOn, time.Now()),
+	} {
+		back := broker.Delivery{Headers: p.Headers, Priority: p.Priority}
+		if _, ok := RestoreDelayed(&back); !ok || back.Priority != 7 || len(back.Headers) > 0 {
+			t.Errorf("%s: restored %t, priority %d, headers %v", name, ok, back.Priority, back.Headers)
+		}
+	}
+	if got := (DeadLetter{original: original}).Redriven().Priority; got != 7 {
+		t.Errorf("redriven with priority %d", got)
+	}
+}

@@ -8,6 +8,31 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
+const (
+	// frameOverhead is the framing, the class, weight, body size and flags, and the three numeric properties of a content header.
+	frameOverhead = 8 + 14 + 10
+	// deliveryReserve is for headers added later: the counters of a queue, a broker's timestamp, the priority of a moved dead letter.
+	deliveryReserve = 192
+	// maxOwnHeader bounds the headers that describe a dead letter, which hold an AMQP short string at most.
+	maxOwnHeader   = 300
+	maxLeftOutList = 448
+)
+
+// HeaderRoom is how many bytes the headers of p may have. They share one frame with its other properties.
+func HeaderRoom(p broker.Publishing, frameSize int) int {
+	room := frameSize - frameOverhead - deliveryReserve
+	for _, s := range []string{p.ContentType, p.ContentEncoding, p.CorrelationId, p.ReplyTo, p.Expiration, p.MessageId, p.Type, p.UserId, p.AppId} {
+		room -= 1 + len(s)
+	}
+	return room
+}
+
+// FitsWaitQueue reports whether p still fits into a frame on its way back, with the deathHeaders, which name the queue four times.
+func FitsWaitQueue(p broker.Publishing, queue string, frameSize int) bool {
+	const deathOverhead = 320
+	return TableSize(p.Headers)+deathOverhead+4*len(queue) <= HeaderRoom(p, frameSize)
+}
+
 // TableSize is the encoded size of a table in bytes (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3).
 func TableSize(t broker.Table) int {
 	size := 4
@@ -53,27 +78,26 @@ func FitHeaders(headers broker.Table, room int) (leftOut []string) {
 			return nil
 		}
 	}
-	const listRoom = 512
-	for size := TableSize(headers); size > room-listRoom; size = TableSize(headers) {
+	for TableSize(headers) > room {
 		name := largestOriginal(headers)
 		if name == "" {
 			break
 		}
 		delete(headers, name)
 		leftOut = append(leftOut, name)
-	}
-	if len(leftOut) > 0 {
-		headers[HeaderPrefix+"left-out"] = shortenTo(strings.Join(leftOut, ","), listRoom-64)
+		headers[HeaderPrefix+"left-out"] = shortenTo(strings.Join(leftOut, ","), maxLeftOutList)
 	}
 	return leftOut
 }
 
-// largestOriginal names the largest header that rabbitonce did not add.
+// largestOriginal names the largest header that came with the message. That includes stashed ones, such as CC.
 func largestOriginal(headers broker.Table) string {
 	largest, most := "", 0
 	for name, value := range headers {
 		size := len(name) + fieldSize(value)
-		if !strings.HasPrefix(name, HeaderPrefix) && (size > most || size == most && name < largest) {
+		short, prefixed := strings.CutPrefix(name, HeaderPrefix)
+		ours := prefixed && (size <= maxOwnHeader || short == "left-out")
+		if !ours && (size > most || size == most && name < largest) {
 			largest, most = name, size
 		}
 	}

@@ -82,3 +82,10 @@ func TestDecimalText(t *testing.T) {
 		}
 	}
 }
+
+func TestFitHeadersDropsALargeStashedHeader(t *testing.T) {
+	p := Copy(&broker.Delivery{Headers: broker.Table{"tenant": "a", "CC": []any{strings.Repeat("x", 4000)}}}, HeaderPrefix)
+	if got := FitHeaders(p.Headers, HeaderRoom(p, 4096)); !slices.Equal(got, []string{"x-rabbitonce-cc"}) {
+		t.Errorf("left out %v", got)
+	}
+}

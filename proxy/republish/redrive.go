@@ -118,8 +118,8 @@ func restoreOriginal(d *broker.Delivery, death broker.Table, ours bool) *broker.
 }
 
 // Redriven returns the message for its source queue. It has the form of a delayed copy, so that the broker does not act on
-// an old expiration or on routing headers, and is restored on arrival.
-func (l DeadLetter) Redriven() broker.Publishing { return DelayedCopy(l.original, time.Now()) }
+// an old expiration or on routing headers, and is restored on arrival. It keeps its priority.
+func (l DeadLetter) Redriven() broker.Publishing { return restorableCopy(l.original, time.Now()) }
 
 // Moved returns the dead letter for the tail of its own queue. The user-id and routing headers are stashed as in Copy,
 // and so is the priority, which would put it ahead of others (https://www.rabbitmq.com/docs/priority).

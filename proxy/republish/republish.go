@@ -2,6 +2,7 @@ package republish
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,8 @@ const (
 	delayedPrefix = HeaderPrefix + "parked-"
 	// LookupsHeader carries the number of outcome lookups through a wait queue.
 	LookupsHeader = delayedPrefix + "lookups"
+	// priorityHeader carries the priority through a wait queue.
+	priorityHeader = delayedPrefix + "priority"
 	// Persistent is the delivery mode of every Copy.
 	Persistent = 2
 )
@@ -60,8 +63,18 @@ func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 	}
 }
 
-// DelayedCopy returns d for a wait queue.
+// DelayedCopy returns d for a wait queue. The copy has no priority: RabbitMQ 4.0 to 4.2 expire only the message that is next
+// by priority, so that others overstay.
 func DelayedCopy(d *broker.Delivery, firstSeen time.Time) broker.Publishing {
+	p := restorableCopy(d, firstSeen)
+	if p.Priority != 0 {
+		p.Headers[priorityHeader], p.Priority = int64(p.Priority), 0
+	}
+	return p
+}
+
+// restorableCopy returns a copy that RestoreDelayed undoes.
+func restorableCopy(d *broker.Delivery, firstSeen time.Time) broker.Publishing {
 	p := Copy(d, delayedPrefix)
 	stashHeaders(p.Headers, delayedPrefix, deathHeaders)
 	p.Headers[delayedPrefix+"first-seen"] = FormatTime(firstSeen)
@@ -79,6 +92,10 @@ func RestoreDelayed(d *broker.Delivery) (firstSeen time.Time, ok bool) {
 		return s
 	}
 	d.Exchange, d.RoutingKey, d.Expiration, d.UserId = pop("exchange"), pop("routing-key"), pop("expiration"), pop("user-id")
+	if priority, ok := d.Headers[priorityHeader].(int64); ok { // copies of earlier versions have the property instead
+		d.Priority = uint8(min(max(priority, 0), math.MaxUint8))
+		delete(d.Headers, priorityHeader)
+	}
 	firstSeen, err := time.Parse(time.RFC3339Nano, pop("first-seen"))
 	for _, name := range slices.Concat(routingHeaders, deathHeaders) {
 		delete(d.Headers, name) // what the wait queue added

@@ -26,8 +26,9 @@ type connection struct {
 	isClosed    func() bool
 	disconnect  func()
 
-	alarm *alarm
-	ended chan struct{} // closed after the last notice of the connection was handled
+	frameSize int
+	alarm     *alarm
+	ended     chan struct{} // closed after the last notice of the connection was handled
 
 	mu     sync.Mutex
 	idle   []channel
@@ -50,8 +51,8 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.frameSize.Store(int64(conn.Config.FrameSize))
 	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)))
+	c.frameSize = conn.Config.FrameSize
 	c.openChannel = func() (channel, error) { return openConfirmChannel(conn) }
 	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn, to) }
 	c.isClosed = conn.IsClosed

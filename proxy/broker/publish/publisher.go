@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -16,8 +15,6 @@ const (
 	confirmTimeout = 15 * time.Second
 	// maxInFlightPerQueue keeps a queue that does not confirm, such as a quorum queue without a majority, from delaying others.
 	maxInFlightPerQueue = 4
-	// otherProperties is reserved in a header frame for eight short strings and some numbers.
-	otherProperties = 4 << 10
 )
 
 // Publisher has one connection, with one channel for each message in flight. It is safe for concurrent use. Close waits for
@@ -26,10 +23,9 @@ type Publisher struct {
 	// Alarm is called when the broker blocks publishers, and with nil when that ends. Set it before the first Publish.
 	Alarm func(error)
 
-	broker    *broker.Broker
-	dial      func(context.Context) (*connection, error)
-	dialLock  chan struct{}
-	frameSize atomic.Int64 // negotiated on the latest connection; 0 before the first
+	broker   *broker.Broker
+	dial     func(context.Context) (*connection, error)
+	dialLock chan struct{}
 
 	mu     sync.Mutex
 	conn   *connection              // the latest; may be nil or closed
@@ -91,9 +87,30 @@ func (p *Publisher) publish(ctx context.Context, to broker.Destination, m broker
 	}
 }
 
-// HeaderRoom is how many bytes the headers of a message may have: they must fit into one frame.
-func (p *Publisher) HeaderRoom() int {
-	return cmp.Or(int(p.frameSize.Load()), broker.DefaultFrameSize) - otherProperties
+// FrameSize returns the limit for a message's properties and headers together. It connects, because the limit is negotiated.
+func (p *Publisher) FrameSize(ctx context.Context) (int, error) {
+	conn, err := p.connect(ctx)
+	if err != nil {
+		return 0, p.broker.Grants.Advise(err)
+	}
+	return cmp.Or(conn.frameSize, broker.DefaultFrameSize), nil
+}
+
+// Prepare declares a queue in the background, so that a later Publish need not wait for SettlingTime. It ignores errors, which
+// that Publish reports.
+func (p *Publisher) Prepare(ctx context.Context, to broker.Destination) {
+	slots := p.slotsOf(to.Queue)
+	p.goUnlessClosed(func() {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		default:
+			return // the queue is in use already
+		}
+		if conn, err := p.connect(ctx); err == nil {
+			_, _ = conn.ensureQueue(to)
+		}
+	})
 }
 
 // IsBlocked reports whether the broker blocks publishers now.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -94,4 +95,37 @@ func TestASpoiltKeyHoldsUpItsOwnMessageOnly(t *testing.T) {
 	s.settled()
 	s.once(append(good, "spoilt")...)
 	s.noLetters()
+}
+
+// Catches: headers dropped and wait queues unused although the frame has room; a first copy made for the default frame size; a copy
+// that outgrows the frame with what the broker adds.
+func TestHeadersInTheSmallestFrame(t *testing.T) {
+	t.Parallel()
+	s := newStandOn(t, ownBroker(t, testkit.BrokerOptions{}), shared.Redis, func(r testkit.Received) testkit.Action {
+		if r.Number == 1 {
+			return testkit.Action{Status: http.StatusInternalServerError}
+		}
+		return testkit.Action{Status: http.StatusBadRequest}
+	})
+	frame := 4096
+	if strings.Contains(s.ctl("eval", "application:get_env(rabbit, initial_frame_max)."), "8192") { // the minimum since RabbitMQ 4.1
+		frame = 8192
+	}
+	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, frame_max, %d).", frame))
+	s.dial()
+	spare := map[string]int{}
+	for n := 200; n <= 1400; n += 40 {
+		m := message(fmt.Sprint("spare-", n))
+		m.Headers, spare[m.MessageId] = amqp.Table{"tenant": "a", "large": strings.Repeat("x", frame-n)}, n
+		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+	}
+	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
+	for _, l := range s.letters(len(spare)) {
+		kept, listed := l.Headers["large"] != nil, l.Headers["x-rabbitonce-left-out"] == "large"
+		if l.Headers["tenant"] != "a" || kept == listed || !kept && spare[l.MessageId] > 900 {
+			t.Errorf("%s: tenant %v, left out %v", l.MessageId, l.Headers["tenant"], l.Headers["x-rabbitonce-left-out"])
+		}
+	}
+	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	replica.undisturbed(s.queue)
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -45,4 +46,30 @@ func TestALongWaitLeavesTheProcess(t *testing.T) {
 		}
 	}
 	s.noLetters()
+}
+
+// Catches: priorities in a wait queue, where RabbitMQ 4.0 to 4.2 keep an expired message behind a younger one of a higher priority.
+func TestWaitQueuesHaveNoPriorities(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		if r.Number == 1 {
+			return testkit.Action{Status: http.StatusInternalServerError}
+		}
+		return testkit.Action{}
+	})
+	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "FORWARD_CONCURRENCY": "1"})
+	s.publish("ordinary")
+	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	s.outage(3 * time.Second)
+	urgent := message("urgent")
+	urgent.Priority = 9
+	s.must(s.client.PublishTo(s.ctx, s.queue, urgent))
+	s.answered("ordinary", "urgent")
+	first, second := s.posts("ordinary", 2)[1], s.posts("urgent", 2)[1]
+	if lead := second.Began.Sub(first.Began); lead < 500*time.Millisecond {
+		t.Errorf("the ordinary message was retried %v before the urgent one, want about 3s", lead)
+	}
+	if h := second.Header; h.Get("RabbitMQ-Priority") != "9" || h.Get("RabbitMQ-Header-x-rabbitonce-parked-priority") != "" {
+		t.Errorf("the priority was not restored: %v", h)
+	}
 }
