@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"rabbitonce/proxy/answer"
@@ -50,7 +49,7 @@ func checkHost(ctx context.Context, cfg *config.Config, b *broker.Broker, e conf
 		user = " as " + login.Username
 	}
 	product, _ := conn.Properties["product"].(string)
-	return subject.ok("%s %s, reached %s, logged in%s, vhost %s", product, brokerVersion(conn), transport, user, e.Vhost)
+	return subject.ok("%s %s, reached %s, logged in%s, vhost %s", product, broker.ServerVersion(conn), transport, user, e.Vhost)
 }
 
 func checkQueues(ctx context.Context, cfg *config.Config, b *broker.Broker) []finding {
@@ -95,18 +94,4 @@ func dial(ctx context.Context, b *broker.Broker) (conn *broker.Connection, disco
 	}
 	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
 	return conn, func() { stop(); broker.Disconnect(conn) }, nil
-}
-
-func brokerVersion(conn *broker.Connection) string {
-	version, _ := conn.Properties["version"].(string)
-	return version
-}
-
-// versionNumber makes a version comparable: "4.3.1" is 403. It returns 0 for an unknown format.
-func versionNumber(version string) int {
-	var major, minor int
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return 0
-	}
-	return 100*major + minor
 }

@@ -61,52 +61,52 @@ func declared(t *testing.T, conn *broker.Connection, name string, durable, autoD
 
 func declarationsAreRead(t *testing.T, conn *broker.Connection) {
 	for name, c := range map[string]struct {
-		facts declaration
+		facts broker.Declaration
 		kind  string
 		sent  broker.Table
 	}{
-		"plain quorum":  {declaration{durable: true, arguments: broker.Table{}}, typeQuorum, broker.Table{"x-queue-type": "quorum"}},
-		"plain classic": {declaration{durable: true, arguments: broker.Table{}}, typeClassic, nil},
-		"typed classic": {declaration{durable: true, arguments: broker.Table{}}, typeClassic, broker.Table{"x-queue-type": "classic"}},
-		"transient":     {declaration{durable: false, arguments: broker.Table{}}, typeClassic, nil},
-		"auto-delete":   {declaration{durable: true, autoDelete: true, arguments: broker.Table{}}, typeClassic, nil},
+		"plain quorum":  {broker.Declaration{Durable: true, Arguments: broker.Table{}}, broker.TypeQuorum, broker.Table{"x-queue-type": "quorum"}},
+		"plain classic": {broker.Declaration{Durable: true, Arguments: broker.Table{}}, broker.TypeClassic, nil},
+		"typed classic": {broker.Declaration{Durable: true, Arguments: broker.Table{}}, broker.TypeClassic, broker.Table{"x-queue-type": "classic"}},
+		"transient":     {broker.Declaration{Durable: false, Arguments: broker.Table{}}, broker.TypeClassic, nil},
+		"auto-delete":   {broker.Declaration{Durable: true, AutoDelete: true, Arguments: broker.Table{}}, broker.TypeClassic, nil},
 		"full quorum": {
-			declaration{durable: true, arguments: broker.Table{
+			broker.Declaration{Durable: true, Arguments: broker.Table{
 				"x-delivery-limit": int64(5), "x-dead-letter-exchange": "it's", "x-dead-letter-routing-key": "of type", "x-single-active-consumer": true,
 				"x-max-length": int64(100), "x-overflow": "reject-publish",
 			}},
-			typeQuorum,
+			broker.TypeQuorum,
 			broker.Table{
 				"x-queue-type": "quorum", "x-delivery-limit": 5, "x-dead-letter-exchange": "it's", "x-dead-letter-routing-key": "of type",
 				"x-single-active-consumer": true, "x-max-length": int64(100), "x-overflow": "reject-publish",
 			},
 		},
 		"full classic": {
-			declaration{durable: true, arguments: broker.Table{
+			broker.Declaration{Durable: true, Arguments: broker.Table{
 				"x-dead-letter-exchange": "", "x-message-ttl": int64(60000), "x-max-priority": int64(5), "x-single-active-consumer": false, "x-expires": int64(3600000),
 			}},
-			typeClassic,
+			broker.TypeClassic,
 			broker.Table{"x-dead-letter-exchange": "", "x-message-ttl": 60000, "x-max-priority": 5, "x-single-active-consumer": false, "x-expires": 3600000},
 		},
 	} {
-		declared(t, conn, name, c.facts.durable, c.facts.autoDelete, c.sent)
-		kind, err := queueType(conn, name)
+		declared(t, conn, name, c.facts.Durable, c.facts.AutoDelete, c.sent)
+		kind, err := broker.QueueType(conn, name)
 		if err != nil || kind != c.kind {
 			t.Errorf("%s: type %q, %v", name, kind, err)
 			continue
 		}
-		c.facts.arguments["x-queue-type"] = c.kind
-		facts, err := readDeclaration(conn, name, kind)
+		c.facts.Arguments["x-queue-type"] = c.kind
+		facts, err := broker.ReadDeclaration(conn, name, kind)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if diff := cmp.Diff(c.facts, facts, cmp.AllowUnexported(declaration{})); diff != "" {
+		if diff := cmp.Diff(c.facts, facts); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 	declared(t, conn, "stream", true, false, broker.Table{"x-queue-type": "stream"})
-	if kind, err := queueType(conn, "stream"); err != nil || kind != typeStream {
+	if kind, err := broker.QueueType(conn, "stream"); err != nil || kind != broker.TypeStream {
 		t.Errorf("stream: type %q, %v", kind, err)
 	}
 }
@@ -114,27 +114,32 @@ func declarationsAreRead(t *testing.T, conn *broker.Connection) {
 // nothingIsCreated asks about a queue that was deleted in the moment before.
 func nothingIsCreated(t *testing.T, conn *broker.Connection) {
 	for name, ask := range map[string]func(queue string) error{
-		"facts of quorum":  func(queue string) error { _, err := readDeclaration(conn, queue, typeQuorum); return err },
-		"facts of classic": func(queue string) error { _, err := readDeclaration(conn, queue, typeClassic); return err },
-		"type":             func(queue string) error { _, err := queueType(conn, queue); return err },
-		"count":            func(queue string) error { _, _, err := countQueue(conn, queue, broker.AccessRead); return err },
-		"wait queue": func(queue string) error {
-			return wouldDeclare(conn, queue, broker.WaitArguments("orders", time.Minute))
+		"facts of quorum": func(queue string) error { _, err := broker.ReadDeclaration(conn, queue, broker.TypeQuorum); return err },
+		"facts of classic": func(queue string) error {
+			_, err := broker.ReadDeclaration(conn, queue, broker.TypeClassic)
+			return err
 		},
-		"letters": func(queue string) error { return wouldDeclare(conn, queue, broker.Table{"x-queue-type": "quorum"}) },
+		"type":  func(queue string) error { _, err := broker.QueueType(conn, queue); return err },
+		"count": func(queue string) error { _, _, err := broker.CountQueue(conn, queue, broker.AccessRead); return err },
+		"wait queue": func(queue string) error {
+			return broker.WouldDeclare(conn, queue, broker.WaitArguments("orders", time.Minute))
+		},
+		"letters": func(queue string) error {
+			return broker.WouldDeclare(conn, queue, broker.Table{"x-queue-type": "quorum"})
+		},
 	} {
 		queue := "gone " + name
 		if err := ask(queue); err == nil {
 			t.Errorf("%s: no error for a queue that is not there", name)
 		}
-		if _, _, err := countQueue(conn, queue, broker.AccessRead); broker.EndReasonOf(err) != broker.EndQueueMissing {
+		if _, _, err := broker.CountQueue(conn, queue, broker.AccessRead); broker.EndReasonOf(err) != broker.EndQueueMissing {
 			t.Errorf("%s: the queue was created (%v)", name, err)
 		}
 	}
 }
 
 func nothingIsTaken(t *testing.T, conn *broker.Connection) {
-	for _, kind := range []string{typeQuorum, typeClassic} {
+	for _, kind := range []string{broker.TypeQuorum, broker.TypeClassic} {
 		name := "full of " + kind
 		declared(t, conn, name, true, false, broker.Table{"x-queue-type": kind})
 		err := broker.WithChannel(conn, func(ch *broker.Channel) error {
@@ -150,13 +155,13 @@ func nothingIsTaken(t *testing.T, conn *broker.Connection) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := queueType(conn, name); err != nil {
+		if _, err := broker.QueueType(conn, name); err != nil {
 			t.Error(err)
 		}
-		if _, err := readDeclaration(conn, name, kind); err != nil {
+		if _, err := broker.ReadDeclaration(conn, name, kind); err != nil {
 			t.Error(err)
 		}
-		if messages, consumers, err := countQueue(conn, name, broker.AccessRead); err != nil || messages != 1 || consumers != 0 {
+		if messages, consumers, err := broker.CountQueue(conn, name, broker.AccessRead); err != nil || messages != 1 || consumers != 0 {
 			t.Errorf("%s: %d message(s), %d consumer(s), %v", kind, messages, consumers, err)
 		}
 		err = broker.WithChannel(conn, func(ch *broker.Channel) error {
@@ -174,19 +179,19 @@ func nothingIsTaken(t *testing.T, conn *broker.Connection) {
 
 func declarationsAreForeseen(t *testing.T, conn *broker.Connection) {
 	arguments := broker.WaitArguments("orders", time.Minute)
-	if err := wouldDeclare(conn, "wait", arguments); !errors.Is(err, errNotDeclared) {
+	if err := broker.WouldDeclare(conn, "wait", arguments); !errors.Is(err, broker.ErrNotDeclared) {
 		t.Errorf("missing: %v", err)
 	}
 	if !slices.Equal(slices.Sorted(maps.Keys(arguments)), slices.Sorted(maps.Keys(broker.WaitArguments("orders", time.Minute)))) {
 		t.Error("the arguments were changed")
 	}
 	declared(t, conn, "wait", true, false, arguments)
-	if err := wouldDeclare(conn, "wait", arguments); err != nil {
+	if err := broker.WouldDeclare(conn, "wait", arguments); err != nil {
 		t.Errorf("as it is: %v", err)
 	}
-	err := wouldDeclare(conn, "wait", broker.WaitArguments("orders", time.Hour))
-	d, differs := parseDifference(err)
-	if !differs || d.name != "x-message-ttl" || d.current != "60000" && d.current != int64(60000) {
+	err := broker.WouldDeclare(conn, "wait", broker.WaitArguments("orders", time.Hour))
+	d, differs := broker.ParseDifference(err)
+	if !differs || d.Name != "x-message-ttl" || d.Current != "60000" && d.Current != int64(60000) {
 		t.Errorf("another step: %+v, %v", d, err)
 	}
 }

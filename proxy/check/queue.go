@@ -32,23 +32,23 @@ func (c *queueCheck) run() []finding {
 func (c *queueCheck) checkSource() []finding {
 	name := c.queue.Name
 	subject := about("queue " + name)
-	messages, consumers, err := countQueue(c.conn, name, broker.AccessRead)
+	messages, consumers, err := broker.CountQueue(c.conn, name, broker.AccessRead)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
 		return c.checkMissingSource(subject, err)
 	} else if err != nil {
 		return []finding{subject.failWith(err)}
 	}
-	kind, err := queueType(c.conn, name)
+	kind, err := broker.QueueType(c.conn, name)
 	found := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)", kind, messages, consumers)
 	switch {
 	case err != nil:
 		return []finding{subject.failWith(err)}
-	case kind == typeStream:
+	case kind == broker.TypeStream:
 		return []finding{subject.failWith(broker.ErrStream)}
-	case kind != typeClassic && kind != typeQuorum:
+	case kind != broker.TypeClassic && kind != broker.TypeQuorum:
 		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
 	}
-	d, err := readDeclaration(c.conn, name, kind)
+	d, err := broker.ReadDeclaration(c.conn, name, kind)
 	switch {
 	case broker.EndReasonOf(err) == broker.EndPermission:
 		return []finding{found, subject.info("cannot read the queue's arguments without the configure permission (optional): "+
@@ -58,7 +58,7 @@ func (c *queueCheck) checkSource() []finding {
 	}
 	found.Message += ", " + d.String()
 	all := append([]finding{found}, adviseSource(subject, kind, d)...)
-	return append(all, c.checkSettings(subject, kind, d, versionNumber(brokerVersion(c.conn)))...)
+	return append(all, c.checkSettings(subject, kind, d, broker.VersionNumber(broker.ServerVersion(c.conn)))...)
 }
 
 // checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
@@ -66,23 +66,23 @@ func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding
 	found := subject.failWith(notFound)
 	if c.cfg.RabbitMQDeclare {
 		found = subject.ok("does not exist yet; it will be declared as a quorum queue (RABBITMQ_DECLARE)")
-		if err := wouldDeclare(c.conn, c.queue.Name, broker.SourceArguments(c.cfg, c.queue)); err != nil && !errors.Is(err, errNotDeclared) {
+		if err := broker.WouldDeclare(c.conn, c.queue.Name, broker.SourceArguments(c.cfg, c.queue)); err != nil && !errors.Is(err, broker.ErrNotDeclared) {
 			found = subject.failWith(err)
 		}
 	}
 	// The broker checks the read permission before it looks for the queue.
-	if _, err := queueType(c.conn, c.queue.Name); broker.EndReasonOf(err) == broker.EndPermission {
+	if _, err := broker.QueueType(c.conn, c.queue.Name); broker.EndReasonOf(err) == broker.EndPermission {
 		return []finding{found, subject.failWith(err)}
 	}
 	return []finding{found}
 }
 
-// checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue. version is the broker's versionNumber.
-func (c *queueCheck) checkSettings(subject about, kind string, d declaration, version int) (all []finding) {
+// checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue. version is the broker's VersionNumber.
+func (c *queueCheck) checkSettings(subject about, kind string, d broker.Declaration, version int) (all []finding) {
 	if c.queue.DeadLetterMode == config.DeadLetterByReject {
-		if exchange, _ := d.arguments["x-dead-letter-exchange"].(string); exchange != "" {
+		if exchange, _ := d.Arguments["x-dead-letter-exchange"].(string); exchange != "" {
 			all = append(all, c.checkDeadLetterExchange(subject, exchange))
-		} else if !d.has("x-dead-letter-exchange") {
+		} else if !d.Has("x-dead-letter-exchange") {
 			all = append(all, subject.warn("DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. "+
 				"Unless a policy sets one, the broker drops dead letters", "set a policy with dead-letter-exchange, or DEADLETTER_MODE=queue"))
 		}
@@ -98,7 +98,7 @@ func (c *queueCheck) checkDeadLetterExchange(subject about, exchange string) fin
 	err := broker.WithChannel(c.conn, func(ch *broker.Channel) error {
 		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
 	})
-	if hasCode(err, broker.NotFound) {
+	if broker.HasCode(err, broker.NotFound) {
 		return subject.fail("its dead-letter exchange "+exchange+" does not exist, so the broker drops dead letters (DEADLETTER_MODE=reject)",
 			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
 	}
@@ -110,9 +110,9 @@ func (c *queueCheck) checkDeadLetterExchange(subject about, exchange string) fin
 func (c *queueCheck) checkDeadLetterQueue() []finding {
 	name := c.queue.DeadLetterQueue
 	subject := about("dead letters " + name)
-	messages, _, err := countQueue(c.conn, name, broker.AccessConfigure)
+	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
-		if err = wouldDeclare(c.conn, name, broker.Table{"x-queue-type": typeQuorum}); err == nil || errors.Is(err, errNotDeclared) {
+		if err = broker.WouldDeclare(c.conn, name, broker.Table{"x-queue-type": broker.TypeQuorum}); err == nil || errors.Is(err, broker.ErrNotDeclared) {
 			return []finding{subject.ok("will be declared when first needed")}
 		}
 	}
@@ -121,13 +121,13 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	}
 	// The remaining probes need permissions that dead-lettering does not, so their errors are not failures.
 	all := []finding{subject.ok("exists, %d message(s) ready", messages)}
-	kind, err := queueType(c.conn, name)
+	kind, err := broker.QueueType(c.conn, name)
 	if e, ok := errors.AsType[*broker.Error](err); ok && e.Refused != nil {
 		return append(all, subject.info("the user %s may not read it, which `rabbitonce redrive` requires. To allow that too: %s",
 			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Command(c.cfg.Vhost(), e.Refused.User)))
 	}
-	if kind == typeClassic || kind == typeQuorum {
-		if d, err := readDeclaration(c.conn, name, kind); err == nil {
+	if kind == broker.TypeClassic || kind == broker.TypeQuorum {
+		if d, err := broker.ReadDeclaration(c.conn, name, kind); err == nil {
 			all = append(all, adviseDeadLetterQueue(subject, d)...)
 		}
 	}
@@ -141,14 +141,14 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 	var refused broker.Refusals
 	for _, step := range config.WaitSteps(c.queue.Retry.Backoff, c.queue.Retry.Hold) {
 		name := config.WaitQueueName(c.queue.Name, step)
-		err := wouldDeclare(c.conn, name, broker.WaitArguments(c.queue.Name, step))
-		switch _, differs := parseDifference(err); {
+		err := broker.WouldDeclare(c.conn, name, broker.WaitArguments(c.queue.Name, step))
+		switch _, differs := broker.ParseDifference(err); {
 		case err == nil:
-			if n, _, err := countQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {
+			if n, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {
 				name += fmt.Sprintf(" (%d message(s) waiting)", n)
 			}
 			usable = append(usable, name)
-		case errors.Is(err, errNotDeclared):
+		case errors.Is(err, broker.ErrNotDeclared):
 			usable = append(usable, name+" (when first needed)")
 		case differs:
 			all = append(all, subject.fail(name+" was declared differently: "+err.Error(), "delete it when it is empty; it will be recreated"))
@@ -171,14 +171,14 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 const redeclare = "when it is empty, delete it and declare it "
 
 // adviseSource warns of ways in which the consumed queue can lose messages.
-func adviseSource(subject about, kind string, d declaration) (all []finding) {
-	if !d.durable {
+func adviseSource(subject about, kind string, d broker.Declaration) (all []finding) {
+	if !d.Durable {
 		all = append(all, subject.warn("the queue is not durable, so a broker restart loses all its messages", redeclare+"as durable"))
 	}
-	if d.autoDelete {
+	if d.AutoDelete {
 		all = append(all, subject.warn("the queue and its messages are deleted when its last consumer ends", redeclare+"without auto-delete"))
 	}
-	if limit, ok := d.arguments["x-delivery-limit"].(int64); ok && kind == typeQuorum && limit >= 0 && limit < broker.ReturnsLimit {
+	if limit, ok := d.Arguments["x-delivery-limit"].(int64); ok && kind == broker.TypeQuorum && limit >= 0 && limit < broker.ReturnsLimit {
 		all = append(all, subject.warn(
 			fmt.Sprintf("the broker drops or dead-letters a message that is requeued more than %d time(s), also by a lost connection", limit),
 			fmt.Sprintf(redeclare+"without x-delivery-limit, or with %d or more", broker.ReturnsLimit)))
@@ -186,16 +186,16 @@ func adviseSource(subject about, kind string, d declaration) (all []finding) {
 	return all
 }
 
-func (c *queueCheck) adviseOrdering(subject about, kind string, d declaration, version int) (all []finding) {
-	if active, _ := d.arguments["x-single-active-consumer"].(bool); !active {
+func (c *queueCheck) adviseOrdering(subject about, kind string, d broker.Declaration, version int) (all []finding) {
+	if active, _ := d.Arguments["x-single-active-consumer"].(bool); !active {
 		all = append(all, subject.warn("ORDERING holds with one replica only, because the queue has no single active consumer",
 			"run one replica, or "+redeclare+"with x-single-active-consumer"))
 	}
 	// Since 4.0, quorum queues have a default delivery limit. Since 4.3, an orderly requeue does not count towards it
 	// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
 	const risk = "with ORDERING, a message can be requeued often, and is then dropped or dead-lettered by "
-	switch limit, declared := d.arguments["x-delivery-limit"].(int64); {
-	case kind != typeQuorum:
+	switch limit, declared := d.Arguments["x-delivery-limit"].(int64); {
+	case kind != broker.TypeQuorum:
 	case declared && limit >= 0: // a policy of -1 does not override it
 		all = append(all, subject.warn(risk+"the queue's delivery limit", redeclare+"without x-delivery-limit"))
 	case !declared && version >= 400 && version < 403:
@@ -209,16 +209,16 @@ func (c *queueCheck) adviseOrdering(subject about, kind string, d declaration, v
 }
 
 // adviseDeadLetterQueue warns of ways in which the queue can lose dead letters.
-func adviseDeadLetterQueue(subject about, d declaration) (all []finding) {
+func adviseDeadLetterQueue(subject about, d broker.Declaration) (all []finding) {
 	warn := func(risk, how string) { all = append(all, subject.warn(risk, redeclare+how)) }
-	if !d.durable || d.autoDelete {
+	if !d.Durable || d.AutoDelete {
 		warn("dead letters can be lost: the queue is not durable, or is deleted with its last consumer", "as durable, without auto-delete")
 	}
-	limited := d.has("x-max-length") || d.has("x-max-length-bytes")
-	if overflow, _ := d.arguments["x-overflow"].(string); limited && !strings.HasPrefix(overflow, "reject-publish") {
+	limited := d.Has("x-max-length") || d.Has("x-max-length-bytes")
+	if overflow, _ := d.Arguments["x-overflow"].(string); limited && !strings.HasPrefix(overflow, "reject-publish") {
 		warn("at its length limit, the queue drops its oldest dead letters", "with x-overflow reject-publish, or without a limit")
 	}
-	if d.has("x-message-ttl") || d.has("x-expires") {
+	if d.Has("x-message-ttl") || d.Has("x-expires") {
 		warn("the dead letters or the whole queue can expire (x-message-ttl, x-expires)", "without them")
 	}
 	return all

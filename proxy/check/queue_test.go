@@ -9,45 +9,47 @@ import (
 )
 
 func TestAdviseSource(t *testing.T) {
-	good := declaration{durable: true, arguments: broker.Table{"x-delivery-limit": int64(broker.ReturnsLimit)}}
+	good := broker.Declaration{Durable: true, Arguments: broker.Table{"x-delivery-limit": int64(broker.ReturnsLimit)}}
 	for name, c := range map[string]struct {
 		kind  string
-		facts declaration
+		facts broker.Declaration
 		words []string
 	}{
-		"good":          {typeQuorum, good, nil},
-		"no limit":      {typeQuorum, declaration{durable: true, arguments: broker.Table{"x-delivery-limit": int64(-1)}}, nil},
-		"low limit":     {typeQuorum, declaration{durable: true, arguments: broker.Table{"x-delivery-limit": int64(1)}}, []string{"without x-delivery-limit, or with 2 or more"}},
-		"not a quorum":  {typeClassic, declaration{durable: true, arguments: broker.Table{"x-delivery-limit": int64(1)}}, nil},
-		"not durable":   {typeClassic, declaration{}, []string{"not durable"}},
-		"all of it":     {typeQuorum, declaration{autoDelete: true, arguments: broker.Table{"x-delivery-limit": int64(0)}}, []string{"not durable", "auto-delete", "x-delivery-limit"}},
-		"text as limit": {typeQuorum, declaration{durable: true, arguments: broker.Table{"x-delivery-limit": "?"}}, nil},
+		"good":          {broker.TypeQuorum, good, nil},
+		"no limit":      {broker.TypeQuorum, broker.Declaration{Durable: true, Arguments: broker.Table{"x-delivery-limit": int64(-1)}}, nil},
+		"low limit":     {broker.TypeQuorum, broker.Declaration{Durable: true, Arguments: broker.Table{"x-delivery-limit": int64(1)}}, []string{"without x-delivery-limit, or with 2 or more"}},
+		"not a quorum":  {broker.TypeClassic, broker.Declaration{Durable: true, Arguments: broker.Table{"x-delivery-limit": int64(1)}}, nil},
+		"not durable":   {broker.TypeClassic, broker.Declaration{}, []string{"not durable"}},
+		"all of it":     {broker.TypeQuorum, broker.Declaration{AutoDelete: true, Arguments: broker.Table{"x-delivery-limit": int64(0)}}, []string{"not durable", "auto-delete", "x-delivery-limit"}},
+		"text as limit": {broker.TypeQuorum, broker.Declaration{Durable: true, Arguments: broker.Table{"x-delivery-limit": "?"}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) { wantWarnings(t, adviseSource("queue", c.kind, c.facts), c.words) })
 	}
 }
 
 func TestCheckSettings(t *testing.T) {
-	with := func(arguments broker.Table) declaration { return declaration{durable: true, arguments: arguments} }
+	with := func(arguments broker.Table) broker.Declaration {
+		return broker.Declaration{Durable: true, Arguments: arguments}
+	}
 	active := broker.Table{"x-single-active-consumer": true}
 	for name, c := range map[string]struct {
 		kind    string
-		facts   declaration
+		facts   broker.Declaration
 		setting string
 		version int
 		words   []string // of the warnings
 	}{
-		"none":             {typeQuorum, with(broker.Table{}), "DEADLETTER_MODE=queue", 400, nil},
-		"no exchange":      {typeQuorum, with(broker.Table{}), "DEADLETTER_MODE=reject", 310, []string{"dead-letter exchange"}},
-		"default exchange": {typeQuorum, with(broker.Table{"x-dead-letter-exchange": ""}), "DEADLETTER_MODE=reject", 310, nil},
-		"in order, 3.10":   {typeQuorum, with(active), "ORDERING=queue", 310, nil},
-		"in order, 4.0":    {typeQuorum, with(active), "ORDERING=queue", 400, []string{"set_policy"}},
-		"in order, 4.3":    {typeQuorum, with(active), "ORDERING=queue", 403, nil},
-		"classic, 4.0":     {typeClassic, with(active), "ORDERING=queue", 400, nil},
+		"none":             {broker.TypeQuorum, with(broker.Table{}), "DEADLETTER_MODE=queue", 400, nil},
+		"no exchange":      {broker.TypeQuorum, with(broker.Table{}), "DEADLETTER_MODE=reject", 310, []string{"dead-letter exchange"}},
+		"default exchange": {broker.TypeQuorum, with(broker.Table{"x-dead-letter-exchange": ""}), "DEADLETTER_MODE=reject", 310, nil},
+		"in order, 3.10":   {broker.TypeQuorum, with(active), "ORDERING=queue", 310, nil},
+		"in order, 4.0":    {broker.TypeQuorum, with(active), "ORDERING=queue", 400, []string{"set_policy"}},
+		"in order, 4.3":    {broker.TypeQuorum, with(active), "ORDERING=queue", 403, nil},
+		"classic, 4.0":     {broker.TypeClassic, with(active), "ORDERING=queue", 400, nil},
 		"limit off": {
-			typeQuorum, with(broker.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}), "ORDERING=queue", 400, nil,
+			broker.TypeQuorum, with(broker.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}), "ORDERING=queue", 400, nil,
 		},
-		"limit": {typeQuorum, with(broker.Table{"x-delivery-limit": int64(50)}), "ORDERING=queue", 403, []string{"one replica", "delivery limit"}},
+		"limit": {broker.TypeQuorum, with(broker.Table{"x-delivery-limit": int64(50)}), "ORDERING=queue", 403, []string{"one replica", "delivery limit"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := configtest.Load(t, configtest.Env(c.setting))
@@ -64,14 +66,16 @@ func TestCheckSettings(t *testing.T) {
 }
 
 func TestAdviseDeadLetterQueue(t *testing.T) {
-	with := func(arguments broker.Table) declaration { return declaration{durable: true, arguments: arguments} }
+	with := func(arguments broker.Table) broker.Declaration {
+		return broker.Declaration{Durable: true, Arguments: arguments}
+	}
 	for name, c := range map[string]struct {
-		facts declaration
+		facts broker.Declaration
 		words []string
 	}{
 		"good":           {with(broker.Table{"x-queue-type": "quorum", "x-delivery-limit": int64(-1)}), nil},
-		"not durable":    {declaration{}, []string{"not durable"}},
-		"auto-delete":    {declaration{durable: true, autoDelete: true}, []string{"last consumer"}},
+		"not durable":    {broker.Declaration{}, []string{"not durable"}},
+		"auto-delete":    {broker.Declaration{Durable: true, AutoDelete: true}, []string{"last consumer"}},
 		"limit":          {with(broker.Table{"x-max-length": int64(10)}), []string{"oldest dead letters"}},
 		"limit in bytes": {with(broker.Table{"x-max-length-bytes": int64(10), "x-overflow": "drop-head"}), []string{"oldest dead letters"}},
 		"safe limit":     {with(broker.Table{"x-max-length": int64(10), "x-overflow": "reject-publish"}), nil},

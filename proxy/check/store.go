@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/status"
 )
@@ -16,7 +17,7 @@ import (
 const (
 	slowRoundTrip   = 20 * time.Millisecond
 	maxClockSkew    = time.Minute // skew only distorts the times in dead letters and in `inspect`
-	minStoreVersion = 602         // as a versionNumber
+	minStoreVersion = 602         // as a broker.VersionNumber
 )
 
 // checkStore checks that the store accepts claims, and how its servers are configured.
@@ -63,7 +64,7 @@ func adviseServer(subject about, s dedup.Server, cfg dedup.Config) []finding {
 	if !s.Told {
 		return append(all, subject.info("cannot read version, role, persistence and memory without the +info permission (optional)"))
 	}
-	if version := versionNumber(s.Version); version != 0 && version < minStoreVersion {
+	if version := broker.VersionNumber(s.Version); version != 0 && version < minStoreVersion {
 		fail("the server is too old", "use Redis 6.2 or Valkey 8, or later")
 	}
 	if s.Role != "master" {

@@ -1,4 +1,4 @@
-package check
+package broker
 
 import (
 	"errors"
@@ -7,17 +7,15 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-
-	"rabbitonce/proxy/broker"
 )
 
-// declaration is how a queue was declared, without what policies add.
-type declaration struct {
-	durable, autoDelete bool
-	arguments           broker.Table
+// Declaration is how a queue was declared, without what policies add.
+type Declaration struct {
+	Durable, AutoDelete bool
+	Arguments           Table
 }
 
-// readDeclaration finds out how a queue was declared. AMQP has no request for that, but the broker refuses a declaration
+// ReadDeclaration finds out how a queue was declared. AMQP has no request for that, but the broker refuses a declaration
 // that differs from the existing queue, and names the first difference:
 //
 //	PRECONDITION_FAILED - inequivalent arg 'x-delivery-limit' for queue 'orders' in vhost '/': received none but
@@ -25,17 +23,17 @@ type declaration struct {
 //
 // Declaring again with that value reveals the next difference, until none is left
 // (https://www.rabbitmq.com/docs/queues#property-equivalence). This requires the configure permission.
-func readDeclaration(conn *broker.Connection, queue, kind string) (declaration, error) {
-	d, err := inferDeclaration(kind, func(d declaration) error { return compareDeclaration(conn, queue, d) })
-	return d, broker.ExplainOn(broker.AccessConfigure, err)
+func ReadDeclaration(conn *Connection, queue, kind string) (Declaration, error) {
+	d, err := inferDeclaration(kind, func(d Declaration) error { return compareDeclaration(conn, queue, d) })
+	return d, ExplainOn(AccessConfigure, err)
 }
 
-func inferDeclaration(kind string, compare func(declaration) error) (declaration, error) {
+func inferDeclaration(kind string, compare func(Declaration) error) (Declaration, error) {
 	const maxDifferences = 30 // no queue has more arguments
-	d := declaration{durable: true, arguments: broker.Table{"x-queue-type": kind}}
+	d := Declaration{Durable: true, Arguments: Table{"x-queue-type": kind}}
 	for range maxDifferences {
 		err := compare(d)
-		if diff, ok := parseDifference(err); !ok || !d.adopt(diff) {
+		if diff, ok := ParseDifference(err); !ok || !d.adopt(diff) {
 			return d, err
 		}
 	}
@@ -43,41 +41,42 @@ func inferDeclaration(kind string, compare func(declaration) error) (declaration
 }
 
 // adopt takes over the queue's value, and reports whether that is progress.
-func (d *declaration) adopt(diff difference) (progress bool) {
-	switch on := diff.current == "true"; diff.name {
+func (d *Declaration) adopt(diff Difference) (progress bool) {
+	switch on := diff.Current == "true"; diff.Name {
 	case "durable":
-		progress, d.durable = d.durable != on, on
+		progress, d.Durable = d.Durable != on, on
 	case "auto_delete":
-		progress, d.autoDelete = d.autoDelete != on, on
+		progress, d.AutoDelete = d.AutoDelete != on, on
 	default:
-		progress = !d.has(diff.name) && diff.current != nil
-		d.arguments[diff.name] = diff.current
+		progress = !d.Has(diff.Name) && diff.Current != nil
+		d.Arguments[diff.Name] = diff.Current
 	}
 	return progress
 }
 
-func (d declaration) has(argument string) bool { return d.arguments[argument] != nil }
+// Has reports whether the queue was declared with the argument.
+func (d Declaration) Has(argument string) bool { return d.Arguments[argument] != nil }
 
-func (d declaration) String() string {
+func (d Declaration) String() string {
 	text := "durable"
-	if !d.durable {
+	if !d.Durable {
 		text = "not durable"
 	}
-	if d.autoDelete {
+	if d.AutoDelete {
 		text += ", auto-delete"
 	}
-	for _, name := range slices.Sorted(maps.Keys(d.arguments)) {
+	for _, name := range slices.Sorted(maps.Keys(d.Arguments)) {
 		if name != "x-queue-type" {
-			text += fmt.Sprintf(", %s %v", name, d.arguments[name])
+			text += fmt.Sprintf(", %s %v", name, d.Arguments[name])
 		}
 	}
 	return text
 }
 
-// difference is a property in which a declaration differs from the queue.
-type difference struct {
-	name    string
-	current any // the queue's value; nil if it has none
+// Difference is a property in which a declaration differs from the queue.
+type Difference struct {
+	Name    string
+	Current any // the queue's value; nil if it has none
 }
 
 // The formats of assert_args_equivalence and protocol_error in
@@ -89,15 +88,15 @@ var (
 	untypedValue = regexp.MustCompile(`(?s)^'(.*)'$`) // has the type that was sent
 )
 
-// parseDifference parses the broker's refusal. It fails if the broker truncated the text, as with a long queue name.
-func parseDifference(err error) (difference, bool) {
-	if e, ok := errors.AsType[*broker.AMQPError](err); ok && e.Code == broker.PreconditionFailed {
+// ParseDifference parses the broker's refusal. It fails if the broker truncated the text, as with a long queue name.
+func ParseDifference(err error) (Difference, bool) {
+	if e, ok := errors.AsType[*AMQPError](err); ok && e.Code == PreconditionFailed {
 		if m := inequivalent.FindStringSubmatch(e.Reason); m != nil {
 			current, ok := parseValue(m[2])
-			return difference{name: m[1], current: current}, ok
+			return Difference{Name: m[1], Current: current}, ok
 		}
 	}
-	return difference{}, false
+	return Difference{}, false
 }
 
 func parseValue(text string) (value any, ok bool) {
