@@ -4,6 +4,8 @@ package main
 import (
 	"context"
 	"os"
+	"runtime/debug"
+	"strings"
 
 	"rabbitonce/proxy"
 )
@@ -12,5 +14,13 @@ import (
 var version = "dev"
 
 func main() {
-	os.Exit(proxy.Execute(context.Background(), version, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+	os.Exit(proxy.Execute(context.Background(), programVersion(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+}
+
+// programVersion falls back on what `go install` records: the tag, or the time and hash of the commit.
+func programVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
+		return info.Main.Version[1:]
+	}
+	return version
 }

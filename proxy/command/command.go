@@ -28,7 +28,7 @@ type Command struct {
 	Short     string // shown in the list of commands
 	Long      string // shown in the command's help
 
-	// setup declares the command's flags, except --json, and returns the action to run once they are parsed.
+	// setup declares the command's flags, except --json and --env-file, and returns the action to run once they are parsed.
 	setup  func(*flag.FlagSet) action
 	noJSON bool // the command has no --json
 }
@@ -52,8 +52,8 @@ func Commands() []Command {
 
 // Execute runs the command that args name, by default "run", and returns the exit code.
 func Execute(ctx context.Context, version string, args, environ []string, stdout, stderr io.Writer) int {
-	if len(args) == 0 {
-		args = []string{"run"}
+	if len(args) == 0 || strings.HasPrefix(args[0], "--env-file") {
+		args = append([]string{"run"}, args...)
 	}
 	name := strings.TrimPrefix(args[0], "--")
 	if name == "help" || name == "h" || name == "-h" {
@@ -73,7 +73,7 @@ func Execute(ctx context.Context, version string, args, environ []string, stdout
 }
 
 func (c Command) execute(ctx context.Context, args []string, call *invocation) int {
-	flags, run := c.declareFlags(&call.json)
+	flags, run := c.declareFlags(call)
 	var err error
 	if call.args, err = parseInterspersed(flags, args); err == nil {
 		err = c.checkArgumentCount(len(call.args))
@@ -88,7 +88,10 @@ func (c Command) execute(ctx context.Context, args []string, call *invocation) i
 		_, _ = fmt.Fprint(call.stderr, c.help())
 		return ExitUsage
 	}
-	if err = run(ctx, call); err == nil {
+	if err = call.addSettingsFromFile(c.Name, packagedEnvFile); err == nil {
+		err = run(ctx, call)
+	}
+	if err == nil {
 		return ExitOK
 	}
 	if !errors.Is(err, errLogged) {
@@ -100,12 +103,13 @@ func (c Command) execute(ctx context.Context, args []string, call *invocation) i
 	return ExitFailed
 }
 
-func (c Command) declareFlags(asJSON *bool) (*flag.FlagSet, action) {
+func (c Command) declareFlags(call *invocation) (*flag.FlagSet, action) {
 	flags := flag.NewFlagSet(c.Name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	if !c.noJSON {
-		flags.BoolVar(asJSON, "json", false, "print JSON")
+		flags.BoolVar(&call.json, "json", false, "print JSON")
 	}
+	flags.StringVar(&call.envFile, "env-file", "", "read settings from `FILE`, in the syntax of systemd; the environment wins")
 	return flags, c.setup(flags)
 }
 
@@ -148,15 +152,11 @@ func usage() string {
 
 func (c Command) help() string {
 	var defaults strings.Builder
-	flags, _ := c.declareFlags(new(bool))
+	flags, _ := c.declareFlags(new(invocation))
 	flags.SetOutput(&defaults)
 	flags.PrintDefaults()
-	synopsis, options := strings.TrimSpace(c.Name+" "+c.Arguments), ""
-	if defaults.Len() > 0 {
-		synopsis += " [options]"
-		options = "\noptions:\n" + defaults.String()
-	}
-	return fmt.Sprintf("usage: rabbitonce %s\n%s\n\n%s\n%s", synopsis, c.Short, c.Long, options)
+	synopsis := strings.TrimSpace(c.Name + " " + c.Arguments)
+	return fmt.Sprintf("usage: rabbitonce %s [options]\n%s\n\n%s\n\noptions:\n%s", synopsis, c.Short, c.Long, &defaults)
 }
 
 // invocation is the input and output of one run of a command. Writing to it prints the command's result.
@@ -165,6 +165,7 @@ type invocation struct {
 	version string
 	args    []string // without flags
 	json    bool     // --json
+	envFile string   // --env-file
 	stdout  io.Writer
 	stderr  io.Writer // progress, logs and errors
 	written bool      // a result was printed

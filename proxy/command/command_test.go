@@ -18,7 +18,7 @@ func TestEveryCommand(t *testing.T) {
 			if help := strings.ToLower(c.help()); c.Short == "" || !strings.Contains(help, "exit code") {
 				t.Errorf("the help says nothing of exit codes:\n%s", c.help())
 			}
-			flags, _ := c.declareFlags(new(bool))
+			flags, _ := c.declareFlags(new(invocation))
 			if flags.Lookup("json") == nil {
 				if c.Name != "run" { // which writes a log
 					t.Error("has no --json")
@@ -47,11 +47,11 @@ func TestEveryCommand(t *testing.T) {
 // TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
 	for _, c := range Commands() {
-		section := doctest.Section(t, "docs/commands.md", "## "+c.Name)
+		section := doctest.Section(t, "docs/commands.md", "## "+c.Name) + doctest.Section(t, "docs/commands.md", "## Where the settings come from")
 		if own, err := os.ReadFile("../../docs/" + c.Name + ".md"); err == nil {
 			section += string(own)
 		}
-		flags, _ := c.declareFlags(new(bool))
+		flags, _ := c.declareFlags(new(invocation))
 		flags.VisitAll(func(f *flag.Flag) {
 			if !strings.Contains(section, "`--"+f.Name) {
 				t.Errorf("docs/commands.md does not mention %s --%s", c.Name, f.Name)

@@ -36,7 +36,7 @@ func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
 		return nil, fmt.Errorf("build program: %w", err)
 	}
 	b := &Binary{Path: filepath.Join(dir, "rabbitonce"), dir: dir}
-	args = append([]string{"build", "-o", b.Path}, args...)
+	args = append([]string{"build", "-buildvcs=false", "-o", b.Path}, args...)
 	compile := exec.CommandContext(ctx, "go", append(args, ".")...)
 	compile.Dir = root
 	compile.Env = append(compile.Environ(), env...)
