@@ -24,7 +24,7 @@ GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 # The packages whose tests are quick.
 UNIT = $$(go list ./... | grep -v /internal/)
 
-.PHONY: help demo servers docs-check reference bench test services page check simulate faults mutations records matrix model alerts charts kube image examples compare build lint format fuzz clean
+.PHONY: help demo servers docs-check reference bench test services page check simulate faults mutations records matrix model alerts charts kube image examples compare build packages install-check lint format fuzz clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -51,9 +51,9 @@ bench: ## CPU, speed, memory and latency beside a baseline and a floor, under 5 
 	@exec .cache/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
 		$(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
 
-test: ## all tests against real servers that they start themselves, with the race detector, but those with targets of their own: a broker cluster (make matrix), HTTP servers (services), the examples (examples), a browser (page), the documentation's commands (docs-check), Kubernetes (kube), the image (image), random faults (faults)
+test: ## all tests against real servers that they start themselves, with the race detector, but those with targets of their own: a broker cluster (make matrix), HTTP servers (services), the examples (examples), a browser (page), the documentation's commands (docs-check), Kubernetes (kube), the image (image), the packages (install-check), random faults (faults)
 	@.ci/install
-	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image)$$') # -count=1: the cache does not see the binaries that tests build
+	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image|install)$$') # -count=1: the cache does not see the binaries that tests build
 
 services: ## tests with the HTTP servers that services run on: php, php-fpm, gunicorn, uWSGI, Node, Java, nginx, Apache (SERVER=nginx, SCENARIO=reload: only these)
 	@.ci/install
@@ -125,6 +125,14 @@ compare: ## the same kills and failures for a plain consumer, SET NX before the 
 
 build: ## a static binary, ./rabbitonce
 	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
+
+packages: VERSION = $(shell sed -n 's/^version: //p' charts/rabbitonce/Chart.yaml)
+packages: build ## .deb, .rpm and .tar.gz for this machine, in dist
+	@.ci/package/build rabbitonce $(VERSION) $$(go env GOARCH) dist
+
+install-check: ## as root: go install from a clone; the packages installed, used, upgraded and removed in an empty system
+	@.ci/install rabbitmq redis packages
+	go test -count=1 -timeout 20m ./proxy/internal/suite/install
 
 lint: $(GOFUMPT) $(STATICCHECK) ## format (checked, not changed), vet, staticcheck
 	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \

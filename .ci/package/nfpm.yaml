@@ -1,0 +1,18 @@
+# The .deb and .rpm packages. Sources are relative to the folder that .ci/package/build prepares.
+name: rabbitonce
+version: ${VERSION}
+arch: ${ARCHITECTURE}
+section: net
+maintainer: rabbitonce maintainers
+description: Sidecar that POSTs RabbitMQ messages to an HTTP service, once per message ID
+license: Apache-2.0
+recommends: [ca-certificates]
+contents:
+  - {src: rabbitonce, dst: /usr/bin/rabbitonce}
+  - {src: rabbitonce.service, dst: /usr/lib/systemd/system/rabbitonce.service}
+  - {src: environment, dst: /etc/rabbitonce/environment, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: rabbitonce.1.gz, dst: /usr/share/man/man1/rabbitonce.1.gz}
+  - {src: LICENSE, dst: /usr/share/doc/rabbitonce/copyright}
+scripts:
+  postinstall: postinstall
+  preremove: preremove

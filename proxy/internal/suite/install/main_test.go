@@ -1,0 +1,46 @@
+package install
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+var servers testkit.Servers
+
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(servers.Around(m, testkit.ServersOptions{Release: true}))
+}
+
+// shell runs a script in dir and returns its output. $REPOSITORY is the source, $PROGRAM the built binary.
+func shell(t *testing.T, dir, script string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
+	cmd.Dir = dir
+	root, err := testkit.ModuleRoot(t.Context())
+	must(t, err)
+	cmd.Env = append(cmd.Environ(), "REPOSITORY="+root, "PROGRAM="+servers.Binary.Path)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+func expect(t *testing.T, dir, script, want string) {
+	t.Helper()
+	if got := shell(t, dir, script); !strings.Contains(got, want) {
+		t.Errorf("%s: no %q in:\n%s", script, want, got)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
