@@ -96,8 +96,9 @@ func (c *Config) Validate() []error {
 	if err := c.checkRedisURL(); err != nil {
 		p = append(p, err)
 	}
-	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelUsername == "" && c.RedisSentinelPassword == "",
-		"REDIS_SENTINEL_PASSWORD: has no effect without REDIS_SENTINEL_MASTER")
+	const needsMaster = "%s: has no effect without REDIS_SENTINEL_MASTER; set that too, or use %s to log in to Redis itself"
+	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelUsername == "", needsMaster, "REDIS_SENTINEL_USERNAME", "REDIS_USERNAME")
+	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelPassword == "", needsMaster, "REDIS_SENTINEL_PASSWORD", "REDIS_PASSWORD")
 	p.require(c.WaitReplicas >= 0 && c.WaitReplicas <= maxReplicas,
 		"DEDUP_WAIT_REPLICAS: %d is not between 0 and %d", c.WaitReplicas, maxReplicas)
 	return append(p, c.tlsFiles().Check()...)

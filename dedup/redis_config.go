@@ -131,7 +131,7 @@ func (c *Config) checkTopology(u *url.URL, hosts []string) error {
 	case c.RedisCluster && database != "" && database != "0":
 		return errors.New("REDIS_URL: names a database, but a cluster has only database 0")
 	case u.Scheme != "rediss" && !c.tlsFiles().IsZero():
-		return errors.New("REDIS_TLS_CA_FILE and related settings: have no effect without TLS; write rediss:// in REDIS_URL")
+		return errors.New(strings.Join(c.tlsFiles().SetVariables(), ", ") + ": has no effect without TLS; write rediss:// in REDIS_URL")
 	}
 	return nil
 }

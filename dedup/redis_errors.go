@@ -64,7 +64,11 @@ func remedy(text string) string {
 			"all sentinels specified in configuration are unreachable:",
 			"no sentinel in REDIS_URL reports a primary: check the hosts, REDIS_SENTINEL_MASTER, and REDIS_SENTINEL_PASSWORD",
 		},
-		{"WRONGPASS", "check REDIS_USERNAME and REDIS_PASSWORD, or the user and password in REDIS_URL"},
+		{"WRONGPASS", "check REDIS_USERNAME and REDIS_PASSWORD, or the user and password in REDIS_URL; " +
+			"a blank or line end at their end counts"},
+		{"x509:", "check REDIS_TLS_CA_FILE, and the host in REDIS_URL or REDIS_TLS_SERVER_NAME"},
+		{"remote error: tls:", "check that the server accepts REDIS_TLS_CERT_FILE"},
+		{"tls handshake:", "if this port does not use TLS, write redis:// instead of rediss:// in REDIS_URL"},
 		{"NOAUTH", needsPassword},
 		{"ERR Protocol error: unauthenticated", needsPassword}, // a long command without a login
 		{"NOPERM", "the user lacks a permission: allow it +evalsha +eval +get +set +del +time +ping, with DEDUP_WAIT_REPLICAS +wait, " +

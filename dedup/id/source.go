@@ -93,6 +93,9 @@ func CheckSource(name string) error {
 }
 
 func parseSource(name string) (finder, error) {
+	if err := checkTypos(name); err != nil {
+		return nil, err
+	}
 	switch kind, rest, _ := strings.Cut(name, ":"); {
 	case name == "message-id":
 		return func(e *Envelope) (string, bool) { return e.MessageID, true }, nil

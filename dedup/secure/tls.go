@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 )
 
 // TLSFiles configures a TLS client. The files are read for each connection, so certificates can rotate without a restart.
@@ -34,6 +35,17 @@ func (f *TLSFiles) Load(address string) (*tls.Config, error) {
 // IsZero reports whether no file and no name is set.
 func (f *TLSFiles) IsZero() bool {
 	return f.CA == "" && f.Cert == "" && f.Key == "" && f.ServerName == ""
+}
+
+// SetVariables returns the names of the variables that are set.
+func (f *TLSFiles) SetVariables() (names []string) {
+	for suffix, value := range map[string]string{"_CA_FILE": f.CA, "_CERT_FILE": f.Cert, "_KEY_FILE": f.Key, "_SERVER_NAME": f.ServerName} {
+		if value != "" {
+			names = append(names, f.Variables+suffix)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Check returns every problem of the files. Each text begins with a variable.

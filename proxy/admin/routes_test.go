@@ -219,7 +219,7 @@ func TestAdminErrors(t *testing.T) {
 }
 
 func TestAdminOddNames(t *testing.T) {
-	h, p := adminOf(t, "QUEUES="+strings.Join(oddNames, ","), "DEADLETTER_QUEUE={queue}.x")
+	h, p := adminOf(t, "QUEUES="+strings.Join(oddNames, ","), "QUEUES_VERBATIM=true", "DEADLETTER_QUEUE={queue}.x")
 	for i, q := range p.Queues {
 		name := oddNames[i]
 		path := "/queues/" + url.PathEscape(name)

@@ -154,6 +154,8 @@ func loginError(err error, login config.Login, overTLS bool) error {
 		err = Explain(err)
 		if e, ok := errors.AsType[*Error](err); ok && login.External && e.reason == endLoginRefused {
 			e.hint = "the name in RABBITMQ_TLS_CERT_FILE must be a RabbitMQ user; the broker's ssl_cert_login_from selects the name"
+		} else if ok && e.reason == endLoginRefused && login.Padded() {
+			e.hint = "the user name or password begins or ends with a blank or line end, which counts; " + e.hint
 		}
 		return err
 	case isAMQP && reply.Code == AccessRefused:

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -27,7 +28,12 @@ func run(ctx context.Context, c *invocation) error {
 	defer stop()
 	cfg, err := config.Load(c.environ, c.version)
 	if err != nil {
-		return err
+		handler := config.RequestedLogHandler(c.environ, c.stderr)
+		if handler == nil {
+			return err
+		}
+		slog.New(handler).Error("cannot start", "error", err.Error())
+		return errors.Join(err, errLogged)
 	}
 	log := slog.New(cfg.LogHandler(c.stderr))
 	slog.SetDefault(log)                // for libraries that log by themselves

@@ -44,14 +44,9 @@ func (c *BrokerConfig) Validate() []error {
 	if err != nil {
 		return append(problems, fmt.Errorf("RABBITMQ_URL: %w", err))
 	}
-	for _, v := range []struct{ name, value string }{
-		{"CA_FILE", c.RabbitMQTLSCAFile},
-		{"CERT_FILE", c.RabbitMQTLSCertFile},
-		{"KEY_FILE", c.RabbitMQTLSKeyFile},
-		{"SERVER_NAME", c.RabbitMQTLSServerName},
-	} {
-		if v.value != "" && !endpoints[0].TLS {
-			problems.addf("RABBITMQ_TLS_%s: has no use without TLS; write amqps:// in RABBITMQ_URL", v.name)
+	for _, name := range c.TLSFiles().SetVariables() {
+		if !endpoints[0].TLS {
+			problems.addf("%s: has no use without TLS; write amqps:// in RABBITMQ_URL", name)
 		}
 	}
 	if _, err := c.Login(endpoints[0]); err != nil {
@@ -89,6 +84,9 @@ type Login struct {
 	External           bool // by the TLS certificate (https://www.rabbitmq.com/docs/access-control#mechanisms)
 	Username, Password string
 }
+
+// Padded reports whether the user name or password begins or ends with an invisible character.
+func (l Login) Padded() bool { return l.Username != trim(l.Username) || l.Password != trim(l.Password) }
 
 // Login prefers the variables to the URL. Without a password it uses the client certificate. The default user is guest.
 func (c *BrokerConfig) Login(e Endpoint) (Login, error) {

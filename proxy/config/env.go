@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -19,17 +18,20 @@ import (
 // environment looks variables up and collects their problems. RABBITONCE_NAME overrides NAME, NAME_FILE names a file that holds
 // the value, and an empty value counts as unset.
 type environment struct {
-	vars     map[string]string
-	prefix   string          // "QUEUE_ORDERS_" while that queue's settings are read
-	last     string          // the variable of the latest lookup
-	invalid  map[string]bool // variables that failed to decode; lookups skip them
-	problems []string
+	vars       map[string]string
+	prefix     string            // "QUEUE_ORDERS_" while that queue's settings are read
+	last       string            // the variable of the latest lookup
+	invalid    map[string]bool   // variables that failed to decode; lookups skip them
+	emptyFiles map[string]string // by variable: says that its file is empty
+	problems   []string
+	warnings   []string
 }
 
 func newEnvironment(environ []string) *environment {
-	e := &environment{vars: map[string]string{}, invalid: map[string]bool{}}
+	e := &environment{vars: map[string]string{}, invalid: map[string]bool{}, emptyFiles: map[string]string{}}
 	for _, kv := range environ {
-		if name, value, ok := strings.Cut(kv, "="); ok && value != "" {
+		name, value, _ := strings.Cut(kv, "=")
+		if value = trimValue(name, value); value != "" {
 			e.vars[name] = value
 		}
 	}
@@ -43,9 +45,14 @@ func queuePrefix(queue string) string {
 	return "QUEUE_" + strings.ToUpper(notAlphanumeric.ReplaceAllString(queue, "_")) + "_"
 }
 
+// candidates returns the variables that can give a setting, in order of precedence.
+func (e *environment) candidates(name string) []string {
+	return []string{"RABBITONCE_" + e.prefix + name, e.prefix + name, "RABBITONCE_" + name, name}
+}
+
 // Lookup implements envconfig.Lookuper.
 func (e *environment) Lookup(name string) (string, bool) {
-	for _, candidate := range []string{"RABBITONCE_" + e.prefix + name, e.prefix + name, "RABBITONCE_" + name, name} {
+	for _, candidate := range e.candidates(name) {
 		if value, found := e.value(candidate); found && !e.invalid[candidate] {
 			e.last = candidate
 			return value, true
@@ -53,39 +60,6 @@ func (e *environment) Lookup(name string) (string, bool) {
 	}
 	e.last = name
 	return "", false
-}
-
-// value reads one variable by its exact name, or the file that NAME_FILE points at.
-func (e *environment) value(name string) (string, bool) {
-	value, set := e.vars[name]
-	file, fileSet := e.vars[name+"_FILE"]
-	switch {
-	case set && fileSet:
-		e.problem(name, "is set, and so is %s_FILE: keep one of the two", name)
-		return value, true
-	case set && inQuotes(value) && !isCredential(name):
-		e.problem(name, "the value is in quotes: remove them (unlike a shell, `docker run --env-file` and `env $(cat FILE)` keep them)")
-		return value[1 : len(value)-1], true
-	case set:
-		return value, true
-	case !fileSet:
-		return "", false
-	}
-	b, err := os.ReadFile(file)
-	if err != nil {
-		e.problem(name+"_FILE", "read file: %v", err)
-		return "", false
-	}
-	value = strings.TrimRight(string(b), "\r\n")
-	return value, value != ""
-}
-
-func inQuotes(value string) bool {
-	return len(value) > 1 && value[0] == value[len(value)-1] && (value[0] == '"' || value[0] == '\'')
-}
-
-func isCredential(name string) bool {
-	return strings.HasSuffix(name, "_USERNAME") || strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_TOKEN")
 }
 
 // isSet reports whether a setting is given, for all queues or for one.
@@ -98,8 +72,17 @@ func (e *environment) isSet(setting string) bool {
 	return false
 }
 
+// problem records a mistake that prevents the start, unless the variable is one that the whole pod shares.
 func (e *environment) problem(name, format string, args ...any) {
-	e.addOnce(name + ": " + fmt.Sprintf(format, args...))
+	if isShared(name) {
+		e.warn(name, format, args...)
+		return
+	}
+	e.problems = appendOnce(e.problems, name+": "+fmt.Sprintf(format, args...)+e.emptyFileOf(name))
+}
+
+func (e *environment) warn(name, format string, args ...any) {
+	e.warnings = appendOnce(e.warnings, name+": "+fmt.Sprintf(format, args...))
 }
 
 // report adds validation errors. The variable that each begins with gets the queue's prefix if the value came from there.
@@ -111,35 +94,41 @@ func (e *environment) report(problems ...error) {
 			text = e.prefix + text
 		}
 		if !e.invalid[name] && !e.invalid[e.prefix+name] { // otherwise decode has reported it
-			e.addOnce(text)
+			e.problems = appendOnce(e.problems, text+e.emptyFileOf(name))
 		}
 	}
 }
 
-func (e *environment) addOnce(text string) {
-	if !slices.Contains(e.problems, text) {
-		e.problems = append(e.problems, text)
+func appendOnce(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
 	}
+	return append(list, text)
 }
 
 // decode fills the `env` fields of target. envconfig stops at the first invalid value, so decode reports that value and starts
 // again without it: the operator sees all mistakes at once.
 func (e *environment) decode(target any) {
 	types := typesByName(variables(reflect.TypeOf(target).Elem()))
-	allowDays := envconfig.MutatorFunc(func(_ context.Context, key, _, _, value string) (string, bool, error) {
+	normalize := envconfig.MutatorFunc(func(_ context.Context, key, _, _, value string) (string, bool, error) {
 		if types[key] == reflect.TypeFor[time.Duration]() {
 			value = daysToHours(value)
 		}
-		return value, false, nil
+		value, err := normalizeShared(key, value)
+		return value, false, err
 	})
 	for {
 		err := envconfig.ProcessWith(context.Background(), &envconfig.Config{
-			Target: target, Lookuper: e, DefaultOverwrite: true, Mutators: []envconfig.Mutator{allowDays},
+			Target: target, Lookuper: e, DefaultOverwrite: true, Mutators: []envconfig.Mutator{normalize},
 		})
 		if err == nil {
 			return
 		}
-		e.problem(e.last, "%s", decodeProblem(err))
+		if isShared(e.last) {
+			e.warn(e.last, "%s; the value is ignored", decodeProblem(err))
+		} else {
+			e.problem(e.last, "%s", decodeProblem(err))
+		}
 		if e.invalid[e.last] {
 			return
 		}

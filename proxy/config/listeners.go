@@ -46,7 +46,7 @@ func (c *AdminConfig) Validate() []error {
 	var problems errorList
 	if strings.ContainsFunc(c.AdminToken.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
 		problems.addf("ADMIN_TOKEN: has characters that no HTTP header can carry: use letters, digits and punctuation, " +
-			"without spaces, such as the output of `openssl rand -hex 32`")
+			"without blanks or a line end, such as the output of `openssl rand -hex 32`")
 	}
 	if c.AdminAddr == AdminOff {
 		return problems

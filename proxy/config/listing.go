@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"reflect"
 	"regexp"
 	"strings"
@@ -67,7 +66,7 @@ func (e *environment) setValue(name, queue string, kind reflect.Type) *SetValue 
 	}
 	for _, by := range []string{"RABBITONCE_" + full, full} {
 		if file, fromFile := e.vars[by+"_FILE"]; fromFile && e.vars[by] == "" {
-			if content, err := os.ReadFile(file); err == nil && strings.TrimRight(string(content), "\r\n") == "" {
+			if content, err := readValue(by, file); err == nil && content == "" {
 				continue // an empty file counts as unset
 			}
 			return &SetValue{Queue: queue, By: by + "_FILE", Value: hidden}

@@ -2,8 +2,10 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -46,10 +48,11 @@ func Parse(environ []string) (*Config, []string) {
 	env.report(cfg.AdminConfig.Validate()...)
 	cfg.Warnings = slices.Concat(cfg.BrokerConfig.warnings(), cfg.AdminConfig.warnings())
 	if len(cfg.QueueNames) == 0 {
-		env.problem("QUEUES", "is required: the queues to consume, comma-separated")
+		env.report(errors.New("QUEUES: is required: the queues to consume, comma-separated"))
 		cfg.loadQueue(env, "queue", "") // report the problems of the common queue settings too
 	}
 	env.report(cfg.validate()...)
+	cfg.checkSourceNames(env)
 	prefixes := map[string]string{}
 	for _, name := range cfg.QueueNames {
 		prefix := queuePrefix(name)
@@ -62,10 +65,14 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)
 	cfg.checkGrace(env)
-	if _, err := cfg.Traces.Settings(); err != nil {
+	if traces, err := cfg.Traces.Settings(); err != nil {
 		cfg.warnf("%v; there are no traces", err)
+	} else if traces != nil {
+		cfg.Warnings = append(cfg.Warnings, traces.ignored...)
 	}
 	cfg.checkUnknownVariables(env, prefixes)
+	cfg.Warnings = append(cfg.Warnings, env.warnings...)
+	cfg.Notes = append(cfg.Notes, slices.Sorted(maps.Values(env.emptyFiles))...)
 	return cfg, env.problems
 }
 
@@ -121,24 +128,6 @@ func defaultConsumer(vhost, queue string) string {
 	return vhost + "/" + strings.NewReplacer("%", "%25", "/", "%2F").Replace(queue)
 }
 
-// checkQueueNames checks the names of the dead-letter queue and the wait queues.
-func (q *Queue) checkQueueNames(env *environment) {
-	if len(q.DeadLetterQueue) > maxQueueName {
-		env.problem("DEADLETTER_QUEUE", "%q is longer than the %d bytes that a queue name may have: set a shorter one",
-			q.DeadLetterQueue, maxQueueName)
-	}
-	for _, step := range WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
-		if len(WaitQueueName(q.Name, step)) > maxQueueName {
-			env.problem("QUEUES", "%q is too long: its wait queue %s would have more than %d bytes",
-				q.Name, WaitQueueName("{queue}", step), maxQueueName)
-			break
-		}
-	}
-	if q.DeadLetterQueue == q.Name {
-		env.problem("DEADLETTER_QUEUE", "is the source queue %q itself: a dead letter would be consumed again", q.Name)
-	}
-}
-
 // LongestHold is how long a delivery may stay unacknowledged: half of RabbitMQ's default consumer_timeout
 // (https://www.rabbitmq.com/docs/consumers#acknowledgement-timeout).
 const LongestHold = 15 * time.Minute
@@ -191,22 +180,17 @@ func (c *Config) checkDeadLetterCycles(env *environment) {
 }
 
 // checkGrace reports that a request can outlast the shutdown. That is true of the defaults (a pod has 30 seconds, and most requests
-// are short), so it is only a note unless the operator set one of the two values.
+// are short), so it is reported only if the operator set one of the two values.
 func (c *Config) checkGrace(env *environment) {
 	const settleTime = 5 * time.Second // to record and acknowledge the last results
 	var longest time.Duration
 	for _, q := range c.Queues {
 		longest = max(longest, q.Forward.Timeout)
 	}
-	if c.ShutdownGrace >= longest {
+	if c.ShutdownGrace >= longest || !env.isSet("SHUTDOWN_GRACE") && !env.isSet("FORWARD_TIMEOUT") {
 		return
 	}
-	list := &c.Notes
-	if env.isSet("SHUTDOWN_GRACE") || env.isSet("FORWARD_TIMEOUT") {
-		list = &c.Warnings
-	}
-	*list = append(*list, fmt.Sprintf(
-		"SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: a slow POST can be cut off at shutdown, "+
-			"which leaves its outcome unknown: set SHUTDOWN_GRACE=%v, or a shorter FORWARD_TIMEOUT",
-		c.ShutdownGrace, longest, longest+settleTime))
+	c.warnf("SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: a slow POST can be cut off at shutdown, "+
+		"which leaves its outcome unknown: set SHUTDOWN_GRACE=%v, or a shorter FORWARD_TIMEOUT",
+		c.ShutdownGrace, longest, longest+settleTime)
 }

@@ -233,7 +233,7 @@ func TestStrayVariablesAreWarnedOf(t *testing.T) {
 
 // TestDefaultsAreNotWarnedOf: what nobody chose is no mistake.
 func TestDefaultsAreNotWarnedOf(t *testing.T) {
-	if cfg := mustLoad(t, four()); len(cfg.Warnings) != 0 || len(cfg.Notes) != 1 || !strings.HasPrefix(cfg.Notes[0], "SHUTDOWN_GRACE=25s is shorter") {
+	if cfg := mustLoad(t, four()); len(cfg.Warnings) != 0 || len(cfg.Notes) != 0 {
 		t.Errorf("warnings %q, notes %q", cfg.Warnings, cfg.Notes)
 	}
 	for _, chosen := range []string{"SHUTDOWN_GRACE=30s", "QUEUE_ORDERS_FORWARD_TIMEOUT=90s"} {

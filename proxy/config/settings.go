@@ -36,6 +36,8 @@ type Config struct {
 
 	// QueueNames are the queues to consume, comma-separated. Required.
 	QueueNames Names `env:"QUEUES"`
+	// QueuesVerbatim allows blanks, ; and # in the names of QUEUES.
+	QueuesVerbatim bool `env:"QUEUES_VERBATIM, default=false"`
 	// HealthAddr is where /livez, /startupz, /readyz, /status and /metrics are served; read-only, no payloads.
 	HealthAddr string `env:"HEALTH_ADDR, default=:8085"`
 	// ReadyRequires lists what must be up for /readyz: broker, store, service, comma-separated; or none.
@@ -55,7 +57,7 @@ type Config struct {
 
 	Version  string   // of the program, for the broker's connection list and build_info
 	Warnings []string // probable mistakes, logged at start
-	Notes    []string // remarks about defaults, logged at start
+	Notes    []string // remarks that need no action, logged at start
 
 	environ func() []string // for reloads; a function, so that printing a Config shows no secret
 	dialer  Dialer

@@ -17,7 +17,7 @@ import (
 )
 
 // Traces configures the export of spans (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). The containers of a pod often
-// share these variables, so an unsupported value only turns tracing off, with a warning.
+// share these variables, so a wrong value is only a warning: it is ignored, or turns tracing off if no export could work.
 // It has many fields because OpenTelemetry defines most variables twice; the one with TRACES overrides the other.
 type Traces struct {
 	// Disabled turns traces off, whatever else is set.
@@ -62,6 +62,38 @@ type TraceSettings struct {
 	CAFile     string
 	Attributes []attribute.KeyValue
 	Sampler    sdk.Sampler
+	ignored    []string // a warning for each value that was replaced by its default
+}
+
+func (s *TraceSettings) ignore(format string, args ...any) {
+	s.ignored = append(s.ignored, fmt.Sprintf(format, args...)+"; the value is ignored")
+}
+
+// isShared reports whether a variable is OpenTelemetry's.
+func isShared(name string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(name, "RABBITONCE_"), "OTEL_")
+}
+
+// normalizeShared applies OpenTelemetry's rules for values, and leaves other settings alone
+// (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/).
+func normalizeShared(name, value string) (string, error) {
+	if !isShared(name) {
+		return value, nil
+	}
+	switch lower := strings.ToLower(value); name[strings.LastIndex(name, "_")+1:] {
+	case "DISABLED":
+		if lower != "true" && lower != "false" {
+			return "", fmt.Errorf("%q is neither true nor false", value)
+		}
+		return lower, nil
+	case "TIMEOUT":
+		if _, err := strconv.ParseUint(value, 10, 31); err != nil {
+			return "", fmt.Errorf("%q is not a number of milliseconds, like 10000", value)
+		}
+	case "EXPORTER", "PROTOCOL", "COMPRESSION", "SAMPLER":
+		return lower, nil
+	}
+	return value, nil
 }
 
 // Settings returns nil if tracing is off, with an error if an unsupported value is the cause.
@@ -89,20 +121,18 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 	}
 	name, compression := otlpVariable("COMPRESSION", c.Compression, c.TracesCompression)
 	if s.Gzip = compression == "gzip"; !s.Gzip && compression != "" && compression != "none" {
-		return nil, fmt.Errorf("%s: %q is neither none nor gzip", name, compression)
+		s.ignore("%s: %q is neither none nor gzip", name, compression)
 	}
 	_, s.CAFile = otlpVariable("CERTIFICATE", c.Certificate, c.TracesCertificate)
 	attributes, err := keyValues(c.ResourceAttributes)
 	if err != nil {
-		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+		s.ignore("OTEL_RESOURCE_ATTRIBUTES: %v", err)
 	}
 	s.Attributes = append([]attribute.KeyValue{attribute.String("service.name", "rabbitonce")}, attributes...) // the last one counts
 	if c.ServiceName != "" {
 		s.Attributes = append(s.Attributes, attribute.String("service.name", c.ServiceName))
 	}
-	if s.Sampler, err = c.sampler(); err != nil {
-		return nil, err
-	}
+	s.Sampler = c.sampler(s.ignore)
 	return s, nil
 }
 
@@ -144,7 +174,7 @@ func keyValues(text string) ([]attribute.KeyValue, error) {
 	return all, nil
 }
 
-func (c *Traces) sampler() (sdk.Sampler, error) {
+func (c *Traces) sampler(ignore func(format string, args ...any)) sdk.Sampler {
 	name, byParent := strings.CutPrefix(c.Sampler, "parentbased_")
 	var s sdk.Sampler
 	switch name {
@@ -155,15 +185,17 @@ func (c *Traces) sampler() (sdk.Sampler, error) {
 	case "traceidratio":
 		share, err := strconv.ParseFloat(cmp.Or(c.SamplerArg, "1"), 64)
 		if err != nil || !(share >= 0 && share <= 1) {
-			return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", c.SamplerArg)
+			ignore("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", c.SamplerArg)
+			share = 1
 		}
 		s = sdk.TraceIDRatioBased(share)
 	default:
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, "+
+		ignore("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, "+
 			"or one of these with parentbased_ before it", c.Sampler)
+		s, byParent = sdk.AlwaysSample(), true
 	}
 	if byParent {
 		s = sdk.ParentBased(s)
 	}
-	return s, nil
+	return s
 }

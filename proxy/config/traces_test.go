@@ -27,9 +27,9 @@ func TestTracesConfiguration(t *testing.T) {
 		"gRPC for metrics":    {[]string{endpoint, "OTEL_EXPORTER_OTLP_PROTOCOL=grpc", "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf"}, "http://127.0.0.1:4318/v1/traces", ""},
 		"no URL":              {[]string{"OTEL_EXPORTER_OTLP_ENDPOINT=127.0.0.1:4318"}, "", "OTEL_EXPORTER_OTLP_ENDPOINT: is not a URL like http://127.0.0.1:4318; there are no traces"},
 		"bad headers":         {[]string{endpoint, "OTEL_EXPORTER_OTLP_HEADERS=secret"}, "", "OTEL_EXPORTER_OTLP_HEADERS: is not a list of name=value, comma-separated, with percent-encoded values; there are no traces"},
-		"bad compression":     {[]string{endpoint, "OTEL_EXPORTER_OTLP_TRACES_COMPRESSION=zstd"}, "", `OTEL_EXPORTER_OTLP_TRACES_COMPRESSION: "zstd" is neither none nor gzip; there are no traces`},
-		"bad sampler":         {[]string{endpoint, "OTEL_TRACES_SAMPLER=jaeger_remote"}, "", `OTEL_TRACES_SAMPLER: "jaeger_remote" is not supported: always_on, always_off, traceidratio, or one of these with parentbased_ before it; there are no traces`},
-		"bad share":           {[]string{endpoint, "OTEL_TRACES_SAMPLER=parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG=2"}, "", `OTEL_TRACES_SAMPLER_ARG: "2" is not a number from 0 to 1; there are no traces`},
+		"bad compression":     {[]string{endpoint, "OTEL_EXPORTER_OTLP_TRACES_COMPRESSION=zstd"}, "http://127.0.0.1:4318/v1/traces", `OTEL_EXPORTER_OTLP_TRACES_COMPRESSION: "zstd" is neither none nor gzip; the value is ignored`},
+		"bad sampler":         {[]string{endpoint, "OTEL_TRACES_SAMPLER=jaeger_remote"}, "http://127.0.0.1:4318/v1/traces", `OTEL_TRACES_SAMPLER: "jaeger_remote" is not supported: always_on, always_off, traceidratio, or one of these with parentbased_ before it; the value is ignored`},
+		"bad share":           {[]string{endpoint, "OTEL_TRACES_SAMPLER=parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG=2"}, "http://127.0.0.1:4318/v1/traces", `OTEL_TRACES_SAMPLER_ARG: "2" is not a number from 0 to 1; the value is ignored`},
 		"a share":             {[]string{endpoint, "OTEL_TRACES_SAMPLER=traceidratio", "OTEL_TRACES_SAMPLER_ARG=0.1"}, "http://127.0.0.1:4318/v1/traces", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,36 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 )
-
-// Names is a comma-separated list of distinct queue names.
-type Names []string
-
-// List joins the names for a message.
-func (n Names) List() string { return strings.Join(n, ", ") }
-
-// EnvDecode implements envconfig's decoder.
-func (n *Names) EnvDecode(value string) error {
-	*n = nil
-	for part := range strings.SplitSeq(value, ",") {
-		name := strings.TrimSpace(part)
-		switch {
-		case name == "":
-			continue
-		case len(name) > maxQueueName:
-			return fmt.Errorf("a queue name has at most %d bytes", maxQueueName)
-		case slices.Contains(*n, name):
-			return fmt.Errorf("%q is listed twice", name)
-		}
-		*n = append(*n, name)
-	}
-	return nil
-}
 
 // DeadLetterMode says how a message is dead-lettered.
 type DeadLetterMode string
@@ -186,4 +161,13 @@ func (c *Config) LogHandler(w io.Writer) slog.Handler {
 		return slog.NewTextHandler(w, options)
 	}
 	return slog.NewJSONHandler(w, options)
+}
+
+// RequestedLogHandler returns a handler for the LOG_FORMAT of environ, whatever else is wrong there, or nil if it names no format.
+func RequestedLogHandler(environ []string, w io.Writer) slog.Handler {
+	cfg := Config{level: new(slog.LevelVar)}
+	if format, _ := newEnvironment(environ).Lookup("LOG_FORMAT"); cfg.LogFormat.EnvDecode(format) != nil {
+		return nil
+	}
+	return cfg.LogHandler(w)
 }

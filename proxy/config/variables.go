@@ -1,10 +1,12 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -43,11 +45,27 @@ func typesByName(lists ...[]Variable) map[string]reflect.Type {
 }
 
 var (
-	ownPrefix = regexp.MustCompile(`^(RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY)_`)
-	// The kubelet sets variables such as REDIS_SERVICE_HOST and RABBITMQ_PORT_5672_TCP for each Service in the namespace
-	// (https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables).
-	setByKubelet = regexp.MustCompile(`_SERVICE_|_PORT`)
+	ownPrefix      = regexp.MustCompile(`^(RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY)_`)
+	serviceAddress = regexp.MustCompile(`_(SERVICE_HOST|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)$`)
+	servicePort    = regexp.MustCompile(`_SERVICE_PORT(_\w{1,15})?$`)
+	urlPart        = regexp.MustCompile(`^(RABBITMQ|REDIS|FORWARD)_(HOST|HOSTNAME|PORT|VHOST|VIRTUAL_HOST|DB|DATABASE|PATH|SSL|TLS|URI)$`)
 )
+
+var exampleURLs = map[string]string{
+	"RABBITMQ": "amqp(s)://host:5672/vhost", "REDIS": "redis(s)://host:6379/0", "FORWARD": "http(s)://host:8080/path",
+}
+
+// setByKubelet recognises the variables that each Service in the namespace brings, such as REDIS_SERVICE_HOST
+// (https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables).
+func setByKubelet(name, value string) bool {
+	if serviceAddress.MatchString(name) {
+		return true
+	}
+	if _, err := strconv.Atoi(value); err == nil {
+		return servicePort.MatchString(name)
+	}
+	return strings.HasSuffix(name, "_PORT") // the kubelet's is a URL; a number is the operator's
+}
 
 // checkUnknownVariables warns of names that are probably misspelt, and refuses a process-wide setting with a queue's prefix.
 func (c *Config) checkUnknownVariables(env *environment, queuePrefixes map[string]string) {
@@ -65,15 +83,26 @@ func (c *Config) checkUnknownVariables(env *environment, queuePrefixes map[strin
 		case allowed[plain] != nil, allowed[strings.TrimSuffix(plain, "_FILE")] != nil:
 		case known[plain] != nil:
 			env.problem(name, "%s applies to the whole process and cannot be set for one queue", plain)
-		case ownPrefix.MatchString(name) && !setByKubelet.MatchString(name):
-			c.warnf("%s is not a variable of this program%s", name, suggestName(plain, known))
+		case ownPrefix.MatchString(name) && !setByKubelet(name, env.vars[name]):
+			c.warnf("%s is not a variable of this program%s", name, suggestName(plain, known, prefixes))
 		}
 	}
 }
 
-func suggestName(name string, known map[string]reflect.Type) string {
+func suggestName(name string, known map[string]reflect.Type, queuePrefixes []string) string {
+	if m := urlPart.FindStringSubmatch(name); m != nil {
+		return fmt.Sprintf(": write it in %s_URL, like %s", m[1], exampleURLs[m[1]])
+	}
+	candidates := slices.Collect(maps.Keys(known))
+	for _, v := range QueueVariables() {
+		if strings.HasSuffix(name, "_"+v.Name) { // the queue's name may be what is misspelt
+			for _, prefix := range queuePrefixes {
+				candidates = append(candidates, prefix+v.Name)
+			}
+		}
+	}
 	best, least := "", 3
-	for other := range known {
+	for _, other := range candidates {
 		if d := levenshtein.ComputeDistance(name, other); d < least || d == least && other < best {
 			best, least = other, d
 		}

@@ -3,6 +3,7 @@ package tracing
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
@@ -51,7 +53,15 @@ func New(cfg *config.Traces, version string, log *slog.Logger) *Tracer {
 func (t *Tracer) Start() {
 	if t != nil {
 		exporter, _ := otlptrace.New(context.Background(), t.uploader) // uploader.Start cannot fail
-		t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(exporter))
+		t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(exporter, ignoreInvalidSizes))
+	}
+}
+
+// ignoreInvalidSizes corrects what the SDK has read from the environment: it panics on a negative size.
+func ignoreInvalidSizes(o *sdk.BatchSpanProcessorOptions) {
+	if o.MaxQueueSize < 1 || o.MaxExportBatchSize < 1 {
+		otel.Handle(errors.New("OTEL_BSP_MAX_QUEUE_SIZE and OTEL_BSP_MAX_EXPORT_BATCH_SIZE must be at least 1; both are ignored"))
+		o.MaxQueueSize, o.MaxExportBatchSize = sdk.DefaultMaxQueueSize, sdk.DefaultMaxExportBatchSize
 	}
 }
 

@@ -54,6 +54,10 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- end -}}
 {{- $_ := set $env $name $value -}}
 {{- end -}}
+{{- /* The entries of a list are whole names, whatever they contain. */ -}}
+{{- if and (regexMatch "[\\s\\pZ;#]" $env.QUEUES) (not (hasKey $env "QUEUES_VERBATIM")) -}}
+{{- $_ := set $env "QUEUES_VERBATIM" "true" -}}
+{{- end -}}
 {{- include "rabbitonce.envList" $env -}}
 {{- end -}}
 

@@ -22,6 +22,11 @@ tests:
       - equal: {path: spec.template.spec.automountServiceAccountToken, value: false}
       - notExists: {path: spec.template.spec.volumes}
 
+  - it: consumes a queue with a blank in its name
+    set: {rabbitonce.queues: [new orders]}
+    asserts:
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: QUEUES_VERBATIM, value: "true"}}
+
   - it: meets the restricted level, with a read-only root
     asserts:
       - equal:

@@ -146,7 +146,7 @@ func TestCommandsOfARunningProcess(t *testing.T) {
 	odd := s.queue + " a/b%2F"
 	s.declare(odd)
 	const token = "a-token-of-twenty-six-chars"
-	replica := s.start(env{"QUEUES": s.queue + "," + odd, "ADMIN_TOKEN": token, "LOG_LEVEL": "info"})
+	replica := s.start(env{"QUEUES": s.queue + "," + odd, "QUEUES_VERBATIM": "true", "ADMIN_TOKEN": token, "LOG_LEVEL": "info"})
 	with := env{"ADMIN_TOKEN": token}
 	replica.wants(nil, 0, "ready after", "wait", "--timeout=2m")
 	replica.wants(nil, 0, `"ready": true`, "wait", "--json")

@@ -1,0 +1,34 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+// FuzzQueueNames checks that the broker and a metric's label can carry every name that is accepted.
+func FuzzQueueNames(f *testing.F) {
+	for _, seed := range []string{"a,\r\nb\n", "a b", "a;b", "a # b", "a\nb", "\xff", "\ufeffa", `""`} {
+		f.Add(seed, false)
+		f.Add(seed, true)
+	}
+	f.Fuzz(func(t *testing.T, value string, verbatim bool) {
+		cfg, err := Load(four("QUEUES="+value, fmt.Sprint("QUEUES_VERBATIM=", verbatim)), "test")
+		if err != nil {
+			return
+		}
+		for _, name := range cfg.QueueNames {
+			if !utf8.ValidString(name) || strings.ContainsAny(name, "\r\n") || !verbatim && strings.ContainsAny(name, " \t;#") {
+				t.Errorf("%q is accepted", name)
+			}
+		}
+	})
+}
+
+func TestKeyPartsAreNotTrimmed(t *testing.T) {
+	cfg := mustLoad(t, four("DEDUP_PREFIX=shop\n", "QUEUE_ORDERS_DEDUP_CONSUMER=billing "))
+	if d := cfg.Queues[0].Dedup; d.Prefix != "shop\n" || d.Consumer != "billing " || len(cfg.Warnings) != 2 {
+		t.Errorf("prefix %q, consumer %q, warnings %q", d.Prefix, d.Consumer, cfg.Warnings)
+	}
+}
