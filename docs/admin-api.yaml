@@ -322,6 +322,7 @@ components:
         what: {type: string}
         meanwhile: {type: string, description: "what happens to the messages"}
         remedy: {type: string, description: "what to do"}
+        command: {type: string, description: "a shell command that the remedy introduces"}
         said: {type: string, description: "in the words of broker, store or service"}
         since: {type: string, format: date-time}
     Record:

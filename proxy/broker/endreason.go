@@ -34,19 +34,25 @@ const (
 type EndDescription struct {
 	name         string
 	What, Remedy string // for the status page
+	Meanwhile    string // what happens to the messages; "" if they just wait
 	hint         string // appended to errors; "" if they already say what to do
 }
 
 var endReasons = [...]EndDescription{
 	endCancelled: {
 		name: "cancelled", What: "the broker cancelled the consumer",
-		Remedy: "Check that the queue still exists, unless it was moved or deleted on purpose.",
-		hint:   "consuming resumes as soon as the queue is available",
+		Remedy:    "Check that the queue still exists, unless it was moved or deleted on purpose.",
+		Meanwhile: "If the queue was deleted, messages published to it are lost. Otherwise they wait there, and consuming resumes.",
+		hint:      "consuming resumes as soon as the queue is available",
 	},
 	EndQueueMissing: {
 		name: "queue-missing", What: "there is no such queue",
-		Remedy: "Create the queue, or correct QUEUES or the vhost in RABBITMQ_URL. RABBITMQ_DECLARE=true would declare it.",
-		hint:   "waiting until the queue exists; check QUEUES and the vhost in RABBITMQ_URL, or set RABBITMQ_DECLARE=true",
+		Remedy: "Create the queue and its bindings, which are deleted with a queue, or correct QUEUES or the vhost in RABBITMQ_URL. " +
+			"RABBITMQ_DECLARE=true would declare it as a quorum queue without bindings, and so does the following command on the broker.",
+		Meanwhile: "Messages published to this queue now are lost: the broker drops what it cannot route, and still confirms it. " +
+			"Consuming resumes as soon as the queue exists.",
+		hint: "messages published to it are lost while it or its bindings are missing; " +
+			"waiting until the queue exists; check QUEUES and the vhost in RABBITMQ_URL, or set RABBITMQ_DECLARE=true",
 	},
 	endQueueDown: {
 		name: "queue-down", What: "the queue's node is down, or too few of its replicas are up", Remedy: "Bring the broker's nodes back.",
@@ -60,6 +66,8 @@ var endReasons = [...]EndDescription{
 	endUndecodable: {
 		name: "undecodable", What: "the headers of the first message in the queue cannot be decoded",
 		Remedy: "Move only this message to another queue, then restart rabbitonce.",
+		Meanwhile: "The messages behind it wait in the queue. rabbitonce stops after three tries, " +
+			"because each counts towards the queue's delivery limit.",
 	},
 	endAckTimeout: {
 		name: "ack-timeout", What: "a message was held for longer than the broker allows (consumer_timeout)",

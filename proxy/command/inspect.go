@@ -140,7 +140,11 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 		c.printf("List the dead letters: rabbitonce redrive %s --dry-run\n", queue)
 	}
 	if len(a.Messages) == 0 {
-		c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", other)
+		if len(a.Notices) > 0 || a.Waiting > 0 { // these may be about messages that were never tried
+			c.printf("\nThis replica has no %smessage IDs to list.\n", other)
+		} else {
+			c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", other)
+		}
 		c.printf("Count the queued, delayed and dead-lettered messages: rabbitonce check\n")
 		c.printf("Other replicas or consumers may also hold messages: rabbitmqctl list_consumers\n")
 		return

@@ -77,7 +77,7 @@ func (v *view) activity() string {
 		return formatRate(rate) + " done in the last minute."
 	case done > 0:
 		return "No message succeeded in the last minute; " + formatNumber(done) + " did " + period
-	case v.waiting+v.inFlight > 0 || v.recent.Sums != status.Counts{}:
+	case v.hasProblem() || v.waiting+v.inFlight > 0 || v.recent.Sums != status.Counts{}:
 		return "No message succeeded " + period
 	}
 	return "No message arrived " + period
@@ -86,13 +86,12 @@ func (v *view) activity() string {
 // noticeSection shows a notice. Its commands name the first affected queue.
 func (v *view) noticeSection(n noticeGroup) g.Node {
 	remedy := n.RemedyFor(n.queues[0])
-	if len(n.queues) > 1 && remedy != n.Remedy {
-		remedy += " Do the same for the other affected queues."
-	}
 	return h.Section(h.Class("notice "+n.Severity.String()),
 		h.H2(g.Text(answer.Capitalize(n.What))),
 		h.P(h.Class("affected"), v.queueNames(n.queues), g.If(!n.Since.IsZero(), g.Text(" · for "+v.since(n.Since)))),
-		h.P(h.B(g.Text("What to do")), g.Text(" "+remedy)),
+		h.P(h.B(g.Text("What to do")), g.Text(" "+strings.TrimSuffix(remedy, n.Command)),
+			g.If(n.Command != "", h.Code(g.Text(n.Command))),
+			g.If(len(n.queues) > 1 && remedy != n.Remedy, g.Text(" Do the same for the other affected queues."))),
 		h.P(h.B(g.Text("Meanwhile")), g.Text(" "+n.Meanwhile)),
 		g.Map(n.errors, errorQuote),
 	)

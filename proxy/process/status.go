@@ -55,9 +55,12 @@ func (p *Process) Status() status.Status {
 // Snapshots returns the status, and for each queue its status with its recent history.
 func (p *Process) Snapshots() (status.Status, []status.Snapshot) {
 	s := p.Status()
-	all := make([]status.Snapshot, len(s.Queues))
+	all, vhost := make([]status.Snapshot, len(s.Queues)), p.Cfg.Vhost()
 	for i, q := range s.Queues {
-		all[i] = status.Snapshot{Status: s, Queue: q, Recent: p.History.Recent(i), Failures: p.Queues[i].RecentFailures()}
+		all[i] = status.Snapshot{
+			Status: s, Queue: q, Recent: p.History.Recent(i), Failures: p.Queues[i].RecentFailures(),
+			Vhost: vhost, Ordered: p.Cfg.Queues[i].Ordering.Enabled(),
+		}
 	}
 	return s, all
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -123,11 +124,28 @@ func (h *History) Sample() {
 	h.taken++
 }
 
-// Recent returns the activity of the queue with this index.
+// Recent returns the activity of the queue with this index. It includes what was counted since the latest sample, so that it
+// never contradicts the counters.
 func (h *History) Recent(queue int) Recent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var r Recent
+	r, q := h.sampledLocked(queue), &h.queues[queue]
+	rateSeconds := float64(min(h.taken, samplesPerRate)) * HistoryStep.Seconds()
+	freshSeconds := (time.Since(h.began) - h.ends[(h.taken+HistoryLength-1)%HistoryLength]).Seconds()
+	for t, now := range q.read() {
+		fresh := now - q.last[t]
+		if fresh == 0 {
+			continue
+		}
+		r.Sums[t] += fresh
+		r.Rates[t] = (r.Rates[t]*rateSeconds + float64(fresh)) / max(rateSeconds+freshSeconds, HistoryStep.Seconds())
+		r.Bars[t][HistoryBars-1] = cmp.Or(r.Bars[t][HistoryBars-1], float64(fresh)/HistoryStep.Seconds())
+		r.Known = max(r.Known, 1)
+	}
+	return r
+}
+
+func (h *History) sampledLocked(queue int) (r Recent) {
 	last := h.taken - 1
 	if last < 0 {
 		return r

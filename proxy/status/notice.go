@@ -2,6 +2,7 @@ package status
 
 import (
 	"regexp"
+	"strings"
 	"time"
 
 	"rabbitonce/proxy/answer"
@@ -28,22 +29,27 @@ type Snapshot struct {
 	Queue
 	Recent   Recent
 	Failures []RecentFailure // latest first
+	Vhost    string
+	Ordered  bool
 }
 
 // Notice explains a condition of a queue to an operator who does not know rabbitonce.
 type Notice struct {
 	Name      string    `json:"name"`
 	Severity  Severity  `json:"-"`
-	What      string    `json:"what"`           // a clause that can follow "orders: "
-	Cause     string    `json:"-"`              // a clause too; set when What is only a symptom and the cause is known
-	Meanwhile string    `json:"meanwhile"`      // what happens to the messages
-	Remedy    string    `json:"remedy"`         // what to do; QUEUE stands for the queue's name
-	Said      string    `json:"said,omitempty"` // the error from the broker, the store or the service
+	What      string    `json:"what"`              // a clause that can follow "orders: "
+	Cause     string    `json:"-"`                 // a clause too; set when What is only a symptom and the cause is known
+	Meanwhile string    `json:"meanwhile"`         // what happens to the messages
+	Remedy    string    `json:"remedy"`            // what to do; QUEUE stands for the queue's name
+	Command   string    `json:"command,omitempty"` // a shell command that the remedy introduces
+	Said      string    `json:"said,omitempty"`    // the error from the broker, the store or the service
 	Since     time.Time `json:"since,omitzero"`
 }
 
 // RemedyFor returns the remedy with the queue's name, quoted for a shell, in its commands.
-func (n Notice) RemedyFor(queue string) string { return withQueueName(n.Remedy, queue) }
+func (n Notice) RemedyFor(queue string) string {
+	return strings.TrimSpace(withQueueName(n.Remedy, queue) + " " + n.Command)
+}
 
 var queuePlaceholder = regexp.MustCompile(`\bQUEUE\b`)
 

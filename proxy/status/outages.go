@@ -1,6 +1,12 @@
 package status
 
-import "rabbitonce/proxy/broker"
+import (
+	"cmp"
+	"encoding/json"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+)
 
 // The conditions in this file are dependencies that are down.
 
@@ -53,11 +59,24 @@ func consumerDown(s Snapshot) *Notice {
 		return c.pendingNotice("the broker", "RABBITMQ_URL")
 	}
 	reason := broker.DescribeEndReason(c.Why)
-	return c.ifDown(Notice{
-		What:      reason.What,
-		Meanwhile: "Messages wait in the queue. rabbitonce keeps retrying every few seconds, on all hosts of RABBITMQ_URL.",
-		Remedy:    reason.Remedy,
-	})
+	const waiting = "Messages wait in the queue. rabbitonce keeps retrying every few seconds, on all hosts of RABBITMQ_URL."
+	n := Notice{What: reason.What, Meanwhile: cmp.Or(reason.Meanwhile, waiting), Remedy: reason.Remedy}
+	if c.Why == broker.EndQueueMissing.String() {
+		n.Command = createQueueCommand(s)
+	}
+	return c.ifDown(n)
+}
+
+// createQueueCommand imports a definition. Unlike rabbitmqadmin, that needs no plugin or login and has one syntax in all versions.
+func createQueueCommand(s Snapshot) string {
+	type object = map[string]any
+	arguments := object{"x-queue-type": "quorum"}
+	if s.Ordered {
+		arguments["x-single-active-consumer"] = true
+	}
+	queue := object{"vhost": s.Vhost, "name": s.Name, "durable": true, "auto_delete": false, "arguments": arguments}
+	definitions, _ := json.Marshal(object{"queues": []object{queue}})
+	return "printf %s " + answer.ShellQuote(string(definitions)) + " | rabbitmqctl import_definitions"
 }
 
 func deadLetterPublishingDown(s Snapshot) *Notice {
