@@ -232,6 +232,7 @@ components:
         oldest_post: {type: string, format: date-time, description: "when the oldest request under way was sent; only while there is one"}
         retrying: {type: integer, description: "messages that were not done when they were last tried here, and are tried again; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
+        set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while somebody has paused or drained the queue"}
     Part:
       type: object

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -39,6 +40,7 @@ type Broker struct {
 	version string                              // of this program, for the broker's connection list
 	connect config.Dialer                       // nil: TCP
 	hosts   hostOrder
+	window  window
 
 	mu   sync.Mutex
 	conn *Connection // the consumer's; may be nil or closed
@@ -46,8 +48,13 @@ type Broker struct {
 
 // New returns a Broker that has not connected yet.
 func New(cfg *config.Config) *Broker {
-	return &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version, Grants: NeededGrants(cfg)}
+	b := &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version, Grants: NeededGrants(cfg)}
+	b.UseMemory(NewMemory(math.MaxInt64, 1))
+	return b
 }
+
+// UseMemory limits the bodies of consumers. Call it before Consume.
+func (b *Broker) UseMemory(m *Memory) { b.window.store = newBodyStore(m) }
 
 // consumerConn returns the consumer's connection, and dials if it is not open.
 func (b *Broker) consumerConn(ctx context.Context) (_ *Connection, err error) {

@@ -8,32 +8,40 @@ import (
 
 const consumerTag = "rabbitonce"
 
-// Consumer is one channel with one consumer. Only the goroutine of its session uses the channel.
+// Consumer is one channel with one consumer at a time. Only the goroutine of its session uses the channel.
 type Consumer struct {
 	Declared   bool            // the queue was missing and has just been declared
-	Deliveries <-chan Delivery // closed when either side cancels the consumer, or the channel ends
+	Deliveries <-chan Delivery // see AttachBody; closed when either side cancels the consumer, or the channel ends
 	Closed     <-chan *AMQPError
 
 	conn      *Connection
 	ch        *Channel
 	queue     string
 	prefetch  int
+	window    *window
+	tag       string
+	started   int // consumers on this channel so far
 	cancelled <-chan string
 }
 
 // Consume starts a consumer on a queue. If ctx ends during the call, the connection is closed.
 func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Consumer, error) {
+	b.window.full = prefetch
+	b.window.store.clear()
+	if err := b.window.awaitRoom(ctx); err != nil {
+		return nil, err
+	}
 	conn, err := b.consumerConn(ctx)
 	if err != nil {
 		return nil, b.Grants.Advise(err)
 	}
 	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
 	defer stop()
-	c, err := startConsumer(conn, queue, prefetch, b.Declare)
+	c, err := startConsumer(conn, queue, &b.window, b.Declare)
 	return c, b.Grants.Advise(err)
 }
 
-func startConsumer(conn *Connection, queue string, prefetch int, declare Table) (*Consumer, error) {
+func startConsumer(conn *Connection, queue string, w *window, declare Table) (*Consumer, error) {
 	err := CheckQueue(conn, queue, AccessRead)
 	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
 	if declared {
@@ -47,18 +55,29 @@ func startConsumer(conn *Connection, queue string, prefetch int, declare Table) 
 		return nil, fmt.Errorf("open channel: %w", Explain(err))
 	}
 	c := &Consumer{
-		conn: conn, ch: ch, queue: queue, prefetch: prefetch, Declared: declared,
+		conn: conn, ch: ch, queue: queue, window: w, tag: consumerTag, Declared: declared,
 		Closed: ch.NotifyClose(make(chan *AMQPError, 1)), cancelled: ch.NotifyCancel(make(chan string, 1)),
 	}
-	if err := ch.Qos(prefetch, 0, false); err != nil {
+	if err := c.Subscribe(); err != nil {
 		c.Close()
-		return nil, fmt.Errorf("set prefetch of queue %s: %w", queue, Explain(err))
-	}
-	if c.Deliveries, err = ch.Consume(queue, consumerTag, false, false, false, false, nil); err != nil {
-		c.Close()
-		return nil, fmt.Errorf("consume queue %s: %w", queue, ExplainOn(AccessRead, err))
+		return nil, err
 	}
 	return c, nil
+}
+
+// Subscribe starts a consumer with new Deliveries, after Cancel. Earlier deliveries stay valid and do not count against its prefetch.
+func (c *Consumer) Subscribe() (err error) {
+	if c.started++; c.started > 1 { // a quorum queue would take the same tag for the same consumer
+		c.tag = fmt.Sprintf("%s-%d", consumerTag, c.started)
+	}
+	c.prefetch = c.window.prefetch()
+	if err := c.ch.Qos(c.prefetch, 0, false); err != nil {
+		return fmt.Errorf("set prefetch of queue %s: %w", c.queue, Explain(err))
+	}
+	if c.Deliveries, err = c.ch.Consume(c.queue, c.tag, false, false, false, false, nil); err != nil {
+		return fmt.Errorf("consume queue %s: %w", c.queue, ExplainOn(AccessRead, err))
+	}
+	return nil
 }
 
 // Address is the broker's host and port as configured; "" for a nil Consumer.
@@ -80,10 +99,13 @@ func (c *Consumer) Nack(tag uint64, requeue bool) error { return c.ch.Nack(tag, 
 func (c *Consumer) Sync() error { return c.ch.Qos(c.prefetch, 0, false) }
 
 // Cancel stops new deliveries. Those in flight still arrive, then Deliveries is closed.
-func (c *Consumer) Cancel() error { return c.ch.Cancel(consumerTag, false) }
+func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, false) }
 
 // Close closes the channel. The broker requeues unsettled deliveries.
-func (c *Consumer) Close() { _ = c.ch.Close() }
+func (c *Consumer) Close() {
+	_ = c.ch.Close()
+	c.window.store.clear()
+}
 
 // EndCause returns why the consumer ended, with the broker's message if there is one.
 func (c *Consumer) EndCause() error {

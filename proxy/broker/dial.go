@@ -34,6 +34,7 @@ type Purpose string
 const (
 	forConsuming  Purpose = "consumer"
 	ForPublishing Purpose = "publisher"
+	ForKeepAlive  Purpose = "keep-alive" // large bodies are skipped, and look empty
 )
 
 // Dial connects to the first host that accepts the login.
@@ -93,7 +94,7 @@ func (b *Broker) DialHost(
 		conn, alert = secured, secured.alert
 	}
 	if purpose != ForPublishing {
-		conn = newFieldTypeConn(conn)
+		conn = newFrameConn(conn, b.bodyStoreFor(purpose))
 	}
 	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
 	if err != nil {

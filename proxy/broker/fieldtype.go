@@ -1,86 +1,12 @@
 package broker
 
-import (
-	"encoding/binary"
-	"io"
-	"net"
-)
+import "encoding/binary"
 
-// fieldTypeConn rewrites header fields of type L to type l while reading. Both are signed 64-bit integers
+// Header fields of type L are rewritten to type l while reading. Both are signed 64-bit integers
 // (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3). py-amqp (Celery, Kombu) writes L for large numbers, RabbitMQ 3.x
-// passes it on, and the AMQP library closes the whole connection when it reads one. Only one goroutine may read.
-type fieldTypeConn struct {
-	net.Conn
-	buffer     []byte
-	begin, end int // the unread part of buffer
-	frameLeft  int // unread bytes of the current frame
-}
+// passes it on, and the AMQP library closes the whole connection when it reads one.
 
-const (
-	frameHeaderSize = 7       // type, channel, size
-	contentHeader   = 2       // type of the frame that holds the properties
-	maxHeaderFrame  = 1 << 20 // larger frames pass unchanged; the negotiated size is much smaller
-	maxNesting      = 32      // of tables and arrays, as in the library
-)
-
-func newFieldTypeConn(c net.Conn) *fieldTypeConn {
-	return &fieldTypeConn{Conn: c, buffer: make([]byte, 32<<10)}
-}
-
-func (c *fieldTypeConn) Read(p []byte) (int, error) {
-	if c.frameLeft == 0 {
-		if err := c.nextFrame(); err != nil {
-			return 0, err
-		}
-	}
-	p = p[:min(len(p), c.frameLeft)]
-	n, err := 0, error(nil)
-	if c.begin < c.end {
-		n = copy(p, c.buffer[c.begin:c.end])
-		c.begin += n
-	} else {
-		n, err = c.Conn.Read(p)
-	}
-	c.frameLeft -= n
-	return n, err
-}
-
-// nextFrame reads the length of the next frame. A content header is buffered whole and translated.
-func (c *fieldTypeConn) nextFrame() error {
-	if err := c.fill(frameHeaderSize); err != nil {
-		return err
-	}
-	head := c.buffer[c.begin:]
-	size := int(binary.BigEndian.Uint32(head[3:])) + 1 // with the frame-end byte
-	if head[0] == contentHeader && size <= maxHeaderFrame {
-		if err := c.fill(frameHeaderSize + size); err != nil {
-			return err
-		}
-		translateProperties(c.buffer[c.begin+frameHeaderSize : c.begin+frameHeaderSize+size-1])
-	}
-	c.frameLeft = frameHeaderSize + size
-	return nil
-}
-
-// fill reads until n bytes are in the buffer.
-func (c *fieldTypeConn) fill(n int) error {
-	have := c.end - c.begin
-	if have >= n {
-		return nil
-	}
-	target := c.buffer
-	if n > len(target) {
-		target = make([]byte, n)
-	}
-	copy(target, c.buffer[c.begin:c.end]) // moving a few bytes makes room for many messages
-	c.buffer, c.begin, c.end = target, 0, have
-	got, err := io.ReadAtLeast(c.Conn, c.buffer[c.end:], n-have)
-	c.end += got
-	if err == io.EOF && c.end > c.begin {
-		err = io.ErrUnexpectedEOF
-	}
-	return err
-}
+const maxNesting = 32 // of tables and arrays, as in the library
 
 // translateProperties rewrites the header table of a content header in place, and leaves malformed input for the library
 // to report. Two optional properties precede the table (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).

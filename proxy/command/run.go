@@ -38,6 +38,7 @@ func run(ctx context.Context, c *invocation) error {
 	log := slog.New(cfg.LogHandler(c.stderr))
 	slog.SetDefault(log)                // for libraries that log by themselves
 	process.PaceHeap(os.Getenv("GOGC")) // not c.environ: the runtime has read the real environment
+	process.LimitMemory(os.Getenv("GOMEMLIMIT"))
 	process.UseOneCore(os.Getenv("GOMAXPROCS"))
 	p, err := process.New(cfg, log)
 	if err == nil {

@@ -163,6 +163,12 @@ func TestConditions(t *testing.T) {
 			"Results could not be recorded in the last 15 minutes | The queue is consumed",
 			[]string{"second time"},
 		},
+		"too large": {
+			func(s *status.Snapshot) { s.SetAside = 1 },
+			[]string{"set-aside"},
+			"Messages are too large and have been set aside | The queue is consumed",
+			[]string{"max_message_size"},
+		},
 		"foreign keys": {
 			func(s *status.Snapshot) { s.Unclaimable = 1 },
 			[]string{"unclaimable"},

@@ -62,6 +62,9 @@ func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Back
 		if drainCtx.Err() != nil {
 			return
 		}
+		if errors.Is(err, session.ErrRenew) {
+			continue
+		}
 		q.journal.metrics.sessionEnds[broker.EndReasonOf(err)].Inc()
 		q.consumer.Down(err)
 		delay, giveUp := head.sessionEnded(err, handled)
@@ -86,6 +89,7 @@ func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consume
 		q.log.Warn("the queue was missing and was declared", "hint", "if this queue should already exist, check its name in QUEUES")
 	}
 	s := session.New(c, q.cfg.Prefetch)
+	s.Observe(q.deadLetters.oversized)
 	s.Slots = flow.WorkerSlots(q.cfg.Forward)
 	s.Ordered = q.order != nil
 	drainCtx, drain := context.WithCancelCause(drainCtx)

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
@@ -57,6 +58,7 @@ type deadLetters struct {
 	dependency *flow.Dependency
 	recorder   *recorder
 	journal    *journal
+	oversized  *oversized
 	addWaiting func(int64)
 }
 
@@ -100,12 +102,19 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 		info.FirstSeen = m.firstSeen
 	}
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
+	defer d.oversized.trying.CompareAndSwap(m, nil)
 	for drainCtx.Err() == nil {
 		err := d.publishOnce(drainCtx, m, info)
 		if err == nil {
 			d.dependency.Up()
+			d.oversized.letterAccepted(m)
 			d.journal.noteDeadLetter(m, info, d.cfg.DeadLetterQueue)
 			return dead
+		}
+		if errors.Is(err, publish.ErrTooLarge) {
+			if r := d.oversized.letterRefused(m, info, err); r.final {
+				return r
+			}
 		}
 		if drainCtx.Err() == nil {
 			d.dependency.Down(err)
@@ -146,7 +155,7 @@ func (d *deadLetters) reject(m *message, info DeadLetterInfo) bool {
 	if !m.session.RejectNow(m.DeliveryTag) {
 		return false
 	}
-	d.journal.noteDeadLetter(m, info, d.cfg.DeadLetterQueue)
+	d.journal.noteDeadLetter(m, info, "")
 	return true
 }
 

@@ -227,6 +227,8 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 		d.cooldowns.Reset()
 		d.noMovesUntil = time.Time{}
 		d.dependency.Up()
+	case errors.Is(err, publish.ErrTooLarge): // other messages can still move
+		d.dependency.Down(err)
 	case !slices.ContainsFunc(interruptions, func(target error) bool { return errors.Is(err, target) }):
 		if now := time.Now(); now.After(d.noMovesUntil) { // simultaneous failures count once
 			d.noMovesUntil = now.Add(d.cooldowns.Next())

@@ -50,7 +50,7 @@ func (q *Queue) deliver(a arrival) {
 		}
 	}
 	q.intake.markEntered(m)
-	if r.disposition == dispositionReturned {
+	if r.disposition == dispositionReturned && !r.setAside {
 		r = q.giveBack(abortCtx, drainCtx, m)
 	}
 	q.settle(m, r) // 7. settle
@@ -73,6 +73,7 @@ type result struct {
 	async       bool            // a success that is still being recorded
 	clearDeadID string          // delete this dead record after the settlement
 	reject      *DeadLetterInfo // reject the delivery instead of acking it
+	setAside    bool            // return the delivery later, see oversized
 }
 
 func settleAs(d disposition) result { return result{final: true, disposition: d} }
@@ -199,12 +200,15 @@ func (q *Queue) post(abortCtx context.Context, m *message, t *turn) forward.Resu
 
 // settle acks, rejects or returns the delivery on the session that brought it, and lets its successor in order start.
 func (q *Queue) settle(m *message, r result) {
+	m.Body = nil // the settlement brings the next delivery, which needs the memory
 	rejected := r.reject != nil
 	if rejected && !q.deadLetters.reject(m, *r.reject) {
 		r = settleAs(dispositionReturned) // the session has ended
 	}
 	q.journal.noteSettled(m, r.disposition)
 	switch {
+	case r.setAside:
+		m.session.Settle(m.DeliveryTag, session.SetAside)
 	case r.disposition == dispositionReturned:
 		m.session.Settle(m.DeliveryTag, session.Requeue)
 	case r.clearDeadID != "":

@@ -125,6 +125,9 @@ func (q *Queue) registerStatusMetrics(m *Metrics) {
 	queue := prometheus.Labels{"queue": q.cfg.Name}
 	m.gaugeFunc("posts_in_flight", "Requests to the service in flight.", queue, func() float64 { return float64(len(q.Requests().List())) })
 	m.gaugeFunc("waiting", "Deliveries held without a request in flight.", queue, func() float64 { return float64(q.delayer.waiting.Load()) })
+	m.gaugeFunc("set_aside", "Messages that are too large for the memory limit or for a dead letter.", queue, func() float64 {
+		return float64(q.deadLetters.oversized.count())
+	})
 	m.gaugeFunc("unclaimable", "Messages whose keys in the store hold another program's data.", queue, func() float64 {
 		_, unclaimable := q.journal.failures.due(time.Now())
 		return float64(unclaimable)

@@ -34,6 +34,7 @@ type Shared struct {
 	Publisher Publisher
 	Traces    *tracing.Tracer // nil without tracing
 	StoreGate *flow.Gate
+	Memory    *broker.Memory // nil: no limit
 }
 
 // Queue consumes one queue and leads each delivery through its components, all of which are safe for concurrent use.
@@ -91,6 +92,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	q.deadLetters = &deadLetters{
 		cfg: &cfg, log: log, publisher: shared.Publisher, recorder: q.recorder, journal: q.journal, addWaiting: addWaiting,
 		dependency: flow.NewQuietDependency("dead letters", log, metrics.deadLettersUp),
+		oversized:  newOversized(q, shared.Memory),
 	}
 	q.registerStatusMetrics(m)
 	q.registerPauseMetrics(m)

@@ -28,6 +28,7 @@ func (q *Queue) Status() status.Queue {
 	if len(requests) > 0 {
 		s.Oldest = &requests[0].Since
 	}
+	s.SetAside = q.deadLetters.oversized.count()
 	s.Retrying, s.Unclaimable = q.journal.failures.due(time.Now())
 	return s
 }

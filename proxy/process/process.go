@@ -57,6 +57,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
 	shared := &pipeline.Shared{
 		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, Publisher: p.publisher, Traces: p.traces, StoreGate: p.StoreGate,
+		Memory: bodyMemory(cfg),
 	}
 	var counters []func() status.Counts
 	for i, settings := range cfg.Queues {

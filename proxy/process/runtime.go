@@ -1,9 +1,15 @@
 package process
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
 )
 
 const (
@@ -50,6 +56,25 @@ func (p *heapPacer) collected() {
 func gcPercent(live uint64) int {
 	percent := int(heapHeadroom * 100 / max(live, 1))
 	return min(max(percent/gcStep*gcStep, gcUsual), gcMost)
+}
+
+// LimitMemory sets GOMEMLIMIT to nine tenths of the cgroup's memory limit, if there is one, unless the operator has set it.
+func LimitMemory(gomemlimit string) {
+	if gomemlimit != "" {
+		return
+	}
+	if limit, err := memlimit.FromCgroup(); err == nil && limit > 0 && limit <= math.MaxInt64 {
+		debug.SetMemoryLimit(int64(limit) / 10 * 9)
+	}
+}
+
+// bodyMemory keeps the bodies of all queues within GOMEMLIMIT.
+func bodyMemory(cfg *config.Config) *broker.Memory {
+	prefetch := 0
+	for _, q := range cfg.Queues {
+		prefetch += q.Prefetch
+	}
+	return broker.NewMemory(debug.SetMemoryLimit(-1), prefetch) // a negative value only reads the limit
 }
 
 // UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further

@@ -100,6 +100,18 @@ func onlyRetries(s Snapshot) *Notice {
 	return n
 }
 
+func setAsideMessages(s Snapshot) *Notice {
+	if s.SetAside == 0 {
+		return nil
+	}
+	return &Notice{
+		What: "messages are too large and have been set aside",
+		Meanwhile: "They stay in their queue, unacknowledged, and are tried again every 25 minutes. A delivery limit may drop them " +
+			"in the end. Other messages are processed, unless ORDERING makes them wait.",
+		Remedy: "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
+	}
+}
+
 func recentDeadLetters(s Snapshot) *Notice {
 	if s.Recent.Sums[TallyDeadLetters] == 0 {
 		return nil

@@ -80,6 +80,7 @@ func Conditions() []Condition {
 		{"without-store", SeverityWarning, forwardingWithoutStore},
 		{"unrecorded", SeverityWarning, unrecordedResults},
 		{"unclaimable", SeverityWarning, unclaimableMessages},
+		{"set-aside", SeverityWarning, setAsideMessages},
 		{"hanging", SeverityWarning, hangingRequests},
 		{"waiting", SeverityWarning, onlyRetries},
 		{"dead-letters", SeverityWarning, recentDeadLetters},

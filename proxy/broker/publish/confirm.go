@@ -13,11 +13,11 @@ import (
 var (
 	ErrClosing   = errors.New("the publisher is closed because the process is stopping")
 	ErrNoConfirm = fmt.Errorf("no confirm from the broker within %v: does the queue have a majority of its replicas?", confirmTimeout)
+	ErrTooLarge  = errors.New("the message exceeds the broker's size limit")
 	ErrNacked    = errors.New("the broker refused the message (nack): " +
 		"the queue is at its length limit with overflow reject-publish, or most of its replicas are down")
 
 	errUnroutable   = errors.New("the broker returned the message as unroutable: was the queue deleted?")
-	errTooLarge     = errors.New("the message exceeds the broker's size limit")
 	errInequivalent = errors.New("the queue exists with other arguments: " +
 		"delete it when it is empty, and rabbitonce declares it again; until then messages wait where they are")
 )
@@ -100,9 +100,9 @@ func publishError(err error, size int) error {
 	switch reply, ok := errors.AsType[*broker.AMQPError](err); {
 	case !ok || reply.Code != broker.PreconditionFailed:
 		return err
-	case strings.Contains(reply.Reason, "larger than configured max size"):
+	case strings.Contains(reply.Reason, "larger than") && strings.Contains(reply.Reason, "max size"):
 		return fmt.Errorf("%w: it has %d bytes; raise max_message_size in the broker's configuration, "+
-			"or move the message elsewhere (the broker said: %s)", errTooLarge, size, reply.Reason)
+			"or move the message elsewhere (the broker said: %s)", ErrTooLarge, size, reply.Reason)
 	case strings.Contains(reply.Reason, "inequivalent arg"):
 		return fmt.Errorf("%w (the broker said: %s)", errInequivalent, reply.Reason)
 	}

@@ -226,7 +226,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	}{
 		"too large": {
 			&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - message size 200 is larger than configured max size 100"},
-			errTooLarge, "raise max_message_size",
+			ErrTooLarge, "raise max_message_size",
 		},
 		"unlike": {
 			&broker.AMQPError{Server: true, Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-message-ttl' for queue 'a'"},
@@ -240,7 +240,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		if !strings.Contains(got.Error(), tt.says) || (tt.is != nil && !errors.Is(got, tt.is)) {
 			t.Errorf("%s: %v", name, got)
 		}
-		if tt.is == nil && (errors.Is(got, errTooLarge) || errors.Is(got, errInequivalent)) {
+		if tt.is == nil && (errors.Is(got, ErrTooLarge) || errors.Is(got, errInequivalent)) {
 			t.Errorf("%s is taken for another: %v", name, got)
 		}
 	}

@@ -11,16 +11,37 @@ type ackBatcher struct {
 	low      uint64              // every tag up to this one is settled
 	finished map[uint64]struct{} // above low, still to be acked
 	skipped  map[uint64]struct{} // above low, already settled singly
+	pinned   map[uint64]struct{} // unsettled for long, though counted as skipped: no ack with `multiple` is safe
 	buffer   []uint64            // reused by singles
 }
 
 func newAckBatcher() *ackBatcher {
-	return &ackBatcher{finished: map[uint64]struct{}{}, skipped: map[uint64]struct{}{}}
+	return &ackBatcher{finished: map[uint64]struct{}{}, skipped: map[uint64]struct{}{}, pinned: map[uint64]struct{}{}}
 }
 
 func (b *ackBatcher) finish(tag uint64) { b.finished[tag] = struct{}{} }
-func (b *ackBatcher) skip(tag uint64)   { b.skipped[tag] = struct{}{} }
 func (b *ackBatcher) waiting() int      { return len(b.finished) }
+
+// skip notes that a delivery has been settled singly.
+func (b *ackBatcher) skip(tag uint64) {
+	if b.isPinned(tag) {
+		delete(b.pinned, tag)
+	} else {
+		b.skipped[tag] = struct{}{}
+	}
+}
+
+// pin lets low pass an unsettled delivery, so that the tags behind it do not pile up. Only skip may follow for this tag.
+func (b *ackBatcher) pin(tag uint64) {
+	if !b.isPinned(tag) {
+		b.skipped[tag], b.pinned[tag] = struct{}{}, struct{}{}
+	}
+}
+
+func (b *ackBatcher) isPinned(tag uint64) bool {
+	_, ok := b.pinned[tag]
+	return ok
+}
 
 // prefix removes the tags below the first open delivery. It returns the highest that needs an ack, and how many do.
 func (b *ackBatcher) prefix() (tag uint64, acks int) {

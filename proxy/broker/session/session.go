@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -29,6 +30,7 @@ type Session struct {
 	timerArmed    bool // the ack timer is running
 	draining      bool
 	streamChecked bool
+	renewal       renewal
 }
 
 // New returns the session of a consumer that was started with this prefetch.
@@ -37,12 +39,14 @@ func New(c *broker.Consumer, prefetch int) *Session {
 }
 
 // Run calls start for each delivery, with a context that ends with drainCtx or the session, and sends the settlements. It
-// returns nil once drainCtx has ended and every delivery is settled, or an error if the channel ends first.
+// returns nil once drainCtx has ended and every delivery is settled, or an error if the channel ends first, or ErrRenew.
 func (s *Session) Run(drainCtx context.Context, start func(context.Context, *broker.Delivery)) (err error) {
+	drainCtx, s.renewal.drain = context.WithCancelCause(drainCtx)
 	ctx, cancel := context.WithCancelCause(drainCtx)
 	defer func() {
 		cancel(ErrEnded)
 		s.Lost = err
+		err = cmp.Or(err, s.endRenewal(drainCtx))
 		close(s.Ended)
 		s.Consumer.Close()
 	}()
@@ -50,14 +54,17 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 	ackTimer.Stop()
 	defer ackTimer.Stop()
 	deliveries, drain := s.Consumer.Deliveries, drainCtx.Done()
-	for (deliveries != nil && !s.drainingInOrder()) || s.open > 0 {
+	for (deliveries != nil && !s.drainingInOrder()) || s.open > 0 || s.renewing() {
 		select {
 		case d, ok := <-deliveries:
 			switch {
 			case ok && s.isStream(&d):
 				return broker.ErrStream
 			case ok:
-				err = s.receive(ctx, &d, start)
+				err = s.receiveWithBody(ctx, &d, start)
+			case s.renewing():
+				deliveries = nil
+				s.awaitRoom(ctx)
 			case !s.draining:
 				return s.Consumer.EndCause()
 			default:
@@ -67,6 +74,10 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 			if err = s.cancelIfDraining(drainCtx); err == nil {
 				err = s.settleAll(st, ackTimer)
 			}
+		case <-s.renewal.room:
+			deliveries, err = s.finishRenewal()
+		case <-s.renewal.asideDue:
+			err = s.recall()
 		case <-ackTimer.C:
 			s.timerArmed = false
 			err = s.ackFinished(ackTimer, true)
@@ -79,11 +90,15 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 		if err != nil {
 			return s.Consumer.EndCause()
 		}
+		s.renewInOrder()
 	}
 	if err := s.ackFinished(ackTimer, true); err != nil {
 		return err
 	}
 	if err := s.ackSingles(); err != nil {
+		return err
+	}
+	if err := s.requeueKept(); err != nil {
 		return err
 	}
 	time.Sleep(s.burst.closeDelay(time.Now()))
@@ -103,7 +118,7 @@ func (s *Session) cancelIfDraining(drainCtx context.Context) error {
 		return nil
 	}
 	s.draining = true
-	if s.Ordered {
+	if s.Ordered || s.renewal.active {
 		return nil
 	}
 	return s.Consumer.Cancel()

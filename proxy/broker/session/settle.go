@@ -12,7 +12,10 @@ type Action uint8
 const (
 	Ack Action = iota
 	Requeue
-	Reject // to the queue's dead-letter exchange; only through RejectNow
+	Reject   // to the queue's dead-letter exchange; only through RejectNow
+	SetAside // keep it unsettled and outside the prefetch, and requeue it within AsideTime
+	vacate
+	recall
 )
 
 // Settlement is a handler's request to settle its delivery.
@@ -36,6 +39,12 @@ func (s *Session) Settle(tag uint64, action Action) {
 		go s.submit(st)
 	}
 }
+
+// Vacate takes a delivery that its handler will keep for long out of the prefetch. It must still be settled.
+func (s *Session) Vacate(tag uint64) { s.submit(Settlement{Tag: tag, Action: vacate}) }
+
+// Recall requeues the deliveries that were set aside.
+func (s *Session) Recall() { s.submit(Settlement{Action: recall}) }
 
 func (s *Session) submit(st Settlement) {
 	select {
@@ -86,12 +95,21 @@ func (s *Session) settleAll(st Settlement, ackTimer *time.Timer) error {
 }
 
 func (s *Session) settleOne(st Settlement) (err error) {
+	switch st.Action {
+	case vacate:
+		return s.vacate(st.Tag)
+	case recall:
+		return s.recall()
+	case SetAside:
+		s.open--
+		return s.setAside(st.Tag)
+	}
 	s.open--
 	s.Handled = s.Handled || st.Action != Requeue
 	switch {
 	case st.Action == Requeue && s.Ordered:
 		return nil // stays open in the batcher: no ack may cover it
-	case st.Action != Requeue && st.Sent == nil:
+	case st.Action != Requeue && st.Sent == nil && !s.batcher.isPinned(st.Tag):
 		s.batcher.finish(st.Tag)
 		return nil
 	}
@@ -125,6 +143,11 @@ func (s *Session) armTimer(ackTimer *time.Timer) {
 // ackFinished sends one ack for all finished deliveries up to the first open one. Those behind it are acked singly if they
 // are many, or have waited without progress.
 func (s *Session) ackFinished(ackTimer *time.Timer, waited bool) error {
+	if len(s.batcher.pinned) > 0 {
+		if err := s.ackSingles(); err != nil {
+			return err
+		}
+	}
 	tag, acks := s.batcher.prefix()
 	if acks > 0 {
 		s.burst.add(time.Now())

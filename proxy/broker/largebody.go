@@ -1,0 +1,136 @@
+package broker
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"io"
+	"sync"
+)
+
+const (
+	contentBody = 3 // type of the frames that hold the body
+	frameEnd    = 0xCE
+	bodySizeAt  = 4 // in a content header, after class and weight
+
+	secretSize = 16
+	tokenSize  = secretSize + 8 + 8 // secret, serial number, size of the body
+)
+
+var errBodyFrame = errors.New("malformed body frame")
+
+// bodyStore carries large bodies from a connection to its consumer, past the AMQP library, which would accept any size and
+// need three times as much memory. The library gets a token as the body. It begins with a secret, so no publisher can forge one.
+type bodyStore struct {
+	memory  *Memory
+	discard bool // the library gets an empty body instead of a token
+	secret  [secretSize]byte
+
+	mu     sync.Mutex
+	serial uint64
+	bodies map[uint64][]byte
+}
+
+func newBodyStore(memory *Memory) *bodyStore {
+	s := &bodyStore{memory: memory, bodies: map[uint64][]byte{}}
+	_, _ = rand.Read(s.secret[:]) // never fails
+	return s
+}
+
+// bodyStoreFor returns nil for a connection whose bodies all pass through the library.
+func (b *Broker) bodyStoreFor(purpose Purpose) *bodyStore {
+	switch purpose {
+	case forConsuming:
+		return b.window.store
+	case ForKeepAlive:
+		return &bodyStore{memory: &Memory{large: minLargeBody}, discard: true}
+	}
+	return nil
+}
+
+// appendToken keeps body, which is nil if it was skipped, and appends its token to b.
+func (s *bodyStore) appendToken(b, body []byte, size int64) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.serial++
+	if body != nil {
+		s.bodies[s.serial] = body
+	}
+	b = binary.BigEndian.AppendUint64(append(b, s.secret[:]...), s.serial)
+	return binary.BigEndian.AppendUint64(b, uint64(size))
+}
+
+// redeem exchanges a token for its body, which is nil if it was skipped. Anything else is returned as it is.
+func (s *bodyStore) redeem(token []byte) (body []byte, size int64) {
+	if len(token) != tokenSize || !bytes.HasPrefix(token, s.secret[:]) {
+		return token, int64(len(token))
+	}
+	serial := binary.BigEndian.Uint64(token[secretSize:])
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	body = s.bodies[serial]
+	delete(s.bodies, serial)
+	return body, int64(binary.BigEndian.Uint64(token[secretSize+8:]))
+}
+
+// clear drops the bodies of deliveries that no session will receive.
+func (s *bodyStore) clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.bodies)
+}
+
+// partialBody is a large body whose frames are arriving.
+type partialBody struct {
+	bytes      []byte // nil: there is no room, and the frames are skipped
+	size, read int64
+}
+
+// divertBody looks at a content header. If the body is large, it makes the header announce a token instead.
+func (c *frameConn) divertBody(channel uint16, header []byte) {
+	if c.store == nil || len(header) < bodySizeAt+8 {
+		return
+	}
+	delete(c.partial, channel)
+	if size := int64(binary.BigEndian.Uint64(header[bodySizeAt:])); size >= c.store.memory.large {
+		c.partial[channel] = &partialBody{bytes: c.store.memory.allocate(c.store, size), size: size}
+		binary.BigEndian.PutUint64(header[bodySizeAt:], tokenSize)
+		if c.store.discard {
+			binary.BigEndian.PutUint64(header[bodySizeAt:], 0)
+		}
+	}
+}
+
+// readBodyFrame consumes a frame with n bytes of a large body. After the last one it inserts a frame with the token.
+func (c *frameConn) readBodyFrame(channel uint16, n int64) (err error) {
+	body := c.partial[channel]
+	if n > body.size-body.read {
+		return errBodyFrame
+	}
+	c.begin += frameHeaderSize
+	if body.bytes == nil {
+		_, err = io.CopyN(io.Discard, unframed{c}, n)
+	} else {
+		_, err = io.ReadFull(unframed{c}, body.bytes[body.read:][:n])
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.fill(1); err != nil {
+		return err
+	}
+	if c.buffer[c.begin] != frameEnd {
+		return errBodyFrame
+	}
+	c.begin++
+	if body.read += n; body.read == body.size {
+		delete(c.partial, channel)
+		if c.store.discard {
+			return nil
+		}
+		head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16([]byte{contentBody}, channel), tokenSize)
+		c.inserted = append(c.store.appendToken(head, body.bytes, body.size), frameEnd)
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/iotest"
+
+	"pgregory.net/rapid"
+)
+
+func headerFrame(size int) []byte {
+	payload := content(0, "")
+	binary.BigEndian.PutUint64(payload[bodySizeAt:], uint64(size))
+	return rawFrame(contentHeader, payload)
+}
+
+func tinyStore() *bodyStore { return newBodyStore(&Memory{large: 50, alone: 150, shared: 1 << 20}) }
+
+// Catches: a body that is changed, swapped or cut, however it is divided into frames and reads.
+func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
+	const heartbeatFrame = 8
+	rapid.Check(t, func(t *rapid.T) {
+		var bodies [][]byte
+		var sent []byte
+		for _, size := range rapid.SliceOfN(rapid.IntRange(0, 200), 1, 8).Draw(t, "sizes") {
+			body := rapid.SliceOfN(rapid.Byte(), size, size).Draw(t, "body")
+			bodies, sent = append(bodies, body), append(sent, headerFrame(size)...)
+			for part := range slices.Chunk(body, rapid.IntRange(1, 200).Draw(t, "frame")) {
+				sent = slices.Concat(sent, rawFrame(heartbeatFrame, nil), rawFrame(contentBody, part))
+			}
+		}
+		store, reader := tinyStore(), io.Reader(bytes.NewReader(sent))
+		if rapid.Bool().Draw(t, "slow") {
+			reader = iotest.OneByteReader(reader)
+		}
+		read, err := io.ReadAll(newFrameConn(readerConn{reader: reader}, store))
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := func() (payload []byte) {
+			payload = read[frameHeaderSize:][:binary.BigEndian.Uint32(read[3:])]
+			read = read[frameHeaderSize+len(payload)+1:]
+			return payload
+		}
+		for _, want := range bodies {
+			var passed []byte
+			for size := int(binary.BigEndian.Uint64(next()[bodySizeAt:])); len(passed) < size; {
+				passed = append(passed, next()...)
+			}
+			got, size := store.redeem(passed)
+			if skipped := size > store.memory.alone; int(size) != len(want) || skipped && got != nil || !skipped && !bytes.Equal(got, want) {
+				t.Fatalf("got %x of %d bytes, want %x", got, size, want)
+			}
+		}
+	})
+}
+
+func TestMalformedBodyFramesEndTheConnection(t *testing.T) {
+	unterminated := rawFrame(contentBody, make([]byte, 60))
+	unterminated[len(unterminated)-1] = 0
+	for _, frame := range [][]byte{rawFrame(contentBody, make([]byte, 61)), unterminated} {
+		conn := newFrameConn(readerConn{reader: bytes.NewReader(append(headerFrame(60), frame...))}, tinyStore())
+		if _, err := io.ReadAll(conn); !errors.Is(err, errBodyFrame) || len(conn.partial) > 0 {
+			t.Errorf("error %v, %d bodies kept", err, len(conn.partial))
+		}
+	}
+}
+
+func TestKeepAliveConnectionsSeeLargeBodiesAsEmpty(t *testing.T) {
+	sent := append(headerFrame(minLargeBody), rawFrame(contentBody, make([]byte, minLargeBody))...)
+	got, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(sent)}, new(Broker).bodyStoreFor(ForKeepAlive)))
+	if err != nil || !bytes.Equal(got, headerFrame(0)) {
+		t.Errorf("read %d bytes, error %v", len(got), err)
+	}
+}
+
+func TestMemoryCountsABodyWhileItIsInUse(t *testing.T) {
+	m := NewMemory(2<<20, 1)
+	a, b := newBodyStore(m), newBodyStore(m)
+	first := m.allocate(a, 1<<20)
+	if first == nil || m.allocate(a, 1<<19) != nil {
+		t.Fatal("want room for the first body only")
+	}
+	runtime.KeepAlive(first)
+	if err := m.reserve(t.Context(), b, 1<<20); err != nil {
+		t.Fatal(err)
+	}
+	if m.allocate(a, 1<<19) != nil || m.allocate(b, 1<<20) == nil || m.IsShort() {
+		t.Error("want the room to go to the queue that reserved it, which ends the reservation")
+	}
+}

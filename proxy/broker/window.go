@@ -1,0 +1,82 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+)
+
+// Fit says whether there was memory for the body of a delivery.
+type Fit uint8
+
+// Without Fits the body was skipped, and the delivery must be neither processed nor acked.
+const (
+	Fits Fit = iota
+	FitsLater
+	FitsNever
+)
+
+// window lowers a queue's prefetch while its bodies are too large for the configured one. RabbitMQ has no prefetch in bytes.
+// It outlives sessions, and is used by one at a time.
+type window struct {
+	store   *bodyStore
+	full    int   // the configured prefetch
+	lowered int   // 0: the prefetch is full
+	skipped int64 // the largest body that the current consumer had no room for
+	small   int   // deliveries in a row that would have fitted with the full prefetch
+}
+
+func (w *window) prefetch() int { return min(cmp.Or(w.lowered, w.full), w.full) }
+
+// awaitRoom waits until a prefetch of bodies like the skipped ones fits.
+func (w *window) awaitRoom(ctx context.Context) error {
+	size := w.skipped * int64(max(w.lowered, 1))
+	if w.skipped = 0; size == 0 {
+		return nil
+	}
+	return w.store.memory.reserve(ctx, w.store, size)
+}
+
+// AttachBody must be called for each delivery before its body is used.
+func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
+	w, memory := c.window, c.window.store.memory
+	d.Body, size = w.store.redeem(d.Body)
+	switch {
+	case int64(len(d.Body)) == size:
+		w.noteAttached(size)
+		return size, Fits
+	case size > memory.alone:
+		return size, FitsNever
+	}
+	w.skipped, w.small = max(w.skipped, size), 0
+	return size, FitsLater
+}
+
+// DropBody replaces AttachBody for a delivery that will not be processed.
+func (c *Consumer) DropBody(d *Delivery) { c.window.store.redeem(d.Body) }
+
+// LowerPrefetch makes the next consumer ask for as many as fit, after d had no room.
+func (c *Consumer) LowerPrefetch(d *Delivery) {
+	w := c.window
+	w.lowered = int(max(1, min(w.store.memory.shared/w.skipped, int64(w.prefetch()), int64(c.prefetch)*3/4)))
+	if DeliveryCount(d) > 0 { // take no further chance with its delivery limit
+		w.lowered = 1
+	}
+}
+
+// noteAttached restores the full prefetch after so many small bodies that no returned large one can be behind them.
+func (w *window) noteAttached(size int64) {
+	if w.lowered == 0 || w.skipped > 0 {
+		return
+	}
+	if memory := w.store.memory; size >= memory.large && size > memory.shared/2/int64(w.full) {
+		w.small = 0
+	} else if w.small++; w.small > w.full {
+		w.lowered = 0
+	}
+}
+
+// Prefetch returns the prefetch in force, and the one that the next consumer will have.
+func (c *Consumer) Prefetch() (current, next int) { return c.prefetch, c.window.prefetch() }
+
+// AwaitRoom waits until there is memory for the bodies that were skipped. No delivery may be attached meanwhile.
+func (c *Consumer) AwaitRoom(ctx context.Context) error { return c.window.awaitRoom(ctx) }

@@ -1,0 +1,177 @@
+package e2e
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+const mib = 1 << 20
+
+func largeBody(id string, size int) []byte { return bytes.Repeat([]byte(id+" "), size/len(id))[:size] }
+
+func (s *stand) publishLarge(queue string, size int, ids ...string) {
+	s.t.Helper()
+	for _, id := range ids {
+		m := message(id)
+		m.Body = largeBody(id, size)
+		s.must(s.client.PublishTo(s.ctx, queue, m))
+	}
+}
+
+func (s *stand) postedWhole(size int, ids ...string) {
+	s.t.Helper()
+	s.answered(ids...)
+	for _, id := range ids {
+		if e := s.posts(id, 1)[0]; e.BodySHA256 != fmt.Sprintf("%x", sha256.Sum256(largeBody(id, size))) {
+			s.t.Errorf("the body of %s was changed: %d bytes of %d", id, e.BodyLength, size)
+		}
+	}
+}
+
+// peakBelow judges the largest resident set so far, where there is /proc and no race detector to multiply it.
+func (r *replica) peakBelow(limit int) {
+	t := r.stand.t
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
+	if err != nil || testkit.RaceEnabled {
+		return
+	}
+	_, rest, _ := strings.Cut(string(text), "VmHWM:")
+	var kib int
+	if _, err := fmt.Sscan(rest, &kib); err != nil || kib<<10 > limit {
+		t.Errorf("the peak is above %d MiB (%v)", limit/mib, err)
+	}
+	t.Logf("peak: %d MiB", kib>>10)
+}
+
+func slowly(testkit.Received) testkit.Action { return testkit.Action{Delay: 200 * time.Millisecond} }
+
+// Catches: a prefetch of bodies that exceeds the memory; one returned until the broker drops it; a prefetch that stays low.
+func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		if strings.HasPrefix(r.Key, "together") {
+			return testkit.Action{Wait: release}
+		}
+		return slowly(r)
+	})
+	defer close(release)
+	s.byArgument(3)
+	large, small := ids("large", 16), ids("small", 40)
+	s.publishLarge(s.queue, 6*mib, large...)
+	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "16", "FORWARD_CONCURRENCY": "8"})
+	s.postedWhole(6*mib, large...)
+	s.publish(small...)
+	s.answered(small...)
+	s.publish(ids("together", 8)...)
+	s.underWay(8)
+	r.peakBelow(64 * mib)
+	s.nothingDropped()
+}
+
+// Catches: a queue that never gets memory, or returns its message again and again, while another is busy.
+func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, slowly)
+	s.byArgument(3)
+	other := s.queue + ".other"
+	s.declare(other)
+	s.publishLarge(s.queue, 9*mib, ids("a", 3)...)
+	s.publishLarge(other, 9*mib, ids("b", 3)...)
+	s.start(env{"GOMEMLIMIT": "32MiB", "QUEUES": s.queue + "," + other})
+	s.postedWhole(9*mib, slices.Concat(ids("a", 3), ids("b", 3))...)
+	s.nothingDropped()
+}
+
+// Catches: a message posted without its body, or covered by the ack of a later one; others held up by it.
+func TestLargeBodyThatNeverFitsIsSetAside(t *testing.T) {
+	t.Parallel()
+	for _, prefetch := range []string{"1", "16"} {
+		t.Run("prefetch "+prefetch, func(t *testing.T) {
+			t.Parallel()
+			s := newStand(t, nil)
+			small := ids("small", 40)
+			s.publishLarge(s.queue, 13*mib, "huge")
+			s.publish(small...)
+			r := s.start(env{"GOMEMLIMIT": "24MiB", "PREFETCH": prefetch, "FORWARD_CONCURRENCY": prefetch})
+			s.answered(small...)
+			r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 1)
+			r.term()
+			s.posts("huge", 0)
+			s.start()
+			s.postedWhole(13*mib, "huge")
+			s.settled()
+			s.once(append(small, "huge")...)
+		})
+	}
+}
+
+// Catches: a small message that overtakes one for which there is no memory, now or ever.
+func TestLargeBodiesKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, slowly)
+	s.singleActive()
+	all := ids("m", 8)
+	for i, size := range []int{7 * mib, 100, 7 * mib, 100, 7 * mib, 100, 13 * mib, 100} {
+		s.publishLarge(s.queue, size, all[i])
+	}
+	r := s.start(env{"GOMEMLIMIT": "24MiB", "ORDERING": "queue", "PREFETCH": "12"})
+	s.answered(all[:6]...)
+	r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 1)
+	r.term()
+	s.posts(all[7], 0)
+	s.start(env{"ORDERING": "queue"})
+	s.answered(all...)
+	s.inOrder(all)
+}
+
+// These change the broker's max_message_size, and so run in turn on a broker of their own.
+func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
+	t.Parallel()
+	broker := ownBroker(t, testkit.BrokerOptions{})
+	newStand := func(t *testing.T) *stand {
+		return newStandOn(t, broker, shared.Redis, func(r testkit.Received) testkit.Action {
+			if strings.HasPrefix(r.Key, "bad") {
+				return testkit.Action{Status: http.StatusBadRequest}
+			}
+			return testkit.Action{}
+		})
+	}
+	t.Run("refused dead letters stop nothing and arrive whole later", func(t *testing.T) {
+		s := newStand(t)
+		bad := ids("bad", 20)
+		s.publishLarge(s.queue, mib/2, bad...)
+		s.publish("good")
+		s.largestMessage(mib / 4)
+		r := s.start(env{"PREFETCH": "16"})
+		s.answered("good")
+		r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 20)
+		s.largestMessage(128 * mib)
+		for _, l := range s.letters(len(bad)) {
+			if !bytes.Equal(l.Body, largeBody(l.MessageId, mib/2)) {
+				t.Errorf("the dead letter of %s has another body", l.MessageId)
+			}
+			s.posts(l.MessageId, 1)
+		}
+		s.settled()
+	})
+	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
+		s := newStand(t)
+		s.publishLarge(s.queue, 120e6, "huge")
+		s.publish("a", "b", "c")
+		r := s.start(env{"GOMEMLIMIT": "171MiB"})
+		s.answered("a", "b", "c")
+		s.postedWhole(120e6, "huge")
+		r.peakBelow(200e6)
+	})
+}

@@ -1,0 +1,80 @@
+package pipeline
+
+import (
+	"cmp"
+	"log/slog"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/session"
+)
+
+// maxTrying ends the tries of a dead letter in time for its session to requeue the delivery.
+const maxTrying = session.AsideTime - time.Minute
+
+// oversized deals with messages that are too large for this process's memory, or for the broker to accept as a dead letter.
+// They are set aside: the session keeps the delivery without its body, outside the prefetch, and requeues it now and then.
+// A body is never shortened or compressed, because any tool may move a dead letter back to its queue.
+type oversized struct {
+	queue  string
+	log    *slog.Logger
+	broker *broker.Broker
+	memory *broker.Memory
+
+	aside  atomic.Int64
+	trying atomic.Pointer[message] // keeps its body and tries again, to notice when the broker's limit is raised
+	skips  retryLog
+}
+
+func newOversized(q *Queue, memory *broker.Memory) *oversized {
+	memory = cmp.Or(memory, broker.NewMemory(math.MaxInt64, 1))
+	q.broker.UseMemory(memory)
+	return &oversized{queue: q.cfg.Name, log: q.log, broker: q.broker, memory: memory}
+}
+
+// BodySkipped implements session.Observer.
+func (o *oversized) BodySkipped(d *broker.Delivery, size int64, fit broker.Fit) {
+	if fit == broker.FitsNever {
+		o.log.Error("a message is too large for the memory limit and was set aside: raise the limit and GOMEMLIMIT",
+			"message_id", ShortID(d.MessageId), "bytes", size, "largest", o.memory.LargestBody(), "returns", broker.DeliveryCount(d))
+	} else if _, ok := o.skips.admit(time.Now()); ok {
+		o.log.Info("no memory for a body now: it is fetched again when there is room", "bytes", size)
+	}
+}
+
+// CountSetAside implements session.Observer.
+func (o *oversized) CountSetAside(n int) { o.aside.Store(int64(n)) }
+
+func (o *oversized) count() int {
+	if o.trying.Load() != nil {
+		return int(o.aside.Load()) + 1
+	}
+	return int(o.aside.Load())
+}
+
+// letterRefused decides what follows when a dead letter exceeds the broker's limit. Unless the result is final, try again.
+func (o *oversized) letterRefused(m *message, info DeadLetterInfo, err error) result {
+	setAside := result{final: true, disposition: dispositionReturned, setAside: true}
+	if o.trying.Load() != m {
+		o.log.Error("a dead letter is too large for the broker, and its message was set aside",
+			"id", m.logID(), "returns", broker.DeliveryCount(m.Delivery), "error", err.Error())
+		if !o.trying.CompareAndSwap(nil, m) {
+			return setAside
+		}
+		m.session.Vacate(m.DeliveryTag)
+		m.ticket.leave() // it is dead, so its successors need not wait
+	}
+	if o.memory.IsShort() || time.Since(m.received) > maxTrying {
+		return setAside
+	}
+	return result{}
+}
+
+// letterAccepted gives the messages that were set aside another try, if m shows that the broker's limit has been raised.
+func (o *oversized) letterAccepted(m *message) {
+	if o.trying.Load() == m {
+		m.session.Recall()
+	}
+}
