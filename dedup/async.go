@@ -13,7 +13,7 @@ import (
 func (s *Store) SucceedThen(l *Lease, status int, fp id.Fingerprint, timeout time.Duration, then func(error)) {
 	r := s.requests.Get().(*request)
 	r.op, r.onDone = success(l.key, status, fp, l.retention), s.async.onDone
-	if !l.IsLost() {
+	if lost := l.beginEnd(FoundDone); !lost {
 		r.op.created = l.created
 	}
 	s.async.add(r, timeout, then)

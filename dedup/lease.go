@@ -22,6 +22,7 @@ type Lease struct {
 	renewing bool // a renewal is in flight
 	failing  bool // the latest renewal failed
 	state    leaseState
+	ending   Settlement    // what a renewal finds once the holder's own result is written; 0 until that is sent
 	lost     chan struct{} // created on demand by Lost
 	onLost   func()        // may be nil
 }
@@ -97,6 +98,14 @@ func (l *Lease) Drop() {
 	}
 	l.mu.Unlock()
 	l.renewer.untrack(l)
+}
+
+// beginEnd notes that the holder is about to write its result, and reports whether the lease was lost before.
+func (l *Lease) beginEnd(renewalFinds Settlement) (lost bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ending = renewalFinds
+	return l.state == leaseLost
 }
 
 func (l *Lease) operation(kind opKind) operation {

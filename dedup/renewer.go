@@ -126,11 +126,15 @@ func (r *renewer) applyRenewal(l *Lease, renewal *request, sent time.Time) {
 	if l.state != leaseHeld {
 		return
 	}
-	switch settlements[renewal.reply.code] {
+	switch found := settlements[renewal.reply.code]; found {
 	case Applied:
 		l.extendLocked(sent)
 	case FoundDone, NotOurs:
-		r.loseLocked(l)
+		if found == l.ending {
+			l.loseLocked() // not counted: the renewal ran after the holder's own result
+		} else {
+			r.loseLocked(l)
+		}
 	default: // the renewal failed
 		l.retryLocked(time.Now())
 	}

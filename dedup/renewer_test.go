@@ -329,3 +329,37 @@ func TestAStoppedRenewerGivesUpBeforeItRenews(t *testing.T) {
 		t.Errorf("%d renewals, left %v", renewals, l.Left())
 	}
 }
+
+// lateReplies applies a holder's result at once and delays the reply.
+type lateReplies struct{ *memory }
+
+func (b lateReplies) run(ctx context.Context, batch []*request) {
+	b.memory.run(ctx, batch)
+	if kind := batch[0].op.kind; kind != opClaim && kind != opRenew {
+		time.Sleep(lease / 2)
+	}
+}
+
+func TestARenewalAfterTheHoldersResultIsNotCounted(t *testing.T) {
+	for name, end := range map[string]func(context.Context, *Store, *Lease){
+		"succeed": func(_ context.Context, s *Store, l *Lease) {
+			s.SucceedThen(l, 200, payload, lease, func(error) { l.Drop() })
+		},
+		"wait":    func(ctx context.Context, s *Store, l *Lease) { _, _ = s.Wait(ctx, l, lease, WaitFailed) },
+		"release": func(ctx context.Context, s *Store, l *Lease) { _, _ = s.Release(ctx, l) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			registry := prometheus.NewRegistry()
+			s := newStore(lateReplies{newMemory()}, []Option{WithRegisterer(registry)})
+			run(t, s)
+			end(t.Context(), s, hold(t, s, "key"))
+			time.Sleep(2 * lease)
+			families, _ := registry.Gather()
+			for _, f := range families {
+				if f.GetName() == "rabbitonce_lease_lost_total" && f.Metric[0].Counter.GetValue() != 0 {
+					t.Errorf("%s: %v", name, f)
+				}
+			}
+		})
+	}
+}

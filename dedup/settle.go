@@ -98,6 +98,7 @@ func (s *Store) Undead(ctx context.Context, key, deadID string) error {
 
 // settleLease drops the lease after any reply: either the claim has ended now, or it was already lost.
 func (s *Store) settleLease(ctx context.Context, l *Lease, op operation) (Settlement, error) {
+	l.beginEnd(NotOurs)
 	settlement, err := s.settle(ctx, op)
 	if err == nil {
 		l.Drop()
