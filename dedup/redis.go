@@ -25,7 +25,7 @@ func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 	redis.SetLogger(discardLogger{})
 	b := &redisBackend{
 		dialer:     &dialer{tls: settings.tls, wrap: cfg.Wrap},
-		scriptHash: redis.NewScript(protocolSource).Hash(),
+		scriptHash: protocolHash(),
 		replicas:   cfg.WaitReplicas,
 		clocks:     clocks{latest: map[string]clockReading{}},
 	}

@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"context"
+	"crypto/fips140"
 	_ "embed"
 	"encoding/binary"
 	"strings"
@@ -11,6 +12,12 @@ import (
 
 //go:embed scripts/protocol.lua
 var protocolSource string
+
+// protocolHash returns the script's name in Redis. That is a SHA-1, which GODEBUG=fips140=only forbids, but it protects nothing.
+func protocolHash() (hash string) {
+	fips140.WithoutEnforcement(func() { hash = redis.NewScript(protocolSource).Hash() })
+	return hash
+}
 
 // executor is a client of one server or of a cluster.
 type executor interface {

@@ -115,3 +115,14 @@ func TestPrefetchIsLowered(t *testing.T) {
 		t.Errorf("prefetch %d, want 60: 4 at a time for 60s each is 15 minutes", prefetch)
 	}
 }
+
+func TestFIPSOnly(t *testing.T) {
+	t.Parallel()
+	fips := env{"GODEBUG": "fips140=only"}
+	b := newBench(t, fips)
+	b.publish(text("one", "body"), text("one", "body"))
+	b.waitOutcomes(map[string]float64{"done": 1, "duplicate": 1})
+	if code, output := execute(t, b.env().with(fips), "check"); code != 0 {
+		t.Errorf("check: exit code %d:\n%s", code, output)
+	}
+}
