@@ -3,6 +3,8 @@ package flow
 import (
 	"errors"
 	"log/slog"
+	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,16 +16,34 @@ import (
 // problemLogInterval limits how often a changed problem is logged: error texts often differ for every failed operation.
 const problemLogInterval = 10 * time.Second
 
+// maxLoggedKinds bounds what a dependency remembers of one outage.
+const maxLoggedKinds = 16
+
+var (
+	// endpoints matches the addresses in a net.OpError. The local port differs for each connection.
+	endpoints = regexp.MustCompile(`\S+:\d+->\S+`)
+	// hangUp matches the errors of a connection that the peer closed. Timing decides which of them occurs.
+	hangUp = regexp.MustCompile(`\bEOF\b|connection reset|broken pipe|closed network connection|connection is not open`)
+)
+
+// problemKind returns the same text for all occurrences of one problem.
+func problemKind(problem string) string {
+	if hangUp.MatchString(problem) {
+		return "closed by the peer"
+	}
+	return endpoints.ReplaceAllString(problem, "")
+}
+
 // Dependency tracks whether something that the process needs is up, for /status, the log and a gauge.
 type Dependency struct {
 	name  string // for log lines
 	log   *slog.Logger
 	gauge prometheus.Gauge // 1 while up
 
-	mu            sync.Mutex
-	state         status.Dependency
-	loggedAt      time.Time
-	loggedProblem string
+	mu       sync.Mutex
+	state    status.Dependency
+	loggedAt time.Time
+	logged   []string // the kinds of problem that were logged in this outage
 }
 
 // reasonError is an error whose reason comes from a closed set.
@@ -55,7 +75,7 @@ func (d *Dependency) Up() {
 	d.gauge.Set(1)
 }
 
-// Down marks the dependency as failing. The error is logged when the dependency goes down and when its text changes.
+// Down marks the dependency as failing. Each kind of problem is logged once per outage.
 func (d *Dependency) Down(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -63,8 +83,11 @@ func (d *Dependency) Down(err error) {
 	if reason, ok := errors.AsType[reasonError](err); ok {
 		why = reason.Why()
 	}
-	if d.state.Up || d.loggedProblem != problem && time.Since(d.loggedAt) > problemLogInterval {
-		d.loggedAt, d.loggedProblem = time.Now(), problem
+	if d.state.Up || len(d.logged) > maxLoggedKinds {
+		d.logged = nil
+	}
+	if kind := why + problemKind(problem); d.state.Up || !slices.Contains(d.logged, kind) && time.Since(d.loggedAt) > problemLogInterval {
+		d.loggedAt, d.logged = time.Now(), append(d.logged, kind)
 		attributes := []any{"part", d.name, "error", problem}
 		if why != "" {
 			attributes = append(attributes, "why", why)
@@ -78,7 +101,7 @@ func (d *Dependency) Down(err error) {
 func (d *Dependency) Suspend() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.loggedProblem = ""
+	d.logged = nil
 	d.setDownLocked(ErrPaused.Error(), ErrPaused.Why())
 }
 

@@ -15,6 +15,9 @@ const (
 	// stableAfter is how long a gate must stay open before its probe backoff is reset. Without it, a service that accepts
 	// connections but no requests would be tried in a tight loop.
 	stableAfter = 10 * time.Second
+	// watchInterval plus the timeouts of a ping and a probe is how long an outage can go unnoticed.
+	watchInterval = 5 * time.Second
+
 	// restartProbeInterval is shorter than the restart of a container.
 	restartProbeInterval = 250 * time.Millisecond
 )
@@ -62,6 +65,22 @@ func (g *Gate) Run(ctx context.Context) {
 			}
 		}
 		_ = backoff.Sleep(ctx, delays.Next())
+	}
+}
+
+// Watch notices an outage while there is no work that would, until ctx ends. ping is cheaper than the probe. A failed ping
+// closes the gate only if the probe fails too, because the probe would otherwise reopen it at once.
+func (g *Gate) Watch(ctx context.Context, ping func(context.Context) error) {
+	for g.Wait(ctx) == nil && backoff.Sleep(ctx, watchInterval) == nil {
+		pingCtx, cancel := context.WithTimeout(ctx, g.Timeout)
+		err := ping(pingCtx)
+		cancel()
+		if err == nil || !g.IsOpen() {
+			continue
+		}
+		if err := g.probe(ctx); err != nil && ctx.Err() == nil {
+			g.Close(err)
+		}
 	}
 }
 

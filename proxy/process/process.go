@@ -99,6 +99,7 @@ func (p *Process) Run(ctx context.Context) {
 	backgroundCtx, abortCtx, drainCtx := t.newContexts()
 	t.background.Go(func() { _ = p.Store.Run(backgroundCtx) })
 	t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
+	t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
 	t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
 	p.traces.Start()
 	for _, q := range p.Queues {
