@@ -18,7 +18,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	spans "go.opentelemetry.io/proto/otlp/trace/v1"
-	"google.golang.org/protobuf/proto"
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
@@ -91,7 +90,7 @@ func (u *uploader) UploadTraces(ctx context.Context, batch []*spans.ResourceSpan
 }
 
 func (u *uploader) upload(ctx context.Context, batch []*spans.ResourceSpans) error {
-	body, err := proto.Marshal(&spans.TracesData{ResourceSpans: batch}) // same wire format as ExportTraceServiceRequest
+	body, err := encode(batch)
 	if err != nil {
 		return err
 	}
