@@ -129,7 +129,7 @@ func (c *Config) checkTopology(u *url.URL, hosts []string) error {
 	case u.Scheme == "unix" && multiNode:
 		return errors.New("REDIS_URL: is a socket, which does not work with a cluster or Sentinel")
 	case c.RedisCluster && database != "" && database != "0":
-		return errors.New("REDIS_URL: names a database, but a cluster has only database 0")
+		return errors.New("REDIS_URL: names a database, but in a cluster rabbitonce uses only database 0")
 	case u.Scheme != "rediss" && !c.tlsFiles().IsZero():
 		return errors.New(strings.Join(c.tlsFiles().SetVariables(), ", ") + ": has no effect without TLS; write rediss:// in REDIS_URL")
 	}
