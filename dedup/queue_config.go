@@ -40,6 +40,7 @@ const (
 const (
 	minLease     = time.Second               // a shorter lease would be lost in every slow round trip
 	maxRetention = 10 * 365 * 24 * time.Hour // keeps a record's times within their 40 bits, see codec.go
+	maxKeyPart   = 4096                      // bytes; prefix and consumer are stored with every record
 )
 
 // QueueConfig says how the messages of one queue are identified and claimed.
@@ -75,6 +76,8 @@ type QueueConfig struct {
 func (c *QueueConfig) Validate() []error {
 	var p problems
 	p.require(c.Prefix != "", "DEDUP_PREFIX: is empty; give a name such as rabbitonce")
+	p.require(len(c.Prefix) <= maxKeyPart, "DEDUP_PREFIX: has %d bytes; use at most %d", len(c.Prefix), maxKeyPart)
+	p.require(len(c.Consumer) <= maxKeyPart, "DEDUP_CONSUMER: has %d bytes; use at most %d", len(c.Consumer), maxKeyPart)
 	for _, problem := range c.IDFrom.Problems() {
 		p = append(p, fmt.Errorf("DEDUP_ID_FROM: %s", problem))
 	}

@@ -53,7 +53,7 @@ func advise(messages uint64, repeated matches, facts []PlaceFacts) Advice {
 		a.Text = fmt.Sprintf(conflictsText, candidates[0].Place, candidates[0].Conflicts)
 	case missing >= 0:
 		a.Text = fmt.Sprintf(missedRepeatsText, candidates[missing].Place, repeated.total(), candidates[missing].matches.total())
-	case candidates[0].recurring || !isRare(candidates[0].Repeats, messages):
+	case candidates[0].recurring || candidates[0].late > 0 || !isRare(candidates[0].Repeats, messages):
 		a.Text = fmt.Sprintf(recurringText, candidates[0].Place, candidates[0].Repeats)
 	default:
 		a.Verdict, a.Place, a.Proven = Use, candidates[0].Place, candidates[0].Repeats > 0
@@ -72,9 +72,21 @@ const (
 	missedRepeatsText = "%s has an ID for each message, but %d messages repeat earlier content or another ID, and only %d repeat this ID. " +
 		"If they are duplicates, the publisher creates a new ID when it resends, and they would not be detected. " +
 		"If each must be processed, use %[1]s. Inspect some of them"
-	recurringText = "%s has an ID for each message, but %d messages repeat an earlier ID and content, some of them many times. " +
+	recurringText = "%s has an ID for each message, but %d messages repeat an earlier ID and content, some of them many times or much later. " +
 		"If they are duplicates, use %[1]s. If they are recurring jobs, all but the first would be skipped. Inspect some of them"
 )
+
+// explainLate warns of IDs that come back at long intervals. It applies to every verdict, because a queue of scheduled jobs
+// may never have enough messages for advice.
+func explainLate(facts []PlaceFacts, configured string) string {
+	for _, f := range facts {
+		if f.late > 0 && (f.ownID || f.Place == configured) {
+			return fmt.Sprintf(". In %s, an ID came back after %d minutes or more, %d time(s). If a schedule sends the same ID for each run, "+
+				"later runs would be skipped: give each run its own ID, or set DEDUP_RETENTION below the interval", f.Place, lateMinutes, f.late)
+		}
+	}
+	return ""
+}
 
 func explainUse(messages uint64, f PlaceFacts) string {
 	text := fmt.Sprintf("use DEDUP_ID_FROM=%s: all %d messages have an ID there, and no two different messages share one", f.Place, messages)

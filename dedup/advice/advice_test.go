@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rabbitonce/dedup/id"
@@ -287,5 +288,27 @@ func TestNamesOfIDs(t *testing.T) {
 		if hasIDName(place) != want {
 			t.Errorf("%s: %v", place, !want)
 		}
+	}
+}
+
+func TestAdviceNoticesSchedules(t *testing.T) {
+	for _, c := range []struct {
+		others   int
+		interval time.Duration
+		want     Verdict
+	}{{0, time.Hour, Learning}, {600, 24 * time.Hour, Undecided}, {600, time.Minute, Use}} {
+		synctest.Test(t, func(t *testing.T) {
+			l := NewLearner(id.ParseSources("message-id"))
+			for n := range c.others {
+				l.Learn(&id.Envelope{MessageID: uuid("other", n), Body: fmt.Append(nil, n)})
+			}
+			for range 2 {
+				l.Learn(&id.Envelope{MessageID: uuid("schedule", 0), Body: []byte("report")})
+				time.Sleep(c.interval)
+			}
+			if a := l.Advice(); a.Verdict != c.want || strings.Contains(a.Text, "schedule") != (c.want != Use) {
+				t.Errorf("%+v: %s: %s", c, a.Verdict, a.Text)
+			}
+		})
 	}
 }

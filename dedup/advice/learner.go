@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -17,11 +18,13 @@ const (
 	windowSize     = 2500 // every repeat within this many messages is found
 	sampleSize     = 1000 // values per place that are kept beyond the window, to detect a counter that restarts
 	maxOccurrences = 5    // a value that occurs more often suggests a recurring job, not duplicates
+	lateMinutes    = 5    // so does a repeat after this long: publishers resend within seconds
 )
 
 // Learner collects statistics on the places of a queue's messages, in about 100 KB per place. It is safe for concurrent use.
 type Learner struct {
 	configured string // the first entry of DEDUP_ID_FROM
+	started    time.Time
 
 	mu       sync.Mutex
 	messages uint64
@@ -31,7 +34,7 @@ type Learner struct {
 
 // NewLearner returns a Learner for a queue with the given DEDUP_ID_FROM.
 func NewLearner(from id.Sources) *Learner {
-	return &Learner{configured: from.First(), contents: newPlaceStats(), places: map[string]*placeStats{}}
+	return &Learner{configured: from.First(), started: time.Now(), contents: newPlaceStats(), places: map[string]*placeStats{}}
 }
 
 // Learn counts a message, which must not be a redelivery. It reports whether advice is due:
@@ -48,7 +51,8 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 		}
 	}
 	l.messages++
-	l.contents.add(content, content)
+	minute := uint16(time.Since(l.started) / time.Minute)
+	l.contents.add(content, content, minute)
 	for _, f := range fields {
 		p := l.places[f.place]
 		if p == nil {
@@ -58,7 +62,7 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 			p = newPlaceStats()
 			l.places[f.place] = p
 		}
-		p.add(xxhash.Sum64String(f.value), content)
+		p.add(xxhash.Sum64String(f.value), content, minute)
 		if !hasMessageIDName(f.place, known) {
 			continue
 		}
@@ -83,7 +87,7 @@ func (l *Learner) Advice() Advice {
 		}
 		f := PlaceFacts{
 			Place: place, Carried: p.carried, Repeats: p.repeats.total(), Conflicts: p.conflicts.total(),
-			ownID: p.ownIDs == l.messages, overlaps: p.overlaps, recurring: p.recurring,
+			ownID: p.ownIDs == l.messages, overlaps: p.overlaps, recurring: p.recurring, late: p.late,
 			matches: matches{p.repeats.inWindow + p.conflicts.inWindow, p.repeats.inSample + p.conflicts.inSample},
 		}
 		f.Verdict = f.judge(l.messages)
@@ -92,7 +96,9 @@ func (l *Learner) Advice() Advice {
 	slices.SortFunc(facts, func(a, b PlaceFacts) int {
 		return cmp.Or(cmp.Compare(b.Verdict, a.Verdict), l.rank(a.Place)-l.rank(b.Place), len(a.Place)-len(b.Place), cmp.Compare(a.Place, b.Place))
 	})
-	return advise(l.messages, l.contents.repeats, facts)
+	a := advise(l.messages, l.contents.repeats, facts)
+	a.Text += explainLate(facts, l.configured)
+	return a
 }
 
 // rank orders places with the same verdict: first the current setting, then by how likely they are meant for a message ID.
@@ -109,6 +115,7 @@ type placeStats struct {
 	carried            uint64
 	repeats, conflicts matches // see PlaceFacts
 	recurring          bool    // a value occurred more than maxOccurrences times
+	late               uint64  // repeats after lateMinutes or more
 	ownIDs             uint64  // messages for which isOwnID was true
 	overlaps           string  // another place that held a part of the value, such as the customer
 
@@ -119,7 +126,8 @@ type placeStats struct {
 
 type occurrence struct {
 	content uint32 // the low half of the content hash of the latest message with the value
-	count   uint32
+	count   uint16 // up to maxOccurrences
+	minute  uint16 // of the latest message; wraps after 45 days
 }
 
 func newPlaceStats() *placeStats {
@@ -128,7 +136,7 @@ func newPlaceStats() *placeStats {
 
 func (p *placeStats) rotateWindow() { p.previous, p.current = p.current, map[uint64]occurrence{} }
 
-func (p *placeStats) add(value, content uint64) {
+func (p *placeStats) add(value, content uint64, minute uint16) {
 	p.carried++
 	recent := cmp.Or(p.current[value], p.previous[value])
 	before := cmp.Or(recent, p.sample[value])
@@ -141,8 +149,11 @@ func (p *placeStats) add(value, content uint64) {
 	} else if before.count > 0 {
 		counter.inSample++
 	}
+	if before.count > 0 && counter == &p.repeats && minute-before.minute >= lateMinutes {
+		p.late++
+	}
 	p.recurring = p.recurring || before.count >= maxOccurrences
-	p.current[value] = occurrence{uint32(content), before.count + 1}
+	p.current[value] = occurrence{uint32(content), min(before.count+1, maxOccurrences), minute}
 	if value&p.mask == 0 {
 		p.sample[value] = p.current[value]
 	}

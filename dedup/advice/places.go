@@ -31,7 +31,7 @@ type field struct {
 // fieldsOf returns every value in a message that DEDUP_ID_FROM could select. It cannot select a name that contains a comma.
 func fieldsOf(e *id.Envelope) (fields []field) {
 	add := func(place, value string) {
-		if len(fields) < maxPlaces && !id.IsBlank(value) && !strings.Contains(place, ",") {
+		if len(fields) < maxPlaces && !id.IsMissing(value) && !strings.Contains(place, ",") {
 			fields = append(fields, field{place, value, numbersOf(value)})
 		}
 	}
@@ -42,10 +42,14 @@ func fieldsOf(e *id.Envelope) (fields []field) {
 			add("header:"+name, text)
 		}
 	}
-	decoder := json.NewDecoder(bytes.NewReader(e.Body))
+	if len(e.Body) > maxBodySize {
+		return fields
+	}
+	document, valid := id.Part{}.Of(e.Body)
+	decoder := json.NewDecoder(bytes.NewReader(document))
 	decoder.UseNumber()
 	var body map[string]any
-	if len(e.Body) <= maxBodySize && json.Valid(e.Body) && decoder.Decode(&body) == nil {
+	if valid && decoder.Decode(&body) == nil {
 		walkObject(body, "json:", 1, add)
 	}
 	return fields

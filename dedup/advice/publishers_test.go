@@ -236,14 +236,14 @@ func TestPublishersWithoutAnID(t *testing.T) {
 // TestBodiesThatPointersCannotRead: the ID of these has to be somewhere else.
 func TestBodiesThatPointersCannotRead(t *testing.T) {
 	for name, body := range map[string]string{
-		"compressed":          "\x78\x9c\x8b\x8e\x36\x31\x8a\xd5\x51\xa8\xae\x05\x00",
-		"XML":                 `<OrderPlaced><id>42</id></OrderPlaced>`,
-		"serialized by PHP":   `O:8:"stdClass":1:{s:2:"id";i:42;}`,
-		"with a byte order":   "\ufeff" + `{"id":"42"}`,
-		"two documents":       `{"id":"42"}` + "\n" + `{"id":"43"}`,
-		"in UTF-16":           "{\x00\"\x00i\x00d\x00\"\x00:\x004\x002\x00}\x00",
-		"Celery 2's body":     `[[42], {"id": "42"}, {"callbacks": null}]`,
-		"an ID that is a map": `{"id":{"$oid":"596e275826f08b2730779e1f"}}`,
+		"compressed":           "\x78\x9c\x8b\x8e\x36\x31\x8a\xd5\x51\xa8\xae\x05\x00",
+		"XML":                  `<OrderPlaced><id>42</id></OrderPlaced>`,
+		"serialized by PHP":    `O:8:"stdClass":1:{s:2:"id";i:42;}`,
+		"two byte order marks": "\ufeff\ufeff" + `{"id":"42"}`,
+		"two documents":        `{"id":"42"}` + "\n" + `{"id":"43"}`,
+		"in UTF-16":            "{\x00\"\x00i\x00d\x00\"\x00:\x004\x002\x00}\x00",
+		"Celery 2's body":      `[[42], {"id": "42"}, {"callbacks": null}]`,
+		"an ID that is a map":  `{"id":{"$oid":"596e275826f08b2730779e1f"}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got, found := id.ParseSources("json:/id").Identify(id.Envelope{Body: []byte(body)}); found {

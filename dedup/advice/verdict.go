@@ -76,6 +76,7 @@ type PlaceFacts struct {
 	ownID     bool    // isOwnID was true for every message
 	overlaps  string  // see placeStats
 	recurring bool    // see placeStats
+	late      uint64  // see placeStats
 	matches   matches // repeats and conflicts
 }
 

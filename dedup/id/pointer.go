@@ -53,22 +53,15 @@ func ParsePart(text string) (Part, error) {
 }
 
 // Of returns the selected value as a slice of body. It returns false if the body is not valid JSON in UTF-8,
-// or if a key on the path is absent or duplicated.
+// or if a key on the path is absent or duplicated. It skips a byte order mark (RFC 8259, section 8.1).
 func (p Part) Of(body []byte) (value []byte, ok bool) {
+	body = trimBOM(body)
 	if !utf8.Valid(body) || !json.Valid(body) {
 		return nil, false
 	}
 	value = skipSpace(body)
 	for _, token := range p.pointer {
-		switch value[0] {
-		case '{':
-			value, ok = member(value, token)
-		case '[':
-			value, ok = element(value, token)
-		default:
-			ok = false
-		}
-		if !ok {
+		if value, ok = child(value, token); !ok {
 			return nil, false
 		}
 	}
@@ -76,7 +69,20 @@ func (p Part) Of(body []byte) (value []byte, ok bool) {
 	return value[:end:end], true
 }
 
+func trimBOM(body []byte) []byte { return bytes.TrimPrefix(body, []byte("\ufeff")) }
+
 // The functions below require JSON that json.Valid has accepted.
+
+// child follows one token of a pointer.
+func child(parent []byte, token string) ([]byte, bool) {
+	switch parent[0] {
+	case '{':
+		return member(parent, token)
+	case '[':
+		return element(parent, token)
+	}
+	return nil, false
+}
 
 // member returns the text from a key's value on, and false if the key is absent or duplicated.
 func member(object []byte, key string) (value []byte, ok bool) {

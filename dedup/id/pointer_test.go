@@ -61,7 +61,7 @@ func TestPointerFind(t *testing.T) {
 		{"/id", `{"id":"a"} x`, "-"},
 		{"/id", `{"id":"a",}`, "-"},
 		{"/id", `{"id":"a","n":01}`, "-"},
-		{"/id", "\ufeff{\"id\":\"a\"}", "-"},
+		{"/id", "\ufeff{\"id\":\"a\"}", "a"},
 		{"/id", `{"id":` + strings.Repeat("[", 20_000), "-"},
 		// Array indexes.
 		{"/-", `["a"]`, "-"},
@@ -103,7 +103,7 @@ func FuzzPointer(f *testing.F) {
 			return
 		}
 		// The standard decoder agrees wherever it finds one value at all.
-		want, ok := lookUp([]byte(body), p)
+		want, ok := lookUp(trimBOM([]byte(body)), p)
 		if !ok || got != want {
 			t.Errorf("%s in %q: got %q, the standard decoder finds %q, %v", text, body, got, want, ok)
 		}

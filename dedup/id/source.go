@@ -26,6 +26,7 @@ type Sources struct {
 	problems []string
 }
 
+// finder reads one source. For the number 0 it returns the text and false.
 type finder func(*Envelope) (value string, found bool)
 
 // ParseSources parses DEDUP_ID_FROM. It skips invalid entries and reports them in Problems.
@@ -60,14 +61,23 @@ func (s Sources) String() string { return strings.Join(s.names, ",") }
 // First returns the first source, or "" if the list is empty.
 func (s Sources) First() string { return cmp.Or(s.names...) }
 
-// Identify returns the first ID that is present and not blank.
+// Identify returns the first ID that is present, not blank and not a placeholder.
 func (s Sources) Identify(e Envelope) (ID, bool) {
+	found, _, ok := s.Search(e)
+	return found, ok
+}
+
+// Search is like Identify, and also returns the first placeholder that it skipped, or "".
+func (s Sources) Search(e Envelope) (found ID, placeholder string, ok bool) {
 	for i, find := range s.finders {
-		if value, ok := find(&e); ok && !IsBlank(value) {
-			return s.FoundAt(s.names[i], value), true
+		switch value, ok := find(&e); {
+		case IsPlaceholder(value):
+			placeholder = cmp.Or(placeholder, trimValue(value))
+		case ok && !IsBlank(value):
+			return s.FoundAt(s.names[i], value), placeholder, true
 		}
 	}
-	return ID{}, false
+	return ID{}, placeholder, false
 }
 
 // FoundAt returns the ID of a value that was found at source.
@@ -92,7 +102,7 @@ func CheckSource(name string) error {
 	return err
 }
 
-func parseSource(name string) (finder, error) {
+func parsePlace(name string) (finder, error) {
 	if err := checkTypos(name); err != nil {
 		return nil, err
 	}

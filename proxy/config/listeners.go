@@ -44,6 +44,10 @@ func HealthAddr(environ []string) string {
 // Validate returns every problem.
 func (c *AdminConfig) Validate() []error {
 	var problems errorList
+	const maxToken = 4096 // fits into the request headers that proxies accept
+	if len(c.AdminToken) > maxToken {
+		problems.addf("ADMIN_TOKEN: has %d bytes; use at most %d", len(c.AdminToken), maxToken)
+	}
 	if strings.ContainsFunc(c.AdminToken.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
 		problems.addf("ADMIN_TOKEN: has characters that no HTTP header can carry: use letters, digits and punctuation, " +
 			"without blanks or a line end, such as the output of `openssl rand -hex 32`")

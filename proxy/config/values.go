@@ -111,6 +111,9 @@ func (b BodySource) Extract(body []byte, contentType, setting string) (sent []by
 	}
 	sent, ok := b.part.Of(body)
 	if !ok {
+		if cause := b.part.Explain(body); cause != "" {
+			return nil, "", fmt.Errorf("%w (%s): %s", errNoPart, b.text, cause)
+		}
 		return nil, "", fmt.Errorf("%w (%s)", errNoPart, b.text)
 	}
 	if setting != "" && setting != forward.AutoType {

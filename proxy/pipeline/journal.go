@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,12 +20,13 @@ import (
 
 // journal reports what happens to messages: in the log, the metrics, the spans and the list of recent failures.
 type journal struct {
-	log         *slog.Logger
-	metrics     *queueMetrics
-	nextAttempt func(due time.Time) time.Time // allows for the brake
-	failures    recentFailures
-	missingID   atomic.Int64 // dead letters without an ID, which cannot be listed
-	retryLog    retryLog
+	log          *slog.Logger
+	metrics      *queueMetrics
+	nextAttempt  func(due time.Time) time.Time // allows for the brake
+	failures     recentFailures
+	missingID    atomic.Int64 // dead letters without an ID, which cannot be listed
+	retryLog     retryLog
+	placeholders sync.Map // those that were logged; package id knows only a few
 }
 
 func (j *journal) noteOutcome(m *message, attempt int, res forward.Result, next step) {
@@ -42,6 +44,16 @@ func (j *journal) noteDroppedHeaders(m *message, res forward.Result) {
 	if res.DroppedHeaders > 0 {
 		j.log.Warn("headers of the message did not fit into the request and were left out, the largest first",
 			"id", m.logID(), "left_out", res.DroppedHeaders)
+	}
+}
+
+// notePlaceholder logs once that a setting found a value like "undefined". It ignores "".
+func (j *journal) notePlaceholder(setting, value string) {
+	if value == "" {
+		return
+	}
+	if _, logged := j.placeholders.LoadOrStore(setting+strings.ToLower(value), true); !logged {
+		j.log.Warn("a publisher sends a placeholder, which counts as missing", "setting", setting, "value", value)
 	}
 }
 

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -52,7 +53,9 @@ func (q *Queue) identify(a arrival) *message {
 	if tracer := q.service.tracer; tracer != nil {
 		m.span = tracer.StartDelivery(q.cfg.Name, m.Delivery, m.session.Consumer.Address(), m.received)
 	}
-	if found, ok := q.cfg.Dedup.IDFrom.Identify(republish.Envelope(m.Delivery)); ok {
+	found, placeholder, ok := q.cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
+	q.journal.notePlaceholder("DEDUP_ID_FROM", placeholder)
+	if ok {
 		q.setID(m, found)
 	}
 	return m
@@ -86,7 +89,8 @@ func (q *Queue) handleMissingID(drainCtx context.Context, m *message) result {
 	}
 	q.limiter.RecordFailure(flow.Failure{Reason: dedup.ReasonMissingID})
 	t.slot.Release()
-	problem := "the message has no ID where DEDUP_ID_FROM looks (" + q.cfg.Dedup.IDFrom.String() + "): " + flow.MissingIDRemedy
+	cause := cmp.Or(q.cfg.Dedup.IDFrom.Explain(republish.Envelope(m.Delivery)), flow.MissingIDRemedy)
+	problem := "the message has no ID where DEDUP_ID_FROM looks (" + q.cfg.Dedup.IDFrom.String() + "): " + cause
 	return q.deadLetters.publish(drainCtx, m, DeadLetterInfo{Reason: dedup.ReasonMissingID, Problem: problem})
 }
 

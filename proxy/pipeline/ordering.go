@@ -13,7 +13,8 @@ func (q *Queue) orderingKey(d *broker.Delivery) string {
 	if q.cfg.Ordering.Strict() {
 		return ""
 	}
-	key, _ := q.cfg.Ordering.Keys.Identify(republish.Envelope(d))
+	key, placeholder, _ := q.cfg.Ordering.Keys.Search(republish.Envelope(d))
+	q.journal.notePlaceholder("ORDERING", placeholder)
 	return key.Value
 }
 

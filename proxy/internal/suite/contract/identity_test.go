@@ -17,7 +17,7 @@ func oddIDs() []string {
 	return []string{
 		"6fa459ea-ee8a-3ca4-894e-db77e160355e", "6FA459EA-EE8A-3CA4-894E-DB77E160355E", "{6fa459ea-ee8a-3ca4-894e-db77e160355e}",
 		"a", "A", " a", "a ", "a\t", "a\x00", "\x00a", "a\r\n", "a\r\nX-Injected: 1", "a\nb",
-		"é", "e\u0301", "ﬁ", "fi", "🐇", "🐇\u200d", "日本", "a/b", "a%2Fb", "a%252Fb", "a:b", "a%3Ab", "a,b", `a"b`, `a\b`, "0", "00", "0.0", "null", "{id}",
+		"é", "e\u0301", "ﬁ", "fi", "🐇", "🐇\u200d", "日本", "a/b", "a%2Fb", "a%252Fb", "a:b", "a%3Ab", "a,b", `a"b`, `a\b`, "0", "00", "0.0", "null-1", "{id}",
 		strings.Repeat("x", 199), strings.Repeat("x", 200), strings.Repeat("x", 201), strings.Repeat("x", 255),
 		strings.Repeat("ü", 127), long, long + "0", long + "1", strings.ToUpper(long), "sha256:" + strings.Repeat("0", 64),
 	}
