@@ -18,13 +18,17 @@ type Lease struct {
 	mu       sync.Mutex
 	end      time.Time // by the local monotonic clock
 	deadline time.Time
+	renewalState
+	state  leaseState
+	ending Settlement    // what a renewal finds once the holder's own result is written; 0 until that is sent
+	lost   chan struct{} // created on demand by Lost
+	onLost func()        // may be nil
+}
+
+type renewalState struct {
 	renewAt  time.Time
 	renewing bool // a renewal is in flight
 	failing  bool // the latest renewal failed
-	state    leaseState
-	ending   Settlement    // what a renewal finds once the holder's own result is written; 0 until that is sent
-	lost     chan struct{} // created on demand by Lost
-	onLost   func()        // may be nil
 }
 
 // leaseState changes at most once, from leaseHeld to one of the others.

@@ -30,7 +30,7 @@ func (r *renewer) track(op *operation, sent time.Time, length, deadline time.Dur
 	}
 	l := &Lease{
 		key: op.key, token: op.token, length: length, retention: op.retention, created: created, renewer: r,
-		end: sent.Add(length), deadline: sent.Add(deadline), renewAt: sent.Add(length / 3),
+		end: sent.Add(length), deadline: sent.Add(deadline), renewalState: renewalState{renewAt: sent.Add(length / 3)},
 	}
 	r.leases[op.token] = l
 	if r.nextCheck.IsZero() || l.renewAt.Before(r.nextCheck) {
