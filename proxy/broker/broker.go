@@ -33,8 +33,8 @@ const (
 
 // Broker dials RabbitMQ. Each queue has its own Broker and connection, so that a lost connection affects no other queue.
 type Broker struct {
-	Declare Table  // arguments to declare a missing source queue with; nil: never declare it
-	Grants  Grants // named in permission errors
+	Declare Table         // arguments to declare a missing source queue with; nil: never declare it
+	Grants  func() Grants // for permission errors; built on demand, because each queue has a Broker and they list all queues
 
 	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated
 	version string                              // of this program, for the broker's connection list
@@ -48,7 +48,8 @@ type Broker struct {
 
 // New returns a Broker that has not connected yet.
 func New(cfg *config.Config) *Broker {
-	b := &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version, Grants: NeededGrants(cfg)}
+	b := &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version}
+	b.Grants = func() Grants { return NeededGrants(cfg) }
 	b.UseMemory(NewMemory(math.MaxInt64, 1))
 	return b
 }

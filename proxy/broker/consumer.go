@@ -33,12 +33,12 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	}
 	conn, err := b.consumerConn(ctx)
 	if err != nil {
-		return nil, b.Grants.Advise(err)
+		return nil, b.Advise(err)
 	}
 	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
 	defer stop()
 	c, err := startConsumer(conn, queue, &b.window, b.Declare)
-	return c, b.Grants.Advise(err)
+	return c, b.Advise(err)
 }
 
 func startConsumer(conn *Connection, queue string, w *window, declare Table) (*Consumer, error) {

@@ -7,6 +7,9 @@ import (
 )
 
 const (
+	firstBufferSize = 2 << 10 // enough for a quiet queue
+	busyBufferSize  = 32 << 10
+
 	frameHeaderSize = 7       // type, channel, size
 	contentHeader   = 2       // type of the frame that holds the properties
 	maxHeaderFrame  = 1 << 20 // larger frames pass unchanged; the negotiated size is much smaller
@@ -25,7 +28,7 @@ type frameConn struct {
 }
 
 func newFrameConn(c net.Conn, store *bodyStore) *frameConn {
-	return &frameConn{Conn: c, buffer: make([]byte, 32<<10), store: store, partial: map[uint16]*partialBody{}}
+	return &frameConn{Conn: c, buffer: make([]byte, firstBufferSize), store: store, partial: map[uint16]*partialBody{}}
 }
 
 func (c *frameConn) Read(p []byte) (n int, err error) {
@@ -88,6 +91,9 @@ func (c *frameConn) fill(n int) error {
 		return nil
 	}
 	target := c.buffer
+	if c.end == len(target) && len(target) < busyBufferSize { // the last read filled it
+		target = make([]byte, busyBufferSize)
+	}
 	if n > len(target) {
 		target = make([]byte, n)
 	}

@@ -81,12 +81,22 @@ func (g Grants) Advise(err error) error {
 	return err
 }
 
+// Advise is [Grants.Advise] with the grants of b.
+func (b *Broker) Advise(err error) error {
+	if refusalOf(err) == nil {
+		return err
+	}
+	return b.Grants().Advise(err)
+}
+
 // Pattern is a regular expression that matches exactly these names. Without names it grants nothing.
 func Pattern(names []string) string {
 	var quoted []string
+	seen := map[string]bool{}
 	for _, name := range names {
-		if q := regexp.QuoteMeta(name); !slices.Contains(quoted, q) {
-			quoted = append(quoted, q)
+		if !seen[name] {
+			seen[name] = true
+			quoted = append(quoted, regexp.QuoteMeta(name))
 		}
 	}
 	if len(quoted) == 1 {

@@ -23,7 +23,7 @@ type Source struct {
 
 // OpenSource connects and returns how many messages are ready. If ctx ends during the call, the connection is closed.
 func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready int, err error) {
-	s = &Source{queue: queue, grants: b.Grants}
+	s = &Source{queue: queue, grants: b.Grants()}
 	if s.Conn, err = b.Dial(ctx, "redrive"); err != nil {
 		return nil, 0, fmt.Errorf("connect: %w", err)
 	}

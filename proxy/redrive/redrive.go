@@ -83,7 +83,8 @@ func (r *Redrive) connectAndTransfer(ctx context.Context, cfg *config.Config) er
 	defer release()
 	from, to := r.queue.DeadLetterQueue, r.queue.Name
 	b := broker.New(cfg)
-	b.Grants = b.Grants.Redriving(from) // so that a suggested set_permissions command does not revoke this access
+	// so that a suggested set_permissions command does not revoke this access
+	b.Grants = func() broker.Grants { return broker.NeededGrants(cfg).Redriving(from) }
 	src, ready, err := b.OpenSource(ctx, from)
 	if err != nil {
 		return explainMissing(err, from, "it is declared with the first dead letter. If dead letters go elsewhere, set DEADLETTER_QUEUE")

@@ -45,7 +45,7 @@ func New(b *broker.Broker) *Publisher {
 // message. After an error the broker may have it all the same.
 func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
 	if err := p.publish(ctx, to, m); err != nil {
-		return p.broker.Grants.Advise(fmt.Errorf("publish to queue %s: %w", to.Queue, err))
+		return p.broker.Advise(fmt.Errorf("publish to queue %s: %w", to.Queue, err))
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (p *Publisher) publish(ctx context.Context, to broker.Destination, m broker
 func (p *Publisher) FrameSize(ctx context.Context) (int, error) {
 	conn, err := p.connect(ctx)
 	if err != nil {
-		return 0, p.broker.Grants.Advise(err)
+		return 0, p.broker.Advise(err)
 	}
 	return cmp.Or(conn.frameSize, broker.DefaultFrameSize), nil
 }

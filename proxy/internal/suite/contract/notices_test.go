@@ -1,8 +1,6 @@
 package contract
 
 import (
-	"errors"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -45,15 +43,10 @@ func TestDeletedQueueIsReportedAsLoss(t *testing.T) {
 		omits(t, output, "Messages wait in the queue")
 	}
 	says(t, told[0], "rabbitmqctl import_definitions")
-	definitions, err := exec.CommandContext(t.Context(), "sh", "-c", toldTo(t, told[1], `(printf .*) \| rabbitmqctl import_definitions`)).Output()
-	must(t, err)
-	file, err := os.CreateTemp("", "rabbitonce-definitions-*.json") // t.TempDir is closed to the broker's user
-	must(t, err)
-	defer os.Remove(file.Name())
-	_, err = file.Write(definitions)
-	must(t, errors.Join(err, file.Chmod(0o644), file.Close()))
-	_, err = shared.Broker.Ctl(within(t), "import_definitions", file.Name())
-	must(t, err)
+	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + toldTo(t, told[1], `(printf .* import_definitions)`)
+	if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", shared.Broker.CtlScript()).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, output)
+	}
 	b.waitState("consuming")
 	b.publish(text("one", "body"))
 	b.waitPosts(1)

@@ -1,0 +1,39 @@
+package contract
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// TestMemoryOfManyQueues holds the program to the figures in docs/tuning.md.
+func TestMemoryOfManyQueues(t *testing.T) {
+	t.Parallel()
+	const queues, baseMemory, queueMemory, queueMetrics = 100, 35e6, 0.3e6, 15e3
+	says(t, doctest.Read(t, "docs/tuning.md"), "35 MB + for each queue (0.3 MB", "15 KB")
+	b := idleBench(t)
+	names := make([]string, queues)
+	for i := range names {
+		names[i] = fmt.Sprint("many-", i)
+		must(t, shared.client.DeclareClassic(names[i], nil))
+	}
+	b.replica = launch(t, b.env().with(env{"QUEUES": strings.Join(names, ",")}))
+	b.waitState("consuming")
+	for range 3 {
+		_, body, err := b.Get(within(t), "/metrics")
+		must(t, err)
+		if len(body) > (queues+2)*queueMetrics { // two for the metrics of the process
+			t.Errorf("/metrics has %d bytes", len(body))
+		}
+	}
+	metric := "process_resident_memory_bytes"
+	if testkit.RaceEnabled { // the detector's own memory is resident too
+		metric = "go_memstats_next_gc_bytes"
+	}
+	if used := b.metrics()[metric]; used == 0 || used > baseMemory+queues*queueMemory {
+		t.Errorf("%s is %.0f MB", metric, used/1e6)
+	}
+}
