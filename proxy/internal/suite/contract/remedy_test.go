@@ -212,7 +212,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 			must(t, err)
 		}},
 		{[]string{"broker", "grant them"}, nil}, // by the line about permissions
-		{[]string{"queue " + b.queue, "RABBITMQ_DECLARE=true would declare it"}, func(string) { settings["RABBITMQ_DECLARE"] = "true" }},
+		{[]string{"queue " + b.queue, "RABBITMQ_DECLARE=true"}, func(string) { settings["RABBITMQ_DECLARE"] = "true" }},
 		{[]string{"queue " + b.queue, "configure ^" + b.queue + "$"}, nil},
 	}
 	for _, s := range steps {

@@ -125,4 +125,4 @@ func (s *stand) lookingUp() env {
 }
 
 // unclear is what the log says of a lookup that was answered neither 2xx nor 404.
-const unclear = "the outcome of a request is unknown, and the lookup was inconclusive"
+const unclear = "the outcome of a request is unknown, and the lookup was inconclusive: asking again later"
