@@ -7,32 +7,31 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"os"
+	"slices"
 	"time"
 )
 
 const (
-	maxAnswerHeader = 64 << 10 // status lines and headers
-	maxAnswerBody   = 64 << 10 // the rest is not read, and the connection is closed
-	maxExcerpt      = 1 << 10  // kept for the dead letter
-	maxInterim      = 5        // 1xx answers before the final one
+	maxAnswerBody = 64 << 10 // the rest is not read, and the connection is closed
+	maxExcerpt    = 1 << 10  // kept for the dead letter
 )
-
-// postRequest tells the parser of net/http which method an answer belongs to.
-var postRequest = &http.Request{Method: http.MethodPost}
 
 // readAnswer reads and classifies the answer. reusable reports that the connection can carry another request.
 func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = maxAnswerHeader
 	_, _ = conn.reader.Peek(1) // waits for data; after an error readFinalHeader fails
 	buffered, _ := conn.reader.Peek(conn.reader.Buffered())
-	if status, body, ok := parseSimpleAnswer(buffered); ok {
-		excerpt := append([]byte(nil), body[:min(len(body), maxExcerpt)]...)
+	if status, body, ok := parseSimpleAnswer(buffered); ok && status/100 != 3 && !p.request.Diagnose {
+		result = p.judge(Result{Outcome: p.client.outcomes.outcome(status), Status: status}, nil, body)
 		_, _ = conn.reader.Discard(len(buffered))
-		return Result{Outcome: p.client.outcomes.outcome(status), Status: status, Excerpt: excerpt}, !conn.hasUnread()
+		return result, !conn.hasUnread()
 	}
 
-	response, err := readFinalHeader(conn)
+	var response *http.Response
+	err := errTLSAlert
+	if !isTLSAlert(buffered) {
+		response, err = readFinalHeader(conn, len(p.client.failText) > 0)
+	}
 	if err != nil {
 		return Result{Outcome: Unknown, Err: p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))}, false
 	}
@@ -43,48 +42,64 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	}
 	outcome, delay := p.client.outcomes.classify(status, response.Header, time.Now())
 	conn.readLimit = math.MaxInt
-	excerpt, complete, err := p.readBody(response)
+	body, complete, err := p.readBody(response)
 	if err != nil {
 		err = p.wrapError(ctx, "while the answer was read", redactQuotes(err))
-		return Result{Outcome: Unknown, Status: status, Excerpt: excerpt, Err: err}, false
+		return Result{Outcome: Unknown, Status: status, Excerpt: p.excerpt(body), Err: err}, false
 	}
-	return Result{Outcome: outcome, Status: status, RetryAfter: delay, Excerpt: excerpt}, complete && !response.Close && !conn.hasUnread()
+	result = Result{Outcome: outcome, Status: status, RetryAfter: delay}
+	if status/100 == 3 {
+		result.Location = p.client.redactLocation(response.Header.Get("Location"))
+	}
+	if p.request.Diagnose {
+		result.ContentType = response.Header.Get("Content-Type")
+	}
+	return p.judge(result, response.Header, body), complete && !response.Close && !conn.hasUnread()
 }
 
-// readFinalHeader skips interim answers. The caller must not close the body, because closing reads it to the end.
-func readFinalHeader(conn *conn) (*http.Response, error) {
-	for range maxInterim + 1 {
-		response, err := http.ReadResponse(conn.reader, postRequest)
-		switch {
-		case err != nil && conn.timedOut:
-			return nil, os.ErrDeadlineExceeded
-		case err != nil:
-			return nil, err
-		case response.StatusCode >= lowestStatus, response.StatusCode == http.StatusSwitchingProtocols: // no HTTP follows a 101
-			return response, nil
+// judge applies FORWARD_FAIL_TEXT to the result of a complete answer, and adds the excerpt.
+func (p *post) judge(result Result, header http.Header, body []byte) Result {
+	if at := p.client.findFailText(result.Status, body); at >= 0 && requestedOutcome(header) == Unknown {
+		result.Outcome, result.RetryAfter, result.Err = Fail, 0, ErrFailText
+		if at > maxExcerpt/2 { // the dead letter should show the error, not the page before it
+			body = body[at:]
 		}
 	}
-	return nil, fmt.Errorf("more than %d interim answers (1xx)", maxInterim)
+	result.Excerpt = p.excerpt(body)
+	return result
 }
 
-// readBody reads up to maxAnswerBody and returns the start. complete reports that the body ended.
-func (p *post) readBody(response *http.Response) (excerpt []byte, complete bool, err error) {
+// findFailText returns the position of FORWARD_FAIL_TEXT in the body of a 2xx answer, or -1.
+func (c *Client) findFailText(status int, body []byte) int {
+	if len(c.failText) == 0 || status/100 != 2 {
+		return -1
+	}
+	return bytes.Index(body, c.failText)
+}
+
+func (p *post) excerpt(body []byte) []byte {
+	if !p.request.Diagnose {
+		body = body[:min(len(body), maxExcerpt)]
+	}
+	return append([]byte(nil), body...)
+}
+
+// readBody reads up to maxAnswerBody into the post's buffer. complete reports that the body ended.
+func (p *post) readBody(response *http.Response) (body []byte, complete bool, err error) {
 	if response.ContentLength == 0 {
 		return nil, true, nil
 	}
-	if p.scratch == nil {
-		p.scratch = make([]byte, 4<<10)
-	}
-	for left := maxAnswerBody; left > 0 && err == nil; {
+	for body = p.scratch[:0]; len(body) < maxAnswerBody && err == nil; {
 		var n int
-		n, err = response.Body.Read(p.scratch[:min(len(p.scratch), left)])
-		left -= n
-		excerpt = append(excerpt, p.scratch[:min(n, maxExcerpt-len(excerpt))]...)
+		body = slices.Grow(body, 4<<10)
+		n, err = response.Body.Read(body[len(body):min(cap(body), maxAnswerBody)])
+		body = body[:len(body)+n]
 	}
+	p.scratch = body
 	if err == io.EOF {
-		return excerpt, true, nil
+		return body, true, nil
 	}
-	return excerpt, false, err
+	return body, false, err
 }
 
 // parseSimpleAnswer is the allocation-free path for the most common answer: exactly one complete, final HTTP/1.1 answer with a

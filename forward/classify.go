@@ -22,7 +22,7 @@ const (
 	Fail
 	// Reject means the service will never accept this message.
 	Reject
-	// Unreachable means no byte of the request was sent.
+	// Unreachable means no byte of the request was sent, or a TLS port refused it as plain HTTP.
 	Unreachable
 )
 
@@ -60,16 +60,26 @@ func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcom
 		return Unknown, 0
 	}
 	outcome := t.outcome(status)
-	action := strings.ToLower(strings.TrimSpace(h.Get(actionHeader)))
-	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject} {
-		if action == allowed.String() {
-			outcome = allowed
-		}
+	if requested := requestedOutcome(h); requested != Unknown {
+		outcome = requested
+	} else if status == http.StatusRequestEntityTooLarge && t.defer413 && h.Get("Retry-After") != "" {
+		outcome = Defer
 	}
 	if outcome != Defer {
 		return outcome, 0
 	}
 	return outcome, retryAfter(h, now)
+}
+
+// requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
+func requestedOutcome(h http.Header) Outcome {
+	action := strings.ToLower(strings.TrimSpace(h.Get(actionHeader)))
+	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject} {
+		if action == allowed.String() {
+			return allowed
+		}
+	}
+	return Unknown
 }
 
 // defaultOutcome returns the outcome of a status unless a FORWARD_STATUS_* setting changes it.
@@ -79,7 +89,7 @@ func defaultOutcome(status int) Outcome {
 		return Defer
 	case 502, 504:
 		return Unknown
-	case 401, 403, 404, 405, 408:
+	case 401, 403, 404, 405, 408, 421:
 		return Fail
 	}
 	switch status / 100 {

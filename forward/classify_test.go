@@ -21,7 +21,7 @@ func wantOutcome(status int) Outcome {
 	switch status {
 	case 409, 425, 429, 503:
 		return Defer
-	case 401, 403, 404, 405, 408:
+	case 401, 403, 404, 405, 408, 421:
 		return Fail
 	case 502, 504:
 		return Unknown

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,6 +30,8 @@ type Request struct {
 	Permit func() error
 	// Lease, if set, aborts the request when it is lost, like the end of the context.
 	Lease Lease
+	// Diagnose asks for Result.ContentType, and for all of the body that was read as Result.Excerpt.
+	Diagnose bool
 
 	// The message's properties. Empty ones are not sent.
 	MessageID, CorrelationID, Type, AppID, ReplyTo string
@@ -56,10 +60,14 @@ type Result struct {
 	Status int
 	// RetryAfter is the delay that the service requested for a deferred message: 0 for none, at most an hour.
 	RetryAfter time.Duration
-	// Excerpt is the start of the answer's body, at most 1 KiB.
+	// Excerpt is the start of the answer's body, at most 1 KiB. If FORWARD_FAIL_TEXT comes late in the body, it starts there.
 	Excerpt []byte
+	// ContentType is that of the answer. It is set only for Request.Diagnose.
+	ContentType string
+	// Location is where a redirect points, without credentials and query.
+	Location string
 	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the target without
-	// credentials.
+	// credentials. With a complete answer it is nil or ErrFailText.
 	Err error
 	// DroppedHeaders counts the message properties and headers that were too large to send.
 	DroppedHeaders int
@@ -68,19 +76,31 @@ type Result struct {
 // ErrTimeout is wrapped by Result.Err when the request timed out.
 var ErrTimeout = fmt.Errorf("no complete answer in time: %w", context.DeadlineExceeded)
 
+var (
+	// ErrFailText is Result.Err when a 2xx answer counts as failed because of its body.
+	ErrFailText = errors.New("the answer contains FORWARD_FAIL_TEXT")
+	// ErrNotHTTP is wrapped by Result.Err when the answer has no status line.
+	ErrNotHTTP = errors.New("malformed answer: it is not HTTP")
+	// ErrTLSPort is wrapped by errors of Post and the probes when an http:// URL names a port that requires TLS.
+	ErrTLSPort = errors.New("the port requires TLS: use https:// in FORWARD_URL")
+)
+
 // Client sends the messages of one queue to the service. It is safe for concurrent use.
 type Client struct {
-	config   Config
-	queue    string
-	target   *target
-	health   *url.URL // nil without FORWARD_HEALTH_PATH
-	lookup   *target  // nil without FORWARD_LOOKUP_URL
-	headers  queueHeaders
-	outcomes statusTable
-	secrets  []string // removed from errors, longest first
-	pool     pool
-	dial     func(context.Context) (*conn, error)
-	posts    sync.Pool // of *post
+	config      Config
+	queue       string
+	target      *target
+	health      *url.URL // nil without FORWARD_HEALTH_PATH
+	lookup      *target  // nil without FORWARD_LOOKUP_URL
+	headers     atomic.Pointer[queueHeaders]
+	headersFile headersFile
+	outcomes    statusTable
+	failText    []byte
+	notices     notices
+	tlsPort     atomic.Bool // the port refused plain HTTP when it was last asked
+	pool        pool
+	dial        func(context.Context) (*conn, error)
+	posts       sync.Pool // of *post
 }
 
 // New returns a client for a queue. It does not connect.
@@ -90,6 +110,7 @@ func New(cfg Config, queue string) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{config: cfg, queue: queue, outcomes: cfg.outcomes(), pool: pool{maxIdle: cfg.Concurrency}}
+	c.failText, c.notices.log = []byte(cfg.FailText), slog.New(slog.DiscardHandler)
 	c.posts.New = func() any { return &post{client: c} }
 	if c.target, err = newTarget("FORWARD_URL", cfg.URL, queue); err != nil {
 		return nil, err
@@ -105,14 +126,9 @@ func New(cfg Config, queue string) (*Client, error) {
 		}
 		c.lookup.configureDialing(&cfg)
 	}
-	custom, err := parseCustomHeaders(cfg.Headers, queue)
-	if err != nil {
+	if err = c.setHeaders(cfg.Headers); err != nil {
 		return nil, err
 	}
-	if c.headers, err = newQueueHeaders(queue, c.target, custom); err != nil {
-		return nil, err
-	}
-	c.secrets = c.findSecrets(custom)
 	return c, nil
 }
 

@@ -54,6 +54,8 @@ type Config struct {
 	// Headers are added to each request: lines of "Name: value", with the placeholders of URL. "Connection: close" disables
 	// connection reuse. They may contain secrets: never print them.
 	Headers string `env:"FORWARD_HEADERS"`
+	// HeadersFile, if set, is the file that Headers came from. It is read again at most once a second.
+	HeadersFile string
 	// CAFile contains the PEM certificates to trust instead of the system's. It is read again for each connection.
 	CAFile string `env:"FORWARD_TLS_CA_FILE"`
 	// IdempotencyKey is the format of the Idempotency-Key header: plain or quoted.
@@ -66,6 +68,8 @@ type Config struct {
 	StatusFail    Statuses `env:"FORWARD_STATUS_FAIL"`
 	StatusReject  Statuses `env:"FORWARD_STATUS_REJECT"`
 	StatusUnknown Statuses `env:"FORWARD_STATUS_UNKNOWN"`
+	// FailText makes a 2xx answer a failure if the first 64 KiB of its body contain it. Delivery-Action takes precedence.
+	FailText string `env:"FORWARD_FAIL_TEXT"`
 	// OnUnknown is what happens after an unknown outcome: retry, deadletter or lookup.
 	OnUnknown UnknownPolicy `env:"FORWARD_ON_UNKNOWN, default=retry"`
 	// UnknownMax is how many unknown outcomes a message may have before it is dead-lettered. 0 dead-letters at the first.

@@ -12,7 +12,7 @@ import (
 
 var (
 	errStale      = errors.New("connection closed by the service")
-	errHeaderSize = errors.New("status line and headers of the answer are longer than 64 KiB")
+	errHeaderSize = errors.New("status line and headers of the answer are longer than 1 MiB")
 
 	// longAgo is a deadline that has passed. Setting it wakes blocked reads or writes.
 	longAgo = time.Unix(1, 0)
@@ -28,6 +28,9 @@ type conn struct {
 	readLimit int  // bytes that may still be read
 	used      bool // a request was written
 	timedOut  bool // in the last read; the HTTP parser may report a malformed answer instead
+
+	header  []byte // copy of the latest header, to parse it again if net/http refuses it
+	copying bool   // Read appends to header
 
 	idleSince   time.Time     // when the connection was last pooled
 	activeAtPut time.Duration // pool.active at that time
@@ -86,6 +89,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p[:min(len(p), c.readLimit)])
 	c.readLimit -= n
+	if c.copying {
+		c.header = append(c.header, p[:n]...)
+	}
 	c.timedOut = errors.Is(err, os.ErrDeadlineExceeded)
 	return n, err
 }

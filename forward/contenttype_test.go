@@ -1,8 +1,10 @@
 package forward
 
 import (
+	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"testing"
 )
 
@@ -55,4 +57,20 @@ func TestContentTypeSetting(t *testing.T) {
 			t.Errorf("%q was sent as %q, want %q", sent, got, want)
 		}
 	}
+}
+
+func FuzzIsForm(f *testing.F) {
+	for _, seed := range []string{"", "a", "ab", "a b&c=ü[]"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if form := (url.Values{"a" + text: {text, ""}}).Encode(); !isForm([]byte(form)) {
+			t.Errorf("%q is a form", form)
+		}
+		for _, other := range []string{base64.StdEncoding.EncodeToString([]byte(text)), "a=1 " + text, "<a b=" + text, "http://a/?b=" + text} {
+			if isForm([]byte(other)) {
+				t.Errorf("%q is not a form", other)
+			}
+		}
+	})
 }

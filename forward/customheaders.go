@@ -16,6 +16,8 @@ import (
 type queueHeaders struct {
 	static      []staticHeader // the same for all messages
 	dynamic     []customHeader // with placeholders
+	contentType template       // replaces the type of every message; nil if not set
+	secrets     []string       // removed from errors, longest first
 	host        string
 	encodedHost string
 	closeConn   bool // each request gets a new connection
@@ -38,6 +40,8 @@ func newQueueHeaders(queue string, t *target, custom []customHeader) (queueHeade
 	for _, h := range custom {
 		q.static = slices.DeleteFunc(q.static, func(s staticHeader) bool { return s.name == h.name })
 		switch value := h.value.String(); {
+		case h.name == "Content-Type":
+			q.contentType = h.value
 		case len(h.value.placeholders()) > 0:
 			q.dynamic = append(q.dynamic, h)
 		case h.name == "Host":
@@ -97,6 +101,8 @@ func parseCustomHeaders(text, queue string) ([]customHeader, error) {
 			return nil, fmt.Errorf("FORWARD_HEADERS: %s %w", spelling, errPlaceholder)
 		case !fieldValue.MatchString(parsed.sample()):
 			return nil, fmt.Errorf("FORWARD_HEADERS sets %s to a value with characters that HTTP cannot carry: percent-encode them", spelling)
+		case name == "Content-Type" && len(parsed.placeholders()) == 0 && !isMediaType(parsed.String()):
+			return nil, errors.New("FORWARD_HEADERS sets Content-Type to an invalid value: use a media type such as application/json")
 		case name == "Host" && (len(parsed.placeholders()) > 0 || !isHost(parsed.String())):
 			return nil, errors.New("FORWARD_HEADERS sets Host to an invalid value: use a host name with an optional port, the same for all messages")
 		}
@@ -121,8 +127,6 @@ func whyReserved(name string) string {
 	switch name {
 	case "content-length", "transfer-encoding", "connection", "keep-alive", "te", "trailer", "upgrade", "expect", "proxy-connection":
 		return "belongs to the connection and not to the message"
-	case "content-type":
-		return "is taken from the message: see FORWARD_CONTENT_TYPE for messages without one"
 	case "content-encoding", "traceparent", "tracestate", "baggage":
 		return "is taken from the message"
 	case "idempotency-key":

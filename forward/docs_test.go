@@ -118,3 +118,19 @@ func TestDocsHeaders(t *testing.T) {
 		t.Errorf("headers (-code +docs):\n%s", diff)
 	}
 }
+
+func TestDocsNamePitfalls(t *testing.T) {
+	for page, phrases := range map[string][]string{
+		"services.md":              {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504"},
+		"kubernetes.md":            {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504"},
+		"handlers.md":              {"stores failures under the key", "no reply is published", "`eta`"},
+		"examples/inbox/README.md": {"stores failures under the key"},
+	} {
+		text, err := os.ReadFile("../docs/" + page)
+		for _, phrase := range phrases {
+			if !strings.Contains(string(text), phrase) {
+				t.Errorf("%s does not say %q (%v)", page, phrase, err)
+			}
+		}
+	}
+}

@@ -85,7 +85,7 @@ func jsonValue(v any) any {
 	case nil, bool, string, []byte:
 		return v
 	case time.Time:
-		return v.UTC().Format(time.RFC3339Nano)
+		return rescaleTimestamp(v).UTC().Format(time.RFC3339Nano)
 	case float32:
 		return jsonFloat(float64(v), 32)
 	case float64:
@@ -98,6 +98,21 @@ func jsonValue(v any) any {
 		return v.String()
 	default:
 		return jsonByKind(v)
+	}
+}
+
+// rescaleTimestamp corrects an AMQP timestamp that was published in milli-, micro- or nanoseconds instead of seconds.
+func rescaleTimestamp(t time.Time) time.Time {
+	const year10000 = 253402300800 // in seconds; RFC 3339 ends here
+	switch n := t.Unix(); {
+	case n < year10000:
+		return t
+	case n < year10000*1e3:
+		return time.UnixMilli(n)
+	case n < year10000*1e6:
+		return time.UnixMicro(n)
+	default:
+		return time.Unix(0, n)
 	}
 }
 

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strconv"
@@ -24,9 +25,10 @@ func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time
 	b = append(b, "POST "...)
 	b = append(b, uri...)
 	w := headerWriter{append(b, " HTTP/1.1\r\n"...)}
-	w.add("Host", c.headers.encodedHost)
-	dropped = c.writeHeaders(&w, r, deadline)
-	if c.headers.closeConn {
+	headers := c.headers.Load()
+	w.add("Host", headers.encodedHost)
+	dropped = c.writeHeaders(&w, headers, r, deadline)
+	if headers.closeConn {
 		w.add("Connection", "close")
 	}
 	w.addInt("Content-Length", len(r.Body))
@@ -34,9 +36,9 @@ func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time
 }
 
 // writeHeaders writes the headers that describe the message, and those of FORWARD_HEADERS.
-func (c *Client) writeHeaders(w *headerWriter, r *Request, deadline time.Time) (dropped int) {
+func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request, deadline time.Time) (dropped int) {
 	otherQueue := r.Queue != "" && r.Queue != c.queue
-	for _, h := range c.headers.static {
+	for _, h := range headers.static {
 		if otherQueue && h.name == queueHeader {
 			h.value = encodeValue(r.Queue)
 		}
@@ -51,7 +53,7 @@ func (c *Client) writeHeaders(w *headerWriter, r *Request, deadline time.Time) (
 	w.addNonEmpty("RabbitMQ-Exchange", encodeValue(r.Exchange))
 	w.addNonEmpty("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
 	if !r.Timestamp.IsZero() {
-		w.addTime("RabbitMQ-Timestamp", r.Timestamp, time.RFC3339Nano)
+		w.addTime("RabbitMQ-Timestamp", rescaleTimestamp(r.Timestamp), time.RFC3339Nano)
 	}
 	if r.Priority > 0 {
 		w.addInt("RabbitMQ-Priority", int(r.Priority))
@@ -60,9 +62,15 @@ func (c *Client) writeHeaders(w *headerWriter, r *Request, deadline time.Time) (
 		w.add("RabbitMQ-Redelivered", "true")
 	}
 	typ, encoding := contentHeaders(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
+	if override := headers.contentType.fill(r, encodeValue); hasTypeAndSubtype(override) && len(override) <= maxCustomValue {
+		typ = override
+	} else {
+		c.notices.checkJSONType(typ, r.Body)
+	}
 	w.add("Content-Type", typ)
-	w.addNonEmpty("Content-Encoding", encoding)
-	for _, h := range c.headers.dynamic {
+	w.addNonEmpty("Content-Encoding", cmp.Or(encoding, celeryEncoding(r)))
+	for _, h := range headers.dynamic {
+		c.notices.checkHeaderCase(h.value, r)
 		if value := h.value.fill(r, encodeValue); len(value) > maxCustomValue {
 			dropped++
 		} else {

@@ -155,7 +155,7 @@ func FuzzHeaders(f *testing.F) {
 // headersOf returns the headers of a request in the spelling in which they are sent.
 func headersOf(c *Client, r *Request) map[string][]string {
 	var s headerWriter
-	c.writeHeaders(&s, r, time.Unix(0, 0))
+	c.writeHeaders(&s, c.headers.Load(), r, time.Unix(0, 0))
 	header := map[string][]string{}
 	for line := range strings.SplitSeq(strings.TrimSuffix(string(s.text), "\r\n"), "\r\n") {
 		name, value, _ := strings.Cut(line, ": ")

@@ -62,12 +62,14 @@ func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
 		}
 		return finding, c.redact(fmt.Errorf("get %s: %w", c.lookup, err))
 	}
-	_, err = io.Copy(io.Discard, io.LimitReader(response.Body, maxAnswerBody))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBody))
 	_ = response.Body.Close()
 	if err != nil { // an incomplete answer does not count
 		return NoAnswer, c.redact(fmt.Errorf("get %s: while the answer was read: %w", c.lookup, err))
 	}
 	switch status := response.StatusCode; {
+	case c.findFailText(status, body) >= 0:
+		return NotKnown, fmt.Errorf("get %s: %w", c.lookup, ErrFailText)
 	case status >= 200 && status <= 299:
 		return FoundDone, nil
 	case status == http.StatusNotFound:

@@ -2,6 +2,8 @@ package forward
 
 import (
 	"context"
+	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -87,5 +89,14 @@ func TestLookupAsksForTheKey(t *testing.T) {
 	cfg.LookupURL = other.URL + "/done/{id}"
 	if _, err := newClient(t, cfg).Lookup(t.Context(), "a"); err != nil || host == "payments.internal" || auth != "" {
 		t.Errorf("another server was asked as %q with %q, %v", host, auth, err)
+	}
+}
+
+func TestErrorPageIsNoFinding(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "Fatal error") }))
+	t.Cleanup(server.Close)
+	client := newClient(t, Config{URL: server.URL, LookupURL: server.URL + "/{id}", FailText: "Fatal"})
+	if finding, err := client.Lookup(t.Context(), "a"); finding != NotKnown || !errors.Is(err, ErrFailText) {
+		t.Errorf("%v, %v", finding, err)
 	}
 }

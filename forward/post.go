@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"time"
 )
@@ -34,6 +35,8 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 	if err != nil { // a retry would fail in the same way
 		return Result{Outcome: Reject, Err: err}
 	}
+	c.refreshHeaders()
+	c.notices.checkHeaderCase(c.target.query, r)
 	p := c.posts.Get().(*post)
 	defer p.release()
 	p.request, p.deadline = r, time.Now().Add(timeout)
@@ -48,6 +51,11 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 	result, retry := p.send(ctx)
 	if retry {
 		result, _ = p.send(ctx)
+	}
+	if result.suggestsTLSPort() {
+		if err := c.checkPlainHTTP(ctx); err != nil {
+			result = Result{Outcome: Unreachable, Err: err}
+		}
 	}
 	result.DroppedHeaders = dropped
 	return result
@@ -75,7 +83,7 @@ func (p *post) send(ctx context.Context) (result Result, retry bool) {
 	switch held := p.afterLeaseLost(nil); {
 	case !held || ctx.Err() != nil || !reusable: // an interrupt may still be pending
 		conn.abort()
-	case p.client.headers.closeConn:
+	case p.client.headers.Load().closeConn, result.Status == http.StatusMisdirectedRequest: // RFC 9110, 15.5.20
 		_ = conn.Close()
 	default:
 		pool.put(conn)

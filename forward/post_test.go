@@ -29,6 +29,9 @@ func TestPostEveryStatus(t *testing.T) {
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
 		want := Result{Outcome: wantOutcome(status), Status: status}
+		if status/100 == 3 {
+			want.Location = "/elsewhere"
+		}
 		if diff := cmp.Diff(want, result); diff != "" {
 			t.Errorf("status %d (-want +got):\n%s", status, diff)
 		}
@@ -69,8 +72,8 @@ func TestPostAnswers(t *testing.T) {
 		"chunks cut short":        {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n", want: Unknown, status: 200, excerpt: "ok"},
 		"broken chunks":           {answer: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxx\r\nok\r\n", want: Unknown, status: 200},
 		"deferred, cut short":     {answer: "HTTP/1.1 503 Busy\r\nRetry-After: 9\r\nContent-Length: 10\r\n\r\n", want: Unknown, status: 503},
-		"two lengths":             {answer: "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nok", want: Unknown},
-		"headers too long":        {answer: "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nX: " + long + "\r\n\r\n", want: Unknown},
+		"two lengths":             {answer: "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nok", want: Done, status: 200},
+		"headers too long":        {answer: "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nX: " + strings.Repeat("a", maxAnswerHeader) + "\r\n\r\n", want: Unknown},
 		"long":                    {answer: "HTTP/1.1 400 Bad\r\nContent-Length: 71680\r\n\r\n" + long, want: Reject, status: 400, excerpt: long[:1024]},
 		"cut short after bound":   {answer: "HTTP/1.1 200 OK\r\nContent-Length: 9000000\r\n\r\n" + long, want: Done, status: 200, excerpt: long[:1024]},
 		"compressed, as it comes": {answer: "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 2\r\n\r\nno", want: Done, status: 200, excerpt: "no"},

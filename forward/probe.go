@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -19,6 +20,11 @@ var errHealthPath = errors.New("FORWARD_HEALTH_PATH must be a path on the servic
 func (c *Client) Probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	if c.tlsPort.Load() {
+		if err := c.checkPlainHTTP(ctx); err != nil {
+			return err
+		}
+	}
 	if c.health == nil {
 		conn, err := c.target.openConn(ctx)
 		if err != nil {
@@ -33,16 +39,47 @@ func (c *Client) Probe(ctx context.Context) error {
 		return c.redact(fmt.Errorf("get %s: %w", address, err))
 	}
 	_ = response.Body.Close()
+	if response.StatusCode == http.StatusBadRequest {
+		if err := c.checkPlainHTTP(ctx); err != nil {
+			return err
+		}
+	}
 	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("get %s: status %d, want 2xx (FORWARD_HEALTH_PATH)", address, response.StatusCode)
 	}
 	return nil
 }
 
+// MissingPath is a path that no service has.
+const MissingPath = "/rabbitonce-no-such-path"
+
+// ProbeMissingPath sends GET to MissingPath, and returns the status and whether the body is empty. A server that answers 2xx there may
+// also answer messages without passing them to the service.
+func (c *Client) ProbeMissingPath(ctx context.Context) (status int, empty bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	u := &url.URL{Scheme: c.target.url.Scheme, Host: c.target.url.Host, Path: MissingPath}
+	response, err := c.target.transport.RoundTrip(c.newGet(ctx, u))
+	if err != nil {
+		if u.Scheme == "http" && c.speaksTLS(ctx) { // some TLS servers close the connection without an answer
+			return 0, false, c.tlsPortError()
+		}
+		return 0, false, c.redact(fmt.Errorf("get %s: %w", c.target.origin()+MissingPath, err))
+	}
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxExcerpt))
+	_ = response.Body.Close()
+	if u.Scheme == "http" && tlsRefusals.Match(body) {
+		return 0, false, c.tlsPortError()
+	}
+	return response.StatusCode, len(body) == 0, nil
+}
+
 // newGet returns a GET request with the headers that do not depend on a message.
 func (c *Client) newGet(ctx context.Context, u *url.URL) *http.Request {
-	request := &http.Request{Method: http.MethodGet, URL: u, Host: c.headers.host, Header: http.Header{}}
-	for _, h := range c.headers.static {
+	c.refreshHeaders()
+	headers := c.headers.Load()
+	request := &http.Request{Method: http.MethodGet, URL: u, Host: headers.host, Header: http.Header{}}
+	for _, h := range headers.static {
 		request.Header[h.name] = []string{h.value}
 	}
 	return request.WithContext(ctx)

@@ -20,7 +20,7 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 		secrets = append(secrets, urlSecrets(c.health, "")...)
 	}
 	for _, h := range custom {
-		if h.name == "Host" || h.name == "Connection" {
+		if slices.Contains([]string{"Host", "Connection", "Content-Type", "Accept", "X-Forwarded-Proto"}, h.name) {
 			continue
 		}
 		for _, part := range h.value {
@@ -43,12 +43,25 @@ func urlSecrets(u *url.URL, auth string) []string {
 }
 
 // redact removes the secrets from an error's text.
-func (c *Client) redact(err error) error {
-	text := err.Error()
-	for _, secret := range c.secrets {
+func (c *Client) redact(err error) error { return &redactedError{c.Redact(err.Error()), err} }
+
+// Redact removes the configured secrets from a text, such as an answer that echoes the request.
+func (c *Client) Redact(text string) string {
+	for _, secret := range c.headers.Load().secrets {
 		text = strings.ReplaceAll(text, secret, "***")
 	}
-	return &redactedError{text, err}
+	return text
+}
+
+// redactLocation makes a Location header fit for the log. Its query and path parameters (;jsessionid=) may contain tokens.
+func (c *Client) redactLocation(location string) string {
+	u, err := url.Parse(location)
+	if err != nil {
+		return ""
+	}
+	path, _, _ := strings.Cut(u.Path, ";")
+	text := c.Redact((&url.URL{Scheme: u.Scheme, Host: u.Host, Path: path}).String())
+	return text[:min(len(text), 200)]
 }
 
 // redactQuotes cuts an error's text at the first quote. A crashing service may print the message instead of an answer, net/http quotes

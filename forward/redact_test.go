@@ -34,7 +34,11 @@ func TestErrorsHideWhatTheServiceEchoes(t *testing.T) {
 			result := client.Post(t.Context(), &Request{IdempotencyKey: "k"})
 			_, lookup := client.Lookup(t.Context(), "k")
 			text := fmt.Sprint(result.Err, "\n", client.Probe(t.Context()), "\n", lookup)
-			if strings.Contains(text, "hunter2") || strings.Count(text, "\n") != 2 || result.Outcome != Unknown {
+			want := Unknown
+			if name == "header" || name == "length" { // the status line decides
+				want = Done
+			}
+			if strings.Contains(text, "hunter2") || strings.Count(text, "\n") != 2 || result.Outcome != want {
 				t.Errorf("%s, errors:\n%s", result.Outcome, text)
 			}
 		})
@@ -58,7 +62,11 @@ func TestErrorsQuoteNoPayload(t *testing.T) {
 				}
 			})
 			result := newTestClient(t, server.url()).Post(t.Context(), &Request{Body: []byte("PAYLOAD")})
-			if result.Outcome != Unknown || result.Err == nil || strings.Contains(result.Err.Error(), "PAYLOAD") || !strings.Contains(result.Err.Error(), "malformed") && name != "length" {
+			if name == "header" || name == "first header" || name == "length" { // the status line decides
+				if result.Outcome != Done || result.Err != nil {
+					t.Errorf("%s: %v", result.Outcome, result.Err)
+				}
+			} else if result.Outcome != Unknown || result.Err == nil || strings.Contains(result.Err.Error(), "PAYLOAD") || !strings.Contains(result.Err.Error(), "malformed") {
 				t.Errorf("%s: %v", result.Outcome, result.Err)
 			}
 		})

@@ -17,6 +17,7 @@ type statusRange struct{ low, high int }
 const (
 	lowestStatus  = 200 // lower ones are interim answers (RFC 9110, 15.2)
 	highestStatus = 599
+	statusCount   = highestStatus - lowestStatus + 1
 )
 
 // EnvDecode parses the list for go-envconfig.
@@ -89,7 +90,7 @@ func (c *Config) checkStatuses() []error {
 
 // outcomes builds the status table. A configured list replaces the default list of its outcome and overrides the other defaults.
 func (c *Config) outcomes() statusTable {
-	var table statusTable
+	var table [statusCount]Outcome
 	replaced := map[Outcome]bool{}
 	for _, list := range c.statusLists() {
 		replaced[list.outcome] = len(list.statuses) > 0
@@ -106,7 +107,8 @@ func (c *Config) outcomes() statusTable {
 			}
 		}
 	}
-	return table
+	listed := slices.ContainsFunc(c.statusLists(), func(l statusList) bool { return l.statuses.contains(http.StatusRequestEntityTooLarge) })
+	return statusTable{byStatus: table, defer413: !listed && !replaced[Defer]}
 }
 
 // unlistedOutcome applies to a status that is in no list because its default list was replaced. After a 2xx the work was probably done,
@@ -119,11 +121,14 @@ func unlistedOutcome(status int) Outcome {
 }
 
 // statusTable holds the outcome of each status from lowestStatus to highestStatus.
-type statusTable [highestStatus - lowestStatus + 1]Outcome
+type statusTable struct {
+	byStatus [statusCount]Outcome
+	defer413 bool // Retry-After marks a 413 as temporary (RFC 9110, 15.5.14), unless the settings say otherwise
+}
 
 func (t *statusTable) outcome(status int) Outcome {
 	if status < lowestStatus || status > highestStatus {
 		return Unknown
 	}
-	return t[status-lowestStatus]
+	return t.byStatus[status-lowestStatus]
 }

@@ -66,7 +66,11 @@ func (t template) fill(r *Request, escape func(string) string) string {
 func (t template) fillPath(r *Request) (path string, err error) {
 	path = t.expand(func(name string) string {
 		value := r.placeholderValue(name)
-		err = cmp.Or(err, checkSegment(name, value))
+		invalid := checkSegment(name, value)
+		if hint := r.caseHint(name); hint != "" {
+			invalid = fmt.Errorf("%w; %s", invalid, hint)
+		}
+		err = cmp.Or(err, invalid)
 		return url.PathEscape(value)
 	})
 	return path, err
@@ -103,6 +107,18 @@ func (r *Request) placeholderValue(name string) string {
 	}
 	if value := r.Headers[strings.TrimPrefix(name, "header:")]; value != nil {
 		return valueText(value)
+	}
+	return ""
+}
+
+// caseHint names the header that an empty {header:NAME} would match if case were ignored. Otherwise it returns "".
+func (r *Request) caseHint(placeholder string) string {
+	if name, ok := strings.CutPrefix(placeholder, "header:"); ok && r.Headers[name] == nil {
+		for other := range r.Headers {
+			if other != name && strings.EqualFold(other, name) {
+				return "there is " + other + ": case counts"
+			}
+		}
 	}
 	return ""
 }

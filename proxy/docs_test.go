@@ -141,7 +141,7 @@ func productSource(t *testing.T) string {
 	t.Helper()
 	var text strings.Builder
 	for file := range productFiles(t) {
-		if strings.HasPrefix(file, "proxy/") {
+		if strings.HasPrefix(file, "proxy/") || strings.HasPrefix(file, "forward/") {
 			text.WriteString(doctest.Read(t, file))
 		}
 	}

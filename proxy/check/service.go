@@ -2,11 +2,10 @@ package check
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
-	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/pipeline"
 )
@@ -19,6 +18,7 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 	subject := about("service of " + q.Name)
 	if o.dryRequest {
 		q.Forward.Headers += "\n" + DryHeader + ": true"
+		q.Forward.HeadersFile = "" // reading it again would drop that header
 	}
 	client, err := forward.New(q.Forward, q.Name)
 	if err != nil {
@@ -35,35 +35,26 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 	if q.Forward.HealthPath != "" {
 		ready = subject.ok("%s answers at %s", client.Target(), q.Forward.HealthPath)
 	}
-	if !o.dryRequest {
-		return []finding{ready}
+	all := []finding{ready}
+	switch status, empty, err := client.ProbeMissingPath(ctx); {
+	case errors.Is(err, forward.ErrTLSPort):
+		return []finding{subject.failWith(err)}
+	case err != nil:
+		all = append(all, subject.info("not checked whether every path answers 2xx: %v", err))
+	case status/100 == 2:
+		all = append(all, catchAllWarning(subject, status, empty))
 	}
-	return []finding{ready, sendDryRequest(ctx, subject, client, q.Name, o.dryBody)}
+	if o.dryRequest {
+		all = append(all, sendDryRequest(ctx, subject, client, q.Name, o.dryBody))
+	}
+	return all
 }
 
-// sendDryRequest POSTs body and reports what the response would mean for a real message.
-func sendDryRequest(ctx context.Context, subject about, client *forward.Client, queue string, body []byte) finding {
-	res := client.Post(ctx, &forward.Request{
-		Queue: queue, RoutingKey: queue, Attempt: 1, Body: body,
-		MessageID: "rabbitonce-check", IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(),
-	})
-	result := fmt.Sprintf("the dry request was answered %d", res.Status)
-	if res.Status == 0 {
-		result = "the dry request got no answer: " + answer.ErrText(res.Err)
+func catchAllWarning(subject about, status int, empty bool) finding {
+	message := fmt.Sprintf("a path that cannot exist (%s) is answered %d", forward.MissingPath, status)
+	if empty {
+		message += " with an empty body"
 	}
-	const orRemap = ", or change the meaning of this status with FORWARD_STATUS_*"
-	switch res.Outcome {
-	case forward.Done:
-		return subject.ok("%s: a message would succeed", result)
-	case forward.Defer:
-		return subject.warn(result+": a message would be retried later", "wait until the service is ready"+orRemap)
-	case forward.Fail:
-		return subject.fail(result+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS",
-			"check the path of FORWARD_URL and the credentials"+orRemap)
-	case forward.Reject:
-		return subject.fail(result+": a message would be dead-lettered at once", "send a body that the service accepts"+orRemap)
-	case forward.Unknown:
-		return subject.fail(result+": the outcome of a message would be unknown", "check that the service answers within FORWARD_TIMEOUT")
-	}
-	return subject.fail(result, "start the service, or correct FORWARD_URL")
+	return subject.warn(message+", so messages could count as done without reaching the service",
+		"confirm in the service's log that a request arrives; a web server in front may need Host in FORWARD_HEADERS")
 }

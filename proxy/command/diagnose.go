@@ -20,7 +20,7 @@ func checkCommand() Command {
 	return Command{
 		Name: "check", Short: "check configuration, broker, queues, permissions, store and service",
 		Long: `Needs the environment of the rabbitonce process, and also queries that process if it is running. Consumes no message and
-changes nothing except a temporary key in the store. Without --dry-request, the service gets only a health check and a lookup.
+changes nothing except a temporary key in the store. Without --dry-request, the service gets only GET requests.
 All checks run, even after a failure. Levels: ok, info, warn (works, but is risky), FAIL (does not work).
 Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is invalid.`,
 		setup: func(flags *flag.FlagSet) action {

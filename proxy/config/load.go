@@ -86,6 +86,9 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	env.prefix = prefix
 	defer func() { env.prefix = "" }()
 	env.decode(&q)
+	if _, set := env.Lookup("FORWARD_HEADERS"); set {
+		q.Forward.HeadersFile = env.vars[env.last+"_FILE"]
+	}
 	env.report(q.Dedup.Validate()...)
 	env.report(validateForward(q.Forward, name)...)
 	env.report(q.validate()...)

@@ -54,7 +54,7 @@ func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
 	deferred := res.Outcome == forward.Defer
 	slowDown := res.RetryAfter > 0 || res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
 	if !deferred || !slowDown {
-		l.RecordFailure(Failure{Outcome: res.Outcome, Status: res.Status, Began: began})
+		l.RecordFailure(failureOf(res, began))
 	}
 	if !deferred || res.Status != http.StatusConflict {
 		l.conflicts.Store(0)

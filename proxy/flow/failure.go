@@ -1,6 +1,8 @@
 package flow
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -13,7 +15,15 @@ import (
 const MissingIDRemedy = "set it to the field that holds the ID. If there is none, have the publisher set message_id, " +
 	"or set DEDUP_ON_MISSING_ID=hash, which treats identical messages as duplicates"
 
-const conflictHint = "services often answer 409 for work that was done before: if yours does, set FORWARD_STATUS_DONE=200-299,409"
+const (
+	conflictHint = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
+		"Only if your service answers 409 solely for finished work, set FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
+	csrfHint        = "CSRF protection refuses the POST: exempt the route from it"
+	rejectHint      = "the service rejects the messages: check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+	credentialsHint = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
+
+	statusPageExpired = 419 // Laravel's status for a missing CSRF token
+)
 
 // Failure describes why a message did not succeed.
 type Failure struct {
@@ -21,7 +31,17 @@ type Failure struct {
 	Status  int             // 0 without a response
 	Reason  dedup.Reason    // missing ID or conflict: no request was made
 	Began   time.Time       // start of the request
+
+	location string // of a redirect
+	err      error
 }
+
+func failureOf(res forward.Result, began time.Time) Failure {
+	return Failure{Outcome: res.Outcome, Status: res.Status, Began: began, location: res.Location, err: res.Err}
+}
+
+// ResponseHint names the likely cause of a failed request, and the setting to check.
+func ResponseHint(res forward.Result) string { return failureOf(res, time.Time{}).hint() }
 
 // sent reports whether a request was made. One that cannot be built from the message is a reject without a status.
 func (f Failure) sent() bool { return f.Reason == 0 && (f.Outcome != forward.Reject || f.Status != 0) }
@@ -51,29 +71,47 @@ func (f Failure) hint() string {
 	case !f.sent():
 		return "cannot build requests from the messages: check FORWARD_BODY and the placeholders of FORWARD_URL, " +
 			"and see x-rabbitonce-error in the dead letters"
+	case errors.Is(f.err, forward.ErrFailText):
+		return "the service's responses contain FORWARD_FAIL_TEXT: look at its log"
+	case errors.Is(f.err, forward.ErrNotHTTP):
+		return "the response is not HTTP: check the port of FORWARD_URL, and use https:// if that port requires TLS"
+	case f.Status == 0 && f.err != nil && !errors.Is(f.err, forward.ErrTimeout):
+		return "the connection ends without a complete response: check the service's log, and use https:// in FORWARD_URL if the port requires TLS"
 	}
 	switch f.Status {
 	case 0:
 		return "the service sends no complete response: check its log, and set FORWARD_TIMEOUT longer than the service's own timeout"
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusGone:
 		return "the service does not know the path or does not accept POST there: check FORWARD_URL"
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
-		return "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
+	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
+		return credentialsHint
+	case http.StatusForbidden:
+		return credentialsHint + ". Or, as in Django and Spring, " + csrfHint
+	case http.StatusUnprocessableEntity:
+		return rejectHint + ". Or, as in Rails, " + csrfHint
+	case statusPageExpired:
+		return csrfHint
+	case http.StatusMisdirectedRequest:
+		return "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"
 	case http.StatusConflict:
 		return conflictHint
 	case http.StatusUnsupportedMediaType:
-		return "the service does not accept this content type: see FORWARD_CONTENT_TYPE"
+		return "the service does not accept this content type: add a line such as Content-Type: application/json to FORWARD_HEADERS " +
+			"(FORWARD_CONTENT_TYPE applies only to messages without a type)"
 	case http.StatusRequestEntityTooLarge, http.StatusRequestHeaderFieldsTooLarge:
 		return "the request is too large for the service or a proxy in front of it: raise its limit"
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		return "the service redirects, and redirects are not followed: set FORWARD_URL to the final URL"
+		return "the service redirects to " + cmp.Or(f.location, "another page") + ", and redirects are not followed. " +
+			"FORWARD_HEADERS may need credentials (if that is a login), Accept: application/json (a failed validation) or " +
+			"X-Forwarded-Proto: https (a redirect to https). Use the final URL only if it is the handler itself: " +
+			"a login page answers 200, and messages would be lost"
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusTooEarly:
 		return "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
 	case http.StatusBadGateway, http.StatusGatewayTimeout:
 		return "a proxy in front of the service gets no response from it: check the service and the proxy's timeout"
 	}
 	if f.Outcome == forward.Reject {
-		return "the service rejects the messages: check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+		return rejectHint
 	}
 	return "the service fails: look at its log"
 }

@@ -32,6 +32,7 @@ func newService(cfg *config.Queue, log *slog.Logger, metrics *queueMetrics, trac
 	if err != nil {
 		return nil, err
 	}
+	client.SetLogger(log)
 	gate := flow.NewGate(flow.NewDependency("service", log.With("url", client.Target()), metrics.serviceUp), probeService(client))
 	gate.Timeout += forward.LookupTimeout
 	target := tracing.SpanTarget(cfg.Forward.URL, client.Target())

@@ -71,7 +71,8 @@ func StartService(behaviour Behaviour) (*Service, error) {
 	return s, nil
 }
 
-// Behave changes what is done with the POSTs to come. Nil answers 200.
+// Behave changes what is done with the POSTs to come. Nil answers 200, except on the path that
+// the check command expects to be missing.
 func (s *Service) Behave(behaviour Behaviour) {
 	if behaviour == nil {
 		behaviour = func(Received) Action { return Action{} }
@@ -84,7 +85,11 @@ func (s *Service) Behave(behaviour Behaviour) {
 // Other changes how requests that are no POST are answered (health, lookup). Nil answers 200.
 func (s *Service) Other(handler http.HandlerFunc) {
 	if handler == nil {
-		handler = func(http.ResponseWriter, *http.Request) {}
+		handler = func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/rabbitonce-no-such-path" {
+				http.NotFound(w, r)
+			}
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,0 +1,33 @@
+package forward
+
+import "strings"
+
+// charsets maps the names that programming languages use, without separators, to the names that the web uses.
+var charsets = func() map[string]string {
+	names := map[string]string{
+		"ascii": "us-ascii", "latin1": "iso-8859-1", "latin2": "iso-8859-2", "latin5": "iso-8859-9", "latin9": "iso-8859-15",
+		"utf8sig": "utf-8", "utf8mb4": "utf-8", "cp65001": "utf-8", "ucs2": "utf-16le", "sjis": "shift_jis",
+		"cp437": "ibm437", "cp850": "ibm850", "cp866": "ibm866", "cp932": "windows-31j", "cp936": "gbk", "cp949": "euc-kr", "cp950": "big5",
+	}
+	for name := range strings.FieldsSeq(`utf-8 utf-7 utf-16 utf-16le utf-16be utf-32 utf-32le utf-32be us-ascii koi8-r koi8-u
+		big5 big5-hkscs gbk gb2312 gb18030 euc-jp euc-kr shift_jis iso-2022-jp iso-2022-kr iso-2022-cn windows-31j ibm437 ibm850 ibm866`) {
+		names[separators.Replace(name)] = name
+	}
+	for part := range strings.FieldsSeq("1 2 3 4 5 6 7 8 9 10 11 13 14 15 16") {
+		names["iso8859"+part] = "iso-8859-" + part
+	}
+	for page := range strings.FieldsSeq("874 1250 1251 1252 1253 1254 1255 1256 1257 1258") {
+		names["cp"+page], names["windows"+page] = "windows-"+page, "windows-"+page
+	}
+	return names
+}()
+
+var separators = strings.NewReplacer("-", "", "_", "")
+
+// webCharset returns the web's name for a character set in lower case, or "" if it is unknown.
+func webCharset(name string) string {
+	if name == "utf-8" { // the common case, without allocating
+		return name
+	}
+	return charsets[separators.Replace(name)]
+}

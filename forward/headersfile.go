@@ -1,0 +1,66 @@
+package forward
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"sync"
+	"time"
+)
+
+// rereadInterval is how long the content of FORWARD_HEADERS_FILE is used before the file is read again.
+const rereadInterval = time.Second
+
+// headersFile is the state of rereading FORWARD_HEADERS_FILE.
+type headersFile struct {
+	mu      sync.Mutex
+	readAt  time.Time
+	failing bool
+}
+
+// setHeaders parses the text of FORWARD_HEADERS and uses it for all later requests.
+func (c *Client) setHeaders(text string) error {
+	custom, err := parseCustomHeaders(text, c.queue)
+	if err != nil {
+		return err
+	}
+	headers, err := newQueueHeaders(c.queue, c.target, custom)
+	if err != nil {
+		return err
+	}
+	headers.secrets = c.findSecrets(custom)
+	c.headers.Store(&headers)
+	return nil
+}
+
+// refreshHeaders picks up a changed FORWARD_HEADERS_FILE, such as a rotated token. An unusable file leaves the headers unchanged.
+func (c *Client) refreshHeaders() {
+	if c.config.HeadersFile == "" {
+		return
+	}
+	f := &c.headersFile
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.readAt) < rereadInterval {
+		return
+	}
+	err := c.readHeadersFile()
+	if err != nil && !f.failing {
+		c.notices.log.Warn("FORWARD_HEADERS_FILE cannot be used: keeping the previous headers", "error", err.Error())
+	}
+	f.readAt, f.failing = time.Now(), err != nil
+}
+
+func (c *Client) readHeadersFile() error {
+	if info, err := os.Stat(c.config.HeadersFile); err != nil || !info.Mode().IsRegular() {
+		return err // a pipe can be read only once, and opening it again would block
+	}
+	text, err := os.ReadFile(c.config.HeadersFile)
+	if err != nil {
+		return err
+	}
+	if len(bytes.TrimSpace(text)) == 0 { // as it is for a moment while it is rewritten
+		return errors.New("the file is empty")
+	}
+	return c.setHeaders(string(text))
+}

@@ -1,0 +1,64 @@
+package forward
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"regexp"
+)
+
+// tlsRefusals are what Go, nginx, Apache and Tomcat answer, with status 400, to plain HTTP on a TLS port.
+var tlsRefusals = regexp.MustCompile(`HTTP request to an HTTPS server|plain HTTP request was sent to HTTPS port|` +
+	`speaking plain HTTP to an SSL-enabled|host and port requires TLS`)
+
+// isTLSAlert reports whether data starts with a TLS alert record (RFC 8446, 5.1).
+func isTLSAlert(data []byte) bool { return bytes.HasPrefix(data, []byte{21, 3}) }
+
+// suggestsTLSPort reports whether an answer may come from a TLS listener instead of the service.
+func (r *Result) suggestsTLSPort() bool {
+	return r.Status == http.StatusBadRequest && tlsRefusals.Match(r.Excerpt) || errors.Is(r.Err, errTLSAlert)
+}
+
+var errTLSAlert = fmt.Errorf("%w, but a TLS alert", ErrNotHTTP)
+
+// checkPlainHTTP returns an error if the port of an http:// URL says that it requires TLS. It sends a request of its own, because the
+// answer to a message may only be quoting that message.
+func (c *Client) checkPlainHTTP(ctx context.Context) error {
+	if c.target.url.Scheme != "http" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	socket, err := c.target.dial(ctx)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = socket.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(longAgo) })()
+	_, _ = fmt.Fprintf(socket, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", MissingPath, c.headers.Load().encodedHost)
+	answer, _ := io.ReadAll(io.LimitReader(socket, 4<<10))
+	refused := isTLSAlert(answer) || tlsRefusals.Match(answer)
+	c.tlsPort.Store(refused)
+	if refused {
+		return c.tlsPortError()
+	}
+	return nil
+}
+
+// speaksTLS reports whether the port answers a TLS handshake, even if one side then refuses the other's certificate.
+func (c *Client) speaksTLS(ctx context.Context) bool {
+	conn, err := c.target.dialTLS(ctx)
+	if err == nil {
+		_ = conn.Close()
+	}
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	opErr, _ := errors.AsType[*net.OpError](err)
+	return err == nil || untrusted || opErr != nil && opErr.Op == "remote error"
+}
+
+func (c *Client) tlsPortError() error { return fmt.Errorf("%s: %w", c.target.origin(), ErrTLSPort) }
