@@ -115,7 +115,7 @@ image: ## build the Dockerfile without a container engine, into .cache/image, an
 examples: ## the services of docs/examples/inbox under kills of everything: one invoice for each of ORDERS (2000) orders (EXAMPLES='php|legacy-.*' chooses, EXAMPLES_SEED=N repeats the kills)
 	@.ci/install
 	@.ci/install examples
-	ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
+	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
 
 compare: ## the same kills and failures for a plain consumer, SET NX before the work, a mark after it, and rabbitonce (TROUBLE='Redis|killed' chooses rows, COMPARE_RECORD=1 writes docs/comparison.md)
 	@.ci/install rabbitmq redis

@@ -28,12 +28,12 @@ type language struct {
 	run  func(t *testing.T, source, addr string) (path string, args []string)
 }
 
-var languages = []language{
+var languages = append([]language{
 	{"php", runPHP},
 	{"python", runPython},
 	{"node", runNode},
 	{"java", runJava},
-}
+}, csharp()...)
 
 func runPHP(_ *testing.T, source, addr string) (string, []string) {
 	return "php", []string{"-S", addr, "-t", source}
@@ -90,6 +90,7 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 	dir := t.TempDir()
 	env := postgres.Environment(database)
 	env["DATABASE_URL"] = "jdbc:postgresql://" + net.JoinHostPort(env["PGHOST"], env["PGPORT"]) + "/" + database + "?user=" + env["PGUSER"]
+	env["ConnectionStrings__Orders"] = fmt.Sprintf("Host=%s;Port=%s;Username=%s;Database=%s", env["PGHOST"], env["PGPORT"], env["PGUSER"], database)
 	maps.Copy(env, map[string]string{"PATH": os.Getenv("PATH"), "HOME": dir, "TMPDIR": dir, "LANG": "C.UTF-8", "PORT": port, "PYTHONDONTWRITEBYTECODE": "1", "PHP_CLI_SERVER_WORKERS": "4"})
 	path, args := l.run(t, source, addr)
 	s := &service{addr: addr, options: testkit.ProgramOptions{

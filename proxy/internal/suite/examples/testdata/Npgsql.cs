@@ -1,0 +1,97 @@
+// A stand-in for the few classes of Npgsql that the C# example uses, so that it builds without NuGet. It speaks to a real
+// PostgreSQL through libpq, on one connection for each request.
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace Npgsql;
+
+public sealed class NpgsqlDataSource(string settings)
+{
+    public static NpgsqlDataSource Create(string connectionString) => new(connectionString
+        .Replace("Host=", "host=").Replace("Port=", "port=").Replace("Username=", "user=").Replace("Database=", "dbname=").Replace(';', ' '));
+
+    // A connection that failed reports so at its first statement.
+    public Task<NpgsqlConnection> OpenConnectionAsync() => Libpq.Blocking(() => new NpgsqlConnection(Libpq.PQconnectdb(settings)));
+}
+
+public sealed class NpgsqlConnection(nint handle) : IAsyncDisposable
+{
+    public async Task<NpgsqlTransaction> BeginTransactionAsync()
+    {
+        await Execute("BEGIN");
+        return new(this);
+    }
+
+    // Returns the first value of the first row, or null.
+    internal Task<object?> Execute(string sql, params string?[] values) => Libpq.Blocking<object?>(() =>
+    {
+        var result = Libpq.PQexecParams(handle, sql, values.Length, 0, values, 0, 0, 0);
+        try
+        {
+            if (Libpq.PQresultStatus(result) is not (Libpq.CommandOk or Libpq.TuplesOk))
+                throw new InvalidOperationException(Marshal.PtrToStringUTF8(Libpq.PQerrorMessage(handle)));
+            return Libpq.PQntuples(result) > 0 ? Marshal.PtrToStringUTF8(Libpq.PQgetvalue(result, 0, 0)) : null;
+        }
+        finally
+        {
+            Libpq.PQclear(result);
+        }
+    });
+
+    public ValueTask DisposeAsync()
+    {
+        Libpq.PQfinish(handle);
+        return default;
+    }
+}
+
+public sealed class NpgsqlTransaction(NpgsqlConnection connection) : IAsyncDisposable
+{
+    bool committed;
+
+    public async Task CommitAsync()
+    {
+        await connection.Execute("COMMIT");
+        committed = true;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!committed) await connection.Execute("ROLLBACK");
+    }
+}
+
+public sealed class NpgsqlParameter
+{
+    public object? Value { get; set; }
+}
+
+public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, NpgsqlTransaction transaction) : IAsyncDisposable
+{
+    public NpgsqlTransaction Transaction => transaction;
+    public List<NpgsqlParameter> Parameters { get; } = [];
+
+    public Task<object?> ExecuteScalarAsync() => connection.Execute(sql,
+        [.. Parameters.Select(p => p.Value is null ? null : Convert.ToString(p.Value, CultureInfo.InvariantCulture))]);
+
+    public Task ExecuteNonQueryAsync() => ExecuteScalarAsync();
+    public ValueTask DisposeAsync() => default;
+}
+
+static class Libpq
+{
+    const string Library = "libpq.so.5";
+    public const int CommandOk = 1, TuplesOk = 2;
+
+    // Calls that wait for a row lock must not use up the thread pool.
+    public static Task<T> Blocking<T>(Func<T> call) => Task.Factory.StartNew(call, TaskCreationOptions.LongRunning);
+
+    [DllImport(Library)] public static extern nint PQconnectdb(string settings);
+    [DllImport(Library)] public static extern nint PQexecParams(nint connection, string sql, int count, nint types, string?[] values, nint lengths, nint formats, int resultFormat);
+    [DllImport(Library)] public static extern nint PQerrorMessage(nint connection);
+    [DllImport(Library)] public static extern void PQfinish(nint connection);
+    [DllImport(Library)] public static extern int PQresultStatus(nint result);
+    [DllImport(Library)] public static extern int PQntuples(nint result);
+    [DllImport(Library)] public static extern nint PQgetvalue(nint result, int row, int column);
+    [DllImport(Library)] public static extern void PQclear(nint result);
+}
