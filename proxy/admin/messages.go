@@ -23,6 +23,9 @@ type FailuresAnswer struct {
 	Requests []status.InFlightRequest `json:"requests"`
 	Messages []status.RecentFailure   `json:"messages"`
 	Nameless int64                    `json:"dead_letters_without_id"` // since the start; they are not among the messages
+
+	Consuming bool     `json:"consuming,omitempty"`
+	Losses    []string `json:"losses,omitempty"` // wait and dead-letter queues that disappeared
 }
 
 func (a *api) listFailures(r *request) (any, error) {
@@ -32,6 +35,7 @@ func (a *api) listFailures(r *request) (any, error) {
 	return FailuresAnswer{
 		Queue: s.Name, InFlight: s.InFlight, Waiting: s.Waiting, Notices: append([]status.Notice{}, status.Notices(s)...),
 		Requests: q.Requests().List(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters(),
+		Consuming: s.Consumer.Up, Losses: q.Losses(),
 	}, nil
 }
 

@@ -67,6 +67,18 @@ func (b *Broker) consumerConn(ctx context.Context) (_ *Connection, err error) {
 	return b.conn, err
 }
 
+// WithConnection runs f on the consumer's connection. If ctx ends during the call, the connection is closed.
+func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error {
+	conn, err := b.consumerConn(ctx)
+	if err != nil {
+		return b.Grants().Advise(err)
+	}
+	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
+	defer stop()
+	f(conn)
+	return nil
+}
+
 // Close closes the consumer's connection. The broker requeues unacknowledged deliveries.
 func (b *Broker) Close() {
 	b.mu.Lock()

@@ -45,7 +45,7 @@ func startConsumer(conn *Connection, queue string, w *window, declare Table) (*C
 	err := CheckQueue(conn, queue, AccessRead)
 	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
 	if declared {
-		err = DeclareQueue(conn, Destination{Queue: queue, Arguments: declare})
+		err = DeclareQueue(conn, sourceQueue(queue, declare))
 	}
 	if err != nil {
 		return nil, err

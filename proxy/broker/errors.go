@@ -22,6 +22,8 @@ var (
 		"elements in one list): move only the first message of the queue to another queue, then restart rabbitonce. Do not purge the queue")
 	// ErrStream refuses a stream: its messages cannot be settled one by one, and an ack removes nothing.
 	ErrStream = errorf(endStream, "the queue is a stream, which cannot be consumed: use a quorum or classic queue")
+	// ErrConsumerLost ends a session whose consumer the broker no longer knows.
+	ErrConsumerLost = errorf(endCancelled, "the broker dropped the consumer without notice: the queue may have been deleted")
 
 	errCancelled = errorf(endCancelled, "the broker cancelled the consumer: the queue was deleted, or it moved to another node, "+
 		"or a message was held for longer than consumer_timeout (RabbitMQ 4.3 and later)")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"strconv"
-	"strings"
 	"time"
 
 	"rabbitonce/proxy/config"
@@ -54,11 +52,21 @@ func SourceArguments(c *config.Config, q config.Queue) Table {
 	return Table{"x-queue-type": "quorum"}
 }
 
+// sourceQueue has no delivery limit under ORDERING, where a message cannot escape it through a wait queue.
+func sourceQueue(queue string, arguments Table) Destination {
+	return Destination{Queue: queue, Arguments: arguments, unlimited: arguments["x-single-active-consumer"] == true}
+}
+
+// DeclaredArguments are those with which the consumer's queue is declared if it is missing.
+func (b *Broker) DeclaredArguments(c *Consumer) Table {
+	return sourceQueue(c.queue, b.Declare).argumentsFor(ServerVersion(c.conn))
+}
+
 // argumentsFor adapts the arguments to a RabbitMQ version. Since 4.0 the delivery limit defaults to 20 and -1 turns it off;
-// earlier versions have no default and refuse -1 (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
+// earlier versions have no default and with -1 drop a message at its first return
+// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
 func (to Destination) argumentsFor(version string) Table {
-	major, _, _ := strings.Cut(version, ".")
-	if n, err := strconv.Atoi(major); !to.unlimited || err != nil || n < 4 {
+	if !to.unlimited || VersionNumber(version) < 400 {
 		return to.Arguments
 	}
 	arguments := maps.Clone(to.Arguments)
@@ -115,6 +123,23 @@ func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]in
 		})
 	}
 	return depths
+}
+
+// Count is CountQueue for the consumer's queue. Any goroutine may call it.
+func (c *Consumer) Count(ctx context.Context) (ready, consumers int, err error) {
+	var counted struct{ ready, consumers int }
+	done := make(chan error, 1)
+	go func() { // ends with the connection at the latest
+		var err error
+		counted.ready, counted.consumers, err = CountQueue(c.conn, c.queue, AccessRead)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return counted.ready, counted.consumers, err
+	case <-ctx.Done():
+		return 0, 0, context.Cause(ctx)
+	}
 }
 
 func countReady(ch *Channel, queue string) (int, error) {

@@ -50,6 +50,7 @@ func Run(ctx context.Context, environ []string, version string, o Options) (Repo
 		checks = append(checks, func() []finding { return checkService(ctx, q, o) })
 	}
 	checks = append(checks, func() []finding { return checkProcess(ctx, environ, cfg) })
+	checks = append(checks, func() []finding { return checkConsumers(ctx, environ, cfg) })
 	report := newReport(inParallel(checks))
 	switch {
 	case len(problems) > 0:
@@ -102,6 +103,9 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (al
 		subject := about("process of " + name)
 		if len(state.Notices) == 0 {
 			all = append(all, subject.ok("consumes the queue"))
+		}
+		for _, loss := range state.Losses {
+			all = append(all, subject.warn(loss, ""))
 		}
 		for _, n := range state.Notices {
 			if n.Said != "" {

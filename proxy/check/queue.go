@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 )
 
@@ -49,16 +50,18 @@ func (c *queueCheck) checkSource() []finding {
 		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
 	}
 	d, err := broker.ReadDeclaration(c.conn, name, kind)
-	switch {
-	case broker.EndReasonOf(err) == broker.EndPermission:
-		return []finding{found, subject.info("cannot read the queue's arguments without the configure permission (optional): "+
-			"rabbitmqctl list_queues -p %s name arguments", answer.ShellQuote(c.cfg.Vhost()))}
-	case err != nil:
-		return []finding{found, subject.info("could not read the queue's arguments: %v", err)}
+	version := broker.VersionNumber(broker.ServerVersion(c.conn))
+	if err != nil {
+		unread := subject.info("could not read the queue's arguments: %v", err)
+		if broker.EndReasonOf(err) == broker.EndPermission {
+			unread = subject.info("cannot read the queue's arguments without the configure permission (optional): "+
+				"rabbitmqctl list_queues -p %s name arguments auto_delete", answer.ShellQuote(c.cfg.Vhost()))
+		}
+		return append([]finding{found, unread}, c.adviseDeliveryLimit(subject, kind, broker.Declaration{}, version)...)
 	}
 	found.Message += ", " + d.String()
 	all := append([]finding{found}, adviseSource(subject, kind, d)...)
-	return append(all, c.checkSettings(subject, kind, d, broker.VersionNumber(broker.ServerVersion(c.conn)))...)
+	return append(all, c.checkSettings(subject, kind, d, version)...)
 }
 
 // checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
@@ -167,17 +170,30 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 	return all
 }
 
-// redeclare starts the remedy for a risky declaration: the broker cannot change that of an existing queue.
-const redeclare = "when it is empty, delete it and declare it "
+const redeclare = keepalive.Redeclare
+
+func warnOf(subject about, risks []keepalive.Risk) (all []finding) {
+	for _, r := range risks {
+		all = append(all, subject.warn(r.What, r.Remedy))
+	}
+	return all
+}
+
+// adviseDeliveryLimit also works with the zero Declaration, if the queue's cannot be read.
+func (c *queueCheck) adviseDeliveryLimit(subject about, kind string, d broker.Declaration, version int) []finding {
+	if !c.queue.Ordering.Enabled() {
+		return nil
+	}
+	facts := keepalive.Facts{Declaration: d, Type: kind, Version: version}
+	return warnOf(subject, facts.OrderingRisks(c.cfg.Vhost(), c.queue.Name))
+}
 
 // adviseSource warns of ways in which the consumed queue can lose messages.
 func adviseSource(subject about, kind string, d broker.Declaration) (all []finding) {
 	if !d.Durable {
 		all = append(all, subject.warn("the queue is not durable, so a broker restart loses all its messages", redeclare+"as durable"))
 	}
-	if d.AutoDelete {
-		all = append(all, subject.warn("the queue and its messages are deleted when its last consumer ends", redeclare+"without auto-delete"))
-	}
+	all = append(all, warnOf(subject, keepalive.DeletionRisks(d))...)
 	if limit, ok := d.Arguments["x-delivery-limit"].(int64); ok && kind == broker.TypeQuorum && limit >= 0 && limit < broker.ReturnsLimit {
 		all = append(all, subject.warn(
 			fmt.Sprintf("the broker drops or dead-letters a message that is requeued more than %d time(s), also by a lost connection", limit),
@@ -191,19 +207,7 @@ func (c *queueCheck) adviseOrdering(subject about, kind string, d broker.Declara
 		all = append(all, subject.warn("ORDERING holds with one replica only, because the queue has no single active consumer",
 			"run one replica, or "+redeclare+"with x-single-active-consumer"))
 	}
-	// Since 4.0, quorum queues have a default delivery limit. Since 4.3, an orderly requeue does not count towards it
-	// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
-	const risk = "with ORDERING, a message can be requeued often, and is then dropped or dead-lettered by "
-	switch limit, declared := d.Arguments["x-delivery-limit"].(int64); {
-	case kind != broker.TypeQuorum:
-	case declared && limit >= 0: // a policy of -1 does not override it
-		all = append(all, subject.warn(risk+"the queue's delivery limit", redeclare+"without x-delivery-limit"))
-	case !declared && version >= 400 && version < 403:
-		quote, name := answer.ShellQuote, c.queue.Name
-		policy := fmt.Sprintf(`rabbitmqctl set_policy -p %s --apply-to queues %s %s '{"delivery-limit": -1}'`,
-			quote(c.cfg.Vhost()), quote("no-delivery-limit-"+name), quote(broker.Pattern([]string{name})))
-		all = append(all, subject.warn(risk+"the broker's default delivery limit, unless a policy removes it", policy))
-	}
+	all = append(all, c.adviseDeliveryLimit(subject, kind, d, version)...)
 	return append(all, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
 		"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"))
 }

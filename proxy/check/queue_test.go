@@ -44,7 +44,7 @@ func TestCheckSettings(t *testing.T) {
 		"default exchange": {broker.TypeQuorum, with(broker.Table{"x-dead-letter-exchange": ""}), "DEADLETTER_MODE=reject", 310, nil},
 		"in order, 3.10":   {broker.TypeQuorum, with(active), "ORDERING=queue", 310, nil},
 		"in order, 4.0":    {broker.TypeQuorum, with(active), "ORDERING=queue", 400, []string{"set_policy"}},
-		"in order, 4.3":    {broker.TypeQuorum, with(active), "ORDERING=queue", 403, nil},
+		"in order, 4.3":    {broker.TypeQuorum, with(active), "ORDERING=queue", 403, []string{"set_policy"}},
 		"classic, 4.0":     {broker.TypeClassic, with(active), "ORDERING=queue", 400, nil},
 		"limit off": {
 			broker.TypeQuorum, with(broker.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}), "ORDERING=queue", 400, nil,

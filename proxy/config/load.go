@@ -104,7 +104,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	if q.Ordering.Enabled() {
 		c.warnf("ORDERING=%s of queue %s holds with one replica, or when the queue was declared with x-single-active-consumer. "+
 			"Messages stay unacknowledged while earlier ones are retried: give the queue no delivery limit "+
-			"(RabbitMQ 4.0 to 4.2 have one by default) and the broker a consumer_timeout longer than the retries", q.Ordering, name)
+			"(RabbitMQ 4.0 and later have one by default) and the broker a consumer_timeout longer than the retries", q.Ordering, name)
 	}
 	if q.Ordering.Strict() {
 		q.Forward.Concurrency = min(q.Forward.Concurrency, 1)

@@ -23,16 +23,19 @@ var (
 // restart resumes the queue. pipeline/pause.go lists the causes of a pause that are not requests.
 type Pause struct {
 	mu      sync.Mutex
-	reasons map[status.PauseReason]time.Time // since when
-	cancel  context.CancelCauseFunc          // of the latest context from During
-	resumed chan struct{}                    // closed while there is no reason
-	drained chan struct{}                    // closed while the queue is paused or stopped, and has nothing in flight
+	reasons map[status.PauseReason]time.Time            // since when
+	cancels map[context.Context]context.CancelCauseFunc // of the contexts from During
+	resumed chan struct{}                               // closed while there is no reason
+	drained chan struct{}                               // closed while the queue is paused or stopped, and has nothing in flight
 	stopped bool
 }
 
 // NewPause returns the state of a queue that is not paused.
 func NewPause() *Pause {
-	return &Pause{reasons: map[status.PauseReason]time.Time{}, cancel: func(error) {}, resumed: closedSignal(), drained: make(chan struct{})}
+	return &Pause{
+		reasons: map[status.PauseReason]time.Time{}, cancels: map[context.Context]context.CancelCauseFunc{},
+		resumed: closedSignal(), drained: make(chan struct{}),
+	}
 }
 
 // Begin adds a reason and reports whether it is new.
@@ -46,7 +49,9 @@ func (p *Pause) Begin(r status.PauseReason) bool {
 		p.resumed = make(chan struct{})
 	}
 	p.reasons[r] = time.Now()
-	p.cancel(ErrPaused)
+	for _, cancel := range p.cancels {
+		cancel(ErrPaused)
+	}
 	return true
 }
 
@@ -82,16 +87,21 @@ func (p *Pause) Has(r status.PauseReason) bool { return slices.Contains(p.Reason
 // IsPaused reports whether there is any reason.
 func (p *Pause) IsPaused() bool { return len(p.Reasons()) > 0 }
 
-// During returns a context that ends with [ErrPaused] as soon as the queue is paused. Only one may be in use at a time.
+// During returns a context that ends with [ErrPaused] as soon as the queue is paused.
 func (p *Pause) During(parent context.Context) (context.Context, context.CancelFunc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ctx, cancel := context.WithCancelCause(parent)
-	p.cancel = cancel
+	p.cancels[ctx] = cancel
 	if len(p.reasons) > 0 {
 		cancel(ErrPaused)
 	}
-	return ctx, func() { cancel(nil) }
+	return ctx, func() {
+		cancel(nil)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.cancels, ctx)
+	}
 }
 
 // MarkDrained records that nothing is in flight. It has no effect if the queue was resumed meanwhile.
@@ -172,6 +182,9 @@ func (f *InFlight) Leave() {
 		f.empty = nil
 	}
 }
+
+// Busy reports whether the counter is above zero.
+func (f *InFlight) Busy() bool { return !isClosed(f.Empty()) }
 
 // Empty returns a channel that is closed once the counter is zero.
 func (f *InFlight) Empty() <-chan struct{} {

@@ -1,9 +1,9 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -31,13 +31,15 @@ const (
 // Run consumes the queue until drainCtx ends, and returns when all handlers have finished. abortCtx cuts off POSTs in flight.
 func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.pause.MarkStopped()
+	stopKeeper := q.broker.Start(abortCtx)
+	defer stopKeeper()
 	defer q.handlers.Wait()
 	defer q.limiter.Stop()
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 5 * time.Second}
 	var head undecodable
 	for drainCtx.Err() == nil {
 		untilPause, cancel := q.pause.During(drainCtx)
-		q.consume(abortCtx, untilPause, &delays, &head)
+		q.consume(abortCtx, drainCtx, untilPause, &delays, &head)
 		cancel()
 		if drainCtx.Err() == nil && q.pause.IsPaused() {
 			q.waitUntilResumed(drainCtx)
@@ -47,11 +49,14 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	}
 }
 
-// consume opens one session after another until drainCtx ends.
-func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Backoff, head *undecodable) {
-	for q.limiter.WaitGates(drainCtx) == nil {
+// consume opens one session after another until untilPause ends. An ordered session lasts until drainCtx ends.
+func (q *Queue) consume(abortCtx, drainCtx, untilPause context.Context, delays *backoff.Backoff, head *undecodable) {
+	if q.order == nil {
+		drainCtx = untilPause
+	}
+	for q.limiter.WaitGates(untilPause) == nil {
 		handled := false
-		c, err := q.broker.Consume(drainCtx, q.cfg.Name, head.prefetch(q.cfg.Prefetch))
+		c, err := q.broker.Consume(untilPause, q.cfg.Name, head.prefetch(q.cfg.Prefetch))
 		if err == nil {
 			began := time.Now()
 			handled, err = q.runSession(abortCtx, drainCtx, c)
@@ -59,7 +64,7 @@ func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Back
 				delays.Reset()
 			}
 		}
-		if drainCtx.Err() != nil {
+		if drainCtx.Err() != nil || errors.Is(err, flow.ErrPaused) || c == nil && untilPause.Err() != nil {
 			return
 		}
 		if errors.Is(err, session.ErrRenew) {
@@ -67,10 +72,13 @@ func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Back
 		}
 		q.journal.metrics.sessionEnds[broker.EndReasonOf(err)].Inc()
 		q.consumer.Down(err)
+		if !errors.Is(err, errServiceDown) {
+			q.broker.Invalidate()
+		}
 		delay, giveUp := head.sessionEnded(err, handled)
 		switch {
 		case giveUp:
-			<-drainCtx.Done()
+			<-untilPause.Done()
 		case errors.Is(err, errServiceDown):
 			delays.Reset()
 		case errors.Is(err, broker.ErrStream):
@@ -78,7 +86,7 @@ func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Back
 		case !errors.Is(err, broker.ErrUndecodable):
 			delay = delays.Next()
 		}
-		_ = backoff.Sleep(drainCtx, delay)
+		_ = backoff.Sleep(untilPause, delay)
 	}
 }
 
@@ -86,21 +94,24 @@ func (q *Queue) consume(abortCtx, drainCtx context.Context, delays *backoff.Back
 func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consumer) (handled bool, err error) {
 	q.consumer.Up()
 	if c.Declared {
-		q.log.Warn("the queue was missing and was declared", "hint", "if this queue should already exist, check its name in QUEUES")
+		q.log.Warn("the queue was missing and was declared as a quorum queue", "arguments", q.broker.DeclaredArguments(c),
+			"hint", "it has no bindings. A publisher that declares it too must pass durable and these arguments, or gets 406 PRECONDITION_FAILED. "+
+				"If this queue should already exist, check its name in QUEUES")
 	}
 	s := session.New(c, q.cfg.Prefetch)
 	s.Observe(q.deadLetters.oversized)
 	s.Slots = flow.WorkerSlots(q.cfg.Forward)
 	s.Ordered = q.order != nil
 	drainCtx, drain := context.WithCancelCause(drainCtx)
-	var watcher sync.WaitGroup
-	watcher.Go(func() { q.drainOnServiceOutage(drainCtx, drain) })
-	err = s.Run(drainCtx, func(drainCtx context.Context, d *broker.Delivery) { q.receive(abortCtx, drainCtx, s, d) })
-	if errors.Is(context.Cause(drainCtx), errServiceDown) {
-		err = errServiceDown
-	}
+	watch := sessionWatch{q: q, consumer: c, drain: drain}
+	watch.start(drainCtx)
+	err = s.Run(drainCtx, func(drainCtx context.Context, d *broker.Delivery) {
+		watch.delivered.Store(true)
+		q.receive(abortCtx, drainCtx, s, d)
+	})
+	err = cmp.Or(context.Cause(drainCtx), err)
 	drain(session.ErrEnded)
-	watcher.Wait()
+	watch.running.Wait()
 	return s.Handled, err
 }
 

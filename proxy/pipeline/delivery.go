@@ -20,6 +20,11 @@ import (
 func (q *Queue) deliver(a arrival) {
 	abortCtx, drainCtx := a.abortCtx, a.drainCtx
 	polls := storeBackoff()
+	if a.ticket != nil { // the session outlasts a pause, see hold.go
+		var cancel context.CancelFunc
+		drainCtx, cancel = q.pause.During(drainCtx)
+		defer cancel()
+	}
 
 	m := q.identify(a) // 1. identify
 	r := q.admit(drainCtx, m)
@@ -51,6 +56,10 @@ func (q *Queue) deliver(a arrival) {
 	}
 	q.intake.markEntered(m)
 	if r.disposition == dispositionReturned && !r.setAside {
+		if a.drainCtx.Err() == nil && errors.Is(context.Cause(drainCtx), flow.ErrPaused) {
+			q.holdUntilResumed(a, m)
+			return
+		}
 		r = q.giveBack(abortCtx, drainCtx, m)
 	}
 	q.settle(m, r) // 7. settle

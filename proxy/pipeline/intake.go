@@ -36,7 +36,7 @@ func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, 
 	}
 	var t *ticket
 	if q.order != nil {
-		t = q.order.join(q.orderingKey(d))
+		t = q.issueTicket(drainCtx, d)
 	}
 	q.intake.add(arrival{
 		abortCtx: abortCtx, drainCtx: drainCtx, session: s, delivery: d, received: time.Now(), firstSeen: firstSeen, ticket: t, expiry: expiry,

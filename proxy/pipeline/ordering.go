@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/republish"
@@ -28,21 +29,26 @@ func (q *Queue) awaitPredecessors(drainCtx context.Context, m *message) bool {
 	case <-m.ticket.turn:
 	case <-drainCtx.Done():
 	}
-	return drainCtx.Err() == nil
+	// The end of a session reaches the contexts of its deliveries one after another.
+	return drainCtx.Err() == nil && m.ticket.sessionErr() == nil
 }
 
 // keyQueues keeps one FIFO queue of tickets per ordering key. The queues outlive sessions: a message that is in a POST when its
 // session ends keeps its position, and its redelivery waits behind it.
 type keyQueues struct {
+	nearLimit atomic.Int64 // tickets with that flag
+
 	mu  sync.Mutex
 	all map[string]*ticket // the last ticket of each non-empty queue
 }
 
 // ticket is a delivery's position in a key queue.
 type ticket struct {
-	queues *keyQueues
-	key    string
-	turn   chan struct{} // closed when all earlier tickets have left
+	queues     *keyQueues
+	key        string
+	turn       chan struct{} // closed when all earlier tickets have left
+	sessionErr func() error  // not nil once the session drains
+	nearLimit  bool          // the delivery has been returned broker.ReturnsLimit times
 
 	// guarded by queues.mu
 	next        *ticket
@@ -72,6 +78,9 @@ func (t *ticket) leave() {
 	}
 	t.queues.mu.Lock()
 	defer t.queues.mu.Unlock()
+	if t.nearLimit && !t.left {
+		t.queues.nearLimit.Add(-1)
+	}
 	wasFirst := t.first
 	t.first, t.left = false, true
 	if !wasFirst {

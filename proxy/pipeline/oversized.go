@@ -31,7 +31,7 @@ type oversized struct {
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
 	memory = cmp.Or(memory, broker.NewMemory(math.MaxInt64, 1))
 	q.broker.UseMemory(memory)
-	return &oversized{queue: q.cfg.Name, log: q.log, broker: q.broker, memory: memory}
+	return &oversized{queue: q.cfg.Name, log: q.log, broker: q.broker.Broker, memory: memory}
 }
 
 // BodySkipped implements session.Observer.

@@ -14,6 +14,7 @@ import (
 var errServiceDown = broker.NewError(broker.EndServiceDown, errors.New("paused: the service does not answer"))
 
 // pauseCauses lists every reason why a queue pauses, by its label in the metric queue_paused. None uses up an attempt.
+// Under ORDERING deliveries are held instead of returned: see hold.go.
 func (q *Queue) pauseCauses() map[string]func() bool {
 	causes := map[string]func() bool{
 		// A probe, POST or lookup could not reach the service, or the lookup of a random ID did not answer 404. Deliveries wait here
@@ -71,7 +72,9 @@ func (q *Queue) SkipBrakeWait() { q.limiter.SkipBrakeWait() }
 
 // waitUntilResumed marks the queue as drained when the POSTs that outlived its last session have finished.
 func (q *Queue) waitUntilResumed(drainCtx context.Context) {
-	q.journal.metrics.sessionEnds[broker.EndPausedByOperator].Inc()
+	if q.consumer.Status().Why != flow.ErrPaused.Why() { // an ordered session may have reported this pause already
+		q.journal.metrics.sessionEnds[broker.EndPausedByOperator].Inc()
+	}
 	q.consumer.Suspend()
 	for q.pause.IsPaused() && drainCtx.Err() == nil {
 		resumed := q.pause.Resumed()

@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/tracing"
@@ -41,7 +42,7 @@ type Shared struct {
 type Queue struct {
 	cfg      *config.Queue
 	log      *slog.Logger
-	broker   *broker.Broker
+	broker   *keepalive.Keeper
 	consumer *flow.Dependency
 	pause    *flow.Pause
 	handlers handlerGroup
@@ -65,10 +66,13 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		return nil, fmt.Errorf("open service of queue %s: %w", cfg.Name, err)
 	}
 	q := &Queue{
-		cfg: &cfg, log: log, broker: broker.New(shared.Cfg), pause: flow.NewPause(), service: service,
+		cfg: &cfg, log: log, pause: flow.NewPause(), service: service,
 		consumer: flow.NewDependency("consumer", log, metrics.sessionUp),
 		delayer:  newDelayer(&cfg, shared.Publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
 	}
+	q.broker = keepalive.New(broker.New(shared.Cfg), keepalive.Options{
+		Queue: &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Republish: q.republishKept,
+	})
 	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
 	if cfg.Ordering.Enabled() {
 		q.order = newKeyQueues()

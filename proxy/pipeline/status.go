@@ -20,7 +20,7 @@ func (q *Queue) Status() status.Queue {
 		Consumer: d.Consumer.Status(), Service: d.Service.Status(), DeadLetters: d.DeadLetters.Status(), WaitQueues: d.WaitQueues.Status(),
 		Paused: q.pause.Status(), Brake: q.limiter.Brake(), Hint: q.limiter.Hint(), GoesOnWithoutStore: q.recorder.storeOptional,
 		InFlight: int64(len(requests)), Waiting: q.delayer.waiting.Load(), Advice: q.advisor.advice(),
-		Counts: q.Counts().ByName(), Reasons: map[string]uint64{},
+		Counts: q.Counts().ByName(), Reasons: map[string]uint64{}, Warnings: q.broker.Warnings(),
 	}
 	for reason, counter := range q.journal.metrics.deadLetters {
 		s.Reasons[reason.String()] = readCount(counter)
@@ -40,6 +40,9 @@ type Dependencies struct{ Consumer, Service, DeadLetters, WaitQueues *flow.Depen
 func (q *Queue) Dependencies() Dependencies {
 	return Dependencies{q.consumer, q.service.gate.Dependency, q.deadLetters.dependency, q.delayer.dependency}
 }
+
+// Losses describes the wait and dead-letter queues that disappeared with messages in them.
+func (q *Queue) Losses() []string { return q.broker.Losses() }
 
 // Counts returns the totals since the start.
 func (q *Queue) Counts() status.Counts { return q.journal.metrics.counts() }

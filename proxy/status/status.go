@@ -48,6 +48,8 @@ type Queue struct {
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute
 	Reasons map[string]uint64  `json:"dead_letters_by_reason"` // since the start
 
+	Warnings []string `json:"warnings,omitempty"` // how the broker can delete messages
+
 	GoesOnWithoutStore bool           `json:"goes_on_without_store,omitempty"`
 	Unclaimable        int            `json:"unclaimable,omitempty"` // messages whose keys hold another program's data
 	SetAside           int            `json:"set_aside,omitempty"`   // messages too large for the memory limit or for a dead letter

@@ -76,6 +76,8 @@ func (ch *channel) consume(d *decoder) error {
 		return d.err
 	case q == nil:
 		return noQueue(name)
+	case typeName(arguments["x-priority"]) == "longstr":
+		return soft(codePrecondition, "PRECONDITION_FAILED - invalid arg 'x-priority' for queue '%s' in vhost '/' of queue type rabbit_%s_queue", name, q.kind)
 	case arguments["x-stream-offset"] != nil:
 		return hard(codeNotImplemented, "NOT_IMPLEMENTED - queue '%s' in vhost '/' does not support x-stream-offset", name)
 	case ch.consumers[tag] != nil:

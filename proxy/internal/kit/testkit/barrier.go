@@ -23,6 +23,7 @@ type Barrier struct {
 	once      sync.Once
 	held      []byte // a copy of the message; read after reached
 	drop      bool   // read after decided
+	swallow   bool   // read after decided
 	before    []byte // read after decided
 }
 
@@ -62,6 +63,12 @@ func (b *Barrier) Insert(message []byte) { b.decide(false, message) }
 
 // Drop swallows what is held and cuts the connection (FIN to both ends). Before Reached it disarms the barrier.
 func (b *Barrier) Drop() { b.decide(true, nil) }
+
+// Swallow removes the held message and keeps the connection. It is for a short message, and may be called after Reached only.
+func (b *Barrier) Swallow() {
+	b.swallow = true
+	b.Release()
+}
 
 // decide acts once; later calls change nothing.
 func (b *Barrier) decide(drop bool, before []byte) {

@@ -119,6 +119,14 @@ func (c *Client) DeclareClassic(queue string, args amqp.Table) error {
 	return c.declare(queue, amqp.QueueTypeClassic, args)
 }
 
+// DeclareAutoDelete declares a durable classic queue that is deleted with its last consumer.
+func (c *Client) DeclareAutoDelete(queue string, args amqp.Table) error {
+	return c.withChannel("declare queue "+queue, func(ch *amqp.Channel) error {
+		_, err := ch.QueueDeclare(queue, true, true, false, false, args)
+		return err
+	})
+}
+
 func (c *Client) declare(queue, kind string, args amqp.Table) error {
 	all := amqp.Table{amqp.QueueTypeArg: kind}
 	maps.Copy(all, args)

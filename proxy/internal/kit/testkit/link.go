@@ -85,7 +85,9 @@ func (l *link) forward(d Direction, chunk []byte) {
 		start := max(sent, unit.start)
 		l.write(d, chunk[sent:start])
 		sent = start
-		l.hold(d, barrier, unit)
+		if l.hold(d, barrier, unit) {
+			sent = min(sent+len(unit.Data), len(chunk))
+		}
 	}
 	l.write(d, chunk[sent:])
 }
@@ -101,7 +103,7 @@ func (l *link) show(d Direction, chunk []byte) []Unit {
 }
 
 // hold returns when the barrier lets go. After a drop the rest of the direction is discarded.
-func (l *link) hold(d Direction, b *Barrier, u Unit) {
+func (l *link) hold(d Direction, b *Barrier, u Unit) (swallowed bool) {
 	b.held = bytes.Clone(u.Data)
 	close(b.reached)
 	select {
@@ -110,7 +112,9 @@ func (l *link) hold(d Direction, b *Barrier, u Unit) {
 			l.cut()
 		}
 		l.write(d, b.before)
+		return b.swallow
 	case <-l.done:
+		return false
 	}
 }
 

@@ -84,7 +84,7 @@ func TestRemedyOfAnExchangeThatIsMissing(t *testing.T) {
 	}})
 }
 
-// TestRemedyOfTheBrokersOwnLimit: RabbitMQ 4.0 to 4.2 give each quorum queue a limit of returns, and the command takes it off. No
+// TestRemedyOfTheBrokersOwnLimit: RabbitMQ 4.0 and later give each quorum queue a limit of returns, and the command takes it off. No
 // client sees what a policy does, so the broker is asked.
 func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 	t.Parallel()
@@ -93,7 +93,7 @@ func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 	must(t, shared.client.DeclareQuorum(b.queue, amqp.Table{"x-single-active-consumer": true}))
 	_, output := b.check(env{"ORDERING": "queue"})
 	line := lineWith(output, []string{"warn  queue ", "the broker's default delivery limit"})
-	if limited := regexp.MustCompile(`RabbitMQ 4\.[0-2]\.`).MatchString(output); limited != (line != "") {
+	if limited := regexp.MustCompile(`RabbitMQ 4\.`).MatchString(output); limited != (line != "") {
 		t.Fatalf("the broker has such a limit: %v\n%s", limited, output)
 	}
 	if line == "" {

@@ -137,7 +137,11 @@ func TestOrderDeclaresASingleActiveConsumer(t *testing.T) {
 	s := newStand(t, nil)
 	s.must(s.client.Delete(s.queue))
 	s.start(orderly("queue"), env{"RABBITMQ_DECLARE": "true"}).waitConsuming()
-	s.must(s.client.DeclareQuorum(s.queue, amqp.Table{"x-single-active-consumer": true})) // refused when the arguments differ
+	arguments := amqp.Table{"x-single-active-consumer": true}
+	if s.hasDefaultLimit() {
+		arguments["x-delivery-limit"] = -1
+	}
+	s.must(s.client.DeclareQuorum(s.queue, arguments)) // refused when the arguments differ
 }
 
 // Catches: a replica that was cut off without notice and works on what it has, while the one that took over works on the same messages.

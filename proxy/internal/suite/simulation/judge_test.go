@@ -112,7 +112,13 @@ func (w *world) judge() simResult {
 		}
 	}
 	for _, refusal := range w.broker.Refusals() {
-		w.failf("the broker ended a channel: %s", refusal)
+		// A process learns the type and arguments of its source and dead-letter queues from refusals.
+		probe := strings.Contains(refusal, "invalid arg 'x-priority'") ||
+			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+simQueue+"'") ||
+			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+simQueue+".dead'")
+		if !probe {
+			w.failf("the broker ended a channel: %s", refusal)
+		}
 	}
 	h.End = time.Now()
 	result := simResult{problems: w.problems, story: w.story, report: judge.Check(h), took: time.Since(w.began)}

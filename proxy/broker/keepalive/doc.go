@@ -1,0 +1,5 @@
+// Package keepalive keeps the broker from deleting queues that are in use.
+//
+// The broker deletes an auto-delete queue when its last consumer ends (standin.go), and an expiring queue that has had no consumer
+// for some time (refresh.go). What a running process cannot prevent is reported as a [Risk].
+package keepalive

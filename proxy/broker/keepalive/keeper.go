@@ -1,0 +1,186 @@
+package keepalive
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+// Options connect a [Keeper] to its queue.
+type Options struct {
+	Queue *config.Queue
+	Vhost string
+	Log   *slog.Logger
+	// Idle reports whether the queue is paused or waits for its service or store, so that no consumer is being started.
+	Idle func() bool
+	// Republish publishes a copy of a message from the source or dead-letter queue, and reports whether it was confirmed.
+	Republish func(ctx context.Context, from string, d *broker.Delivery) bool
+}
+
+// Keeper is the Broker of one source queue. It keeps that queue, its wait queues and its dead-letter queue in existence.
+type Keeper struct {
+	*broker.Broker
+	opts    Options
+	facts   atomic.Pointer[Facts]
+	fresh   atomic.Bool // the queue cannot have been replaced since facts were read
+	standIn atomic.Pointer[standIn]
+	turn    chan struct{} // held while a consumer of the source queue is being started, or facts are read
+
+	mu       sync.Mutex
+	vanished []string // wait and dead-letter queues that disappeared with messages
+}
+
+// New returns a Keeper that has not connected yet.
+func New(b *broker.Broker, opts Options) *Keeper {
+	k := &Keeper{Broker: b, opts: opts, turn: make(chan struct{}, 1)}
+	k.facts.Store(&Facts{})
+	return k
+}
+
+// Facts returns what is known of the source queue.
+func (k *Keeper) Facts() *Facts { return k.facts.Load() }
+
+// Declaration returns how the source queue was declared, or the zero value if that is unknown.
+func (k *Keeper) Declaration() broker.Declaration { return k.Facts().Declaration }
+
+// Invalidate has the facts read again, after an error that could hide a replacement of the queue.
+func (k *Keeper) Invalidate() { k.fresh.Store(false) }
+
+// Consume is Broker.Consume, preceded by a stand-in if the queue needs one.
+func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (c *broker.Consumer, err error) {
+	err = k.withTurn(ctx, func() error {
+		if err := k.protect(ctx, true); err != nil {
+			return err
+		}
+		if c, err = k.Broker.Consume(ctx, queue, prefetch); err != nil {
+			return err
+		}
+		_ = k.protect(ctx, true) // the queue may have just been declared; the session notices a lost connection
+		if k.fresh.Load() && !k.needsStandIn() {
+			k.standIn.Swap(nil).stop()
+		}
+		return nil
+	})
+	return c, err
+}
+
+// Start keeps the queues alive until stop is called, which must follow the last session.
+func (k *Keeper) Start(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() {
+		r := newRefresher(k)
+		for backoff.Sleep(ctx, time.Second) == nil {
+			if k.opts.Idle() {
+				_ = k.withTurn(ctx, func() error { return k.protect(ctx, false) }) // the next Consume reports errors
+			}
+			r.refreshIfDue(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		k.standIn.Swap(nil).stop()
+	}
+}
+
+func (k *Keeper) withTurn(ctx context.Context, f func() error) error {
+	select {
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
+		return f()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// protect reads the facts and starts the stand-in, if either is due. It fails only without a connection.
+func (k *Keeper) protect(ctx context.Context, consuming bool) error {
+	if k.fresh.Load() && (!k.needsStandIn() || k.standIn.Load() != nil) {
+		return nil
+	}
+	return k.WithConnection(ctx, func(conn *broker.Connection) {
+		_, consumers, err := broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
+		if err == nil && consumers == 0 { // a stand-in, if there is one, has lost its queue
+			k.standIn.Swap(nil).stop()
+		}
+		if err != nil || !k.fresh.Load() && !k.learn(conn) {
+			return
+		}
+		if k.needsStandIn() && (consuming || consumers > 0) { // a queue that never had a consumer is safer without one
+			k.startStandIn(ctx)
+		}
+	})
+}
+
+func (k *Keeper) learn(conn *broker.Connection) bool {
+	facts, err := readFacts(conn, k.opts.Queue.Name)
+	if err != nil {
+		return false
+	}
+	logged := k.risks()
+	k.facts.Store(facts)
+	k.fresh.Store(true)
+	for _, r := range k.risks() {
+		if !slices.Contains(logged, r) {
+			k.logRisk(r)
+		}
+	}
+	return true
+}
+
+func (k *Keeper) logRisk(r Risk) {
+	k.opts.Log.Warn("the broker can delete messages of this queue", "risk", r.What, "hint", r.Remedy)
+}
+
+func (k *Keeper) risks() []Risk {
+	f := k.Facts()
+	all := DeletionRisks(f.Declaration)
+	if k.opts.Queue.Ordering.Enabled() {
+		all = append(all, f.OrderingRisks(k.opts.Vhost, k.opts.Queue.Name)...)
+	}
+	return all
+}
+
+// Warnings describes the risks of the source queue, and Losses.
+func (k *Keeper) Warnings() (all []string) {
+	for _, r := range k.risks() {
+		all = append(all, r.String())
+	}
+	return append(all, k.Losses()...)
+}
+
+// Losses describes the wait and dead-letter queues that disappeared with messages in them.
+func (k *Keeper) Losses() (all []string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, queue := range k.vanished {
+		all = append(all, vanishedRisk(k.opts.Vhost, queue).String())
+	}
+	return all
+}
+
+func (k *Keeper) noteVanished(queue string) {
+	k.logRisk(vanishedRisk(k.opts.Vhost, queue))
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !slices.Contains(k.vanished, queue) {
+		k.vanished = append(k.vanished, queue)
+	}
+}
+
+// dial returns a separate connection, which also closes when ctx ends.
+func (k *Keeper) dial(ctx context.Context) (conn *broker.Connection, disconnect func(), err error) {
+	if conn, err = k.Dial(ctx, broker.ForKeepAlive); err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	return conn, func() { stop(); broker.Disconnect(conn) }, nil
+}

@@ -1,0 +1,41 @@
+package check
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+// checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no consumer.
+func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	consuming := func(queue string) bool {
+		var state admin.FailuresAnswer
+		return admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state) == nil && state.Consuming
+	}
+	if !slices.ContainsFunc(cfg.QueueNames, consuming) {
+		return nil
+	}
+	conn, disconnect, err := dial(ctx, broker.New(cfg))
+	if err != nil {
+		return nil // checkBroker reports that
+	}
+	defer disconnect()
+	unconsumed := func(queue string) bool {
+		_, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
+		return err == nil && consumers == 0
+	}
+	for _, queue := range cfg.QueueNames {
+		if unconsumed(queue) && consuming(queue) && unconsumed(queue) { // twice, because a session may just be starting or ending
+			all = append(all, about("process of "+queue).fail("the process reports a consumer, but the broker has none on this queue",
+				"the process starts a new one within 30 seconds once messages wait. If this persists, check the broker's nodes and restart it"))
+		}
+	}
+	return all
+}

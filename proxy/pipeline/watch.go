@@ -1,0 +1,74 @@
+package pipeline
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/republish"
+)
+
+const (
+	// idleInterval is how long a session may go without a delivery before it looks at its queue.
+	idleInterval = 10 * time.Second
+	// confirmDelay separates two looks, because a delivery may be on its way during the first.
+	confirmDelay = 2 * time.Second
+)
+
+// sessionWatch ends a session for reasons that the session itself cannot see.
+type sessionWatch struct {
+	q         *Queue
+	consumer  *broker.Consumer
+	drain     context.CancelCauseFunc
+	delivered atomic.Bool // since the last look
+	running   sync.WaitGroup
+}
+
+func (w *sessionWatch) start(ctx context.Context) {
+	w.running.Go(func() { w.drainIfForgotten(ctx) })
+	if w.q.order == nil {
+		w.running.Go(func() { w.q.drainOnServiceOutage(ctx, w.drain) })
+		return
+	}
+	w.running.Go(func() { w.reportPauses(ctx) })
+	w.running.Go(func() { w.handOver(ctx) })
+}
+
+// drainIfForgotten ends the session if the broker has lost its consumer without a basic.cancel.
+func (w *sessionWatch) drainIfForgotten(ctx context.Context) {
+	for backoff.Sleep(ctx, idleInterval) == nil {
+		if w.seemsForgotten(ctx) && backoff.Sleep(ctx, confirmDelay) == nil && w.seemsForgotten(ctx) {
+			w.drain(broker.ErrConsumerLost)
+		}
+	}
+}
+
+// seemsForgotten needs ready messages as evidence: a quorum queue without a leader reports neither messages nor consumers.
+func (w *sessionWatch) seemsForgotten(ctx context.Context) bool {
+	q := w.q
+	if w.delivered.Swap(false) || q.delayer.waiting.Load() > 0 || q.handlers.inFlight.Busy() {
+		return false
+	}
+	ready, consumers, err := w.consumer.Count(ctx)
+	if err != nil {
+		return broker.EndReasonOf(err) == broker.EndQueueMissing
+	}
+	return ready > 0 && !w.delivered.Load() && (consumers < q.broker.OwnConsumers() || q.broker.Facts().ServesAllConsumers())
+}
+
+// idle reports whether the queue can start no work at present.
+func (q *Queue) idle() bool {
+	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore()
+}
+
+// republishKept resets the delivery count of a message that was received only to keep its queue from expiring.
+func (q *Queue) republishKept(ctx context.Context, from string, d *broker.Delivery) bool {
+	if from != q.cfg.Name {
+		return q.delayer.publisher.Publish(ctx, broker.DeadLetterQueue(from), republish.DeadLetter{Delivery: d}.Moved()) == nil
+	}
+	firstSeen, _ := q.restore(d)
+	return q.delayer.move(ctx, &message{Delivery: d, firstSeen: firstSeen}, q.delayer.steps[0])
+}
