@@ -71,7 +71,7 @@ func (s *stage) victim(k kind, draw *rand.Rand) *replica {
 	switch {
 	case k.first:
 		n = 1
-	case k.fatal:
+	case k.fatal, s.mix.sparesLastReplica(k):
 		n--
 	}
 	return s.replicas[draw.IntN(n)]

@@ -14,7 +14,7 @@ import (
 const roundLength = 3 * time.Minute
 
 // TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (the
-// time).
+// time). FAULTS_ORDERING=1 and FAULTS_AUTO_DELETE=1 change the mix of queues.
 func TestFaults(t *testing.T) {
 	left := time.Duration(setting(t, "FAULTS_SECONDS", 60)) * time.Second
 	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
@@ -23,12 +23,14 @@ func TestFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = jumping.Remove() }()
-	s := newTestStage(t, programs{binary: shared.Binary.Path, jumping: jumping.Path}, setting(t, "FAULTS_REPLICAS", 3))
+	queues := mix{ordering: setting(t, "FAULTS_ORDERING", 0) > 0, autoDelete: setting(t, "FAULTS_AUTO_DELETE", 0) > 0}
+	run := programs{binary: shared.Binary.Path, jumping: jumping.Path, settings: queues.settings(), mix: queues}
+	s := newTestStage(t, run, setting(t, "FAULTS_REPLICAS", 3))
 	t.Logf("FAULTS_SEED=%d", seed)
-	var sum summary
+	sum := summary{mix: queues}
 	for ; left > 0; left -= roundLength {
 		d := min(left, roundLength)
-		h, err := s.round(seed, d, lanes())
+		h, err := s.round(seed, d, queues.lanes())
 		if err != nil {
 			t.Fatalf("round with FAULTS_SEED=%d: %v", seed, err)
 		}

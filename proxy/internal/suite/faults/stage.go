@@ -18,6 +18,7 @@ import (
 // stage is all that a run needs: the servers, the processes and what stands between them.
 type stage struct {
 	servers  *testkit.Servers
+	mix      mix
 	service  *service
 	wire     *wire
 	log      *storeLog
@@ -32,6 +33,7 @@ type stage struct {
 type programs struct {
 	binary, jumping string
 	settings        map[string]string // beside those of environment
+	mix             mix
 }
 
 // storeArgs keep the store's log in one file.
@@ -44,7 +46,7 @@ var brokerArgs = []string{"-rabbit", "dead_letter_worker_publisher_confirm_timeo
 // newStage starts n processes.
 func newStage(servers *testkit.Servers, run programs, n int, logf func(string, ...any)) (*stage, error) {
 	s := &stage{
-		servers: servers, logf: logf, wire: &wire{}, rest: map[string]vitals{},
+		servers: servers, mix: run.mix, logf: logf, wire: &wire{}, rest: map[string]vitals{},
 		log: newStoreLog(servers.Redis),
 	}
 	if err := s.open(run, n); err != nil {
@@ -83,7 +85,10 @@ func (s *stage) open(run programs, n int) error {
 			return err
 		}
 	}
-	return nil
+	if s.mix.autoDelete { // the first fault must not hit the only consumer
+		_, err = s.settle()
+	}
+	return err
 }
 
 // declare makes all queues anew. The wait queues are as the program would declare them: one that it declares just before the
@@ -100,7 +105,7 @@ func (s *stage) declare() error {
 				return err
 			}
 		}
-		err := errors.Join(client.DeclareSource(q, nil), client.DeclareQuorum(deadLetters(q), nil))
+		err := errors.Join(s.mix.declareSource(s.servers.Broker, client, q), client.DeclareQuorum(deadLetters(q), nil))
 		for _, step := range waitSteps {
 			err = errors.Join(err, client.DeclareQuorum(waitQueue(q, step), amqp.Table{
 				"x-message-ttl": step.Milliseconds(), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": q,

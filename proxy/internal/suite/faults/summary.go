@@ -14,6 +14,7 @@ import (
 
 // summary adds up rounds.
 type summary struct {
+	mix     mix
 	rounds  int
 	took    time.Duration // under faults
 	faults  map[string]int
@@ -70,7 +71,7 @@ func (s *summary) conclusive() error {
 	if s.parked == 0 {
 		errs = append(errs, errors.New("inconclusive: no message took a wait queue"))
 	}
-	for _, l := range lanes() {
+	for _, l := range s.mix.lanes() {
 		for _, k := range l.kinds {
 			if s.hit[k.name] < enough {
 				errs = append(errs, fmt.Errorf("inconclusive: %q hit %d requests under way, of at least %d", k.name, s.hit[k.name], enough))

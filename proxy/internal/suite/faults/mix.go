@@ -1,0 +1,71 @@
+package faults
+
+import (
+	"slices"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/suite/faults/check"
+)
+
+// mix adds special queues to a run. With both switches, there is one queue of each combination.
+type mix struct {
+	ordering   bool // ORDERING by key, with a single active consumer
+	autoDelete bool
+}
+
+func (m mix) isOrdered(queue string) bool {
+	return m.ordering && (queue == deadQueue || queue == lookupQueue)
+}
+
+func (m mix) isAutoDelete(queue string) bool {
+	return m.autoDelete && (queue == deadQueue || queue == retryQueue)
+}
+
+func (m mix) settings() map[string]string {
+	env := map[string]string{}
+	for _, queue := range queueNames {
+		if prefix := "QUEUE_" + strings.ToUpper(queue) + "_"; m.isOrdered(queue) {
+			env[prefix+"ORDERING"] = "key:correlation-id"
+			env[prefix+"PREFETCH"], env[prefix+"FORWARD_CONCURRENCY"] = "200", "36" // one replica does the work of all
+		}
+	}
+	return env
+}
+
+func (m mix) declareSource(server *testkit.Broker, client *testkit.Client, queue string) error {
+	arguments := amqp.Table{}
+	if m.isOrdered(queue) {
+		arguments["x-single-active-consumer"] = true
+	}
+	if m.isAutoDelete(queue) {
+		return client.DeclareAutoDelete(queue, arguments)
+	}
+	if !m.isOrdered(queue) {
+		return client.DeclareSource(queue, nil)
+	}
+	version, err := server.Version()
+	if err != nil {
+		return err
+	}
+	if !strings.HasPrefix(version, "RabbitMQ 3.") { // as docs/ordering.md requires
+		arguments["x-delivery-limit"] = -1
+	}
+	return client.DeclareQuorum(queue, arguments)
+}
+
+// lanes leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.
+func (m mix) lanes() []lane {
+	all := lanes()
+	for i, l := range all {
+		if m.autoDelete && !l.each {
+			all[i].kinds = slices.DeleteFunc(l.kinds, func(k kind) bool { return k.part == check.PartBroker && k.name != "memory alarm" })
+		}
+	}
+	return all
+}
+
+// sparesLastReplica keeps one replica connected to the broker, for the same reason.
+func (m mix) sparesLastReplica(k kind) bool { return m.autoDelete && k.part == check.PartBroker }
