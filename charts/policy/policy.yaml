@@ -72,7 +72,7 @@ spec:
               httpGet: Object.spec.initContainers.readinessProbe.httpGet{path: "/readyz", port: "health"}, periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 2},
             resources: Object.spec.initContainers.resources{requests: {"cpu": "50m", "memory": "32Mi"}, limits: {"memory": "64Mi"}},
             securityContext: Object.spec.initContainers.securityContext{
-              runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, readOnlyRootFilesystem: true, allowPrivilegeEscalation: false,
+              runAsNonRoot: true, readOnlyRootFilesystem: true, allowPrivilegeEscalation: false,
               capabilities: Object.spec.initContainers.securityContext.capabilities{drop: ["ALL"]},
               seccompProfile: Object.spec.initContainers.securityContext.seccompProfile{type: "RuntimeDefault"}}
           }}]

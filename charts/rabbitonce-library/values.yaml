@@ -113,8 +113,6 @@ resources:
 # -- What the restricted Pod Security level demands, and a read-only root.
 securityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false
   capabilities:

@@ -95,12 +95,16 @@ podMonitor:
   interval: 30s
   # -- Labels that your Prometheus selects by.
   labels: {}
+  # -- Annotations of the object.
+  annotations: {}
 
 prometheusRule:
   # -- The [alert rules](../../docs/alerts/rabbitonce.rules.yaml). They watch every rabbitonce that this Prometheus scrapes: turn them on in one release.
   enabled: false
   # -- Labels that your Prometheus selects by.
   labels: {}
+  # -- Annotations of the object.
+  annotations: {}
   # -- Where your people find the [runbooks](../../docs/runbooks/README.md).
   runbookUrl: https://example.com/rabbitonce/docs/runbooks
 
@@ -110,6 +114,8 @@ dashboard:
   # -- Labels that Grafana's sidecar selects by.
   labels:
     grafana_dashboard: "1"
+  # -- Annotations of the ConfigMap, such as `grafana_folder`.
+  annotations: {}
 
 keda:
   # -- KEDA scales the Deployment by the length of the queues.

@@ -19,6 +19,7 @@ spec:
             - {name: FORWARD_URL, value: "http://127.0.0.1:8080/orders"}
             - {name: HEALTH_DRAIN, value: "true"}  # for the hook below
             - {name: SHUTDOWN_GRACE, value: 65s}  # FORWARD_TIMEOUT (60s) and 5 s
+            - {name: GOMEMLIMIT, value: 57MiB}  # nine tenths of the memory limit
             # - {name: FORWARD_ON_UNKNOWN, value: deadletter}  # when doing it twice is worse than looking by hand
           envFrom: [{secretRef: {name: orders-messaging}}]
           ports: [{name: health, containerPort: 8085}]
@@ -27,7 +28,7 @@ spec:
           readinessProbe: {httpGet: {path: /readyz, port: health}, timeoutSeconds: 3}
           resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 64Mi}}
           securityContext:
-            {runAsNonRoot: true, runAsUser: 65532, readOnlyRootFilesystem: true, allowPrivilegeEscalation: false,
+            {runAsNonRoot: true, readOnlyRootFilesystem: true, allowPrivilegeEscalation: false,
              capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: orders

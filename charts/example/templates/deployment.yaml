@@ -8,6 +8,8 @@ spec:
     metadata: {labels: {app: orders}}
     spec:
       terminationGracePeriodSeconds: {{ include "rabbitonce.terminationGracePeriodSeconds" . }}
+      imagePullSecrets:
+        {{- include "rabbitonce.imagePullSecrets" . | nindent 8 }}
       initContainers:
         {{- include "rabbitonce.initContainers" . | nindent 8 }}
       containers:

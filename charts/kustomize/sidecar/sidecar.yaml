@@ -23,8 +23,6 @@ spec:
           resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 64Mi}}
           securityContext:
             runAsNonRoot: true
-            runAsUser: 65532
-            runAsGroup: 65532
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -28,9 +28,13 @@ true
 {{- end -}}
 
 {{- define "rabbitonce.container" -}}
+{{- include "rabbitonce.restoreSidecarBlocks" . -}}
 {{- $sidecar := .Values.rabbitonce -}}
+{{- if eq (toString $sidecar.enabled) "false" -}}
+{{- fail "rabbitonce.enabled is false, but the sidecar is rendered: in your own chart, put its templates inside an if" -}}
+{{- end -}}
 name: rabbitonce
-image: {{ include "rabbitonce.image" $sidecar.image | quote }}
+image: {{ include "rabbitonce.image" (merge (dict "global" $sidecar.global) $sidecar.image) | quote }}
 imagePullPolicy: {{ $sidecar.image.pullPolicy }}
 env: {{- include "rabbitonce.env" . | trim | nindent 2 }}
 {{- with $sidecar.envFrom }}

@@ -1,6 +1,6 @@
 {{/*
 A map as a container's env list, sorted by name. Values that are maps are references (valueFrom);
-all others become strings, and whole numbers keep their digits (YAML reads them as floats).
+all others become strings, and numbers keep their digits (YAML reads them as floats).
 */}}
 {{- define "rabbitonce.envList" -}}
 {{- range $name := keys . | sortAlpha }}
@@ -9,7 +9,7 @@ all others become strings, and whole numbers keep their digits (YAML reads them 
 {{- if kindIs "map" $value }}
   valueFrom: {{- toYaml $value | nindent 4 }}
 {{- else if kindIs "float64" $value }}
-  value: {{ $value | int64 | toString | quote }}
+  value: {{ $value | toJson | quote }}
 {{- else }}
   value: {{ $value | toString | quote }}
 {{- end }}

@@ -2,6 +2,7 @@
 
 {{/* The entries for the pod's volumes; may be empty. */}}
 {{- define "rabbitonce.volumes" -}}
+{{- include "rabbitonce.restoreSidecarBlocks" . -}}
 {{- include "rabbitonce.volumeEntries" . | trim -}}
 {{- end -}}
 

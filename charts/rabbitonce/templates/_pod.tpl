@@ -1,4 +1,4 @@
-{{/* The template of the pods, from a dict: root, and restartPolicy for Jobs. */}}
+{{/* The template of the pods, from a dict: root, and the default restartPolicy for Jobs. */}}
 {{- define "rabbitonce.pod" -}}
 {{- $values := .root.Values -}}
 {{- $service := $values.service -}}
@@ -7,15 +7,20 @@
 {{- if or (not $service.enabled) (hasKey $service.lifecycle "preStop") -}}
 {{- $_ := set $sidecar "drain" false -}}
 {{- end -}}
+{{- /* The sidecar would inherit root from the pod, and runAsNonRoot would keep it from starting. */ -}}
+{{- if and (eq (dig "securityContext" "runAsUser" "" $values.podSpec | toString) "0") (not (hasKey $sidecar.securityContext "runAsUser")) -}}
+{{- $_ := set $sidecar.securityContext "runAsUser" 65532 -}}
+{{- $_ := set $sidecar.securityContext "runAsGroup" (dig "runAsGroup" 65532 $sidecar.securityContext) -}}
+{{- end -}}
 {{- $context := dict "Values" (dict "rabbitonce" $sidecar) "Capabilities" .root.Capabilities -}}
 metadata:
   labels: {{- merge (include "rabbitonce.selectorLabels" .root | fromYaml) $values.podLabels | toYaml | nindent 4 }}
   annotations: {{- merge $values.podAnnotations (dict "kubectl.kubernetes.io/default-container" (ternary "service" "rabbitonce" $service.enabled)) | toYaml | nindent 4 }}
 spec:
-  {{- with $values.podSpec }}
+  {{- with omit $values.podSpec "restartPolicy" }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
-  {{- with .restartPolicy }}
+  {{- with default .restartPolicy $values.podSpec.restartPolicy }}
   restartPolicy: {{ . }}
   {{- end }}
   {{- with $values.serviceAccountName }}
@@ -23,7 +28,7 @@ spec:
   {{- end }}
   automountServiceAccountToken: {{ $values.automountServiceAccountToken }}
   terminationGracePeriodSeconds: {{ include "rabbitonce.terminationGracePeriodSeconds" $context }}
-  {{- with $values.imagePullSecrets }}
+  {{- with concat $values.imagePullSecrets (include "rabbitonce.imagePullSecrets" $context | fromYamlArray) | uniq }}
   imagePullSecrets: {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- if not $service.enabled }}
@@ -38,7 +43,7 @@ spec:
   {{- end }}
   containers:
     - name: service
-      image: {{ include "rabbitonce.serviceImage" $service.image | quote }}
+      image: {{ include "rabbitonce.serviceImage" (merge (dict "global" $values.global) $service.image) | quote }}
       imagePullPolicy: {{ $service.image.pullPolicy }}
       {{- with $service.env }}
       env: {{- include "rabbitonce.envList" . | trim | nindent 8 }}

@@ -1,3 +1,4 @@
+{{- include "rabbitonce.restoreChartBlocks" . -}}
 {{- $keda := .Values.keda -}}
 {{- if $keda.enabled -}}
 {{- if ne .Values.workload.kind "Deployment" -}}
@@ -14,7 +15,9 @@ spec:
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
-metadata: {{- include "rabbitonce.metadata" (dict "root" .) | nindent 2 }}
+{{- /* KEDA puts "keda-hpa-" before this name, and the result has to fit 63 characters. */}}
+{{- $name := include "rabbitonce.limitedName" (dict "root" . "limit" 54) }}
+metadata: {{- include "rabbitonce.metadata" (dict "root" . "name" $name) | nindent 2 }}
 spec:
   scaleTargetRef:
     name: {{ include "rabbitonce.fullname" . }}

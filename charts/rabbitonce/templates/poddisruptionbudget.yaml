@@ -1,3 +1,4 @@
+{{- include "rabbitonce.restoreChartBlocks" . -}}
 {{- if .Values.podDisruptionBudget.enabled -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,7 +1,12 @@
+{{- include "rabbitonce.restoreChartBlocks" . -}}
 {{- $workload := .Values.workload -}}
+{{- $name := include "rabbitonce.workloadName" . -}}
+{{- if eq (toString .Values.enabled) "false" -}}
+{{- fail "enabled is false, but the chart is rendered: give the dependency a condition in the parent's Chart.yaml" -}}
+{{- end -}}
 apiVersion: {{ ternary "apps/v1" "batch/v1" (eq $workload.kind "Deployment") }}
 kind: {{ $workload.kind }}
-metadata: {{- include "rabbitonce.metadata" (dict "root" .) | nindent 2 }}
+metadata: {{- include "rabbitonce.metadata" (dict "root" . "name" $name) | nindent 2 }}
 spec:
   {{- with $workload.spec }}
   {{- toYaml . | nindent 2 }}
@@ -9,6 +14,11 @@ spec:
   {{- if eq $workload.kind "Deployment" }}
   {{- if not .Values.keda.enabled }}
   replicas: {{ int .Values.replicas }}
+  {{- else }}
+  {{- /* An upgrade that removes the field resets it to 1, so repeat the cluster's number. */}}
+  {{- with lookup "apps/v1" "Deployment" .Release.Namespace $name }}
+  replicas: {{ int .spec.replicas }}
+  {{- end }}
   {{- end }}
   selector:
     matchLabels: {{- include "rabbitonce.selectorLabels" . | nindent 6 }}

@@ -67,3 +67,33 @@ tests:
     set: {keda.enabled: true}
     template: keda.yaml
     asserts: [{failedTemplate: {errorPattern: keda.managementUrl.name is empty}}]
+
+  - it: no alert misses the pods when KEDA scales to zero
+    values: [../ci/keda-values.yaml]
+    set: {prometheusRule.enabled: true}
+    template: prometheusrule.yaml
+    asserts:
+      - notContains: {path: "spec.groups[0].rules", content: {alert: RabbitonceAbsent}, any: true}
+      - equal: {path: "spec.groups[0].rules[0].alert", value: RabbitonceQueueNotConsumed}
+
+  - it: no alert misses the pods between the runs of a CronJob
+    values: [../ci/cronjob-values.yaml]
+    set: {prometheusRule.enabled: true}
+    template: prometheusrule.yaml
+    asserts:
+      - notContains: {path: "spec.groups[0].rules", content: {alert: RabbitonceAbsent}, any: true}
+      - equal: {path: "spec.groups[0].rules[0].alert", value: RabbitonceQueueNotConsumed}
+
+  - it: an alert misses the pods when KEDA should keep one
+    values: [../ci/keda-values.yaml]
+    set: {prometheusRule.enabled: true, keda.minReplicas: 1}
+    template: prometheusrule.yaml
+    asserts:
+      - equal: {path: "spec.groups[0].rules[0].alert", value: RabbitonceAbsent}
+
+  - it: the objects for monitoring take annotations
+    values: [../ci/monitoring-values.yaml]
+    set: {dashboard.annotations.grafana_folder: Shop, podMonitor.annotations.grafana_folder: Shop, prometheusRule.annotations.grafana_folder: Shop}
+    templates: [dashboard.yaml, podmonitor.yaml, prometheusrule.yaml]
+    asserts:
+      - equal: {path: metadata.annotations, value: {grafana_folder: Shop}}

@@ -53,3 +53,9 @@ tests:
   - it: a field of the pod that has a value of its own
     set: {podSpec: {volumes: []}}
     asserts: [{failedTemplate: {errorPattern: volumes}}]
+  - it: a disabled chart that no condition leaves out
+    set: {enabled: false}
+    asserts: [{failedTemplate: {errorPattern: give the dependency a condition}}]
+  - it: a disabled sidecar that is rendered
+    set: {rabbitonce.enabled: false}
+    asserts: [{failedTemplate: {errorPattern: rabbitonce.enabled is false}}]

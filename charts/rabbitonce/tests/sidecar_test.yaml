@@ -33,8 +33,6 @@ tests:
           path: spec.template.spec.initContainers[0].securityContext
           value:
             runAsNonRoot: true
-            runAsUser: 65532
-            runAsGroup: 65532
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -94,3 +92,18 @@ tests:
     set: {rabbitonce.image.digest: "sha256:0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f"}
     asserts:
       - equal: {path: "spec.template.spec.initContainers[0].image", value: "rabbitonce@sha256:0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f"}
+
+  - it: takes fractions where a setting has them
+    set:
+      rabbitonce.env: {FORWARD_RATE: 0.5, QUEUE_ORDERS_FORWARD_RATE: 0.002, OTEL_TRACES_SAMPLER_ARG: 0.1}
+      service.env: {SHARE: 1.25}
+    asserts:
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: FORWARD_RATE, value: "0.5"}}
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: QUEUE_ORDERS_FORWARD_RATE, value: "0.002"}}
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: OTEL_TRACES_SAMPLER_ARG, value: "0.1"}}
+      - contains: {path: "spec.template.spec.containers[0].env", content: {name: SHARE, value: "1.25"}}
+
+  - it: does not inherit root from the pod
+    set: {podSpec.securityContext.runAsUser: 0}
+    asserts:
+      - isSubset: {path: "spec.template.spec.initContainers[0].securityContext", content: {runAsUser: 65532, runAsGroup: 65532}}

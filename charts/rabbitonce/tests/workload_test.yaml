@@ -69,3 +69,23 @@ tests:
     values: [../ci/keda-values.yaml]
     asserts:
       - notExists: {path: spec.replicas}
+
+  - it: takes a Job's restart policy from podSpec
+    values: [../ci/job-values.yaml]
+    set: {podSpec.restartPolicy: Never}
+    asserts:
+      - equal: {path: spec.template.spec.restartPolicy, value: Never}
+
+  - it: uses the global registry and pull secrets
+    set:
+      global: {imageRegistry: mirror.example.com/shop/, imagePullSecrets: [mirror, {name: own}]}
+      imagePullSecrets: [{name: own}]
+    asserts:
+      - equal: {path: "spec.template.spec.containers[0].image", value: "mirror.example.com/shop/orders:1.4.2"}
+      - matchRegex: {path: "spec.template.spec.initContainers[0].image", pattern: "^mirror.example.com/shop/rabbitonce:"}
+      - equal: {path: spec.template.spec.imagePullSecrets, value: [{name: own}, {name: mirror}]}
+
+  - it: keeps an image that is in the global registry already
+    set: {global.imageRegistry: mirror.example.com/shop, service.image.repository: mirror.example.com/shop/orders}
+    asserts:
+      - equal: {path: "spec.template.spec.containers[0].image", value: "mirror.example.com/shop/orders:1.4.2"}

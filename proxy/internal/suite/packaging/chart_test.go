@@ -1,7 +1,10 @@
 package packaging
 
 import (
+	"maps"
+	"reflect"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -72,6 +75,10 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 		if startup := values.Probes["startup"]; sidecar.StartupProbe.PeriodSeconds != startup.PeriodSeconds || sidecar.StartupProbe.FailureThreshold != startup.FailureThreshold {
 			t.Errorf("%s: the startup probe is %+v, the library's %+v", file, sidecar.StartupProbe, startup)
 		}
+		limit, _ := strconv.Atoi(strings.TrimSuffix(sidecar.Resources.Limits["memory"], "Mi"))
+		if got, want := sidecar.env(t)["GOMEMLIMIT"].Value, itoa(limit*9/10)+"MiB"; got != want {
+			t.Errorf("%s: GOMEMLIMIT is %q, want %s", file, got, want)
+		}
 		grace := values.ForwardTimeoutSeconds + 5
 		if got := sidecar.env(t)["SHUTDOWN_GRACE"].Value; got != itoa(grace)+"s" {
 			t.Errorf("%s: SHUTDOWN_GRACE is %s, the library's %ds", file, got, grace)
@@ -95,4 +102,35 @@ func TestChartsHaveOneVersion(t *testing.T) {
 	if !strings.Contains(readRepositoryFile(t, "charts/rabbitonce/Chart.yaml"), "\n    version: "+version+"\n") {
 		t.Error("charts/rabbitonce/Chart.yaml depends on another version of the library")
 	}
+	wantText(t, "docs/CONTRIBUTING.md", "`version` and `appVersion` are the program's version")
+}
+
+func TestTemplatesRepeatTheBlocksOfTheValues(t *testing.T) {
+	t.Parallel()
+	for _, chart := range []string{"charts/rabbitonce", "charts/rabbitonce-library"} {
+		want := decodeYAML[map[string]any](t, readRepositoryFile(t, chart+"/values.yaml"))
+		maps.DeleteFunc(want, func(_ string, value any) bool {
+			kind := reflect.ValueOf(value).Kind()
+			return kind != reflect.Map && kind != reflect.Slice
+		})
+		_, blocks, _ := strings.Cut(readRepositoryFile(t, chart+"/templates/_defaults.tpl"), `Blocks" -}}`)
+		blocks, _, _ = strings.Cut(blocks, "{{- end")
+		if diff := cmp.Diff(want, decodeYAML[map[string]any](t, blocks)); diff != "" {
+			t.Errorf("%s (-values.yaml +_defaults.tpl):\n%s", chart, diff)
+		}
+	}
+}
+
+func TestPolicyFixesNoUser(t *testing.T) {
+	t.Parallel()
+	const file = "charts/policy/policy.yaml"
+	wantText(t, file, "runAsNonRoot: true")
+	if field := regexp.MustCompile(`runAs(User|Group):`).FindString(readRepositoryFile(t, file)); field != "" {
+		t.Errorf("%s has %q, which OpenShift does not admit", file, field)
+	}
+}
+
+func TestUpgradeOfAJobIsDocumented(t *testing.T) {
+	t.Parallel()
+	wantText(t, "docs/kubernetes.md", "field is immutable", "kubectl delete job")
 }

@@ -93,8 +93,8 @@ type (
 	}
 	securityContext struct {
 		RunAsNonRoot             bool           `yaml:"runAsNonRoot"`
-		RunAsUser                int            `yaml:"runAsUser"`
-		RunAsGroup               int            `yaml:"runAsGroup"`
+		RunAsUser                *int           `yaml:"runAsUser"`
+		RunAsGroup               *int           `yaml:"runAsGroup"`
 		ReadOnlyRootFilesystem   bool           `yaml:"readOnlyRootFilesystem"`
 		AllowPrivilegeEscalation *bool          `yaml:"allowPrivilegeEscalation"`
 		Capabilities             capabilities   `yaml:"capabilities"`
@@ -168,14 +168,12 @@ func checkProbes(t *testing.T, sidecar container) {
 }
 
 // checkRestricted compares with what the restricted Pod Security level demands of a container,
-// and with a read-only root.
+// and with a read-only root. User and group must be left open: OpenShift admits only those that it assigns.
 func checkRestricted(t *testing.T, got securityContext) {
 	t.Helper()
 	escalation := false
 	want := securityContext{
 		RunAsNonRoot:             true,
-		RunAsUser:                got.RunAsUser,
-		RunAsGroup:               got.RunAsGroup,
 		ReadOnlyRootFilesystem:   true,
 		AllowPrivilegeEscalation: &escalation,
 		Capabilities:             capabilities{Drop: []string{"ALL"}},
@@ -183,8 +181,5 @@ func checkRestricted(t *testing.T, got securityContext) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("security context (-want +got):\n%s", diff)
-	}
-	if got.RunAsUser == 0 {
-		t.Error("runAsUser is root")
 	}
 }

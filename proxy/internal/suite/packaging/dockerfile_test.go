@@ -63,15 +63,15 @@ func TestImageHoldsOnlyTheBinary(t *testing.T) {
 	}
 }
 
-func TestImageRunsAsTheChartsUser(t *testing.T) {
+// The manifests name no user, and the kubelet can verify runAsNonRoot only for a numeric one.
+func TestImageHasANumericUser(t *testing.T) {
 	user := strings.Join(finalStage(t)["USER"], "")
 	if !regexp.MustCompile(`^[1-9][0-9]*:[1-9][0-9]*$`).MatchString(user) {
 		t.Fatalf("USER is %q, want two numbers that are not root's", user)
 	}
-	context := readLibraryValues(t).SecurityContext
-	if chart := itoa(context.RunAsUser) + ":" + itoa(context.RunAsGroup); chart != user {
-		t.Errorf("USER is %s, the chart runs the image as %s", user, chart)
-	}
+	checkRestricted(t, readLibraryValues(t).SecurityContext)
+	uid, gid, _ := strings.Cut(user, ":")
+	wantText(t, "charts/rabbitonce/templates/_pod.tpl", `"runAsUser" `+uid, `"runAsGroup" `+gid)
 }
 
 func TestImageExposesTheHealthPort(t *testing.T) {

@@ -3,6 +3,7 @@ package packaging
 import (
 	"net/url"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -32,4 +33,15 @@ func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
 		}
 	}
 	t.Errorf("FORWARD_URL is %s, the service listens on %v", forwardURL, ports)
+}
+
+// wantText fails the test for each fragment that a file of the repository lacks.
+func wantText(t *testing.T, file string, fragments ...string) {
+	t.Helper()
+	text := readRepositoryFile(t, file)
+	for _, fragment := range fragments {
+		if !strings.Contains(text, fragment) {
+			t.Errorf("%s lacks %q", file, fragment)
+		}
+	}
 }

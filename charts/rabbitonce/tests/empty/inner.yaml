@@ -1,0 +1,32 @@
+# Blocks inside other blocks, without entries.
+global:
+  imagePullSecrets:
+service:
+  command:
+  args:
+  ports:
+  env:
+  envFrom:
+  volumeMounts:
+  resources:
+  startupProbe:
+  livenessProbe:
+  readinessProbe:
+  securityContext:
+  lifecycle:
+    preStop:
+workload:
+  spec:
+podSpec:
+  securityContext:
+keda:
+  managementUrl:
+rabbitonce:
+  tls:
+    broker:
+    store:
+    service:
+  probes:
+    startup:
+    liveness:
+    readiness:
