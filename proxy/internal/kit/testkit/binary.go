@@ -31,6 +31,10 @@ func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("build program: %w", err)
 	}
+	return buildIn(ctx, root, env, args...)
+}
+
+func buildIn(ctx context.Context, root string, env []string, args ...string) (*Binary, error) {
 	dir, err := os.MkdirTemp("", "rabbitonce-build-")
 	if err != nil {
 		return nil, fmt.Errorf("build program: %w", err)

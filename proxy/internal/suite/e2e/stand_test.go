@@ -150,6 +150,11 @@ func (s *stand) onRecord(operation, id string) testkit.Match {
 // start starts a replica. Later settings win over earlier ones, and all over the stand's own.
 func (s *stand) start(settings ...env) *replica {
 	s.t.Helper()
+	return s.startBinary(shared.Binary, settings...)
+}
+
+func (s *stand) startBinary(binary *testkit.Binary, settings ...env) *replica {
+	s.t.Helper()
 	all := env{
 		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "FORWARD_URL": s.service.URL + "/work",
 		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug",
@@ -158,7 +163,7 @@ func (s *stand) start(settings ...env) *replica {
 	for _, more := range settings {
 		maps.Copy(all, more)
 	}
-	process, err := testkit.StartReplica(shared.Binary.Path, all)
+	process, err := testkit.StartReplica(binary.Path, all)
 	s.must(err)
 	r := &replica{Replica: process, stand: s}
 	s.replicas = append(s.replicas, r)

@@ -1,0 +1,33 @@
+package testkit
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// ReleasedCommit is the version whose replicas must be able to share queues and records with the present code.
+const ReleasedCommit = "eff973af20e95028d880798abe3e51ec8cee14d0"
+
+// BuildCommit compiles the program as it was at a commit of this repository.
+func BuildCommit(ctx context.Context, commit string) (*Binary, error) {
+	root, err := ModuleRoot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	source, err := os.MkdirTemp("", "rabbitonce-source-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(source)
+	archive := filepath.Join(source, "source.tar")
+	if out, err := exec.CommandContext(ctx, "git", "-C", root, "archive", "--output", archive, commit).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("commit %s is not in this checkout (in a shallow clone, run git fetch --unshallow): %w: %s", commit, err, out)
+	}
+	if out, err := exec.CommandContext(ctx, "tar", "-xf", archive, "-C", source).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("unpack commit %s: %w: %s", commit, err, out)
+	}
+	return buildIn(ctx, source, nil, "-buildvcs=false")
+}

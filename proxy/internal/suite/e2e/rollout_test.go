@@ -1,0 +1,128 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// Catches: a record, a delayed message or a dead letter that one version writes and the other misreads.
+func TestRollOut(t *testing.T) {
+	t.Parallel()
+	released, err := testkit.BuildCommit(t.Context(), testkit.ReleasedCommit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = released.Remove() })
+	for name, test := range map[string]func(*testing.T){
+		"upgrade":      func(t *testing.T) { handOverVersions(t, released, shared.Binary) },
+		"rollback":     func(t *testing.T) { handOverVersions(t, shared.Binary, released) },
+		"side by side": func(t *testing.T) { killMixedVersions(t, released, shared.Binary) },
+	} {
+		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
+	}
+}
+
+func TestBuildOfAMissingCommit(t *testing.T) {
+	t.Parallel()
+	if _, err := testkit.BuildCommit(t.Context(), strings.Repeat("1", 40)); err == nil || !strings.Contains(err.Error(), "--unshallow") {
+		t.Errorf("error %v does not say how to get the commit", err)
+	}
+}
+
+// rollOutEnv sends every retry through a wait queue.
+var rollOutEnv = env{"RETRY_HOLD": "1s", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100", "FORWARD_TIMEOUT": "4s", "DEDUP_LEASE": "3s"}
+
+// handOverVersions has one version leave a message in each state, and the other finish them.
+func handOverVersions(t *testing.T, from, to *testkit.Binary) {
+	actions := map[string]testkit.Action{
+		"delayed": {Status: http.StatusInternalServerError}, "rejected": {Status: http.StatusBadRequest},
+		"unknown": {Close: true}, "running": {Hang: true},
+	}
+	s := newStand(t, func(r testkit.Received) testkit.Action { return actions[r.Key] })
+	first := s.startBinary(from, rollOutEnv, env{"FORWARD_ON_UNKNOWN": "deadletter"})
+	s.publish("done", "delayed", "rejected", "unknown")
+	for id, fate := range map[string]string{"done": "done", "delayed": "parked", "rejected": "dead_letter", "unknown": "dead_letter"} {
+		first.waitLog("settled", "id", id, "fate", fate)
+	}
+	s.publish("running")
+	s.begun("running", 1)
+	first.kill()
+
+	s.service.Behave(nil)
+	s.publish("done")
+	s.startBinary(to, rollOutEnv)
+	s.redriveAs(to)
+	s.answered("delayed", "rejected", "unknown", "running")
+	s.settled()
+	s.posts("done", 1)
+	running := s.posts("running", 2)
+	s.repeated(running[0], running[1])
+	if s.posts("rejected", 2)[1].Unknown || !s.posts("unknown", 2)[1].Unknown {
+		t.Error("of the dead letters, exactly the one with an unknown outcome must be flagged")
+	}
+	delayed := s.service.Journal.ByKey("delayed")
+	if last := delayed[len(delayed)-1]; last.Attempt == "1" || last.BodySHA256 != delayed[0].BodySHA256 {
+		t.Errorf("the delayed message lost its attempts or its body: %+v", last)
+	}
+}
+
+// killMixedVersions kills replicas at work and restarts them as either version. Every message is published twice.
+func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
+	var repaired atomic.Bool
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		switch {
+		case strings.HasSuffix(r.Key, "3") && r.Number == 1:
+			return testkit.Action{Status: http.StatusInternalServerError}
+		case strings.HasSuffix(r.Key, "7") && !repaired.Load():
+			return testkit.Action{Status: http.StatusBadRequest}
+		}
+		return testkit.Action{Delay: 50 * time.Millisecond, Works: true}
+	})
+	replicas := []*replica{s.startBinary(versions[0], rollOutEnv), s.startBinary(versions[1], rollOutEnv)}
+	var all []string
+	for round, version := range []int{1, 0, 0, 1, 0, 1} {
+		replicas[0].waitConsuming()
+		replicas[1].waitConsuming()
+		batch := ids(fmt.Sprint("round", round), 30)
+		all = append(all, batch...)
+		s.publish(slices.Concat(batch, batch)...)
+		s.begun(batch[15], 1)
+		replicas[round%2].kill()
+		replicas[round%2] = s.startBinary(versions[version], rollOutEnv)
+	}
+	repaired.Store(true)
+	worked := func(e testkit.Entry) bool { return !e.Worked.IsZero() }
+	s.eventuallyEvery(askDear, "all work is done", func() (bool, error) {
+		slices.Reverse(versions)
+		s.redriveAs(versions[0], "--limit", "10")
+		posts := s.service.Journal.Keys()
+		left := slices.DeleteFunc(slices.Clone(all), func(id string) bool { return slices.ContainsFunc(posts[id], worked) })
+		return len(left) == 0, fmt.Errorf("not done: %v", left)
+	})
+	s.emptied()
+	for id, posts := range s.service.Journal.Keys() {
+		for _, repeat := range posts[slices.IndexFunc(posts, worked)+1:] {
+			if !repeat.Unknown {
+				t.Errorf("POST %d of %s repeats work without the flag", repeat.Number, id)
+			}
+		}
+		if len(s.service.Journal.Overlaps(id)) > 0 {
+			t.Errorf("%s was worked on twice at once", id)
+		}
+	}
+}
+
+func (s *stand) redriveAs(binary *testkit.Binary, flags ...string) {
+	s.t.Helper()
+	process, err := testkit.StartReplica(binary.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, flags...)...)
+	s.must(err)
+	defer func() { s.closed(process.Close()) }()
+	(&replica{Replica: process, stand: s}).exits(0)
+}
