@@ -314,6 +314,7 @@ components:
         at: {type: string, format: date-time}
         attempts: {type: integer}
         why: {type: string}
+        response: {type: string, description: "the first line of the service's response, if it had a body"}
         next: {type: string, format: date-time, description: "when it is tried again, about, the brake considered; null for a dead letter"}
     Notice:
       type: object

@@ -12,6 +12,7 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
 )
@@ -32,7 +33,7 @@ func healthRoutes(p *process.Process) http.Handler {
 	})
 	r.Get("/status", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		e := json.NewEncoder(w)
+		e := json.NewEncoder(answer.EscapingWriter{To: w})
 		e.SetIndent("", "  ")
 		_ = e.Encode(p.Status())
 	})

@@ -38,14 +38,16 @@ var (
 
 // PrintJSON prints value as indented JSON.
 func PrintJSON(out io.Writer, value any) error {
-	e := json.NewEncoder(out)
+	e := json.NewEncoder(EscapingWriter{out})
 	e.SetIndent("", "  ")
 	e.SetEscapeHTML(false)
 	return encode(e, value)
 }
 
 // PrintJSONLine prints value as one line of JSON.
-func PrintJSONLine(out io.Writer, value any) error { return encode(json.NewEncoder(out), value) }
+func PrintJSONLine(out io.Writer, value any) error {
+	return encode(json.NewEncoder(EscapingWriter{out}), value)
+}
 
 func encode(e *json.Encoder, value any) error {
 	if err := e.Encode(value); err != nil {

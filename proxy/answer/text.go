@@ -1,7 +1,6 @@
 package answer
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -44,16 +43,6 @@ func DisplayID(id string) string {
 		return strconv.Quote(id)
 	}
 	return id
-}
-
-var shellSafe = regexp.MustCompile(`^[a-zA-Z0-9_./@:-]+$`)
-
-// ShellQuote quotes word for a POSIX shell, if necessary.
-func ShellQuote(word string) string {
-	if shellSafe.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Sentence capitalizes text and adds a missing full stop.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -12,19 +13,31 @@ import (
 // requeueTimeout bounds the wait for requeued messages to be ready again: another client may take them meanwhile.
 const requeueTimeout = 2 * time.Second
 
-// Source reads dead letters one at a time for a redrive, on its own connection. It is used by one goroutine.
+// requeueTimeEach extends requeueTimeout for each message.
+const requeueTimeEach = 200 * time.Microsecond
+
+// Source reads dead letters for a redrive, on its own connection. It is used by one goroutine.
 type Source struct {
 	Conn   *Connection
 	ch     *Channel
 	queue  string
 	closed <-chan *AMQPError
 	grants Grants
+
+	isQuorum func() bool
+	batch    *batch // nil unless messages are being read ahead
+	backlog  backlog
+	work     sync.WaitGroup // the goroutines of the batch
 }
 
 // OpenSource connects and returns how many messages are ready. If ctx ends during the call, the connection is closed.
 func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready int, err error) {
-	s = &Source{queue: queue, grants: b.Grants()}
-	if s.Conn, err = b.Dial(ctx, "redrive"); err != nil {
+	s = &Source{queue: queue, grants: b.Grants(), backlog: backlog{changed: sync.NewCond(new(sync.Mutex))}}
+	s.isQuorum = sync.OnceValue(func() bool {
+		kind, _ := QueueType(s.Conn, queue) // Take reports what is wrong
+		return kind == TypeQuorum
+	})
+	if s.Conn, err = b.pacedBy(&s.backlog).Dial(ctx, "redrive"); err != nil {
 		return nil, 0, fmt.Errorf("connect: %w", err)
 	}
 	stop := context.AfterFunc(ctx, s.Abort)
@@ -43,18 +56,29 @@ func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready
 
 // Take gets the first message of the queue without acknowledging it. ok is false if none is ready.
 func (s *Source) Take() (d *Delivery, ok bool, err error) {
+	if d, err := s.TakeAhead(); d != nil || err != nil {
+		return d, err == nil, err
+	}
 	taken, ok, err := s.ch.Get(s.queue, false)
 	if err == nil {
 		return &taken, ok, nil
 	}
+	return nil, false, s.readError(err)
+}
+
+func (s *Source) readError(err error) error {
 	if reply, ok := errors.AsType[*AMQPError](err); !ok || !reply.Server {
 		err = s.endCause(err)
 	}
-	return nil, false, s.grants.Advise(fmt.Errorf("get a dead letter from queue %s: %w", s.queue, ExplainOn(AccessRead, err)))
+	return s.grants.Advise(fmt.Errorf("get a dead letter from queue %s: %w", s.queue, ExplainOn(AccessRead, err)))
 }
 
 // Ack removes a taken message from the queue.
 func (s *Source) Ack(tag uint64) error {
+	if s.batch != nil {
+		s.batch.acks = append(s.batch.acks, tag)
+		return nil
+	}
 	if err := s.ch.Ack(tag, false); err != nil {
 		return s.endCause(err)
 	}
@@ -72,7 +96,10 @@ func (s *Source) endCause(err error) error {
 }
 
 // Abort closes the connection, which fails a call that waits for the broker.
-func (s *Source) Abort() { Disconnect(s.Conn) }
+func (s *Source) Abort() {
+	s.backlog.close()
+	Disconnect(s.Conn)
+}
 
 // Close requeues the unacked messages by closing the channel: a classic queue puts them back in place, a quorum queue at
 // its head, possibly reordered. (A nack would send them to the tail of a quorum queue without a delivery limit.) Close
@@ -83,7 +110,7 @@ func (s *Source) Close(ctx context.Context, unacked int) error {
 	if err := s.ch.Close(); err != nil {
 		return fmt.Errorf("close channel: %w", s.endCause(err))
 	}
-	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requeueTimeout+time.Duration(unacked)*requeueTimeEach)
 	defer cancel()
 	for requeued != nil && !requeued() {
 		if backoff.Sleep(ctx, 20*time.Millisecond) != nil {

@@ -52,6 +52,7 @@ func Commands() []Command {
 
 // Execute runs the command that args name, by default "run", and returns the exit code.
 func Execute(ctx context.Context, version string, args, environ []string, stdout, stderr io.Writer) int {
+	stdout, stderr = answer.EscapingWriter{To: stdout}, answer.EscapingWriter{To: stderr} // the log too
 	if len(args) == 0 || strings.HasPrefix(args[0], "--env-file") {
 		args = append([]string{"run"}, args...)
 	}

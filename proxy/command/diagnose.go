@@ -91,7 +91,7 @@ func advise(ctx context.Context, c *invocation) error {
 	if c.json {
 		return answer.PrintJSON(c, a)
 	}
-	c.printf("queue %s, %d messages observed: %s\n%s\n", name, a.Messages, a.Verdict, a.Text)
+	c.printf("queue %s, %d messages observed: %s\n%s\n", name, a.Messages, a.Verdict, answer.Escape(a.Text))
 	if len(a.Places) == 0 {
 		return nil
 	}

@@ -106,7 +106,7 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := answer.RelativeTime(last.At, now)
 	why, unpublished := strings.CutSuffix(last.Why, status.UnpublishedSuffix)
 	if why != status.DeadLetterPrefix+dedup.ReasonConflict.String() {
-		return "This replica tried it " + ago + " without success: " + last.Why
+		return "This replica tried it " + ago + " without success: " + failureText(last)
 	}
 	event := "was dead-lettered " + ago
 	if unpublished {
@@ -116,15 +116,23 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 		" (conflict). To process that message, publish it with a new ID"
 }
 
+func failureText(f status.RecentFailure) string {
+	if f.Response != "" {
+		f.Why += "; response: " + f.Response
+	}
+	return answer.Escape(f.Why)
+}
+
 func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 	c.printf("queue %s: %d request(s) in flight, %d message(s) waiting in this replica\n", answer.Printable(a.Queue), a.InFlight, a.Waiting)
 	for _, n := range a.Notices {
-		c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n", answer.Sentence(n.What), n.Meanwhile, n.RemedyFor(a.Queue))
+		c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n",
+			answer.Escape(answer.Sentence(n.What)), n.Meanwhile, answer.Escape(n.RemedyFor(a.Queue)))
 		if n.Said != "" {
 			c.printf("  details    %s\n", answer.OneLine(n.Said))
 		}
 	}
-	queue, other := answer.ShellQuote(a.Queue), ""
+	other := ""
 	if len(a.Requests) > 0 {
 		other = "other "
 		c.printf("\nRequests in flight, oldest first:\n")
@@ -137,7 +145,7 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 	if a.Nameless > 0 {
 		other = "other "
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", a.Nameless)
-		c.printf("List the dead letters: rabbitonce redrive %s --dry-run\n", queue)
+		c.printf("List the dead letters: %s\n", answer.Command("redrive", []string{a.Queue}, "--dry-run"))
 	}
 	if len(a.Messages) == 0 {
 		if len(a.Notices) > 0 || a.Waiting > 0 { // these may be about messages that were never tried
@@ -150,7 +158,17 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 		return
 	}
 	printFailures(c, a.Messages, now)
-	c.printf("\nDetails of one message: rabbitonce inspect %s ID\n", queue)
+	c.printf("\nDetails of one message: %s\n", answer.Command("inspect", []string{a.Queue, exampleID(a.Messages)}))
+}
+
+// exampleID returns a placeholder, or an ID that looks like a flag, to show how that is written.
+func exampleID(failures []status.RecentFailure) string {
+	for _, f := range failures {
+		if strings.HasPrefix(f.ID, "-") {
+			return f.ID
+		}
+	}
+	return "ID"
 }
 
 func printFailures(c *invocation, failures []status.RecentFailure, now time.Time) {
@@ -163,7 +181,7 @@ func printFailures(c *invocation, failures []status.RecentFailure, now time.Time
 		} else if m.Next.After(now) {
 			next = answer.RelativeTime(*m.Next, now)
 		}
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s\t%s", answer.Printable(m.ID), answer.RelativeTime(m.At, now), m.Attempts, next, m.Why))
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s\t%s", answer.Printable(m.ID), answer.RelativeTime(m.At, now), m.Attempts, next, failureText(m)))
 	}
 	_ = c.printTable(rows)
 }

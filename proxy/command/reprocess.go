@@ -53,7 +53,8 @@ func redriveQueue(ctx context.Context, c *invocation, o *redrive.Options) error 
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop)   // a second signal ends the process at once
+	signal.Ignore(syscall.SIGPIPE) // after "| head", the run must still end in good order
 	out := &redrive.Output{Out: c, Notes: c.stderr, JSON: c.json}
 	err = r.Run(ctx, cfg, out)
 	return errors.Join(err, out.Summary(&r.Report))

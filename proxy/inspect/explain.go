@@ -24,7 +24,7 @@ func locate(q config.Queue, rec dedup.Record, now time.Time) string {
 		return locateWaiting(q) + ". It is claimed again when it is due"
 	}
 	return locateWaiting(q) + ". It is due and is claimed on delivery. Otherwise, check that a replica is consuming, that the brake " +
-		"is off (`rabbitonce inspect " + answer.ShellQuote(q.Name) + "`), and that the message is still in one of these queues"
+		"is off (`" + answer.Command("inspect", []string{q.Name}) + "`), and that the message is still in one of these queues"
 }
 
 func locateProcessing(q config.Queue, rec dedup.Record, now time.Time) string {
@@ -67,11 +67,11 @@ func locateDead(q config.Queue, rec dedup.Record) string {
 // deadLetterRemedy explains how to get a dead letter processed.
 func deadLetterRemedy(q config.Queue, messageID string, rec dedup.Record) string {
 	retry := "run `" + redriveCommand(q, messageID) + "`"
-	discard := "run `" + redriveCommand(q, messageID) + " --delete`"
+	discard := "run `" + redriveCommand(q, messageID, "--delete") + "`"
 	if q.DeadLetterMode == config.DeadLetterByReject {
 		retry, discard = "put it back from the queue of the dead-letter exchange", "delete the dead letter"
 		if rec.EverUnknown {
-			retry = fmt.Sprintf("run `rabbitonce forget %s %s`, then %s", answer.ShellQuote(q.Name), shellArgument(messageID, "ID"), retry)
+			retry = fmt.Sprintf("run `%s`, then %s", answer.Command("forget", []string{q.Name, printableOr(messageID, "ID")}), retry)
 		}
 	}
 	if rec.EverUnknown {
@@ -83,7 +83,7 @@ func deadLetterRemedy(q config.Queue, messageID string, rec dedup.Record) string
 func explainNoRecord(q config.Queue, messageID string) string {
 	location := deadLetterLocation(q)
 	if q.DeadLetterMode != config.DeadLetterByReject {
-		location += "; to look there: " + redriveCommand(q, messageID) + " --dry-run"
+		location += "; to look there: " + redriveCommand(q, messageID, "--dry-run")
 	}
 	return fmt.Sprintf(`A message with this ID would be processed as if it were new. Possible reasons:
   - It was never claimed for this queue: it is still queued, another consumer has it, or its ID differs (IDs are compared byte for byte).
@@ -100,14 +100,15 @@ func deadLetterLocation(q config.Queue) string {
 	return q.DeadLetterQueue
 }
 
-func redriveCommand(q config.Queue, messageID string) string {
-	return "rabbitonce redrive " + answer.ShellQuote(q.Name) + " --id " + shellArgument(strings.ReplaceAll(messageID, ",", `\,`), "ID")
+func redriveCommand(q config.Queue, messageID string, options ...string) string {
+	selection := []string{"--id", printableOr(strings.ReplaceAll(messageID, ",", `\,`), "ID")}
+	return answer.Command("redrive", []string{q.Name}, append(selection, options...)...)
 }
 
-// shellArgument quotes text for a shell, or returns the placeholder if text is not printable.
-func shellArgument(text, placeholder string) string {
+// printableOr returns the placeholder if text is not printable: an argument cannot hold every byte.
+func printableOr(text, placeholder string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return placeholder
 	}
-	return answer.ShellQuote(text)
+	return text
 }

@@ -51,7 +51,8 @@ func describe(q config.Queue, messageID string, e entry) RecordInfo {
 		r.State = stateForeign
 		r.Where = "the key holds a value that rabbitonce did not write, so a message with this ID cannot be claimed. " +
 			"It is retried every 30 seconds, and meanwhile is " + locateWaiting(q)
-		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then delete the key: redis-cli del " + shellArgument(e.key, "KEY")
+		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then delete the key: redis-cli del " +
+			answer.ShellQuote(printableOr(e.key, "KEY"))
 		return r
 	}
 	rec, now := e.sighting.Record, e.sighting.Now
@@ -114,7 +115,7 @@ func (r RecordInfo) Text(q config.Queue) string {
 	var b strings.Builder
 	line := func(name, value string) {
 		if value != "" {
-			fmt.Fprintf(&b, "  %-16s %s\n", name, value)
+			fmt.Fprintf(&b, "  %-16s %s\n", name, answer.Escape(value))
 		}
 	}
 	timeLine := func(name string, t *time.Time, note string) {

@@ -9,6 +9,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/status"
 )
 
@@ -71,7 +72,7 @@ func (v *view) render(w io.Writer) error {
 				h.Ul(g.Map(v.process.Warnings, func(warning string) g.Node { return h.Li(g.Text(warning)) })))),
 			v.footer(),
 		),
-	))).Render(w)
+	))).Render(answer.EscapingWriter{To: w})
 }
 
 func head(title string) g.Node {

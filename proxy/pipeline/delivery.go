@@ -144,7 +144,7 @@ func (q *Queue) claim(abortCtx, drainCtx context.Context, m *message, t *turn, p
 		return q.postUnclaimed(abortCtx, drainCtx, m, &t.slot), false
 	case errors.Is(err, dedup.ErrForeignRecord):
 		q.log.Warn("a message cannot be claimed", "id", m.logID(), "error", err.Error())
-		q.journal.noteFailure(m.key, m, 0, status.ForeignKey, foreignKeyDelay)
+		q.journal.noteFailure(m.key, m, 0, status.ForeignKey, nil, foreignKeyDelay)
 		return retryIn(foreignKeyDelay), false
 	case err != nil:
 		return q.delayer.withoutSlot(drainCtx, m, err), false

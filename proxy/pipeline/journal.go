@@ -75,7 +75,7 @@ func (j *journal) noteBusy(m *message, claim dedup.Claim) {
 		kind, why = duplicateWaiting, "it waits for its next attempt"
 	}
 	if j.countDuplicateOnce(m, kind) {
-		j.noteFailure(m.key, m, claim.Record.Attempts, why, claim.Wait)
+		j.noteFailure(m.key, m, claim.Record.Attempts, why, nil, claim.Wait)
 	}
 }
 
@@ -106,16 +106,17 @@ func (j *journal) listDeadLetter(m *message, info DeadLetterInfo, suffix string)
 	if info.Reason == dedup.ReasonConflict {
 		key += " conflict" // the success of the other message with this ID must not remove the entry
 	}
-	j.noteFailure(key, m, info.Attempts, status.DeadLetterPrefix+info.Cause()+suffix, 0)
+	j.noteFailure(key, m, info.Attempts, status.DeadLetterPrefix+info.Cause()+suffix, info.Response, 0)
 }
 
 // noteFailure lists a message among the recent failures. A delay of 0 means that there is no retry.
-func (j *journal) noteFailure(key string, m *message, attempts int, why string, delay time.Duration) {
+func (j *journal) noteFailure(key string, m *message, attempts int, why string, response []byte, delay time.Duration) {
 	if key == "" {
 		j.missingID.Add(1)
 		return
 	}
 	f := status.RecentFailure{ID: m.logID(), At: time.Now().UTC(), Attempts: attempts, Why: why}
+	f.Response = answer.FirstLine(string(response))
 	if delay > 0 {
 		f.Next = new(f.At.Add(delay))
 	}

@@ -34,7 +34,7 @@ func (q *Queue) record(abortCtx, drainCtx context.Context, m *message, claim ded
 		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, claim, d.reason, &res)
 	}
 	retry, failure := retryDelay(d, claim.Lease), flow.Failure{Outcome: res.Outcome, Status: res.Status}
-	q.journal.noteFailure(m.key, m, attempt, failure.String(), retry.delay)
+	q.journal.noteFailure(m.key, m, attempt, failure.String(), res.Excerpt, retry.delay)
 	if res.Outcome != forward.Unknown { // noteOutcome has logged that
 		q.journal.logRetry(m, attempt, failure, retry.delay)
 	}

@@ -2,6 +2,7 @@ package redrive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -44,6 +45,9 @@ func (s *fakeSource) Take() (*broker.Delivery, bool, error) {
 	s.taken[s.last] = d
 	return &d, true, nil
 }
+
+func (*fakeSource) ReadAhead(int) error                  { return nil }
+func (*fakeSource) TakeAhead() (*broker.Delivery, error) { return nil, nil }
 
 func (s *fakeSource) Ack(tag uint64) error {
 	s.mu.Lock()
@@ -112,6 +116,13 @@ func (p *fakePublisher) Publish(ctx context.Context, to broker.Destination, m br
 		p.at = append(p.at, time.Now())
 	}
 	return nil
+}
+
+func (p *fakePublisher) PublishAll(ctx context.Context, queue string, batch []broker.Publishing) (err error) {
+	for _, m := range batch {
+		err = errors.Join(err, p.Publish(ctx, broker.Destination{Queue: queue}, m))
+	}
+	return err
 }
 
 // lettersFrom are letters of a queue with these IDs.

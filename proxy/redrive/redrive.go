@@ -33,6 +33,8 @@ type Redrive struct {
 	selected int // dead letters that count towards the limit
 	inFlight int // publishes without a result
 	unacked  int
+	skipped  int // in a row
+	toMove   letterList
 	held     heldLetters
 	results  chan publishResult // has room for all publishes in flight
 	next     time.Time          // when the rate allows the next publish
@@ -42,12 +44,15 @@ type Redrive struct {
 // source is the dead-letter queue. Deliveries that are not acknowledged return to it after the run.
 type source interface {
 	Take() (d *broker.Delivery, ok bool, err error) // ok is false if none is ready
+	ReadAhead(n int) error
+	TakeAhead() (*broker.Delivery, error) // nil when all that was read ahead is taken
 	Ack(tag uint64) error
 }
 
 // publisher returns once the broker has confirmed the message. It is safe for concurrent use.
 type publisher interface {
 	Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error
+	PublishAll(ctx context.Context, queue string, batch []broker.Publishing) error
 }
 
 // Prepare returns a redrive that is ready to run, or a UsageError.

@@ -43,21 +43,27 @@ type Report struct {
 	IDsNotFound     []string       `json:"ids_not_found"`
 	Error           string         `json:"error,omitempty"`
 
-	found  map[string]bool // IDs that were put back or deleted
+	found  map[string]bool // for each of Options.IDs, whether it was put back or deleted
 	delete bool
 }
 
 func newReport(queue, deadLetterQueue string, o Options) Report {
+	found := map[string]bool{}
+	for _, id := range o.IDs {
+		found[id] = false
+	}
 	return Report{
 		Queue: queue, DeadLetterQueue: deadLetterQueue, DryRun: o.DryRun, delete: o.Delete,
-		ByReason: map[string]int{}, IDsNotFound: []string{}, found: map[string]bool{},
+		ByReason: map[string]int{}, IDsNotFound: []string{}, found: found,
 	}
 }
 
 // count adds a dead letter that was put back or deleted, or would be in a dry run.
 func (r *Report) count(l republish.DeadLetter, retention time.Duration) {
 	r.ByReason[l.Reason]++
-	r.found[l.ID] = true
+	if _, wanted := r.found[l.ID]; wanted {
+		r.found[l.ID] = true
+	}
 	if r.delete {
 		r.Deleted++
 		return
@@ -83,7 +89,7 @@ func (r *Report) missing(ids []string) []string {
 }
 
 func (r *Report) writeText(w io.Writer) {
-	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	line := func(format string, args ...any) { _, _ = fmt.Fprintln(w, answer.Escape(fmt.Sprintf(format, args...))) }
 	ifAny := func(label string, n int, note string) {
 		if n > 0 {
 			line("%s: %d%s", label, n, note)
@@ -107,7 +113,7 @@ func (r *Report) writeText(w io.Writer) {
 	ifAny("conflict", conflicts, "; another message used the ID first, so they are refused again "+
 		"(or dropped, with DEDUP_ON_CONFLICT=duplicate). Publish them with new IDs")
 	ifAny("dead-lettered by the broker, without a dead-id", r.ByBroker,
-		"; a message whose record is dead is dead-lettered again until you run rabbitonce forget "+r.Queue+" ID")
+		"; a message whose record is dead is dead-lettered again until you run "+answer.Command("forget", []string{r.Queue, "ID"}))
 	ifAny("missing headers that did not fit into the dead letter", r.HeadersLeftOut, "; see "+republish.HeaderPrefix+"left-out")
 	for _, id := range r.IDsNotFound {
 		line("not found: %s", answer.DisplayID(id))
@@ -152,11 +158,14 @@ type listedLetter struct {
 	Attempts *int64 `json:"attempts"`
 	DeadAt   string `json:"dead_at"`
 	DeadID   string `json:"dead_id"`
+	Response string `json:"response,omitempty"` // its first line
 }
 
-func (o *Output) printLetter(l republish.DeadLetter) {
+func (o *Output) printLetter(l republish.DeadLetter) error {
 	listed, attempts := listedLetter{ID: l.ID, Reason: l.Reason}, "-"
 	listed.DeadID, _ = l.Headers[republish.HeaderPrefix+"dead-id"].(string)
+	response, _ := l.Headers[republish.HeaderPrefix+"response"].(string)
+	listed.Response = answer.FirstLine(response)
 	if l.Attempts >= 0 {
 		listed.Attempts, attempts = &l.Attempts, strconv.FormatInt(l.Attempts, 10)
 	}
@@ -164,18 +173,26 @@ func (o *Output) printLetter(l republish.DeadLetter) {
 		listed.DeadAt = l.DeadAt.UTC().Format(time.RFC3339)
 	}
 	if o.JSON {
-		_ = answer.PrintJSONLine(o.Out, map[string]any{"letter": listed})
-		return
+		return answer.PrintJSONLine(o.Out, map[string]any{"letter": listed})
 	}
 	const columns = "%-20s  %-21s  %8s  %s\n"
 	if !o.hasHeader {
 		o.hasHeader = true
 		_, _ = fmt.Fprintf(o.Out, columns, "DEAD AT", "REASON", "ATTEMPTS", "ID")
 	}
-	_, _ = fmt.Fprintf(o.Out, columns, cmp.Or(listed.DeadAt, "-"), l.Reason, attempts, answer.DisplayID(l.ID))
+	last := answer.DisplayID(l.ID)
+	if listed.Response != "" {
+		last += "  response: " + answer.Escape(listed.Response)
+	}
+	_, err := fmt.Fprintf(o.Out, columns, cmp.Or(listed.DeadAt, "-"), answer.Escape(l.Reason), attempts, last)
+	return err
 }
 
 func (o *Output) printProgress(r *Report, elapsed time.Duration) {
+	if r.DryRun || r.delete {
+		o.notef("%s: %d of %d looked at, %.0f a second", r.Queue, r.LookedAt, r.Letters, float64(r.LookedAt)/elapsed.Seconds())
+		return
+	}
 	o.notef("%s: %d of %d looked at, %d put back, %d left, %.0f a second",
 		r.Queue, r.LookedAt, r.Letters, r.PutBack, r.Letters-r.LookedAt, float64(r.PutBack)/elapsed.Seconds())
 }

@@ -16,7 +16,7 @@ import (
 
 // fullReport is the report about letters of every kind.
 func fullReport() *Report {
-	r := newReport("orders", "orders.dead", Options{})
+	r := newReport("orders", "orders.dead", Options{IDs: []string{"a", "e e", "d"}})
 	r.Letters, r.LookedAt, r.OtherQueues, r.NotSelected, r.MovedToEnd, r.DiedSince = 9, 7, 1, 2, 1, 3
 	for _, l := range []republish.DeadLetter{
 		{Reason: "rejected", ID: "a", DeadAt: time.Now().Add(-3 * time.Hour)},
@@ -54,10 +54,10 @@ not found: "e e"
 func TestRedriveJSON(t *testing.T) {
 	var text bytes.Buffer
 	out := &Output{Out: &text, JSON: true}
-	out.printLetter(republish.DeadLetter{
+	_ = out.printLetter(republish.DeadLetter{
 		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, ID: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
 	})
-	out.printLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
+	_ = out.printLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
 	empty := newReport("orders", "orders.dead", Options{DryRun: true})
 	if err := out.Summary(&empty); err != nil {
 		t.Fatal(err)

@@ -11,49 +11,15 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Skipped dead letters are held unacknowledged until the run ends, so that they are read only once and keep their position.
-// Beyond these limits, they are moved to the end of their queue instead.
 const (
-	maxHeld      = 5000
-	maxHeldBytes = 64 << 20
-	maxHeldTime  = 10 * time.Minute // well below the broker's default acknowledgement timeout
+	// maxInFlight is the number of concurrent publishes when there is no rate limit.
+	maxInFlight = 4
+	// The bounds of the number of dead letters that are requested at once.
+	minReadAhead, maxReadAhead = 32, 1000
 )
-
-// maxInFlight is the number of concurrent publishes when there is no rate limit.
-const maxInFlight = 4
-
-type heldLetters struct {
-	letters []republish.DeadLetter
-	bytes   int
-	since   time.Time
-	expired bool // maxHeldTime has passed: all further skipped dead letters are moved too, which keeps their order
-}
-
-// tryAdd holds l, unless a limit is reached or the broker could drop l when it is returned once more.
-func (h *heldLetters) tryAdd(l republish.DeadLetter) bool {
-	full := len(h.letters) >= maxHeld || h.bytes+len(l.Body) > maxHeldBytes
-	if h.expired || full || broker.DeliveryCount(l.Delivery) >= broker.ReturnsLimit {
-		return false
-	}
-	if len(h.letters) == 0 {
-		h.since = time.Now()
-	}
-	h.letters = append(h.letters, l)
-	h.bytes += len(l.Body)
-	return true
-}
-
-// takeExpired gives up all dead letters once maxHeldTime has passed, before the broker closes the channel.
-func (h *heldLetters) takeExpired() (letters []republish.DeadLetter) {
-	if len(h.letters) > 0 && time.Since(h.since) >= maxHeldTime {
-		letters, *h = h.letters, heldLetters{expired: true}
-	}
-	return letters
-}
 
 type publishResult struct {
 	letter republish.DeadLetter
-	moved  bool // to the end of the dead-letter queue
 	err    error
 }
 
@@ -61,7 +27,7 @@ type publishResult struct {
 func (r *Redrive) transfer(ctx, abortCtx context.Context) error {
 	r.start, r.progress = time.Now(), time.Tick(time.Second)
 	r.results = make(chan publishResult, maxInFlight)
-	err := r.readLetters(ctx, abortCtx)
+	err := errors.Join(r.readLetters(ctx, abortCtx), r.keepUnread(abortCtx), r.moveToEnd(abortCtx))
 	for r.inFlight > 0 {
 		err = errors.Join(err, r.awaitEvent(context.WithoutCancel(ctx), nil))
 	}
@@ -76,7 +42,10 @@ func (r *Redrive) readLetters(ctx, abortCtx context.Context) error {
 		if err := r.waitForSlot(ctx); err != nil {
 			return err
 		}
-		if err := r.moveToEnd(ctx, abortCtx, r.held.takeExpired()...); err != nil {
+		if err := r.keep(abortCtx, r.held.takeExpired()...); err != nil {
+			return err
+		}
+		if err := r.readAhead(total - r.Report.LookedAt); err != nil {
 			return err
 		}
 		d, ok, err := r.source.Take()
@@ -99,7 +68,7 @@ func (r *Redrive) handleLetter(ctx, abortCtx context.Context, l republish.DeadLe
 	isNew := l.DeadAt.After(r.start)
 	if isNew {
 		r.Report.DiedSince++
-		if r.held.tryAdd(l) {
+		if r.tryHold(l) {
 			return nil
 		}
 	}
@@ -114,45 +83,51 @@ func (r *Redrive) handleLetter(ctx, abortCtx context.Context, l republish.DeadLe
 	case r.options.DryRun:
 		r.selected++
 		r.Report.count(l, r.queue.Dedup.Retention)
-		r.out.printLetter(l)
+		if err := r.out.printLetter(l); err != nil {
+			return errors.Join(err, r.keep(abortCtx, l))
+		}
 	default:
 		return r.putBackOrDelete(ctx, abortCtx, l)
 	}
-	if r.held.tryAdd(l) {
-		return nil
-	}
-	return r.moveToEnd(ctx, abortCtx, l)
+	r.skipped++
+	return r.keep(abortCtx, l)
 }
 
 func (r *Redrive) putBackOrDelete(ctx, abortCtx context.Context, l republish.DeadLetter) error {
-	if err := r.waitForRate(ctx); err != nil {
+	r.skipped = 0
+	if err := r.moveToEnd(abortCtx); err != nil { // they must not wait for the rate
 		return err
+	}
+	if err := r.waitForRate(ctx); err != nil {
+		return errors.Join(err, r.keep(abortCtx, l))
 	}
 	r.selected++
 	if r.options.Delete {
 		return r.settleLetter(publishResult{letter: l})
 	}
-	r.startPublish(abortCtx, l, r.queue.Name, l.Redriven())
-	return nil
-}
-
-func (r *Redrive) moveToEnd(ctx, abortCtx context.Context, letters ...republish.DeadLetter) error {
-	for _, l := range letters {
-		if err := r.waitForSlot(ctx); err != nil {
+	r.inFlight++
+	go func() {
+		r.results <- publishResult{l, r.publisher.Publish(abortCtx, broker.Destination{Queue: r.queue.Name}, l.Redriven())}
+	}()
+	for len(l.Body) > maxBatchBytes && r.inFlight > 0 { // only one large body is in memory at a time
+		if err := r.awaitEvent(ctx, nil); err != nil {
 			return err
 		}
-		r.startPublish(abortCtx, l, r.queue.DeadLetterQueue, l.Moved())
 	}
 	return nil
 }
 
-// startPublish publishes m, the copy of l, in the background. awaitEvent receives the result.
-func (r *Redrive) startPublish(abortCtx context.Context, l republish.DeadLetter, queue string, m broker.Publishing) {
-	r.inFlight++
-	go func() {
-		err := r.publisher.Publish(abortCtx, broker.Destination{Queue: queue}, m)
-		r.results <- publishResult{letter: l, moved: queue == r.queue.DeadLetterQueue, err: err}
-	}()
+// readAhead requests as many dead letters as were skipped in a row. Any of them may be selected, and its ack then waits for the
+// others, so they are no more than the rate allows in a few seconds.
+func (r *Redrive) readAhead(left int) error {
+	n := min(r.skipped, left, maxReadAhead)
+	if r.options.Rate > 0 && !r.options.DryRun {
+		n = int(min(float64(n), 5*r.options.Rate))
+	}
+	if n < minReadAhead {
+		return nil
+	}
+	return r.source.ReadAhead(n)
 }
 
 func (r *Redrive) waitForRate(ctx context.Context) error {
@@ -172,13 +147,18 @@ func (r *Redrive) waitForRate(ctx context.Context) error {
 // waitForSlot returns when another publish may start. With a rate limit there is one at a time, which keeps the order.
 func (r *Redrive) waitForSlot(ctx context.Context) error {
 	slots := 1
-	if r.options.Rate == 0 && !r.options.DryRun {
+	if r.options.Rate == 0 {
 		slots = maxInFlight
 	}
 	for r.inFlight >= slots {
 		if err := r.awaitEvent(ctx, nil); err != nil {
 			return err
 		}
+	}
+	select {
+	case <-r.progress:
+		r.out.printProgress(&r.Report, time.Since(r.start))
+	default:
 	}
 	if ctx.Err() != nil {
 		return errInterrupted
@@ -209,10 +189,6 @@ func (r *Redrive) settleLetter(p publishResult) error {
 		return fmt.Errorf("acknowledge dead letter %s, which is now in both queues: %w", answer.DisplayID(p.letter.ID), err)
 	}
 	r.unacked--
-	if p.moved {
-		r.Report.MovedToEnd++
-	} else {
-		r.Report.count(p.letter, r.queue.Dedup.Retention)
-	}
+	r.Report.count(p.letter, r.queue.Dedup.Retention)
 	return nil
 }

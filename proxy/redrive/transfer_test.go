@@ -138,7 +138,7 @@ func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 	often := lettersFrom("billing", "a", "b", "c")
 	often[1].Redelivered, often[1].Headers["x-delivery-count"] = true, int64(broker.ReturnsLimit)
 	big := lettersFrom("billing", "a", "b", "c")
-	big[0].Body, big[1].Body = make([]byte, maxHeldBytes-10), make([]byte, 20)
+	big[0].Body, big[1].Body = make([]byte, maxHeldBytes-10_000), make([]byte, 20_000)
 	for name, tt := range map[string]struct {
 		letters []broker.Delivery
 		moved   []string
@@ -152,6 +152,9 @@ func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 			r.options.DryRun, r.options.Rate = dry, 1e6 // in order
 			if dry {
 				r.queue.Name = "billing" // all would go back
+				if !tt.letters[1].Redelivered {
+					tt.moved = nil // a dry run keeps nothing in memory, so it has no limits
+				}
 			}
 			if err := r.transfer(t.Context(), t.Context()); err != nil {
 				t.Fatal(err)

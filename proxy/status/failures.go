@@ -127,7 +127,7 @@ func recentDeadLetters(s Snapshot) *Notice {
 		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 			"If it could not route them to a queue, it has dropped them."
 		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. Check that a queue is bound to that exchange. " +
-			"Fix the cause, then run rabbitonce redrive QUEUE --from with the name of that queue."
+			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue."
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
 		n.Remedy += " If it is conflict, publish the message under a new ID instead, because a redrive is refused again."
 	}

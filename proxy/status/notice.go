@@ -51,10 +51,16 @@ func (n Notice) RemedyFor(queue string) string {
 	return strings.TrimSpace(withQueueName(n.Remedy, queue) + " " + n.Command)
 }
 
-var queuePlaceholder = regexp.MustCompile(`\bQUEUE\b`)
+// queuePlaceholder matches a command for QUEUE with its options, or QUEUE alone.
+var queuePlaceholder = regexp.MustCompile(`rabbitonce [a-z-]+ QUEUE\b(?: --[a-z-]+(?: [A-Z]+\b)?)*|\bQUEUE\b`)
 
 func withQueueName(text, queue string) string {
-	return queuePlaceholder.ReplaceAllLiteralString(text, answer.ShellQuote(queue))
+	return queuePlaceholder.ReplaceAllStringFunc(text, func(match string) string {
+		if words := strings.Fields(match); len(words) > 1 {
+			return answer.Command(words[1], []string{queue}, words[3:]...)
+		}
+		return answer.ShellQuote(queue)
+	})
 }
 
 // Condition is one way in which a queue does not work normally.

@@ -94,7 +94,8 @@ type RecentFailure struct {
 	At       time.Time  `json:"at"`
 	Attempts int        `json:"attempts"`
 	Why      string     `json:"why"`
-	Next     *time.Time `json:"next"` // the approximate time of the retry; nil for a dead letter
+	Next     *time.Time `json:"next"`               // the approximate time of the retry; nil for a dead letter
+	Response string     `json:"response,omitempty"` // its first line; it may hold payload, so only the admin API shows it
 }
 
 // Parts of RecentFailure.Why that its readers branch on.

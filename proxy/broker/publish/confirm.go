@@ -38,13 +38,13 @@ type confirmChannel struct {
 	confirmPending bool // a publish was given up, and its confirm may still arrive
 }
 
-func openConfirmChannel(conn *broker.Connection) (channel, error) {
+func openConfirmChannel(conn *broker.Connection, inFlight int) (*confirmChannel, error) {
 	ch, err := conn.Channel()
 	if err != nil {
 		return nil, fmt.Errorf("open channel: %w", broker.Explain(err))
 	}
 	c := &confirmChannel{
-		ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, 1)), closed: ch.NotifyClose(make(chan *broker.AMQPError, 1)),
+		ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, inFlight)), closed: ch.NotifyClose(make(chan *broker.AMQPError, 1)),
 	}
 	if err := ch.Confirm(false); err != nil {
 		c.close()
@@ -56,13 +56,31 @@ func openConfirmChannel(conn *broker.Connection) (channel, error) {
 // send sets mandatory, because the broker also confirms an unroutable message. The return always precedes the confirm
 // (https://www.rabbitmq.com/docs/confirms#when-publishes-are-confirmed).
 func (c *confirmChannel) send(queue string, m broker.Publishing, giveUp <-chan struct{}) error {
+	confirm, err := c.start(queue, m)
+	if err != nil {
+		return err
+	}
+	return c.await(confirm, giveUp)
+}
+
+// confirmation is the broker's pending answer to a publish.
+type confirmation interface {
+	Done() <-chan struct{}
+	Acked() bool
+}
+
+func (c *confirmChannel) start(queue string, m broker.Publishing) (confirmation, error) {
 	confirm, err := c.ch.PublishWithDeferredConfirm("", queue, true, false, m)
 	switch {
 	case err != nil && c.ch.IsClosed():
-		return c.endCause()
+		return nil, c.endCause()
 	case err != nil:
-		return broker.Explain(err)
+		return nil, broker.Explain(err)
 	}
+	return confirm, nil
+}
+
+func (c *confirmChannel) await(confirm confirmation, giveUp <-chan struct{}) error {
 	select {
 	case <-confirm.Done():
 	case <-giveUp:

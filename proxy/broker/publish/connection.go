@@ -22,6 +22,7 @@ const maxIdleChannels = 16
 type connection struct {
 	// The operations on the broker. They block until it answers or the connection ends.
 	openChannel func() (channel, error)
+	sendAll     func(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error
 	declare     func(broker.Destination) error
 	isClosed    func() bool
 	disconnect  func()
@@ -53,7 +54,10 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 	}
 	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)))
 	c.frameSize = conn.Config.FrameSize
-	c.openChannel = func() (channel, error) { return openConfirmChannel(conn) }
+	c.openChannel = func() (channel, error) { return openConfirmChannel(conn, 1) }
+	c.sendAll = func(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error {
+		return sendAll(conn, queue, batch, giveUp)
+	}
 	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn, to) }
 	c.isClosed = conn.IsClosed
 	c.disconnect = func() { broker.Disconnect(conn) }

@@ -44,14 +44,15 @@ func New(b *broker.Broker) *Publisher {
 // Publish puts m into a queue, and declares the queue if it is missing. Nil means that the broker has confirmed the
 // message. After an error the broker may have it all the same.
 func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
-	if err := p.publish(ctx, to, m); err != nil {
+	send := func(c *connection, giveUp <-chan struct{}) error { return c.publish(to, m, giveUp) }
+	if err := p.publish(ctx, to.Queue, send); err != nil {
 		return p.broker.Advise(fmt.Errorf("publish to queue %s: %w", to.Queue, err))
 	}
 	return nil
 }
 
-func (p *Publisher) publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
-	slots := p.slotsOf(to.Queue)
+func (p *Publisher) publish(ctx context.Context, queue string, send func(c *connection, giveUp <-chan struct{}) error) error {
+	slots := p.slotsOf(queue)
 	select {
 	case slots <- struct{}{}:
 	case <-ctx.Done():
@@ -70,7 +71,7 @@ func (p *Publisher) publish(ctx context.Context, to broker.Destination, m broker
 	started := p.goUnlessClosed(func() {
 		defer release()
 		p.work.Go(func() { conn.alarm.timeConfirm(done, timedOut) })
-		result <- conn.publish(to, m, timedOut)
+		result <- send(conn, timedOut)
 		close(done)
 	})
 	if !started {

@@ -53,7 +53,7 @@ func (s *stand) run(settings env, args ...string) redriven {
 		s.t.Fatal(err)
 	}
 	got := redriven{code: c.ProcessState.ExitCode(), out: out.String(), notes: notes.String()}
-	s.t.Logf("rabbitonce %s: exit code %d\n%s%s", strings.Join(args, " "), got.code, got.out, got.notes)
+	s.t.Logf("rabbitonce %s: exit code %d\n%.4000s%s", strings.Join(args, " "), got.code, got.out, got.notes)
 	if strings.Contains(got.notes, "DATA RACE") || strings.Contains(got.notes, "panic:") {
 		s.t.Error("the command has a fault")
 	}

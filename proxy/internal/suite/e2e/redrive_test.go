@@ -19,6 +19,7 @@ import (
 
 // summary is the last line of a redrive with --json.
 type summary struct {
+	MovedToEnd     int            `json:"moved_to_end"`
 	Letters        int            `json:"letters"`
 	LookedAt       int            `json:"looked_at"`
 	PutBack        int            `json:"put_back"`

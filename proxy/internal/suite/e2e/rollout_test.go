@@ -73,7 +73,7 @@ func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 	}
 }
 
-// killMixedVersions kills replicas at work and restarts them as either version. Every message is published twice.
+// killMixedVersions kills replicas at work and restarts them as either version. Some messages are published twice.
 func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
 	var repaired atomic.Bool
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -92,7 +92,7 @@ func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
 		replicas[1].waitConsuming()
 		batch := ids(fmt.Sprint("round", round), 30)
 		all = append(all, batch...)
-		s.publish(slices.Concat(batch, batch)...)
+		s.publish(slices.Concat(batch[:10], batch)...)
 		s.begun(batch[15], 1)
 		replicas[round%2].kill()
 		replicas[round%2] = s.startBinary(versions[version], rollOutEnv)

@@ -1,0 +1,164 @@
+package broker
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	// maxBacklog bounds the memory of messages that were read ahead. One message may exceed it.
+	maxBacklog = 1 << 20
+	// batchTimeout ends a batch that does not fill: messages may have expired, or gone to another client.
+	batchTimeout = 2 * time.Second
+)
+
+// batch is a consumer for a fixed number of messages. Acks wait for its end, because each would admit another message.
+type batch struct {
+	deliveries chan *Delivery // closed when the consumer has ended
+	cancel     func()
+	left       int
+	acks       []uint64
+}
+
+// ReadAhead requests the next n messages at once, unless some are requested already. The caller must Take them all, because an unseen
+// return could exceed a delivery limit. It does so only for a quorum queue, where each basic.get waits for the disk and slows down
+// with every unacknowledged message. A classic queue is fast without it, and if auto-delete, would vanish with the consumer.
+func (s *Source) ReadAhead(n int) error {
+	if s.batch != nil || !s.isQuorum() {
+		return nil
+	}
+	if err := s.ch.Qos(n, 0, false); err != nil {
+		return s.readError(err)
+	}
+	tag := "redrive-" + rand.Text()
+	arriving, err := s.ch.Consume(s.queue, tag, false, false, false, false, nil)
+	if err != nil {
+		return s.readError(err)
+	}
+	b := &batch{deliveries: make(chan *Delivery, n), left: n}
+	b.cancel = sync.OnceFunc(func() {
+		s.work.Go(func() { _ = s.ch.Cancel(tag, false) }) // the reply may be behind messages; an error ends the consumer too
+	})
+	s.work.Go(func() {
+		defer close(b.deliveries)
+		for d := range arriving {
+			if s.backlog.add(Footprint(&d)) {
+				b.deliveries <- &d
+			}
+		}
+	})
+	s.batch = b
+	return nil
+}
+
+// TakeAhead returns the next message that ReadAhead requested, or nil if there is none.
+func (s *Source) TakeAhead() (*Delivery, error) {
+	for b := s.batch; b != nil; {
+		select {
+		case d, open := <-b.deliveries:
+			if !open {
+				return nil, s.endBatch()
+			}
+			s.backlog.add(-Footprint(d))
+			if b.left--; b.left == 0 {
+				b.cancel()
+				return d, s.endBatch()
+			}
+			return d, nil
+		case <-time.After(batchTimeout):
+			b.cancel()
+		}
+	}
+	return nil, nil
+}
+
+func (s *Source) endBatch() error {
+	s.work.Wait()
+	acks := s.batch.acks
+	s.batch = nil
+	for _, tag := range acks {
+		if err := s.Ack(tag); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Footprint estimates the memory that a delivery occupies.
+func Footprint(d *Delivery) int { return 1024 + len(d.Body) + valueFootprint(d.Headers) }
+
+func valueFootprint(value any) int {
+	size := 64
+	switch v := value.(type) {
+	case string:
+		size += len(v)
+	case []byte:
+		size += len(v)
+	case []any:
+		for _, element := range v {
+			size += valueFootprint(element)
+		}
+	case Table:
+		for name, field := range v {
+			size += len(name) + valueFootprint(field)
+		}
+	}
+	return size
+}
+
+// backlog pauses the reading of a socket while too many bytes wait to be taken. RabbitMQ has no prefetch by bytes, and the AMQP
+// library buffers whatever arrives.
+type backlog struct {
+	changed *sync.Cond
+	bytes   int
+	closed  bool
+}
+
+// add reports false after close.
+func (b *backlog) add(bytes int) bool {
+	b.changed.L.Lock()
+	defer b.changed.L.Unlock()
+	b.bytes += bytes
+	b.changed.Broadcast()
+	return !b.closed
+}
+
+func (b *backlog) close() {
+	b.changed.L.Lock()
+	defer b.changed.L.Unlock()
+	b.closed = true
+	b.changed.Broadcast()
+}
+
+func (b *backlog) awaitRoom() (waited bool) {
+	b.changed.L.Lock()
+	defer b.changed.L.Unlock()
+	for ; b.bytes > maxBacklog && !b.closed; waited = true {
+		b.changed.Wait()
+	}
+	return waited
+}
+
+// pacedBy returns a Broker whose connections obey the backlog.
+func (b *Broker) pacedBy(backlog *backlog) *Broker {
+	connect := func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+		conn, err := b.dialTCP(ctx, address, timeout)
+		return pacedConn{conn, backlog}, err
+	}
+	return &Broker{config: b.config, version: b.version, connect: connect}
+}
+
+type pacedConn struct {
+	net.Conn
+	backlog *backlog
+}
+
+func (c pacedConn) Read(p []byte) (int, error) {
+	if c.backlog.awaitRoom() {
+		_ = c.SetReadDeadline(time.Now().Add(2 * heartbeat)) // the pause was not the broker's silence
+	}
+	return c.Conn.Read(p)
+}

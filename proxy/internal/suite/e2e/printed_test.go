@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// Catches: a printed command that a shell splits, or whose arguments are taken for flags.
+func TestPrintedCommandsCanBePasted(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
+	settings := env{"DEDUP_PREFIX": s.queue, "QUEUES_VERBATIM": "true", "FORWARD_ON_UNKNOWN": "deadletter"}
+	s.queue = "-a; echo it's " + s.queue
+	s.dead = s.queue + ".dead"
+	s.declare(s.queue)
+	r := s.start(settings)
+	settings["ADMIN_ADDR"] = r.adminAddr()
+	s.publish("-Vx3")
+	r.waitLog("dead letter")
+	byBroker := message("b")
+	byBroker.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": s.queue, "reason": "rejected"}}}
+	s.must(s.client.PublishTo(s.ctx, s.dead, byBroker))
+	paste := func(from, pattern, want string) string {
+		t.Helper()
+		found := regexp.MustCompile(pattern).FindStringSubmatch(from)
+		if found == nil {
+			t.Fatalf("no %s in:\n%s", pattern, from)
+		}
+		shell := exec.CommandContext(s.ctx, "sh", "-c", found[1])
+		for name, value := range s.redriveEnv(settings, env{"PATH": filepath.Dir(shared.Binary.Path)}) {
+			shell.Env = append(shell.Env, name+"="+value)
+		}
+		out, _ := shell.CombinedOutput()
+		if !strings.Contains(string(out), want) {
+			t.Fatalf("%s does not say %q:\n%s", found[1], want, out)
+		}
+		return string(out)
+	}
+	var overview string
+	s.eventuallyEvery(askDear, "inspect has a notice", func() (bool, error) {
+		overview = s.run(settings, "inspect", "--", s.queue).out
+		return strings.Contains(overview, "--dry-run"), nil
+	})
+	list := paste(overview, `(rabbitonce redrive .*?) lists`, "looked at: 2 of 2")
+	paste(list, `(rabbitonce forget .*)`, "in queue "+s.queue+", so there is nothing to forget")
+	record := paste(overview, `one message: (.*)`, "message ID -Vx3")
+	paste(record, "`([^`]*--delete[^`]*)`", "deleted: 1")
+}
+
+// Catches: a response that the operator is not shown, or that shows in the log or on the open listener.
+func TestResponseIsShown(t *testing.T) {
+	t.Parallel()
+	const line = `{"error":"customer 77 is unknown"}`
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		return testkit.Action{Status: map[string]int{"dead": 422, "retried": 500}[r.Key], Body: []byte(line + "\r\nsecond line")}
+	})
+	r := s.start()
+	s.publish("dead", "retried")
+	r.waitLog("dead letter")
+	r.waitLog("an attempt failed and will be retried")
+	for _, args := range [][]string{{"redrive", s.queue, "--dry-run"}, {"inspect", s.queue}, {"inspect", s.queue, "dead"}} {
+		if out := r.command(s.redriveEnv(), args...).out; !strings.Contains(out, line+"\n") || strings.Contains(out, "second line") {
+			t.Errorf("%v:\n%s", args, out)
+		}
+	}
+	if body := r.does(http.MethodGet, "/queues/"+s.queue+"/messages"); strings.Count(body, "customer 77") != 2 {
+		t.Errorf("want the response to both messages:\n%s", body)
+	}
+	if text := r.publicText(); strings.Contains(text, "customer 77") {
+		t.Errorf("the response is public:\n%s", text)
+	}
+}
+
+// publicText is the log, the status and the page.
+func (r *replica) publicText() string {
+	text := r.Logs.Text()
+	for _, path := range []string{"/", "/status"} {
+		_, body, err := r.Get(r.stand.ctx, path)
+		r.stand.must(err)
+		text += string(body)
+	}
+	return text
+}
+
+// Catches: text of a publisher or a service that forges a line, controls the terminal or reverses what follows.
+func TestForeignTextIsEscaped(t *testing.T) {
+	t.Parallel()
+	const odd = "x\x1b[2J\u009b\u202e\r\nforged"
+	s := newStand(t, func(testkit.Received) testkit.Action {
+		return testkit.Action{Status: http.StatusBadRequest, Body: []byte(odd)}
+	})
+	r := s.start()
+	s.publish(odd)
+	r.waitLog("dead letter")
+	s.must(s.client.PublishTo(s.ctx, s.dead, deadLetter(s.queue, "a", amqp.Table{"x-rabbitonce-reason": odd})))
+	texts := []string{r.publicText(), r.does(http.MethodGet, "/queues/"+s.queue+"/messages")}
+	for _, args := range [][]string{{"redrive", s.queue, "--dry-run"}, {"inspect", s.queue}, {"inspect", s.queue, odd}} {
+		for _, format := range []string{"--json=false", "--json"} {
+			got := r.command(s.redriveEnv(), append(args, format)...)
+			texts = append(texts, got.out+got.notes)
+		}
+	}
+	for _, text := range texts {
+		if strings.ContainsAny(text, "\x1b\u009b\u202e\r") || strings.Contains(text, "\nforged") || !strings.Contains(text, `\u202e`) {
+			t.Errorf("not escaped: %+q", text)
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+var manyLetters = flag.Int("letters", 5500, "how many dead letters TestDryRunOfMany lists")
+
+// newLimitedStand has dead letters that the broker drops at their third return.
+func newLimitedStand(t *testing.T, letters []string) *stand {
+	s := newStand(t, nil)
+	s.must(s.client.Delete(s.dead))
+	s.must(s.client.DeclareQuorum(s.dead, amqp.Table{"x-delivery-limit": int32(2)}))
+	for chunk := range slices.Chunk(letters, 2000) {
+		s.publishLetters(chunk...)
+	}
+	return s
+}
+
+// listsExactly wants a dry run to list these IDs, each once.
+func (s *stand) listsExactly(settings env, all []string) summary {
+	s.t.Helper()
+	s.eventually("the dead letters are ready", func() (bool, error) {
+		ready, _, err := s.client.Depth(s.dead)
+		return ready >= len(all), fmt.Errorf("%d of them (%w)", ready, err)
+	})
+	got := s.redriveWith(settings, s.queue, "--dry-run", "--json")
+	listed, last := s.parse(got)
+	slices.Sort(listed)
+	if got.code != 0 || !slices.Equal(listed, slices.Sorted(slices.Values(all))) || strings.Contains(got.notes, "put back") {
+		s.t.Fatalf("exit code %d, %d of %d listed: %s", got.code, len(listed), len(all), got.notes)
+	}
+	return last
+}
+
+// Catches: a dry run that moves what it need not, loses letters to a delivery limit, or asks the broker for each letter.
+func TestDryRunOfMany(t *testing.T) {
+	t.Parallel()
+	all := ids("a", *manyLetters)
+	s := newLimitedStand(t, all)
+	for run, moved := range []int{0, 0, len(all), 0} {
+		began := time.Now()
+		if got := s.listsExactly(nil, all); got.MovedToEnd != moved {
+			t.Errorf("run %d moved %d letters, want %d", run+1, got.MovedToEnd, moved)
+		}
+		t.Logf("run %d took %v", run+1, time.Since(began))
+	}
+}
+
+// Catches: letters that were read ahead and are returned unseen, until the broker drops them; a request for each letter.
+func TestDryRunsThatEndEarly(t *testing.T) {
+	t.Parallel()
+	all := ids("a", 300)
+	s := newLimitedStand(t, all)
+	for range 4 {
+		s.redrive("--dry-run", "--limit", "70")
+	}
+	for range 4 {
+		pipe := exec.CommandContext(s.ctx, "sh", "-c", `"$0" redrive "$QUEUES" --dry-run | head -n 40`, shared.Binary.Path)
+		for name, value := range s.redriveEnv() {
+			pipe.Env = append(pipe.Env, name+"="+value)
+		}
+		if out, err := pipe.CombinedOutput(); err != nil || !strings.Contains(string(out), "DEAD AT") {
+			t.Errorf("%v: %s", err, out)
+		}
+	}
+	s.putBack(1, "--id", all[299])
+	var gets atomic.Int64
+	l, isGet := s.newLegs(), testkit.AMQPMethod(60, 70)
+	l.amqp.Watch(testkit.ToServer, func(u testkit.Unit) {
+		if isGet(u) {
+			gets.Add(1)
+		}
+	})
+	if s.listsExactly(l.env, all[:299]); gets.Load() > 100 {
+		t.Errorf("%d letters were requested one by one", gets.Load())
+	}
+}
+
+// Catches: a consumer whose end deletes the dead-letter queue.
+func TestDryRunOfAnAutoDeleteQueue(t *testing.T) {
+	t.Parallel()
+	s, all := newStand(t, nil), ids("a", 100)
+	s.must(s.client.Delete(s.dead))
+	conn, err := amqp.Dial(s.broker.URL)
+	s.must(err)
+	defer conn.Close()
+	ch, err := conn.Channel()
+	s.must(err)
+	_, err = ch.QueueDeclare(s.dead, true, true, false, false, amqp.Table{"x-queue-type": "classic"})
+	s.must(err)
+	s.publishLetters(all...)
+	s.listsExactly(nil, all)
+	s.listsExactly(nil, all)
+}
+
+// Catches: bodies that pile up while they are held, read ahead or moved.
+func TestRedriveMemory(t *testing.T) {
+	t.Parallel()
+	s := newLimitedStand(t, ids("small", 1100)) // so that all large ones are requested at once
+	letter := deadLetter(s.queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
+	letter.Body = make([]byte, 100_000)
+	s.must(s.client.PublishTo(s.ctx, s.dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
+	binary, err := testkit.Build(s.ctx, false) // the race detector multiplies memory
+	s.must(err)
+	defer func() { s.closed(binary.Remove()) }()
+	for _, flags := range []string{"--dry-run", "--reason conflict --rate 0", "--reason max-age --rate 0"} {
+		process, err := testkit.StartReplica(binary.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, strings.Fields(flags)...)...)
+		s.must(err)
+		command := &replica{Replica: process, stand: s}
+		s.replicas = append(s.replicas, command)
+		peak := 0
+		s.eventuallyEvery(5*time.Millisecond, "the command ends", func() (bool, error) {
+			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.PID()))
+			_, value, running := strings.Cut(string(text), "RssAnon:") // the program's text is shared with the sidecar
+			var kib int
+			_, _ = fmt.Sscan(value, &kib)
+			peak = max(peak, kib>>10)
+			return !running, nil
+		})
+		command.exits(0)
+		if t.Logf("%s took %d MiB", flags, peak); peak == 0 || peak > 32 {
+			t.Errorf("%s: want at most 32 MiB", flags)
+		}
+	}
+	s.givenBack(700)
+	s.must(s.client.Delete(s.queue))
+}
