@@ -16,20 +16,20 @@ queues: []
 # -- Required: where the messages go (`FORWARD_URL`), for example `http://127.0.0.1:8080/orders`. The service is in the same pod: 127.0.0.1 and the port it listens on.
 forwardUrl: ""
 
-# -- The longest that one request may take (`FORWARD_TIMEOUT`). Longer than the service's own limit. How long a pod may take to stop follows from it.
+# -- Time limit of one request (`FORWARD_TIMEOUT`). Keep it above the service's own limit. The pod's grace period is derived from it.
 forwardTimeoutSeconds: 60
 
 # Variables from existing Secrets of the namespace; their text is never in the Deployment. Any secret setting may be added, such as `RABBITMQ_PASSWORD: {name: broker, key: password}`.
 secrets:
   RABBITMQ_URL:
-    # -- Required: name of the Secret, unless `envFrom` or `env.RABBITMQ_URL_FILE` brings the URL.
+    # -- Required: name of the Secret, unless `envFrom` or `env.RABBITMQ_URL_FILE` provides the URL.
     name: ""
-    # -- Key in it.
+    # -- Key in the Secret.
     key: RABBITMQ_URL
   REDIS_URL:
-    # -- Required, likewise, unless `env.DEDUP_STORE` is `memory`.
+    # -- Name of the Secret. Required as for the broker, unless `env.DEDUP_STORE` is `memory`.
     name: ""
-    # -- Key in it.
+    # -- Key in the Secret.
     key: REDIS_URL
 
 # -- How the sidecar gets `secrets`: `env`, as variables, read at its start; or `files`, as mounted files, read again at each new connection, so that a changed Secret needs no restart.
@@ -38,22 +38,22 @@ secretsAs: env
 # -- Whole ConfigMaps and Secrets as variables, as in a pod.
 envFrom: []
 
-# -- All other settings, by their names in [configuration.md](../../docs/configuration.md). Numbers and booleans become strings. What has a value of its own here is refused.
+# -- All other settings, by their names in [configuration.md](../../docs/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused.
 env: {}
 
 # Certificates from Secrets of the namespace, mounted as files and read again at each new connection. cert-manager's Secrets fit as they are.
 tls:
   broker:
-    # -- Secret for `amqps://`. Empty: the system's authorities.
+    # -- Secret for `amqps://`. Empty: the system's CA certificates.
     secret: ""
-    # -- Key of the authorities that the broker's certificate is checked against. Empty: the system's.
+    # -- Key of the CA certificates that the broker's certificate is checked against. Empty: the system's.
     ca: ca.crt
     # -- Key of the client certificate, such as `tls.crt`. Empty: none.
     cert: ""
     # -- Key of its private key, such as `tls.key`.
     key: ""
   store:
-    # -- Secret for `rediss://`. Empty: the system's authorities.
+    # -- Secret for `rediss://`. Empty: the system's CA certificates.
     secret: ""
     # -- As for the broker.
     ca: ca.crt
@@ -62,21 +62,21 @@ tls:
     # -- As for the broker.
     key: ""
   service:
-    # -- Secret for a service with `https://`. Empty: the system's authorities.
+    # -- Secret for a service with `https://`. Empty: the system's CA certificates.
     secret: ""
-    # -- Key of the authorities.
+    # -- Key of the CA certificates.
     ca: ca.crt
 
 # -- `native`: an init container that runs beside the service, as Kubernetes has them since 1.29. `plain`: an ordinary container. `auto`: native where the cluster has it.
 sidecar: auto
 
-# -- The service's container gets a preStop hook that waits until no request is under way (`HEALTH_DRAIN`), unless it has a hook of its own.
+# -- The service's container gets a preStop hook that waits until no request is in flight (`HEALTH_DRAIN`), unless it has a hook of its own.
 drain: true
 
-# -- Seconds that the service needs to end after SIGTERM. Part of the pod's grace period.
+# -- Seconds that the service needs to exit after SIGTERM. Part of the pod's grace period.
 serviceStopSeconds: 10
 
-# -- Seconds that rabbitonce may take from SIGTERM to its end (`SHUTDOWN_GRACE`). Empty: `forwardTimeoutSeconds` + 5, so that the longest request ends.
+# -- Seconds that rabbitonce may take from SIGTERM to exit (`SHUTDOWN_GRACE`). Empty: `forwardTimeoutSeconds` + 5, so that the longest request ends.
 shutdownGraceSeconds: null
 
 # -- Seconds from the pod's deletion to SIGKILL. Empty: `SHUTDOWN_GRACE` + `serviceStopSeconds` + 5, because one stops after the other. Less is refused. Most pods are gone much sooner.
@@ -87,16 +87,16 @@ healthPort: 8085
 
 # Timing of the probes, as in a pod; paths and port are given. None depends on broker, store or service.
 probes:
-  # -- The service starts after this one.
+  # -- The service starts after this probe succeeds.
   startup:
     periodSeconds: 1
     failureThreshold: 60
-  # -- Only whether the process lives.
+  # -- Checks only that the process is alive.
   liveness:
     periodSeconds: 10
     timeoutSeconds: 3
     failureThreshold: 3
-  # -- Counts for the whole pod, and stays on while broker, store or service are down.
+  # -- Affects the whole pod, and keeps succeeding while broker, store or service are down.
   readiness:
     periodSeconds: 5
     timeoutSeconds: 3

@@ -8,7 +8,7 @@ replicas: 2
 
 # The service: any image that answers a POST. It knows nothing of RabbitMQ.
 service:
-  # -- `false`: rabbitonce stands alone, and `rabbitonce.forwardUrl` names a service elsewhere.
+  # -- `false`: rabbitonce runs alone, and `rabbitonce.forwardUrl` names a service elsewhere.
   enabled: true
   image:
     # -- Required.
@@ -71,19 +71,19 @@ podSpec: {}
 # -- Empty: the namespace's default account.
 serviceAccountName: ""
 
-# -- The sidecar never speaks to the Kubernetes API. Turn on if the service does.
+# -- The sidecar never calls the Kubernetes API. Turn on if the service does.
 automountServiceAccountToken: false
 
 podDisruptionBudget:
-  # -- Keeps nodes from being emptied of all replicas at once.
+  # -- Keeps node drains from evicting all replicas at once.
   enabled: false
-  # -- Pods that may be away, a number or a percentage.
+  # -- Pods that may be unavailable, a number or a percentage.
   maxUnavailable: 1
 
 networkPolicy:
   # -- Only the service's ports are open, and `rabbitonce.healthPort` to `monitoring`. The kubelet's probes always come through.
   enabled: false
-  # -- Who may read metrics and status: a list of peers, as in a NetworkPolicy. Empty: nobody.
+  # -- Peers that may read metrics and status, as in a NetworkPolicy. Empty: none.
   monitoring: []
   # -- Rules for what the pods may reach, as in a NetworkPolicy: broker, Redis, DNS and what the service needs. Empty: everything.
   egress: []
@@ -91,7 +91,7 @@ networkPolicy:
 podMonitor:
   # -- Prometheus Operator scrapes each pod.
   enabled: false
-  # -- Time between two readings.
+  # -- Scrape interval.
   interval: 30s
   # -- Labels that your Prometheus selects by.
   labels: {}
@@ -105,7 +105,7 @@ prometheusRule:
   labels: {}
   # -- Annotations of the object.
   annotations: {}
-  # -- Where your people find the [runbooks](../../docs/runbooks/README.md).
+  # -- Base URL of the [runbooks](../../docs/runbooks/README.md).
   runbookUrl: https://example.com/rabbitonce/docs/runbooks
 
 dashboard:
@@ -120,19 +120,19 @@ dashboard:
 keda:
   # -- KEDA scales the Deployment by the length of the queues.
   enabled: false
-  # -- 0 is possible: messages wait until a pod is there.
+  # -- Minimum number of pods. With 0, messages wait until a pod starts.
   minReplicas: 1
-  # -- Most pods.
+  # -- Maximum number of pods.
   maxReplicas: 10
-  # -- Messages in a queue for each pod, those under way included.
+  # -- Messages in a queue for each pod, those in flight included.
   messagesPerReplica: 100
-  # -- Seconds of quiet before the last pod goes.
+  # -- Idle seconds before scaling to zero.
   cooldownSeconds: 300
-  # Secret with the URL of RabbitMQ's management API, such as `https://user:password@rabbitmq.example.com:15671/vhost`. Over AMQP, KEDA does not see messages under way.
+  # Secret with the URL of RabbitMQ's management API, such as `https://user:password@rabbitmq.example.com:15671/vhost`. Over AMQP, KEDA does not see messages in flight.
   managementUrl:
     # -- Required with `keda`: name of the Secret.
     name: ""
-    # -- Key in it.
+    # -- Key in the Secret.
     key: RABBITMQ_MANAGEMENT_URL
 
 # -- Replaces the chart's name in names and labels.
