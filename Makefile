@@ -80,7 +80,7 @@ reference: ## write the rows of docs/configuration.md from the structs
 simulate: ## the long simulation: SCHEDULES (100000) random schedules of messages and faults
 	go test -count=1 -timeout 5h -run TestSimulation -v ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
 
-faults: ## random failures of everything at once for FAULTS_SECONDS (300), from FAULTS_SEED on; see docs/guarantees.md (RABBITONCE_TEST_BROKER_ROOT, RABBITONCE_TEST_QUEUES=classic: other servers)
+faults: ## random failures of everything at once for FAULTS_SECONDS (300), from FAULTS_SEED on; see TestFaults (RABBITONCE_TEST_BROKER_ROOT, RABBITONCE_TEST_QUEUES=classic: other servers)
 	@.ci/install
 	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -run 'TestFaults|TestFailOver' ./proxy/internal/suite/faults
 
@@ -92,7 +92,7 @@ records: ## SEQUENCES (10000) random histories of a record, on Redis and in memo
 	@.ci/install redis
 	go test -count=1 -timeout 60m -run 'TestRedisAndMemoryAgree|TestTheProtocolKeepsItsPromises' -v ./dedup -rapid.checks=$(SEQUENCES)
 
-matrix: ## the server tests on every supported version, as root (MATRIX_ONLY="4.3 quorum", MATRIX_RECORD=1: see .ci/matrix)
+matrix: ## the server tests on every supported version, as root (MATRIX_ONLY="4.3 quorum": see .ci/matrix)
 	@.ci/matrix
 
 model: ## check the model of the claim protocol (docs/model) with spin, under two minutes

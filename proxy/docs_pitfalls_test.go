@@ -12,7 +12,7 @@ func TestPagesNamePitfallsOfIDsAndStores(t *testing.T) {
 	for page, facts := range map[string][]string{
 		"message-ids.md":   {"recurring messages", "below the interval", "tombstones.on.delete=false", "deeper than 10,000"},
 		"stores.md":        {"replica-priority", "Valkey 9 cluster"},
-		"compatibility.md": {"wait queues without a leader", "4.3.3"},
+		"rabbitmq.md":      {"wait queues without a leader", "4.3.3"},
 		"configuration.md": {"at most 4096 bytes"},
 	} {
 		for _, fact := range facts {

@@ -53,10 +53,10 @@ func TestPermissionsCommand(t *testing.T) {
 	}
 }
 
-// TestConfigurationPageShowsThePermissions: the line there is the one that is said.
-func TestConfigurationPageShowsThePermissions(t *testing.T) {
+// TestBrokerPageShowsThePermissions: the documented command is the one that the program prints.
+func TestBrokerPageShowsThePermissions(t *testing.T) {
 	want := NeededGrants(loaded(t)).Command("shop", "orders-sidecar")
-	page := strings.ReplaceAll(doctest.Section(t, "docs/configuration.md", "### Permissions on the broker"), "\\\n  ", "")
+	page := strings.ReplaceAll(doctest.Section(t, "docs/rabbitmq.md", "## Permissions"), "\\\n  ", "")
 	if !strings.Contains(page, want) {
 		t.Errorf("the page does not show\n%s", want)
 	}

@@ -36,7 +36,7 @@ func TestConfigListsEveryVariable(t *testing.T) {
 	if diff := cmp.Diff(want, listed); diff != "" {
 		t.Errorf("variables (-structs +command):\n%s", diff)
 	}
-	if text := configOf(t, nil); !strings.Contains(text, "FORWARD_TIMEOUT (default: 60s, also for one queue)\n  bound of a whole request.") {
+	if text := configOf(t, nil); !strings.Contains(text, "FORWARD_TIMEOUT (default: 60s, also for one queue)\n  Time limit of a whole request.") {
 		t.Errorf("text:\n%s", text)
 	}
 	if text := configOf(t, nil, "--set"); text != "" {

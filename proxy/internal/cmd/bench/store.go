@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// recordBytes is the length of a record's value, and recordLife how long it lives: see docs/stores.md.
+	// recordBytes is the length of a record's value, and recordLife how long it lives.
 	recordBytes = 20
 	recordLife  = 48 * time.Hour
 

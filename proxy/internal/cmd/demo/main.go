@@ -92,6 +92,6 @@ func printNext(out io.Writer, took time.Duration) {
 The demo took %.0f s. What to do next:
   make test            unit, conformance and end-to-end tests, against real servers
   README.md            how to put rabbitonce in front of your service: four environment variables
-  docs/guarantees.md   the guarantees, their limits, and how to handle a dead letter
+  docs/guarantees.md   the guarantees, their limits, and unknown outcomes
 `, took.Seconds())
 }

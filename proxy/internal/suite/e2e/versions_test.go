@@ -8,7 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// TestWhatABrokerCounts holds docs/compatibility.md, and what the program builds on, to the broker: how the ways in which a message comes back
+// TestWhatABrokerCounts holds docs/rabbitmq.md, and what the program builds on, to the broker: how the ways in which a message comes back
 // show in its headers. It is about RabbitMQ alone.
 func TestWhatABrokerCounts(t *testing.T) {
 	t.Parallel()

@@ -41,7 +41,7 @@ func (s *summary) add(h *check.History, r check.Report, d time.Duration, parked 
 	}
 }
 
-// text is the summary as docs/guarantees.md shows it.
+// text is the summary as Markdown tables.
 func (s *summary) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%d rounds, %v under faults, %d violations\n\n", s.rounds, s.took, s.broken)
