@@ -1,4 +1,4 @@
-# What the running process answers on ADMIN_ADDR. docs/operations.md#admin says who may ask, and what each order does to the messages.
+# The admin API on ADMIN_ADDR. For access rules, see docs/operations.md#the-admin-address.
 # proxy/admin/openapi_test.go holds this file to the code.
 openapi: 3.1.0
 info:
@@ -31,7 +31,7 @@ paths:
       operationId: pause
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
-        - {name: wait, in: query, schema: {type: boolean}, description: "answer when nothing of the queue is under way"}
+        - {name: wait, in: query, schema: {type: boolean}, description: "answer when nothing of the queue is in flight"}
       responses:
         "200":
           description: "it is paused"
@@ -41,13 +41,13 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
   /queues/{queue}/resume:
     post:
-      summary: "Let a queue go on"
+      summary: "Resume a queue"
       operationId: resume
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
       responses:
         "200":
-          description: "every pause of it is taken away"
+          description: "all pause reasons are cleared"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queue'}
@@ -59,31 +59,31 @@ paths:
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
         - {name: from, in: query, schema: {type: string}, description: "as in the body, and wins over it"}
-        - {name: reason, in: query, schema: {type: string}, description: "may be given again"}
-        - {name: id, in: query, schema: {type: string}, description: "may be given again"}
-        - {name: limit, in: query, schema: {type: integer}, description: "letters at most"}
-        - {name: rate, in: query, schema: {type: number}, description: "letters a second"}
+        - {name: reason, in: query, schema: {type: string}, description: "repeatable"}
+        - {name: id, in: query, schema: {type: string}, description: "repeatable"}
+        - {name: limit, in: query, schema: {type: integer}, description: "maximum number of dead letters"}
+        - {name: rate, in: query, schema: {type: number}, description: "dead letters per second"}
         - {name: dry_run, in: query, schema: {type: boolean}, description: "put nothing back"}
-        - {name: delete, in: query, schema: {type: boolean}, description: "delete the letters instead"}
+        - {name: delete, in: query, schema: {type: boolean}, description: "delete the dead letters instead"}
       requestBody:
         content:
           application/json:
             schema: {$ref: '#/components/schemas/RedriveRequest'}
       responses:
         "200":
-          description: "an object a line, the last one the summary; it stops when the caller goes away"
+          description: "one object per line, the summary last; the redrive stops when the client disconnects"
           content:
             application/x-ndjson:
               schema: {$ref: '#/components/schemas/RedriveEnd'}
         "502":
-          description: "the broker did not do its part; a redrive that has begun says so in its last line, with the status 200"
+          description: "the broker failed; a redrive that has begun says so in its last line, with the status 200"
           content:
             application/x-ndjson:
               schema: {$ref: '#/components/schemas/RedriveEnd'}
         default: {$ref: '#/components/responses/Problem'}
   /queues/{queue}/messages:
     get:
-      summary: "List the latest messages that are not done, and why the queue does not go on"
+      summary: "List the latest unsuccessful messages and the queue's problems"
       operationId: listUndone
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
@@ -96,7 +96,7 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
   /queues/{queue}/messages/{id}:
     get:
-      summary: "Tell what is recorded of a message"
+      summary: "Show the record of a message"
       operationId: inspect
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
@@ -110,13 +110,13 @@ paths:
               schema: {$ref: '#/components/schemas/Records'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
-      summary: "Forget a message, so that it is processed anew"
+      summary: "Forget a message, so that it is processed as new"
       operationId: forget
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
         - {name: id, in: path, required: true, schema: {type: string}}
-        - {name: force, in: query, schema: {type: boolean}, description: "even though a request may be at work"}
-        - {name: done, in: query, schema: {type: boolean}, description: "even though the message is done: a copy is executed again"}
+        - {name: force, in: query, schema: {type: boolean}, description: "even though a request may be in flight"}
+        - {name: done, in: query, schema: {type: boolean}, description: "even though the message has succeeded: a duplicate is processed again"}
         - {name: source, in: query, schema: {type: string}, description: "look only under this entry of DEDUP_ID_FROM"}
       responses:
         "200":
@@ -131,24 +131,24 @@ paths:
       operationId: drain
       responses:
         "200":
-          description: "nothing is under way"
+          description: "nothing is in flight"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queues'}
         default: {$ref: '#/components/responses/Problem'}
     delete:
-      summary: "Take a drain back"
+      summary: "Undo a drain"
       operationId: undoDrain
       responses:
         "200":
-          description: "queues that were not paused otherwise go on"
+          description: "queues without another pause reason resume"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queues'}
         default: {$ref: '#/components/responses/Problem'}
   /log-level:
     get:
-      summary: "Show the level of the log"
+      summary: "Show the log level"
       operationId: showLevel
       responses:
         "200":
@@ -158,7 +158,7 @@ paths:
               schema: {$ref: '#/components/schemas/Level'}
         default: {$ref: '#/components/responses/Problem'}
     put:
-      summary: "Change the level of the log"
+      summary: "Change the log level"
       operationId: setLevel
       requestBody:
         content:
@@ -188,8 +188,8 @@ components:
   responses:
     Problem:
       description: >-
-        400, 405, 413: a mistake in the request. 401: no ADMIN_TOKEN, or another one. 403: a web page, or a foreign Host header. 404: no such queue, record or path.
-        409: refused, such as a record that must not be forgotten without force or done. 502: broker or store did not do their part.
+        400, 405, 413: a mistake in the request. 401: missing or wrong ADMIN_TOKEN. 403: a browser, or a foreign Host header. 404: no such queue, record or path.
+        409: refused, such as a record that must not be forgotten without force or done, or a drain whose queue was resumed meanwhile. 502: broker or store failed.
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Error'}
@@ -207,7 +207,7 @@ components:
       properties:
         queue: {$ref: '#/components/schemas/QueueStatus'}
     QueueStatus:
-      description: "One queue. docs/operations.md#status explains the fields"
+      description: "One queue in this replica, with the settings in effect"
       type: object
       required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, counts, rates, dead_letters_by_reason]
       properties:
@@ -220,20 +220,20 @@ components:
         prefetch: {type: integer}
         concurrency: {type: integer}
         posts_in_flight: {type: integer}
-        waiting: {type: integer, description: "deliveries held without a request under way"}
-        counts: {type: object, additionalProperties: {type: integer}, description: "since the start, by docs/operations.md#counts-and-rates"}
-        rates: {type: object, additionalProperties: {type: number}, description: "the same, a second over the last minute"}
+        waiting: {type: integer, description: "deliveries held without a request in flight"}
+        counts: {type: object, additionalProperties: {type: integer}, description: "since the start; for the keys, see docs/monitoring.md#status"}
+        rates: {type: object, additionalProperties: {type: number}, description: "the same per second over the last minute, up to 5 seconds old"}
         dead_letters_by_reason: {type: object, additionalProperties: {type: integer}, description: "since the start"}
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
-        goes_on_without_store: {type: boolean, description: "only when true"}
+        goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
-        messages_ready: {type: integer, description: "messages waiting in RabbitMQ; only while the status page is in use and the broker answers"}
-        oldest_post: {type: string, format: date-time, description: "when the oldest request under way was sent; only while there is one"}
-        retrying: {type: integer, description: "messages that were not done when they were last tried here, and are tried again; only when there are any, and 100 at most"}
+        messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
+        oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
+        retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
-        paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while somebody has paused or drained the queue"}
+        paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
     Part:
       type: object
       required: [up, since]
@@ -241,9 +241,9 @@ components:
         up: {type: boolean}
         since: {type: string, format: date-time}
         problem: {type: string, description: "only while it is not up"}
-        why: {type: string, description: "the reason, out of a closed set, for parts that have one"}
+        why: {type: string, description: "for broker problems, one of docs/monitoring.md#reasons"}
     Pause:
-      description: "A reason why a queue stands still"
+      description: "A reason why a queue is paused"
       type: object
       required: [why, since]
       properties:
@@ -255,7 +255,7 @@ components:
       properties:
         since: {type: string, format: date-time}
         next: {type: string, format: date-time, description: "no message is tried before"}
-        in_a_row: {type: integer, description: "messages that did not end done"}
+        in_a_row: {type: integer, description: "failed attempts in a row"}
         last: {type: string, description: "how the last one ended"}
         hint: {type: string, description: "what to change"}
     Advice:
@@ -285,16 +285,16 @@ components:
         queue: {type: string}
         id: {type: string}
         records: {type: array, items: {$ref: '#/components/schemas/Record'}, description: "one for each place of DEDUP_ID_FROM under which the ID is recorded"}
-        request: {$ref: '#/components/schemas/SentRequest', description: "only by the command: the request that the process beside it has under way"}
-        last_try: {$ref: '#/components/schemas/UndoneMessage', description: "what the process knows of a message that was not done when it was last tried"}
+        request: {$ref: '#/components/schemas/SentRequest', description: "only by the command: the request that the process beside it has in flight"}
+        last_try: {$ref: '#/components/schemas/UndoneMessage', description: "what the process knows of a message that did not succeed when it was last tried"}
     Undone:
       type: object
       required: [queue, posts_in_flight, waiting, notices, requests, messages, dead_letters_without_id]
       properties:
         queue: {type: string}
         posts_in_flight: {type: integer}
-        waiting: {type: integer, description: "deliveries held without a request under way"}
-        notices: {type: array, items: {$ref: '#/components/schemas/Notice'}, description: "why the queue does not go on as usual, as on the status page"}
+        waiting: {type: integer, description: "deliveries held without a request in flight"}
+        notices: {type: array, items: {$ref: '#/components/schemas/Notice'}, description: "the queue's problems, as on the status page"}
         requests: {type: array, items: {$ref: '#/components/schemas/SentRequest'}, description: "sent to the service and not answered yet, the oldest first"}
         messages: {type: array, items: {$ref: '#/components/schemas/UndoneMessage'}, description: "the latest first, 100 at most"}
         dead_letters_without_id: {type: integer, description: "since the start of the process; they are not among the messages"}
@@ -306,7 +306,7 @@ components:
         since: {type: string, format: date-time, description: "when it was sent"}
         attempt: {type: integer, description: "as in Delivery-Attempt"}
     UndoneMessage:
-      description: "A message that was not done when this process last tried it"
+      description: "A message that did not succeed when this process last tried it"
       type: object
       required: [id, at, attempts, why, next]
       properties:
@@ -315,7 +315,7 @@ components:
         attempts: {type: integer}
         why: {type: string}
         response: {type: string, description: "the first line of the service's response, if it had a body"}
-        next: {type: string, format: date-time, description: "when it is tried again, about, the brake considered; null for a dead letter"}
+        next: {type: string, format: date-time, description: "estimated time of the next attempt, including the brake's pause; null for a dead letter"}
     Notice:
       type: object
       required: [name, what, meanwhile, remedy]
@@ -325,7 +325,7 @@ components:
         meanwhile: {type: string, description: "what happens to the messages"}
         remedy: {type: string, description: "what to do"}
         command: {type: string, description: "a shell command that the remedy introduces"}
-        said: {type: string, description: "in the words of broker, store or service"}
+        said: {type: string, description: "the error from the broker, store or service"}
         since: {type: string, format: date-time}
     Record:
       description: "What is recorded of one message ID. Times are the store's clock; those that the record does not have are left out"
@@ -355,25 +355,25 @@ components:
         reason: {type: string, description: "when dead"}
         request_deadline: {type: string, format: date-time}
         status: {type: integer, description: "of the answer, when done"}
-        to_do: {type: string, description: "what a person has to do; nothing where it goes on by itself"}
+        to_do: {type: string, description: "what the operator must do, if anything"}
     Forgotten:
       type: object
       required: [forgotten, was, next]
       properties:
         forgotten: {type: boolean}
         was: {$ref: '#/components/schemas/Record', description: "the record that was deleted"}
-        next: {type: string, description: "in words: what becomes of a copy now"}
+        next: {type: string, description: "in words: what happens to a duplicate now"}
     RedriveRequest:
-      description: "The options of `rabbitonce redrive`, see docs/redrive.md#options"
+      description: "The options of `rabbitonce redrive`, see docs/commands.md#options"
       type: object
       properties:
-        delete: {type: boolean, description: "delete the letters instead"}
+        delete: {type: boolean, description: "delete the dead letters instead"}
         dry_run: {type: boolean, description: "put nothing back"}
-        from: {type: string, description: "take the letters from this queue, default DEADLETTER_QUEUE"}
-        id: {type: array, items: {type: string}, description: "only letters with these message IDs"}
+        from: {type: string, description: "take the dead letters from this queue, default DEADLETTER_QUEUE"}
+        id: {type: array, items: {type: string}, description: "only dead letters with these message IDs"}
         limit: {type: integer, description: "at most that many, 0 is all"}
-        rate: {type: number, description: "letters a second, 100 unless given, 0 as fast as the broker confirms"}
-        reason: {type: array, items: {type: string}, description: "only letters of these reasons"}
+        rate: {type: number, description: "dead letters per second, 100 unless given, 0 as fast as the broker confirms"}
+        reason: {type: array, items: {type: string}, description: "only dead letters of these reasons"}
     RedriveEnd:
       description: "The last line of the answer. The lines before it, in a dry run, are {\"letter\": {...}}"
       type: object
@@ -393,10 +393,10 @@ components:
         put_back: {type: integer, description: "in a dry run, would have been"}
         deleted: {type: integer, description: "in a dry run, would have been"}
         by_reason: {type: object, additionalProperties: {type: integer}}
-        other_queues: {type: integer, description: "letters that are not this queue's"}
-        not_selected: {type: integer, description: "letters of this queue that were not asked for"}
-        died_since: {type: integer, description: "letters that came after the start; they stay"}
-        moved_to_end: {type: integer, description: "of the letters that stay"}
+        other_queues: {type: integer, description: "dead letters that are not this queue's"}
+        not_selected: {type: integer, description: "dead letters of this queue that were not asked for"}
+        died_since: {type: integer, description: "dead letters that came after the start; they stay"}
+        moved_to_end: {type: integer, description: "of the dead letters that stay"}
         unknown_outcome: {type: integer}
         records_expired: {type: integer, description: "of those of unknown outcome"}
         by_broker: {type: integer}

@@ -48,7 +48,7 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 			t.Errorf("docs/runbooks/README.md does not list %s as %s", r.Alert, severity)
 		}
 		page := doctest.Read(t, "docs/runbooks/"+r.Alert+".md")
-		for _, part := range []string{"# " + r.Alert + "\n", "**What it means.** ", "**Can it wait?** ", "\n## Look\n", "\n## Do\n", "\n## Never\n"} {
+		for _, part := range []string{"# " + r.Alert + "\n", "\n## What to do\n", "(README.md#running-the-commands)"} {
 			if !strings.Contains(page, part) {
 				t.Errorf("the runbook of %s has no %q", r.Alert, part)
 			}
@@ -59,6 +59,26 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 		if name := strings.TrimSuffix(filepath.Base(file), ".md"); name != "README" && !slices.Contains(names, name) {
 			t.Errorf("there is a runbook %s and no such alert", name)
 		}
+	}
+}
+
+// A grep for a reworded log message finds nothing, which an operator would take for good news.
+func TestRunbookPagesSearchForLoggedMessages(t *testing.T) {
+	logged := regexp.MustCompile(`\.(?:Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(productSource(t), -1)
+	grep := regexp.MustCompile(`\bgrep (.+)`)
+	searches := 0
+	for _, r := range alertRules(t) {
+		for _, m := range grep.FindAllStringSubmatch(doctest.Read(t, "docs/runbooks/"+r.Alert+".md"), -1) {
+			searches++
+			text := strings.Trim(m[1], "'")
+			finds := func(call []string) bool { return strings.Contains(`"`+call[1]+`"`, text) }
+			if !slices.ContainsFunc(logged, finds) {
+				t.Errorf("the runbook of %s searches for %s, which no warning or error contains", r.Alert, m[1])
+			}
+		}
+	}
+	if searches == 0 {
+		t.Error("no runbook searches the log")
 	}
 }
 

@@ -34,11 +34,11 @@ func TestPagesListClosedSets(t *testing.T) {
 	}{
 		{"docs/dead-letters.md", "## Reasons", texts(dedup.Reasons())},
 		{"docs/dead-letters.md", "## Headers", letterHeaders()},
-		{"docs/operations.md", "### Counts and rates", texts(status.Tallies())},
-		{"docs/operations.md", "### How deliveries end", texts(pipeline.Dispositions())},
-		{"docs/operations.md", "### How copies meet their message", texts(pipeline.Duplicates())},
-		{"docs/operations.md", "### Why a queue is not consumed", texts(broker.EndReasons())},
-		{"docs/operations.md", "## Pausing and draining", texts(status.PauseReasons())},
+		{"docs/monitoring.md", "## Status", texts(status.Tallies())},
+		{"docs/monitoring.md", "### Delivery outcomes", texts(pipeline.Dispositions())},
+		{"docs/monitoring.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
+		{"docs/monitoring.md", "## Reasons", texts(broker.EndReasons())},
+		{"docs/operations.md", "## Pause, resume and drain", texts(status.PauseReasons())},
 	} {
 		t.Run(c.heading, func(t *testing.T) {
 			got := slices.Sorted(maps.Keys(quotedRows(t, c.page, c.heading)))
@@ -57,7 +57,7 @@ func letterHeaders() []string {
 	return append(slices.Collect(maps.Keys(sent.Headers)), republish.HeaderPrefix+"left-out")
 }
 
-func TestOperationsPageListsEveryMetric(t *testing.T) {
+func TestMonitoringPageListsEveryMetric(t *testing.T) {
 	want := map[string][]string{}
 	families, err := documentedProxy(t).Registry.Gather()
 	if err != nil {
@@ -76,7 +76,7 @@ func TestOperationsPageListsEveryMetric(t *testing.T) {
 		want[name] = labels
 	}
 	got := map[string][]string{}
-	for name, row := range quotedRows(t, "docs/operations.md", "## Metrics") {
+	for name, row := range quotedRows(t, "docs/monitoring.md", "## Metrics") {
 		labels := []string{}
 		for label := range strings.SplitSeq(row[1], ",") {
 			if text, ok := quoted(strings.TrimSpace(label)); ok {
@@ -87,7 +87,7 @@ func TestOperationsPageListsEveryMetric(t *testing.T) {
 		got[name] = labels
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("docs/operations.md and the registry differ (-registry +page):\n%s", diff)
+		t.Errorf("docs/monitoring.md and the registry differ (-registry +page):\n%s", diff)
 	}
 }
 
@@ -107,11 +107,11 @@ func documentedProxy(t *testing.T) *process.Process {
 	return p
 }
 
-// TestOperationsPageQuotesLogLines: every message above debug has a row, and no row quotes a message that is not
+// TestMonitoringPageQuotesLogLines: every message above debug has a row, and no row quotes a message that is not
 // logged. A row may end in "..." where the message goes on.
-func TestOperationsPageQuotesLogLines(t *testing.T) {
+func TestMonitoringPageQuotesLogLines(t *testing.T) {
 	source := productSource(t)
-	rows := quotedRows(t, "docs/operations.md", "## Log lines")
+	rows := quotedRows(t, "docs/monitoring.md", "## Logs")
 	logged := regexp.MustCompile(`\.(?:Info|Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(source, -1)
 	if len(logged) == 0 {
 		t.Fatal("no log line found in the source")
@@ -122,7 +122,7 @@ func TestOperationsPageQuotesLogLines(t *testing.T) {
 			return m[1] == row || open && strings.HasPrefix(m[1], beginning)
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(rows)), quotes) {
-			t.Errorf("docs/operations.md does not list the log line %q", m[1])
+			t.Errorf("docs/monitoring.md does not list the log line %q", m[1])
 		}
 	}
 	for row := range rows {
@@ -131,7 +131,7 @@ func TestOperationsPageQuotesLogLines(t *testing.T) {
 			text = `"` + beginning
 		}
 		if !strings.Contains(source, text) {
-			t.Errorf("docs/operations.md quotes %q, which nothing logs", row)
+			t.Errorf("docs/monitoring.md quotes %q, which nothing logs", row)
 		}
 	}
 }

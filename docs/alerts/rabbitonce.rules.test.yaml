@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: 'critical'}
             exp_annotations:
               summary: 'No rabbitonce is scraped'
-              description: 'Prometheus has seen no rabbitonce for 10 minutes. Either none runs, and no queue is worked on, or it is not scraped, and no other alert can fire.'
+              description: 'Prometheus has seen no rabbitonce for 10 minutes. Either none is running and the queues grow, or none is scraped and no other alert can fire.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceAbsent.md'
   - name: 'it is scraped'
     interval: 1m
@@ -47,7 +47,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
             exp_annotations:
               summary: 'Queue orders is not consumed'
-              description: 'a:8085 has no consumer on the queue orders for 3 minutes, and the reason is neither the service, nor the store, nor somebody who paused it. Its messages wait; none is lost.'
+              description: 'a:8085 has had no consumer on the queue orders for 3 minutes. The cause is the broker or the queue. If the queue is missing, messages published to it are lost.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueNotConsumed.md'
       - eval_time: 16m
         alertname: RabbitonceQueueNotConsumed
@@ -131,7 +131,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
             exp_annotations:
               summary: 'Queue orders is not consumed'
-              description: 'a:8085 has no consumer on the queue orders for 3 minutes, and the reason is neither the service, nor the store, nor somebody who paused it. Its messages wait; none is lost.'
+              description: 'a:8085 has had no consumer on the queue orders for 3 minutes. The cause is the broker or the queue. If the queue is missing, messages published to it are lost.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueNotConsumed.md'
   - name: 'RabbitonceServiceDown: down for longer, not for a moment, and up again'
     interval: 1m
@@ -245,8 +245,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
             exp_annotations:
-              summary: 'Queue orders does not move'
-              description: 'a:8085 holds messages of the queue orders, and not one has ended in 15 minutes.'
+              summary: 'Queue orders is stuck'
+              description: 'a:8085 holds messages of the queue orders, but none has finished in 15 minutes.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceStuck.md'
   - name: 'RabbitonceStuck: a request that hangs'
     interval: 1m
@@ -263,8 +263,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
             exp_annotations:
-              summary: 'Queue orders does not move'
-              description: 'a:8085 holds messages of the queue orders, and not one has ended in 15 minutes.'
+              summary: 'Queue orders is stuck'
+              description: 'a:8085 holds messages of the queue orders, but none has finished in 15 minutes.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceStuck.md'
   - name: 'RabbitonceStuck: a quiet night'
     interval: 1m
@@ -321,8 +321,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', why: 'brake', severity: 'critical'}
             exp_annotations:
-              summary: 'Queue orders is braked'
-              description: 'Many messages of the queue orders in a row did not end done. a:8085 goes on with one at a time, up to 5 minutes apart, so that a wrong setting does not empty the queue into the dead letters.'
+              summary: 'Queue orders is slowed down by the brake'
+              description: 'Many messages of the queue orders failed in a row. a:8085 processes one at a time, up to 5 minutes apart, so that a wrong setting does not dead-letter the whole queue.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceBrakeOn.md'
       - eval_time: 10m
         alertname: RabbitonceBrakeOn
@@ -342,7 +342,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
             exp_annotations:
               summary: 'A success of queue orders is not recorded'
-              description: '1 messages of the queue orders were executed and acknowledged, and Redis did not take the record in time. A copy of one of them would be executed again.'
+              description: '1 messages of the queue orders succeeded and were acknowledged, but Redis did not record them in time. A duplicate would be processed again.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceUnrecorded.md'
       - eval_time: 40m
         alertname: RabbitonceUnrecorded
@@ -376,8 +376,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
             exp_annotations:
-              summary: 'Requests of queue orders ended unknown'
-              description: 'In 15 minutes 1 requests of the queue orders ended without an answer. The service may have done the work; the next request of these messages says so.'
+              summary: 'Requests of queue orders have unknown outcomes'
+              description: 'In 15 minutes 1 requests of the queue orders ended without an answer. The service may have done the work; retries carry the header Delivery-Outcome-Unknown.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md'
       - eval_time: 40m
         alertname: RabbitonceUnknownOutcomes
@@ -421,7 +421,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', queue: 'orders', reason: 'rejected', severity: 'warning'}
             exp_annotations:
               summary: 'Dead letters of queue orders (rejected)'
-              description: 'In 15 minutes 1 messages of the queue orders were given up, reason rejected. They are in the dead-letter queue and wait for a person.'
+              description: 'In 15 minutes 1 messages of the queue orders were dead-lettered with the reason rejected. Fix the cause, then redrive them.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceDeadLetters.md'
       - eval_time: 40m
         alertname: RabbitonceDeadLetters
@@ -491,7 +491,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Messages of queue orders cannot be claimed'
-              description: '2 messages of the queue orders have keys in Redis that hold what another program wrote. They are tried again for ever, and not done.'
+              description: '2 messages of the queue orders have keys in Redis that hold foreign data. They are not sent until those keys are deleted.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceUnclaimable.md'
       - eval_time: 20m
         alertname: RabbitonceUnclaimable
@@ -511,7 +511,7 @@ tests:
           - exp_labels: {why: 'admin', job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Queue orders has been paused for an hour'
-              description: 'Somebody or something asked a:8085 to leave the queue orders alone (admin), an hour ago.'
+              description: 'An operator or a hook asked a:8085 to pause the queue orders (admin) over an hour ago.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md'
       - eval_time: 74m
         alertname: RabbitoncePaused
@@ -531,7 +531,7 @@ tests:
           - exp_labels: {why: 'drain', job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Queue orders has been paused for an hour'
-              description: 'Somebody or something asked a:8085 to leave the queue orders alone (drain), an hour ago.'
+              description: 'An operator or a hook asked a:8085 to pause the queue orders (drain) over an hour ago.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md'
       - eval_time: 74m
         alertname: RabbitoncePaused
@@ -551,7 +551,7 @@ tests:
           - exp_labels: {why: 'pre-stop', job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Queue orders has been paused for an hour'
-              description: 'Somebody or something asked a:8085 to leave the queue orders alone (pre-stop), an hour ago.'
+              description: 'An operator or a hook asked a:8085 to pause the queue orders (pre-stop) over an hour ago.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md'
       - eval_time: 74m
         alertname: RabbitoncePaused

@@ -1,5 +1,5 @@
-# Alerts on what a person would notice: messages that do not move, work that may have been done twice, letters that wait
-# for somebody. Each has a runbook. The durations leave out a roll-out and a short outage.
+# Alerts on stopped queues, work that may have been done twice, and dead letters.
+# Each has a runbook. The durations are long enough to ignore a rollout or a short outage.
 #
 # Load it as a rule file of Prometheus, or paste the groups into a PrometheusRule. "instance" is one replica: nothing here
 # assumes more labels than Prometheus itself adds.
@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No rabbitonce is scraped
-          description: Prometheus has seen no rabbitonce for 10 minutes. Either none runs, and no queue is worked on, or it is not scraped, and no other alert can fire.
+          description: Prometheus has seen no rabbitonce for 10 minutes. Either none is running and the queues grow, or none is scraped and no other alert can fire.
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceAbsent.md
 
       - alert: RabbitonceQueueNotConsumed
@@ -23,7 +23,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Queue {{ $labels.queue }} is not consumed
-          description: '{{ $labels.instance }} has no consumer on the queue {{ $labels.queue }} for 3 minutes, and the reason is neither the service, nor the store, nor somebody who paused it. Its messages wait; none is lost.'
+          description: '{{ $labels.instance }} has had no consumer on the queue {{ $labels.queue }} for 3 minutes. The cause is the broker or the queue. If the queue is missing, messages published to it are lost.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueNotConsumed.md
 
       - alert: RabbitonceServiceDown
@@ -51,8 +51,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Queue {{ $labels.queue }} does not move
-          description: '{{ $labels.instance }} holds messages of the queue {{ $labels.queue }}, and not one has ended in 15 minutes.'
+          summary: Queue {{ $labels.queue }} is stuck
+          description: '{{ $labels.instance }} holds messages of the queue {{ $labels.queue }}, but none has finished in 15 minutes.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceStuck.md
 
       - alert: RabbitonceBrakeOn
@@ -60,8 +60,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Queue {{ $labels.queue }} is braked
-          description: 'Many messages of the queue {{ $labels.queue }} in a row did not end done. {{ $labels.instance }} goes on with one at a time, up to 5 minutes apart, so that a wrong setting does not empty the queue into the dead letters.'
+          summary: Queue {{ $labels.queue }} is slowed down by the brake
+          description: 'Many messages of the queue {{ $labels.queue }} failed in a row. {{ $labels.instance }} processes one at a time, up to 5 minutes apart, so that a wrong setting does not dead-letter the whole queue.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceBrakeOn.md
 
       - alert: RabbitonceUnrecorded
@@ -69,7 +69,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A success of queue {{ $labels.queue }} is not recorded
-          description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} were executed and acknowledged, and Redis did not take the record in time. A copy of one of them would be executed again.'
+          description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} succeeded and were acknowledged, but Redis did not record them in time. A duplicate would be processed again.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnrecorded.md
 
       - alert: RabbitonceUnclaimable
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Messages of queue {{ $labels.queue }} cannot be claimed
-          description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} have keys in Redis that hold what another program wrote. They are tried again for ever, and not done.'
+          description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} have keys in Redis that hold foreign data. They are not sent until those keys are deleted.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnclaimable.md
 
       - alert: RabbitonceDeadLettersNotPublished
@@ -103,8 +103,8 @@ groups:
         expr: sum by (job, queue) (increase(rabbitonce_request_seconds_count{outcome="unknown"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: Requests of queue {{ $labels.queue }} ended unknown
-          description: 'In 15 minutes {{ $value | printf "%.0f" }} requests of the queue {{ $labels.queue }} ended without an answer. The service may have done the work; the next request of these messages says so.'
+          summary: Requests of queue {{ $labels.queue }} have unknown outcomes
+          description: 'In 15 minutes {{ $value | printf "%.0f" }} requests of the queue {{ $labels.queue }} ended without an answer. The service may have done the work; retries carry the header Delivery-Outcome-Unknown.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md
 
       - alert: RabbitonceDeadLetters
@@ -112,7 +112,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Dead letters of queue {{ $labels.queue }} ({{ $labels.reason }})
-          description: 'In 15 minutes {{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} were given up, reason {{ $labels.reason }}. They are in the dead-letter queue and wait for a person.'
+          description: 'In 15 minutes {{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} were dead-lettered with the reason {{ $labels.reason }}. Fix the cause, then redrive them.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceDeadLetters.md
 
       - alert: RabbitonceLeaseLost
@@ -129,5 +129,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Queue {{ $labels.queue }} has been paused for an hour
-          description: 'Somebody or something asked {{ $labels.instance }} to leave the queue {{ $labels.queue }} alone ({{ $labels.why }}), an hour ago.'
+          description: 'An operator or a hook asked {{ $labels.instance }} to pause the queue {{ $labels.queue }} ({{ $labels.why }}) over an hour ago.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"io"
-	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,17 +44,19 @@ func TestEveryCommand(t *testing.T) {
 	}
 }
 
-// TestCommandsPageHasEveryCommand and option; a command with a page of its own has its options there.
+// TestCommandsPageHasEveryCommand, and each of its options in a row for that command or for all.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
+	commands, _, _ := strings.Cut(doctest.Read(t, "docs/commands.md"), "\n## ")
+	options := doctest.Section(t, "docs/commands.md", "## Options")
 	for _, c := range Commands() {
-		section := doctest.Section(t, "docs/commands.md", "## "+c.Name) + doctest.Section(t, "docs/commands.md", "## Where the settings come from")
-		if own, err := os.ReadFile("../../docs/" + c.Name + ".md"); err == nil {
-			section += string(own)
+		if !strings.Contains(commands, "\n| `"+c.Name) {
+			t.Errorf("docs/commands.md does not list %s", c.Name)
 		}
 		flags, _ := c.declareFlags(new(invocation))
 		flags.VisitAll(func(f *flag.Flag) {
-			if !strings.Contains(section, "`--"+f.Name) {
-				t.Errorf("docs/commands.md does not mention %s --%s", c.Name, f.Name)
+			row := regexp.MustCompile("(?m)^[|] (all|[^|]*`" + c.Name + "`)[^|]*[|][^|]*`--" + f.Name + "[ `]")
+			if !row.MatchString(options) {
+				t.Errorf("docs/commands.md does not list %s --%s", c.Name, f.Name)
 			}
 		})
 	}

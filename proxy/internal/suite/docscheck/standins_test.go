@@ -9,6 +9,8 @@ import (
 
 // standIns are what the blocks of pages find on their PATH. $LEFT_OUT is a file for what they could not do.
 var standIns = map[string]string{
+	// The runbooks define this function in their index.
+	"logs": `exec cat "$BIN/rabbitonce.log"`,
 	// The one pod is this machine. What is more than that needs a cluster.
 	"kubectl": `
 case "$1 $2 $3 $4" in
