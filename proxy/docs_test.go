@@ -34,7 +34,7 @@ func TestPagesListClosedSets(t *testing.T) {
 	}{
 		{"docs/dead-letters.md", "## Reasons", texts(dedup.Reasons())},
 		{"docs/dead-letters.md", "## Headers", letterHeaders()},
-		{"docs/monitoring.md", "## Status", texts(status.Tallies())},
+		{"docs/monitoring.md", "### Counts and rates", texts(status.Tallies())},
 		{"docs/monitoring.md", "### Delivery outcomes", texts(pipeline.Dispositions())},
 		{"docs/monitoring.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
 		{"docs/monitoring.md", "## Reasons", texts(broker.EndReasons())},
