@@ -99,7 +99,7 @@ func parseStatuses(t *testing.T, list string) []int {
 func TestDocsHeaders(t *testing.T) {
 	var documented []string
 	for _, row := range tableRows(t, "## The request") {
-		documented = append(documented, row[0])
+		documented = append(documented, strings.Split(row[0], "`, `")...)
 	}
 	client := newTestClient(t, "http://me:pw@127.0.0.1:1/")
 	header := headersOf(client, &Request{
@@ -121,9 +121,8 @@ func TestDocsHeaders(t *testing.T) {
 
 func TestDocsNamePitfalls(t *testing.T) {
 	for page, phrases := range map[string][]string{
-		"services.md":              {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504"},
 		"kubernetes.md":            {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504"},
-		"handlers.md":              {"stores failures under the key", "no reply is published", "`eta`"},
+		"handlers.md":              {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504", "stores failures under the key", "no reply is published", "`eta`"},
 		"examples/inbox/README.md": {"stores failures under the key"},
 	} {
 		text, err := os.ReadFile("../docs/" + page)

@@ -288,17 +288,17 @@ func TestPicturesAreThere(t *testing.T) {
 	}
 }
 
-// TestMapNamesEveryPage: docs/README.md leads to each page under docs, runbooks by a list of their own.
+// TestMapNamesEveryPage: the README links to each page, or to the index of its folder.
 func TestMapNamesEveryPage(t *testing.T) {
 	var linked []string
-	for _, page := range []string{"docs/README.md", "docs/runbooks/README.md"} {
+	for _, page := range []string{"README.md", "docs/runbooks/README.md", "docs/examples/inbox/README.md"} {
 		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			linked = append(linked, filepath.Join(filepath.Dir(page), link[1]))
 		}
 	}
 	for _, page := range pages(t) {
-		if page != "README.md" && page != "docs/README.md" && !slices.Contains(linked, page) {
-			t.Errorf("docs/README.md does not link to %s", page)
+		if page != "README.md" && !slices.Contains(linked, page) {
+			t.Errorf("README.md does not link to %s", page)
 		}
 	}
 }

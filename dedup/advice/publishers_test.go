@@ -12,9 +12,62 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// Sources of the messages below:
+//
+//   - NServiceBus:
+//     https://docs.particular.net/nservicebus/messaging/message-identity
+//     https://docs.particular.net/transports/rabbitmq/native-integration
+//   - MassTransit:
+//     https://github.com/MassTransit/MassTransit/blob/1b557c08943868a67b1505ba4be638563a281a28/src/Transports/MassTransit.RabbitMqTransport/RabbitMqTransport/RabbitMqSendTransportContext.cs
+//     https://masstransit.io/documentation/concepts/messages
+//   - Wolverine:
+//     https://github.com/JasperFx/wolverine/blob/02a0efc4b8f7897ea67b0c80820d73e3786dfa7d/src/Transports/RabbitMQ/Wolverine.RabbitMQ/Internal/RabbitMqEnvelopeMapper.cs
+//   - EasyNetQ:
+//     https://github.com/EasyNetQ/EasyNetQ/blob/9be3f350ab18edb6af6ed0e0ab012f8a71a8884a/Source/EasyNetQ/DefaultMessageSerializationStrategy.cs
+//   - CAP:
+//     https://github.com/dotnetcore/CAP/blob/0603833cf88ea04452eb9e077570f30dcca99da3/src/DotNetCore.CAP.RabbitMQ/ITransport.RabbitMQ.cs
+//     https://github.com/dotnetcore/CAP/blob/2e2a420c1d22947b8afd3434415a6c0b3e31a5ce/docs/content/user-guide/en/cap/messaging.md
+//   - Spring Cloud Stream, Spring Integration:
+//     https://github.com/spring-projects/spring-integration/blob/9a6849740f65464df30948a5e94c7b2e841da9ed/spring-integration-amqp/src/main/java/org/springframework/integration/amqp/support/DefaultAmqpHeaderMapper.java
+//     https://docs.spring.io/spring-integration/reference/amqp/message-headers.html
+//   - Spring AMQP:
+//     https://docs.spring.io/spring-amqp/api/org/springframework/amqp/support/converter/AbstractMessageConverter.html
+//   - Celery:
+//     https://docs.celeryq.dev/en/latest/internals/protocol.html
+//     https://docs.celeryq.dev/en/stable/userguide/tasks.html#retrying
+//   - Laravel queue:
+//     https://github.com/vyuldashev/laravel-queue-rabbitmq/blob/019a41138c6c869c8e31b1a211294e5f4bc53e5d/src/Queue/RabbitMQQueue.php
+//   - Symfony Messenger:
+//     https://github.com/symfony/symfony/blob/0a172b265c83341ec8e03340a240fae3ba636596/src/Symfony/Component/Messenger/Bridge/Amqp/Transport/AmqpSender.php
+//     https://symfony.com/doc/current/messenger.html#amqp-transport
+//   - Dapr:
+//     https://docs.dapr.io/developing-applications/building-blocks/pubsub/pubsub-cloudevents/
+//   - CloudEvents, structured mode:
+//     https://github.com/cloudevents/spec/blob/main/cloudevents/formats/json-format.md
+//     https://github.com/cloudevents/spec/blob/main/cloudevents/spec.md#id
+//   - CloudEvents, binary mode:
+//     https://github.com/cloudevents/spec/blob/0b058d07a816205061232a3521fd6ad6f372e28e/cloudevents/bindings/amqp-protocol-binding.md
+//   - Debezium Server, outbox event router:
+//     https://debezium.io/documentation/reference/stable/transformations/outbox-event-router.html
+//     https://github.com/debezium/debezium-server/blob/6dba97b0ec31587bf962be1c73185d62da92192c/debezium-server-rabbitmq/src/main/java/io/debezium/server/rabbitmq/RabbitMqStreamChangeConsumer.java
+//   - AMQP 1.0 clients:
+//     https://www.rabbitmq.com/docs/conversions
+//   - Java client:
+//     https://www.rabbitmq.com/docs/publishers
+//   - pika:
+//     https://pika.readthedocs.io/en/stable/modules/spec.html
+//   - php-amqplib:
+//     https://github.com/php-amqplib/php-amqplib/blob/master/PhpAmqpLib/Message/AMQPMessage.php
+//   - amqplib:
+//     https://amqp-node.github.io/amqplib/channel_api.html#channel_publish
+//   - RabbitMQ.Client:
+//     https://www.rabbitmq.com/client-libraries/dotnet-api-guide
+//   - amqp091-go:
+//     https://pkg.go.dev/github.com/rabbitmq/amqp091-go#Publishing
+
 // publisherMessage is a message as a library or framework puts it on the wire,
 // and a DEDUP_ID_FROM that finds its ID there. docs/message-ids.md recommends
-// exactly these settings and names the source of each fact.
+// exactly these settings.
 type publisherMessage struct {
 	publisher string // as the first column of the table in docs/message-ids.md
 	from      string
@@ -315,7 +368,7 @@ func TestMessageIDsPageRecommendsWhatIsTested(t *testing.T) {
 	}
 }
 
-// documentedSettings reads the rows "publisher | where | settings | mind | source"
+// documentedSettings reads the rows "publisher | settings | notes"
 // of docs/message-ids.md.
 func documentedSettings(t *testing.T) map[string][]string {
 	t.Helper()
@@ -323,7 +376,7 @@ func documentedSettings(t *testing.T) map[string][]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(page), "| publisher | where | `DEDUP_ID_FROM` |")
+	_, table, found := strings.Cut(string(page), "| publisher | `DEDUP_ID_FROM` |")
 	if !found {
 		t.Fatal("docs/message-ids.md has no table of publishers")
 	}
@@ -337,11 +390,11 @@ func documentedSettings(t *testing.T) map[string][]string {
 		if strings.HasPrefix(cells[0], "---") {
 			continue
 		}
-		if len(cells) != 5 || !strings.Contains(cells[4], "](https://") {
-			t.Errorf("want publisher, where, settings, what to mind and a linked source: %s", line)
+		if len(cells) != 3 {
+			t.Errorf("want publisher, settings and notes: %s", line)
 			continue
 		}
-		for _, match := range setting.FindAllStringSubmatch(cells[2], -1) {
+		for _, match := range setting.FindAllStringSubmatch(cells[1], -1) {
 			settings[strings.TrimSpace(cells[0])] = append(settings[strings.TrimSpace(cells[0])], match[1])
 		}
 	}

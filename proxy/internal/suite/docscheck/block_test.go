@@ -66,6 +66,17 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
+func TestKubernetesPageQuotesTheExample(t *testing.T) {
+	example, err := os.ReadFile(filepath.Join(repository, "docs/examples/deployment.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	podSpec := strings.ReplaceAll(string(example), "\n      ", "\n")
+	if shown := pages(t)["docs/kubernetes.md"][0]; !strings.HasSuffix(podSpec, shown.text) {
+		t.Errorf("%s differs from the pod spec in docs/examples/deployment.yaml", shown.place())
+	}
+}
+
 // repository is the root of the repository.
 var repository = testkit.RepositoryPath(".")
 

@@ -42,9 +42,6 @@ func (s *stand) try(t *testing.T, b block, env map[string]string) {
 		leaveOut(b.place(), reason)
 		return
 	}
-	if s.publisher(t, b) {
-		return
-	}
 	switch b.language {
 	case "sh":
 		s.shell(t, b, b.text, env)

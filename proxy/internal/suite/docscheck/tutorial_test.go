@@ -46,7 +46,11 @@ func newTutorial(t *testing.T, dir string) *tutorial {
 
 // TestQuickstart follows the page from nothing.
 func TestQuickstart(t *testing.T) {
-	newTutorial(t, copyTree(t)).follow(t, pages(t)[followed])
+	u := newTutorial(t, copyTree(t))
+	u.follow(t, pages(t)[followed])
+	if !t.Failed() {
+		u.tryPublishers(t)
+	}
 }
 
 // follow does what the blocks say, in their order.

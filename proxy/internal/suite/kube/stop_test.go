@@ -60,7 +60,7 @@ func TestPodsAreDeleted(t *testing.T) {
 	l.eachOnce()
 }
 
-// TestTimeline deletes a pod whose requests take three seconds, and prints what happened when: docs/kubernetes.md has it.
+// TestTimeline deletes a pod whose requests take three seconds, and prints what happened when.
 //
 // Catches: a hook that answers before the last request has ended; a sidecar that is stopped before the service, or not at all in time.
 func TestTimeline(t *testing.T) {
