@@ -233,6 +233,7 @@ components:
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
+        warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
     Part:
       type: object
@@ -298,6 +299,8 @@ components:
         requests: {type: array, items: {$ref: '#/components/schemas/SentRequest'}, description: "sent to the service and not answered yet, the oldest first"}
         messages: {type: array, items: {$ref: '#/components/schemas/UndoneMessage'}, description: "the latest first, 100 at most"}
         dead_letters_without_id: {type: integer, description: "since the start of the process; they are not among the messages"}
+        consuming: {type: boolean, description: "present while the queue is consumed"}
+        losses: {type: array, items: {type: string}, description: "wait and dead-letter queues that disappeared"}
     SentRequest:
       type: object
       required: [id, since, attempt]
