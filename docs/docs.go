@@ -1,4 +1,4 @@
-// Package docs holds the pages that the program itself shows.
+// Package docs holds the pages that the program itself shows, so docs must stay in the image's build context.
 package docs
 
 import _ "embed"

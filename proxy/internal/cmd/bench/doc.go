@@ -1,6 +1,6 @@
 // Command bench measures the throughput, latency, CPU and memory of rabbitonce.
 //
-// Run it with `make bench`. docs/benchmarks.md has the latest results and explains them. Absolute figures vary by machine,
+// Run it with `make bench`. docs/performance.md has the latest results and explains them. Absolute figures vary by machine,
 // so two reference consumers run alongside: the baseline has no deduplication, and the floor has the cheapest possible
 // deduplication, without error handling.
 //
@@ -16,7 +16,7 @@
 //   - run.go, latency.go and idle.go are the three kinds of run.
 //   - baseline.go and floor.go are the reference consumers, which run as subcommands of this executable.
 //   - service.go is a hand-written HTTP server, because net/http would use most of a small machine's CPU.
-//   - outcome.go holds the results. report.go, chart.go and page.go render them.
+//   - outcome.go holds the results. report.go, headline.go, chart.go and page.go render them.
 //
 // # Goroutines
 //

@@ -12,7 +12,7 @@ import (
 
 // Files in the folder of the documentation.
 const (
-	pageFile   = "benchmarks.md"
+	pageFile   = "performance.md"
 	chartFile  = "benchmarks.svg"
 	figureFile = "benchmarks.json" // what the other two are made of, so that one scenario can be measured anew
 )
@@ -39,7 +39,7 @@ func record(folder string, measured []outcome) error {
 	if err != nil {
 		return fmt.Errorf("record: %w", err)
 	}
-	renewed, err := replaceGenerated(string(page), markdown(all, scenarios))
+	renewed, err := replaceGenerated(string(page), headlines(all, scenarios))
 	if err != nil {
 		return fmt.Errorf("record: %w", err)
 	}

@@ -124,13 +124,13 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(folder, pageFile))
 	must(t, err)
 	for _, want := range []string{
-		"# Benchmarks\n\n" + generatedBegin, generatedEnd + "\n\nThe end.\n", "Measured on: `standard`: 64 cores", "\n`growth-records`: ", "2 cores, a CPU",
+		"# Benchmarks\n\n" + generatedBegin, generatedEnd + "\n\nThe end.\n", "on 64 cores", "| messages/s | 1,200 | 1,000 |", "2 cores, a CPU",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}
-	for _, not := range []string{"\nold\n", "broken"} {
+	for _, not := range []string{"\nold\n", "broken", "growth-records"} {
 		if strings.Contains(string(text), not) {
 			t.Errorf("the page has %q", not)
 		}
@@ -145,12 +145,15 @@ func TestPageWithoutMarkersIsLeftAlone(t *testing.T) {
 	}
 }
 
-// TestPageOfThisRepository can be recorded into.
-func TestPageOfThisRepository(t *testing.T) {
+func TestPageShowsTheRecordedFigures(t *testing.T) {
 	page, err := os.ReadFile(testkit.RepositoryPath("docs/" + pageFile))
 	must(t, err)
-	if _, err := replaceGenerated(string(page), "new"); err != nil {
-		t.Error(err)
+	recorded, err := readOutcomes(testkit.RepositoryPath("docs/" + figureFile))
+	must(t, err)
+	want, err := replaceGenerated(string(page), headlines(recorded, allScenarios()))
+	must(t, err)
+	if diff := cmp.Diff(want, string(page)); diff != "" {
+		t.Errorf("%s differs from %s (-want +got):\n%s", pageFile, figureFile, diff)
 	}
 }
 

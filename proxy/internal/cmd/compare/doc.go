@@ -9,4 +9,6 @@
 //
 // Each cell has its own queue, Redis database, service and connections, so cells run in parallel. The result is read from
 // the service's journal and the dead letters after the queue has stayed empty for a few seconds.
+//
+// Other products do not take part: each needs its own platform, and a mistake in setting it up would look like its fault.
 package main

@@ -9,11 +9,11 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestMemoryOfManyQueues holds the program to the figures in docs/tuning.md.
+// TestMemoryOfManyQueues holds the program to the figures in docs/performance.md.
 func TestMemoryOfManyQueues(t *testing.T) {
 	t.Parallel()
 	const queues, baseMemory, queueMemory, queueMetrics = 100, 35e6, 0.3e6, 15e3
-	says(t, doctest.Read(t, "docs/tuning.md"), "35 MB + for each queue (0.3 MB", "15 KB")
+	says(t, doctest.Read(t, "docs/performance.md"), "35 MB + for each queue (0.3 MB", "15 KB")
 	b := idleBench(t)
 	names := make([]string, queues)
 	for i := range names {

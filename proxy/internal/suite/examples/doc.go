@@ -1,11 +1,12 @@
 // Package examples tests the inbox services in docs/examples/inbox.
 //
-// Run it with `make examples`. Each service runs as its README describes, with PostgreSQL. The C# example is not run,
-// because Debian has no .NET.
+// Run it with `make examples`. Each service runs as its README describes, with PostgreSQL. The C# example uses a
+// stand-in for its database driver.
 //
 // TestInboxKeys calls the services directly with the same key: twice, concurrently, from two queues, and after a failure.
 //
 // TestOneInvoiceAnOrder sends ORDERS orders (default 2000) through rabbitonce to all services, while it kills sidecars,
 // services, RabbitMQ, Redis and PostgreSQL at random. It then counts the invoices. A service without an inbox is the
-// control: its duplicate invoices show that the kills had an effect.
+// control: its duplicate invoices show that the kills had an effect. So that even a short run has unknown outcomes, the first
+// order's answer is held while each sidecar is killed, and a database trigger slows every invoice.
 package examples

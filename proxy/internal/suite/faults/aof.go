@@ -136,7 +136,7 @@ func parseWrite(words []string) (check.Write, error) {
 	return check.Write{}, errors.New("an unexpected command")
 }
 
-// parseRecord reads the beginning of a record, whose form docs/protocol.md has.
+// parseRecord reads the beginning of a record, whose format dedup/codec.go defines.
 func parseRecord(text string) (check.Write, error) {
 	const head, counters = 12, 17
 	if len(text) < counters {

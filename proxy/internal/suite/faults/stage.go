@@ -92,7 +92,7 @@ func (s *stage) open(run programs, n int) error {
 }
 
 // declare makes all queues anew. The wait queues are as the program would declare them: one that it declares just before the
-// broker is killed can be without a leader for ever, see docs/decisions/0017-new-queues-settle.md.
+// broker is killed can be without a leader for ever, see "New queues settle" in docs/design.md.
 func (s *stage) declare() error {
 	client, err := testkit.Dial(s.servers.Broker.URL)
 	if err != nil {
