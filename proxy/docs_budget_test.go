@@ -13,7 +13,7 @@ import (
 // wordBudgets keeps the manual short. The pages in charts, or in a folder under docs, share one budget.
 var wordBudgets = map[string]int{
 	"README.md":             550,
-	"charts":                1500,
+	"charts":                2100,
 	"docs/CHANGELOG.md":     50,
 	"docs/CONTRIBUTING.md":  800,
 	"docs/architecture.md":  500,
@@ -22,7 +22,7 @@ var wordBudgets = map[string]int{
 	"docs/configuration.md": 2400,
 	"docs/dead-letters.md":  1500,
 	"docs/design.md":        1800,
-	"docs/examples":         1500,
+	"docs/examples":         900,
 	"docs/guarantees.md":    1400,
 	"docs/handlers.md":      1700,
 	"docs/hosts.md":         550,

@@ -12,7 +12,7 @@ import (
 )
 
 // A handler is "entering" while it waits for its first worker slot. One that waits for anything else must not hold up the backlog,
-// which has no goroutines because every garbage collection would scan their stacks.
+// which has no goroutines because every garbage collection would scan their stacks. Call markEntered before any new wait.
 const (
 	minEntering = 8  // below this, new goroutines are started for the backlog
 	maxEntering = 64 // below this, finished handlers take from the backlog: enough that a free slot never waits for a handler
