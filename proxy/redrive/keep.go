@@ -72,9 +72,15 @@ func (r *Redrive) tryHold(l republish.DeadLetter) bool {
 // keep holds or moves dead letters that stay.
 func (r *Redrive) keep(abortCtx context.Context, letters ...republish.DeadLetter) error {
 	for _, l := range letters {
-		if !r.tryHold(l) {
-			r.toMove.add(l)
+		if r.tryHold(l) {
+			continue
 		}
+		if r.toMove.bytes+broker.Footprint(l.Delivery) > maxBatchBytes { // a large one goes alone: the broker may refuse its size
+			if err := r.moveToEnd(abortCtx); err != nil {
+				return err
+			}
+		}
+		r.toMove.add(l)
 	}
 	if r.toMove.bytes < maxBatchBytes && r.Report.MovedToEnd > 0 { // the first goes alone: if moving fails, few others are returned
 		return nil

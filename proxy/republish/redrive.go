@@ -63,11 +63,12 @@ func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadL
 // first entry, which is the latest.
 func latestDeath(headers broker.Table) broker.Table {
 	deaths, _ := headers["x-death"].([]any)
+	queue, _ := headers["x-last-death-queue"].(string) // as strings: comparing two tables or byte arrays would panic
+	reason, _ := headers["x-last-death-reason"].(string)
 	var latest broker.Table
 	for i, entry := range deaths {
 		death, _ := entry.(broker.Table)
-		last := death["queue"] != nil && death["queue"] == headers["x-last-death-queue"] && death["reason"] == headers["x-last-death-reason"]
-		if last {
+		if death["queue"] == queue && death["reason"] == reason {
 			return death
 		}
 		if i == 0 {

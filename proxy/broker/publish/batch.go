@@ -12,7 +12,11 @@ import (
 func (p *Publisher) PublishAll(ctx context.Context, queue string, batch []broker.Publishing) error {
 	err := p.publish(ctx, queue, func(c *connection, giveUp <-chan struct{}) error { return c.sendAll(queue, batch, giveUp) })
 	if err != nil {
-		return p.broker.Advise(fmt.Errorf("publish to queue %s: %w", queue, err))
+		largest := 0
+		for _, m := range batch {
+			largest = max(largest, len(m.Body))
+		}
+		return p.broker.Advise(fmt.Errorf("publish to queue %s: %w", queue, publishError(err, largest)))
 	}
 	return nil
 }

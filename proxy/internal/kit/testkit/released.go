@@ -29,5 +29,5 @@ func BuildCommit(ctx context.Context, commit string) (*Binary, error) {
 	if out, err := exec.CommandContext(ctx, "tar", "-xf", archive, "-C", source).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("unpack commit %s: %w: %s", commit, err, out)
 	}
-	return buildIn(ctx, source, nil, "-buildvcs=false")
+	return buildIn(ctx, source, nil)
 }

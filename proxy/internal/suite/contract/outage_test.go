@@ -15,7 +15,11 @@ func TestIdleReplicaNoticesStoreOutage(t *testing.T) {
 	t.Cleanup(func() { must(t, store.Close()) })
 	b := newBench(t, env{"REDIS_URL": store.URL, "READY_REQUIRES": "store"})
 	must(t, store.Kill())
+	killed := time.Now()
 	b.waitStatus(func(s status) bool { return !s.Store.Up })
+	if took := time.Since(killed); took > 15*time.Second {
+		t.Errorf("the outage was noticed after %v", took)
+	}
 	code, _, err := b.Get(within(t), "/readyz")
 	if up := b.metrics()["rabbitonce_store_up"]; code != 503 || up != 0 {
 		t.Errorf("/readyz %d (%v), store_up %v", code, err, up)

@@ -44,7 +44,7 @@ func TestUnusualResponses(t *testing.T) {
 		"421":             {testkit.Action{Status: 421}, "fail"},
 		"quotes-tls":      {testkit.Action{Status: 400, Body: []byte("Client sent an HTTP request to an HTTPS server.")}, "reject"},
 	}
-	b := newBench(t, env{"FORWARD_FAIL_TEXT": "Fatal error"})
+	b := newBench(t, env{"QUEUE_" + strings.ToUpper(nameOf(t)) + "_FORWARD_FAIL_TEXT": "Fatal error"})
 	b.service.Behave(func(r testkit.Received) testkit.Action {
 		if r.Header.Get("Delivery-Attempt") == "1" {
 			return cases[r.Key].first
