@@ -24,7 +24,7 @@ app.MapPost("/orders", async (
     {
         await using var invoice = new NpgsqlCommand("INSERT INTO invoices (order_id, amount) VALUES ($1, $2)", db, transaction)
         {
-            Parameters = { new() { Value = order.OrderId }, new() { Value = order.Amount } },
+            Parameters = { new() { Value = order.OrderId }, new() { Value = (object?)order.Amount ?? DBNull.Value } },
         };
         await invoice.ExecuteNonQueryAsync();
     }
@@ -35,4 +35,4 @@ app.MapPost("/orders", async (
 
 app.Run();
 
-record Order(string OrderId, decimal Amount);
+record Order(string OrderId, decimal? Amount); // nullable, or a missing amount would be invoiced as 0

@@ -72,7 +72,7 @@ public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, Npgsq
     public List<NpgsqlParameter> Parameters { get; } = [];
 
     public Task<object?> ExecuteScalarAsync() => connection.Execute(sql,
-        [.. Parameters.Select(p => p.Value is null ? null : Convert.ToString(p.Value, CultureInfo.InvariantCulture))]);
+        [.. Parameters.Select(p => p.Value is null or DBNull ? null : Convert.ToString(p.Value, CultureInfo.InvariantCulture))]);
 
     public Task ExecuteNonQueryAsync() => ExecuteScalarAsync();
     public ValueTask DisposeAsync() => default;
