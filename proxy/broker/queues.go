@@ -99,6 +99,13 @@ func CheckQueue(conn *Connection, queue string, needed Access) error {
 	})
 }
 
+// CheckExchange fails if the exchange does not exist.
+func CheckExchange(conn *Connection, exchange string) error {
+	return WithChannel(conn, func(ch *Channel) error {
+		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
+	})
+}
+
 // QueueDepths returns how many messages are ready in each queue, omitting queues that it could not read before ctx ended.
 //
 // It declares passively, which the read permission of a consumer allows. It uses a connection of its own, because the broker

@@ -98,10 +98,7 @@ func (c *queueCheck) checkSettings(subject about, kind string, d broker.Declarat
 
 // checkDeadLetterExchange is needed because the broker lets a queue name an exchange that does not exist.
 func (c *queueCheck) checkDeadLetterExchange(subject about, exchange string) finding {
-	err := broker.WithChannel(c.conn, func(ch *broker.Channel) error {
-		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
-	})
-	if broker.HasCode(err, broker.NotFound) {
+	if broker.HasCode(broker.CheckExchange(c.conn, exchange), broker.NotFound) {
 		return subject.fail("its dead-letter exchange "+exchange+" does not exist, so the broker drops dead letters (DEADLETTER_MODE=reject)",
 			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
 	}

@@ -118,7 +118,8 @@ func (d *delayer) duplicateDelay(m *message, claim dedup.Claim, polls *backoff.B
 func (d *delayer) wait(drainCtx context.Context, m *message, r result) result {
 	due := time.Now().Add(r.delay)
 	step := d.stepFor(r.nominal)
-	if m.expiry == expiryBegun && r.nominal > 0 { // a crash during a wait in this process would lose it
+	// A crash during a wait in this process would lose it. Under the queue's TTL it is safer here: a copy can expire in a backlog.
+	if m.expiry == expiryBegun && m.Expiration != "" && r.nominal > 0 {
 		step = cmp.Or(step, d.steps[0])
 	}
 	if step > 0 && d.tryMove(drainCtx, m, step) {

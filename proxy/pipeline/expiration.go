@@ -23,8 +23,8 @@ const (
 )
 
 // expiryOf must precede Queue.restore: the broker does not act on the expiration that a copy has in a header.
-func expiryOf(d *broker.Delivery) expiry {
-	if d.Expiration == "" {
+func expiryOf(d *broker.Delivery, queue broker.Declaration) expiry {
+	if d.Expiration == "" && !queue.Has("x-message-ttl") {
 		return expiryNone
 	}
 	return expiryAllowed

@@ -30,7 +30,7 @@ type arrival struct {
 
 // receive runs in the session's goroutine, so that tickets are issued in the order of delivery.
 func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, d *broker.Delivery) {
-	expiry := expiryOf(d)
+	expiry := expiryOf(d, q.broker.Declaration())
 	firstSeen, seenBefore := q.restore(d)
 	if q.advisor != nil && !seenBefore {
 		q.advisor.learn(d)

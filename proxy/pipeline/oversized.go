@@ -2,25 +2,29 @@ package pipeline
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"math"
 	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/session"
 )
 
 // maxTrying ends the tries of a dead letter in time for its session to requeue the delivery.
 const maxTrying = session.AsideTime - time.Minute
 
+// bridgeTimeout bounds the wait for a stand-in, which a shutdown cannot interrupt.
+const bridgeTimeout = 5 * time.Second
+
 // oversized deals with messages that are too large for this process's memory, or for the broker to accept as a dead letter.
 // They are set aside: the session keeps the delivery without its body, outside the prefetch, and requeues it now and then.
 // A body is never shortened or compressed, because any tool may move a dead letter back to its queue.
 type oversized struct {
-	queue  string
 	log    *slog.Logger
-	broker *broker.Broker
+	broker *keepalive.Keeper
 	memory *broker.Memory
 
 	aside  atomic.Int64
@@ -31,7 +35,7 @@ type oversized struct {
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
 	memory = cmp.Or(memory, broker.NewMemory(math.MaxInt64, 1))
 	q.broker.UseMemory(memory)
-	return &oversized{queue: q.cfg.Name, log: q.log, broker: q.broker.Broker, memory: memory}
+	return &oversized{log: q.log, broker: q.broker, memory: memory}
 }
 
 // BodySkipped implements session.Observer.
@@ -47,6 +51,13 @@ func (o *oversized) BodySkipped(d *broker.Delivery, size int64, fit broker.Fit) 
 // CountSetAside implements session.Observer.
 func (o *oversized) CountSetAside(n int) { o.aside.Store(int64(n)) }
 
+// Renewing implements session.Observer.
+func (o *oversized) Renewing(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, bridgeTimeout)
+	defer cancel()
+	o.broker.Bridge(ctx)
+}
+
 func (o *oversized) count() int {
 	if o.trying.Load() != nil {
 		return int(o.aside.Load()) + 1
@@ -56,6 +67,10 @@ func (o *oversized) count() int {
 
 // letterRefused decides what follows when a dead letter exceeds the broker's limit. Unless the result is final, try again.
 func (o *oversized) letterRefused(m *message, info DeadLetterInfo, err error) result {
+	if o.broker.Facts().DeadLetterExchange { // the limit does not apply to what the broker dead-letters itself
+		info.Problem = err.Error()
+		return result{final: true, disposition: dispositionDead, reject: &info} // the record stays, in case the exchange routes it back
+	}
 	setAside := result{final: true, disposition: dispositionReturned, setAside: true}
 	if o.trying.Load() != m {
 		o.log.Error("a dead letter is too large for the broker, and its message was set aside",

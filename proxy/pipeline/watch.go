@@ -52,11 +52,16 @@ func (w *sessionWatch) seemsForgotten(ctx context.Context) bool {
 	if w.delivered.Swap(false) || q.delayer.waiting.Load() > 0 || q.handlers.inFlight.Busy() {
 		return false
 	}
+	oversized := q.deadLetters.oversized
+	if oversized.memory.IsShort() { // the session may have cancelled its consumer until there is room
+		return false
+	}
 	ready, consumers, err := w.consumer.Count(ctx)
 	if err != nil {
 		return broker.EndReasonOf(err) == broker.EndQueueMissing
 	}
-	return ready > 0 && !w.delivered.Load() && (consumers < q.broker.OwnConsumers() || q.broker.Facts().ServesAllConsumers())
+	expectsDelivery := q.broker.Facts().ServesAllConsumers() && oversized.count() == 0 // set-aside deliveries can use up the prefetch
+	return ready > 0 && !w.delivered.Load() && (consumers < q.broker.OwnConsumers() || expectsDelivery)
 }
 
 // idle reports whether the queue can start no work at present.

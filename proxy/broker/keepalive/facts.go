@@ -13,6 +13,7 @@ type Facts struct {
 	broker.Declaration        // zero if it cannot be read, as without the configure permission
 	Type               string // "" if unknown
 	Version            int    // the broker's VersionNumber
+	DeadLetterExchange bool   // the declaration names one, and it exists
 }
 
 func readFacts(conn *broker.Connection, queue string) (*Facts, error) {
@@ -23,11 +24,21 @@ func readFacts(conn *broker.Connection, queue string) (*Facts, error) {
 	}
 	d, err := broker.ReadDeclaration(conn, queue, kind)
 	if err == nil {
-		f.Declaration = d
+		f.Declaration, f.DeadLetterExchange = d, hasDeadLetterExchange(conn, d)
 	} else if conn.IsClosed() {
 		return nil, err
 	}
 	return f, nil
+}
+
+// hasDeadLetterExchange cannot see bindings, except that the default exchange routes to the queue that the key names.
+func hasDeadLetterExchange(conn *broker.Connection, d broker.Declaration) bool {
+	exchange, named := d.Arguments["x-dead-letter-exchange"].(string)
+	if exchange != "" {
+		return broker.CheckExchange(conn, exchange) == nil
+	}
+	queue, _ := d.Arguments["x-dead-letter-routing-key"].(string)
+	return named && queue != "" && broker.CheckQueue(conn, queue, broker.AccessRead) == nil
 }
 
 func (f *Facts) readable() bool     { return f.Arguments != nil }
@@ -74,7 +85,8 @@ func DeletionRisks(d broker.Declaration) (all []Risk) {
 // OrderingRisks warns of a delivery limit, which an ordered queue cannot escape through a wait queue. There is a default limit since
 // 4.0, and a closed channel counts in every version (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
 func (f *Facts) OrderingRisks(vhost, queue string) []Risk {
-	const risk = "with ORDERING, each restart, crash and lost connection returns all held messages, until they are dropped or dead-lettered by "
+	const risk = "with ORDERING, each restart, crash, lost connection and lack of memory for a body returns all held messages, " +
+		"until they are dropped or dead-lettered by "
 	switch limit, declared := f.Arguments["x-delivery-limit"].(int64); {
 	case f.Type != broker.TypeQuorum:
 	case declared && (limit >= 0 || f.Version < 400): // a policy of -1 does not override it, and 3.x takes -1 for a limit

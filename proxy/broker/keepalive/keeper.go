@@ -145,6 +145,12 @@ func (k *Keeper) risks() []Risk {
 	all := DeletionRisks(f.Declaration)
 	if k.opts.Queue.Ordering.Enabled() {
 		all = append(all, f.OrderingRisks(k.opts.Vhost, k.opts.Queue.Name)...)
+		if f.AutoDelete && !f.singleActive() {
+			all = append(all, Risk{
+				"the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order",
+				Redeclare + "with x-single-active-consumer",
+			})
+		}
 	}
 	return all
 }

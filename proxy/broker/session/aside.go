@@ -21,6 +21,8 @@ var ErrRenew = errors.New("the consumer is being replaced")
 type Observer interface {
 	BodySkipped(d *broker.Delivery, size int64, fit broker.Fit)
 	CountSetAside(n int)
+	// Renewing precedes the closing of the channel of a session that ends with ErrRenew.
+	Renewing(ctx context.Context)
 }
 
 // renewal replaces a session's consumer. That is the only way to change the prefetch, and to win back the part of it that
@@ -127,6 +129,7 @@ func (s *Session) endRenewal(drainCtx context.Context) error {
 	s.renewal.waiter.Wait()
 	s.renewal.observer.CountSetAside(0)
 	if errors.Is(context.Cause(drainCtx), ErrRenew) {
+		s.renewal.observer.Renewing(context.WithoutCancel(drainCtx))
 		return ErrRenew
 	}
 	return nil

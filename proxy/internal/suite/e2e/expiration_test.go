@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -61,6 +63,20 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 			s.noLetters()
 		})
 	}
+}
+
+// Catches: begun work returned to a queue whose own TTL is over.
+func TestBegunWorkOutlivesTheQueuesTTL(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, deferAll)
+	s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-message-ttl": shortExpiration.Milliseconds()})
+	settings := env{"RETRY_BACKOFF": "1s", "RETRY_HOLD": "2s"}
+	first := s.start(settings)
+	s.outlive(first, "")
+	s.start(settings).waitConsuming()
+	first.term()
+	s.service.Behave(acceptAll)
+	s.answered("a")
 }
 
 // Catches: a failed request whose message the broker deleted when the connection was lost.

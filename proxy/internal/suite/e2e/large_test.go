@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -135,6 +137,13 @@ func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 	s.inOrder(all)
 }
 
+// rename gives the queue a short name. With a long one, the broker truncates the errors that reveal its arguments.
+func (s *stand) rename(queue string) {
+	s.t.Helper()
+	s.queue, s.dead = queue, queue+".dead"
+	s.declare(s.dead)
+}
+
 // These change the broker's max_message_size, and so run in turn on a broker of their own.
 func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 	t.Parallel()
@@ -149,6 +158,8 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 	}
 	t.Run("refused dead letters stop nothing and arrive whole later", func(t *testing.T) {
 		s := newStand(t)
+		s.rename("kept")
+		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "missing"}) // a reject would lose them
 		bad := ids("bad", 20)
 		s.publishLarge(s.queue, mib/2, bad...)
 		s.publish("good")
@@ -164,6 +175,19 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 			s.posts(l.MessageId, 1)
 		}
 		s.settled()
+	})
+	t.Run("a refused dead letter goes to the dead-letter exchange", func(t *testing.T) {
+		s := newStand(t)
+		s.rename("rejected")
+		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.dead})
+		s.publishLarge(s.queue, mib/2, "bad")
+		s.largestMessage(mib / 4)
+		defer s.largestMessage(128 * mib)
+		s.start()
+		if l := s.letters(1)[0]; l.Headers["x-first-death-reason"] != "rejected" || !bytes.Equal(l.Body, largeBody("bad", mib/2)) {
+			t.Errorf("the dead letter has %d bytes and the headers %v", len(l.Body), l.Headers)
+		}
+		s.posts("bad", 1)
 	})
 	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
 		s := newStand(t)
