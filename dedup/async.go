@@ -13,7 +13,7 @@ import (
 func (s *Store) SucceedThen(l *Lease, status int, fp id.Fingerprint, timeout time.Duration, then func(error)) {
 	r := s.requests.Get().(*request)
 	r.op, r.onDone = success(l.key, status, fp, l.retention), s.async.onDone
-	if lost := l.beginEnd(FoundDone); !lost {
+	if lost := l.beginEnd(FoundDone); !lost && !l.reports { // a report may have changed the record
 		r.op.created = l.created
 	}
 	s.async.add(r, timeout, then)

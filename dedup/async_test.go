@@ -43,7 +43,9 @@ func (r *results) expect(t *testing.T, want ...error) {
 	}
 }
 
-func heldLease(key string) *Lease { return &Lease{key: key, retention: keep.Milliseconds()} }
+func heldLease(key string) *Lease {
+	return &Lease{grant: grant{key: key, retention: keep.Milliseconds()}}
+}
 
 // A success that nobody waits for ends once: with the store's answer, or when its time is over, whatever the store says later.
 func TestAsyncSuccess(t *testing.T) {

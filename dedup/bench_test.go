@@ -23,7 +23,7 @@ func BenchmarkClaimAndRecord(b *testing.B) {
 				b.Fatal(err)
 			}
 			defer s.Close()
-			measure(b, inFlight, s.await)
+			measure(b, inFlight, s.do)
 		})
 		b.Run(fmt.Sprintf("library/%d", inFlight), func(b *testing.B) { measure(b, inFlight, libraryDo(b)) })
 		b.Run(fmt.Sprintf("unbatched/%d", inFlight), func(b *testing.B) {

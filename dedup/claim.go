@@ -22,6 +22,10 @@ type ClaimRequest struct {
 
 	// DeadID comes from a redriven dead letter and reopens the dead record with the same dead-id. An invalid one is ignored.
 	DeadID string
+
+	// Reports means that the service may end the claim with a report (see Job) before it has answered the HTTP request.
+	// The Lease then ends without being lost.
+	Reports bool
 }
 
 // Claim is the result of a ClaimRequest.
@@ -75,7 +79,7 @@ func (s *Store) Claim(ctx context.Context, r ClaimRequest) (Claim, error) {
 	claim := Claim{Verdict: verdict, Record: result.record.export(), Now: time.UnixMilli(result.now)}
 	switch verdict {
 	case Claimed:
-		claim.Lease = s.renewer.track(&op, sent, r.Lease, r.Deadline, result.record.createdByClaim())
+		claim.Lease = s.renewer.track(&r, sent, result.record)
 	case Busy:
 		claim.Wait = claim.Record.BusyUntil().Sub(claim.Now)
 	case Waiting:

@@ -8,6 +8,8 @@
 //
 // An error is never a verdict, because only the reply may have been lost. Retry with the same [Token].
 //
+// A claim is kept by its holder's [Lease] or, for long work, by the reports of a [Job]. The record is the same in both cases.
+//
 // # Life cycle and goroutines
 //
 // [New] does not connect; operations connect on demand. [Store.Run] renews leases until its context ends, then closes the
@@ -18,7 +20,7 @@
 //
 // # Guarantees
 //
-//   - While a [Lease] has time left, no other claim on its record is granted.
+//   - While a [Lease] has time left, no other claim on its record is granted, unless a report has ended the claim.
 //   - After Succeed returned nil, no claim on the ID is granted until the record expires.
 //   - Concurrent operations on one key run in any order. Sequential ones keep their order, except that one which returned
 //     an error may still take effect later.

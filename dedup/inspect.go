@@ -23,6 +23,17 @@ func (s Sighting) Live() bool {
 	return s.Found && s.Record.State == StateProcessing && s.Now.Before(s.Record.BusyUntil())
 }
 
+// HeldBy reports whether the token's claim holds the record, even if its lease has ended.
+func (s Sighting) HeldBy(t Token) bool { return s.parsed().heldBy(t) }
+
+// TakenFrom reports whether the current claim took over the token's claim, which a Release would restore.
+func (s Sighting) TakenFrom(t Token) bool { return s.parsed().takenFrom(t) }
+
+func (s Sighting) parsed() *record {
+	r, _ := parseRecord(s.value, s.Now.UnixMilli()) // fails only if no record was found
+	return r
+}
+
 // rawRecord is a key's value as a backend reads it.
 type rawRecord struct {
 	value string
@@ -49,6 +60,26 @@ func (s *Store) Look(ctx context.Context, key string) (Sighting, error) {
 		seen.Record, seen.Holder = r.export(), r.token.holder()
 	}
 	return seen, nil
+}
+
+// LookAll returns a snapshot or an error for each key, in shared round trips. It does not set Sighting.Left.
+func (s *Store) LookAll(ctx context.Context, keys []string) ([]Sighting, []error) {
+	seen, errs, requests := make([]Sighting, len(keys)), make([]error, len(keys)), make([]*request, len(keys))
+	for i, key := range keys {
+		requests[i], errs[i] = s.submit(ctx, operation{kind: opRead, key: key})
+	}
+	for i, key := range keys {
+		var result reply
+		if errs[i] == nil {
+			result, errs[i] = s.await(ctx, requests[i])
+		}
+		errs[i] = s.conclude(&operation{kind: opRead, key: key}, errs[i])
+		seen[i] = Sighting{Key: key, Now: time.UnixMilli(result.now)}
+		if r := result.record; r != nil {
+			seen[i].Found, seen[i].Record, seen[i].Holder, seen[i].value = true, r.export(), r.token.holder(), string(appendRecord(nil, r))
+		}
+	}
+	return seen, errs
 }
 
 // Inspect returns the record of a key, and false if there is none.

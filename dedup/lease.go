@@ -8,12 +8,8 @@ import (
 // Lease is a granted claim. Store.Run renews it after every third of its length, until Drop is called or the store replies
 // to Wait, Bury or Release. It is safe for concurrent use.
 type Lease struct {
-	key       string
-	token     Token
-	length    time.Duration
-	retention int64 // milliseconds
-	created   int64 // the store's time at which the claim created the record; 0 if the record existed
-	renewer   *renewer
+	grant
+	renewer *renewer
 
 	mu       sync.Mutex
 	end      time.Time // by the local monotonic clock
@@ -23,6 +19,17 @@ type Lease struct {
 	ending Settlement    // what a renewal finds once the holder's own result is written; 0 until that is sent
 	lost   chan struct{} // created on demand by Lost
 	onLost func()        // may be nil
+}
+
+// grant is the part of a Lease that never changes.
+type grant struct {
+	key       string
+	token     Token
+	length    time.Duration
+	retention int64   // milliseconds
+	created   int64   // the store's time at which the claim created the record; 0 if the record existed
+	granted   *record // as the claim wrote it
+	reports   bool    // see ClaimRequest.Reports
 }
 
 type renewalState struct {
@@ -94,7 +101,8 @@ func (l *Lease) DeadlineLeft() time.Duration {
 	return time.Until(l.deadline)
 }
 
-// Drop stops the renewals. Call it after recording a success, or to abandon the record. It is idempotent.
+// Drop stops the renewals. Call it after recording a success, to leave the claim to the reports of a Job, or to abandon the
+// record. It is idempotent.
 func (l *Lease) Drop() {
 	l.mu.Lock()
 	if l.state == leaseHeld {

@@ -85,13 +85,14 @@ func travelBoth(t *rapid.T, client *redis.Client, twin *memory, key string, ms i
 // meet often.
 func drawOperation(t *rapid.T, key string) operation {
 	return operation{
-		kind:        rapid.SampledFrom(append(opKinds(), opClaim, opClaim, opClaim, opWait)).Draw(t, "operation"),
+		kind:        rapid.SampledFrom(append(opKinds(), opClaim, opClaim, opClaim, opClaim, opWait, opBury)).Draw(t, "operation"),
 		key:         key,
 		token:       Token{rapid.ByteRange(0, 3).Draw(t, "token")},
 		fingerprint: rapid.SampledFrom([]id.Fingerprint{payload, payload, payload, otherPayload}).Draw(t, "payload"),
 		compare:     rapid.Bool().Draw(t, "compare"),
 		lease:       rapid.SampledFrom([]int64{1_000, 30_000}).Draw(t, "lease"),
 		deadline:    rapid.SampledFrom([]int64{0, 10_000, 60_000}).Draw(t, "deadline"),
+		workMax:     rapid.SampledFrom([]int64{0, 20_000, 200_000}).Draw(t, "longest work"),
 		retention:   time.Hour.Milliseconds(),
 		delay:       rapid.SampledFrom([]int64{0, 1_000, 70_000}).Draw(t, "delay"),
 		class:       WaitClass(rapid.IntRange(0, 2).Draw(t, "class")),
@@ -148,6 +149,11 @@ func copied(r *record) *record {
 	return &c
 }
 
+// names reports whether the record has the operation's token or dead-id.
+func names(r *record, op *operation) bool {
+	return r != nil && (r.state == StateProcessing && r.token == op.token || r.state == StateDead && r.deadID == op.deadID)
+}
+
 func checkPromises(t *rapid.T, before *record, op *operation, d decision, now int64) {
 	after := before
 	if d.write {
@@ -158,6 +164,10 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 	switch {
 	case op.kind == opForget && d.write != (before != nil && stored(before) == op.expected):
 		t.Fatal("forget deletes what was seen, and nothing else")
+	case op.kind == opRead && d.write:
+		t.Fatal("read changed the record")
+	case op.kind == opFinish && (d.code == codeApplied) != (names(before, op) || before != nil && names(before.previous, op)):
+		t.Fatal("finish records the success of an attempt that the record names, and no other")
 	case before == nil:
 		return
 	case op.kind == opForget && d.write:
@@ -176,7 +186,15 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 		t.Fatal("a dead record was opened without its dead-id")
 	case granted && op.compare && !own && op.fingerprint != before.fingerprint:
 		t.Fatal("claim granted for another payload")
-	case d.write && !granted && op.kind != opSucceed && op.kind != opUndead && !own:
+	case own && op.kind != opRelease && after.state == StateProcessing && after.leaseUntil < before.leaseUntil:
+		t.Fatalf("%s shortened the lease", op.kind)
+	case op.kind == opExtend && d.write && (after.leaseUntil < now+op.lease || after.deadline != before.deadline):
+		t.Fatal("extend granted a partial lease, or moved the deadline")
+	case op.kind == opExtend && after.leaseUntil > max(before.leaseUntil, before.deadline+op.workMax):
+		t.Fatal("extend exceeded the longest work")
+	case op.kind == opFinish && after.fingerprint != before.fingerprint:
+		t.Fatal("finish changed the fingerprint")
+	case d.write && !granted && op.kind != opSucceed && op.kind != opFinish && op.kind != opUndead && !own:
 		t.Fatalf("%s changed what is not its own", op.kind)
 	case op.kind == opClear && d.write && (after.everUnknown || after.state != StateProcessing || after.attempts != before.attempts || after.deadline != before.deadline):
 		t.Fatal("clear did more, or less, than clear the flag")

@@ -20,10 +20,13 @@ const (
 	opClear   opKind = "clear"
 	opUndead  opKind = "undead"
 	opForget  opKind = "forget"
+	opExtend  opKind = "extend"
+	opFinish  opKind = "finish"
+	opRead    opKind = "read"
 )
 
 func opKinds() []opKind {
-	return []opKind{opClaim, opRenew, opSucceed, opWait, opBury, opRelease, opClear, opUndead, opForget}
+	return []opKind{opClaim, opRenew, opSucceed, opWait, opBury, opRelease, opClear, opUndead, opForget, opExtend, opFinish, opRead}
 }
 
 // operation is one step of the protocol, with durations in milliseconds. It has many fields because it holds the arguments
@@ -36,6 +39,7 @@ type operation struct {
 	compare     bool
 	lease       int64
 	deadline    int64
+	workMax     int64
 	retention   int64
 	delay       int64
 	class       WaitClass

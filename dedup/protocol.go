@@ -17,8 +17,12 @@ func decide(found *record, op *operation, now int64) decision {
 		return decideClaim(found, op, now)
 	case opSucceed:
 		return decideSucceed(found, op, now)
+	case opFinish:
+		return decideFinish(found, op, now)
+	case opRead:
+		return notOurs(found)
 	case opUndead:
-		if found != nil && found.state == StateDead && !found.everUnknown && found.deadID == op.deadID {
+		if found.buriedAs(op.deadID) && !found.everUnknown {
 			return changed(codeApplied, nil)
 		}
 		return notOurs(found)
@@ -28,16 +32,24 @@ func decide(found *record, op *operation, now int64) decision {
 		}
 		return notOurs(found)
 	}
-	if op.kind == opBury && found != nil && found.state == StateDead && found.deadID == op.deadID {
+	if op.kind == opBury && found.buriedAs(op.deadID) {
 		return unchanged(codeApplied, found) // a retry after a lost reply
 	}
-	if found == nil || found.state != StateProcessing || found.token != op.token {
+	if !found.heldBy(op.token) {
 		return notOurs(found)
 	}
+	return decideHeld(found, op, now)
+}
+
+// decideHeld applies an operation of the claim that holds the record.
+func decideHeld(found *record, op *operation, now int64) decision {
 	switch op.kind {
-	case opRenew:
+	case opRenew, opExtend:
+		if op.kind == opExtend && now+op.lease > found.deadline+op.workMax {
+			return notOurs(found)
+		}
 		renewed := *found
-		renewed.leaseUntil = now + op.lease
+		renewed.leaseUntil = max(found.leaseUntil, now+op.lease)
 		return changed(codeApplied, &renewed)
 	case opClear:
 		cleared := *found
@@ -65,7 +77,7 @@ func decideClaim(found *record, op *operation, now int64) decision {
 		return changed(codeClaimed, fresh.claimedBy(op, now))
 	case found.state == StateProcessing && found.token == op.token:
 		again := *found
-		again.leaseUntil, again.deadline = now+op.lease, now+op.deadline
+		again.leaseUntil, again.deadline = max(found.leaseUntil, now+op.lease), now+op.deadline
 		return changed(codeClaimed, &again)
 	case op.compare && found.fingerprint != op.fingerprint:
 		return unchanged(codeConflict, found)
@@ -109,6 +121,13 @@ func decideSucceed(found *record, op *operation, now int64) decision {
 	}
 	done.fingerprint, done.at, done.status = op.fingerprint, now, op.status
 	return changed(codeApplied, done)
+}
+
+func decideFinish(found *record, op *operation, now int64) decision {
+	if found == nil || found.state != StateDone && !found.proves(op.token, op.deadID) {
+		return notOurs(found)
+	}
+	return decideSucceed(found, &operation{fingerprint: found.fingerprint}, now)
 }
 
 func decideWait(found *record, op *operation, now int64) decision {

@@ -134,6 +134,8 @@ func appendArguments(b []byte, op *operation) []byte {
 		return append(b, op.deadID[:]...)
 	case opForget:
 		return append(b, op.expected...)
+	case opRead:
+		return b
 	}
 	b = appendUint48(append(b, op.token[:]...), op.retention)
 	switch op.kind {
@@ -145,6 +147,10 @@ func appendArguments(b []byte, op *operation) []byte {
 		}
 	case opRenew:
 		b = appendUint48(b, op.lease)
+	case opExtend:
+		b = appendUint48(appendUint48(b, op.lease), op.workMax)
+	case opFinish:
+		b = append(b, op.deadID[:]...)
 	case opWait:
 		b = append(appendUint48(b, op.delay), byte(op.class))
 	case opBury:

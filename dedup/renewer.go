@@ -22,17 +22,20 @@ type renewer struct {
 func lostMargin(lease time.Duration) time.Duration { return min(lease/10, 2*time.Second) }
 
 // track returns the lease of a granted claim: the token's existing lease if that is still held, otherwise a new one.
-func (r *renewer) track(op *operation, sent time.Time, length, deadline time.Duration, created int64) *Lease {
+func (r *renewer) track(req *ClaimRequest, sent time.Time, granted *record) *Lease {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if l := r.leases[op.token]; l != nil && l.key == op.key && l.length == length && l.refresh(sent, deadline) {
+	if l := r.leases[req.Token]; l != nil && l.key == req.Key && l.length == req.Lease && l.refresh(sent, req.Deadline) {
 		return l
 	}
 	l := &Lease{
-		key: op.key, token: op.token, length: length, retention: op.retention, created: created, renewer: r,
-		end: sent.Add(length), deadline: sent.Add(deadline), renewalState: renewalState{renewAt: sent.Add(length / 3)},
+		grant: grant{
+			key: req.Key, token: req.Token, length: req.Lease, retention: retention(req.Retention),
+			created: granted.createdByClaim(), granted: granted, reports: req.Reports,
+		},
+		renewer: r, end: sent.Add(req.Lease), deadline: sent.Add(req.Deadline), renewalState: renewalState{renewAt: sent.Add(req.Lease / 3)},
 	}
-	r.leases[op.token] = l
+	r.leases[req.Token] = l
 	if r.nextCheck.IsZero() || l.renewAt.Before(r.nextCheck) {
 		r.wake()
 	}
@@ -130,9 +133,12 @@ func (r *renewer) applyRenewal(l *Lease, renewal *request, sent time.Time) {
 	case Applied:
 		l.extendLocked(sent)
 	case FoundDone, NotOurs:
-		if found == l.ending {
+		switch {
+		case found == l.ending:
 			l.loseLocked() // not counted: the renewal ran after the holder's own result
-		} else {
+		case l.reports && renewal.reply.record.showsReport(l.granted):
+			l.state, l.end = leaseDropped, sent // a running request may finish, but none may begin
+		default:
 			r.loseLocked(l)
 		}
 	default: // the renewal failed

@@ -317,8 +317,7 @@ func TestClaimingAgainRefreshesTheLease(t *testing.T) {
 func TestAStoppedRenewerGivesUpBeforeItRenews(t *testing.T) {
 	m := &meddler{memory: newMemory()}
 	s := newStore(m, nil)
-	op := operation{key: "key", token: NewToken()}
-	l := s.renewer.track(&op, time.Now().Add(-lease), lease, deadline, 0)
+	l := s.renewer.track(&ClaimRequest{Key: "key", Token: NewToken(), Lease: lease, Retention: keep}, time.Now().Add(-lease), &record{})
 	s.renewer.checkLeases()
 	select {
 	case <-l.Lost():

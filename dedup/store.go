@@ -93,20 +93,30 @@ func (s *Store) Close() error { return s.closeOnce() }
 
 // do runs and counts one operation. If the context ends after the operation was sent, it may still take effect.
 func (s *Store) do(ctx context.Context, op operation) (reply, error) {
-	result, err := s.await(ctx, op)
-	s.metrics.count(op.kind, err)
-	return result, op.wrapError(err)
+	var result reply
+	r, err := s.submit(ctx, op)
+	if err == nil {
+		result, err = s.await(ctx, r)
+	}
+	return result, s.conclude(&op, err)
 }
 
-func (s *Store) await(ctx context.Context, op operation) (reply, error) {
+// conclude counts an operation and names it in its error.
+func (s *Store) conclude(op *operation, err error) error {
+	s.metrics.count(op.kind, err)
+	return op.wrapError(err)
+}
+
+func (s *Store) submit(ctx context.Context, op operation) (*request, error) {
 	if ctx.Err() != nil {
-		return reply{}, context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
 	r := s.requests.Get().(*request)
 	r.op = op
-	if err := s.batcher.submit(r); err != nil {
-		return reply{}, err
-	}
+	return r, s.batcher.submit(r)
+}
+
+func (s *Store) await(ctx context.Context, r *request) (reply, error) {
 	select {
 	case <-r.done:
 		defer s.recycle(r)

@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 )
 
@@ -15,6 +16,14 @@ func NewToken() (t Token) {
 }
 
 func (t Token) holder() Holder { return Holder(t[:len(Holder{})]) }
+
+// DeadID returns the dead-id of the token's attempt. It is a hash, so that a dead letter does not reveal the token.
+func (t Token) DeadID() string { return t.deadID().String() }
+
+func (t Token) deadID() deadID {
+	sum := sha256.Sum256(t[:])
+	return deadID(sum[:])
+}
 
 // Holder identifies a process. Its tokens begin with it, so a record shows which replica holds the claim.
 type Holder [4]byte

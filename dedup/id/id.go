@@ -77,6 +77,16 @@ func Key(prefix, consumer string, id ID) string {
 	return escape(prefix) + ":" + escape(consumer) + from + escape(id.Source) + hashed + ":" + id.Value
 }
 
+// InKey returns the ID in a key, in its hashed form if it is long. It returns false for a key of another prefix or consumer.
+func InKey(key, prefix, consumer string) (value string, ok bool) {
+	rest, ours := strings.CutPrefix(key, keyEscaper.Replace(prefix)+":"+keyEscaper.Replace(consumer))
+	markers, value, found := strings.Cut(rest, ":")
+	if ours && found && (markers == "" || markers == "%sha256" || strings.HasPrefix(markers, "%from=")) {
+		return value, true
+	}
+	return "", false
+}
+
 var keyEscaper = strings.NewReplacer("%", "%25", ":", "%3A")
 
 // Fingerprint detects that an ID was reused for a different body. It ignores headers, in which duplicates may differ.

@@ -67,3 +67,18 @@ func checkKeyParses(t *testing.T, key, prefix, consumer string, id ID) {
 		t.Errorf("%q parses as ID %q, hashed %v", key, parts[2], hashed)
 	}
 }
+
+func FuzzInKey(f *testing.F) {
+	f.Add("orders", "orders2", "", "a:b")
+	f.Add("orders:eu", "orders", "header:x", "1")
+	f.Add("orders%from=x", "orders", "", strings.Repeat("x", maxPlainID+1))
+	f.Fuzz(func(t *testing.T, consumer, other, source, value string) {
+		key := Key("prefix", consumer, ID{Source: source, Value: value})
+		if got, ok := InKey(key, "prefix", consumer); !ok || len(value) <= maxPlainID && got != value {
+			t.Errorf("%q: got %q, %v", key, got, ok)
+		}
+		if _, ok := InKey(key, "prefix", other); ok != (other == consumer) {
+			t.Errorf("%q belongs to %q: %v", key, other, ok)
+		}
+	})
+}

@@ -14,6 +14,9 @@
 --     release  token, retention
 --     undead   dead-id
 --     forget   the expected record
+--     extend   token, retention, lease, longest work
+--     finish   token, retention, the dead-id of the token
+--     read     none
 --   The payload is binary, big endian: tokens have 16 bytes, fingerprints 6, dead-ids
 --   8 (or none in a claim), durations 6 (milliseconds), a status 2, all others 1.
 --   One payload costs the server less than separate arguments.
@@ -77,10 +80,25 @@ local function letter(state_letter)
   return state_letter
 end
 
+-- The end of a processing record's lease after a renewal. A lease never shrinks:
+-- a late renewal for the HTTP request must not cut the lease that a report got.
+local function renewed(record, lease)
+  return struct.pack('>I5', math.max(now + lease, nearest((struct.unpack('>I5', record, 34)))))
+end
+
+-- Whether a record, or the one that its claim replaced, shows that the token held it.
+local function proves(record, token, dead_id)
+  local kind = string.lower(string.sub(record, 1, 1))
+  if kind == 'p' then
+    return string.sub(record, 18, 33) == token or proves(string.sub(record, 45), token, dead_id)
+  end
+  return kind == 'x' and string.sub(record, 19, 26) == dead_id
+end
+
 local function operate()
-  local token, retention, fingerprint, compare, times
+  local token, retention, fingerprint, compare, lease, times
   if operation == 'claim' then
-    local lease, deadline
+    local deadline
     token, retention, fingerprint, compare, lease, deadline = struct.unpack('>c16I6c6BI6I6', payload)
     times = struct.pack('>I5I5', now + lease, now + deadline)
 
@@ -102,6 +120,19 @@ local function operate()
     if not (size and (#found == size or kind == 'p' and #found > size) or kind == 'd' and #found == DONE_LONG) then
       error('NORECORD invalid record; use a separate DEDUP_PREFIX', 0)
     end
+  end
+
+  if operation == 'read' then
+    return reply(kind == 'd' and 'd' or 'n', found or '')
+  end
+
+  if operation == 'finish' then
+    -- A reported success. It comes from outside, so the record must prove its token.
+    if kind ~= 'd' and not proves(found or '', string.sub(payload, 1, 16), string.sub(payload, 23)) then
+      return reply('n', found or '')
+    end
+    -- The record keeps its fingerprint. A report has no HTTP status.
+    operation, payload = 'succeed', string.sub(payload, 17, 22) .. string.sub(found, 7, 12) .. '\0\0'
   end
 
   if operation == 'succeed' then
@@ -141,7 +172,7 @@ local function operate()
     -- 1. Our own claim, repeated: its reply was lost, or the holder verifies
     -- its lease. Renew the times; keep the attempt count and the undo.
     if token_found == token then
-      local record = string.sub(found, 1, 33) .. times .. string.sub(found, 44)
+      local record = string.sub(found, 1, 33) .. renewed(found, lease) .. string.sub(times, 6) .. string.sub(found, 44)
       redis.call('SET', key, record, 'PX', retention)
       return reply('c', record)
     end
@@ -175,8 +206,8 @@ local function operate()
       -- 4. Held by another claim. Take over only after both lease and deadline,
       -- because the service may still be working for a holder that crashed.
       -- The outcome of that request is unknown.
-      local lease, deadline = struct.unpack('>I5I5', found, 34)
-      if now < math.max(nearest(lease), nearest(deadline)) then
+      local lease_until, deadline = struct.unpack('>I5I5', found, 34)
+      if now < math.max(nearest(lease_until), nearest(deadline)) then
         return reply('b', found)
       end
       unknowns, unknown = increment(unknowns, 255), true
@@ -230,10 +261,15 @@ local function operate()
     return reply(kind == 'd' and 'd' or 'n', found or '')
   end
 
-  if operation == 'renew' then
+  if operation == 'renew' or operation == 'extend' then
+    lease = struct.unpack('>I6', payload, 23)
+    -- A job gets a full lease or none. A partial one would end before the job's
+    -- next report, and the retry would begin before the job was told to stop.
+    if operation == 'extend' and now + lease > nearest((struct.unpack('>I5', found, 39))) + struct.unpack('>I6', payload, 29) then
+      return reply('n', found)
+    end
     -- The deadline belongs to the HTTP request and does not move.
-    local lease = struct.unpack('>I6', payload, 23)
-    return write(string.sub(found, 1, 33) .. struct.pack('>I5', now + lease) .. string.sub(found, 39), retention)
+    return write(string.sub(found, 1, 33) .. renewed(found, lease) .. string.sub(found, 39), retention)
   end
 
   if operation == 'clear' then
