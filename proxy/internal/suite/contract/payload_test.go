@@ -62,7 +62,7 @@ func TestContentType(t *testing.T) {
 		contentType, encoding string
 	}{
 		"as published":     {amqp.Publishing{ContentType: "text/csv; header=present"}, "text/csv; header=present", ""},
-		"none":             {amqp.Publishing{Body: []byte("a,b")}, "application/octet-stream", ""},
+		"no type":          {amqp.Publishing{Body: []byte("a,b")}, "application/octet-stream", ""},
 		"none, JSON":       {amqp.Publishing{Body: []byte(" \n[1]")}, "application/json", ""},
 		"illegal":          {amqp.Publishing{ContentType: "text/\r\nX: 1", Body: []byte("{}")}, "application/json", ""},
 		"compressed":       {amqp.Publishing{ContentType: "text/plain", ContentEncoding: "gzip", Body: []byte("not really")}, "text/plain", "gzip"},

@@ -93,7 +93,7 @@ func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
 	must(t, shared.client.DeclareQuorum(b.queue, amqp.Table{"x-single-active-consumer": true}))
 	_, output := b.check(env{"ORDERING": "queue"})
 	line := lineWith(output, []string{"warn  queue ", "the broker's default delivery limit"})
-	if limited := regexp.MustCompile(`RabbitMQ 4\.`).MatchString(output); limited != (line != "") {
+	if limited := regexp.MustCompile(`RabbitMQ 4\.\S+, reached`).MatchString(output); limited != (line != "") {
 		t.Fatalf("the broker has such a limit: %v\n%s", limited, output)
 	}
 	if line == "" {
