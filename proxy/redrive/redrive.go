@@ -29,16 +29,21 @@ type Redrive struct {
 	publisher publisher
 	out       *Output
 
+	counters
 	start    time.Time
-	selected int // dead letters that count towards the limit
-	inFlight int // publishes without a result
-	unacked  int
-	skipped  int // in a row
 	toMove   letterList
 	held     heldLetters
 	results  chan publishResult // has room for all publishes in flight
 	next     time.Time          // when the rate allows the next publish
 	progress <-chan time.Time
+}
+
+// counters track the dead letters of a run.
+type counters struct {
+	selected int // dead letters that count towards the limit
+	inFlight int // publishes without a result
+	unacked  int
+	skipped  int // in a row
 }
 
 // source is the dead-letter queue. Deliveries that are not acknowledged return to it after the run.
