@@ -177,6 +177,22 @@ func TestAutoDeleteQueueOutlivesARollout(t *testing.T) {
 	s.answered("a", "b", "c")
 }
 
+// Without the configure permission, the process cannot find out that the queue is auto-delete.
+func TestAutoDeleteQueueIsKeptUnrecognized(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	s.redeclare(s.queue, s.client.DeclareAutoDelete, nil)
+	user := s.queue
+	s.ctl("add_user", user, sessionPassword)
+	s.ctl("set_permissions", user, "^none$", ".*", ".*")
+	r := s.start(env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": sessionPassword})
+	r.waitConsuming()
+	r.pauseAndWait()
+	s.publish("a", "b", "c")
+	r.resume()
+	s.answered("a", "b", "c")
+}
+
 func TestForgottenConsumerIsReplaced(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

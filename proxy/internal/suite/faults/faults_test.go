@@ -10,13 +10,12 @@ import (
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// roundLength bounds a round, after which everything has to settle.
-const roundLength = 3 * time.Minute
-
 // TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (the
-// time). FAULTS_ORDERING=1 and FAULTS_AUTO_DELETE=1 change the mix of queues.
+// time). FAULTS_ORDERING=1 and FAULTS_AUTO_DELETE=1 change the mix of queues. Everything has to settle after each round of
+// FAULTS_ROUND_SECONDS (180).
 func TestFaults(t *testing.T) {
 	left := time.Duration(setting(t, "FAULTS_SECONDS", 60)) * time.Second
+	roundLength := time.Duration(max(1, setting(t, "FAULTS_ROUND_SECONDS", 180))) * time.Second
 	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
 	jumping, err := buildJumping(t.Context())
 	if err != nil {

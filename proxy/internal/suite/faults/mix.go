@@ -1,8 +1,11 @@
 package faults
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -54,6 +57,32 @@ func (m mix) declareSource(server *testkit.Broker, client *testkit.Client, queue
 		arguments["x-delivery-limit"] = -1
 	}
 	return client.DeclareQuorum(queue, arguments)
+}
+
+// drain takes what is left in a queue. One with a single active consumer can only be counted: it may refuse basic.get.
+func (m mix) drain(client *testkit.Client, queue string) ([]amqp.Delivery, error) {
+	if !m.isOrdered(queue) {
+		return client.Drain(queue)
+	}
+	ready, _, err := client.Depth(queue)
+	if ready > 0 {
+		return nil, fmt.Errorf("%d messages are left in the ordered queue %s", ready, queue)
+	}
+	return nil, err
+}
+
+func (s *stage) awaitConsumers() error {
+	ctx, cancel := context.WithTimeout(context.Background(), settling)
+	defer cancel()
+	for _, r := range s.replicas {
+		for !r.idle(ctx) {
+			if ctx.Err() != nil {
+				return fmt.Errorf("%s does not consume: %s", r.process(), r.current().Logs.Tail(10))
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	return nil
 }
 
 // lanes leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.

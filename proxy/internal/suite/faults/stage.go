@@ -86,9 +86,9 @@ func (s *stage) open(run programs, n int) error {
 		}
 	}
 	if s.mix.autoDelete { // the first fault must not hit the only consumer
-		_, err = s.settle()
+		return s.awaitConsumers()
 	}
-	return err
+	return nil
 }
 
 // declare makes all queues anew. The wait queues are as the program would declare them: one that it declares just before the
@@ -174,7 +174,7 @@ func (s *stage) collect() (letters []check.Letter, left []check.Left, err error)
 	defer func() { _ = client.Close() }()
 	for _, q := range queueNames {
 		for _, name := range allQueues(q) {
-			messages, err := client.Drain(name)
+			messages, err := s.mix.drain(client, name)
 			if err != nil {
 				return nil, nil, err
 			}
