@@ -57,9 +57,10 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	return p.judge(result, response.Header, body), complete && !response.Close && !conn.hasUnread()
 }
 
-// judge applies FORWARD_FAIL_TEXT to the result of a complete answer, and adds the excerpt.
+// judge applies FORWARD_FAIL_TEXT to the result of a complete answer, and adds the excerpt. An accepted job never fails this
+// way, because it may be running.
 func (p *post) judge(result Result, header http.Header, body []byte) Result {
-	if at := p.client.findFailText(result.Status, body); at >= 0 && requestedOutcome(header) == Unknown {
+	if at := p.client.findFailText(result.Status, body); at >= 0 && result.Outcome != Accepted && requestedOutcome(header) == Unknown {
 		result.Outcome, result.RetryAfter, result.Err = Fail, 0, ErrFailText
 		if at > maxExcerpt/2 { // the dead letter should show the error, not the page before it
 			body = body[at:]

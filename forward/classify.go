@@ -24,14 +24,18 @@ const (
 	Reject
 	// Unreachable means no byte of the request was sent, or a TLS port refused it as plain HTTP.
 	Unreachable
+	// Accepted means the service has started a job and will report its outcome.
+	Accepted
 )
 
 // Outcomes returns every outcome, in the order of the documentation.
 func Outcomes() []Outcome {
-	return []Outcome{Done, Defer, Fail, Reject, Unknown, Unreachable}
+	return []Outcome{Done, Defer, Fail, Reject, Unknown, Unreachable, Accepted}
 }
 
-var outcomeNames = [...]string{Unknown: "unknown", Done: "done", Defer: "defer", Fail: "fail", Reject: "reject", Unreachable: "unreachable"}
+var outcomeNames = [...]string{
+	Unknown: "unknown", Done: "done", Defer: "defer", Fail: "fail", Reject: "reject", Unreachable: "unreachable", Accepted: "accepted",
+}
 
 // String returns the outcome's name, or "unknown" for an undefined value.
 func (o Outcome) String() string {
@@ -68,13 +72,13 @@ func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcom
 	if outcome != Defer {
 		return outcome, 0
 	}
-	return outcome, retryAfter(h, now)
+	return outcome, ParseRetryAfter(h, now)
 }
 
 // requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
 func requestedOutcome(h http.Header) Outcome {
 	action := strings.ToLower(strings.TrimSpace(h.Get(actionHeader)))
-	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject} {
+	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject, Accepted} {
 		if action == allowed.String() {
 			return allowed
 		}
@@ -103,8 +107,8 @@ func defaultOutcome(status int) Outcome {
 	return Unknown
 }
 
-// retryAfter parses Retry-After as seconds or a date (RFC 9110, 10.2.3), up to maxRetryAfter. An invalid value counts as 0.
-func retryAfter(h http.Header, now time.Time) time.Duration {
+// ParseRetryAfter parses Retry-After as seconds or a date (RFC 9110, 10.2.3), up to maxRetryAfter. An invalid value counts as 0.
+func ParseRetryAfter(h http.Header, now time.Time) time.Duration {
 	value := strings.TrimSpace(h.Get("Retry-After"))
 	if value == "" {
 		return 0

@@ -30,6 +30,8 @@ type Request struct {
 	Permit func() error
 	// Lease, if set, aborts the request when it is lost, like the end of the context.
 	Lease Lease
+	// ReportURL, if set, is sent as Delivery-Report and allows the outcome Accepted. It is a secret: never print it.
+	ReportURL string
 	// Diagnose asks for Result.ContentType, and for all of the body that was read as Result.Excerpt.
 	Diagnose bool
 
@@ -67,7 +69,7 @@ type Result struct {
 	// Location is where a redirect points, without credentials and query.
 	Location string
 	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the target without
-	// credentials. With a complete answer it is nil or ErrFailText.
+	// credentials. With a complete answer it is nil, ErrFailText or ErrNotOffered.
 	Err error
 	// DroppedHeaders counts the message properties and headers that were too large to send.
 	DroppedHeaders int

@@ -77,6 +77,14 @@ type Config struct {
 	// LookupURL is queried with GET if OnUnknown is lookup: 2xx means done, 404 means neither done nor in progress. It must contain
 	// {id} and may contain {queue}. It may contain credentials: never print it.
 	LookupURL string `env:"FORWARD_LOOKUP_URL"`
+	// WorkMax turns long work on, and limits the job of one attempt. 0 is off.
+	WorkMax time.Duration `env:"FORWARD_WORK_MAX"`
+	// Silence is how long a job may go without a report before its outcome counts as unknown.
+	Silence time.Duration `env:"FORWARD_SILENCE, default=5m"`
+	// StatusAccepted lists the statuses that mean accepted, such as 202. It requires FORWARD_WORK_MAX.
+	StatusAccepted Statuses `env:"FORWARD_STATUS_ACCEPTED"`
+	// WorkConcurrency is how many jobs one replica may have at once. 0 is FORWARD_CONCURRENCY.
+	WorkConcurrency int `env:"FORWARD_WORK_CONCURRENCY, default=0"`
 
 	// Dial, if set, opens the connections to the service instead of net.Dialer's DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
@@ -122,5 +130,5 @@ func (c *Config) Validate() []error {
 	if c.UnknownMax < 0 {
 		report(fmt.Errorf("FORWARD_UNKNOWN_MAX is %d: set it to 0 or more", c.UnknownMax))
 	}
-	return problems
+	return append(problems, c.checkWork()...)
 }

@@ -50,6 +50,7 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 		w.add("Delivery-Outcome-Unknown", "true")
 	}
 	w.addTime("Delivery-Deadline", deadline, deadlineFormat)
+	w.addNonEmpty("Delivery-Report", r.ReportURL)
 	w.addNonEmpty("RabbitMQ-Exchange", encodeValue(r.Exchange))
 	w.addNonEmpty("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
 	if !r.Timestamp.IsZero() {

@@ -31,10 +31,13 @@ const (
 	NoAnswer
 	// NoService means that the lookup goes to the server of FORWARD_URL, and connecting to it failed.
 	NoService
+	// StillWorking means that a job is in progress: the answer 409, with long work.
+	StillWorking
 )
 
 var findingNames = [...]string{
 	NotKnown: "not-known", FoundDone: "done", NeverDone: "not-done", NoAnswer: "no-answer", NoService: "no-service",
+	StillWorking: "working",
 }
 
 // String returns the finding's name, or "not-known" for an undefined value.
@@ -74,6 +77,8 @@ func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
 		return FoundDone, nil
 	case status == http.StatusNotFound:
 		return NeverDone, nil
+	case status == http.StatusConflict && c.config.LongWork():
+		return StillWorking, fmt.Errorf("get %s: status 409 means that the work is in progress", c.lookup)
 	default:
 		return NotKnown, fmt.Errorf("get %s: status %d means neither done (2xx) nor not done (404)", c.lookup, status)
 	}

@@ -57,6 +57,7 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 			result = Result{Outcome: Unreachable, Err: err}
 		}
 	}
+	result.checkOffer(r.ReportURL)
 	result.DroppedHeaders = dropped
 	return result
 }

@@ -60,6 +60,7 @@ func (c *Config) statusLists() []statusList {
 		{"FORWARD_STATUS_FAIL", c.StatusFail, Fail},
 		{"FORWARD_STATUS_REJECT", c.StatusReject, Reject},
 		{"FORWARD_STATUS_UNKNOWN", c.StatusUnknown, Unknown},
+		{"FORWARD_STATUS_ACCEPTED", c.StatusAccepted, Accepted},
 	}
 }
 

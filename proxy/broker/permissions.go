@@ -47,12 +47,8 @@ func NeededGrants(cfg *config.Config) Grants {
 		if q.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
 			g.configure, g.deadLetterQueues = append(g.configure, q.DeadLetterQueue), append(g.deadLetterQueues, q.DeadLetterQueue)
 		}
-		if q.Ordering.Enabled() { // nothing goes through wait queues
-			continue
-		}
-		for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
-			wait := config.WaitQueueName(q.Name, step)
-			g.configure, g.read = append(g.configure, wait), append(g.read, wait)
+		for _, wait := range WaitQueues(&q) {
+			g.configure, g.read = append(g.configure, wait.Queue), append(g.read, wait.Queue)
 		}
 	}
 	return g

@@ -28,6 +28,25 @@ func WaitQueue(queue string, step time.Duration) Destination {
 	return Destination{Queue: config.WaitQueueName(queue, step), Arguments: WaitArguments(queue, step), exact: true}
 }
 
+// WorkQueue keeps the messages of running jobs. It is a wait queue that is also consumed.
+func WorkQueue(queue string) Destination {
+	return Destination{Queue: config.WorkQueueName(queue), Arguments: WaitArguments(queue, config.WorkQueueTTL), exact: true}
+}
+
+// WaitQueues lists all wait queues that q may use, including its work queue.
+func WaitQueues(q *config.Queue) (all []Destination) {
+	if q.Ordering.Enabled() {
+		return nil
+	}
+	for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
+		all = append(all, WaitQueue(q.Name, step))
+	}
+	if q.Forward.LongWork() {
+		all = append(all, WorkQueue(q.Name))
+	}
+	return all
+}
+
 // WaitArguments declare a wait queue. At-least-once dead-lettering requires reject-publish, and keeps messages in the
 // wait queue while the source queue refuses them (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
 func WaitArguments(queue string, step time.Duration) Table {

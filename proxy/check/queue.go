@@ -139,9 +139,9 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 	subject := about("wait queues of " + c.queue.Name)
 	var usable []string
 	var refused broker.Refusals
-	for _, step := range config.WaitSteps(c.queue.Retry.Backoff, c.queue.Retry.Hold) {
-		name := config.WaitQueueName(c.queue.Name, step)
-		err := broker.WouldDeclare(c.conn, name, broker.WaitArguments(c.queue.Name, step))
+	for _, wait := range broker.WaitQueues(&c.queue) {
+		name := wait.Queue
+		err := broker.WouldDeclare(c.conn, name, wait.Arguments)
 		switch _, differs := broker.ParseDifference(err); {
 		case err == nil:
 			if n, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {

@@ -62,6 +62,9 @@ func Parse(environ []string) (*Config, []string) {
 		prefixes[prefix] = name
 		cfg.Queues = append(cfg.Queues, cfg.loadQueue(env, name, prefix))
 	}
+	if cfg.NeedsSidecar() { // otherwise these names may belong to another program
+		env.report(cfg.SidecarConfig.validate()...)
+	}
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)
 	cfg.checkGrace(env)
@@ -101,6 +104,10 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 			"without one, or when no queue is bound to it, the broker drops the message", q.Name)
 	}
 	q.checkQueueNames(env)
+	if q.Forward.LongWork() {
+		q.Forward.WorkConcurrency = cmp.Or(q.Forward.WorkConcurrency, q.Forward.Concurrency)
+		env.report(q.validateWork(c.QueueNames)...)
+	}
 	if q.Ordering.Enabled() {
 		c.warnf("ORDERING=%s of queue %s holds with one replica, or when the queue was declared with x-single-active-consumer. "+
 			"Messages stay unacknowledged while earlier ones are retried: give the queue no delivery limit "+

@@ -21,6 +21,7 @@ import (
 //     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (retry.go)
 //     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/queue_config.go)
 //     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
+//     SIDECAR_*   SidecarConfig (work.go)
 //     OTEL_*      Traces (traces.go)
 //
 //     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
@@ -33,6 +34,7 @@ import (
 type Config struct {
 	BrokerConfig
 	AdminConfig
+	SidecarConfig
 
 	// QueueNames are the queues to consume, comma-separated. Required.
 	QueueNames Names `env:"QUEUES"`

@@ -48,6 +48,10 @@ func (l *Limiter) RecordSuccess() {
 // RecordResponse counts a failed request towards the brake. Call it before releasing the slot, so that the brake applies to the next
 // message. An unreachable service does not count, because its gate pauses the queue. Neither does a service that asks to slow down.
 func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
+	if res.Outcome == forward.Accepted {
+		l.throttle.recordAccepted()
+		return
+	}
 	if res.Outcome == forward.Done || res.Outcome == forward.Unreachable {
 		return
 	}
@@ -120,6 +124,18 @@ func (t *throttle) recordSuccess() (brakeReleased bool) {
 		t.grantLocked()
 	}
 	return brakeReleased
+}
+
+// recordAccepted advances the ramp. The job's outcome counts only when it is reported, so under the brake the next wait begins now:
+// otherwise a service that accepts every message and fails it later would not be slowed down.
+func (t *throttle) recordAccepted() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rampSuccesses++
+	if now := time.Now(); t.brake != nil && !now.Before(t.brake.until) {
+		t.brake.until = now.Add(t.brake.waits.Next())
+	}
+	t.grantLocked()
 }
 
 func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {

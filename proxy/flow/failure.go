@@ -31,6 +31,7 @@ type Failure struct {
 	Status  int             // 0 without a response
 	Reason  dedup.Reason    // missing ID or conflict: no request was made
 	Began   time.Time       // start of the request
+	OfJob   bool            // the outcome was reported, or is unknown because the job fell silent
 
 	location string // of a redirect
 	err      error
@@ -44,7 +45,9 @@ func failureOf(res forward.Result, began time.Time) Failure {
 func ResponseHint(res forward.Result) string { return failureOf(res, time.Time{}).hint() }
 
 // sent reports whether a request was made. One that cannot be built from the message is a reject without a status.
-func (f Failure) sent() bool { return f.Reason == 0 && (f.Outcome != forward.Reject || f.Status != 0) }
+func (f Failure) sent() bool {
+	return f.Reason == 0 && (f.Outcome != forward.Reject || f.Status != 0 || f.OfJob)
+}
 
 // cutOff reports whether the request ended without a response.
 func (f Failure) cutOff() bool { return f.Outcome == forward.Unknown && f.Status == 0 && f.Reason == 0 }
@@ -53,6 +56,10 @@ func (f Failure) String() string {
 	switch {
 	case f.Reason != 0:
 		return f.Reason.String()
+	case f.OfJob && f.cutOff():
+		return "unknown (silent job)"
+	case f.OfJob:
+		return f.Outcome.String() + " (reported)"
 	case f.Status != 0:
 		return fmt.Sprintf("%s (status %d)", f.Outcome, f.Status)
 	case f.cutOff():
@@ -68,6 +75,12 @@ func (f Failure) hint() string {
 		return "messages have no ID where DEDUP_ID_FROM looks: " + MissingIDRemedy
 	case f.Reason == dedup.ReasonConflict:
 		return "messages with the same ID have different bodies: DEDUP_ID_FROM names a field that is not unique"
+	case f.OfJob && f.cutOff():
+		return "accepted jobs fall silent: check that the service reaches SIDECAR_URL and reports working at least twice in FORWARD_SILENCE"
+	case f.OfJob:
+		return "the service reports that its jobs do not succeed: look at its log"
+	case errors.Is(f.err, forward.ErrNotOffered):
+		return "the service accepts jobs that it cannot report on: set FORWARD_WORK_MAX, and have it answer 503 without Delivery-Report"
 	case !f.sent():
 		return "cannot build requests from the messages: check FORWARD_BODY and the placeholders of FORWARD_URL, " +
 			"and see x-rabbitonce-error in the dead letters"

@@ -72,7 +72,7 @@ func LimitMemory(gomemlimit string) {
 func bodyMemory(cfg *config.Config) *broker.Memory {
 	prefetch := 0
 	for _, q := range cfg.Queues {
-		prefetch += q.Prefetch
+		prefetch += q.Prefetch + q.WorkPrefetch()
 	}
 	return broker.NewMemory(debug.SetMemoryLimit(-1), prefetch) // a negative value only reads the limit
 }

@@ -17,6 +17,8 @@ const (
 	delayedPrefix = HeaderPrefix + "parked-"
 	// LookupsHeader carries the number of outcome lookups through a wait queue.
 	LookupsHeader = delayedPrefix + "lookups"
+	// JobHeader marks the copy of the delivery that started a job, as opposed to a duplicate that waits for that job.
+	JobHeader = delayedPrefix + "job"
 	// priorityHeader carries the priority through a wait queue.
 	priorityHeader = delayedPrefix + "priority"
 	// Persistent is the delivery mode of every Copy.

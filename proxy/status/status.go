@@ -43,6 +43,7 @@ type Queue struct {
 	Oldest   *time.Time `json:"oldest_post,omitempty"`    // when the oldest request in flight was sent
 	Retrying int        `json:"retrying,omitempty"`       // recent failures that will be retried
 	Paused   []Pause    `json:"paused,omitempty"`
+	Jobs     *Jobs      `json:"jobs,omitempty"` // nil without long work
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute
@@ -79,6 +80,23 @@ type Brake struct {
 	InARow int       `json:"in_a_row"`
 	Last   string    `json:"last"` // the latest failure, such as "fail (status 500)"
 	Hint   string    `json:"hint"`
+}
+
+// Jobs summarises the jobs that the service has accepted from this process.
+type Jobs struct {
+	Running    int        `json:"running"`
+	Limit      int        `json:"limit"`
+	Oldest     *time.Time `json:"oldest,omitempty"`      // when the oldest running job began
+	LastReport *time.Time `json:"last_report,omitempty"` // of any job, also a finished one
+	Consumer   Dependency `json:"consumer"`              // of the work queue
+}
+
+// Job is a job that the service has accepted and not finished.
+type Job struct {
+	ID         string    `json:"id"` // shortened, as in the log
+	Since      time.Time `json:"since"`
+	Attempt    int       `json:"attempt"`
+	LastReport time.Time `json:"last_report,omitzero"`
 }
 
 // InFlightRequest is a request that the service has not answered yet.

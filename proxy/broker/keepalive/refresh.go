@@ -37,10 +37,8 @@ func newRefresher(k *Keeper) *refresher {
 	if cfg.DeadLetterQueue != "" {
 		r.queues[cfg.DeadLetterQueue] = &queueState{}
 	}
-	if !cfg.Ordering.Enabled() {
-		for _, step := range config.WaitSteps(cfg.Retry.Backoff, cfg.Retry.Hold) {
-			r.queues[config.WaitQueueName(cfg.Name, step)] = &queueState{}
-		}
+	for _, wait := range broker.WaitQueues(cfg) {
+		r.queues[wait.Queue] = &queueState{}
 	}
 	return r
 }
