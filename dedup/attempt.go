@@ -39,6 +39,11 @@ func (a Attempt) LogValue() slog.Value { return slog.StringValue(a.Key) }
 // Attempt returns what the service needs to report on this claim.
 func (l *Lease) Attempt() Attempt { return Attempt{Key: l.key, Token: l.token} }
 
+// TookOver reports whether the claim replaced one whose lease and deadline had passed.
+func (l *Lease) TookOver() bool {
+	return l.granted.previous != nil && l.granted.previous.state == StateProcessing
+}
+
 // DeadID returns the dead-id to bury this claim with, so that a late ReportDone is still recorded. If the claim is a takeover
 // and posted nothing, that report would come from the attempt that was taken over.
 func (l *Lease) DeadID(posted bool) string {

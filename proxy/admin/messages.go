@@ -24,8 +24,9 @@ type FailuresAnswer struct {
 	Messages []status.RecentFailure   `json:"messages"`
 	Nameless int64                    `json:"dead_letters_without_id"` // since the start; they are not among the messages
 
-	Consuming bool     `json:"consuming,omitempty"`
-	Losses    []string `json:"losses,omitempty"` // wait and dead-letter queues that disappeared
+	Jobs      []status.Job `json:"jobs,omitempty"`
+	Consuming bool         `json:"consuming,omitempty"`
+	Losses    []string     `json:"losses,omitempty"` // wait and dead-letter queues that disappeared
 }
 
 func (a *api) listFailures(r *request) (any, error) {
@@ -35,7 +36,7 @@ func (a *api) listFailures(r *request) (any, error) {
 	return FailuresAnswer{
 		Queue: s.Name, InFlight: s.InFlight, Waiting: s.Waiting, Notices: append([]status.Notice{}, status.Notices(s)...),
 		Requests: q.Requests().List(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters(),
-		Consuming: s.Consumer.Up, Losses: q.Losses(),
+		Consuming: s.Consumer.Up, Losses: q.Losses(), Jobs: q.Jobs(),
 	}, nil
 }
 
@@ -47,6 +48,7 @@ type RecordsAnswer struct {
 
 	// Only the inspect command sets these.
 	Request *status.InFlightRequest `json:"request,omitempty"`
+	Job     *status.Job             `json:"job,omitempty"`
 	LastTry *status.RecentFailure   `json:"last_try,omitempty"`
 }
 

@@ -11,9 +11,10 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/process"
+	"rabbitonce/proxy/sidecar"
 )
 
-// Server runs a process together with its listeners, HEALTH_ADDR and ADMIN_ADDR.
+// Server runs a process together with its listeners, HEALTH_ADDR, ADMIN_ADDR and SIDECAR_ADDR.
 type Server struct {
 	process               *process.Process
 	listening             chan struct{} // closed once the addresses are set
@@ -35,6 +36,11 @@ func (s *Server) Addrs() (health, admin string) {
 // arrives. It returns an error only if it cannot listen.
 func (s *Server) Run(ctx context.Context) error {
 	p := s.process
+	stopSidecar, err := serveSidecar(p) // opens first and closes last
+	if err != nil {
+		return err
+	}
+	defer stopSidecar()
 	health, err := net.Listen("tcp", p.Cfg.HealthAddr)
 	if err != nil {
 		return fmt.Errorf("HEALTH_ADDR: listen: %w (if another rabbitonce has the address, set a different HEALTH_ADDR)", err)
@@ -58,6 +64,25 @@ func (s *Server) Run(ctx context.Context) error {
 		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(p.Queues))
 	p.Run(ctx)
 	return nil
+}
+
+// serveSidecar serves SIDECAR_ADDR, if any setting needs it.
+func serveSidecar(p *process.Process) (stop func(), err error) {
+	if !p.Cfg.NeedsSidecar() {
+		return func() {}, nil
+	}
+	l, baseURL, err := sidecar.Listen(p.Cfg.SidecarConfig)
+	if err != nil {
+		return nil, err
+	}
+	handler := &sidecar.Handler{}
+	for _, q := range p.Queues {
+		if reporter := q.OfferReports(baseURL); reporter != nil {
+			handler.Queues = append(handler.Queues, reporter)
+		}
+	}
+	p.Log.Info("listening for the service", "sidecar", l.Addr().String(), "url", baseURL)
+	return serve(l, handler, p.Log), nil
 }
 
 // listenAdmin returns nil if the admin API is turned off.

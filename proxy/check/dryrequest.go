@@ -16,15 +16,19 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
 )
 
 // sendDryRequest POSTs body and reports what the response would mean for a real message.
-func sendDryRequest(ctx context.Context, subject about, client *forward.Client, queue string, body []byte) finding {
+func sendDryRequest(ctx context.Context, subject about, client *forward.Client, q *config.Queue, body []byte) finding {
 	res := client.Post(ctx, &forward.Request{
-		Queue: queue, RoutingKey: queue, Attempt: 1, Body: body, Diagnose: true,
+		Queue: q.Name, RoutingKey: q.Name, Attempt: 1, Body: body, Diagnose: true,
 		MessageID: "rabbitonce-check", IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(),
 	})
 	f := judgeDryRequest(subject, res)
+	if q.Forward.LongWork() && res.Status == http.StatusServiceUnavailable {
+		f = subject.info("the dry request was answered 503, as a service with long work should: it has no Delivery-Report")
+	}
 	if res.Status != 0 {
 		f.Message += " (" + describeBody(res.ContentType, client.Redact(string(res.Excerpt))) + ")"
 	}
@@ -64,7 +68,7 @@ func judgeSuccess(subject about, message string, body []byte) finding {
 // dryRemedy prefers the running process's hint where the response points to a particular cause.
 func dryRemedy(res forward.Result, general string) string {
 	if res.Status/100 == 3 || slices.Contains([]int{403, 409, 413, 415, 419, 421}, res.Status) ||
-		errors.Is(res.Err, forward.ErrFailText) || errors.Is(res.Err, forward.ErrNotHTTP) {
+		errors.Is(res.Err, forward.ErrFailText) || errors.Is(res.Err, forward.ErrNotHTTP) || errors.Is(res.Err, forward.ErrNotOffered) {
 		return flow.ResponseHint(res)
 	}
 	if res.Status == http.StatusUnprocessableEntity {

@@ -36,6 +36,10 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 		ready = subject.ok("%s answers at %s", client.Target(), q.Forward.HealthPath)
 	}
 	all := []finding{ready}
+	if f := &q.Forward; f.LongWork() {
+		all = append(all, subject.info("long work: %d job(s) at once, each for up to %s. The service must reach SIDECAR_URL and report at least every %s",
+			f.WorkConcurrency, config.ShortDuration(f.WorkMax), config.ShortDuration(f.Silence/2)))
+	}
 	switch status, empty, err := client.ProbeMissingPath(ctx); {
 	case errors.Is(err, forward.ErrTLSPort):
 		return []finding{subject.failWith(err)}
@@ -45,7 +49,7 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 		all = append(all, catchAllWarning(subject, status, empty))
 	}
 	if o.dryRequest {
-		all = append(all, sendDryRequest(ctx, subject, client, q.Name, o.dryBody))
+		all = append(all, sendDryRequest(ctx, subject, client, &q, o.dryBody))
 	}
 	return all
 }

@@ -47,7 +47,7 @@ many failed in a row (the brake), it is tried at once.` + controlExitCodes,
 func drainCommand() Command {
 	return Command{
 		Name: "drain", Short: "stop consuming all queues and wait until no request is in flight",
-		Long: `Calls the process at ADMIN_ADDR and returns when every request is finished, recorded and acknowledged. The process keeps
+		Long: `Calls the process at ADMIN_ADDR and returns when every request and every accepted job is finished and recorded. The process keeps
 running, with /readyz at 503, until SIGTERM, "rabbitonce drain --undo", or "rabbitonce resume QUEUE" for each queue. A restart resumes.
 Exit code 0 once drained; 1 if the process is unreachable, a queue was resumed meanwhile, or --timeout expired (the queues stay
 paused); 2 for invalid arguments or configuration.`,
@@ -106,6 +106,9 @@ func printPauses(c *invocation, queues ...status.Queue) {
 		state := "not paused"
 		if len(reasons) > 0 {
 			state = "paused (" + strings.Join(reasons, ", ") + ")"
+		}
+		if q.Jobs != nil {
+			state += fmt.Sprintf("; %d job(s) running", q.Jobs.Running)
 		}
 		c.printf("queue %s: %s; %d request(s) in flight, %d message(s) waiting in this replica\n", q.Name, state, q.InFlight, q.Waiting)
 	}

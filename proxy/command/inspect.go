@@ -77,13 +77,16 @@ func inspectMessage(ctx context.Context, c *invocation, q *inspect.Query) error 
 	switch now := time.Now(); {
 	case result.Request != nil:
 		c.printf("This replica sent it to the service %s and has no answer yet\n", answer.RelativeTime(result.Request.Since, now))
+	case result.Job != nil:
+		c.printf("The service accepted it as a job %s; last report to this replica: %s\n",
+			answer.RelativeTime(result.Job.Since, now), lastReportText(*result.Job, now))
 	case result.LastTry != nil:
 		c.printf("%s\n", lastTryText(*result.LastTry, now))
 	}
 	return err
 }
 
-// addReplicaState adds the message's request in flight and its last failure, if a running process knows them.
+// addReplicaState adds the message's request in flight, its job and its last failure, if a running process knows them.
 func addReplicaState(ctx context.Context, environ []string, result *admin.RecordsAnswer) {
 	const timeout = 500 * time.Millisecond // short, because this information is optional
 	var state admin.FailuresAnswer
@@ -93,6 +96,11 @@ func addReplicaState(ctx context.Context, environ []string, result *admin.Record
 	for _, r := range state.Requests {
 		if r.ID == pipeline.ShortID(result.ID) {
 			result.Request = &r
+		}
+	}
+	for _, j := range state.Jobs {
+		if j.ID == pipeline.ShortID(result.ID) {
+			result.Job = &j
 		}
 	}
 	for _, m := range state.Messages {
@@ -142,6 +150,10 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 		}
 		_ = c.printTable(rows)
 	}
+	if len(a.Jobs) > 0 {
+		other = "other "
+		printJobs(c, a.Jobs, now)
+	}
 	if a.Nameless > 0 {
 		other = "other "
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", a.Nameless)
@@ -159,6 +171,22 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 	}
 	printFailures(c, a.Messages, now)
 	c.printf("\nDetails of one message: %s\n", answer.Command("inspect", []string{a.Queue, exampleID(a.Messages)}))
+}
+
+func printJobs(c *invocation, jobs []status.Job, now time.Time) {
+	c.printf("\nRunning jobs, oldest first:\n")
+	rows := []string{"message ID\tstarted\tattempt\tlast report"}
+	for _, j := range jobs {
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s", answer.Printable(j.ID), answer.RelativeTime(j.Since, now), j.Attempt, lastReportText(j, now)))
+	}
+	_ = c.printTable(rows)
+}
+
+func lastReportText(j status.Job, now time.Time) string {
+	if j.LastReport.IsZero() {
+		return "none"
+	}
+	return answer.RelativeTime(j.LastReport, now)
 }
 
 // exampleID returns a placeholder, or an ID that looks like a flag, to show how that is written.

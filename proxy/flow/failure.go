@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/status"
 )
 
 // MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.
@@ -57,7 +58,7 @@ func (f Failure) String() string {
 	case f.Reason != 0:
 		return f.Reason.String()
 	case f.OfJob && f.cutOff():
-		return "unknown (silent job)"
+		return status.SilentJob
 	case f.OfJob:
 		return f.Outcome.String() + " (reported)"
 	case f.Status != 0:

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
 
@@ -18,6 +19,8 @@ func locate(q config.Queue, rec dedup.Record, now time.Time) string {
 		return "acknowledged, so in no queue. Until the record expires, a duplicate is acknowledged without a request"
 	case rec.State == dedup.StateDead:
 		return locateDead(q, rec)
+	case rec.State == dedup.StateProcessing && q.Forward.LongWork():
+		return locateJob(q, rec, now)
 	case rec.State == dedup.StateProcessing:
 		return locateProcessing(q, rec, now)
 	case now.Before(rec.NotBefore):
@@ -40,13 +43,23 @@ func locateProcessing(q config.Queue, rec dedup.Record, now time.Time) string {
 		"Otherwise, check that a replica is consuming"
 }
 
+func locateJob(q config.Queue, rec dedup.Record, now time.Time) string {
+	where := "in " + config.WorkQueueName(q.Name) + " or " + q.Name
+	if now.Before(rec.BusyUntil()) {
+		return where + ": in flight, or accepted as a job. Each report `working` renews the lease. " +
+			"Without one, the message is claimed again after the lease and the request deadline"
+	}
+	return where + ". Its job is silent, but can still report. The next claim applies FORWARD_ON_UNKNOWN=" + string(q.Forward.OnUnknown) +
+		". Otherwise, check that a replica is consuming and has a free job slot"
+}
+
 func locateWaiting(q config.Queue) string {
 	if q.Ordering.Enabled() {
 		return "unacknowledged in " + q.Name + ", held by a replica (ORDERING)"
 	}
 	var names []string
-	for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
-		names = append(names, config.WaitQueueName(q.Name, step))
+	for _, wait := range broker.WaitQueues(&q) {
+		names = append(names, wait.Queue)
 	}
 	return fmt.Sprintf("held unacknowledged by a replica, in a wait queue (%s), or back in %s", strings.Join(names, ", "), q.Name)
 }

@@ -27,6 +27,7 @@ func (v *view) queueDetails(q queueView) g.Node {
 			h.Span(h.Class("now"),
 				figure(formatRate(q.Recent.Rates[status.TallyDone]), "done"),
 				figure(formatNumber(q.InFlight), "in flight"),
+				g.Iff(q.Jobs != nil, func() g.Node { return figure(formatNumber(q.Jobs.Running), "running as jobs") }),
 				figure(formatNumber(q.Waiting), "waiting here"),
 				g.Iff(q.Depth != nil, func() g.Node { return figure(formatNumber(*q.Depth), "in RabbitMQ") }))),
 		countsTable(q.Name, q.Recent, q.Counts),
@@ -35,10 +36,22 @@ func (v *view) queueDetails(q queueView) g.Node {
 			definition("Consumer", v.upOrDown(q.Consumer)),
 			definition("Service", v.upOrDown(q.Service)),
 			definition("In flight", inFlight),
+			g.Iff(q.Jobs != nil, func() g.Node { return definition("Jobs", v.jobsText(q.Jobs)) }),
 			definition("Waiting here", fmt.Sprintf("%d; at most %d are held (PREFETCH)", q.Waiting, q.Prefetch)),
 			definition("Dead-letter queue", cmp.Or(q.DeadLetterQueue, "chosen by the dead-letter exchange (DEADLETTER_MODE=reject)"))),
 		g.Map(q.errors, errorQuote),
 	)
+}
+
+func (v *view) jobsText(jobs *status.Jobs) string {
+	text := fmt.Sprintf("%d of %d at once (FORWARD_WORK_CONCURRENCY)", jobs.Running, jobs.Limit)
+	if jobs.Oldest != nil {
+		text += ", the oldest for " + v.since(*jobs.Oldest)
+	}
+	if jobs.LastReport == nil {
+		return text + "; no report yet"
+	}
+	return text + "; last report " + v.since(*jobs.LastReport) + " ago"
 }
 
 func figure(value, label string) g.Node { return h.Span(h.B(g.Text(value)), g.Text(" "+label)) }

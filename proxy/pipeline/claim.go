@@ -10,10 +10,9 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/republish"
 )
 
-// claimSlack is the time allowed between a claim and its POST. The recorded deadline is FORWARD_TIMEOUT plus this.
+// claimSlack is the time allowed between a claim and its POST. The recorded deadline is protectedTime plus this.
 const claimSlack = time.Second
 
 var (
@@ -40,14 +39,23 @@ type recorder struct {
 
 // newClaimRequest returns a request with a new token.
 func (r *recorder) newClaimRequest(m *message) dedup.ClaimRequest {
-	deadID, _ := m.Headers[republish.HeaderPrefix+"dead-id"].(string) // lets a redriven message reopen its dead record
 	return dedup.ClaimRequest{
-		Key: m.key, Token: r.holder.NewToken(), Fingerprint: m.fingerprint, DeadID: deadID,
+		Key: m.key, Token: r.holder.NewToken(), Fingerprint: m.fingerprint, DeadID: m.deadID(),
 		Compare:   r.cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
 		Lease:     r.cfg.Dedup.Lease,
-		Deadline:  r.cfg.Forward.Timeout + claimSlack,
+		Deadline:  r.protectedTime() + claimSlack,
+		Reports:   r.cfg.Forward.LongWork(),
 		Retention: r.cfg.Dedup.Retention,
 	}
+}
+
+// protectedTime is how long after the start of a POST no other may begin, even if this process dies. With long work it includes
+// the first silence, because nothing is written when the service accepts.
+func (r *recorder) protectedTime() time.Duration {
+	if r.cfg.Forward.LongWork() {
+		return r.cfg.Forward.Timeout + r.cfg.Forward.Silence
+	}
+	return r.cfg.Forward.Timeout
 }
 
 // claim sets t.claim and decides what follows. It retries until the store answers, always with the same token, so that a claim
@@ -108,7 +116,7 @@ func (r *recorder) claim(abortCtx, drainCtx context.Context, m *message, t *turn
 
 // fresh reports whether a POST may start: the lease can be renewed in time, and the request ends before the recorded deadline.
 func (r *recorder) fresh(l *dedup.Lease) bool {
-	return l.Left() >= r.cfg.Dedup.Lease/3 && l.DeadlineLeft() >= r.cfg.Forward.Timeout
+	return l.Left() >= r.cfg.Dedup.Lease/3 && l.DeadlineLeft() >= r.protectedTime()
 }
 
 // permit is checked right before the first byte of a request is sent, because the process may have been suspended since the claim.

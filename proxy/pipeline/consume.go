@@ -35,6 +35,10 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer stopKeeper()
 	defer q.handlers.Wait()
 	defer q.limiter.Stop()
+	if q.work != nil {
+		wait := q.startLongWork(abortCtx, drainCtx)
+		defer wait()
+	}
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 5 * time.Second}
 	var head undecodable
 	for drainCtx.Err() == nil {

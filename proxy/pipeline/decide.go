@@ -22,6 +22,7 @@ const (
 	stepSucceed    step = "succeed" // record `done`, then ack
 	stepRelease    step = "release" // nothing was sent: release the claim
 	stepLookup     step = "lookup"  // claimed after an unknown outcome: ask the service first
+	stepFollow     step = "follow"  // a job may be running: leave the claim to its reports
 )
 
 // decision is a step with its parameters. The functions that return one are pure.
@@ -38,17 +39,22 @@ type rules struct {
 	retry      config.Retry
 	onUnknown  forward.UnknownPolicy
 	unknownMax int
+	longWork   bool
 }
 
 func rulesOf(cfg *config.Queue) rules {
-	return rules{retry: cfg.Retry, onUnknown: cfg.Forward.OnUnknown, unknownMax: cfg.Forward.UnknownMax}
+	return rules{retry: cfg.Retry, onUnknown: cfg.Forward.OnUnknown, unknownMax: cfg.Forward.UnknownMax, longWork: cfg.Forward.LongWork()}
 }
 
 // decideClaim decides what follows a claim.
 func decideClaim(c dedup.Claim, r rules) decision {
 	switch c.Verdict {
 	case dedup.Claimed:
-		return decideGranted(c.Record, r)
+		d := decideGranted(c.Record, r)
+		if r.longWork && d.step != stepLookup && c.Record.Unknown > 0 && c.Lease.TookOver() && (d.step != stepPost || age(c) > r.retry.MaxAge) {
+			return decision{step: stepDeadLetter, reason: dedup.ReasonUnknownOutcome} // silence ends as a timeout does in decideUnknown
+		}
+		return d
 	case dedup.Done:
 		return decision{step: stepAck}
 	case dedup.Dead:
@@ -75,6 +81,9 @@ func decideGranted(rec dedup.Record, r rules) decision {
 
 // decideOutcome decides what follows a POST. rec already includes this attempt.
 func decideOutcome(res forward.Result, rec dedup.Record, age time.Duration, r rules) decision {
+	if r.longWork && (res.Outcome == forward.Accepted || res.Outcome == forward.Unknown) { // a lost answer may have been "accepted"
+		return decision{step: stepFollow}
+	}
 	tooOld := age > r.retry.MaxAge
 	switch res.Outcome {
 	case forward.Done:

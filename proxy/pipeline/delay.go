@@ -104,7 +104,12 @@ func (d *delayer) lookupDelay(m *message) result {
 
 // duplicateDelay is the wait of a duplicate. A waiting record states the time, so that no duplicate skips the backoff. A busy record
 // is polled for RETRY_HOLD, and then left until its claim ends. Under ORDERING polling continues, because successors are blocked.
+// With long work the duplicate follows the record instead, because reports may extend the claim for hours.
 func (d *delayer) duplicateDelay(m *message, claim dedup.Claim, polls *backoff.Backoff) result {
+	if m.isFollowing() || m.job != nil && claim.Verdict == dedup.Busy {
+		m.job.following = true
+		return result{delay: polls.Next()}
+	}
 	if claim.Verdict != dedup.Waiting {
 		m.busySince = cmp.Or(m.busySince, time.Now())
 		if d.cfg.Ordering.Enabled() || time.Since(m.busySince) <= d.cfg.Retry.Hold {
@@ -116,6 +121,9 @@ func (d *delayer) duplicateDelay(m *message, claim dedup.Claim, polls *backoff.B
 
 // wait spends the delay of r. The result is final if the message moved to a wait queue or drainCtx ended.
 func (d *delayer) wait(drainCtx context.Context, m *message, r result) result {
+	if m.job != nil && r.nominal > 0 { // no job is running, and the work queue would deliver a copy again at once
+		m.job.following = false
+	}
 	due := time.Now().Add(r.delay)
 	step := d.stepFor(r.nominal)
 	// A crash during a wait in this process would lose it. Under the queue's TTL it is safer here: a copy can expire in a backlog.
@@ -167,9 +175,11 @@ func (d *delayer) withoutSlot(drainCtx context.Context, m *message, err error) r
 	return result{}
 }
 
-// avoidDeliveryLimit returns a delivery through a wait queue if one more redelivery could make the broker drop it.
+// avoidDeliveryLimit returns a delivery through a wait queue if one more redelivery could make the broker drop it. One that
+// follows a job leaves its source queue in any case, because a requeue may put it behind the backlog.
 func (d *delayer) avoidDeliveryLimit(abortCtx, drainCtx context.Context, m *message) result {
-	if broker.DeliveryCount(m.Delivery) >= broker.ReturnsLimit && !errors.Is(context.Cause(drainCtx), session.ErrEnded) {
+	mustMove := broker.DeliveryCount(m.Delivery) >= broker.ReturnsLimit || m.isFollowing() && !m.job.inWorkQueue
+	if mustMove && !errors.Is(context.Cause(drainCtx), session.ErrEnded) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(abortCtx), finalMoveTimeout) // also after a POST was cut off
 		defer cancel()
 		if d.move(ctx, m, config.ReturnStep) {
@@ -204,6 +214,7 @@ func (d *delayer) tryMove(drainCtx context.Context, m *message, step time.Durati
 }
 
 // move publishes a copy to a wait queue and reports whether the broker confirmed it. The caller then acks the delivery.
+// A message that follows a job goes to the work queue whatever the step, so that it never queues behind the backlog.
 func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool {
 	if d.cfg.Ordering.Enabled() {
 		return false // it would lose its position
@@ -213,6 +224,10 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 		msg.Headers[republish.LookupsHeader] = int64(m.lookups)
 	}
 	to := broker.WaitQueue(d.cfg.Name, step)
+	if m.isFollowing() {
+		to = broker.WorkQueue(d.cfg.Name)
+		msg.Headers[republish.JobHeader] = int64(m.job.attempt)
+	}
 	frameSize, err := d.publisher.FrameSize(ctx)
 	if err == nil {
 		if !republish.FitsWaitQueue(msg, to.Queue, frameSize) {

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/status"
 )
 
@@ -43,7 +44,7 @@ func (q *Queue) deliver(a arrival) {
 			d := decideOutcome(res, t.claim.Record, age(t.claim), rulesOf(q.cfg)) // 5. decide
 			r = q.record(abortCtx, drainCtx, m, t.claim, res, d)                  // 6. record
 		}
-		t.slot.Release()
+		t.release()
 		if r.async {
 			return // recordSuccess unlocks and settles once the store has answered
 		}
@@ -69,7 +70,14 @@ func (q *Queue) deliver(a arrival) {
 type turn struct {
 	locked bool // the key lock
 	slot   flow.Slot
+	job    *jobs.Slot // nil without long work
 	claim  dedup.Claim
+}
+
+// release frees the turn's slots. Further calls do nothing.
+func (t *turn) release() {
+	t.slot.Release()
+	t.job.Release()
 }
 
 // result says how a turn ended. The zero value asks for the next turn at once.
@@ -104,8 +112,13 @@ func (q *Queue) admit(drainCtx context.Context, m *message) result {
 	return result{}
 }
 
-// awaitTurn waits until no duplicate in this process has a turn, and then for a worker slot.
+// awaitTurn waits for jobs if the queue has long work, then until no duplicate in this process has a turn, and then for a worker slot.
 func (q *Queue) awaitTurn(drainCtx context.Context, m *message, t *turn) (r result, ok bool) {
+	if m.job != nil && m.key != "" {
+		if r, ok = q.awaitJobs(drainCtx, m, t); !ok {
+			return r, false
+		}
+	}
 	if m.key != "" && !q.recorder.locks.tryLock(m.key) {
 		q.intake.markEntered(m)
 		if q.recorder.locks.lock(drainCtx, m.key) != nil {
@@ -133,7 +146,7 @@ func (q *Queue) claim(abortCtx, drainCtx context.Context, m *message, t *turn, p
 	}
 	req := q.recorder.newClaimRequest(m)
 	d, err := q.recorder.claim(abortCtx, drainCtx, m, t, req)
-	if err == nil && d.step == stepLookup && !q.observing() {
+	if err == nil && d.step == stepLookup && (!q.observing() || m.isFollowing()) {
 		if r, ok = q.lookUp(abortCtx, drainCtx, m, t); !ok {
 			return r, false
 		}
@@ -150,8 +163,8 @@ func (q *Queue) claim(abortCtx, drainCtx context.Context, m *message, t *turn, p
 		return q.delayer.withoutSlot(drainCtx, m, err), false
 	case d.step == stepPost:
 		m.counted = true
-		return result{}, true
-	case q.observing():
+		return result{}, q.ensureJobSlot(abortCtx, m, t)
+	case q.observing() && !m.isFollowing():
 		q.observe(abortCtx, m, t.claim)
 		return q.postUnclaimed(abortCtx, drainCtx, m, &t.slot), false
 	case d.step == stepWait:
@@ -163,31 +176,47 @@ func (q *Queue) claim(abortCtx, drainCtx context.Context, m *message, t *turn, p
 
 // skipPost acts on a claim that rules a POST out. It releases the slot before anything that may block.
 func (q *Queue) skipPost(abortCtx, drainCtx context.Context, m *message, t *turn, d decision) result {
-	rec, duplicates := t.claim.Record, q.journal.metrics.duplicates
-	info := DeadLetterInfo{Reason: d.reason, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed}
-	switch d.step {
-	case stepAck:
-		duplicates[duplicateDone].Inc()
-		q.journal.failures.forget(m.key)
-		return settleAs(dispositionDuplicate)
+	switch rec := t.claim.Record; d.step {
+	case stepAck, stepRepublish:
+		t.release()
+		return q.settleByRecord(drainCtx, m, rec)
 	case stepConflict:
 		q.limiter.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
-		t.slot.Release()
-		duplicates[duplicateConflict].Inc()
-		info.Problem = "this message ID was already used with a different body. Publish the message again with a new ID"
-		return q.deadLetters.publish(drainCtx, m, info)
-	case stepRepublish:
-		t.slot.Release()
-		duplicates[duplicateDead].Inc()
-		info.DeadID, info.keepRecord = rec.DeadID, rec.EverUnknown
-		return q.deadLetters.publish(drainCtx, m, info)
+		t.release()
+		q.journal.metrics.duplicates[duplicateConflict].Inc()
+		return q.deadLetters.publish(drainCtx, m, DeadLetterInfo{
+			Reason: d.reason, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed,
+			Problem: "this message ID was already used with a different body. Publish the message again with a new ID",
+		})
 	case stepDeadLetter:
-		t.slot.Release()
+		t.release()
 		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, t.claim, d.reason, nil)
 	}
 	t.slot.Release() // stepLookup again: an outcome became unknown between the two claims
 	q.recorder.release(abortCtx, t.claim.Lease)
 	return result{}
+}
+
+// settleByRecord ends a delivery whose record is done or dead: a duplicate, or the message of a job that has reported.
+func (q *Queue) settleByRecord(drainCtx context.Context, m *message, rec dedup.Record) result {
+	duplicates := q.journal.metrics.duplicates
+	if rec.State == dedup.StateDone {
+		q.journal.failures.forget(m.key)
+		if m.startedJob(rec) {
+			m.received = m.firstSeen // end_to_end_seconds includes the job
+			return settleAs(dispositionDone)
+		}
+		duplicates[duplicateDone].Inc()
+		return settleAs(dispositionDuplicate)
+	}
+	if !m.startedJob(rec) {
+		duplicates[duplicateDead].Inc()
+	}
+	info := DeadLetterInfo{Reason: rec.Reason, DeadID: rec.DeadID, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed, keepRecord: rec.EverUnknown}
+	if q.work != nil {
+		info.Response = q.work.jobs.Note(rec.DeadID)
+	}
+	return q.deadLetters.publish(drainCtx, m, info)
 }
 
 // post sends the request and releases the slot. The request is cut off when the lease is lost or abortCtx ends.
@@ -199,7 +228,7 @@ func (q *Queue) post(abortCtx context.Context, m *message, t *turn) forward.Resu
 	if req != nil {
 		lease := t.claim.Lease
 		req.Lease, req.Permit = lease, func() error { return q.recorder.permit(lease) }
-		res = q.service.post(abortCtx, m, req)
+		res = q.send(abortCtx, m, t, req)
 	}
 	q.limiter.RecordResponse(res, began)
 	t.slot.Release()

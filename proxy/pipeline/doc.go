@@ -1,6 +1,7 @@
 // Package pipeline takes the messages of one queue from delivery to ack.
 //
-// Start at Queue.deliver in delivery.go: identify, wait for a turn, claim, POST, decide, record, settle.
+// Start at Queue.deliver in delivery.go: identify, wait for a turn, claim, POST, decide, record, settle. longwork.go describes
+// what FORWARD_WORK_MAX adds.
 //
 // A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the broker confirmed
 // a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject. See docs/guarantees.md.

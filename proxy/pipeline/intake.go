@@ -26,14 +26,15 @@ type arrival struct {
 	received, firstSeen time.Time
 	ticket              *ticket
 	expiry              expiry
+	inWorkQueue         bool
 }
 
 // receive runs in the session's goroutine, so that tickets are issued in the order of delivery.
 func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, d *broker.Delivery) {
 	expiry := expiryOf(d, q.broker.Declaration())
 	firstSeen, seenBefore := q.restore(d)
-	if q.advisor != nil && !seenBefore {
-		q.advisor.learn(d)
+	if q.journal.advisor != nil && !seenBefore {
+		q.journal.advisor.learn(d)
 	}
 	var t *ticket
 	if q.order != nil {

@@ -27,6 +27,7 @@ type journal struct {
 	missingID    atomic.Int64 // dead letters without an ID, which cannot be listed
 	retryLog     retryLog
 	placeholders sync.Map // those that were logged; package id knows only a few
+	advisor      *advisor // nil unless DEDUP_MODE=observe
 }
 
 func (j *journal) noteOutcome(m *message, attempt int, res forward.Result, next step) {

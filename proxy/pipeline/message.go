@@ -22,6 +22,7 @@ type message struct {
 	session *session.Session
 	ticket  *ticket    // nil without ORDERING
 	span    trace.Span // nil without tracing
+	job     *jobState  // nil without long work
 
 	id          id.ID
 	key         string // of its record; "" without an ID
@@ -45,11 +46,17 @@ type progress struct {
 
 // identify reads the ID by DEDUP_ID_FROM. The message's key stays empty if there is none.
 func (q *Queue) identify(a arrival) *message {
-	m := &message{Delivery: a.delivery, session: a.session, ticket: a.ticket, received: a.received, firstSeen: a.firstSeen, entering: true}
-	m.expiry = a.expiry
+	m := &message{Delivery: a.delivery, session: a.session, ticket: a.ticket, received: a.received, firstSeen: a.firstSeen}
+	m.expiry, m.entering = a.expiry, !a.inWorkQueue
 	lookups, _ := m.Headers[republish.LookupsHeader].(int64) // so that their delays keep growing after a wait queue
 	m.lookups = int(lookups)
 	delete(m.Headers, republish.LookupsHeader)
+	if q.work != nil {
+		attempt, _ := m.Headers[republish.JobHeader].(int64)
+		m.job = &jobState{inWorkQueue: a.inWorkQueue, following: a.inWorkQueue || attempt > 0, attempt: int(attempt)}
+		m.counted = m.job.following
+	}
+	delete(m.Headers, republish.JobHeader)
 	if tracer := q.service.tracer; tracer != nil {
 		m.span = tracer.StartDelivery(q.cfg.Name, m.Delivery, m.session.Consumer.Address(), m.received)
 	}
@@ -115,6 +122,12 @@ func RestoreRedriven(queue string, d *broker.Delivery) bool {
 		d.Exchange, d.RoutingKey = exchange, key
 	}
 	return true
+}
+
+// deadID lets a redriven message reopen its dead record.
+func (m *message) deadID() string {
+	deadID, _ := m.Headers[republish.HeaderPrefix+"dead-id"].(string)
+	return deadID
 }
 
 func (m *message) logID() string { return ShortID(m.id.Value) }

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -81,7 +82,8 @@ type queueMetrics struct {
 	sessionUp, serviceUp, deadLettersUp, waitQueuesUp prometheus.Gauge
 }
 
-func (m *Metrics) queue(name string) *queueMetrics {
+func (m *Metrics) queue(name string, longWork bool) *queueMetrics {
+	outcomes := slices.DeleteFunc(forward.Outcomes(), func(o forward.Outcome) bool { return o == forward.Accepted && !longWork })
 	queue := prometheus.Labels{"queue": name}
 	seconds := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120}
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
@@ -96,7 +98,7 @@ func (m *Metrics) queue(name string) *queueMetrics {
 		duplicates:    byLabel(Duplicates(), counter("duplicates_total", "Duplicates, by the state of their record.", "kind")),
 		deadLetters:   byLabel(dedup.Reasons(), counter("dead_letters_total", "Dead letters that the broker confirmed, by reason.", "reason")),
 		sessionEnds:   byLabel(broker.EndReasons(), counter("session_ends_total", "Times consuming ended or could not start, by reason.", "why")),
-		requests:      byLabel(forward.Outcomes(), histogram("request_seconds", "Duration of requests to the service, by outcome.", "outcome")),
+		requests:      byLabel(outcomes, histogram("request_seconds", "Duration of requests to the service, by outcome.", "outcome")),
 		missingID:     counter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.").WithLabelValues(),
 		unrecorded:    counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.").WithLabelValues(),
 		endToEnd:      histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.").WithLabelValues(),

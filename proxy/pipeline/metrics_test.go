@@ -14,7 +14,7 @@ import (
 
 // sampledQueue is a queue with its counters, and a history of it that runs until the returned function is called.
 func sampledQueue() (*queueMetrics, *status.History, func()) {
-	m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders")
+	m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders", false)
 	h := status.NewHistory([]func() status.Counts{m.counts})
 	return m, h, h.Start()
 }
@@ -83,7 +83,7 @@ func TestForecastOfTheStore(t *testing.T) {
 // Catches: a rate over the planned time when steps were missed, as in a process that was stopped.
 func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders")
+		m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders", false)
 		h := status.NewHistory([]func() status.Counts{m.counts})
 		time.Sleep(5 * time.Second)
 		h.Sample()
@@ -98,7 +98,7 @@ func TestHistoryKnowsHowLongAStepTook(t *testing.T) {
 
 // TestHistoryAllocatesLittle: what it reads every few seconds is garbage, of which a process that has nothing to do should have little.
 func TestHistoryAllocatesLittle(t *testing.T) {
-	m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders")
+	m := NewMetrics(prometheus.NewRegistry(), "test").queue("orders", false)
 	h := status.NewHistory([]func() status.Counts{m.counts})
 	if got := testing.AllocsPerRun(20, h.Sample); got > 200 { // some 9 KB
 		t.Errorf("a step of one queue allocates %v times", got)

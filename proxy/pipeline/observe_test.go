@@ -22,7 +22,7 @@ func TestOnlyWhatWasPublishedIsLearnt(t *testing.T) {
 		b.queue.receive(b.abortCtx, b.drainCtx, b.session, &d)
 		b.settled(t, 1)
 	}
-	if n := b.queue.advisor.advice().Messages; n != 2 {
+	if n := b.queue.journal.advisor.advice().Messages; n != 2 {
 		t.Errorf("%d messages were learnt from, want 2", n)
 	}
 }

@@ -27,9 +27,10 @@ type oversized struct {
 	broker *keepalive.Keeper
 	memory *broker.Memory
 
-	aside  atomic.Int64
-	trying atomic.Pointer[message] // keeps its body and tries again, to notice when the broker's limit is raised
-	skips  retryLog
+	aside       atomic.Int64
+	asideCopies atomic.Int64            // of the work queue
+	trying      atomic.Pointer[message] // keeps its body and tries again, to notice when the broker's limit is raised
+	skips       retryLog
 }
 
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
@@ -59,10 +60,11 @@ func (o *oversized) Renewing(ctx context.Context) {
 }
 
 func (o *oversized) count() int {
+	n := int(o.aside.Load() + o.asideCopies.Load())
 	if o.trying.Load() != nil {
-		return int(o.aside.Load()) + 1
+		n++
 	}
-	return int(o.aside.Load())
+	return n
 }
 
 // letterRefused decides what follows when a dead letter exceeds the broker's limit. Unless the result is final, try again.

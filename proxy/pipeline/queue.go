@@ -55,12 +55,12 @@ type Queue struct {
 	delayer     *delayer
 	deadLetters *deadLetters
 	journal     *journal
-	advisor     *advisor // nil unless DEDUP_MODE=observe
+	work        *longWork // nil without FORWARD_WORK_MAX
 }
 
 // NewQueue wires a queue and registers its metrics. It connects to nothing.
 func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
-	log, metrics := shared.Log.With("queue", cfg.Name), m.queue(cfg.Name)
+	log, metrics := shared.Log.With("queue", cfg.Name), m.queue(cfg.Name, cfg.Forward.LongWork())
 	service, err := newService(&cfg, log, metrics, shared.Traces)
 	if err != nil {
 		return nil, fmt.Errorf("open service of queue %s: %w", cfg.Name, err)
@@ -76,9 +76,6 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
 	if cfg.Ordering.Enabled() {
 		q.order = newKeyQueues()
-	}
-	if q.observing() {
-		q.advisor = &advisor{queue: cfg.Name, log: log, learner: advice.NewLearner(cfg.Dedup.IDFrom)}
 	}
 	storeOptional := shared.Cfg.Dedup.OnStoreDown == dedup.StoreDownForward || q.observing()
 	addWaiting := q.delayer.addWaiting
@@ -98,6 +95,12 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		dependency: flow.NewQuietDependency("dead letters", log, metrics.deadLettersUp),
 		oversized:  newOversized(q, shared.Memory),
 	}
+	if q.observing() {
+		q.journal.advisor = &advisor{queue: cfg.Name, log: log, learner: advice.NewLearner(cfg.Dedup.IDFrom)}
+	}
+	if cfg.Forward.LongWork() {
+		q.work = newLongWork(q, shared, m)
+	}
 	q.registerStatusMetrics(m)
 	q.registerPauseMetrics(m)
 	return q, nil
@@ -113,6 +116,9 @@ func (q *Queue) ServiceGate() *flow.Gate { return q.service.gate }
 func (q *Queue) Close() {
 	q.service.client.Close()
 	q.broker.Close()
+	if q.work != nil {
+		q.work.broker.Close()
+	}
 }
 
 func (q *Queue) observing() bool { return q.cfg.Dedup.Mode == dedup.ModeObserve }

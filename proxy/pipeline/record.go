@@ -27,6 +27,10 @@ func (q *Queue) record(abortCtx, drainCtx context.Context, m *message, claim ded
 	}
 	defer claim.Lease.Drop()
 	switch d.step {
+	case stepFollow:
+		m.job.following, m.job.attempt = true, attempt
+		q.journal.failures.forget(m.key)
+		return result{}
 	case stepRelease:
 		q.recorder.release(abortCtx, claim.Lease)
 		return result{}

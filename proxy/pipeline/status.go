@@ -19,8 +19,8 @@ func (q *Queue) Status() status.Queue {
 		Name: q.cfg.Name, DeadLetterQueue: q.cfg.DeadLetterQueue, Prefetch: q.cfg.Prefetch, Concurrency: q.cfg.Forward.Concurrency,
 		Consumer: d.Consumer.Status(), Service: d.Service.Status(), DeadLetters: d.DeadLetters.Status(), WaitQueues: d.WaitQueues.Status(),
 		Paused: q.pause.Status(), Brake: q.limiter.Brake(), Hint: q.limiter.Hint(), GoesOnWithoutStore: q.recorder.storeOptional,
-		InFlight: int64(len(requests)), Waiting: q.delayer.waiting.Load(), Advice: q.advisor.advice(),
-		Counts: q.Counts().ByName(), Reasons: map[string]uint64{}, Warnings: q.broker.Warnings(),
+		InFlight: int64(len(requests)), Waiting: q.delayer.waiting.Load(), Advice: q.journal.advisor.advice(),
+		Counts: q.Counts().ByName(), Reasons: map[string]uint64{}, Warnings: q.broker.Warnings(), Jobs: q.work.status(),
 	}
 	for reason, counter := range q.journal.metrics.deadLetters {
 		s.Reasons[reason.String()] = readCount(counter)
@@ -45,7 +45,7 @@ func (q *Queue) Dependencies() Dependencies {
 func (q *Queue) Losses() []string { return q.broker.Losses() }
 
 // Counts returns the totals since the start.
-func (q *Queue) Counts() status.Counts { return q.journal.metrics.counts() }
+func (q *Queue) Counts() status.Counts { return q.work.addCounts(q.journal.metrics.counts()) }
 
 // Requests returns the POSTs in flight.
 func (q *Queue) Requests() *Requests { return &q.service.inFlight }

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
@@ -20,7 +21,8 @@ import (
 //   - lookup: ask the service first, see lookUp. A message without a claim is dead-lettered.
 //
 // Neither a retry nor a lookup starts before the deadline of the earlier request (retryDelay in delay.go). After a crash the next
-// claim finds the expired lease, and decideGranted (decide.go) applies the same policy.
+// claim finds the expired lease, and decideGranted (decide.go) applies the same policy. With long work every unknown outcome takes
+// that way, after FORWARD_SILENCE.
 func decideUnknown(rec dedup.Record, tooOld bool, r rules) decision {
 	exhausted := rec.Unknown+1 > r.unknownMax || countedAttempts(rec) >= r.retry.MaxAttempts || tooOld
 	if r.onUnknown == forward.UnknownDeadLetter || exhausted && r.onUnknown != forward.UnknownLookup {
@@ -48,16 +50,20 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 		q.service.gate.Close(err)
 		q.recorder.release(abortCtx, lease)
 		return result{}, false
-	case finding == forward.NotKnown && !interrupted && age(t.claim) > q.cfg.Retry.MaxAge:
+	case (finding == forward.NotKnown || finding == forward.StillWorking) && !interrupted && age(t.claim) > q.cfg.Retry.MaxAge:
 		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, t.claim, dedup.ReasonUnknownOutcome, nil), false
 	}
 	m.lookups++
 	r = q.delayer.lookupDelay(m)
-	if !interrupted {
+	if !interrupted && finding != forward.StillWorking {
 		q.log.Warn("the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
 			"id", m.logID(), "error", answer.ErrText(err), "pause", r.nominal.String())
 	}
 	q.recorder.release(abortCtx, lease)
+	if m.job != nil { // the release has restored the job's claim, so a report may come before the next lookup
+		m.job.following, m.job.askAt = true, time.Now().Add(r.delay)
+		return result{}, false
+	}
 	return r, false
 }
 

@@ -15,6 +15,7 @@ import (
 //  1. Optionally, a preStop hook calls GET /drain (PreStop, below). That pauses the queues, but does not end the process.
 //  2. SIGTERM or SIGINT (package command), or POST /quit, ends the context of Run, which calls shutdown. A second signal is ignored.
 //  3. Drain: /readyz fails, consumers stop, deliveries that are not in flight are requeued, and requests in flight finish.
+//     Jobs are not waited for: they can report to the next process.
 //  4. Abort: shortly before SHUTDOWN_GRACE is over, the remaining requests are cut off and their outcome is recorded as unknown.
 //  5. The connections close, so the broker requeues what is still unacknowledged. The store stops last.
 //  6. Package admin closes the listeners, and the exit code is 0.
@@ -78,10 +79,14 @@ func waitAtMost(group *sync.WaitGroup, limit time.Duration) bool {
 	}
 }
 
-// WaitDrained waits until all queues are paused with nothing in flight. The error is flow.ErrResumed or the cause of ctx's end.
+// WaitDrained waits until all queues are paused with nothing in flight and no running job.
+// The error is flow.ErrResumed or the cause of ctx's end.
 func (p *Process) WaitDrained(ctx context.Context) error {
 	for _, q := range p.Queues {
 		if err := q.Pauses().WaitDrained(ctx); err != nil {
+			return err
+		}
+		if err := q.WaitJobs(ctx); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,9 @@ func (p *Process) Status() status.Status {
 			s.Missing = append(s.Missing, "consumer of queue "+qs.Name+": "+status.PausedText(qs.Name, q.Pauses().Reasons()))
 		} else {
 			need("consumer of queue "+qs.Name, qs.Consumer)
+			if qs.Jobs != nil {
+				need("work queue of queue "+qs.Name, qs.Jobs.Consumer)
+			}
 		}
 		need("service of queue "+qs.Name, qs.Service)
 		need("dead letters of queue "+qs.Name, qs.DeadLetters)

@@ -17,7 +17,7 @@ const (
 	delayedPrefix = HeaderPrefix + "parked-"
 	// LookupsHeader carries the number of outcome lookups through a wait queue.
 	LookupsHeader = delayedPrefix + "lookups"
-	// JobHeader marks the copy of the delivery that started a job, as opposed to a duplicate that waits for that job.
+	// JobHeader carries the number of the attempt whose job a delivery started. A duplicate that waits for the job has 0.
 	JobHeader = delayedPrefix + "job"
 	// priorityHeader carries the priority through a wait queue.
 	priorityHeader = delayedPrefix + "priority"

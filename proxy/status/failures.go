@@ -38,6 +38,8 @@ func failureCause(failure string) string {
 	switch code := httpStatus.FindStringSubmatch(failure); {
 	case code != nil:
 		return "the service answers " + code[1]
+	case failure == SilentJob:
+		return "the service does not report on its jobs"
 	case strings.HasPrefix(failure, forward.Unknown.String()):
 		return "the service times out or drops connections"
 	case failure == dedup.ReasonMissingID.String():

@@ -83,6 +83,7 @@ func Conditions() []Condition {
 		{"brake", SeveritySlowed, brakeOn},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
 		{"wait-queue-publishing", SeverityWarning, waitQueuePublishingDown},
+		{"work-queue", SeverityWarning, workQueueDown},
 		{"without-store", SeverityWarning, forwardingWithoutStore},
 		{"unrecorded", SeverityWarning, unrecordedResults},
 		{"unclaimable", SeverityWarning, unclaimableMessages},

@@ -95,6 +95,17 @@ func waitQueuePublishingDown(s Snapshot) *Notice {
 	})
 }
 
+func workQueueDown(s Snapshot) *Notice {
+	if s.Jobs == nil || s.Jobs.Consumer.Pending() || len(s.Paused) > 0 || !s.Consumer.Up || !s.Service.Up {
+		return nil
+	}
+	return s.Jobs.Consumer.ifDown(Notice{
+		What:      "the work queue is not consumed",
+		Meanwhile: "Jobs run and their reports are recorded. Their retries and dead letters can be 30 minutes late. Nothing is lost.",
+		Remedy:    "The broker's error names the cause: a permission, or a queue of that name with other arguments. Run rabbitonce check.",
+	})
+}
+
 // ifDown completes n with the dependency's error. It returns nil if the dependency is up.
 func (d Dependency) ifDown(n Notice) *Notice {
 	if d.Up {

@@ -120,5 +120,6 @@ type RecentFailure struct {
 const (
 	DeadLetterPrefix  = "dead letter: "       // the reason follows
 	UnpublishedSuffix = ", not published yet" // the broker has not confirmed the dead letter
+	SilentJob         = "unknown (silent job)"
 	ForeignKey        = "its key in the store holds what another program wrote"
 )

@@ -1,0 +1,36 @@
+package jobs
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+type metrics struct {
+	running prometheus.Gauge
+	seconds *prometheus.HistogramVec
+	reports *prometheus.CounterVec
+}
+
+// newMetrics creates every series, so that a rate includes the first event.
+func newMetrics(f promauto.Factory, queue string) *metrics {
+	labels := prometheus.Labels{"queue": queue}
+	m := &metrics{
+		running: f.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_jobs", Help: "Accepted jobs that are running.", ConstLabels: labels}),
+		seconds: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "rabbitonce_job_seconds", Help: "Duration of jobs, by outcome.", ConstLabels: labels,
+			Buckets: []float64{1, 5, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 14400, 43200, 86400},
+		}, []string{"outcome"}),
+		reports: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "rabbitonce_reports_total", Help: "Reports about jobs, by word and by the status of the answer.", ConstLabels: labels,
+		}, []string{"report", "status"}),
+	}
+	for _, o := range []outcome{outcomeDone, outcomeFail, outcomeDefer, outcomeReject, outcomeSilent, outcomeLost} {
+		m.seconds.WithLabelValues(string(o))
+	}
+	for _, word := range Words() {
+		for _, code := range []string{"204", "409", "410", "503"} {
+			m.reports.WithLabelValues(string(word), code)
+		}
+	}
+	return m
+}
