@@ -72,7 +72,7 @@ func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, sett
 	env := map[string]string{
 		"RABBITMQ_URL": shared.Broker.URLVia(s.broker.Addr), "REDIS_URL": shared.Redis.URLVia(s.store.Addr), "QUEUES": strings.Join(queues, ","),
 		"QUEUES_VERBATIM": "true",
-		"FORWARD_URL": s.service.URL + "/work", "DEDUP_PREFIX": t.Name(), "ADMIN_ADDR": "", "RETRY_BACKOFF": "2s,4s", "RETRY_MAX_ATTEMPTS": "3",
+		"FORWARD_URL":     s.service.URL + "/work", "DEDUP_PREFIX": t.Name(), "ADMIN_ADDR": "", "RETRY_BACKOFF": "2s,4s", "RETRY_MAX_ATTEMPTS": "3",
 	}
 	for name, value := range settings {
 		env[name] = value

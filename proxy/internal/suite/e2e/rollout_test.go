@@ -21,9 +21,11 @@ func TestRollOut(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = released.Remove() })
 	for name, test := range map[string]func(*testing.T){
-		"upgrade":      func(t *testing.T) { handOverVersions(t, released, shared.Binary) },
-		"rollback":     func(t *testing.T) { handOverVersions(t, shared.Binary, released) },
-		"side by side": func(t *testing.T) { killMixedVersions(t, released, shared.Binary) },
+		"upgrade":           func(t *testing.T) { handOverVersions(t, released, shared.Binary) },
+		"rollback":          func(t *testing.T) { handOverVersions(t, shared.Binary, released) },
+		"jobs side by side": func(t *testing.T) { jobsBesideReleased(t, released) },
+		"jobs at rollback":  func(t *testing.T) { rollBackWithJobs(t, released) },
+		"side by side":      func(t *testing.T) { killMixedVersions(t, released, shared.Binary) },
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 	}

@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+var (
+	// longWork polls often, but no job falls silent within a test: the first silence begins after FORWARD_TIMEOUT.
+	longWork = env{
+		"FORWARD_WORK_MAX": "1h", "FORWARD_TIMEOUT": "3m", "FORWARD_SILENCE": "1s", "FORWARD_CONCURRENCY": "8", "SIDECAR_ADDR": "127.0.0.1:0",
+		"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "100ms",
+	}
+	// soonSilent lets a job fall silent four seconds after its claim.
+	soonSilent = env{"FORWARD_TIMEOUT": "2s", "DEDUP_LEASE": "3s"}
+
+	reportWords = []string{"working", "done", "fail", "reject", "defer"}
+)
+
+const (
+	jobsRunning = `rabbitonce_jobs{queue="{queue}"}`
+	jobsSilent  = `rabbitonce_job_seconds_count{outcome="silent",queue="{queue}"}`
+)
+
+// acceptJobs is a service with long work. The test sends its reports.
+func acceptJobs(r testkit.Received) testkit.Action {
+	if r.Header.Get("Delivery-Report") == "" {
+		return testkit.Action{Status: http.StatusServiceUnavailable}
+	}
+	return testkit.Action{Status: http.StatusAccepted, Header: http.Header{"Delivery-Action": {"accepted"}}}
+}
+
+// acceptFirst accepts the first request of an ID, and answers later ones with 200.
+func acceptFirst(r testkit.Received) testkit.Action {
+	if r.Number > 1 {
+		return testkit.Action{}
+	}
+	return acceptJobs(r)
+}
+
+// answerAfter delays the answers of a behaviour until the channel is closed.
+func answerAfter(release <-chan struct{}, behaviour testkit.Behaviour) testkit.Behaviour {
+	return func(r testkit.Received) testkit.Action {
+		action := behaviour(r)
+		action.Wait = release
+		return action
+	}
+}
+
+// job waits for the n-th POST of an ID and returns its Delivery-Report.
+func (s *stand) job(id string, n int) string {
+	s.t.Helper()
+	s.begun(id, n)
+	return s.service.Journal.ByKey(id)[n-1].Header.Get("Delivery-Report")
+}
+
+// via returns a job's URL at this replica.
+func (r *replica) via(job string) string {
+	r.stand.t.Helper()
+	line, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool { return l.Message() == "listening for the service" })
+	r.stand.must(err)
+	u, err := url.Parse(job)
+	r.stand.must(err)
+	return fmt.Sprint(line.Fields["url"], u.Path)
+}
+
+// tryReport sends a report, whose body quotes its URL, and returns the status.
+func (s *stand) tryReport(job, word string, header http.Header) int {
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodPost, job+"/"+word, strings.NewReader("note for "+job))
+	s.must(err)
+	if header != nil {
+		request.Header = header
+	}
+	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
+	s.must(err)
+	s.closed(response.Body.Close())
+	return response.StatusCode
+}
+
+// report repeats a report after 503, as a service does, and wants one of the statuses.
+func (s *stand) report(job, word string, want ...int) {
+	s.t.Helper()
+	var got int
+	s.eventually("report "+word+" is answered", func() (bool, error) {
+		got = s.tryReport(job, word, nil)
+		return got != http.StatusServiceUnavailable, nil
+	})
+	if !slices.Contains(want, got) {
+		s.t.Errorf("report %s was answered %d, want %v", word, got, want)
+	}
+}
+
+// waitSettled waits until the replica has settled n deliveries with this outcome.
+func (r *replica) waitSettled(outcome string, n int) {
+	r.stand.t.Helper()
+	r.waitMetric(fmt.Sprintf(`rabbitonce_deliveries_total{outcome=%q,queue="{queue}"}`, outcome), float64(n))
+}
+
+// jobsSettled stops the replicas, which sends their last acks. It wants both queues empty, and no job's secret in a log.
+func (s *stand) jobsSettled(running ...*replica) {
+	s.t.Helper()
+	for _, r := range running {
+		r.term()
+	}
+	for _, queue := range []string{s.queue, s.queue + ".work"} {
+		s.eventually(queue+" is empty", func() (bool, error) {
+			ready, consumers, err := s.client.Depth(queue)
+			return err == nil && ready+consumers == 0, err
+		})
+	}
+	for _, r := range s.replicas {
+		log := r.Logs.Text()
+		for _, e := range s.service.Journal.Entries() {
+			if job := e.Header.Get("Delivery-Report"); job != "" && strings.Contains(log, path.Base(job)) {
+				s.t.Errorf("the log shows the report URL of %s", e.Key)
+			}
+		}
+	}
+}
+
+// unflagged wants n POSTs of an ID, none of them flagged as outcome unknown.
+func (s *stand) unflagged(id string, n int) {
+	s.t.Helper()
+	for _, e := range s.posts(id, n) {
+		if e.Unknown {
+			s.t.Errorf("attempt %s of %s is flagged", e.Attempt, id)
+		}
+	}
+}
+
+// lookupsAnswer serves lookups with the status that answer returns for an ID, and returns the settings that use them.
+func (s *stand) lookupsAnswer(answer func(id string) int) env {
+	s.service.Other(func(w http.ResponseWriter, r *http.Request) {
+		if id := path.Base(r.URL.Path); strings.HasPrefix(id, "rabbitonce-") {
+			w.WriteHeader(http.StatusNotFound)
+		} else {
+			w.WriteHeader(answer(id))
+		}
+	})
+	return env{"FORWARD_ON_UNKNOWN": "lookup", "FORWARD_LOOKUP_URL": s.service.URL + "/jobs/{id}"}
+}

@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// jobsBesideReleased wants one job for each message, although a replica without long work gets each first, and then a duplicate.
+func jobsBesideReleased(t *testing.T, released *testkit.Binary) {
+	s := newStand(t, acceptJobs)
+	settings := env{"RETRY_BACKOFF": "300ms"} // longer than RETRY_HOLD, so a deferred message can change replicas
+	old := s.startBinary(released, longWork, settings)
+	all := ids("job", 6)
+	s.publish(all...)
+	s.underWay(len(all))
+	r := s.start(longWork, settings)
+	r.waitMetric(jobsRunning, float64(len(all)))
+	posts := s.service.Journal.Count()
+
+	r.pauseAndWait()
+	s.publish(all...)
+	old.waitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, float64(len(all)))
+	r.resume()
+	for _, id := range all {
+		s.report(s.job(id, len(s.service.Journal.ByKey(id))), "done", 204)
+	}
+	r.waitSettled("done", len(all))
+	if more := s.service.Journal.Count() - posts; more > 0 {
+		t.Errorf("%d requests after every message had its job", more)
+	}
+	s.noLetters()
+}
+
+// rollBackWithJobs leaves the work queue without a consumer. Its messages must return and end as their records say.
+func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
+	s := newStand(t, acceptFirst)
+	s.shortenWorkQueueTTL(3 * time.Second)
+	r := s.start(longWork, soonSilent)
+	s.publish(reportWords...)
+	s.underWay(len(reportWords))
+	r.pauseAndWait()
+	r.waitSettled("parked", len(reportWords))
+	for _, word := range reportWords {
+		s.report(s.job(word, 1), word, 204)
+	}
+	r.term()
+
+	old := s.startBinary(released, longWork)
+	old.waitSettled("done", 3)
+	old.waitSettled("duplicate", 1)
+	s.letter("reject", "rejected")
+	s.jobsSettled(old)
+	s.flagged(s.posts("working", 2)[1], 2)
+	for id, n := range map[string]int{"done": 1, "reject": 1, "fail": 2, "defer": 2} {
+		s.unflagged(id, n)
+	}
+}
