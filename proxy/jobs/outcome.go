@@ -66,8 +66,12 @@ func (t *Tracker) update(attempt dedup.Attempt, change func(*job)) {
 // endUnreported announces success and silence. A failure has been counted by the replica that it was reported to.
 func (t *Tracker) endUnreported(attempt dedup.Attempt, o outcome) {
 	var e *Ending
-	t.update(attempt, func(j *job) { e = &Ending{Job: j.Job, Key: attempt.Key} })
-	if e != nil && (o == outcomeDone || o == outcomeSilent) {
+	t.update(attempt, func(j *job) {
+		if o == outcomeDone || o == outcomeSilent && !j.unanswered {
+			e = &Ending{Job: j.Job, Key: attempt.Key}
+		}
+	})
+	if e != nil {
 		e.Result.Outcome = Word(o).outcome()
 		t.opts.Ended(*e) // first, so that the brake applies to the message that gets the slot
 	}

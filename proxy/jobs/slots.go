@@ -77,16 +77,17 @@ func (s *Slot) Begin(messageID string, claim dedup.Claim) {
 	t.jobs[s.attempt] = &job{Job: status.Job{ID: messageID, Since: time.Now().UTC(), Attempt: claim.Record.Attempts}, claimed: claim.Record}
 }
 
-// Answered keeps the slot for a job that was accepted, or that has reported although its answer was lost. Otherwise it frees it.
+// Answered keeps the slot for an accepted job, and after a lost answer, which may have been "accepted". Otherwise it frees it.
 func (s *Slot) Answered(o forward.Outcome) {
 	t := s.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch j := t.jobs[s.attempt]; {
 	case j == nil: // its outcome was reported before the answer
-	case o == forward.Accepted:
+	case o == forward.Accepted, o == forward.Unknown:
+		j.unanswered = o == forward.Unknown
 		t.acceptLocked(j)
-	case o != forward.Unknown || !j.accepted:
+	default:
 		t.removeLocked(s.attempt)
 	}
 }

@@ -59,9 +59,10 @@ type Tracker struct {
 // job exists from the start of its request, because a report may arrive before the answer.
 type job struct {
 	status.Job
-	claimed  dedup.Record
-	accepted bool
-	askAt    time.Time // when to look it up; zero unless it is silent
+	claimed    dedup.Record
+	accepted   bool
+	unanswered bool      // its request has been counted as an unknown outcome
+	askAt      time.Time // when to look it up; zero unless it is silent
 }
 
 // New returns a tracker without jobs, and registers its metrics.

@@ -76,7 +76,7 @@ func TestJobsSurviveALostAnswer(t *testing.T) {
 	r := s.start(longWork, soonSilent, env{"FORWARD_SILENCE": "5m", "FORWARD_ON_UNKNOWN": "deadletter"})
 	s.publish("closed", "timeout", "502", "504")
 	r.waitSettled("parked", 4)
-	r.hasMetrics(map[string]float64{jobsRunning: 0})
+	r.hasMetrics(map[string]float64{jobsRunning: 4})
 	for id := range answers {
 		s.report(s.job(id, 1), "working", 204)
 		s.report(s.job(id, 1), "done", 204)
