@@ -131,7 +131,7 @@ paths:
       operationId: drain
       responses:
         "200":
-          description: "nothing is in flight"
+          description: "nothing is in flight, and no job is running"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Queues'}
@@ -235,6 +235,24 @@ components:
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
+        jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}
+    Jobs:
+      type: object
+      required: [running, limit, consumer]
+      properties:
+        running: {type: integer, description: "can exceed the limit when jobs of another process report here"}
+        limit: {type: integer, description: "FORWARD_WORK_CONCURRENCY"}
+        oldest: {type: string, format: date-time, description: "when the oldest running job began"}
+        last_report: {type: string, format: date-time, description: "of any job, also a finished one"}
+        consumer: {$ref: '#/components/schemas/Part', description: "up while the work queue is consumed"}
+    Job:
+      type: object
+      required: [id, since, attempt]
+      properties:
+        id: {type: string}
+        since: {type: string, format: date-time}
+        attempt: {type: integer}
+        last_report: {type: string, format: date-time}
     Part:
       type: object
       required: [up, since]
@@ -287,6 +305,7 @@ components:
         id: {type: string}
         records: {type: array, items: {$ref: '#/components/schemas/Record'}, description: "one for each place of DEDUP_ID_FROM under which the ID is recorded"}
         request: {$ref: '#/components/schemas/SentRequest', description: "only by the command: the request that the process beside it has in flight"}
+        job: {$ref: '#/components/schemas/Job', description: "only by the command: the running job of the process beside it"}
         last_try: {$ref: '#/components/schemas/UndoneMessage', description: "what the process knows of a message that did not succeed when it was last tried"}
     Undone:
       type: object
@@ -299,6 +318,7 @@ components:
         requests: {type: array, items: {$ref: '#/components/schemas/SentRequest'}, description: "sent to the service and not answered yet, the oldest first"}
         messages: {type: array, items: {$ref: '#/components/schemas/UndoneMessage'}, description: "the latest first, 100 at most"}
         dead_letters_without_id: {type: integer, description: "since the start of the process; they are not among the messages"}
+        jobs: {type: array, items: {$ref: '#/components/schemas/Job'}, description: "running jobs, oldest first"}
         consuming: {type: boolean, description: "present while the queue is consumed"}
         losses: {type: array, items: {type: string}, description: "wait and dead-letter queues that disappeared"}
     SentRequest:

@@ -119,7 +119,7 @@ func TestOutcomeNames(t *testing.T) {
 	for _, o := range Outcomes() {
 		names = append(names, o.String())
 	}
-	want := []string{"done", "defer", "fail", "reject", "unknown", "unreachable"}
+	want := []string{"done", "defer", "fail", "reject", "unknown", "unreachable", "accepted"}
 	if diff := cmp.Diff(want, names); diff != "" {
 		t.Errorf("names (-want +got):\n%s", diff)
 	}

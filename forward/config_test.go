@@ -20,6 +20,7 @@ func TestConfigDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
+	want.Silence = 5 * time.Minute
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("defaults (-want +got):\n%s", diff)
 	}

@@ -103,7 +103,7 @@ func TestDocsHeaders(t *testing.T) {
 	}
 	client := newTestClient(t, "http://me:pw@127.0.0.1:1/")
 	header := headersOf(client, &Request{
-		Exchange: "e", RoutingKey: "r", IdempotencyKey: "i", Attempt: 1, OutcomeUnknown: true,
+		Exchange: "e", RoutingKey: "r", IdempotencyKey: "i", Attempt: 1, OutcomeUnknown: true, ReportURL: "u",
 		MessageID: "m", CorrelationID: "c", Type: "t", AppID: "a", ReplyTo: "r", ContentEncoding: "gzip",
 		Timestamp: time.Unix(1, 0), Priority: 1, Redelivered: true,
 		Headers: map[string]any{"<name>": 1, "name": 1, "traceparent": "a", "tracestate": "b", "baggage": "c"},

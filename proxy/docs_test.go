@@ -95,7 +95,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
 	cfg, err := config.Load([]string{
-		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/",
+		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/", "FORWARD_WORK_MAX=1h",
 	}, "test")
 	if err != nil {
 		t.Fatal(err)
@@ -224,7 +224,8 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 
 // neededFor are settings that others cannot be without.
 var neededFor = map[string][]string{
-	"FORWARD_ON_UNKNOWN=lookup": {"FORWARD_LOOKUP_URL=http://localhost/{id}"},
+	"FORWARD_STATUS_ACCEPTED=202": {"FORWARD_WORK_MAX=1h"},
+	"FORWARD_ON_UNKNOWN=lookup":   {"FORWARD_LOOKUP_URL=http://localhost/{id}"},
 }
 
 var pageLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)

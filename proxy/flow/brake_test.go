@@ -145,3 +145,18 @@ func TestBusyIsNoFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestAcceptedWidensTheRampAndKeepsTheBrake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(50, 1)
+		th.recordAccepted()
+		if limit, _ := th.limitLocked(); limit != 1+rampGain {
+			t.Errorf("%d slots after an accepted job", limit)
+		}
+		th.recordFailure(Failure{Outcome: forward.Fail, OfJob: true})
+		th.skipBrakeWait()
+		if th.recordAccepted(); !th.holdsBack() {
+			t.Error("under the brake, the next job may start at once")
+		}
+	})
+}

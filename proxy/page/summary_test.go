@@ -157,6 +157,12 @@ func TestConditions(t *testing.T) {
 			"Messages cannot be moved to wait queues | The queue is consumed",
 			[]string{"alarm"},
 		},
+		"work queue down": {
+			func(s *status.Snapshot) { s.Jobs = &status.Jobs{Consumer: downWith("access refused", "")} },
+			[]string{"work-queue"},
+			"The work queue is not consumed | The queue is consumed",
+			[]string{"access refused"},
+		},
 		"unrecorded": {
 			func(s *status.Snapshot) { s.Recent.Sums[status.TallyUnrecorded] = 2 },
 			[]string{"unrecorded"},

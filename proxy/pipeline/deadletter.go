@@ -68,8 +68,10 @@ func (d *deadLetters) recordAndPublish(
 ) result {
 	rec, unknown := claim.Record, res != nil && res.Outcome == forward.Unknown
 	info := DeadLetterInfo{
-		Reason: reason, DeadID: claim.Lease.DeadID(res != nil), Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed,
-		keepRecord: rec.EverUnknown || unknown,
+		Reason: reason, DeadID: dedup.NewDeadID(), Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed, keepRecord: rec.EverUnknown || unknown,
+	}
+	if m.job != nil { // so that a late report of success is still recorded
+		info.DeadID = claim.Lease.DeadID(res != nil)
 	}
 	if res == nil || res.Outcome == forward.Reject && res.Status == 0 {
 		info.Attempts-- // this attempt sent nothing

@@ -231,7 +231,7 @@ func (q *Queue) post(abortCtx context.Context, m *message, t *turn) forward.Resu
 		res = q.send(abortCtx, m, t, req)
 	}
 	q.limiter.RecordResponse(res, began)
-	t.slot.Release()
+	t.release()
 	q.journal.noteDroppedHeaders(m, res)
 	return res
 }

@@ -41,7 +41,7 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 	if finding == forward.NeverDone {
 		return q.recorder.clearUnknown(abortCtx, t)
 	}
-	t.slot.Release()
+	t.release()
 	interrupted := drainCtx.Err() != nil || abortCtx.Err() != nil || lease.Left() <= 0
 	switch {
 	case finding == forward.FoundDone:
@@ -73,7 +73,7 @@ func (r *recorder) clearUnknown(abortCtx context.Context, t *turn) (next result,
 	if err == nil && settlement == dedup.Applied {
 		return result{}, true
 	}
-	t.slot.Release()
+	t.release()
 	if r.closeGateOn(err) {
 		r.release(abortCtx, t.claim.Lease) // restores what the claim found, even if the write did arrive
 		return result{}, false

@@ -14,7 +14,7 @@ func TestJobsSurviveAKill(t *testing.T) {
 	t.Parallel()
 	for name, kill := range map[string]func(*stand, legs, *replica){
 		"before the answer": func(s *stand, _ legs, r *replica) {
-			s.service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Hang: true} })
+			s.service.Behave(func(r testkit.Received) testkit.Action { return testkit.Action{Hang: r.Number == 1} })
 			s.publish("a")
 			s.begun("a", 1)
 			r.kill()

@@ -159,7 +159,7 @@ func TestJobsAreShownToTheOperator(t *testing.T) {
 	r.waitConsuming()
 
 	s.report(s.job("a", 1), "working", 204)
-	r.wants(same, 0, "as a service with long work should", "check", "--dry-request")
+	r.wants(same, 0, "as a service with long work should", "check", "--dry-request", "{}")
 	r.wants(same, 0, "Running jobs", "inspect", s.queue)
 	r.wants(same, 0, "accepted it as a job", "inspect", s.queue, "a")
 	r.wants(same, 1, "--force", "forget", s.queue, "a")

@@ -1,0 +1,24 @@
+package forward
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+func TestAcceptedNeedsAReportURL(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Delivery-Action", "Accepted")
+		_, _ = w.Write([]byte(r.Header.Get("Delivery-Report")))
+	}))
+	defer server.Close()
+	client := newTestClient(t, server.URL)
+	if res := client.Post(t.Context(), &Request{}); res.Outcome != Unknown || !errors.Is(res.Err, ErrNotOffered) {
+		t.Errorf("without the URL: %s, %v", res.Outcome, res.Err)
+	}
+	res := client.Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
+	if res.Outcome != Accepted || string(res.Excerpt) != "http://sidecar/reports/***" {
+		t.Errorf("with the URL: %s, excerpt %q", res.Outcome, res.Excerpt)
+	}
+}
