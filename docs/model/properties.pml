@@ -12,10 +12,14 @@
  *   letter_final     no POST between a letter and the ack of its delivery, unless the letter was put back
  *   not_blamed       a lost reply alone makes no outcome unknown
  *   settles          once faults end every delivery is settled, and the work is done or its letter is there
+ *   after_report     long work: a redriven dead letter is not POSTed if its job has reported done
+ *   late_done        long work: after a done that came while the retry waited, every POST is flagged
+ *   within_cap       long work: no POST exceeds FORWARD_WORK_CONCURRENCY, counting the jobs that this process has seen
+ *   drained          long work: when the drain answers, none of those jobs is running
  *   enough_dead_ids  of the model itself: its bound was not met
  */
 mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, flagged, second_unknown, once_only, letter_final, not_blamed,
-          settles, enough_dead_ids };
+          settles, enough_dead_ids, after_report, late_done, within_cap, drained };
 
 #ifndef ONLY
 #define ONLY everything
@@ -33,6 +37,12 @@ mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, fl
 #else
 /* A claim that was granted before another holder's late success still POSTs; it is flagged. */
 #define SUCCESS_RESPECTED (!recorded || (my.early && my.flag))
+#endif
+
+#ifdef STRICT_DONE
+#define LATE_DONE_RESPECTED (!refused)
+#else
+#define LATE_DONE_RESPECTED (!refused || my.flag)
 #endif
 
 #define FAULTLESS (crashes == CRASHES && stops == STOPS && sessions == SESSIONS && late == LATE)
@@ -53,7 +63,13 @@ inline check_post() {
   HOLDS(flagged, my.flag || open_posts == 0);
   HOLDS(second_unknown, !NEVER_REPEAT_UNKNOWN || open_since == 0);
   HOLDS(once_only, NOT_DONE_YET);
-  HOLDS(letter_final, NO_LETTER_OPEN)
+  HOLDS(letter_final, NO_LETTER_OPEN);
+#ifdef LONG
+  HOLDS(late_done, LATE_DONE_RESPECTED);
+  HOLDS(after_report, !told)
+#else
+  skip
+#endif
 }
 
 inline check_settled() {

@@ -58,6 +58,12 @@ inline must_die(unsure, is_known) { /* bury, as far as it decides */
 #endif
 }
 
+#ifdef IGNORES_AGE
+#define TOO_OLD false
+#else
+#define TOO_OLD aged
+#endif
+
 inline decide_granted() {
 #ifdef LOOKUP
   if
@@ -67,7 +73,7 @@ inline decide_granted() {
   fi
 #else
   if
-  :: (my.unknowns > 0 && NEVER_REPEAT_UNKNOWN) || my.unknowns > UNKNOWN_MAX ->
+  :: (my.unknowns > 0 && NEVER_REPEAT_UNKNOWN) || my.unknowns > UNKNOWN_MAX || (TOO_OLD && previous.state == processing) ->
      HOLDS(not_blamed, posted || !FAULTLESS);
      must_die(0, 0)
   :: else ->
@@ -146,6 +152,44 @@ inline leaves_queue() { DELIVERY.at = gone; DELIVERY.header = 0 }
 
 inline back_to_queue() { DELIVERY.at = ready; my.session = 0; sessions-- }
 
+#ifdef LONG
+/* After "accepted" or no answer the claim stays as it is, until a report or a takeover. A copy of the message goes to the
+ * work queue and can be delivered at any later time. */
+inline hand_over() {
+#ifdef SHORT_DEADLINE
+  if
+  :: HOLDER(my.token) -> rec.over = 0; rec.heard = 1
+  :: else
+  fi;
+#endif
+  if
+  :: my.session ->
+#ifdef NO_COPY
+     HOLDS(no_loss, answered_done); leaves_queue(); my.session = 0
+#else
+     DELIVERY.at = ready; my.session = 0;
+     if
+     :: true
+     :: sessions > 0 && ANY_AT(gone) -> /* the copy is there, the ack was lost */
+        sessions--;
+        printf("%d: its ack is lost: two copies\n", me);
+        if
+        :: delivery[0].at == gone -> delivery[0].at = ready
+        :: delivery[1].at == gone -> delivery[1].at = ready
+        fi
+     fi
+#endif
+  :: else
+  fi;
+  forget_all()
+}
+#endif
+#if !defined(LONG) || defined(UNKNOWN_WAITS)
+#define ENDS_UNKNOWN true
+#else
+#define ENDS_UNKNOWN OLD
+#endif
+
 proctype replica(byte me) {
 end:
   do
@@ -186,6 +230,9 @@ end:
           check_post();
           posted = 1; open_posts++; open_since++;
           work = my.token;
+#ifdef LONG
+          job = 0; silent = 0; plain = OLD;
+#endif
           my.pc = posting
        :: unreachable > 0 ->
           unreachable--;
@@ -195,7 +242,16 @@ end:
   :: atomic { my.pc == about_to_post && !MAY_BEGIN -> printf("%d: too late to POST, claims again\n", me); my.pc = claiming }
 
   /* decideOutcome */
-  :: atomic { my.pc == posting && work == my.token ->
+#ifdef LONG
+  :: atomic { my.pc == posting && !OLD -> printf("%d: hears accepted, or nothing: leaves the claim\n", me); hand_over() }
+#ifdef TAKES_ALL
+  :: atomic { my.pc == posting && OLD && work == my.token && job -> printf("%d: reads accepted as done\n", me); my.pc = succeeding }
+#endif
+#ifdef ANSWERS_AFTER
+  :: atomic { my.pc == posting && work == my.token && job && my.attempts < MAX_ATTEMPTS -> printf("%d: the service answers fail, its job goes on\n", me); my.class = failed; my.pc = retrying }
+#endif
+#endif
+  :: atomic { my.pc == posting && work == my.token && !IS_JOB ->
        work = 0;
        if
        :: printf("%d: the service answers done\n", me);
@@ -211,15 +267,19 @@ end:
        :: my.attempts < MAX_ATTEMPTS -> printf("%d: the service answers fail\n", me); my.class = failed; my.pc = retrying
        :: deferrals > 0 -> deferrals--; printf("%d: the service answers defer\n", me); my.class = deferred; my.pc = retrying
        fi }
-  :: atomic { my.pc == posting -> /* timeout, lost connection, 502, 504, lost lease: the service may go on */
+  :: atomic { my.pc == posting && ENDS_UNKNOWN -> /* timeout, lost connection, 502, 504, lost lease: the service may go on */
        printf("%d: outcome unknown\n", me);
 #ifdef LOOKUP
        my.class = unknown; my.pc = retrying }
-  :: atomic { my.pc == looking ->
+  :: atomic { my.pc == looking && (!HUNG || TOO_OLD) -> /* polling a hung job is modelled as waiting */
        if
        :: worked -> printf("%d: looks up: done\n", me); answered_done = 1; my.pc = succeeding
        :: SAYS_NOT_DONE -> printf("%d: looks up: not done\n", me); my.pc = clearing_flag
-       :: work != 0 -> printf("%d: looks up: in progress\n", me); my.pc = releasing
+#ifdef LOOKUP_202
+       :: work != 0 && OLD -> printf("%d: looks up: in progress, and reads it as done\n", me); my.pc = succeeding
+#endif
+       :: work != 0 && !TOO_OLD -> printf("%d: looks up: in progress\n", me); my.pc = releasing
+       :: work != 0 && TOO_OLD -> printf("%d: looks up: in progress past RETRY_MAX_AGE\n", me); must_die(0, 0)
        :: unreachable > 0 -> unreachable--; printf("%d: looks up: no answer\n", me); my.pc = releasing
        fi }
   :: atomic { my.pc == clearing_flag -> /* then the same claim again */

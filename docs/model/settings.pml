@@ -52,6 +52,25 @@
 #endif
 
 /*
+ * LONG turns on long work. With it:
+ *   MIXED      replica 1 is an older version without long work
+ *   WORK_MAX   a job may reach FORWARD_WORK_MAX
+ *   MAX_AGE    RETRY_MAX_AGE may pass; it applies to takeovers, lookups and reports
+ *   HANGS      a silent job never ends
+ *   LATE_DONE  late_done is checked
+ * JOB_SLOTS selects slots.pml, and DRAIN adds a drain to it.
+ */
+#ifndef SILENCES
+#define SILENCES 0 /* a job's reports stop arriving */
+#endif
+#ifndef FORGETS
+#define FORGETS 0 /* an operator deletes a record that is neither done nor live */
+#endif
+#ifndef EXPIRES
+#define EXPIRES 0 /* a done record expires; a variant, see below */
+#endif
+
+/*
  * Variants. Each removes one rule, and .ci/model expects it to violate the property in brackets.
  * The last lines of an entry summarize the shortest trace.
  *
@@ -86,5 +105,34 @@
  * CLEAR_ANYWAY (once_only): "not done" is written without checking the token.
  *   A stopped replica writes its old "not done" over a newer unknown outcome. The next claim POSTs without a lookup.
  *
+ * Variants of long work:
+ *
+ * SHORT_DEADLINE (one_at_a_time): the claim's deadline does not cover the first silence.
+ *   The holder is killed before it reads "accepted". A duplicate takes over before the first report is due.
+ * UNKNOWN_WAITS (one_at_a_time): a request without an answer ends its claim.
+ *   "accepted" is lost, and the retry runs beside the job.
+ * SHRINKS (one_at_a_time): a renewal can shorten a lease.
+ *   A delayed renewal for the request cuts the lease that a report got.
+ * REPORT_ANY (one_at_a_time): a report is not checked against the token.
+ *   A repeated "fail" ends the claim of the next attempt.
+ * FORCED (one_at_a_time): forget deletes a live record.
+ * ANSWERS_AFTER (one_at_a_time): the service starts a job and then answers "fail".
+ * PARTIAL_LEASE (one_at_a_time): the last lease is cut to FORWARD_WORK_MAX instead of being refused.
+ *   It ends before the next report, so the retry begins before the job is told to stop.
+ * NO_COPY (no_loss): an accepted delivery is acked without a copy.
+ * TAKES_ALL (no_loss): the service accepts a request without Delivery-Report. An older replica reads that as done.
+ * LOOKUP_202 (no_loss): a lookup answers 202 for a running job. An older replica reads that as done.
+ * TRUSTS_DONE (no_loss): a waiting record, which has no room for a token, accepts any "done".
+ * EXPIRES (after_success): the copy waits behind a backlog until the done record has expired.
+ * NO_PROOF (after_report): a dead record refuses a late "done". The redriven dead letter runs again.
+ * IGNORES_AGE (settles): RETRY_MAX_AGE does not end a takeover. A hung job is looked up for ever.
+ * UNKNOWN_FREES (within_cap): a request without an answer frees its slot, although its job may be running.
+ * NO_ADOPTION (within_cap): after a restart, "working" does not give a job its slot back.
+ * NO_SWEEP (settles): only a report frees a slot. Jobs that die or report to another replica use up the slots.
+ * DRAIN_REQUESTS (drained): the drain waits for requests, but not for jobs.
+ * DRAIN_STOPS_SWEEP (settles): a draining replica stops reading the records of its jobs. The drain never answers.
+ *
+ * STRICT_DONE (late_done) and STRICT_CAP (within_cap, drained) remove no rule. They show two limits: a "done" that comes while
+ * the retry waits does not prevent it, and a restarted replica does not count a job before its next report.
  * STRICT_SUCCESS (after_success) removes no rule. It shows the late success, a limit that docs/protocol.md describes.
  */

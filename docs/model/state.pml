@@ -5,7 +5,7 @@ mtype = { ready, unacked, gone };                    /* delivery */
 mtype = { undo_none, undo_delete, undo_restore };
 mtype = { claimed, found_done, found_dead, busy, applied, not_ours };                        /* answers of the store */
 mtype = { failed, deferred, unknown };                                                       /* why a message waits */
-mtype = { nothing, op_claim, op_wait, op_bury, op_release, op_clear };                       /* requests on the wire */
+mtype = { nothing, op_claim, op_wait, op_bury, op_release, op_clear, op_report };                       /* requests on the wire */
 mtype = { idle, claiming, about_to_post, posting, succeeding, retrying, burying, publishing, /* where a replica is */
           acking, acking_letter, clearing, releasing, looking, clearing_flag };
 
@@ -19,6 +19,11 @@ typedef Record {
   byte attempts; /* without the deferred ones */
   byte unknowns;
   byte dead_id;
+#ifdef LONG
+  bit first;     /* the deadline of the claim covers the request and the first silence */
+  bit heard;     /* a report gave the lease: it covers the next silence */
+  byte proof;    /* dead: the token that the dead-id is derived from */
+#endif
   mtype undo
 }
 Record rec, previous; /* previous: what a release restores */
@@ -63,6 +68,34 @@ bit worked; /* the service has done the work, whether or not its answer was hear
 #define WORK_IS_DONE() skip
 #endif
 
+#ifdef LONG
+bit job;       /* the service accepted the work, which now outlives its request */
+bit silent;    /* the job's reports do not arrive */
+bit plain;     /* the request did not offer long work: it came from an older replica */
+byte stray;    /* the token of a silent job that was taken over; it may still report */
+bit told;      /* ghost: done was reported for a message that is dead */
+bit refused;   /* ghost: done was reported while the retry waited, and was not recorded */
+byte silences = SILENCES, expires = EXPIRES, forgets = FORGETS;
+#define IS_JOB job
+#define STRAY stray
+#define PROOF(x) (rec.proof == x || previous.proof == x)
+#else
+#define IS_JOB false
+#define STRAY 0
+#define PROOF(x) false
+#endif
+bit aged; /* RETRY_MAX_AGE has passed since the first claim */
+#ifdef HANGS
+#define HUNG silent
+#else
+#define HUNG false
+#endif
+#ifdef MIXED
+#define OLD (me == 1)
+#else
+#define OLD false
+#endif
+
 /* A request that is still on its way when its sender has given up on it. */
 typedef Request { mtype word; byte token, dead_id; mtype class; bit uncertain, known }
 Request wire;
@@ -101,5 +134,5 @@ hidden byte i, hand, mark; /* so do these */
 #define ANY_AT(x) (delivery[0].at == x || delivery[1].at == x)
 #define ALL_GONE (delivery[0].at == gone && delivery[1].at == gone)
 #endif
-#define TOKEN_USED(x) (rec.token == x || previous.token == x || work == x || wire.token == x || ANY(token, x))
+#define TOKEN_USED(x) (rec.token == x || previous.token == x || work == x || STRAY == x || PROOF(x) || wire.token == x || ANY(token, x))
 #define DEAD_ID_USED(x) (rec.dead_id == x || previous.dead_id == x || wire.dead_id == x || letter[x] || ANY(dead_id, x) || ANY_HEADER(x))

@@ -3,14 +3,28 @@
 
 inline copy_record(to, from) {
   to.state = from.state; to.token = from.token; to.over = from.over; to.ever = from.ever;
+#ifdef LONG
+  to.first = from.first; to.heard = from.heard; to.proof = from.proof;
+#endif
   to.attempts = from.attempts; to.unknowns = from.unknowns; to.dead_id = from.dead_id; to.undo = from.undo
 }
 
 inline clear_record(x) {
+#ifdef LONG
+  x.first = 0; x.heard = 0; x.proof = 0;
+#endif
   x.state = absent; x.token = 0; x.over = 0; x.ever = 0; x.attempts = 0; x.unknowns = 0; x.dead_id = 0; x.undo = undo_none
 }
 
+#ifdef SHORT_DEADLINE
+#define COVERS_SILENCE 0
+#else
+#define COVERS_SILENCE 1
+#endif
 inline claim_as(whose, back) {
+#ifdef LONG
+  rec.first = COVERS_SILENCE; rec.heard = 0; rec.proof = 0;
+#endif
   rec.state = processing; rec.token = whose; rec.over = 0; rec.dead_id = 0; rec.undo = back; verdict = claimed
 }
 
@@ -35,6 +49,10 @@ inline take(whose) { /* a record that was there: a release restores it */
 #define MAY_RUN_OUT false
 #elif defined(NO_DEADLINE)
 #define MAY_RUN_OUT (rec.state == processing && !rec.over)
+#elif defined(LONG)
+#define SAFE (rec.first || rec.heard)
+/* a job keeps its message as long as its reports come in time, and the record covers the time between them */
+#define MAY_RUN_OUT (rec.state == processing && !rec.over && (work != rec.token || (job && (silent || !SAFE))))
 #else
 #define MAY_RUN_OUT (rec.state == processing && !rec.over && work != rec.token)
 #endif
@@ -52,7 +70,7 @@ inline take(whose) { /* a record that was there: a release restores it */
 inline store_claim(whose, brought) {
   if
   :: rec.state == absent ->
-     rec.attempts = 1; rec.unknowns = 0; rec.ever = 0;
+     rec.attempts = 1; rec.unknowns = 0; rec.ever = 0; aged = 0;
      claim_as(whose, undo_delete)
   :: rec.state == processing && OWN(whose) -> rec.over = 0; verdict = claimed
   :: rec.state == done -> verdict = found_done
@@ -61,8 +79,14 @@ inline store_claim(whose, brought) {
      closed[brought] = 1;
      open_since = 0;
      take(whose);
-     rec.attempts = 1; rec.unknowns = 0
+     rec.attempts = 1; rec.unknowns = 0; aged = 0
   :: rec.state == processing && !OWN(whose) && rec.over ->
+#if defined(LONG) && !defined(LOOKUP)
+     if /* the silent job may still be running */
+     :: work != 0 && work == rec.token && job && silent -> stray = work; work = 0; job = 0; silent = 0
+     :: else
+     fi;
+#endif
      take(whose);
      rec.unknowns++; rec.ever = 1
   :: rec.state == waiting && rec.over -> take(whose)
@@ -107,6 +131,9 @@ inline store_wait(whose, why) {
   :: HOLDER(whose) ->
      verdict = applied;
      rec.state = waiting; rec.token = whose; rec.over = 0;
+#ifdef LONG
+     rec.first = 0; rec.heard = 0;
+#endif
      forget_undo();
      if
      :: why == unknown -> rec.unknowns++; rec.ever = 1
@@ -122,6 +149,13 @@ inline store_bury(whose, name, unsure, sure) {
   :: HOLDER(whose) ->
      verdict = applied;
      rec.state = dead; rec.dead_id = name;
+#ifdef LONG
+     if
+     :: previous.state == processing && !sure && !unsure -> rec.proof = previous.token /* a takeover without a POST */
+     :: else -> rec.proof = whose
+     fi;
+     rec.first = 0; rec.heard = 0;
+#endif
      forget_undo();
      if
      :: unsure -> rec.unknowns++; rec.ever = 1; rec.over = 0 /* the token stays, for the deadline */
@@ -170,6 +204,7 @@ inline store_succeed() {
   clear_record(rec);
   clear_record(previous);
   rec.state = done;
+  aged = 0;
   recorded = 1
 }
 

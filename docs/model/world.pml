@@ -49,14 +49,21 @@ proctype world() {
 end:
   do
   :: atomic { MAY_RUN_OUT && NOBODY_RENEWS -> rec.over = 1; printf("time: lease and deadline pass\n") }
-  :: atomic { rec.state == waiting && !rec.over && work != rec.token -> rec.over = 1; printf("time: the pause is over\n") }
-  :: atomic { rec.state == dead && !rec.over && work != rec.token -> rec.over = 1; rec.token = 0; printf("time: the deadline of what is dead passes\n") }
-  :: atomic { work != 0 && NOBODY_HEARS -> work = 0; printf("service: ends a request that nobody hears of\n") }
+  :: atomic { rec.state == waiting && !rec.over && (work != rec.token || IS_JOB) -> rec.over = 1; printf("time: the pause is over\n") }
+  :: atomic { rec.state == dead && !rec.over && (work != rec.token || IS_JOB) -> rec.over = 1; rec.token = 0; printf("time: the deadline of what is dead passes\n") }
+  :: atomic { work != 0 && !IS_JOB && NOBODY_HEARS -> work = 0; printf("service: ends a request that nobody hears of\n") }
 #ifdef LOOKUP
-  :: atomic { work != 0 && NOBODY_HEARS -> work = 0; WORK_IS_DONE(); printf("service: does the work of a request that nobody hears of\n") }
+  :: atomic { work != 0 && !IS_JOB && NOBODY_HEARS -> work = 0; WORK_IS_DONE(); printf("service: does the work of a request that nobody hears of\n") }
 #endif
   :: atomic { wire.word != nothing ->
        if
+#ifdef LONG
+#ifdef REPORT_ANY
+       :: wire.word == op_report -> printf("wire: a late report acts\n"); store_wait(rec.token, wire.class)
+#else
+       :: wire.word == op_report -> printf("wire: a late report acts\n"); store_wait(wire.token, wire.class)
+#endif
+#endif
        :: wire.word == op_claim -> printf("wire: a late claim acts\n"); store_claim(wire.token, wire.dead_id)
        :: wire.word == op_wait -> printf("wire: a late wait acts\n"); store_wait(wire.token, wire.class)
        :: wire.word == op_bury -> printf("wire: a late bury acts\n"); store_bury(wire.token, wire.dead_id, wire.uncertain, wire.known)
@@ -96,6 +103,9 @@ init {
     run replica(1);
 #if REPLICAS == 3
     run replica(2);
+#endif
+#ifdef LONG
+    run jobs();
 #endif
     run world()
   }
