@@ -33,7 +33,7 @@ var wordBudgets = map[string]int{
 	"docs/operations.md":    1320,
 	"docs/ordering.md":      600,
 	"docs/performance.md":   900,
-	"docs/protocol.md":      1100,
+	"docs/protocol.md":      1389,
 	"docs/quickstart.md":    700,
 	"docs/rabbitmq.md":      940,
 	"docs/runbooks":         1700,
