@@ -5,7 +5,7 @@
 
 # go.mod names the Go that rabbitonce is developed with. The image takes the newest one instead:
 # fixes to TLS and certificate checks in the standard library reach a static binary only
-# through the toolchain that links it. It runs on the machine that builds, for whichever is asked for.
+# through the toolchain that links it. It runs on the build platform and cross-compiles for the target.
 FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 ARG VERSION=dev
 ARG TARGETOS=linux

@@ -12,7 +12,7 @@ func TestCommands(t *testing.T) {
 	for _, name := range []string{"RABBITMQ_URL", "REDIS_URL", "QUEUES", "FORWARD_URL"} {
 		t.Setenv(name, "") // set but empty counts as unset
 	}
-	t.Setenv("HEALTH_ADDR", "127.0.0.1:1") // nobody listens there
+	t.Setenv("HEALTH_ADDR", "127.0.0.1:1") // a closed port
 	tests := map[string]struct {
 		args           []string
 		code           int

@@ -47,7 +47,7 @@ func heldLease(key string) *Lease {
 	return &Lease{grant: grant{key: key, retention: keep.Milliseconds()}}
 }
 
-// A success that nobody waits for ends once: with the store's answer, or when its time is over, whatever the store says later.
+// An asynchronous success completes exactly once: with the store's reply or with a timeout. A later reply is ignored.
 func TestAsyncSuccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = time.Second
@@ -99,8 +99,8 @@ func TestAsyncSuccessEndsOnce(t *testing.T) {
 	all.Wait()
 }
 
-// Calls are used again. While those whose time is over are told so, one after the other, the store answers them after all, and others
-// come: whoever those are, the end of the time before is not theirs.
+// Calls are reused. While expired calls are being failed one by one, the store replies after all and new calls arrive. The earlier
+// timeout must not affect the new calls.
 func TestAsyncTimeoutDoesNotAffectOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, many = time.Second, 50

@@ -201,8 +201,8 @@ func TestCloseWaitsForWhatIsInFlight(t *testing.T) {
 	})
 }
 
-// Whoever is ready to run when a batch is about to leave is in it, but for what the scheduler does now and then: on a busy
-// processor operations do not leave alone.
+// A batch includes the operations of all runnable goroutines, apart from scheduler noise, so a busy processor does not send
+// operations singly.
 func TestRunnableCallersShareABatch(t *testing.T) {
 	usual := runtime.GOMAXPROCS(1) // so that one of them comes first
 	defer runtime.GOMAXPROCS(usual)

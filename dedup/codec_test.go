@@ -66,8 +66,7 @@ func TestADoneRecordStaysSmall(t *testing.T) {
 	}
 }
 
-// TestTimesAreTheNearest holds what the 40 stored bits can tell, wherever now
-// is between two of their overflows.
+// TestTimesAreTheNearest checks the range that the 40 stored bits represent, wherever now is between two of their overflows.
 func TestTimesAreTheNearest(t *testing.T) {
 	const overflow = 1 << 40
 	for _, now := range []int64{0, 946_684_800_000, sampleTime, 2*overflow - 1, 2 * overflow, 5*overflow/2 + 1} {

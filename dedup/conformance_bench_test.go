@@ -137,7 +137,7 @@ func (b *bench) claimAs(r ClaimRequest, want Verdict) Claim {
 	return c
 }
 
-// claim claims anew, as another delivery would.
+// claim claims again, as another delivery would.
 func (b *bench) claim(want Verdict) Claim {
 	b.Helper()
 	return b.claimAs(b.request(NewToken()), want)

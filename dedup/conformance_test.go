@@ -60,7 +60,7 @@ func TestAClaimIsSafeToRepeat(t *testing.T) {
 		if left := again.Record.Deadline.Sub(again.Now); left != deadline {
 			b.Errorf("the repeat left the deadline at %v", left)
 		}
-		// Also when the lease has run out, as long as nobody took it.
+		// This also holds after the lease has expired, unless another claim took over.
 		b.travel(2 * deadline)
 		b.claimAs(request, Claimed)
 		b.counts(counters{State: StateProcessing, Attempts: 1})
@@ -132,7 +132,7 @@ func TestOneAtATime(t *testing.T) {
 			b.Errorf("busy for %v, want until the deadline, in %v", busy.Wait, deadline)
 		}
 		b.same(before)
-		// The lease is over, the request's deadline is not.
+		// The lease has expired, but the request's deadline has not.
 		b.travel(lease + time.Second)
 		b.claim(Busy)
 		b.travel(deadline - lease)

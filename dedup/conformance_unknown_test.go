@@ -22,7 +22,7 @@ func TestAnUnknownOutcomeWaitsForItsDeadline(t *testing.T) {
 	})
 }
 
-// The service said that there was no work. What a later request ends in counts anew, and a release brings the flag back.
+// The service reported that the work was not done. A later request has its own outcome, and a release restores the flag.
 func TestClearForgetsWhatWasUnknown(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		b.wait(b.claim(Claimed).Lease, 0, WaitUnknown, Applied)
@@ -48,7 +48,7 @@ func TestClearForgetsWhatWasUnknown(t *testing.T) {
 	})
 }
 
-// A holder that dies in the request after a lookup leaves an unknown outcome again.
+// A holder that crashes during the request after a lookup leaves an unknown outcome again.
 func TestAfterAClearATakeoverIsUnknown(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		b.wait(b.claim(Claimed).Lease, 0, WaitUnknown, Applied)
@@ -94,7 +94,8 @@ func TestDeadWithAnUnknownOutcomeStays(t *testing.T) {
 		before := b.record()
 		b.undead(id)
 		b.same(before)
-		// Only its own letter opens it, and not before the request whose outcome is unknown has surely ended; its retries start again, flagged.
+		// Only its own dead letter reopens the record, and only after the request with the unknown outcome must have ended. Its retries start
+		// again, flagged.
 		r := b.request(NewToken())
 		r.DeadID = id
 		if early := b.claimAs(r, Waiting); early.Wait <= 0 || early.Wait > deadline {

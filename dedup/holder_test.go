@@ -18,7 +18,7 @@ import (
 // is the store's address and the key, separated by a space.
 const holderVariable = "DEDUP_TEST_HOLDER"
 
-// holder claims a key, says so, and tells when it lost the lease.
+// holder claims a key, and reports the claim and any loss of the lease.
 func holder(task string) int {
 	address, key, _ := strings.Cut(task, " ")
 	s, err := New(Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + address)})

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// lossyProxy stands between a store and its server and can lose an answer: the
-// server has done what it was asked, and the connection ends before anybody
-// hears of it.
+// lossyProxy sits between a store and its server and can drop a reply: the server executes the command, and the connection
+// closes before the client reads the result.
 type lossyProxy struct {
 	listener net.Listener
 	work     sync.WaitGroup

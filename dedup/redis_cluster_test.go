@@ -83,7 +83,7 @@ func (c *redisCluster) nodes() []*redisServer {
 	return append(append([]*redisServer(nil), c.primaries...), c.replicas...)
 }
 
-// complete tells whether every node sees all of the others and all slots.
+// complete reports whether every node sees all of the others and all slots.
 func (c *redisCluster) complete() error {
 	for _, node := range c.nodes() {
 		info, err := clusterInfo(node)

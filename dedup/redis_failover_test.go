@@ -60,15 +60,14 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	r := claimRequest(testKey(t))
 	lease := eventually(t, s, r, Claimed).Lease
 
-	// The replica does not answer: recorded, but not safe. However often it is
-	// repeated, and whoever repeats it.
+	// The replica does not answer, so the success is recorded but not replicated. Every retry, by any client, reports that.
 	tr.replica.signal(t, syscall.SIGSTOP)
 	const unsafe = "only 0 of DEDUP_WAIT_REPLICAS=1"
 	wantError(t, "succeed", succeedUnder(s, lease, 200), unsafe)
 	wantError(t, "the repeat", s.Succeed(ctx, r.Key, 200, payload, keep), unsafe)
 	wantError(t, "the repeat of another", other.Succeed(ctx, r.Key, 200, payload, keep), unsafe)
 	wantError(t, "probe", s.Probe(ctx, testKey(t)), unsafe)
-	// What is no success waits for nobody.
+	// Only a success waits for the replica.
 	start := time.Now()
 	if c, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || c.Verdict != Done {
 		t.Errorf("claim: %v, %v", c.Verdict, err)

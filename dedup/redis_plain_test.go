@@ -112,8 +112,8 @@ func (c *stuckAt) Write(request []byte) (int, error) {
 	return len(request), nil
 }
 
-// A claim that was written by a wrong clock is given back and made anew. When that is stuck, the caller repeats the claim; what then arrives late, and
-// only half of it, does not take the record away.
+// A claim that was written by a wrong clock is released and made again. When that is stuck, the caller repeats the claim; what then arrives late, and
+// only half of it, does not delete the record.
 func TestHalfAClaimThatIsLate(t *testing.T) {
 	c := sharedCluster.get(t)
 	s := openStore(t, c.config())

@@ -72,7 +72,7 @@ func startSentinel(parent string, primary *redisServer) (*redisServer, error) {
 	return s, s.start()
 }
 
-// complete tells whether the replica is in step and every sentinel knows all.
+// complete reports whether the replica is in sync and every sentinel knows all nodes.
 func (tr *trio) complete() error {
 	ctx := context.Background()
 	client := tr.primary.client()
@@ -138,6 +138,6 @@ func within(limit time.Duration, ask func() error) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("after %s: %w", limit, err)
 		}
-		<-time.After(20 * time.Millisecond) // nothing tells when to ask
+		<-time.After(20 * time.Millisecond) // there is no event to wait for
 	}
 }

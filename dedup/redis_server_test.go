@@ -87,7 +87,7 @@ func (s *redisServer) port() string {
 func (s *redisServer) answers() bool {
 	connection, err := net.DialTimeout("tcp", s.address, 100*time.Millisecond)
 	if err != nil {
-		<-time.After(10 * time.Millisecond) // nothing else tells when it listens
+		<-time.After(10 * time.Millisecond) // only polling shows when it listens
 		return false
 	}
 	defer connection.Close()

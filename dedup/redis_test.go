@@ -191,7 +191,7 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 		if err != nil || left <= keep-time.Minute || left > keep {
 			t.Errorf("after %s the key lives %v, %v; want %v", after, left, err, keep)
 		}
-		// The next write has to set it anew.
+		// The next write has to set it again.
 		if err := client.Expire(ctx, b.key, time.Minute).Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -59,8 +59,7 @@ func TestLookup(t *testing.T) {
 	}
 }
 
-// What is asked for is what the service has got: the key of the POST. And what FORWARD_HEADERS and the URL say to the
-// service is said to nobody else.
+// A lookup uses the key of the POST. Values from FORWARD_HEADERS and the URL are sent only to the service.
 func TestLookupAsksForTheKey(t *testing.T) {
 	var sent, asked, host, auth string
 	handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

@@ -144,8 +144,8 @@ func TestPermitStopsRequest(t *testing.T) {
 	}
 }
 
-// A process may be stopped at any moment, and what it was about to send is late when it goes on. TestPostTooLate stops it at the last
-// question before the first byte: nothing may leave after the time that the request itself names as its deadline.
+// A process may be stopped at any moment, and what it was about to send is late when it resumes. TestPostTooLate stops it at the last
+// check before the first byte: nothing may leave after the time that the request itself names as its deadline.
 func TestPostTooLate(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
 		for c.request() {

@@ -72,8 +72,8 @@ func TestServiceClosesIdleConnection(t *testing.T) {
 	}
 }
 
-// failingConn takes no byte after the first request, while its reading side stays
-// open: nobody has noticed yet that the service is gone.
+// failingConn takes no byte after the first request, while its reading side stays open: the client has not noticed yet that
+// the service is gone.
 type failingConn struct {
 	net.Conn
 	writes int

@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// rawServer is a service that does with each connection what a test tells it to,
-// below the level at which an HTTP server would behave.
+// rawServer lets a test script each connection below the HTTP level.
 type rawServer struct {
 	listener net.Listener
 	wait     sync.WaitGroup

@@ -49,7 +49,7 @@ func TestPagesListClosedSets(t *testing.T) {
 	}
 }
 
-// letterHeaders are the names that a letter can carry, from one that carries all of them.
+// letterHeaders returns all dead-letter header names, taken from a dead letter that has every one.
 func letterHeaders() []string {
 	m := &broker.Delivery{Expiration: "60000", UserId: "guest"}
 	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}

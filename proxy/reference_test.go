@@ -65,7 +65,7 @@ func allVariables() []documentedVariable {
 	return all
 }
 
-// configurationPage writes the rows anew, each in its place. A new one comes after the variable that is declared before it.
+// configurationPage regenerates the rows, each in its place. A new one comes after the variable that is declared before it.
 func configurationPage(page string, all []documentedVariable, comments map[string]string) string {
 	known := map[string]documentedVariable{}
 	follows := map[string]documentedVariable{} // a variable without a row, by the one before it

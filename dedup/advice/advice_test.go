@@ -88,7 +88,7 @@ func (tr *traffic) message(identity, sending int) id.Envelope {
 	return e
 }
 
-// truth tells whether the IDs of a place are those of the messages: the same for copies, another one for every other.
+// truth reports whether the IDs at a place identify the messages: equal for duplicates, different otherwise.
 func (tr *traffic) truth(place string) error {
 	ids, messages := map[string]int{}, map[int]string{}
 	sources := id.ParseSources(place)
@@ -112,7 +112,7 @@ func (tr *traffic) truth(place string) error {
 // given.
 func TestAdviceIsNeverWrong(t *testing.T) {
 	noAdvice := map[string]bool{
-		// A correlation ID alone may be that of a conversation, and a header "id" that of a customer: only who publishes knows.
+		// A correlation ID alone may be that of a conversation, and a header "id" that of a customer: only the publisher knows.
 		"EasyNetQ": true, "Debezium Server, outbox event router": true,
 	}
 	tried := map[string]bool{}

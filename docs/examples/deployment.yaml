@@ -34,4 +34,4 @@ spec:
         - name: orders
           image: registry.example.com/orders:1.4.2
           ports: [{name: http, containerPort: 8080}]
-          lifecycle: {preStop: {httpGet: {path: /drain, port: 8085}}}  # waits until no request is under way
+          lifecycle: {preStop: {httpGet: {path: /drain, port: 8085}}}  # waits until no request is in flight

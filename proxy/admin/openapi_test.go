@@ -126,7 +126,7 @@ func typeSchema(kind reflect.Type) map[string]any {
 	return map[string]any{"type": "integer"}
 }
 
-// withoutWords takes away what is there for people: descriptions, and values that the type does not tell.
+// withoutWords removes the documentation: descriptions, and values that cannot be derived from the type.
 func withoutWords(value any) any {
 	switch value := value.(type) {
 	case map[string]any:
@@ -212,7 +212,7 @@ func TestOpenAPIAnswersAreThose(t *testing.T) {
 			t.Run(method+" "+path, func(t *testing.T) {
 				h, p := adminOf(t)
 				recorded(t, p, p.Queues[0], "order-1")
-				p.Queues[0].Pauses().MarkStopped() // nothing is under way: a drain need not wait
+				p.Queues[0].Pauses().MarkStopped() // nothing is in flight, so a drain need not wait
 				query, body := "", ""
 				if method == "delete" && strings.Contains(path, "{id}") {
 					query = "?done=true"

@@ -65,7 +65,7 @@ func TestPageEscapes(t *testing.T) {
 	}
 }
 
-// TestPageIsGuarded: a browser may load the page's own files and nothing else, and nobody can send anything.
+// TestPageIsGuarded: a browser may load the page's own files and nothing else, and cannot submit anything.
 func TestPageIsGuarded(t *testing.T) {
 	p := documentedProxy(t)
 	for path := range page.Routes(p.Snapshots) {

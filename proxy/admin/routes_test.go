@@ -105,8 +105,8 @@ func TestAdminGuard(t *testing.T) {
 	}
 }
 
-// The one thing that HEALTH_ADDR changes is for a preStop hook: not for a page in somebody's browser, which may do no more than
-// load an image, nor for a body that fills the memory.
+// The only mutating route on HEALTH_ADDR is for a preStop hook. A web page must not trigger it, even by loading an image, and a
+// large body must not exhaust memory.
 func TestHealthDrainIsForHooks(t *testing.T) {
 	_, p := adminOf(t, "HEALTH_DRAIN=true")
 	h := healthRoutes(p)
@@ -145,7 +145,7 @@ func TestHealthIsForEveryHost(t *testing.T) {
 	}
 }
 
-// Every error has one form, whoever finds it.
+// All errors have the same format, wherever they arise.
 func TestAdminErrors(t *testing.T) {
 	for _, tt := range []struct {
 		method, target, body string

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Requests that were cut off together have about the same deadline. Among as many as are under way at once no more than a few may
-// come back within the time of a quick request.
+// Requests that were cut off together have about the same deadline. Only a few of the requests in flight may be retried within
+// the time of a quick request.
 func TestUnknownOutcomesAreRepeatedApart(t *testing.T) {
 	const step, quick, requests = time.Second, 5 * time.Millisecond, 1000
 	together := 0

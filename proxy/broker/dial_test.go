@@ -230,7 +230,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestBrokerSettingsAreReadAgainAlone: a broken file of another setting keeps nobody from the broker.
+// TestBrokerSettingsAreReadAgainAlone: a broken file of another setting does not prevent connecting to the broker.
 func TestBrokerSettingsAreReadAgainAlone(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {

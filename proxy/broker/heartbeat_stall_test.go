@@ -10,9 +10,8 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// A broker's side of a connection, as far as these tests go: it opens connections and channels, sends heartbeats, and
-// stops reading or sending when it is told. The frames are those of
-// https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, section 4.2.
+// A broker's side of a connection, as far as these tests go: it opens connections and channels, sends heartbeats, and stops
+// reading or sending on demand. The frames are those of https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, section 4.2.
 
 const (
 	frameOfMethod    = 1

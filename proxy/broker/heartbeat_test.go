@@ -135,7 +135,7 @@ func TestASlowWriteGoesOn(t *testing.T) {
 	})
 }
 
-// TestABlockedPublisherWaits: the broker stops reading from publishers while an alarm is on, and goes on with heartbeats.
+// TestABlockedPublisherWaits: the broker stops reading from publishers while an alarm is on, and keeps sending heartbeats.
 func TestABlockedPublisherWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, broker := watchedPipe(t, false)
@@ -149,7 +149,7 @@ func TestABlockedPublisherWaits(t *testing.T) {
 	})
 }
 
-// TestTheEndOfReadingEndsWriting: the library closes a connection only after a write under way has returned.
+// TestTheEndOfReadingEndsWriting: the library closes a connection only after a write in progress has returned.
 func TestTheEndOfReadingEndsWriting(t *testing.T) {
 	for _, writes := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

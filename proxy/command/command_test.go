@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/internal/kit/doctest"
 )
 
-// Every command says when it is to be used, what its exit codes mean, and tells a failure in JSON where it is asked for that.
+// Every command documents its purpose and exit codes, and reports failures as JSON on request.
 func TestEveryCommand(t *testing.T) {
 	for _, c := range Commands() {
 		t.Run(c.Name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func TestInspectCountsDeadLettersWithoutAnID(t *testing.T) {
 	}
 }
 
-// TestInspectSaysWhenNext: a try that is overdue is not told as one of the past.
+// TestInspectSaysWhenNext: an overdue attempt is not shown as a past one.
 func TestInspectSaysWhenNext(t *testing.T) {
 	now := time.Now()
 	past, soon := now.Add(-8*time.Second), now.Add(9*time.Second)

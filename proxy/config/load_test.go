@@ -231,7 +231,7 @@ func TestStrayVariablesAreWarnedOf(t *testing.T) {
 	}
 }
 
-// TestDefaultsAreNotWarnedOf: what nobody chose is no mistake.
+// TestDefaultsAreNotWarnedOf: default values cause no warning.
 func TestDefaultsAreNotWarnedOf(t *testing.T) {
 	if cfg := mustLoad(t, four()); len(cfg.Warnings) != 0 || len(cfg.Notes) != 0 {
 		t.Errorf("warnings %q, notes %q", cfg.Warnings, cfg.Notes)

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// Failures of requests that were under way when the brake began make its pause no longer.
+// Failures of requests that were in flight when the brake engaged do not lengthen its pause.
 func TestBrakeOfManyAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(50, 20)
@@ -31,7 +31,7 @@ func TestBrakeOfManyAtOnce(t *testing.T) {
 	})
 }
 
-// While the brake is on nobody waits until the broker takes the delivery back.
+// While the brake is on, no delivery waits so long that the broker takes it back.
 func TestBrakeLetsGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(4, 1)
@@ -44,7 +44,7 @@ func TestBrakeLetsGo(t *testing.T) {
 				for th.acquire(t.Context(), time.Now()) == nil {
 					th.recordFailure(Failure{Outcome: forward.Fail, Status: 404})
 					th.release()
-					if time.Since(began) > 2*time.Hour { // a queue that nobody mends, long enough
+					if time.Since(began) > 2*time.Hour { // long enough for a queue that is never repaired
 						break
 					}
 				}
@@ -77,8 +77,8 @@ func TestBrakeHoldsBackWhoHasASlot(t *testing.T) {
 	}
 }
 
-// A restart of a service that worked cuts off what was under way: one failure, however many requests that were. What begins
-// after it counts by itself, however quickly it ends: a service that only closes connections is no restart.
+// A restart of a healthy service cuts off all requests in flight, which counts as one failure. Each later request counts
+// separately, however quickly it ends: a service that keeps closing connections is not restarting.
 func TestRequestsCutOffTogetherCountOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(32, 20)

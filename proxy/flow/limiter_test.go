@@ -104,7 +104,7 @@ func TestPacer(t *testing.T) {
 	}
 }
 
-// Turns in which nothing begins, and those of sessions that end, cost nobody anything.
+// Unused turns, and turns of sessions that end, delay no other message.
 func TestPacerPassed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPacer(1)

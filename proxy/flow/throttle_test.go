@@ -26,7 +26,7 @@ func TestThrottleRamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(10, 0)
 		defer th.stop()
-		time.Sleep(time.Minute) // it begins with the first who asks
+		time.Sleep(time.Minute) // it begins with the first caller
 		for _, want := range []int{1, 2, 4, 8, 10, 10} {
 			if got := free(th); got != want {
 				t.Errorf("%d slots, want %d", got, want)
@@ -38,7 +38,7 @@ func TestThrottleRamp(t *testing.T) {
 		if got := free(th); got != 1 {
 			t.Errorf("after the service was away: %d slots, want 1", got)
 		}
-		var taken atomic.Int32 // those who wait get theirs as the ramp goes on
+		var taken atomic.Int32 // waiters get their slots as the ramp rises
 		for range 10 {
 			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
 		}
@@ -52,7 +52,7 @@ func TestThrottleRamp(t *testing.T) {
 	})
 }
 
-// Each message that ends done makes room for three more: a service that is quick gets all there are at once.
+// Each success makes room for three more messages, so a fast service gets all slots almost at once.
 func TestThrottleRampOfAQuickService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(10, 0)
@@ -67,7 +67,7 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 		if got := free(th); got != 1 {
 			t.Errorf("after the service was away: %d slots, want 1", got)
 		}
-		var taken atomic.Int32 // those who wait get theirs with a success of somebody else
+		var taken atomic.Int32 // waiters get their slots when another message succeeds
 		for range 5 {
 			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
 		}
@@ -81,7 +81,7 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 	})
 }
 
-// A person who has repaired what was wrong need not wait for the end of the pause; where it was not, the next one is longer.
+// An operator who has fixed the cause need not wait for the pause to end. If the cause remains, the next pause is longer.
 func TestThrottleHurries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		th := newThrottle(4, 1)
@@ -173,11 +173,11 @@ func TestThrottleBrake(t *testing.T) {
 	}
 }
 
-// failing is a kind of message that never ends done.
+// failing is a kind of message that never succeeds.
 type failing struct {
 	Failure
 	attempts int  // until it is a dead letter
-	proven   bool // a message ended done before
+	proven   bool // a message succeeded before
 	inTurn   bool // they wait for each other, as messages of one ID do
 }
 
@@ -245,7 +245,7 @@ func TestThrottleKeepsAQueue(t *testing.T) {
 						}
 						replicas.Wait()
 						for i := range requests {
-							// It goes on trying, too.
+							// It also keeps retrying.
 							if r, l := requests[i].Load(), letters[i].Load(); l >= 10 || r < brakeEarly+3 || r >= 10 {
 								t.Errorf("replica %d: %d dead letters of %d attempts in ten minutes", i+1, l, r)
 							}
@@ -335,7 +335,7 @@ func TestThrottleIsFair(t *testing.T) {
 	})
 }
 
-// What a person reads where the reason belongs is never "unknown" alone.
+// The reason shown to the operator is never just "unknown".
 func TestFailureText(t *testing.T) {
 	for want, s := range map[string]Failure{
 		"fail (status 500)":              {Outcome: forward.Fail, Status: 500},

@@ -33,7 +33,7 @@ func downWith(problem, why string) status.Dependency {
 	return status.Dependency{Problem: problem, Why: why, Since: time.Unix(2000, 0)}
 }
 
-// TestConditions: each row of the table is found where it should be, is the only one found, and has the words that a person needs.
+// TestConditions: each row of the table is found where it should be, is the only one found, and has the text that an operator needs.
 func TestConditions(t *testing.T) {
 	cases := map[string]struct {
 		change   func(*status.Snapshot)

@@ -158,7 +158,7 @@ func (b *bench) record(t *testing.T, messageID string) dedup.Record {
 	return rec
 }
 
-// waitUntil polls for a state that no channel tells of.
+// waitUntil polls for a state that no channel signals.
 func waitUntil(t *testing.T, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); !ok(); {

@@ -13,7 +13,7 @@ import (
 	"rabbitonce/dedup"
 )
 
-// A letter that cannot be published keeps nobody from working.
+// A dead letter that cannot be published does not block other messages.
 func TestLetterHoldsNoSlot(t *testing.T) {
 	j := &fakeService{}
 	b := newBench(t, j, "FORWARD_CONCURRENCY=1") // there is no broker to publish to
@@ -26,8 +26,8 @@ func TestLetterHoldsNoSlot(t *testing.T) {
 	b.drain(ErrDraining)
 }
 
-// A message that is claimed ahead of its request is one of those that wait, for the metric, and for who asks whether a service
-// that hangs holds anything up.
+// A message that is claimed ahead of its request counts as waiting, both in the metric and when deciding whether a hung
+// service blocks anything.
 func TestClaimedAheadWaits(t *testing.T) {
 	answer := make(chan struct{})
 	b := newBench(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-answer }), "FORWARD_CONCURRENCY=4", "FORWARD_TIMEOUT=20s")
@@ -158,7 +158,7 @@ func TestLookupCutOffIsNoAnswer(t *testing.T) {
 	}
 }
 
-// A request that cannot be made is known by its advice, and counts as a letter without a request.
+// A request that cannot be made is known by its advice, and counts as a dead letter without a request.
 func TestNoRequestAdvice(t *testing.T) {
 	b := newBench(t, &fakeService{}, "FORWARD_BODY=json:/message", "FORWARD_BRAKE_AFTER=20")
 	b.queue.limiter.RecordSuccess()

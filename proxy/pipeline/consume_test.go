@@ -8,7 +8,7 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// Catches: a message that cannot be decoded asked for without end, until the broker drops it; other trouble that starts the count anew.
+// Catches: a message that cannot be decoded asked for without end, until the broker drops it; other trouble that resets the count.
 func TestUndecodable(t *testing.T) {
 	other := errors.New("network")
 	type end struct {

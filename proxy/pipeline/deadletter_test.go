@@ -54,8 +54,8 @@ func TestNoLetterIsOlderThanItsMessage(t *testing.T) {
 	}
 }
 
-// TestALetterUnderWayHasTheLastWord: at the end of a process a letter is not given up whose confirm is on its way, or whoever
-// gets the message next publishes it a second time. A lost session is another matter: the ack would reach nobody.
+// TestALetterUnderWayHasTheLastWord: shutdown waits for a dead letter's pending confirm, or the next consumer would publish
+// it a second time. After a lost session there is no wait, because the ack cannot be delivered.
 func TestALetterUnderWayHasTheLastWord(t *testing.T) {
 	for name, c := range map[string]struct {
 		why     error
@@ -84,7 +84,7 @@ func TestALetterUnderWayHasTheLastWord(t *testing.T) {
 				if got := <-ended; got.disposition != c.want || time.Since(began) != c.took {
 					t.Errorf("%s after %v, want %s after %v", got.disposition, time.Since(began), c.want, c.took)
 				}
-				time.Sleep(2 * time.Minute) // for what nobody waits for any more
+				time.Sleep(2 * time.Minute) // lets abandoned operations finish
 			})
 		})
 	}

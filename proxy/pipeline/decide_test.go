@@ -93,7 +93,7 @@ func TestDecideOutcome(t *testing.T) {
 	}
 }
 
-// TestNothingEndsUnsettled goes through every outcome, count and policy: a message ends, or goes on with a pause.
+// TestNothingEndsUnsettled goes through every outcome, count and policy: a message is settled, or continues after a pause.
 func TestNothingEndsUnsettled(t *testing.T) {
 	for _, o := range forward.Outcomes() {
 		for attempts := 1; attempts < 12; attempts++ {

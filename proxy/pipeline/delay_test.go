@@ -195,8 +195,8 @@ func TestWhatCannotMoveRestsOn(t *testing.T) {
 	})
 }
 
-// TestRestEndsWithItsSession also when a move is under way that the broker does not answer: no failure of the wait
-// queue's.
+// TestRestEndsWithItsSession also when a move is in flight that the broker does not answer. That does not count as a wait
+// queue failure.
 func TestRestEndsWithItsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, b := delayBench(t, 1)

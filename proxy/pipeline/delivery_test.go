@@ -122,7 +122,7 @@ func TestAbort(t *testing.T) {
 	}
 }
 
-// TestUnreachableUsesNoAttempt refuses the first connections: no attempt is used, and the queue goes on by itself.
+// TestUnreachableUsesNoAttempt refuses the first connections: no attempt is used, and the queue resumes by itself.
 func TestUnreachableUsesNoAttempt(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -152,7 +152,7 @@ func TestUnreachableUsesNoAttempt(t *testing.T) {
 	}
 }
 
-// TestALeaseNearItsEndPermitsNoPOST ages a lease that nobody renews.
+// TestALeaseNearItsEndPermitsNoPOST ages a lease that is not renewed.
 func TestALeaseNearItsEndPermitsNoPOST(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := dedup.NewMemory()

@@ -29,7 +29,7 @@ func TestIntake(t *testing.T) {
 			<-next
 			entering.Add(-1)
 			i.markEntered(&message{entering: true})
-			time.Sleep(time.Second) // at work
+			time.Sleep(time.Second) // in flight
 		}, handlers.Go, func(n int64) { held.Add(n) })
 		const all = 1000
 		for tag := range uint64(all) {

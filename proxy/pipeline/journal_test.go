@@ -29,7 +29,7 @@ func TestRetryLogIsBounded(t *testing.T) {
 	}
 }
 
-// TestFailedAttemptHasALine: a person sees at the default level that a message is tried again, and when.
+// TestFailedAttemptHasALine: the log shows at the default level that a message is retried, and when.
 func TestFailedAttemptHasALine(t *testing.T) {
 	b := newBench(t, &fakeService{})
 	var log bytes.Buffer
@@ -47,7 +47,7 @@ func TestFailedAttemptHasALine(t *testing.T) {
 	}
 }
 
-// TestLineOfAFailedAttemptKnowsTheBrake: with the brake on, the next attempt is later than the ladder says.
+// TestLineOfAFailedAttemptKnowsTheBrake: with the brake on, the next attempt is later than RETRY_BACKOFF says.
 func TestLineOfAFailedAttemptKnowsTheBrake(t *testing.T) {
 	b := newBench(t, &fakeService{}, "FORWARD_BRAKE_AFTER=1")
 	var log bytes.Buffer

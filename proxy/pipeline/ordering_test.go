@@ -142,7 +142,7 @@ func TestStrictOrder(t *testing.T) {
 	waitUntil(t, func() bool { return lines(b.queue.order) == 0 })
 }
 
-// TestKeysInParallel: one key that stands still stops no other, and its own messages wait.
+// TestKeysInParallel: one blocked key stops no other, and its own messages wait.
 func TestKeysInParallel(t *testing.T) {
 	gate := make(chan struct{})
 	j := &fakeService{gates: map[string]chan struct{}{"a1": gate}}

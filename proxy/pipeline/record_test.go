@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// stuckLog is a log whose reader has stopped: the line that tells of a settlement never ends.
+// stuckLog is a log whose reader has stopped: logging a settlement blocks forever.
 type stuckLog struct {
 	slog.Handler
 	goesOn chan struct{}
@@ -28,7 +28,7 @@ func (l *stuckLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// Whoever writes to the log may be held up, but not the goroutines that speak to the store: they renew the leases of what is in a POST.
+// A stuck log may block its writers, but never the store's goroutines, because they renew the leases of requests in flight.
 func TestAStuckLogHoldsUpNoClaim(t *testing.T) {
 	b := newBench(t, &fakeService{})
 	l := &stuckLog{Handler: slog.DiscardHandler, goesOn: make(chan struct{})}

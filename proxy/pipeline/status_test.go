@@ -47,7 +47,7 @@ func TestRecentFailuresKeepTheLatest(t *testing.T) {
 	}
 }
 
-// TestConflictStaysInTheList: the message that had the ID first ends done, and so do its copies; the other one is still dead.
+// TestConflictStaysInTheList: the message that had the ID first succeeds, and so do its duplicates; the other one is still dead.
 func TestConflictStaysInTheList(t *testing.T) {
 	b := newBench(t, &fakeService{}, "DEADLETTER_MODE=reject")
 	var log bytes.Buffer

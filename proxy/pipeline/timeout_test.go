@@ -141,7 +141,7 @@ func TestConflictHint(t *testing.T) {
 			t.Errorf("after %d: %s", status, hint)
 		}
 	}
-	answer(forward.Unreachable, 0) // tells nothing of the service's answers
+	answer(forward.Unreachable, 0) // gives no information about the service's answers
 	if hint := answer(forward.Defer, 409); !strings.Contains(hint, "FORWARD_STATUS_DONE=200-299,409") {
 		t.Errorf("hint: %q", hint)
 	}

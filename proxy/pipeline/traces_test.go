@@ -244,7 +244,7 @@ func TestAnUnsampledTraceIsPassedOn(t *testing.T) {
 	}
 }
 
-// Without traces the publisher's traceparent goes on as it is.
+// Without traces the publisher's traceparent is forwarded unchanged.
 func TestWithoutTracesTraceparentPassesThrough(t *testing.T) {
 	told := make(chan string, 1)
 	b := newBench(t, http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) { told <- req.Header.Get("Traceparent") }))

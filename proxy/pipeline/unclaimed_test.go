@@ -29,7 +29,7 @@ func TestObserveForwardsEverythingAndCounts(t *testing.T) {
 	}
 }
 
-// TestStoreDownWait loses the store as a message is claimed: it counts as waiting, for whoever looks why nothing moves.
+// TestStoreDownWait loses the store as a message is claimed: it counts as waiting, so an operator can see why the queue is stalled.
 func TestStoreDownWait(t *testing.T) {
 	j := &fakeService{}
 	b := newBench(t, j, "DEDUP_STORE=redis", "REDIS_URL=redis://127.0.0.1:1")

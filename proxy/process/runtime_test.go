@@ -45,7 +45,7 @@ func TestPaceHeap(t *testing.T) {
 	becomes(true)
 }
 
-// waitUntil polls for a state that no channel tells of.
+// waitUntil polls for a state that no channel signals.
 func waitUntil(t *testing.T, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); !ok(); {

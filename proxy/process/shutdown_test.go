@@ -109,7 +109,7 @@ func TestPreStopEndsWithTheRestart(t *testing.T) {
 	})
 }
 
-// A service that stays away is waited for by its gate.
+// The gate waits for a service that stays down.
 func TestPreStopOfAServiceThatStaysAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newPreStopBench(t)

@@ -19,7 +19,7 @@ import (
 // fakeSource is a dead-letter queue that obeys the broker's rules: first in, first out; what is taken is out of sight
 // until it is acknowledged.
 type fakeSource struct {
-	mu      sync.Mutex // the publisher puts moved letters in
+	mu      sync.Mutex // the publisher adds moved dead letters
 	ready   []broker.Delivery
 	taken   map[uint64]broker.Delivery
 	last    uint64
@@ -64,7 +64,7 @@ func (s *fakeSource) Ack(tag uint64) error {
 	return nil
 }
 
-// left are the letters that are there when the source is closed, in no order.
+// left are the dead letters that are there when the source is closed, in no order.
 func (s *fakeSource) left() []string {
 	var all []string
 	for _, d := range s.taken {
@@ -125,7 +125,7 @@ func (p *fakePublisher) PublishAll(ctx context.Context, queue string, batch []br
 	return err
 }
 
-// lettersFrom are letters of a queue with these IDs.
+// lettersFrom are dead letters of a queue with these IDs.
 func lettersFrom(queue string, ids ...string) []broker.Delivery {
 	var all []broker.Delivery
 	for _, id := range ids {
@@ -142,7 +142,7 @@ func numbered(n int) []string {
 	return ids
 }
 
-// newRedrive is a redrive of the queue orders over letters in memory.
+// newRedrive is a redrive of the queue orders over dead letters in memory.
 func newRedrive(letters ...broker.Delivery) (*Redrive, *fakeSource, *fakePublisher) {
 	s := newFakeSource(letters...)
 	p := &fakePublisher{deadLetters: s}

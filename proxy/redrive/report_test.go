@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// fullReport is the report about letters of every kind.
+// fullReport is the report about dead letters of every kind.
 func fullReport() *Report {
 	r := newReport("orders", "orders.dead", Options{IDs: []string{"a", "e e", "d"}})
 	r.Letters, r.LookedAt, r.OtherQueues, r.NotSelected, r.MovedToEnd, r.DiedSince = 9, 7, 1, 2, 1, 3

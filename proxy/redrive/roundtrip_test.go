@@ -65,15 +65,15 @@ func rejectedByBroker(queue, why string, m broker.Delivery) broker.Delivery {
 
 var sameMessage = cmp.Options{cmpopts.IgnoreFields(broker.Delivery{}, "Acknowledger")}
 
-// TestRedrivenIsWhatItWas takes a message through its letter and back into its queue: what the pipeline works with is the
-// same as before, whoever wrote the letter, and nothing acts on it on the way.
+// TestRedrivenIsWhatItWas dead-letters a message and redrives it. The pipeline sees the same message as before, whatever
+// wrote the dead letter, and nothing acts on it on the way.
 func TestRedrivenIsWhatItWas(t *testing.T) {
 	full := pipeline.DeadLetterInfo{
 		Reason: dedup.ReasonRejected, DeadID: "0011223344556677", Attempts: 3, Status: 400, Problem: "why", Response: []byte("what"), FirstSeen: time.Now(),
 	}
 	for name, tt := range map[string]struct {
 		die  func(m broker.Delivery) broker.Delivery
-		kept amqp.Table // of the letter's own headers
+		kept amqp.Table // of the dead letter's own headers
 	}{
 		"written here": {func(m broker.Delivery) broker.Delivery { return letterOf("orders", &m, full) }, amqp.Table{"x-rabbitonce-dead-id": full.DeadID}},
 		"without an ID": {func(m broker.Delivery) broker.Delivery {
@@ -116,7 +116,7 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 	}
 }
 
-// TestRedriveRemovesDeadLetterHeaders holds the list of what is taken off to what letters carry.
+// TestRedriveRemovesDeadLetterHeaders checks that the removed headers match those that dead letters carry.
 func TestRedriveRemovesDeadLetterHeaders(t *testing.T) {
 	var stays []string
 	for _, name := range letterHeaders() {
@@ -195,7 +195,7 @@ func TestIdentifierOfLetters(t *testing.T) {
 	}
 }
 
-// letterHeaders are the names that a letter can carry, from one that carries all of them.
+// letterHeaders returns all dead-letter header names, taken from a dead letter that has every one.
 func letterHeaders() []string {
 	m := &broker.Delivery{Expiration: "60000", UserId: "guest"}
 	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}

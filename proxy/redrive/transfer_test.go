@@ -53,7 +53,7 @@ func TestRedriveWithoutRatePublishesSeveralAtOnce(t *testing.T) {
 	})
 }
 
-// TestRedriveEnds: letters that die again meanwhile are not looked at.
+// TestRedriveEnds: messages that are dead-lettered again during the run are skipped.
 func TestRedriveEnds(t *testing.T) {
 	r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c")...)
 	r.options.Rate = 1e6
@@ -71,8 +71,8 @@ func TestRedriveEnds(t *testing.T) {
 	}
 }
 
-// TestRedriveIsNotOvertaken: a letter with a priority that dies again at once comes before the others, and does not go back
-// in their place.
+// TestRedriveIsNotOvertaken: a priority message that is dead-lettered again at once overtakes the others, but is not
+// redriven in their place.
 func TestRedriveIsNotOvertaken(t *testing.T) {
 	for _, holdable := range []bool{true, false} {
 		r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c", "d")...)
@@ -112,7 +112,7 @@ func TestRedriveLimit(t *testing.T) {
 	}
 }
 
-// TestRedriveLeavesTheRest: letters that do not go back are held, and are where they were.
+// TestRedriveLeavesTheRest: dead letters that are not redriven are held and keep their position.
 func TestRedriveLeavesTheRest(t *testing.T) {
 	letters := slices.Concat(lettersFrom("orders", "a", "b"), lettersFrom("billing", "c"), []broker.Delivery{{MessageId: "stranger"}}, lettersFrom("orders", "d"))
 	letters[1].Headers["x-rabbitonce-reason"] = "unknown-outcome"
@@ -264,7 +264,7 @@ func TestRedriveInterrupted(t *testing.T) {
 	}
 }
 
-// TestRedriveGivesUpOnAStuckBroker: the end of abortCtx ends a publish that nobody confirms, and its letter stays.
+// TestRedriveGivesUpOnAStuckBroker: the end of abortCtx ends an unconfirmed publish, and its dead letter stays.
 func TestRedriveGivesUpOnAStuckBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s, p := newRedrive(lettersFrom("orders", "a", "b")...)

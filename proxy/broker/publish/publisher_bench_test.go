@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// BenchmarkDeadLetters publishes letters from four goroutines, as four worker slots do whose messages are rejected, to
+// BenchmarkDeadLetters publishes dead letters from four goroutines, as four worker slots do whose messages are rejected, to
 // one quorum queue of a broker of its own, and reports how many are confirmed in a second.
 func BenchmarkDeadLetters(b *testing.B) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)

@@ -249,7 +249,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	}
 }
 
-// TestAQueueIsDeclaredOnce publishes several messages to a queue that nobody has seen.
+// TestAQueueIsDeclaredOnce publishes several messages to a new queue.
 func TestAQueueIsDeclaredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker()
@@ -283,7 +283,7 @@ func TestAChannelThatIsOwedAConfirmIsNotUsedAgain(t *testing.T) {
 	}
 }
 
-// TestANewQueueSettlesBeforeItIsUsed: whoever sees a queue of ours for the first time does not know how old it is.
+// TestANewQueueSettlesBeforeItIsUsed: a publisher that sees one of its queues for the first time does not know how old it is.
 func TestANewQueueSettlesBeforeItIsUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker()
@@ -300,7 +300,7 @@ func TestANewQueueSettlesBeforeItIsUsed(t *testing.T) {
 		publish(own, SettlingTime)
 		publish(own, 0)
 		b.latest().end()
-		publish(own, SettlingTime) // over another connection: it may have been declared anew meanwhile
+		publish(own, SettlingTime) // over another connection: it may have been redeclared meanwhile
 		publish(own, 0)
 		returns := 1
 		b.answer("a", func() error {
@@ -309,6 +309,6 @@ func TestANewQueueSettlesBeforeItIsUsed(t *testing.T) {
 			}
 			return nil
 		})
-		publish(own, SettlingTime) // it was deleted, and declared anew
+		publish(own, SettlingTime) // it was deleted and redeclared
 	})
 }

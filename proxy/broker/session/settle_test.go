@@ -9,8 +9,8 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// Catches: an ack for each message, which costs the broker as much as the message; one that somebody waits for held back; what is
-// finished behind an open delivery never acknowledged.
+// Catches: an ack for each message, which costs the broker as much as the message; an awaited ack held back; finished deliveries
+// behind an open delivery never acknowledged.
 func TestAcksWaitForEachOther(t *testing.T) {
 	type sent struct {
 		Tag      uint64

@@ -1,5 +1,5 @@
 <?php
-// Stands for a service that nobody may touch. It knows no keys: each request writes an invoice.
+// Simulates a service that cannot be changed. It ignores idempotency keys: each request writes an invoice.
 $order = json_decode(file_get_contents('php://input'), true);
 $db = pg_connect('');
 if (!$db || !pg_query_params($db, 'INSERT INTO invoices (order_id, amount) VALUES ($1, $2)', array($order['orderId'], $order['amount']))) {

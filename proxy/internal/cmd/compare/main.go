@@ -100,7 +100,7 @@ func compare(ctx context.Context, chosen *regexp.Regexp, progress io.Writer) (re
 	return results, err
 }
 
-// fill returns the result of a cell. A machine that stands still for a while breaks connections: then the cell begins anew.
+// fill returns the result of a cell. If a stall of the machine breaks connections, the cell runs again.
 func fill(ctx context.Context, shared *servers, t trouble, with contender, number int) (result string, err error) {
 	for try := range tries {
 		c := &cell{contender: with, servers: shared, queue: fmt.Sprintf("compare-%d-%d", number, try), database: number}

@@ -47,7 +47,7 @@ const (
 	emptyFor   = 2 * countEvery
 )
 
-// emptySince tells whether a queue has been empty for a while that began after that time.
+// emptySince reports whether a queue has been empty for a while that began after that time.
 func (c *counts) emptySince(queue string, from time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -33,7 +33,7 @@ func (t table) markdown() string {
 	return b.String()
 }
 
-// sums are how many orders each contender lost, did twice, and left to a person.
+// sums are how many orders each contender lost, processed twice, and left for review.
 func (t table) sums() []string {
 	sums := make([]string, len(contenders))
 	for column := range contenders {

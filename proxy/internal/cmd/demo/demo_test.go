@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestDemo runs the whole demo on given servers, in less time than a person gets, and looks at what it leaves there.
+// TestDemo runs the whole demo on existing servers, with shorter pauses, and checks what it leaves there.
 func TestDemo(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// TestInterruptLeavesNothing sends the demo the signal of Ctrl-C at work: with temporary servers, both consumers
-// running and a service down.
+// TestInterruptLeavesNothing sends SIGINT in the middle of the demo, with temporary servers, both consumers running and a
+// service down.
 func TestInterruptLeavesNothing(t *testing.T) {
 	// The folder's name marks all that the demo starts; the broker's user must be able to enter it.
 	dir, err := os.MkdirTemp("", "rabbitonce-interrupt-")

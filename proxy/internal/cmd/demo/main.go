@@ -44,7 +44,7 @@ func command(args []string, out *os.File) int {
 // longest bounds a run on a machine that is far too slow, or that hangs.
 const longest = 5 * time.Minute
 
-// demonstrate runs the demo; stop is called when nobody reads it any more.
+// demonstrate runs the demo; stop is called when its output is closed.
 func demonstrate(ctx context.Context, stop func(), out *os.File) int {
 	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("timed out after %v", longest))
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/internal/kit/plainconsumer"
 )
 
-// plainConfig is what the plain consumer is told through its environment.
+// plainConfig is the plain consumer's configuration, read from its environment.
 type plainConfig struct {
 	brokerURL, queue, serviceURL string
 }

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// printer writes what a person sees.
+// printer writes the demo's output.
 type printer struct {
 	out   io.Writer
 	color palette
 
-	title string // of the event that is under way
+	title string // of the current event
 }
 
 func (p *printer) line(format string, args ...any) { _, _ = fmt.Fprintf(p.out, format+"\n", args...) }

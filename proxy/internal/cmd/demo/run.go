@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// options are what a run is told.
+// options configure a run.
 type options struct {
 	brokerURL, redisURL string        // "" for temporary ones
 	pace                time.Duration // between two orders

@@ -24,8 +24,8 @@ type side struct {
 	letters []letter           // what was taken from the dead-letter queue
 }
 
-// settledMessage is what both consumers log once they are done with a delivery, with the order as id. It tells when to
-// look, not what happened.
+// settledMessage is what both consumers log once they have settled a delivery, with the order as id. The demo uses it for
+// timing only, never for results.
 const settledMessage = "settled"
 
 const (
@@ -47,7 +47,7 @@ func (s *side) start() error {
 
 func (s *side) current() *testkit.Replica { return s.runs[len(s.runs)-1] }
 
-// stop ends the consumer in good order.
+// stop ends the consumer gracefully.
 func (s *side) stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, stopPatience, errors.New("still running"))
 	defer cancel()

@@ -15,13 +15,13 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// stage is all that the story is played on: two sides behind one fan-out.
+// stage is the demo's setup: two sides behind one fanout exchange.
 type stage struct {
 	options
 	printer *printer
 	servers *testkit.Servers
 
-	name       string // begins the name of all that the demo makes on a broker or in Redis; nobody else has it
+	name       string // unique prefix of everything that the demo creates in RabbitMQ and Redis
 	exchange   string
 	operator   *testkit.Client     // straight to the broker
 	publisher  *publisher          // through a link of its own
@@ -126,8 +126,8 @@ func (s *stage) openShops() error {
 	return nil
 }
 
-// equip says what the consumers run with. rabbitonce's timeout and lease are shorter than their defaults so that nobody
-// waits long to see what becomes of the killed one.
+// equip configures the consumers. rabbitonce's timeout and lease are shorter than their defaults, so that the takeover after
+// the kill is quick.
 func (s *stage) equip() error {
 	url, err := via(s.servers.BrokerURL, s.link.Addr)
 	if err != nil {

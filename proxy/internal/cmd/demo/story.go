@@ -8,8 +8,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// story plays the scenes, one after another. Each publishes, makes its trouble, waits until both consumers are done and
-// reports what the books say.
+// story runs the scenes in order. Each publishes orders, injects its failure, waits for both consumers and prints the
+// results.
 func (s *stage) story(ctx context.Context) error {
 	scenes := []func(context.Context) error{
 		s.opening, s.lateConfirm, s.poison, s.replay, s.serviceCrash, s.brokerDrop, s.consumerKill, s.closingOrders,
@@ -194,8 +194,8 @@ func (s *stage) report(ctx context.Context, ids []string, n int) error {
 	return s.results(ids, n > 1)
 }
 
-// reportBroken is report for an order whose first delivery was broken off after the charge. rabbitonce is done with it n
-// times. What the plain consumer believes to have acknowledged tells nothing, so its second POST is waited for.
+// reportBroken is report for an order whose first delivery was interrupted after the charge. rabbitonce settles it n times.
+// The plain consumer's ack may be lost, so reportBroken waits for its second POST.
 func (s *stage) reportBroken(ctx context.Context, id string, more []string, n int) error {
 	if err := s.plain.await(ctx, id, func() bool { return s.plain.shop.received(id) > 1 }); err != nil {
 		return err

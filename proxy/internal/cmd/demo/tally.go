@@ -6,7 +6,7 @@ import "slices"
 type books struct {
 	confirmed []string // the ID of each message that the broker confirmed, copies included
 	charges   []string // the ID of each charge in the service's journal
-	letters   []letter // what lies in the side's dead letters
+	letters   []letter // the contents of the side's dead-letter queue
 }
 
 // letter is a dead letter.
@@ -24,16 +24,16 @@ type tally struct {
 	twice   []string // charged more than once, in order of publishing
 	lost    []string // confirmed by the broker, but neither charged nor in the dead letters
 	letters []letter // one an ID and reason: dead letters are at least once
-	person  []doubt  // dead letters that may have been charged: somebody has to look
+	person  []doubt  // dead letters that may have been charged and need review
 }
 
-// doubt is an order whose outcome the consumer does not know, and what whoever looks it up finds in the journal.
+// doubt is an order whose outcome the consumer does not know, and its charges according to the journal.
 type doubt struct {
 	id      string
 	charges int
 }
 
-// kept tells whether the side did what it is there for.
+// kept reports whether the side charged no order twice and lost none.
 func (t tally) kept() bool { return len(t.twice) == 0 && len(t.lost) == 0 }
 
 // reasons returns the reason of each dead letter.

@@ -46,7 +46,7 @@ func New(options Options) *Broker {
 	return b
 }
 
-// Serve speaks with one client until the connection ends.
+// Serve handles one client until the connection ends.
 func (b *Broker) Serve(conn net.Conn) {
 	c, ok := b.admit(conn)
 	if !ok {
@@ -56,7 +56,7 @@ func (b *Broker) Serve(conn net.Conn) {
 	c.run()
 }
 
-// ServeListener serves all that the listener takes, until it is closed.
+// ServeListener serves every accepted connection until the listener is closed.
 func (b *Broker) ServeListener(l net.Listener) {
 	for {
 		conn, err := l.Accept()
@@ -124,14 +124,14 @@ func (b *Broker) Delete(name string) {
 	}
 }
 
-// Queues lists the queues that there are.
+// Queues lists the existing queues.
 func (b *Broker) Queues() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Sorted(maps.Keys(b.queues))
 }
 
-// Count tells how many messages of a queue are ready, and how many are with consumers.
+// Count returns how many messages of a queue are ready and how many are unacknowledged.
 func (b *Broker) Count(name string) (ready, unacknowledged int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -156,14 +156,14 @@ func (b *Broker) refuse(r *reply) {
 	}
 }
 
-// Uncommitted tells how many messages were published and are not safe yet.
+// Uncommitted returns how many published messages are not committed yet.
 func (b *Broker) Uncommitted() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.commits)
 }
 
-// Message is one that lies in a queue.
+// Message is a queued message.
 type Message struct {
 	ID      string
 	Headers amqp.Table
@@ -194,7 +194,7 @@ func (b *Broker) CancelConsumers(name string) {
 	}
 }
 
-// SetAlarm begins or ends a memory alarm: who publishes is told so and not read from
+// SetAlarm begins or ends a memory alarm: the broker notifies publishing connections and stops reading from them
 // (https://www.rabbitmq.com/docs/connection-blocked).
 func (b *Broker) SetAlarm(on bool) {
 	b.mu.Lock()
@@ -213,7 +213,7 @@ func (b *Broker) SetAlarm(on bool) {
 	}
 }
 
-// Damage is what a node that is killed loses: it asks for each message. Nil loses none.
+// Damage decides, message by message, what a killed node loses. Nil loses none.
 type Damage struct {
 	Uncommitted  func() bool // one that was published and is not confirmed
 	Acknowledged func() bool // an acknowledgement of the last moments: the message is there again
@@ -241,7 +241,7 @@ func (b *Broker) Kill(damage Damage) {
 	}
 }
 
-// Stop ends the node in good order: clients are told, and nothing is lost.
+// Stop shuts the node down gracefully: it notifies clients and loses nothing.
 func (b *Broker) Stop() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -259,7 +259,7 @@ func (b *Broker) Stop() {
 	}
 }
 
-// Start lets clients in again.
+// Start accepts connections again.
 func (b *Broker) Start() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

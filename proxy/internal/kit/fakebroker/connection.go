@@ -23,7 +23,7 @@ type connection struct {
 	sent     bool // since the last heartbeat
 	hungUp   bool // the socket is closed once out is written
 	channels map[uint16]*channel
-	blocked  bool // told so, and not read from
+	blocked  bool // connection.blocked was sent, and reading has stopped
 
 	stage     stage // the reader's from here
 	heartbeat time.Duration
@@ -227,7 +227,7 @@ func (r *reply) encode(e *encoder, at method) {
 func (c *connection) take(f frame) {
 	switch {
 	case c.stage == isOver, f.kind == frameHeartbeat:
-	case c.stage == isClosing && (f.channel != 0 || f.kind != frameMethod): // it was under way
+	case c.stage == isClosing && (f.channel != 0 || f.kind != frameMethod): // sent before the client saw the close
 	case f.channel != 0 && c.stage == isOpen:
 		c.takeOnChannel(f)
 	case f.kind != frameMethod:
@@ -315,7 +315,7 @@ func (c *connection) login(d *decoder) error {
 // user is the one that there is, and its password.
 const user = "guest"
 
-// block tells a connection that publishes during an alarm.
+// block notifies a connection that publishes during an alarm.
 func (c *connection) block() {
 	if c.broker.alarm && !c.blocked {
 		c.blocked = true

@@ -30,7 +30,7 @@ func (c *consumer) deliver(m *message) {
 	ch.sendContent(m)
 }
 
-// cancelled tells the client that the consumer is gone. What it has stays its own to settle.
+// cancelled notifies the client that its consumer was cancelled. The client can still settle its deliveries.
 func (c *consumer) cancelled() {
 	c.queue.leave(c)
 	delete(c.channel.consumers, c.tag)

@@ -27,7 +27,7 @@ func (q *queue) deadLetter(m *message, reason string) {
 		if keeps {
 			q.stuck = append(q.stuck, m)
 		}
-	case inCircle(m, key, reason) && !keeps: // nobody would end it (https://www.rabbitmq.com/docs/dlx#effects)
+	case inCircle(m, key, reason) && !keeps: // the cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)
 	default:
 		to.push(dead)
 	}
@@ -74,7 +74,7 @@ func withDeath(m *message, queue, reason string) properties {
 	return p
 }
 
-// inCircle tells whether a message comes back to a queue that it died in before, and nobody ever rejected it.
+// inCircle reports whether a message that was never rejected returns to a queue that it was dead-lettered from.
 func inCircle(m *message, to, reason string) bool {
 	deaths, _ := m.properties.headers["x-death"].([]any)
 	been := false

@@ -89,7 +89,7 @@ func (ch *channel) publish(c *content) error {
 	return nil
 }
 
-// carbonCopies are more routing keys (https://www.rabbitmq.com/docs/sender-selected). Those of BCC nobody sees.
+// carbonCopies are more routing keys (https://www.rabbitmq.com/docs/sender-selected). Consumers do not see the BCC header.
 func carbonCopies(p *properties) []string {
 	var keys []string
 	for _, name := range []string{"CC", "BCC"} {

@@ -25,7 +25,7 @@ type queue struct {
 	places    uint64
 	returned  []*message // those that came back to a quorum queue: they go out first
 	ready     []*message
-	stuck     []*message // their time is over, and there is nowhere to put them
+	stuck     []*message // expired, with no queue to move them to
 	out       int        // with consumers
 	consumers []*consumer
 	next      int // whose turn it is
@@ -42,7 +42,7 @@ type acknowledged struct {
 
 func (q *queue) length() int { return len(q.returned) + len(q.ready) + len(q.stuck) }
 
-// full tells whether the queue takes no more, by x-max-length and reject-publish.
+// full reports whether the queue refuses messages because of x-max-length and reject-publish.
 func (q *queue) full() bool {
 	most, ok := integer(q.arguments["x-max-length"])
 	return ok && q.arguments["x-overflow"] == "reject-publish" && int64(q.length()) >= most
@@ -124,7 +124,7 @@ func (q *queue) acknowledge(m *message) {
 	q.acked = append(q.acked, acknowledged{m, now})
 }
 
-// settle expires what is over, hands out what it can, and comes again when the next message expires.
+// settle removes expired messages, delivers what it can, and runs again when the next message expires.
 func (q *queue) settle() {
 	if q.gone {
 		return

@@ -122,7 +122,7 @@ func (e *encoder) flag(v bool) {
 	e.octet(0)
 }
 
-// shortstr cuts what is too long, as the broker does with its own words.
+// shortstr truncates a string that is too long, as RabbitMQ does with its error messages.
 func (e *encoder) shortstr(v string) {
 	v = v[:min(len(v), 255)]
 	e.octet(byte(len(v)))

@@ -23,7 +23,7 @@ const (
 // ErrCancelled means that the broker stopped delivering: it cancelled the consumer or closed the connection.
 var ErrCancelled = errors.New("the broker ended the consumer")
 
-// Settlement is what the consumer tells the broker about a delivery.
+// Settlement is the consumer's answer to a delivery.
 type Settlement string
 
 // The settlements.

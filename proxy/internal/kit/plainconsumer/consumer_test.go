@@ -26,7 +26,7 @@ func (s *settlements) Nack(_ uint64, _, requeue bool) error {
 func TestPlainConsumerSettles(t *testing.T) {
 	for _, test := range []struct {
 		name   string
-		status int // 0: nobody listens
+		status int // 0: the service is down
 		want   string
 	}{
 		{"done", 200, "ack"},

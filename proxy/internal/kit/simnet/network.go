@@ -17,7 +17,7 @@ type Network struct {
 	mu      sync.Mutex
 	servers map[string]func(net.Conn)
 	refused map[string]bool
-	frozen  map[string]chan struct{} // by host; closed when it goes on
+	frozen  map[string]chan struct{} // by host; closed when the host resumes
 	dead    map[string]bool
 	legs    []*Leg
 	count   int
@@ -29,7 +29,7 @@ func New(latency func(way int) func() time.Duration) *Network {
 	return &Network{latency: latency, servers: map[string]func(net.Conn){}, refused: map[string]bool{}, frozen: map[string]chan struct{}{}, dead: map[string]bool{}}
 }
 
-// Serve has a server at an address: it is called in a goroutine of its own for each connection.
+// Serve registers a server at an address. It runs in a new goroutine for each connection.
 func (n *Network) Serve(address string, serve func(net.Conn)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -39,7 +39,7 @@ func (n *Network) Serve(address string, serve func(net.Conn)) {
 // Wait waits until every server is done with its connections.
 func (n *Network) Wait() { n.work.Wait() }
 
-// Refuse has connections to an address refused, or no more.
+// Refuse starts or stops refusing connections to an address.
 func (n *Network) Refuse(address string, refused bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -95,7 +95,7 @@ func (n *Network) thaw(ctx context.Context, host string) error {
 	}
 }
 
-// Thaw waits while a host is frozen, for what reaches others in another way than by a connection.
+// Thaw waits while a host is frozen. It is for calls that do not go through a connection.
 func (n *Network) Thaw(ctx context.Context, host string) error { return n.thaw(ctx, host) }
 
 // Freeze stalls what a host sends and gets, but for what it sends to the addresses that are excepted, until the function that
@@ -166,7 +166,7 @@ func (l *Leg) over() bool {
 	return over
 }
 
-// Cut ends the connection for both ends at once; what is under way is lost.
+// Cut closes both ends of the connection at once. Data in flight is lost.
 func (l *Leg) Cut() {
 	for _, p := range []*pipe{l.there, l.back} {
 		p.with(func() {
@@ -192,7 +192,7 @@ func (l *Leg) stall(back, there bool) {
 	l.there.with(func() { l.there.stalled = there })
 }
 
-// die is the end of the host.
+// die simulates a crash of the host.
 func (l *Leg) die() {
 	l.there.end()
 	l.back.with(func() {

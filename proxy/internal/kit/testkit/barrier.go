@@ -51,7 +51,7 @@ func (b *Barrier) Wait(ctx context.Context) error {
 	}
 }
 
-// Held is the message that is held. It may be asked for after Reached only.
+// Held is the message that is held. Call it only after Reached.
 func (b *Barrier) Held() []byte { return b.held }
 
 // Release forwards what is held. Before Reached it disarms the barrier.

@@ -162,10 +162,10 @@ func (b *Broker) ready() error {
 	return connection.Close()
 }
 
-// Running tells whether the node has a process.
+// Running reports whether the node has a process.
 func (b *Broker) Running() bool { return b.process != nil && b.process.running() }
 
-// Stop ends the node in good order.
+// Stop shuts the node down gracefully.
 func (b *Broker) Stop(ctx context.Context) error {
 	if b.process == nil {
 		return nil
@@ -189,7 +189,7 @@ func (b *Broker) Restart(ctx context.Context) error {
 	return b.Start(ctx)
 }
 
-// Pause stops the node's processes without ending them: connections stay open and nobody answers.
+// Pause suspends the node's processes: connections stay open but get no response.
 func (b *Broker) Pause() error { return b.process.signalAll(syscall.SIGSTOP) }
 
 // Resume undoes Pause.
@@ -219,7 +219,7 @@ func (b *Broker) runTool(ctx context.Context, program string, args ...string) (s
 	return string(out), nil
 }
 
-// CtlScript is a shell script that is rabbitmqctl for this node, for commands that are run as people type them.
+// CtlScript is a shell script that acts as rabbitmqctl for this node, so that documented commands run unchanged.
 func (b *Broker) CtlScript() string {
 	path, args := b.programs.command(b.programs.ctl, "-n", b.node)
 	var words strings.Builder
@@ -229,7 +229,7 @@ func (b *Broker) CtlScript() string {
 	return "#!/bin/sh\n" + words.String() + "\"$@\"\n"
 }
 
-// Version is the node's version, in its own words.
+// Version returns the version that the node reports.
 func (b *Broker) Version() (string, error) {
 	connection, err := amqp.DialConfig(b.URL, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
 	if err != nil {
@@ -239,7 +239,7 @@ func (b *Broker) Version() (string, error) {
 	return fmt.Sprintf("%v %v", product, version), connection.Close()
 }
 
-// Node is the node's name, for what rabbitmqctl wants to be told of other nodes.
+// Node returns the node's name, for use in rabbitmqctl arguments.
 func (b *Broker) Node() string { return b.node }
 
 // QueueCounts returns how many messages of a queue wait and how many are with consumers. The counts of a quorum queue

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Authority signs certificates. All files are readable by everybody: a broker runs as another user.
+// Authority signs certificates. All files are world-readable, because the broker runs as another user.
 type Authority struct {
 	File string // its certificate (PEM)
 
@@ -29,7 +29,7 @@ type Certificate struct {
 	File, KeyFile string // PEM
 }
 
-// Holder says whom a certificate is for.
+// Holder is the subject of a certificate.
 type Holder struct {
 	Name    string   // the common name, and the name of the files: NAME.crt and NAME.key
 	Hosts   []string // names of a server; 127.0.0.1 is always one
@@ -104,7 +104,7 @@ func writeKey(file string, key *ecdsa.PrivateKey) error {
 	return writePEM(file, "PRIVATE KEY", raw)
 }
 
-// writePEM replaces a file at once, as whoever rotates certificates does.
+// writePEM replaces a file atomically, as certificate rotation does.
 func writePEM(file, kind string, raw []byte) error {
 	temporary := file + ".new"
 	if err := os.WriteFile(temporary, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: raw}), 0o644); err != nil {

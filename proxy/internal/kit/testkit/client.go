@@ -188,7 +188,7 @@ func (c *Client) Depth(queue string) (ready, consumers int, err error) {
 	return ready, consumers, err
 }
 
-// Exists tells whether there is such a queue.
+// Exists reports whether the queue exists.
 func (c *Client) Exists(queue string) (bool, error) {
 	_, _, err := c.Depth(queue)
 	var refused *amqp.Error

@@ -38,7 +38,7 @@ func StartBrokerCluster(ctx context.Context, nodes int, options BrokerOptions) (
 	return c, nil
 }
 
-// form starts the nodes at once: each is told of all, and they make one cluster by themselves
+// form starts the nodes concurrently. Each is configured with all peers, so they form one cluster
 // (https://www.rabbitmq.com/docs/cluster-formation#peer-discovery-classic-config).
 func (c *BrokerCluster) form(ctx context.Context, options BrokerOptions) error {
 	options.cookie = rand.Text()
@@ -57,7 +57,7 @@ func (c *BrokerCluster) form(ctx context.Context, options BrokerOptions) error {
 	if err := c.StartAll(ctx); err != nil {
 		return err
 	}
-	// A node that found nobody would have made a cluster of its own.
+	// A node that found no peer would have formed a separate cluster.
 	_, err := c.Nodes[0].Ctl(ctx, "await_online_nodes", strconv.Itoa(len(c.Nodes)), "--timeout", "60")
 	return err
 }

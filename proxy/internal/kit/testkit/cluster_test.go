@@ -25,7 +25,7 @@ func TestBrokerCluster(t *testing.T) {
 	}
 	must(t, cluster.StartAll(ctx))
 	for _, node := range cluster.Nodes {
-		status, err := node.Ctl(ctx, "eval", "length(nodes()) + 1.") // nodes() is who this one is connected to
+		status, err := node.Ctl(ctx, "eval", "length(nodes()) + 1.") // nodes() lists the connected peers
 		if err != nil || strings.TrimSpace(status) != "3" {
 			t.Errorf("%s sees %s nodes, %v", node.Node(), status, err)
 		}

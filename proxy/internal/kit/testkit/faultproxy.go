@@ -20,7 +20,7 @@ const (
 
 func (d Direction) String() string { return [...]string{"to-server", "to-client"}[d] }
 
-// FaultProxy forwards TCP connections from a loopback address to a server, and spoils them on demand. Faults act on all
+// FaultProxy forwards TCP connections from a loopback address to a server, and injects faults on demand. Faults act on all
 // connections, the open ones and those to come, until they are taken back. All methods are safe for concurrent use.
 type FaultProxy struct {
 	Addr string // 127.0.0.1:PORT, the same over Refuse and Reopen
@@ -47,8 +47,7 @@ type directionFaults struct {
 	delay   time.Duration
 }
 
-// NewFaultProxy listens, and connects to target anew for each connection. The protocol tells barriers where a message
-// begins and ends.
+// NewFaultProxy listens and dials target once for each connection. The protocol defines the message boundaries for barriers.
 func NewFaultProxy(target string, protocol Protocol) (*FaultProxy, error) {
 	reserved, err := reservePort()
 	if err != nil {
@@ -73,7 +72,7 @@ func (p *FaultProxy) Cut(directions ...Direction) {
 	}
 }
 
-// Reset ends all open connections with RST. With a direction, only the receiver of that direction is told; the other
+// Reset ends all open connections with RST. With a direction, only the receiver of that direction gets the RST; the other
 // end is left with a connection that looks alive.
 func (p *FaultProxy) Reset(directions ...Direction) {
 	for _, l := range p.openLinks() {
@@ -105,7 +104,7 @@ func (p *FaultProxy) Unstall(directions ...Direction) {
 	}
 }
 
-// Delay waits that long before each chunk is forwarded; zero takes it back.
+// Delay waits that long before each chunk is forwarded; zero removes the delay.
 func (p *FaultProxy) Delay(delay time.Duration, directions ...Direction) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -124,7 +123,7 @@ func (p *FaultProxy) Refuse() {
 	}
 }
 
-// Retarget makes the connections to come go to another server.
+// Retarget sends new connections to another server.
 func (p *FaultProxy) Retarget(target string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,7 +149,7 @@ func (p *FaultProxy) Reopen() error {
 	return nil
 }
 
-// Connections tells how many connections are open.
+// Connections returns the number of open connections.
 func (p *FaultProxy) Connections() int { return len(p.openLinks()) }
 
 // Close ends everything and waits for it. Barriers that were not reached stay so.
@@ -177,8 +176,8 @@ func (p *FaultProxy) accept(listener net.Listener) {
 	}
 }
 
-// serve forwards one connection until both directions have ended. A server that cannot be reached is a reset to the
-// client, as a server that dies between accept and answer would be.
+// serve forwards one connection until both directions have ended. If the server is unreachable, the client gets a reset, as
+// if the server had crashed after the accept.
 func (p *FaultProxy) serve(client *net.TCPConn) {
 	l := p.connect(client)
 	if l == nil {

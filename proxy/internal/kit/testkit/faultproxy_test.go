@@ -206,7 +206,7 @@ func TestBarrierHoldsAndReleases(t *testing.T) {
 	must(t, barrier.Wait(within(t, 10*time.Second)))
 	receive(t, c.server, publish) // what came before the ack, in the same chunk, passed
 	nothing(t, c.server)
-	send(t, c.server, publish) // the other direction goes on
+	send(t, c.server, publish) // the other direction stays open
 	receive(t, c.client, publish)
 	barrier.Release()
 	receive(t, c.server, ack+publish)

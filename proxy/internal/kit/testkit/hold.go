@@ -8,8 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// Holding is a consumer that takes messages and settles none: another replica at work, or somebody who has the queue for
-// himself.
+// Holding is a consumer that takes messages and settles none. It simulates a busy replica or an exclusive consumer.
 type Holding struct {
 	Deliveries []amqp.Delivery
 

@@ -36,7 +36,7 @@ type Entry struct {
 	Status int       // what was answered; 0 while it works, and when the connection was ended without an answer
 }
 
-// Open tells whether the request is still being worked on.
+// Open reports whether the request is still in flight.
 func (e Entry) Open() bool { return e.Ended.IsZero() }
 
 // Journal holds every POST that a Service received, in order of arrival. It is safe for concurrent use.
@@ -89,7 +89,7 @@ func (j *Journal) Entries() []Entry {
 	return slices.Clone(j.entries)
 }
 
-// Take returns the journal and begins a new one. An error says that a POST is still being worked on.
+// Take returns the journal and begins a new one. It fails if a POST is still in flight.
 func (j *Journal) Take() ([]Entry, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

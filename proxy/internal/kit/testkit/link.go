@@ -64,7 +64,7 @@ func (l *link) pump(d Direction) {
 	}
 }
 
-// passEnd tells the receiver how the sender ended. An end that the proxy itself made is no news: it told both ends.
+// passEnd forwards the sender's close or reset to the receiver. If the proxy ended the connection, it has already notified both ends.
 func passEnd(to *net.TCPConn, cause error) {
 	switch {
 	case errors.Is(cause, io.EOF):

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Ports are taken from below Linux's ephemeral range (32768 and up): the port of a server that is down for a while
-// must not become the source port of somebody's outgoing connection.
+// Ports are taken from below Linux's ephemeral range (32768 and up): the port of a server that is down for a while must not
+// become the source port of an outgoing connection.
 const (
 	lowestPort  = 10000
 	highestPort = 32000
@@ -34,7 +34,7 @@ func reservePort() (port, error) {
 	return port{}, errors.New("reserve port: no free loopback port found")
 }
 
-// takePort reserves this port, for a server that people are to find where they expect it.
+// takePort reserves this port, for a server that needs a fixed address.
 func takePort(number int) (port, error) {
 	lock, err := net.Listen("unix", fmt.Sprintf("@rabbitonce-testkit-port-%d", number))
 	if err != nil {

@@ -94,7 +94,7 @@ func (p *Postgres) Crash() error {
 	}
 	program := p.program
 	p.program = nil
-	// An immediate shutdown. SIGKILL would leave the processes of its connections, which have sessions of their own, at work.
+	// An immediate shutdown. SIGKILL would leave the backend processes running, because each has its own session.
 	if err := program.Signal(syscall.SIGQUIT); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("crash postgres: %w", err)
 	}

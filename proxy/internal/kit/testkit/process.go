@@ -35,8 +35,8 @@ type command struct {
 	leads bool
 }
 
-// process is a running child. The group's id is not given to anybody else before the guard is reaped, which happens last:
-// signals to the group never reach a stranger.
+// process is a running child. Its group ID cannot be reused until the guard is reaped, which happens last, so signals to the
+// group never reach an unrelated process.
 type process struct {
 	name  string
 	group int
@@ -160,7 +160,7 @@ func (p *process) stop(ctx context.Context) error {
 	return errors.Join(fmt.Errorf("stop %s: still running, so it was killed", p.name), p.kill())
 }
 
-// running tells whether the child has not ended yet.
+// running reports whether the child is still alive.
 func (p *process) running() bool {
 	select {
 	case <-p.done:

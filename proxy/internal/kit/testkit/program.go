@@ -26,7 +26,7 @@ type Program struct {
 	process *process
 }
 
-// StartProgram runs a program and returns once ready, which is asked again and again, says nil.
+// StartProgram runs a program and polls ready until it returns nil.
 func StartProgram(ctx context.Context, options ProgramOptions, ready func() error) (*Program, error) {
 	log, err := openLog(options.LogPath)
 	if err != nil {
@@ -47,7 +47,7 @@ func StartProgram(ctx context.Context, options ProgramOptions, ready func() erro
 	return p, nil
 }
 
-// Signal reaches the program alone, not what it started.
+// Signal signals the program, but not its children.
 func (p *Program) Signal(s syscall.Signal) error { return p.process.signal(s) }
 
 // StopAll asks the program and all that it started in its group to end, for a shell that does not pass a signal on. It returns
@@ -67,7 +67,7 @@ func (p *Program) StopAll(ctx context.Context) error {
 // Exited is closed when the program and all it started have ended.
 func (p *Program) Exited() <-chan struct{} { return p.process.done }
 
-// Await returns nil once the condition, which is asked again and again, says nil. It gives up when the program ends.
+// Await polls the condition until it returns nil. It gives up when the program ends.
 func (p *Program) Await(ctx context.Context, condition func() error) error {
 	if err := p.process.await(ctx, condition); err != nil {
 		return withTail(err, p.logPath)

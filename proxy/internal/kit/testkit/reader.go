@@ -2,8 +2,8 @@ package testkit
 
 import "io"
 
-// Reader is who reads a program's output. When that is nobody any more, as after `make demo | head`, Gone is called. The program
-// has to ignore SIGPIPE: taken as an interrupt it would come for each socket, too, that the other side has closed.
+// Reader wraps a program's output and calls Gone when the reading end closes, as after `make demo | head`. The program must
+// ignore SIGPIPE: a handler would also fire for every socket that its peer has closed.
 type Reader struct {
 	io.Writer
 	Gone func()

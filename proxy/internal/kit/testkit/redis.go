@@ -142,7 +142,7 @@ func (r *Redis) ready() error {
 	return nil
 }
 
-// Version is the server's version, in its own words. A server that wants a password does not tell.
+// Version returns the version that the server reports. A server that requires a password reports none.
 func (r *Redis) Version() (string, error) {
 	connection, err := net.DialTimeout("tcp", r.Addr, time.Second)
 	if err != nil {
@@ -172,7 +172,7 @@ func (r *Redis) Version() (string, error) {
 	return "", errors.Join(errors.New("ask store for its version: it does not tell"), lines.Err())
 }
 
-// Stop ends the server in good order.
+// Stop shuts the server down gracefully.
 func (r *Redis) Stop(ctx context.Context) error {
 	if r.process == nil {
 		return nil
@@ -188,7 +188,7 @@ func (r *Redis) Kill() error {
 	return r.process.kill()
 }
 
-// Pause stops the server without ending it: connections stay open and nobody answers.
+// Pause suspends the server: connections stay open but get no response.
 func (r *Redis) Pause() error { return r.process.signalAll(syscall.SIGSTOP) }
 
 // Resume undoes Pause.

@@ -24,7 +24,7 @@ type Replica struct {
 	process *process
 }
 
-// Alarms returns what the program has printed that no test may pass over: the words of a race or a crash.
+// Alarms returns the program's race and crash reports, which must fail any test.
 func (r *Replica) Alarms() []string {
 	text := r.Logs.Text()
 	return slices.DeleteFunc([]string{"DATA RACE", "panic:", "fatal error:"}, func(words string) bool { return !strings.Contains(text, words) })
@@ -163,7 +163,7 @@ func (r *Replica) Pause() error { return r.process.signal(syscall.SIGSTOP) }
 // Resume undoes Pause.
 func (r *Replica) Resume() error { return r.process.signal(syscall.SIGCONT) }
 
-// PID is the process id, for those who measure.
+// PID returns the process ID.
 func (r *Replica) PID() int { return r.process.child.Process.Pid }
 
 // Close kills the process if it still runs. The logs stay readable.

@@ -34,8 +34,8 @@ type Action struct {
 // Behaviour decides what to do with a POST. It is called by many goroutines at once.
 type Behaviour func(Received) Action
 
-// Service is an HTTP service on loopback that works as told and writes down every POST. Any other method is answered
-// 200 at once, or as Other says. It keeps its address over Stop and Start, and its journal for ever.
+// Service is a scripted HTTP service on loopback that records every POST. Any other method is answered 200 at once, or as
+// Other says. It keeps its address and its journal across Stop and Start.
 type Service struct {
 	URL     string // http://127.0.0.1:PORT
 	Addr    string
@@ -71,7 +71,7 @@ func StartService(behaviour Behaviour) (*Service, error) {
 	return s, nil
 }
 
-// Behave changes what is done with the POSTs to come. Nil answers 200, except on the path that
+// Behave changes how later POSTs are handled. Nil answers 200, except on the path that
 // the check command expects to be missing.
 func (s *Service) Behave(behaviour Behaviour) {
 	if behaviour == nil {
@@ -124,8 +124,8 @@ func (s *Service) Start() error {
 	return nil
 }
 
-// Stop is a crash: the listener and all connections close at once, requests at work end without an answer, and new
-// connections are refused. It returns when no handler runs any more.
+// Stop simulates a crash: the listener and all connections close at once, requests in flight end without an answer, and new
+// connections are refused. It returns when all handlers have returned.
 func (s *Service) Stop() {
 	s.mu.Lock()
 	server, stopped, served := s.server, s.stopped, s.served
@@ -140,7 +140,7 @@ func (s *Service) Stop() {
 	s.handlers.Wait()
 }
 
-// Shutdown is an orderly end: no new requests, those at work are answered.
+// Shutdown stops gracefully: it refuses new requests and answers those in flight.
 func (s *Service) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	server := s.server
@@ -153,7 +153,7 @@ func (s *Service) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// Close is Stop for good.
+// Close stops the service permanently.
 func (s *Service) Close() error {
 	s.Stop()
 	s.port.release()

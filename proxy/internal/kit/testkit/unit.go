@@ -62,8 +62,8 @@ func (s *rawSplitter) split(chunk []byte) []Unit {
 	return []Unit{{Data: data, fresh: fresh}}
 }
 
-// messageSplitter collects a stream until a message is whole. length returns the length of the message that the bytes
-// begin with, or 0 when they do not tell it yet.
+// messageSplitter collects a stream until a message is whole. length returns the length of the message that the bytes begin
+// with, or 0 when more bytes are needed.
 type messageSplitter struct {
 	length  func([]byte) int
 	pending []byte // the message that is not whole yet

@@ -301,7 +301,7 @@ func TestPageBrake(t *testing.T) {
 	}
 }
 
-// TestPageOfManyQueues has fifty, one of which has a name that is a script, and a service that is away.
+// TestPageOfManyQueues has fifty queues, one with a script as its name, and a service that is down.
 func TestPageOfManyQueues(t *testing.T) {
 	t.Parallel()
 	queues := []string{oddName}

@@ -17,8 +17,8 @@ const (
 	confirmed = 5 * time.Second // how long a confirm may take before the batch is published again
 )
 
-// load publishes new IDs until it is told to stop, to whichever node takes them. A batch without a confirm is published again, so that
-// the queue holds copies after each fault, as it would with any publisher that must not lose.
+// load publishes new IDs until it is stopped, to whichever node takes them. A batch without a confirm is published again, so that the
+// queue holds duplicates after each fault, as it would with any at-least-once publisher.
 type load struct {
 	stand *stand
 	stop  chan struct{}
@@ -194,8 +194,8 @@ func (s *stand) stillEmpty() {
 	})
 }
 
-// lettersNow takes what is in the dead-letter queue. Its leader may have to be elected first, and a queue without one says that it is empty:
-// a letter of the test's own shows that all was seen.
+// lettersNow takes what is in the dead-letter queue. Its leader may have to be elected first, and a queue without one appears empty, so the
+// test publishes a marker to detect the end.
 func (s *stand) lettersNow() []amqp.Delivery {
 	s.t.Helper()
 	var letters []amqp.Delivery

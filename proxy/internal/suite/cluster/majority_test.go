@@ -11,10 +11,10 @@ import (
 )
 
 // TestTwoNodesAreLost: without a majority no queue takes or gives anything. The replica consumes from one node and publishes to another, which
-// dies with what it has not confirmed, while acks still reach the first.
+// is killed with unconfirmed messages, while acks still reach the first.
 //
-// Catches: a message acked whose letter or whose copy in the wait queue has no confirm: it would be lost; work that was answered during the
-// outage done again after it; a replica that does not come back.
+// Catches: a message acked whose dead letter or whose copy in the wait queue has no confirm: it would be lost; work that was answered
+// during the outage done again after it; a replica that does not come back.
 func TestTwoNodesAreLost(t *testing.T) {
 	answer := make(chan struct{})
 	var consuming, publishing, third leg

@@ -7,8 +7,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// brief is a POST's work. With four at once that is a hundred a second: what is under way at a fault matters, not how much went through
-// before it.
+// brief is the work of one POST. Four at once make a hundred a second, which is enough: only the requests in flight during a fault
+// matter.
 func brief(testkit.Received) testkit.Action { return testkit.Action{Delay: 40 * time.Millisecond} }
 
 // Catches: a session that takes a moved leader for lost messages, or does not go on with the new one.

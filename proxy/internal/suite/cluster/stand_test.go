@@ -17,7 +17,7 @@ import (
 // patience bounds a test: a hang becomes a failure, a busy machine does not.
 const patience = 5 * time.Minute
 
-// stand is one test's corner of the cluster: a queue with its dead letters, a service, and a replica at work under load.
+// stand is one test's part of the cluster: a queue with its dead letters, a service, and a replica under load.
 type stand struct {
 	t       *testing.T
 	ctx     context.Context // ends with the test's patience
@@ -31,7 +31,7 @@ type stand struct {
 // members gives a queue a member on each node.
 var members = amqp.Table{"x-quorum-initial-group-size": 3}
 
-// newStand returns a stand whose replica is at work. Each POST takes a moment, so that some are under way at any time.
+// newStand returns a stand whose replica is consuming. Each POST takes a moment, so that some are in flight at any time.
 func newStand(t *testing.T, behaviour testkit.Behaviour) *stand {
 	t.Helper()
 	return newStandVia(t, shared.Cluster.URL(), behaviour)

@@ -27,7 +27,7 @@ func (e env) with(other env) env {
 	return all
 }
 
-// bench is a replica at work between the broker and a service of its own.
+// bench is a running replica between the broker and its own service.
 type bench struct {
 	*replica // nil until it is launched
 	t        *testing.T
@@ -60,7 +60,7 @@ func (b *bench) env() env {
 		"QUEUES":       b.queue,
 		"FORWARD_URL":  serviceURL(b.service) + "/messages",
 		"DEDUP_PREFIX": b.queue, "RETRY_BACKOFF": "50ms", "LOG_LEVEL": "debug",
-		"FORWARD_BRAKE_AFTER": "0", // most tests let messages fail before any ends done
+		"FORWARD_BRAKE_AFTER": "0", // most tests let messages fail before any succeeds
 	}
 }
 
@@ -131,7 +131,7 @@ func (b *bench) letters(n int) []amqp.Delivery {
 
 func (b *bench) lettersIn(queue string, n int) []amqp.Delivery {
 	b.t.Helper()
-	// The first letter may declare the queue.
+	// The first dead letter may declare the queue.
 	b.waitMetrics(func(m samples) bool { return m.sum("rabbitonce_dead_letters_total", b.queue) > 0 })
 	letters, err := shared.client.Take(within(b.t), queue, n)
 	must(b.t, err)

@@ -9,7 +9,7 @@ import (
 // nobody is an address that refuses connections.
 const nobody = "127.0.0.1:1"
 
-// TestBrokerSaysNo: whatever the broker objects to, the program waits and tells it in the broker's own words, with what to do.
+// TestBrokerSaysNo: whatever the broker objects to, the program waits and reports the broker's error with a remedy.
 func TestBrokerSaysNo(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -80,7 +80,7 @@ func TestStream(t *testing.T) {
 	b.assertPosts(0)
 }
 
-// TestStreamHeaderOnly: a message that was copied out of a stream may still tell its offset there.
+// TestStreamHeaderOnly: a message that was copied out of a stream may still carry its stream offset.
 func TestStreamHeaderOnly(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)
@@ -142,7 +142,7 @@ func TestPasswordAgainstURL(t *testing.T) {
 	other.waitMissing("ACCESS_REFUSED")
 }
 
-// TestDeadLetterWithoutPermission: a letter that cannot be published keeps its message in the queue, and it is not POSTed again.
+// TestDeadLetterWithoutPermission: a dead letter that cannot be published keeps its message in the queue, and it is not POSTed again.
 func TestDeadLetterWithoutPermission(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)

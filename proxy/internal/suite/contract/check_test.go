@@ -42,7 +42,7 @@ func (b *bench) lines(settings env, want int, lines [][]string, args ...string) 
 	return output
 }
 
-// hasLine tells whether a line begins with the first word and has all the others.
+// hasLine reports whether a line begins with the first word and has all the others.
 func hasLine(output string, words []string) bool {
 	for line := range strings.Lines(output) {
 		good := strings.HasPrefix(line, words[0])
@@ -165,7 +165,7 @@ func TestCheckPermissions(t *testing.T) {
 	})
 }
 
-// TestCheckQueues tells what is wrong with each queue, and what could cost something.
+// TestCheckQueues: check reports each queue's errors and risks.
 func TestCheckQueues(t *testing.T) {
 	t.Parallel()
 	b := &bench{t: t, queue: nameOf(t), service: startService(t)}
@@ -198,7 +198,7 @@ func TestCheckQueues(t *testing.T) {
 	}
 }
 
-// TestCheckBroker tells each host's trouble; what does not depend on it is looked at all the same.
+// TestCheckBroker: check reports each host's error and still runs the checks that do not depend on it.
 func TestCheckBroker(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -221,7 +221,7 @@ func TestCheckBroker(t *testing.T) {
 	}
 }
 
-// TestCheckIsBounded: a broker that accepts connections and says nothing holds it up no longer than it was told.
+// TestCheckIsBounded: a broker that accepts connections and never responds cannot delay check beyond its timeout.
 func TestCheckIsBounded(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -236,7 +236,7 @@ func TestCheckIsBounded(t *testing.T) {
 	}
 }
 
-// TestCheckStore tells what the server says, and what to do.
+// TestCheckStore: check reports the server's error with a remedy.
 func TestCheckStore(t *testing.T) {
 	t.Parallel()
 	evicting, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru", "--maxmemory", "100mb"}})
@@ -296,7 +296,7 @@ func TestCheckConfiguration(t *testing.T) {
 	}
 }
 
-// TestCheckAlarm: a broker that blocks publishers is told, and does not hold the check up.
+// TestCheckAlarm: a broker that blocks publishers is reported, and does not hold the check up.
 func TestCheckAlarm(t *testing.T) {
 	t.Parallel()
 	broker, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{})

@@ -9,7 +9,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestConflict: an ID that comes with another payload is a publisher's mistake, which a person has to see. The original stays done.
+// TestConflict: an ID that comes with another payload is a publisher's mistake, which an operator has to see. The original stays done.
 func TestConflict(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)

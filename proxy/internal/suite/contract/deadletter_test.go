@@ -15,7 +15,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestDeadLettersAreComplete rejects 400 messages and compares each letter with what was published.
+// TestDeadLettersAreComplete rejects 400 messages and compares each dead letter with what was published.
 func TestDeadLettersAreComplete(t *testing.T) {
 	t.Parallel()
 	const n = 400
@@ -54,7 +54,7 @@ func TestDeadLettersAreComplete(t *testing.T) {
 		assertTimes(t, headers, began)
 		got := copyOf(letter)
 		got.Headers = headers
-		// These two do not travel: the one would delete the letter, the other must be its publisher's own.
+		// These two are not copied: one would expire the dead letter, and the other must match its publisher.
 		original.Expiration, original.UserId = "", ""
 		if diff := cmp.Diff(original, got, cmpopts.EquateEmpty()); diff != "" {
 			t.Fatalf("letter differs from the message (-published +letter):\n%s", diff)
@@ -229,7 +229,7 @@ func lookAt(t *testing.T, queue string, times int) {
 	}
 }
 
-// TestTransientLetterIsPersistent: a message may die with the broker, its dead letter may not.
+// TestTransientLetterIsPersistent: a broker restart may lose a transient message, but not its dead letter.
 func TestTransientLetterIsPersistent(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)
@@ -260,7 +260,7 @@ func TestLetterOfHugeMessage(t *testing.T) {
 	b.finish()
 }
 
-// TestManyReasonsInOneQueue keeps letters of different messages apart when they are published at the same time.
+// TestManyReasonsInOneQueue keeps dead letters of different messages apart when they are published at the same time.
 func TestManyReasonsInOneQueue(t *testing.T) {
 	t.Parallel()
 	const each = 20

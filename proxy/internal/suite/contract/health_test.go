@@ -50,7 +50,7 @@ func TestHealthPages(t *testing.T) {
 	}
 }
 
-// TestStatusShowsWork counts what is under way and what waits.
+// TestStatusShowsWork counts in-flight and waiting messages.
 func TestStatusShowsWork(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"FORWARD_CONCURRENCY": "2", "PREFETCH": "5"})
@@ -75,7 +75,7 @@ func TestStatusShowsWork(t *testing.T) {
 	b.finish()
 }
 
-// TestDraining: from SIGTERM on the pod takes no new traffic, and what is under way is finished.
+// TestDraining: from SIGTERM on the pod takes no new traffic, and requests in flight finish.
 func TestDraining(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)

@@ -23,7 +23,7 @@ func oddIDs() []string {
 	}
 }
 
-// TestIDsAreByteExact publishes two copies of a message for each ID: POSTed once, under a legal key that tells the ID.
+// TestIDsAreByteExact publishes two copies of a message for each ID: POSTed once, under a valid key that encodes the ID.
 func TestIDsAreByteExact(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

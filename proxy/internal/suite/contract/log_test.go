@@ -41,7 +41,7 @@ func TestFateOfEachDelivery(t *testing.T) {
 	}
 }
 
-// TestDeadLetterInLog: a person who reads warnings alone sees each dead letter, and why.
+// TestDeadLetterInLog: each dead letter is logged as a warning, with its reason.
 func TestDeadLetterInLog(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"LOG_LEVEL": "warn"})
@@ -67,7 +67,7 @@ func TestDeadLetterInLog(t *testing.T) {
 	}
 }
 
-// TestLogFormatText writes lines that a person can read, one for each event, whatever an ID holds.
+// TestLogFormatText writes human-readable lines, one for each event, whatever an ID holds.
 func TestLogFormatText(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"LOG_FORMAT": "text"})

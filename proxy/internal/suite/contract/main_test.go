@@ -83,7 +83,7 @@ func (s *servers) close() error {
 // The vhosts of the broker. slashVhost has to be written team%2Fa in a URL.
 const slashVhost = "team/a"
 
-// The broker's users. The sidecar is who replicas are unless a test says otherwise.
+// The broker's users. Replicas log in as the sidecar user unless a test says otherwise.
 const (
 	sidecarUser     = "sidecar"
 	powerlessUser   = "powerless"        // may connect, and nothing else

@@ -38,7 +38,7 @@ func withoutID() []amqp.Publishing {
 
 const missingSources = "message-id,header:x-id,json:/id"
 
-// TestMissingIDToDeadLetters is the default: nobody can tell such a message from its copy, so it is not POSTed.
+// TestMissingIDToDeadLetters is the default: duplicates of such a message cannot be detected, so it is not POSTed.
 func TestMissingIDToDeadLetters(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"DEDUP_ID_FROM": missingSources})
@@ -126,7 +126,7 @@ func TestMissingIDForwarded(t *testing.T) {
 	b.finish()
 }
 
-// TestMissingIDForwardedAndFailed keeps the ladder and the dead letters without a claim too.
+// TestMissingIDForwardedAndFailed checks that backoff and dead-lettering work without a claim.
 func TestMissingIDForwardedAndFailed(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"DEDUP_ON_MISSING_ID": "forward", "RETRY_MAX_ATTEMPTS": "3", "RETRY_BACKOFF": "10ms"})

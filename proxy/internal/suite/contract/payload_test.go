@@ -54,7 +54,7 @@ func TestBodies(t *testing.T) {
 	b.finish()
 }
 
-// TestContentType tells the service what the body is, also when the publisher does not say it in HTTP's terms.
+// TestContentType: the service gets the body's media type, even if the publisher does not give it in HTTP's format.
 func TestContentType(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {

@@ -18,7 +18,7 @@ func TestLetterPutBack(t *testing.T) {
 	b.answer(400, "broken")
 	b.publish(everyProperty(7))
 	letter := b.letters(1)[0]
-	// A second death tells of the second attempt, not of the first.
+	// The second dead letter describes the second attempt.
 	b.answer(422, "still broken")
 	b.publish(copyOf(letter))
 	again := b.letters(1)[0]
@@ -35,7 +35,7 @@ func TestLetterPutBack(t *testing.T) {
 	if last := posts[2]; last.Status != 200 || last.Unknown || string(last.Body) != string(letter.Body) {
 		t.Errorf("the message that was put back: status %d, flagged %v, body %q", last.Status, last.Unknown, last.Body)
 	}
-	// Done is done: one more copy of the letter is a duplicate.
+	// After the success, another copy of the dead letter is a duplicate.
 	b.publish(copyOf(letter))
 	b.waitOutcomes(map[string]float64{"dead_letter": 2, "done": 1, "duplicate": 1})
 	b.finish()
@@ -61,7 +61,7 @@ func TestLetterPutBackWithoutHeaders(t *testing.T) {
 	b.assertPosts(2)
 }
 
-// TestLetterOfUnknownOutcomePutBack: such a message is opened by its dead-id alone, not before the deadline of the request that nobody knows about, and its next POST is flagged.
+// TestLetterOfUnknownOutcomePutBack: only the dead-id reopens the record, after the deadline of the request with the unknown outcome, and the next POST is flagged.
 func TestLetterOfUnknownOutcomePutBack(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"FORWARD_ON_UNKNOWN": "deadletter", "FORWARD_TIMEOUT": "2s"})
@@ -70,7 +70,7 @@ func TestLetterOfUnknownOutcomePutBack(t *testing.T) {
 	letter := b.letters(1)[0]
 	b.answer(200, "")
 
-	b.publish(text("one", "body")) // a late copy from the publisher, which knows nothing of the death
+	b.publish(text("one", "body")) // a late duplicate from the publisher, without dead-letter headers
 	again := b.letters(1)[0]
 	assertWhy(t, maps.Clone(again.Headers), map[string]any{
 		"reason": "unknown-outcome", "dead-id": letter.Headers["x-rabbitonce-dead-id"],
@@ -95,7 +95,7 @@ func TestLetterOfUnknownOutcomePutBack(t *testing.T) {
 	b.finish()
 }
 
-// TestLetterWithoutIDPutBack: the letter of a message without an ID comes back as often as it is put back, until it has one.
+// TestLetterWithoutIDPutBack: a message without an ID is dead-lettered again after every redrive, until it has one.
 func TestLetterWithoutIDPutBack(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)

@@ -68,7 +68,7 @@ func says(t *testing.T, output string, words ...string) {
 	}
 }
 
-// TestInspectAndForgetDone: what is done is told, and forgotten only when that is asked for in so many words.
+// TestInspectAndForgetDone: inspect shows a done record, and forget deletes it only on explicit request.
 func TestInspectAndForgetDone(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)
@@ -98,7 +98,7 @@ func TestInspectAndForgetDone(t *testing.T) {
 	b.finish()
 }
 
-// TestInspectWithoutAnID: somebody who sees a queue stand still and knows no ID is told which messages are not done, and why.
+// TestInspectWithoutAnID: without an ID, inspect lists the unfinished messages of a stalled queue and their reasons.
 func TestInspectWithoutAnID(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"RETRY_BACKOFF": "1h", "RETRY_MAX_AGE": "2h"})
@@ -175,7 +175,7 @@ func TestInspectNothing(t *testing.T) {
 	b.forget(nil, 1, []string{`"forgotten": false`, `"problem"`, "nothing to forget"}, "never", "--json")
 }
 
-// TestInspectAndForgetAtWork: a request is under way; nobody runs a copy beside it by mistake.
+// TestInspectAndForgetAtWork: while a request is in flight, an operator cannot start a duplicate by mistake.
 func TestInspectAndForgetAtWork(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)
@@ -200,7 +200,7 @@ func TestInspectAndForgetAtWork(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, output)
 	}
 	close(release)
-	// The success is recorded all the same.
+	// The success is recorded anyway.
 	b.waitOutcomes(map[string]float64{"done": 1})
 	if got := b.record(nil, "one"); got.State != "done" {
 		t.Errorf("after the success: %+v", got)
@@ -208,7 +208,7 @@ func TestInspectAndForgetAtWork(t *testing.T) {
 	b.finish()
 }
 
-// TestForgetOpensADeadRecord: without its letter's dead-id nothing but forget does.
+// TestForgetOpensADeadRecord: without the dead-id, only forget reopens the record.
 func TestForgetOpensADeadRecord(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"FORWARD_ON_UNKNOWN": "deadletter"})
@@ -222,7 +222,7 @@ func TestForgetOpensADeadRecord(t *testing.T) {
 	b.answer(200, "")
 	b.publish(text("one", "body"))
 	b.waitOutcomes(map[string]float64{"dead_letter": 2})    // a copy is not POSTed
-	b.forget(nil, 1, []string{"refused", "--force"}, "one") // the request may still be at work
+	b.forget(nil, 1, []string{"refused", "--force"}, "one") // the request may still be in flight
 	b.forget(nil, 0, []string{"forgotten", "NOT flagged", "unknown-outcome", r.DeadID, b.queue + ".dead"}, "--force", "one")
 	b.publish(text("one", "body"))
 	b.waitOutcomes(map[string]float64{"dead_letter": 2, "done": 1})
@@ -251,7 +251,7 @@ func TestInspectAndForgetWaiting(t *testing.T) {
 	}
 }
 
-// TestInspectBySource: an ID is found wherever it came from, and two messages of one ID are told apart.
+// TestInspectBySource: an ID is found wherever it came from, and two messages with the same ID are distinguished.
 func TestInspectBySource(t *testing.T) {
 	t.Parallel()
 	settings := env{"DEDUP_ID_FROM": "message-id,header:x-id,correlation-id"}
@@ -335,7 +335,7 @@ func TestInspectSpoiltKey(t *testing.T) {
 	}
 }
 
-// TestRecordsOutOfReach: every mistake and every trouble of the store is told, with what to do.
+// TestRecordsOutOfReach: every usage error and store failure is reported with a remedy.
 func TestRecordsOutOfReach(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)

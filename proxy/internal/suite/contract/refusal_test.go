@@ -136,7 +136,7 @@ func TestSecretsInMistakes(t *testing.T) {
 			}
 		})
 	}
-	// Read as host 1 and port 23 if nobody takes care.
+	// A naive parser reads this as host 1 and port 23.
 	t.Run("that look like a port", func(t *testing.T) {
 		t.Parallel()
 		for _, variable := range []string{"RABBITMQ_URL", "REDIS_URL"} { // an @ in the path of an HTTP URL is nothing odd

@@ -46,7 +46,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 				must(t, shared.client.Delete(queue))
 			}
 			if err := c.wrong.how(queue, c.wrong.arguments); err != nil {
-				if strings.Contains(err.Error(), "deprecated") { // not to be had on newer brokers, so nobody has it
+				if strings.Contains(err.Error(), "deprecated") { // newer brokers refuse such a queue, so the case cannot occur
 					return
 				}
 				t.Fatal(err)
@@ -69,7 +69,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 	})
 }
 
-// TestRemedyOfAnExchangeThatIsMissing: the broker takes its name all the same, and drops what it should bury.
+// TestRemedyOfAnExchangeThatIsMissing: the broker accepts its name anyway, and drops what it should dead-letter.
 func TestRemedyOfAnExchangeThatIsMissing(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)

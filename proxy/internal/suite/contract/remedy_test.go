@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// ailment is one thing that is wrong, and what somebody does about it who has nothing but the line that `check` prints.
+// ailment is one fault, and the fix that an operator can derive from the line that `check` prints.
 type ailment struct {
 	settings env      // that it takes
 	args     []string // of the check
@@ -185,7 +185,7 @@ func TestRemediesOfTheProcess(t *testing.T) {
 	b.heal(ailment{running, nil, []string{"warn  process of ", "the brake is on"}, follow})
 }
 
-// TestCheckLeadsToAWorkingSetup: somebody who knows only what the lines say gets from nearly nothing to a message that is done.
+// TestCheckLeadsToAWorkingSetup: following only the output of check leads from an almost empty setup to a processed message.
 func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	t.Parallel()
 	b := &bench{t: t, queue: nameOf(t), service: startService(t)}
@@ -236,7 +236,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	must(t, client.PublishTo(within(t), b.queue, text("one", "body")))
 	b.waitOutcomes(map[string]float64{"done": 1})
 
-	// A dead letter is put back to work by somebody who reads on.
+	// The output also explains how to redrive a dead letter.
 	b.answer(http.StatusUnprocessableEntity, "")
 	must(t, client.PublishTo(within(t), b.queue, text("two", "body")))
 	b.waitOutcomes(map[string]float64{"done": 1, "dead_letter": 1})

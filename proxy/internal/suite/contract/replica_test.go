@@ -34,7 +34,7 @@ func launch(t *testing.T, e env) *replica {
 	return r
 }
 
-// stop ends the replica in good order and checks all that it wrote and served.
+// stop ends the replica gracefully and checks all that it wrote and served.
 func (r *replica) stop() {
 	r.t.Helper()
 	if r.stopped {

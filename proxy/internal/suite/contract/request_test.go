@@ -93,7 +93,7 @@ func assertOtherHeaders(t *testing.T, h http.Header) {
 	}
 }
 
-// TestRequestOfBareMessage has nothing to tell but what is always told.
+// TestRequestOfBareMessage: the request has only the headers that every request has.
 func TestRequestOfBareMessage(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, nil)

@@ -8,7 +8,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestStoreSaysNo: no claim, no POST; the program waits and tells why.
+// TestStoreSaysNo: no claim, no POST; the program waits and reports the reason.
 func TestStoreSaysNo(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -67,7 +67,7 @@ func TestServiceSaysNo(t *testing.T) {
 	}
 }
 
-// TestAdvice: settings that cost something are told at start, good ones are not.
+// TestAdvice: risky settings are reported at startup, and safe ones are not.
 func TestAdvice(t *testing.T) {
 	t.Parallel()
 	evicting, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru"}})
@@ -107,7 +107,7 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// TestPrefetchIsLowered also tells the value that holds.
+// TestPrefetchIsLowered also checks that the effective value is reported.
 func TestPrefetchIsLowered(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, env{"PREFETCH": "5000", "FORWARD_TIMEOUT": "60s", "FORWARD_CONCURRENCY": "4"})

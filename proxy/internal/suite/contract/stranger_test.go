@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestHealthNamesNoMessage: whoever reaches HEALTH_ADDR sees neither IDs nor payloads, whatever is wrong with a message.
+// TestHealthNamesNoMessage: a client of HEALTH_ADDR sees neither IDs nor payloads, whatever is wrong with a message.
 func TestHealthNamesNoMessage(t *testing.T) {
 	t.Parallel()
 	b := idleBench(t)

@@ -20,8 +20,8 @@ import (
 // copiesWithin is how many messages later the last copy of a message comes: less than a stage has.
 const copiesWithin, stage = 40, 100
 
-// testMigration goes the way of docs/migration.md and back, while messages and copies of them arrive. Every message has to be done
-// once, whoever did it. Catches: a stage that loses what is under way, records of observe that do not count afterwards.
+// testMigration follows docs/migration.md and rolls back, while messages and duplicates arrive. Every message must be processed
+// once, by either consumer. Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
 func testMigration(t *testing.T, s *stand, page []block) {
 	observe := migrationSettings(t, page)
 	enforce := maps.Clone(observe)
@@ -270,7 +270,7 @@ func startOldConsumer(t *testing.T, s *stand, queue string, shop *migratingShop)
 	return c
 }
 
-// stop is in good order: no more messages, finish, ack.
+// stop is graceful: no more messages, finish, ack.
 func (c *oldConsumer) stop(t *testing.T) {
 	t.Helper()
 	if err := c.channel.Cancel("old", false); err != nil {

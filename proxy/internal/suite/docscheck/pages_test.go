@@ -109,13 +109,13 @@ func settingsOf(text string) map[string]string {
 	return settings
 }
 
-// watchErrors has bash write down each command that fails, and go on.
+// watchErrors has bash record each command that fails, and continue.
 const watchErrors = `set -E; trap 'echo "$? $BASH_COMMAND" >>"$FAILED"' ERR` + "\n"
 
 // mayFail are commands whose exit code 1 is an answer: nothing found, or refused.
 var mayFail = regexp.MustCompile(`^1 (grep |.*rabbitonce (forget|inspect|advise|redrive) )`)
 
-// halts are commands after which the program stands still, or ends.
+// halts are commands that pause or stop the program.
 var halts = regexp.MustCompile(`rabbitonce (pause|drain)|/(pause|drain|quit)\b`)
 
 // goOn brings the program back to work for the blocks that follow. One that ends has no drain to take back.

@@ -18,7 +18,7 @@ import (
 // patience bounds one block: the longest builds the program, on a busy machine.
 const patience = 4 * time.Minute
 
-// tutorial is a person who follows a page: one folder, and a terminal for each command that goes on.
+// tutorial simulates a reader who follows a page: one folder, and a terminal for each long-running command.
 type tutorial struct {
 	dir       string
 	logs      string // a file for each terminal
@@ -118,7 +118,7 @@ func (u *tutorial) run(t *testing.T, b block) {
 	t.Logf("%s: %.1f s", b.place(), time.Since(began).Seconds())
 }
 
-// environment is this process's, without what tells the program anything.
+// environment returns this process's environment without the program's settings.
 func environment() map[string]string {
 	env := map[string]string{}
 	for _, name := range []string{"PATH", "HOME", "GOPATH", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN"} {
@@ -144,7 +144,7 @@ func (u *tutorial) expect(t *testing.T, b block) {
 				t.Errorf("%s: nothing has printed %q", b.place(), strings.TrimSpace(line))
 				return
 			}
-			time.Sleep(50 * time.Millisecond) // other programs print, whom nobody can ask to tell
+			time.Sleep(50 * time.Millisecond) // the output of other programs can only be polled
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"unsafe"
 )
 
-// insideVariable tells a test process that it is in a world of its own.
+// insideVariable marks a test process that already runs in isolation.
 const insideVariable = "RABBITONCE_DOCSCHECK_INSIDE"
 
 // otherMachines are the names that pages use for other machines. Here all of them are this one.

@@ -57,13 +57,13 @@ func (r *replica) resume() {
 	r.does(http.MethodPost, "/queues/"+r.stand.queue+"/resume")
 }
 
-// pauseAndWait returns when nothing of the queue is under way.
+// pauseAndWait returns when the queue has no message in flight.
 func (r *replica) pauseAndWait() {
 	r.stand.t.Helper()
 	r.does(http.MethodPost, "/queues/"+r.stand.queue+"/pause?wait=true")
 }
 
-// drained asks for something in the background, which is answered when nothing is under way; the channel has the answer.
+// drained sends a background request that is answered when nothing is in flight. The channel delivers the answer.
 func (r *replica) drained(method, url string) <-chan string {
 	r.stand.t.Helper()
 	request, err := http.NewRequestWithContext(r.stand.ctx, method, url, http.NoBody)

@@ -39,7 +39,7 @@ func (r *replica) braked() (all braked) {
 	return all
 }
 
-// waitBrake waits until so many in a row did not end done, and the replica brakes.
+// waitBrake waits until that many messages have failed in a row and the replica brakes.
 func (r *replica) waitBrake(inARow int) *brake {
 	r.stand.t.Helper()
 	var last *brake
@@ -57,7 +57,7 @@ func (r *replica) waitBrake(inARow int) *brake {
 // brakedEnv sets what the tests of the brake share: the default, after which messages in a row it brakes.
 func brakedEnv() env { return env{"FORWARD_BRAKE_AFTER": "", "LOG_LEVEL": "info"} }
 
-// earlyMost is how many messages may fail before the brake: three, and what is under way beside the third.
+// earlyMost is how many messages may fail before the brake: three, and those in flight with the third.
 const earlyMost = 3 + 3
 
 // backlog is what waits in the queue.
@@ -70,7 +70,7 @@ type wrongSetting struct {
 	change     func(i int, p *amqp.Publishing) // of each message
 	last, hint string
 	lettersAt  int // dead letters for each failure; 0 while attempts are left
-	first      int // messages that end done before
+	first      int // messages that succeed first
 	restart    env // heals it; nil when the service is mended instead
 }
 
@@ -123,7 +123,7 @@ func TestBrake(t *testing.T) {
 	}
 }
 
-// Catches: a person who has repaired the service, and waits for minutes all the same.
+// Catches: an operator who has repaired the service and still has to wait for minutes.
 func TestResumeUnderTheBrake(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusNotFound} })
@@ -181,7 +181,7 @@ func (s *stand) slows(r *replica, first *brake, c wrongSetting) (failed int) {
 	s.t.Helper()
 	failed = first.InARow
 	then := r.waitBrake(failed + 1)
-	for time.Since(first.Since) < 5*time.Second && then.InARow <= earlyMost { // it was under way beside the third
+	for time.Since(first.Since) < 5*time.Second && then.InARow <= earlyMost { // it was in flight with the third
 		failed = then.InARow
 		then = r.waitBrake(failed + 1)
 	}
@@ -203,7 +203,7 @@ func (s *stand) slows(r *replica, first *brake, c wrongSetting) (failed int) {
 	return failed
 }
 
-// heals mends what was wrong, and wants each message that is left to be done once.
+// heals fixes the cause and checks that each remaining message is processed once.
 func (s *stand) heals(r *replica, c wrongSetting, failed int) {
 	s.t.Helper()
 	if c.restart != nil {

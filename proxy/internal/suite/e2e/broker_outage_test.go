@@ -53,8 +53,8 @@ func brokerOutage(t *testing.T, broker *testkit.Broker, breakIt func(context.Con
 	s.once(orders...)
 }
 
-// saysNoLetters wants no dead letter counted. A broker of version 3.10 that was killed may leave a quorum queue that nobody used without a
-// leader, so that the dead letters themselves cannot be looked at.
+// saysNoLetters wants no dead letter counted. A broker of version 3.10 that was killed may leave an unused quorum queue without a leader,
+// so that the dead letters themselves cannot be read.
 func (r *replica) saysNoLetters() {
 	r.stand.t.Helper()
 	samples, err := r.Metrics(r.stand.ctx)
@@ -66,8 +66,8 @@ func (r *replica) saysNoLetters() {
 	}
 }
 
-// Catches: letters published on the consumers' connection (acks stand still with them), a message acked although its letter is not out, a copy
-// POSTed while the letter waits, letters given up.
+// Catches: dead letters published on the consumers' connection (which blocks acks too), a message acked before its dead letter is published, a
+// duplicate POSTed while the dead letter waits, dead letters dropped.
 func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 	reject, accept := make(chan struct{}), make(chan struct{})
 	rejects := ids("reject", 5)
@@ -112,7 +112,7 @@ func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 	for _, l := range append(letters, more...) {
 		perID[l.MessageId]++
 	}
-	for _, id := range rejects { // a copy that comes after its message's letter is a message of its own
+	for _, id := range rejects { // a duplicate that arrives after the dead letter counts as a new message
 		if perID[id] == 0 {
 			t.Errorf("no dead letter of %s", id)
 		}

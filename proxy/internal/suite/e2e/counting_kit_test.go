@@ -131,7 +131,7 @@ func (s *stand) onceEach(ids ...string) {
 	}
 }
 
-// countsReturns tells whether a quorum queue of the broker counts what is returned in good order: up to 4.2.
+// countsReturns reports whether a quorum queue of the broker counts explicitly requeued messages: up to 4.2.
 func (s *stand) countsReturns() bool {
 	s.t.Helper()
 	version, err := s.broker.Version()

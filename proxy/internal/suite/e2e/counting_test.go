@@ -29,8 +29,8 @@ func TestCountingRollingRestarts(t *testing.T) {
 	s.nothingDropped()
 }
 
-// Catches: the same when the store is away at each shutdown: no record is needed to keep a message from the limit. What the service had just answered may be lost then,
-// so that the next request is flagged.
+// Catches: the same when the store is unavailable at each shutdown: no record is needed to keep a message from the limit. What the service had just answered may be
+// lost then, so that the next request is flagged.
 func TestCountingRollingRestartsWithoutAStore(t *testing.T) {
 	t.Parallel()
 	var ready atomic.Bool

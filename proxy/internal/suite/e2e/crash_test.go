@@ -8,7 +8,7 @@ import (
 )
 
 // crashTimeout is FORWARD_TIMEOUT of the replicas that are killed: it decides how long a takeover waits. It is well above DEDUP_LEASE, so that a
-// takeover at the end of the lease is told from one after the request deadline.
+// takeover at the end of the lease can be distinguished from one after the request deadline.
 const crashTimeout = 4 * time.Second
 
 // crashEnv shortens what a takeover waits for.
@@ -87,7 +87,7 @@ func TestKillThenRetry(t *testing.T) {
 				s.settled()
 				posts := s.posts("a", 2)
 				s.repeated(posts[0], posts[1])
-			default: // cannot be told from a kill in the POST
+			default: // indistinguishable from a kill during the POST
 				s.answered("a")
 				s.settled()
 				only := s.posts("a", 1)[0]
@@ -101,7 +101,7 @@ func TestKillThenRetry(t *testing.T) {
 	}
 }
 
-// Catches: FORWARD_ON_UNKNOWN ignored at a takeover, a letter without its record, a known success treated as unknown.
+// Catches: FORWARD_ON_UNKNOWN ignored at a takeover, a dead letter without its record, a known success treated as unknown.
 func TestKillThenDeadLetter(t *testing.T) {
 	t.Parallel()
 	for _, point := range crashPoints() {
@@ -127,7 +127,7 @@ func TestKillThenDeadLetter(t *testing.T) {
 	}
 }
 
-// Catches: a dead letter published before the record says so, or the message acked before its letter is confirmed.
+// Catches: a dead letter published before the record says so, or the message acked before its dead letter is confirmed.
 func TestKillWhileDeadLettering(t *testing.T) {
 	t.Parallel()
 	for _, point := range []struct {
@@ -153,7 +153,7 @@ func TestKillWhileDeadLettering(t *testing.T) {
 			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: 400} })
 			l := s.newLegs()
 			barrier := point.barrier(s, l)
-			// Under deadletter the first case ends as the others do, without a second POST: nobody knows of the 400.
+			// Under deadletter the first case ends as the others do, without a second POST: the 400 was never recorded.
 			settings := env{"FORWARD_ON_UNKNOWN": "deadletter"}
 			first := s.start(l.env, crashEnv(), settings)
 			s.publish("a")

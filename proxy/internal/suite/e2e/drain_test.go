@@ -9,7 +9,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: a drain that answers while something is under way, that ends the process, that goes on consuming, or that leaves the process ready.
+// Catches: a drain that answers while a request is in flight, that ends the process, that keeps consuming, or that leaves the process ready.
 func TestDrainOfAllQueues(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
@@ -44,7 +44,7 @@ func TestDrainOfAllQueues(t *testing.T) {
 	s.once("a", "b", "c", "d")
 }
 
-// Catches: an end that waits for whoever waits for a drain, or a drain that never answers because the process ends.
+// Catches: a shutdown blocked by a client that waits for a drain, or a drain that never answers because the process ends.
 func TestTermDuringADrain(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
@@ -67,7 +67,7 @@ func TestTermDuringADrain(t *testing.T) {
 	s.once("a")
 }
 
-// Catches: a hook that is answered while requests run, consumption that goes on before the service was restarted, or never.
+// Catches: a hook that is answered while requests run, consumption that resumes before the service was restarted, or never.
 func TestHealthDrain(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
@@ -108,7 +108,7 @@ func TestHealthDrain(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a hook that anybody may call although nobody has asked for it, or one that is given by another method.
+// Catches: a hook that is open to all clients although it was not enabled, or that accepts another method.
 func TestHealthDrainIsOff(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
@@ -182,7 +182,7 @@ func TestCommandsOfARunningProcess(t *testing.T) {
 	replica.wants(with, 1, "is rabbitonce running", "pause", s.queue)
 }
 
-// Catches: orders about messages and letters that do something else than the commands of the same name, and an end by order that is none in good order.
+// Catches: admin routes for messages and dead letters that differ from the commands of the same name, and a requested shutdown that is not graceful.
 func TestAdminOfMessages(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {

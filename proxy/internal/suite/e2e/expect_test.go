@@ -77,7 +77,7 @@ func (s *stand) begun(id string, n int) {
 	s.must(s.service.Journal.WaitBegun(s.ctx, id, n))
 }
 
-// underWay waits until n POSTs have begun: the latest is at work.
+// underWay waits until n POSTs have begun: the latest is in flight.
 func (s *stand) underWay(n int) {
 	s.t.Helper()
 	s.must(s.service.Journal.Wait(s.ctx, func(entries []testkit.Entry) bool { return len(entries) >= n }))
@@ -140,8 +140,8 @@ func (s *stand) onceUnlessUnknown(ids ...string) {
 	}
 }
 
-// repeated wants an attempt after one whose outcome is unknown: it says so, and it came when the deadline of the earlier one, as the service was told
-// it, had passed.
+// repeated wants an attempt after one whose outcome is unknown: it is flagged, and it came when the deadline of the earlier one, as sent to the
+// service, had passed.
 func (s *stand) repeated(earlier, later testkit.Entry) {
 	s.t.Helper()
 	s.flagged(later, 2)

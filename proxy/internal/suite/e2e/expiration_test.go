@@ -65,7 +65,7 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 	}
 }
 
-// Catches: begun work returned to a queue whose own TTL is over.
+// Catches: begun work returned to a queue whose own TTL has expired.
 func TestBegunWorkOutlivesTheQueuesTTL(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, deferAll)

@@ -129,7 +129,7 @@ func everyProperty(id string) amqp.Publishing {
 	return p
 }
 
-// properties are those of a message that stay as they are in a letter.
+// properties are those of a message that stay as they are in a dead letter.
 func properties(p amqp.Publishing) amqp.Publishing {
 	p.Headers, p.UserId, p.Expiration = nil, "", ""
 	return p

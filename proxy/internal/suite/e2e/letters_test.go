@@ -87,7 +87,7 @@ func (s *stand) inTurn(id string, n int) {
 	}
 }
 
-// Catches: a refused letter (nack) taken for one that is in its queue, the message acked; others held up by it; a status that does not say what is wrong.
+// Catches: a nacked dead letter treated as confirmed, the message acked; others held up by it; a status that does not say what is wrong.
 func TestLettersIntoAFullQueue(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -131,8 +131,8 @@ func (s *stand) largestMessage(bytes int) {
 	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, max_message_size, %[1]d), persistent_term:put(max_message_size, %[1]d).", bytes))
 }
 
-// Catches: a message that has become too large for the broker acked without its letter, tried without a pause, or holding up others; a status that does not say what is wrong.
-// The limit is above what any other test publishes.
+// Catches: a message that has become too large for the broker acked without its dead letter, tried without a pause, or holding up others; a status that does not say what is
+// wrong. The limit is above what any other test publishes.
 func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -170,7 +170,7 @@ func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 	s.posts("small", 1)
 }
 
-// Catches: a message acked although the confirm of its letter, or of its copy in a wait queue, never came; one POSTed twice because the copy is there all the same.
+// Catches: a message acked although the confirm of its dead letter, or of its copy in a wait queue, never came; one POSTed twice because the copy is there anyway.
 func TestLettersWhoseConfirmIsLost(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -197,7 +197,7 @@ func TestLettersWhoseConfirmIsLost(t *testing.T) {
 			if c.posts == 1 { // the copy in the wait queue would come back meanwhile, and be done
 				s.eventually("the message is unacknowledged without its confirm", func() (bool, error) {
 					if letters, _, err := s.client.Depth(s.dead); err != nil || letters == 2 {
-						return err == nil, err // on a busy machine the silent connection is given up first, and the letter sent again
+						return err == nil, err // on a busy machine the silent connection is given up first, and the dead letter sent again
 					}
 					ready, unacknowledged, err := s.counts() // as old as the broker's last look
 					return ready == 0 && unacknowledged == 1, err

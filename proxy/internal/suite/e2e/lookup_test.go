@@ -39,7 +39,7 @@ func TestLookupAfterATimeout(t *testing.T) {
 			if last := posts[len(posts)-1]; last.Unknown || last.Attempt != strconv.Itoa(c.posts) {
 				t.Errorf("the last POST says attempt %s, unknown %t", last.Attempt, last.Unknown)
 			}
-			for i, least := range []time.Duration{80, 240, 720} { // the ladder in ms, less a fifth
+			for i, least := range []time.Duration{80, 240, 720} { // the backoff in ms, less a fifth
 				if i+1 < len(asked) && asked[i+1].began.Sub(asked[i].ended) < least*time.Millisecond {
 					t.Errorf("lookup %d came %v after the one before it", i+2, asked[i+1].began.Sub(asked[i].ended))
 				}
@@ -72,7 +72,7 @@ func TestLookupIsRefused(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: pauses that begin anew when a message comes back from a wait queue.
+// Catches: a backoff that restarts when a message comes back from a wait queue.
 func TestLookupsOverWaitQueues(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, hangOnce)
@@ -82,7 +82,7 @@ func TestLookupsOverWaitQueues(t *testing.T) {
 	s.answered("a")
 	s.settled()
 	asked := s.inquired(q, "a", 4)
-	for i, least := range []time.Duration{80, 800, 2400} { // the ladder in ms, less a fifth
+	for i, least := range []time.Duration{80, 800, 2400} { // the backoff in ms, less a fifth
 		if pause := asked[i+1].began.Sub(asked[i].ended); pause < least*time.Millisecond {
 			t.Errorf("lookup %d came %v after the one before it", i+2, pause)
 		}
@@ -142,7 +142,7 @@ func TestLookupAfterAKill(t *testing.T) {
 	}
 }
 
-// Catches: a lookup that was cut off taken for one that was answered: whoever takes the message over asks again.
+// Catches: a lookup that was cut off taken for one that was answered: the replica that takes the message over asks again.
 func TestKillDuringTheLookup(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ answer, posts int }{"done": {200, 1}, "not done": {404, 2}} {
@@ -167,7 +167,7 @@ func TestKillDuringTheLookup(t *testing.T) {
 			posts := s.posts("a", c.posts)
 			s.inquired(q, "a", 2)
 			last := posts[len(posts)-1]
-			// Nobody can tell that the killed one had sent nothing: a number is used up.
+			// The record does not show that the killed replica had sent nothing, so an attempt number is used up.
 			if n, err := strconv.Atoi(last.Attempt); err != nil || n < c.posts || n > c.posts+1 || last.Unknown {
 				t.Errorf("the last POST says attempt %s, unknown %t", last.Attempt, last.Unknown)
 			}
@@ -176,8 +176,8 @@ func TestKillDuringTheLookup(t *testing.T) {
 	}
 }
 
-// Catches: lookups that are trusted although the service says of an ID that nobody has that its work is done, or cannot say; a status that does not
-// tell why the queue waits.
+// Catches: lookups that are trusted although the service reports a nonexistent ID as done, or is inconclusive; a status that does not show why the
+// queue waits.
 func TestLookupIsNotTrusted(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{http.StatusOK, http.StatusInternalServerError} {

@@ -6,8 +6,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: a claim whose reply was lost taken for somebody else's when it is made again (the token ignored), which waits for a lease
-// nobody holds and then flags the message.
+// Catches: a claim whose reply was lost taken for another replica's when it is made again (the token ignored), which waits for an
+// orphaned lease and then flags the message.
 func TestLostReplyOfAClaim(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -47,7 +47,7 @@ func TestMissingAtStart(t *testing.T) {
 	}
 }
 
-// Catches: a consumer that the broker cancelled and nobody starts again.
+// Catches: a consumer that is not restarted after the broker cancels it.
 func TestQueueDeletedAndBack(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

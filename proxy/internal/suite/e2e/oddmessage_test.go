@@ -38,7 +38,7 @@ func TestHeadersThatCannotBeDecoded(t *testing.T) {
 	s.answered(before...)
 	s.must(s.client.PublishTo(s.ctx, other, message("elsewhere")))
 	s.answered("elsewhere")
-	// Its head removed, the queue goes on. A new replica need not wait for the next try of the old one.
+	// The queue resumes once its first message is removed. A new replica need not wait for the next try of the old one.
 	replica.term()
 	s.must(s.client.Purge(s.queue))
 	s.start()
@@ -48,7 +48,8 @@ func TestHeadersThatCannotBeDecoded(t *testing.T) {
 	s.once(append(before, "elsewhere", "after")...)
 }
 
-// Catches: a dead letter whose headers exceed the broker's frame, tried for ever, and a queue whose whole prefetch waits for such letters.
+// Catches: a dead letter whose headers exceed the broker's frame, tried for ever, and a queue whose whole prefetch waits for such dead
+// letters.
 func TestLettersAtTheFrameLimit(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {

@@ -12,12 +12,12 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: keys that wait for each other, messages of a key side by side or out of turn, a key that stands still and stops the rest.
+// Catches: keys that wait for each other, messages of a key processed concurrently or out of order, a blocked key that stops the rest.
 func TestKeysKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	const customers, each = 4, 25
 	var ready atomic.Bool
-	together := make(chan struct{}) // closed when a message of every customer but one is at work
+	together := make(chan struct{}) // closed when a message of every customer but one is in flight
 	var atWork atomic.Int64
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		action := testkit.Action{Delay: brief}

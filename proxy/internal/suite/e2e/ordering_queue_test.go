@@ -32,7 +32,7 @@ func troubled(r testkit.Received) testkit.Action {
 }
 
 // Catches: a place in line taken in the handler's goroutine, a message that begins when the one before it only waits, one that waits in a wait queue,
-// deliveries given back one by one at a shutdown or a pause, a session that begins anew while the POST of the one before it is still under way.
+// deliveries given back one by one at a shutdown or a pause, a new session that starts while the POST of the one before it is still in flight.
 func TestStrictOrder(t *testing.T) {
 	t.Parallel()
 	for kind, declare := range map[string]func(*stand) error{
@@ -119,7 +119,7 @@ func TestStrictOrderOverReplicas(t *testing.T) {
 	s.begun("order-120", 1)
 	fourth := s.start(settings)
 	fourth.waitConsuming()
-	l.amqp.Reset() // the third one's POST goes on while the fourth has its message
+	l.amqp.Reset() // the third one's POST continues while the fourth has its message
 	fourth.waitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, 1)
 	close(held["order-120"])
 	s.begun("order-160", 1)
@@ -177,8 +177,8 @@ func TestStrictOrderWithAReplicaCutOff(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a pause that gives back one by one, or keeps its consumer while the service is away, so that the replica that stands by gets messages out of
-// order, or none.
+// Catches: a pause that gives back one by one, or keeps its consumer while the service is down, so that the standby replica gets messages out of order,
+// or none.
 func TestStrictOrderWhenAServiceGoesAway(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Delay: brief} })
@@ -204,7 +204,7 @@ func TestStrictOrderWhenAServiceGoesAway(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a line that stands still while a success that is acked already waits for the store, although the queue goes on without the store.
+// Catches: a line that is blocked while a success that is acked already waits for the store, although the queue continues without the store.
 func TestStrictOrderGoesOnWithoutTheStore(t *testing.T) {
 	t.Parallel()
 	redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{})

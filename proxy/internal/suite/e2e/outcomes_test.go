@@ -47,7 +47,7 @@ const (
 	hints     = "HTTP/1.1 103 Early Hints\nLink: </a>\n\n"
 )
 
-// outcomes are told by replicas with RETRY_MAX_ATTEMPTS=2 and FORWARD_ON_UNKNOWN=deadletter.
+// outcomes are reported by replicas with RETRY_MAX_ATTEMPTS=2 and FORWARD_ON_UNKNOWN=deadletter.
 func outcomes(elsewhere string) []outcome {
 	return []outcome{
 		{name: "200", answer: answer(200), posts: 1},

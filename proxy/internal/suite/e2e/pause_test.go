@@ -96,7 +96,7 @@ func TestPauseWhileTheBrakeIsOn(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: an attempt lost or begun anew by a pause while a message waits for its retry.
+// Catches: an attempt count lost or reset by a pause while a message waits for its retry.
 func TestPauseWhileARetryWaits(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -151,7 +151,7 @@ func TestPauseKeepsOrder(t *testing.T) {
 	}
 }
 
-// Catches: a pause that does not end the waiting for a broker that is away, a resume that does not begin it again, and a queue that is consumed in spite of its
+// Catches: a pause that does not end the wait for an unreachable broker, a resume that does not begin it again, and a queue that is consumed in spite of its
 // pause when the broker is back.
 func TestPauseDuringABrokerOutage(t *testing.T) {
 	t.Parallel()
@@ -234,7 +234,7 @@ func TestManyPausesLoseNothing(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a message lost, or executed twice, where pauses, resumes and drains of several people cross.
+// Catches: a message lost, or executed twice, where pauses, resumes and drains of several operators overlap.
 func TestPausesThatCross(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Delay: 5 * time.Millisecond} })
@@ -251,7 +251,7 @@ func TestPausesThatCross(t *testing.T) {
 	} {
 		people.Go(func() {
 			for range 40 {
-				ctx, cancel := context.WithTimeout(s.ctx, 300*time.Millisecond) // whoever waits goes away
+				ctx, cancel := context.WithTimeout(s.ctx, 300*time.Millisecond) // a waiting client disconnects
 				request, err := http.NewRequestWithContext(ctx, step[0], "http://"+replica.adminAddr()+step[1], http.NoBody)
 				if err != nil {
 					panic(err)

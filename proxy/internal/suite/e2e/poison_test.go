@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// story compares what a dead letter tells of its end, and returns the letter.
+// story checks the failure details of a dead letter and returns the dead letter.
 func (s *stand) story(l amqp.Delivery, want map[string]any) {
 	s.t.Helper()
 	got := map[string]any{}
@@ -30,7 +30,7 @@ func (s *stand) story(l amqp.Delivery, want map[string]any) {
 	}
 }
 
-// Catches: a message that always fails holding up others, its body changed on the way through the wait queue or into the dead letters, a letter that does not say why.
+// Catches: a message that always fails holding up others, its body changed on the way through the wait queue or into the dead letters, a dead letter without a reason.
 func TestPoisonOfSixteenMegabytes(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -106,7 +106,7 @@ func TestPoisonThatKillsTheService(t *testing.T) {
 	s.answered(orders...)
 	s.settled()
 	s.posts("poison", 3)
-	s.onceUnlessUnknown(orders...) // one that was in a POST when the service died is of unknown outcome
+	s.onceUnlessUnknown(orders...) // a POST in flight when the service crashed has an unknown outcome
 	s.noLetters()
 }
 

@@ -25,8 +25,8 @@ func (s *stand) resume(queue string) {
 	s.must(err)
 }
 
-// Catches: one dead-letter queue that does not confirm holding up the letters of another queue, a connection given up for it, letters lost or acked without a confirm, a
-// drain that waits for the confirm.
+// Catches: one dead-letter queue that does not confirm holding up the dead letters of another queue, a connection given up for it, dead letters lost or acked without a
+// confirm, a drain that waits for the confirm.
 func stuckDeadLetterQueue(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
 	other := s.queue + ".other"
@@ -110,7 +110,7 @@ func TestMessagesThatWaitMakeRoom(t *testing.T) {
 	})
 }
 
-// Catches: a wait queue of other arguments used all the same, a message lost or stuck because of it, words that do not say what to do.
+// Catches: a wait queue of other arguments used anyway, a message lost or stuck because of it, words that do not say what to do.
 func TestAWaitQueueWithOtherArguments(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
@@ -140,7 +140,7 @@ func TestAWaitQueueWithOtherArguments(t *testing.T) {
 	s.posts("b", 2)
 }
 
-// messageTooLarge lowers the broker's limit for everybody. Catches: a message over it lost, or sent again in a hot loop, or holding up the letters of others.
+// messageTooLarge lowers the broker's limit for all clients. Catches: a message over it lost, or sent again in a hot loop, or holding up other dead letters.
 func messageTooLarge(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
 	limit := func(bytes string) {
@@ -165,7 +165,7 @@ func messageTooLarge(t *testing.T, broker *testkit.Broker) {
 	s.posts("large", 1)
 }
 
-// Catches: a message acked although its letter was refused.
+// Catches: a message acked although its dead letter was refused.
 func TestARefusedLetterKeepsItsMessage(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
@@ -183,7 +183,7 @@ func TestARefusedLetterKeepsItsMessage(t *testing.T) {
 		}
 		return len(seen) == len(all), err
 	})
-	s.eventually("the rest is drained", func() (bool, error) { // letters that were let in while the queue was full
+	s.eventually("the rest is drained", func() (bool, error) { // dead letters that were let in while the queue was full
 		_, err := s.client.Drain(s.dead)
 		_, unacknowledged, countErr := s.counts()
 		return err == nil && countErr == nil && unacknowledged == 0, err

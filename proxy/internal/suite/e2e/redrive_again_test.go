@@ -16,7 +16,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: an acknowledgement before the confirm (a kill would lose the letter), and a copy in both queues that is executed twice.
+// Catches: an acknowledgement before the confirm (a kill would lose the dead letter), and a copy in both queues that is executed
+// twice.
 func TestRedriveKilled(t *testing.T) {
 	t.Parallel()
 	for _, point := range []struct {
@@ -73,7 +74,7 @@ func TestRedriveKilled(t *testing.T) {
 	}
 }
 
-// Catches: a redrive that goes round with what dies again.
+// Catches: a redrive that loops over messages that are dead-lettered again.
 func TestRedriveWhileSomeDieAgain(t *testing.T) {
 	t.Parallel()
 	bad := func(id string) bool { n, _ := strconv.Atoi(strings.TrimPrefix(id, "a-")); return n%4 == 0 }
@@ -110,7 +111,7 @@ func TestRedriveWhileSomeDieAgain(t *testing.T) {
 	}
 }
 
-// Catches: a rate that is not kept to, a letter that is lost or doubled, an order that changes.
+// Catches: a rate that is exceeded, a dead letter that is lost or duplicated, an order that changes.
 func TestRedriveOfManyWithARate(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
@@ -134,7 +135,7 @@ func TestRedriveOfManyWithARate(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: two redrives that put a letter back twice, or wait for each other.
+// Catches: two redrives that republish a dead letter twice, or wait for each other.
 func TestTwoRedrivesAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: letters that the broker drops because a redrive looked at them too often: here there is no dead-letter exchange.
+// Catches: dead letters that the broker drops because a redrive read them too often: here there is no dead-letter exchange.
 func TestRedriveStaysBelowTheDeliveryLimit(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
@@ -61,7 +61,7 @@ func TestRedriveOfTheBrokersDeadLetters(t *testing.T) {
 	s.lettersAre("b")
 }
 
-// Catches: letters of DEADLETTER_MODE=reject that cannot be put back; a record that is closed, opened without a decision.
+// Catches: dead letters of DEADLETTER_MODE=reject that cannot be redriven; a closed record reopened without the operator's decision.
 func TestRedriveAfterReject(t *testing.T) {
 	t.Parallel()
 	var healthy atomic.Bool

@@ -70,7 +70,7 @@ func (s *stand) redrive(flags ...string) redriven {
 	return got
 }
 
-// parse reads what a redrive with --json printed: the IDs of its letters, and the summary.
+// parse reads what a redrive with --json printed: the IDs of its dead letters, and the summary.
 func (s *stand) parse(r redriven) (ids []string, last summary) {
 	s.t.Helper()
 	for line := range strings.Lines(r.out) {
@@ -89,7 +89,7 @@ func (s *stand) parse(r redriven) (ids []string, last summary) {
 	return ids, last
 }
 
-// putBack wants that a redrive put back n letters.
+// putBack checks that a redrive republished n dead letters.
 func (s *stand) putBack(n int, flags ...string) summary {
 	s.t.Helper()
 	_, last := s.parse(s.redrive(append(flags, "--json")...))
@@ -126,7 +126,7 @@ func (r *replica) waitLine(words string) {
 	r.stand.must(err)
 }
 
-// dead is a letter as the sidecar writes it.
+// dead is a dead letter as the sidecar writes it.
 func deadLetter(queue, id string, headers amqp.Table) amqp.Publishing {
 	m := message(id)
 	m.Headers = amqp.Table{
@@ -137,7 +137,7 @@ func deadLetter(queue, id string, headers amqp.Table) amqp.Publishing {
 	return m
 }
 
-// publishLetters puts letters of the stand's queue into its dead letters.
+// publishLetters publishes dead letters to the stand's dead-letter queue.
 func (s *stand) publishLetters(ids ...string) {
 	s.t.Helper()
 	var letters []amqp.Publishing
@@ -147,7 +147,7 @@ func (s *stand) publishLetters(ids ...string) {
 	s.must(s.client.PublishTo(s.ctx, s.dead, letters...))
 }
 
-// lettersAre wants these letters in the dead letters, in this order.
+// lettersAre checks the contents and the order of the dead-letter queue.
 func (s *stand) lettersAre(ids ...string) {
 	s.t.Helper()
 	s.contains(s.dead, ids...)

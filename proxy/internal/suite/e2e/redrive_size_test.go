@@ -45,7 +45,7 @@ func (s *stand) listsExactly(settings env, all []string) summary {
 	return last
 }
 
-// Catches: a dry run that moves what it need not, loses letters to a delivery limit, or asks the broker for each letter.
+// Catches: a dry run that moves what it need not, loses dead letters to a delivery limit, or asks the broker for each one.
 func TestDryRunOfMany(t *testing.T) {
 	t.Parallel()
 	all := ids("a", *manyLetters)
@@ -59,7 +59,7 @@ func TestDryRunOfMany(t *testing.T) {
 	}
 }
 
-// Catches: letters that were read ahead and are returned unseen, until the broker drops them; a request for each letter.
+// Catches: dead letters that were read ahead and are returned unseen, until the broker drops them; a request for each one.
 func TestDryRunsThatEndEarly(t *testing.T) {
 	t.Parallel()
 	all := ids("a", 300)

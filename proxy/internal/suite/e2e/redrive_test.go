@@ -50,7 +50,7 @@ func oddMessages(cc string) []amqp.Publishing {
 	return []amqp.Publishing{everything, plain, copied}
 }
 
-// Catches: anything of a message that a redrive changes: the service is asked the same again, and the second letter is the first one.
+// Catches: a redrive that changes any part of a message. The second request and the second dead letter must equal the first.
 func TestRedriveRoundTrip(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action {
@@ -134,7 +134,7 @@ func TestRedriveOfAnExpiredMessage(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a letter whose record stays closed, counts that do not start again, an unknown outcome that is forgotten.
+// Catches: a dead letter whose record stays closed, counts that do not start again, an unknown outcome that is forgotten.
 func TestRedriveOfEveryReason(t *testing.T) {
 	t.Parallel()
 	var healthy atomic.Bool
@@ -190,7 +190,7 @@ func TestRedriveOfEveryReason(t *testing.T) {
 	s.settled()
 }
 
-// Catches: a filter that puts back more, or less, than it says; letters that stay but change their order or get lost; a dry run that puts back.
+// Catches: a filter that redrives too much or too little; remaining dead letters that are reordered or lost; a dry run that redrives.
 func TestRedriveSelects(t *testing.T) {
 	t.Parallel()
 	for name, declare := range map[string]func(*stand) error{
@@ -261,7 +261,7 @@ func sortedIDs(messages []amqp.Delivery) []string {
 	return all
 }
 
-// Catches: letters that a dry run loses or doubles, and an order that it changes in a queue that keeps it.
+// Catches: dead letters that a dry run loses or doubles, and an order that it changes in a queue that keeps it.
 func TestRedriveDryRunLeavesTheLetters(t *testing.T) {
 	t.Parallel()
 	for name, declare := range map[string]func(*stand) error{
@@ -292,7 +292,7 @@ func TestRedriveDryRunLeavesTheLetters(t *testing.T) {
 	}
 }
 
-// Catches: a letter that is deleted beside the one that was named, or put back as well.
+// Catches: a dead letter that is deleted along with the named one, or that is also redriven.
 func TestRedriveDeletes(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -15,7 +15,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: an interruption that loses a letter, leaves one unacknowledged, or is not told.
+// Catches: an interruption that loses a dead letter, leaves one unacknowledged, or is not reported.
 func TestRedriveInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
@@ -62,7 +62,7 @@ func TestRedriveIntoADeletedQueue(t *testing.T) {
 	})
 }
 
-// Catches: trouble that is not told, or not in words that help; a queue declared by the way; a letter lost in it.
+// Catches: a failure without a helpful report; a queue declared as a side effect; a dead letter lost in it.
 func TestRedriveRefused(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
@@ -109,7 +109,7 @@ func TestRedriveRefused(t *testing.T) {
 	s.lettersAre("a")
 }
 
-// Catches: an alarm that is not told, that keeps an interrupted command from ending, or in which a letter is lost.
+// Catches: an alarm that is not reported, that keeps an interrupted command from ending, or in which a dead letter is lost.
 func redriveInAlarm(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	all := ids("a", 3)
@@ -132,7 +132,7 @@ func redriveInAlarm(t *testing.T, broker *testkit.Broker) {
 	s.noLetters()
 }
 
-// Catches: a broker's death that loses a letter, or that the command waits out in silence.
+// Catches: a broker crash that loses a dead letter, or that the command waits out in silence.
 func redriveInOutage(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	// Classic queues: a broker of version 3.10 that was killed may leave a quorum queue without a leader.
@@ -164,7 +164,7 @@ func redriveInOutage(t *testing.T, broker *testkit.Broker) {
 	s.noLetters()
 }
 
-// Catches: a permission that is missing told in other words than the broker's, which name it.
+// Catches: a missing permission reported without the broker's error message, which names it.
 func TestRedriveWithoutPermission(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// withExchange declares the source queue anew, with a dead-letter exchange that leads to a queue of its own, which is returned.
+// withExchange redeclares the source queue with a dead-letter exchange that leads to a queue of its own, which is returned.
 func (s *stand) withExchange() (graveyard string) {
 	s.t.Helper()
 	graveyard = s.queue + ".graveyard"
@@ -58,7 +58,7 @@ func (r *replica) waitWarning(words string) {
 
 var rejecting = env{"DEADLETTER_MODE": "reject"}
 
-// Catches: a letter published beside the reject, a record that stays and keeps what is put back from work, or one that is deleted although an outcome was unknown, a reason that is
+// Catches: a dead letter published beside the reject, a record that stays and blocks a redriven message, or one that is deleted although an outcome was unknown, a reason that is
 // not rejected, a warning that is missing.
 func TestDeadLettersByReject(t *testing.T) {
 	t.Parallel()

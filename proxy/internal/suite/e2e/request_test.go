@@ -113,7 +113,7 @@ func TestPlaceholders(t *testing.T) {
 	}
 }
 
-// Catches: a value of an envelope that does not arrive byte for byte, or as another type; a message without that value sent all the same; a dead
+// Catches: a value of an envelope that does not arrive byte for byte, or as another type; a message without that value sent anyway; a dead
 // letter that holds the value only.
 func TestEnvelopes(t *testing.T) {
 	t.Parallel()

@@ -31,7 +31,7 @@ func TestFailsTwiceThenSucceeds(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: attempts counted in the process: a restart would start them anew.
+// Catches: attempts counted in the process: a restart would reset them.
 func TestAttemptsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })

@@ -75,7 +75,7 @@ func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 	}
 }
 
-// killMixedVersions kills replicas at work and restarts them as either version. Some messages are published twice.
+// killMixedVersions kills busy replicas and restarts them as either version. Some messages are published twice.
 func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
 	var repaired atomic.Bool
 	s := newStand(t, func(r testkit.Received) testkit.Action {

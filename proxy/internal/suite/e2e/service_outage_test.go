@@ -30,9 +30,9 @@ func TestServiceDownWithABacklog(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: the same for a service that goes down while work is under way; deliveries not given back after RETRY_HOLD, or lost when they are. The
-// service answers what it has begun, so every outcome is known: it goes down while every connection is in use. One that is idle can be closed just
-// when the next request is on its way, and the outcome of that is unknown, rightly.
+// Catches: the same for a service that goes down while requests are in flight; deliveries not given back after RETRY_HOLD, or lost when they are.
+// The service answers what it has begun, so every outcome is known: it goes down while every connection is in use. One that is idle can be closed
+// just when the next request is on its way, and the outcome of that is unknown, rightly.
 func TestServiceGoesDownInGoodOrder(t *testing.T) {
 	t.Parallel()
 	const concurrency, before = 4, 40

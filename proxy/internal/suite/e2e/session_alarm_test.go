@@ -9,8 +9,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: acks that stand still with the dead letters, an alarm that nobody sees, a shutdown that waits for a publish which cannot be confirmed, a message
-// acked although its letter is not out.
+// Catches: acks blocked along with the dead letters, an unreported alarm, a shutdown that waits for a publish that cannot be confirmed, a message acked
+// before its dead letter is published.
 func diskAlarm(t *testing.T, broker *testkit.Broker) {
 	reject, accept := make(chan struct{}), make(chan struct{})
 	stuck, orders := ids("stuck", 3), ids("order", 20)

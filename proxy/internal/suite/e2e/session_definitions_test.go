@@ -15,7 +15,7 @@ const (
 	lateUser    = "late"    // may enter no vhost at first
 )
 
-// sessionPassword is everybody's but guest's.
+// sessionPassword is the password of every user except guest.
 const sessionPassword = `Kp #?%/@:<&>"'äß☃ 81`
 
 func oddVhosts() []string {

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// promptly is how soon a loss is noticed of which a packet tells. A quiet machine needs some milliseconds.
+	// promptly is how soon a connection loss is noticed when a packet signals it. A quiet machine needs some milliseconds.
 	promptly = 3 * time.Second
 	// heartbeat is the interval that the program asks for, and how long a broker may be silent.
 	heartbeat = 10 * time.Second

@@ -48,7 +48,7 @@ func loginCorrected(t *testing.T, broker *testkit.Broker) {
 	s.once("a", "b")
 }
 
-// Catches: reconnecting given up after a while, or with pauses that grow without a bound; one refusal told as another.
+// Catches: reconnecting given up after a while, or with pauses that grow without a bound; one refusal reported as another.
 func vhostCreated(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	const vhost = "late/one"
@@ -87,7 +87,7 @@ func oddVhostNames(t *testing.T, broker *testkit.Broker) {
 		s.must(err)
 		s.must(client.DeclareSource(s.queue, nil))
 		s.must(client.PublishTo(s.ctx, s.queue, message("a"), message("a")))
-		r := s.start(env{"RABBITMQ_URL": at}) // the same records for all, told apart by the vhost
+		r := s.start(env{"RABBITMQ_URL": at}) // the same records for all, distinguished by the vhost
 		s.begun("a", i+1)
 		r.waitMetric(`rabbitonce_duplicates_total{kind="done",queue="{queue}"}`, 1)
 		r.term()
@@ -101,7 +101,7 @@ func oddVhostNames(t *testing.T, broker *testkit.Broker) {
 	}
 }
 
-// Catches: a full quota of connections told as something else, or not waited for.
+// Catches: a full quota of connections reported as something else, or not waited for.
 func tooManyConnections(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	s.ctl("set_user_limits", limitedUser, `{"max-connections": 1}`)

@@ -15,8 +15,8 @@ type networkFault struct {
 	limit time.Duration // until the loss is noticed
 }
 
-// Whom nobody tells learns of it by silence: the program after its heartbeat and a little more, the broker at the second or third look, each one of its
-// heartbeats after the one before (https://www.rabbitmq.com/docs/heartbeats), and then it ends the connection.
+// A peer that gets no packet detects the loss by missed heartbeats: the program after its heartbeat and a little more, the broker at the second or
+// third check, one heartbeat interval apart (https://www.rabbitmq.com/docs/heartbeats), and then it ends the connection.
 func networkFaultList() []networkFault {
 	const silence, brokersSilence = heartbeat + heartbeat/5 + promptly, 3*shortHeartbeat + promptly
 	return []networkFault{
@@ -62,7 +62,7 @@ func (f networkFault) happens(t *testing.T, broker *testkit.Broker) {
 	s.underWay(4)
 	since := time.Now()
 	f.spoil(l.amqp)
-	close(during) // answered, and perhaps acked, while nobody knows
+	close(during) // answered, and perhaps acked, before the loss is detected
 	r.lost(since, f.limit, "connection lost", "why: network")
 	r.waitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="network"}`, 1)
 	l.amqp.Unstall()

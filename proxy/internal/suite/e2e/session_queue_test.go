@@ -9,7 +9,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: a cancelled consumer on a connection that looks healthy, which nobody starts again; the success of a POST that outlives its queue forgotten.
+// Catches: a cancelled consumer on a connection that looks healthy, which is never restarted; the success of a POST that outlives its queue forgotten.
 func TestQueueDeletedWhileAPOSTRuns(t *testing.T) {
 	t.Parallel()
 	answer := make(chan struct{})
@@ -64,14 +64,14 @@ func TestQueuesAreTakenAsTheyAre(t *testing.T) {
 	s.once(append(orders, "other")...)
 }
 
-// Catches: a queue that somebody else has for himself not waited for, or not explained.
+// Catches: a queue in exclusive use by another client not waited for, or not explained.
 func TestQueueHeldByAnother(t *testing.T) {
 	t.Parallel()
 	t.Run("exclusive consumer", func(t *testing.T) {
 		t.Parallel()
 		s := newStand(t, nil)
 		s.must(s.client.Delete(s.queue))
-		s.must(s.client.DeclareClassic(s.queue, nil)) // RabbitMQ 3.10 keeps nobody from a quorum queue
+		s.must(s.client.DeclareClassic(s.queue, nil)) // RabbitMQ 3.10 ignores exclusive consumption on quorum queues
 		other := s.keep(0, true)
 		s.leavesQueue(func() { s.must(other.Release()) }, "ACCESS_REFUSED", "exclusive use", "the other consumer releases the queue")
 	})

@@ -9,8 +9,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: goroutines, channels or deliveries that a lost connection leaves behind, a notice that nobody reads and that stops the AMQP library, a queue
-// that stays without its consumer after some losses.
+// Catches: goroutines, channels or deliveries that a lost connection leaves behind, an unread notification that blocks the AMQP library, a queue that
+// stays without its consumer after some losses.
 func TestManyReconnects(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})

@@ -50,7 +50,7 @@ func TestAnswerInTheMomentOfTheTimeout(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: a `multiple` ack for the message that ends first, which would settle those before it although they are still at work.
+// Catches: a `multiple` ack for the message that ends first, which would settle those before it although they are still in flight.
 func TestLastMessageEndsFirst(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {

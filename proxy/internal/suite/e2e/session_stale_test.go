@@ -65,7 +65,8 @@ func TestAckOfAnEndedSession(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: acks of the new channel taken for stale because their numbers are small; a channel that the broker closed and nobody opens again.
+// Catches: acks of the new channel taken for stale because their numbers are small; a channel that the broker closed and that is never
+// reopened.
 func TestAcksAfterTheBrokerClosedTheChannel(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -7,7 +7,7 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// Catches: a process that was stopped past the heartbeat and goes on as if its session still lived: its ack would go to nobody, and its result be lost; a
+// Catches: a process that was stopped past the heartbeat and continues as if its session still lived: its ack would be lost, and its result too; a
 // second POST while the claim of the stopped one lives.
 func stoppedPastTheHeartbeat(t *testing.T, broker *testkit.Broker) {
 	answer := make(chan struct{})

@@ -81,9 +81,9 @@ func TestTermAfterTheService(t *testing.T) {
 	s.noLetters()
 }
 
-// Catches: deliveries given back while the consumer still takes some: the broker hands them out to it again, and a
-// drain costs a message two of the few returns that a quorum queue allows it; a drain that loses its session, so that
-// the POST under way cannot be acked.
+// Catches: deliveries given back while the consumer still takes some: the broker hands them out to it again, and a drain
+// costs a message two of the few returns that a quorum queue allows it; a drain that loses its session, so that the POST in
+// flight cannot be acked.
 func TestADrainCostsOneReturn(t *testing.T) {
 	t.Parallel()
 	answer := make(chan struct{})

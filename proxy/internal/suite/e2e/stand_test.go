@@ -158,7 +158,7 @@ func (s *stand) startBinary(binary *testkit.Binary, settings ...env) *replica {
 	all := env{
 		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "FORWARD_URL": s.service.URL + "/work",
 		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug",
-		"FORWARD_BRAKE_AFTER": "0", // most tests let messages fail before any ends done; brake_test.go is about it
+		"FORWARD_BRAKE_AFTER": "0", // most tests let messages fail before any succeeds; brake_test.go tests the brake
 	}
 	for _, more := range settings {
 		maps.Copy(all, more)

@@ -55,7 +55,7 @@ func storeDownUnderLoad(t *testing.T, redis *testkit.Redis, outage storeOutage) 
 	s.publish(orders...)
 	s.underWay(60)
 	outage.down(s, l)
-	s.outage(12 * time.Second) // requests that had their claim end, acks that were on their way arrive, and the broker counts: a quorum queue tells its numbers every 5 seconds, or later when it is busy
+	s.outage(12 * time.Second) // requests that had their claim end, acks that were on their way arrive, and the broker counts: a quorum queue updates its counts every 5 seconds, or later when it is busy
 	posts := s.service.Journal.Count()
 	left := s.left()
 	s.outage(8 * time.Second)
@@ -114,7 +114,7 @@ func TestStoreDownForward(t *testing.T) {
 	s.posts("after", 1)
 }
 
-// Catches: a message that waits for the store and is in no count, so that whoever looks sees an empty process.
+// Catches: a message that waits for the store and is in no count, so that the process appears idle.
 func TestWaitingForTheStoreIsCounted(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)

@@ -79,7 +79,7 @@ func (i inbox) withoutAKey(t *testing.T) {
 	i.invoices(t, "keyless", 0)
 }
 
-// lostDatabase: the database crashes under a request. That fails, and the service goes on.
+// lostDatabase: the database crashes under a request. That fails, and the service keeps running.
 func (i inbox) lostDatabase(t *testing.T) {
 	const body = `{"orderId":"lost","amount":1}`
 	var locker sync.WaitGroup

@@ -120,7 +120,7 @@ func (s *stage) enter(e entrant) *contender {
 	return c
 }
 
-// loseAnswers kills each sidecar while the answer to the first order is on its way: the invoice is there, and nobody knows.
+// loseAnswers kills each sidecar while the answer to the first order is on its way: the invoice exists, but the outcome is unknown.
 func (s *stage) loseAnswers() {
 	s.t.Helper()
 	var answers []*testkit.Barrier
@@ -220,7 +220,7 @@ func (s *stage) servers() []kind {
 	}
 }
 
-// settle returns when nothing has been under way for some seconds.
+// settle returns when nothing has been in flight for some seconds.
 func (s *stage) settle(n int) {
 	s.t.Helper()
 	const looks = 8
@@ -270,8 +270,8 @@ func (s *stage) once(c *contender, n int) {
 	s.t.Logf("%s: one invoice for each of %d orders", c.name, n)
 }
 
-// onceByHand does what the README tells a person to do with orders that may have been invoiced: look into the invoices, and put back
-// those that have none.
+// onceByHand follows the README's manual steps for orders that may have been invoiced: check the invoices, and redrive those that
+// have none.
 func (s *stage) onceByHand(c *contender, n int) {
 	s.t.Helper()
 	letters, err := c.letters(s.ctx)
@@ -279,7 +279,7 @@ func (s *stage) onceByHand(c *contender, n int) {
 	invoiced := strings.Fields(s.ask(c, "select distinct order_id from invoices"))
 	var again []string
 	for _, id := range letters {
-		// An order can have two letters: they are at least once.
+		// An order can have two dead letters, because they are published at least once.
 		if !slices.Contains(invoiced, strings.TrimPrefix(id, messagePrefix)) && !slices.Contains(again, id) {
 			again = append(again, id)
 		}

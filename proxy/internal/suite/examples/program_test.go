@@ -126,7 +126,7 @@ func (s *service) start(ctx context.Context) error {
 	return err
 }
 
-// kill is an error for a service that was not there any more: nobody else ends one.
+// kill fails if the service has already exited, because nothing else should stop it.
 func (s *service) kill() error {
 	if err := s.gone(); err != nil {
 		return err

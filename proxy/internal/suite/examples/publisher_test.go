@@ -64,7 +64,7 @@ func send(ctx context.Context, client **testkit.Client, batch []testkit.Message)
 	if *client == nil {
 		dialled, err := testkit.Dial(shared.Broker.URL)
 		if err != nil {
-			return err // the broker is away
+			return err // the broker is unreachable
 		}
 		*client = dialled
 	}

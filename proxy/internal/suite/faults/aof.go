@@ -29,7 +29,7 @@ func newStoreLog(r *testkit.Redis) *storeLog {
 	return &storeLog{files: filepath.Join(filepath.Dir(r.LogPath), "appendonlydir", "appendonly.aof.*.incr.aof")}
 }
 
-// take returns the changes since the last time. ids tells whose a key is.
+// take returns the changes since the last call. ids maps keys to message IDs.
 func (l *storeLog) take(ids map[string]check.ID) ([]check.Write, error) {
 	names, err := filepath.Glob(l.files)
 	if err != nil {

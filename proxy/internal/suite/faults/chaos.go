@@ -11,8 +11,8 @@ import (
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// chaos does harm until ctx ends, and returns when all of it is taken back. The order of the faults, whom they hit and how
-// long they take depend on the seed alone; what the processes make of it does not.
+// chaos injects faults until ctx ends, and returns when all are undone. The seed determines their order, targets and
+// durations, but not how the processes react.
 func (s *stage) chaos(ctx context.Context, seed uint64, lanes []lane) ([]check.Fault, error) {
 	var mu sync.Mutex
 	var all []check.Fault

@@ -17,8 +17,8 @@ import (
 // clockVariable names the file that says by how many seconds the clock of a process is wrong: 8 bytes.
 const clockVariable = "FAULTS_CLOCK"
 
-// buildJumping builds the program with a clock on the wall that jumps when told to; its monotonic clock goes on, as it does when
-// somebody sets a machine's time. Tools that fake the time do so in the C library, which a Go program does not ask for it.
+// buildJumping builds the program with a wall clock that jumps on demand. The monotonic clock is unaffected, as when the system
+// time is set. Tools that fake the time hook the C library, which Go bypasses.
 func buildJumping(ctx context.Context) (*testkit.Binary, error) {
 	const read = "\tsec, nsec, mono := runtimeNow()\n\tif mono == 0 {\n"
 	const jump = "\tsec, nsec, mono := runtimeNow()\n\tsec += clockError()\n\tif mono == 0 {\n"

@@ -120,7 +120,7 @@ func within() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), 2*time.Minute)
 }
 
-// ctl has an operator tell the broker something.
+// ctl runs a rabbitmqctl command.
 func (s *stage) ctl(args ...string) error {
 	ctx, cancel := within()
 	defer cancel()
@@ -128,7 +128,7 @@ func (s *stage) ctl(args ...string) error {
 	return err
 }
 
-// alarm has the broker raise a memory alarm, which blocks who publishes, and returns after d.
+// alarm has the broker raise a memory alarm, which blocks publishers, and returns after d.
 func (s *stage) alarm(d time.Duration) error {
 	err := s.ctl("set_vm_memory_high_watermark", "0.0000001")
 	time.Sleep(d)

@@ -99,7 +99,7 @@ func TestEveryRequestHasItsEntry(t *testing.T) {
 	}
 }
 
-// TestPayloadsTellMessagesApart: a letter whose message has changed anywhere is another one.
+// TestPayloadsTellMessagesApart: any change to a message makes its dead letter differ.
 func TestPayloadsTellMessagesApart(t *testing.T) {
 	original := amqp.Publishing{MessageId: "a", Body: []byte("x"), Headers: amqp.Table{"n": int32(1)}, Priority: 1}
 	same := original

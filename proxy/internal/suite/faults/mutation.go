@@ -115,7 +115,7 @@ func lateRelease(s *stage, r *replica, draw *rand.Rand) error {
 	r.store.Unstall(testkit.ToClient)
 	time.Sleep(lease - granted - noticed)
 	hung := make(chan struct{})
-	go func() { // so that those who take over are at work
+	go func() { // keeps the requests of the replicas that take over in flight
 		defer close(hung)
 		s.service.hang(takeover + timeout)
 	}()
@@ -125,7 +125,7 @@ func lateRelease(s *stage, r *replica, draw *rand.Rand) error {
 	return nil
 }
 
-// cutUnderAlarm has the broker take what is on its way to wait queues and letters neither in nor, as the connections end, later.
+// cutUnderAlarm blocks publishes to wait and dead-letter queues with an alarm, then cuts the connections so that they never arrive.
 func cutUnderAlarm(s *stage, _ *replica, draw *rand.Rand) error {
 	err := s.alarm(between(draw, timeout/2, timeout))
 	for _, r := range s.replicas {

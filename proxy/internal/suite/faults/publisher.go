@@ -114,7 +114,7 @@ func (p *publisher) send(now time.Time) {
 		switch {
 		case one.due.After(now):
 			later = append(later, one)
-		case one.conflict && !p.worked(one.id): // before that nobody could say which of the two is the other one
+		case one.conflict && !p.worked(one.id): // until the original is processed, either message could become the conflict
 			later = append(later, one)
 		default:
 			due = append(due, one)
@@ -167,7 +167,7 @@ func (p *publisher) try(messages []testkit.Message) error {
 		var err error
 		if p.client, err = testkit.Dial(p.url); err != nil {
 			p.client = nil
-			time.Sleep(500 * time.Millisecond) // the broker is away
+			time.Sleep(500 * time.Millisecond) // the broker is unreachable
 			return errors.Join(errNotSent, err)
 		}
 	}

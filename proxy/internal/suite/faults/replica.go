@@ -82,7 +82,7 @@ func (r *replica) current() *testkit.Replica {
 	return r.running
 }
 
-// ended writes down the end of the process, and what it complained of.
+// ended records the exit of the process and the problems that it logged.
 func (r *replica) ended(killed bool, troubles ...error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// round publishes under faults for a while, waits until everything has settled, and returns what was written down.
+// round publishes under faults for a while, waits until everything has settled, and returns what was recorded.
 func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.History, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()

@@ -136,7 +136,7 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 	return action
 }
 
-// lookup tells what became of an ID: 200 when its work is done, 404 when it was not begun or has come to nothing, else 409.
+// lookup reports an ID's outcome: 200 if its work succeeded, 404 if it never started or failed, otherwise 409.
 func (s *service) lookup(w http.ResponseWriter, r *http.Request) {
 	key, asked := strings.CutPrefix(r.URL.Path, "/done/")
 	if !asked {
@@ -155,7 +155,7 @@ func (s *service) lookup(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(status)
 }
 
-// hang has every request of the next time wait, until the time is over.
+// hang blocks all requests for the given time.
 func (s *service) hang(d time.Duration) {
 	hung := make(chan struct{})
 	s.set(hung, 0)

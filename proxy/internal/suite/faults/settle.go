@@ -16,7 +16,7 @@ const (
 )
 
 // settle returns when nothing is left to do: every process consumes every queue, no message is in a queue but dead letters,
-// and no request is at work. After its time it returns what there is all the same: the checker finds what is left.
+// and no request is in flight. On timeout it returns the current state, and the checker finds what is left.
 func (s *stage) settle() (unsettled string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), settling)
 	defer cancel()

@@ -30,7 +30,7 @@ const (
 
 var queueNames = []string{retryQueue, deadQueue, lookupQueue, exhaustQueue}
 
-// queueOf is what the program is told about a queue, for those who check.
+// queueOf returns a queue's settings for the checker.
 func queueOf(name string) check.Queue {
 	q := check.Queue{Policy: check.Retry, Timeout: timeout, Lease: lease, MaxAttempts: unlimited}
 	switch name {
@@ -61,10 +61,10 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 		"FORWARD_UNKNOWN_MAX": fmt.Sprint(unlimited), "DEDUP_LEASE": lease.String(), "DEDUP_RETENTION": retention.String(),
 		"RETRY_BACKOFF": ladder, "RETRY_HOLD": hold.String(), "RETRY_MAX_ATTEMPTS": fmt.Sprint(unlimited), "SHUTDOWN_GRACE": grace.String(),
 		"LOG_LEVEL": logLevel(name),
-		// Under faults many messages in a row do not end done. The brake has tests of its own; here it would wait for minutes.
+		// Under faults many messages fail in a row. The brake would pause for minutes here, and has its own tests.
 		"FORWARD_BRAKE_AFTER": "0",
 	}
-	if strings.HasPrefix(name, "r1.") { // one core is enough for the others (proxy/process/cores.go), and shows fewer races
+	if strings.HasPrefix(name, "r1.") { // the others keep one core (process.UseOneCore), which exposes fewer races
 		env["GOMAXPROCS"] = "4"
 	}
 	set := func(queue, setting, value string) { env["QUEUE_"+queue+"_"+setting] = value }

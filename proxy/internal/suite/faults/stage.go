@@ -91,7 +91,7 @@ func (s *stage) open(run programs, n int) error {
 	return nil
 }
 
-// declare makes all queues anew. The wait queues are as the program would declare them: one that it declares just before the
+// declare recreates all queues. The wait queues are as the program would declare them: one that it declares just before the
 // broker is killed can be without a leader for ever, see "New queues settle" in docs/design.md.
 func (s *stage) declare() error {
 	client, err := testkit.Dial(s.servers.Broker.URL)
@@ -122,7 +122,7 @@ func (s *stage) declare() error {
 
 func deadLetters(queue string) string { return queue + ".dead" }
 
-// waitSteps are those of the wait queues: of RETRY_HOLD, of the ladder, and of what a broker has returned too often.
+// waitSteps are the delays of the wait queues: for RETRY_HOLD, for RETRY_BACKOFF, and for messages that were redelivered too often.
 var waitSteps = []time.Duration{hold, 2 * time.Second, 30 * time.Second}
 
 func waitQueue(queue string, step time.Duration) string {
@@ -165,7 +165,7 @@ func (s *stage) close() error {
 	return err
 }
 
-// collect reads the letters, and what was left in other queues.
+// collect reads the dead letters, and what was left in other queues.
 func (s *stage) collect() (letters []check.Letter, left []check.Left, err error) {
 	client, err := testkit.Dial(s.servers.Broker.URL)
 	if err != nil {

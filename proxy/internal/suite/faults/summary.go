@@ -18,7 +18,7 @@ type summary struct {
 	rounds  int
 	took    time.Duration // under faults
 	faults  map[string]int
-	hit     map[string]int // requests under way that the faults of a kind have hit
+	hit     map[string]int // requests in flight that the faults of a kind have hit
 	remarks map[check.Remark]int
 	broken  int
 	parked  float64
@@ -86,10 +86,10 @@ func roundLine(h *check.History, r check.Report) string {
 		len(h.Publications), len(h.Requests), len(h.Faults), len(h.Letters), len(r.Violations))
 }
 
-// mostExplained bounds how many violations of a rule are told with their story.
+// mostExplained bounds how many violations of a rule are printed with their history.
 const mostExplained = 3
 
-// explain tells of each violation all that is known of its ID, and the faults meanwhile.
+// explain describes each violation with the history of its ID and the faults during that time.
 func explain(h *check.History, r check.Report) string {
 	var b strings.Builder
 	told := map[check.Rule]int{}
@@ -102,7 +102,7 @@ func explain(h *check.History, r check.Report) string {
 	return b.String()
 }
 
-// event is a line of a story.
+// event is one line of an ID's history.
 type event struct {
 	at   time.Time
 	text string

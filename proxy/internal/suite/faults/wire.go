@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// wire writes down every POST as it leaves a process, before a fault can touch it. Safe for concurrent use.
+// wire records every POST as it leaves a process, before a fault can touch it. Safe for concurrent use.
 type wire struct {
 	mu       sync.Mutex
 	requests []check.Request

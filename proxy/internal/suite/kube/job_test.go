@@ -7,7 +7,8 @@ import (
 
 // TestJob has a service that works on a queue for some seconds and then ends by itself, with messages left over.
 //
-// Catches: a Job that never completes because its sidecar goes on; a request cut off at its end; a message lost that was fetched and not sent.
+// Catches: a Job that never completes because its sidecar keeps running; a request cut off at its end; a message lost that was fetched and not
+// sent.
 func TestJob(t *testing.T) {
 	for name, values := range map[string]string{
 		"native": "{workload: {kind: Job}, service: {env: {SERVE_FOR: 6s}}}",

@@ -122,7 +122,7 @@ func (p pod) restarts() map[string]int {
 	return all
 }
 
-// pods are those that nobody has deleted.
+// pods returns the pods that have not been deleted.
 func pods(ctx context.Context, namespace string) ([]pod, error) {
 	text, err := run(ctx, "", "kubectl", "get", "pods", "--namespace", namespace, "--output", "json")
 	if err != nil {

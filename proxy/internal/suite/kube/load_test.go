@@ -13,7 +13,7 @@ import (
 // lead is how many messages the load may be ahead of the service: some wait in the queue at any time.
 const lead = 40
 
-// brief takes a moment for each POST, so that some are under way at any time.
+// brief takes a moment for each POST, so that some are in flight at any time.
 func brief(testkit.Received) testkit.Action {
 	return testkit.Action{Delay: 50*time.Millisecond + rand.N(200*time.Millisecond)}
 }
@@ -23,7 +23,7 @@ func order(n int) amqp.Publishing {
 	return amqp.Publishing{MessageId: id, DeliveryMode: amqp.Persistent, Body: []byte(id)}
 }
 
-// load publishes new IDs until it is told to stop.
+// load publishes new IDs until it is stopped.
 type load struct {
 	stand *stand
 	stop  chan struct{}
@@ -96,7 +96,7 @@ func answered(entries []testkit.Entry) bool {
 	return false
 }
 
-// eachOnce wants one POST of each ID: the first attempt, of known outcome, to a service that was not told to stop.
+// eachOnce wants one POST of each ID: the first attempt, of known outcome, to a service that was not shutting down.
 func (l *load) eachOnce() {
 	s := l.stand
 	s.t.Helper()

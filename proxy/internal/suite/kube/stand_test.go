@@ -27,10 +27,10 @@ type stand struct {
 	events []event
 }
 
-// event is what a pod's service tells of itself: started, stopping, gone.
+// event is what a pod's service reports: started, stopping, gone.
 type event struct {
 	pod, what string
-	open      string // requests under way
+	open      string // requests in flight
 	at        time.Time
 }
 
@@ -51,7 +51,7 @@ rabbitonce:
     REDIS_URL: {name: orders-messaging}
 `
 
-// newStand returns a stand whose queue exists and whose service works as told. Nothing runs in the namespace yet.
+// newStand returns a stand whose queue exists and whose service has the given behaviour. Nothing runs in the namespace yet.
 func newStand(t *testing.T, behaviour testkit.Behaviour) *stand {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -106,7 +106,7 @@ func (s *stand) rolledOut() {
 	}
 }
 
-// hear writes down what the services tell; any other request is answered 200.
+// hear records the services' events; any other request is answered 200.
 func (s *stand) hear(_ http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/event" {
 		return
@@ -174,7 +174,7 @@ func (s *stand) eventually(what string, condition func() error) {
 	}
 }
 
-// tellMore logs what a person would ask for next.
+// tellMore logs diagnostics for a failure.
 func (s *stand) tellMore() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), 20*time.Second)
 	defer cancel()

@@ -11,8 +11,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestServiceCrashes ends the service's process under load, three times: nobody was asked to wait. The kubelet starts that container anew, and
-// rabbitonce stays.
+// TestServiceCrashes ends the service's process under load, three times, without a drain. The kubelet restarts that container, and rabbitonce
+// keeps running.
 //
 // Catches: a request that was cut off taken for a failure, or not flagged when it comes again; an attempt used by a message whose request had
 // not begun; a sidecar that goes with its service.
@@ -86,7 +86,7 @@ func TestBrokerIsDown(t *testing.T) {
 	again.eachOnce()
 }
 
-// TestStartsBeforeTheBroker installs the chart while the broker is down: the pod has to become ready all the same.
+// TestStartsBeforeTheBroker installs the chart while the broker is down: the pod has to become ready anyway.
 //
 // Catches: a startup probe that waits for the broker, which would keep the service from starting.
 func TestStartsBeforeTheBroker(t *testing.T) {

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// testAbsent: the server is stopped while nothing is under way, and comes back. Connections that are refused use up
-// nothing.
+// testAbsent: the server is stopped while nothing is in flight, and comes back. Refused connections use no attempts.
 func testAbsent(t *testing.T, k kind, h *host) {
 	s := newStand(t, h, nil)
 	before := s.batch("before", 2*workers, nil)

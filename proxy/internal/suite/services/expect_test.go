@@ -121,8 +121,8 @@ func (s *stand) letters(n int) map[string][]amqp.Delivery {
 	return byID
 }
 
-// emptied ends the replica in good order and wants its queue to be empty then: whatever it had not acknowledged is back
-// there, and a message that waits for its next attempt too. Then it wants no dead letter beyond those that were taken.
+// emptied ends the replica gracefully and wants its queue to be empty then: whatever it had not acknowledged is back there,
+// and a message that waits for its next attempt too. Then it wants no dead letter beyond those that were taken.
 func (s *stand) emptied() {
 	s.t.Helper()
 	s.must(s.replica.Term())

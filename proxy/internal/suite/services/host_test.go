@@ -166,7 +166,7 @@ func (h *host) configure(name string, backends ...string) string {
 	return h.write(name, text.String())
 }
 
-// signal tells a program, and returns once its log says these words once more.
+// signal sends a signal to a program and waits for another occurrence of the text in its log.
 func (h *host) signal(k *keeper, s syscall.Signal, words string) error {
 	said := func() (int, error) {
 		text, err := os.ReadFile(k.options.LogPath)

@@ -12,18 +12,18 @@ import (
 // startTime bounds the start of a server on a busy machine.
 const startTime = 2 * time.Minute
 
-// keeper runs a program and starts it again when it dies, as whatever runs a container does.
+// keeper runs a program and restarts it when it exits, like a container runtime.
 type keeper struct {
 	ctx     context.Context // ends with the test
 	options testkit.ProgramOptions
 	ready   func() error
 
 	watchers sync.WaitGroup // one for each start
-	deaths   chan struct{}  // a value for each end that nobody asked for, before the next start
+	deaths   chan struct{}  // a value for each unexpected exit, before the restart
 
 	mu      sync.Mutex       // held while the program starts or stops
 	program *testkit.Program // nil: not wanted now
-	problem error            // of a start that nobody waited for
+	problem error            // of a background restart
 }
 
 func (k *keeper) start() error {
@@ -48,11 +48,11 @@ func (k *keeper) startLocked() error {
 	return nil
 }
 
-// died counts an end that nobody asked for.
+// died counts an unexpected exit.
 func (k *keeper) died() {
 	select {
 	case k.deaths <- struct{}{}:
-	default: // nobody counts them
+	default: // the test does not count exits
 	}
 }
 

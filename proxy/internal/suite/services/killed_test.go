@@ -8,12 +8,12 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// testKilled: processes die in the middle of requests, before their work and after it. Only those requests are sent again, and they say
-// that the work may be done.
+// testKilled: processes are killed in the middle of requests, before their work and after it. Only those requests are sent again, and
+// they say that the work may be done.
 func testKilled(t *testing.T, k kind, h *host) {
-	again := timeLimit // when a request that was cut off comes again: not before the last process has died
+	again := timeLimit // when an interrupted request is retried: after the last process was killed
 	if k.alone {
-		again *= 3 // each death is followed by a start
+		again *= 3 // each kill is followed by a restart
 	}
 	s := newStand(t, h, withOneAtATime(k, env{"FORWARD_TIMEOUT": again.String()}))
 	before, after := s.publishVictims(k)
@@ -41,7 +41,7 @@ func testKilledDeadletter(t *testing.T, k kind, h *host) {
 	s.settled(fates)
 }
 
-// withOneAtATime keeps a process that dies from taking other requests with it, so that it is known which are cut off.
+// withOneAtATime keeps a killed process from taking other requests with it, so that it is known which are cut off.
 func withOneAtATime(k kind, settings env) env {
 	if k.crowded || k.alone {
 		settings["FORWARD_CONCURRENCY"] = "1"
@@ -49,9 +49,9 @@ func withOneAtATime(k kind, settings env) env {
 	return settings
 }
 
-// publishVictims publishes messages that kill the process that serves them, before and after the work, amid others. Where nobody
-// listens then, the others come at that time: in the moment of the death the system accepts connections that nobody will
-// read, and the outcome of a request on such a one is unknown.
+// publishVictims publishes messages that kill the process that serves them, before and after the work, amid others. If the kill
+// leaves no listener, the others are published once it is gone: while the process exits, the kernel accepts connections that are
+// never read, and requests on them have an unknown outcome.
 func (s *stand) publishVictims(k kind) (before, after []message) {
 	s.t.Helper()
 	const victims = 3
@@ -75,7 +75,7 @@ func (s *stand) publishVictim(k kind, when string) message {
 		case <-s.ctx.Done():
 			s.t.Fatalf("%s killed nobody", victim.id)
 		}
-	case k.crowded: // who hands connections to the processes has to hear of the death first
+	case k.crowded: // the process that distributes connections must notice the kill first
 		s.unknown(s.victims)
 		s.quiet(300 * time.Millisecond)
 	}
@@ -96,7 +96,7 @@ func (s *stand) unknown(n int) {
 	})
 }
 
-// broken are the statuses that dead letters may have after a process died.
+// broken are the statuses that dead letters may have after a process was killed.
 func (k kind) broken() []string {
 	if k.hangsUp {
 		return []string{k.front, ""}

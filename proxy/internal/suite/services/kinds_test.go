@@ -5,13 +5,13 @@ type kind struct {
 	name  string
 	start func(*host)
 
-	// crowded: a process works on several requests at once, so its death cuts off others than the one that caused it.
+	// crowded: a process works on several requests at once, so killing it also cuts off unrelated requests.
 	crowded bool
 	// serial: it works on one request at a time, and a slow one holds up all others.
 	serial bool
-	// alone: there is one process, so that nobody listens when it has died.
+	// alone: there is one process, so killing it closes the port.
 	alone bool
-	// graceful: a reload lets requests at work end. Otherwise it is a restart that cuts them off.
+	// graceful: a reload lets requests in flight finish. Otherwise it is a restart that cuts them off.
 	graceful bool
 	// front is the status by which a server in front of the service says that the service broke off; empty without one.
 	front string

@@ -8,8 +8,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// testLate: a request takes longer than the server, or else rabbitonce, gives it. Nobody knows then what becomes of it,
-// so it is not sent again.
+// testLate: a request takes longer than the server, or else rabbitonce, gives it. Its outcome is unknown, so it is not sent
+// again.
 func testLate(t *testing.T, k kind, h *host) {
 	settings := env{"FORWARD_ON_UNKNOWN": "deadletter"}
 	if k.late == "" && !k.killsLate {

@@ -11,8 +11,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// testNames: front servers drop headers whose names have underscores, CGI and its heirs take - and _ for the same, and
-// all limit the size. What a publisher sends arrives whole all the same.
+// testNames: front servers drop headers whose names have underscores, CGI and its heirs take - and _ for the same, and all
+// limit the size. What a publisher sends arrives whole anyway.
 func testNames(t *testing.T, k kind, h *host) {
 	s := newStand(t, h, env{"FORWARD_HEADERS": "X_Own_Underscore: lost\nX-Own: kept"})
 	odd := amqp.Table{

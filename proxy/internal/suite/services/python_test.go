@@ -51,7 +51,7 @@ func runUWSGI(h *host, args ...string) {
 	args = append(args, "--module", "service:app", "--need-app", "--master", "--processes", strconv.Itoa(workers),
 		"--harakiri", strconv.Itoa(int(timeLimit.Seconds())), "--buffer-size", "16384",
 		"--hook-master-start", "unix_signal:15 gracefully_kill_them_all",
-		// It pauses when many processes have died, and a reload in that pause never ends.
+		// It pauses when many processes have crashed, and a reload in that pause never ends.
 		"--forkbomb-delay", "0")
 	server := h.run("uwsgi", uwsgiPath, h.addr, map[string]string{"PYTHONDONTWRITEBYTECODE": "1"}, args...)
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, "spawned uWSGI worker "+strconv.Itoa(workers)) }

@@ -10,8 +10,8 @@ import (
 const reloads = 3
 
 // testReload: the server is reloaded, or restarted where it knows no reload, again and again while messages come. A server
-// that keeps connections may close one right behind an answer that did not say so; what was sent on it meanwhile is
-// unknown, and nobody has done its work.
+// that keeps connections may close one right behind an answer that did not say so; a request sent on it meanwhile has an
+// unknown outcome and was not processed.
 func testReload(t *testing.T, k kind, h *host) {
 	s := newStand(t, h, env{"FORWARD_TIMEOUT": timeLimit.String()})
 	s.reloadUnderLoad()
@@ -36,7 +36,7 @@ func (s *stand) reloadUnderLoad() {
 	for range reloads {
 		messages := s.batch("load", 40, amqp.Table{"sleep": int32(40)})
 		s.publish(messages...)
-		s.done(messages[:5]...) // so others are at work
+		s.done(messages[:5]...) // so others are in flight
 		s.must(s.host.reload())
 	}
 	s.publish(s.batch("last", 2*workers, nil)...)
@@ -61,7 +61,7 @@ func (s *stand) reloaded(k kind) {
 		}
 		s.repeats(m, got)
 	}
-	most := reloads * workers // those that were under way
+	most := reloads * workers // those that were in flight
 	if !k.graceful {
 		most *= 2 // and those that followed while the system took connections for a process that was ending
 	}
@@ -71,7 +71,7 @@ func (s *stand) reloaded(k kind) {
 	s.t.Logf("%d of %d messages were cut off by %d reloads", cut, len(s.published), reloads)
 }
 
-// wasCutOff tells whether a request of a message had no answer. The service may not have read that one.
+// wasCutOff reports whether a request of a message had no answer. The service may not have read that one.
 func wasCutOff(got story) bool {
 	return len(got.requests) > 1 || len(got.requests) == 1 && got.requests[0].Unknown
 }

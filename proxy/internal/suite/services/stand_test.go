@@ -47,8 +47,8 @@ type message struct {
 // env are environment variables of a replica.
 type env map[string]string
 
-// newStand returns a stand whose replica is at work. What no server should be able to hide is on: no brake that would make a
-// failing service look like a slow one.
+// newStand returns a stand whose replica is consuming. The brake is off, because it would make a failing service look like a
+// slow one.
 func newStand(t *testing.T, h *host, settings env) *stand {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -108,7 +108,7 @@ func (s *stand) batch(what string, n int, headers amqp.Table) []message {
 	return messages
 }
 
-// story is what the service has of a message so far.
+// story returns what the service has recorded about a message so far.
 func (s *stand) story(id string) story {
 	s.t.Helper()
 	stories, err := s.host.journal.stories()

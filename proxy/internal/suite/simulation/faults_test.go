@@ -63,7 +63,7 @@ var faultNames = [...]string{
 	"store away", "store silent", "store slow", "store loses", "service down", "service cut",
 }
 
-// hitsOne tells whether only one replica has it.
+// hitsOne reports whether the fault affects only one replica.
 func (f *simFault) hitsOne() bool {
 	switch f.kind {
 	case faultKill, faultTerminate, faultFreeze:
@@ -266,8 +266,8 @@ func (w *world) stall(f *simFault, host string) {
 	}
 }
 
-// endBroker stops or kills the broker for a while. A node that is killed may lose what it has not confirmed, and what it was
-// told in the last moments.
+// endBroker stops or kills the broker for a while. A node that is killed may lose what it has not confirmed, and what it
+// received in the last moments.
 func (w *world) endBroker(f *simFault) {
 	if f.kind == faultStopBroker {
 		w.broker.Stop()

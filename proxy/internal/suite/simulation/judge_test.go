@@ -37,7 +37,7 @@ func (w *world) settle() {
 		if quiet++; !w.isQuiet() {
 			quiet = 0
 		}
-		if quiet > 8 { // and so is what was under way
+		if quiet > 8 { // long enough for anything in flight to finish
 			return
 		}
 		if time.Now().After(deadline) {
@@ -90,10 +90,10 @@ func (w *world) end() {
 	time.Sleep(simLastWords) // what a process leaves undone at its end
 }
 
-// simLastWords is longer than any goroutine of a process that has ended goes on.
+// simLastWords is longer than any goroutine outlives its process.
 const simLastWords = 5 * time.Minute
 
-// judge holds what was written down against the promises.
+// judge checks the recorded history against the guarantees.
 func (w *world) judge() simResult {
 	h := &w.history
 	s := w.schedule

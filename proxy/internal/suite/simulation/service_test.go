@@ -16,7 +16,7 @@ import (
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// simService is the HTTP service: it does with each request what the schedule says, and writes down what came of it.
+// simService is the HTTP service: it does with each request what the schedule says, and records the outcome.
 type simService struct {
 	world *world
 	plans map[string]*simMessage
@@ -26,7 +26,7 @@ type simService struct {
 	done     map[string]bool
 	working  map[string]int
 	requests []*judge.Request // all that were sent, in order
-	crashed  chan struct{}    // closed when what runs now dies
+	crashed  chan struct{}    // closed when the current instance crashes
 }
 
 func newSimService(w *world) *simService {
@@ -40,7 +40,7 @@ func newSimService(w *world) *simService {
 	return s
 }
 
-// crash ends all that is under way, without its work.
+// crash aborts all requests in flight without doing their work.
 func (s *simService) crash() {
 	s.mu.Lock()
 	close(s.crashed)

@@ -50,8 +50,8 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// replay runs one schedule and tells its story. Pauses are jittered and goroutines take turns as they like, so it tries until a
-// promise is broken again.
+// replay runs one schedule and prints its trace. Pauses are jittered and goroutine scheduling varies, so it tries until a
+// guarantee is violated again.
 func replay(t *testing.T, seed uint64) {
 	for range 50 {
 		if !runSeed(t, seed, true) {
@@ -60,7 +60,7 @@ func replay(t *testing.T, seed uint64) {
 	}
 }
 
-// runSeed runs one schedule and tells whether all promises were kept.
+// runSeed runs one schedule and reports whether all guarantees held.
 func runSeed(t *testing.T, seed uint64, loud bool) bool {
 	s := draw(seed)
 	var result simResult

@@ -32,7 +32,7 @@ const (
 type world struct {
 	t         *testing.T
 	schedule  *schedule
-	loud      bool // the program's own log goes into the story
+	loud      bool // the program's own log goes into the trace
 	config    config.Config
 	began     time.Time
 	net       *simnet.Network
@@ -125,7 +125,7 @@ func (w *world) chance(n int) bool {
 	return w.random.IntN(n) == 0
 }
 
-// logf adds a line to the story, which is told in a replay alone.
+// logf adds a line to the trace, which only a replay prints.
 func (w *world) logf(format string, args ...any) {
 	if !w.loud {
 		return
@@ -294,7 +294,7 @@ func (w *world) awaitTried(id string) bool {
 	return false
 }
 
-// isTried tells whether a claim of an ID has led somewhere: it will not be forgotten.
+// isTried reports whether a claim of an ID has led somewhere: it will not be forgotten.
 func (w *world) isTried(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -2,9 +2,9 @@ package check
 
 import "time"
 
-// attempts: each request has the next number. A number without a request needs something that used it up: a claim whose
-// holder was gone before it sent. Broker and service are no reason, and a process that ends gives its claims back unless the
-// store is away.
+// attempts: each request has the next number. A number without a request must be explained by a claim whose holder was gone
+// before it sent. Broker and service faults do not explain it, and a process that exits releases its claims unless the store
+// is unavailable.
 func (c *checker) attempts(s *story) {
 	last, life := 0, 0
 	since := s.since()
@@ -56,7 +56,8 @@ func (c *checker) explain(s *story, rule Rule, numbers int, from, to time.Time, 
 	}
 }
 
-// attemptsSpent: who is given up for its attempts had as many requests; the claim that found that may count as one more.
+// attemptsSpent: a message dead-lettered for too many attempts had that many requests; the claim that found that may count
+// as one more.
 func (c *checker) attemptsSpent(s *story) {
 	said, sent, since := 0, 0, s.since()
 	for _, l := range s.letters {
@@ -72,7 +73,7 @@ func (c *checker) attemptsSpent(s *story) {
 	c.explain(s, AttemptSpent, said-sent-min(s.overcounted(), 1), since, s.deadAt(), "letter attempts-exhausted")
 }
 
-// deadAt is when the last letter of an ID was decided; zero when the record does not say so, which explains nothing.
+// deadAt is when the last dead letter of an ID was decided; zero when the record does not say so, which explains nothing.
 func (s *story) deadAt() time.Time {
 	for i := len(s.writes) - 1; i >= 0; i-- {
 		if s.writes[i].State == Dead {

@@ -2,7 +2,7 @@ package check
 
 import "testing"
 
-// skips is an ID whose second attempt nobody sent: claimable again from 40.2, sent again at 60.
+// skips is an ID whose second attempt was never sent: claimable again from 40.2, sent again at 60.
 const skips = `
 process e 0 -
 process f 0 -

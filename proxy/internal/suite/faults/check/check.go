@@ -71,7 +71,7 @@ func (c *checker) begun(s *story, r *Request) time.Time {
 // deadline is the end of a request for the program.
 func (c *checker) deadline(s *story, r *Request) time.Time { return c.begun(s, r).Add(s.queue.Timeout) }
 
-// failedWhole tells whether a whole answer was there by then that says that the work was not done.
+// failedWhole reports whether a complete response had reported a failure by then.
 func (c *checker) failedWhole(r *Request, by time.Time) bool {
 	return answeredFailed(r) && !c.ended(r).After(by)
 }
@@ -80,7 +80,7 @@ func answeredFailed(r *Request) bool {
 	return !r.Worked && !answeredUnknown(r) && r.Status/100 != 2
 }
 
-// answeredUnknown tells whether no answer, or only one of those that say nothing (502, 504), is there for a request.
+// answeredUnknown reports whether a request got no response or an inconclusive one (502, 504).
 func answeredUnknown(r *Request) bool {
 	return r.Status == 0 || r.Status == 502 || r.Status == 504
 }

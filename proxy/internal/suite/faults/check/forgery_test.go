@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// forgery is the honest run with a story more, and with one text of it exchanged.
+// forgery is the honest run plus one ID's history, in which one text is replaced.
 type forgery struct {
 	name     string
 	story    string
@@ -23,7 +23,7 @@ func (f forgery) text(t *testing.T) string {
 	return swap(t, honest+f.story, f.from, f.to)
 }
 
-// excuse is a story that passes, what it is counted as, and forgeries of it that are just outside.
+// excuse is a history that passes, the name it is counted under, and forgeries of it that just fail.
 type excuse struct {
 	name    string
 	story   string

@@ -2,7 +2,7 @@ package check
 
 import "time"
 
-// History is what was written down in a run. All times are of one clock.
+// History is what was recorded in a run. All times are of one clock.
 type History struct {
 	Queues       map[string]Queue
 	Publications []Publication
@@ -76,7 +76,7 @@ type Request struct {
 	Status int       // answered; 0: no answer, or a broken one
 }
 
-// Arrived tells whether the service has seen the request.
+// Arrived reports whether the service has seen the request.
 func (r *Request) Arrived() bool { return !r.Began.IsZero() }
 
 // Span is a time; a To of zero is the end of the run.
@@ -108,7 +108,7 @@ type Fault struct {
 	Part     Part
 	Process  string // only that one; empty: all
 	Span     Span
-	InFlight int // requests under way that it hit
+	InFlight int // requests in flight that it hit
 }
 
 // State is a record's.
@@ -140,7 +140,7 @@ type Letter struct {
 	Payload  Payload
 }
 
-// Left is a message that lies in a source queue or a wait queue at the End.
+// Left is a message that remains in a source queue or a wait queue at the End.
 type Left struct {
 	ID ID
 	In string

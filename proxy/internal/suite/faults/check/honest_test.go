@@ -153,7 +153,7 @@ func TestAnHonestRunPasses(t *testing.T) {
 	}
 }
 
-// TestViolationsSayWhereAndWhen: a person reads them without the journals.
+// TestViolationsSayWhereAndWhen: violations are understandable without the journals.
 func TestViolationsSayWhereAndWhen(t *testing.T) {
 	got := text(Check(parse(t, swap(t, honest, "send 82.1 c 3 flagged", "send 82.1 c 3"))))
 	want := "unflagged: retry sticky: attempt 3 of c, sent 22:14:42.100, at work 22:14:42.100 to 22:14:42.200, status 200, worked; " +

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A forged journal has a line for each thing that was written down, times in seconds:
+// A forged journal has a line for each thing that was recorded, times in seconds:
 //
 //	process NAME FROM TO|- [killed]
 //	stop NAME FROM TO|-

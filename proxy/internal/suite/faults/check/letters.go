@@ -2,7 +2,7 @@ package check
 
 import "time"
 
-// lettersChanged: a letter has the payload that was published; one for a conflict has that of the conflict.
+// lettersChanged: a dead letter has the payload that was published; one for a conflict has that of the conflict.
 func (c *checker) lettersChanged(s *story) {
 	for _, l := range s.letters {
 		if !isConflict(l) && s.original != nil && l.Payload != s.original.Payload {
@@ -23,7 +23,7 @@ func (s *story) hasConflict(payload Payload) bool {
 	return false
 }
 
-// lettersReason: a letter's reason is what the service had in mind, or an outcome that nobody can know.
+// lettersReason: a dead letter's reason matches the service's scripted behaviour, or is an unknown outcome.
 func (c *checker) lettersReason(s *story) {
 	for _, l := range s.letters {
 		switch {
@@ -54,8 +54,8 @@ func (c *checker) judgeLetter(s *story, l *Letter) {
 	}
 }
 
-// destined tells whether a letter is what the service had in mind. Deferred attempts come on top of the most, and one that was
-// claimed to find that it is one too many: a letter that is published again counts it.
+// destined reports whether a dead letter matches the service's scripted behaviour. Its attempts may exceed the maximum by the
+// deferred attempts and by the claim that found the limit exceeded, which a republished dead letter counts.
 func (s *story) destined(l *Letter) bool {
 	switch s.original.Destiny {
 	case ToBeRejected:
@@ -67,8 +67,8 @@ func (s *story) destined(l *Letter) bool {
 	return false
 }
 
-// overcounted is how many claims there were after the last request until the record died: the one that found too many, and those before
-// it whose holders were gone, which attemptsSpent wants explained.
+// overcounted counts the claims between the last request and the record becoming dead: the one that found the limit exceeded, and
+// earlier ones whose holders were gone. attemptsSpent checks the latter.
 func (s *story) overcounted() int {
 	sent := 0
 	for _, r := range s.requests {
@@ -94,7 +94,8 @@ func (s *story) deferred() int {
 	return n
 }
 
-// unknownOutcome tells why an outcome can be unknown that a letter says is. With retries only that of the last attempt ends so.
+// unknownOutcome explains the unknown outcome that a dead letter reports. With retries, only the last attempt can cause such a
+// dead letter.
 func (c *checker) unknownOutcome(s *story, l *Letter) (Remark, bool) {
 	if !isUnknown(l) {
 		return "", false
@@ -141,7 +142,7 @@ func (c *checker) unknownRequest(s *story, r *Request) (Remark, bool) {
 	return UnknownLost, lost
 }
 
-// lostOnWire tells whether the last claim, of at least that many attempts, was for a request that the journal of the network
+// lostOnWire reports whether the last claim, of at least that many attempts, was for a request that the journal of the network
 // may have missed: nothing was seen of it, its outcome was unknown, and the service's network or the service failed meanwhile.
 func (c *checker) lostOnWire(s *story, least int) bool {
 	for i := 1; i < len(s.writes); i++ {
@@ -163,7 +164,7 @@ func (s *story) sentAs(attempt int) bool {
 	return false
 }
 
-// stoppedAt tells whether the deadline of a request passed while its process was stopped: it may not have read the answer.
+// stoppedAt reports whether the deadline of a request passed while its process was stopped: it may not have read the answer.
 func (c *checker) stoppedAt(r *Request, deadline time.Time) bool {
 	for _, stop := range c.trouble.stops(r.Process) {
 		if stop.overlaps(deadline.Add(-repeatSlack), deadline) {
@@ -173,7 +174,7 @@ func (c *checker) stoppedAt(r *Request, deadline time.Time) bool {
 	return false
 }
 
-// lettersRepeated counts letters that are there more than once, which is allowed.
+// lettersRepeated counts duplicate dead letters, which are allowed.
 func (c *checker) lettersRepeated(s *story) {
 	seen := map[Letter]bool{}
 	for _, l := range s.letters {

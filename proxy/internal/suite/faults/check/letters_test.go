@@ -65,7 +65,7 @@ letter attempts-exhausted 4
 	}}})
 }
 
-// TestLettersOfRequestsThatTheNetworkMissed: a connection that is reset takes bytes with it that nobody has read.
+// TestLettersOfRequestsThatTheNetworkMissed: a connection reset discards unread bytes.
 func TestLettersOfRequestsThatTheNetworkMissed(t *testing.T) {
 	const missed = "fault reset service all 40 40.1 0\n= deadletter/x\npub 40\nclaim 40.05 1 A\ndead 40.2 unknown\nletter unknown-outcome 1"
 	accepted(t, []excuse{{"under deadletter", missed, []Remark{UnknownWire}, []forgery{
@@ -97,7 +97,7 @@ func TestLettersNobodyNeeds(t *testing.T) {
 	})
 }
 
-// answered is a request under deadletter that was answered whole, and a letter that says otherwise. Its deadline is 50.
+// answered is a request under deadletter that was answered whole, and a dead letter that says otherwise. Its deadline is 50.
 const answered = `
 process e 0 -
 = deadletter/x

@@ -13,8 +13,8 @@ func (c *checker) neverPublished(s *story) {
 	}
 }
 
-// lost: what was confirmed to the publisher was worked on, or is in a letter, or still there. Whether the letter is right is
-// another rule. A conflict is never worked on: a letter has it.
+// lost: every confirmed message was processed, was dead-lettered or is still queued. Another rule checks the dead letter's
+// content. A conflict is never processed and must be dead-lettered.
 func (c *checker) lost(s *story) {
 	if len(s.left) > 0 {
 		return
@@ -30,7 +30,7 @@ func (c *checker) lost(s *story) {
 	}
 }
 
-// left: at the end nothing lies in a queue.
+// left: no message remains queued at the end.
 func (c *checker) left(s *story) {
 	for _, l := range s.left {
 		c.violate(LeftBehind, s.id, "in %s", l.In)

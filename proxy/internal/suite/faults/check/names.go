@@ -59,16 +59,16 @@ const (
 	OutcomeOpen        Remark = "outcomes unknown: still unknown"
 )
 
-// LettersOf counts the letters of a reason.
+// LettersOf counts the dead letters with a given reason.
 func LettersOf(reason string) Remark { return Remark("letters: " + reason) }
 
 // FaultsOf counts the faults of a kind.
 func FaultsOf(kind string) Remark { return Remark("faults: " + kind) }
 
-// InFlightOf counts the requests that faults of a kind have hit under way.
+// InFlightOf counts the requests that faults of a kind have hit in flight.
 func InFlightOf(kind string) Remark { return Remark("in flight: " + kind) }
 
-// The reasons of letters.
+// Dead-letter reasons.
 const (
 	reasonRejected  = "rejected"
 	reasonExhausted = "attempts-exhausted"

@@ -67,7 +67,7 @@ func (c *checker) unflagged(s *story) {
 	}
 }
 
-// claimUnknown tells whether the claim that a request was sent under said that an outcome is unknown.
+// claimUnknown reports whether the claim that a request was sent under said that an outcome is unknown.
 func (c *checker) claimUnknown(s *story, r *Request) bool {
 	i := s.claim(r)
 	return i >= 0 && s.writes[i].Unknown
@@ -131,7 +131,7 @@ func (c *checker) lookedUp(s *story, r *Request) *Request {
 
 // tooEarly: a request whose outcome is unknown is not repeated before its deadline. It is unknown when there was no whole
 // answer that says failed, and also when the program flags the next and did not flag this one: the answer did not come back,
-// or a claim between the two was lost. One that was flagged before tells nothing, since the flag stays.
+// or a claim between the two was lost. A request that was already flagged proves nothing, since the flag stays.
 func (c *checker) tooEarly(s *story) {
 	for i := 1; i < len(s.requests); i++ {
 		before, r := s.requests[i-1], s.requests[i]

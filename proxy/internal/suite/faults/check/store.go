@@ -2,8 +2,8 @@ package check
 
 import "time"
 
-// lastWords is how long before its end a process tried to write for the last time. An operation that was under way when the store
-// fell silent holds its connection for as long.
+// lastWords is how long before its end a process tried to write for the last time. An operation that was in flight when the store
+// stopped responding holds its connection for as long.
 const lastWords = 3 * time.Second
 
 // afterDone: a recorded success stays, and nothing is sent after it.
@@ -45,7 +45,7 @@ func (c *checker) overtaken(s *story, r *Request, done int) bool {
 	return false
 }
 
-// unrecorded: what was worked on is recorded, unless it went to a letter.
+// unrecorded: every processed message is recorded, unless it was dead-lettered.
 func (c *checker) unrecorded(s *story) {
 	if s.worked() == 0 || s.done() >= 0 || len(s.left) > 0 || s.letter(noConflict) {
 		return
@@ -59,8 +59,8 @@ func (c *checker) unrecorded(s *story) {
 	c.violate(Unrecorded, s.id, "%d requests worked on it", s.worked())
 }
 
-// couldNotRecord tells whether the store was away after a request until it was acknowledged without a record, which is after
-// a lease or at SIGTERM, and its process ended before it could make up for it.
+// couldNotRecord reports whether the store was unavailable after a request until it was acknowledged without a record, which
+// is after a lease or at SIGTERM, and its process ended before it could write the record.
 func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time) bool {
 	at, killed := c.trouble.endOf(process)
 	if !at.After(ended) {
@@ -73,8 +73,8 @@ func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time
 	return (!killed || wentSilent) && c.trouble.storeAway(process, 0, at.Add(-lastWords), at)
 }
 
-// couldNotRecordLookup tells the same of a process that claimed the message after the request, and may have learnt by a lookup that
-// the work was done. No journal says which one had the claim.
+// couldNotRecordLookup is couldNotRecord for a process that claimed the message after the request, and may have learnt by a lookup
+// that the work was done. No journal says which one had the claim.
 func (c *checker) couldNotRecordLookup(s *story, r *Request) bool {
 	if s.queue.Policy != Lookup {
 		return false

@@ -2,7 +2,7 @@ package check
 
 import "time"
 
-// story is all that was written down about one ID.
+// story is everything that the journals record about one ID.
 type story struct {
 	id        ID
 	queue     Queue
@@ -16,7 +16,7 @@ type story struct {
 	left      []*Left
 
 	strays map[*Request]bool
-	lives  []time.Time // when the record began anew after a letter
+	lives  []time.Time // when the record was recreated after a dead letter
 }
 
 // stories groups a history by ID, in the order of their first publications.
@@ -71,8 +71,8 @@ func (s *story) addPublication(p *Publication) {
 	}
 }
 
-// lives is when a record that was deleted after its letter began anew. Only one whose outcome was never unknown is deleted
-// then; any other that is deleted goes on, as far as its attempts are concerned.
+// lives returns when a record was recreated after being deleted for its dead letter. That applies only if its outcome was
+// never unknown; any other deleted record keeps its attempt count.
 func lives(writes []*Write) []time.Time {
 	var starts []time.Time
 	for i := 2; i < len(writes); i++ {
@@ -104,7 +104,7 @@ func (s *story) claim(r *Request) int {
 	return -1
 }
 
-// claimedBefore tells whether the claim that a request was sent under began before t.
+// claimedBefore reports whether the claim that a request was sent under began before t.
 func (s *story) claimedBefore(r *Request, t time.Time) bool {
 	i := s.claim(r)
 	for _, w := range s.writes[:i+1] {
@@ -135,7 +135,7 @@ func (s *story) worked() int {
 	return n
 }
 
-// letter tells whether there is a letter that the test accepts.
+// letter reports whether any dead letter satisfies the predicate.
 func (s *story) letter(accept func(*Letter) bool) bool {
 	for _, l := range s.letters {
 		if accept(l) {

@@ -63,7 +63,7 @@ func (t *trouble) wokeTo(r *Request) (Span, bool) {
 	return Span{}, false
 }
 
-// stopped tells whether a process was stopped for a lease, at a time that touches the one given.
+// stopped reports whether a process was stopped for a lease, at a time that overlaps the one given.
 func (t *trouble) stopped(process string, lease time.Duration, from, to time.Time) bool {
 	for _, stop := range t.stops(process) {
 		if stop.length() >= lease && stop.overlaps(from, to) {
@@ -81,7 +81,8 @@ func (t *trouble) endOf(process string) (at time.Time, killed bool) {
 	return time.Time{}, false
 }
 
-// storeAway tells whether a fault of the store of at least that length hit a process in that time; no process is any.
+// storeAway reports whether a fault of the store of at least that length hit a process in that time. An empty process name
+// matches all.
 func (t *trouble) storeAway(process string, length time.Duration, from, to time.Time) bool {
 	for _, f := range t.store {
 		if hits(f, process) && f.Span.length() >= length && f.Span.overlaps(from, to) {

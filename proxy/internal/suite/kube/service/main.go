@@ -50,7 +50,7 @@ func main() {
 type service struct {
 	collector, pod string
 	stopping       atomic.Bool
-	open           atomic.Int64 // requests under way
+	open           atomic.Int64 // requests in flight
 }
 
 func (s *service) work(w http.ResponseWriter, r *http.Request) {
@@ -76,7 +76,7 @@ func (s *service) work(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(w, response.Body)
 }
 
-// tell reports an event, with the number of requests under way.
+// tell reports an event, with the number of requests in flight.
 func (s *service) tell(event string) {
 	response, err := http.Get(fmt.Sprintf("%s/event?pod=%s&event=%s&open=%d", s.collector, s.pod, event, s.open.Load()))
 	if err == nil {
@@ -84,7 +84,7 @@ func (s *service) tell(event string) {
 	}
 }
 
-// endBatch ends a Job in good order: it has rabbitonce finish first, and end too where the cluster does not end it.
+// endBatch ends a Job gracefully: it has rabbitonce finish first, and end too where the cluster does not end it.
 func (s *service) endBatch() {
 	orders := []string{"/drain"}
 	if os.Getenv("QUIT") != "" {
