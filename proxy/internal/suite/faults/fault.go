@@ -183,6 +183,7 @@ func serviceKinds() []kind {
 	return []kind{
 		{name: "service restarted", part: check.PartService, hit: func(s *stage, _ *replica, draw *rand.Rand) error {
 			s.service.Stop()
+			s.service.jobs.crash()
 			time.Sleep(between(draw, 0, 2*hold))
 			return s.service.Start()
 		}},

@@ -13,10 +13,18 @@ import (
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
-// mix adds special queues to a run. With both switches, there is one queue of each combination.
+// mix adds special queues to a run. With ordering and autoDelete, there is one queue of each combination.
 type mix struct {
 	ordering   bool // ORDERING by key, with a single active consumer
 	autoDelete bool
+	jobs       bool // three more queues, with long work
+}
+
+func (m mix) queues() []string {
+	if m.jobs {
+		return slices.Concat(queueNames, jobQueueNames)
+	}
+	return queueNames
 }
 
 func (m mix) isOrdered(queue string) bool {
@@ -75,7 +83,7 @@ func (s *stage) awaitConsumers() error {
 	ctx, cancel := context.WithTimeout(context.Background(), settling)
 	defer cancel()
 	for _, r := range s.replicas {
-		for !r.idle(ctx) {
+		for !r.idle(ctx, queueNames) {
 			if ctx.Err() != nil {
 				return fmt.Errorf("%s does not consume: %s", r.process(), r.current().Logs.Tail(10))
 			}

@@ -15,6 +15,7 @@ import (
 type mutation struct {
 	name  string
 	edits []edit
+	mix   mix
 	kinds []string     // of the faults; all others are left out
 	own   []kind       // faults that no other run has
 	each  bool         // they are of one replica
@@ -89,6 +90,16 @@ func mutations() []mutation {
 				{"proxy/pipeline/delay.go", "r.delay = max(r.delay, lease.DeadlineLeft()+clockSlack+backoff.Spread(d.delay))", "_ = lease"},
 			},
 			kinds: []string{service}, rules: []check.Rule{check.TooEarly},
+		},
+		{
+			name: "report extends no lease", mix: mix{jobs: true},
+			edits: []edit{{"dedup/report.go", "milliseconds(j.Silence)", "1"}},
+			kinds: []string{service}, rules: []check.Rule{check.AtOnce},
+		},
+		{
+			name: "job acked without a copy", mix: mix{jobs: true},
+			edits: []edit{{"proxy/pipeline/follow.go", "q.delayer.tryMove(drainCtx, m, config.WorkQueueTTL)", "config.WorkQueueTTL > 0"}},
+			kinds: []string{"service restarted"}, rules: []check.Rule{check.Lost},
 		},
 	}
 }

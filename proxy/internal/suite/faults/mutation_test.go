@@ -38,7 +38,7 @@ func TestMutationsAreCaught(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = binary.Remove() }()
-			s := newTestStage(t, programs{binary: binary.Path}, 3)
+			s := newTestStage(t, programs{binary: binary.Path, mix: m.mix}, 3)
 			seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
 			for n := range mutationRounds {
 				h, err := s.round(seed+uint64(n), mutationRound, m.lanes())

@@ -33,6 +33,7 @@ type publisher struct {
 	draw    *rand.Rand
 	prefix  string // of the IDs of a round
 	bodies  int    // bytes of the largest body
+	jobs    bool   // a tenth of the messages go to the queues with long work
 
 	client  *testkit.Client // nil after an error
 	number  int
@@ -76,6 +77,9 @@ func (p *publisher) create() {
 	id := check.ID{Queue: queueNames[p.draw.IntN(len(queueNames)-1)], Value: fmt.Sprintf("%s-%06d", p.prefix, p.number)}
 	if p.draw.IntN(50) == 0 {
 		id.Queue = exhaustQueue
+	}
+	if p.jobs && p.draw.IntN(10) == 0 {
+		id.Queue = jobQueueNames[p.draw.IntN(len(jobQueueNames))]
 	}
 	now := time.Now()
 	first := parcel{id: id, message: p.message(id), due: now}
@@ -132,12 +136,8 @@ func (p *publisher) send(now time.Time) {
 }
 
 func (p *publisher) worked(id check.ID) bool {
-	for _, e := range p.service.Journal.ByKey(id.Value) {
-		if !e.Worked.IsZero() {
-			return true
-		}
-	}
-	return false
+	worked, _ := p.service.progress(id.Value)
+	return worked
 }
 
 // publish reports whether all were confirmed.

@@ -22,6 +22,8 @@ type replica struct {
 	clock                  string // a file, see setClock; empty: the binary's clock cannot jump
 	brokerURL, storeURL    string // through the proxies
 	broker, store, service *testkit.FaultProxy
+	sidecarAddr            string // kept over restarts; empty without long work
+	releaseAddr            func()
 
 	mu        sync.Mutex
 	running   *testkit.Replica
@@ -36,6 +38,9 @@ func (r *replica) start() error {
 	r.startedAs++
 	name := fmt.Sprintf("%s.%d", r.name, r.startedAs)
 	env := environment(name, r.brokerURL, r.storeURL, r.service.Addr)
+	if r.sidecarAddr != "" {
+		maps.Copy(env, jobEnvironment(r.service.Addr, r.sidecarAddr))
+	}
 	maps.Copy(env, r.settings)
 	if r.clock != "" {
 		env[clockVariable] = r.clock
@@ -160,6 +165,9 @@ func (r *replica) close() error {
 	var err error
 	if running := r.current(); running != nil {
 		err = running.Close()
+	}
+	if r.releaseAddr != nil {
+		r.releaseAddr()
 	}
 	for _, p := range []*testkit.FaultProxy{r.broker, r.store, r.service} {
 		if p != nil {

@@ -18,6 +18,7 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	defer cancel()
 	p := &publisher{
 		url: s.servers.Broker.URL, service: s.service, draw: chance(fmt.Sprint(seed), "publisher"), prefix: fmt.Sprintf("s%d", seed), bodies: 1500,
+		jobs: s.mix.jobs,
 	}
 	defer p.close()
 	published := make(chan error, 1)
@@ -34,7 +35,7 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 		s.logf("not everything has settled:\n%s", unsettled)
 	}
 	h := &check.History{Queues: map[string]check.Queue{}, Publications: p.written, Faults: faults, End: time.Now()}
-	for _, q := range queueNames {
+	for _, q := range s.mix.queues() {
 		h.Queues[q] = queueOf(q)
 	}
 	return h, s.fill(h)
@@ -53,6 +54,7 @@ func (s *stage) fill(h *check.History) error {
 	}
 	var err error
 	h.Requests, err = joined(h.Requests, entries)
+	s.service.jobs.takeInto(h.Requests, entries)
 	return errors.Join(err, s.measure())
 }
 

@@ -28,6 +28,7 @@ func secrets() []string {
 	return []string{
 		brokerPassword, url.QueryEscape(brokerPassword), storePassword, url.QueryEscape(storePassword), urlPassword, apiKey, bodyMark, headerMark,
 		base64.StdEncoding.EncodeToString([]byte(urlUser + ":" + urlPassword)), // as the service gets it
+		"/reports/", // of a Delivery-Report
 	}
 }
 

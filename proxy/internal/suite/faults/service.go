@@ -108,6 +108,7 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 // service is the one that all processes call.
 type service struct {
 	*testkit.Service
+	jobs *jobRunner
 
 	mu   sync.Mutex
 	hung chan struct{} // closed when the service works again; nil: it works
@@ -115,7 +116,7 @@ type service struct {
 }
 
 func startService() (*service, error) {
-	s := &service{}
+	s := &service{jobs: newJobRunner()}
 	var err error
 	s.Service, err = testkit.StartService(s.behave)
 	if err == nil {
@@ -127,6 +128,11 @@ func startService() (*service, error) {
 func (s *service) behave(r testkit.Received) testkit.Action {
 	id := check.ID{Queue: r.Queue, Value: r.Key}
 	action := mannerOf(id).action(id, r.Number)
+	if isJob(id) {
+		var plan jobPlan
+		action, plan = mannerOf(id).asJob(id, r.Number)
+		s.jobs.start(r, plan)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hung != nil {
@@ -142,17 +148,24 @@ func (s *service) lookup(w http.ResponseWriter, r *http.Request) {
 	if !asked {
 		return
 	}
-	status := http.StatusNotFound
-	for _, e := range s.Journal.ByKey(key) {
-		if !e.Worked.IsZero() {
-			status = http.StatusOK
-			break
-		}
-		if e.Open() {
-			status = http.StatusConflict
-		}
+	switch worked, working := s.progress(key); {
+	case worked:
+		w.WriteHeader(http.StatusOK)
+	case working:
+		w.WriteHeader(http.StatusConflict)
+	default:
+		w.WriteHeader(http.StatusNotFound)
 	}
-	w.WriteHeader(status)
+}
+
+// progress reports whether the work of a key is done, and whether a request or a job is working on it.
+func (s *service) progress(key string) (worked, working bool) {
+	entries := s.Journal.ByKey(key) // first: a job starts before its request ends
+	worked, working = s.jobs.progress(key)
+	for _, e := range entries {
+		worked, working = worked || !e.Worked.IsZero(), working || e.Open()
+	}
+	return worked, working
 }
 
 // hang blocks all requests for the given time.

@@ -59,11 +59,11 @@ func (s *stage) describe() (string, error) {
 }
 
 func (s *stage) busy(ctx context.Context) (bool, error) {
-	if s.service.working("") > 0 {
+	if s.service.working("") > 0 || s.service.jobs.busy() {
 		return true, nil
 	}
 	for _, r := range s.replicas {
-		if !r.idle(ctx) {
+		if !r.idle(ctx, s.mix.queues()) {
 			return true, nil
 		}
 	}
@@ -84,14 +84,14 @@ func (s *stage) busy(ctx context.Context) (bool, error) {
 }
 
 // idle tells whether a replica's process consumes all queues and has nothing to do.
-func (r *replica) idle(ctx context.Context) bool {
+func (r *replica) idle(ctx context.Context, queues []string) bool {
 	m, err := r.current().Metrics(ctx)
 	if err != nil {
 		return false
 	}
-	for _, q := range queueNames {
+	for _, q := range queues {
 		of := func(name string) float64 { return m[fmt.Sprintf("rabbitonce_%s{queue=%q}", name, q)] }
-		if of("session_up") != 1 || of("posts_in_flight") != 0 || of("waiting") != 0 {
+		if of("session_up") != 1 || of("posts_in_flight") != 0 || of("waiting") != 0 || of("jobs") != 0 {
 			return false
 		}
 	}

@@ -33,7 +33,10 @@ var queueNames = []string{retryQueue, deadQueue, lookupQueue, exhaustQueue}
 // queueOf returns a queue's settings for the checker.
 func queueOf(name string) check.Queue {
 	q := check.Queue{Policy: check.Retry, Timeout: timeout, Lease: lease, MaxAttempts: unlimited}
-	switch name {
+	if hasJobs(name) {
+		q.Silence = silence
+	}
+	switch strings.TrimPrefix(name, jobPrefix) {
 	case deadQueue:
 		q.Policy = check.DeadLetter
 	case lookupQueue:
@@ -72,6 +75,20 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 	set("LOOKUP", "FORWARD_ON_UNKNOWN", string(check.Lookup))
 	set("LOOKUP", "FORWARD_LOOKUP_URL", "http://"+serviceAddr+"/done/{id}")
 	set("EXHAUST", "RETRY_MAX_ATTEMPTS", fmt.Sprint(exhausted))
+	return env
+}
+
+// jobEnvironment adds the queues with long work to environment.
+func jobEnvironment(serviceAddr, sidecarAddr string) map[string]string {
+	env := map[string]string{"QUEUES": strings.Join(mix{jobs: true}.queues(), ","), "SIDECAR_ADDR": sidecarAddr}
+	for _, queue := range jobQueueNames {
+		prefix, policy := "QUEUE_"+strings.ToUpper(queue)+"_FORWARD_", queueOf(queue).Policy
+		env[prefix+"WORK_MAX"], env[prefix+"SILENCE"], env[prefix+"WORK_CONCURRENCY"] = "10m", silence.String(), "40"
+		env[prefix+"ON_UNKNOWN"] = string(policy)
+		if policy == check.Lookup {
+			env[prefix+"LOOKUP_URL"] = "http://" + serviceAddr + "/done/{id}"
+		}
+	}
 	return env
 }
 

@@ -3,6 +3,7 @@ package faults
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,15 +100,17 @@ func (s *stage) declare() error {
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	for _, q := range queueNames {
+	for _, q := range (mix{jobs: true}).queues() { // an earlier stage may have had more
 		for _, name := range allQueues(q) {
 			if err := client.Delete(name); err != nil {
 				return err
 			}
 		}
+	}
+	for _, q := range s.mix.queues() {
 		err := errors.Join(s.mix.declareSource(s.servers.Broker, client, q), client.DeclareQuorum(deadLetters(q), nil))
-		for _, step := range waitSteps {
-			err = errors.Join(err, client.DeclareQuorum(waitQueue(q, step), amqp.Table{
+		for name, step := range waitQueues(q) {
+			err = errors.Join(err, client.DeclareQuorum(name, amqp.Table{
 				"x-message-ttl": step.Milliseconds(), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": q,
 				"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish",
 			}))
@@ -125,25 +128,33 @@ func deadLetters(queue string) string { return queue + ".dead" }
 // waitSteps are the delays of the wait queues: for RETRY_HOLD, for RETRY_BACKOFF, and for messages that were redelivered too often.
 var waitSteps = []time.Duration{hold, 2 * time.Second, 30 * time.Second}
 
-func waitQueue(queue string, step time.Duration) string {
-	return fmt.Sprintf("%s.wait.%v", queue, step)
-}
-
-func allQueues(queue string) []string {
-	all := []string{queue, deadLetters(queue)}
+// waitQueues returns the message TTL of each by its name. A work queue is one of them.
+func waitQueues(queue string) map[string]time.Duration {
+	all := map[string]time.Duration{}
 	for _, step := range waitSteps {
-		all = append(all, waitQueue(queue, step))
+		all[fmt.Sprintf("%s.wait.%v", queue, step)] = step
+	}
+	if hasJobs(queue) {
+		all[queue+".work"] = workQueueTTL
 	}
 	return all
 }
 
+func allQueues(queue string) []string {
+	return slices.AppendSeq([]string{queue, deadLetters(queue)}, maps.Keys(waitQueues(queue)))
+}
+
 func (s *stage) newReplica(name string, run programs) (*replica, error) {
 	r := &replica{name: name, binary: run.binary, settings: run.settings}
-	var brokerErr, storeErr, serviceErr error
+	var brokerErr, storeErr, serviceErr, addrErr error
+	if s.mix.jobs {
+		r.sidecarAddr, r.releaseAddr, addrErr = testkit.ReserveAddr()
+		s.service.jobs.addSidecar(r.sidecarAddr)
+	}
 	r.broker, brokerErr = testkit.NewFaultProxy(s.servers.Broker.Addr, testkit.AMQP)
 	r.store, storeErr = testkit.NewFaultProxy(s.servers.Redis.Addr, testkit.RESP)
 	r.service, serviceErr = testkit.NewFaultProxy(s.service.Addr, testkit.Raw)
-	if err := errors.Join(brokerErr, storeErr, serviceErr); err != nil {
+	if err := errors.Join(brokerErr, storeErr, serviceErr, addrErr); err != nil {
 		return nil, errors.Join(err, r.close())
 	}
 	r.brokerURL, r.storeURL = s.servers.Broker.URLVia(r.broker.Addr), s.servers.Redis.URLVia(r.store.Addr)
@@ -158,6 +169,7 @@ func (s *stage) close() error {
 	}
 	if s.service != nil {
 		err = errors.Join(err, s.service.Close())
+		s.service.jobs.crash()
 	}
 	if s.dir != "" {
 		err = errors.Join(err, os.RemoveAll(s.dir))
@@ -172,7 +184,7 @@ func (s *stage) collect() (letters []check.Letter, left []check.Left, err error)
 		return nil, nil, err
 	}
 	defer func() { _ = client.Close() }()
-	for _, q := range queueNames {
+	for _, q := range s.mix.queues() {
 		for _, name := range allQueues(q) {
 			messages, err := s.mix.drain(client, name)
 			if err != nil {

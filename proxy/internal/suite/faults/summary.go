@@ -71,6 +71,11 @@ func (s *summary) conclusive() error {
 	if s.parked == 0 {
 		errs = append(errs, errors.New("inconclusive: no message took a wait queue"))
 	}
+	for _, remark := range []check.Remark{check.JobsKeptAlive, check.JobsRepeated} {
+		if s.mix.jobs && s.remarks[remark] < enough {
+			errs = append(errs, fmt.Errorf("inconclusive: %d of at least %d %s", s.remarks[remark], enough, remark))
+		}
+	}
 	for _, l := range s.mix.lanes() {
 		for _, k := range l.kinds {
 			if s.hit[k.name] < enough {
@@ -125,6 +130,11 @@ func story(b *strings.Builder, h *check.History, id check.ID) {
 			tell(r.Sent, "%s sends attempt %d, unknown %t", r.Process, r.Attempt, r.Unknown)
 			tell(r.Began, "the service has attempt %d", r.Attempt)
 			tell(r.Ended, "the service ends attempt %d: worked %t, status %d", r.Attempt, r.Worked, r.Status)
+		}
+		if r.ID == id && r.Job != nil {
+			for _, report := range r.Job.Reports {
+				tell(report.Sent, "attempt %d reports %s: status %d", r.Attempt, report.Word, report.Status)
+			}
 		}
 	}
 	for _, w := range h.Writes {

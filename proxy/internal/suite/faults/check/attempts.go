@@ -38,7 +38,7 @@ func (c *checker) claimable(s *story, r *Request) time.Time {
 	if answeredFailed(r) {
 		return c.ended(r)
 	}
-	return c.deadline(s, r).Add(-repeatSlack)
+	return c.protectedUntil(s, r).Add(-repeatSlack)
 }
 
 // explain holds numbers that were used up without a request against what happened in that time.

@@ -22,6 +22,7 @@ func Check(h *History) Report {
 			rule(c, s)
 		}
 		c.countStory(s)
+		c.countJobs(s)
 	}
 	c.strayLimit()
 	c.countFaults(h.Faults)
@@ -33,7 +34,7 @@ func rules() []func(*checker, *story) {
 	return []func(*checker, *story){
 		(*checker).neverPublished, (*checker).lost, (*checker).left,
 		(*checker).atOnce, (*checker).unflagged, (*checker).secondPost, (*checker).onceUnderLookup, (*checker).tooEarly,
-		(*checker).attempts, (*checker).attemptsSpent,
+		(*checker).attempts, (*checker).attemptsSpent, (*checker).reportsRefused,
 		(*checker).afterDone, (*checker).unrecorded,
 		(*checker).lettersChanged, (*checker).lettersReason, (*checker).lettersRepeated,
 	}
@@ -77,6 +78,9 @@ func (c *checker) failedWhole(r *Request, by time.Time) bool {
 }
 
 func answeredFailed(r *Request) bool {
+	if r.Job != nil {
+		return r.Job.reportedFailure()
+	}
 	return !r.Worked && !answeredUnknown(r) && r.Status/100 != 2
 }
 

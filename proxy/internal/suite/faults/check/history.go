@@ -20,6 +20,7 @@ type Queue struct {
 	Policy      Policy
 	Timeout     time.Duration // FORWARD_TIMEOUT
 	Lease       time.Duration // DEDUP_LEASE
+	Silence     time.Duration // FORWARD_SILENCE; 0 without long work
 	MaxAttempts int           // RETRY_MAX_ATTEMPTS
 }
 
@@ -74,6 +75,7 @@ type Request struct {
 	Ended  time.Time // when the service had ended its work, before an answer left; zero: it still worked at the End, or Began is zero
 	Worked bool      // the work was done, once, at Ended
 	Status int       // answered; 0: no answer, or a broken one
+	Job    *Job      // nil unless the service accepted it as one
 }
 
 // Arrived reports whether the service has seen the request.

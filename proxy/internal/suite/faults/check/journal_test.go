@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,10 +21,12 @@ import (
 //	wait AT [unknown] | done AT | dead AT [unknown] | absent
 //	send AT PROCESS ATTEMPT [flagged] nowhere
 //	send AT PROCESS ATTEMPT [flagged] BEGAN ENDED|- STATUS [worked]
+//	report AT WORD STATUS                                makes the last request a job
 //	letter REASON ATTEMPTS [changed|conflict]
 //	left QUEUE
 //
 // All queues have a timeout of 10 s, a lease of 5 s and three attempts. The run ends at 1000.
+// Those named jobs_POLICY have long work, with a silence of 20 s.
 
 type journal struct {
 	History
@@ -38,6 +41,9 @@ func parse(t *testing.T, text string) *History {
 	j.Queues = map[string]Queue{}
 	for _, p := range []Policy{Retry, DeadLetter, Lookup} {
 		j.Queues[string(p)] = Queue{Policy: p, Timeout: 10 * time.Second, Lease: 5 * time.Second, MaxAttempts: 3}
+		q := j.Queues[string(p)]
+		q.Silence = 20 * time.Second
+		j.Queues["jobs_"+string(p)] = q
 	}
 	for line := range strings.Lines(text) {
 		if words := strings.Fields(line); len(words) > 0 {
@@ -89,6 +95,10 @@ func (j *journal) add(kind string, words []string) {
 		j.write(Write{State: Absent})
 	case "send":
 		j.send(words)
+	case "report":
+		r, at := &j.Requests[len(j.Requests)-1], seconds(words[0])
+		r.Job = cmp.Or(r.Job, &Job{})
+		r.Job.Reports = append(r.Job.Reports, JobReport{Word: words[1], Sent: at, Answered: at, Status: number(words[2])})
 	case "letter":
 		l := Letter{ID: j.id, Reason: words[0], Attempts: number(words[1]), Payload: j.payload(strings.Join(words[2:], " "))}
 		j.Letters = append(j.Letters, l)

@@ -130,6 +130,9 @@ func (c *checker) unknownOutcome(s *story, l *Letter) (Remark, bool) {
 // unknownRequest tells why the outcome of a request can be unknown: there was no answer in time, or something came between it
 // and the program, or the program itself was gone, or may have lost its lease, of which a third may be over when it is renewed.
 func (c *checker) unknownRequest(s *story, r *Request) (Remark, bool) {
+	if r.Job != nil {
+		return UnknownSilent, c.fellSilent(s, r)
+	}
 	deadline := c.deadline(s, r)
 	if answeredUnknown(r) || c.ended(r).After(deadline.Add(-deadlineSlack)) {
 		return UnknownRequest, true

@@ -19,6 +19,7 @@ const (
 	LetterChanged   Rule = "letter changed"
 	LetterReason    Rule = "letter reason"
 	LetterNeedless  Rule = "letter needless"
+	ReportRefused   Rule = "timely report refused"
 	Strays          Rule = "strays"
 )
 
@@ -26,6 +27,7 @@ const (
 const (
 	AtOnceStopped      Remark = "at once: a process had been stopped past its lease right before it sent"
 	AtOncePastDeadline Remark = "at once: the service worked on past its deadline"
+	AtOnceSilent       Remark = "at once: a job worked on after it fell silent"
 	Stray              Remark = "sent by a process that was stopped past its lease between its look at the lease and the request"
 	AfterDoneOvertaken Remark = "sent after done: the success was recorded between the claim and the request"
 	LookupTooSoon      Remark = "worked twice under lookup: the request reached the service after its deadline"
@@ -34,6 +36,7 @@ const (
 	SkippedStore       Remark = "attempt skipped: the store was away"
 	SkippedTerminated  Remark = "attempt skipped: a process ended while the store was away"
 	UnknownRequest     Remark = "letter unknown-outcome: a request was not answered"
+	UnknownSilent      Remark = "letter unknown-outcome: a job fell silent"
 	UnknownLost        Remark = "letter unknown-outcome: the answer may not have come back"
 	UnknownClaim       Remark = "letter unknown-outcome: a claim may have been lost"
 	UnknownWire        Remark = "letter unknown-outcome: the request may have been lost before the journal of the network saw it"
@@ -50,6 +53,11 @@ const (
 	DuplicatesStopped  Remark = "duplicates stopped"
 	Requests           Remark = "requests"
 	RequestsFlagged    Remark = "requests flagged"
+	Jobs               Remark = "jobs"
+	JobReports         Remark = "jobs: reports"
+	JobsKeptAlive      Remark = "jobs: kept alive by reports past the first silence"
+	JobsSilent         Remark = "jobs: fell silent"
+	JobsRepeated       Remark = "jobs: fell silent, and were repeated with the flag"
 	WorkedTwice        Remark = "work done twice"
 	Outcomes           Remark = "outcomes unknown"
 	OutcomeDoneLater   Remark = "outcomes unknown: done by a later request"

@@ -31,11 +31,13 @@ func (c *checker) atOnce(s *story) {
 }
 
 func (c *checker) judgeAtOnce(s *story, earlier, later *Request) {
-	past := !later.Sent.Before(c.deadline(s, earlier).Add(-deadlineSlack))
+	past := !later.Sent.Before(c.protectedUntil(s, earlier).Add(-deadlineSlack))
 	told := later.Unknown || s.queue.Policy == Lookup && c.arrivedLate(s, earlier)
 	switch {
 	case s.strays[earlier] || s.strays[later]:
 		c.remark(AtOnceStopped)
+	case past && told && earlier.Job != nil:
+		c.remark(AtOnceSilent)
 	case past && told:
 		c.remark(AtOncePastDeadline)
 	default:
@@ -45,7 +47,7 @@ func (c *checker) judgeAtOnce(s *story, earlier, later *Request) {
 
 // arrivedLate tells whether the network kept a request until its deadline had passed: a lookup could not know of it.
 func (c *checker) arrivedLate(s *story, r *Request) bool {
-	return !r.Began.Before(c.deadline(s, r).Add(-deadlineSlack))
+	return !r.Began.Before(c.silentAfter(s, r, nil).Add(-deadlineSlack))
 }
 
 // unflagged: after a request whose outcome was not known to be a failure every other is flagged, and after one that is
@@ -136,7 +138,7 @@ func (c *checker) tooEarly(s *story) {
 	for i := 1; i < len(s.requests); i++ {
 		before, r := s.requests[i-1], s.requests[i]
 		unknown := !c.failedWhole(before, r.Sent) || r.Unknown && !before.Unknown
-		earliest := c.deadline(s, before).Add(-repeatSlack)
+		earliest := c.protectedUntil(s, before).Add(-repeatSlack)
 		if unknown && r.Sent.Before(earliest) && !s.strays[r] {
 			c.violate(TooEarly, s.id, "%s; not before %s, after %s", describe(r), clock(earliest), describe(before))
 		}

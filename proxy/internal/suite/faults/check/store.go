@@ -30,14 +30,15 @@ func (c *checker) afterDone(s *story) {
 }
 
 // overtaken tells whether the success of an earlier request was recorded between a request's claim and the request itself,
-// which its lease bounds: its holder had been stopped past its lease, or could not reach the store for so long.
+// which its lease bounds: its holder had been stopped past its lease, or could not reach the store for so long, or it was a
+// job that reported late.
 func (c *checker) overtaken(s *story, r *Request, done int) bool {
 	at := s.writes[done].At
 	if !r.Unknown || s.claim(r) < 0 || !r.Sent.Before(at.Add(s.queue.Lease)) {
 		return false
 	}
 	for _, e := range s.requests {
-		if e.Worked && (c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
+		if e.Worked && (c.fellSilent(s, e) || c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
 			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at)) {
 			return true
 		}
@@ -51,7 +52,7 @@ func (c *checker) unrecorded(s *story) {
 		return
 	}
 	for _, r := range s.requests {
-		if r.Worked && (c.couldNotRecord(s, r.Process, r.Sent, c.ended(r)) || c.couldNotRecordLookup(s, r)) {
+		if r.Worked && (r.Job == nil && c.couldNotRecord(s, r.Process, r.Sent, c.ended(r)) || c.couldNotRecordLookup(s, r)) {
 			c.remark(UnrecordedStore)
 			return
 		}

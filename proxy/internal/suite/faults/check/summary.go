@@ -13,7 +13,7 @@ func (c *checker) countStory(s *story) {
 		if r.Unknown {
 			count[RequestsFlagged]++
 		}
-		if answeredUnknown(r) {
+		if r.Job == nil && answeredUnknown(r) {
 			count[Outcomes]++
 			count[s.became(i)]++
 		}
