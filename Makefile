@@ -112,7 +112,7 @@ image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
 	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/suite/image
 
-examples: ## test the inbox examples under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
+examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
 	@.ci/install
 	@.ci/install examples
 	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples

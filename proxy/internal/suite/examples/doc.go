@@ -1,4 +1,4 @@
-// Package examples tests the inbox services in docs/examples/inbox.
+// Package examples tests the services in docs/examples/inbox and docs/examples/long-work.
 //
 // Run it with `make examples`. Each service runs as its README describes, with PostgreSQL. The C# example uses a
 // stand-in for its database driver.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -95,6 +96,7 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 	path, args := l.run(t, source, addr)
 	s := &service{addr: addr, options: testkit.ProgramOptions{
 		Name: database, Path: path, Args: args, Env: env, Dir: dir, LogPath: filepath.Join(dir, "log"),
+		Leads: strings.Contains(path, "php-fpm"),
 	}}
 	must(t, s.start(t.Context()))
 	t.Cleanup(func() {
