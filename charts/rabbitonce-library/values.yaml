@@ -70,7 +70,7 @@ tls:
 # -- `native`: an init container that runs beside the service, as Kubernetes has them since 1.29. `plain`: an ordinary container. `auto`: native where the cluster has it.
 sidecar: auto
 
-# -- The service's container gets a preStop hook that waits until no request is in flight (`HEALTH_DRAIN`), unless it has a hook of its own.
+# -- The service's container gets a preStop hook that waits for running requests and jobs (`HEALTH_DRAIN`), unless it has a hook of its own.
 drain: true
 
 # -- Seconds that the service needs to exit after SIGTERM. Part of the pod's grace period.
@@ -79,7 +79,7 @@ serviceStopSeconds: 10
 # -- Seconds that rabbitonce may take from SIGTERM to exit (`SHUTDOWN_GRACE`). Empty: `forwardTimeoutSeconds` + 5, so that the longest request ends.
 shutdownGraceSeconds: null
 
-# -- Seconds from the pod's deletion to SIGKILL. Empty: `SHUTDOWN_GRACE` + `serviceStopSeconds` + 5, because one stops after the other. Less is refused. Most pods are gone much sooner.
+# -- Seconds from the pod's deletion to SIGKILL. Empty: `SHUTDOWN_GRACE` + `serviceStopSeconds` + 5, because one stops after the other. Less is refused. With `drain`, the default adds `FORWARD_WORK_MAX`.
 terminationGracePeriodSeconds: null
 
 # -- Port of probes, status, metrics and the preStop hook (`HEALTH_ADDR`).

@@ -16,6 +16,10 @@ A pod has the sidecar in one of two lists. Both templates may stand in every pod
 {{- define "rabbitonce.containers" -}}
 {{- if not (include "rabbitonce.native" .) -}}
 - {{ include "rabbitonce.container" . | nindent 2 | trim }}
+{{- /* It would get SIGTERM while the service's hook still waits, and jobs could no longer report. */}}
+{{- if and .Values.rabbitonce.drain (include "rabbitonce.longestWorkSeconds" . | int) }}
+{{- include "rabbitonce.lifecycle" . | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end -}}
 

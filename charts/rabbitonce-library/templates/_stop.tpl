@@ -28,12 +28,13 @@ lifecycle:
 
 {{/*
 Seconds from the pod's deletion to SIGKILL. Service and sidecar stop one after the other, and the kubelet needs some time of its own.
+The default includes the hook's wait for jobs. The minimum does not, because a job that is cut off is repeated.
 */}}
 {{- define "rabbitonce.terminationGracePeriodSeconds" -}}
 {{- $least := add (include "rabbitonce.shutdownGraceSeconds" . | int64) (int .Values.rabbitonce.serviceStopSeconds) 5 -}}
 {{- $given := .Values.rabbitonce.terminationGracePeriodSeconds -}}
 {{- if kindIs "invalid" $given -}}
-{{- $least -}}
+{{- add $least (ternary (include "rabbitonce.longestWorkSeconds" .) 0 (not (empty .Values.rabbitonce.drain))) -}}
 {{- else if lt (int64 $given) $least -}}
 {{- fail (printf "rabbitonce.terminationGracePeriodSeconds is %d and must be at least %d: SHUTDOWN_GRACE (%s) + rabbitonce.serviceStopSeconds + 5" (int64 $given) $least (include "rabbitonce.shutdownGraceSeconds" .)) -}}
 {{- else -}}

@@ -13,6 +13,10 @@
 {{- $_ := set $sidecar.securityContext "runAsGroup" (dig "runAsGroup" 65532 $sidecar.securityContext) -}}
 {{- end -}}
 {{- $context := dict "Values" (dict "rabbitonce" $sidecar) "Capabilities" .root.Capabilities -}}
+{{- $reachable := or $service.enabled $sidecar.envFrom $sidecar.env.SIDECAR_URL $sidecar.env.RABBITONCE_SIDECAR_URL -}}
+{{- if and (not $reachable) (include "rabbitonce.longestWorkSeconds" $context | int) -}}
+{{- fail "FORWARD_WORK_MAX is set, but a service in another pod cannot report to 127.0.0.1: set SIDECAR_ADDR and SIDECAR_URL in rabbitonce.env, and add a Service for that port" -}}
+{{- end -}}
 metadata:
   labels: {{- merge (include "rabbitonce.selectorLabels" .root | fromYaml) $values.podLabels | toYaml | nindent 4 }}
   annotations: {{- merge $values.podAnnotations (dict "kubectl.kubernetes.io/default-container" (ternary "service" "rabbitonce" $service.enabled)) | toYaml | nindent 4 }}

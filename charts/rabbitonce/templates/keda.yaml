@@ -26,14 +26,22 @@ spec:
   cooldownPeriod: {{ int $keda.cooldownSeconds }}
   triggers:
     {{- range .Values.rabbitonce.queues }}
+    {{- $targets := dict . (int $keda.messagesPerReplica) }}
+    {{- /* The messages of running jobs have left their queue, which would make busy pods look idle. */}}
+    {{- $settings := dict "env" $.Values.rabbitonce.env "queue" . }}
+    {{- if include "rabbitonce.workSeconds" $settings | int }}
+    {{- $_ := set $targets (print . ".work") (include "rabbitonce.workConcurrency" $settings) }}
+    {{- end }}
+    {{- range $queue, $perReplica := $targets }}
     - type: rabbitmq
       metadata:
         # Over HTTP the broker counts the messages under way too.
         protocol: http
         mode: QueueLength
-        queueName: {{ . | quote }}
-        value: {{ int $keda.messagesPerReplica | quote }}
+        queueName: {{ $queue | quote }}
+        value: {{ $perReplica | quote }}
       authenticationRef:
         name: {{ include "rabbitonce.fullname" $ }}
+    {{- end }}
     {{- end }}
 {{- end }}

@@ -41,6 +41,9 @@ func TestChartDefaultsAreTheProgramsDefaults(t *testing.T) {
 	documented, values := documentedSettings(t), readLibraryValues(t)
 	documented.checkDefault(t, "the library chart", "HEALTH_ADDR", ":"+itoa(values.HealthPort))
 	documented.checkDefault(t, "the library chart", "FORWARD_TIMEOUT", itoa(values.ForwardTimeoutSeconds)+"s")
+	_, concurrency, _ := strings.Cut(readRepositoryFile(t, "charts/rabbitonce-library/templates/_work.tpl"), "coalesce $jobs $requests ")
+	concurrency, _, _ = strings.Cut(concurrency, " ")
+	documented.checkDefault(t, "the library chart", "FORWARD_CONCURRENCY", concurrency)
 }
 
 func TestChartsSetOnlyDocumentedSettings(t *testing.T) {

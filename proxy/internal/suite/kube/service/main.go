@@ -27,7 +27,7 @@ func main() {
 		os.Exit(1)
 	}
 	s := &service{collector: os.Getenv("COLLECTOR"), pod: pod}
-	http.HandleFunc("POST /", s.work)
+	http.HandleFunc("POST /", s.receive)
 	http.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
 	http.HandleFunc("GET /crash", func(http.ResponseWriter, *http.Request) { os.Exit(3) })
 	go func() {
