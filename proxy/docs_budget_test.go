@@ -27,6 +27,7 @@ var wordBudgets = map[string]int{
 	"docs/handlers.md":      1740,
 	"docs/hosts.md":         550,
 	"docs/kubernetes.md":    900,
+	"docs/long-work.md":     700,
 	"docs/message-ids.md":   1400,
 	"docs/migration.md":     650,
 	"docs/monitoring.md":    1600,
