@@ -42,7 +42,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 }
 
 func startConsumer(conn *Connection, queue string, w *window, declare Table) (*Consumer, error) {
-	err := CheckQueue(conn, queue, AccessRead)
+	ready, err := checkBacklog(conn, queue, AccessRead)
 	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
 	if declared {
 		err = DeclareQueue(conn, sourceQueue(queue, declare))
@@ -50,6 +50,7 @@ func startConsumer(conn *Connection, queue string, w *window, declare Table) (*C
 	if err != nil {
 		return nil, err
 	}
+	w.noteBacklog(ready)
 	ch, err := conn.Channel()
 	if err != nil {
 		return nil, fmt.Errorf("open channel: %w", Explain(err))

@@ -110,12 +110,18 @@ func DeclareQueue(conn *Connection, to Destination) error {
 
 // CheckQueue fails if the queue does not exist. needed is the permission that the caller's next step requires.
 func CheckQueue(conn *Connection, queue string, needed Access) error {
-	return WithChannel(conn, func(ch *Channel) error {
-		if _, err := countReady(ch, queue); err != nil {
+	_, err := checkBacklog(conn, queue, needed)
+	return err
+}
+
+func checkBacklog(conn *Connection, queue string, needed Access) (ready int, err error) {
+	err = WithChannel(conn, func(ch *Channel) (err error) {
+		if ready, err = countReady(ch, queue); err != nil {
 			return fmt.Errorf("check queue %s: %w", queue, ExplainOn(needed, err))
 		}
 		return nil
 	})
+	return ready, err
 }
 
 // CheckExchange fails if the exchange does not exist.

@@ -23,9 +23,39 @@ type window struct {
 	lowered int   // 0: the prefetch is full
 	skipped int64 // the largest body that the current consumer had no room for
 	small   int   // deliveries in a row that would have fitted with the full prefetch
+	start   startPhase
 }
 
-func (w *window) prefetch() int { return min(cmp.Or(w.lowered, w.full), w.full) }
+// startPhase keeps a message that crashes the process from taking a whole prefetch to the delivery limit with it. A process that
+// finds a backlog takes one message at a time, until one arrives that was returned less than ReturnsLimit times.
+type startPhase uint8
+
+const (
+	startAtOnce startPhase = iota
+	startCautious
+	startSingly
+	startOver
+)
+
+// StartCautiously makes the first consumer take one message first. It is not for ordered queues: a quorum queue would put that
+// message behind other returned ones if it were returned alone.
+func (b *Broker) StartCautiously() { b.window.start = max(b.window.start, startCautious) }
+
+// noteBacklog is given the number of ready messages before a session.
+func (w *window) noteBacklog(ready int) {
+	if w.start == startCautious && ready > 1 {
+		w.start = startSingly
+	} else if w.start != startSingly {
+		w.start = startOver
+	}
+}
+
+func (w *window) prefetch() int {
+	if w.start == startSingly {
+		return 1
+	}
+	return min(cmp.Or(w.lowered, w.full), w.full)
+}
 
 // awaitRoom waits until a prefetch of bodies like the skipped ones fits.
 func (w *window) awaitRoom(ctx context.Context) error {
@@ -40,6 +70,9 @@ func (w *window) awaitRoom(ctx context.Context) error {
 func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 	w, memory := c.window, c.window.store.memory
 	d.Body, size = w.store.redeem(d.Body)
+	if DeliveryCount(d) < ReturnsLimit {
+		w.start = startOver
+	}
 	switch {
 	case int64(len(d.Body)) == size:
 		w.noteAttached(size)

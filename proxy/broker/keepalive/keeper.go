@@ -59,6 +59,9 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (c *br
 		if err := k.protect(ctx, true); err != nil {
 			return err
 		}
+		if k.Facts().Type == broker.TypeQuorum && !k.opts.Queue.Ordering.Enabled() {
+			k.StartCautiously()
+		}
 		if c, err = k.Broker.Consume(ctx, queue, prefetch); err != nil {
 			return err
 		}
