@@ -72,6 +72,11 @@ func (q *Queue) consume(abortCtx, drainCtx, untilPause context.Context, delays *
 			return
 		}
 		if errors.Is(err, session.ErrRenew) {
+			if err := q.deadLetters.oversized.checkReturns(); err != nil {
+				q.consumer.Down(err)
+				<-untilPause.Done()
+				return
+			}
 			continue
 		}
 		q.journal.metrics.sessionEnds[broker.EndReasonOf(err)].Inc()

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"sync/atomic"
@@ -31,6 +32,8 @@ type oversized struct {
 	asideCopies atomic.Int64            // of the work queue
 	trying      atomic.Pointer[message] // keeps its body and tries again, to notice when the broker's limit is raised
 	skips       retryLog
+
+	skippedReturns atomic.Int64 // the delivery count that the last skipped body will have when it is back
 }
 
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
@@ -41,6 +44,7 @@ func newOversized(q *Queue, memory *broker.Memory) *oversized {
 
 // BodySkipped implements session.Observer.
 func (o *oversized) BodySkipped(d *broker.Delivery, size int64, fit broker.Fit) {
+	o.skippedReturns.Store(broker.DeliveryCount(d) + 1)
 	if fit == broker.FitsNever {
 		o.log.Error("a message is too large for the memory limit and was set aside: raise the limit and GOMEMLIMIT",
 			"message_id", ShortID(d.MessageId), "bytes", size, "largest", o.memory.LargestBody(), "returns", broker.DeliveryCount(d))
@@ -57,6 +61,19 @@ func (o *oversized) Renewing(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, bridgeTimeout)
 	defer cancel()
 	o.broker.Bridge(ctx)
+}
+
+// checkReturns fails if an ordered queue must stop, after it has returned all its messages to fetch a body again. No message behind
+// that body has been returned more often. A lower prefetch would save returns, but at the risk of the order.
+func (o *oversized) checkReturns() error {
+	const spare = 2 // for a standby replica and a restart
+	returns := o.skippedReturns.Swap(0)
+	limit, limited := o.broker.Facts().DeliveryLimit()
+	if !limited || returns < max(1, limit-max(spare, limit/5)) || returns > limit+1 { // above it, a policy has lifted the limit
+		return nil
+	}
+	return fmt.Errorf("stopped before the delivery limit of %d: the bodies of this ordered queue do not fit in memory, and were returned "+
+		"%d times. Raise the memory limit and GOMEMLIMIT to 2 x PREFETCH x the body size, then restart", limit, returns)
 }
 
 func (o *oversized) count() int {

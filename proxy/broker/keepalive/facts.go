@@ -52,6 +52,15 @@ func (f *Facts) Unlimited() bool {
 	return f.Version >= 400 && f.Arguments["x-delivery-limit"] == int64(-1)
 }
 
+// DeliveryLimit returns the limit that the declaration or the broker's default sets. A policy may change it.
+func (f *Facts) DeliveryLimit() (limit int64, ok bool) {
+	const defaultLimit = 20 // since RabbitMQ 4.0
+	if limit, declared := f.Arguments["x-delivery-limit"].(int64); declared {
+		return limit, limit >= 0
+	}
+	return defaultLimit, f.Type == broker.TypeQuorum && f.Version >= 400
+}
+
 func expiresAfter(d broker.Declaration) time.Duration {
 	millis, _ := d.Arguments["x-expires"].(int64)
 	return time.Duration(millis) * time.Millisecond

@@ -3,6 +3,8 @@ package e2e
 import (
 	"testing"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // Catches: a session that waits behind a set-aside body taken for a forgotten consumer, which returns all it holds again and again.
@@ -26,4 +28,21 @@ func TestOrderedAutoDeleteQueueOutlivesLargeBodies(t *testing.T) {
 	s.publishLarge(s.queue, 7*mib, large...)
 	s.start(env{"GOMEMLIMIT": "24MiB", "ORDERING": "queue", "PREFETCH": "4"})
 	s.postedWhole(7*mib, large...)
+}
+
+// Catches: messages that are returned with each large body before them, until the broker drops them.
+func TestOrderedLargeBodiesStopBeforeTheDeliveryLimit(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, slowly)
+	s.rename("run")
+	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-delivery-limit": int32(4)})
+	large := ids("large", 8)
+	s.publishLarge(s.queue, 7*mib, large...)
+	settings := env{"ORDERING": "queue", "PREFETCH": "8"}
+	r := s.start(settings, env{"GOMEMLIMIT": "24MiB"})
+	r.waitMissing("stopped before the delivery limit of 4")
+	r.term()
+	s.start(settings)
+	s.postedWhole(7*mib, large...)
+	s.inOrder(large)
 }
