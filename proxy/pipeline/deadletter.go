@@ -107,7 +107,7 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
 	defer d.oversized.trying.CompareAndSwap(m, nil)
 	for drainCtx.Err() == nil {
-		err := d.publishOnce(drainCtx, m, info)
+		err := d.publishToFit(drainCtx, m, info)
 		if err == nil {
 			d.dependency.Up()
 			d.oversized.letterAccepted(m)

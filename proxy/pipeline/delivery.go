@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/jobs"
+	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/status"
 )
 
@@ -105,6 +106,10 @@ func (q *Queue) admit(drainCtx context.Context, m *message) result {
 	}
 	if m.ticket != nil && !q.awaitPredecessors(drainCtx, m) {
 		return settleAs(dispositionReturned)
+	}
+	if republish.IsCompressed(m.Delivery) {
+		q.intake.markEntered(m)
+		return q.deadLetters.returnCompressed(drainCtx, m)
 	}
 	if m.key == "" {
 		return q.handleMissingID(drainCtx, m)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +23,7 @@ const bridgeTimeout = 5 * time.Second
 
 // oversized deals with messages that are too large for this process's memory, or for the broker to accept as a dead letter.
 // They are set aside: the session keeps the delivery without its body, outside the prefetch, and requeues it now and then.
-// A body is never shortened or compressed, because any tool may move a dead letter back to its queue.
+// For a dead letter, compression comes first: see compressed.go.
 type oversized struct {
 	log    *slog.Logger
 	broker *keepalive.Keeper
@@ -34,6 +35,7 @@ type oversized struct {
 	skips       retryLog
 
 	skippedReturns atomic.Int64 // the delivery count that the last skipped body will have when it is back
+	compressing    sync.Mutex   // held while a compressed copy is in memory
 }
 
 func newOversized(q *Queue, memory *broker.Memory) *oversized {

@@ -44,6 +44,9 @@ type counters struct {
 	inFlight int // publishes without a result
 	unacked  int
 	skipped  int // in a row
+
+	stuck    int   // compressed ones that could not be put back
+	whyStuck error // of the last of them
 }
 
 // source is the dead-letter queue. Deliveries that are not acknowledged return to it after the run.

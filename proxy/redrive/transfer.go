@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/republish"
 )
 
@@ -30,6 +31,9 @@ func (r *Redrive) transfer(ctx, abortCtx context.Context) error {
 	err := errors.Join(r.readLetters(ctx, abortCtx), r.keepUnread(abortCtx), r.moveToEnd(abortCtx))
 	for r.inFlight > 0 {
 		err = errors.Join(err, r.awaitEvent(context.WithoutCancel(ctx), nil))
+	}
+	if r.stuck > 0 {
+		err = errors.Join(err, fmt.Errorf("%d of the compressed dead letters could not be put back: %w", r.stuck, r.whyStuck))
 	}
 	return err
 }
@@ -105,6 +109,9 @@ func (r *Redrive) putBackOrDelete(ctx, abortCtx context.Context, l republish.Dea
 	if r.options.Delete {
 		return r.settleLetter(publishResult{letter: l})
 	}
+	if republish.IsCompressed(l.Delivery) {
+		return r.putBackCompressed(abortCtx, l)
+	}
 	r.inFlight++
 	go func() {
 		r.results <- publishResult{l, r.publisher.Publish(abortCtx, broker.Destination{Queue: r.queue.Name}, l.Redriven())}
@@ -115,6 +122,20 @@ func (r *Redrive) putBackOrDelete(ctx, abortCtx context.Context, l republish.Dea
 		}
 	}
 	return nil
+}
+
+// putBackCompressed publishes the original body. If that is damaged or still too large, l stays and the run goes on.
+func (r *Redrive) putBackCompressed(abortCtx context.Context, l republish.DeadLetter) error {
+	whole, err := l.Decompressed()
+	if err == nil {
+		err = r.publisher.Publish(abortCtx, broker.Destination{Queue: r.queue.Name}, whole.Redriven())
+		if !errors.Is(err, publish.ErrTooLarge) {
+			return r.settleLetter(publishResult{l, err})
+		}
+	}
+	r.stuck++
+	r.whyStuck = fmt.Errorf("%s: %w", answer.DisplayID(l.ID), err)
+	return r.keep(abortCtx, l)
 }
 
 // readAhead requests as many dead letters as were skipped in a row. Any of them may be selected, and its ack then waits for the

@@ -55,7 +55,8 @@ func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadL
 		l.DeadAt, _ = death["time"].(time.Time)
 	}
 	l.original = restoreOriginal(d, death, !l.ByBroker)
-	l.ID = identify(Envelope(l.original))
+	whole, _ := decompress(l.original) // not kept, to save memory; Decompressed reports an error
+	l.ID = identify(Envelope(whole))
 	return l
 }
 

@@ -161,7 +161,7 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s.rename("kept")
 		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "missing"}) // a reject would lose them
 		bad := ids("bad", 20)
-		s.publishLarge(s.queue, mib/2, bad...)
+		s.publishNoise(mib/2, bad...)
 		s.publish("good")
 		s.largestMessage(mib / 4)
 		r := s.start(env{"PREFETCH": "16"})
@@ -169,7 +169,7 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 20)
 		s.largestMessage(128 * mib)
 		for _, l := range s.letters(len(bad)) {
-			if !bytes.Equal(l.Body, largeBody(l.MessageId, mib/2)) {
+			if !bytes.Equal(l.Body, noise(l.MessageId, mib/2)) {
 				t.Errorf("the dead letter of %s has another body", l.MessageId)
 			}
 			s.posts(l.MessageId, 1)
@@ -180,15 +180,16 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s := newStand(t)
 		s.rename("rejected")
 		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.dead})
-		s.publishLarge(s.queue, mib/2, "bad")
+		s.publishNoise(mib/2, "bad")
 		s.largestMessage(mib / 4)
 		defer s.largestMessage(128 * mib)
 		s.start()
-		if l := s.letters(1)[0]; l.Headers["x-first-death-reason"] != "rejected" || !bytes.Equal(l.Body, largeBody("bad", mib/2)) {
+		if l := s.letters(1)[0]; l.Headers["x-first-death-reason"] != "rejected" || !bytes.Equal(l.Body, noise("bad", mib/2)) {
 			t.Errorf("the dead letter has %d bytes and the headers %v", len(l.Body), l.Headers)
 		}
 		s.posts("bad", 1)
 	})
+	t.Run("a refused dead letter is compressed", func(t *testing.T) { compressedDeadLetter(t, broker) })
 	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
 		s := newStand(t)
 		s.publishLarge(s.queue, 120e6, "huge")

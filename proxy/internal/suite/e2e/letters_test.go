@@ -145,7 +145,7 @@ func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 		return testkit.Action{}
 	})
 	huge := message("huge")
-	huge.Body = bytes.Repeat([]byte("huge "), 4<<20)
+	huge.Body = noise("huge", 20*mib)
 	s.largestMessage(134217728) // as 3.10 has it by default
 	s.dial()                    // a channel takes the limit when it is opened
 	s.must(s.client.PublishTo(s.ctx, s.queue, huge))

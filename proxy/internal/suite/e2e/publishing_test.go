@@ -148,7 +148,7 @@ func messageTooLarge(t *testing.T, broker *testkit.Broker) {
 		s.must(err)
 	}
 	large := message("large")
-	large.Body = make([]byte, 20_000)
+	large.Body = noise("large", 20_000)
 	s.must(s.client.PublishTo(s.ctx, s.queue, large))
 	limit("10000")
 	replica := s.start()
