@@ -22,7 +22,8 @@ type window struct {
 	full    int   // the configured prefetch
 	lowered int   // 0: the prefetch is full
 	skipped int64 // the largest body that the current consumer had no room for
-	small   int   // deliveries in a row that would have fitted with the full prefetch
+	small   int   // deliveries in a row that would have fitted with a higher prefetch
+	raised  int   // the highest with which they all would
 	start   startPhase
 }
 
@@ -96,15 +97,25 @@ func (c *Consumer) LowerPrefetch(d *Delivery) {
 	}
 }
 
-// noteAttached restores the full prefetch after so many small bodies that no returned large one can be behind them.
+// noteAttached raises the prefetch after so many smaller bodies that no returned large one can be behind them.
 func (w *window) noteAttached(size int64) {
 	if w.lowered == 0 || w.skipped > 0 {
 		return
 	}
-	if memory := w.store.memory; size >= memory.large && size > memory.shared/2/int64(w.full) {
+	fitting := w.full
+	if memory := w.store.memory; size >= memory.large { // beside the bodies that the current consumer still holds
+		fitting = int(min(memory.shared/size-int64(w.lowered), int64(w.full)))
+	}
+	if w.small == 0 || fitting < w.raised {
+		w.raised = fitting
+	}
+	if w.raised <= w.lowered {
 		w.small = 0
 	} else if w.small++; w.small > w.full {
-		w.lowered = 0
+		w.lowered, w.small = w.raised, 0
+		if w.lowered == w.full {
+			w.lowered = 0
+		}
 	}
 }
 

@@ -81,6 +81,29 @@ func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
 	s.nothingDropped()
 }
 
+// Catches: bodies that are sent one at a time for good after a few larger ones, though several fit; a raised prefetch that does not.
+func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		if strings.HasPrefix(r.Key, "together") {
+			return testkit.Action{Wait: release}
+		}
+		return slowly(r)
+	})
+	defer close(release)
+	s.byArgument(3)
+	s.publishLarge(s.queue, 15*mib, ids("largest", 3)...)
+	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "6", "FORWARD_CONCURRENCY": "4"})
+	s.answered(ids("largest", 3)...)
+	s.publishLarge(s.queue, 3*mib, ids("large", 7)...)
+	s.answered(ids("large", 7)...)
+	s.publishLarge(s.queue, 3*mib, ids("together", 4)...)
+	s.underWay(4)
+	r.peakBelow(64 * mib)
+	s.nothingDropped()
+}
+
 // Catches: a queue that never gets memory, or returns its message again and again, while another is busy.
 func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
 	t.Parallel()
