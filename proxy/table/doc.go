@@ -1,0 +1,5 @@
+// Package table reads the table in which a service stores each Idempotency-Key, in PostgreSQL, MariaDB or MySQL.
+//
+// It only reads, and it connects on first use. A look tells a committed key from one that an open transaction may still commit.
+// No look can see a request that begins later: the table's unique index stops that one, so a table without it is refused.
+package table
