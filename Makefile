@@ -53,6 +53,7 @@ bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=3, BENCH_RECORD
 
 test: ## test against real servers with -race, except suites with their own target
 	@.ci/install
+	@.ci/install databases
 	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image|install)$$') # -count=1: the cache does not see the binaries that tests build
 
 services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
@@ -118,7 +119,7 @@ examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=rege
 	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
 
 compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPARE_RECORD=1)
-	@.ci/install rabbitmq redis
+	@.ci/install rabbitmq redis postgres
 	@mkdir -p .cache
 	@go build -o .cache/compare ./proxy/internal/cmd/compare
 	@exec .cache/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)

@@ -20,7 +20,12 @@ const (
 	UnknownDeadLetter UnknownPolicy = "deadletter"
 	// UnknownLookup asks the service at LookupURL whether the work was done.
 	UnknownLookup UnknownPolicy = "lookup"
+	// UnknownTable reads from the service's table whether the work was done.
+	UnknownTable UnknownPolicy = "table"
 )
+
+// Asks reports whether the policy finds out what became of a request.
+func (p UnknownPolicy) Asks() bool { return p == UnknownLookup || p == UnknownTable }
 
 // KeyFormat is the format of the Idempotency-Key header.
 type KeyFormat string
@@ -70,7 +75,7 @@ type Config struct {
 	StatusUnknown Statuses `env:"FORWARD_STATUS_UNKNOWN"`
 	// FailText makes a 2xx answer a failure if the first 64 KiB of its body contain it. Delivery-Action takes precedence.
 	FailText string `env:"FORWARD_FAIL_TEXT"`
-	// OnUnknown is what happens after an unknown outcome: retry, deadletter or lookup.
+	// OnUnknown is what happens after an unknown outcome: retry, deadletter, lookup or table.
 	OnUnknown UnknownPolicy `env:"FORWARD_ON_UNKNOWN, default=retry"`
 	// UnknownMax is how many unknown outcomes a message may have before it is dead-lettered. 0 dead-letters at the first.
 	UnknownMax int `env:"FORWARD_UNKNOWN_MAX, default=3"`
@@ -123,8 +128,8 @@ func (c *Config) Validate() []error {
 	_, err = readCAFile(c.CAFile)
 	report(err)
 	problems = append(problems, c.checkStatuses()...)
-	if !slices.Contains([]UnknownPolicy{UnknownRetry, UnknownDeadLetter, UnknownLookup}, c.OnUnknown) {
-		report(fmt.Errorf("FORWARD_ON_UNKNOWN is %q: set retry, deadletter or lookup", c.OnUnknown))
+	if !slices.Contains([]UnknownPolicy{UnknownRetry, UnknownDeadLetter, UnknownLookup, UnknownTable}, c.OnUnknown) {
+		report(fmt.Errorf("FORWARD_ON_UNKNOWN is %q: set retry, deadletter, lookup or table", c.OnUnknown))
 	}
 	report(c.checkLookup())
 	if c.UnknownMax < 0 {

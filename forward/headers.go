@@ -81,6 +81,12 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 	return dropped + writeMessageHeaders(w, r)
 }
 
+// SentKey returns the unquoted Idempotency-Key that the service receives for a message ID.
+func SentKey(id string) string { return idempotencyKey(id) }
+
+// SentQueue returns the RabbitMQ-Queue that the service receives for a queue.
+func SentQueue(name string) string { return encodeValue(name) }
+
 // idempotencyKey turns an ID into a legal header value. An ID that is too long is replaced by its digest.
 func idempotencyKey(id string) string {
 	key := encodeValue(id)

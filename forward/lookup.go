@@ -116,8 +116,8 @@ func (c *Client) ProbeLookup(ctx context.Context, id string) error {
 
 // checkLookup validates FORWARD_LOOKUP_URL and the settings that depend on it.
 func (c *Config) checkLookup() error {
-	if c.OnUnknown == UnknownLookup && c.IdempotencyKey == KeyQuoted {
-		return errors.New("FORWARD_IDEMPOTENCY_KEY is quoted, and FORWARD_ON_UNKNOWN is lookup: " +
+	if c.OnUnknown.Asks() && c.IdempotencyKey == KeyQuoted {
+		return errors.New("FORWARD_IDEMPOTENCY_KEY is quoted, and FORWARD_ON_UNKNOWN is " + string(c.OnUnknown) + ": " +
 			"the service may store the key with or without quotes, so a lookup could miss it; set FORWARD_IDEMPOTENCY_KEY=plain")
 	}
 	if c.LookupURL == "" {

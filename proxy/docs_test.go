@@ -226,6 +226,7 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 var neededFor = map[string][]string{
 	"FORWARD_STATUS_ACCEPTED=202": {"FORWARD_WORK_MAX=1h"},
 	"FORWARD_ON_UNKNOWN=lookup":   {"FORWARD_LOOKUP_URL=http://localhost/{id}"},
+	"FORWARD_ON_UNKNOWN=table":    {"FORWARD_TABLE_URL=postgres://rabbitonce@db/orders"},
 }
 
 var pageLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)

@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/table"
 )
 
 // Options are the flags of the command.
@@ -46,8 +47,11 @@ func Run(ctx context.Context, environ []string, version string, o Options) (Repo
 		func() []finding { return checkBroker(ctx, cfg) },
 		func() []finding { return checkStore(ctx, cfg, o.Rate) },
 	}
+	tables := table.NewPool()
+	defer tables.Close()
 	for _, q := range cfg.Queues {
 		checks = append(checks, func() []finding { return checkService(ctx, q, o) })
+		checks = append(checks, func() []finding { return checkTable(ctx, tables, q) })
 	}
 	checks = append(checks, func() []finding { return checkProcess(ctx, environ, cfg) })
 	checks = append(checks, func() []finding { return checkConsumers(ctx, environ, cfg) })

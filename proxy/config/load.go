@@ -68,6 +68,7 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)
 	cfg.checkGrace(env)
+	cfg.checkUnusedTable(env)
 	if traces, err := cfg.Traces.Settings(); err != nil {
 		cfg.warnf("%v; there are no traces", err)
 	} else if traces != nil {
@@ -95,6 +96,12 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	env.report(q.Dedup.Validate()...)
 	env.report(validateForward(q.Forward, name)...)
 	env.report(q.validate()...)
+	if _, set := env.Lookup("FORWARD_TABLE_URL"); set {
+		q.Table.URLFile = env.vars[env.last+"_FILE"]
+	}
+	if q.Forward.OnUnknown == forward.UnknownTable {
+		env.report(q.Table.Validate()...)
+	}
 	q.Dedup.Consumer = cmp.Or(q.Dedup.Consumer, defaultConsumer(c.Vhost(), name))
 	q.DeadLetterQueue = strings.ReplaceAll(q.DeadLetterQueue, "{queue}", name)
 	if q.DeadLetterMode == DeadLetterByReject {
@@ -186,6 +193,13 @@ func (c *Config) checkDeadLetterCycles(env *environment) {
 			env.problem("DEADLETTER_QUEUE", "the dead letters of queue %q come back to it by way of %q and would loop forever",
 				q.Name, q.DeadLetterQueue)
 		}
+	}
+}
+
+func (c *Config) checkUnusedTable(env *environment) {
+	used := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Forward.OnUnknown == forward.UnknownTable })
+	if !used && env.isSet("FORWARD_TABLE_URL") {
+		c.warnf("FORWARD_TABLE_URL is set, but no queue reads the table: set FORWARD_ON_UNKNOWN=table")
 	}
 }
 

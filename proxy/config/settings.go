@@ -9,6 +9,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/table"
 )
 
 // To add a setting:
@@ -21,7 +22,7 @@ import (
 //     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (retry.go)
 //     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/queue_config.go)
 //     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
-//     SIDECAR_*   SidecarConfig (work.go)
+//     SIDECAR_*   SidecarConfig (work.go)       FORWARD_TABLE*  table.Config (proxy/table/config.go)
 //     OTEL_*      Traces (traces.go)
 //
 //     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
@@ -102,6 +103,7 @@ type Queue struct {
 	Retry   Retry
 	Dedup   dedup.QueueConfig
 	Forward forward.Config
+	Table   table.Config
 }
 
 const (

@@ -35,6 +35,7 @@ func (v *view) queueDetails(q queueView) g.Node {
 		h.Dl(h.Class("facts"),
 			definition("Consumer", v.upOrDown(q.Consumer)),
 			definition("Service", v.upOrDown(q.Service)),
+			g.Iff(q.Table != nil, func() g.Node { return definition("Table", v.tableText(q.Table)) }),
 			definition("In flight", inFlight),
 			g.Iff(q.Jobs != nil, func() g.Node { return definition("Jobs", v.jobsText(q.Jobs)) }),
 			definition("Waiting here", fmt.Sprintf("%d; at most %d are held (PREFETCH)", q.Waiting, q.Prefetch)),
@@ -52,6 +53,11 @@ func (v *view) jobsText(jobs *status.Jobs) string {
 		return text + "; no report yet"
 	}
 	return text + "; last report " + v.since(*jobs.LastReport) + " ago"
+}
+
+func (v *view) tableText(t *status.Table) string {
+	return fmt.Sprintf("%s; found %s done and %s not done; %d waiting for a transaction, %d for the database",
+		v.upOrDown(t.Database), formatNumber(t.Done), formatNumber(t.NotDone), t.AwaitTransaction, t.AwaitDatabase)
 }
 
 func figure(value, label string) g.Node { return h.Span(h.B(g.Text(value)), g.Text(" "+label)) }

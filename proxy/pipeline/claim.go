@@ -98,7 +98,9 @@ func (r *recorder) claim(abortCtx, drainCtx context.Context, m *message, t *turn
 		if t.claim.Lease == nil {
 			dropLease(held) // the record is no longer ours
 		}
-		d = decideClaim(t.claim, rulesOf(r.cfg))
+		rules := rulesOf(r.cfg)
+		rules.redriven, rules.notDone = req.DeadID != "" && r.cfg.Dedup.Mode != dedup.ModeObserve, t.foundNotDone()
+		d = decideClaim(t.claim, rules)
 		if d.step == stepPost || d.step == stepLookup {
 			if err := t.slot.Admit(drainCtx); err != nil {
 				r.abandon(abortCtx, m, req, held, nil)

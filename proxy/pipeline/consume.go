@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -35,6 +36,11 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer stopKeeper()
 	defer q.handlers.Wait()
 	defer q.limiter.Stop()
+	if table := q.service.table; table != nil {
+		var examining sync.WaitGroup
+		examining.Go(func() { table.Run(drainCtx) })
+		defer examining.Wait()
+	}
 	if q.work != nil {
 		wait := q.startLongWork(abortCtx, drainCtx)
 		defer wait()
@@ -58,7 +64,7 @@ func (q *Queue) consume(abortCtx, drainCtx, untilPause context.Context, delays *
 	if q.order == nil {
 		drainCtx = untilPause
 	}
-	for q.limiter.WaitGates(untilPause) == nil {
+	for q.waitReady(untilPause) == nil {
 		handled := false
 		c, err := q.broker.Consume(untilPause, q.cfg.Name, head.prefetch(q.cfg.Prefetch))
 		if err == nil {

@@ -40,6 +40,10 @@ type rules struct {
 	onUnknown  forward.UnknownPolicy
 	unknownMax int
 	longWork   bool
+
+	// With FORWARD_ON_UNKNOWN=table, about one claim:
+	redriven bool // the record that showed an unknown outcome may have expired
+	notDone  bool // the table has said so
 }
 
 func rulesOf(cfg *config.Queue) rules {
@@ -71,7 +75,9 @@ func decideGranted(rec dedup.Record, r rules) decision {
 	switch {
 	case rec.EverUnknown && r.onUnknown == forward.UnknownLookup:
 		return decision{step: stepLookup}
-	case rec.Unknown > 0 && r.onUnknown == forward.UnknownDeadLetter, rec.Unknown > r.unknownMax:
+	case (rec.EverUnknown || r.redriven) && r.onUnknown == forward.UnknownTable && !r.notDone:
+		return decision{step: stepLookup}
+	case rec.Unknown > 0 && r.onUnknown == forward.UnknownDeadLetter, rec.Unknown > r.unknownMax && !r.notDone:
 		return decision{step: stepDeadLetter, reason: dedup.ReasonUnknownOutcome}
 	case countedAttempts(rec) > r.retry.MaxAttempts:
 		return decision{step: stepDeadLetter, reason: dedup.ReasonAttemptsExhausted}

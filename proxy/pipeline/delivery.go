@@ -69,10 +69,11 @@ func (q *Queue) deliver(a arrival) {
 
 // turn is what a message holds during one pass.
 type turn struct {
-	locked bool // the key lock
-	slot   flow.Slot
-	job    *jobs.Slot // nil without long work
-	claim  dedup.Claim
+	locked  bool // the key lock
+	slot    flow.Slot
+	job     *jobs.Slot // nil without long work
+	claim   dedup.Claim
+	notDone *dedup.Record // of the claim under which the table said "not done"
 }
 
 // release frees the turn's slots. Further calls do nothing.
@@ -213,6 +214,9 @@ func (q *Queue) settleByRecord(drainCtx context.Context, m *message, rec dedup.R
 		}
 		duplicates[duplicateDone].Inc()
 		return settleAs(dispositionDuplicate)
+	}
+	if r, ok := q.lookBeforePublishing(drainCtx, m, rec); !ok {
+		return r
 	}
 	if !m.startedJob(rec) {
 		duplicates[duplicateDead].Inc()

@@ -30,6 +30,9 @@ func (q *Queue) pauseCauses() map[string]func() bool {
 		// tried at a time, with growing waits, until one succeeds (flow/brake.go).
 		"brake": func() bool { return q.limiter.Brake() != nil },
 	}
+	if q.service.table != nil { // From the start until the table has passed its examination.
+		causes["table"] = q.awaitsTable
+	}
 	// On request: `rabbitonce pause` and `rabbitonce drain` until the operator resumes; the preStop hook until the service has
 	// restarted or five minutes have passed. POSTs in flight finish and the other deliveries return to the broker, as at shutdown.
 	for _, r := range status.PauseReasons() {

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/table"
 	"rabbitonce/proxy/tracing"
 )
 
@@ -36,6 +37,7 @@ type Shared struct {
 	Traces    *tracing.Tracer // nil without tracing
 	StoreGate *flow.Gate
 	Memory    *broker.Memory // nil: no limit
+	Tables    *table.Pool
 }
 
 // Queue consumes one queue and leads each delivery through its components, all of which are safe for concurrent use.
@@ -100,6 +102,9 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	}
 	if cfg.Forward.LongWork() {
 		q.work = newLongWork(q, shared, m)
+	}
+	if err := q.openTable(shared, m); err != nil {
+		return nil, fmt.Errorf("open table of queue %s: %w", cfg.Name, err)
 	}
 	q.registerStatusMetrics(m)
 	q.registerPauseMetrics(m)

@@ -25,6 +25,11 @@ func (q *Queue) record(abortCtx, drainCtx context.Context, m *message, claim ded
 	if d.step == stepSucceed {
 		return q.recordSuccess(abortCtx, m, claim.Lease, res.Status)
 	}
+	if d.step == stepDeadLetter {
+		if r, ok := q.lookBeforeBurying(abortCtx, drainCtx, m, claim, d.reason); !ok {
+			return r
+		}
+	}
 	defer claim.Lease.Drop()
 	switch d.step {
 	case stepFollow:

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/republish"
+	"rabbitonce/proxy/table/resolver"
 	"rabbitonce/proxy/tracing"
 )
 
@@ -25,6 +26,7 @@ type service struct {
 	tracer     *tracing.Tracer // nil without tracing
 	spanTarget []attribute.KeyValue
 	inFlight   Requests
+	table      *resolver.Resolver // nil unless FORWARD_ON_UNKNOWN is table
 }
 
 func newService(cfg *config.Queue, log *slog.Logger, metrics *queueMetrics, tracer *tracing.Tracer) (*service, error) {
@@ -75,15 +77,6 @@ func (s *service) post(abortCtx context.Context, m *message, req *forward.Reques
 		s.gate.Close(res.Err)
 	}
 	return res
-}
-
-// lookUp asks about one message. It is cut off when the lease is lost.
-func (s *service) lookUp(abortCtx context.Context, m *message, lease *dedup.Lease) (forward.Finding, error) {
-	ctx, cancel := context.WithCancelCause(abortCtx)
-	defer cancel(nil)
-	_ = lease.AfterLost(func() { cancel(errLeaseLost) })
-	defer func() { _ = lease.AfterLost(nil) }()
-	return s.client.Lookup(ctx, m.id.Value)
 }
 
 // probeService checks that the service accepts requests and that its lookups can be trusted.

@@ -28,6 +28,9 @@ func (q *Queue) Status() status.Queue {
 	if len(requests) > 0 {
 		s.Oldest = &requests[0].Since
 	}
+	if table := q.service.table; table != nil {
+		s.Table = table.Status()
+	}
 	s.SetAside = q.deadLetters.oversized.count()
 	s.Retrying, s.Unclaimable = q.journal.failures.due(time.Now())
 	return s

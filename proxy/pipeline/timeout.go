@@ -19,25 +19,30 @@ import (
 //     message is dead-lettered instead.
 //   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
 //   - lookup: ask the service first, see lookUp. A message without a claim is dead-lettered.
+//   - table: the same, but the service's table answers. See table.go.
 //
 // Neither a retry nor a lookup starts before the deadline of the earlier request (retryDelay in delay.go). After a crash the next
 // claim finds the expired lease, and decideGranted (decide.go) applies the same policy. With long work every unknown outcome takes
 // that way, after FORWARD_SILENCE.
 func decideUnknown(rec dedup.Record, tooOld bool, r rules) decision {
 	exhausted := rec.Unknown+1 > r.unknownMax || countedAttempts(rec) >= r.retry.MaxAttempts || tooOld
-	if r.onUnknown == forward.UnknownDeadLetter || exhausted && r.onUnknown != forward.UnknownLookup {
+	if r.onUnknown == forward.UnknownDeadLetter || exhausted && !r.onUnknown.Asks() {
 		return decision{step: stepDeadLetter, reason: dedup.ReasonUnknownOutcome}
 	}
 	return decision{step: stepRetry, class: dedup.WaitUnknown, delay: r.retry.Backoff.Step(countedAttempts(rec))}
 }
 
-// lookUp asks FORWARD_LOOKUP_URL what became of earlier requests. Done is recorded as a success. If the work was never done, ok is
+// lookUp asks what became of earlier requests. Done is recorded as a success. If the work was never done, ok is
 // true: claim again with the same token, and POST. After any other answer the lookup is repeated later, until RETRY_MAX_AGE.
 func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) (r result, ok bool) {
 	lease := t.claim.Lease
 	t.slot.StartRequest() // the lookup and its POST count as one request
-	finding, err := q.service.lookUp(abortCtx, m, lease)
+	finding, err := q.ask(abortCtx, drainCtx, m, t.claim)
 	q.log.Debug("looked up", "id", m.logID(), "finding", finding.String(), "error", answer.ErrText(err))
+	if finding == forward.NeverDone && q.service.table != nil {
+		t.notDone = new(t.claim.Record)
+		return result{}, true
+	}
 	if finding == forward.NeverDone {
 		return q.recorder.clearUnknown(abortCtx, t)
 	}
@@ -60,11 +65,25 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 			"id", m.logID(), "error", answer.ErrText(err), "pause", r.nominal.String())
 	}
 	q.recorder.release(abortCtx, lease)
-	if m.job != nil { // the release has restored the job's claim, so a report may come before the next lookup
+	if m.job != nil && lease.TookOver() { // the release has restored the job's claim, so a report may come before the next lookup
 		m.job.following, m.job.askAt = true, time.Now().Add(r.delay)
 		return result{}, false
 	}
 	return r, false
+}
+
+// ask asks FORWARD_LOOKUP_URL or the table. It is cut off when the lease is lost. A look at the table also ends with a drain.
+func (q *Queue) ask(abortCtx, drainCtx context.Context, m *message, claim dedup.Claim) (forward.Finding, error) {
+	ctx, cancel := context.WithCancelCause(abortCtx)
+	defer cancel(nil)
+	_ = claim.Lease.AfterLost(func() { cancel(errLeaseLost) })
+	defer func() { _ = claim.Lease.AfterLost(nil) }()
+	if q.service.table == nil {
+		return q.service.client.Lookup(ctx, m.id.Value)
+	}
+	stop := context.AfterFunc(drainCtx, func() { cancel(context.Cause(drainCtx)) })
+	defer stop()
+	return q.readTable(ctx, m, claim.Record, claim.Record.Attempts-1) // this attempt has sent nothing
 }
 
 // clearUnknown records that the service never did the work. If that fails, the turn ends.

@@ -35,8 +35,8 @@ func (q *Queue) postUnclaimed(abortCtx, drainCtx context.Context, m *message, sl
 	q.journal.noteDroppedHeaders(m, res)
 
 	rules := rulesOf(q.cfg)
-	rules.longWork = false                        // a job needs a claim
-	if rules.onUnknown == forward.UnknownLookup { // a lookup needs a record
+	rules.longWork = false      // a job needs a claim
+	if rules.onUnknown.Asks() { // a lookup needs a record
 		rules.onUnknown = forward.UnknownDeadLetter
 	}
 	d := decideOutcome(res, *rec, time.Since(m.firstSeen), rules)

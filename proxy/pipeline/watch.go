@@ -66,7 +66,7 @@ func (w *sessionWatch) seemsForgotten(ctx context.Context) bool {
 
 // idle reports whether the queue can start no work at present.
 func (q *Queue) idle() bool {
-	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore()
+	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore() || q.awaitsTable()
 }
 
 // republishKept resets the delivery count of a message that was received only to keep its queue from expiring.

@@ -35,7 +35,7 @@ func (q *Queue) startLongWork(abortCtx, drainCtx context.Context) (wait func()) 
 // of the service, so that a replica that can repeat a job gets its message.
 func (q *Queue) consumeWork(abortCtx, drainCtx context.Context) {
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 5 * time.Second}
-	for q.limiter.WaitGates(drainCtx) == nil {
+	for q.waitReady(drainCtx) == nil {
 		began := time.Now()
 		c, err := q.openWorkQueue(drainCtx)
 		if err == nil {

@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/table"
 	"rabbitonce/proxy/tracing"
 )
 
@@ -33,6 +34,7 @@ type Process struct {
 	started   time.Time
 	publisher *publish.Publisher
 	traces    *tracing.Tracer
+	tables    *table.Pool
 	preStop   *preStop
 	depths    *depthCache
 	draining  atomic.Bool
@@ -49,7 +51,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	}
 	p := &Process{
 		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
-		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log),
+		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log), tables: table.NewPool(),
 	}
 	p.publisher.Alarm = p.reportBlocked
 	probeKey := config.ProbeKey(cfg)
@@ -57,7 +59,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
 	shared := &pipeline.Shared{
 		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, Publisher: p.publisher, Traces: p.traces, StoreGate: p.StoreGate,
-		Memory: bodyMemory(cfg),
+		Memory: bodyMemory(cfg), Tables: p.tables,
 	}
 	var counters []func() status.Counts
 	for i, settings := range cfg.Queues {

@@ -58,6 +58,7 @@ func (p *Process) shutdown(t *tasks) {
 func (p *Process) closeConnections(limit time.Duration) {
 	var closing sync.WaitGroup
 	closing.Go(p.publisher.Close)
+	closing.Go(p.tables.Close)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	closing.Go(func() { p.traces.Close(ctx) })

@@ -37,6 +37,9 @@ func (p *Process) Status() status.Status {
 			}
 		}
 		need("service of queue "+qs.Name, qs.Service)
+		if qs.Table != nil {
+			need("table of queue "+qs.Name, qs.Table.Database)
+		}
 		need("dead letters of queue "+qs.Name, qs.DeadLetters)
 		need("wait queues of queue "+qs.Name, qs.WaitQueues)
 		if qs.Brake != nil {

@@ -48,10 +48,10 @@ func serviceDown(s Snapshot) *Notice {
 	})
 }
 
-// consumerDown ignores a consumer that is down only because of a pause, the store or the service.
+// consumerDown ignores a consumer that is down only because of a pause, the store, the service or its table.
 func consumerDown(s Snapshot) *Notice {
 	c := s.Consumer
-	othersDown := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore
+	othersDown := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore || s.Table.holdsQueue()
 	switch {
 	case len(s.Paused) > 0, othersDown && (c.Pending() || c.Why == broker.EndServiceDown.String()):
 		return nil

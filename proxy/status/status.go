@@ -43,7 +43,8 @@ type Queue struct {
 	Oldest   *time.Time `json:"oldest_post,omitempty"`    // when the oldest request in flight was sent
 	Retrying int        `json:"retrying,omitempty"`       // recent failures that will be retried
 	Paused   []Pause    `json:"paused,omitempty"`
-	Jobs     *Jobs      `json:"jobs,omitempty"` // nil without long work
+	Jobs     *Jobs      `json:"jobs,omitempty"`  // nil without long work
+	Table    *Table     `json:"table,omitempty"` // nil unless FORWARD_ON_UNKNOWN is table
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute

@@ -82,6 +82,9 @@ func (p *Pool) use(ctx context.Context, url secure.Secret, do func(context.Conte
 			err = do(ctx, c)
 		}
 		p.giveBack(c, err)
+		if deadline, _ := ctx.Deadline(); err != nil && !time.Now().Before(deadline) {
+			<-ctx.Done() // a dial can notice the deadline before the context does
+		}
 		if err == nil || !reused && ctx.Err() == nil {
 			return err
 		}

@@ -64,7 +64,7 @@ func (c *cell) open(ctx context.Context) error {
 func (c *cell) dead() string { return c.queue + ".dead" }
 
 // serve is the service: it does the work of each request; with an inbox, that of each key once.
-func (c *cell) serve(testkit.Received) testkit.Action {
+func (c *cell) serve(r testkit.Received) testkit.Action {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	action := testkit.Action{Works: true}
@@ -74,6 +74,10 @@ func (c *cell) serve(testkit.Received) testkit.Action {
 	if c.contender.inbox && action.Works {
 		action.Works = !c.done
 		c.done = true
+	}
+	if c.contender.unknown == "table" && action.Works {
+		err := testkit.ExecSQL(context.Background(), c.servers.inbox.OwnerURL(), testkit.InsertKey(r.Key, r.Queue))
+		action.Works = err == nil // the unique index refuses a known key
 	}
 	return action
 }
@@ -107,7 +111,7 @@ func (c *cell) start(ctx context.Context) error {
 		"RABBITMQ_URL": c.servers.Broker.URLVia(c.broker.Addr), "QUEUES": c.queue, "FORWARD_URL": serviceURL + "/orders",
 		"REDIS_URL": fmt.Sprintf("redis://%s/%d", c.store.Addr, c.database),
 	}
-	maps.Copy(env, c.contender.environment(serviceURL, c.queue))
+	maps.Copy(env, c.contender.environment(serviceURL, c.queue, c.servers.inbox.ReaderURL(c.servers.inbox.Addr)))
 	program, args := c.servers.Binary.Path, []string(nil)
 	if c.contender.work != nil {
 		if program, err = os.Executable(); err != nil {

@@ -30,6 +30,7 @@ var contenders = []contender{
 	{name: "rabbitonce, `lookup`", unknown: "lookup"},
 	{name: "plain consumer, inbox in the service", work: (*consumer).Forward, inbox: true},
 	{name: "rabbitonce, inbox in the service", unknown: "retry", inbox: true},
+	{name: "rabbitonce, `table`", unknown: "table"}, // its inbox is in PostgreSQL
 }
 
 // consumeCommand runs one of the small programs instead of the comparison, which starts itself with it.
@@ -60,7 +61,7 @@ func consumeFrom(ctx context.Context, name string) error {
 
 // environment is that of rabbitonce, as far as the small programs do not share it. Times are short, so that nobody waits long for what
 // a killed process held.
-func (c contender) environment(serviceURL, prefix string) map[string]string {
+func (c contender) environment(serviceURL, prefix, tableURL string) map[string]string {
 	if c.work != nil {
 		return nil
 	}
@@ -70,6 +71,10 @@ func (c contender) environment(serviceURL, prefix string) map[string]string {
 	}
 	if c.unknown == "lookup" {
 		env["FORWARD_LOOKUP_URL"] = serviceURL + "/done/{id}"
+	}
+	if c.unknown == "table" {
+		env["FORWARD_TABLE_URL"] = tableURL
+		env["FORWARD_UNKNOWN_MAX"] = "0" // an outcome that the table does not settle shows as "by hand"
 	}
 	return env
 }

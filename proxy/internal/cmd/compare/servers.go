@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -16,16 +17,30 @@ import (
 // servers are what all cells share.
 type servers struct {
 	testkit.Servers
-	counts *counts
+	counts    *counts
+	databases testkit.Databases
+	inbox     testkit.Inbox
 }
 
 func startServers(ctx context.Context, databases int, progress io.Writer) (*servers, error) {
 	logf := func(format string, args ...any) { _, _ = fmt.Fprintf(progress, format+"\n", args...) }
 	s := &servers{counts: &counts{empty: map[string]time.Time{}}}
-	return s, s.Start(ctx, testkit.ServersOptions{
+	err := s.Start(ctx, testkit.ServersOptions{
 		Broker: testkit.BrokerOptions{Logf: logf},
 		Redis:  testkit.RedisOptions{Args: []string{"--databases", fmt.Sprint(databases)}, Logf: logf},
 	})
+	if err == nil {
+		s.inbox, err = s.databases.NewInbox(ctx, testkit.PostgreSQL)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Close stops all servers.
+func (s *servers) Close() error {
+	return errors.Join(s.Servers.Close(), s.databases.Close())
 }
 
 // empty has Redis lose a database.

@@ -20,18 +20,21 @@ const postgresStart = time.Minute
 // Postgres is a private PostgreSQL server, for what services store. Its data and address stay the same over Crash and Start.
 // Crash, Start and Close are not for concurrent use.
 type Postgres struct {
+	Addr    string
 	LogPath string
 
 	programs string // the folder of its programs
 	account  account
 	dir      string
 	port     port
+	settings []string
 	program  *Program // nil while stopped
 }
 
-// StartPostgres returns a server that answers. Its programs are those of Debian's newest version here.
-func StartPostgres(ctx context.Context) (*Postgres, error) {
-	p := &Postgres{}
+// StartPostgres returns a server that answers. Its programs are those of Debian's newest version here. Settings are NAME=VALUE.
+// The user postgres needs no password; all others do.
+func StartPostgres(ctx context.Context, settings ...string) (*Postgres, error) {
+	p := &Postgres{settings: settings}
 	err := p.prepare(ctx)
 	if err == nil {
 		err = p.Start(ctx)
@@ -45,7 +48,7 @@ func StartPostgres(ctx context.Context) (*Postgres, error) {
 func (p *Postgres) prepare(ctx context.Context) error {
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil || len(found) == 0 {
-		return errors.Join(err, errors.New("there is no PostgreSQL: run .ci/install examples"))
+		return errors.Join(err, errors.New("there is no PostgreSQL: run .ci/install postgres"))
 	}
 	p.programs = filepath.Dir(found[len(found)-1])
 	if p.account, err = serverAccount("", "postgres"); err != nil { // it refuses to run as root
@@ -57,7 +60,7 @@ func (p *Postgres) prepare(ctx context.Context) error {
 	if p.dir, err = os.MkdirTemp("", "rabbitonce-postgres-"); err != nil {
 		return err
 	}
-	p.LogPath = filepath.Join(p.dir, "postgres.log")
+	p.Addr, p.LogPath = p.port.address(), filepath.Join(p.dir, "postgres.log")
 	if err := p.account.own(p.dir); err != nil {
 		return err
 	}
@@ -68,7 +71,8 @@ func (p *Postgres) prepare(ctx context.Context) error {
 	if out, err := initialise.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w:\n%s", err, out)
 	}
-	return nil
+	const access = "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+	return os.WriteFile(filepath.Join(p.data(), "pg_hba.conf"), []byte(access), 0o600)
 }
 
 func (p *Postgres) data() string { return filepath.Join(p.dir, "data") }
@@ -80,6 +84,9 @@ func (p *Postgres) Start(ctx context.Context) error {
 	path, args := p.account.wrap(filepath.Join(p.programs, "postgres"),
 		"-D", p.data(), "-h", "127.0.0.1", "-p", strconv.Itoa(p.port.number), "-k", "", "-c", "max_connections=200",
 		"-c", "fsync=off") // what was given to the system outlives the process
+	for _, setting := range p.settings {
+		args = append(args, "-c", setting)
+	}
 	var err error
 	p.program, err = StartProgram(ctx, ProgramOptions{
 		Name: "postgres", Path: path, Args: args, Env: map[string]string{"PATH": os.Getenv("PATH"), "LANG": "C.UTF-8"}, Dir: p.dir, LogPath: p.LogPath,
@@ -100,6 +107,32 @@ func (p *Postgres) Crash() error {
 	}
 	<-program.Exited()
 	return nil
+}
+
+// UseCertificate turns TLS on. That takes effect a moment later.
+func (p *Postgres) UseCertificate(ctx context.Context, c Certificate) error {
+	for from, name := range map[string]string{c.File: "server.crt", c.KeyFile: "server.key"} {
+		to := filepath.Join(p.data(), name)
+		content, err := os.ReadFile(from)
+		if err := errors.Join(err, os.WriteFile(to, content, 0o600), p.account.own(to)); err != nil {
+			return err
+		}
+	}
+	_, err := p.Query(ctx, "postgres", "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();")
+	return err
+}
+
+// Demote restarts the server as a hot standby.
+func (p *Postgres) Demote(ctx context.Context) error {
+	if err := errors.Join(p.Crash(), os.WriteFile(filepath.Join(p.data(), "standby.signal"), nil, 0o644), p.account.own(p.dir)); err != nil {
+		return err
+	}
+	return p.Start(ctx)
+}
+
+// URL returns the superuser's URL of a database.
+func (p *Postgres) URL(database string) string {
+	return "postgres://postgres@" + p.Addr + "/" + database
 }
 
 // Environment is what clients with libpq, and many others, read their connection from.

@@ -39,5 +39,5 @@ func lastLook() error {
 	for _, key := range immortal {
 		err = errors.Join(err, fmt.Errorf("a record that never expires: %s", key))
 	}
-	return errors.Join(err, redisErr)
+	return errors.Join(err, redisErr, databases.Close())
 }

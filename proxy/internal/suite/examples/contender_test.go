@@ -47,7 +47,7 @@ func declare(client *testkit.Client, queue string) error {
 }
 
 // newContender returns a contender whose sidecar is at work. Of its settings, those of the file are what the example is about.
-func newContender(t *testing.T, name string, service *service, redis *testkit.Redis, file string) *contender {
+func newContender(t *testing.T, name string, service *service, redis *testkit.Redis, file string, more map[string]string) *contender {
 	t.Helper()
 	way, err := testkit.NewFaultProxy(service.addr, testkit.Raw)
 	must(t, err)
@@ -60,6 +60,7 @@ func newContender(t *testing.T, name string, service *service, redis *testkit.Re
 		"RETRY_MAX_ATTEMPTS": "1000", "FORWARD_UNKNOWN_MAX": "1000", "FORWARD_BRAKE_AFTER": "0",
 	}
 	maps.Copy(c.env, settings(t, file, way.Addr))
+	maps.Copy(c.env, more)
 	must(t, c.start())
 	must(t, c.replica.WaitReady(t.Context()))
 	return c

@@ -47,11 +47,12 @@ type entrant struct {
 func entrants() []entrant {
 	var all []entrant
 	for _, l := range languages {
-		all = append(all, entrant{l.name, l, l.name, "", (*stage).once})
+		all = append(all, entrant{l.name, l, l.name, tableSettings, (*stage).onceWithoutDeadLetters})
 	}
 	legacy := language{"legacy-php", runPHP}
 	return append(
 		all,
+		entrant{"php-retry", language{"php", runPHP}, "php", "", (*stage).once},
 		entrant{"legacy-lookup", legacy, "legacy-php", "legacy-php/lookup.env", (*stage).once},
 		entrant{"legacy-deadletter", legacy, "legacy-php", "legacy-php/deadletter.env", (*stage).onceByHand},
 		entrant{"unprotected", legacy, "legacy-php", "", (*stage).notOnce},
@@ -115,7 +116,7 @@ func (s *stage) enter(e entrant) *contender {
 	if e.source == "legacy-php" {
 		redis = shared.Redis
 	}
-	c := newContender(s.t, e.name, startService(s.t, e.language, e.source, s.postgres, e.name), redis, e.file)
+	c := newContender(s.t, e.name, startService(s.t, e.language, e.source, s.postgres, e.name), redis, e.file, s.prepareTable(e))
 	s.contenders = append(s.contenders, c)
 	return c
 }

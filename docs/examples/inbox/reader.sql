@@ -1,0 +1,7 @@
+-- The user of table.env. It can read the keys and nothing else.
+DO $$ BEGIN
+    CREATE USER rabbitonce PASSWORD 'change-me';
+EXCEPTION WHEN duplicate_object THEN NULL; -- all databases of a server share their users
+END $$;
+
+GRANT SELECT (message_id, consumer_name) ON processed_messages TO rabbitonce;

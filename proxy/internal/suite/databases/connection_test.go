@@ -1,0 +1,136 @@
+package databases
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rabbitonce/dedup/secure"
+	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/table"
+)
+
+func TestPgBouncer(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, &shared, testkit.PostgreSQL)
+	pooler, err := testkit.StartPgBouncer(s.ctx, s.inbox.Postgres)
+	s.must(err)
+	defer func() { s.must(pooler.Close()) }()
+	s.url = s.inbox.ReaderURL(pooler.Addr)
+	lifeOfAKey(s)
+	s.url += "?options=-cwork_mem%3D1MB"
+	s.refuses("unsupported startup parameter", "remove options")
+}
+
+func TestPostgresRestartsAndBecomesAReplica(t *testing.T) {
+	t.Parallel()
+	own := &testkit.Databases{PostgresSettings: []string{"max_prepared_transactions=1"}}
+	s := newStand(t, own, testkit.PostgreSQL)
+	defer func() { s.must(own.Close()) }()
+	s.exec("BEGIN;" + insert("a") + "; PREPARE TRANSACTION 'x'")
+	s.finds("a", table.Open)
+	s.must(s.inbox.Postgres.Crash())
+	s.refuses("refused", "database is running")
+	s.must(s.inbox.Postgres.Start(s.ctx))
+	s.finds("a", table.Open)
+	s.exec("COMMIT PREPARED 'x'")
+	s.finds("a", table.Done)
+	s.must(s.inbox.Postgres.Demote(s.ctx))
+	s.refuses("replica", "name the primary")
+}
+
+func TestMariaDBBecomesAReplica(t *testing.T) {
+	s := newStand(t, &shared, testkit.MariaDB)
+	s.finds("a", table.NotDone)
+	s.exec("SET GLOBAL read_only = 1")
+	defer s.exec("SET GLOBAL read_only = 0")
+	s.finds("a", table.NotKnown)
+	s.refuses("replica", "name the primary")
+}
+
+func TestDatabaseDown(t *testing.T) {
+	onBoth(t, func(s *stand) {
+		proxy := s.viaProxy()
+		s.finds("a", table.NotDone)
+		s.session("BEGIN;" + insert("a"))
+		proxy.Cut()
+		s.finds("a", table.Open) // on a new connection, with a new list of writers
+
+		proxy.Refuse()
+		proxy.Cut()
+		s.refuses("refused", "database is running")
+		s.must(proxy.Reopen())
+		s.finds("a", table.Open)
+	})
+}
+
+func TestNoAnswerInTenSeconds(t *testing.T) {
+	t.Parallel()
+	var looks sync.WaitGroup
+	defer looks.Wait()
+	for _, dialect := range []testkit.Dialect{testkit.PostgreSQL, testkit.MariaDB} {
+		s := newStand(t, &shared, dialect)
+		s.session(either(s, "BEGIN; LOCK TABLE processed_messages", "LOCK TABLES processed_messages WRITE"))
+		locked := s.table()
+		for range 3 {
+			looks.Go(func() {
+				if got, err := locked.Look(s.ctx, "a", &table.Watch{}); got != table.NotKnown || !strings.Contains(fmt.Sprint(err), "within 10s") {
+					t.Errorf("%s: %s, %v", dialect, got, err)
+				}
+			})
+		}
+	}
+}
+
+func TestTwoConnectionsAtMost(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, &shared, testkit.PostgreSQL)
+	proxy := s.viaProxy()
+	url := s.url
+	var looks sync.WaitGroup
+	for i := range 12 {
+		s.url = fmt.Sprint(url, "?application_name=", i%4)
+		each := s.table()
+		looks.Go(func() {
+			if got, err := each.Look(s.ctx, "a", &table.Watch{}); got != table.NotDone {
+				t.Errorf("%s, %v", got, err)
+			}
+		})
+	}
+	looks.Wait()
+	for _, want := range []int{2, 0} {
+		s.must(testkit.Poll(s.ctx, 20*time.Millisecond, func() (bool, error) { return proxy.Connections() == want, nil }))
+		s.pool.Close()
+	}
+}
+
+func TestURLFileIsReadAgain(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, &shared, testkit.MariaDB)
+	file, expired := filepath.Join(t.TempDir(), "url"), strings.Replace(s.url, "hunter2", "expired", 1)
+	rotating, err := table.New(s.pool, table.Config{URL: secure.Secret(expired), URLFile: file, Layout: defaultLayout}, "orders")
+	s.must(err)
+	if _, err := rotating.Examine(s.ctx); err == nil {
+		t.Error("the old password works")
+	}
+	s.must(os.WriteFile(file, []byte(s.url+"\n"), 0o600))
+	_, err = rotating.Examine(s.ctx)
+	s.must(err)
+}
+
+func TestTLS(t *testing.T) {
+	onBoth(t, func(s *stand) {
+		if s.inbox.Dialect == testkit.PostgreSQL {
+			s.must(s.inbox.Postgres.UseCertificate(s.ctx, certificate))
+		}
+		verifying := s.url + either(s, "?sslmode=verify-full", "?tls=true")
+		s.url = verifying + "&sslrootcert=" + authority.File
+		s.soonFinds("a", table.NotDone)
+		s.url = verifying
+		s.refuses("certificate", "TLS")
+	})
+}

@@ -1,0 +1,2 @@
+// Package databases tests package table against PostgreSQL, PgBouncer and MariaDB. The whole program's tests are in suite e2e.
+package databases

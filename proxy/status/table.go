@@ -1,0 +1,64 @@
+package status
+
+import (
+	"strings"
+	"time"
+)
+
+// Table is the service's table, with FORWARD_ON_UNKNOWN=table.
+type Table struct {
+	Database Dependency `json:"database"`
+	Examined bool       `json:"examined"` // the queue is not consumed before
+	Done     uint64     `json:"done"`     // unknown outcomes since the start
+	NotDone  uint64     `json:"not_done"`
+
+	AwaitDatabase    int       `json:"waiting_for_database"` // messages
+	AwaitTransaction int       `json:"waiting_for_transaction"`
+	OpenSince        time.Time `json:"open_since,omitzero"` // when the longest wait for a transaction began
+	PIDs             []string  `json:"pids,omitempty"`      // of the PostgreSQL sessions that it waits for
+}
+
+func (t *Table) holdsQueue() bool { return t != nil && !t.Examined }
+
+const tableRemedy = "The error names the cause and the remedy. rabbitonce examines the table again every 2 seconds."
+
+func tableNotExamined(s Snapshot) *Notice {
+	switch {
+	case !s.Table.holdsQueue():
+		return nil
+	case s.Table.Database.Pending():
+		return s.Table.Database.pendingNotice("the service's database", "FORWARD_TABLE_URL")
+	}
+	return s.Table.Database.ifDown(Notice{
+		What:      "the service's table cannot be used",
+		Meanwhile: "Messages wait in the queue. Consuming starts when the table passes its examination.",
+		Remedy:    tableRemedy,
+	})
+}
+
+func tableDown(s Snapshot) *Notice {
+	if s.Table == nil || !s.Table.Examined {
+		return nil
+	}
+	return s.Table.Database.ifDown(Notice{
+		What:      "the service's table cannot be read",
+		Meanwhile: "Messages with an unknown outcome wait, and use up no attempt. Other messages are processed.",
+		Remedy:    tableRemedy,
+	})
+}
+
+func longTransaction(s Snapshot) *Notice {
+	if s.Table == nil || s.Table.AwaitTransaction == 0 || time.Since(s.Table.OpenSince) < time.Minute {
+		return nil
+	}
+	where := "information_schema.innodb_trx"
+	if len(s.Table.PIDs) > 0 {
+		where = "pg_stat_activity or pg_prepared_xacts (pid " + strings.Join(s.Table.PIDs, ", ") + ")"
+	}
+	return &Notice{
+		What:      "an open transaction in the service's table delays messages",
+		Meanwhile: "Messages with an unknown outcome wait for its end, and are dead-lettered after RETRY_MAX_AGE.",
+		Remedy:    "Find the transaction in " + where + ". End it if its client is gone.",
+		Since:     s.Table.OpenSince,
+	}
+}

@@ -1,0 +1,69 @@
+package table
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"rabbitonce/dedup/secure"
+)
+
+func TestURLs(t *testing.T) {
+	for url, want := range map[secure.Secret]string{
+		"postgres://u:hunter2@db/orders?sslmode=verify-full": "[]",
+		"postgresql://u:hunter2@a:1,b:2/orders":              "[]",
+		"postgres://u@/orders?host=/run/postgresql":          "[]",
+		"mysql://u:hunter2%40@[::1]/orders?tls=true":         "[]",
+		"":                                                         "is required",
+		"sqlserver://u:hunter2@db/orders":                          "FORWARD_ON_UNKNOWN=lookup",
+		"u:hunter2@tcp(db)/orders":                                 "unsupported scheme",
+		"postgres://u:hunter2@db":                                  "malformed",
+		"postgres://u:x@hunter2@db/orders":                         "percent-encode",
+		"postgres://u:1/hunter2@db/orders":                         "percent-encode",
+		"postgres://u:1#hunter2@db/orders":                         "percent-encode",
+		"mysql://u:%hunter2@db/orders":                             "percent-encode",
+		"postgres://u@db/orders?password=hunter2&sslmode=yes":      "sslmode is invalid",
+		"postgres://u@db/orders?password=hunter2=x":                "FORWARD_TABLE_URL",
+		"mysql://u:hunter2@db/orders?sslmode=verify-full":          "takes only tls",
+		"mysql://u:hunter2@db/orders?tls=true&sslrootcert=missing": "read sslrootcert",
+		"mysql://u:hunter2@db/orders?tls=true&sslrootcert=doc.go":  "no PEM",
+	} {
+		if got := fmt.Sprint(Config{URL: url, Layout: "t(k)"}.Validate()); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: %s, want %q and no password", url.Reveal(), got, want)
+		}
+	}
+}
+
+func TestLayouts(t *testing.T) {
+	for text, want := range map[string]layout{
+		"t(k)": {table: "t", key: "k"}, "Shop.Inbox ( Key , Queue )": {"Shop", "Inbox", "Key", "Queue"},
+		"t": {}, "t()": {}, "t(k, k)": {}, "t(k, q, x)": {}, `"t"(k)`: {}, "a.b.t(k)": {}, "t(k);": {},
+	} {
+		if got, err := parseLayout(text); got != want || (err != nil) != (want == layout{}) {
+			t.Errorf("%s: %+v, %v; want %+v", text, got, err, want)
+		}
+	}
+}
+
+func FuzzLayout(f *testing.F) {
+	f.Add("billing.inbox(message_id, consumer_name)")
+	f.Fuzz(func(t *testing.T, text string) {
+		l, err := parseLayout(text)
+		if err != nil {
+			return
+		}
+		table, columns := l.quoted("")
+		if again, _ := parseLayout(table + "(" + columns + ")"); again != l || strings.ContainsAny(table+columns, "\"`'\\?\x00") {
+			t.Errorf("%q gives %+v, and then %+v", text, l, again)
+		}
+	})
+}
+
+func TestWatchKeepsRecoveredTransactions(t *testing.T) {
+	var w Watch
+	w.update(1, []Writer{{Transaction: "3/7"}})
+	w.update(1, []Writer{{Transaction: "-1/730"}, {Transaction: "3/8"}})
+	if len(w.Writers) != 1 || w.Writers[0].Transaction != "-1/730" {
+		t.Errorf("writers after a restart behind a pooler: %v", w.Writers)
+	}
+}
