@@ -236,6 +236,19 @@ components:
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
         jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}
+        table: {$ref: '#/components/schemas/Table', description: "only with FORWARD_ON_UNKNOWN=table"}
+    Table:
+      type: object
+      required: [database, examined, done, not_done, waiting_for_database, waiting_for_transaction]
+      properties:
+        database: {$ref: '#/components/schemas/Part', description: "up if the table could be read when it was last needed"}
+        examined: {type: boolean, description: "the table has passed an examination since the start; the queue is not consumed before"}
+        done: {type: integer, description: "outcomes that the table settled as done, since the start"}
+        not_done: {type: integer, description: "outcomes that it settled as not done"}
+        waiting_for_database: {type: integer, description: "messages whose latest look here failed; counted until 30 seconds after the next is due"}
+        waiting_for_transaction: {type: integer, description: "the same for messages whose latest look found an open transaction"}
+        open_since: {type: string, format: date-time, description: "when the longest wait for a transaction began"}
+        pids: {type: array, items: {type: string}, description: "the PostgreSQL sessions that it waits for; a prepared transaction shows as prepared"}
     Jobs:
       type: object
       required: [running, limit, consumer]

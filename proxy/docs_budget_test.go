@@ -40,6 +40,7 @@ var wordBudgets = map[string]int{
 	"docs/runbooks":         1700,
 	"docs/security.md":      580,
 	"docs/stores.md":        700,
+	"docs/table.md":         600,
 }
 
 func TestPagesKeepTheirWordBudgets(t *testing.T) {

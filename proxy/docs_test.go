@@ -96,6 +96,7 @@ func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
 	cfg, err := config.Load([]string{
 		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/", "FORWARD_WORK_MAX=1h",
+		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
 	}, "test")
 	if err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
 		"Advice": reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Records": reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
-		"Jobs": reflect.TypeFor[statuspkg.Jobs](), "Job": reflect.TypeFor[statuspkg.Job](),
+		"Jobs": reflect.TypeFor[statuspkg.Jobs](), "Job": reflect.TypeFor[statuspkg.Job](), "Table": reflect.TypeFor[statuspkg.Table](),
 		"Undone": reflect.TypeFor[FailuresAnswer](), "UndoneMessage": reflect.TypeFor[statuspkg.RecentFailure](), "SentRequest": reflect.TypeFor[statuspkg.InFlightRequest](), "Notice": reflect.TypeFor[statuspkg.Notice](),
 		"RedriveRequest": reflect.TypeFor[redriveRequest](), "RedriveEnd": reflect.TypeFor[redrive.Answer](), "RedriveSummary": reflect.TypeFor[redrive.Report](),
 		"Level": reflect.TypeFor[LevelAnswer](), "Stopping": reflect.TypeFor[stoppingAnswer](), "Error": reflect.TypeFor[answer.Error](),

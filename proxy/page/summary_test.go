@@ -83,6 +83,30 @@ func TestConditions(t *testing.T) {
 			"The store (Redis) does not answer, and the queue continues without it | The queue is consumed",
 			[]string{"twice", "DEDUP_ON_STORE_DOWN"},
 		},
+		"table refused at the start": {
+			func(s *status.Snapshot) {
+				s.Table, s.Consumer = &status.Table{Database: downWith("no unique index", "")}, downWith(status.NotReachedYet, "")
+			},
+			[]string{"table"},
+			"The service's table cannot be used | The queue is stopped",
+			[]string{"no unique index"},
+		},
+		"table unreadable": {
+			func(s *status.Snapshot) {
+				s.Table = &status.Table{Database: downWith("refused", ""), Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
+			},
+			[]string{"table-unreadable"},
+			"The service's table cannot be read | The queue is consumed",
+			[]string{"found 7 done and 3 not done; 0 waiting for a transaction, 2 for the database"},
+		},
+		"table with a long transaction": {
+			func(s *status.Snapshot) {
+				s.Table = &status.Table{Database: s.Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
+			},
+			[]string{"table-transaction"},
+			"An open transaction in the service's table delays messages | The queue is consumed",
+			[]string{"pid 4711"},
+		},
 		"service down": {
 			func(s *status.Snapshot) { s.Service = downWith("connection refused", "") },
 			[]string{"service"},

@@ -75,7 +75,7 @@ func (q *Queue) lookBeforeBurying(abortCtx, drainCtx context.Context, m *message
 		return q.recordSuccess(abortCtx, m, claim.Lease, 0), false
 	}
 	defer claim.Lease.Drop()
-	if r, ok = q.recorder.markDead(abortCtx, claim.Lease, DeadLetterInfo{Reason: why, DeadID: claim.Lease.DeadID(true)}, false); !ok {
+	if r, ok = q.recorder.markDead(abortCtx, claim.Lease, DeadLetterInfo{Reason: why, DeadID: dedup.NewDeadID()}, false); !ok {
 		return r, false
 	}
 	m.lookups++

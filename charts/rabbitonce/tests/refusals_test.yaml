@@ -35,6 +35,9 @@ tests:
   - it: a URL in plain text
     set: {rabbitonce.env.RABBITMQ_URL: "amqp://a:b@c"}
     asserts: [{failedTemplate: {errorPattern: RABBITMQ_URL}}]
+  - it: a database URL in plain text
+    set: {rabbitonce.env.QUEUE_ORDERS_FORWARD_TABLE_URL: "postgres://a:b@c/d"}
+    asserts: [{failedTemplate: {errorPattern: FORWARD_TABLE_URL}}]
   - it: a password in plain text
     set: {rabbitonce.env.REDIS_PASSWORD: hunter2}
     asserts: [{failedTemplate: {errorPattern: REDIS_PASSWORD}}]

@@ -33,6 +33,11 @@ tests:
       - contains: {path: spec.template.spec.volumes, content: {name: rabbitonce-tls-broker, secret: {secretName: orders-broker-tls}}}
       - contains: {path: "spec.template.spec.initContainers[0].volumeMounts", content: {name: rabbitonce-tls-store, mountPath: /etc/rabbitonce/tls/store, readOnly: true}}
 
+  - it: include the URL of the service's database
+    set: {rabbitonce.secretsAs: files, rabbitonce.secrets.FORWARD_TABLE_URL: {name: database, key: url}}
+    asserts:
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: FORWARD_TABLE_URL_FILE, value: /etc/rabbitonce/secrets/FORWARD_TABLE_URL}}
+
   - it: may come from whole Secrets
     set: {rabbitonce.envFrom: [{secretRef: {name: all}}], rabbitonce.secrets.RABBITMQ_URL.name: "", rabbitonce.secrets.REDIS_URL.name: ""}
     asserts:
