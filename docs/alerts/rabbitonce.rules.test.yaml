@@ -476,6 +476,23 @@ tests:
       - eval_time: 25m
         alertname: RabbitonceLeaseLost
         exp_alerts: []
+  - name: 'RabbitonceTableUnreadable'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_table_up{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '1x5 0x10 1x10'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RabbitonceTableUnreadable
+        exp_alerts: []
+      - eval_time: 13m
+        alertname: RabbitonceTableUnreadable
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'The table of queue orders cannot be read'
+              description: 'On a:8085, messages with an unknown outcome wait for the database. After a start, all messages wait.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceTableUnreadable.md'
   - name: 'RabbitonceUnclaimable'
     interval: 1m
     input_series:

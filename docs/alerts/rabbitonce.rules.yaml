@@ -18,7 +18,7 @@ groups:
       - alert: RabbitonceQueueNotConsumed
         expr: |
           rabbitonce_session_up == 0
-            unless on (job, instance, queue) rabbitonce_queue_paused{why=~"service|store|admin|drain|pre-stop"} == 1
+            unless on (job, instance, queue) rabbitonce_queue_paused{why=~"service|store|table|admin|drain|pre-stop"} == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -71,6 +71,15 @@ groups:
           summary: A success of queue {{ $labels.queue }} is not recorded
           description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} succeeded and were acknowledged, but Redis did not record them in time. A duplicate would be processed again.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnrecorded.md
+
+      - alert: RabbitonceTableUnreadable
+        expr: rabbitonce_table_up == 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: The table of queue {{ $labels.queue }} cannot be read
+          description: 'On {{ $labels.instance }}, messages with an unknown outcome wait for the database. After a start, all messages wait.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceTableUnreadable.md
 
       - alert: RabbitonceUnclaimable
         expr: rabbitonce_unclaimable > 0
