@@ -163,15 +163,16 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 	s.publish("a")
 	r := s.start(s.env)
 	const remedy = "ALTER TABLE processed_messages ADD UNIQUE (message_id, consumer_name)"
+	all := s.redriveEnv(s.env, env{"FORWARD_URL": s.service.URL})
 	r.waitMissing(remedy)
-	r.wants(s.env, 1, remedy, "check")
+	r.wants(all, 1, remedy, "check")
 	r.hasMetrics(map[string]float64{`rabbitonce_queue_paused{queue="{queue}",why="table"}`: 1, `rabbitonce_table_up{queue="{queue}"}`: 0})
 	s.posts("a", 0)
 
 	s.sql(remedy)
 	s.answered("a")
 	r.waitLog("the service's table can lose work")
-	r.wants(s.env, 0, "ascii_bin", "check")
+	r.wants(all, 0, "ascii_bin", "check")
 	r.term()
 	if strings.Contains(r.Logs.Text(), "hunter2") {
 		t.Error("the log shows the password")
@@ -183,7 +184,7 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 func TestTableWithLongWork(t *testing.T) {
 	t.Parallel()
 	s := newTableStand(t, testkit.MariaDB, acceptJobs)
-	r := s.start(longWork, s.env)
+	r := s.start(longWork, s.env, env{"FORWARD_TIMEOUT": "6s"})
 	s.commitKey("silent")
 	open := s.openKey("open")
 	s.publish("silent", "open", "late")
