@@ -43,6 +43,9 @@ func (q *Queue) waitReady(ctx context.Context) error {
 // readTable asks what became of the record's first so many requests, and answers in the terms of a lookup.
 func (q *Queue) readTable(drainCtx context.Context, m *message, rec dedup.Record, requests int) (forward.Finding, error) {
 	outcome := resolver.Outcome{Key: forward.SentKey(m.id.Value), FirstClaimed: rec.FirstClaimed.UnixMilli(), Requests: requests}
+	if requests == 0 { // each claim of a redriven message restarts FirstClaimed, until one sends a request
+		outcome.FirstClaimed, outcome.DeadID = 0, m.deadID()
+	}
 	switch finding, err := q.service.table.Resolve(drainCtx, outcome, q.cfg.Retry.Backoff.Step(m.lookups+1)); finding {
 	case table.Done:
 		return forward.FoundDone, nil

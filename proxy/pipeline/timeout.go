@@ -55,7 +55,7 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 		q.service.gate.Close(err)
 		q.recorder.release(abortCtx, lease)
 		return result{}, false
-	case (finding == forward.NotKnown || finding == forward.StillWorking) && !interrupted && age(t.claim) > q.cfg.Retry.MaxAge:
+	case (finding == forward.NotKnown || finding == forward.StillWorking) && !interrupted && m.lookupAge(t.claim) > q.cfg.Retry.MaxAge:
 		return q.deadLetters.recordAndPublish(abortCtx, drainCtx, m, t.claim, dedup.ReasonUnknownOutcome, nil), false
 	}
 	m.lookups++
@@ -70,6 +70,15 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 		return result{}, false
 	}
 	return r, false
+}
+
+// lookupAge is the age that ends inconclusive lookups. The record cannot tell it for a redriven message: each release restores the
+// dead record, and each claim then restarts its age.
+func (m *message) lookupAge(claim dedup.Claim) time.Duration {
+	if m.deadID() != "" && claim.Record.Attempts == 1 {
+		return time.Since(m.firstSeen)
+	}
+	return age(claim)
 }
 
 // ask asks FORWARD_LOOKUP_URL or the table. It is cut off when the lease is lost. A look at the table also ends with a drain.

@@ -75,6 +75,7 @@ type Outcome struct {
 	Key          string // Idempotency-Key
 	FirstClaimed int64  // in milliseconds; a redrive changes it
 	Requests     int    // since then
+	DeadID       string // instead of both, for the requests that preceded a redrive
 }
 
 // Resolve looks at the table, repeatedly while a transaction is open. After Open or NotKnown the caller asks again in about retryIn.

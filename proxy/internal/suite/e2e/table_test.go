@@ -163,7 +163,7 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 	s.publish("a")
 	r := s.start(s.env)
 	const remedy = "ALTER TABLE processed_messages ADD UNIQUE (message_id, consumer_name)"
-	all := s.redriveEnv(s.env, env{"FORWARD_URL": s.service.URL})
+	all := s.redriveEnv(s.env)
 	r.waitMissing(remedy)
 	r.wants(all, 1, remedy, "check")
 	r.hasMetrics(map[string]float64{`rabbitonce_queue_paused{queue="{queue}",why="table"}`: 1, `rabbitonce_table_up{queue="{queue}"}`: 0})
@@ -202,4 +202,30 @@ func TestTableWithLongWork(t *testing.T) {
 	s.posts("open", 1)
 	s.flagged(s.posts("late", 2)[1], 2)
 	s.noLetters()
+}
+
+// Catches: an age, or a watch, that begins anew with each claim of a redriven message.
+func TestRedrivenMessageWithoutAnAnswerReachesMaxAge(t *testing.T) {
+	t.Parallel()
+	for policy, maxAge := range map[string]string{"lookup": "3s", "table": "13s"} { // the table is polled for 10s
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			s := newTableStand(t, testkit.PostgreSQL, breakFirst(testkit.Action{}))
+			s.asks(inOrder(http.StatusInternalServerError))
+			s.openKey("a")
+			r := s.start(s.env, env{"FORWARD_ON_UNKNOWN": "deadletter"})
+			s.publish("a")
+			r.waitSettled("dead_letter", 1)
+			r.term()
+
+			s.putBack(1)
+			r = s.start(s.lookingUp(), s.env, env{"FORWARD_ON_UNKNOWN": policy, "RETRY_MAX_AGE": maxAge, "RETRY_BACKOFF": "1s", "RETRY_HOLD": "200ms"})
+			r.waitSettled("dead_letter", 1)
+			s.letter("a", "unknown-outcome")
+			s.posts("a", 1)
+			if policy == "table" {
+				r.hasMetrics(map[string]float64{tableWaiting("transaction"): 1}) // until its next look is overdue
+			}
+		})
+	}
 }
