@@ -109,7 +109,7 @@ func writeRow(out *strings.Builder, v documentedVariable, words, meaning string)
 func fieldComments(t *testing.T) map[string]string {
 	t.Helper()
 	comments := map[string]string{}
-	for _, dir := range []string{"config", "../dedup", "../forward"} {
+	for _, dir := range []string{"config", "table", "../dedup", "../forward"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)
