@@ -184,7 +184,7 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 func TestTableWithLongWork(t *testing.T) {
 	t.Parallel()
 	s := newTableStand(t, testkit.MariaDB, acceptJobs)
-	r := s.start(longWork, s.env, env{"FORWARD_TIMEOUT": "6s"})
+	r := s.start(longWork, s.env, env{"FORWARD_TIMEOUT": "6s", "DEDUP_LEASE": "6s"})
 	s.commitKey("silent")
 	open := s.openKey("open")
 	s.publish("silent", "open", "late")
