@@ -64,7 +64,7 @@ func TestConfigValidate(t *testing.T) {
 			errHealthPath.Error(),
 			"FORWARD_TIMEOUT is -1s: set a positive duration with a unit, such as 60s",
 			"FORWARD_CONCURRENCY is -1: set it to 1 or more",
-			`FORWARD_ON_UNKNOWN is "": set retry, deadletter or lookup`,
+			`FORWARD_ON_UNKNOWN is "": set retry, deadletter, lookup or table`,
 			"FORWARD_UNKNOWN_MAX is -1: set it to 0 or more",
 		}},
 	}
