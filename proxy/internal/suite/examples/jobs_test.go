@@ -74,7 +74,7 @@ func (s *stage) enterJobs(l language) {
 	sidecar, release, err := testkit.ReserveAddr()
 	must(s.t, err)
 	s.t.Cleanup(release)
-	c := newContender(s.t, name, front, shared.Redis, "")
+	c := newContender(s.t, name, front, shared.Redis, "", nil)
 	c.service = worker
 	maps.Copy(c.env, map[string]string{
 		"FORWARD_WORK_MAX": "1h", "FORWARD_WORK_CONCURRENCY": strconv.Itoa(jobsInAll), "SIDECAR_ADDR": sidecar,
