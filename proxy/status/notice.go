@@ -25,7 +25,7 @@ func (s Severity) String() string {
 
 // Snapshot is everything known about one queue and its process at one moment.
 type Snapshot struct {
-	Status
+	Status `json:"-"` // never encoded; Queue has fields of the same names
 	Queue
 	Recent   Recent
 	Failures []RecentFailure // latest first
