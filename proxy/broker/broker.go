@@ -1,10 +1,9 @@
 package broker
 
 import (
-	"context"
 	"fmt"
 	"math"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -31,7 +30,7 @@ const (
 	CloseTimeout  = 500 * time.Millisecond
 )
 
-// Broker dials RabbitMQ. Each queue has its own Broker and connection, so that a lost connection affects no other queue.
+// Broker dials RabbitMQ. Each queue has its own Broker, which gets its connection from a Pool.
 type Broker struct {
 	Declare Table         // arguments to declare a missing source queue with; nil: never declare it
 	Grants  func() Grants // for permission errors; built on demand, because each queue has a Broker and they list all queues
@@ -42,13 +41,16 @@ type Broker struct {
 	hosts   hostOrder
 	window  window
 
-	mu   sync.Mutex
-	conn *Connection // the consumer's; may be nil or closed
+	queue string // as the broker's errors name it
+	link  *link
+	turn  turn                 // held during a call
+	seat  atomic.Pointer[seat] // may be nil, or on a closed connection
 }
 
-// New returns a Broker that has not connected yet.
+// New returns a Broker that has not connected yet, and shares no connection.
 func New(cfg *config.Config) *Broker {
 	b := &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version}
+	b.link, b.turn = newLink(b, forConsuming), make(turn, 1)
 	b.Grants = func() Grants { return NeededGrants(cfg) }
 	b.UseMemory(NewMemory(math.MaxInt64, 1))
 	return b
@@ -56,37 +58,6 @@ func New(cfg *config.Config) *Broker {
 
 // UseMemory limits the bodies of consumers. Call it before Consume.
 func (b *Broker) UseMemory(m *Memory) { b.window.store = newBodyStore(m) }
-
-// consumerConn returns the consumer's connection, and dials if it is not open.
-func (b *Broker) consumerConn(ctx context.Context) (_ *Connection, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.conn == nil || b.conn.IsClosed() {
-		b.conn, err = b.Dial(ctx, forConsuming)
-	}
-	return b.conn, err
-}
-
-// WithConnection runs f on the consumer's connection. If ctx ends during the call, the connection is closed.
-func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error {
-	conn, err := b.consumerConn(ctx)
-	if err != nil {
-		return b.Grants().Advise(err)
-	}
-	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
-	defer stop()
-	f(conn)
-	return nil
-}
-
-// Close closes the consumer's connection. The broker requeues unacknowledged deliveries.
-func (b *Broker) Close() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.conn != nil {
-		Disconnect(b.conn)
-	}
-}
 
 // Disconnect closes conn, which fails every call that waits on it. It does not wait long for an unresponsive broker.
 func Disconnect(conn *Connection) { _ = conn.CloseDeadline(time.Now().Add(CloseTimeout)) }

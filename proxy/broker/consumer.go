@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -19,35 +20,45 @@ type Consumer struct {
 	queue     string
 	prefetch  int
 	window    *window
+	firstTag  string
 	tag       string
 	started   int // consumers on this channel so far
 	cancelled <-chan string
 }
 
-// Consume starts a consumer on a queue. If ctx ends during the call, the connection is closed.
+// Consume starts a consumer on a queue. A consumer that starts after Consume has given up is closed.
 func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Consumer, error) {
+	if err := b.turn.take(ctx); err != nil {
+		return nil, err
+	}
 	b.window.full = prefetch
 	b.window.store.clear()
 	if err := b.window.awaitRoom(ctx); err != nil {
+		b.turn.release()
 		return nil, err
 	}
-	conn, err := b.consumerConn(ctx)
-	if err != nil {
-		return nil, b.Advise(err)
+	var c *Consumer
+	var refusal error
+	start := func(s *seat) { c, refusal = startConsumer(ctx, s, queue, &b.window, b.Declare) }
+	undo := func() {
+		if c != nil {
+			c.Close()
+		}
 	}
-	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
-	defer stop()
-	c, err := startConsumer(conn, queue, &b.window, b.Declare)
-	return c, b.Advise(err)
+	if err := b.call(ctx, start, undo); err != nil {
+		return nil, err
+	}
+	return c, b.Advise(refusal)
 }
 
-func startConsumer(conn *Connection, queue string, w *window, declare Table) (*Consumer, error) {
+func startConsumer(ctx context.Context, s *seat, queue string, w *window, declare Table) (*Consumer, error) {
+	conn := s.conn.Connection
 	ready, err := checkBacklog(conn, queue, AccessRead)
 	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
 	if declared {
 		err = DeclareQueue(conn, sourceQueue(queue, declare))
 	}
-	if err != nil {
+	if err := cmp.Or(err, context.Cause(ctx)); err != nil {
 		return nil, err
 	}
 	w.noteBacklog(ready)
@@ -56,7 +67,7 @@ func startConsumer(conn *Connection, queue string, w *window, declare Table) (*C
 		return nil, fmt.Errorf("open channel: %w", Explain(err))
 	}
 	c := &Consumer{
-		conn: conn, ch: ch, queue: queue, window: w, tag: consumerTag, Declared: declared,
+		conn: conn, ch: ch, queue: queue, window: w, firstTag: s.tag, tag: s.tag, Declared: declared,
 		Closed: ch.NotifyClose(make(chan *AMQPError, 1)), cancelled: ch.NotifyCancel(make(chan string, 1)),
 	}
 	if err := c.Subscribe(); err != nil {
@@ -69,7 +80,7 @@ func startConsumer(conn *Connection, queue string, w *window, declare Table) (*C
 // Subscribe starts a consumer with new Deliveries, after Cancel. Earlier deliveries stay valid and do not count against its prefetch.
 func (c *Consumer) Subscribe() (err error) {
 	if c.started++; c.started > 1 { // a quorum queue would take the same tag for the same consumer
-		c.tag = fmt.Sprintf("%s-%d", consumerTag, c.started)
+		c.tag = fmt.Sprintf("%s-%d", c.firstTag, c.started)
 	}
 	c.prefetch = c.window.prefetch()
 	if err := c.ch.Qos(c.prefetch, 0, false); err != nil {

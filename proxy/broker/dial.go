@@ -39,6 +39,11 @@ const (
 
 // Dial connects to the first host that accepts the login.
 func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error) {
+	return b.dial(ctx, purpose, nil)
+}
+
+// dial takes the pooledConn that the connection is for, or nil.
+func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *pooledConn) (*Connection, error) {
 	cfg, err := b.config()
 	if err != nil {
 		return nil, NewError(endSettings, err)
@@ -53,7 +58,7 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 	}
 	var failures dialFailures
 	for _, e := range b.hosts.order(endpoints) {
-		conn, err := b.DialHost(ctx, &cfg, e, purpose, timeout)
+		conn, err := b.dialHost(ctx, &cfg, e, purpose, timeout, pooled)
 		b.hosts.recordDial(e, err)
 		if err == nil {
 			return conn, nil
@@ -69,6 +74,12 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 // DialHost connects to one host and logs in.
 func (b *Broker) DialHost(
 	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration,
+) (*Connection, error) {
+	return b.dialHost(ctx, cfg, e, purpose, timeout, nil)
+}
+
+func (b *Broker) dialHost(
+	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration, pooled *pooledConn,
 ) (*Connection, error) {
 	login, err := cfg.Login(e)
 	if err != nil {
@@ -94,7 +105,8 @@ func (b *Broker) DialHost(
 		conn, alert = secured, secured.alert
 	}
 	if purpose != ForPublishing {
-		conn = newFrameConn(conn, b.bodyStoreFor(purpose))
+		frames := newFrameConn(conn, bodyStoreFor(purpose))
+		conn, frames.pooled = frames, pooled
 	}
 	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
 	if err != nil {

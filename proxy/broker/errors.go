@@ -17,9 +17,10 @@ const (
 )
 
 var (
-	// ErrUndecodable means that the AMQP library refused a delivery and closed the whole connection.
-	ErrUndecodable = errorf(endUndecodable, "a message's headers cannot be decoded (nested deeper than 32 levels, or more than 8192 "+
-		"elements in one list): move only the first message of the queue to another queue, then restart rabbitonce. Do not purge the queue")
+	// ErrUndecodable means that the AMQP library cannot read the properties of a delivery.
+	ErrUndecodable = errorf(endUndecodable, "a message's headers cannot be decoded (larger than a frame, nested deeper than 32 levels, "+
+		"or more than 8192 elements in one list): move only the first message of the queue to another queue, "+
+		"then restart rabbitonce. Do not purge the queue")
 	// ErrStream refuses a stream: its messages cannot be settled one by one, and an ack removes nothing.
 	ErrStream = errorf(endStream, "the queue is a stream, which cannot be consumed: use a quorum or classic queue")
 	// ErrConsumerLost ends a session whose consumer the broker no longer knows.

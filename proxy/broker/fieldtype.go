@@ -6,19 +6,23 @@ import "encoding/binary"
 // (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3). py-amqp (Celery, Kombu) writes L for large numbers, RabbitMQ 3.x
 // passes it on, and the AMQP library closes the whole connection when it reads one.
 
-const maxNesting = 32 // of tables and arrays, as in the library
+const (
+	maxNesting, maxElements = 32, 8192 // of tables and arrays, as in the library
 
-// translateProperties rewrites the header table of a content header in place, and leaves malformed input for the library
-// to report. Two optional properties precede the table (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
-func translateProperties(payload []byte) {
-	const flagsAt, moreFlags = 12, 1
+	flagsAt = 12 // in a content header, after the size of the body
+)
+
+// translateProperties rewrites the header table of a content header in place. It reports false for a table that the library would
+// refuse. Two optional properties precede the table (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
+func translateProperties(payload []byte) bool {
+	const moreFlags = 1
 	const hasType, hasEncoding, hasHeaders = 1 << 15, 1 << 14, 1 << 13
 	if len(payload) < flagsAt+2 {
-		return
+		return true
 	}
 	flags := binary.BigEndian.Uint16(payload[flagsAt:])
 	if flags&hasHeaders == 0 || flags&moreFlags != 0 {
-		return
+		return true
 	}
 	rest, ok := payload[flagsAt+2:], true
 	for _, before := range []uint16{hasType, hasEncoding} {
@@ -26,26 +30,25 @@ func translateProperties(payload []byte) {
 			rest, ok = skipShortString(rest)
 		}
 	}
-	if table, _, found := cutLongString(rest); ok && found {
-		translateFields(table, true, 0)
-	}
+	table, _, found := cutLongString(rest)
+	return ok && found && translateFields(table, true, 0)
 }
 
-// translateFields translates the content of a table (named) or an array, and reports whether it is well-formed.
+// translateFields translates the content of a table (named) or an array, and reports whether the library can decode it.
 func translateFields(b []byte, named bool, depth int) bool {
-	ok := true
-	for ok && len(b) > 0 {
+	ok := depth <= maxNesting
+	for n := 0; ok && len(b) > 0 && n < maxElements; n++ {
 		if named {
 			b, _ = skipShortString(b) // nil if malformed, which translateValue refuses
 		}
 		b, ok = translateValue(b, depth)
 	}
-	return ok
+	return ok && len(b) == 0
 }
 
 // translateValue translates the first value in b and returns what follows it.
 func translateValue(b []byte, depth int) (rest []byte, ok bool) {
-	if len(b) == 0 || depth > maxNesting {
+	if len(b) == 0 {
 		return nil, false
 	}
 	kind := b[0]

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
@@ -11,24 +13,32 @@ const (
 	busyBufferSize  = 32 << 10
 
 	frameHeaderSize = 7       // type, channel, size
+	methodFrame     = 1       // type of the frame that holds a command
 	contentHeader   = 2       // type of the frame that holds the properties
 	maxHeaderFrame  = 1 << 20 // larger frames pass unchanged; the negotiated size is much smaller
+
+	basicDeliver = "\x00\x3c\x00\x3c" // class and method, which the consumer tag follows
 )
 
-// frameConn edits frames before the AMQP library reads them: see fieldtype.go and largebody.go. Only one goroutine may read.
+// frameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only one goroutine may read.
 type frameConn struct {
 	net.Conn
 	buffer     []byte
 	begin, end int // the unread part of buffer
 	frameLeft  int // unread bytes of the current frame
 
-	store    *bodyStore              // nil: all bodies pass
+	pooled   *pooledConn             // nil outside a pool
+	stores   map[uint16]*bodyStore   // by channel: that of its latest delivery
+	store    *bodyStore              // for channels without one; nil: their bodies pass
 	partial  map[uint16]*partialBody // by channel
 	inserted []byte                  // the unread part of a frame that the broker did not send
 }
 
 func newFrameConn(c net.Conn, store *bodyStore) *frameConn {
-	return &frameConn{Conn: c, buffer: make([]byte, firstBufferSize), store: store, partial: map[uint16]*partialBody{}}
+	return &frameConn{
+		Conn: c, buffer: make([]byte, firstBufferSize),
+		store: store, stores: map[uint16]*bodyStore{}, partial: map[uint16]*partialBody{},
+	}
 }
 
 func (c *frameConn) Read(p []byte) (n int, err error) {
@@ -72,16 +82,40 @@ func (c *frameConn) nextFrame() error {
 	switch {
 	case kind == contentBody && c.partial[channel] != nil:
 		return c.readBodyFrame(channel, int64(size))
+	case kind == methodFrame && c.pooled != nil && size < maxHeaderFrame:
+		if err := c.fill(whole); err != nil {
+			return err
+		}
+		c.noteDelivery(channel, c.buffer[c.begin+frameHeaderSize:][:size])
+	case kind == contentHeader && c.exceedsFrameSize(whole):
+		return c.substituteHeader(channel, whole)
 	case kind == contentHeader && size < maxHeaderFrame:
 		if err := c.fill(whole); err != nil {
 			return err
 		}
 		payload := c.buffer[c.begin+frameHeaderSize:][:size]
-		translateProperties(payload)
+		if !translateProperties(payload) && c.pooled != nil {
+			return c.substituteHeader(channel, whole)
+		}
 		c.divertBody(channel, payload)
 	}
 	c.frameLeft = whole
 	return nil
+}
+
+// noteDelivery finds the queue that the content after a basic.deliver belongs to.
+func (c *frameConn) noteDelivery(channel uint16, method []byte) {
+	if arguments, ok := bytes.CutPrefix(method, []byte(basicDeliver)); ok {
+		if rest, ok := skipShortString(arguments); ok {
+			c.stores[channel] = c.pooled.storeOf(arguments[1 : len(arguments)-len(rest)])
+		}
+	}
+}
+
+func (c *frameConn) storeOf(channel uint16) *bodyStore { return cmp.Or(c.stores[channel], c.store) }
+
+func frameHead(kind byte, channel uint16, size int) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16([]byte{kind}, channel), uint32(size))
 }
 
 // fill reads until n bytes are in the buffer.

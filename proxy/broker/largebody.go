@@ -38,12 +38,9 @@ func newBodyStore(memory *Memory) *bodyStore {
 	return s
 }
 
-// bodyStoreFor returns nil for a connection whose bodies all pass through the library.
-func (b *Broker) bodyStoreFor(purpose Purpose) *bodyStore {
-	switch purpose {
-	case forConsuming:
-		return b.window.store
-	case ForKeepAlive:
+// bodyStoreFor returns the store for deliveries that belong to no session; nil if their bodies pass through the library.
+func bodyStoreFor(purpose Purpose) *bodyStore {
+	if purpose == ForKeepAlive {
 		return &bodyStore{memory: &Memory{large: minLargeBody}, discard: true}
 	}
 	return nil
@@ -83,20 +80,22 @@ func (s *bodyStore) clear() {
 
 // partialBody is a large body whose frames are arriving.
 type partialBody struct {
+	store      *bodyStore
 	bytes      []byte // nil: there is no room, and the frames are skipped
 	size, read int64
 }
 
 // divertBody looks at a content header. If the body is large, it makes the header announce a token instead.
 func (c *frameConn) divertBody(channel uint16, header []byte) {
-	if c.store == nil || len(header) < bodySizeAt+8 {
+	store := c.storeOf(channel)
+	if store == nil || len(header) < bodySizeAt+8 {
 		return
 	}
 	delete(c.partial, channel)
-	if size := int64(binary.BigEndian.Uint64(header[bodySizeAt:])); size >= c.store.memory.large {
-		c.partial[channel] = &partialBody{bytes: c.store.memory.allocate(c.store, size), size: size}
+	if size := int64(binary.BigEndian.Uint64(header[bodySizeAt:])); size >= store.memory.large {
+		c.partial[channel] = &partialBody{store: store, bytes: store.memory.allocate(store, size), size: size}
 		binary.BigEndian.PutUint64(header[bodySizeAt:], tokenSize)
-		if c.store.discard {
+		if store.discard {
 			binary.BigEndian.PutUint64(header[bodySizeAt:], 0)
 		}
 	}
@@ -126,11 +125,10 @@ func (c *frameConn) readBodyFrame(channel uint16, n int64) (err error) {
 	c.begin++
 	if body.read += n; body.read == body.size {
 		delete(c.partial, channel)
-		if c.store.discard {
+		if body.store.discard {
 			return nil
 		}
-		head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16([]byte{contentBody}, channel), tokenSize)
-		c.inserted = append(c.store.appendToken(head, body.bytes, body.size), frameEnd)
+		c.inserted = append(body.store.appendToken(frameHead(contentBody, channel, tokenSize), body.bytes, body.size), frameEnd)
 	}
 	return nil
 }

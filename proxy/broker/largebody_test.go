@@ -73,7 +73,7 @@ func TestMalformedBodyFramesEndTheConnection(t *testing.T) {
 
 func TestKeepAliveConnectionsSeeLargeBodiesAsEmpty(t *testing.T) {
 	sent := append(headerFrame(minLargeBody), rawFrame(contentBody, make([]byte, minLargeBody))...)
-	got, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(sent)}, new(Broker).bodyStoreFor(ForKeepAlive)))
+	got, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(sent)}, bodyStoreFor(ForKeepAlive)))
 	if err != nil || !bytes.Equal(got, headerFrame(0)) {
 		t.Errorf("read %d bytes, error %v", len(got), err)
 	}

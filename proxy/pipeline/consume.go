@@ -130,7 +130,7 @@ func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consume
 	return s.Handled, err
 }
 
-// undecodable handles a message whose headers the AMQP library cannot decode, which closes the whole connection. The queue then
+// undecodable handles a message whose headers the AMQP library cannot decode, which ends the session. The queue then
 // fetches one message at a time, so that only that message is redelivered. After a few tries it waits for an operator to remove it.
 type undecodable struct {
 	isolating bool

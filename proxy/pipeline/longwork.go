@@ -40,7 +40,8 @@ func newLongWork(q *Queue, shared *Shared, m *Metrics) *longWork {
 		opts.Lookup = q.service.client.Lookup
 	}
 	up := m.gauge("work_session_up", "1 while the queue's work queue is being consumed.", prometheus.Labels{"queue": q.cfg.Name})
-	w := &longWork{jobs: jobs.New(opts), broker: broker.New(shared.Cfg), consumer: flow.NewDependency("work queue", q.log, up)}
+	w := &longWork{jobs: jobs.New(opts), consumer: flow.NewDependency("work queue", q.log, up)}
+	w.broker = shared.Pool.Consumer(shared.Cfg, broker.WorkQueue(q.cfg.Name).Queue)
 	w.broker.UseMemory(q.deadLetters.oversized.memory)
 	return w
 }

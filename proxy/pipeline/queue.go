@@ -38,6 +38,7 @@ type Shared struct {
 	StoreGate *flow.Gate
 	Memory    *broker.Memory // nil: no limit
 	Tables    *table.Pool
+	Pool      broker.Pool
 }
 
 // Queue consumes one queue and leads each delivery through its components, all of which are safe for concurrent use.
@@ -72,8 +73,9 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		consumer: flow.NewDependency("consumer", log, metrics.sessionUp),
 		delayer:  newDelayer(&cfg, shared.Publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
 	}
-	q.broker = keepalive.New(broker.New(shared.Cfg), keepalive.Options{
-		Queue: &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Republish: q.republishKept,
+	q.broker = keepalive.New(shared.Pool.Consumer(shared.Cfg, cfg.Name), keepalive.Options{
+		StandIn: shared.Pool.StandIn(shared.Cfg, cfg.Name),
+		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Republish: q.republishKept,
 	})
 	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
 	if cfg.Ordering.Enabled() {
@@ -117,7 +119,7 @@ func (q *Queue) Config() config.Queue { return *q.cfg }
 // ServiceGate returns the gate of the queue's service, which the caller must run.
 func (q *Queue) ServiceGate() *flow.Gate { return q.service.gate }
 
-// Close closes the connections to the service and the broker.
+// Close closes the connections to the service and the broker. Other queues may share the latter, so it is for the shutdown only.
 func (q *Queue) Close() {
 	q.service.client.Close()
 	q.broker.Close()

@@ -18,6 +18,8 @@ type Options struct {
 	Queue *config.Queue
 	Vhost string
 	Log   *slog.Logger
+	// StandIn provides the connection of the stand-in.
+	StandIn *broker.Broker
 	// Idle reports whether the queue is paused or waits for its service or store, so that no consumer is being started.
 	Idle func() bool
 	// Republish publishes a copy of a message from the source or dead-letter queue, and reports whether it was confirmed.
@@ -94,6 +96,12 @@ func (k *Keeper) Start(ctx context.Context) (stop func()) {
 	}
 }
 
+// Close is Broker.Close, also for the stand-in.
+func (k *Keeper) Close() {
+	k.Broker.Close()
+	k.opts.StandIn.Close()
+}
+
 func (k *Keeper) withTurn(ctx context.Context, f func() error) error {
 	select {
 	case k.turn <- struct{}{}:
@@ -109,25 +117,33 @@ func (k *Keeper) protect(ctx context.Context, consuming bool) error {
 	if k.fresh.Load() && (!k.needsStandIn() || k.standIn.Load() != nil) {
 		return nil
 	}
-	return k.WithConnection(ctx, func(conn *broker.Connection) {
-		_, consumers, err := broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
-		if err == nil && consumers == 0 { // a stand-in, if there is one, has lost its queue
-			k.standIn.Swap(nil).stop()
-		}
-		if err != nil || !k.fresh.Load() && !k.learn(conn) {
-			return
-		}
-		if k.needsStandIn() && (consuming || consumers > 0) { // a queue that never had a consumer is safer without one
-			k.startStandIn(ctx)
+	var consumers int
+	var refusal error
+	var facts *Facts // nil unless they were read anew
+	err := k.WithConnection(ctx, func(conn *broker.Connection) {
+		_, consumers, refusal = broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
+		if refusal == nil && !k.fresh.Load() {
+			if read, err := readFacts(conn, k.opts.Queue.Name); err == nil {
+				facts = read
+			}
 		}
 	})
+	if err != nil || refusal != nil {
+		return err
+	}
+	if consumers == 0 { // a stand-in, if there is one, has lost its queue
+		k.standIn.Swap(nil).stop()
+	}
+	if facts != nil {
+		k.learn(facts)
+	}
+	if k.fresh.Load() && k.needsStandIn() && (consuming || consumers > 0) { // a queue that never had a consumer is safer without one
+		k.startStandIn(ctx)
+	}
+	return nil
 }
 
-func (k *Keeper) learn(conn *broker.Connection) bool {
-	facts, err := readFacts(conn, k.opts.Queue.Name)
-	if err != nil {
-		return false
-	}
+func (k *Keeper) learn(facts *Facts) {
 	logged := k.risks()
 	k.facts.Store(facts)
 	k.fresh.Store(true)
@@ -136,7 +152,6 @@ func (k *Keeper) learn(conn *broker.Connection) bool {
 			k.logRisk(r)
 		}
 	}
-	return true
 }
 
 func (k *Keeper) logRisk(r Risk) {

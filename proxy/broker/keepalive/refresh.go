@@ -2,6 +2,7 @@ package keepalive
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -34,6 +35,9 @@ type queueState struct {
 func newRefresher(k *Keeper) *refresher {
 	cfg := k.opts.Queue
 	r := &refresher{keeper: k, cfg: cfg, last: time.Now(), queues: map[string]*queueState{cfg.Name: {}}}
+	if k.Shares() { // each refresh opens a connection, so many queues must not be due together
+		r.last = r.last.Add(-rand.N(refreshInterval / 2))
+	}
 	if cfg.DeadLetterQueue != "" {
 		r.queues[cfg.DeadLetterQueue] = &queueState{}
 	}

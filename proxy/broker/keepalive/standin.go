@@ -19,7 +19,7 @@ const (
 
 var errStandInEnded = errors.New("the broker ended the consumer")
 
-// standIn is a second consumer on its own connection, which lets sessions end without deleting an auto-delete queue. It has a low
+// standIn is a second consumer on another connection, which lets sessions end without deleting an auto-delete queue. It has a low
 // priority and a prefetch of one, and returns what it receives. Such queues are always classic, so returns count towards no limit.
 type standIn struct {
 	cancel  context.CancelFunc
@@ -66,7 +66,7 @@ func (k *Keeper) startStandIn(ctx context.Context) {
 		delays := backoff.Backoff{First: 100 * time.Millisecond, Last: 5 * time.Second}
 		for life.Err() == nil {
 			began := time.Now()
-			if err := k.relay(life, tried); firstTry.Err() == nil {
+			if err := k.connectAndRelay(life, tried); firstTry.Err() == nil {
 				k.logRisk(Risk{"the second consumer that keeps an auto-delete queue alive could not start", err.Error()})
 			}
 			tried()
@@ -80,38 +80,51 @@ func (k *Keeper) startStandIn(ctx context.Context) {
 	<-firstTry.Done()
 }
 
-// relay returns each message by closing its channel, after the next consumer has started. With a single active consumer, that also
-// passes the turn on. It ends only with an error.
-func (k *Keeper) relay(ctx context.Context, consuming func()) error {
-	conn, disconnect, err := k.dial(ctx)
-	if err != nil {
+func (k *Keeper) connectAndRelay(ctx context.Context, consuming func()) error {
+	defer k.opts.StandIn.CloseUnshared()
+	var ended error
+	if err := k.opts.StandIn.WithConnection(ctx, func(conn *broker.Connection) { ended = k.relay(ctx, conn, consuming) }); err != nil {
 		return err
 	}
-	defer disconnect()
+	return ended
+}
+
+// relay returns each message by closing its channel, after the next consumer has started. With a single active consumer, that also
+// passes the turn on. It ends only with an error.
+func (k *Keeper) relay(ctx context.Context, conn *broker.Connection, consuming func()) error {
 	if kind, err := broker.QueueType(conn, k.opts.Queue.Name); kind != broker.TypeClassic { // it may have been replaced
 		return errors.Join(errStandInEnded, err)
 	}
 	ch, deliveries, err := subscribe(conn, k.opts.Queue.Name, 1)
 	for err == nil {
 		consuming()
-		if _, ok := <-deliveries; !ok {
-			return errStandInEnded
-		}
-		hold := standInHold
-		if k.opts.Idle() {
-			hold = idleHold
-		}
-		select {
-		case <-deliveries: // closed, because the prefetch is used up
-			return errStandInEnded
-		case <-time.After(hold):
-		}
 		previous := ch
-		if ch, deliveries, err = subscribe(conn, k.opts.Queue.Name, 1); err == nil {
-			err = previous.Close()
+		if err = k.holdOne(ctx, deliveries); err == nil {
+			ch, deliveries, err = subscribe(conn, k.opts.Queue.Name, 1)
 		}
+		_ = previous.Close() // the next consumer notices a lost connection
 	}
 	return err
+}
+
+// holdOne waits for a message, and then until it is time to return it.
+func (k *Keeper) holdOne(ctx context.Context, deliveries <-chan broker.Delivery) error {
+	var due <-chan time.Time
+	for {
+		select {
+		case _, ok := <-deliveries:
+			if !ok {
+				return errStandInEnded
+			}
+			if due = time.After(standInHold); k.opts.Idle() {
+				due = time.After(idleHold)
+			}
+		case <-due:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }
 
 const consumerTag = "rabbitonce-keepalive"

@@ -58,6 +58,8 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 		select {
 		case d, ok := <-deliveries:
 			switch {
+			case ok && s.Consumer.IsUndecodable(&d):
+				return broker.ErrUndecodable
 			case ok && s.isStream(&d):
 				return broker.ErrStream
 			case ok:

@@ -13,6 +13,8 @@ import (
 
 // Options are for New; the zero value is a broker that takes no time.
 type Options struct {
+	ChannelMax uint16 // offered to clients; 0: the default of RabbitMQ
+
 	Version       string               // as clients are told; empty: 3.13.7
 	DeliveryLimit int64                // of quorum queues that set none, as 4.0 has one of 20; 0: none
 	CommitTime    func() time.Duration // how long a message takes to be safe, and so confirmed and ready; nil: no time

@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -305,7 +306,7 @@ func (c *connection) login(d *decoder) error {
 	}
 	c.stage = awaitsTuneOK
 	c.send(0, connectionTune, func(e *encoder) {
-		e.short(channelMax)
+		e.short(cmp.Or(c.broker.options.ChannelMax, channelMax))
 		e.long(frameMax)
 		e.short(defaultHeartbeat)
 	})

@@ -1,0 +1,171 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+)
+
+func pooledBrokers(t *testing.T, queues int, dial config.Dialer) (all []*Broker) {
+	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@localhost/"))
+	cfg.SetBrokerDialer(dial)
+	var pool Pool
+	for i := range queues {
+		all = append(all, pool.Consumer(cfg, fmt.Sprint("queue-", i)))
+		all[i].Declare = Table{"x-queue-type": TypeQuorum}
+		t.Cleanup(all[i].Close)
+	}
+	return all
+}
+
+func fakeDialer(t *testing.T, options fakebroker.Options) config.Dialer {
+	fake := fakebroker.New(options)
+	t.Cleanup(fake.Close)
+	return func(context.Context, string, time.Duration) (net.Conn, error) {
+		client, server := net.Pipe()
+		go fake.Serve(server)
+		return client, nil
+	}
+}
+
+func TestPoolConnections(t *testing.T) {
+	for _, tt := range []struct {
+		queues, want int
+		channelMax   uint16
+	}{{1, 1, 0}, {4, 4, 0}, {5, 4, 0}, {200, 4, 0}, {40, 8, 16}, {9, 9, 2}} {
+		conns := map[*Connection]bool{}
+		for _, b := range pooledBrokers(t, tt.queues, fakeDialer(t, fakebroker.Options{ChannelMax: tt.channelMax})) {
+			c, err := b.Consume(t.Context(), b.queue, 1)
+			if err != nil {
+				t.Fatalf("%+v: %v", tt, err)
+			}
+			conns[c.conn] = true
+		}
+		if len(conns) != tt.want {
+			t.Errorf("%+v: %d connections", tt, len(conns))
+		}
+	}
+}
+
+func TestQueuesShareAFailedDial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := func(_ context.Context, _ string, timeout time.Duration) (net.Conn, error) {
+			time.Sleep(timeout)
+			return nil, errors.New("no answer")
+		}
+		began := time.Now()
+		var starting sync.WaitGroup
+		for _, b := range pooledBrokers(t, 40, silent) {
+			starting.Go(func() {
+				if _, err := b.Consume(t.Context(), b.queue, 1); EndReasonOf(err) != endUnreachable || time.Since(began) != connectTimeout {
+					t.Errorf("after %v: %v", time.Since(began), err)
+				}
+			})
+		}
+		starting.Wait()
+	})
+}
+
+func TestSuspects(t *testing.T) {
+	naming := func(queue string) *AMQPError {
+		reason := "INTERNAL_ERROR - timed out consuming from quorum queue '" + queue + "' in vhost '/'"
+		return &AMQPError{Server: true, Code: amqp.InternalError, Reason: reason}
+	}
+	for name, tt := range map[string]struct {
+		notice           *AMQPError
+		afterBreak, want bool
+	}{
+		"closed by this process":    {},
+		"network":                   {notice: &AMQPError{Code: amqp.FrameError, Reason: "EOF"}},
+		"broker shutdown":           {notice: &AMQPError{Server: true, Code: amqp.ConnectionForced}, afterBreak: true},
+		"names this queue":          {notice: naming("orders"), want: true},
+		"names another":             {notice: naming("orders.work")},
+		"names another, once again": {notice: naming("other"), afterBreak: true, want: true},
+		"names none":                {notice: &AMQPError{Server: true, Code: amqp.InternalError}, want: true},
+		"refused by the library":    {notice: &AMQPError{Code: amqp.FrameError, Reason: amqp.ErrSyntax.Error()}, want: true},
+	} {
+		c := &pooledConn{shared: true, afterBreak: tt.afterBreak, closeNotice: func() *AMQPError { return tt.notice }}
+		if got := c.suspects("orders"); got != tt.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+// Catches: limits that differ from the library's, so that a message breaks the connection or stops its queue without cause.
+func TestUndecodableAgreesWithTheLibrary(t *testing.T) {
+	nest := func(levels int, inner string) string {
+		for range levels {
+			inner = "\x01aF" + long(inner)
+		}
+		return inner
+	}
+	fields := func(n int) string {
+		var table strings.Builder
+		for i := range n {
+			fmt.Fprintf(&table, "\x04%04dV", i)
+		}
+		return table.String()
+	}
+	for excess := range 2 {
+		for name, table := range map[string]string{
+			"nested tables": nest(maxNesting+excess, ""),
+			"nested array":  nest(maxNesting-1+excess, "\x01aA"+long("")),
+			"long table":    fields(maxElements + excess),
+			"long array":    "\x01aA" + long(strings.Repeat("V", maxElements+excess)),
+			"frame size":    "\x01aS" + long(strings.Repeat("x", DefaultFrameSize-33+excess)),
+			"field type":    "\x01a" + "V?"[excess:][:1],
+		} {
+			t.Run(fmt.Sprint(name, "+", excess), func(t *testing.T) { deliverTable(t, table, excess > 0) })
+		}
+	}
+}
+
+// deliverTable sends a message with this header table to a consumer of a pool, and to the library alone.
+func deliverTable(t *testing.T, table string, undecodable bool) {
+	fake := fakebroker.New(fakebroker.Options{})
+	t.Cleanup(fake.Close)
+	var server net.Conn
+	b := pooledBrokers(t, 1, func(context.Context, string, time.Duration) (client net.Conn, _ error) {
+		client, server = net.Pipe()
+		go fake.Serve(server)
+		return client, nil
+	})[0]
+	if err := fake.Declare(b.queue, b.Declare); err != nil {
+		t.Fatal(err)
+	}
+	const channel = 2 // the first checks the queue
+	method, header := rawFrame(methodFrame, []byte(basicDeliver+"\x0a"+consumerTag+eight+"\x00\x00\x00")), rawFrame(contentHeader, content(1<<13, long(table)))
+	method[2], header[2] = channel, channel
+	deliver := func(c *Consumer, err error) (marked, arrived bool) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = server.Write(append(method, header...)) // fails if the library hangs up
+		d, arrived := <-c.Deliveries
+		return c.IsUndecodable(&d), arrived
+	}
+	if marked, arrived := deliver(b.Consume(t.Context(), b.queue, 1)); !arrived || marked != undecodable {
+		t.Errorf("in a pool: arrived %v, undecodable %v", arrived, marked)
+	}
+	plain, err := b.Dial(t.Context(), ForPublishing)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer Disconnect(plain)
+	alone := &seat{conn: &pooledConn{Connection: plain}, tag: consumerTag}
+	if _, arrived := deliver(startConsumer(t.Context(), alone, b.queue, &b.window, nil)); arrived == undecodable {
+		t.Errorf("with the library alone: arrived %v", arrived)
+	}
+}
