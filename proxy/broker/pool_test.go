@@ -146,7 +146,8 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 		t.Fatal(err)
 	}
 	const channel = 2 // the first checks the queue
-	method, header := rawFrame(methodFrame, []byte(basicDeliver+"\x0a"+consumerTag+eight+"\x00\x00\x00")), rawFrame(contentHeader, content(1<<13, long(table)))
+	method := rawFrame(methodFrame, []byte(basicDeliver+"\x0a"+consumerTag+eight+"\x00\x00\x00"))
+	header := rawFrame(contentHeader, content(1<<13, long(table)))
 	method[2], header[2] = channel, channel
 	deliver := func(c *Consumer, err error) (marked, arrived bool) {
 		if err != nil {

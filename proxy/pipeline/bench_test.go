@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
@@ -142,11 +141,7 @@ func (j *fakeService) seen() []string {
 	return append([]string(nil), j.calls...)
 }
 
-func counterValue(c prometheus.Counter) float64 {
-	var m dto.Metric
-	_ = c.Write(&m)
-	return m.GetCounter().GetValue()
-}
+func counterValue(c *counter) float64 { return float64(c.Load()) }
 
 func (b *bench) record(t *testing.T, messageID string) dedup.Record {
 	t.Helper()

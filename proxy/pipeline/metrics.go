@@ -59,25 +59,33 @@ const namespace = "rabbitonce"
 type Metrics struct {
 	StoreUp prometheus.Gauge
 	factory promauto.Factory
+
+	registerer     prometheus.Registerer // may be nil
+	families       map[string]*family
+	labelPairs     map[[2]string]*dto.LabelPair // by name and value
+	emptyHistogram *dto.Histogram
 }
 
 // NewMetrics registers the metrics that belong to no queue.
 func NewMetrics(r prometheus.Registerer, version string) *Metrics {
-	m := &Metrics{factory: promauto.With(r)}
+	m := &Metrics{
+		factory: promauto.With(r), registerer: r, emptyHistogram: readBuckets(newBuckets()),
+		families: map[string]*family{}, labelPairs: map[[2]string]*dto.LabelPair{},
+	}
 	m.gauge("build_info", "Always 1; the label is the program's version.", prometheus.Labels{"version": version}).Set(1)
 	m.StoreUp = m.gauge("store_up", "1 while the store answers.", nil)
 	return m
 }
 
 type queueMetrics struct {
-	deliveries  map[disposition]prometheus.Counter
-	duplicates  map[duplicateKind]prometheus.Counter
-	deadLetters map[dedup.Reason]prometheus.Counter
-	sessionEnds map[broker.EndReason]prometheus.Counter
-	requests    map[forward.Outcome]prometheus.Observer
-	missingID   prometheus.Counter
-	unrecorded  prometheus.Counter
-	endToEnd    prometheus.Observer
+	deliveries  map[disposition]*counter
+	duplicates  map[duplicateKind]*counter
+	deadLetters map[dedup.Reason]*counter
+	sessionEnds map[broker.EndReason]*counter
+	requests    map[forward.Outcome]*histogram
+	missingID   *counter
+	unrecorded  *counter
+	endToEnd    *histogram
 
 	sessionUp, serviceUp, deadLettersUp, waitQueuesUp prometheus.Gauge
 }
@@ -85,23 +93,17 @@ type queueMetrics struct {
 func (m *Metrics) queue(name string, longWork bool) *queueMetrics {
 	outcomes := slices.DeleteFunc(forward.Outcomes(), func(o forward.Outcome) bool { return o == forward.Accepted && !longWork })
 	queue := prometheus.Labels{"queue": name}
-	seconds := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120}
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		return m.factory.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: queue}, labels)
-	}
-	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
-		opts := prometheus.HistogramOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: queue, Buckets: seconds}
-		return m.factory.NewHistogramVec(opts, labels)
-	}
 	return &queueMetrics{
-		deliveries:    byLabel(Dispositions(), counter("deliveries_total", "Settled deliveries, by outcome.", "outcome")),
-		duplicates:    byLabel(Duplicates(), counter("duplicates_total", "Duplicates, by the state of their record.", "kind")),
-		deadLetters:   byLabel(dedup.Reasons(), counter("dead_letters_total", "Dead letters that the broker confirmed, by reason.", "reason")),
-		sessionEnds:   byLabel(broker.EndReasons(), counter("session_ends_total", "Times consuming ended or could not start, by reason.", "why")),
-		requests:      byLabel(outcomes, histogram("request_seconds", "Duration of requests to the service, by outcome.", "outcome")),
-		missingID:     counter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.").WithLabelValues(),
-		unrecorded:    counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.").WithLabelValues(),
-		endToEnd:      histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.").WithLabelValues(),
+		deliveries: byLabel(name, "outcome", Dispositions(), m.counter, "deliveries_total", "Settled deliveries, by outcome."),
+		duplicates: byLabel(name, "kind", Duplicates(), m.counter, "duplicates_total", "Duplicates, by the state of their record."),
+		deadLetters: byLabel(name, "reason", dedup.Reasons(), m.counter, "dead_letters_total",
+			"Dead letters that the broker confirmed, by reason."),
+		sessionEnds: byLabel(name, "why", broker.EndReasons(), m.counter, "session_ends_total",
+			"Times consuming ended or could not start, by reason."),
+		requests:      byLabel(name, "outcome", outcomes, m.histogram, "request_seconds", "Duration of requests to the service, by outcome."),
+		missingID:     m.counter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", queue),
+		unrecorded:    m.counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", queue),
+		endToEnd:      m.histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", queue),
 		sessionUp:     m.gauge("session_up", "1 while the queue is being consumed.", queue),
 		serviceUp:     m.gauge("service_up", "1 while the queue's service answers.", queue),
 		deadLettersUp: m.gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.", queue),
@@ -115,12 +117,14 @@ type labelValue interface {
 }
 
 // byLabel creates every series at the start, so that a rate includes the first event.
-func byLabel[V labelValue, M any](values []V, vec interface{ WithLabelValues(...string) M }) map[V]M {
-	series := map[V]M{}
+func byLabel[V labelValue, S any](
+	queue, label string, values []V, add func(name, help string, labels prometheus.Labels) S, name, help string,
+) map[V]S {
+	all := make(map[V]S, len(values))
 	for _, v := range values {
-		series[v] = vec.WithLabelValues(v.String())
+		all[v] = add(name, help, prometheus.Labels{"queue": queue, label: v.String()})
 	}
-	return series
+	return all
 }
 
 func (q *Queue) registerStatusMetrics(m *Metrics) {
@@ -147,29 +151,32 @@ func (m *Metrics) gauge(name, help string, labels prometheus.Labels) prometheus.
 }
 
 func (m *Metrics) gaugeFunc(name, help string, labels prometheus.Labels, value func() float64) {
-	m.factory.NewGaugeFunc(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels}, value)
+	m.addSeries(name, help, labels, computedGauge(value))
+}
+
+func (m *Metrics) counter(name, help string, labels prometheus.Labels) *counter {
+	c := &counter{created: m.emptyHistogram.GetCreatedTimestamp()}
+	m.addSeries(name, help, labels, c)
+	return c
+}
+
+func (m *Metrics) histogram(name, help string, labels prometheus.Labels) *histogram {
+	h := &histogram{empty: m.emptyHistogram}
+	m.addSeries(name, help, labels, h)
+	return h
 }
 
 func (m *queueMetrics) counts() status.Counts {
 	counts := status.Counts{
-		status.TallyDone:       readCount(m.deliveries[dispositionDone]),
-		status.TallyDuplicates: readCount(m.deliveries[dispositionDuplicate]),
-		status.TallyDeferred:   readCount(m.requests[forward.Defer]),
-		status.TallyFailed:     readCount(m.requests[forward.Fail]),
-		status.TallyUnknown:    readCount(m.requests[forward.Unknown]),
-		status.TallyUnrecorded: readCount(m.unrecorded),
+		status.TallyDone:       m.deliveries[dispositionDone].Load(),
+		status.TallyDuplicates: m.deliveries[dispositionDuplicate].Load(),
+		status.TallyDeferred:   m.requests[forward.Defer].count.Load(),
+		status.TallyFailed:     m.requests[forward.Fail].count.Load(),
+		status.TallyUnknown:    m.requests[forward.Unknown].count.Load(),
+		status.TallyUnrecorded: m.unrecorded.Load(),
 	}
 	for _, counter := range m.deadLetters {
-		counts[status.TallyDeadLetters] += readCount(counter)
+		counts[status.TallyDeadLetters] += counter.Load()
 	}
 	return counts
-}
-
-// readCount returns the value of a counter or the sample count of a histogram. The library has no getter for them.
-func readCount(metric any) uint64 {
-	var value dto.Metric
-	if m, ok := metric.(prometheus.Metric); !ok || m.Write(&value) != nil {
-		return 0
-	}
-	return uint64(value.GetCounter().GetValue()) + value.GetHistogram().GetSampleCount()
 }

@@ -23,7 +23,7 @@ func (q *Queue) Status() status.Queue {
 		Counts: q.Counts().ByName(), Reasons: map[string]uint64{}, Warnings: q.broker.Warnings(), Jobs: q.work.status(),
 	}
 	for reason, counter := range q.journal.metrics.deadLetters {
-		s.Reasons[reason.String()] = readCount(counter)
+		s.Reasons[reason.String()] = counter.Load()
 	}
 	if len(requests) > 0 {
 		s.Oldest = &requests[0].Since

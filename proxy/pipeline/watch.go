@@ -28,7 +28,7 @@ type sessionWatch struct {
 }
 
 func (w *sessionWatch) start(ctx context.Context) {
-	w.running.Go(func() { w.drainIfForgotten(ctx) })
+	backoff.Every(ctx, idleInterval, &w.running, func() { w.drainIfForgotten(ctx) })
 	if w.q.order == nil {
 		w.running.Go(func() { w.q.drainOnServiceOutage(ctx, w.drain) })
 		return
@@ -39,10 +39,8 @@ func (w *sessionWatch) start(ctx context.Context) {
 
 // drainIfForgotten ends the session if the broker has lost its consumer without a basic.cancel.
 func (w *sessionWatch) drainIfForgotten(ctx context.Context) {
-	for backoff.Sleep(ctx, idleInterval) == nil {
-		if w.seemsForgotten(ctx) && backoff.Sleep(ctx, confirmDelay) == nil && w.seemsForgotten(ctx) {
-			w.drain(broker.ErrConsumerLost)
-		}
+	if w.seemsForgotten(ctx) && backoff.Sleep(ctx, confirmDelay) == nil && w.seemsForgotten(ctx) {
+		w.drain(broker.ErrConsumerLost)
 	}
 }
 

@@ -1,36 +1,73 @@
 package process
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/pipeline"
 )
 
-// TestMemoryPerQueueIsConstant is not parallel, because it measures the heap.
-func TestMemoryPerQueueIsConstant(t *testing.T) {
+// TestMemoryOfAnIdleQueue counts the live heap and the stacks, including the fake broker's channels. It is not parallel for that reason.
+func TestMemoryOfAnIdleQueue(t *testing.T) {
+	fake, service := fakebroker.New(fakebroker.Options{}), httptest.NewServer(nil)
+	defer fake.Close()
+	defer service.Close()
 	names := make([]string, 500)
 	for i := range names {
 		names[i] = fmt.Sprint("queue-", i)
+		if err := fake.Declare(names[i], map[string]any{"x-queue-type": "quorum"}); err != nil {
+			t.Fatal(err)
+		}
 	}
-	cfg := configtest.Load(t, configtest.Env("QUEUES="+strings.Join(names, ","), "DEDUP_STORE=memory"))
-	before := liveHeap()
+	before := liveMemory()
+	cfg := configtest.Load(t, configtest.Env("QUEUES="+strings.Join(names, ","), "DEDUP_STORE=memory",
+		"RABBITMQ_URL=amqp://guest:guest@localhost/", "FORWARD_URL="+service.URL))
+	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
+		client, server := net.Pipe()
+		go fake.Serve(server)
+		return client, nil
+	})
 	p, err := New(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if each := (liveHeap() - before) / len(names); each > 80_000 {
-		t.Errorf("%d bytes for each queue", each)
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	running.Go(func() { p.Run(ctx) })
+	each := 0
+	err = testkit.Poll(ctx, 100*time.Millisecond, func() (bool, error) { // each collection shrinks the stacks further
+		if slices.ContainsFunc(p.Queues, func(q *pipeline.Queue) bool { return !q.Dependencies().Consumer.Status().Up }) {
+			return false, nil
+		}
+		p.History.Sample()
+		each = (liveMemory() - before) / len(names)
+		return each < 60_000, nil
+	})
+	if t.Logf("%d bytes for each queue", each); err != nil {
+		t.Error(err)
 	}
-	runtime.KeepAlive(p)
 }
 
-func liveHeap() int {
+func liveMemory() int {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc)
+	if testkit.RaceEnabled { // the detector enlarges stacks
+		return int(m.HeapAlloc)
+	}
+	return int(m.HeapAlloc + m.StackInuse)
 }

@@ -66,7 +66,7 @@ type History struct {
 type queueHistory struct {
 	read   func() Counts
 	last   Counts
-	deltas [HistoryLength][tallyLength]uint32 // ring: the increase since the previous sample
+	deltas [tallyLength]*[HistoryLength]uint32 // rings: the increase since the previous sample; nil while the count is zero
 }
 
 // Recent is the activity of a queue in the last 15 minutes.
@@ -117,7 +117,13 @@ func (h *History) Sample() {
 		q := &h.queues[i]
 		now := q.read()
 		for t := range now {
-			q.deltas[slot][t] = uint32(min(now[t]-q.last[t], math.MaxUint32))
+			if now[t] == 0 {
+				continue
+			}
+			if q.deltas[t] == nil {
+				q.deltas[t] = new([HistoryLength]uint32)
+			}
+			q.deltas[t][slot] = uint32(min(now[t]-q.last[t], math.MaxUint32))
 		}
 		q.last = now
 	}
@@ -187,9 +193,9 @@ func (h *History) Forecast(queue int, retention time.Duration) float64 {
 
 // sumLocked adds up the samples from first to last, inclusive.
 func (h *History) sumLocked(queue, first, last int) (c Counts) {
-	for n := first; n <= last; n++ {
-		for t, counted := range h.queues[queue].deltas[n%HistoryLength] {
-			c[t] += uint64(counted)
+	for t, ring := range h.queues[queue].deltas {
+		for n := first; ring != nil && n <= last; n++ {
+			c[t] += uint64(ring[n%HistoryLength])
 		}
 	}
 	return c

@@ -80,14 +80,12 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (c *br
 func (k *Keeper) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
-	running.Go(func() {
-		r := newRefresher(k)
-		for backoff.Sleep(ctx, time.Second) == nil {
-			if k.opts.Idle() {
-				_ = k.withTurn(ctx, func() error { return k.protect(ctx, false) }) // the next Consume reports errors
-			}
-			r.refreshIfDue(ctx)
+	r := newRefresher(k)
+	backoff.Every(ctx, time.Second, &running, func() {
+		if k.opts.Idle() {
+			_ = k.withTurn(ctx, func() error { return k.protect(ctx, false) }) // the next Consume reports errors
 		}
+		r.refreshIfDue(ctx)
 	})
 	return func() {
 		cancel()
