@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -12,16 +13,18 @@ import (
 // TestMemoryOfManyQueues holds the program to the figures in docs/performance.md.
 func TestMemoryOfManyQueues(t *testing.T) {
 	t.Parallel()
-	const queues, baseMemory, queueMemory, queueMetrics = 100, 35e6, 0.3e6, 15e3
-	says(t, doctest.Read(t, "docs/performance.md"), "35 MB + for each queue (0.3 MB", "15 KB")
+	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.15e6, 15e3
+	says(t, doctest.Read(t, "docs/performance.md"), "35 MB + for each queue (0.15 MB", "15 KB")
 	b := idleBench(t)
 	names := make([]string, queues)
 	for i := range names {
 		names[i] = fmt.Sprint("many-", i)
 		must(t, shared.client.DeclareClassic(names[i], nil))
 	}
+	began := time.Now()
 	b.replica = launch(t, b.env().with(env{"QUEUES": strings.Join(names, ",")}))
 	b.waitState("consuming")
+	t.Logf("%d queues consume after %v", queues, time.Since(began))
 	for range 3 {
 		_, body, err := b.Get(within(t), "/metrics")
 		must(t, err)
