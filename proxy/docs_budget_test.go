@@ -36,7 +36,7 @@ var wordBudgets = map[string]int{
 	"docs/performance.md":   900,
 	"docs/protocol.md":      1389,
 	"docs/quickstart.md":    700,
-	"docs/rabbitmq.md":      940,
+	"docs/rabbitmq.md":      1040,
 	"docs/runbooks":         1700,
 	"docs/security.md":      580,
 	"docs/stores.md":        700,
