@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 )
 
 // Fit says whether there was memory for the body of a delivery.
@@ -25,6 +26,8 @@ type window struct {
 	small   int   // deliveries in a row that would have fitted with a higher prefetch
 	raised  int   // the highest with which they all would
 	start   startPhase
+
+	cautious atomic.Bool // may be set while an abandoned Consume still runs
 }
 
 // startPhase keeps a message that crashes the process from taking a whole prefetch to the delivery limit with it. A process that
@@ -32,19 +35,18 @@ type window struct {
 type startPhase uint8
 
 const (
-	startAtOnce startPhase = iota
-	startCautious
+	startPending startPhase = iota
 	startSingly
 	startOver
 )
 
 // StartCautiously makes the first consumer take one message first. It is not for ordered queues: a quorum queue would put that
 // message behind other returned ones if it were returned alone.
-func (b *Broker) StartCautiously() { b.window.start = max(b.window.start, startCautious) }
+func (b *Broker) StartCautiously() { b.window.cautious.Store(true) }
 
 // noteBacklog is given the number of ready messages before a session.
 func (w *window) noteBacklog(ready int) {
-	if w.start == startCautious && ready > 1 {
+	if w.start == startPending && w.cautious.Load() && ready > 1 {
 		w.start = startSingly
 	} else if w.start != startSingly {
 		w.start = startOver
