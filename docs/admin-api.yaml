@@ -199,7 +199,7 @@ components:
       type: object
       required: [state, queues]
       properties:
-        state: {type: string, description: "consuming, waiting (something is missing), paused (every queue) or draining"}
+        state: {type: string, description: "consuming, publishing (without queues), waiting (something is missing), paused (every queue) or draining"}
         queues: {type: array, items: {$ref: '#/components/schemas/QueueStatus'}}
     Queue:
       type: object

@@ -20,6 +20,7 @@ import (
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/republish"
+	"rabbitonce/proxy/sidecar"
 	"rabbitonce/proxy/status"
 )
 
@@ -97,6 +98,7 @@ func documentedProxy(t *testing.T) *process.Process {
 	cfg, err := config.Load([]string{
 		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/", "FORWARD_WORK_MAX=1h",
 		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
+		"PUBLISH_TO=shop/#",
 	}, "test")
 	if err != nil {
 		t.Fatal(err)
@@ -105,6 +107,7 @@ func documentedProxy(t *testing.T) *process.Process {
 	if err != nil {
 		t.Fatal(err)
 	}
+	sidecar.NewPublishing(cfg.Publish, p.Outbound, p.Registry, p.Log)
 	return p
 }
 
@@ -150,7 +153,7 @@ func productSource(t *testing.T) string {
 }
 
 // namedVariable is a setting with its value, in code: between backquotes, or on a line of its own.
-var namedVariable = regexp.MustCompile("(?m)(?:`|^ *(?:export )?)((?:QUEUES|ORDERING|PREFETCH|(?:RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|LOG|OTEL)_[A-Z0-9_]+)=[^`\n]*)")
+var namedVariable = regexp.MustCompile("(?m)(?:`|^ *(?:export )?)((?:QUEUES|ORDERING|PREFETCH|(?:RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|PUBLISH|LOG|OTEL)_[A-Z0-9_]+)=[^`\n]*)")
 
 // TestPagesSetWhatThereIs: every setting that a page shows with a value is one that the program knows, with a value that it takes.
 func TestPagesSetWhatThereIs(t *testing.T) {
@@ -188,7 +191,7 @@ func TestPagesSetWhatThereIs(t *testing.T) {
 
 // TestPagesNameVariablesThatExist, also where they show no value.
 func TestPagesNameVariablesThatExist(t *testing.T) {
-	named := regexp.MustCompile("`((?:RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|ADMIN|READY)_[A-Z0-9_]*[A-Z0-9])`")
+	named := regexp.MustCompile("`((?:RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|ADMIN|READY|PUBLISH)_[A-Z0-9_]*[A-Z0-9])`")
 	known := map[string]bool{}
 	for _, v := range allVariables() {
 		known[v.name] = true

@@ -119,6 +119,9 @@ func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
+	if len(s.Queues) == 0 {
+		return s.Missing // the process only publishes
+	}
 	for _, q := range s.Queues {
 		if !q.Consumer.Up {
 			return append([]string{}, s.Missing...)

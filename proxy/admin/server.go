@@ -11,7 +11,6 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/process"
-	"rabbitonce/proxy/sidecar"
 )
 
 // Server runs a process together with its listeners, HEALTH_ADDR, ADMIN_ADDR and SIDECAR_ADDR.
@@ -36,7 +35,9 @@ func (s *Server) Addrs() (health, admin string) {
 // arrives. It returns an error only if it cannot listen.
 func (s *Server) Run(ctx context.Context) error {
 	p := s.process
-	stopSidecar, err := serveSidecar(p) // opens first and closes last
+	ctx, quit := context.WithCancel(ctx)
+	defer quit()
+	stopSidecar, err := serveSidecar(ctx, p) // opens first and closes last
 	if err != nil {
 		return err
 	}
@@ -48,8 +49,6 @@ func (s *Server) Run(ctx context.Context) error {
 	s.healthAddr = health.Addr().String()
 	defer serve(health, healthRoutes(p), p.Log)()
 	defer p.History.Start()()
-	ctx, quit := context.WithCancel(ctx)
-	defer quit()
 	switch admin, err := listenAdmin(p.Cfg.AdminConfig); {
 	case err != nil && p.Cfg.AdminAddr == config.DefaultAdminAddr: // the service or another sidecar may have the port
 		p.Log.Warn("the admin API is off: set ADMIN_ADDR to a free address, or to none", "error", err.Error())
@@ -64,25 +63,6 @@ func (s *Server) Run(ctx context.Context) error {
 		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(p.Queues))
 	p.Run(ctx)
 	return nil
-}
-
-// serveSidecar serves SIDECAR_ADDR, if any setting needs it.
-func serveSidecar(p *process.Process) (stop func(), err error) {
-	if !p.Cfg.NeedsSidecar() {
-		return func() {}, nil
-	}
-	l, baseURL, err := sidecar.Listen(p.Cfg.SidecarConfig)
-	if err != nil {
-		return nil, err
-	}
-	handler := &sidecar.Handler{}
-	for _, q := range p.Queues {
-		if reporter := q.OfferReports(baseURL); reporter != nil {
-			handler.Queues = append(handler.Queues, reporter)
-		}
-	}
-	p.Log.Info("listening for the service", "sidecar", l.Addr().String(), "url", baseURL)
-	return serve(l, handler, p.Log), nil
 }
 
 // listenAdmin returns nil if the admin API is turned off.
@@ -104,15 +84,23 @@ func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
 
 // serve serves l in the background. stop gives open requests one second to finish.
 func serve(l net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
-	server := &http.Server{
+	stopWithin := start(newHTTPServer(handler, log), l)
+	return func() { stopWithin(time.Second) }
+}
+
+func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
+	return &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
+}
+
+func start(server *http.Server, l net.Listener) (stopWithin func(time.Duration)) {
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(l) })
-	return func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	return func(limit time.Duration) {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
 		if server.Shutdown(ctx) != nil {
 			_ = server.Close()

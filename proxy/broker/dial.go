@@ -34,6 +34,7 @@ type Purpose string
 const (
 	forConsuming  Purpose = "consumer"
 	ForPublishing Purpose = "publisher"
+	ForService    Purpose = "service publisher"
 	ForKeepAlive  Purpose = "keep-alive" // large bodies are skipped, and look empty
 )
 
@@ -104,7 +105,7 @@ func (b *Broker) dialHost(
 		}
 		conn, alert = secured, secured.alert
 	}
-	if purpose != ForPublishing {
+	if purpose != ForPublishing && purpose != ForService {
 		frames := newFrameConn(conn, bodyStoreFor(purpose))
 		conn, frames.pooled = frames, pooled
 	}

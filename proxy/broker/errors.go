@@ -21,6 +21,8 @@ var (
 	ErrUndecodable = errorf(endUndecodable, "a message's headers cannot be decoded (larger than a frame, nested deeper than 32 levels, "+
 		"or more than 8192 elements in one list): move only the first message of the queue to another queue, "+
 		"then restart rabbitonce. Do not purge the queue")
+	// ErrClosed means that the library did not send a frame, because its channel or connection was closed.
+	ErrClosed = amqp.ErrClosed
 	// ErrStream refuses a stream: its messages cannot be settled one by one, and an ack removes nothing.
 	ErrStream = errorf(endStream, "the queue is a stream, which cannot be consumed: use a quorum or classic queue")
 	// ErrConsumerLost ends a session whose consumer the broker no longer knows.

@@ -36,9 +36,15 @@ type Grants struct {
 	deadLetterQueues       []string // only redrive reads them
 }
 
-// NeededGrants covers consuming, publishing to the default exchange, and declaring every queue that the process may declare.
+// NeededGrants covers consuming, publishing, and declaring every queue that the process may declare.
 func NeededGrants(cfg *config.Config) Grants {
-	g := Grants{write: []string{"amq.default"}}
+	var g Grants
+	if !cfg.PublishesOnly() {
+		g.write = []string{config.DefaultExchange}
+	}
+	for _, target := range cfg.Publish.To {
+		g.write = append(g.write, target.Exchange)
+	}
 	for _, q := range cfg.Queues {
 		g.read = append(g.read, q.Name)
 		if cfg.RabbitMQDeclare {

@@ -23,7 +23,13 @@ func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	for _, e := range endpoints {
 		checks = append(checks, func() []finding { return []finding{checkHost(ctx, cfg, b, e)} })
 	}
-	all := inParallel(append(checks, func() []finding { return checkQueues(ctx, cfg, b) }))
+	if !cfg.PublishesOnly() {
+		checks = append(checks, func() []finding { return checkQueues(ctx, cfg, b) })
+	}
+	if cfg.Publish.Enabled() {
+		checks = append(checks, func() []finding { return checkTargets(ctx, cfg.Publish.To, b) })
+	}
+	all := inParallel(checks)
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.refusedUser != "" }); i >= 0 {
 		grant := broker.NeededGrants(cfg).Command(cfg.Vhost(), all[i].refusedUser)
 		all = append(all, about("permissions").info("to grant all required permissions: %s", grant))

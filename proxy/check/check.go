@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,7 +82,7 @@ const invalidConfig = "not checked: the configuration is invalid"
 func checkConfig(cfg *config.Config, problems []string) (all []finding) {
 	const subject = about("configuration")
 	if len(problems) == 0 {
-		all = append(all, subject.ok("%d queue(s): %s", len(cfg.Queues), strings.Join(cfg.QueueNames, ", ")))
+		all = append(all, subject.ok("%d queue(s): %s", len(cfg.Queues), cmp.Or(strings.Join(cfg.QueueNames, ", "), "only publishing")))
 	}
 	for _, p := range problems {
 		all = append(all, subject.fail(p, ""))

@@ -23,6 +23,9 @@ const (
 // checkStore checks that the store accepts claims, and how its servers are configured.
 func checkStore(ctx context.Context, cfg *config.Config, rate float64) []finding {
 	const subject = about("store")
+	if cfg.PublishesOnly() {
+		return nil
+	}
 	if len(cfg.Dedup.Validate()) > 0 {
 		return []finding{subject.info(invalidConfig)}
 	}

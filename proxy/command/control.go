@@ -98,6 +98,9 @@ func callAdmin[T any](ctx context.Context, c *invocation, timeout time.Duration,
 }
 
 func printPauses(c *invocation, queues ...status.Queue) {
+	if len(queues) == 0 {
+		c.printf("this process consumes no queue; publishing continues\n")
+	}
 	for _, q := range queues {
 		var reasons []string
 		for _, p := range q.Paused {

@@ -41,6 +41,7 @@ func waitCommand() Command {
 	return Command{
 		Name: "wait", Short: "wait until the running process consumes all of its queues",
 		Long: `Polls /readyz and /status at HEALTH_ADDR, for scripts and for images without a shell. A paused queue is not consumed.
+Without QUEUES, waits until the process can publish.
 Exit code 0 once the process is ready; 1 after --timeout, with a list of what is missing.`,
 		setup: func(flags *flag.FlagSet) action {
 			timeout := flags.Duration("timeout", time.Minute, "maximum time to wait")

@@ -43,15 +43,7 @@ func HealthAddr(environ []string) string {
 
 // Validate returns every problem.
 func (c *AdminConfig) Validate() []error {
-	var problems errorList
-	const maxToken = 4096 // fits into the request headers that proxies accept
-	if len(c.AdminToken) > maxToken {
-		problems.addf("ADMIN_TOKEN: has %d bytes; use at most %d", len(c.AdminToken), maxToken)
-	}
-	if strings.ContainsFunc(c.AdminToken.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
-		problems.addf("ADMIN_TOKEN: has characters that no HTTP header can carry: use letters, digits and punctuation, " +
-			"without blanks or a line end, such as the output of `openssl rand -hex 32`")
-	}
+	problems := validateToken("ADMIN_TOKEN", c.AdminToken)
 	if c.AdminAddr == AdminOff {
 		return problems
 	}
@@ -69,9 +61,21 @@ func (c *AdminConfig) Validate() []error {
 	return problems
 }
 
-func (c *AdminConfig) warnings() []string {
-	if c.AdminToken != "" && len(c.AdminToken) < 16 {
-		return []string{"ADMIN_TOKEN is shorter than 16 characters and could be guessed: generate one with `openssl rand -hex 32`"}
+func validateToken(variable string, token secure.Secret) (problems errorList) {
+	const maxToken = 4096 // fits into the request headers that proxies accept
+	if len(token) > maxToken {
+		problems.addf("%s: has %d bytes; use at most %d", variable, len(token), maxToken)
+	}
+	if strings.ContainsFunc(token.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
+		problems.addf("%s: has characters that no HTTP header can carry: use letters, digits and punctuation, "+
+			"without blanks or a line end, such as the output of `openssl rand -hex 32`", variable)
+	}
+	return problems
+}
+
+func tokenWarnings(variable string, token secure.Secret) []string {
+	if token != "" && len(token) < 16 {
+		return []string{variable + " is shorter than 16 characters and could be guessed: generate one with `openssl rand -hex 32`"}
 	}
 	return nil
 }

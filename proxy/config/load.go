@@ -42,12 +42,15 @@ func (c *Config) Reload() (*Config, error) {
 func Parse(environ []string) (*Config, []string) {
 	env := newEnvironment(environ)
 	cfg := &Config{level: new(slog.LevelVar)}
+	publishes := env.enablePublishing()
 	env.decode(cfg)
 	cfg.SetLogLevel(cfg.LogLevel)
 	env.report(cfg.BrokerConfig.Validate()...)
 	env.report(cfg.AdminConfig.Validate()...)
-	cfg.Warnings = slices.Concat(cfg.BrokerConfig.warnings(), cfg.AdminConfig.warnings())
-	if len(cfg.QueueNames) == 0 {
+	cfg.Warnings = slices.Concat(cfg.BrokerConfig.warnings(), tokenWarnings("ADMIN_TOKEN", cfg.AdminToken))
+	if publishes {
+		cfg.checkPublish(env)
+	} else if len(cfg.QueueNames) == 0 {
 		env.report(errors.New("QUEUES: is required: the queues to consume, comma-separated"))
 		cfg.loadQueue(env, "queue", "") // report the problems of the common queue settings too
 	}
@@ -63,7 +66,7 @@ func Parse(environ []string) (*Config, []string) {
 		cfg.Queues = append(cfg.Queues, cfg.loadQueue(env, name, prefix))
 	}
 	if cfg.NeedsSidecar() { // otherwise these names may belong to another program
-		env.report(cfg.SidecarConfig.validate()...)
+		env.report(cfg.SidecarConfig.validate(cfg.hasLongWork())...)
 	}
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 type Names []string
 
 // List joins the names for a message.
-func (n Names) List() string { return strings.Join(n, ", ") }
+func (n Names) List() string { return cmp.Or(strings.Join(n, ", "), "not set") }
 
 // EnvDecode implements envconfig's decoder.
 func (n *Names) EnvDecode(value string) error {

@@ -23,6 +23,7 @@ import (
 //     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/queue_config.go)
 //     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
 //     SIDECAR_*   SidecarConfig (work.go)       FORWARD_TABLE*  table.Config (proxy/table/config.go)
+//     PUBLISH_*   Publish (publish.go)
 //     OTEL_*      Traces (traces.go)
 //
 //     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
@@ -37,7 +38,7 @@ type Config struct {
 	AdminConfig
 	SidecarConfig
 
-	// QueueNames are the queues to consume, comma-separated. Required.
+	// QueueNames are the queues to consume, comma-separated. Required without PUBLISH_TO.
 	QueueNames Names `env:"QUEUES"`
 	// QueuesVerbatim allows blanks, ; and # in the names of QUEUES.
 	QueuesVerbatim bool `env:"QUEUES_VERBATIM, default=false"`
@@ -54,9 +55,10 @@ type Config struct {
 	// LogFormat is json or text.
 	LogFormat LogFormat `env:"LOG_FORMAT, default=json"`
 
-	Dedup  dedup.Config
-	Traces Traces
-	Queues []Queue
+	Dedup   dedup.Config
+	Publish Publish
+	Traces  Traces
+	Queues  []Queue
 
 	Version  string   // of the program, for the broker's connection list and build_info
 	Warnings []string // probable mistakes, logged at start

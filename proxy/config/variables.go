@@ -45,7 +45,7 @@ func typesByName(lists ...[]Variable) map[string]reflect.Type {
 }
 
 var (
-	ownPrefix      = regexp.MustCompile(`^(RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|SIDECAR)_`)
+	ownPrefix      = regexp.MustCompile(`^(RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|SIDECAR|PUBLISH)_`)
 	serviceAddress = regexp.MustCompile(`_(SERVICE_HOST|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)$`)
 	servicePort    = regexp.MustCompile(`_SERVICE_PORT(_\w{1,15})?$`)
 	urlPart        = regexp.MustCompile(`^(RABBITMQ|REDIS|FORWARD)_(HOST|HOSTNAME|PORT|VHOST|VIRTUAL_HOST|DB|DATABASE|PATH|SSL|TLS|URI)$`)

@@ -11,22 +11,24 @@ import (
 
 // SidecarConfig configures the listener that the service calls.
 type SidecarConfig struct {
-	// SidecarAddr is where the service sends its reports. It opens only if a queue has FORWARD_WORK_MAX.
+	// SidecarAddr is where the service reports and publishes. It opens only with FORWARD_WORK_MAX or PUBLISH_TO.
 	SidecarAddr string `env:"SIDECAR_ADDR, default=127.0.0.1:8087"`
 	// SidecarURL is how the service reaches SIDECAR_ADDR, if not as http://SIDECAR_ADDR.
 	SidecarURL string `env:"SIDECAR_URL"`
 }
 
 // NeedsSidecar reports whether SIDECAR_ADDR opens.
-func (c *Config) NeedsSidecar() bool {
+func (c *Config) NeedsSidecar() bool { return c.Publish.Enabled() || c.hasLongWork() }
+
+func (c *Config) hasLongWork() bool {
 	return slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Forward.LongWork() })
 }
 
-func (c *SidecarConfig) validate() (problems errorList) {
+func (c *SidecarConfig) validate(needsURL bool) (problems errorList) {
 	host, port, err := net.SplitHostPort(c.SidecarAddr)
 	if _, portErr := strconv.ParseUint(port, 10, 16); err != nil || portErr != nil {
 		problems.addf("SIDECAR_ADDR: %q is not an address: write host:port, like 127.0.0.1:8087", c.SidecarAddr)
-	} else if c.SidecarURL == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
+	} else if needsURL && c.SidecarURL == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		problems.addf("SIDECAR_URL: is required, because SIDECAR_ADDR=%s names no host that the service could call: "+
 			"set a URL like http://rabbitonce:%s", c.SidecarAddr, port)
 	}

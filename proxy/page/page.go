@@ -63,10 +63,11 @@ func (v *view) render(w io.Writer) error {
 		h.Main(
 			h.Header(h.Class("top"), icon(severity), h.Div(h.H1(g.Text(headline)), h.P(g.Text(v.subheading())))),
 			g.Map(v.notices, v.noticeSection),
+			v.publishingNotice(),
 			v.dependencies(),
 			g.If(len(v.queues) > 1, h.Section(h.Class("together"),
 				h.H2(g.Text("All queues together")), countsTable("all queues", v.recent, v.counts))),
-			h.H2(h.Class("list"), g.Text("Queues")),
+			g.If(len(v.queues) > 0, h.H2(h.Class("list"), g.Text("Queues"))),
 			h.Div(h.Class(density), g.Map(v.queues, v.queueDetails)),
 			g.If(len(v.process.Warnings) > 0, h.Section(h.Class("notice info"), h.H2(g.Text("Configuration warnings")),
 				h.Ul(g.Map(v.process.Warnings, func(warning string) g.Node { return h.Li(g.Text(warning)) })))),

@@ -18,6 +18,9 @@ func (v *view) headline() (status.Severity, string) {
 	switch {
 	case v.process.State == status.StateDraining:
 		return status.SeverityInfo, "Shutting down: " + plural(v.inFlight, "request") + " in flight"
+	case v.publishingLeads():
+		state := publishingStates[v.process.Publishing.State]
+		return state.severity, state.headline
 	case !v.hasProblem():
 		return status.SeverityOK, v.impact()
 	}
@@ -44,6 +47,8 @@ func (v *view) hasProblem() bool {
 
 func (v *view) subheading() string {
 	switch {
+	case len(v.queues) == 0:
+		return "This process only publishes: QUEUES is not set."
 	case v.process.State == status.StateDraining:
 		return "No new messages are taken, and waiting ones went back to their queues. Requests in flight finish within SHUTDOWN_GRACE."
 	case v.hasProblem():
@@ -52,7 +57,7 @@ func (v *view) subheading() string {
 	return v.activity()
 }
 
-// impact says how many queues are in the worst state. A process has at least one queue.
+// impact says how many queues are in the worst state. It needs at least one queue.
 func (v *view) impact() string {
 	state := severities[v.queues[0].severity].state
 	n, total := count(v.queues, func(q queueView) bool { return severities[q.severity].state == state }), len(v.queues)
@@ -121,6 +126,9 @@ func (v *view) queueNames(names []string) g.Node {
 
 // dependencies shows the state of the store, the broker and the services.
 func (v *view) dependencies() g.Node {
+	if len(v.queues) == 0 {
+		return h.Dl(h.Class("dependencies"), v.publishingDependency())
+	}
 	store, storeText := status.SeverityOK, v.upOrDown(v.process.Store)
 	switch {
 	case v.process.Store.Pending():
@@ -137,6 +145,7 @@ func (v *view) dependencies() g.Node {
 		definition("Store (Redis)", storeText, icon(store)),
 		definition("Broker (RabbitMQ)", brokerText, icon(broker)),
 		definition("Services", servicesText, icon(services)),
+		v.publishingDependency(),
 	)
 }
 

@@ -14,13 +14,14 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/table"
 	"rabbitonce/proxy/tracing"
 )
 
-// Process is one running replica. Package admin adds its HTTP listeners.
+// Process is one running replica. Package admin adds its HTTP listeners. It has many fields because it wires all parts together.
 type Process struct {
 	Cfg       *config.Config
 	Log       *slog.Logger
@@ -30,6 +31,7 @@ type Process struct {
 	Holder    dedup.Holder // of all claims of this process
 	Queues    []*pipeline.Queue
 	History   *status.History
+	Outbound  *outbound.Publisher // nil without PUBLISH_TO; it runs as long as the listener on SIDECAR_ADDR
 
 	started   time.Time
 	publisher *publish.Publisher
@@ -54,6 +56,12 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log), tables: table.NewPool(),
 	}
 	p.publisher.Alarm = p.reportBlocked
+	if cfg.Publish.Enabled() {
+		p.Outbound = outbound.New(cfg, registry, log)
+	}
+	if cfg.PublishesOnly() {
+		registry.Unregister(m.StoreUp)
+	}
 	probeKey := config.ProbeKey(cfg)
 	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
@@ -100,16 +108,18 @@ func (p *Process) Run(ctx context.Context) {
 	var t tasks
 	backgroundCtx, abortCtx, drainCtx := t.newContexts()
 	t.background.Go(func() { _ = p.Store.Run(backgroundCtx) })
-	t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
-	t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
-	t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
+	if !p.Cfg.PublishesOnly() {
+		t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
+		t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
+		t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
+		t.background.Go(func() { p.depths.run(drainCtx) })
+	}
 	p.traces.Start()
 	for _, q := range p.Queues {
 		t.background.Go(func() { q.ServiceGate().Run(drainCtx) })
 		t.queues.Go(func() { q.Run(abortCtx, drainCtx) })
 	}
 	t.background.Go(func() { p.preStop.run(drainCtx) })
-	t.background.Go(func() { p.depths.run(drainCtx) })
 	<-ctx.Done()
 	p.shutdown(&t)
 }

@@ -74,7 +74,11 @@ func bodyMemory(cfg *config.Config) *broker.Memory {
 	for _, q := range cfg.Queues {
 		prefetch += q.Prefetch + q.WorkPrefetch()
 	}
-	return broker.NewMemory(debug.SetMemoryLimit(-1), prefetch) // a negative value only reads the limit
+	limit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
+	if cfg.Publish.Enabled() && limit != math.MaxInt64 {
+		limit -= min(cfg.Publish.BodyMemory(), limit/2)
+	}
+	return broker.NewMemory(limit, prefetch)
 }
 
 // UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further

@@ -17,8 +17,9 @@ import (
 //  3. Drain: /readyz fails, consumers stop, deliveries that are not in flight are requeued, and requests in flight finish.
 //     Jobs are not waited for: they can report to the next process.
 //  4. Abort: shortly before SHUTDOWN_GRACE is over, the remaining requests are cut off and their outcome is recorded as unknown.
-//  5. The connections close, so the broker requeues what is still unacknowledged. The store stops last.
-//  6. Package admin closes the listeners, and the exit code is 0.
+//  5. The connections close, so the broker requeues what is still unacknowledged.
+//  6. The service can still publish for PUBLISH_LINGER. Then the store stops.
+//  7. Package admin closes the listeners, SIDECAR_ADDR last, and the exit code is 0.
 
 // tasks holds the goroutines of Run and the functions that stop them.
 type tasks struct {
@@ -49,6 +50,9 @@ func (p *Process) shutdown(t *tasks) {
 	}
 	t.abort(pipeline.ErrGraceOver)
 	p.closeConnections(reserve / 3)
+	if p.Outbound != nil {
+		time.Sleep(min(p.Cfg.Publish.Linger, p.Cfg.ShutdownGrace-reserve/2-time.Since(began)))
+	}
 	p.Log.Info("stopped", "took", time.Since(began).Round(time.Millisecond).String())
 	t.stopBackground(nil)
 	waitAtMost(&t.background, 200*time.Millisecond) // the store may not be answering

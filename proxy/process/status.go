@@ -13,14 +13,23 @@ import (
 func (p *Process) Status() status.Status {
 	s := status.Status{
 		Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming,
-		Started: p.started.UTC(), Store: p.StoreGate.Dependency.Status(),
+		Started: p.started.UTC(), Queues: []status.Queue{},
 	}
 	need := func(name string, dependency status.Dependency) {
 		if !dependency.Up {
 			s.Missing = append(s.Missing, name+": "+dependency.Problem)
 		}
 	}
-	need("store", s.Store)
+	if p.Cfg.PublishesOnly() {
+		s.State = status.StatePublishing
+	} else {
+		s.Store = p.StoreGate.Dependency.Status()
+		need("store", s.Store)
+	}
+	if p.Outbound != nil {
+		s.Publishing = p.Outbound.Status()
+		need("publishing", status.Dependency{Up: !s.Publishing.Down(), Problem: s.Publishing.Problem})
+	}
 	paused := 0
 	for i, q := range p.Queues {
 		qs := q.Status()
@@ -50,7 +59,7 @@ func (p *Process) Status() status.Status {
 	switch {
 	case p.draining.Load():
 		s.State = status.StateDraining
-	case paused == len(p.Queues):
+	case paused > 0 && paused == len(p.Queues):
 		s.State = status.StatePaused
 	case len(s.Missing) > 0:
 		s.State = status.StateWaiting
@@ -75,6 +84,9 @@ func (p *Process) Snapshots() (status.Status, []status.Snapshot) {
 func (p *Process) NotReady() []string {
 	if p.draining.Load() || p.drained() {
 		return []string{"draining"}
+	}
+	if p.Cfg.PublishesOnly() {
+		return nil
 	}
 	var all []string
 	need := func(required, name string, dependency *flow.Dependency) {

@@ -38,6 +38,11 @@ var (
 	}
 )
 
+// SetByBroker reports whether a header records a message's way through queues.
+func SetByBroker(name string) bool {
+	return slices.Contains(countHeaders, name) || slices.Contains(deathHeaders, name)
+}
+
 // Copy returns d for a dead-letter or wait queue. What cannot be published as it is goes into headers that start with
 // prefix: the exchange and routing key, the routing headers, the expiration, which would delete the copy, and the user-id,
 // which must be the publisher's own (https://www.rabbitmq.com/docs/validated-user-id). d is not changed.

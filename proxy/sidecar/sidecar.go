@@ -24,7 +24,8 @@ func Listen(cfg config.SidecarConfig) (l net.Listener, baseURL string, err error
 
 // Handler routes by the escaped path. Unlike http.ServeMux it never redirects, which would turn a client's POST into a GET.
 type Handler struct {
-	Queues []Reporter // those with long work
+	Queues     []Reporter  // those with long work
+	Publishing *Publishing // nil without PUBLISH_TO
 }
 
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +33,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.report(w, r, rest)
 		return
 	}
-	writeProblem(w, http.StatusNotFound, "no such route: POST to the URL in Delivery-Report, followed by a word such as /done")
+	if rest, ok := strings.CutPrefix(r.URL.EscapedPath(), publishPath); ok {
+		h.Publishing.serve(w, r, rest)
+		return
+	}
+	writeProblem(w, http.StatusNotFound, "no such route: POST to /publish/EXCHANGE/KEY, or to the URL in Delivery-Report, followed by a word such as /done")
 }
 
 // problem is the body of every error (RFC 9457).
@@ -40,16 +45,26 @@ type problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
+
+	// Only for a publish.
+	Reason    string `json:"reason,omitempty"`
+	Published string `json:"published,omitempty"`
+	MessageID string `json:"message_id,omitempty"`
 }
 
 func writeProblem(w http.ResponseWriter, code int, detail string) {
-	switch code {
+	problem{Status: code, Detail: detail}.write(w)
+}
+
+func (p problem) write(w http.ResponseWriter) {
+	p.Title = http.StatusText(p.Status)
+	switch p.Status {
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
 	case http.StatusMethodNotAllowed:
 		w.Header().Set("Allow", http.MethodPost)
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(problem{Title: http.StatusText(code), Status: code, Detail: detail}) // fails only if the client is gone
+	w.WriteHeader(p.Status)
+	_ = json.NewEncoder(w).Encode(p) // fails only if the client is gone
 }

@@ -14,16 +14,19 @@ type Status struct {
 	Missing  []string   `json:"missing,omitempty"`  // one line for each dependency that is down
 	Warnings []string   `json:"warnings,omitempty"` // about the configuration, found at start
 	Started  time.Time  `json:"started"`
-	Store    Dependency `json:"store"`
+	Store    Dependency `json:"store,omitzero"` // zero without queues
 	Queues   []Queue    `json:"queues"`
+
+	Publishing *Publishing `json:"publishing,omitempty"` // nil without PUBLISH_TO
 }
 
 // The values of Status.State.
 const (
-	StateConsuming = "consuming"
-	StateWaiting   = "waiting" // Missing is not empty
-	StatePaused    = "paused"  // every queue is paused on request
-	StateDraining  = "draining"
+	StateConsuming  = "consuming"
+	StatePublishing = "publishing" // in place of consuming, without queues
+	StateWaiting    = "waiting"    // Missing is not empty
+	StatePaused     = "paused"     // every queue is paused on request
+	StateDraining   = "draining"
 )
 
 // Queue is one queue in /status. It has many fields because it mirrors a flat, published JSON object.

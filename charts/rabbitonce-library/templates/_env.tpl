@@ -21,15 +21,28 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 */}}
 {{- define "rabbitonce.env" -}}
 {{- $sidecar := .Values.rabbitonce -}}
-{{- if not $sidecar.queues -}}
+{{- if hasKey $sidecar.env "PUBLISH_TO" -}}
+{{- fail "PUBLISH_TO is in rabbitonce.env: use rabbitonce.publishTo" -}}
+{{- end -}}
+{{- if not (or $sidecar.queues $sidecar.publishTo) -}}
 {{- fail "rabbitonce.queues is empty: name the queues to consume" -}}
 {{- end -}}
 {{- $env := dict
-      "QUEUES" (join "," $sidecar.queues)
-      "FORWARD_URL" (required "rabbitonce.forwardUrl is empty: say where the messages go, such as http://127.0.0.1:8080/orders" $sidecar.forwardUrl)
       "FORWARD_TIMEOUT" (printf "%ds" (int $sidecar.forwardTimeoutSeconds))
       "HEALTH_ADDR" (printf ":%d" (int $sidecar.healthPort))
       "SHUTDOWN_GRACE" (printf "%ss" (include "rabbitonce.shutdownGraceSeconds" .)) -}}
+{{- with $sidecar.queues -}}
+{{- $_ := set $env "QUEUES" (join "," .) -}}
+{{- $_ := set $env "FORWARD_URL" (required "rabbitonce.forwardUrl is empty: say where the messages go, such as http://127.0.0.1:8080/orders" $sidecar.forwardUrl) -}}
+{{- end -}}
+{{- with $sidecar.publishTo -}}
+{{- $_ := set $env "PUBLISH_TO" (join "," .) -}}
+{{- /* A plain sidecar gets SIGTERM together with the service, which may publish until it exits. */ -}}
+{{- if not (include "rabbitonce.native" $) -}}
+{{- $_ := set $env "PUBLISH_LINGER" (printf "%ds" (int $sidecar.serviceStopSeconds)) -}}
+{{- $_ := set $env "SHUTDOWN_GRACE" (printf "%ds" (add (include "rabbitonce.shutdownGraceSeconds" $) (int $sidecar.serviceStopSeconds))) -}}
+{{- end -}}
+{{- end -}}
 {{- if $sidecar.drain -}}
 {{- $_ := set $env "HEALTH_DRAIN" "true" -}}
 {{- end -}}
@@ -55,7 +68,7 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env $name $value -}}
 {{- end -}}
 {{- /* The entries of a list are whole names, whatever they contain. */ -}}
-{{- if and (regexMatch "[\\s\\pZ;#]" $env.QUEUES) (not (hasKey $env "QUEUES_VERBATIM")) -}}
+{{- if and (regexMatch "[\\s\\pZ;#]" (get $env "QUEUES")) (not (hasKey $env "QUEUES_VERBATIM")) -}}
 {{- $_ := set $env "QUEUES_VERBATIM" "true" -}}
 {{- end -}}
 {{- include "rabbitonce.envList" $env -}}
@@ -63,7 +76,7 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 
 {{/* Not empty when a secret without a name may be left out: it comes by envFrom or a file, or nothing reads it. */}}
 {{- define "rabbitonce.secretSpared" -}}
-{{- if or .sidecar.envFrom (hasKey .sidecar.env (printf "%s_FILE" .name)) (and (eq .name "REDIS_URL") (eq (get .sidecar.env "DEDUP_STORE" | toString) "memory")) -}}
+{{- if or .sidecar.envFrom (hasKey .sidecar.env (printf "%s_FILE" .name)) (and (eq .name "REDIS_URL") (or (not .sidecar.queues) (eq (get .sidecar.env "DEDUP_STORE" | toString) "memory"))) -}}
 true
 {{- end -}}
 {{- end -}}

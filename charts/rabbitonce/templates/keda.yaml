@@ -4,6 +4,9 @@
 {{- if ne .Values.workload.kind "Deployment" -}}
 {{- fail "keda scales a Deployment: workload.kind is another" -}}
 {{- end -}}
+{{- if and .Values.rabbitonce.publishTo (not .Values.rabbitonce.queues) -}}
+{{- fail "keda scales by the length of queues: rabbitonce.queues is empty" -}}
+{{- end -}}
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata: {{- include "rabbitonce.metadata" (dict "root" .) | nindent 2 }}

@@ -10,6 +10,7 @@ import (
 var headlineMeasures = map[string][]measure{
 	"standard": {speed, cost, peak},
 	"latency":  {medianLatency},
+	"publish":  {speed},
 }
 
 // headlines is the generated part of the page: the figures, then their methods and hardware.

@@ -31,6 +31,7 @@ type load struct {
 	rate        int           // messages a second, published while the program runs; 0 publishes all before it starts
 	idle        time.Duration // nothing is published: how long to look at the program
 	tenths      bool          // measure each tenth of the run too
+	publishing  bool          // the service publishes instead of consuming
 	gogc        int           // GOGC of rabbitonce; 0 leaves it unset
 	cores       int           // GOMAXPROCS of rabbitonce; 0 leaves it unset
 }
@@ -82,7 +83,7 @@ var (
 
 // allScenarios are those with bounds, and then those that show how cost grows.
 func allScenarios() []scenario {
-	return slices.Concat(boundedScenarios(), growthScenarios())
+	return slices.Concat(boundedScenarios(), publishScenarios(), growthScenarios())
 }
 
 func boundedScenarios() []scenario {

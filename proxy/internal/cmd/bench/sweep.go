@@ -94,6 +94,8 @@ func (s *session) run(ctx context.Context, p program, l load) (result sample, er
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	switch {
+	case l.publishing:
+		err = r.publishing(ctx)
 	case l.idle > 0:
 		err = r.idle(ctx)
 	case l.rate > 0:

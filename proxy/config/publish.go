@@ -1,0 +1,82 @@
+package config
+
+import (
+	"maps"
+	"net"
+	"strings"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
+)
+
+// Publish configures POST /publish on SIDECAR_ADDR.
+type Publish struct {
+	// To lists what the service may publish. Default: nothing, which turns publishing off.
+	To PublishTargets `env:"PUBLISH_TO"`
+	// Token is the bearer token that every request must send. Without it SIDECAR_ADDR must be a loopback address.
+	Token secure.Secret `env:"PUBLISH_TOKEN"`
+	// Timeout bounds the time from the end of a request's body to the answer.
+	Timeout time.Duration `env:"PUBLISH_TIMEOUT, default=2s"`
+	// MaxBody limits one body, in bytes.
+	MaxBody int64 `env:"PUBLISH_MAX_BODY, default=1048576"`
+	// OnMissingKey is refuse, or generate to give a request without an Idempotency-Key a random ID.
+	OnMissingKey string `env:"PUBLISH_ON_MISSING_KEY, default=refuse"`
+	// Linger is how long publishing continues after SIGTERM, once the queues are drained.
+	Linger time.Duration `env:"PUBLISH_LINGER, default=0s"`
+}
+
+// Enabled reports whether the service may publish anything.
+func (p *Publish) Enabled() bool { return len(p.To) > 0 }
+
+// GeneratesKeys reports whether a request may omit its Idempotency-Key.
+func (p *Publish) GeneratesKeys() bool { return p.OnMissingKey == "generate" }
+
+// BodyMemory is how many bytes the bodies of all requests may have together.
+func (p *Publish) BodyMemory() int64 { return 16 * p.MaxBody }
+
+// PublishesOnly reports whether the process consumes no queue, and so needs neither a store nor a service.
+func (c *Config) PublishesOnly() bool { return c.Publish.Enabled() && len(c.QueueNames) == 0 }
+
+// enablePublishing reports whether PUBLISH_TO is set. If not, it drops the other PUBLISH_ variables, which may be another program's.
+func (e *environment) enablePublishing() bool {
+	_, set := e.Lookup("PUBLISH_TO")
+	if !set {
+		maps.DeleteFunc(e.vars, func(name, _ string) bool { return strings.HasPrefix(name, "PUBLISH_") })
+	}
+	return set
+}
+
+func (c *Config) checkPublish(env *environment) {
+	env.report(c.validatePublish()...)
+	c.Warnings = append(c.Warnings, tokenWarnings("PUBLISH_TOKEN", c.Publish.Token)...)
+	if len(c.QueueNames) == 0 {
+		c.Dedup = dedup.Config{Store: dedup.StoreMemory} // stays empty
+		if env.isSet("FORWARD_URL") {
+			c.warnf("FORWARD_URL is set, but QUEUES is not: this process only publishes")
+		}
+	}
+}
+
+func (c *Config) validatePublish() errorList {
+	const largestMessage = 512 << 20 // the upper limit of RabbitMQ's max_message_size
+	p := &c.Publish
+	problems := validateToken("PUBLISH_TOKEN", p.Token)
+	if p.Timeout < 10*time.Millisecond || p.Timeout > 10*time.Minute {
+		problems.addf("PUBLISH_TIMEOUT: %v is out of range: 10ms to 10m", p.Timeout)
+	}
+	if p.MaxBody < 1 || p.MaxBody > largestMessage {
+		problems.addf("PUBLISH_MAX_BODY: %d is out of range: 1 to %d bytes", p.MaxBody, largestMessage)
+	}
+	if p.OnMissingKey != "refuse" && !p.GeneratesKeys() {
+		problems.addf("PUBLISH_ON_MISSING_KEY: %q is not one of refuse, generate", p.OnMissingKey)
+	}
+	if p.Linger < 0 || p.Linger >= c.ShutdownGrace {
+		problems.addf("PUBLISH_LINGER: %v is out of range: at least 0s, and shorter than SHUTDOWN_GRACE = %v", p.Linger, c.ShutdownGrace)
+	}
+	if host, _, err := net.SplitHostPort(c.SidecarAddr); err == nil && p.Token == "" && !IsLoopback(host) {
+		problems.addf("PUBLISH_TOKEN: is required, because other machines can reach SIDECAR_ADDR=%s: set it, or use a loopback address",
+			c.SidecarAddr)
+	}
+	return problems
+}

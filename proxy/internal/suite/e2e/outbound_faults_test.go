@@ -1,0 +1,210 @@
+package e2e
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+var defaultPublishTimeout = env{"PUBLISH_TIMEOUT": ""}
+
+func TestOutboundConnectionCutBeforeTheConfirm(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	l := s.newLegs()
+	p, consumer := s.startSender(l.env, publishOnly), s.start()
+	confirm := l.holdConfirm()
+	answer := p.sendLater("bound", "a", "{}")
+	s.must(confirm.Wait(s.ctx))
+	l.amqp.Refuse()
+	confirm.Drop()
+	s.sameAnswer(<-answer, noConfirm)
+	p.shows("/status", `"state": "away"`)
+	answer = p.sendLater("bound", "a", "{}") // waits for the next connection
+	p.waitMetric("rabbitonce_publishes_under_way", 1)
+	s.must(l.amqp.Reopen())
+	s.sameAnswer(<-answer, wasRouted)
+	consumer.waitSettled("duplicate", 1)
+	s.once("a")
+}
+
+// Not parallel: it measures time.
+func TestOutboundStalledBroker(t *testing.T) {
+	s := newStand(t, nil)
+	l := s.newLegs()
+	p := s.startSender(l.env, publishOnly, defaultPublishTimeout, env{"READY_REQUIRES": "broker,store"})
+	p.repeatUntilRouted("first")
+	l.amqp.Stall()
+	p.flood(noRoom)
+	l.amqp.Refuse()
+	l.amqp.Reset()
+	p.shows("/", "no connection to the broker")
+	p.shows("/readyz")
+	p.expect("bound", "waits", "503 broker-away no")
+	began := time.Now()
+	if p.expect("bound", "at once", "503 broker-away no"); time.Since(began) >= 2*time.Second {
+		t.Error("a request waited although the broker has been away for PUBLISH_TIMEOUT")
+	}
+	p.term()
+}
+
+// flood sends 200 requests at once to a broker that reads nothing, twice. Their bodies have 100 MiB together.
+// It returns how many were sent without a confirm; all others must get the answer unsent.
+func (p sender) flood(unsent string) (unknown int) {
+	t, body := p.stand.t, strings.Repeat("x", 256<<10)
+	t.Helper()
+	limit := 3 * time.Second
+	if testkit.RaceEnabled {
+		limit *= 2
+	}
+	for range 2 {
+		counts, longest := sendAtOnce(200, func(id string) string { return p.send("bound", id, body) })
+		t.Logf("%v within %v", counts, longest)
+		if counts[noConfirm]+counts[unsent] != 200 || longest > limit {
+			t.Errorf("want only %q and %q within %v", noConfirm, unsent, limit)
+		}
+		unknown += counts[noConfirm]
+		p.peakBelow(80 * mib)
+	}
+	return unknown
+}
+
+func TestOutboundFinishesAfterSIGTERM(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	l := s.newLegs()
+	p := s.startSender(l.env, publishOnly)
+	confirm := l.holdConfirm()
+	answer := p.sendLater("bound", "a", "{}")
+	s.must(confirm.Wait(s.ctx))
+	s.must(p.Term())
+	s.eventually("the listener is closed", func() (bool, error) {
+		conn, err := net.Dial("tcp", p.host())
+		if err != nil {
+			return true, nil
+		}
+		return false, conn.Close()
+	})
+	confirm.Release()
+	s.sameAnswer(<-answer, wasRouted)
+	if code, err := p.Wait(s.ctx); code != 0 || err != nil {
+		t.Errorf("exit code %d (%v)", code, err)
+	}
+}
+
+func TestOutboundOutlastsTheQueues(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender(env{"PUBLISH_LINGER": "5s"})
+	p.does(http.MethodPost, "/drain")
+	p.expect("bound", "drained", wasRouted)
+	began := time.Now()
+	s.must(p.Term())
+	p.waitLog("draining")
+	p.expect("bound", "lingering", wasRouted)
+	if code, err := p.Wait(s.ctx); code != 0 || err != nil || time.Since(began) < 5*time.Second {
+		t.Errorf("exit code %d (%v) after %v", code, err, time.Since(began))
+	}
+}
+
+// inbox is a service's table of processed keys. It is consulted only after an unknown outcome, so rabbitonce has to stop every
+// other repeat.
+type inbox struct {
+	mu      sync.Mutex
+	effects map[string]int
+}
+
+func (i *inbox) apply(r testkit.Received) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if !r.Unknown || i.effects[r.Key] == 0 {
+		i.effects[r.Key]++
+	}
+}
+
+func (i *inbox) wantOnce(t *testing.T, keys []string, suffix string) {
+	t.Helper()
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for _, key := range keys {
+		if n := i.effects[key+suffix]; n != 1 {
+			t.Errorf("%s%s took effect %d times", key, suffix, n)
+		}
+	}
+}
+
+// outboundChain has service A publish an event for each order, which service B handles behind another replica. Each part is killed
+// while both services have done work that they have not answered.
+func outboundChain(t *testing.T, broker *testkit.Broker) {
+	redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{Args: []string{"--appendonly", "yes", "--appendfsync", "always"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = redis.Close() })
+	a, b := newStandOn(t, broker, redis, nil), newStandOn(t, broker, redis, nil)
+	quick := env{
+		"DEDUP_LEASE": "3s", "FORWARD_TIMEOUT": "2s", "RETRY_BACKOFF": "100ms", "RETRY_HOLD": "1m", "RETRY_MAX_ATTEMPTS": "1000", "FORWARD_CONCURRENCY": "4",
+	}
+	var sidecarA atomic.Pointer[sender]
+	startA := func() { sidecarA.Store(new(a.startSender(quick, defaultPublishTimeout))) }
+	startA()
+	sidecarB := b.start(quick)
+	a.must(a.client.Bind(b.queue, "paid", a.queue))
+	inboxA, inboxB := &inbox{effects: map[string]int{}}, &inbox{effects: map[string]int{}}
+	var orders []string
+	for _, fault := range []struct {
+		name string
+		kill func()
+	}{
+		{"sidecar-a", func() { sidecarA.Load().kill(); startA() }},
+		{"sidecar-b", func() { sidecarB.kill(); sidecarB = b.start(quick) }},
+		{"services", func() { a.service.Stop(); b.service.Stop(); a.must(a.service.Start()); b.must(b.service.Start()) }},
+		{"redis", func() { a.must(redis.Kill()); a.must(redis.Start(a.ctx)) }},
+		{"broker", func() { a.must(broker.Kill()) }},
+	} {
+		killed := make(chan struct{})
+		answer := func(r testkit.Received) testkit.Action {
+			if r.Number == 1 && strings.HasPrefix(r.Key, fault.name) {
+				return testkit.Action{Wait: killed}
+			}
+			return testkit.Action{}
+		}
+		a.service.Behave(func(r testkit.Received) testkit.Action {
+			if sidecarA.Load().send("paid", r.Key+"/paid", "{}") != wasRouted {
+				return testkit.Action{Status: http.StatusInternalServerError}
+			}
+			inboxA.apply(r)
+			return answer(r)
+		})
+		b.service.Behave(func(r testkit.Received) testkit.Action { inboxB.apply(r); return answer(r) })
+		batch := ids(fault.name, 20)
+		orders = append(orders, batch...)
+		a.publish(batch...)
+		a.eventually("B works on this batch", func() (bool, error) {
+			return slices.ContainsFunc(b.service.Journal.Entries(), func(e testkit.Entry) bool { return strings.HasPrefix(e.Key, fault.name) }), nil
+		})
+		fault.kill()
+		close(killed)
+	}
+	a.must(broker.Start(a.ctx))
+	a.dial()
+	b.dial()
+	for _, order := range orders {
+		a.answered(order)
+		b.answered(order + "/paid")
+	}
+	sidecarB.waitSettled("duplicate", 1)
+	a.settled()
+	b.settled()
+	inboxA.wantOnce(t, orders, "")
+	inboxB.wantOnce(t, orders, "/paid")
+	a.noLetters()
+	b.noLetters()
+}

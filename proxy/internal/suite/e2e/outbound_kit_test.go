@@ -1,0 +1,138 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// publishOnly leaves out all that consuming needs.
+var publishOnly = env{"QUEUES": "", "REDIS_URL": "", "FORWARD_URL": ""}
+
+// sender is a service that publishes through a replica.
+type sender struct {
+	*replica
+	base string // of the URLs
+}
+
+// startSender starts a replica that may publish to the stand's queue, and to a topic exchange of the same name that routes bound.#
+// there. Unless settings say otherwise, no request times out.
+func (s *stand) startSender(settings ...env) sender {
+	s.t.Helper()
+	s.must(s.client.DeclareExchange(s.queue, "topic"))
+	s.must(s.client.Bind(s.queue, "bound.#", s.queue))
+	r := s.start(append([]env{{
+		"PUBLISH_TO": s.queue + "/#,absent/#,amq.default/" + s.queue, "SIDECAR_ADDR": "127.0.0.1:0", "PUBLISH_TIMEOUT": "2m",
+	}}, settings...)...)
+	r.waitLog("started")
+	r.waitLog("up", "part", "publishing")
+	return sender{r, r.via("/publish/")}
+}
+
+// send publishes to the stand's exchange.
+func (p sender) send(key, id, body string) string {
+	return p.post(p.stand.queue+"/"+key, body, http.Header{"Idempotency-Key": {id}})
+}
+
+// post returns the answer in short: "200 true" (routed), "404 no-exchange no" (published), or the client's error.
+func (p sender) post(path, body string, header http.Header) string {
+	request, err := http.NewRequestWithContext(p.stand.ctx, http.MethodPost, p.base+path, strings.NewReader(body))
+	if err != nil {
+		return err.Error()
+	}
+	request.Header = header
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	var answer struct {
+		Routed            bool
+		Reason, Published string
+	}
+	if err := json.NewDecoder(response.Body).Decode(&answer); err != nil {
+		return fmt.Sprint(response.StatusCode, " ", err)
+	} else if answer.Reason == "" {
+		return fmt.Sprint(response.StatusCode, answer.Routed)
+	}
+	return fmt.Sprint(response.StatusCode, " ", answer.Reason, " ", answer.Published)
+}
+
+const (
+	wasRouted   = "200 true"
+	wasUnrouted = "422 unrouted no"
+	noConfirm   = "504 no-confirm unknown"
+	noRoom      = "503 no-room no"
+	wasBlocked  = "503 broker-blocked no"
+)
+
+// expect sends a small message and wants this answer.
+func (p sender) expect(key, id, want string) {
+	p.stand.t.Helper()
+	p.stand.sameAnswer(p.send(key, id, "{}"), want)
+}
+
+func (s *stand) sameAnswer(got, want string) {
+	s.t.Helper()
+	if got != want {
+		s.t.Errorf("the answer is %q, want %q", got, want)
+	}
+}
+
+// sendLater sends in the background.
+func (p sender) sendLater(key, id, body string) <-chan string {
+	answer := make(chan string, 1)
+	go func() { answer <- p.send(key, id, body) }()
+	return answer
+}
+
+// repeatUntilRouted follows the client's rule.
+func (p sender) repeatUntilRouted(id string) {
+	p.stand.t.Helper()
+	p.stand.eventually(id+" is published", func() (bool, error) {
+		got := p.send("bound", id, "{}")
+		return got == wasRouted, fmt.Errorf("answer %s", got)
+	})
+}
+
+// sendAtOnce makes n concurrent requests, and returns how often each answer came and the longest time.
+func sendAtOnce(n int, send func(id string) string) (counts map[string]int, longest time.Duration) {
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	counts = map[string]int{}
+	for _, id := range ids("burst", n) {
+		requests.Go(func() {
+			began := time.Now()
+			answer := send(id)
+			mu.Lock()
+			defer mu.Unlock()
+			counts[answer]++
+			longest = max(longest, time.Since(began))
+		})
+	}
+	requests.Wait()
+	return counts, longest
+}
+
+// shows waits until a path of the health listener answers 200 with all these words.
+func (p sender) shows(path string, words ...string) {
+	p.stand.t.Helper()
+	p.stand.must(p.WaitFor(p.stand.ctx, path, func(code int, body []byte) bool { return code == http.StatusOK && holdsAll(string(body), words) }))
+}
+
+func (p sender) host() string {
+	u, err := url.Parse(p.base)
+	p.stand.must(err)
+	return u.Host
+}
+
+// holdConfirm holds the next confirm on its way to the replica.
+func (l legs) holdConfirm() *testkit.Barrier {
+	return l.amqp.Barrier(testkit.ToClient, testkit.BasicAck())
+}

@@ -1,0 +1,165 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/doctest"
+)
+
+func TestOutboundAnswers(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender(publishOnly, env{"PUBLISH_TOKEN": "confidential-0123456789"})
+	s.must(s.client.DeclareClassic(s.queue+".full", amqp.Table{"x-max-length": 0, "x-overflow": "reject-publish"}))
+	s.must(s.client.Bind(s.queue+".full", "bound.full", s.queue))
+	s.must(s.client.Bind(s.queue, "", s.queue))
+	s.must(s.client.Bind(s.queue, "a/b", s.queue))
+	bound := s.queue + "/bound"
+	for _, c := range []struct{ path, name, value, want string }{
+		{path: bound, want: wasRouted},
+		{path: s.queue + "/", want: wasRouted},
+		{path: s.queue + "/a%2Fb", want: wasRouted},
+		{path: "amq.default/" + s.queue, want: wasRouted},
+		{bound, "Idempotency-Key", "%FF%00", wasRouted},
+		{bound, "RabbitMQ-Header-Large", strings.Repeat("x", 127<<10), wasRouted},
+		{bound, "RabbitMQ-Header-Large", strings.Repeat("x", 128<<10), "400 invalid no"},
+		{bound, "RabbitMQ-Type", strings.Repeat("x", 256), "400 invalid no"},
+		{bound, "Idempotency-Key", "", "400 missing-key no"},
+		{bound, "Authorization", "Bearer confidential", "401 token no"},
+		{bound, "Origin", "null", "403 web-page no"},
+		{path: "amq.default/" + s.dead, want: "403 not-allowed no"},
+		{path: "absent/key", want: "404 no-exchange no"},
+		{path: s.queue + "/loose", want: wasUnrouted},
+		{path: s.queue + "/loose?unrouted=ok", want: "200 false"},
+		{path: bound + ".full", want: "503 nacked unknown"},
+	} {
+		header := http.Header{"Idempotency-Key": {"a"}, "Authorization": {"Bearer confidential-0123456789"}}
+		if c.name != "" {
+			header.Set(c.name, c.value)
+		}
+		s.sameAnswer(p.post(c.path, "confidential", header), c.want)
+	}
+	arrived, err := s.client.Take(s.ctx, s.queue, 7) // the nacked one too
+	s.must(err)
+	if m := arrived[0]; m.MessageId != "a" || m.DeliveryMode != amqp.Persistent || string(m.Body) != "confidential" {
+		t.Errorf("the queue got %+v", m)
+	}
+	s.must(s.client.WaitEmpty(s.ctx, s.queue))
+	for outcome, n := range map[string]float64{"confirmed": 5, "refused": 3, "unrouted": 2, "unknown": 1, "unsent": 0} {
+		p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="` + outcome + `"}`: n})
+	}
+	p.hasMetrics(map[string]float64{"rabbitonce_publish_seconds_count": 16, "rabbitonce_publishes_under_way": 0, "rabbitonce_publishing_up": 1})
+	p.term()
+	if log := p.Logs.Text(); strings.Contains(log, "confidential") || strings.Contains(log, `"waiting"`) {
+		t.Error("the log shows a body, a token or a lost connection")
+	}
+}
+
+// Catches: a return that marks the wrong message or comes too late; a missing exchange that leaves neighbours unknown.
+func TestOutboundAnswersBelongToTheirRequests(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender(publishOnly)
+	sendAtOnce(300, func(id string) string {
+		s.sameAnswer(p.post("absent/key", "", http.Header{"Idempotency-Key": {id}}), "404 no-exchange no")
+		for _, id := range []string{id, "same"} {
+			p.expect("loose", id, wasUnrouted)
+			p.expect("bound", id, wasRouted)
+		}
+		return ""
+	})
+	if ready, _, err := s.client.Depth(s.queue); ready != 600 {
+		t.Errorf("the queue has %d messages (%v), want 600", ready, err)
+	}
+}
+
+// Catches: text whose encoding grows with each hop, and headers of a delivery that cannot be passed on.
+func TestOutboundPassesADeliveryOn(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender()
+	sent := http.Header{
+		"Content-Type": {"text/plain; a=5%"}, "Content-Encoding": {"gzip"}, "RabbitMQ-Type": {"100%25 %C3%A4"}, "RabbitMQ-App-Id": {"shop"},
+		"RabbitMQ-Correlation-Id": {"c"}, "RabbitMQ-Reply-To": {"r"}, "RabbitMQ-Priority": {"3"}, "RabbitMQ-Timestamp": {"2026-01-02T03:04:05Z"},
+		"RabbitMQ-Header-Tenant": {"a%0Ab"}, "RabbitMQ-Headers": {`{"My_List":[9007199254740993,1.5,true,null,{"a":"%25"}]}`}, "baggage": {"a=b%20c"},
+	}
+	header := sent.Clone()
+	for _, id := range []string{"5%25", "5%25/paid"} {
+		header.Set("Idempotency-Key", id)
+		s.sameAnswer(p.post(s.queue+"/bound", "text", header), wasRouted)
+		s.answered(id)
+		header = s.posts(id, 1)[0].Header.Clone()
+		for name, want := range sent {
+			if got := header.Get(name); got != want[0] {
+				t.Errorf("%s of %s is %q, want %q", name, id, got, want[0])
+			}
+		}
+	}
+}
+
+func TestOutboundCommandsWithoutQueues(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender(publishOnly)
+	settings := env{"RABBITMQ_URL": s.broker.URL, "PUBLISH_TO": s.queue + "/bound.#,amq.default/" + s.queue}
+	for line, words := range map[string]string{
+		"check": "the user may write", "wait": "ready", "healthcheck": "", "config --set": "PUBLISH_TO", "log-level": "debug",
+		"drain": "publishing continues", "drain --undo --json": "[]",
+	} {
+		p.wants(settings, 0, words, strings.Fields(line)...)
+	}
+	for _, line := range []string{"pause q", "resume q", "inspect q", "inspect q id", "forget q id", "redrive q"} {
+		if got := p.command(settings, strings.Fields(line)...); got.code == 0 || !strings.Contains(got.notes, "not in QUEUES (not set)") {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+	p.wants(settings, 1, "does not consume", "advise", "q")
+	settings["PUBLISH_TO"] = "absent/#"
+	p.wants(settings, 1, "the exchange does not exist", "check")
+	if ready, _, err := s.client.Depth(s.queue); ready != 0 || err != nil {
+		t.Errorf("check routed %d messages (%v)", ready, err)
+	}
+	p.shows("/status", `"state": "publishing"`, `"state": "connected"`, `"queues": []`)
+	p.shows("/", "The service can publish", "connected for")
+	if strings.Contains(p.Logs.Text(), "WARN") {
+		t.Error("the log has a warning")
+	}
+}
+
+// Each example loses its first confirm, and must repeat the request.
+func TestOutboundExamples(t *testing.T) {
+	t.Parallel()
+	for language, run := range map[string]struct{ program, flag, prelude string }{
+		"sh":     {"sh", "-c", ""},
+		"php":    {"php", "-r", `$id = 17; $order = ['order' => 17];`},
+		"python": {"python3", "-c", `order_id, order = 17, {"order": 17}`},
+	} {
+		t.Run(language, func(t *testing.T) {
+			s := newStand(t, nil)
+			l := s.newLegs()
+			p := s.startSender(l.env)
+			s.must(s.client.Bind(s.queue, "orders.created", s.queue))
+			_, code, _ := strings.Cut(doctest.Read(t, "docs/publishing.md"), "```"+language)
+			code, _, _ = strings.Cut(code, "```")
+			before, after, found := strings.Cut(code, "127.0.0.1:8087/publish/shop/")
+			if !found {
+				t.Fatal("the example has another URL")
+			}
+			example := exec.CommandContext(s.ctx, run.program, run.flag, fmt.Sprint(run.prelude, before, p.host(), "/publish/", s.queue, "/", after))
+			example.Env, example.Stderr = append(example.Environ(), "no_proxy=127.0.0.1"), t.Output()
+			confirm := l.holdConfirm()
+			s.must(example.Start())
+			s.must(confirm.Wait(s.ctx))
+			confirm.Drop()
+			s.must(example.Wait())
+			p.waitSettled("duplicate", 1)
+			s.once("order-17-created")
+		})
+	}
+}

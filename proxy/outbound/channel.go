@@ -1,0 +1,159 @@
+package outbound
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/broker"
+)
+
+const (
+	// maxUnconfirmed includes messages whose request has timed out. With about 1,000 messages for a queue that does not confirm,
+	// the broker's flow control stops the whole connection.
+	maxUnconfirmed = 256
+	// maxOvertaking bounds the confirms that the AMQP library keeps in memory while an earlier one is missing.
+	maxOvertaking = 1 << 16
+)
+
+type request struct {
+	message *Message
+	result  chan<- *Failure // buffered; gets exactly one value
+}
+
+// channel is an AMQP channel in confirm mode that many requests share.
+type channel struct {
+	conn       *connection
+	route      route
+	requests   chan request  // unbuffered: a message that was not taken was certainly not sent
+	retired    chan struct{} // closed when no more requests are taken
+	forWaiting *Failure      // the result of the requests that were not taken; set before retired is closed
+
+	amqp        *broker.Channel
+	closed      chan struct{}     // closed with the AMQP channel
+	notice      *broker.AMQPError // why; set before closed is closed
+	slots       chan struct{}     // one token for each unconfirmed message
+	unconfirmed unconfirmed
+	readers     sync.WaitGroup
+}
+
+func newChannel(conn *connection, r route) *channel {
+	return &channel{
+		conn: conn, route: r, requests: make(chan request), retired: make(chan struct{}),
+		closed: make(chan struct{}), slots: make(chan struct{}, maxUnconfirmed),
+	}
+}
+
+// run is the whole life of the channel.
+func (c *channel) run() {
+	if err := c.open(); err != nil {
+		if c.conn.amqp.IsClosed() {
+			c.retire(notWritten)
+		} else {
+			c.retire(Failf(NoRoom, "open channel: %v", broker.Explain(err)))
+		}
+		return
+	}
+	// The first message goes alone. If the broker refuses the exchange, no other message is left with an unknown outcome.
+	if first := c.writeNext(); first != nil && c.awaitFirst(first) {
+		for c.unconfirmed.overtaking() < maxOvertaking && c.writeNext() != nil {
+		}
+	}
+	c.close()
+}
+
+func (c *channel) open() (err error) {
+	if c.amqp, err = c.conn.amqp.Channel(); err != nil {
+		return err
+	}
+	if err = c.amqp.Confirm(false); err != nil {
+		return err
+	}
+	notices := c.amqp.NotifyClose(make(chan *broker.AMQPError, 1))
+	// The library hands a return to each listener in turn, and only then reads the confirm. The second, unbuffered listener holds it
+	// back until the message is marked. This goroutine must wait for nothing else: the library drops a return after five seconds.
+	returns, marked := c.amqp.NotifyReturn(make(chan broker.Returned)), c.amqp.NotifyReturn(make(chan broker.Returned))
+	c.readers.Go(func() {
+		for r := range returns {
+			c.unconfirmed.markReturned(r.RoutingKey, r.MessageId)
+			<-marked
+		}
+		c.notice = <-notices
+		close(c.closed)
+	})
+	return nil
+}
+
+// writeNext waits for a slot and a request, and writes its message. It returns nil if the channel is no longer usable.
+func (c *channel) writeNext() (answered <-chan struct{}) {
+	select {
+	case c.slots <- struct{}{}:
+	case <-c.closed:
+		return nil
+	}
+	select {
+	case r := <-c.requests:
+		return c.write(r)
+	case <-c.closed:
+		return nil
+	}
+}
+
+// write uses a deferred confirm, because NotifyPublish keeps the order: one slow queue would delay all.
+func (c *channel) write(r request) (answered <-chan struct{}) {
+	m, sent := r.message, c.unconfirmed.add(r)
+	confirm, err := c.amqp.PublishWithDeferredConfirm(WireName(m.Exchange), m.Key, true, false, m.Publishing)
+	if errors.Is(err, broker.ErrClosed) { // the message's last frame was not written
+		c.unconfirmed.remove(sent)
+		sent.result <- notWritten
+	}
+	if err != nil {
+		return nil
+	}
+	c.unconfirmed.setAnswered(sent, confirm.Done())
+	c.readers.Go(func() {
+		if acked := confirm.Wait(); acked || !c.amqp.IsClosed() { // the library also reports a closed channel as a nack
+			c.unconfirmed.remove(sent)
+			<-c.slots
+			sent.result <- sent.verdict(acked)
+		}
+	})
+	return confirm.Done()
+}
+
+// awaitFirst reports whether the broker answered in time and left the channel open. During an alarm no other channel would do better.
+func (c *channel) awaitFirst(answered <-chan struct{}) bool {
+	for {
+		select {
+		case <-answered:
+			return !c.amqp.IsClosed()
+		case <-time.After(c.conn.timeout):
+			if !c.conn.blocked.Load() {
+				return false
+			}
+		}
+	}
+}
+
+// close gives every remaining request its result.
+func (c *channel) close() {
+	if c.amqp.IsClosed() {
+		<-c.closed
+		c.retire(resultOfWaiting(c.notice))
+	} else {
+		c.retire(notWritten)
+		select {
+		case <-c.closed:
+		case <-time.After(c.conn.timeout): // by now no request waits for a confirm
+			_ = c.amqp.Close()
+		}
+	}
+	c.readers.Wait()
+	failUnconfirmed(c.unconfirmed.messages, c.notice)
+}
+
+func (c *channel) retire(forWaiting *Failure) {
+	c.conn.forget(c.route)
+	c.forWaiting = forWaiting
+	close(c.retired)
+}

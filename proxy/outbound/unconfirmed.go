@@ -1,0 +1,81 @@
+package outbound
+
+import (
+	"slices"
+	"sync"
+)
+
+// sentMessage awaits its confirm. It does not keep the body, because it can outlive its request.
+type sentMessage struct {
+	key, id      string
+	size, number int
+	result       chan<- *Failure
+	answered     <-chan struct{} // closed by the confirm; nil while the message is being written
+	returned     bool
+}
+
+// verdict interprets a confirm. The broker also confirms a message that it has returned.
+func (m *sentMessage) verdict(acked bool) *Failure {
+	switch {
+	case !acked:
+		return Failf(Nacked, "a queue refused the message, because it is full or down; other queues may have taken it")
+	case m.returned:
+		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok")
+	}
+	return nil
+}
+
+// unconfirmed lists a channel's sent messages in order. It is safe for concurrent use, and nothing waits under its lock.
+type unconfirmed struct {
+	mu       sync.Mutex
+	messages []*sentMessage
+	added    int
+}
+
+func (u *unconfirmed) add(r request) *sentMessage {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.added++
+	m := &sentMessage{key: r.message.Key, id: r.message.MessageId, size: len(r.message.Body), number: u.added, result: r.result}
+	u.messages = append(u.messages, m)
+	return m
+}
+
+func (u *unconfirmed) setAnswered(m *sentMessage, answered <-chan struct{}) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	m.answered = answered
+}
+
+func (u *unconfirmed) remove(m *sentMessage) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	i := slices.Index(u.messages, m)
+	u.messages = slices.Delete(u.messages, i, i+1)
+}
+
+// markReturned marks the oldest message that fits: a return has no sequence number, but returns arrive in order.
+func (u *unconfirmed) markReturned(key, id string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, m := range u.messages {
+		select {
+		case <-m.answered: // a return precedes its confirm, so it belongs to a later message
+		default:
+			if m.key == key && m.id == id && !m.returned {
+				m.returned = true
+				return
+			}
+		}
+	}
+}
+
+// overtaking returns how many messages were sent after the oldest unconfirmed one.
+func (u *unconfirmed) overtaking() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.messages) == 0 {
+		return 0
+	}
+	return u.added - u.messages[0].number
+}

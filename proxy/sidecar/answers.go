@@ -1,0 +1,68 @@
+package sidecar
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"rabbitonce/proxy/outbound"
+)
+
+// Why a request is refused before it reaches the publisher.
+const (
+	missingKey  outbound.Reason = "missing-key"
+	badToken    outbound.Reason = "token"
+	webPage     outbound.Reason = "web-page"
+	notAllowed  outbound.Reason = "not-allowed"
+	wrongMethod outbound.Reason = "method"
+)
+
+// outcome is a label of rabbitonce_publishes_total.
+type outcome string
+
+const (
+	confirmed outcome = "confirmed"
+	unrouted  outcome = "unrouted"
+	refused   outcome = "refused" // a repeat would be refused too
+	unsent    outcome = "unsent"  // a repeat may succeed
+	unknown   outcome = "unknown"
+)
+
+var answers = map[outbound.Reason]struct {
+	code    int
+	outcome outcome
+}{
+	missingKey:             {http.StatusBadRequest, refused},
+	outbound.Invalid:       {http.StatusBadRequest, refused},
+	badToken:               {http.StatusUnauthorized, refused},
+	webPage:                {http.StatusForbidden, refused},
+	notAllowed:             {http.StatusForbidden, refused},
+	outbound.AccessRefused: {http.StatusForbidden, refused},
+	outbound.NoExchange:    {http.StatusNotFound, refused},
+	wrongMethod:            {http.StatusMethodNotAllowed, refused},
+	outbound.TooLarge:      {http.StatusRequestEntityTooLarge, refused},
+	outbound.Unrouted:      {http.StatusUnprocessableEntity, unrouted},
+	outbound.BrokerAway:    {http.StatusServiceUnavailable, unsent},
+	outbound.BrokerBlocked: {http.StatusServiceUnavailable, unsent},
+	outbound.NoRoom:        {http.StatusServiceUnavailable, unsent},
+	outbound.Nacked:        {http.StatusServiceUnavailable, unknown},
+	outbound.NoConfirm:     {http.StatusGatewayTimeout, unknown},
+}
+
+type success struct {
+	MessageID string `json:"message_id"`
+	Routed    bool   `json:"routed"`
+}
+
+func writeSuccess(w http.ResponseWriter, id string, routed bool) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(success{MessageID: id, Routed: routed}) // fails only if the client is gone
+}
+
+func writeFailure(w http.ResponseWriter, id string, f *outbound.Failure) {
+	answer := answers[f.Reason]
+	p := problem{Status: answer.code, Detail: f.Detail, Reason: string(f.Reason), Published: "no"}
+	if answer.outcome == unknown {
+		p.Published, p.MessageID = "unknown", id // a generated ID is needed for the repeat
+	}
+	p.write(w)
+}
