@@ -79,6 +79,7 @@ func (c *Client) findFailText(status int, body []byte) int {
 }
 
 func (p *post) excerpt(body []byte) []byte {
+	body = redactReportURL(body, p.request.ReportURL) // first, because the cut could split the secret
 	if !p.request.Diagnose {
 		body = body[:min(len(body), maxExcerpt)]
 	}

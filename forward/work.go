@@ -32,12 +32,17 @@ func (c *Config) checkWork() (problems []error) {
 
 const minSilence = 100 * time.Millisecond
 
-// checkOffer allows Accepted only if the request had a report URL, and removes that URL's secret from an answer that echoes it.
+// checkOffer allows Accepted only if the request had a report URL.
 func (r *Result) checkOffer(reportURL string) {
-	switch {
-	case reportURL == "" && r.Outcome == Accepted:
+	if reportURL == "" && r.Outcome == Accepted {
 		r.Outcome, r.Err = Unknown, ErrNotOffered
-	case reportURL != "":
-		r.Excerpt = bytes.ReplaceAll(r.Excerpt, []byte(path.Base(reportURL)), []byte("***"))
 	}
+}
+
+// redactReportURL removes the URL's secret from an answer that echoes it.
+func redactReportURL(body []byte, reportURL string) []byte {
+	if reportURL == "" {
+		return body
+	}
+	return bytes.ReplaceAll(body, []byte(path.Base(reportURL)), []byte("***"))
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 )
 
@@ -20,5 +21,17 @@ func TestAcceptedNeedsAReportURL(t *testing.T) {
 	res := client.Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
 	if res.Outcome != Accepted || string(res.Excerpt) != "http://sidecar/reports/***" {
 		t.Errorf("with the URL: %s, excerpt %q", res.Outcome, res.Excerpt)
+	}
+}
+
+func TestExcerptDoesNotEndInPartOfTheReportSecret(t *testing.T) {
+	page := strings.Repeat(".", maxExcerpt-len("http://sidecar/reports/secre"))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = w.Write([]byte(page + r.Header.Get("Delivery-Report")))
+	}))
+	defer server.Close()
+	res := newTestClient(t, server.URL).Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
+	if got := strings.TrimPrefix(string(res.Excerpt), page); got != "http://sidecar/reports/***" {
+		t.Errorf("the excerpt ends in %q", got)
 	}
 }
