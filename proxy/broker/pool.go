@@ -22,6 +22,9 @@ func (p *Pool) Consumer(cfg *config.Config, queue string) *Broker {
 	return p.add(New(cfg), forConsuming, queue)
 }
 
+// Unshared returns a Broker for the sessions of a queue that needs a connection of its own.
+func Unshared(cfg *config.Config, queue string) *Broker { return new(Pool).Consumer(cfg, queue) }
+
 // StandIn returns the Broker for a consumer that keeps a queue alive. It never shares a connection with a session.
 func (p *Pool) StandIn(cfg *config.Config, queue string) *Broker {
 	return p.add(New(cfg), ForKeepAlive, queue)

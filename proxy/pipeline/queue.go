@@ -73,7 +73,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		consumer: flow.NewDependency("consumer", log, metrics.sessionUp),
 		delayer:  newDelayer(&cfg, shared.Publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
 	}
-	q.broker = keepalive.New(shared.Pool.Consumer(shared.Cfg, cfg.Name), keepalive.Options{
+	q.broker = keepalive.New(shared.sourceBroker(&cfg), keepalive.Options{
 		StandIn: shared.Pool.StandIn(shared.Cfg, cfg.Name),
 		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Republish: q.republishKept,
 	})
@@ -129,3 +129,12 @@ func (q *Queue) Close() {
 }
 
 func (q *Queue) observing() bool { return q.cfg.Dedup.Mode == dedup.ModeObserve }
+
+// sourceBroker keeps an ordered queue off the shared connections, which another queue's failure can close. That would delete an
+// auto-delete queue or count towards a delivery limit, and ORDERING allows neither a stand-in nor a wait queue to prevent it.
+func (s *Shared) sourceBroker(cfg *config.Queue) *broker.Broker {
+	if cfg.Ordering.Enabled() {
+		return broker.Unshared(s.Cfg, cfg.Name)
+	}
+	return s.Pool.Consumer(s.Cfg, cfg.Name)
+}
