@@ -3,6 +3,7 @@ package dedup
 import (
 	"encoding/base64"
 	"log/slog"
+	"time"
 )
 
 // Attempt identifies one claim on one record. It is a secret, because it is all that a report needs.
@@ -42,6 +43,14 @@ func (l *Lease) Attempt() Attempt { return Attempt{Key: l.key, Token: l.token} }
 // TookOver reports whether the claim replaced one whose lease and deadline had passed.
 func (l *Lease) TookOver() bool {
 	return l.granted.previous != nil && l.granted.previous.state == StateProcessing
+}
+
+// SilentSince returns when the claim that this one took over ran out. Without a takeover it is the zero time.
+func (l *Lease) SilentSince() time.Time {
+	if !l.TookOver() {
+		return time.Time{}
+	}
+	return time.UnixMilli(l.granted.previous.busyUntil())
 }
 
 // DeadID returns the dead-id to bury this claim with, so that a late ReportDone is still recorded. If the claim is a takeover

@@ -32,7 +32,7 @@ const (
 // DeadLetterInfo says why a message was dead-lettered.
 type DeadLetterInfo struct {
 	Reason     dedup.Reason
-	DeadID     string // "" without a dead record: missing ID, conflict, no claim
+	DeadID     string // "" without a dead record: missing ID, conflict, no claim (but see unclaimedDeadID)
 	Attempts   int
 	Status     int    // of the last response; 0 without one
 	Problem    string // error of the last attempt

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -40,12 +41,17 @@ func (q *Queue) waitReady(ctx context.Context) error {
 	return q.limiter.WaitGates(ctx)
 }
 
-// readTable asks what became of the record's first so many requests, and answers in the terms of a lookup.
-func (q *Queue) readTable(drainCtx context.Context, m *message, rec dedup.Record, requests int) (forward.Finding, error) {
+// outcomeOf identifies the record's first so many requests.
+func (m *message) outcomeOf(rec dedup.Record, requests int) resolver.Outcome {
 	outcome := resolver.Outcome{Key: forward.SentKey(m.id.Value), FirstClaimed: rec.FirstClaimed.UnixMilli(), Requests: requests}
 	if requests == 0 { // each claim of a redriven message restarts FirstClaimed, until one sends a request
 		outcome.FirstClaimed, outcome.DeadID = 0, m.deadID()
 	}
+	return outcome
+}
+
+// readTable asks what became of the requests, and answers in the terms of a lookup.
+func (q *Queue) readTable(drainCtx context.Context, m *message, outcome resolver.Outcome) (forward.Finding, error) {
 	switch finding, err := q.service.table.Resolve(drainCtx, outcome, q.cfg.Retry.Backoff.Step(m.lookups+1)); finding {
 	case table.Done:
 		return forward.FoundDone, nil
@@ -71,7 +77,7 @@ func (q *Queue) lookBeforeBurying(abortCtx, drainCtx context.Context, m *message
 	if q.service.table == nil || !claim.Record.EverUnknown {
 		return result{}, true
 	}
-	switch finding, _ := q.readTable(drainCtx, m, claim.Record, claim.Record.Attempts); finding {
+	switch finding, _ := q.readTable(drainCtx, m, m.outcomeOf(claim.Record, claim.Record.Attempts)); finding {
 	case forward.NeverDone:
 		return result{}, true
 	case forward.FoundDone:
@@ -86,13 +92,14 @@ func (q *Queue) lookBeforeBurying(abortCtx, drainCtx context.Context, m *message
 }
 
 // lookBeforePublishing precedes the dead letter of a record that is dead already, as after a job's report. If ok, publish it.
-// It needs no claim, because a success is recorded whatever the record says.
+// It needs no claim, because a success is recorded whatever the record says. The wait ends at RETRY_MAX_AGE even if the table is
+// unreadable: nothing renews a dead record, and without it the message would be POSTed as new.
 func (q *Queue) lookBeforePublishing(drainCtx context.Context, m *message, rec dedup.Record) (r result, ok bool) {
 	if q.service.table == nil || !rec.EverUnknown {
 		return result{}, true
 	}
-	switch finding, _ := q.readTable(drainCtx, m, rec, rec.Attempts); {
-	case finding == forward.NeverDone, finding == forward.StillWorking && time.Since(rec.FirstClaimed) > q.cfg.Retry.MaxAge:
+	switch finding, _ := q.readTable(drainCtx, m, m.outcomeOf(rec, rec.Attempts)); {
+	case finding == forward.NeverDone, finding != forward.FoundDone && time.Since(rec.FirstClaimed) > q.cfg.Retry.MaxAge:
 		return result{}, true
 	case finding == forward.FoundDone:
 		err := q.recorder.store.Succeed(q.recorder.timeout.context(), m.key, 0, m.fingerprint, q.cfg.Dedup.Retention)
@@ -105,4 +112,12 @@ func (q *Queue) lookBeforePublishing(drainCtx context.Context, m *message, rec d
 	}
 	m.lookups++
 	return q.delayer.lookupDelay(m), false
+}
+
+// unclaimedDeadID is the dead-id of a message that was sent without a claim. It makes a redrive read the table.
+func (q *Queue) unclaimedDeadID(m *message) string {
+	if q.service.table == nil || m.key == "" {
+		return ""
+	}
+	return cmp.Or(m.deadID(), dedup.NewDeadID())
 }

@@ -92,7 +92,9 @@ func (q *Queue) ask(abortCtx, drainCtx context.Context, m *message, claim dedup.
 	}
 	stop := context.AfterFunc(drainCtx, func() { cancel(context.Cause(drainCtx)) })
 	defer stop()
-	return q.readTable(ctx, m, claim.Record, claim.Record.Attempts-1) // this attempt has sent nothing
+	outcome := m.outcomeOf(claim.Record, claim.Record.Attempts-1) // this attempt has sent nothing
+	outcome.SilentSince = claim.Lease.SilentSince().UnixMilli()
+	return q.readTable(ctx, m, outcome)
 }
 
 // clearUnknown records that the service never did the work. If that fails, the turn ends.

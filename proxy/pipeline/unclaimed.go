@@ -51,6 +51,7 @@ func (q *Queue) postUnclaimed(abortCtx, drainCtx context.Context, m *message, sl
 	case d.step == stepDeadLetter:
 		return q.deadLetters.publish(drainCtx, m, DeadLetterInfo{
 			Reason: d.reason, Attempts: rec.Attempts, Status: res.Status, Response: res.Excerpt, Problem: answer.ErrText(res.Err),
+			DeadID: q.unclaimedDeadID(m), keepRecord: true,
 		})
 	case d.class == dedup.WaitDeferred:
 		rec.Deferred++

@@ -76,6 +76,7 @@ type Outcome struct {
 	FirstClaimed int64  // in milliseconds; a redrive changes it
 	Requests     int    // since then
 	DeadID       string // instead of both, for the requests that preceded a redrive
+	SilentSince  int64  // in milliseconds; a job that reports again changes it, and may have begun another transaction
 }
 
 // Resolve looks at the table, repeatedly while a transaction is open. After Open or NotKnown the caller asks again in about retryIn.
