@@ -4,5 +4,9 @@
 // [Tracker] keeps in memory serves the limit, the drain and the status, and may be lost at any time: a job counts again from
 // its next report.
 //
+// Silence is decided by the store: once a record's lease and deadline have passed, the next claim takes it over as an unknown
+// outcome. Package pipeline makes that claim (follow.go) and applies FORWARD_ON_UNKNOWN (decide.go). A Tracker notices silence
+// only to count it and free the job's slot (outcome.go).
+//
 // [Tracker.Run] owns all goroutines. See docs/long-work.md for the service's side.
 package jobs

@@ -13,7 +13,7 @@ import (
 
 // With FORWARD_ON_UNKNOWN=table, the service's table is read at two points once an outcome was unknown:
 //
-//   - Before each POST, as a lookup (timeout.go). "Not done" is not recorded, because a late request may still do the work. It holds
+//   - Before each POST, as a lookup (lookup.go). "Not done" is not recorded, because a late request may still do the work. It holds
 //     for the current claim only, and the POST stays flagged.
 //   - Before each dead letter, because a service may answer with an error to a key that the late request has stored.
 
