@@ -152,6 +152,9 @@ func (q *Queue) claim(abortCtx, drainCtx context.Context, m *message, t *turn, p
 	}
 	req := q.recorder.newClaimRequest(m)
 	d, err := q.recorder.claim(abortCtx, drainCtx, m, t, req)
+	if err == nil && m.lostJobRecord(t.claim) {
+		return q.replaceJobRecord(m, t.claim), false
+	}
 	if err == nil && d.step == stepLookup && (!q.observing() || m.isFollowing()) {
 		if r, ok = q.lookUp(abortCtx, drainCtx, m, t); !ok {
 			return r, false

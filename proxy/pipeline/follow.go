@@ -27,6 +27,21 @@ func (m *message) startedJob(rec dedup.Record) bool {
 	return m.job != nil && m.job.attempt == rec.Attempts
 }
 
+// lostJobRecord reports whether the claim is the first of its record although this delivery has started a job. A duplicate cannot
+// tell: the claim that it followed may have been released without a request.
+func (m *message) lostJobRecord(c dedup.Claim) bool {
+	return m.isFollowing() && m.job.attempt > 0 && c.Verdict == dedup.Claimed && c.Record.Attempts == 1
+}
+
+// replaceJobRecord lets the new claim stand for the job, which may be running or done. The claim sends nothing and falls silent,
+// so FORWARD_ON_UNKNOWN applies. Meanwhile the job's next report is refused, which tells it to stop.
+func (q *Queue) replaceJobRecord(m *message, c dedup.Claim) result {
+	q.log.Warn("the record of a job is gone: its outcome is unknown", "id", m.logID(), "attempt", m.job.attempt)
+	c.Lease.Drop()
+	m.job.attempt = c.Record.Attempts
+	return result{}
+}
+
 // awaitJobs waits until the job of this ID has ended, if the message follows one, and then for a job slot.
 func (q *Queue) awaitJobs(drainCtx context.Context, m *message, t *turn) (r result, ok bool) {
 	if m.job.following {

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/republish"
 )
 
 // newJobBench has one job slot, which is taken.
@@ -57,5 +58,35 @@ func TestRetriesLeaveRoomInTheWorkQueue(t *testing.T) {
 	b.settled(t, 1)
 	if diff := cmp.Diff(map[string]int{"orders.wait.30s": 1}, publisher.published); diff != "" {
 		t.Errorf("copies (-want +got):\n%s", diff)
+	}
+}
+
+func TestJobWithoutARecordHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		policy  string
+		attempt int64
+		calls   []string
+		state   dedup.State
+	}{
+		"retry":       {"retry", 3, []string{"a 2 flagged"}, dedup.StateDone},
+		"deadletter":  {"deadletter", 1, nil, dedup.StateDead},
+		"a duplicate": {"deadletter", 0, []string{"a 1"}, dedup.StateDone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			service := &fakeService{}
+			b := newBench(t, service, "FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=1s", "FORWARD_ON_UNKNOWN="+c.policy)
+			b.setPublisher(newFakePublisher())
+			var tracking sync.WaitGroup
+			tracking.Go(func() { b.queue.work.jobs.Run(t.Context()) })
+			t.Cleanup(tracking.Wait)
+			d := &broker.Delivery{MessageId: "a", Body: []byte("200"), Headers: broker.Table{republish.JobHeader: c.attempt}}
+			b.queue.receiveCopy(b.abortCtx, b.drainCtx, b.session, d)
+			b.settled(t, 1)
+			if state := b.record(t, "a").State; state != c.state || !cmp.Equal(service.seen(), c.calls) {
+				t.Errorf("%s after requests %q, want %s after %q", state, service.seen(), c.state, c.calls)
+			}
+		})
 	}
 }

@@ -98,7 +98,11 @@ func TestJobsSurviveAStoreRestart(t *testing.T) {
 			}
 			t.Cleanup(func() { _ = redis.Close() })
 			s := newStandOn(t, shared.Broker, redis, acceptFirst)
-			r := s.start(longWork)
+			var silence env
+			if volatile {
+				silence = soonSilent
+			}
+			r := s.start(longWork, silence)
 			s.publish("a")
 			r.waitSettled("parked", 1)
 			s.must(redis.Stop(s.ctx))
@@ -106,14 +110,16 @@ func TestJobsSurviveAStoreRestart(t *testing.T) {
 				t.Errorf("a report without the store was answered %d, want 503", got)
 			}
 			s.must(redis.Start(s.ctx))
-			posts := 2 // without its record, the message is new
+			posts := 2 // without its record, the job counts as silent
 			if !volatile {
 				posts = 1
 				s.report(s.job("a", 1), "done", 204)
 			}
 			r.waitSettled("done", 1)
 			s.jobsSettled(r)
-			s.posts("a", posts)
+			if got := s.posts("a", posts); volatile {
+				s.flagged(got[1], 2)
+			}
 		})
 	}
 }
