@@ -32,7 +32,7 @@ func TestOnlyACertainMessageIsRefused(t *testing.T) {
 	}
 }
 
-func TestReturnSkipsAConfirmedCopy(t *testing.T) {
+func TestReturnMarksEveryUnconfirmedCopy(t *testing.T) {
 	var u unconfirmed
 	r := request{message: &Message{Key: "k"}}
 	first, second, third := u.add(r), u.add(r), u.add(r)
@@ -40,7 +40,7 @@ func TestReturnSkipsAConfirmedCopy(t *testing.T) {
 	close(answered)
 	u.setAnswered(first, answered)
 	u.markReturned("k", "")
-	if first.returned || !second.returned || third.returned {
-		t.Errorf("returned: %t, %t, %t; want only the second", first.returned, second.returned, third.returned)
+	if first.returned || !second.returned || !third.returned {
+		t.Errorf("returned: %t, %t, %t; want all but the first", first.returned, second.returned, third.returned)
 	}
 }

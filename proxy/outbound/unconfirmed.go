@@ -54,7 +54,8 @@ func (u *unconfirmed) remove(m *sentMessage) {
 	u.messages = slices.Delete(u.messages, i, i+1)
 }
 
-// markReturned marks the oldest message that fits: a return has no sequence number, but returns arrive in order.
+// markReturned marks every unanswered message that fits, because a return has no sequence number. If the bindings change between
+// two copies of a message, the routed one may read as unrouted, but never the reverse.
 func (u *unconfirmed) markReturned(key, id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -62,9 +63,8 @@ func (u *unconfirmed) markReturned(key, id string) {
 		select {
 		case <-m.answered: // a return precedes its confirm, so it belongs to a later message
 		default:
-			if m.key == key && m.id == id && !m.returned {
+			if m.key == key && m.id == id {
 				m.returned = true
-				return
 			}
 		}
 	}
