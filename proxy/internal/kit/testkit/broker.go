@@ -139,7 +139,7 @@ func (b *Broker) Start(ctx context.Context) error {
 	defer log.Close()
 	b.logf("starting RabbitMQ on %s", b.Addr)
 	path, args := b.programs.command(b.programs.server)
-	b.process, err = command{name: "rabbitmq-server", path: path, args: args, env: b.env, dir: b.dir, out: log}.start()
+	b.process, err = command{name: "rabbitmq-server", path: path, args: args, env: b.env, dir: b.dir, out: log, ownSession: true}.start()
 	if err != nil {
 		return fmt.Errorf("start broker: %w", err)
 	}
@@ -210,6 +210,7 @@ func (b *Broker) runTool(ctx context.Context, program string, args ...string) (s
 	path, all := b.programs.command(program, append([]string{"--quiet", "-n", b.node}, args...)...)
 	tool := exec.CommandContext(ctx, path, all...)
 	tool.Env, tool.Dir = b.env, b.dir
+	tool.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // see command.ownSession
 	var complaint strings.Builder
 	tool.Stderr = &complaint
 	out, err := tool.Output()

@@ -90,7 +90,7 @@ func brokerEnv(dir, node string, distributionPort, mapperPort int, args []string
 		"ERL_EPMD_ADDRESS=127.0.0.1",
 		// Two schedulers and no busy waiting: several nodes share a small machine.
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+S 2:2 +SDio 4 +A 4 -start_epmd false " + strings.Join(args, " "),
-		"RABBITMQ_CTL_ERL_ARGS=+S 1:1 +A 1",
+		"RABBITMQ_CTL_ERL_ARGS=+S 1:1 +A 1 +sbwt none +sbwtdcpu none +sbwtdio none",
 		"ERL_CRASH_DUMP_SECONDS=0",
 		// The start script then becomes the Erlang machine instead of staying as its parent.
 		"detached=true",

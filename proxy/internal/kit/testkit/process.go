@@ -19,7 +19,7 @@ const stopGrace = 30 * time.Second
 
 // guardScript is the leader of a child's process group. It reads from a pipe whose other end only this process holds;
 // end of file means that this process is gone, however it went.
-const guardScript = `trap '' INT TERM HUP QUIT TSTP; read _; kill -KILL 0`
+const guardScript = `trap '' INT TERM HUP QUIT TSTP; read _; kill -s KILL -- "${1:-0}"`
 
 // command says what to run and how.
 type command struct {
@@ -33,9 +33,13 @@ type command struct {
 	// leads: the child leads its group, and the guard joins it. For a program that would leave a group that it does not lead,
 	// for a session of its own (setsid). It is unguarded for the moment before the guard runs.
 	leads bool
+
+	// ownSession: the child leads a new session, and the guard watches its group from outside. Linux shares the CPU among sessions
+	// (sched(7), "autogroup"). Erlang yields it very often, and starts many times slower beside busy processes of the same session.
+	ownSession bool
 }
 
-// process is a running child. Its group ID cannot be reused until the guard is reaped, which happens last, so signals to the
+// process is a running child. Its group ID cannot be reused until a guard inside it is reaped, which happens last, so signals to the
 // group never reach an unrelated process.
 type process struct {
 	name  string
@@ -66,16 +70,20 @@ func (c command) start() (*process, error) {
 	child.Stdout, child.Stderr = c.out, c.out
 	p := &process{name: c.name, child: child, guard: guard, pipe: write, done: make(chan struct{})}
 	first, second := guard, child
-	if c.leads {
+	if c.leads || c.ownSession {
 		first, second = child, guard
 	}
-	first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	first.SysProcAttr = &syscall.SysProcAttr{Setpgid: !c.ownSession, Setsid: c.ownSession}
 	if err := first.Start(); err != nil {
 		_ = write.Close()
 		return nil, fmt.Errorf("start %s: %w", c.name, err)
 	}
 	p.group = first.Process.Pid
 	second.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: p.group}
+	if c.ownSession {
+		guard.SysProcAttr.Pgid = 0
+		guard.Args = append(guard.Args, "guard", fmt.Sprint(-p.group))
+	}
 	if err := second.Start(); err != nil {
 		p.reap()
 		_ = first.Wait()
@@ -99,6 +107,9 @@ func (p *process) reap() {
 	for len(groupMembers(p.group)) > 0 {
 		time.Sleep(pollInterval)
 		_ = syscall.Kill(-p.group, syscall.SIGKILL) // for what was forked in between
+	}
+	if p.guard.Process != nil {
+		_ = p.guard.Process.Kill() // it may be outside the group
 	}
 	_ = p.guard.Wait()
 	_ = p.pipe.Close()

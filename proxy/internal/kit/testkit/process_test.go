@@ -174,3 +174,13 @@ func TestReservedPortsDiffer(t *testing.T) {
 		seen[p.number] = true
 	}
 }
+
+func TestGuardEndsAnotherSession(t *testing.T) {
+	p, err := command{name: "session", path: "/bin/sh", args: []string{"-c", "sleep 1000 & wait"}, ownSession: true}.start()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = p.pipe.Close() // as when this process is killed
+	groupEnds(t, p.group)
+	<-p.done
+}

@@ -11,8 +11,8 @@ import (
 )
 
 // TestMemoryOfManyQueues holds the program to the figures in docs/performance.md.
+// It runs alone, because its queues keep the shared broker busy.
 func TestMemoryOfManyQueues(t *testing.T) {
-	t.Parallel()
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.15e6, 15e3
 	says(t, doctest.Read(t, "docs/performance.md"), "35 MB + for each queue (0.15 MB", "15 KB")
 	b := idleBench(t)
