@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"flag"
 	"os"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func immortalRecords(ctx context.Context, url string) (keys []string, err error)
 			keys = append(keys, scan.Val())
 		}
 	}
-	if scan.Err() == nil && seen == 0 {
+	if scan.Err() == nil && seen == 0 && flag.Lookup("test.run").Value.String() == "" { // a selection of tests may write none
 		return nil, errors.New("no record is left to look at: the tests have another store")
 	}
 	return keys, scan.Err()
