@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -246,20 +245,21 @@ func (b *Broker) Node() string { return b.node }
 // QueueCounts returns how many messages of a queue wait and how many are with consumers. The counts of a quorum queue
 // are as old as its tick, which this node takes every 500 ms.
 func (b *Broker) QueueCounts(ctx context.Context, queue string) (ready, unacknowledged int, err error) {
-	out, err := b.Ctl(ctx, "list_queues", "--no-table-headers", "name", "messages_ready", "messages_unacknowledged")
+	// erl_call takes milliseconds, where rabbitmqctl starts an Erlang machine. Tests ask hundreds of times.
+	path, args := b.programs.command(b.programs.call, "-sname", b.node, "-R", "-e")
+	call := exec.CommandContext(ctx, path, args...)
+	call.Env, call.Dir = b.env, b.dir
+	call.Stdin = strings.NewReader(fmt.Sprintf(`{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<16#%x:%d>>)),
+		Items = [messages_ready, messages_unacknowledged], Info = rabbit_amqqueue:info(Q, Items),
+		list_to_tuple([proplists:get_value(Item, Info) || Item <- Items]).`+"\n", queue, 8*len(queue)))
+	out, err := call.CombinedOutput()
+	if err == nil {
+		_, err = fmt.Sscanf(string(out), "{ok, {%d, %d}}", &ready, &unacknowledged)
+	}
 	if err != nil {
-		return 0, 0, err
+		return 0, 0, fmt.Errorf("count messages of queue %q: %w: %s", queue, err, out)
 	}
-	for line := range strings.Lines(out) {
-		fields := strings.Split(strings.TrimSpace(line), "\t")
-		if len(fields) != 3 || fields[0] != queue {
-			continue
-		}
-		ready, readyErr := strconv.Atoi(fields[1])
-		unacknowledged, err := strconv.Atoi(fields[2])
-		return ready, unacknowledged, errors.Join(readyErr, err)
-	}
-	return 0, 0, fmt.Errorf("count messages: no queue %q", queue)
+	return ready, unacknowledged, nil
 }
 
 // URLVia is the broker's URL with another address, such as a FaultProxy's.

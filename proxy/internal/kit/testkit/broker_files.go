@@ -10,9 +10,9 @@ import (
 
 // brokerPrograms are the programs of one RabbitMQ installation, and how to run them.
 type brokerPrograms struct {
-	root                      root
-	account                   account
-	server, ctl, queues, epmd string // paths in the root
+	root                            root
+	account                         account
+	server, ctl, queues, epmd, call string // paths in the root
 }
 
 // findBrokerPrograms prefers RabbitMQ's own scripts to those on PATH: Debian's are wrappers that change user and open a
@@ -32,6 +32,7 @@ func findBrokerPrograms(options BrokerOptions) (brokerPrograms, error) {
 	find(&p.ctl, "rabbitmqctl", "/usr/lib/rabbitmq/bin")
 	find(&p.queues, "rabbitmq-queues", "/usr/lib/rabbitmq/bin")
 	find(&p.epmd, "epmd")
+	find(&p.call, "erl_call", "/usr/lib/erlang/bin")
 	if err := errors.Join(problems...); err != nil {
 		return brokerPrograms{}, fmt.Errorf("find RabbitMQ (install it with .ci/install): %w", err)
 	}

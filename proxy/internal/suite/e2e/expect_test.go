@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"strconv"
-	"sync"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -11,13 +10,8 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// counting lets one rabbitmqctl run at a time: each starts an Erlang machine.
-var counting sync.Mutex
-
 // counts returns how many messages of the queue are ready and how many are unacknowledged.
 func (s *stand) counts() (ready, unacknowledged int, err error) {
-	counting.Lock()
-	defer counting.Unlock()
 	return s.broker.QueueCounts(s.ctx, s.queue)
 }
 

@@ -30,8 +30,6 @@ func diskAlarm(t *testing.T, broker *testkit.Broker) {
 	s.underWay(1 + len(stuck) + len(orders))
 	s.ctl("set_disk_free_limit", "1000000GB")
 	s.eventuallyEvery(askDear, "disk alarm", func() (bool, error) {
-		counting.Lock()
-		defer counting.Unlock()
 		out, err := broker.Ctl(s.ctx, "eval", "rabbit_alarm:get_alarms().")
 		return strings.Contains(out, "disk"), err
 	})

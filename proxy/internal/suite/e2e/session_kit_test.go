@@ -106,8 +106,6 @@ func (r *replica) keepsSecret(passwords ...string) {
 // ctl runs the broker's own tool, one at a time: each starts an Erlang machine.
 func (s *stand) ctl(args ...string) string {
 	s.t.Helper()
-	counting.Lock()
-	defer counting.Unlock()
 	out, err := s.broker.Ctl(s.ctx, args...)
 	s.must(err)
 	return out
