@@ -44,6 +44,9 @@ const (
 // message behind other returned ones if it were returned alone.
 func (b *Broker) StartCautiously() { b.window.cautious.Store(true) }
 
+// StartsSingly reports whether the consumer still takes one message at a time, although PREFETCH allows more.
+func (c *Consumer) StartsSingly() bool { return c.window.start == startSingly && c.window.full > 1 }
+
 // noteBacklog is given the number of ready messages before a session.
 func (w *window) noteBacklog(ready int) {
 	if w.start == startPending && w.cautious.Load() && ready > 1 {

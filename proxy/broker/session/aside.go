@@ -14,6 +14,10 @@ import (
 // minutes, at which the broker would take back all other deliveries as well.
 const AsideTime = 25 * time.Minute
 
+// trialTime is how long a message is held alone during a cautious start. If the process survives that, the next one may come: a
+// slow request or a retry must not stop the queue.
+const trialTime = time.Second
+
 // ErrRenew is the result of an ordered session that is to be followed by a new one at once.
 var ErrRenew = errors.New("the consumer is being replaced")
 
@@ -37,6 +41,7 @@ type renewal struct {
 	skipped  []uint64 // deliveries to requeue when there is room for their bodies
 	aside    []uint64 // deliveries to requeue at asideDue
 	asideDue <-chan time.Time
+	trialEnd <-chan time.Time
 	vacated  int // places in the prefetch of the current consumer that will not come free soon
 }
 
@@ -57,6 +62,10 @@ func (s *Session) receiveWithBody(ctx context.Context, d *broker.Delivery, start
 		if err := s.renew(); err != nil {
 			return err
 		}
+	}
+	s.renewal.trialEnd = nil
+	if s.Consumer.StartsSingly() && broker.DeliveryCount(d) < broker.ArrivalLimit { // others leave for a wait queue first
+		s.renewal.trialEnd = time.After(trialTime)
 	}
 	return s.receive(ctx, d, start)
 }

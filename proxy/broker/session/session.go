@@ -80,6 +80,8 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 			deliveries, err = s.finishRenewal()
 		case <-s.renewal.asideDue:
 			err = s.recall()
+		case <-s.renewal.trialEnd:
+			err = s.renew()
 		case <-ackTimer.C:
 			s.timerArmed = false
 			err = s.ackFinished(ackTimer, true)
