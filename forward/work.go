@@ -9,7 +9,7 @@ import (
 )
 
 // ErrNotOffered is Result.Err when the service accepts a job that it has no URL to report on. The outcome is Unknown.
-var ErrNotOffered = errors.New("the service answered accepted to a request without Delivery-Report")
+var ErrNotOffered = errors.New("the service answered accepted to a request without Delivery-Report, which requires FORWARD_WORK_MAX")
 
 // LongWork reports whether the service may accept a message as a job and report its outcome later.
 func (c *Config) LongWork() bool { return c.WorkMax > 0 }

@@ -35,3 +35,10 @@ func TestExcerptDoesNotEndInPartOfTheReportSecret(t *testing.T) {
 		t.Errorf("the excerpt ends in %q", got)
 	}
 }
+
+func TestNotOfferedNamesTheSetting(t *testing.T) {
+	res := Result{Outcome: Accepted}
+	if res.checkOffer(""); !strings.Contains(res.Err.Error(), "FORWARD_WORK_MAX") {
+		t.Error(res.Err)
+	}
+}

@@ -42,6 +42,13 @@ func healthRoutes(p *process.Process) http.Handler {
 		r.Head(path, handler)
 	}
 	r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
+	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/publish") {
+			http.Error(w, "this is HEALTH_ADDR: publish at SIDECAR_ADDR, with PUBLISH_TO set", http.StatusNotFound)
+			return
+		}
+		http.NotFound(w, r)
+	})
 	if p.Cfg.HealthDrain {
 		r.With(refuseBrowsers, refuseBody).Get("/drain", func(w http.ResponseWriter, r *http.Request) {
 			clearDeadlines(w)

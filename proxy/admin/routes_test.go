@@ -331,3 +331,11 @@ func TestReadyzAnswers503WithTheReason(t *testing.T) {
 	ask(h, http.MethodDelete, "/drain", "")
 	want(http.StatusOK, "ok")
 }
+
+func TestPublishAtHealthAddrNamesSidecarAddr(t *testing.T) {
+	_, p := adminOf(t)
+	got := ask(healthRoutes(p), http.MethodPost, "/publish/shop/order", "{}")
+	if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), "SIDECAR_ADDR") {
+		t.Errorf("%d %s", got.Code, got.Body)
+	}
+}

@@ -90,7 +90,7 @@ func checkPublishing(ctx context.Context, b *broker.Broker) finding {
 	case err != nil:
 		return subject.failWith(err)
 	}
-	return subject.ok("allowed (the broker returned an unroutable test message)")
+	return subject.ok("allowed for dead-lettering and retries (the broker returned an unroutable test message)")
 }
 
 // dial returns a connection that also closes when ctx ends, which aborts a probe that the broker does not answer.

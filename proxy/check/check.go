@@ -23,6 +23,9 @@ type Options struct {
 	Timeout time.Duration // for all checks together
 	Rate    float64       // messages per second, for the memory forecast; 0 if unknown
 
+	// EnvFileErr is why the packaged settings could not be read, or nil.
+	EnvFileErr error
+
 	dryRequest bool // off by default, because no request is harmless to every service
 	dryBody    []byte
 }
@@ -44,7 +47,7 @@ func Run(ctx context.Context, environ []string, version string, o Options) (Repo
 	cfg, problems := config.Parse(environ)
 	cfg.Version = version
 	checks := []func() []finding{
-		func() []finding { return checkConfig(cfg, problems) },
+		func() []finding { return checkConfig(cfg, blameEnvFile(problems, o.EnvFileErr)) },
 		func() []finding { return checkBroker(ctx, cfg) },
 		func() []finding { return checkStore(ctx, cfg, o.Rate) },
 	}
@@ -78,6 +81,17 @@ func inParallel(checks []func() []finding) []finding {
 }
 
 const invalidConfig = "not checked: the configuration is invalid"
+
+// blameEnvFile reports an unreadable file in place of the missing settings, which it probably holds.
+func blameEnvFile(problems []string, unreadable error) []string {
+	if unreadable == nil {
+		return problems
+	}
+	others := slices.DeleteFunc(slices.Clone(problems), func(p string) bool {
+		return strings.Contains(p, "is required") || strings.Contains(p, "is missing")
+	})
+	return append([]string{unreadable.Error() + ": use sudo or --env-file"}, others...)
+}
 
 func checkConfig(cfg *config.Config, problems []string) (all []finding) {
 	const subject = about("configuration")

@@ -37,8 +37,8 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 	}
 	all := []finding{ready}
 	if f := &q.Forward; f.LongWork() {
-		all = append(all, subject.info("long work: %d job(s) at once, each for up to %s. The service must reach SIDECAR_URL and report at least every %s",
-			f.WorkConcurrency, config.ShortDuration(f.WorkMax), config.ShortDuration(f.Silence/2)))
+		all = append(all, subject.info("long work: %d job(s) at once, each for up to %s. The service must reach SIDECAR_URL and report %s",
+			f.WorkConcurrency, config.ShortDuration(f.WorkMax), whenToReport(f)))
 	}
 	switch status, empty, err := client.ProbeMissingPath(ctx); {
 	case errors.Is(err, forward.ErrTLSPort):
@@ -61,4 +61,11 @@ func catchAllWarning(subject about, status int, empty bool) finding {
 	}
 	return subject.warn(message+", so messages could count as done without reaching the service",
 		"confirm in the service's log that a request arrives; a web server in front may need Host in FORWARD_HEADERS")
+}
+
+func whenToReport(f *forward.Config) string {
+	if f.WorkMax <= f.Silence/2 {
+		return "the outcome within that time"
+	}
+	return "at least every " + config.ShortDuration(f.Silence/2)
 }

@@ -23,7 +23,11 @@ func checkTable(ctx context.Context, pool *table.Pool, q config.Queue) []finding
 	if problem, failed := errors.AsType[table.Problem](err); failed {
 		return []finding{subject.fail(problem.Cause, problem.Remedy)}
 	}
-	all := []finding{subject.ok("%s is readable on a primary and has a unique index", q.Table.Layout)}
+	readable := subject.ok("%s is readable on a primary and has a unique index", q.Table.Layout)
+	if filter := t.QueueFilter(); filter != "" {
+		readable.Message += "; only rows with " + filter + " count"
+	}
+	all := []finding{readable}
 	for _, w := range warnings {
 		all = append(all, subject.warn(w.Cause, w.Remedy))
 	}

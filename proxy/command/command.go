@@ -170,6 +170,8 @@ type invocation struct {
 	stdout  io.Writer
 	stderr  io.Writer // progress, logs and errors
 	written bool      // a result was printed
+
+	envFileErr error // why the packaged file could not be read
 }
 
 func (c *invocation) Write(b []byte) (int, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/doctest"
 )
 
@@ -59,5 +60,13 @@ func TestCommandsPageHasEveryCommand(t *testing.T) {
 				t.Errorf("docs/commands.md does not list %s --%s", c.Name, f.Name)
 			}
 		})
+	}
+}
+
+func TestRedriveOfADeadLetterQueueNamesItsSource(t *testing.T) {
+	var out strings.Builder
+	code := Execute(t.Context(), "test", []string{"redrive", "orders.dead"}, configtest.Env("QUEUES=orders"), &out, &out)
+	if code != ExitUsage || !strings.Contains(out.String(), `source queue, "orders"`) {
+		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

@@ -31,6 +31,7 @@ func (c *invocation) addSettingsFromFile(command, packaged string) error {
 		return nil // a complete environment describes another sidecar, whose DEDUP_PREFIX must not come from this file
 	}
 	if err := c.readEnvFile(packaged); err != nil { // no error, since the defaults may do for this command
+		c.envFileErr = err
 		_, _ = fmt.Fprintf(c.stderr, "cannot read the settings: %v. Use sudo, or name another file with --env-file\n", err)
 		return nil
 	}

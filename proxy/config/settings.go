@@ -83,6 +83,11 @@ func (c *Config) QueueNamed(name string) (Queue, error) {
 			return q, nil
 		}
 	}
+	for _, q := range c.Queues {
+		if q.DeadLetterQueue == name {
+			return Queue{}, answer.Usagef("%q is not in QUEUES (%s): name its source queue, %q", name, c.QueueNames.List(), q.Name)
+		}
+	}
 	return Queue{}, answer.Usagef("%q is not in QUEUES (%s)", name, c.QueueNames.List())
 }
 

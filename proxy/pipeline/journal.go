@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,11 +27,13 @@ type journal struct {
 	failures     recentFailures
 	missingID    atomic.Int64 // dead letters without an ID, which cannot be listed
 	retryLog     retryLog
-	placeholders sync.Map // those that were logged; package id knows only a few
-	advisor      *advisor // nil unless DEDUP_MODE=observe
+	placeholders sync.Map    // those that were logged; package id knows only a few
+	advisor      *advisor    // nil unless DEDUP_MODE=observe
+	warnOf202    atomic.Bool // set with long work, until the warning is logged
 }
 
 func (j *journal) noteOutcome(m *message, attempt int, res forward.Result, next step) {
+	j.notePlain202(m, res)
 	level, message := slog.LevelDebug, "posted"
 	if res.Outcome == forward.Unknown {
 		level, message = slog.LevelWarn, "the outcome of a request is unknown: the service may have done the work"
@@ -39,6 +42,18 @@ func (j *journal) noteOutcome(m *message, attempt int, res forward.Result, next 
 		j.log.Log(context.Background(), level, message, "id", m.logID(), "outcome", res.Outcome.String(), "status", res.Status,
 			"attempt", attempt, "next", string(next), "error", answer.ErrText(res.Err))
 	}
+}
+
+// notePlain202 warns once of a service that probably meant to accept a job.
+func (j *journal) notePlain202(m *message, res forward.Result) {
+	if res.Status == http.StatusAccepted && res.Outcome == forward.Done && j.warnOf202.Swap(false) {
+		j.log.Warn("a 202 counted as done, not as a job", "id", m.logID(),
+			"hint", "if the work continues after the answer, send Delivery-Action: accepted, or set FORWARD_STATUS_ACCEPTED=202")
+	}
+}
+
+func (j *journal) noteFoundDone(m *message, by forward.UnknownPolicy) {
+	j.log.Info("an unknown outcome was found to be done", "id", m.logID(), "by", string(by))
 }
 
 func (j *journal) noteDroppedHeaders(m *message, res forward.Result) {

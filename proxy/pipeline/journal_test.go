@@ -59,3 +59,23 @@ func TestLineOfAFailedAttemptKnowsTheBrake(t *testing.T) {
 		t.Error(log.String())
 	}
 }
+
+func TestPlain202IsWarnedOfOnceWithLongWork(t *testing.T) {
+	for setting, want := range map[string]int{"FORWARD_WORK_MAX=1m": 1, "FORWARD_WORK_MAX=": 0} {
+		b := newBench(t, &fakeService{}, setting)
+		var log bytes.Buffer
+		b.setLog(slog.New(slog.NewTextHandler(&log, nil)))
+		warningsAfter := func(outcome forward.Outcome, status int) int {
+			b.queue.journal.noteOutcome(&message{Delivery: &broker.Delivery{}}, 1, forward.Result{Outcome: outcome, Status: status}, "")
+			return strings.Count(log.String(), "FORWARD_STATUS_ACCEPTED")
+		}
+		if warningsAfter(forward.Accepted, 202)+warningsAfter(forward.Done, 200) != 0 {
+			t.Errorf("%s: needless warning: %s", setting, &log)
+		}
+		for range 2 {
+			if got := warningsAfter(forward.Done, 202); got != want {
+				t.Errorf("%s: %d warnings, want %d", setting, got, want)
+			}
+		}
+	}
+}

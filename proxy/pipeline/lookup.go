@@ -27,6 +27,7 @@ func (q *Queue) lookUp(abortCtx, drainCtx context.Context, m *message, t *turn) 
 	interrupted := drainCtx.Err() != nil || abortCtx.Err() != nil || lease.Left() <= 0
 	switch {
 	case finding == forward.FoundDone:
+		q.journal.noteFoundDone(m, q.cfg.Forward.OnUnknown)
 		return q.recordSuccess(abortCtx, m, lease, 0), false
 	case finding == forward.NoService && !interrupted:
 		q.service.gate.Close(err)

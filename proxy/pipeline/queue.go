@@ -89,6 +89,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		AddWaiting: addWaiting, Log: log, Target: service.client.Target(),
 	})
 	q.journal = &journal{log: log, metrics: metrics, nextAttempt: q.limiter.NextAttempt}
+	q.journal.warnOf202.Store(q.cfg.Forward.LongWork())
 	q.recorder = &recorder{
 		cfg: &cfg, log: log, metrics: metrics, addWaiting: addWaiting, handlers: &q.handlers,
 		store: shared.Store, holder: shared.Holder, gate: shared.StoreGate, storeOptional: storeOptional,

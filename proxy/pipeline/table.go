@@ -81,6 +81,7 @@ func (q *Queue) lookBeforeBurying(abortCtx, drainCtx context.Context, m *message
 	case forward.NeverDone:
 		return result{}, true
 	case forward.FoundDone:
+		q.journal.noteFoundDone(m, q.cfg.Forward.OnUnknown)
 		return q.recordSuccess(abortCtx, m, claim.Lease, 0), false
 	}
 	defer claim.Lease.Drop()
@@ -104,6 +105,7 @@ func (q *Queue) lookBeforePublishing(drainCtx context.Context, m *message, rec d
 	case finding == forward.FoundDone:
 		err := q.recorder.store.Succeed(q.recorder.timeout.context(), m.key, 0, m.fingerprint, q.cfg.Dedup.Retention)
 		if err == nil {
+			q.journal.noteFoundDone(m, q.cfg.Forward.OnUnknown)
 			q.limiter.RecordSuccess()
 			q.journal.failures.forget(m.key)
 			return settleAs(dispositionDone), false

@@ -2,6 +2,8 @@ package pipeline
 
 import (
 	"context"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -125,5 +127,18 @@ func TestTableIsReadAfterADeadLetterWithoutAClaim(t *testing.T) {
 	b.settled(t, 1)
 	if fake.watches != 1 {
 		t.Errorf("%d looks for the redriven message, want 1", fake.watches)
+	}
+}
+
+func TestFoundDoneHasALine(t *testing.T) {
+	t.Parallel()
+	b, _ := newTableBench(t, &fakeTable{finding: table.Done})
+	var log strings.Builder
+	b.setLog(slog.New(slog.NewTextHandler(&log, nil)))
+	b.deliver(1, "m", "504")
+	b.settled(t, 1)
+	b.queue.handlers.Wait()
+	if strings.Count(log.String(), `found to be done" id=m by=table`) != 1 {
+		t.Error(log.String())
 	}
 }

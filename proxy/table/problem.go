@@ -49,7 +49,8 @@ func postgresRemedy(e *pgconn.PgError, atLogin bool, grant string) string {
 		}
 		return grant + ", and GRANT USAGE on the schema"
 	case "42P01", "3F000": // undefined_table, invalid_schema_name
-		return "GRANT USAGE on the schema, or write schema.table in FORWARD_TABLE, in its exact case; check the database in FORWARD_TABLE_URL"
+		return "create the table, GRANT USAGE on the schema, or write schema.table in FORWARD_TABLE, in its exact case; " +
+			"check the database in FORWARD_TABLE_URL"
 	case "42703": // undefined_column
 		return remedyColumn
 	case "42883", "22003", "22007": // the column's type has no = or cannot hold the key
@@ -73,7 +74,7 @@ func mysqlRemedy(e *mysql.MySQLError, grant string) string {
 	case 1142, 1143: // table or column access denied
 		return grant + "; a missing table or column gives the same error, so check FORWARD_TABLE"
 	case 1146: // no such table
-		return "correct FORWARD_TABLE, or the database in FORWARD_TABLE_URL"
+		return "create the table, or correct FORWARD_TABLE or the database in FORWARD_TABLE_URL"
 	case 1054: // unknown column
 		return remedyColumn
 	case 1044: // database access denied

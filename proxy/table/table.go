@@ -38,6 +38,14 @@ func New(pool *Pool, cfg Config, queue string) (*Table, error) {
 	return &Table{pool: pool, config: cfg, layout: l, queue: queue}, nil
 }
 
+// QueueFilter describes which rows belong to the queue. It is empty without a queue column.
+func (t *Table) QueueFilter() string {
+	if t.layout.queue == "" {
+		return ""
+	}
+	return t.layout.queue + " = '" + t.queue + "'"
+}
+
 // Watch is what the looks at one outcome remember. The zero value is ready for the first look.
 //
 // PostgreSQL shows which transactions are writing a table, but not their rows. Only those of the first look can belong to the

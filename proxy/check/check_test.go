@@ -1,0 +1,21 @@
+package check
+
+import (
+	"io/fs"
+	"slices"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/config"
+)
+
+func TestUnreadableFileReplacesMissingSettings(t *testing.T) {
+	_, problems := config.Parse([]string{"SHUTDOWN_GRACE=1ms"})
+	got := blameEnvFile(problems, fs.ErrPermission)
+	if len(got) != 2 || !strings.Contains(got[0], "permission denied") || !strings.Contains(got[1], "SHUTDOWN_GRACE") {
+		t.Errorf("%q", got)
+	}
+	if got := blameEnvFile(problems, nil); !slices.Equal(got, problems) {
+		t.Errorf("with a readable file: %q", got)
+	}
+}
