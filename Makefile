@@ -13,7 +13,7 @@ SCENARIO ?= .
 TEST ?= .
 SCHEDULES ?= 100000
 MUTATION ?= .
-ROUNDS ?= 3
+ROUNDS ?= 9
 
 # Tools are built once for each version, theirs and Go's.
 TOOLS := .cache/bin/$(shell go env GOVERSION)
@@ -43,13 +43,14 @@ servers: ## run RabbitMQ (5672, management 15672) and Redis (6379) until Ctrl-C
 	@go build -o .cache/servers ./proxy/internal/cmd/servers
 	@exec .cache/servers
 
-bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=3, BENCH_RECORD=1, BENCH_STRICT=1)
+bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@mkdir -p .cache
+	@[[ ! instructions =~ ^($(SCENARIO))$$ ]] || .ci/install valgrind
 	@go build -o .cache/bench ./proxy/internal/cmd/bench
 	@exec .cache/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
-		$(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
+		$(if $(AGAINST),-against '$(abspath $(AGAINST))') $(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
 
 test: ## test against real servers with -race, except suites with their own target
 	@.ci/install

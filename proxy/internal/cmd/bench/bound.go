@@ -34,28 +34,44 @@ type verdict struct {
 	Met   bool   `json:"met"`
 }
 
-// judge returns the verdict on the medians of a step. A figure that is missing meets nothing.
-func (b bound) judge(by map[program]figures) verdict {
-	v := verdict{What: b.measure.title(), Bound: b.text()}
-	value, measured := by[programRabbitonce][b.measure]
-	if b.other != "" {
-		other, otherMeasured := by[b.other][b.measure]
-		measured = measured && otherMeasured && (b.minus || other > 0)
-		if b.minus {
-			v.What += " above the " + string(b.other) + "'s"
-			value -= other
-		} else {
-			v.What += " / " + string(b.other)
-			value /= other
+// judge holds the median of the rounds to the bound. A figure that is missing meets nothing.
+func (b bound) judge(rounds []round) verdict {
+	v := verdict{What: b.title(), Got: "not measured", Bound: b.text()}
+	if values := b.values(rounds); len(values) > 0 {
+		middle := median(values)
+		v.Got = withSpread(values, b.format)
+		v.Met = b.least && middle >= b.limit || !b.least && middle <= b.limit
+	}
+	return v
+}
+
+// values has one figure, ratio or difference for each round in which the programs finished. Programs are compared within a
+// round, because the machine's speed changes from one round to the next.
+func (b bound) values(rounds []round) (values []float64) {
+	for _, r := range rounds {
+		own, measured := r[programRabbitonce].figures[b.measure]
+		other, otherMeasured := r[b.other].figures[b.measure]
+		switch {
+		case !measured:
+		case b.other == "":
+			values = append(values, own)
+		case b.minus && otherMeasured:
+			values = append(values, own-other)
+		case other > 0:
+			values = append(values, own/other)
 		}
 	}
-	if !measured {
-		v.Got = "not measured"
-		return v
+	return values
+}
+
+func (b bound) title() string {
+	switch {
+	case b.other == "":
+		return b.measure.title()
+	case b.minus:
+		return b.measure.title() + " above the " + string(b.other) + "'s"
 	}
-	v.Got = b.format(value)
-	v.Met = b.least && value >= b.limit || !b.least && value <= b.limit
-	return v
+	return b.measure.title() + " / " + string(b.other)
 }
 
 func (b bound) text() string {

@@ -7,10 +7,10 @@ import (
 )
 
 func TestBoundsAreJudged(t *testing.T) {
-	by := map[program]figures{
-		programBaseline:   {cost: 50, speed: 8000, medianLatency: 2},
-		programRabbitonce: {cost: 40, speed: 12000, medianLatency: 2.5, peak: 34.96},
-	}
+	by := []round{{
+		programBaseline:   {figures: figures{cost: 50, speed: 8000, medianLatency: 2}},
+		programRabbitonce: {figures: figures{cost: 40, speed: 12000, medianLatency: 2.5, peak: 34.96}},
+	}}
 	for _, c := range []struct {
 		bound bound
 		want  verdict
@@ -26,5 +26,16 @@ func TestBoundsAreJudged(t *testing.T) {
 		if diff := cmp.Diff(c.want, c.bound.judge(by)); diff != "" {
 			t.Errorf("%+v (-want +got):\n%s", c.bound, diff)
 		}
+	}
+}
+
+// The ratio of the two medians would be 1.5 here, because the machine slowed down in the middle of one round.
+func TestProgramsAreComparedWithinRounds(t *testing.T) {
+	rounds := []round{{programRabbitonce: {figures: figures{cost: 30}}}} // the floor's run failed
+	for _, pair := range [][2]float64{{21, 20}, {22, 20}, {30, 20}, {44, 40}, {46, 40}} {
+		rounds = append(rounds, round{programRabbitonce: {figures: figures{cost: pair[0]}}, programFloor: {figures: figures{cost: pair[1]}}})
+	}
+	if v := atMost(cost, 1.2).over(programFloor).judge(rounds); !v.Met || v.Got != "1.10 (1.10 to 1.15)" {
+		t.Errorf("verdict %+v", v)
 	}
 }

@@ -11,18 +11,21 @@ import (
 type measure string
 
 const (
-	speed         measure = "speed"       // messages a second, from the first POST to the end
-	cost          measure = "cpu"         // microseconds of the program's CPU a message, its start included
-	peak          measure = "memory"      // MB, the largest resident set
-	startTime     measure = "start"       // seconds from the start of the process to the first POST
-	binarySize    measure = "binary"      // MB
-	medianLatency measure = "median"      // milliseconds from publishing to POST
-	tailLatency   measure = "p99"         // likewise
-	idleCPU       measure = "idle-cpu"    // per cent of a core
-	limitShare    measure = "limit"       // per cent of what concurrency and the service's time allow
-	serviceTime   measure = "service"     // milliseconds that the service held a request, on average
-	speedKept     measure = "speed-kept"  // speed of the second half of a run / that of the first
-	memoryGrown   measure = "memory-kept" // memory in the second half of a run / that in the first
+	speed         measure = "speed"        // messages a second, from the first POST to the end
+	cost          measure = "cpu"          // microseconds of the program's CPU a message, its start included
+	machineCost   measure = "machine-cpu"  // the same for the whole machine: broker, store and service included
+	instructions  measure = "instructions" // of the program a message, outside the kernel, its start included
+	finishTime    measure = "finish"       // seconds from the start of the process to the last POST
+	peak          measure = "memory"       // MB, the largest resident set
+	startTime     measure = "start"        // seconds from the start of the process to the first POST
+	binarySize    measure = "binary"       // MB
+	medianLatency measure = "median"       // milliseconds from publishing to POST
+	tailLatency   measure = "p99"          // likewise
+	idleCPU       measure = "idle-cpu"     // per cent of a core
+	limitShare    measure = "limit"        // per cent of what concurrency and the service's time allow
+	serviceTime   measure = "service"      // milliseconds that the service held a request, on average
+	speedKept     measure = "speed-kept"   // speed of the second half of a run / that of the first
+	memoryGrown   measure = "memory-kept"  // memory in the second half of a run / that in the first
 )
 
 // title and format are what people read.
@@ -30,6 +33,12 @@ func (m measure) title() string {
 	switch m {
 	case speed:
 		return "messages/s"
+	case machineCost:
+		return "machine CPU µs/message"
+	case instructions:
+		return "instructions/message"
+	case finishTime:
+		return "last POST after s"
 	case cost:
 		return "CPU µs/message"
 	case peak:
@@ -58,9 +67,9 @@ func (m measure) title() string {
 
 func (m measure) format(value float64) string {
 	switch m {
-	case speed:
+	case speed, instructions:
 		return thousands(value)
-	case cost, peak, binarySize, limitShare, idleCPU:
+	case cost, machineCost, peak, binarySize, limitShare, idleCPU:
 		return fmt.Sprintf("%.1f", value)
 	}
 	return fmt.Sprintf("%.2f", value)

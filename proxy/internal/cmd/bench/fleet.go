@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
+	"strings"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -29,13 +31,10 @@ type fleet struct {
 
 // launch starts the run's program.
 func (r *run) launch() (*fleet, error) {
-	binary, args := r.session.self, []string{string(r.program)}
-	if r.program == programRabbitonce {
-		binary, args = r.session.binary, nil
-	}
+	command := r.command()
 	f := &fleet{program: r.program, began: time.Now(), ended: make(chan struct{})}
 	for range r.load.replicas {
-		replica, err := testkit.StartReplica(binary, r.environment(), args...)
+		replica, err := testkit.StartReplica(command[0], r.environment(), command[1:]...)
 		if err != nil {
 			return nil, errors.Join(err, f.close())
 		}
@@ -45,18 +44,28 @@ func (r *run) launch() (*fleet, error) {
 	return f, nil
 }
 
+func (r *run) command() []string {
+	command := []string{r.session.self, string(r.program)}
+	switch r.program {
+	case programRabbitonce:
+		command = []string{r.session.binary}
+	case programPrevious:
+		command = []string{r.session.against}
+	}
+	if r.load.counted {
+		return underValgrind(command)
+	}
+	return command
+}
+
 func (r *run) environment() map[string]string {
 	env := map[string]string{
-		"RABBITMQ_URL": r.session.servers.BrokerURL, "REDIS_URL": r.session.servers.RedisURL, "QUEUES": r.queue, "FORWARD_URL": r.service.url,
+		"RABBITMQ_URL": r.session.servers.BrokerURL, "REDIS_URL": r.session.servers.RedisURL,
+		"QUEUES": strings.Join(r.queues, ","), "FORWARD_URL": r.service.url,
 		"FORWARD_CONCURRENCY": strconv.Itoa(r.load.concurrency), "PREFETCH": strconv.Itoa(r.load.prefetch),
 		"DEDUP_PREFIX": r.session.prefix, "LOG_LEVEL": "warn",
 	}
-	if r.load.gogc > 0 {
-		env["GOGC"] = strconv.Itoa(r.load.gogc)
-	}
-	if r.load.cores > 0 {
-		env["GOMAXPROCS"] = strconv.Itoa(r.load.cores)
-	}
+	maps.Copy(env, r.load.env)
 	return env
 }
 
@@ -149,7 +158,7 @@ func (f *fleet) stop(ctx context.Context) error {
 	}
 	for _, replica := range f.replicas {
 		code, err := replica.Wait(ctx)
-		if err == nil && f.program == programRabbitonce && code != 0 {
+		if err == nil && f.program.isRabbitonce() && code != 0 {
 			err = fmt.Errorf("exit code %d\n%s", code, f.tail())
 		}
 		if err != nil {

@@ -6,14 +6,52 @@ import (
 	"strings"
 )
 
-// headlineMeasures are the figures that the page shows, by scenario. The charts and the JSON file keep the rest.
+// headlineMeasures are the figures that the page shows, by scenario. The JSON file keeps the rest.
 var headlineMeasures = map[string][]measure{
 	"standard": {speed, cost, peak},
 	"latency":  {medianLatency},
 	"publish":  {speed},
 }
 
-// headlines is the generated part of the page: the figures, then their methods and hardware.
+// generated is the generated part of the page.
+func generated(all []outcome, scenarios []scenario) string {
+	return headlines(all, scenarios) + "\n## Targets\n\n" + targets(all) + "\n## Growth\n\n" + growth(all)
+}
+
+// targets lists the bounds of the standard scenario, and all others that were missed.
+func targets(all []outcome) string {
+	var rows [][]string
+	for _, o := range all {
+		for _, v := range o.Verdicts {
+			if o.Name == "standard" || !v.Met {
+				rows = append(rows, []string{"`" + o.Name + "`", v.What, v.Got, v.Bound + ", " + strings.ToLower(v.word())})
+			}
+		}
+	}
+	return table([]string{"scenario", "figure", "median (middle half)", "target"}, rows)
+}
+
+// growth has a row for each step of the scenarios that show how cost grows.
+func growth(all []outcome) string {
+	var rows [][]string
+	add := func(label string, st stepOutcome) {
+		f := st.by()[programRabbitonce]
+		rows = append(rows, []string{label, speed.format(f[speed]), cost.format(f[cost]), peak.format(f[peak])})
+	}
+	for _, o := range all {
+		switch o.Name {
+		case "backlog":
+			add("backlog: 1,000,000", o.Steps[0])
+		case "growth-replicas", "growth-queues", "growth-records":
+			for _, st := range o.Steps {
+				add(strings.TrimPrefix(o.Name, "growth-")+": "+st.Label, st)
+			}
+		}
+	}
+	return table([]string{"load", speed.title(), cost.title(), peak.title()}, rows)
+}
+
+// headlines has the four figures, then their methods and hardware.
 func headlines(all []outcome, scenarios []scenario) string {
 	var rows [][]string
 	var notes, lastMachine string

@@ -14,11 +14,12 @@ import (
 type options struct {
 	brokerURL, redisURL string // "" for throwaway ones
 	program             string // the rabbitonce to measure; "" builds it as it is released
+	against             string // another rabbitonce to compare it with; "" is none
 	scenarios           []scenario
 	rounds              int
 	strict              bool   // a missed bound is a failure
-	record              bool   // write the page and its charts
-	docs                string // the folder that holds them
+	record              bool   // write the page
+	docs                string // the folder that holds it
 	list                bool   // say which scenarios there are, and measure nothing
 }
 
@@ -31,11 +32,12 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(complaints)
 	pattern := flags.String("scenario", "", "scenarios to measure: a regular expression for whole `names`; without it the quick ones")
-	flags.IntVar(&o.rounds, "rounds", 3, "rounds of each scenario; figures are medians")
+	flags.IntVar(&o.rounds, "rounds", 9, "rounds of each scenario, fewer for slow ones; figures are medians")
+	flags.StringVar(&o.against, "against", "", "rabbitonce `binary` from before a change, to run in the same rounds")
 	flags.StringVar(&o.program, "program", "", "rabbitonce `binary` to measure, instead of one that is built")
 	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bound is missed")
-	flags.BoolVar(&o.record, "record", false, "write what was measured into the page and its charts")
-	flags.StringVar(&o.docs, "docs", "docs", "`folder` of the page and its charts")
+	flags.BoolVar(&o.record, "record", false, "write what was measured into the page")
+	flags.StringVar(&o.docs, "docs", "docs", "`folder` of the page")
 	flags.BoolVar(&o.list, "list", false, "list the scenarios")
 	flags.Usage = func() {
 		_, _ = fmt.Fprint(complaints, "usage: bench [flags]\n\nRABBITMQ_URL and REDIS_URL name servers to use; without them it starts throwaway ones.\n\n")

@@ -51,8 +51,8 @@ func TestScenariosMakeSense(t *testing.T) {
 		if len(s.steps) == 0 || len(s.columns) == 0 || !slices.Contains(s.programs, programRabbitonce) {
 			t.Errorf("%s lacks steps, columns or rabbitonce", s.name)
 		}
-		if (s.axis != "") != (len(s.steps) > 1) {
-			t.Errorf("%s: an axis is for several steps, and several steps have one", s.name)
+		if (s.steps[0].label != "") != (len(s.steps) > 1) {
+			t.Errorf("%s: steps have labels exactly if there are several", s.name)
 		}
 		for _, b := range s.bounds {
 			if b.other != "" && !slices.Contains(s.programs, b.other) {

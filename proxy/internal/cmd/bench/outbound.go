@@ -15,7 +15,7 @@ const programReconnect program = "reconnect"
 // publishScenarios compare ways for a service to publish. The baseline is AMQP with confirms, on one shared channel.
 func publishScenarios() []scenario {
 	atOnce := func(n int) []step {
-		return []step{{load: load{publishing: true, messages: 20_000, size: 1 << 10, concurrency: n, replicas: 1}}}
+		return []step{{load: load{publishing: true, messages: 20_000, size: 1 << 10, concurrency: n, replicas: 1, queues: 1}}}
 	}
 	return []scenario{
 		{

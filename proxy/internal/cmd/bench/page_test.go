@@ -1,10 +1,6 @@
 package main
 
 import (
-	"encoding/xml"
-	"errors"
-	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,7 +18,7 @@ func outcomes() []outcome {
 	for _, sc := range allScenarios() {
 		o := outcome{Name: sc.name, Machine: "2 cores, a CPU", Rounds: 3}
 		for i, st := range sc.steps {
-			made := map[program][]sample{}
+			made := round{}
 			for j, p := range sc.programs {
 				f := figures{}
 				for _, m := range sc.columns {
@@ -32,74 +28,16 @@ func outcomes() []outcome {
 				if st.load.tenths {
 					one.tenths = []figures{{speed: 1000, peak: 20}, {speed: 900, peak: 21}}
 				}
-				made[p] = append(made[p], one)
+				made[p] = one
 			}
-			o.Steps = append(o.Steps, summarize(sc, st, made)...)
-		}
-		for _, b := range sc.bounds {
-			o.Verdicts = append(o.Verdicts, b.judge(o.Steps[0].by()))
+			o.Steps = append(o.Steps, summarize(sc, st, []round{made})...)
+			for _, b := range sc.bounds {
+				o.Verdicts = append(o.Verdicts, b.judge([]round{made}))
+			}
 		}
 		all = append(all, o)
 	}
 	return all
-}
-
-func TestDrawingIsWellFormed(t *testing.T) {
-	for name, all := range map[string][]outcome{"everything": outcomes(), "nothing": nil} {
-		text := drawAll(all, allScenarios())
-		decoder := xml.NewDecoder(strings.NewReader(text))
-		for {
-			_, err := decoder.Token()
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
-		}
-		if strings.Contains(text, "NaN") || strings.Contains(text, "Inf") {
-			t.Errorf("%s: a coordinate is no number", name)
-		}
-	}
-}
-
-func TestDrawingLeavesOutWhatWasNotMeasured(t *testing.T) {
-	p := panel{title: `"a" < b & c`, axis: "x", labels: []string{"1", "2"}, format: speed.format, lines: []line{
-		{program: programBaseline, values: []float64{math.NaN(), 5}},
-		{program: programRabbitonce, values: []float64{math.NaN(), math.NaN()}},
-	}}
-	text := draw([]panel{p})
-	if got := strings.Count(text, "<circle"); got != 1 {
-		t.Errorf("%d points, want 1", got)
-	}
-	if !strings.Contains(text, "&quot;a&quot; &lt; b &amp; c") {
-		t.Error("the title is not escaped")
-	}
-}
-
-func TestTopOfAnAxis(t *testing.T) {
-	for largest, want := range map[float64]float64{0: 1, 7: 8, 0.013: 0.015, 101: 150, 8000: 8000, 9999: 10000} {
-		p := panel{axis: "x", lines: []line{{values: []float64{largest, math.NaN()}}}}
-		if got := p.top(); math.Abs(got-want) > 1e-9 {
-			t.Errorf("top for %v is %v, want %v", largest, got, want)
-		}
-	}
-}
-
-func TestLabelsDoNotRunIntoEachOther(t *testing.T) {
-	for _, c := range []struct {
-		labels []string
-		want   int
-	}{
-		{[]string{"baseline", "floor", "rabbitonce"}, 1},
-		{[]string{"1", "4", "16", "64", "256"}, 1},
-		{[]string{"64 B", "256 B", "1 KiB", "4 KiB", "16 KiB", "64 KiB"}, 2},
-		{[]string{"10%", "20%", "30%", "40%", "50%", "60%", "70%", "80%", "90%", "100%"}, 2},
-	} {
-		if got := (panel{labels: c.labels}).stride(); got != c.want {
-			t.Errorf("%v: every %d, want %d", c.labels, got, c.want)
-		}
-	}
 }
 
 // TestRecordKeepsOtherScenarios records everything, and then one scenario anew, on another machine.
@@ -125,6 +63,7 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	must(t, err)
 	for _, want := range []string{
 		"# Benchmarks\n\n" + generatedBegin, generatedEnd + "\n\nThe end.\n", "on 64 cores", "| messages/s | 1,200 | 1,000 |", "2 cores, a CPU",
+		"| queues: 200 | 3,000 |", "| CPU µs/message / baseline | 1.20 | ≤ 0.65, missed |",
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the page lacks %q", want)
@@ -150,7 +89,7 @@ func TestPageShowsTheRecordedFigures(t *testing.T) {
 	must(t, err)
 	recorded, err := readOutcomes(testkit.RepositoryPath("docs/" + figureFile))
 	must(t, err)
-	want, err := replaceGenerated(string(page), headlines(recorded, allScenarios()))
+	want, err := replaceGenerated(string(page), generated(recorded, allScenarios()))
 	must(t, err)
 	if diff := cmp.Diff(want, string(page)); diff != "" {
 		t.Errorf("%s differs from %s (-want +got):\n%s", pageFile, figureFile, diff)

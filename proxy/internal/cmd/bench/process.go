@@ -37,6 +37,19 @@ func parseCPUTime(text string) (time.Duration, error) {
 	return time.Duration(user+system) * tick, nil
 }
 
+// machineTime is the CPU time that all processes and the kernel have used.
+func machineTime() (time.Duration, error) {
+	text, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return 0, fmt.Errorf("read CPU time: %w", err)
+	}
+	var user, nice, system, idle, ioWait, irq, softIRQ int64
+	if _, err := fmt.Sscanf(string(text), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ); err != nil {
+		return 0, fmt.Errorf("read CPU time: %w", err)
+	}
+	return time.Duration(user+nice+system+irq+softIRQ) * tick, nil
+}
+
 // Lines of /proc/PID/status.
 const (
 	peakMemory    = "VmHWM" // the largest that the resident set ever was

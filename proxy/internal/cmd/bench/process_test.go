@@ -78,3 +78,12 @@ func TestStoreVersionIsParsed(t *testing.T) {
 		}
 	}
 }
+
+func TestInstructionsAreParsed(t *testing.T) {
+	if got, err := parseInstructions("==7== \n==7== I   refs:      1,234,567\n"); got != 1234567 || err != nil {
+		t.Errorf("%v instructions, %v", got, err)
+	}
+	if _, err := parseInstructions("killed"); err == nil {
+		t.Error("a log without a count is accepted")
+	}
+}

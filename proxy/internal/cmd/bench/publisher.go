@@ -23,14 +23,14 @@ const (
 // publisher fills a run's queue. It is used by one goroutine.
 type publisher struct {
 	channel *amqp.Channel
-	queue   string
-	size    int // of a body
+	queues  []string // take turns
+	size    int      // of a body
 	pad     string
 	ledger  *ledger
 	waiting []*amqp.DeferredConfirmation
 }
 
-func openPublisher(connection *amqp.Connection, queue string, size int, l *ledger) (*publisher, error) {
+func openPublisher(connection *amqp.Connection, queues []string, size int, l *ledger) (*publisher, error) {
 	channel, err := connection.Channel()
 	if err != nil {
 		return nil, fmt.Errorf("open publisher: %w", err)
@@ -38,7 +38,7 @@ func openPublisher(connection *amqp.Connection, queue string, size int, l *ledge
 	if err := channel.Confirm(false); err != nil {
 		return nil, fmt.Errorf("open publisher: %w", err)
 	}
-	return &publisher{channel: channel, queue: queue, size: size, pad: strings.Repeat("x", size), ledger: l}, nil
+	return &publisher{channel: channel, queues: queues, size: size, pad: strings.Repeat("x", size), ledger: l}, nil
 }
 
 // publish sends a message, or a copy of it: the same ID and the same body.
@@ -46,7 +46,7 @@ func (p *publisher) publish(ctx context.Context, message int) error {
 	id := p.ledger.id(message)
 	body := p.body(id)
 	p.ledger.published(message, time.Now())
-	confirm, err := p.channel.PublishWithDeferredConfirmWithContext(ctx, "", p.queue, false, false, amqp.Publishing{
+	confirm, err := p.channel.PublishWithDeferredConfirmWithContext(ctx, "", p.queues[message%len(p.queues)], false, false, amqp.Publishing{
 		ContentType: "application/json", DeliveryMode: amqp.Persistent, MessageId: id, Body: body,
 	})
 	if err != nil {

@@ -19,12 +19,25 @@ func printOutcome(out io.Writer, sc scenario, o outcome) {
 	}
 }
 
-func (v verdict) line() string {
-	word := "met"
-	if !v.Met {
-		word = "MISSED"
+// printChange compares rabbitonce with the binary of -against, if that took part.
+func printChange(out io.Writer, sc scenario, rounds []round) {
+	for _, m := range sc.columns {
+		ratio := bound{measure: m}.over(programPrevious)
+		if values := ratio.values(rounds); len(values) > 0 {
+			_, _ = fmt.Fprintf(out, "  %-36s %22s   %s\n", ratio.title(), withSpread(values, ratio.format), direction(values))
+		}
 	}
-	return fmt.Sprintf("%-36s %12s   bound %-8s %s", v.What, v.Got, v.Bound, word)
+}
+
+func (v verdict) word() string {
+	if v.Met {
+		return "met"
+	}
+	return "MISSED"
+}
+
+func (v verdict) line() string {
+	return fmt.Sprintf("%-36s %22s   bound %-8s %s", v.What, v.Got, v.Bound, v.word())
 }
 
 // printSummary repeats the verdicts of all scenarios in one place.
@@ -34,7 +47,7 @@ func printSummary(out io.Writer, all []outcome) {
 			_, _ = fmt.Fprintf(out, "\n%s: %d run(s) FAILED\n", o.Name, o.failures)
 		}
 	}
-	_, _ = fmt.Fprintln(out, "\nbounds:")
+	_, _ = fmt.Fprintln(out, "\nbounds (median of the rounds, their middle half in brackets):")
 	bounds, missed := 0, 0
 	for _, o := range all {
 		for _, v := range o.Verdicts {

@@ -23,7 +23,7 @@ type run struct {
 	program program
 	load    load
 
-	queue     string
+	queues    []string
 	ledger    *ledger
 	service   *service
 	broker    *amqp.Connection
@@ -37,7 +37,10 @@ type run struct {
 // prepare makes the queue, the ledger and the service.
 func (s *session) prepare(p program, l load) (*run, error) {
 	s.runs++
-	r := &run{session: s, program: p, load: l, queue: fmt.Sprintf("%s-%d", s.prefix, s.runs), figures: figures{}}
+	r := &run{session: s, program: p, load: l, figures: figures{}}
+	for i := range l.queues {
+		r.queues = append(r.queues, fmt.Sprintf("%s-%d-%d", s.prefix, s.runs, i))
+	}
 	id := randomHex(6)
 	r.ledger = newLedger(fmt.Sprintf("%s-%s-4000-8000-", id[:8], id[8:]), l.messages)
 	if err := r.open(); err != nil {
@@ -51,8 +54,10 @@ func (r *run) open() error {
 	if r.load.classic {
 		declare = r.session.client.DeclareClassic
 	}
-	if err := declare(r.queue, nil); err != nil {
-		return err
+	for _, queue := range r.queues {
+		if err := declare(queue, nil); err != nil {
+			return err
+		}
 	}
 	var err error
 	if r.service, err = startService(r.ledger, r.load.service); err != nil {
@@ -64,7 +69,7 @@ func (r *run) open() error {
 	if r.inspect, err = r.broker.Channel(); err != nil {
 		return fmt.Errorf("open channel: %w", err)
 	}
-	r.publisher, err = openPublisher(r.broker, r.queue, r.load.size, r.ledger)
+	r.publisher, err = openPublisher(r.broker, r.queues, r.load.size, r.ledger)
 	return err
 }
 
@@ -77,13 +82,22 @@ func (r *run) close() error {
 	if r.service != nil {
 		err = errors.Join(err, r.service.close())
 	}
-	for _, queue := range []string{r.queue, r.deadQueue()} {
-		err = errors.Join(err, r.session.client.Delete(queue)) // one that is not there is no error
+	for _, queue := range r.queues {
+		err = errors.Join(err, r.session.client.Delete(queue), r.session.client.Delete(deadQueue(queue))) // one that is not there is no error
 	}
 	return err
 }
 
-func (r *run) deadQueue() string { return r.queue + ".dead" }
+func deadQueue(queue string) string { return queue + ".dead" }
+
+func (r *run) hasDeadLetters() (bool, error) {
+	for _, queue := range r.queues {
+		if exists, err := r.session.client.Exists(deadQueue(queue)); exists || err != nil {
+			return exists, err
+		}
+	}
+	return false, nil
+}
 
 // drain fills the queue, and measures a program that empties it.
 func (r *run) drain(ctx context.Context) error {
@@ -98,6 +112,10 @@ func (r *run) drain(ctx context.Context) error {
 	if r.load.tenths {
 		r.session.say("  %s messages are published", thousands(float64(r.load.total())))
 	}
+	machineBefore, err := machineTime()
+	if err != nil {
+		return err
+	}
 	f, err := r.launch()
 	if err != nil {
 		return err
@@ -107,10 +125,16 @@ func (r *run) drain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	machineAfter, err := machineTime()
+	if err != nil {
+		return err
+	}
+	r.figures[machineCost] = microseconds(machineAfter-machineBefore) / float64(r.load.total())
 	if err := r.finish(ctx, f); err != nil {
 		return err
 	}
-	took := end.Sub(r.ledger.firstPost())
+	took := end.Sub(r.ledger.firstPost()) + r.load.service // the last request has only begun
+	r.figures[finishTime] = end.Sub(f.began).Seconds()
 	r.figures[speed] = float64(r.load.total()) / took.Seconds()
 	r.figures[startTime] = r.ledger.firstPost().Sub(f.began).Seconds()
 	if r.load.service > 0 {
@@ -136,9 +160,10 @@ func (r *run) awaitDone(ctx context.Context, f *fleet) (time.Time, error) {
 			return time.Time{}, err
 		}
 		if r.allPosted() {
+			now := time.Now()
 			ready, _, err := r.depth()
 			if err != nil || ready == 0 {
-				return time.Now(), err
+				return now, err
 			}
 		}
 		select {
@@ -159,79 +184,15 @@ func (r *run) allPosted() bool {
 	return int(r.ledger.distinct.Load()) >= r.load.messages
 }
 
-// depth is how many messages are ready in the queue, and how many consumers it has. Unlike what the management interface
+// depth is how many messages are ready in the queues, and how many consumers they have. Unlike what the management interface
 // and rabbitmqctl say of a quorum queue, it is not as old as the queue's last tick.
 func (r *run) depth() (ready, consumers int, err error) {
-	q, err := r.inspect.QueueDeclarePassive(r.queue, true, false, false, false, nil)
-	if err != nil {
-		return 0, 0, fmt.Errorf("inspect queue: %w", err)
-	}
-	return q.Messages, q.Consumers, nil
-}
-
-// finish waits until the program has fallen quiet, reads what it has used, ends it, and judges the run.
-func (r *run) finish(ctx context.Context, f *fleet) error {
-	used, err := f.quiet(ctx)
-	if err != nil {
-		return err
-	}
-	if r.figures[peak], err = f.memory(peakMemory); err != nil {
-		return err
-	}
-	r.figures[cost] = microseconds(used) / float64(r.load.total())
-	if r.program == programRabbitonce {
-		r.figures[binarySize] = r.session.binaryMB
-	}
-	if err := f.stop(ctx); err != nil {
-		return err
-	}
-	left, err := r.left(ctx)
-	if err != nil {
-		return err
-	}
-	dead, err := r.session.client.Exists(r.deadQueue())
-	if err != nil {
-		return err
-	}
-	return r.judge(left, dead)
-}
-
-// left is how many messages are in the queue once the broker has noticed that its consumers are gone, and has put back
-// what they had not acknowledged.
-func (r *run) left(ctx context.Context) (int, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, runPatience, errors.New("the broker still lists a consumer"))
-	defer cancel()
-	ticker := time.NewTicker(look)
-	defer ticker.Stop()
-	for {
-		ready, consumers, err := r.depth()
-		if err != nil || consumers == 0 {
-			return ready, err
+	for _, queue := range r.queues {
+		q, err := r.inspect.QueueDeclarePassive(queue, true, false, false, false, nil)
+		if err != nil {
+			return 0, 0, fmt.Errorf("inspect queue: %w", err)
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		}
+		ready, consumers = ready+q.Messages, consumers+q.Consumers
 	}
-}
-
-// judge says what went wrong with the messages of a run.
-func (r *run) judge(left int, dead bool) error {
-	extra := r.ledger.extra()
-	if r.program == programBaseline {
-		extra -= r.load.total() - r.load.messages
-	}
-	var problems []error
-	problem := func(wrong bool, format string, args ...any) {
-		if wrong {
-			problems = append(problems, fmt.Errorf(format, args...))
-		}
-	}
-	problem(r.ledger.missing() != 0, "%d message(s) lost", r.ledger.missing())
-	problem(extra != 0, "%d POST(s) too many", extra)
-	problem(r.ledger.strange.Load() != 0, "%d POST(s) with a strange key", r.ledger.strange.Load())
-	problem(left != 0, "%d message(s) left in the queue", left)
-	problem(dead, "there are dead letters")
-	return errors.Join(problems...)
+	return ready, consumers, nil
 }

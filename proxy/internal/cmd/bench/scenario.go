@@ -15,25 +15,29 @@ const (
 	programBaseline   program = "baseline"
 	programFloor      program = "floor"
 	programRabbitonce program = "rabbitonce"
+	programPrevious   program = "previous" // the binary of -against
 )
+
+func (p program) isRabbitonce() bool { return p == programRabbitonce || p == programPrevious }
 
 // load is what a program is given to do.
 type load struct {
 	messages    int
-	copies      int           // per cent of the messages that are published once more
-	size        int           // bytes of a body
-	classic     bool          // a classic queue instead of a quorum queue
-	concurrency int           // FORWARD_CONCURRENCY
-	prefetch    int           // PREFETCH
-	replicas    int           // processes on the same queue
-	service     time.Duration // how long the service works on a request
-	records     int           // in Redis beforehand
-	rate        int           // messages a second, published while the program runs; 0 publishes all before it starts
-	idle        time.Duration // nothing is published: how long to look at the program
-	tenths      bool          // measure each tenth of the run too
-	publishing  bool          // the service publishes instead of consuming
-	gogc        int           // GOGC of rabbitonce; 0 leaves it unset
-	cores       int           // GOMAXPROCS of rabbitonce; 0 leaves it unset
+	copies      int               // per cent of the messages that are published once more
+	size        int               // bytes of a body
+	classic     bool              // a classic queue instead of a quorum queue
+	concurrency int               // FORWARD_CONCURRENCY
+	prefetch    int               // PREFETCH
+	replicas    int               // processes on the same queue
+	queues      int               // that share the messages
+	service     time.Duration     // how long the service works on a request
+	records     int               // in Redis beforehand
+	rate        int               // messages a second, published while the program runs; 0 publishes all before it starts
+	idle        time.Duration     // nothing is published: how long to look at the program
+	tenths      bool              // measure each tenth of the run too
+	counted     bool              // run under Valgrind, which counts instructions
+	env         map[string]string // further settings
+	publishing  bool              // the service publishes instead of consuming
 }
 
 // total is how many deliveries there are, copies included.
@@ -47,20 +51,19 @@ type step struct {
 
 // scenario is a named measurement.
 type scenario struct {
-	name     string
-	about    string
-	quick    bool      // measured unless others are chosen
-	once     bool      // one round, however many are asked for
-	programs []program // in the order in which they run
-	steps    []step
-	axis     string // what the steps grow by; "" when there is only one
-	columns  []measure
-	bounds   []bound // of the first step
+	name      string
+	about     string
+	quick     bool      // measured unless others are chosen
+	maxRounds int       // of a slow scenario; 0 is no limit
+	programs  []program // in the order in which they run
+	steps     []step
+	columns   []measure
+	bounds    []bound // of each step
 }
 
 // standard is the load that the bounds are about: 1 KiB, a quorum queue, concurrency 64, prefetch 512.
 func standard() load {
-	return load{messages: 20_000, size: 1 << 10, concurrency: 64, prefetch: 512, replicas: 1}
+	return load{messages: 40_000, size: 1 << 10, concurrency: 64, prefetch: 512, replicas: 1, queues: 1}
 }
 
 // with returns the load, changed.
@@ -77,7 +80,7 @@ var (
 )
 
 var (
-	usual     = []measure{speed, cost, peak}
+	usual     = []measure{speed, cost, machineCost, peak}
 	latencies = []measure{medianLatency, tailLatency, cost, peak}
 )
 
@@ -94,7 +97,7 @@ func boundedScenarios() []scenario {
 			programs: trio, steps: one(standard()), columns: usual, bounds: loadBounds(),
 		},
 		{
-			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original", quick: true,
+			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original",
 			programs: trio, steps: one(standard().with(func(l *load) { l.copies = 30 })), columns: usual, bounds: noWorse(),
 		},
 		{
@@ -110,22 +113,22 @@ func boundedScenarios() []scenario {
 			programs: trio, steps: one(standard().with(func(l *load) { l.size, l.messages = 64<<10, 5_000 })), columns: usual, bounds: noWorse(),
 		},
 		{
-			name: "classic", about: "the same with a classic queue", quick: true,
+			name: "classic", about: "the same with a classic queue",
 			programs: pair, steps: one(standard().with(func(l *load) { l.classic = true })), columns: usual,
 			bounds: noWorse(),
 		},
 		{
-			name: "slow-service", about: "a service that takes 20 ms, concurrency 64: at most 64 / 0.020 s = 3,200 a second", quick: true,
+			name: "slow-service", about: "a service that takes 20 ms, concurrency 64: at most 64 / 0.020 s = 3,200 a second", quick: true, maxRounds: 3,
 			programs: pair, steps: one(standard().with(func(l *load) { l.service = 20 * time.Millisecond })),
 			columns: []measure{speed, limitShare, serviceTime, cost, peak}, bounds: []bound{atLeast(limitShare, 97)},
 		},
 		{
-			name: "latency", about: "100 messages a second for 10 seconds, from publishing to POST", quick: true,
+			name: "latency", about: "100 messages a second for 10 seconds, from publishing to POST", quick: true, maxRounds: 3,
 			programs: pair, steps: one(standard().with(func(l *load) { l.messages, l.rate = 1_000, 100 })), columns: latencies,
 			bounds: []bound{atMost(medianLatency, 1).above(programBaseline), atMost(tailLatency, 5).above(programBaseline)},
 		},
 		{
-			name: "idle", about: "an empty queue for 20 seconds", quick: true, once: true,
+			name: "idle", about: "an empty queue for 20 seconds", quick: true, maxRounds: 1,
 			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.idle = 0, 20*time.Second })),
 			columns: []measure{peak, idleCPU}, bounds: []bound{atMost(peak, 15), atMost(idleCPU, 0.5)},
 		},
@@ -135,7 +138,25 @@ func boundedScenarios() []scenario {
 			columns: []measure{startTime, binarySize}, bounds: []bound{atMost(startTime, 0.5), atMost(binarySize, 20)},
 		},
 		{
-			name: "backlog", about: "1,000,000 messages wait; speed and memory by tenth of the run", once: true,
+			name: "many-queues", about: "the start with 200 queues, one message in each", maxRounds: 3,
+			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.queues = 200, 200 })),
+			columns: []measure{finishTime, peak}, bounds: []bound{atMost(finishTime, 1)},
+		},
+		{
+			name: "huge-bodies", about: "a service that takes 250 ms, concurrency 4, GOMEMLIMIT=230MiB", maxRounds: 1,
+			programs: alone, columns: []measure{speed, limitShare, peak}, bounds: []bound{atLeast(limitShare, 90), atMost(peak, 256)},
+			steps: steps([]int{1 << 20, 5 << 20, 20 << 20}, bytesText, func(n int, l *load) {
+				l.size, l.messages, l.classic, l.concurrency, l.prefetch, l.service = n, 80, true, 4, 16, 250*time.Millisecond
+				l.env = map[string]string{"GOMEMLIMIT": "230MiB"}
+			}),
+		},
+		{
+			name: "instructions", about: "the standard load under Valgrind, for changes too small to show in time", maxRounds: 3,
+			programs: []program{programFloor, programRabbitonce}, columns: []measure{instructions},
+			steps: one(standard().with(func(l *load) { l.counted = true })),
+		},
+		{
+			name: "backlog", about: "1,000,000 messages wait; speed and memory by tenth of the run", maxRounds: 1,
 			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.tenths = 1_000_000, true })),
 			columns: []measure{speed, cost, peak, speedKept, memoryGrown},
 			bounds:  []bound{atLeast(speedKept, 0.9), atMost(memoryGrown, 1.1), atMost(peak, 35)},
@@ -151,14 +172,15 @@ func noWorse() []bound {
 // loadBounds are those of a run under full load.
 func loadBounds() []bound {
 	return []bound{
-		atMost(cost, 0.75).over(programBaseline), atMost(cost, 1.6).over(programFloor), atLeast(speed, 1.5).over(programBaseline), atMost(peak, 35),
+		atMost(cost, 1.2).over(programFloor), atLeast(speed, 0.85).over(programFloor),
+		atMost(cost, 0.65).over(programBaseline), atLeast(speed, 1.35).over(programBaseline), atMost(peak, 35),
 	}
 }
 
 func growthScenarios() []scenario {
 	return []scenario{
 		{
-			name: "growth-concurrency", about: "requests at once, with a prefetch of 8 times as many", axis: "concurrency",
+			name: "growth-concurrency", about: "requests at once, with a prefetch of 8 times as many",
 			programs: pair, columns: usual,
 			steps: steps([]int{1, 4, 16, 64, 256}, strconv.Itoa, func(n int, l *load) {
 				l.concurrency, l.prefetch = n, 8*n
@@ -166,12 +188,12 @@ func growthScenarios() []scenario {
 			}),
 		},
 		{
-			name: "growth-prefetch", about: "prefetch, with concurrency 64", axis: "prefetch",
+			name: "growth-prefetch", about: "prefetch, with concurrency 64",
 			programs: pair, columns: usual,
 			steps: steps([]int{64, 128, 256, 512, 960}, strconv.Itoa, func(n int, l *load) { l.prefetch = n }),
 		},
 		{
-			name: "growth-size", about: "bytes of a body", axis: "body",
+			name: "growth-size", about: "bytes of a body",
 			programs: pair, columns: usual,
 			steps: steps([]int{64, 256, 1 << 10, 4 << 10, 16 << 10, 64 << 10}, bytesText, func(n int, l *load) {
 				l.size = n
@@ -179,29 +201,29 @@ func growthScenarios() []scenario {
 			}),
 		},
 		{
-			name: "growth-dups", about: "duplicates, per cent of the messages; speed and cost count every delivery", axis: "duplicates",
+			name: "growth-dups", about: "duplicates, per cent of the messages; speed and cost count every delivery",
 			programs: pair, columns: usual,
 			steps: steps([]int{0, 15, 30, 45, 60}, percentText, func(n int, l *load) { l.copies = n }),
 		},
 		{
-			name: "growth-replicas", about: "processes on one queue; cost is that of all, memory that of the largest", axis: "replicas",
+			name: "growth-replicas", about: "processes on one queue; cost is that of all, memory that of the largest", maxRounds: 3,
 			programs: alone, columns: usual,
 			steps: steps([]int{1, 2, 3, 4}, strconv.Itoa, func(n int, l *load) { l.replicas = n }),
 		},
 		{
-			name: "growth-records", about: "records that Redis holds beforehand", axis: "records",
+			name: "growth-records", about: "records that Redis holds beforehand", maxRounds: 3,
 			programs: alone, columns: usual,
-			steps: steps([]int{0, 1_000_000, 5_000_000}, millionsText, func(n int, l *load) { l.records = n }),
+			steps: steps([]int{0, 1_000_000}, countText, func(n int, l *load) { l.records = n }),
 		},
 		{
-			name: "growth-gogc", about: "GOGC of the process", axis: "GOGC",
+			name: "growth-queues", about: "queues that share the messages, with the default concurrency and prefetch", maxRounds: 3,
 			programs: alone, columns: usual,
-			steps: steps([]int{0, 50, 100, 200, 400}, unsetText, func(n int, l *load) { l.gogc = n }),
+			steps: steps([]int{1, 20, 200}, strconv.Itoa, func(n int, l *load) { l.queues, l.concurrency, l.prefetch = n, 4, 16 }),
 		},
 		{
-			name: "growth-cores", about: "GOMAXPROCS of the process", axis: "GOMAXPROCS",
+			name: "growth-cores", about: "GOMAXPROCS of the process",
 			programs: alone, columns: usual,
-			steps: steps([]int{0, 1, 2, 4}, unsetText, func(n int, l *load) { l.cores = n }),
+			steps: steps([]int{1, 2, 4}, strconv.Itoa, func(n int, l *load) { l.env = map[string]string{"GOMAXPROCS": strconv.Itoa(n)} }),
 		},
 	}
 }
@@ -219,24 +241,15 @@ func bytesText(n int) string {
 	if n < 1<<10 {
 		return fmt.Sprintf("%d B", n)
 	}
-	return fmt.Sprintf("%d KiB", n>>10)
+	if n < 1<<20 {
+		return fmt.Sprintf("%d KiB", n>>10)
+	}
+	return fmt.Sprintf("%d MiB", n>>20)
 }
 
 func percentText(n int) string { return fmt.Sprintf("%d%%", n) }
 
-func millionsText(n int) string {
-	if n == 0 {
-		return "0"
-	}
-	return fmt.Sprintf("%d M", n/1_000_000)
-}
-
-func unsetText(n int) string {
-	if n == 0 {
-		return "unset"
-	}
-	return strconv.Itoa(n)
-}
+func countText(n int) string { return thousands(float64(n)) }
 
 func printScenarios(out io.Writer) {
 	for _, s := range allScenarios() {

@@ -15,7 +15,7 @@ import (
 
 func (r *run) sendOn(ctx context.Context, channel *amqp.Channel, id string) error {
 	message := amqp.Publishing{MessageId: id, DeliveryMode: amqp.Persistent, Body: r.publisher.body(id)}
-	confirm, err := channel.PublishWithDeferredConfirm("", r.queue, true, false, message)
+	confirm, err := channel.PublishWithDeferredConfirm("", r.queues[0], true, false, message)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (r *run) sendAllOverHTTP(ctx context.Context) error {
 		return err
 	}
 	defer release()
-	target := "amq.default/" + r.queue
+	target := "amq.default/" + r.queues[0]
 	replica, err := testkit.StartReplica(r.session.binary, map[string]string{
 		"RABBITMQ_URL": r.session.servers.BrokerURL, "PUBLISH_TO": target, "SIDECAR_ADDR": addr, "PUBLISH_TIMEOUT": runPatience.String(),
 	})

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -51,6 +52,20 @@ func TestThousands(t *testing.T) {
 	for value, want := range map[float64]string{0: "0", 999.4: "999", 1000: "1,000", 1234567: "1,234,567"} {
 		if got := thousands(value); got != want {
 			t.Errorf("%v is written %q, want %q", value, got, want)
+		}
+	}
+}
+
+func TestDirectionNeedsMoreThanChance(t *testing.T) {
+	for _, c := range []struct {
+		lower, equal, higher int
+		want                 string
+	}{
+		{8, 0, 1, "lower"}, {7, 0, 2, "no difference shown"}, {0, 0, 6, "higher"}, {0, 4, 5, "no difference shown"}, {0, 9, 0, "no difference shown"},
+	} {
+		ratios := slices.Concat(slices.Repeat([]float64{0.9}, c.lower), slices.Repeat([]float64{1}, c.equal), slices.Repeat([]float64{1.1}, c.higher))
+		if got := direction(ratios); got != c.want {
+			t.Errorf("%v: %s, want %s", ratios, got, c.want)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 )
 
 // sample is what one run came to.
@@ -12,46 +14,55 @@ type sample struct {
 	tenths []figures // of the run; nil when they are not measured
 }
 
+// round has one run of each program. A run that failed is missing.
+type round map[program]sample
+
 // measure runs a scenario: its steps, in each of them the rounds, in each of those the programs in turn, so that what the
 // machine does meanwhile meets all programs alike. A run that fails is printed and counted; an error ends the session.
 func (s *session) measure(ctx context.Context, sc scenario) (outcome, error) {
 	s.say("\n%s: %s", sc.name, sc.about)
 	o := outcome{Name: sc.name, Machine: s.machine, Rounds: s.rounds}
-	if sc.once {
-		o.Rounds = 1
+	if sc.maxRounds > 0 {
+		o.Rounds = min(o.Rounds, sc.maxRounds)
+	}
+	if s.against != "" {
+		sc.programs = append(slices.Clone(sc.programs), programPrevious)
 	}
 	for _, st := range sc.steps {
 		if err := s.preloadRecords(ctx, st.load.records); err != nil {
 			return o, err
 		}
-		samples, failures, err := s.inTurn(ctx, sc, st, o.Rounds)
+		rounds, failures, err := s.inTurn(ctx, sc, st, o.Rounds)
 		if err != nil {
 			return o, err
 		}
 		o.failures += failures
-		o.Steps = append(o.Steps, summarize(sc, st, samples)...)
+		o.Steps = append(o.Steps, summarize(sc, st, rounds)...)
+		for _, b := range sc.bounds {
+			v := b.judge(rounds)
+			v.What = strings.TrimSpace(st.label + " " + v.What)
+			o.Verdicts = append(o.Verdicts, v)
+		}
+		printChange(s.out, sc, rounds)
 	}
 	if err := s.forgetRecords(ctx); err != nil {
 		return o, err
-	}
-	by := o.Steps[0].by()
-	for _, b := range sc.bounds {
-		o.Verdicts = append(o.Verdicts, b.judge(by))
 	}
 	printOutcome(s.out, sc, o)
 	return o, nil
 }
 
-// inTurn runs a step's programs in turn, round by round.
-func (s *session) inTurn(ctx context.Context, sc scenario, st step, rounds int) (samples map[program][]sample, failures int, err error) {
-	samples = map[program][]sample{}
-	for round := range rounds {
-		for _, p := range sc.programs {
+// inTurn runs a step's programs in turn. Each round begins with the next program, so that none gains from its position.
+func (s *session) inTurn(ctx context.Context, sc scenario, st step, count int) (rounds []round, failures int, err error) {
+	for n := range count {
+		rounds = append(rounds, round{})
+		for i := range sc.programs {
+			p := sc.programs[(n+i)%len(sc.programs)]
 			result, err := s.run(ctx, p, st.load)
 			if ctx.Err() != nil {
-				return samples, failures, ctx.Err()
+				return rounds, failures, ctx.Err()
 			}
-			place := fmt.Sprintf("  %d %-10s %-8s", round+1, p, st.label)
+			place := fmt.Sprintf("  %2d %-10s %-8s", n+1, p, st.label)
 			if err != nil {
 				failures++
 				s.failed++
@@ -59,29 +70,27 @@ func (s *session) inTurn(ctx context.Context, sc scenario, st step, rounds int) 
 				continue
 			}
 			s.say("%s %s", place, result.line(sc.columns))
-			samples[p] = append(samples[p], result)
+			rounds[n][p] = result
 		}
 	}
-	return samples, failures, nil
+	return rounds, failures, nil
 }
 
 // summarize makes the medians of a step, and after them, as steps of their own, the tenths of the last round.
-func summarize(sc scenario, st step, samples map[program][]sample) []stepOutcome {
+func summarize(sc scenario, st step, rounds []round) []stepOutcome {
 	whole := stepOutcome{Label: st.label}
 	for _, p := range sc.programs {
 		var runs []figures
-		for _, one := range samples[p] {
-			runs = append(runs, one.figures)
+		for _, r := range rounds {
+			runs = append(runs, r[p].figures)
 		}
 		whole.Programs = append(whole.Programs, programOutcome{Program: p, Figures: medians(runs)})
 	}
 	all := []stepOutcome{whole}
-	if runs := samples[programRabbitonce]; len(runs) > 0 {
-		for i, tenth := range runs[len(runs)-1].tenths {
-			all = append(all, stepOutcome{
-				Label: percentText(10 * (i + 1)), Programs: []programOutcome{{Program: programRabbitonce, Figures: tenth}},
-			})
-		}
+	for i, tenth := range rounds[len(rounds)-1][programRabbitonce].tenths {
+		all = append(all, stepOutcome{
+			Label: percentText(10 * (i + 1)), Programs: []programOutcome{{Program: programRabbitonce, Figures: tenth}},
+		})
 	}
 	return all
 }
