@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -128,6 +129,7 @@ func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began,
 		return p.unreachable(ctx, err), false, false
 	}
 	if err != nil || len(p.largeBody) == 0 {
+		runtime.Gosched() // the answer cannot be there yet: after other requests had their turn, one read usually does instead of two
 		result, reusable = p.readAnswer(ctx, conn)
 		return result, true, reusable && err == nil
 	}
