@@ -10,11 +10,11 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestMemoryOfManyQueues holds the program to the figures in docs/performance.md.
+// TestMemoryOfManyQueues holds the program to the figures in docs/sizing.md.
 // It runs alone, because its queues keep the shared broker busy.
 func TestMemoryOfManyQueues(t *testing.T) {
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.15e6, 15e3
-	says(t, doctest.Read(t, "docs/performance.md"), "35 MB + for each queue (0.15 MB", "15 KB")
+	says(t, doctest.Read(t, "docs/sizing.md"), "35 MB + for each queue (0.15 MB", "15 KB")
 	b := idleBench(t)
 	names := make([]string, queues)
 	for i := range names {
