@@ -76,7 +76,7 @@ spec:
               capabilities: Object.spec.initContainers.securityContext.capabilities{drop: ["ALL"]},
               seccompProfile: Object.spec.initContainers.securityContext.seccompProfile{type: "RuntimeDefault"}}
           }}]
-    # The first container waits before its SIGTERM until no request is under way.
+    # The first container waits before its SIGTERM until no request is in flight.
     - patchType: JSONPatch
       jsonPatch:
         expression: |

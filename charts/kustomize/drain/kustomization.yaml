@@ -1,4 +1,4 @@
-# The first container waits before its SIGTERM until no request is under way. After the other component, and only where the container
+# The first container waits before its SIGTERM until no request is in flight. After the other component, and only where the container
 # has no lifecycle of its own, which this one would replace.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -1,5 +1,5 @@
 {{/*
-How a pod stops. With the hook: no request is under way any more, then SIGTERM to the service, then to a native sidecar.
+How a pod stops. With the hook: no request is in flight any more, then SIGTERM to the service, then to a native sidecar.
 */}}
 
 {{/*

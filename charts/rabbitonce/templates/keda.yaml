@@ -38,7 +38,7 @@ spec:
     {{- range $queue, $perReplica := $targets }}
     - type: rabbitmq
       metadata:
-        # Over HTTP the broker counts the messages under way too.
+        # Over HTTP the broker counts the messages in flight too.
         protocol: http
         mode: QueueLength
         queueName: {{ $queue | quote }}

@@ -3,7 +3,7 @@ templates: [workload.yaml]
 values: [../ci/minimal-values.yaml]
 capabilities: {majorVersion: 1, minorVersion: 37}
 tests:
-  - it: the service's hook waits until no request is under way
+  - it: the service's hook waits until no request is in flight
     asserts:
       - equal: {path: "spec.template.spec.containers[0].lifecycle", value: {preStop: {httpGet: {path: /drain, port: 8085}}}}
 
