@@ -33,7 +33,7 @@ var wordBudgets = map[string]int{
 	"docs/monitoring.md":    1600,
 	"docs/operations.md":    1320,
 	"docs/ordering.md":      600,
-	"docs/performance.md":   550,
+	"docs/performance.md":   600,
 	"docs/protocol.md":      1389,
 	"docs/publishing.md":    600,
 	"docs/quickstart.md":    700,

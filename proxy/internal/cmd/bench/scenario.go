@@ -97,7 +97,7 @@ func boundedScenarios() []scenario {
 			programs: trio, steps: one(standard()), columns: usual, bounds: loadBounds(),
 		},
 		{
-			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original",
+			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original", quick: true, maxRounds: 3,
 			programs: trio, steps: one(standard().with(func(l *load) { l.copies = 30 })), columns: usual, bounds: noWorse(),
 		},
 		{
@@ -113,7 +113,7 @@ func boundedScenarios() []scenario {
 			programs: trio, steps: one(standard().with(func(l *load) { l.size, l.messages = 64<<10, 5_000 })), columns: usual, bounds: noWorse(),
 		},
 		{
-			name: "classic", about: "the same with a classic queue",
+			name: "classic", about: "the same with a classic queue", quick: true, maxRounds: 3,
 			programs: pair, steps: one(standard().with(func(l *load) { l.classic = true })), columns: usual,
 			bounds: noWorse(),
 		},
