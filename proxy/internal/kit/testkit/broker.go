@@ -242,9 +242,10 @@ func (b *Broker) Version() (string, error) {
 // Node returns the node's name, for use in rabbitmqctl arguments.
 func (b *Broker) Node() string { return b.node }
 
-// QueueCounts returns how many messages of a queue wait and how many are with consumers. The counts of a quorum queue
-// are as old as its tick, which this node takes every 500 ms.
+// QueueCounts returns how many messages of a queue wait and how many are with consumers. A quorum queue updates its counts
+// at each tick, which this node takes every 500 ms, so QueueCounts first waits for counts that are newer than the call.
 func (b *Broker) QueueCounts(ctx context.Context, queue string) (ready, unacknowledged int, err error) {
+	time.Sleep(1500 * time.Millisecond)
 	// erl_call takes milliseconds, where rabbitmqctl starts an Erlang machine. Tests ask hundreds of times.
 	path, args := b.programs.command(b.programs.call, "-sname", b.node, "-R", "-e")
 	call := exec.CommandContext(ctx, path, args...)
