@@ -201,8 +201,11 @@ func TestForgottenConsumerIsReplaced(t *testing.T) {
 	r.waitConsuming()
 	cancel := l.amqp.Barrier(testkit.ToClient, testkit.AMQPMethod(60, 30))
 	s.redeclare(s.queue, s.client.DeclareSource, nil)
-	s.must(cancel.Wait(s.ctx))
-	cancel.Swallow()
+	go func() { // RabbitMQ 3.10 sometimes sends none, which has the same effect
+		if cancel.Wait(t.Context()) == nil {
+			cancel.Swallow()
+		}
+	}()
 	r.checkSays("none", 1, "the broker has none")
 	s.publish("a")
 	s.answered("a")
