@@ -48,7 +48,7 @@ func (r *run) sendAllOverHTTP(ctx context.Context) error {
 	}
 	defer release()
 	target := "amq.default/" + r.queues[0]
-	replica, err := testkit.StartReplica(r.session.binary, map[string]string{
+	replica, err := testkit.StartReplica(r.command()[0], map[string]string{
 		"RABBITMQ_URL": r.session.servers.BrokerURL, "PUBLISH_TO": target, "SIDECAR_ADDR": addr, "PUBLISH_TIMEOUT": runPatience.String(),
 	})
 	if err != nil {
