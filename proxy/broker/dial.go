@@ -33,9 +33,9 @@ type Purpose string
 // Purposes that change how a connection is set up.
 const (
 	forConsuming  Purpose = "consumer"
-	ForPublishing Purpose = "publisher"
-	ForService    Purpose = "service publisher"
-	ForKeepAlive  Purpose = "keep-alive" // large bodies are skipped, and look empty
+	ForPublishing Purpose = "publisher"         // dead letters and wait queues
+	ForService    Purpose = "service publisher" // POST /publish
+	ForKeepAlive  Purpose = "keep-alive"        // large bodies are skipped, and look empty
 )
 
 // Dial connects to the first host that accepts the login.
@@ -105,14 +105,17 @@ func (b *Broker) dialHost(
 		}
 		conn, alert = secured, secured.alert
 	}
-	if purpose != ForPublishing && purpose != ForService {
+	if purpose == ForService {
+		conn = newBatchConn(conn)
+	} else if purpose != ForPublishing {
 		frames := newFrameConn(conn, bodyStoreFor(purpose))
 		conn, frames.pooled = frames, pooled
 	}
 	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
 	if err != nil {
 		err = cmp.Or(alert(), err) // the library may report only that the connection is closed
-		_ = raw.Close()
+		_ = raw.Close()            // first, so that no layer above it waits
+		_ = conn.Close()
 		return nil, loginError(err, login, e.TLS)
 	}
 	return opened, nil

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"bufio"
+	"net"
+	"runtime"
+	"sync"
+	"time"
+)
+
+const (
+	batchBytes = 64 << 10
+	// batchYields bounds how long a steady flow of writes can hold back the first one.
+	batchYields = 8
+	// lastBatchTimeout is how long Close waits for a stalled socket.
+	lastBatchTimeout = 100 * time.Millisecond
+)
+
+// batchConn joins writes that are ready at the same time. The AMQP library writes each message by itself, which costs a system call
+// here and a wake-up in the broker. No write waits for a timer or for a full batch.
+//
+// As with the socket's own buffer, a successful Write does not mean that the broker got the bytes: only a confirm does.
+type batchConn struct {
+	net.Conn
+	written chan struct{} // has a token if there was a write since the flusher last looked
+	stop    func()        // ends the flusher and waits for it
+
+	mu     sync.Mutex // held while the socket stalls, so that Write stalls too
+	buffer *bufio.Writer
+}
+
+// newBatchConn starts a goroutine that runs until Close.
+func newBatchConn(conn net.Conn) *batchConn {
+	c := &batchConn{Conn: conn, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(conn, batchBytes)}
+	var flusher sync.WaitGroup
+	closed := make(chan struct{})
+	flusher.Go(func() { c.flushUntil(closed) })
+	c.stop = sync.OnceFunc(func() {
+		close(closed)
+		flusher.Wait()
+	})
+	return c
+}
+
+// Write implements net.Conn. After a batch has failed, every Write returns its error.
+func (c *batchConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	select {
+	case c.written <- struct{}{}:
+	default:
+	}
+	return c.buffer.Write(p)
+}
+
+// Close sends the last batch first: when the broker ends a connection, the library writes its reply and closes at once.
+func (c *batchConn) Close() error {
+	_ = c.SetWriteDeadline(time.Now().Add(lastBatchTimeout))
+	c.stop()
+	c.flush()
+	return c.Conn.Close()
+}
+
+func (c *batchConn) flushUntil(closed <-chan struct{}) {
+	for {
+		select {
+		case <-c.written:
+			c.yieldToWriters()
+			c.flush()
+		case <-closed:
+			return
+		}
+	}
+}
+
+func (c *batchConn) flush() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_ = c.buffer.Flush() // the buffer keeps the error, and a broken socket fails Read too
+}
+
+// yieldToWriters lets other goroutines run for as long as that brings further writes.
+func (c *batchConn) yieldToWriters() {
+	for range batchYields {
+		runtime.Gosched()
+		select {
+		case <-c.written:
+		default:
+			return
+		}
+	}
+}
