@@ -3,6 +3,8 @@ package sidecar
 import (
 	"encoding/json"
 	"net/http"
+	"runtime"
+	"strconv"
 
 	"rabbitonce/proxy/outbound"
 )
@@ -53,9 +55,16 @@ type success struct {
 	Routed    bool   `json:"routed"`
 }
 
+// writeSuccess sends the whole answer, then yields. The broker confirms many messages at once: their answers go out before the
+// server looks for this client's next request, which cannot be there yet.
 func writeSuccess(w http.ResponseWriter, id string, routed bool) {
+	body, _ := json.Marshal(success{MessageID: id, Routed: routed}) // cannot fail for these types
+	body = append(body, '\n')
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(success{MessageID: id, Routed: routed}) // fails only if the client is gone
+	w.Header().Set("Content-Length", strconv.Itoa(len(body))) // or the flush would start a chunked answer
+	_, _ = w.Write(body)                                      // fails only if the client is gone
+	_ = http.NewResponseController(w).Flush()
+	runtime.Gosched()
 }
 
 func writeFailure(w http.ResponseWriter, id string, f *outbound.Failure) {
