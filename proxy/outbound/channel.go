@@ -70,14 +70,9 @@ func (c *channel) open() (err error) {
 		return err
 	}
 	notices := c.amqp.NotifyClose(make(chan *broker.AMQPError, 1))
-	// The library hands a return to each listener in turn, and only then reads the confirm. The second, unbuffered listener holds it
-	// back until the message is marked. This goroutine must wait for nothing else: the library drops a return after five seconds.
 	returns, marked := c.amqp.NotifyReturn(make(chan broker.Returned)), c.amqp.NotifyReturn(make(chan broker.Returned))
 	c.readers.Go(func() {
-		for r := range returns {
-			c.unconfirmed.markReturned(r.RoutingKey, r.MessageId)
-			<-marked
-		}
+		c.unconfirmed.readReturns(returns, marked)
 		c.notice = <-notices
 		close(c.closed)
 	})

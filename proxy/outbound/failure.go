@@ -19,8 +19,9 @@ const (
 
 // After these a queue may have the message.
 const (
-	Nacked    Reason = "nacked"
-	NoConfirm Reason = "no-confirm"
+	Nacked       Reason = "nacked"
+	UnroutedCopy Reason = "unrouted-copy"
+	NoConfirm    Reason = "no-confirm"
 )
 
 // Failure describes a message that was not both routed and confirmed.
@@ -34,5 +35,5 @@ func Failf(reason Reason, format string, args ...any) *Failure {
 	return &Failure{Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
-// notWritten never leaves this package: the message found its channel closed, and takes the next one.
+// notWritten never leaves this package: the message was certainly not sent, and Publish decides whether it tries another channel.
 var notWritten = &Failure{}

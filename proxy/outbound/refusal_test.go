@@ -31,16 +31,3 @@ func TestOnlyACertainMessageIsRefused(t *testing.T) {
 		}
 	}
 }
-
-func TestReturnMarksEveryUnconfirmedCopy(t *testing.T) {
-	var u unconfirmed
-	r := request{message: &Message{Key: "k"}}
-	first, second, third := u.add(r), u.add(r), u.add(r)
-	answered := make(chan struct{})
-	close(answered)
-	u.setAnswered(first, answered)
-	u.markReturned("k", "")
-	if first.returned || !second.returned || !third.returned {
-		t.Errorf("returned: %t, %t, %t; want all but the first", first.returned, second.returned, third.returned)
-	}
-}

@@ -3,15 +3,18 @@ package outbound
 import (
 	"slices"
 	"sync"
+
+	"rabbitonce/proxy/broker"
 )
 
 // sentMessage awaits its confirm. It does not keep the body, because it can outlive its request.
 type sentMessage struct {
-	key, id      string
-	size, number int
-	result       chan<- *Failure
-	answered     <-chan struct{} // closed by the confirm; nil while the message is being written
-	returned     bool
+	key, id       string
+	size, number  int
+	result        chan<- *Failure
+	answered      <-chan struct{} // closed by the confirm; nil while the message is being written
+	returned      bool            // certainly
+	maybeReturned bool            // this message or a copy of it
 }
 
 // verdict interprets a confirm. The broker also confirms a message that it has returned.
@@ -21,6 +24,8 @@ func (m *sentMessage) verdict(acked bool) *Failure {
 		return Failf(Nacked, "a queue refused the message, because it is full or down; other queues may have taken it")
 	case m.returned:
 		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok")
+	case m.maybeReturned:
+		return Failf(UnroutedCopy, "no queue took this message, or a concurrent one with the same Idempotency-Key: create or bind one, or add ?unrouted=ok")
 	}
 	return nil
 }
@@ -54,19 +59,40 @@ func (u *unconfirmed) remove(m *sentMessage) {
 	u.messages = slices.Delete(u.messages, i, i+1)
 }
 
-// markReturned marks every unanswered message that fits, because a return has no sequence number. If the bindings change between
-// two copies of a message, the routed one may read as unrouted, but never the reverse.
+// readReturns serves two unbuffered listeners until they are closed. The library hands a return to each in turn, and only then reads
+// the confirm, so the second holds it back until the message is marked. The library skips a listener after five seconds: wait for
+// nothing else here, and do not count on the two taking turns.
+func (u *unconfirmed) readReturns(returns, marked <-chan broker.Returned) {
+	for {
+		select {
+		case r, open := <-returns:
+			if !open {
+				return
+			}
+			u.markReturned(r.RoutingKey, r.MessageId)
+		case <-marked:
+		}
+	}
+}
+
+// markReturned marks every unanswered message that fits, because a return has no sequence number. Of several copies,
+// some may have been routed: bindings can change, and can depend on headers.
 func (u *unconfirmed) markReturned(key, id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	var copies []*sentMessage
 	for _, m := range u.messages {
 		select {
 		case <-m.answered: // a return precedes its confirm, so it belongs to a later message
 		default:
 			if m.key == key && m.id == id {
-				m.returned = true
+				m.maybeReturned = true
+				copies = append(copies, m)
 			}
 		}
+	}
+	if len(copies) == 1 {
+		copies[0].returned = true
 	}
 }
 

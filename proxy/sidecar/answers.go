@@ -16,6 +16,7 @@ const (
 	webPage     outbound.Reason = "web-page"
 	notAllowed  outbound.Reason = "not-allowed"
 	wrongMethod outbound.Reason = "method"
+	slowBody    outbound.Reason = "slow-body"
 )
 
 // outcome is a label of rabbitonce_publishes_total.
@@ -43,6 +44,8 @@ var answers = map[outbound.Reason]struct {
 	wrongMethod:            {http.StatusMethodNotAllowed, refused},
 	outbound.TooLarge:      {http.StatusRequestEntityTooLarge, refused},
 	outbound.Unrouted:      {http.StatusUnprocessableEntity, unrouted},
+	outbound.UnroutedCopy:  {http.StatusUnprocessableEntity, unknown},
+	slowBody:               {http.StatusServiceUnavailable, unsent},
 	outbound.BrokerAway:    {http.StatusServiceUnavailable, unsent},
 	outbound.BrokerBlocked: {http.StatusServiceUnavailable, unsent},
 	outbound.NoRoom:        {http.StatusServiceUnavailable, unsent},

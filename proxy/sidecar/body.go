@@ -2,8 +2,10 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"os"
 	"time"
 
 	"rabbitonce/proxy/outbound"
@@ -40,6 +42,8 @@ func (p *Publishing) readReserved(r *http.Request) (body []byte, _ *outbound.Fai
 		_, err = io.ReadFull(r.Body, body)
 	}
 	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded): // either process may just have been suspended
+		return nil, outbound.Failf(slowBody, "the body did not arrive in time: send it again, and check that Content-Length is right")
 	case err != nil:
 		return nil, outbound.Failf(outbound.Invalid, "the body is incomplete: %v", err)
 	case int64(len(body)) > p.cfg.MaxBody:

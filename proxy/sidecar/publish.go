@@ -50,7 +50,7 @@ func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) 
 	began, m := p.journal.begin(), &outbound.Message{}
 	failure := p.publish(w, r, path, m)
 	m.Body, m.Headers = nil, nil // their memory is no longer reserved
-	succeeded := failure == nil || failure.Reason == outbound.Unrouted && r.URL.RawQuery == unroutedOK
+	succeeded := failure == nil || r.URL.RawQuery == unroutedOK && (failure.Reason == outbound.Unrouted || failure.Reason == outbound.UnroutedCopy)
 	p.journal.end(began, m, failure, succeeded)
 	if succeeded {
 		writeSuccess(w, m.MessageId, failure == nil)

@@ -3,12 +3,15 @@ package sidecar
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -129,6 +132,13 @@ func TestPublishLimitsChunkedBodies(t *testing.T) {
 		if got := post(p, withLength(-1)).Code; got != want || !p.memory.TryAcquire(all) {
 			t.Errorf("limit %d: status %d, want %d and all memory released", limit, got, want)
 		}
+	}
+}
+
+func TestPublishAsksToRepeatASlowBody(t *testing.T) {
+	w := post(publishingTo(confirmAll), func(r *http.Request) { r.Body = io.NopCloser(iotest.ErrReader(os.ErrDeadlineExceeded)) })
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), `"slow-body","published":"no"`) {
+		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
 

@@ -177,6 +177,16 @@ func (c *Client) Bind(queue, routingKey, exchange string) error {
 	})
 }
 
+// Unbind reverses Bind.
+func (c *Client) Unbind(queue, routingKey, exchange string) error {
+	return c.withChannel("unbind queue "+queue, func(ch *amqp.Channel) error { return ch.QueueUnbind(queue, routingKey, exchange, nil) })
+}
+
+// DeleteExchange deletes an exchange with its bindings.
+func (c *Client) DeleteExchange(name string) error {
+	return c.withChannel("delete exchange "+name, func(ch *amqp.Channel) error { return ch.ExchangeDelete(name, false, false) })
+}
+
 // Depth returns how many messages are ready in a queue, and how many consumers it has. A quorum queue without a leader,
 // as after the broker's start, says 0.
 func (c *Client) Depth(queue string) (ready, consumers int, err error) {

@@ -65,11 +65,12 @@ func (p sender) post(path, body string, header http.Header) string {
 }
 
 const (
-	wasRouted   = "200 true"
-	wasUnrouted = "422 unrouted no"
-	noConfirm   = "504 no-confirm unknown"
-	noRoom      = "503 no-room no"
-	wasBlocked  = "503 broker-blocked no"
+	wasRouted    = "200 true"
+	wasUnrouted  = "422 unrouted no"
+	copyUnrouted = "422 unrouted-copy unknown"
+	noConfirm    = "504 no-confirm unknown"
+	noRoom       = "503 no-room no"
+	wasBlocked   = "503 broker-blocked no"
 )
 
 // expect sends a small message and wants this answer.

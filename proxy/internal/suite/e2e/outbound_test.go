@@ -68,10 +68,12 @@ func TestOutboundAnswersBelongToTheirRequests(t *testing.T) {
 	p := s.startSender(publishOnly)
 	sendAtOnce(300, func(id string) string {
 		s.sameAnswer(p.post("absent/key", "", http.Header{"Idempotency-Key": {id}}), "404 no-exchange no")
-		for _, id := range []string{id, "same"} {
-			p.expect("loose", id, wasUnrouted)
-			p.expect("bound", id, wasRouted)
+		p.expect("loose", id, wasUnrouted)
+		p.expect("bound", id, wasRouted)
+		if got := p.send("loose", "same", "{}"); got != copyUnrouted { // unless the copies happened not to overlap
+			s.sameAnswer(got, wasUnrouted)
 		}
+		p.expect("bound", "same", wasRouted)
 		return ""
 	})
 	if ready, _, err := s.client.Depth(s.queue); ready != 600 {
@@ -132,7 +134,7 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 	}
 }
 
-// Each example loses its first confirm, and must repeat the request.
+// Each example loses its first confirm, and must repeat the request. After a 4xx it must fail without a repeat.
 func TestOutboundExamples(t *testing.T) {
 	t.Parallel()
 	for language, run := range map[string]struct{ program, flag, prelude string }{
@@ -160,6 +162,13 @@ func TestOutboundExamples(t *testing.T) {
 			s.must(example.Wait())
 			p.waitSettled("duplicate", 1)
 			s.once("order-17-created")
+			s.must(s.client.Unbind(s.queue, "orders.created", s.queue))
+			mistake := exec.CommandContext(s.ctx, run.program, example.Args[1:]...)
+			mistake.Env = example.Env
+			if out, err := mistake.CombinedOutput(); err == nil || !strings.Contains(string(out), "422") {
+				t.Errorf("an unrouted message gave %q (%v)", out, err)
+			}
+			p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="unrouted"}`: 1})
 		})
 	}
 }
