@@ -25,7 +25,7 @@ var reportProblems = map[int]string{
 	http.StatusNotFound:           "this is not a Delivery-Report of a queue with FORWARD_WORK_MAX in this process: check SIDECAR_URL and QUEUES",
 	http.StatusMethodNotAllowed:   "send reports with POST",
 	http.StatusConflict:           "the message is done, or another attempt has it: stop the job",
-	http.StatusGone:               "this attempt is over (already reported, silent, past FORWARD_WORK_MAX or forgotten): stop the job",
+	http.StatusGone:               "this attempt is over (failed, deferred, rejected, silent, past FORWARD_WORK_MAX or forgotten): stop the job",
 	http.StatusServiceUnavailable: "the store is unavailable, or a lookup is in progress: send the report again",
 }
 
