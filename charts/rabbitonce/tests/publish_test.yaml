@@ -27,3 +27,12 @@ tests:
     set: {rabbitonce.env.PUBLISH_TO: shop/a}
     asserts:
       - failedTemplate: {errorPattern: use rabbitonce.publishTo}
+---
+suite: publishing with KEDA
+templates: [keda.yaml]
+values: [../ci/publish-only-values.yaml]
+tests:
+  - it: there is no queue to scale by
+    set: {keda.enabled: true, keda.managementUrl.name: rabbitmq}
+    asserts:
+      - failedTemplate: {errorPattern: keda scales by the length of queues}

@@ -15,6 +15,7 @@ type Servers struct {
 	RedisURL  string // of Redis or of the existing server
 
 	Binary  *Binary        // nil with SkipBuild
+	Plain   *Binary        // nil unless AlsoPlain is set
 	Broker  *Broker        // nil with a cluster or an existing broker
 	Cluster *BrokerCluster // nil unless Nodes is set
 	Redis   *Redis         // nil with an existing server
@@ -31,6 +32,7 @@ type ServersOptions struct {
 
 	Race      bool // build with the race detector
 	Release   bool // build with the flags of a release; overrides Race
+	AlsoPlain bool // build a second binary, without the race detector
 	SkipBuild bool
 
 	Progress func(step string, took time.Duration) // optional; called after each successful step, never concurrently
@@ -95,6 +97,9 @@ func (s *Servers) build(ctx context.Context, options ServersOptions) (err error)
 	} else {
 		s.Binary, err = Build(ctx, options.Race)
 	}
+	if err == nil && options.AlsoPlain {
+		s.Plain, err = Build(ctx, false)
+	}
 	return err
 }
 
@@ -113,12 +118,15 @@ func (s *Servers) Close() error {
 	if s.Binary != nil {
 		err = errors.Join(err, s.Binary.Remove())
 	}
+	if s.Plain != nil {
+		err = errors.Join(err, s.Plain.Remove())
+	}
 	*s = Servers{}
 	return err
 }
 
-// serversTimeout limits how long Around waits for the servers and the build.
-const serversTimeout = 4 * time.Minute
+// serversTimeout limits how long Around waits for the servers and up to two builds.
+const serversTimeout = 8 * time.Minute
 
 // TestRunner is a *testing.M or a wrapper around one.
 type TestRunner interface{ Run() int }

@@ -1,9 +1,12 @@
 package contract
 
 import (
+	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -85,6 +88,26 @@ func (b *tlsBench) works() {
 	b.waitOutcomes(map[string]float64{"done": 1, "dead_letter": 1})
 }
 
+// publishes makes one request as soon as /startupz answers, and wants these words in the answer.
+func (b *tlsBench) publishes(settings env, want string) {
+	t, target := b.t, "amq.default/"+b.queue
+	t.Parallel()
+	addr, release, err := testkit.ReserveAddr()
+	must(t, err)
+	defer release()
+	b.replica = launch(t, b.settings.with(settings).with(env{"PUBLISH_TO": target, "SIDECAR_ADDR": addr, "PUBLISH_TIMEOUT": "10s"}))
+	must(t, b.WaitFor(within(t), "/startupz", func(int, []byte) bool { return true }))
+	request, err := http.NewRequestWithContext(within(t), http.MethodPost, "http://"+addr+"/publish/"+target, strings.NewReader("body"))
+	must(t, err)
+	request.Header.Set("Idempotency-Key", "a")
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	must(t, err)
+	defer response.Body.Close()
+	if answer, err := io.ReadAll(response.Body); !strings.Contains(string(answer), want) {
+		t.Errorf("the answer is %s (%v), want %s in it", answer, err, want)
+	}
+}
+
 // why is the reason in /status.
 func (b *tlsBench) why() string {
 	return b.waitStatus(func(status) bool { return true }).Queues[0].Consumer.Why
@@ -118,6 +141,10 @@ func TestTLS(t *testing.T) {
 				b.works()
 			})
 		}
+	})
+	t.Run("publishing", func(t *testing.T) { base.on(t, broker, client).publishes(nil, `"routed":true`) })
+	t.Run("publishing with a refused login", func(t *testing.T) {
+		base.on(t, broker, client).publishes(env{"RABBITMQ_TLS_CERT_FILE": stranger.File, "RABBITMQ_TLS_KEY_FILE": stranger.KeyFile}, "ssl_cert_login_from")
 	})
 	t.Run("refused", func(t *testing.T) {
 		for name, c := range map[string]struct {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -39,22 +38,6 @@ func (s *stand) postedWhole(size int, ids ...string) {
 	}
 }
 
-// peakBelow judges the largest resident set so far, where there is /proc and no race detector to multiply it.
-func (r *replica) peakBelow(limit int) {
-	t := r.stand.t
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
-	if err != nil || testkit.RaceEnabled {
-		return
-	}
-	_, rest, _ := strings.Cut(string(text), "VmHWM:")
-	var kib int
-	if _, err := fmt.Sscan(rest, &kib); err != nil || kib<<10 > limit {
-		t.Errorf("the peak is above %d MiB (%v)", limit/mib, err)
-	}
-	t.Logf("peak: %d MiB", kib>>10)
-}
-
 func slowly(testkit.Received) testkit.Action { return testkit.Action{Delay: 200 * time.Millisecond} }
 
 // Catches: a prefetch of bodies that exceeds the memory; one returned until the broker drops it; a prefetch that stays low.
@@ -71,6 +54,7 @@ func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
 	s.byArgument(3)
 	large, small := ids("large", 16), ids("small", 40)
 	s.publishLarge(s.queue, 6*mib, large...)
+	s.withoutRaceDetector()
 	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "16", "FORWARD_CONCURRENCY": "8"})
 	s.postedWhole(6*mib, large...)
 	s.publish(small...)
@@ -94,6 +78,7 @@ func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
 	defer close(release)
 	s.byArgument(3)
 	s.publishLarge(s.queue, 15*mib, ids("largest", 3)...)
+	s.withoutRaceDetector()
 	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "6", "FORWARD_CONCURRENCY": "4"})
 	s.answered(ids("largest", 3)...)
 	s.publishLarge(s.queue, 3*mib, ids("large", 7)...)
@@ -217,6 +202,7 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s := newStand(t)
 		s.publishLarge(s.queue, 120e6, "huge")
 		s.publish("a", "b", "c")
+		s.withoutRaceDetector()
 		r := s.start(env{"GOMEMLIMIT": "171MiB"})
 		s.answered("a", "b", "c")
 		s.postedWhole(120e6, "huge")

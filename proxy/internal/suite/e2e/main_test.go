@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: testkit.RaceEnabled, After: lastLook}))
+	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{Race: testkit.RaceEnabled, AlsoPlain: true, After: lastLook}))
 }
 
 // lastLook is at what the tests left on the shared servers.

@@ -1,11 +1,19 @@
 package e2e
 
 import (
+	"context"
+	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/outbound"
 )
 
 func TestOutboundOnItsOwnBroker(t *testing.T) {
@@ -13,6 +21,8 @@ func TestOutboundOnItsOwnBroker(t *testing.T) {
 	broker := ownBroker(t, testkit.BrokerOptions{Config: []string{"max_message_size = 300000"}})
 	t.Run("refusals", func(t *testing.T) { outboundRefusals(t, broker) })
 	t.Run("stuck queue", func(t *testing.T) { outboundStuckQueue(t, broker) })
+	t.Run("routes change", func(t *testing.T) { outboundRoutesChange(t, broker) })
+	t.Run("missing confirm", func(t *testing.T) { outboundMissingConfirm(t, broker) })
 	t.Run("alarm", func(t *testing.T) { outboundAlarm(t, broker) })
 	t.Run("chain", func(t *testing.T) { outboundChain(t, broker) })
 }
@@ -46,6 +56,10 @@ func outboundRefusals(t *testing.T, broker *testkit.Broker) {
 	s.resume(stuck)
 	login["PUBLISH_TO"] = s.queue + "/bound.*"
 	p.wants(login, 0, "the user may write", "check")
+	login["PUBLISH_TO"] = s.queue + "/#"
+	if strings.HasPrefix(s.ctl("version"), "3.") { // RabbitMQ 4 checks the expiration first
+		p.wants(login, 0, "a topic permission refuses some of these keys", "check")
+	}
 	login["PUBLISH_TO"] = "amq.topic/#"
 	p.wants(login, 1, `'^amq\.topic$'`, "check")
 }
@@ -85,16 +99,85 @@ func outboundStuckQueue(t *testing.T, broker *testkit.Broker) {
 	p.repeatUntilRouted("afterwards")
 }
 
+// Catches: "published": "no" for a message that a queue has, because a later one found the binding or the exchange gone.
+func outboundRoutesChange(t *testing.T, broker *testkit.Broker) {
+	s := newStandOn(t, broker, shared.Redis, nil)
+	p, other := s.startSender(publishOnly), s.startSender(publishOnly)
+	stuck := s.stuckQueue(p, other)
+	s.must(s.client.Bind(s.dead, "stuck", s.queue))
+	first, neighbour := p.sendLater("stuck", "a", "{}"), other.sendLater("stuck", "b", "{}")
+	_, err := s.client.Take(s.ctx, s.dead, 2)
+	s.must(err)
+	s.must(s.client.Unbind(s.dead, "stuck", s.queue))
+	s.must(s.client.Unbind(stuck, "stuck", s.queue))
+	p.expect("stuck", "a", copyUnrouted)
+	p.expect("stuck?unrouted=ok", "a", "200 false")
+	p.expect("stuck", "c", wasUnrouted)
+	s.must(s.client.DeleteExchange(s.queue))
+	other.expect("bound", "d", "404 no-exchange no")
+	s.sameAnswer(<-neighbour, noConfirm)
+	s.resume(stuck)
+	s.sameAnswer(<-first, copyUnrouted)
+}
+
+// Catches: a channel that is kept for ever behind a missing confirm, while the AMQP library collects all later ones; messages that
+// fail when it is replaced. The test leaves out HTTP, because it takes 65,536 messages.
+func outboundMissingConfirm(t *testing.T, broker *testkit.Broker) {
+	s := newStandOn(t, broker, shared.Redis, nil)
+	cfg, err := config.Load([]string{"RABBITMQ_URL=" + broker.URL, "PUBLISH_TO=amq.direct/#", "PUBLISH_TIMEOUT=10s"}, "test")
+	s.must(err)
+	publisher := outbound.New(cfg, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	ctx, stop := context.WithCancel(s.ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { publisher.Run(ctx) })
+	publish := func(key string) *outbound.Failure {
+		return publisher.Publish(ctx, &outbound.Message{Exchange: "amq.direct", Key: key})
+	}
+	stuck := s.queue + ".stuck"
+	s.must(s.client.DeclareQuorum(stuck, nil))
+	s.must(s.client.Bind(stuck, stuck, "amq.direct"))
+	s.eventually("the queue confirms", func() (bool, error) { return publish(stuck) == nil, nil })
+	s.suspend(stuck)
+	defer s.resume(stuck)
+	s.must(s.client.Bind(s.dead, stuck, "amq.direct"))
+	overtaken := make(chan *outbound.Failure, 1)
+	running.Go(func() { overtaken <- publish(stuck) })
+	_, err = s.client.Take(ctx, s.dead, 1)
+	s.must(err)
+	sendAtOnce(33, func(key string) string {
+		for range 2000 {
+			if failure := publish(key); failure == nil || failure.Reason != outbound.Unrouted {
+				t.Errorf("a message without a binding gave %+v", failure)
+				break
+			}
+		}
+		return ""
+	})
+	if failure := <-overtaken; failure == nil || !strings.Contains(failure.Detail, "the channel closed before the confirm") {
+		t.Errorf("the overtaken message gave %+v", failure)
+	}
+}
+
 // Catches: requests that hang in an alarm, a 503 for a message that arrives, and a 504 whose message is dropped.
 func outboundAlarm(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
+	leaving := s.startSender(publishOnly)
+	s.withoutRaceDetector()
 	p := s.startSender(publishOnly)
 	p.expect("bound", "before", wasRouted)
 	s.ctl("set_disk_free_limit", "1000000GB")
 	s.eventuallyEvery(askDear, "disk alarm", func() (bool, error) {
 		return strings.Contains(s.ctl("eval", "rabbit_alarm:get_alarms()."), "disk"), nil
 	})
-	unknown := p.flood(wasBlocked)
+	unknown := 0
+	for range 4 {
+		unknown += p.flood(wasBlocked, 256<<10, floodLimit)
+	}
+	leaving.expect("loose", "a", noConfirm)
+	leaving.expect("loose", "b", wasBlocked)
+	leaving.termWithin(10 * time.Second)
 	p.shows("/status", `"state": "blocked"`, "disk")
 	p.shows("/", "the broker blocks publishers")
 	p.shows("/readyz")

@@ -39,10 +39,18 @@ func TestOutboundConnectionCutBeforeTheConfirm(t *testing.T) {
 func TestOutboundStalledBroker(t *testing.T) {
 	s := newStand(t, nil)
 	l := s.newLegs()
+	s.withoutRaceDetector()
 	p := s.startSender(l.env, publishOnly, defaultPublishTimeout, env{"READY_REQUIRES": "broker,store"})
 	p.repeatUntilRouted("first")
 	l.amqp.Stall()
-	p.flood(noRoom)
+	limit := floodLimit
+	if testkit.RaceEnabled { // the test's own uploads take most of the second that PUBLISH_TIMEOUT leaves
+		limit *= 2
+	}
+	for range 2 { // more would outlast the heartbeat
+		p.flood(noRoom, 256<<10, limit)
+	}
+	p.flood(noRoom, 1<<10, floodLimit)
 	l.amqp.Refuse()
 	l.amqp.Reset()
 	p.shows("/", "no connection to the broker")
@@ -55,25 +63,42 @@ func TestOutboundStalledBroker(t *testing.T) {
 	p.term()
 }
 
-// flood sends 200 requests at once to a broker that reads nothing, twice. Their bodies have 100 MiB together.
+const floodLimit = 3 * time.Second
+
+// flood sends 200 requests at once to a broker that reads nothing. Memory must not grow with their bodies.
 // It returns how many were sent without a confirm; all others must get the answer unsent.
-func (p sender) flood(unsent string) (unknown int) {
-	t, body := p.stand.t, strings.Repeat("x", 256<<10)
+func (p sender) flood(unsent string, size int, limit time.Duration) (unknown int) {
+	t, body := p.stand.t, strings.Repeat("x", size)
 	t.Helper()
-	limit := 3 * time.Second
-	if testkit.RaceEnabled {
-		limit *= 2
+	counts, longest := sendAtOnce(200, func(id string) string { return p.send("bound", id, body) })
+	t.Logf("%v within %v", counts, longest)
+	if counts[noConfirm]+counts[unsent] != 200 || longest > limit {
+		t.Errorf("want only %q and %q within %v", noConfirm, unsent, limit)
 	}
-	for range 2 {
-		counts, longest := sendAtOnce(200, func(id string) string { return p.send("bound", id, body) })
-		t.Logf("%v within %v", counts, longest)
-		if counts[noConfirm]+counts[unsent] != 200 || longest > limit {
-			t.Errorf("want only %q and %q within %v", noConfirm, unsent, limit)
-		}
-		unknown += counts[noConfirm]
-		p.peakBelow(80 * mib)
+	p.peakBelow(80 * mib)
+	return counts[noConfirm]
+}
+
+func TestOutboundStopsWhileAWriteIsStalled(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	l := s.newLegs()
+	p := s.startSender(l.env, publishOnly, defaultPublishTimeout)
+	p.repeatUntilRouted("first")
+	l.amqp.Stall()
+	body := strings.Repeat("x", mib)
+	if counts, _ := sendAtOnce(32, func(id string) string { return p.send("bound", id, body) }); counts[noRoom] == 0 {
+		t.Errorf("the socket took everything: %v", counts)
 	}
-	return unknown
+	p.termWithin(10 * time.Second)
+}
+
+func (p sender) termWithin(limit time.Duration) {
+	p.stand.t.Helper()
+	began := time.Now()
+	if p.term(); time.Since(began) > limit {
+		p.stand.t.Errorf("the stop took %v", time.Since(began))
+	}
 }
 
 func TestOutboundFinishesAfterSIGTERM(t *testing.T) {
@@ -149,6 +174,7 @@ func outboundChain(t *testing.T, broker *testkit.Broker) {
 	}
 	t.Cleanup(func() { _ = redis.Close() })
 	a, b := newStandOn(t, broker, redis, nil), newStandOn(t, broker, redis, nil)
+	time.Sleep(2 * time.Second) // RabbitMQ 3.10 can lose younger quorum queues in a kill, and does not say when they are safe
 	quick := env{
 		"DEDUP_LEASE": "3s", "FORWARD_TIMEOUT": "2s", "RETRY_BACKOFF": "100ms", "RETRY_HOLD": "1m", "RETRY_MAX_ATTEMPTS": "1000", "FORWARD_CONCURRENCY": "4",
 	}

@@ -21,6 +21,7 @@ type stand struct {
 	ctx     context.Context // ends with the test's patience
 	broker  *testkit.Broker
 	redis   *testkit.Redis
+	binary  *testkit.Binary // what start runs
 	client  *testkit.Client
 	service *testkit.Service
 	queue   string
@@ -70,7 +71,7 @@ func newStandOn(t *testing.T, broker *testkit.Broker, redis *testkit.Redis, beha
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	queue := fmt.Sprintf("%s.%d", strings.NewReplacer("/", ".", " ", "-", ",", "").Replace(t.Name()), standNumber.Add(1))
-	s := &stand{t: t, ctx: ctx, broker: broker, redis: redis, queue: queue, dead: queue + ".dead"}
+	s := &stand{t: t, ctx: ctx, broker: broker, redis: redis, binary: shared.Binary, queue: queue, dead: queue + ".dead"}
 	s.dial()
 	service, err := testkit.StartService(behaviour)
 	s.must(err)
@@ -150,7 +151,7 @@ func (s *stand) onRecord(operation, id string) testkit.Match {
 // start starts a replica. Later settings win over earlier ones, and all over the stand's own.
 func (s *stand) start(settings ...env) *replica {
 	s.t.Helper()
-	return s.startBinary(shared.Binary, settings...)
+	return s.startBinary(s.binary, settings...)
 }
 
 func (s *stand) startBinary(binary *testkit.Binary, settings ...env) *replica {
