@@ -49,7 +49,7 @@ func (a *api) findQueue(r *request) error {
 			return nil
 		}
 	}
-	return errorf(http.StatusNotFound, "%q is not in QUEUES (%s)", name, a.Cfg.QueueNames.List())
+	return errorf(http.StatusNotFound, "%q is not in QUEUES (%s) of the running process; if several run here, ADMIN_ADDR selects one", name, a.Cfg.QueueNames.List())
 }
 
 // parseOptions refuses unknown and malformed options: ignoring a misspelt dry_run would start a real run.

@@ -23,7 +23,7 @@ const (
 // checkStore checks that the store accepts claims, and how its servers are configured.
 func checkStore(ctx context.Context, cfg *config.Config, rate float64) []finding {
 	const subject = about("store")
-	if cfg.PublishesOnly() {
+	if len(cfg.Queues) == 0 && cfg.Dedup.Store == dedup.StoreMemory { // only publishing, even if PUBLISH_TO is invalid
 		return nil
 	}
 	if len(cfg.Dedup.Validate()) > 0 {

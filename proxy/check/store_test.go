@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/status"
 )
@@ -17,6 +18,15 @@ func levels(all []finding) (l []level) {
 		l = append(l, f.Level)
 	}
 	return l
+}
+
+func TestPublishingAloneHasNoStoreToCheck(t *testing.T) {
+	for _, to := range []string{"shop/#", "invalid"} {
+		cfg, _ := config.Parse([]string{"PUBLISH_TO=" + to})
+		if found := checkStore(t.Context(), cfg, 0); len(found) > 0 {
+			t.Errorf("PUBLISH_TO=%s: %v", to, found)
+		}
+	}
 }
 
 func TestAdviseServer(t *testing.T) {

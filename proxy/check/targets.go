@@ -24,9 +24,19 @@ func checkTargets(ctx context.Context, targets config.PublishTargets, b *broker.
 		if err != nil {
 			return append(all, subject.failWith(err))
 		}
-		all = append(all, judgeTarget(subject, target, notice))
+		found := judgeTarget(subject, target, notice)
+		if found.Level == levelOK && target.Exchange == config.DefaultExchange && isMissing(conn, target.Key) {
+			found = subject.warn("the queue does not exist, so publishing to it gets 422", "declare it, or correct PUBLISH_TO")
+		}
+		all = append(all, found)
 	}
 	return all
+}
+
+// isMissing is false if the user may not look at the queue, which publishing does not require.
+func isMissing(conn *broker.Connection, queue string) bool {
+	err := broker.CheckQueue(conn, queue, broker.AccessWrite)
+	return err != nil && broker.EndReasonOf(err) == broker.EndQueueMissing
 }
 
 // probeTarget publishes with an invalid expiration and returns the broker's refusal. The broker checks the expiration after the

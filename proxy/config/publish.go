@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/agnivade/levenshtein"
+
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/secure"
 )
@@ -42,7 +44,9 @@ func (c *Config) PublishesOnly() bool { return c.Publish.Enabled() && len(c.Queu
 func (e *environment) enablePublishing() bool {
 	_, set := e.Lookup("PUBLISH_TO")
 	if !set {
-		maps.DeleteFunc(e.vars, func(name, _ string) bool { return strings.HasPrefix(name, "PUBLISH_") })
+		maps.DeleteFunc(e.vars, func(name, _ string) bool {
+			return strings.HasPrefix(name, "PUBLISH_") && levenshtein.ComputeDistance(name, "PUBLISH_TO") > 1 // a typo stays, to be reported
+		})
 	}
 	return set
 }

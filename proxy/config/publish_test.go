@@ -42,6 +42,13 @@ func TestPublishSettingsOfAnotherProgramAreIgnored(t *testing.T) {
 	}
 }
 
+func TestAMisspeltPublishToIsReported(t *testing.T) {
+	cfg, _ := config.Parse([]string{"PUBLISH_T0=shop/#"})
+	if !strings.Contains(strings.Join(cfg.Warnings, "\n"), "did you mean PUBLISH_TO?") {
+		t.Errorf("warnings: %q", cfg.Warnings)
+	}
+}
+
 func TestPublishPatternsMatchLikeARegularExpression(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pattern := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "*", "#"}), 0, 5).Draw(t, "pattern")
