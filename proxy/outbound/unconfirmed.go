@@ -23,9 +23,9 @@ func (m *sentMessage) verdict(acked bool) *Failure {
 	case !acked:
 		return Failf(Nacked, "a queue refused the message, because it is full or down; other queues may have taken it")
 	case m.returned:
-		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok")
+		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok to discard it")
 	case m.maybeReturned:
-		return Failf(UnroutedCopy, "no queue took this message, or a concurrent one with the same Idempotency-Key: create or bind one, or add ?unrouted=ok")
+		return Failf(UnroutedCopy, "no queue took this message, or a concurrent one with the same Idempotency-Key: create or bind one, or add ?unrouted=ok to discard it")
 	}
 	return nil
 }

@@ -122,6 +122,8 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 		}
 	}
 	p.wants(settings, 1, "does not consume", "advise", "q")
+	settings["PUBLISH_TO"] = "amq.default/absent"
+	p.wants(settings, 0, "the queue does not exist", "check")
 	settings["PUBLISH_TO"] = "absent/#"
 	p.wants(settings, 1, "the exchange does not exist", "check")
 	if ready, _, err := s.client.Depth(s.queue); ready != 0 || err != nil {
@@ -134,7 +136,7 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 	}
 }
 
-// Each example loses its first confirm, and must repeat the request. After a 4xx it must fail without a repeat.
+// Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.
 func TestOutboundExamples(t *testing.T) {
 	t.Parallel()
 	for language, run := range map[string]struct{ program, flag, prelude string }{
@@ -165,7 +167,7 @@ func TestOutboundExamples(t *testing.T) {
 			s.must(s.client.Unbind(s.queue, "orders.created", s.queue))
 			mistake := exec.CommandContext(s.ctx, run.program, example.Args[1:]...)
 			mistake.Env = example.Env
-			if out, err := mistake.CombinedOutput(); err == nil || !strings.Contains(string(out), "422") {
+			if out, err := mistake.CombinedOutput(); err == nil || !strings.Contains(string(out), "no queue took the message") {
 				t.Errorf("an unrouted message gave %q (%v)", out, err)
 			}
 			p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="unrouted"}`: 1})
