@@ -200,12 +200,10 @@ func TestForgottenConsumerIsReplaced(t *testing.T) {
 	r := s.start(l.env)
 	r.waitConsuming()
 	cancel := l.amqp.Barrier(testkit.ToClient, testkit.AMQPMethod(60, 30))
-	s.redeclare(s.queue, s.client.DeclareSource, nil)
-	go func() { // RabbitMQ 3.10 sometimes sends none, which has the same effect
-		if cancel.Wait(t.Context()) == nil {
-			cancel.Swallow()
-		}
-	}()
+	s.must(s.client.Delete(s.queue))
+	s.must(cancel.Wait(s.ctx)) // RabbitMQ 3.10 sends none if the queue is back at once: see docs/guarantees.md
+	s.declare(s.queue)
+	cancel.Swallow()
 	r.checkSays("none", 1, "the broker has none")
 	s.publish("a")
 	s.answered("a")
