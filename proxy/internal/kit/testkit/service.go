@@ -259,7 +259,9 @@ func answer(a Action, w http.ResponseWriter) int {
 	}
 	w.WriteHeader(status)
 	_, _ = w.Write(a.Body)
-	_ = http.NewResponseController(w).Flush() // an error is that the caller is gone
+	if errors.Is(http.NewResponseController(w).Flush(), net.ErrClosed) { // Stop came first; other errors mean that the caller is gone
+		return 0
+	}
 	return status
 }
 

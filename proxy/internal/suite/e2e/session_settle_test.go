@@ -24,6 +24,7 @@ func TestAnswerInTheMomentOfTheTimeout(t *testing.T) {
 	orders := ids("order", 60)
 	s.publish(orders...)
 	s.answered(orders...)
+	r.waitSettled("done", len(orders)) // after a late answer, the repeat may still be in a wait queue
 	s.settled()
 	intime := 0
 	for _, id := range orders {
