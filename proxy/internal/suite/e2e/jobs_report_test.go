@@ -73,13 +73,21 @@ func TestJobsReportBeforeTheAnswer(t *testing.T) {
 	s.endsAsReported(r)
 }
 
+// startJobsAndPause starts a job for each word, and pauses before they fall silent, so that no claim takes over. A pause before
+// their messages are in the work queue could return them to the source queue, where they would count as duplicates.
+func (s *stand) startJobsAndPause() *replica {
+	s.t.Helper()
+	r := s.start(longWork, soonSilent, env{"FORWARD_SILENCE": "10s"})
+	s.publish(reportWords...)
+	r.waitSettled("parked", len(reportWords))
+	r.pauseAndWait()
+	return r
+}
+
 func TestJobsReportAfterSilence(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, acceptFirst)
-	r := s.start(longWork, soonSilent)
-	s.publish(reportWords...)
-	s.underWay(5)
-	r.pauseAndWait() // so that no claim takes over
+	r := s.startJobsAndPause()
 	r.waitMetric(jobsSilent, 5)
 	s.reportEachTwice()
 	r.resume()

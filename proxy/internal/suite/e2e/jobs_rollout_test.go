@@ -37,11 +37,7 @@ func jobsBesideReleased(t *testing.T, released *testkit.Binary) {
 func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
 	s := newStand(t, acceptFirst)
 	s.shortenWorkQueueTTL(3 * time.Second)
-	r := s.start(longWork, soonSilent)
-	s.publish(reportWords...)
-	s.underWay(len(reportWords))
-	r.pauseAndWait()
-	r.waitSettled("parked", len(reportWords))
+	r := s.startJobsAndPause()
 	for _, word := range reportWords {
 		s.report(s.job(word, 1), word, 204)
 	}
