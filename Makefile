@@ -68,6 +68,7 @@ page: ## test the status page in a browser; screenshots go to .cache/page
 	go test -count=1 -timeout 10m ./proxy/internal/suite/browser
 
 check: lint ## run lint and unit tests
+	@.ci/install rabbitmq redis
 	go test -short $(UNIT)
 
 docs-check: ## run the manual's commands, check its links and tables; needs root
