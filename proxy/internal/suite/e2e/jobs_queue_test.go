@@ -55,11 +55,11 @@ func TestJobsByTheThousand(t *testing.T) {
 // Catches: a job's message or its duplicate that waits for a slot or behind the backlog, until the record of the success has expired.
 func TestJobsDoNotQueueBehindTheBacklog(t *testing.T) {
 	t.Parallel()
-	const retention = 9 * time.Second
+	const retention = 27 * time.Second // bounds the timeouts, which no request of the backlog may reach
 	s := newStand(t, acceptJobs)
-	r := s.start(longWork, soonSilent, env{
-		"FORWARD_WORK_CONCURRENCY": "1", "PREFETCH": "2", "FORWARD_SILENCE": "3s",
-		"FORWARD_WORK_MAX": "5s", "RETRY_MAX_AGE": "5500ms", "DEDUP_RETENTION": retention.String(),
+	r := s.start(longWork, env{
+		"FORWARD_WORK_CONCURRENCY": "1", "PREFETCH": "2", "FORWARD_TIMEOUT": "12s", "FORWARD_SILENCE": "7s", "DEDUP_LEASE": "10s",
+		"FORWARD_WORK_MAX": "15s", "RETRY_MAX_AGE": "16s", "DEDUP_RETENTION": retention.String(),
 	})
 	r.waitConsuming()
 	s.publish("a")
