@@ -198,14 +198,17 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s.posts("bad", 1)
 	})
 	t.Run("a refused dead letter is compressed", func(t *testing.T) { compressedDeadLetter(t, broker) })
-	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
-		s := newStand(t)
-		s.publishLarge(s.queue, 120e6, "huge")
-		s.publish("a", "b", "c")
-		s.withoutRaceDetector()
-		r := s.start(env{"GOMEMLIMIT": "171MiB"})
-		s.answered("a", "b", "c")
-		s.postedWhole(120e6, "huge")
-		r.peakBelow(200e6)
-	})
+}
+
+// Not parallel: under the race detector, copying this body stops the test process for seconds, and other tests' services with it.
+func TestLargeBodyOf120MBIsDoneIn200MB(t *testing.T) {
+	s := newStandOn(t, ownBroker(t, testkit.BrokerOptions{}), shared.Redis, nil)
+	s.largestMessage(128 * mib)
+	s.publishLarge(s.queue, 120e6, "huge")
+	s.publish("a", "b", "c")
+	s.withoutRaceDetector()
+	r := s.start(env{"GOMEMLIMIT": "171MiB"})
+	s.answered("a", "b", "c")
+	s.postedWhole(120e6, "huge")
+	r.peakBelow(200e6)
 }
