@@ -108,9 +108,11 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
-	frame := 4096
-	if strings.Contains(s.ctl("eval", "application:get_env(rabbit, initial_frame_max)."), "8192") { // the minimum since RabbitMQ 4.1
-		frame = 8192
+	version, err := s.broker.Version()
+	s.must(err)
+	frame := 8192 // the minimum since RabbitMQ 4.1
+	if strings.HasPrefix(version, "RabbitMQ 3.") || strings.HasPrefix(version, "RabbitMQ 4.0.") {
+		frame = 4096
 	}
 	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, frame_max, %d).", frame))
 	s.dial()
