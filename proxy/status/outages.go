@@ -68,6 +68,7 @@ func consumerDown(s Snapshot) *Notice {
 }
 
 // createQueueCommand imports a definition. Unlike rabbitmqadmin, that needs no plugin or login and has one syntax in all versions.
+// It needs a file that the broker's user can read: on RabbitMQ 4.0.5, an import from standard input hangs.
 func createQueueCommand(s Snapshot) string {
 	type object = map[string]any
 	arguments := object{"x-queue-type": "quorum"}
@@ -76,7 +77,8 @@ func createQueueCommand(s Snapshot) string {
 	}
 	queue := object{"vhost": s.Vhost, "name": s.Name, "durable": true, "auto_delete": false, "arguments": arguments}
 	definitions, _ := json.Marshal(object{"queues": []object{queue}})
-	return "printf %s " + answer.ShellQuote(string(definitions)) + " | rabbitmqctl import_definitions"
+	return "f=$(mktemp) && printf %s " + answer.ShellQuote(string(definitions)) +
+		` >"$f" && chmod a+r "$f" && rabbitmqctl import_definitions "$f" && rm "$f"`
 }
 
 func deadLetterPublishingDown(s Snapshot) *Notice {

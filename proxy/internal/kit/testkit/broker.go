@@ -221,7 +221,7 @@ func (b *Broker) runTool(ctx context.Context, program string, args ...string) (s
 
 // CtlScript is a shell script that acts as rabbitmqctl for this node, so that documented commands run unchanged.
 func (b *Broker) CtlScript() string {
-	path, args := b.programs.command(b.programs.ctl) // b.env names the node: with -n, RabbitMQ 4.3 reads no standard input
+	path, args := b.programs.command(b.programs.ctl) // b.env names the node
 	var words strings.Builder
 	for _, word := range slices.Concat([]string{"exec", "env", "-i", "-C", b.dir}, b.env, []string{path}, args) {
 		words.WriteString("'" + word + "' ")

@@ -43,7 +43,7 @@ func TestDeletedQueueIsReportedAsLoss(t *testing.T) {
 		omits(t, output, "Messages wait in the queue")
 	}
 	says(t, told[0], "rabbitmqctl import_definitions")
-	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + toldTo(t, told[1], `(printf .* import_definitions)`)
+	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + toldTo(t, told[1], `(f=.* import_definitions .* rm "\$f")`)
 	if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", shared.Broker.CtlScript()).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, output)
 	}
