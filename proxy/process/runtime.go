@@ -82,9 +82,10 @@ func bodyMemory(cfg *config.Config) *broker.Memory {
 }
 
 // UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further
-// threads cost more CPU time in wake-ups than they add in speed.
+// threads cost more CPU time in wake-ups than they add in speed. It also relaxes the timers, which only suits one core.
 func UseOneCore(gomaxprocs string) {
 	if gomaxprocs == "" {
 		runtime.GOMAXPROCS(1)
+		relaxTimers()
 	}
 }

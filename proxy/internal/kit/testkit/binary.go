@@ -26,6 +26,11 @@ func Build(ctx context.Context, race bool, args ...string) (*Binary, error) {
 	return build(ctx, nil, args...)
 }
 
+// buildRelease compiles the program as make build does.
+func buildRelease(ctx context.Context) (*Binary, error) {
+	return build(ctx, []string{"CGO_ENABLED=0"}, "-trimpath", "-ldflags", "-s -w")
+}
+
 func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
 	root, err := ModuleRoot(ctx)
 	if err != nil {

@@ -32,7 +32,7 @@ type ServersOptions struct {
 
 	Race      bool // build with the race detector
 	Release   bool // build with the flags of a release; overrides Race
-	AlsoPlain bool // build a second binary, without the race detector
+	AlsoPlain bool // build a second binary, with the flags of a release
 	SkipBuild bool
 
 	Progress func(step string, took time.Duration) // optional; called after each successful step, never concurrently
@@ -93,12 +93,12 @@ func (s *Servers) startRedis(ctx context.Context, options ServersOptions) (err e
 
 func (s *Servers) build(ctx context.Context, options ServersOptions) (err error) {
 	if options.Release {
-		s.Binary, err = build(ctx, []string{"CGO_ENABLED=0"}, "-trimpath", "-ldflags", "-s -w")
+		s.Binary, err = buildRelease(ctx)
 	} else {
 		s.Binary, err = Build(ctx, options.Race)
 	}
 	if err == nil && options.AlsoPlain {
-		s.Plain, err = Build(ctx, false)
+		s.Plain, err = buildRelease(ctx)
 	}
 	return err
 }
