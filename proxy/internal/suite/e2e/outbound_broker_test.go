@@ -21,6 +21,7 @@ func TestOutboundOnItsOwnBroker(t *testing.T) {
 	broker := ownBroker(t, testkit.BrokerOptions{Config: []string{"max_message_size = 300000"}})
 	t.Run("refusals", func(t *testing.T) { outboundRefusals(t, broker) })
 	t.Run("stuck queue", func(t *testing.T) { outboundStuckQueue(t, broker) })
+	t.Run("default exchange", func(t *testing.T) { outboundDefaultExchange(t, broker) })
 	t.Run("routes change", func(t *testing.T) { outboundRoutesChange(t, broker) })
 	t.Run("missing confirm", func(t *testing.T) { outboundMissingConfirm(t, broker) })
 	t.Run("alarm", func(t *testing.T) { outboundAlarm(t, broker) })
@@ -97,6 +98,24 @@ func outboundStuckQueue(t *testing.T, broker *testkit.Broker) {
 	})
 	s.resume(stuck)
 	p.repeatUntilRouted("afterwards")
+}
+
+// Catches: queues of the default exchange that share a channel, so that one without confirms uses up the room of all.
+func outboundDefaultExchange(t *testing.T, broker *testkit.Broker) {
+	s := newStandOn(t, broker, shared.Redis, nil)
+	stuck := s.queue + ".stuck"
+	p := s.startSender(publishOnly, defaultPublishTimeout, env{"PUBLISH_TO": "amq.default/" + s.queue + ",amq.default/" + stuck})
+	sendTo := func(queue, id string) string {
+		return p.post("amq.default/"+queue, "{}", http.Header{"Idempotency-Key": {id}})
+	}
+	s.must(s.client.DeclareQuorum(stuck, nil))
+	s.eventually("the queue confirms", func() (bool, error) { return sendTo(stuck, "early") == wasRouted, nil })
+	s.suspend(stuck)
+	defer s.resume(stuck)
+	if counts, _ := sendAtOnce(300, func(id string) string { return sendTo(stuck, id) }); counts[noRoom] == 0 {
+		t.Errorf("the queue's channel is not full: %v", counts)
+	}
+	s.eventually("the other queue works", func() (bool, error) { return sendTo(s.queue, "a") == wasRouted, nil })
 }
 
 // Catches: "published": "no" for a message that a queue has, because a later one found the binding or the exchange gone.
