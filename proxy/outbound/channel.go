@@ -56,7 +56,10 @@ func (c *channel) run() {
 	}
 	// The first message goes alone. If the broker refuses the exchange, no other message is left with an unknown outcome.
 	if first := c.writeNext(); first != nil && c.awaitFirst(first) {
-		for c.unconfirmed.overtaking() < maxOvertaking && c.writeNext() != nil {
+		for c.unconfirmed.overtaking() < maxOvertaking {
+			if c.writeNext() == nil {
+				break
+			}
 		}
 	}
 	c.close()
@@ -102,7 +105,7 @@ func (c *channel) write(r request) (answered <-chan struct{}) {
 		c.unconfirmed.remove(sent)
 		sent.result <- notWritten
 	}
-	if err != nil {
+	if err != nil { // after any other error the message stays listed, and close answers it
 		return nil
 	}
 	c.unconfirmed.setAnswered(sent, confirm.Done())
