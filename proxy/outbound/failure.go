@@ -19,9 +19,10 @@ const (
 
 // After these a queue may have the message.
 const (
-	Nacked       Reason = "nacked"
-	UnroutedCopy Reason = "unrouted-copy"
-	NoConfirm    Reason = "no-confirm"
+	Nacked          Reason = "nacked"
+	UnroutedCopy    Reason = "unrouted-copy"
+	UnroutedDelayed Reason = "unrouted-delayed"
+	NoConfirm       Reason = "no-confirm"
 )
 
 // Failure describes a message that was not both routed and confirmed.

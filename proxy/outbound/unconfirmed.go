@@ -13,6 +13,7 @@ type sentMessage struct {
 	size, number  int
 	result        chan<- *Failure
 	answered      <-chan struct{} // closed by the confirm; nil while the message is being written
+	delayed       bool            // has the header x-delay
 	returned      bool            // certainly
 	maybeReturned bool            // this message or a copy of it
 }
@@ -22,6 +23,8 @@ func (m *sentMessage) verdict(acked bool) *Failure {
 	switch {
 	case !acked:
 		return Failf(Nacked, "a queue refused the message, because it is full or down; other queues may have taken it")
+	case m.maybeReturned && m.delayed: // https://github.com/rabbitmq/rabbitmq-delayed-message-exchange/issues/7
+		return Failf(UnroutedDelayed, "no queue took the message yet, but a delayed-message exchange routes it after x-delay: for such an exchange add ?unrouted=ok, otherwise create or bind a queue")
 	case m.returned:
 		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok to discard it")
 	case m.maybeReturned:
@@ -42,6 +45,7 @@ func (u *unconfirmed) add(r request) *sentMessage {
 	defer u.mu.Unlock()
 	u.added++
 	m := &sentMessage{key: r.message.Key, id: r.message.MessageId, size: len(r.message.Body), number: u.added, result: r.result}
+	_, m.delayed = r.message.Headers["x-delay"]
 	u.messages = append(u.messages, m)
 	return m
 }

@@ -63,7 +63,7 @@ func decodeValue(name, value string) (text string, err error) {
 	}
 	if name == "idempotency-key" && strings.HasPrefix(value, `"`) {
 		if value, err = strconv.Unquote(value); err != nil {
-			return "", errors.New("is not a valid quoted string: write a leading quote that belongs to the key as %22")
+			return "", errors.New("is not a valid quoted string: extend a quoted key inside its quotes, and write a leading quote that belongs to the key as %22")
 		}
 	}
 	if text, err = url.PathUnescape(value); err != nil {

@@ -49,8 +49,8 @@ func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) 
 	}
 	began, m := p.journal.begin(), &outbound.Message{}
 	failure := p.publish(w, r, path, m)
-	m.Body, m.Headers = nil, nil // their memory is no longer reserved
-	succeeded := failure == nil || r.URL.RawQuery == unroutedOK && (failure.Reason == outbound.Unrouted || failure.Reason == outbound.UnroutedCopy)
+	m.Body, m.Headers = nil, nil // the answer may have to wait for the client, and must not keep them alive
+	succeeded := failure == nil || r.URL.RawQuery == unroutedOK && answers[failure.Reason].code == http.StatusUnprocessableEntity
 	p.journal.end(began, m, failure, succeeded)
 	if succeeded {
 		writeSuccess(w, m.MessageId, failure == nil)

@@ -37,6 +37,9 @@ func TestOutboundAnswers(t *testing.T) {
 		{path: "absent/key", want: "404 no-exchange no"},
 		{path: s.queue + "/loose", want: wasUnrouted},
 		{path: s.queue + "/loose?unrouted=ok", want: "200 false"},
+		{s.queue + "/loose", "RabbitMQ-Header-X-Delay", "5000", "422 unrouted-delayed unknown"},
+		{s.queue + "/loose?unrouted=ok", "RabbitMQ-Headers", `{"x-delay":5000}`, "200 false"},
+		{bound, "RabbitMQ-Header-X-Delay", "5000", wasRouted},
 		{path: bound + ".full", want: "503 nacked unknown"},
 	} {
 		header := http.Header{"Idempotency-Key": {"a"}, "Authorization": {"Bearer confidential-0123456789"}}
@@ -45,16 +48,16 @@ func TestOutboundAnswers(t *testing.T) {
 		}
 		s.sameAnswer(p.post(c.path, "confidential", header), c.want)
 	}
-	arrived, err := s.client.Take(s.ctx, s.queue, 7) // the nacked one too
+	arrived, err := s.client.Take(s.ctx, s.queue, 8) // the nacked one too
 	s.must(err)
 	if m := arrived[0]; m.MessageId != "a" || m.DeliveryMode != amqp.Persistent || string(m.Body) != "confidential" {
 		t.Errorf("the queue got %+v", m)
 	}
 	s.must(s.client.WaitEmpty(s.ctx, s.queue))
-	for outcome, n := range map[string]float64{"confirmed": 5, "refused": 3, "unrouted": 2, "unknown": 1, "unsent": 0} {
+	for outcome, n := range map[string]float64{"confirmed": 6, "refused": 3, "unrouted": 2, "unknown": 3, "unsent": 0} {
 		p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="` + outcome + `"}`: n})
 	}
-	p.hasMetrics(map[string]float64{"rabbitonce_publish_seconds_count": 16, "rabbitonce_publishes_under_way": 0, "rabbitonce_publishing_up": 1})
+	p.hasMetrics(map[string]float64{"rabbitonce_publish_seconds_count": 19, "rabbitonce_publishes_under_way": 0, "rabbitonce_publishing_up": 1})
 	p.term()
 	if log := p.Logs.Text(); strings.Contains(log, "confidential") || strings.Contains(log, `"waiting"`) {
 		t.Error("the log shows a body, a token or a lost connection")
