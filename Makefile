@@ -33,23 +33,20 @@ demo: ## show a plain consumer and rabbitonce under failures (RABBITMQ_URL, REDI
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@echo "==> building" >&2
-	@mkdir -p .cache
-	@go build -o .cache/demo ./proxy/internal/cmd/demo
-	@exec .cache/demo
+	@go build -o .cache/bin/demo ./proxy/internal/cmd/demo
+	@exec .cache/bin/demo
 
 servers: ## run RabbitMQ (5672, management 15672) and Redis (6379) until Ctrl-C
 	@.ci/install rabbitmq redis
-	@mkdir -p .cache
-	@go build -o .cache/servers ./proxy/internal/cmd/servers
-	@exec .cache/servers
+	@go build -o .cache/bin/servers ./proxy/internal/cmd/servers
+	@exec .cache/bin/servers
 
 bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
-	@mkdir -p .cache
 	@[[ ! instructions =~ ^($(SCENARIO))$$ ]] || .ci/install valgrind
-	@go build -o .cache/bench ./proxy/internal/cmd/bench
-	@exec .cache/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
+	@go build -o .cache/bin/bench ./proxy/internal/cmd/bench
+	@exec .cache/bin/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
 		$(if $(AGAINST),-against '$(abspath $(AGAINST))') $(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
 
 test: ## test against real servers with -race, except suites with their own target
@@ -122,9 +119,8 @@ examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=rege
 
 compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPARE_RECORD=1)
 	@.ci/install rabbitmq redis postgres
-	@mkdir -p .cache
-	@go build -o .cache/compare ./proxy/internal/cmd/compare
-	@exec .cache/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
+	@go build -o .cache/bin/compare ./proxy/internal/cmd/compare
+	@exec .cache/bin/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
 
 build: ## build the static binary ./rabbitonce
 	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
