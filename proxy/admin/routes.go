@@ -17,6 +17,9 @@ import (
 	"rabbitonce/proxy/process"
 )
 
+// whereToPublish answers a publish request that was sent to another port.
+const whereToPublish = "publish at SIDECAR_ADDR, with PUBLISH_TO set"
+
 // healthRoutes serves HEALTH_ADDR. It shows no payloads, and only /drain changes anything.
 func healthRoutes(p *process.Process) http.Handler {
 	r := chi.NewRouter()
@@ -44,7 +47,7 @@ func healthRoutes(p *process.Process) http.Handler {
 	r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
 	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/publish") {
-			http.Error(w, "this is HEALTH_ADDR: publish at SIDECAR_ADDR, with PUBLISH_TO set", http.StatusNotFound)
+			http.Error(w, "this is HEALTH_ADDR: "+whereToPublish, http.StatusNotFound)
 			return
 		}
 		http.NotFound(w, r)
@@ -68,6 +71,10 @@ func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
 	r := chi.NewRouter()
 	r.Use(limitBody, authorize(p.Cfg.AdminToken), routeEscaped)
 	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/publish") {
+			writeError(w, errorf(http.StatusNotFound, "this is ADMIN_ADDR: %s", whereToPublish))
+			return
+		}
 		writeError(w, errorf(http.StatusNotFound, "there is no %s here", r.URL.EscapedPath()))
 	})
 	r.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {

@@ -332,10 +332,12 @@ func TestReadyzAnswers503WithTheReason(t *testing.T) {
 	want(http.StatusOK, "ok")
 }
 
-func TestPublishAtHealthAddrNamesSidecarAddr(t *testing.T) {
-	_, p := adminOf(t)
-	got := ask(healthRoutes(p), http.MethodPost, "/publish/shop/order", "{}")
-	if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), "SIDECAR_ADDR") {
-		t.Errorf("%d %s", got.Code, got.Body)
+func TestPublishAtAnotherPortNamesSidecarAddr(t *testing.T) {
+	admin, p := adminOf(t)
+	for _, h := range []http.Handler{healthRoutes(p), admin} {
+		got := ask(h, http.MethodPost, "/publish/shop/order", "{}")
+		if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), "SIDECAR_ADDR") {
+			t.Errorf("%d %s", got.Code, got.Body)
+		}
 	}
 }

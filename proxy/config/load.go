@@ -51,7 +51,7 @@ func Parse(environ []string) (*Config, []string) {
 	if publishes {
 		cfg.checkPublish(env)
 	} else if len(cfg.QueueNames) == 0 {
-		env.report(errors.New("QUEUES: is required: the queues to consume, comma-separated"))
+		env.report(errors.New("QUEUES: is required: the queues to consume, comma-separated (to only publish, set PUBLISH_TO instead)"))
 		cfg.loadQueue(env, "queue", "") // report the problems of the common queue settings too
 	}
 	env.report(cfg.validate()...)

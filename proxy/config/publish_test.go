@@ -49,6 +49,12 @@ func TestAMisspeltPublishToIsReported(t *testing.T) {
 	}
 }
 
+func TestMissingQueuesMentionPublishing(t *testing.T) {
+	if _, problems := config.Parse([]string{"PUBLISHTO=shop/#"}); !strings.Contains(strings.Join(problems, "\n"), "to only publish, set PUBLISH_TO") {
+		t.Errorf("problems: %q", problems)
+	}
+}
+
 func TestPublishPatternsMatchLikeARegularExpression(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pattern := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "*", "#"}), 0, 5).Draw(t, "pattern")

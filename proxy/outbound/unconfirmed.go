@@ -26,7 +26,7 @@ func (m *sentMessage) verdict(acked bool) *Failure {
 	case m.maybeReturned && m.delayed: // https://github.com/rabbitmq/rabbitmq-delayed-message-exchange/issues/7
 		return Failf(UnroutedDelayed, "no queue took the message yet, but a delayed-message exchange routes it after x-delay: for such an exchange add ?unrouted=ok, otherwise create or bind a queue")
 	case m.returned:
-		return Failf(Unrouted, "no queue took the message: create or bind one, or add ?unrouted=ok to discard it")
+		return Failf(Unrouted, "no queue took the message with the routing key %q: create or bind one, or add ?unrouted=ok to discard it", m.key)
 	case m.maybeReturned:
 		return Failf(UnroutedCopy, "no queue took this message, or a concurrent one with the same Idempotency-Key: create or bind one, or add ?unrouted=ok to discard it")
 	}

@@ -170,7 +170,7 @@ func TestOutboundExamples(t *testing.T) {
 			s.must(s.client.Unbind(s.queue, "orders.created", s.queue))
 			mistake := exec.CommandContext(s.ctx, run.program, example.Args[1:]...)
 			mistake.Env = example.Env
-			if out, err := mistake.CombinedOutput(); err == nil || !strings.Contains(string(out), "no queue took the message") {
+			if out, err := mistake.CombinedOutput(); err == nil || !holdsAll(string(out), []string{"no queue took the message", "orders.created"}) {
 				t.Errorf("an unrouted message gave %q (%v)", out, err)
 			}
 			p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="unrouted"}`: 1})
