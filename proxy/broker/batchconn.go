@@ -12,12 +12,15 @@ const (
 	batchBytes = 64 << 10
 	// batchYields bounds how long a steady flow of writes can hold back the first one.
 	batchYields = 8
+	// After a batch of at least busyWrites, the next one waits up to gatherTimeout to become as large. One message makes fewer writes.
+	busyWrites    = 4
+	gatherTimeout = 2 * time.Millisecond
 	// lastBatchTimeout is how long Close waits for a stalled socket.
 	lastBatchTimeout = 100 * time.Millisecond
 )
 
-// batchConn joins writes that are ready at the same time. The AMQP library writes each message by itself, which costs a system call
-// here and a wake-up in the broker. No write waits for a timer or for a full batch.
+// batchConn joins writes. The AMQP library writes each message by itself, which costs a system call here, and a wake-up and a disk
+// sync in the broker. Only on a busy connection does a write wait for others.
 //
 // As with the socket's own buffer, a successful Write does not mean that the broker got the bytes: only a confirm does.
 type batchConn struct {
@@ -27,6 +30,7 @@ type batchConn struct {
 
 	mu     sync.Mutex // held while the socket stalls, so that Write stalls too
 	buffer *bufio.Writer
+	writes int // since the buffer was last sent
 }
 
 // newBatchConn starts a goroutine that runs until Close.
@@ -50,6 +54,10 @@ func (c *batchConn) Write(p []byte) (int, error) {
 	case c.written <- struct{}{}:
 	default:
 	}
+	if len(p) > c.buffer.Available() { // the buffer sends itself
+		c.writes = 0
+	}
+	c.writes++
 	return c.buffer.Write(p)
 }
 
@@ -62,21 +70,50 @@ func (c *batchConn) Close() error {
 }
 
 func (c *batchConn) flushUntil(closed <-chan struct{}) {
+	previous := 0
 	for {
 		select {
 		case <-c.written:
+			if previous >= busyWrites {
+				c.gather(previous)
+			}
 			c.yieldToWriters()
-			c.flush()
+			previous = c.flush()
 		case <-closed:
 			return
 		}
 	}
 }
 
-func (c *batchConn) flush() {
+// flush returns how many writes the batch had.
+func (c *batchConn) flush() (writes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_ = c.buffer.Flush() // the buffer keeps the error, and a broken socket fails Read too
+	select {
+	case <-c.written: // its write is in this batch
+	default:
+	}
+	writes, c.writes = c.writes, 0
+	return writes
+}
+
+// gather waits until the batch has that many writes, or gatherTimeout is over.
+func (c *batchConn) gather(writes int) {
+	timeout := time.After(gatherTimeout)
+	for !c.holds(writes) {
+		select {
+		case <-c.written:
+		case <-timeout:
+			return
+		}
+	}
+}
+
+func (c *batchConn) holds(writes int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.writes >= writes
 }
 
 // yieldToWriters lets other goroutines run for as long as that brings further writes.

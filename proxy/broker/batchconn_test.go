@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,6 +81,66 @@ func TestBatchConnDoesNotDelayALoneWrite(t *testing.T) {
 			t.Errorf("the read returned after %v (%v)", time.Since(began), err)
 		}
 	})
+}
+
+// socketLog notes when a socket was written to.
+type socketLog struct {
+	net.Conn
+	times chan time.Time
+}
+
+func (s socketLog) Write(p []byte) (int, error) {
+	s.times <- time.Now()
+	return len(p), nil
+}
+
+func TestBatchConnWaitsOnlyAfterABusyBatch(t *testing.T) {
+	const pause = 100 * time.Microsecond
+	for name, c := range map[string]struct {
+		previous []int // sizes of the writes of the batch before
+		writes   int   // one after each pause
+		want     []time.Duration
+	}{
+		"few before":    {[]int{1, 1, 1}, 2, []time.Duration{0, pause}},
+		"as many again": {[]int{1, 1, 1, 1, 1}, 5, []time.Duration{4 * pause}},
+		"fewer":         {[]int{1, 1, 1, 1, 1}, 3, []time.Duration{gatherTimeout}},
+		"a large body":  {[]int{4096, 2 * batchBytes, 4096, batchBytes, 1}, 1, []time.Duration{0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				near, _ := net.Pipe()
+				socket := socketLog{near, make(chan time.Time, 16)}
+				conn := &batchConn{Conn: socket, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(socket, batchBytes)}
+				for _, size := range c.previous { // before the flusher starts, so that they are one batch
+					_, _ = conn.Write(make([]byte, size))
+				}
+				go conn.flushUntil(t.Context().Done())
+				socket.sentSince(time.Now())
+				began := time.Now()
+				for range c.writes {
+					_, _ = conn.Write([]byte{1})
+					time.Sleep(pause)
+				}
+				if got := socket.sentSince(began); !slices.Equal(got, c.want) {
+					t.Errorf("batches left after %v, want %v", got, c.want)
+				}
+				began = time.Now()
+				_, _ = conn.Write([]byte{1})
+				if got := socket.sentSince(began); c.writes < busyWrites && !slices.Equal(got, []time.Duration{0}) {
+					t.Errorf("after a small batch, a lone write left after %v", got)
+				}
+			})
+		})
+	}
+}
+
+// sentSince lets all waits end, and returns the times of the writes since its last call.
+func (s socketLog) sentSince(began time.Time) (times []time.Duration) {
+	time.Sleep(time.Second)
+	for len(s.times) > 0 {
+		times = append(times, (<-s.times).Sub(began))
+	}
+	return times
 }
 
 func TestBatchConnReportsAFailedBatch(t *testing.T) {
