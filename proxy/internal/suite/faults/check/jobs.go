@@ -80,6 +80,15 @@ func (c *checker) fellSilent(s *story, r *Request) bool {
 	return r.Job != nil && !r.Job.confirmedBy(c.protectedUntil(s, r).Add(-deadlineSlack))
 }
 
+// mayStandIn reports whether the first claim of a life of the record may stand in for an earlier job, and send nothing. A second
+// copy of the job's message cannot tell a record that was deleted after its dead letter from one that the store has lost.
+func (c *checker) mayStandIn(s *story, life int) bool {
+	return s.queue.Silence > 0 && slices.ContainsFunc(s.requests, func(r *Request) bool {
+		_, unanswered := c.unknownRequest(s, r) // counts as a job, too
+		return s.life(r) < life && (r.Job != nil || unanswered)
+	})
+}
+
 func (c *checker) countJobs(s *story) {
 	for i, r := range s.requests {
 		if r.Job == nil {

@@ -26,6 +26,18 @@ pub 40
 send 40 c 1 40 71 202
 report 71 working 410
 letter unknown-outcome 1`
+	// A second copy of the message makes the claim at 52.
+	rejectedJob = `
+pub 40
+send 40 c 1 40 50 202
+report 50 reject 204
+dead 50
+letter rejected 1
+absent
+claim 52 1 A
+`
+	repeatedAfterLetter = "= jobs_retry/x reject" + rejectedJob + "claim 83 2 B unknown\nsend 83 c 2 flagged 83 83.1 400"
+	buriedAfterLetter   = "= jobs_deadletter/x reject" + rejectedJob + "claim 83 2 B unknown\ndead 83 unknown\nletter unknown-outcome 1"
 )
 
 func TestJobs(t *testing.T) {
@@ -41,6 +53,23 @@ func TestJobs(t *testing.T) {
 		}},
 		{"silence leads to a dead letter", buriedJob, []Remark{UnknownSilent}, []forgery{
 			{"its outcome was confirmed", "", "71 202\nreport 71 working 410", "60 202\nreport 60 fail 204", []Rule{LetterReason}},
+		}},
+	})
+}
+
+func TestACopyOfAJobComesAfterItsDeadLetter(t *testing.T) {
+	const job, noJob = "40 50 202\nreport 50 reject 204", "40 41 400"
+	accepted(t, []excuse{
+		{"it is repeated", repeatedAfterLetter, []Remark{SkippedStandIn}, []forgery{
+			{"there was no job", "", job, noJob, []Rule{AttemptSkipped}},
+			{"the queue has no long work", "", "jobs_retry/x reject\npub 40\nsend 40 c 1 " + job, "retry/x reject\npub 40\nsend 40 c 1 40 49.95 400", []Rule{AttemptSkipped}},
+			{"two numbers", "", "send 83 c 2", "send 83 c 3", []Rule{AttemptSkipped}},
+		}},
+		{"it is repeated after an answer that came too late", swap(t, repeatedAfterLetter, job, "40 49.95 400"), []Remark{SkippedStandIn}, nil},
+		{"it is dead-lettered", buriedAfterLetter, []Remark{UnknownStandIn}, []forgery{
+			{"there was no job", "", job, noJob, []Rule{LetterReason}},
+			{"the record was not deleted", "", "absent\nclaim 52 1 A", "", []Rule{LetterReason}},
+			{"the claim had a request", "", "claim 52 1 A", "claim 52 1 A\nsend 52 c 1 52 52.1 400", []Rule{LetterReason}},
 		}},
 	})
 }
