@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -36,15 +37,15 @@ func TestFaults(t *testing.T) {
 			t.Fatalf("round with FAULTS_SEED=%d: %v", seed, err)
 		}
 		report := check.Check(h)
-		sum.add(h, report, d, s.parked)
+		sum.add(seed, h, report, d, s.parked)
 		t.Logf("seed %d: %s", seed, roundLine(h, report))
 		if len(report.Violations) > 0 {
-			t.Errorf("round with FAULTS_SEED=%d broke promises:\n%s", seed, explain(h, report))
+			t.Logf("round with FAULTS_SEED=%d broke promises:\n%s", seed, explain(h, report))
 		}
 		seed++
 	}
 	fmt.Print(sum.text())
-	if err := sum.conclusive(); err != nil {
+	if err := errors.Join(sum.conclusive(), sum.verdict()); err != nil {
 		t.Error(err)
 	}
 }

@@ -21,17 +21,22 @@ type summary struct {
 	hit     map[string]int // requests in flight that the faults of a kind have hit
 	remarks map[check.Remark]int
 	broken  int
+	first   map[check.Rule]string // violation of each broken rule, with its seed
 	parked  float64
 }
 
-func (s *summary) add(h *check.History, r check.Report, d time.Duration, parked float64) {
+func (s *summary) add(seed uint64, h *check.History, r check.Report, d time.Duration, parked float64) {
 	if s.faults == nil {
 		s.faults, s.hit, s.remarks = map[string]int{}, map[string]int{}, map[check.Remark]int{}
+		s.first = map[check.Rule]string{}
 	}
 	s.rounds++
 	s.parked = parked
 	s.took += d
 	s.broken += len(r.Violations)
+	for _, v := range r.Violations {
+		s.first[v.Rule] = cmp.Or(s.first[v.Rule], fmt.Sprintf("FAULTS_SEED=%d: %v", seed, v))
+	}
 	for _, f := range h.Faults {
 		s.hit[f.Kind] += f.InFlight
 		s.faults[f.Kind]++
@@ -54,6 +59,15 @@ func (s *summary) text() string {
 		fmt.Fprintf(&b, "%9d  %9d  %s\n", s.faults[kind], s.hit[kind], kind)
 	}
 	return b.String()
+}
+
+// verdict is an error with one line for each broken rule, short enough to be found in the last lines of a log.
+func (s *summary) verdict() error {
+	var errs []error
+	for _, rule := range slices.Sorted(maps.Keys(s.first)) {
+		errs = append(errs, errors.New(s.first[rule]))
+	}
+	return errors.Join(errs...)
 }
 
 const (
