@@ -82,7 +82,7 @@ simulate: ## simulate random schedules of messages and faults (SCHEDULES=100000)
 
 faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED)
 	@.ci/install
-	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -run 'TestFaults|TestFailOver' ./proxy/internal/suite/faults
+	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -skip Mutations ./proxy/internal/suite/faults
 
 mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
 	@.ci/install
