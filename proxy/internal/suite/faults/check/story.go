@@ -85,9 +85,11 @@ func lives(writes []*Write) []time.Time {
 }
 
 // life is the number of a request's life of its record.
-func (s *story) life(r *Request) int {
+func (s *story) life(r *Request) int { return s.lifeAt(r.Sent.Add(storeSlack)) }
+
+func (s *story) lifeAt(t time.Time) int {
 	n := 0
-	for n < len(s.lives) && !s.lives[n].After(r.Sent.Add(storeSlack)) {
+	for n < len(s.lives) && !s.lives[n].After(t) {
 		n++
 	}
 	return n
