@@ -40,7 +40,7 @@ func TestFaults(t *testing.T) {
 		sum.add(seed, h, report, d, s.parked)
 		t.Logf("seed %d: %s", seed, roundLine(h, report))
 		if len(report.Violations) > 0 {
-			t.Logf("round with FAULTS_SEED=%d broke promises:\n%s", seed, explain(h, report))
+			t.Errorf("round with FAULTS_SEED=%d broke promises:\n%s", seed, explain(h, report))
 		}
 		seed++
 	}
