@@ -40,7 +40,10 @@ type Entry struct {
 func (e Entry) Open() bool { return e.Ended.IsZero() }
 
 // Journal holds every POST that a Service received, in order of arrival. It is safe for concurrent use.
+// Whoever has seen an answer finds it in the journal.
 type Journal struct {
+	answering sync.RWMutex // shared while answers leave, exclusive while entries are read; taken before mu
+
 	mu      sync.Mutex
 	entries []Entry
 	places  map[string][]int // by key, in entries
@@ -77,6 +80,21 @@ func (j *Journal) end(place, status int, ended time.Time) {
 	j.notifyLocked()
 }
 
+// answer ends an entry with the status that send returns. The caller of the service may have the answer before send returns.
+func (j *Journal) answer(place int, send func() (status int)) {
+	ended := time.Now() // the next attempt may begin as soon as the answer has left
+	j.answering.RLock()
+	defer j.answering.RUnlock()
+	j.end(place, send(), ended)
+}
+
+// lockAfterAnswers locks the journal once it has the answers that are leaving.
+func (j *Journal) lockAfterAnswers() {
+	j.answering.Lock()
+	defer j.answering.Unlock()
+	j.mu.Lock()
+}
+
 func (j *Journal) notifyLocked() {
 	close(j.changed)
 	j.changed = make(chan struct{})
@@ -84,14 +102,14 @@ func (j *Journal) notifyLocked() {
 
 // Entries returns a copy of the journal.
 func (j *Journal) Entries() []Entry {
-	j.mu.Lock()
+	j.lockAfterAnswers()
 	defer j.mu.Unlock()
 	return slices.Clone(j.entries)
 }
 
 // Take returns the journal and begins a new one. It fails if a POST is still in flight.
 func (j *Journal) Take() ([]Entry, error) {
-	j.mu.Lock()
+	j.lockAfterAnswers()
 	defer j.mu.Unlock()
 	for _, e := range j.entries {
 		if e.Open() {
@@ -113,7 +131,7 @@ func (j *Journal) Count() int {
 
 // ByKey returns the POSTs of one key.
 func (j *Journal) ByKey(key string) []Entry {
-	j.mu.Lock()
+	j.lockAfterAnswers()
 	defer j.mu.Unlock()
 	entries := make([]Entry, 0, len(j.places[key]))
 	for _, place := range j.places[key] {

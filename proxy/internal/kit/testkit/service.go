@@ -196,8 +196,7 @@ func (s *Service) handle(w http.ResponseWriter, r *http.Request) {
 		s.Journal.end(place, 0, time.Now())
 		panic(http.ErrAbortHandler)
 	}
-	ended := time.Now() // before the answer leaves: the next attempt may come before this one is in the journal
-	s.Journal.end(place, answer(action, w), ended)
+	s.Journal.answer(place, func() int { return answer(action, w) })
 }
 
 func read(r *http.Request, keep bool) Received {

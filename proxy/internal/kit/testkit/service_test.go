@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
@@ -73,6 +74,34 @@ func TestServiceJournal(t *testing.T) {
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusNotFound || s.Journal.Count() != 2 {
 		t.Errorf("GET: %d, journal %d", response.StatusCode, s.Journal.Count())
+	}
+}
+
+// slowFlusher is a connection whose handler loses the processor just after the answer has left.
+type slowFlusher struct {
+	*httptest.ResponseRecorder
+	left chan struct{}
+}
+
+func (w slowFlusher) Flush() {
+	close(w.left)
+	time.Sleep(100 * time.Millisecond)
+}
+
+func TestJournalHasEveryAnswerThatLeft(t *testing.T) {
+	readers := map[string]func(*Journal) []Entry{
+		"Entries": (*Journal).Entries,
+		"ByKey":   func(j *Journal) []Entry { return j.ByKey("") },
+		"Take":    func(j *Journal) []Entry { entries, _ := j.Take(); return entries },
+	}
+	for name, read := range readers {
+		s := startService(t, nil)
+		w := slowFlusher{httptest.NewRecorder(), make(chan struct{})}
+		go s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil))
+		<-w.left
+		if entries := read(s.Journal); len(entries) != 1 || entries[0].Open() || entries[0].Status != http.StatusOK {
+			t.Errorf("%s after the answer: %+v", name, entries)
+		}
 	}
 }
 
