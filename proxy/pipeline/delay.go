@@ -30,11 +30,10 @@ const (
 	// minEvictableWait is the shortest wait that is worth a move to a wait queue.
 	minEvictableWait = 500 * time.Millisecond
 
-	moveTimeout      = publish.SettlingTime + 3*time.Second // for a message that can also wait here
-	finalMoveTimeout = publish.SettlingTime + 2*time.Second // at the end of its session
+	moveTimeout        = publish.SettlingTime + 3*time.Second  // for a message that can also wait here
+	arrivalMoveTimeout = publish.SettlingTime + 13*time.Second // for one that is otherwise POSTed at its delivery limit, where a crash drops it
+	finalMoveTimeout   = publish.SettlingTime + 2*time.Second  // at the end of its session
 )
-
-var errMoveTimeout = fmt.Errorf("no confirm within %v", moveTimeout)
 
 // delayer decides how long a message waits between turns, and where.
 //
@@ -200,15 +199,20 @@ func (d *delayer) stepFor(delay time.Duration) (step time.Duration) {
 	return step
 }
 
-// tryMove is move, unless that is likely to fail or takes long.
+// tryMove is tryMoveWithin for a message that can also wait here.
 func (d *delayer) tryMove(drainCtx context.Context, m *message, step time.Duration) bool {
+	return d.tryMoveWithin(drainCtx, m, step, moveTimeout)
+}
+
+// tryMoveWithin is move, unless that is likely to fail or takes too long.
+func (d *delayer) tryMoveWithin(drainCtx context.Context, m *message, step, timeout time.Duration) bool {
 	d.mu.Lock()
 	coolingDown := time.Now().Before(d.noMovesUntil)
 	d.mu.Unlock()
 	if drainCtx.Err() != nil || d.publisher.IsBlocked() || coolingDown {
 		return false
 	}
-	ctx, cancel := context.WithTimeoutCause(drainCtx, moveTimeout, errMoveTimeout)
+	ctx, cancel := context.WithTimeoutCause(drainCtx, timeout, fmt.Errorf("no confirm within %v", timeout))
 	defer cancel()
 	return d.move(ctx, m, step)
 }

@@ -65,6 +65,24 @@ func TestAnArrivalThatCameBackOften(t *testing.T) {
 	}
 }
 
+// Catches: a message POSTed at its delivery limit because the broker stalled for a few seconds; a queue that stands still for good
+// because its wait queue does.
+func TestAnArrivalThatCameBackOftenOutwaitsAStall(t *testing.T) {
+	for stall, wantMoved := range map[time.Duration]bool{14 * time.Second: true, 16 * time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			q, b := delayBench(t, 4)
+			over := time.After(stall)
+			b.answer("orders.wait.30s", func() error { <-over; return nil })
+			d := &broker.Delivery{Redelivered: true, Headers: broker.Table{"x-delivery-count": int64(broker.ArrivalLimit)}}
+			got := q.admit(t.Context(), &message{Delivery: d, key: "m", received: time.Now(), firstSeen: time.Now()})
+			if got.final != wantMoved || wantMoved && got.disposition != dispositionDelayed {
+				t.Errorf("after a stall of %v: %+v, want moved %t", stall, got, wantMoved)
+			}
+			time.Sleep(stall) // the late confirm
+		})
+	}
+}
+
 func told(g *waiter) bool {
 	select {
 	case <-g.evicted:

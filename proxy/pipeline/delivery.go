@@ -101,7 +101,7 @@ func settleAs(d disposition) result { return result{final: true, disposition: d}
 func (q *Queue) admit(drainCtx context.Context, m *message) result {
 	if broker.DeliveryCount(m.Delivery) >= broker.ArrivalLimit { // too close to the delivery limit; a wait queue resets the count
 		q.intake.markEntered(m)
-		if q.delayer.tryMove(drainCtx, m, config.ReturnStep) {
+		if q.delayer.tryMoveWithin(drainCtx, m, config.ReturnStep, arrivalMoveTimeout) {
 			return settleAs(dispositionDelayed)
 		}
 	}
