@@ -32,7 +32,6 @@ func TestOrderedAutoDeleteQueueOutlivesLargeBodies(t *testing.T) {
 
 // Catches: messages that are returned with each large body before them, until the broker drops them.
 func TestOrderedLargeBodiesStopBeforeTheDeliveryLimit(t *testing.T) {
-	t.Parallel()
 	s := newStand(t, slowly)
 	s.rename("run")
 	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-delivery-limit": int32(4)})

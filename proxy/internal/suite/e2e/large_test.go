@@ -19,6 +19,8 @@ const mib = 1 << 20
 
 func largeBody(id string, size int) []byte { return bytes.Repeat([]byte(id+" "), size/len(id))[:size] }
 
+// publishLarge holds up all quorum queues of the broker, which share one log. Tests that move more than 30 MiB of such bodies are
+// therefore not parallel: the others would wait seconds for a new queue.
 func (s *stand) publishLarge(queue string, size int, ids ...string) {
 	s.t.Helper()
 	for _, id := range ids {
@@ -42,7 +44,6 @@ func slowly(testkit.Received) testkit.Action { return testkit.Action{Delay: 200 
 
 // Catches: a prefetch of bodies that exceeds the memory; one returned until the broker drops it; a prefetch that stays low.
 func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
-	t.Parallel()
 	release := make(chan struct{})
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if strings.HasPrefix(r.Key, "together") {
@@ -67,7 +68,6 @@ func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
 
 // Catches: bodies that are sent one at a time for good after a few larger ones, though several fit; a raised prefetch that does not.
 func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
-	t.Parallel()
 	release := make(chan struct{})
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if strings.HasPrefix(r.Key, "together") {
@@ -91,7 +91,6 @@ func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
 
 // Catches: a queue that never gets memory, or returns its message again and again, while another is busy.
 func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
-	t.Parallel()
 	s := newStand(t, slowly)
 	s.byArgument(3)
 	other := s.queue + ".other"
@@ -128,7 +127,6 @@ func TestLargeBodyThatNeverFitsIsSetAside(t *testing.T) {
 
 // Catches: a small message that overtakes one for which there is no memory, now or ever.
 func TestLargeBodiesKeepTheirOrder(t *testing.T) {
-	t.Parallel()
 	s := newStand(t, slowly)
 	s.singleActive()
 	all := ids("m", 8)

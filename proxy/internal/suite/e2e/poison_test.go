@@ -31,8 +31,8 @@ func (s *stand) story(l amqp.Delivery, want map[string]any) {
 }
 
 // Catches: a message that always fails holding up others, its body changed on the way through the wait queue or into the dead letters, a dead letter without a reason.
+// Not parallel, see publishLarge.
 func TestPoisonOfSixteenMegabytes(t *testing.T) {
-	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if r.Key == "poison" {
 			return testkit.Action{Status: http.StatusInternalServerError, Body: []byte("cannot read this: attempt " + r.Attempt)}
