@@ -132,10 +132,10 @@ func (s *stand) largestMessage(bytes int) {
 }
 
 // Catches: a message that has become too large for the broker acked without its dead letter, tried without a pause, or holding up others; a status that does not say what is
-// wrong. The limit is above what any other test publishes.
+// wrong. A broker of its own allows a low limit: the race detector makes the attempt to compress a body 30 times slower.
 func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
+	s := newStandOn(t, ownBroker(t, testkit.BrokerOptions{}), shared.Redis, func(r testkit.Received) testkit.Action {
 		switch r.Key {
 		case "late":
 			return testkit.Action{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}}
@@ -145,12 +145,9 @@ func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 		return testkit.Action{}
 	})
 	huge := message("huge")
-	huge.Body = noise("huge", 20*mib)
-	s.largestMessage(134217728) // as 3.10 has it by default
-	s.dial()                    // a channel takes the limit when it is opened
+	huge.Body = noise("huge", mib)
 	s.must(s.client.PublishTo(s.ctx, s.queue, huge))
-	s.largestMessage(17825792)
-	defer s.largestMessage(134217728)
+	s.largestMessage(mib / 2)
 	r := s.start()
 	r.waitMissing("message size")
 	s.publish("small", "good")
@@ -160,7 +157,7 @@ func TestLettersAboveTheBrokersSizeLimit(t *testing.T) {
 	if ready, unacknowledged, err := s.counts(); err != nil || ready+unacknowledged != 1 {
 		t.Errorf("%d messages ready, %d unacknowledged, %v, want the one that has no letter", ready, unacknowledged, err)
 	}
-	s.largestMessage(134217728)
+	s.largestMessage(128 * mib)
 	letters := s.letters(1)
 	if len(letters) != 1 || letters[0].MessageId != "huge" || !bytes.Equal(letters[0].Body, huge.Body) {
 		t.Errorf("%d letters, the first of %s, want the huge one whole", len(letters), letters[0].MessageId)
