@@ -22,7 +22,7 @@ STATICCHECK := $(TOOLS)/$(STATICCHECK_VERSION)/staticcheck
 
 GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 # The packages whose tests are quick.
-UNIT = $$(go list ./... | grep -v /internal/)
+UNIT = $$(go list ./... | grep -vE '/internal/(kit|suite|cmd)/')
 
 .PHONY: help demo servers docs-check reference bench test services page check simulate faults mutations records matrix model alerts charts kube image examples compare build packages install-check lint format fuzz clean
 

@@ -118,6 +118,9 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 	}
 }
 
+// notProduct are the folders of test helpers, test suites and tools.
+var notProduct = []string{"proxy/internal/kit", "proxy/internal/suite", "proxy/internal/cmd"}
+
 // productFiles parses the Go files of the product, without tests and test programs. Keys are paths from the root.
 func productFiles(t *testing.T) map[string]*ast.File {
 	t.Helper()
@@ -125,7 +128,7 @@ func productFiles(t *testing.T) map[string]*ast.File {
 	for _, tree := range []string{"proxy", "dedup", "forward"} {
 		err := filepath.WalkDir("../"+tree, func(file string, _ fs.DirEntry, err error) error {
 			name := strings.TrimPrefix(filepath.ToSlash(file), "../")
-			if name == "proxy/internal" {
+			if slices.Contains(notProduct, name) {
 				return filepath.SkipDir
 			}
 			if err == nil && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
