@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -10,13 +11,13 @@ import (
 type ackBatcher struct {
 	low      uint64              // every tag up to this one is settled
 	finished map[uint64]struct{} // above low, still to be acked
-	skipped  map[uint64]struct{} // above low, already settled singly
+	skipped  tagRuns             // above low, already settled singly
 	pinned   map[uint64]struct{} // unsettled for long, though counted as skipped: no ack with `multiple` is safe
 	buffer   []uint64            // reused by singles
 }
 
 func newAckBatcher() *ackBatcher {
-	return &ackBatcher{finished: map[uint64]struct{}{}, skipped: map[uint64]struct{}{}, pinned: map[uint64]struct{}{}}
+	return &ackBatcher{finished: map[uint64]struct{}{}, pinned: map[uint64]struct{}{}}
 }
 
 func (b *ackBatcher) finish(tag uint64) { b.finished[tag] = struct{}{} }
@@ -27,14 +28,15 @@ func (b *ackBatcher) skip(tag uint64) {
 	if b.isPinned(tag) {
 		delete(b.pinned, tag)
 	} else {
-		b.skipped[tag] = struct{}{}
+		b.skipped.add(tag)
 	}
 }
 
 // pin lets low pass an unsettled delivery, so that the tags behind it do not pile up. Only skip may follow for this tag.
 func (b *ackBatcher) pin(tag uint64) {
 	if !b.isPinned(tag) {
-		b.skipped[tag], b.pinned[tag] = struct{}{}, struct{}{}
+		b.skipped.add(tag)
+		b.pinned[tag] = struct{}{}
 	}
 }
 
@@ -45,13 +47,14 @@ func (b *ackBatcher) isPinned(tag uint64) bool {
 
 // prefix removes the tags below the first open delivery. It returns the highest that needs an ack, and how many do.
 func (b *ackBatcher) prefix() (tag uint64, acks int) {
-	for ; ; b.low++ {
+	for {
 		next := b.low + 1
 		if _, ok := b.finished[next]; ok {
 			delete(b.finished, next)
-			tag, acks = next, acks+1
-		} else if _, ok := b.skipped[next]; ok {
-			delete(b.skipped, next)
+			b.low, tag, acks = next, next, acks+1
+		} else if len(b.skipped) > 0 && b.skipped[0].first <= next {
+			b.low = max(b.low, b.skipped[0].last)
+			b.skipped = slices.Delete(b.skipped, 0, 1)
 		} else {
 			return tag, acks
 		}
@@ -63,11 +66,32 @@ func (b *ackBatcher) singles() []uint64 {
 	b.buffer = b.buffer[:0]
 	for tag := range b.finished {
 		b.buffer = append(b.buffer, tag)
-		b.skip(tag)
 	}
 	clear(b.finished)
 	slices.Sort(b.buffer)
+	for _, tag := range b.buffer {
+		b.skip(tag)
+	}
 	return b.buffer
+}
+
+// tagRuns is a set of tags as ascending runs. Only an unsettled delivery separates two runs, so the prefetch bounds their number.
+type tagRuns []tagRun
+
+type tagRun struct{ first, last uint64 }
+
+func (r *tagRuns) add(tag uint64) {
+	runs := *r
+	i := sort.Search(len(runs), func(i int) bool { return runs[i].last+1 >= tag })
+	switch {
+	case i == len(runs) || tag+1 < runs[i].first:
+		*r = slices.Insert(runs, i, tagRun{tag, tag})
+	case i+1 < len(runs) && tag+1 == runs[i+1].first:
+		runs[i].last = runs[i+1].last
+		*r = slices.Delete(runs, i+1, i+2)
+	default:
+		runs[i] = tagRun{min(runs[i].first, tag), max(runs[i].last, tag)}
+	}
 }
 
 const (

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -120,5 +121,33 @@ func TestBurst(t *testing.T) {
 	b.add(start.Add(time.Second)) // another one begins
 	if got := b.closeDelay(start.Add(time.Second)); got != 0 {
 		t.Errorf("waits %v for one", got)
+	}
+}
+
+// Catches: a note of every delivery that was settled behind one that stays open.
+func TestAckBatcherStaysSmallBehindAnOpenDelivery(t *testing.T) {
+	const acks = 200_000
+	liveHeap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	batcher, before := newAckBatcher(), liveHeap()
+	for tag := uint64(2); tag < acks; tag += 2 {
+		batcher.finish(tag + 1)
+		batcher.singles()
+		batcher.skip(tag)
+		if _, n := batcher.prefix(); n > 0 {
+			t.Fatal("an ack covers the open delivery")
+		}
+	}
+	if grown := liveHeap() - before; grown > acks {
+		t.Errorf("%d acks left %d bytes", acks, grown)
+	}
+	batcher.finish(1)
+	batcher.finish(acks)
+	if tag, n := batcher.prefix(); tag != acks || n != 2 {
+		t.Errorf("prefix is %d with %d acks", tag, n)
 	}
 }
