@@ -1,14 +1,79 @@
 package compat
 
 import (
-	"os/exec"
+	"os"
+	"strings"
 	"testing"
+	"testing/fstest"
 )
 
+// released are the commits whose names must keep working. A release adds its commit.
+var released = []string{
+	"eff973af20e95028d880798abe3e51ec8cee14d0",
+	"8829d9d9f280aef161d26e78307912fabf7dde3c",
+}
+
 func TestReleasedAPIStillCompiles(t *testing.T) {
-	// -export compiles without linking; -e reports all errors instead of the first ten.
-	output, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-gcflags=-e", "./testdata/released").CombinedOutput()
-	if err != nil {
-		t.Fatalf("a program that uses the released API no longer compiles: %v\n%s", err, output)
+	for _, commit := range released {
+		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
+			old, current := parseTree(t, sourceAt(t, commit)), parseTree(t, os.DirFS(root))
+			if len(old.public()) < 4 {
+				t.Fatalf("found only the packages %v", old.public())
+			}
+			shareLibraries(t, old, current)
+			for _, change := range breaks(t, old, current) {
+				t.Error(change)
+			}
+		})
 	}
+}
+
+func TestBreaksAreFound(t *testing.T) {
+	const moved = `import "m/internal/q"; type T = q.U`
+	for name, tc := range map[string]struct{ old, current, internal, want string }{
+		"name removed":          {old: "func F() {}", want: "p.F: removed"},
+		"parameter added":       {old: "func F() {}", current: "func F(...int) {}", want: "p.F: was func()"},
+		"result changed":        {old: "func F() []int", current: "func F() []uint", want: "p.F: was func() []int"},
+		"library type changed":  {old: `import "io"; var V io.Reader`, current: `import "io"; var V io.Writer`, want: "p.V: was io.Reader"},
+		"our type changed":      {old: "type A int; type B int; var V A", current: "type A int; type B int; var V B", want: "p.V: was"},
+		"constraint narrowed":   {old: "func F[T any](T) {}", current: "func F[T comparable](T) {}", want: "p.F: was"},
+		"constant changed":      {old: "const C = 1", current: "const C = 2", want: "p.C: was 1, is 2"},
+		"constant typed":        {old: "const C = 1", current: "const C int = 1", want: "p.C: was untyped int"},
+		"constant to variable":  {old: "const C int = 1", current: "var C = 1", want: "p.C: was a constant"},
+		"base type changed":     {old: "type T int", current: "type T string", want: "p.T: was int"},
+		"field removed":         {old: "type T struct{ A int }", current: "type T struct{}", want: "p.T.A: removed"},
+		"field changed":         {old: "type T struct{ A int }", current: "type T struct{ A uint }", want: "p.T.A: was int"},
+		"field now promoted":    {old: "type T struct{ A int }", current: "type T struct{ e }; type e struct{ A int }", want: "p.T.A: now promoted"},
+		"promoted field gone":   {old: "type T struct{ *e }; type e struct{ A int }", current: "type T struct{}", want: "p.T.A: removed"},
+		"not comparable":        {old: "type T struct{}", current: "type T struct{ a []int }", want: "p.T: no longer comparable"},
+		"method removed":        {old: "type T int; func (*T) M() {}", current: "type T int", want: "p.T.M: removed"},
+		"method changed":        {old: "type T int; func (T) M() {}", current: "type T int; func (T) M(int) {}", want: "p.T.M: was func()"},
+		"method needs pointer":  {old: "type T int; func (T) M() {}", current: "type T int; func (*T) M() {}", want: "p.T.M: now promoted, or"},
+		"interface grown":       {old: "type I interface{ M() }", current: "type I interface{ M(); N() }", want: "p.I: demands more"},
+		"interface shrunk":      {old: "type I interface{ M() }", current: "type I interface{}", want: "p.I.M: removed"},
+		"unexported result":     {old: "type t struct{ A int }; func F() t", current: "type t struct{}; func F() t", want: "p.t.A: removed"},
+		"moved without a field": {old: "type T struct{ A int }", current: moved, internal: "type U struct{}", want: "p.T.A: removed"},
+
+		"moved":     {old: "type T struct{ A *T }", current: moved, internal: "type U struct{ A *U }"},
+		"additions": {old: "type T struct{ A, b int }; func f() {}", current: "type T struct{ B, A int }; func (T) M() {}; func G() {}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			old, current := smallTree(t, tc.old, ""), smallTree(t, tc.current, tc.internal)
+			shareLibraries(t, old, current)
+			got := strings.Join(breaks(t, old, current), "\n")
+			if !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {
+				t.Errorf("found %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
+
+func smallTree(t *testing.T, public, internal string) *tree {
+	return parseTree(t, fstest.MapFS{
+		"go.mod":          {Data: []byte("module m")},
+		"p/p.go":          {Data: []byte("package p; " + public)},
+		"internal/q/q.go": {Data: []byte("package q; " + internal)},
+	})
 }

@@ -1,5 +1,9 @@
-// Package compat tests that a Go program written against the released packages proxy, dedup and forward still compiles.
+// Package compat tests that a Go program written against a released commit still compiles.
 //
-// The program in testdata/released pins every exported name with its type or signature, the fields and methods of types
-// (promoted ones too), the method sets of interfaces, the values of constants, and which types are comparable.
+// It reads each released commit from the git history, type-checks it and today's tree, and compares every exported name of
+// every package outside internal: types and signatures, fields and methods (promoted ones too), the methods that an interface
+// demands, the values of constants, and which types are comparable. The tree must therefore be a clone with its history.
+//
+// The comparison is not golang.org/x/exp/apidiff, which takes a type that moved to another package behind an alias as
+// unchanged without looking at it. Most types of package proxy have moved that way.
 package compat
