@@ -26,6 +26,8 @@ func checkTable(ctx context.Context, pool *table.Pool, q config.Queue) []finding
 	readable := subject.ok("%s is readable on a primary and has a unique index", q.Table.Layout)
 	if filter := t.QueueFilter(); filter != "" {
 		readable.Message += "; only rows with " + filter + " count"
+	} else {
+		readable.Message += "; every row counts, so no other consumer may store keys in it"
 	}
 	all := []finding{readable}
 	for _, w := range warnings {

@@ -72,6 +72,7 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkDeadLetterCycles(env)
 	cfg.checkGrace(env)
 	cfg.checkUnusedTable(env)
+	cfg.findSharedTables()
 	if traces, err := cfg.Traces.Settings(); err != nil {
 		cfg.warnf("%v; there are no traces", err)
 	} else if traces != nil {
@@ -203,6 +204,18 @@ func (c *Config) checkUnusedTable(env *environment) {
 	used := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Forward.OnUnknown == forward.UnknownTable })
 	if !used && env.isSet("FORWARD_TABLE_URL") {
 		c.warnf("FORWARD_TABLE_URL is set, but no queue reads the table: set FORWARD_ON_UNKNOWN=table")
+	}
+}
+
+func (c *Config) findSharedTables() {
+	for i := range c.Queues {
+		q := &c.Queues[i]
+		for _, other := range c.Queues {
+			if other.Name != q.Name && other.Forward.OnUnknown == forward.UnknownTable && q.Table.SameTable(other.Table) {
+				q.Table.SharedWith = other.Name
+				break
+			}
+		}
 	}
 }
 

@@ -36,3 +36,20 @@ func TestTableOfOneQueueFromAFile(t *testing.T) {
 		t.Errorf("orders %+v, mails %+v", orders, mails)
 	}
 }
+
+func TestQueuesThatShareATable(t *testing.T) {
+	for setting, want := range map[string]string{
+		"QUEUE_MAILS_FORWARD_TABLE=inbox(id)":                      "mails",
+		"QUEUE_MAILS_FORWARD_TABLE=inbox (id, queue)":              "mails",
+		"QUEUE_MAILS_FORWARD_TABLE_URL=postgresql://other@db/shop": "mails",
+		"QUEUE_MAILS_FORWARD_TABLE=mails(id)":                      "",
+		"QUEUE_MAILS_FORWARD_TABLE_URL=postgres://u@db/mails":      "",
+		"QUEUE_MAILS_FORWARD_ON_UNKNOWN=retry":                     "",
+	} {
+		cfg := configtest.Load(t, configtest.Env("QUEUES=orders,mails", "FORWARD_ON_UNKNOWN=table",
+			"FORWARD_TABLE_URL=postgres://u@db/shop", "FORWARD_TABLE=inbox(id)", setting))
+		if got := cfg.Queues[0].Table.SharedWith; got != want {
+			t.Errorf("%s: shared with %q, want %q", setting, got, want)
+		}
+	}
+}

@@ -19,6 +19,8 @@ type Config struct {
 	URLFile string
 	// Layout is the table, its column of Idempotency-Key and, if there is one, its column of RabbitMQ-Queue.
 	Layout string `env:"FORWARD_TABLE, default=processed_messages(message_id, consumer_name)"`
+	// SharedWith, if set, is another queue of this process that reads the same table.
+	SharedWith string
 }
 
 // Validate returns every problem. Each starts with the name of its variable and never quotes the URL.
@@ -30,6 +32,19 @@ func (c Config) Validate() (problems []error) {
 		problems = append(problems, err)
 	}
 	return problems
+}
+
+// SameTable reports whether both name one table, as far as the settings show. Users, passwords and columns may differ.
+func (c Config) SameTable(other Config) bool {
+	place := func(c Config) [4]string {
+		u, urlErr := url.Parse(c.URL.Reveal())
+		l, layoutErr := parseLayout(c.Layout)
+		if urlErr != nil || layoutErr != nil {
+			return [4]string{}
+		}
+		return [4]string{u.Host + u.Query().Get("host"), u.Path, l.schema, l.table}
+	}
+	return place(c) == place(other)
 }
 
 // currentURL falls back on the URL of the start while the file is missing or empty, as it can be during a rotation.

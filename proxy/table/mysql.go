@@ -18,17 +18,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-const (
-	mysqlOfTable = ` WHERE table_schema = ? AND table_name = ?`
-	mysqlEngine  = `SELECT coalesce(engine, table_type) FROM information_schema.tables` + mysqlOfTable
-	mysqlIndexes = `SELECT index_name, column_name FROM information_schema.statistics` + mysqlOfTable + ` AND non_unique = 0`
-	mysqlColumns = `
-SELECT column_name, column_type,
- CASE WHEN data_type = 'uuid' THEN 'uuid' WHEN data_type LIKE '%char' OR data_type LIKE '%text' THEN 'text' END,
- right(collation_name, 3) = '_ci'
-FROM information_schema.columns` + mysqlOfTable
-)
-
 // mysqlConn is the driver's connection. database/sql would add a second pool.
 type mysqlConn interface {
 	driver.ExecerContext
@@ -101,24 +90,6 @@ func (m mySQL) read(ctx context.Context, l layout, want row) (seen reading, err 
 		seen.committed, err = m.queryAt(ctx, "READ COMMITTED", statement, want)
 	}
 	return seen, err
-}
-
-func (m mySQL) describe(ctx context.Context, l layout) (*form, error) {
-	schema := cmp.Or(l.schema, m.schema)
-	engines, engineErr := m.query(ctx, mysqlEngine, schema, l.table)
-	columns, columnsErr := m.query(ctx, mysqlColumns, schema, l.table)
-	indexes, indexesErr := m.query(ctx, mysqlIndexes, schema, l.table)
-	if err := cmp.Or(engineErr, columnsErr, indexesErr); err != nil {
-		return nil, err
-	}
-	if engine := strings.Join(slices.Concat(engines...), ", "); engine != "InnoDB" {
-		table, _ := l.quoted("")
-		return nil, Problem{
-			fmt.Sprintf("the engine of %s is %s, so a key can stay although its work was rolled back", table, engine),
-			"convert it: ALTER TABLE " + table + " ENGINE=InnoDB",
-		}
-	}
-	return newForm(l, columns, indexes, strings.EqualFold), nil
 }
 
 // queryAt runs a statement in a transaction of its own. After an error the pool closes the connection, which ends the transaction.

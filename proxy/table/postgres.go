@@ -24,17 +24,27 @@ LEFT JOIN pg_locks ON locktype = 'relation' AND mode = 'RowExclusiveLock' AND gr
 const postgresColumns = `
 SELECT attname, format_type(atttypid, atttypmod),
  CASE WHEN 'uuid'::regtype IN (t.oid, typbasetype) THEN 'uuid' WHEN typcategory = 'S' THEN 'text' END,
- (typname = 'citext' OR NOT collisdeterministic)::int
+ (typname = 'citext' OR NOT collisdeterministic)::int,
+ CASE WHEN typcategory = 'S' THEN nullif(greatest(atttypmod, typtypmod), -1) - 4 END
 FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_collation c ON c.oid = attcollation
 WHERE attrelid = $1::text::regclass`
 
 const postgresIndexes = `
-SELECT indexrelid, attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1])
-WHERE indrelid = $1::text::regclass AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL`
+SELECT indexrelid::regclass, attname, (indpred IS NOT NULL)::int
+FROM pg_index CROSS JOIN unnest(indkey[0:indnkeyatts - 1]) AS number LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = number
+WHERE indrelid = $1::text::regclass AND indisunique AND indisvalid ORDER BY indexrelid`
+
+const postgresUnlogged = `
+SELECT oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
+ AND (oid = $1::text::regclass OR oid IN (SELECT relid FROM pg_partition_tree($1::text::regclass)))`
+
+const postgresHeirs = `
+SELECT inhrelid::regclass FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = $1::text::regclass AND NOT relispartition`
 
 // row_security_active stays true under any policy, so the policies of this user must show every row.
 const postgresHidesRows = `
-SELECT row_security_active($1::text) AND NOT coalesce(bool_or(polpermissive AND shows_all) AND bool_and(polpermissive OR shows_all), false)
+SELECT row_security_active($1::text) AND NOT coalesce(bool_or(polpermissive AND shows_all) AND bool_and(polpermissive OR shows_all), false),
+ quote_ident(current_user)
 FROM (SELECT polpermissive, pg_get_expr(polqual, polrelid) = 'true' AS shows_all FROM pg_policy
  WHERE polrelid = $1::text::regclass AND polcmd IN ('r', '*')
  AND EXISTS (SELECT FROM unnest(polroles) r WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) p`
@@ -90,16 +100,40 @@ func (p postgres) describe(ctx context.Context, l layout) (*form, error) {
 	hides, hidesErr := p.query(ctx, postgresHidesRows, table)
 	columns, columnsErr := p.query(ctx, postgresColumns, table)
 	indexes, indexesErr := p.query(ctx, postgresIndexes, table)
-	if err := cmp.Or(hidesErr, columnsErr, indexesErr); err != nil {
+	unlogged, unloggedErr := p.query(ctx, postgresUnlogged, table)
+	heirs, heirsErr := p.query(ctx, postgresHeirs, table)
+	if err := cmp.Or(hidesErr, columnsErr, indexesErr, unloggedErr, heirsErr); err != nil {
 		return nil, err
 	}
-	if len(hides) == 0 || hides[0][0] != "f" {
+	if hides[0][0] != "f" { // an aggregate has one row
 		return nil, Problem{
 			"row security can hide rows of " + table + ", which would look not done",
-			"add a policy: CREATE POLICY rabbitonce ON " + table + " FOR SELECT TO <user> USING (true), and exempt the user from restrictive ones",
+			"add a policy: CREATE POLICY rabbitonce ON " + table + " FOR SELECT TO " + hides[0][1] + " USING (true), " +
+				"and exempt the user from restrictive ones",
 		}
 	}
-	return newForm(l, columns, indexes, func(a, b string) bool { return a == b }), nil
+	f := newForm(l, columns, indexes, func(a, b string) bool { return a == b })
+	f.flaws = postgresFlaws(table, unlogged, heirs)
+	f.redefine = func(c column, _ int) string {
+		return fmt.Sprintf(`ALTER TABLE %s ALTER COLUMN "%s" TYPE text`, table, c.name) // with the default collation, which is exact
+	}
+	return f, nil
+}
+
+func postgresFlaws(table string, unlogged, heirs []row) (flaws []Problem) {
+	for _, r := range unlogged {
+		flaws = append(flaws, Problem{
+			r[0] + " is unlogged, so a crash or a failover empties it, and finished work is done again",
+			"change it, which locks the table while it is rewritten: ALTER TABLE " + r[0] + " SET LOGGED",
+		})
+	}
+	if len(heirs) > 0 {
+		flaws = append(flaws, Problem{
+			heirs[0][0] + " inherits from " + table + ", whose unique index does not cover it, so a late request could repeat the work",
+			"store the keys in one table, or in a table that is partitioned by the hash of the key",
+		})
+	}
+	return flaws
 }
 
 // query runs one statement as its own transaction. It names no prepared statement, so it works in PgBouncer's transaction mode.

@@ -15,7 +15,7 @@ func TestWrongNamesAndRights(t *testing.T) {
 		s.layout = "processed_messages(missing)"
 		s.refuses(either(s, `column "missing" does not exist`, "Unknown column"), "columns in FORWARD_TABLE")
 		s.layout = "processed_messages(message_id)"
-		s.refuses("no unique index", "ADD UNIQUE (message_id)")
+		s.refuses("no unique index", "name both columns in FORWARD_TABLE")
 
 		url := s.url
 		s.layout, s.url = defaultLayout, strings.Replace(url, "hunter2", "hunter3", 1)
@@ -37,30 +37,30 @@ func TestWrongNamesAndRights(t *testing.T) {
 
 func TestFormOfTheTable(t *testing.T) {
 	type form struct{ definition, cause, remedy string } // no cause: it passes
-	const noIndex, addIndex = "no unique index", "ADD UNIQUE (k, q)"
+	const noIndex, keepIndex = "no unique index", "a narrower index would"
 	onBoth(t, func(s *stand) {
 		forms := append(either(s, []form{
 			{"(k TEXT, q TEXT, day int, UNIQUE (k, q) INCLUDE (day))", "", ""},
-			{"(k TEXT, q TEXT, day int); CREATE UNIQUE INDEX ON t (k, q) WHERE day > 0", noIndex, addIndex},
-			{"(k TEXT, q TEXT, day int); CREATE UNIQUE INDEX ON t (k, q, (day + 1))", noIndex, addIndex},
+			{"(k TEXT, q TEXT, day int); CREATE UNIQUE INDEX ON t (k, q) WHERE day > 0", noIndex, keepIndex},
+			{"(k TEXT, q TEXT, day int); CREATE UNIQUE INDEX ON t (k, q, (day + 1))", noIndex, keepIndex},
 			{"(k TEXT, q TEXT, day date, UNIQUE (k, q, day)) PARTITION BY RANGE (day)", noIndex, "partitioned"},
 			{"(k bytea, q TEXT, UNIQUE (k, q))", "bytea", "not supported"},
 		}, []form{
 			{"(K TEXT, Q TEXT, UNIQUE (K, Q))", "", ""},
-			{"(k TEXT, q TEXT, UNIQUE (k, q)) ENGINE=MyISAM", "MyISAM", "ENGINE=InnoDB"},
+			{"(k TEXT, q char(9), UNIQUE (k, q)) ENGINE=MyISAM", "MyISAM", "ENGINE=InnoDB"},
 			{"(k binary(16), q TEXT, UNIQUE (k, q))", "binary(16)", "not supported"},
 		}),
 			form{"(id int PRIMARY KEY, k TEXT, q TEXT, UNIQUE (q, k))", "", ""},
 			form{"(k TEXT UNIQUE, q TEXT)", "", ""},
-			form{"(id int PRIMARY KEY, k TEXT, q TEXT); CREATE INDEX i ON t (k, q)", noIndex, addIndex},
-			form{"(k TEXT, q TEXT, day int, UNIQUE (k, q, day))", noIndex, addIndex},
+			form{"(id int PRIMARY KEY, k TEXT, q TEXT); CREATE INDEX i ON t (k, q)", noIndex, either(s, "ADD UNIQUE (k, q)", "add one of (k, q)")},
+			form{"(k TEXT, q TEXT, day int, UNIQUE (k, q, day))", noIndex, keepIndex},
 			form{"(k bigint, q TEXT, UNIQUE (k, q))", "bigint", "not supported"},
 			form{"(k TEXT, q int, UNIQUE (k, q))", "column q", "not supported"},
 		)
 		s.layout = "t(k, q)"
 		for _, f := range forms {
 			s.Log(f.definition)
-			definition := strings.ReplaceAll(f.definition, "TEXT", either(s, "varchar(99)", "varchar(99) COLLATE ascii_bin"))
+			definition := strings.ReplaceAll(f.definition, "TEXT", either(s, "varchar(512)", "varchar(512) COLLATE ascii_bin"))
 			s.exec("DROP TABLE IF EXISTS t; CREATE TABLE t " + definition + "; GRANT SELECT (k, q) ON t TO rabbitonce")
 			if f.cause == "" {
 				s.passes()

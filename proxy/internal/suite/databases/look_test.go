@@ -177,8 +177,8 @@ func TestKeyDifferingInCase(t *testing.T) {
 		s.finds("order-1", table.Done)
 		s.finds("ORDER-1", table.NotDone)
 		s.finds("order-2", table.NotDone)
-		if warnings, err := s.table().Examine(s.ctx); err != nil || !strings.Contains(fmt.Sprint(warnings), "ascii_bin") {
-			s.Errorf("examination: %v, warnings %v; want one that advises ascii_bin", err, warnings)
+		if warnings, err := s.table().Examine(s.ctx); err != nil || !strings.Contains(fmt.Sprint(warnings), either(s, "TYPE text", "ascii_bin")) {
+			s.Errorf("examination: %v, warnings %v; want one that advises a case-sensitive type", err, warnings)
 		}
 	})
 }

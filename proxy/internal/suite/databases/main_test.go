@@ -57,6 +57,8 @@ type stand struct {
 	url     string
 	layout  string
 	watches map[string]*table.Watch // by key
+
+	sharedWith string
 }
 
 func newStand(t *testing.T, servers *testkit.Databases, dialect testkit.Dialect) *stand {
@@ -151,7 +153,7 @@ func (s *stand) viaProxy() *testkit.FaultProxy {
 
 func (s *stand) table() *table.Table {
 	s.Helper()
-	t, err := table.New(s.pool, table.Config{URL: secure.Secret(s.url), Layout: s.layout}, "orders")
+	t, err := table.New(s.pool, table.Config{URL: secure.Secret(s.url), Layout: s.layout, SharedWith: s.sharedWith}, "orders")
 	s.must(err)
 	return t
 }

@@ -160,6 +160,7 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 	s.must(os.WriteFile(file, []byte(s.env["FORWARD_TABLE_URL"]+"\n"), 0o600))
 	s.env["FORWARD_TABLE_URL"], s.env["FORWARD_TABLE_URL_FILE"] = "", file
 	s.sql("ALTER TABLE processed_messages DROP PRIMARY KEY, CONVERT TO CHARACTER SET ascii COLLATE ascii_general_ci")
+	s.sql("GRANT SELECT ON processed_messages TO rabbitonce") // which shows the user every index
 	s.publish("a")
 	r := s.start(s.env)
 	const remedy = "ALTER TABLE processed_messages ADD UNIQUE (message_id, consumer_name)"
