@@ -90,7 +90,7 @@ func (b *Broker) dialHost(
 	if err != nil {
 		return nil, NewError(endUnreachable, err)
 	}
-	watched := &heartbeatConn{Conn: raw, address: e.Address(), timeout: heartbeat, watchWrites: purpose == forConsuming}
+	watched := &heartbeatConn{Conn: raw, address: e.Address(), timeout: silenceLimit(heartbeat), watchWrites: purpose == forConsuming}
 	watched.onFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // shutdown interrupts the handshake
 	defer stop()
@@ -118,6 +118,7 @@ func (b *Broker) dialHost(
 		_ = conn.Close()
 		return nil, loginError(err, login, e.TLS)
 	}
+	watched.setTimeout(silenceLimit(opened.Config.Heartbeat))
 	return opened, nil
 }
 

@@ -9,28 +9,45 @@ import (
 	"time"
 )
 
-// heartbeat is the interval requested from the broker, and how long the broker may be silent.
+// heartbeat is the interval requested from the broker, which may agree only to a shorter one.
 const heartbeat = 10 * time.Second
 
-// heartbeatConn detects a dead broker. An idle broker sends a heartbeat every half interval
-// (https://www.rabbitmq.com/docs/heartbeats#heartbeats-interval), so a whole interval of silence means that it is gone.
-// The AMQP library waits longer, and cannot close a connection while a write is stalled.
+// silenceLimit is how long a broker with this heartbeat interval may be silent. Every half interval it sends a heartbeat, unless it
+// has sent anything since the last check, so a healthy broker is silent for up to a whole interval. Two more are for the network
+// (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit_common/src/rabbit_heartbeat.erl). The broker waits as long for us.
+func silenceLimit(interval time.Duration) time.Duration { return max(3*interval, heartbeat) }
+
+// heartbeatConn detects a dead broker. The AMQP library has a deadline too, but cannot close a connection while a write is stalled.
 //
 // A missed deadline is followed by a grace period, so that a process that was suspended first reads what has arrived.
 type heartbeatConn struct {
 	net.Conn
 	address     string // as configured
-	timeout     time.Duration
 	watchWrites bool   // a stalled write also ends the connection
 	onFirstRead func() // only Read touches it
 
 	mu              sync.Mutex
+	timeout         time.Duration
 	watching        bool      // false during handshake and close, when the deadline of SetDeadline applies
 	readBy, writeBy time.Time // the deadlines while watching
 }
 
-// grace is also the slack added to a deadline, so that not every read and write has to move it.
-func (c *heartbeatConn) grace() time.Duration { return c.timeout / 10 }
+// graceLocked is also the slack added to a deadline, so that not every read and write has to move it.
+func (c *heartbeatConn) graceLocked() time.Duration { return min(c.timeout/10, time.Second) }
+
+// setTimeout also applies to a read that is in progress.
+func (c *heartbeatConn) setTimeout(timeout time.Duration) {
+	c.mu.Lock()
+	c.timeout, c.readBy, c.writeBy = timeout, time.Time{}, time.Time{}
+	c.mu.Unlock()
+	c.extendDeadline(&c.readBy, c.Conn.SetReadDeadline)
+}
+
+func (c *heartbeatConn) timeoutError(what string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return fmt.Errorf("%s for %v", what, c.timeout)
+}
 
 // RemoteAddr returns the configured address, so that traces show a host name.
 func (c *heartbeatConn) RemoteAddr() net.Addr { return namedAddr(c.address) }
@@ -49,7 +66,7 @@ func (c *heartbeatConn) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
-// SetReadDeadline ignores the longer deadline that the library sets after each frame.
+// SetReadDeadline ignores the deadline that the library sets after each frame.
 func (c *heartbeatConn) SetReadDeadline(time.Time) error { return nil }
 
 // Read implements net.Conn. The library calls it from one goroutine.
@@ -59,7 +76,7 @@ func (c *heartbeatConn) Read(p []byte) (int, error) {
 	if n == 0 && c.timedOut(err) {
 		c.grantGrace(&c.readBy, c.Conn.SetReadDeadline)
 		if n, err = c.Conn.Read(p); n == 0 && c.timedOut(err) {
-			err = fmt.Errorf("no heartbeat and nothing else from the broker for %v", c.timeout)
+			err = c.timeoutError("no heartbeat and nothing else from the broker")
 		}
 	}
 	if err != nil {
@@ -89,7 +106,7 @@ func (c *heartbeatConn) Write(p []byte) (int, error) {
 			c.extendDeadline(&c.writeBy, c.Conn.SetWriteDeadline) // slow, but not stalled
 			granted = false
 		case granted:
-			return written, fmt.Errorf("the broker took no data for %v", c.timeout)
+			return written, c.timeoutError("the broker took no data")
 		default:
 			c.grantGrace(&c.writeBy, c.Conn.SetWriteDeadline)
 			granted = true
@@ -110,7 +127,7 @@ func (c *heartbeatConn) extendDeadline(by *time.Time, set func(time.Time) error)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.watching && by.Sub(now) < c.timeout {
-		*by = now.Add(c.timeout + c.grace())
+		*by = now.Add(c.timeout + c.graceLocked())
 		_ = set(*by)
 	}
 }
@@ -119,7 +136,7 @@ func (c *heartbeatConn) grantGrace(by *time.Time, set func(time.Time) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.watching {
-		*by = time.Now().Add(c.grace())
+		*by = time.Now().Add(c.graceLocked())
 		_ = set(*by)
 	}
 }

@@ -46,7 +46,7 @@ func readFrame(t *testing.T, conn net.Conn) {
 }
 
 // acceptConnection does the broker's part until the first channel is open.
-func acceptConnection(t *testing.T, conn net.Conn) {
+func acceptConnection(t *testing.T, conn net.Conn, interval time.Duration) {
 	send := func(b []byte) {
 		if _, err := conn.Write(b); err != nil {
 			t.Errorf("write frame: %v", err)
@@ -57,10 +57,10 @@ func acceptConnection(t *testing.T, conn net.Conn) {
 	}
 	start := append([]byte{0, 9, 0, 0, 0, 0}, longText("PLAIN")...)
 	send(method(0, 10, 10, append(start, longText("en_US")...)...))
-	readFrame(t, conn)                                                          // start-ok
-	send(method(0, 10, 30, 0, 100, 0, 2, 0, 0, 0, byte(heartbeat/time.Second))) // tune
-	readFrame(t, conn)                                                          // tune-ok
-	readFrame(t, conn)                                                          // open
+	readFrame(t, conn)                                                         // start-ok
+	send(method(0, 10, 30, 0, 100, 0, 2, 0, 0, 0, byte(interval/time.Second))) // tune
+	readFrame(t, conn)                                                         // tune-ok
+	readFrame(t, conn)                                                         // open
 	send(method(0, 10, 41, 0))
 	readFrame(t, conn) // channel.open
 	send(method(1, 20, 11, 0, 0, 0, 0))
@@ -78,7 +78,7 @@ func TestAStalledBrokerEndsTheConnection(t *testing.T) {
 			brokerEnded := make(chan struct{})
 			go func() {
 				defer close(brokerEnded)
-				acceptConnection(t, theirs)
+				acceptConnection(t, theirs, heartbeat)
 				beat := time.NewTicker(timeout / 3)
 				defer beat.Stop()
 				for heartbeats {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -38,6 +39,35 @@ func TestASilentBrokerIsNoticed(t *testing.T) {
 			t.Errorf("noticed after %v", silence)
 		}
 	})
+}
+
+// Catches: a connection dropped for a short hold of its traffic, because a healthy broker was already silent for almost an interval.
+func TestSilenceLastsTwoIntervalsBeyondAHealthyOne(t *testing.T) {
+	for offered, want := range map[time.Duration]time.Duration{
+		time.Minute: 30 * time.Second, 4 * time.Second: 12 * time.Second, time.Second: 10 * time.Second,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ours, theirs := net.Pipe()
+			go func() {
+				acceptConnection(t, theirs, offered)
+				_, _ = io.Copy(io.Discard, theirs)
+			}()
+			b := New(loaded(t))
+			b.connect = func(context.Context, string, time.Duration) (net.Conn, error) { return ours, nil }
+			conn, err := b.Dial(t.Context(), forConsuming)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := conn.Channel(); err != nil {
+				t.Fatal(err)
+			}
+			began := time.Now()
+			<-conn.NotifyClose(make(chan *AMQPError, 1))
+			if silence := time.Since(began); silence < want || silence > want+2*time.Second {
+				t.Errorf("the broker offers %v: dropped after %v, want %v", offered, silence, want)
+			}
+		})
+	}
 }
 
 // TestHeartbeatsKeepAConnection: whatever the library does with its own deadline.

@@ -158,7 +158,7 @@ type pacedConn struct {
 
 func (c pacedConn) Read(p []byte) (int, error) {
 	if c.backlog.awaitRoom() {
-		_ = c.SetReadDeadline(time.Now().Add(2 * heartbeat)) // the pause was not the broker's silence
+		_ = c.SetReadDeadline(time.Now().Add(silenceLimit(heartbeat))) // the pause was not the broker's silence
 	}
 	return c.Conn.Read(p)
 }

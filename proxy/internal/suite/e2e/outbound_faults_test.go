@@ -47,7 +47,7 @@ func TestOutboundStalledBroker(t *testing.T) {
 	if testkit.RaceEnabled { // the test's own uploads take most of the second that PUBLISH_TIMEOUT leaves
 		limit *= 2
 	}
-	for range 2 { // more would outlast the heartbeat
+	for range 2 {
 		p.flood(noRoom, 256<<10, limit)
 	}
 	p.flood(noRoom, 1<<10, floodLimit)

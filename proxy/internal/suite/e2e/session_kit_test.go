@@ -17,8 +17,6 @@ import (
 const (
 	// promptly is how soon a connection loss is noticed when a packet signals it. A quiet machine needs some milliseconds.
 	promptly = 3 * time.Second
-	// heartbeat is the interval that the program asks for, and how long a broker may be silent.
-	heartbeat = 10 * time.Second
 	// shortHeartbeat is the most that the broker of TestSessionFaults agrees to. It decides after two to three of them that a client is gone.
 	shortHeartbeat = 4 * time.Second
 	// longestPause is the longest between two tries to open a session, jitter included.

@@ -15,10 +15,10 @@ type networkFault struct {
 	limit time.Duration // until the loss is noticed
 }
 
-// A peer that gets no packet detects the loss by missed heartbeats: the program after its heartbeat and a little more, the broker at the second or
+// A peer that gets no packet detects the loss by missed heartbeats: the program after three intervals and 2 s, the broker at the second or
 // third check, one heartbeat interval apart (https://www.rabbitmq.com/docs/heartbeats), and then it ends the connection.
 func networkFaultList() []networkFault {
-	const silence, brokersSilence = heartbeat + heartbeat/5 + promptly, 3*shortHeartbeat + promptly
+	const silence, brokersSilence = 3*shortHeartbeat + 2*time.Second + promptly, 3*shortHeartbeat + promptly
 	return []networkFault{
 		{"reset", func(p *testkit.FaultProxy) { p.Reset() }, promptly},
 		{"reset told to the program alone", func(p *testkit.FaultProxy) { p.Reset(testkit.ToClient) }, promptly},
