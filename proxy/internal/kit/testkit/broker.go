@@ -29,6 +29,8 @@ type BrokerOptions struct {
 	TLS     bool                             // listens for TLS too; Config names the certificates (ssl_options)
 	Logf    func(format string, args ...any) // progress; nil is silent
 
+	Management bool // serves the management API on a free port
+
 	cookie string // what the nodes of a cluster know each other by; empty: the node makes one up
 }
 
@@ -39,6 +41,8 @@ type Broker struct {
 	Addr    string // 127.0.0.1:PORT, for a FaultProxy
 	TLSAddr string // 127.0.0.1:PORT for TLS, with BrokerOptions.TLS
 	LogPath string // what the node writes, over all its starts
+
+	ManagementURL string // http://127.0.0.1:PORT, with BrokerOptions.Management
 
 	dir      string
 	programs brokerPrograms
@@ -112,6 +116,15 @@ func (b *Broker) prepare(mapper port, options BrokerOptions) error {
 		b.ports, b.TLSAddr = append(b.ports, secured), secured.address()
 		options.Config = append(slices.Clone(options.Config), "listeners.ssl.1 = "+b.TLSAddr)
 	}
+	if options.Management {
+		api, err := reservePort()
+		if err != nil {
+			return err
+		}
+		b.ports, b.ManagementURL = append(b.ports, api), "http://"+api.address()
+		options.Plugins = append(slices.Clone(options.Plugins), "rabbitmq_management")
+		options.Config = append(slices.Clone(options.Config), "management.tcp.ip = 127.0.0.1", fmt.Sprintf("management.tcp.port = %d", api.number))
+	}
 	if err := writeBrokerFiles(b.dir, b.ports[0].number, options); err != nil {
 		return err
 	}
@@ -153,6 +166,11 @@ func (b *Broker) Start(ctx context.Context) error {
 func (b *Broker) ready() error {
 	if err := dialable(b.Addr); err != nil {
 		return err
+	}
+	if api, ok := strings.CutPrefix(b.ManagementURL, "http://"); ok {
+		if err := dialable(api); err != nil {
+			return err
+		}
 	}
 	connection, err := amqp.DialConfig(b.URL, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
 	if err != nil {
