@@ -1,6 +1,7 @@
 package fakebroker
 
 import (
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -15,18 +16,24 @@ import (
 type Options struct {
 	ChannelMax uint16 // offered to clients; 0: the default of RabbitMQ
 
-	Version       string               // as clients are told; empty: 3.13.7
-	DeliveryLimit int64                // of quorum queues that set none, as 4.0 has one of 20; 0: none
-	CommitTime    func() time.Duration // how long a message takes to be safe, and so confirmed and ready; nil: no time
+	// Version is what clients are told, and decides where versions differ; empty: 3.13.7. 3.10 and 4.3 are held to the real ones.
+	Version    string
+	CommitTime func() time.Duration // how long a message takes to be safe, and so confirmed and ready; nil: no time
+	SettleTime time.Duration        // how long a quorum queue takes to answer a settlement, see softLimit; 0: no time
 }
 
 // Broker is one node with the vhost / and the user guest. All methods are safe for concurrent use.
 type Broker struct {
 	options Options
+	version [2]int         // major and minor
 	work    sync.WaitGroup // goroutines of connections
 
 	mu          sync.Mutex
 	queues      map[string]*queue
+	exchanges   map[string]string // their kinds
+	bindings    []binding
+	policies    []Policy
+	drops       []Drop
 	connections []*connection
 	commits     map[*commit]struct{}
 	down        bool
@@ -42,10 +49,21 @@ func New(options Options) *Broker {
 	}
 	b := &Broker{
 		options: options, queues: map[string]*queue{}, commits: map[*commit]struct{}{},
-		freed: make(chan struct{}),
+		exchanges: map[string]string{}, freed: make(chan struct{}),
 	}
+	_, _ = fmt.Sscanf(options.Version, "%d.%d", &b.version[0], &b.version[1])
 	close(b.freed)
 	return b
+}
+
+// since reports whether the broker has this version or a later one.
+func (b *Broker) since(major, minor int) bool {
+	return slices.Compare(b.version[:], []int{major, minor}) >= 0
+}
+
+// sortedQueues keeps runs repeatable.
+func (b *Broker) sortedQueues() []*queue {
+	return slices.SortedFunc(maps.Values(b.queues), func(a, b *queue) int { return strings.Compare(a.name, b.name) })
 }
 
 // Serve handles one client until the connection ends.
@@ -102,6 +120,7 @@ func (b *Broker) Declare(name string, arguments amqp.Table) error {
 }
 
 // Publish puts a persistent message into a queue; confirmed is called once it is safe. False means that the broker is down.
+// A queue that is missing or refuses the message does not confirm it.
 func (b *Broker) Publish(queue, id string, body []byte, confirmed func()) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,11 +128,10 @@ func (b *Broker) Publish(queue, id string, body []byte, confirmed func()) bool {
 		return false
 	}
 	p := properties{messageID: id, deliveryMode: 2, flags: flagMessageID | flagDeliveryMode}
-	b.commitLocked(func() {
-		if q := b.queues[queue]; q != nil {
-			q.push(&message{key: queue, properties: p, body: body})
-		}
-	}, confirmed)
+	m := &message{key: queue, properties: p, body: body}
+	if q := b.queues[queue]; q != nil && !q.refuses(m) {
+		b.commitLocked(func() { q.push(m) }, confirmed)
+	}
 	return true
 }
 
@@ -122,7 +140,7 @@ func (b *Broker) Delete(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if q := b.queues[name]; q != nil {
-		q.delete()
+		q.delete("deleted")
 	}
 }
 
@@ -138,7 +156,7 @@ func (b *Broker) Count(name string) (ready, unacknowledged int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if q := b.queues[name]; q != nil {
-		return q.length(), q.out
+		return len(q.waiting()), len(q.out)
 	}
 	return 0, 0
 }
@@ -172,17 +190,18 @@ type Message struct {
 	Body    []byte
 }
 
-// Messages returns what is ready in a queue, from its head.
-func (b *Broker) Messages(name string) []Message {
+func (m *message) view() Message {
+	return Message{ID: m.properties.messageID, Headers: maps.Clone(m.properties.headers), Body: m.body}
+}
+
+// Messages returns all that is in a queue: from its head, and then what is unacknowledged.
+func (b *Broker) Messages(name string) (all []Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	q := b.queues[name]
-	if q == nil {
-		return nil
-	}
-	var all []Message
-	for _, m := range slices.Concat(q.returned, q.ready, q.stuck) {
-		all = append(all, Message{ID: m.properties.messageID, Headers: maps.Clone(m.properties.headers), Body: m.body})
+	if q := b.queues[name]; q != nil {
+		for _, m := range append(q.waiting(), q.out...) {
+			all = append(all, m.view())
+		}
 	}
 	return all
 }
@@ -261,11 +280,22 @@ func (b *Broker) Stop() {
 	}
 }
 
-// Start accepts connections again.
+// Start accepts connections again. The time until a classic queue expires begins anew.
 func (b *Broker) Start() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if !b.down {
+		return
+	}
 	b.down = false
+	for _, q := range b.sortedQueues() {
+		if q.kind == classic {
+			q.touch()
+		}
+	}
+	for _, q := range b.sortedQueues() {
+		q.settle()
+	}
 }
 
 // checkName refuses what no client may declare.

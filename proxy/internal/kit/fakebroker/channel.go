@@ -14,19 +14,12 @@ type channel struct {
 	consumers map[string]*consumer
 	unacked   []*handedOut // in the order of their tags
 	lastTag   uint64
+	burst     burst
 
 	confirming bool
 	published  uint64
 	content    *content // what is being published
 	closing    bool     // close was sent: only close and close-ok count
-}
-
-// handedOut is a message that a client has and has not settled.
-type handedOut struct {
-	tag      uint64
-	message  *message
-	queue    *queue
-	consumer *consumer // nil: it was taken by get
 }
 
 // takeOnChannel handles a frame of a channel.
@@ -78,6 +71,10 @@ func (ch *channel) fail(err error, at method) {
 		return
 	}
 	ch.conn.broker.refuse(r)
+	ch.close(r, at)
+}
+
+func (ch *channel) close(r *reply, at method) {
 	ch.end()
 	ch.closing = true
 	ch.conn.send(ch.id, channelClose, func(e *encoder) { r.encode(e, at) })
@@ -91,10 +88,13 @@ func (ch *channel) end() {
 		touched = append(touched, c.queue)
 	}
 	clear(ch.consumers)
-	unacked := ch.unacked
-	ch.unacked = nil
+	var unacked []*handedOut
+	for _, lost := range ch.endBurst() {
+		unacked = append(unacked, lost.deliveries...)
+	}
+	unacked, ch.unacked = append(unacked, ch.unacked...), nil
 	for _, h := range unacked {
-		h.queue.takeBack(h.message, false)
+		h.giveBack(byClose)
 		touched = append(touched, h.queue)
 	}
 	for i, q := range touched {
@@ -110,6 +110,9 @@ func (ch *channel) handle(m method, d *decoder) error {
 	if ch.content != nil {
 		return hard(codeCommandInvalid, "UNEXPECTED_FRAME - expected content header for class 60, got non content header frame instead")
 	}
+	if m == basicGet || m == basicConsume || m == basicCancel {
+		ch.flush()
+	}
 	switch m {
 	case basicQos:
 		d.long()
@@ -124,15 +127,19 @@ func (ch *channel) handle(m method, d *decoder) error {
 	case basicGet:
 		return ch.get(d)
 	case basicAck:
-		return ch.settle(d.llong(), d.octet()&1 != 0, settleAck)
+		return ch.settle(d.llong(), d.octet()&1 != 0, (*handedOut).acknowledge)
 	case basicReject:
 		tag, requeue := d.llong(), d.octet()&1 != 0
-		return ch.settle(tag, false, nackOf(requeue))
+		return ch.settle(tag, false, refusal(byReject, requeue))
 	case basicNack:
 		tag, bits := d.llong(), d.octet()
-		return ch.settle(tag, bits&1 != 0, nackOf(bits&2 != 0))
+		return ch.settle(tag, bits&1 != 0, refusal(byNack, bits&2 != 0))
 	case queueDeclare:
 		return ch.declare(d)
+	case exchangeDeclare:
+		return ch.declareExchange(d)
+	case queueBind:
+		return ch.bind(d)
 	case queuePurge:
 		return ch.purge(d)
 	case queueDelete:
@@ -142,56 +149,6 @@ func (ch *channel) handle(m method, d *decoder) error {
 		ch.send(confirmSelectOK, nil)
 	default:
 		return hard(codeNotImplemented, "NOT_IMPLEMENTED - method %d.%d", m.class, m.number)
-	}
-	return nil
-}
-
-type settlement uint8
-
-const (
-	settleAck settlement = iota
-	settleRequeue
-	settleReject
-)
-
-func nackOf(requeue bool) settlement {
-	if requeue {
-		return settleRequeue
-	}
-	return settleReject
-}
-
-// settle settles one tag, or all up to it; 0 with multiple is all. A tag that is not outstanding ends the channel
-// (https://www.rabbitmq.com/docs/confirms#consumer-acks-double-acking).
-func (ch *channel) settle(tag uint64, multiple bool, how settlement) error {
-	at := slices.IndexFunc(ch.unacked, func(h *handedOut) bool { return h.tag == tag })
-	from := at
-	switch {
-	case multiple && tag == 0:
-		from, at = 0, len(ch.unacked)-1
-	case at < 0:
-		return soft(codePrecondition, "PRECONDITION_FAILED - unknown delivery tag %d", tag)
-	case multiple:
-		from = 0
-	}
-	settled := slices.Clone(ch.unacked[from : at+1])
-	ch.unacked = slices.Delete(ch.unacked, from, at+1)
-	for _, h := range settled {
-		if h.consumer != nil {
-			h.consumer.unacked--
-		}
-		switch how {
-		case settleAck:
-			h.queue.acknowledge(h.message)
-		case settleReject:
-			h.queue.out--
-			h.queue.deadLetter(h.message, "rejected")
-		default:
-			h.queue.takeBack(h.message, true)
-		}
-	}
-	for _, h := range settled {
-		h.queue.settle()
 	}
 	return nil
 }
@@ -210,8 +167,8 @@ func (ch *channel) declare(d *decoder) error {
 	}
 	ch.send(queueDeclareOK, func(e *encoder) {
 		e.shortstr(q.name)
-		e.long(uint32(len(q.returned) + len(q.ready)))
-		e.long(uint32(len(q.consumers)))
+		e.long(uint32(q.readyCount()))
+		e.long(uint32(q.consumerCount()))
 	})
 	return nil
 }
@@ -223,8 +180,10 @@ func (ch *channel) purge(d *decoder) error {
 	if q == nil {
 		return noQueue(name)
 	}
-	n := len(q.returned) + len(q.ready)
-	q.returned, q.ready = nil, nil
+	n := q.readyCount()
+	for q.head() != nil {
+		q.drop(q.pop(), "purged")
+	}
 	ch.send(queuePurgeOK, func(e *encoder) { e.long(uint32(n)) })
 	return nil
 }
@@ -235,8 +194,8 @@ func (ch *channel) delete(d *decoder) error {
 	q := ch.conn.broker.queues[d.shortstr()]
 	n := 0
 	if q != nil {
-		n = q.length()
-		q.delete()
+		n = len(q.waiting())
+		q.delete("deleted")
 	}
 	ch.send(queueDeleteOK, func(e *encoder) { e.long(uint32(n)) })
 	return nil

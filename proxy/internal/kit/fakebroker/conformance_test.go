@@ -21,6 +21,8 @@ type server struct {
 	alarm       func(t *testing.T, on bool)
 	stop, start func(t *testing.T)
 	kill        func(t *testing.T)
+	api         string // the management API
+	setPolicy   func(s *stand, p Policy)
 	settling    time.Duration // how long a new queue takes to be safe
 }
 
@@ -34,16 +36,8 @@ type rule struct {
 // TestTheFakeObeys runs the rules on the fake.
 func TestTheFakeObeys(t *testing.T) {
 	b := New(Options{})
-	defer b.Close()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	served := make(chan struct{})
-	go func() { defer close(served); b.ServeListener(l) }()
-	defer func() { _ = l.Close(); <-served }()
 	conform(t, server{
-		url:   fmt.Sprintf("amqp://guest:guest@%s/", l.Addr()),
+		url:   serveFake(t, b),
 		alarm: func(_ *testing.T, on bool) { b.SetAlarm(on) },
 		stop:  func(*testing.T) { b.Stop() },
 		kill:  func(*testing.T) { b.Kill(Damage{}) },
@@ -51,11 +45,25 @@ func TestTheFakeObeys(t *testing.T) {
 	})
 }
 
+// serveFake returns the URL of the fake, which runs until the test ends.
+func serveFake(t *testing.T, b *Broker) string {
+	t.Cleanup(b.Close)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan struct{})
+	go func() { defer close(served); b.ServeListener(l) }()
+	t.Cleanup(func() { _ = l.Close(); <-served })
+	return fmt.Sprintf("amqp://guest:guest@%s/", l.Addr())
+}
+
 // TestTheRealOneObeys runs the same rules on RabbitMQ: what the fake is held to is so.
 func TestTheRealOneObeys(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a broker, which make test does and the quick make check does not")
 	}
+	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{Logf: t.Logf})
 	if err != nil {
 		t.Fatal(err)
@@ -87,20 +95,25 @@ func TestTheRealOneObeys(t *testing.T) {
 func conform(t *testing.T, srv server) {
 	for _, group := range [][]rule{connectionRules, queueRules, consumerRules, publishRules, deadLetterRules, outageRules} {
 		for _, r := range group {
-			kinds := r.kinds
-			if kinds == nil {
-				kinds = []string{classic, quorum}
-			}
-			for _, kind := range kinds {
-				t.Run(r.name+"/"+kind, func(t *testing.T) {
-					s := &stand{T: t, server: srv, kind: kind, queue: fmt.Sprintf("rule-%d", time.Now().UnixNano())}
-					s.conn = s.dial()
-					defer func() { _ = s.conn.Close() }()
-					r.holds(s)
-				})
+			for _, kind := range r.queueKinds() {
+				t.Run(r.name+"/"+kind, func(t *testing.T) { r.try(t, srv, kind, fmt.Sprintf("rule-%d", time.Now().UnixNano())) })
 			}
 		}
 	}
+}
+
+func (r rule) queueKinds() []string {
+	if r.kinds == nil {
+		return []string{classic, quorum}
+	}
+	return r.kinds
+}
+
+func (r rule) try(t *testing.T, srv server, kind, queue string) {
+	s := &stand{T: t, server: srv, kind: kind, queue: queue}
+	s.conn = s.dial()
+	defer func() { _ = s.conn.Close() }()
+	r.holds(s)
 }
 
 // stand is where one rule is tried.

@@ -1,6 +1,7 @@
 package fakebroker
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -12,6 +13,7 @@ type consumer struct {
 	tag      string
 	noAck    bool
 	prefetch int // 0: no bound
+	priority int64
 	unacked  int
 }
 
@@ -44,8 +46,9 @@ func (c *consumer) cancelled() {
 func (ch *channel) handOut(m *message, q *queue, c *consumer, noAck bool) uint64 {
 	ch.lastTag++
 	if !noAck {
-		q.out++
-		ch.unacked = append(ch.unacked, &handedOut{tag: ch.lastTag, message: m, queue: q, consumer: c})
+		h := &handedOut{tag: ch.lastTag, message: m, queue: q, consumer: c}
+		q.out, ch.unacked = append(q.out, m), append(ch.unacked, h)
+		ch.watchTimeout(h)
 		if c != nil {
 			c.unacked++
 		}
@@ -59,6 +62,9 @@ func (ch *channel) sendContent(m *message) {
 	p := m.properties
 	if m.returns > 0 {
 		p = p.with("x-delivery-count", m.returns)
+	}
+	if acquired := cmp.Or(m.acquired, m.returns); acquired > 0 && ch.conn.broker.since(4, 3) {
+		p = p.with("x-acquired-count", acquired)
 	}
 	ch.conn.sendFrame(frameHeader, ch.id, p.encode(len(m.body)))
 	for part := range slices.Chunk(m.body, ch.conn.frameSize-8) {
@@ -87,6 +93,7 @@ func (ch *channel) consume(d *decoder) error {
 		tag = fmt.Sprintf("amq.ctag-%d-%d", ch.id, len(ch.consumers))
 	}
 	c := &consumer{channel: ch, queue: q, tag: tag, noAck: bits&2 != 0, prefetch: ch.prefetch}
+	c.priority, _ = integer(arguments["x-priority"])
 	ch.consumers[tag] = c
 	q.consumers = append(q.consumers, c)
 	if bits&8 == 0 {
@@ -101,6 +108,7 @@ func (ch *channel) cancel(tag string, noWait bool) {
 	if c := ch.consumers[tag]; c != nil {
 		delete(ch.consumers, tag)
 		c.queue.leave(c)
+		c.queue.settle()
 	}
 	if !noWait {
 		ch.send(basicCancelOK, func(e *encoder) { e.shortstr(tag) })
@@ -114,7 +122,13 @@ func (ch *channel) get(d *decoder) error {
 	if q == nil {
 		return noQueue(name)
 	}
+	if q.kind == quorum && q.singleActive() {
+		return soft(codeResourceLocked, "RESOURCE_LOCKED - cannot obtain access to locked queue '%s' in vhost '/'. basic.get operations "+
+			"are not supported by quorum queues with single active consumer", name)
+	}
+	q.touch()
 	q.settle()
+	defer q.settle()
 	if q.head() == nil {
 		ch.send(basicGetEmpty, func(e *encoder) { e.shortstr("") })
 		return nil
@@ -126,7 +140,7 @@ func (ch *channel) get(d *decoder) error {
 		e.flag(m.redelivered)
 		e.shortstr(m.exchange)
 		e.shortstr(m.key)
-		e.long(uint32(len(q.returned) + len(q.ready)))
+		e.long(uint32(q.readyCount()))
 	})
 	ch.sendContent(m)
 	return nil

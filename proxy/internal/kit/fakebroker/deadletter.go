@@ -1,44 +1,90 @@
 package fakebroker
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// deadLetter takes a message out of the queue for good: to where x-dead-letter-exchange and -routing-key lead, or nowhere. With
-// the strategy at-least-once a message that no queue takes is kept until one does
-// (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
-func (q *queue) deadLetter(m *message, reason string) {
-	exchange, ok := q.arguments["x-dead-letter-exchange"].(string)
-	if !ok {
-		return
+// Drop is a message that the broker has deleted, and that no consumer acknowledged.
+type Drop struct {
+	Message
+	Queue string
+	// Cause is a policy key: message-ttl, expires, max-length, max-length-bytes or delivery-limit, also where an argument or a
+	// default sets the value. Or it is rejected, purged, deleted, auto-delete or transient.
+	Cause string
+	At    time.Time
+}
+
+// Drops returns all messages that the broker has deleted so far.
+func (b *Broker) Drops() []Drop {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.drops)
+}
+
+func (q *queue) drop(m *message, cause string) {
+	q.broker.drops = append(q.broker.drops, Drop{Message: m.view(), Queue: q.name, Cause: cause, At: time.Now()})
+}
+
+// stuckTime is how long a quorum queue waits before it offers a dead letter again (dead_letter_worker_publisher_confirm_timeout).
+const stuckTime = 3 * time.Minute
+
+// deadLetter takes a message out of the queue for good: to where its dead-letter exchange leads, or nowhere. With the strategy
+// at-least-once a message that no queue takes is kept until one does (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
+func (q *queue) deadLetter(m *message, cause string) {
+	s, reason := &q.settings, deathReason(cause)
+	var targets []*queue
+	key := cmp.Or(s.routingKey, m.key)
+	if s.deadLetters {
+		targets = q.broker.route(s.exchange, key)
 	}
-	key, ok := q.arguments["x-dead-letter-routing-key"].(string)
-	if !ok {
-		key = m.key
-	}
-	dead := &message{exchange: exchange, key: key, body: m.body, properties: withDeath(m, q.name, reason)}
-	to := q.broker.queues[key]
-	keeps := q.arguments["x-dead-letter-strategy"] == "at-least-once"
+	targets = slices.DeleteFunc(targets, func(to *queue) bool { // a cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)
+		return to.refuses(m) || !s.atLeastOnce && inCircle(m, q.name, to.name, reason)
+	})
 	switch {
-	case exchange != "" || to == nil || to.full():
-		if keeps {
-			q.stuck = append(q.stuck, m)
-		}
-	case inCircle(m, key, reason) && !keeps: // the cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)
+	case len(targets) > 0:
+	case s.deadLetters && s.atLeastOnce:
+		m.cause, m.retry = cause, time.Now().Add(stuckTime)
+		q.stuck = append(q.stuck, m)
 	default:
+		q.drop(m, cause)
+	}
+	for _, to := range targets {
+		dead := &message{exchange: s.exchange, key: key, body: m.body, properties: withDeath(m, q.name, reason)}
+		if q.kind == quorum && to.kind == quorum && q.broker.since(4, 0) { // the count survives
+			dead.returns, dead.redelivered = m.returns, m.returns > 0
+		}
 		to.push(dead)
 	}
 }
 
-// retryStuck is for when another queue was declared.
-func (q *queue) retryStuck() {
+// deathReason is how x-death calls a cause.
+func deathReason(cause string) string {
+	switch cause {
+	case "message-ttl":
+		return "expired"
+	case "max-length", "max-length-bytes":
+		return "maxlen"
+	case "delivery-limit":
+		return "delivery_limit"
+	}
+	return cause
+}
+
+// retryStuck offers dead letters again: those that are due, or all.
+func (q *queue) retryStuck(all bool) {
 	stuck := q.stuck
 	q.stuck = nil
 	for _, m := range stuck {
-		q.deadLetter(m, "expired")
+		if all || isDue(m.retry) {
+			q.deadLetter(m, m.cause)
+		} else {
+			q.stuck = append(q.stuck, m)
+		}
 	}
 }
 
@@ -75,9 +121,9 @@ func withDeath(m *message, queue, reason string) properties {
 }
 
 // inCircle reports whether a message that was never rejected returns to a queue that it was dead-lettered from.
-func inCircle(m *message, to, reason string) bool {
+func inCircle(m *message, from, to, reason string) bool {
 	deaths, _ := m.properties.headers["x-death"].([]any)
-	been := false
+	been := from == to
 	for _, d := range deaths {
 		death, _ := d.(amqp.Table)
 		if death["reason"] == "rejected" {

@@ -19,12 +19,16 @@ type declaration struct {
 // compared are the arguments in which a declaration has to agree with the queue that is there
 // (https://www.rabbitmq.com/docs/queues#property-equivalence).
 var compared = []string{
-	"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-dead-letter-strategy", "x-delivery-limit", "x-expires", "x-max-length",
-	"x-max-length-bytes", "x-max-priority", "x-message-ttl", "x-overflow", "x-queue-mode", "x-queue-type", "x-single-active-consumer",
+	"x-consumer-timeout", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-dead-letter-strategy", "x-delivery-limit", "x-expires",
+	"x-max-length", "x-max-length-bytes", "x-max-priority", "x-message-ttl", "x-overflow", "x-queue-mode", "x-queue-type",
+	"x-single-active-consumer",
 }
 
 func (b *Broker) declareLocked(d declaration) (*queue, error) {
 	q := b.queues[d.name]
+	if q != nil && q.kind == classic && (d.passive || q.agrees(d) == nil) { // a declaration does not count as a use of a quorum queue
+		q.touch()
+	}
 	switch {
 	case q == nil && d.passive:
 		return nil, noQueue(d.name)
@@ -51,13 +55,13 @@ func (b *Broker) declareLocked(d declaration) (*queue, error) {
 			return nil, soft(codePrecondition, "PRECONDITION_FAILED - invalid arg '%s' for queue '%s' in vhost '/' of queue type rabbit_%s_queue", name, d.name, kind)
 		}
 	}
-	q = &queue{broker: b, name: d.name, kind: kind, durable: d.durable, autoDelete: d.autoDelete, arguments: maps.Clone(d.arguments), limit: b.options.DeliveryLimit}
-	if limit, ok := integer(d.arguments["x-delivery-limit"]); ok {
-		q.limit = limit
-	}
+	q = &queue{broker: b, name: d.name, kind: kind, durable: d.durable, autoDelete: d.autoDelete, arguments: maps.Clone(d.arguments)}
+	q.resolve()
+	q.touch()
 	b.queues[d.name] = q
-	for _, other := range b.queues {
-		other.retryStuck()
+	for _, other := range b.sortedQueues() {
+		other.retryStuck(true)
+		other.settle()
 	}
 	return q, nil
 }

@@ -3,12 +3,13 @@
 // It speaks AMQP 0-9-1 over any net.Conn, so the AMQP library and rabbitonce run against it unchanged, also under
 // testing/synctest.
 //
-// It implements what rabbitonce uses: the default exchange, classic and quorum queues, prefetch, confirms, returns, TTL,
-// dead-letter routing keys, length and delivery limits, and alarms. It closes a channel or connection where RabbitMQ does,
-// with the same error text. An unsupported method closes the connection with 540 NOT_IMPLEMENTED.
+// It implements what rabbitonce uses: the default exchange, direct and fanout exchanges, classic and quorum queues, prefetch,
+// confirms, returns, TTL, expiry, dead-lettering, length and delivery limits, the consumer timeout, delayed retries, alarms,
+// policies, and the part of the management API that shows them. It closes a channel or connection where RabbitMQ does, with the
+// same error text. An unsupported method closes the connection with 540 NOT_IMPLEMENTED. [Broker.Drops] lists what it has deleted.
 //
-// The conformance tests (conformance_test.go) run against both this broker and a real one. Rely only on behaviour that they
-// cover.
+// The conformance tests (conformance_test.go, rules_policy_test.go) run against both this broker and a real one. Rely only on
+// behaviour that they cover.
 //
 // # Goroutines
 //

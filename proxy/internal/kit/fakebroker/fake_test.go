@@ -121,6 +121,49 @@ func TestAKilledNodeLosesWhatItHasNotConfirmed(t *testing.T) {
 	}
 }
 
+// TestAClosedChannelLosesTheEndOfABurstOfAcks acknowledges 40 messages of a quorum queue at once.
+func TestAClosedChannelLosesTheEndOfABurstOfAcks(t *testing.T) {
+	for wait, want := range map[time.Duration]int{0: 40 - softLimit, time.Second: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(Options{SettleTime: time.Millisecond})
+			defer b.Close()
+			_ = b.Declare("q", amqp.Table{"x-queue-type": quorum})
+			ch, err := open(t, b, amqp.Config{Vhost: "/"}).Channel()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for range 40 {
+				b.Publish("q", "", nil, func() {})
+				_, _, _ = ch.Get("q", false)
+			}
+			for tag := range uint64(40) {
+				_ = ch.Ack(tag+1, false)
+			}
+			time.Sleep(wait)
+			_ = ch.Close()
+			if got := len(b.Messages("q")); got != want {
+				t.Errorf("closed after %v: %d messages are left, want %d", wait, got, want)
+			}
+		})
+	}
+}
+
+func TestDropsNameQueueAndCause(t *testing.T) {
+	for key, value := range map[string]int{"message-ttl": 1000, "expires": 1000, "max-length": 0, "max-length-bytes": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(Options{})
+			defer b.Close()
+			_ = b.Declare("q", nil)
+			b.SetPolicy(Policy{Name: "p", Pattern: "q", Definition: map[string]any{key: value}})
+			b.Publish("q", "m", []byte("body"), func() {})
+			time.Sleep(time.Minute)
+			if got := b.Drops(); len(got) != 1 || got[0].ID != "m" || got[0].Queue != "q" || got[0].Cause != key {
+				t.Errorf("%s: got %+v", key, got)
+			}
+		})
+	}
+}
+
 // TestAKilledNodeMayForgetAcknowledgements has a message come back that was acknowledged just before.
 func TestAKilledNodeMayForgetAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

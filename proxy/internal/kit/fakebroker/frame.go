@@ -76,6 +76,11 @@ var (
 	channelClose   = method{20, 40}
 	channelCloseOK = method{20, 41}
 
+	exchangeDeclare   = method{40, 10}
+	exchangeDeclareOK = method{40, 11}
+
+	queueBind      = method{50, 20}
+	queueBindOK    = method{50, 21}
 	queueDeclare   = method{50, 10}
 	queueDeclareOK = method{50, 11}
 	queuePurge     = method{50, 30}
@@ -108,6 +113,7 @@ const (
 	codeNoRoute        = 312
 	codeForced         = 320
 	codeAccessRefused  = 403
+	codeResourceLocked = 405
 	codeNotFound       = 404
 	codePrecondition   = 406
 	codeFrameError     = 501

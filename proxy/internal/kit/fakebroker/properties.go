@@ -7,16 +7,19 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// message is one in a queue. What a queue counts of it is of that queue alone.
+// message is one in a queue.
 type message struct {
 	exchange, key string
 	properties    properties
 	body          []byte
 
 	place       uint64    // in the order of the queue
-	expires     time.Time // zero: never
+	due         time.Time // when it expires; zero: never
+	retry       time.Time // when a delayed or stuck message is tried again
+	cause       string    // of its death, while it is stuck
 	redelivered bool
 	returns     int64 // how often it came back, as x-delivery-count says it
+	acquired    int64 // the same with the returns that do not count, as x-acquired-count says it
 }
 
 // properties are those of a content header.

@@ -50,26 +50,20 @@ func (ch *channel) takeContent(f frame) error {
 func (ch *channel) publish(c *content) error {
 	b := ch.conn.broker
 	p := *c.properties
-	switch {
-	case c.exchange != "":
-		return soft(codeNotFound, "NOT_FOUND - no exchange '%s' in vhost '/'", c.exchange)
-	case p.userID != "" && p.userID != user:
+	if err := b.checkExchange(c.exchange); err != nil {
+		return err
+	}
+	if p.userID != "" && p.userID != user {
 		return soft(codePrecondition, "PRECONDITION_FAILED - user_id property set to '%s' but authenticated user was '%s'", p.userID, user)
 	}
-	keys := append([]string{c.key}, carbonCopies(&p)...)
-	var targets []*queue
-	for _, key := range keys {
-		if q := b.queues[key]; q != nil {
-			targets = append(targets, q)
-		}
-	}
+	targets := b.route(c.exchange, append([]string{c.key}, carbonCopies(&p)...)...)
 	number := ch.published + 1
 	if ch.confirming {
 		ch.published = number
 	}
 	answer := func(m method) func() { return func() { ch.confirm(m, number) } }
 	for _, q := range targets {
-		if q.full() {
+		if q.refuses(&message{body: c.body}) {
 			answer(basicNack)()
 			return nil
 		}

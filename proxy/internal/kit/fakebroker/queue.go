@@ -2,7 +2,6 @@ package fakebroker
 
 import (
 	"slices"
-	"sort"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -20,16 +19,18 @@ type queue struct {
 	durable    bool
 	autoDelete bool
 	arguments  amqp.Table
-	limit      int64 // of returns; 0: none
+	settings   settings
 
 	places    uint64
 	returned  []*message // those that came back to a quorum queue: they go out first
 	ready     []*message
-	stuck     []*message // expired, with no queue to move them to
-	out       int        // with consumers
+	delayed   []*message // came back, and wait for a delayed retry
+	stuck     []*message // dead, with no queue that takes them
+	out       []*message // with consumers
 	consumers []*consumer
 	next      int // whose turn it is
 	acked     []acknowledged
+	used      time.Time // when the time until its expiry began
 	timer     *time.Timer
 	gone      bool
 }
@@ -40,12 +41,36 @@ type acknowledged struct {
 	at      time.Time
 }
 
-func (q *queue) length() int { return len(q.returned) + len(q.ready) + len(q.stuck) }
+// waiting returns the messages that no consumer has, from the head.
+func (q *queue) waiting() []*message { return slices.Concat(q.returned, q.ready, q.delayed, q.stuck) }
 
-// full reports whether the queue refuses messages because of x-max-length and reject-publish.
-func (q *queue) full() bool {
-	most, ok := integer(q.arguments["x-max-length"])
-	return ok && q.arguments["x-overflow"] == "reject-publish" && int64(q.length()) >= most
+func (q *queue) readyCount() int { return len(q.returned) + len(q.ready) }
+
+// exceeded returns the key of a length limit that the queue is over, or would be with more messages.
+func (q *queue) exceeded(more ...*message) string {
+	s := &q.settings
+	if s.maxLength >= 0 && int64(q.readyCount()+len(q.stuck)+len(more)) > s.maxLength {
+		return "max-length"
+	}
+	if s.maxBytes >= 0 {
+		size := 0
+		for _, m := range slices.Concat(q.returned, q.ready, q.stuck, more) {
+			size += len(m.body)
+		}
+		if int64(size) > s.maxBytes {
+			return "max-length-bytes"
+		}
+	}
+	return ""
+}
+
+// refuses reports whether reject-publish keeps a message out. A quorum queue refuses only once it is over its limit
+// (https://www.rabbitmq.com/docs/quorum-queues#length-limit).
+func (q *queue) refuses(m *message) bool {
+	if q.kind == quorum {
+		return q.settings.rejectPublish && q.exceeded() != ""
+	}
+	return q.settings.rejectPublish && q.exceeded(m) != ""
 }
 
 // push puts a new message at the end.
@@ -55,18 +80,13 @@ func (q *queue) push(m *message) {
 	}
 	q.places++
 	m.place = q.places
-	if ttl, ok := integer(q.arguments["x-message-ttl"]); ok {
-		m.expires = time.Now().Add(time.Duration(ttl) * time.Millisecond)
+	if q.settings.ttl >= 0 {
+		m.due = time.Now().Add(q.settings.ttl)
 	}
 	if own, ok := parseMilliseconds(m.properties.expiration); ok {
-		if until := time.Now().Add(own); m.expires.IsZero() || until.Before(m.expires) {
-			m.expires = until
-		}
+		m.due = earliest(m.due, time.Now().Add(own))
 	}
 	q.ready = append(q.ready, m)
-	if most, ok := integer(q.arguments["x-max-length"]); ok && int64(len(q.returned)+len(q.ready)) > most {
-		q.deadLetter(q.pop(), "maxlen")
-	}
 	q.settle()
 }
 
@@ -91,51 +111,64 @@ func (q *queue) head() *message {
 	return nil
 }
 
-// takeBack puts a message back that was handed out. A classic queue has its old place for it. A quorum queue puts it before all
-// others, or, when a consumer gives it back and there is no delivery limit, behind them
-// (https://www.rabbitmq.com/docs/quorum-queues#repeated-requeues).
-func (q *queue) takeBack(m *message, byConsumer bool) {
-	q.out--
-	if q.gone {
-		return
+// release notes that no consumer has the message any more.
+func (q *queue) release(m *message) {
+	if at := slices.Index(q.out, m); at >= 0 {
+		q.out = slices.Delete(q.out, at, at+1)
 	}
-	m.redelivered = true
-	if q.kind != quorum {
-		at := sort.Search(len(q.ready), func(i int) bool { return q.ready[i].place > m.place })
-		q.ready = slices.Insert(q.ready, at, m)
-		return
-	}
-	m.returns++
-	switch {
-	case q.limit > 0 && m.returns > q.limit:
-		q.deadLetter(m, "delivery_limit")
-	case byConsumer && q.limit == 0:
-		q.ready = append(q.ready, m)
-	default:
-		q.returned = append(q.returned, m)
+	if q.kind == quorum {
+		q.touch()
 	}
 }
 
 // acknowledge drops a message that was handed out.
 func (q *queue) acknowledge(m *message) {
-	q.out--
+	q.release(m)
 	now := time.Now()
 	q.acked = slices.DeleteFunc(q.acked, func(a acknowledged) bool { return now.Sub(a.at) > lastMoments })
 	q.acked = append(q.acked, acknowledged{m, now})
 }
 
-// settle removes expired messages, delivers what it can, and runs again when the next message expires.
+// touch restarts the time until the queue expires (https://www.rabbitmq.com/docs/ttl#queue-ttl).
+func (q *queue) touch() { q.used = time.Now() }
+
+// expiry is when the queue is deleted unless it is used; zero is never. A quorum queue is in use while a message is unsettled.
+func (q *queue) expiry() time.Time {
+	if q.settings.expires < 0 || len(q.consumers) > 0 || q.kind == quorum && len(q.out) > 0 {
+		return time.Time{}
+	}
+	return q.used.Add(q.settings.expires)
+}
+
+// settle does all that is due, delivers what it can, and runs again when something else is due. Nothing happens while the node is down.
 func (q *queue) settle() {
-	if q.gone {
+	if q.gone || q.broker.down {
 		return
 	}
-	for m := q.head(); m != nil && !m.expires.IsZero() && !m.expires.After(time.Now()); m = q.head() {
-		q.deadLetter(q.pop(), "expired")
+	if isDue(q.expiry()) {
+		q.delete("expires")
+		return
 	}
+	q.endDelays()
+	q.retryStuck(false)
 	q.handOut()
+	for key := q.exceeded(); key != "" && !q.settings.rejectPublish && q.head() != nil; key = q.exceeded() {
+		q.deadLetter(q.pop(), key)
+	}
+	q.arm()
+}
+
+func (q *queue) arm() {
 	q.disarm()
-	if m := q.head(); m != nil && !m.expires.IsZero() {
-		q.timer = time.AfterFunc(time.Until(m.expires), func() {
+	next := q.expiry()
+	if m := q.head(); m != nil {
+		next = earliest(next, m.due)
+	}
+	for _, m := range slices.Concat(q.delayed, q.stuck) {
+		next = earliest(next, m.retry)
+	}
+	if !next.IsZero() {
+		q.timer = time.AfterFunc(time.Until(next), func() {
 			q.broker.mu.Lock()
 			defer q.broker.mu.Unlock()
 			q.settle()
@@ -150,9 +183,13 @@ func (q *queue) disarm() {
 	}
 }
 
-// handOut gives messages to consumers that have room, in turn.
+// handOut gives messages to consumers that have room, in turn. A message expires only at the head.
 func (q *queue) handOut() {
-	for q.head() != nil {
+	for m := q.head(); m != nil; m = q.head() {
+		if isDue(m.due) {
+			q.deadLetter(q.pop(), "message-ttl")
+			continue
+		}
 		c := q.nextConsumer()
 		if c == nil {
 			return
@@ -161,26 +198,38 @@ func (q *queue) handOut() {
 	}
 }
 
-// nextConsumer is one that has room; nil is none.
-func (q *queue) nextConsumer() *consumer {
+func (q *queue) singleActive() bool { return q.arguments["x-single-active-consumer"] == true }
+
+// nextConsumer is one of the highest priority that has room; nil is none.
+func (q *queue) nextConsumer() (best *consumer) {
 	candidates := q.consumers
-	if q.arguments["x-single-active-consumer"] == true && len(candidates) > 1 {
+	if q.singleActive() && len(candidates) > 1 {
 		candidates = candidates[:1]
 	}
+	first := q.next
 	for i := range candidates {
-		at := (q.next + i) % len(candidates)
-		if c := candidates[at]; c.hasRoom() {
-			q.next = at + 1
-			return c
+		at := (first + i) % len(candidates)
+		if c := candidates[at]; c.hasRoom() && (best == nil || c.priority > best.priority) {
+			best, q.next = c, at+1
 		}
 	}
-	return nil
+	return best
 }
 
+// consumerCount is what a declaration reports. A quorum queue leaves out consumers that stand by.
+func (q *queue) consumerCount() int {
+	if q.kind == quorum && q.singleActive() {
+		return min(1, len(q.consumers))
+	}
+	return len(q.consumers)
+}
+
+// leave removes a consumer. The caller settles the queue.
 func (q *queue) leave(c *consumer) {
 	q.consumers = slices.DeleteFunc(q.consumers, func(other *consumer) bool { return other == c })
+	q.touch()
 	if len(q.consumers) == 0 && q.autoDelete {
-		q.delete()
+		q.delete("auto-delete")
 	}
 }
 
@@ -188,12 +237,20 @@ func (q *queue) cancelConsumers() {
 	for _, c := range slices.Clone(q.consumers) {
 		c.cancelled()
 	}
+	q.settle()
 }
 
-func (q *queue) delete() {
+func (q *queue) delete(cause string) {
+	if q.gone {
+		return
+	}
 	q.gone = true
 	q.disarm()
 	delete(q.broker.queues, q.name)
+	q.broker.unbind(q.name)
+	for _, m := range slices.Concat(q.waiting(), q.out) {
+		q.drop(m, cause)
+	}
 	q.cancelConsumers()
 }
 
@@ -201,17 +258,30 @@ func (q *queue) delete() {
 func (q *queue) recover(forgets func() bool) {
 	for _, a := range q.acked {
 		if forgets != nil && time.Since(a.at) <= lastMoments && forgets() {
-			q.out++
-			q.takeBack(a.message, false)
+			q.takeBack(a.message, byClose)
 		}
 	}
 	q.acked = nil
 	if q.kind == classic {
-		transient := func(m *message) bool { return m.properties.deliveryMode != 2 }
-		q.ready = slices.DeleteFunc(q.ready, transient)
+		q.ready = slices.DeleteFunc(q.ready, func(m *message) bool {
+			if m.properties.deliveryMode != 2 {
+				q.drop(m, "transient")
+			}
+			return m.properties.deliveryMode != 2
+		})
 	}
 	if !q.durable {
-		q.delete()
+		q.delete("transient")
 	}
-	q.settle()
+}
+
+// isDue is false for the zero time.
+func isDue(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
+
+// earliest takes the zero time for never.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
