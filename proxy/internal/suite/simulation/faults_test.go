@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
 	"rabbitonce/proxy/internal/kit/simnet"
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -111,7 +112,7 @@ type awaited struct {
 }
 
 // plant has every fault happen in its time.
-func (w *world) plant() {
+func (w *simulation) plant() {
 	for i := range w.schedule.faults {
 		f := &w.schedule.faults[i]
 		w.work.Go(func() {
@@ -135,7 +136,7 @@ func (w *world) plant() {
 }
 
 // happened counts a instant down.
-func (w *world) happened(m instant) {
+func (w *simulation) happened(m instant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.awaited = slices.DeleteFunc(w.awaited, func(a *awaited) bool {
@@ -151,7 +152,7 @@ func (w *world) happened(m instant) {
 }
 
 // inject does it, and undoes it after its span.
-func (w *world) inject(f *simFault) {
+func (w *simulation) inject(f *simFault) {
 	w.mu.Lock()
 	r := w.slots[f.slot]
 	w.mu.Unlock()
@@ -191,7 +192,7 @@ func partsOf(k faultKind) []judge.Part {
 	return []judge.Part{judge.PartBroker}
 }
 
-func (w *world) act(f *simFault, r *replica) {
+func (w *simulation) act(f *simFault, r *replica) {
 	host := r.name
 	if f.all {
 		host = ""
@@ -202,39 +203,39 @@ func (w *world) act(f *simFault, r *replica) {
 		time.Sleep(f.span)
 		w.start(f.slot, r)
 	case faultTerminate:
-		r.stop()
-		<-r.gone
+		r.process.Terminate()
+		r.process.Wait()
 		time.Sleep(f.span)
 		w.start(f.slot, r)
 	case faultFreeze:
-		goOn := w.net.Freeze(r.name, simServiceAddress)
+		goOn := w.Net.Freeze(r.name, world.ServiceAddress)
 		time.Sleep(f.span)
 		goOn()
 	case faultCutBroker:
-		w.cut(w.someLegs(host, simBrokerAddress, f.variant))
+		w.cut(w.someLegs(host, world.BrokerAddress, f.variant))
 	case faultStallBroker, faultLoseBroker:
 		w.stall(f, host)
 	case faultStopBroker, faultKillBroker:
 		w.endBroker(f)
 	case faultCancel:
-		w.broker.CancelConsumers(simQueue)
+		w.Broker.CancelConsumers(world.Queue)
 	case faultAlarm:
-		w.broker.SetAlarm(true)
+		w.Broker.SetAlarm(true)
 		time.Sleep(f.span)
-		w.broker.SetAlarm(false)
+		w.Broker.SetAlarm(false)
 	case faultServiceDown:
-		w.net.Refuse(simServiceAddress, true)
+		w.Net.Refuse(world.ServiceAddress, true)
 		w.service.crash()
 		time.Sleep(f.span)
-		w.net.Refuse(simServiceAddress, false)
+		w.Net.Refuse(world.ServiceAddress, false)
 	case faultServiceCut:
-		w.cut(w.someLegs(host, simServiceAddress, f.variant))
+		w.cut(w.someLegs(host, world.ServiceAddress, f.variant))
 	default:
 		w.breakStore(f, host)
 	}
 }
 
-func (w *world) cut(legs []*simnet.Leg) {
+func (w *simulation) cut(legs []*simnet.Leg) {
 	for _, leg := range legs {
 		leg.Cut()
 	}
@@ -242,13 +243,13 @@ func (w *world) cut(legs []*simnet.Leg) {
 
 // someLegs are connections between a host and an address: all of them, or some, so that what a process publishes and what it
 // consumes may have different fates.
-func (w *world) someLegs(host, to string, variant int) []*simnet.Leg {
-	return slices.DeleteFunc(w.net.Legs(host, to), func(*simnet.Leg) bool { return variant > 0 && w.chance(2) })
+func (w *simulation) someLegs(host, to string, variant int) []*simnet.Leg {
+	return slices.DeleteFunc(w.Net.Legs(host, to), func(*simnet.Leg) bool { return variant > 0 && w.chance(2) })
 }
 
 // stall keeps connections to the broker from carrying anything, for a while or for good.
-func (w *world) stall(f *simFault, host string) {
-	legs := w.someLegs(host, simBrokerAddress, f.variant)
+func (w *simulation) stall(f *simFault, host string) {
+	legs := w.someLegs(host, world.BrokerAddress, f.variant)
 	for _, leg := range legs {
 		if f.kind == faultLoseBroker {
 			leg.Lose()
@@ -268,18 +269,18 @@ func (w *world) stall(f *simFault, host string) {
 
 // endBroker stops or kills the broker for a while. A node that is killed may lose what it has not confirmed, and what it
 // received in the last moments.
-func (w *world) endBroker(f *simFault) {
+func (w *simulation) endBroker(f *simFault) {
 	if f.kind == faultStopBroker {
-		w.broker.Stop()
+		w.Broker.Stop()
 	} else {
 		half := func() bool { return w.chance(2) }
-		w.broker.Kill(fakebroker.Damage{Uncommitted: half, Acknowledged: half})
+		w.Broker.Kill(fakebroker.Damage{Uncommitted: half, Acknowledged: half})
 	}
 	time.Sleep(f.span)
-	w.broker.Start()
+	w.Broker.Start()
 }
 
-func (w *world) breakStore(f *simFault, host string) {
+func (w *simulation) breakStore(f *simFault, host string) {
 	change := func(by int) {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -1,13 +1,11 @@
 package simulation
 
 import (
-	"fmt"
-	"runtime"
 	"strings"
-	"sync"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 	"rabbitonce/proxy/republish"
 )
@@ -19,7 +17,7 @@ const (
 )
 
 // settle waits until all is published, no fault is left and the queues are empty.
-func (w *world) settle() {
+func (w *simulation) settle() {
 	last := time.Duration(0)
 	for _, m := range w.schedule.messages {
 		last = max(last, m.at[len(m.at)-1], m.conflict)
@@ -47,7 +45,7 @@ func (w *world) settle() {
 	}
 }
 
-func (w *world) isQuiet() bool {
+func (w *simulation) isQuiet() bool {
 	select {
 	case <-w.published:
 	default:
@@ -56,15 +54,15 @@ func (w *world) isQuiet() bool {
 	w.mu.Lock()
 	over := w.faultsOver
 	w.mu.Unlock()
-	return over == len(w.schedule.faults) && w.broker.Uncommitted() == 0 && w.whatIsLeft() == ""
+	return over == len(w.schedule.faults) && w.Broker.Uncommitted() == 0 && w.whatIsLeft() == ""
 }
 
 // whatIsLeft names the queues that messages are in, but for the dead letters.
-func (w *world) whatIsLeft() string {
+func (w *simulation) whatIsLeft() string {
 	var left []string
-	for _, name := range w.broker.Queues() {
-		ready, unacknowledged := w.broker.Count(name)
-		if name != simQueue+".dead" && ready+unacknowledged > 0 {
+	for _, name := range w.Broker.Queues() {
+		ready, unacknowledged := w.Broker.Count(name)
+		if name != world.DeadLetterQueue && ready+unacknowledged > 0 {
 			left = append(left, name)
 		}
 	}
@@ -72,50 +70,39 @@ func (w *world) whatIsLeft() string {
 }
 
 // end stops everything. What a goroutine would still wait for is an error that the bubble finds.
-func (w *world) end() {
+func (w *simulation) end() {
+	w.starting.Lock()
 	w.mu.Lock()
 	w.stopping = true
-	slots := w.slots
 	w.mu.Unlock()
-	for _, r := range slots {
-		r.stop()
-	}
-	if !endedWithin(&w.work, time.Hour) { // heartbeats would go on for ever, and time with them
-		stacks := make([]byte, 1<<20)
-		panic(fmt.Sprintf("schedule %d: a replica does not end:\n%s", w.schedule.seed, stacks[:runtime.Stack(stacks, true)]))
-	}
-	w.service.crash()
-	w.broker.Close()
-	w.net.Wait()
-	time.Sleep(simLastWords) // what a process leaves undone at its end
+	w.starting.Unlock()
+	w.Close()
+	w.work.Wait()
 }
 
-// simLastWords is longer than any goroutine outlives its process.
-const simLastWords = 5 * time.Minute
-
 // judge checks the recorded history against the guarantees.
-func (w *world) judge() simResult {
+func (w *simulation) judge() simResult {
 	h := &w.history
 	s := w.schedule
-	h.Queues = map[string]judge.Queue{simQueue: {Policy: s.policy, Timeout: s.timeout, Lease: s.lease, MaxAttempts: simMaxAttempts}}
+	h.Queues = map[string]judge.Queue{world.Queue: {Policy: s.policy, Timeout: s.timeout, Lease: s.lease, MaxAttempts: simMaxAttempts}}
 	for _, r := range w.service.requests {
 		h.Requests = append(h.Requests, *r)
 	}
-	for _, name := range w.broker.Queues() {
-		for _, m := range w.broker.Messages(name) {
-			id := judge.ID{Queue: simQueue, Value: m.ID}
-			if name != simQueue+".dead" {
+	for _, name := range w.Broker.Queues() {
+		for _, m := range w.Broker.Messages(name) {
+			id := judge.ID{Queue: world.Queue, Value: m.ID}
+			if name != world.DeadLetterQueue {
 				h.Left = append(h.Left, judge.Left{ID: id, In: name})
 				continue
 			}
 			h.Letters = append(h.Letters, w.deadLetterOf(id, m))
 		}
 	}
-	for _, refusal := range w.broker.Refusals() {
+	for _, refusal := range w.Broker.Refusals() {
 		// A process learns the type and arguments of its source and dead-letter queues from refusals.
 		probe := strings.Contains(refusal, "invalid arg 'x-priority'") ||
-			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+simQueue+"'") ||
-			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+simQueue+".dead'")
+			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+world.Queue+"'") ||
+			strings.Contains(refusal, "inequivalent arg") && strings.Contains(refusal, "for queue '"+world.Queue+".dead'")
 		if !probe {
 			w.failf("the broker ended a channel: %s", refusal)
 		}
@@ -128,20 +115,8 @@ func (w *world) judge() simResult {
 	return result
 }
 
-func (w *world) deadLetterOf(id judge.ID, m fakebroker.Message) judge.Letter {
+func (w *simulation) deadLetterOf(id judge.ID, m fakebroker.Message) judge.Letter {
 	reason, _ := m.Headers[republish.HeaderPrefix+"reason"].(string)
 	attempts, _ := m.Headers[republish.HeaderPrefix+"attempts"].(int64)
 	return judge.Letter{ID: id, Reason: reason, Attempts: int(attempts), Payload: judge.Payload{Body: string(m.Body)}}
-}
-
-// endedWithin reports whether all goroutines of the group return in time.
-func endedWithin(group *sync.WaitGroup, limit time.Duration) bool {
-	ended := make(chan struct{})
-	go func() { defer close(ended); group.Wait() }()
-	select {
-	case <-ended:
-		return true
-	case <-time.After(limit):
-		return false
-	}
 }

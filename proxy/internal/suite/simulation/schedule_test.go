@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -88,17 +89,13 @@ func between(r *rand.Rand, from, to time.Duration) time.Duration {
 func (s *schedule) drawEnviron(r *rand.Rand) {
 	concurrency := 1 + r.IntN(6)
 	set := func(name string, value any) { s.environ = append(s.environ, fmt.Sprintf("%s=%v", name, value)) }
-	set("RABBITMQ_URL", "amqp://guest:guest@"+simBrokerAddress+"/")
-	set("QUEUES", simQueue)
-	set("DEDUP_STORE", "memory")
 	set("DEDUP_LEASE", s.lease)
-	set("FORWARD_URL", "http://"+simServiceAddress+"/messages")
 	set("FORWARD_TIMEOUT", s.timeout)
 	set("FORWARD_CONCURRENCY", concurrency)
 	set("PREFETCH", concurrency*(1+r.IntN(5)))
 	set("FORWARD_ON_UNKNOWN", s.policy)
 	set("FORWARD_UNKNOWN_MAX", simMaxAttempts)
-	set("FORWARD_LOOKUP_URL", "http://"+simServiceAddress+"/lookup/{id}")
+	set("FORWARD_LOOKUP_URL", "http://"+world.ServiceAddress+"/lookup/{id}")
 	s.braked = r.IntN(4) == 0
 	set("FORWARD_BRAKE_AFTER", map[bool]int{true: 20, false: 0}[s.braked])
 	set("RETRY_MAX_ATTEMPTS", simMaxAttempts)

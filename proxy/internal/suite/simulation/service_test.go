@@ -13,12 +13,13 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 // simService is the HTTP service: it does with each request what the schedule says, and records the outcome.
 type simService struct {
-	world *world
+	world *simulation
 	plans map[string]*simMessage
 
 	mu       sync.Mutex
@@ -29,7 +30,7 @@ type simService struct {
 	crashed  chan struct{}    // closed when the current instance crashes
 }
 
-func newSimService(w *world) *simService {
+func newSimService(w *simulation) *simService {
 	s := &simService{
 		world: w, plans: map[string]*simMessage{}, seen: map[string]int{}, done: map[string]bool{}, working: map[string]int{},
 		crashed: make(chan struct{}),
@@ -46,7 +47,7 @@ func (s *simService) crash() {
 	close(s.crashed)
 	s.crashed = make(chan struct{})
 	s.mu.Unlock()
-	for _, leg := range s.world.net.Legs("", simServiceAddress) {
+	for _, leg := range s.world.Net.Legs("", world.ServiceAddress) {
 		leg.Cut()
 	}
 }
@@ -59,7 +60,7 @@ func (s *simService) sent(process string, data []byte) {
 	}
 	attempt, _ := strconv.Atoi(request.Header.Get("Delivery-Attempt"))
 	r := &judge.Request{
-		ID: judge.ID{Queue: simQueue, Value: request.Header.Get("Idempotency-Key")}, Process: process, Attempt: attempt,
+		ID: judge.ID{Queue: world.Queue, Value: request.Header.Get("Idempotency-Key")}, Process: process, Attempt: attempt,
 		Unknown: request.Header.Get("Delivery-Outcome-Unknown") == "true", Sent: time.Now(),
 	}
 	s.mu.Lock()

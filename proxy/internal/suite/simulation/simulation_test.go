@@ -13,13 +13,23 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/testkit"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
 var (
 	simSeed  = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
-	simCount = flag.Int("simulation.schedules", 2000, "how many schedules to run")
+	simCount = flag.Int("simulation.schedules", defaultSchedules(), "how many schedules to run")
 )
+
+// defaultSchedules is lower with the race detector, which makes a schedule about ten times as costly. 250 still have each kind of
+// fault some thirty times.
+func defaultSchedules() int {
+	if testkit.RaceEnabled {
+		return 250
+	}
+	return 2000
+}
 
 // TestSimulation runs random schedules of messages and faults on the whole pipeline: real replicas, a fake broker, a simulated
 // service and store, in simulated time. A schedule that breaks a promise prints its seed.

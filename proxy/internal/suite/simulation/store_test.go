@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -26,7 +27,7 @@ type storeState struct {
 }
 
 // wayOf leads a replica to the store: there and back take time, and faults hit either way.
-func (w *world) wayOf(r *replica) dedup.Way {
+func (w *simulation) wayOf(r *replica) dedup.Way {
 	random := rand.New(rand.NewPCG(w.schedule.seed, uint64(r.number)+1))
 	travel := func(ctx context.Context) error {
 		w.mu.Lock()
@@ -35,7 +36,7 @@ func (w *world) wayOf(r *replica) dedup.Way {
 		if err := backoff.Sleep(ctx, d); err != nil {
 			return err
 		}
-		return w.net.Thaw(ctx, r.name)
+		return w.Net.Thaw(ctx, r.name)
 	}
 	return func(ctx context.Context, trip func()) error {
 		if err := travel(ctx); err != nil {
@@ -54,7 +55,7 @@ func (w *world) wayOf(r *replica) dedup.Way {
 }
 
 // reach is whether an operation comes through to the store. One that was on its way when its process was killed may.
-func (w *world) reach(ctx context.Context, r *replica) error {
+func (w *simulation) reach(ctx context.Context, r *replica) error {
 	w.mu.Lock()
 	dead := r.dead
 	away := w.store.away[""]+w.store.away[r.name] > 0
@@ -73,7 +74,7 @@ func (w *world) reach(ctx context.Context, r *replica) error {
 }
 
 // heardOf is whether the answer comes through.
-func (w *world) heardOf(ctx context.Context, r *replica) error {
+func (w *simulation) heardOf(ctx context.Context, r *replica) error {
 	w.mu.Lock()
 	dead := r.dead
 	away := w.store.away[""]+w.store.away[r.name] > 0
@@ -96,12 +97,12 @@ func (w *world) heardOf(ctx context.Context, r *replica) error {
 }
 
 // written notes each change of a record, in the store's order.
-func (w *world) written(change dedup.Written) {
+func (w *simulation) written(change dedup.Written) {
 	_, id, found := strings.Cut(change.Key, "orders:")
 	if !found {
 		return // a question whether the store is there
 	}
-	write := judge.Write{ID: judge.ID{Queue: simQueue, Value: id}, State: judge.Absent}
+	write := judge.Write{ID: judge.ID{Queue: world.Queue, Value: id}, State: judge.Absent}
 	if rec := change.Record; rec != nil {
 		states := map[dedup.State]judge.State{
 			dedup.StateProcessing: judge.Processing, dedup.StateWaiting: judge.Waiting, dedup.StateDone: judge.Done, dedup.StateDead: judge.Dead,

@@ -17,32 +17,22 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/fakebroker"
-	"rabbitonce/proxy/internal/kit/simnet"
+	"rabbitonce/proxy/internal/kit/world"
 	judge "rabbitonce/proxy/internal/suite/faults/check"
-	"rabbitonce/proxy/process"
 )
 
-const (
-	simQueue          = "orders"
-	simBrokerAddress  = "broker:5672"
-	simServiceAddress = "service:8080"
-)
-
-// world is one simulated run: it lives in one bubble of synctest.
-type world struct {
-	t         *testing.T
+// simulation is one run of a schedule: it lives in one bubble of synctest.
+type simulation struct {
+	*world.World
 	schedule  *schedule
 	loud      bool // the program's own log goes into the trace
-	config    config.Config
 	began     time.Time
-	net       *simnet.Network
-	broker    *fakebroker.Broker
 	service   *simService
-	memory    *dedup.Memory
 	store     storeState
-	work      sync.WaitGroup // replicas, the publisher, faults
+	work      sync.WaitGroup // the publisher, faults, and what waits for the end of a replica
 	published chan struct{}  // closed when all messages are
 
+	starting   sync.Mutex // held while a replica starts
 	mu         sync.Mutex
 	random     *rand.Rand
 	story      []string
@@ -64,29 +54,23 @@ type simResult struct {
 
 // simulate runs a schedule. It has to be called in a bubble.
 func simulate(t *testing.T, s *schedule, loud bool) simResult {
-	w := &world{
-		t: t, schedule: s, loud: loud, began: time.Now(), random: rand.New(rand.NewPCG(s.seed, 1)),
+	w := &simulation{
+		schedule: s, loud: loud, began: time.Now(), random: rand.New(rand.NewPCG(s.seed, 1)),
 		slots: make([]*replica, s.replicas), published: make(chan struct{}), store: storeState{away: map[string]int{}},
 	}
-	cfg, problems := config.Parse(s.environ) // unlike Load, without reloads
-	if len(problems) > 0 {
-		t.Fatal(problems)
-	}
-	cfg.Version = "simulated"
-	w.config = *cfg
-	w.net = simnet.New(func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) })
-	w.broker = fakebroker.New(fakebroker.Options{CommitTime: w.commitTime})
+	w.World = world.New(t, world.Options{
+		Environ: s.environ, Broker: fakebroker.Options{CommitTime: w.commitTime}, Written: w.written, Log: w.logOf,
+		Latency: func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) },
+	})
 	w.service = newSimService(w)
-	w.memory = dedup.SharedMemory(w.written)
 	kind := "classic"
 	if s.quorum {
 		kind = "quorum"
 	}
-	if err := w.broker.Declare(simQueue, amqp.Table{"x-queue-type": kind}); err != nil {
+	if err := w.Broker.Declare(world.Queue, amqp.Table{"x-queue-type": kind}); err != nil {
 		t.Fatal(err)
 	}
-	w.net.Serve(simBrokerAddress, w.broker.Serve)
-	w.net.Serve(simServiceAddress, w.service.serve)
+	w.Net.Serve(world.ServiceAddress, w.service.serve)
 	for slot := range w.slots {
 		w.start(slot, nil)
 	}
@@ -108,7 +92,7 @@ func simLatency(r *rand.Rand) func() time.Duration {
 }
 
 // commitTime is how long the broker takes to have a message safe.
-func (w *world) commitTime() time.Duration {
+func (w *simulation) commitTime() time.Duration {
 	w.happened(instantPublished)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,14 +103,14 @@ func (w *world) commitTime() time.Duration {
 }
 
 // chance is true once in n times.
-func (w *world) chance(n int) bool {
+func (w *simulation) chance(n int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.random.IntN(n) == 0
 }
 
 // logf adds a line to the trace, which only a replay prints.
-func (w *world) logf(format string, args ...any) {
+func (w *simulation) logf(format string, args ...any) {
 	if !w.loud {
 		return
 	}
@@ -135,7 +119,7 @@ func (w *world) logf(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf("%12v ", time.Since(w.began))+fmt.Sprintf(format, args...))
 }
 
-func (w *world) failf(format string, args ...any) {
+func (w *simulation) failf(format string, args ...any) {
 	w.logf("PROBLEM "+format, args...)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -144,22 +128,23 @@ func (w *world) failf(format string, args ...any) {
 
 // replica is one process.
 type replica struct {
-	slot   int
-	name   string
-	number int // of its entry in the history
-	stop   context.CancelFunc
-	gone   chan struct{} // closed when it has ended by itself
-	dead   bool          // nothing of it reaches others; under the world's lock
+	slot    int
+	name    string
+	number  int // of its entry in the history
+	process *world.Replica
+	dead    bool // nothing of it reaches others; under the simulation's lock
 }
 
-func (w *world) isDead(r *replica) bool {
+func (w *simulation) isDead(r *replica) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return r.dead
 }
 
 // start runs a replica in a slot, after the one before has ended, unless another was started there.
-func (w *world) start(slot int, before *replica) {
+func (w *simulation) start(slot int, before *replica) {
+	w.starting.Lock()
+	defer w.starting.Unlock()
 	w.mu.Lock()
 	if w.stopping || w.slots[slot] != before {
 		w.mu.Unlock()
@@ -171,24 +156,16 @@ func (w *world) start(slot int, before *replica) {
 		_, _ = fmt.Sscan(after, &generation)
 		generation++
 	}
-	r := &replica{slot: slot, name: fmt.Sprintf("r%d.%d", slot, generation), number: len(w.history.Processes), gone: make(chan struct{})}
-	w.slots[slot] = r
+	r := &replica{slot: slot, name: fmt.Sprintf("r%d.%d", slot, generation), number: len(w.history.Processes)}
 	w.history.Processes = append(w.history.Processes, judge.Process{Name: r.name, Life: judge.Span{From: time.Now()}})
-	ctx, stop := context.WithCancel(context.Background())
-	r.stop = stop
 	w.mu.Unlock()
 
-	cfg := w.config
-	cfg.Queues = slices.Clone(cfg.Queues)
-	cfg.SetBrokerDialer(func(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		return w.net.Dial(ctx, r.name, address)
-	})
-	cfg.Dedup.Memory = func() *dedup.Memory { return w.memory.By(w.wayOf(r)) }
-	for i := range cfg.Queues {
-		cfg.Queues[i].Forward.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-			conn, err := w.net.Dial(ctx, r.name, address)
+	w.logf("%s starts", r.name)
+	r.process = w.Start(r.name, func(cfg *config.Config) {
+		cfg.Dedup.Memory = func() *dedup.Memory { return w.Store.By(w.wayOf(r)) }
+		dial := cfg.Queues[0].Forward.Dial
+		cfg.Queues[0].Forward.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
@@ -198,42 +175,38 @@ func (w *world) start(slot int, before *replica) {
 				}
 			}}, nil
 		}
-	}
-	p, err := process.New(&cfg, w.logOf(r))
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.logf("%s starts", r.name)
+	})
+	w.mu.Lock()
+	w.slots[slot] = r
+	w.mu.Unlock()
 	w.work.Go(func() {
-		p.Run(ctx)
+		r.process.Wait()
 		w.bury(r, false)
-		close(r.gone)
 		w.logf("%s has ended", r.name)
 	})
 }
 
-// kill ends a replica at once. Its goroutines find out by themselves.
-func (w *world) kill(r *replica) {
+// kill ends a replica at once.
+func (w *simulation) kill(r *replica) {
 	w.bury(r, true)
-	r.stop()
+	r.process.Kill()
 }
 
-// bury keeps all that a replica still does from others: its process has ended.
-func (w *world) bury(r *replica, killed bool) {
+// bury notes that a replica's process has ended.
+func (w *simulation) bury(r *replica, killed bool) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	p := &w.history.Processes[r.number]
 	if !r.dead {
 		r.dead, p.Killed, p.Life.To = true, killed, time.Now()
 	}
-	w.mu.Unlock()
-	w.net.Kill(r.name)
 }
 
-func (w *world) logOf(r *replica) *slog.Logger {
+func (w *simulation) logOf(replica string) *slog.Logger {
 	if !w.loud {
 		return slog.New(slog.DiscardHandler)
 	}
-	return slog.New(slog.NewTextHandler(storyWriter{w, r.name}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+	return slog.New(slog.NewTextHandler(storyWriter{w, replica}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
@@ -242,7 +215,7 @@ func (w *world) logOf(r *replica) *slog.Logger {
 }
 
 type storyWriter struct {
-	world *world
+	world *simulation
 	name  string
 }
 
@@ -252,7 +225,7 @@ func (s storyWriter) Write(line []byte) (int, error) {
 }
 
 // publish sends all messages at their times.
-func (w *world) publish() {
+func (w *simulation) publish() {
 	type publication struct {
 		at       time.Duration
 		message  *simMessage
@@ -284,7 +257,7 @@ func (w *world) publish() {
 
 // awaitTried waits before a copy with another body is published, which could be the first else. False: it could for ever, as
 // when a success was acknowledged without a record.
-func (w *world) awaitTried(id string) bool {
+func (w *simulation) awaitTried(id string) bool {
 	for range 100 {
 		if w.isTried(id) {
 			return true
@@ -295,7 +268,7 @@ func (w *world) awaitTried(id string) bool {
 }
 
 // isTried reports whether a claim of an ID has led somewhere: it will not be forgotten.
-func (w *world) isTried(id string) bool {
+func (w *simulation) isTried(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(w.history.Writes, func(write judge.Write) bool {
@@ -303,11 +276,11 @@ func (w *world) isTried(id string) bool {
 	})
 }
 
-func (w *world) publishOne(m *simMessage, body string, conflict bool) {
+func (w *simulation) publishOne(m *simMessage, body string, conflict bool) {
 	w.mu.Lock()
 	at := len(w.history.Publications)
 	w.history.Publications = append(w.history.Publications, judge.Publication{
-		ID: judge.ID{Queue: simQueue, Value: m.id}, At: time.Now(), Payload: judge.Payload{Body: body}, Destiny: m.destiny, Conflict: conflict,
+		ID: judge.ID{Queue: world.Queue, Value: m.id}, At: time.Now(), Payload: judge.Payload{Body: body}, Destiny: m.destiny, Conflict: conflict,
 	})
 	w.mu.Unlock()
 	confirmed := func() {
@@ -315,7 +288,7 @@ func (w *world) publishOne(m *simMessage, body string, conflict bool) {
 		defer w.mu.Unlock()
 		w.history.Publications[at].Confirmed = true
 	}
-	for !w.broker.Publish(simQueue, m.id, []byte(body), confirmed) {
+	for !w.Broker.Publish(world.Queue, m.id, []byte(body), confirmed) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	w.logf("published %s: %s", m.id, body)
