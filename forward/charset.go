@@ -1,6 +1,9 @@
 package forward
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // charsets maps the names that programming languages use, without separators, to the names that the web uses.
 var charsets = func() map[string]string {
@@ -24,10 +27,21 @@ var charsets = func() map[string]string {
 
 var separators = strings.NewReplacer("-", "", "_", "")
 
-// webCharset returns the web's name for a character set in lower case, or "" if it is unknown.
+// charsetFamilies begin the names of further character sets, such as cp500 and iso-2022-jp-2.
+var charsetFamilies = strings.Fields("utf us-ascii ascii iso-8859- iso8859 latin windows- cp koi8 big5 gb euc- shift_jis iso-2022-")
+
+// webCharset returns the web's name for a character set in lower case. Any other name of a known family is returned as it is,
+// and "" for what is no character set.
 func webCharset(name string) string {
 	if name == "utf-8" { // the common case, without allocating
 		return name
 	}
-	return charsets[separators.Replace(name)]
+	if web := charsets[separators.Replace(name)]; web != "" {
+		return web
+	}
+	inFamily := slices.ContainsFunc(charsetFamilies, func(family string) bool { return strings.HasPrefix(name, family) })
+	if inFamily && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == "" {
+		return name
+	}
+	return ""
 }

@@ -34,6 +34,10 @@ func TestContentHeaders(t *testing.T) {
 		{"application/json", "utf-8", "{}", "application/json; charset=utf-8", ""},
 		{"", "utf-8", "{}", "application/json; charset=utf-8", ""},
 		{"text/plain", "ISO-8859-1", "", "text/plain; charset=iso-8859-1", ""},
+		{"text/plain", "cp500", "", "text/plain; charset=cp500", ""},
+		{"text/plain", "ISO-2022-JP-2", "", "text/plain; charset=iso-2022-jp-2", ""},
+		{"text/plain", "gzip, cp500", "", "text/plain; charset=cp500", "gzip"},
+		{"text/plain", "cp500; a=b", "", "text/plain", ""},
 		{"text/plain; Charset=latin1", "utf-8", "", "text/plain; Charset=latin1", ""},
 		{"text/plain", "utf-8\r\nHost: b", "", "text/plain", ""},
 	}
