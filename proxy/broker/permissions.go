@@ -47,7 +47,7 @@ func NeededGrants(cfg *config.Config) Grants {
 	}
 	for _, q := range cfg.Queues {
 		g.read = append(g.read, q.Name)
-		if cfg.RabbitMQDeclare {
+		if cfg.Declares(q.Name) {
 			g.configure = append(g.configure, q.Name)
 		}
 		if q.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject

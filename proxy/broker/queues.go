@@ -63,7 +63,7 @@ func WaitArguments(queue string, step time.Duration) Table {
 // SourceArguments declare a missing source queue; nil without RABBITMQ_DECLARE. Ordering needs one consumer at a time.
 func SourceArguments(c *config.Config, q config.Queue) Table {
 	switch {
-	case !c.RabbitMQDeclare:
+	case !c.Declares(q.Name):
 		return nil
 	case q.Ordering.Enabled():
 		return Table{"x-queue-type": "quorum", "x-single-active-consumer": true}

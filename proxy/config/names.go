@@ -39,20 +39,31 @@ func (n *Names) EnvDecode(value string) error {
 // hasLineBreak reports whether RabbitMQ would change the name: it drops line breaks when it declares a queue.
 func hasLineBreak(name string) bool { return strings.ContainsAny(name, "\r\n") }
 
-// checkSourceNames refuses names that are legal, but far more often a comment or a list with the wrong separator.
+// likelyMeant returns the list of queues that a name was probably meant to be. It differs from a name with a blank, ; or #, which
+// is legal, but more often a comment or a list with the wrong separator.
+func likelyMeant(name string) string {
+	text, _, _ := strings.Cut(name, "#")
+	return strings.Join(strings.Fields(strings.ReplaceAll(text, ";", " ")), ",")
+}
+
+func (c *Config) doubts(name string) bool { return !c.QueuesVerbatim && likelyMeant(name) != name }
+
+// Declares reports whether a source queue is declared if it is missing. A name that may be a mistake needs QUEUES_VERBATIM.
+func (c *Config) Declares(queue string) bool { return c.RabbitMQDeclare && !c.doubts(queue) }
+
+// checkSourceNames warns of names that may be mistakes.
 func (c *Config) checkSourceNames(env *environment) {
-	if c.QueuesVerbatim {
-		return
+	wayOut := "If the queue really has this name, set QUEUES_VERBATIM=true"
+	if c.RabbitMQDeclare {
+		wayOut += "; until then it is consumed if it exists, but not declared"
 	}
-	const wayOut = "If the queue really has this name, set QUEUES_VERBATIM=true"
 	for _, name := range c.QueueNames {
-		text, _, comment := strings.Cut(name, "#")
-		likely := strings.Join(strings.Fields(strings.ReplaceAll(text, ";", " ")), ",")
 		switch {
-		case comment:
-			env.problem("QUEUES", "%q seems to include a comment: did you mean %q? %s", name, likely, wayOut)
-		case likely != name:
-			env.problem("QUEUES", "%q would be one queue, because only commas separate queues: did you mean %q? %s", name, likely, wayOut)
+		case !c.doubts(name):
+		case strings.Contains(name, "#"):
+			env.warn("QUEUES", "%q seems to include a comment: did you mean %q? %s", name, likelyMeant(name), wayOut)
+		default:
+			env.warn("QUEUES", "%q is one queue, because only commas separate queues: did you mean %q? %s", name, likelyMeant(name), wayOut)
 		}
 	}
 }

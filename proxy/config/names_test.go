@@ -14,16 +14,28 @@ func FuzzQueueNames(f *testing.F) {
 		f.Add(seed, true)
 	}
 	f.Fuzz(func(t *testing.T, value string, verbatim bool) {
-		cfg, err := Load(four("QUEUES="+value, fmt.Sprint("QUEUES_VERBATIM=", verbatim)), "test")
+		cfg, err := Load(four("QUEUES="+value, "RABBITMQ_DECLARE=true", fmt.Sprint("QUEUES_VERBATIM=", verbatim)), "test")
 		if err != nil {
 			return
 		}
 		for _, name := range cfg.QueueNames {
-			if !utf8.ValidString(name) || strings.ContainsAny(name, "\r\n") || !verbatim && strings.ContainsAny(name, " \t;#") {
+			if !utf8.ValidString(name) || strings.ContainsAny(name, "\r\n") || !verbatim && cfg.Declares(name) && strings.ContainsAny(name, " \t;#") {
 				t.Errorf("%q is accepted", name)
 			}
 		}
 	})
+}
+
+func TestOddQueueNamesCauseAWarning(t *testing.T) {
+	for name, meant := range map[string]string{"orders # the orders": "orders", "orders;bills": "orders,bills", "orders bills": "orders,bills"} {
+		cfg := mustLoad(t, four("QUEUES="+name))
+		if all := strings.Join(cfg.Warnings, "\n"); cfg.Queues[0].Name != name || !strings.Contains(all, fmt.Sprintf("did you mean %q?", meant)) {
+			t.Errorf("%q: queues %q, warnings %q", name, cfg.QueueNames, all)
+		}
+		if cfg := mustLoad(t, four("QUEUES="+name, "QUEUES_VERBATIM=true")); len(cfg.Warnings) > 0 {
+			t.Errorf("%q with QUEUES_VERBATIM: warnings %q", name, cfg.Warnings)
+		}
+	}
 }
 
 func TestKeyPartsAreNotTrimmed(t *testing.T) {

@@ -40,7 +40,7 @@ type Config struct {
 
 	// QueueNames are the queues to consume, comma-separated. Required without PUBLISH_TO.
 	QueueNames Names `env:"QUEUES"`
-	// QueuesVerbatim allows blanks, ; and # in the names of QUEUES.
+	// QueuesVerbatim confirms names in QUEUES with blanks, ; or #. Without it they cause a warning, and are never declared.
 	QueuesVerbatim bool `env:"QUEUES_VERBATIM, default=false"`
 	// HealthAddr is where /livez, /startupz, /readyz, /status and /metrics are served; read-only, no payloads.
 	HealthAddr string `env:"HEALTH_ADDR, default=:8085"`
