@@ -16,6 +16,10 @@ const (
 	// maxOwnHeader bounds the headers that describe a dead letter, which hold an AMQP short string at most.
 	maxOwnHeader   = 300
 	maxLeftOutList = 448
+	// decodableHeaders is the most entries that the AMQP library reads in one table.
+	decodableHeaders = 8192
+	// maxHeaders is the most that a new copy may have. It leaves room for the deathHeaders and for what deliveryReserve covers.
+	maxHeaders = decodableHeaders - 16
 )
 
 // HeaderRoom is how many bytes the headers of p may have. They share one frame with its other properties.
@@ -27,10 +31,14 @@ func HeaderRoom(p broker.Publishing, frameSize int) int {
 	return room
 }
 
-// FitsWaitQueue reports whether p still fits into a frame on its way back, with the deathHeaders, which name the queue four times.
+func fits(headers broker.Table, room int) bool {
+	return len(headers) <= maxHeaders && TableSize(headers) <= room
+}
+
+// FitsWaitQueue reports whether p can still be decoded on its way back, with the deathHeaders, which name the queue four times.
 func FitsWaitQueue(p broker.Publishing, queue string, frameSize int) bool {
 	const deathOverhead = 320
-	return TableSize(p.Headers)+deathOverhead+4*len(queue) <= HeaderRoom(p, frameSize)
+	return fits(p.Headers, HeaderRoom(p, frameSize)-deathOverhead-4*len(queue))
 }
 
 // TableSize is the encoded size of a table in bytes (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3).
@@ -69,16 +77,17 @@ func fieldSize(value any) int {
 	return 9 // 64-bit numbers and timestamps; a decimal has only 6
 }
 
-// FitHeaders drops headers until the table fits into room: the response, then the error, then the message's original
-// headers, largest first. It returns the names of the dropped original headers and lists them in x-rabbitonce-left-out.
+// FitHeaders drops headers until the table fits into room and has few enough entries: the response, then the error, then the
+// message's original headers, largest first. It returns the names of the dropped original headers and lists them in
+// x-rabbitonce-left-out.
 func FitHeaders(headers broker.Table, room int) (leftOut []string) {
 	for _, name := range []string{"", "response", "error"} {
 		delete(headers, HeaderPrefix+name)
-		if TableSize(headers) <= room {
+		if fits(headers, room) {
 			return nil
 		}
 	}
-	for TableSize(headers) > room {
+	for !fits(headers, room) {
 		name := largestOriginal(headers)
 		if name == "" {
 			break

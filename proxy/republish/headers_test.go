@@ -1,12 +1,15 @@
 package republish
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 )
 
@@ -47,6 +50,36 @@ func TestFitHeaders(t *testing.T) {
 				t.Error("it does not say what was left out")
 			}
 		})
+	}
+}
+
+// Every copy must stay within the 8192 entries that the AMQP library decodes, with the headers that the broker adds later.
+func TestCopiesStayDecodable(t *testing.T) {
+	const limit = 8192
+	for _, n := range []int{limit - 40, limit - 12, limit - len(countHeaders)} {
+		d := &broker.Delivery{Headers: broker.Table{}, UserId: "guest", Priority: 1, Expiration: "1"}
+		for i := range n {
+			d.Headers[fmt.Sprint("h", i)] = true
+		}
+		check := func(name string, p broker.Publishing, addedLater int) {
+			if len(p.Headers)+addedLater > limit {
+				t.Fatalf("%d headers become %d in the %s copy", n, len(p.Headers), name)
+			}
+		}
+		if p := DelayedCopy(d, time.Now()); FitsWaitQueue(p, "orders", broker.DefaultFrameSize) {
+			check("waiting", p, len(deathHeaders)+len(countHeaders))
+		} else if n == limit-40 {
+			t.Errorf("%d headers do not fit", n)
+		}
+		dead := Copy(d, HeaderPrefix)
+		FitHeaders(dead.Headers, HeaderRoom(dead, broker.DefaultFrameSize))
+		check("dead", dead, len(countHeaders))
+		foreign := ReadDeadLetter(d, func(id.Envelope) string { return "" })
+		check("redriven", foreign.Redriven(), len(countHeaders))
+		check("moved", foreign.Moved(), len(countHeaders))
+		if moved := foreign.Moved(); len(moved.Headers) < n {
+			t.Fatalf("a move keeps %d of %d headers", len(moved.Headers), n)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package republish
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -121,13 +122,22 @@ func restoreOriginal(d *broker.Delivery, death broker.Table, ours bool) *broker.
 
 // Redriven returns the message for its source queue. It has the form of a delayed copy, so that the broker does not act on
 // an old expiration or on routing headers, and is restored on arrival. It keeps its priority.
-func (l DeadLetter) Redriven() broker.Publishing { return restorableCopy(l.original, time.Now()) }
+func (l DeadLetter) Redriven() broker.Publishing {
+	p := restorableCopy(l.original, time.Now())
+	if len(p.Headers)+len(countHeaders) > decodableHeaders { // it would stop the source queue; never so if we published l
+		FitHeaders(p.Headers, math.MaxInt)
+	}
+	return p
+}
 
 // Moved returns the dead letter for the tail of its own queue. The user-id and routing headers are stashed as in Copy,
 // and so is the priority, which would put it ahead of others (https://www.rabbitmq.com/docs/priority).
 func (l DeadLetter) Moved() broker.Publishing {
 	p := baseCopy(l.Delivery, HeaderPrefix)
 	p.DeliveryMode, p.Expiration = l.DeliveryMode, l.Expiration
+	if len(p.Headers)+2+len(countHeaders) > decodableHeaders { // with these two, nothing could read the dead letter again
+		return p
+	}
 	if l.UserId != "" {
 		p.Headers[HeaderPrefix+"user-id"] = l.UserId
 	}
