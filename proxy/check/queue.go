@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,7 +41,7 @@ func (c *queueCheck) checkSource() []finding {
 		return []finding{subject.failWith(err)}
 	}
 	kind, err := broker.QueueType(c.conn, name)
-	found := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)", kind, messages, consumers)
+	found := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)", cmp.Or(kind, "unknown type"), messages, consumers)
 	switch {
 	case err != nil:
 		return []finding{subject.failWith(err)}
@@ -67,7 +68,7 @@ func (c *queueCheck) checkSource() []finding {
 // checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
 func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding {
 	found := subject.failWith(notFound)
-	if c.cfg.RabbitMQDeclare {
+	if c.cfg.Declares(c.queue.Name) {
 		found = subject.ok("does not exist yet; it will be declared as a quorum queue (RABBITMQ_DECLARE)")
 		if err := broker.WouldDeclare(c.conn, c.queue.Name, broker.SourceArguments(c.cfg, c.queue)); err != nil && !errors.Is(err, broker.ErrNotDeclared) {
 			found = subject.failWith(err)

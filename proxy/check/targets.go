@@ -17,6 +17,9 @@ func checkTargets(ctx context.Context, targets config.PublishTargets, b *broker.
 		return []finding{about("PUBLISH_TO").info("not checked: no host of RABBITMQ_URL is usable")}
 	}
 	defer disconnect()
+	if !broker.IsRabbitMQ(conn) {
+		return []finding{about("PUBLISH_TO").info("not checked: the broker is not RabbitMQ, and might deliver the test message")}
+	}
 	blocked := conn.NotifyBlocked(make(chan broker.Blocking, 4))
 	for _, target := range targets {
 		subject := about("publish to " + target.String())
