@@ -83,6 +83,8 @@ func ExplainOn(needed Access, err error) error {
 	switch {
 	case done || !ok:
 		return err
+	case reply == amqp.ErrChannelMax:
+		return errorf(endLimit, "all channels that the broker's channel_max allows on one connection are in use")
 	case !reply.Server:
 		return errorf(endNetwork, "connection lost: %s", reply.Reason)
 	}

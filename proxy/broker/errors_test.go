@@ -17,6 +17,12 @@ func reply(code int, words string) *amqp.Error {
 	return &amqp.Error{Code: code, Reason: words, Server: true, Recover: code < 500 && code != amqp.ConnectionForced && code != amqp.InvalidPath}
 }
 
+func TestExhaustedChannelsAreALimit(t *testing.T) {
+	if err := Explain(amqp.ErrChannelMax); EndReasonOf(err) != endLimit || !strings.Contains(err.Error(), "channel_max") {
+		t.Errorf("%v: %v", EndReasonOf(err), err)
+	}
+}
+
 // TestReplyReason: the words are those of RabbitMQ 3.10, 4.0 and 4.3, where they differ both.
 func TestReplyReason(t *testing.T) {
 	for _, c := range []struct {

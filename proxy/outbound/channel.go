@@ -3,6 +3,7 @@ package outbound
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -29,6 +30,11 @@ type channel struct {
 	retired    chan struct{} // closed when no more requests are taken
 	forWaiting *Failure      // the result of the requests that were not taken; set before retired is closed
 
+	placed    atomic.Bool   // it has one of the connection's places
+	successor chan struct{} // of the channel that gets the place next; may be nil
+	confirmed chan struct{} // signals that the channel may have become idle
+	idleTicks <-chan time.Time
+
 	amqp        *broker.Channel
 	closed      chan struct{}     // closed with the AMQP channel
 	notice      *broker.AMQPError // why; set before closed is closed
@@ -40,12 +46,19 @@ type channel struct {
 func newChannel(conn *connection, r route) *channel {
 	return &channel{
 		conn: conn, route: r, requests: make(chan request), retired: make(chan struct{}),
-		closed: make(chan struct{}), slots: make(chan struct{}, maxUnconfirmed),
+		closed: make(chan struct{}), slots: make(chan struct{}, maxUnconfirmed), confirmed: make(chan struct{}, 1),
 	}
 }
 
 // run is the whole life of the channel.
 func (c *channel) run() {
+	if !c.conn.places.take(c.conn.timeout) {
+		c.retire(c.conn.places.full())
+		return
+	}
+	defer func() { c.conn.places.leave(c.successor) }()
+	c.placed.Store(true)
+	c.idleTicks = time.Tick(idleTime)
 	if err := c.open(); err != nil {
 		if c.conn.amqp.IsClosed() {
 			c.retire(notWritten)
@@ -82,7 +95,7 @@ func (c *channel) open() (err error) {
 	return nil
 }
 
-// writeNext waits for a slot and a request, and writes its message. It returns nil if the channel is no longer usable.
+// writeNext waits for a slot and a request, and writes its message. It returns nil if the channel is to be closed.
 func (c *channel) writeNext() (answered <-chan struct{}) {
 	select {
 	case c.slots <- struct{}{}:
@@ -90,10 +103,28 @@ func (c *channel) writeNext() (answered <-chan struct{}) {
 		return nil
 	}
 	select {
-	case r := <-c.requests:
+	case r := <-c.requests: // before it could give up its place
 		return c.write(r)
-	case <-c.closed:
-		return nil
+	default:
+	}
+	for ticks := 0; ; {
+		var wanted <-chan chan struct{}
+		if c.unconfirmed.isEmpty() {
+			if wanted = c.conn.places.wanted; ticks >= 2 { // a whole idleTime lies between two ticks
+				return nil
+			}
+		}
+		select {
+		case r := <-c.requests:
+			return c.write(r)
+		case <-c.confirmed:
+		case <-c.idleTicks:
+			ticks++
+		case c.successor = <-wanted:
+			return nil
+		case <-c.closed:
+			return nil
+		}
 	}
 }
 
@@ -114,6 +145,10 @@ func (c *channel) write(r request) (answered <-chan struct{}) {
 			c.unconfirmed.remove(sent)
 			<-c.slots
 			sent.result <- sent.verdict(acked)
+			select {
+			case c.confirmed <- struct{}{}:
+			default:
+			}
 		}
 	})
 	return confirm.Done()
@@ -140,11 +175,13 @@ func (c *channel) close() {
 		c.retire(resultOfWaiting(c.notice))
 	} else {
 		c.retire(notWritten)
-		select {
-		case <-c.closed:
-		case <-time.After(c.conn.timeout): // by now no request waits for a confirm
-			_ = c.amqp.Close()
+		if !c.unconfirmed.isEmpty() {
+			select {
+			case <-c.closed:
+			case <-time.After(c.conn.timeout): // by now no request waits for a confirm
+			}
 		}
+		_ = c.amqp.Close()
 	}
 	c.readers.Wait()
 	failUnconfirmed(c.unconfirmed.messages, c.notice)

@@ -22,6 +22,7 @@ type route struct{ exchange, queue string }
 type connection struct {
 	amqp    *broker.Connection
 	timeout time.Duration // PUBLISH_TIMEOUT
+	places  places
 	blocked atomic.Bool
 	work    sync.WaitGroup
 
@@ -47,6 +48,9 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 		return ch.forWaiting
 	case <-interrupted:
 	case <-ctx.Done():
+		if !ch.placed.Load() {
+			return c.places.full()
+		}
 	}
 	return notWritten
 }

@@ -74,7 +74,7 @@ func (p *Publisher) Run(ctx context.Context) {
 // serve offers a connection until it ends. A blocked connection stays open: closing it would lose what the broker has not read.
 func (p *Publisher) serve(ctx context.Context, conn *broker.Connection) {
 	closed, notices := conn.NotifyClose(make(chan *broker.AMQPError, 1)), conn.NotifyBlocked(make(chan broker.Blocking, 1))
-	c := &connection{amqp: conn, timeout: p.timeout, channels: map[route]*channel{}}
+	c := &connection{amqp: conn, timeout: p.timeout, places: newPlaces(int(conn.Config.ChannelMax)), channels: map[route]*channel{}}
 	defer c.wait()
 	defer context.AfterFunc(ctx, func() { broker.Disconnect(conn) })()
 	p.setState(status.PublishingConnected, c, nil)

@@ -100,6 +100,12 @@ func (u *unconfirmed) markReturned(key, id string) {
 	}
 }
 
+func (u *unconfirmed) isEmpty() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.messages) == 0
+}
+
 // overtaking returns how many messages were sent after the oldest unconfirmed one.
 func (u *unconfirmed) overtaking() int {
 	u.mu.Lock()
