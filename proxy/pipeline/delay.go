@@ -229,7 +229,7 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 	}
 	to := broker.WaitQueue(d.cfg.Name, step)
 	if m.isFollowing() {
-		to = broker.WorkQueue(d.cfg.Name)
+		to, msg.Priority = broker.WorkQueue(d.cfg.Name), 0 // running jobs take turns
 		msg.Headers[republish.JobHeader] = int64(m.job.attempt)
 	}
 	frameSize, err := d.publisher.FrameSize(ctx)

@@ -58,7 +58,7 @@ func TestParkedAndBack(t *testing.T) {
 func TestPriorityAcrossVersions(t *testing.T) {
 	original := &broker.Delivery{Priority: 7}
 	current := DelayedCopy(original, time.Now())
-	if current.Priority != 0 {
+	if current.Priority != 7 {
 		t.Errorf("priority %d in the wait queue", current.Priority)
 	}
 	passedOn := &broker.Delivery{Headers: broker.Table{priorityHeader: current.Headers[priorityHeader]}}

@@ -70,12 +70,12 @@ func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 	}
 }
 
-// DelayedCopy returns d for a wait queue. The copy has no priority: RabbitMQ 4.0 to 4.2 expire only the message that is next
-// by priority, so that others overstay.
+// DelayedCopy returns d for a wait queue. The priority is also in a header, because the publisher clears the property where it
+// would delay other messages.
 func DelayedCopy(d *broker.Delivery, firstSeen time.Time) broker.Publishing {
 	p := restorableCopy(d, firstSeen)
 	if p.Priority != 0 {
-		p.Headers[priorityHeader], p.Priority = int64(p.Priority), 0
+		p.Headers[priorityHeader] = int64(p.Priority)
 	}
 	return p
 }
@@ -99,7 +99,7 @@ func RestoreDelayed(d *broker.Delivery) (firstSeen time.Time, ok bool) {
 		return s
 	}
 	d.Exchange, d.RoutingKey, d.Expiration, d.UserId = pop("exchange"), pop("routing-key"), pop("expiration"), pop("user-id")
-	if priority, ok := d.Headers[priorityHeader].(int64); ok { // copies of earlier versions have the property instead
+	if priority, ok := d.Headers[priorityHeader].(int64); ok { // copies of the first release have only the property
 		d.Priority = uint8(min(max(priority, 0), math.MaxUint8))
 		delete(d.Headers, priorityHeader)
 	}

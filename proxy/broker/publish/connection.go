@@ -28,8 +28,13 @@ type connection struct {
 	disconnect  func()
 
 	frameSize int
+	version   int // the broker's VersionNumber
 	alarm     *alarm
 	ended     chan struct{} // closed after the last notice of the connection was handled
+
+	// Channels in use and idle ones together stay within the broker's channel_max.
+	inUse   chan struct{} // one token for each operation that has a channel
+	maxIdle int
 
 	mu     sync.Mutex
 	idle   []channel
@@ -43,8 +48,23 @@ type knownQueue struct {
 	since time.Time // zero: not seen yet, or deleted
 }
 
-func newConnection(notices <-chan broker.Blocking) *connection {
-	return &connection{alarm: newAlarm(notices), ended: make(chan struct{}), queues: map[string]*knownQueue{}}
+func newConnection(notices <-chan broker.Blocking, channelMax int) *connection {
+	maxIdle := min(maxIdleChannels, channelMax/4)
+	return &connection{
+		alarm: newAlarm(notices), ended: make(chan struct{}), queues: map[string]*knownQueue{},
+		inUse: make(chan struct{}, channelMax-maxIdle), maxIdle: maxIdle,
+	}
+}
+
+// withRoom runs an operation that needs one channel, as soon as channel_max allows it.
+func (c *connection) withRoom(giveUp <-chan struct{}, operation func() error) error {
+	select {
+	case c.inUse <- struct{}{}:
+		defer func() { <-c.inUse }()
+		return operation()
+	case <-giveUp:
+		return ErrNoConfirm
+	}
 }
 
 func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
@@ -52,11 +72,11 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)))
-	c.frameSize = conn.Config.FrameSize
+	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)), int(conn.Config.ChannelMax))
+	c.frameSize, c.version = conn.Config.FrameSize, broker.VersionNumber(broker.ServerVersion(conn))
 	c.openChannel = func() (channel, error) { return openConfirmChannel(conn, 1) }
 	c.sendAll = func(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error {
-		return sendAll(conn, queue, batch, giveUp)
+		return c.withRoom(giveUp, func() error { return sendAll(conn, queue, batch, giveUp) })
 	}
 	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn, to) }
 	c.isClosed = conn.IsClosed
@@ -66,6 +86,9 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 
 // publish sends m and waits for the confirm until giveUp is closed.
 func (c *connection) publish(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
+	if priorityDelaysExpiry(to, c.version) {
+		m.Priority = 0
+	}
 	err := c.publishOnce(to, m, giveUp)
 	if errors.Is(err, errUnroutable) { // the queue was deleted: declare it again
 		q, unlock := c.lockQueue(to.Queue)
@@ -89,12 +112,14 @@ func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giv
 			return ErrNoConfirm
 		}
 	}
-	ch, err := c.acquireChannel()
-	if err != nil {
-		return err
-	}
-	defer c.releaseChannel(ch)
-	return ch.send(to.Queue, m, giveUp)
+	return c.withRoom(giveUp, func() error {
+		ch, err := c.acquireChannel()
+		if err != nil {
+			return err
+		}
+		defer c.releaseChannel(ch)
+		return ch.send(to.Queue, m, giveUp)
+	})
 }
 
 // ensureQueue declares the queue unless it is known, and returns since when it has been known.
@@ -102,7 +127,7 @@ func (c *connection) ensureQueue(to broker.Destination) (time.Time, error) {
 	q, unlock := c.lockQueue(to.Queue)
 	defer unlock()
 	if q.since.IsZero() {
-		if err := c.declare(to); err != nil {
+		if err := c.withRoom(nil, func() error { return c.declare(to) }); err != nil {
 			return time.Time{}, err
 		}
 		q.since = time.Now()
@@ -141,7 +166,7 @@ func (c *connection) acquireChannel() (channel, error) {
 
 func (c *connection) releaseChannel(ch channel) {
 	c.mu.Lock()
-	if ch.reusable() && len(c.idle) < maxIdleChannels {
+	if ch.reusable() && len(c.idle) < c.maxIdle {
 		c.idle = append(c.idle, ch)
 		c.mu.Unlock()
 		return

@@ -46,7 +46,7 @@ func (b *fakeBroker) publisher(t *testing.T) *Publisher {
 
 func (b *fakeBroker) dial(context.Context) (*connection, error) {
 	f := &fakeConn{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
-	l := newConnection(f.notices)
+	l := newConnection(f.notices, 2047)
 	for _, queue := range b.old {
 		l.queues[queue] = &knownQueue{lock: make(chan struct{}, 1), since: time.Now().Add(-SettlingTime)}
 	}

@@ -49,7 +49,7 @@ func TestALongWaitLeavesTheProcess(t *testing.T) {
 }
 
 // Catches: priorities in a wait queue, where RabbitMQ 4.0 to 4.2 keep an expired message behind a younger one of a higher priority.
-func TestWaitQueuesHaveNoPriorities(t *testing.T) {
+func TestNoLossOfTimeBehindAPriorityInAWaitQueue(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if r.Number == 1 {
