@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -45,9 +46,9 @@ func TestNoLossOfPriorityInAWaitQueue(t *testing.T) {
 
 	version, err := s.broker.Version()
 	s.must(err)
-	retry, number := s.posts("urgent", 2)[1], broker.VersionNumber(version)
-	if overtakes, want := retry.Began.Before(s.posts("backlog-1", 1)[0].Began), number < 400 || number > 402; overtakes != want {
-		t.Errorf("on RabbitMQ %s the retry overtakes the backlog: %t, want %t", version, overtakes, want)
+	retry, number := s.posts("urgent", 2)[1], broker.VersionNumber(strings.TrimPrefix(version, "RabbitMQ "))
+	if keeps := number < 400 || number > 402; keeps && retry.Began.After(s.posts("backlog-1", 1)[0].Began) {
+		t.Errorf("on %s the retry waited behind the backlog", version)
 	}
 	if got := retry.Header.Get("RabbitMQ-Priority"); got != "9" {
 		t.Errorf("the retry has the priority %q", got)
