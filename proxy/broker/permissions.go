@@ -75,10 +75,17 @@ func (g Grants) Command(vhost, user string) string {
 	return command
 }
 
-// Advise appends Command to an error about a missing permission. It returns any other error unchanged.
+// Remedy is Command, after the step that keeps it from taking permissions away. No AMQP client can read the current ones. An empty
+// pattern grants nothing, but as an alternative it would match every name.
+func (g Grants) Remedy(vhost, user string) string {
+	return "(this replaces the user's permissions in the vhost: if other programs share the user, " +
+		"first append each of its current non-empty patterns to the new one, after a |): " + g.Command(vhost, user)
+}
+
+// Advise appends Remedy to an error about a missing permission. It returns any other error unchanged.
 func (g Grants) Advise(err error) error {
 	if r := refusalOf(err); r != nil {
-		return fmt.Errorf("%w; all that this process needs: %s", err, g.Command(r.vhost, r.User))
+		return fmt.Errorf("%w; to grant all that this process needs %s", err, g.Remedy(r.vhost, r.User))
 	}
 	return err
 }

@@ -31,8 +31,8 @@ func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	}
 	all := inParallel(checks)
 	if i := slices.IndexFunc(all, func(f finding) bool { return f.refusedUser != "" }); i >= 0 {
-		grant := broker.NeededGrants(cfg).Command(cfg.Vhost(), all[i].refusedUser)
-		all = append(all, about("permissions").info("to grant all required permissions: %s", grant))
+		grant := broker.NeededGrants(cfg).Remedy(cfg.Vhost(), all[i].refusedUser)
+		all = append(all, about("permissions").info("to grant all required permissions %s", grant))
 	}
 	return all
 }

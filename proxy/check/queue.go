@@ -124,8 +124,8 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	all := []finding{subject.ok("exists, %d message(s) ready", messages)}
 	kind, err := broker.QueueType(c.conn, name)
 	if e, ok := errors.AsType[*broker.Error](err); ok && e.Refused != nil {
-		return append(all, subject.info("the user %s may not read it, which `rabbitonce redrive` requires. To allow that too: %s",
-			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Command(c.cfg.Vhost(), e.Refused.User)))
+		return append(all, subject.info("the user %s may not read it, which `rabbitonce redrive` requires. To allow that too %s",
+			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), e.Refused.User)))
 	}
 	if kind == broker.TypeClassic || kind == broker.TypeQuorum {
 		if d, err := broker.ReadDeclaration(c.conn, name, kind); err == nil {

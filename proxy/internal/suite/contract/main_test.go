@@ -89,6 +89,7 @@ const (
 	powerlessUser   = "powerless"        // may connect, and nothing else
 	readerUser      = "reader"           // may consume, but neither declare nor publish
 	strangerUser    = "stranger"         // may not enter any vhost
+	sharedUser      = "shared"           // has sharedPatterns, for another program
 	beginnerUser    = "beginner"         // has no permissions yet
 	ledUser         = "led"              // nor has this one
 	certificateUser = "certificate-user" // has no password: logs in by certificate
@@ -112,6 +113,7 @@ func writeDefinitions() (path string, err error) {
 	add(readerUser, sidecarPassword, "", none, none, all, "/")
 	add(strangerUser, sidecarPassword, "", all, all, all)
 	add(beginnerUser, sidecarPassword, "", none, none, none)
+	add(sharedUser, sidecarPassword, "", "", sharedPatterns[1], sharedPatterns[2], "/")
 	add(ledUser, sidecarPassword, "", none, none, none)
 	for name, a := range leastUsers() {
 		add(name, sidecarPassword, "", a.configure, a.write, a.read, "/")

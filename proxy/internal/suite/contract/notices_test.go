@@ -44,12 +44,26 @@ func TestDeletedQueueIsReportedAsLoss(t *testing.T) {
 	}
 	says(t, told[0], "rabbitmqctl import_definitions")
 	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + toldTo(t, told[1], `(f=.* import_definitions .* rm "\$f")`)
-	if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", shared.Broker.CtlScript()).CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, output)
+	follow := func() {
+		if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", shared.Broker.CtlScript()).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, output)
+		}
 	}
+	follow()
 	b.waitState("consuming")
 	b.publish(text("one", "body"))
 	b.waitPosts(1)
+
+	// The command may come late, when the queue's owner has declared it differently and published to it.
+	b.stop()
+	must(t, shared.client.Delete(b.queue))
+	must(t, shared.client.DeclareClassic(b.queue, amqp.Table{"x-max-length": 10}))
+	b.publish(text("two", "body"))
+	follow()
+	must(t, shared.client.DeclareClassic(b.queue, amqp.Table{"x-max-length": 10}))
+	if left, err := shared.client.Drain(b.queue); len(left) != 1 {
+		t.Errorf("the owner's queue has %d messages (%v), want 1", len(left), err)
+	}
 }
 
 func TestFirstMessagesShowAtOnce(t *testing.T) {

@@ -166,6 +166,41 @@ func TestTheCommandThatIsSaidHelps(t *testing.T) {
 	b.finish()
 }
 
+// sharedPatterns are the configure, write and read permissions of sharedUser.
+var sharedPatterns = [3]string{"", `^amq\.topic$`, `^billing\.`}
+
+// TestTheGrantKeepsTheRightsOfASharedUser follows the advice for a user that another program needs too.
+func TestTheGrantKeepsTheRightsOfASharedUser(t *testing.T) {
+	t.Parallel()
+	b := idleBench(t)
+	settings := env{"RABBITMQ_URL": brokerURL(sharedUser, sidecarPassword, shared.Broker.Addr, "/")}
+	_, output := b.check(settings)
+	line := lineWith(output, []string{"info", "permissions"})
+	says(t, line, "append each of its current non-empty patterns to the new one, after a |")
+	words := command(t, line, "rabbitmqctl")
+	for i, current := range sharedPatterns {
+		if current != "" {
+			words[len(words)-3+i] += "|" + current
+		}
+	}
+	_, err := shared.Broker.Ctl(within(t), words...)
+	must(t, err)
+	b.lines(settings, 0, [][]string{{"ok", "publishing"}, {"ok", "queue"}, {"ok", "dead letters"}, {"ok", "wait queues"}})
+
+	theirs := "billing." + b.queue
+	must(t, shared.client.DeclareClassic(theirs, nil))
+	must(t, shared.client.Bind(theirs, theirs, "amq.topic"))
+	other, err := testkit.Dial(settings["RABBITMQ_URL"])
+	must(t, err)
+	defer other.Close()
+	must(t, other.Publish(within(t), testkit.Message{Exchange: "amq.topic", RoutingKey: theirs, Publishing: text("one", "body")}))
+	_, err = other.Take(within(t), theirs, 1)
+	must(t, err)
+	if other.Delete(theirs) == nil {
+		t.Error("the user may now delete a queue that it could not configure before")
+	}
+}
+
 // TestDeclare: a missing source queue is declared as a durable quorum queue, again when it is deleted; one that exists
 // is used as it is.
 func TestDeclare(t *testing.T) {
