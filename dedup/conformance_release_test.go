@@ -100,3 +100,31 @@ func TestSettlingWhatIsGone(t *testing.T) {
 		b.absent()
 	})
 }
+
+func TestKeepDeadChangesOnlyTheRetention(t *testing.T) {
+	eachStore(t, func(b *bench) {
+		deadID := NewDeadID()
+		keepDead := func(deadID string, keep time.Duration) {
+			b.Helper()
+			if err := b.store.KeepDead(b.Context(), b.key, deadID, keep); err != nil {
+				b.Fatal(err)
+			}
+		}
+		keepDead(deadID, keep)
+		b.absent()
+		c := b.claim(Claimed)
+		keepDead(deadID, time.Millisecond)
+		b.same(c.Record)
+		b.bury(c.Lease, deadID, true, Applied)
+		dead := b.record()
+		keepDead(NewDeadID(), time.Millisecond)
+		keepDead(deadID, keep)
+		b.same(dead)
+		keepDead(deadID, time.Millisecond) // a shorter retention shows sooner than a longer one
+		for _, found := b.raw(b.key); found; _, found = b.raw(b.key) {
+			if time.Sleep(time.Millisecond); time.Since(dead.FirstClaimed) > time.Minute {
+				b.Fatal("the record has kept its old retention")
+			}
+		}
+	})
+}

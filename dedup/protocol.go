@@ -33,7 +33,7 @@ func decide(found *record, op *operation, now int64) decision {
 		return notOurs(found)
 	}
 	if op.kind == opBury && found.buriedAs(op.deadID) {
-		return unchanged(codeApplied, found) // a retry after a lost reply
+		return changed(codeApplied, found) // a retry after a lost reply, or KeepDead
 	}
 	if !found.heldBy(op.token) {
 		return notOurs(found)

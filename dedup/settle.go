@@ -70,6 +70,16 @@ func (s *Store) Bury(ctx context.Context, l *Lease, reason Reason, deadID string
 	return s.settleLease(ctx, l, op)
 }
 
+// KeepDead restarts the retention of a dead record whose dead letter is not published yet. It leaves any other record alone.
+func (s *Store) KeepDead(ctx context.Context, key, deadID string, keep time.Duration) error {
+	parsed, ok := parseDeadID(deadID)
+	if !ok {
+		return fmt.Errorf("bury: invalid dead-id %q", deadID)
+	}
+	_, err := s.settle(ctx, operation{kind: opBury, key: key, token: NewToken(), deadID: parsed, retention: retention(keep)}) // holds no claim
+	return err
+}
+
 // Release undoes a claim under which no HTTP request began: it restores the previous record, or deletes a new one.
 func (s *Store) Release(ctx context.Context, l *Lease) (Settlement, error) {
 	return s.settleLease(ctx, l, l.operation(opRelease))

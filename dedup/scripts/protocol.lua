@@ -250,9 +250,10 @@ local function operate()
 
   token, retention = struct.unpack('>c16I6', payload)
 
-  -- A retry of a bury whose reply was lost.
+  -- A repeated bury only restarts the retention: its reply was lost, or the broker
+  -- has not accepted the dead letter yet.
   if operation == 'bury' and kind == 'x' and string.sub(found, 19, 26) == string.sub(payload, 25) then
-    return reply('a', found)
+    return write(found, retention)
   end
 
   -- The remaining operations require the token. Other callers change nothing

@@ -33,10 +33,13 @@ func WorkQueue(queue string) Destination {
 	return Destination{Queue: config.WorkQueueName(queue), Arguments: WaitArguments(queue, config.WorkQueueTTL), exact: true}
 }
 
-// WaitQueues lists all wait queues that q may use, including its work queue.
+// WaitQueues lists all wait queues that q may use, including its work queue. An ordered queue has one, for refused dead letters.
 func WaitQueues(q *config.Queue) (all []Destination) {
 	if q.Ordering.Enabled() {
-		return nil
+		if q.DeadLetterQueue != "" {
+			all = append(all, WaitQueue(q.Name, config.ReturnStep))
+		}
+		return all
 	}
 	for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
 		all = append(all, WaitQueue(q.Name, step))

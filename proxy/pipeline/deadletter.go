@@ -59,7 +59,8 @@ type deadLetters struct {
 	recorder   *recorder
 	journal    *journal
 	oversized  *oversized
-	addWaiting func(int64)
+	delayer    *delayer
+	refusals   refusals
 }
 
 // recordAndPublish writes `dead` first, so that no duplicate is POSTed meanwhile. res is nil if this claim made no POST.
@@ -85,8 +86,9 @@ func (d *deadLetters) recordAndPublish(
 	return d.publish(drainCtx, m, info)
 }
 
-// publish retries until the broker confirms the dead letter. If drainCtx ends first, the delivery is returned and its next consumer
-// publishes it. With DEADLETTER_MODE=reject nothing is published, and the settlement calls reject.
+// publish retries until the broker confirms the dead letter, or the message's copy in a wait queue (refused.go). If drainCtx ends
+// first, the delivery is returned and its next consumer publishes it. With DEADLETTER_MODE=reject nothing is published, and the
+// settlement calls reject.
 func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLetterInfo) result {
 	dead := settleAs(dispositionDead)
 	if !info.keepRecord {
@@ -96,8 +98,10 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 		dead.reject = &info
 		return dead
 	}
-	d.addWaiting(1)
-	defer d.addWaiting(-1)
+	d.delayer.addWaiting(1)
+	defer d.delayer.addWaiting(-1)
+	refusal := refusal{deadLetters: d, m: m}
+	defer refusal.end()
 	if m.key != "" { // messages without an ID are only counted, after the confirm
 		d.journal.listDeadLetter(m, info, status.UnpublishedSuffix)
 	}
@@ -119,9 +123,8 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 				return r
 			}
 		}
-		if drainCtx.Err() == nil {
-			d.dependency.Down(err)
-			_ = backoff.Sleep(drainCtx, delays.Next())
+		if drainCtx.Err() == nil && refusal.wait(drainCtx, info, err, delays.Next()) {
+			return settleAs(dispositionDelayed)
 		}
 	}
 	return settleAs(dispositionReturned)
@@ -200,6 +203,7 @@ func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, fr
 	republish.SetOrClear(h, prefix+"dead-id", info.DeadID)
 	republish.SetOrClear(h, prefix+"error", republish.Shorten(info.Problem))
 	republish.SetOrClear(h, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
+	delete(h, verdictHeader)
 	delete(h, prefix+"left-out")
 	delete(h, prefix+"status")
 	if info.Status != 0 {

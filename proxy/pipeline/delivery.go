@@ -105,6 +105,10 @@ func (q *Queue) admit(drainCtx context.Context, m *message) result {
 			return settleAs(dispositionDelayed)
 		}
 	}
+	if v, ok := m.verdict(); ok {
+		return q.resumeDeadLetter(drainCtx, m, v)
+	}
+	delete(m.Headers, verdictHeader)
 	if m.ticket != nil && !q.awaitPredecessors(drainCtx, m) {
 		return settleAs(dispositionReturned)
 	}

@@ -96,7 +96,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		locks: newKeyLocks(), late: make(chan struct{}, maxLateSuccesses),
 	}
 	q.deadLetters = &deadLetters{
-		cfg: &cfg, log: log, publisher: shared.Publisher, recorder: q.recorder, journal: q.journal, addWaiting: addWaiting,
+		cfg: &cfg, log: log, publisher: shared.Publisher, recorder: q.recorder, journal: q.journal, delayer: q.delayer,
 		dependency: flow.NewQuietDependency("dead letters", log, metrics.deadLettersUp),
 		oversized:  newOversized(q, shared.Memory),
 	}

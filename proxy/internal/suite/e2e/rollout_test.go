@@ -25,6 +25,7 @@ func TestRollOut(t *testing.T) {
 		"rollback":          func(t *testing.T) { handOverVersions(t, shared.Binary, released) },
 		"jobs side by side": func(t *testing.T) { jobsBesideReleased(t, released) },
 		"jobs at rollback":  func(t *testing.T) { rollBackWithJobs(t, released) },
+		"refused letters":   func(t *testing.T) { rollBackWithRefusedLetters(t, released) },
 		"side by side":      func(t *testing.T) { killMixedVersions(t, released, shared.Binary) },
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
