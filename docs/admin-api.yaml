@@ -45,6 +45,7 @@ paths:
       operationId: resume
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}
+        - {name: release_brake, in: query, schema: {type: boolean}, description: "if the brake is on, turn it off: failures like the last one pass until a message succeeds, for at most 15 minutes"}
       responses:
         "200":
           description: "all pause reasons are cleared"

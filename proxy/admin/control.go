@@ -46,8 +46,15 @@ func (a *api) pause(r *request) (any, error) {
 	return QueueAnswer{r.queue.Status()}, nil
 }
 
-// resume ends every pause of the queue, including the brake's.
+// resume ends every pause of the queue, including the brake's. With release_brake=true it turns the brake off.
 func (a *api) resume(r *request) (any, error) {
+	var release bool
+	if err := r.option("release_brake", &release); err != nil {
+		return nil, err
+	}
+	if release {
+		r.queue.ReleaseBrake()
+	}
 	r.queue.Resume(status.PauseReasons()...)
 	r.queue.SkipBrakeWait()
 	return QueueAnswer{r.queue.Status()}, nil

@@ -143,3 +143,30 @@ func documentedProxy(t *testing.T) *process.Process {
 	}
 	return p
 }
+
+func TestWhoMayReadResponsesOnThePage(t *testing.T) {
+	open := config.AdminConfig{AdminAddr: config.DefaultAdminAddr}
+	for name, c := range map[string]struct {
+		cfg                config.AdminConfig
+		peer, host, header string
+		want               bool
+	}{
+		"port-forward":    {open, "127.0.0.1:5000", "localhost:8085", "", true},
+		"IPv6":            {open, "[::1]:5000", "[::1]:8085", "", true},
+		"another host":    {open, "192.0.2.1:5000", "localhost:8085", "", false},
+		"Istio":           {open, "127.0.0.6:5000", "localhost:8085", "", false},
+		"DNS rebinding":   {open, "127.0.0.1:5000", "example.com:8085", "", false},
+		"a local proxy":   {open, "127.0.0.1:5000", "127.0.0.1:8085", "X-Forwarded-For", false},
+		"unknown address": {open, "@", "localhost", "", false},
+		"a token is set":  {config.AdminConfig{AdminAddr: open.AdminAddr, AdminToken: "t"}, "127.0.0.1:5000", "localhost", "", false},
+		"no admin API":    {config.AdminConfig{AdminAddr: config.AdminOff}, "127.0.0.1:5000", "localhost", "", false},
+	} {
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		if r.RemoteAddr, r.Host = c.peer, c.host; c.header != "" {
+			r.Header.Set(c.header, "192.0.2.1")
+		}
+		if got := mayReadResponses(c.cfg, r); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
+		}
+	}
+}

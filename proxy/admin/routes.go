@@ -13,14 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
 )
 
 // whereToPublish answers a publish request that was sent to another port.
 const whereToPublish = "publish at SIDECAR_ADDR, with PUBLISH_TO set"
 
-// healthRoutes serves HEALTH_ADDR. It shows no payloads, and only /drain changes anything.
+// healthRoutes serves HEALTH_ADDR. It shows no payloads (but see pageRoutes), and only /drain changes anything.
 func healthRoutes(p *process.Process) http.Handler {
 	r := chi.NewRouter()
 	r.Use(limitBody)
@@ -40,7 +39,7 @@ func healthRoutes(p *process.Process) http.Handler {
 		e.SetIndent("", "  ")
 		_ = e.Encode(p.Status())
 	})
-	for path, handler := range page.Routes(p.PageSnapshots) {
+	for path, handler := range pageRoutes(p) {
 		r.Get(path, handler)
 		r.Head(path, handler)
 	}
@@ -88,7 +87,7 @@ func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
 		r.Use(refuseBody)
 		r.Get("/queues", a.handle(a.listQueues))
 		r.Post("/queues/{queue}/pause", a.handle(a.pause, "wait"))
-		r.Post("/queues/{queue}/resume", a.handle(a.resume))
+		r.Post("/queues/{queue}/resume", a.handle(a.resume, "release_brake"))
 		r.Get("/queues/{queue}/messages", a.handle(a.listFailures))
 		r.Get("/queues/{queue}/messages/{id}", a.handle(a.inspect, "source"))
 		r.Delete("/queues/{queue}/messages/{id}", a.handle(a.forget, "source", "force", "done"))

@@ -38,9 +38,16 @@ func resumeCommand() Command {
 		Name: "resume", Arguments: "QUEUE", Short: "resume a paused or drained queue; if the brake is on, try the next message now",
 		Long: `Calls the process at ADMIN_ADDR and ends every pause of the queue, if it has any. If the next message is delayed because too
 many failed in a row (the brake), it is tried at once.` + controlExitCodes,
-		setup: withoutFlags(func(ctx context.Context, c *invocation) error {
-			return controlQueue(ctx, c, admin.CallTimeout, "/resume")
-		}),
+		setup: func(flags *flag.FlagSet) action {
+			release := flags.Bool("release-brake", false,
+				"if the brake is on, let failures like the last one pass at full speed, until a message succeeds or for 15 minutes")
+			return func(ctx context.Context, c *invocation) error {
+				if *release {
+					return controlQueue(ctx, c, admin.CallTimeout, "/resume?release_brake=true")
+				}
+				return controlQueue(ctx, c, admin.CallTimeout, "/resume")
+			}
+		},
 	}
 }
 
@@ -109,6 +116,9 @@ func printPauses(c *invocation, queues ...status.Queue) {
 		state := "not paused"
 		if len(reasons) > 0 {
 			state = "paused (" + strings.Join(reasons, ", ") + ")"
+		}
+		if q.Brake != nil {
+			state += "; the brake is on"
 		}
 		if q.Jobs != nil {
 			state += fmt.Sprintf("; %d job(s) running", q.Jobs.Running)

@@ -2,6 +2,7 @@ package flow
 
 import (
 	"net/http"
+	"strings"
 	"time"
 
 	"rabbitonce/forward"
@@ -10,7 +11,8 @@ import (
 )
 
 // The brake keeps a wrong setting from emptying a queue into the dead letters. After FORWARD_BRAKE_AFTER failures in a row the queue
-// processes one message at a time, with growing waits, until one succeeds.
+// processes one message at a time, with growing waits, until one succeeds. For a run of bad messages the waits stay short
+// (unfamiliar.go), or an operator ends them (release.go).
 const (
 	// brakeEarly failures in a row are enough before the first success, or if none of them led to a request: a wrong setting is
 	// then more likely than that many bad messages.
@@ -23,17 +25,34 @@ const (
 
 // failureState is the part of a throttle that controls the brake.
 type failureState struct {
-	proven   bool      // a message has succeeded since the start
-	streak   int       // failures in a row
+	proven bool // a message has succeeded since the start
+	run
+}
+
+// run is the state of the failures in a row. A success ends it.
+type run struct {
+	streak   int       // how many there are
 	unsent   int       // how many of the latest ones had no request
 	cutOffAt time.Time // when a streak last began with a request that got no response
-	brake    *brake    // nil while off
+	evidence evidence
+	brake    *brake   // nil while off
+	released *release // nil unless an operator has released the brake
 }
 
 type brake struct {
 	since, until time.Time // no slot is granted before until
 	last         Failure
+	proven       bool // a message had succeeded before
 	waits        backoff.Backoff
+}
+
+// hint does not blame a setting for rejections if the same settings have worked.
+func (b *brake) hint() string {
+	hint := b.last.hint()
+	if b.proven && strings.HasPrefix(hint, rejectHint) {
+		return laterRejectHint
+	}
+	return hint
 }
 
 // RecordSuccess releases the brake and advances the ramp.
@@ -48,6 +67,15 @@ func (l *Limiter) RecordSuccess() {
 // RecordResponse counts a failed request towards the brake. Call it before releasing the slot, so that the brake applies to the next
 // message. An unreachable service does not count, because its gate pauses the queue. Neither does a service that asks to slow down.
 func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
+	l.RecordResponseTo(nil, res, began)
+}
+
+// RecordResponseTo is [Limiter.RecordResponse] for a message whose shape can be asked for. Messages of one kind have the same shape.
+func (l *Limiter) RecordResponseTo(shape func() uint64, res forward.Result, began time.Time) {
+	shaped := shape != nil && l.throttle.brakeAfter > 0
+	if shaped && res.Outcome == forward.Done {
+		l.good.learn(began, shape)
+	}
 	if res.Outcome == forward.Accepted {
 		l.throttle.recordAccepted()
 		return
@@ -58,7 +86,12 @@ func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
 	deferred := res.Outcome == forward.Defer
 	slowDown := res.RetryAfter > 0 || res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
 	if !deferred || !slowDown {
-		l.RecordFailure(failureOf(res, began))
+		f := failureOf(res, began)
+		if shaped && blamesMessage(res) {
+			f.shape = shape()
+			f.unfamiliar = l.good.lacks(f.shape)
+		}
+		l.RecordFailure(f)
 	}
 	if !deferred || res.Status != http.StatusConflict {
 		l.conflicts.Store(0)
@@ -70,10 +103,12 @@ func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
 
 // RecordFailure counts a failure towards the brake.
 func (l *Limiter) RecordFailure(f Failure) {
-	if l.throttle.recordFailure(f) {
-		_, streak := l.throttle.brakeState()
+	if !l.throttle.recordFailure(f) {
+		return
+	}
+	if b := l.Brake(); b != nil { // unless a success has released it already
 		l.opts.Log.Warn("too many messages failed in a row: processing one at a time until one succeeds",
-			"in_a_row", streak, "last", f.String(), "hint", f.hint(), "service", l.opts.Target)
+			"in_a_row", b.InARow, "last", b.Last, "hint", b.Hint, "service", l.opts.Target)
 	}
 }
 
@@ -90,7 +125,7 @@ func (l *Limiter) Brake() *status.Brake {
 	if b == nil {
 		return nil
 	}
-	return &status.Brake{Since: b.since.UTC(), Next: b.until.UTC(), InARow: streak, Last: b.last.String(), Hint: b.last.hint()}
+	return &status.Brake{Since: b.since.UTC(), Next: b.until.UTC(), InARow: streak, Last: b.last.String(), Hint: b.hint()}
 }
 
 // NextAttempt returns due, or the end of the brake's wait if that is later.
@@ -113,7 +148,7 @@ func (t *throttle) recordSuccess() (brakeReleased bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	brakeReleased = t.brake != nil
-	t.brake, t.streak, t.unsent = nil, 0, 0
+	t.run = run{}
 	if brakeReleased {
 		t.restartRampLocked()
 	} else if t.ramping {
@@ -143,6 +178,8 @@ func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 	defer t.mu.Unlock()
 	now := time.Now()
 	switch {
+	case t.released != nil && t.released.covers(f):
+		return false
 	case !f.cutOff():
 	case t.streak == 0:
 		t.cutOffAt = now
@@ -154,18 +191,25 @@ func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 	if f.sent() {
 		t.unsent = 0
 	}
+	badMessages := t.evidence.add(f)
 	if t.brake == nil {
 		tooMany := t.streak >= t.brakeAfter || t.unsent >= brakeEarly || !t.proven && t.streak >= brakeEarly
 		if t.brakeAfter == 0 || !tooMany {
 			return false
 		}
-		t.brake, brakeEngaged = &brake{since: now, waits: backoff.Backoff{First: brakeFirst, Last: brakeLast}}, true
+		t.brake, brakeEngaged = &brake{since: now, proven: t.proven, waits: backoff.Backoff{First: brakeFirst, Last: brakeLast}}, true
 	}
 	t.brake.last = f
-	if !now.Before(t.brake.until) { // otherwise the request was already in flight when the wait began
+	switch {
+	case now.Before(t.brake.until): // the request was already in flight when the wait began
+		return brakeEngaged
+	case badMessages:
+		t.evidence.shortPauses++
+		t.brake.until = now.Add(shortPause)
+	default:
 		t.brake.until = now.Add(t.brake.waits.Next())
-		t.grantLocked()
 	}
+	t.grantLocked()
 	return brakeEngaged
 }
 

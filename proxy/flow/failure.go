@@ -21,6 +21,8 @@ const (
 		"Only if your service answers 409 solely for finished work, set FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 	csrfHint        = "CSRF protection refuses the POST: exempt the route from it"
 	rejectHint      = "the service rejects the messages: check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+	laterRejectHint = "the service rejects these messages, although it accepted earlier ones: " +
+		"its response shows whether the messages or a change of the service are the cause"
 	credentialsHint = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
 
 	statusPageExpired = 419 // Laravel's status for a missing CSRF token
@@ -36,6 +38,9 @@ type Failure struct {
 
 	location string // of a redirect
 	err      error
+
+	shape      uint64 // of the message
+	unfamiliar bool   // the message may be the cause, and none of its shape has succeeded
 }
 
 func failureOf(res forward.Result, began time.Time) Failure {

@@ -33,6 +33,7 @@ type Limiter struct {
 	opts      LimiterOptions
 	throttle  *throttle
 	pacer     *pacer
+	good      goodShapes
 	requests  chan struct{} // one token per admitted request
 	conflicts atomic.Int64  // 409 responses in a row
 	hinting   atomic.Bool   // they reached conflictsForHint since the last success

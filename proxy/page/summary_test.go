@@ -167,7 +167,7 @@ func TestConditions(t *testing.T) {
 			},
 			[]string{"brake"},
 			"The service of orders answers 404 | The queue is slowed down",
-			[]string{"Check FORWARD_URL.", "fail (status 404)", "00:01:00 UTC", "rabbitonce resume orders", "FORWARD_BRAKE_AFTER=0"},
+			[]string{"Check FORWARD_URL.", "fail (status 404)", "00:01:00 UTC", "rabbitonce resume orders", "rabbitonce resume orders --release-brake"},
 		},
 		"letters stuck": {
 			func(s *status.Snapshot) { s.DeadLetters = downWith("access refused", "permission") },

@@ -246,7 +246,7 @@ func (q *Queue) post(abortCtx context.Context, m *message, t *turn) forward.Resu
 		req.Lease, req.Permit = lease, func() error { return q.recorder.permit(lease) }
 		res = q.send(abortCtx, m, t, req)
 	}
-	q.limiter.RecordResponse(res, began)
+	q.limiter.RecordResponseTo(m.shape, res, began)
 	t.release()
 	q.journal.noteDroppedHeaders(m, res)
 	return res

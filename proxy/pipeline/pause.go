@@ -73,6 +73,9 @@ func (q *Queue) Pauses() *flow.Pause { return q.pause }
 // SkipBrakeWait lets a braked queue try its next message now.
 func (q *Queue) SkipBrakeWait() { q.limiter.SkipBrakeWait() }
 
+// ReleaseBrake lets the failures that turned the brake on pass at full speed: see [flow.Limiter.ReleaseBrake].
+func (q *Queue) ReleaseBrake() { q.limiter.ReleaseBrake() }
+
 // waitUntilResumed marks the queue as drained when the POSTs that outlived its last session have finished.
 func (q *Queue) waitUntilResumed(drainCtx context.Context) {
 	if q.consumer.Status().Why != flow.ErrPaused.Why() { // an ordered session may have reported this pause already

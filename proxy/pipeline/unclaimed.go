@@ -30,7 +30,7 @@ func (q *Queue) postUnclaimed(abortCtx, drainCtx context.Context, m *message, sl
 		slot.StartRequest()
 		res = q.service.post(abortCtx, m, req)
 	}
-	q.limiter.RecordResponse(res, began)
+	q.limiter.RecordResponseTo(m.shape, res, began)
 	slot.Release()
 	q.journal.noteDroppedHeaders(m, res)
 

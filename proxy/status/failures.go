@@ -19,16 +19,22 @@ func brakeOn(s Snapshot) *Notice {
 	if b == nil {
 		return nil
 	}
-	return &Notice{
+	n := &Notice{
 		What:  "the brake is on: too many messages failed in a row",
 		Cause: failureCause(b.Last),
 		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
 			"dead-letter the whole queue. The first success releases the brake.",
-		Remedy: answer.Sentence(b.Hint) + " After the fix, rabbitonce resume QUEUE tries the next message at once. " +
-			"If the messages themselves are at fault and may be dead-lettered, set FORWARD_BRAKE_AFTER=0 and restart.",
+		Remedy: answer.Sentence(b.Hint) + " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
+			"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
+			"If the messages themselves are at fault and may be dead-lettered, rabbitonce resume QUEUE --release-brake lets them pass.",
 		Said:  fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later", b.InARow, b.Last, Clock(b.Next)),
 		Since: b.Since,
 	}
+	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return failureCause(f.Why) == n.Cause })
+	if i >= 0 && s.Failures[i].Response != "" {
+		n.Said += "; response: " + s.Failures[i].Response
+	}
+	return n
 }
 
 var httpStatus = regexp.MustCompile(`\(status (\d+)\)`)

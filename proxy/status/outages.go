@@ -83,10 +83,10 @@ func createQueueCommand(s Snapshot) string {
 
 func deadLetterPublishingDown(s Snapshot) *Notice {
 	return s.DeadLetters.ifDown(Notice{
-		What:      "dead letters cannot be published",
+		What: "dead letters cannot be published",
 		Meanwhile: "Dead letters wait in this process or in a wait queue, and are not sent to the service again. Other messages are " +
 			"processed, unless the wait queue refuses too and the waiting ones fill the prefetch.",
-		Remedy:    "The broker's error names the cause: a missing or full dead-letter queue, a permission, or an alarm (memory, disk).",
+		Remedy: "The broker's error names the cause: a missing or full dead-letter queue, a permission, or an alarm (memory, disk).",
 	})
 }
 

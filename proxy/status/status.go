@@ -117,7 +117,7 @@ type RecentFailure struct {
 	Attempts int        `json:"attempts"`
 	Why      string     `json:"why"`
 	Next     *time.Time `json:"next"`               // the approximate time of the retry; nil for a dead letter
-	Response string     `json:"response,omitempty"` // its first line; it may hold payload, so only the admin API shows it
+	Response string     `json:"response,omitempty"` // its first line; it may hold payload, so it is not for every client of HEALTH_ADDR
 }
 
 // Parts of RecentFailure.Why that its readers branch on.

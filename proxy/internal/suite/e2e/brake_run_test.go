@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"html"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+const badRunAnswer = `{"error":"customer <b>77</b> is unknown"}`
+
+// startBadRun lets one message succeed, and then publishes n that the service rejects and ten good ones.
+func startBadRun(t *testing.T, settings env, n int, badBody string) (r *replica, bad, good []string) {
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		if strings.HasPrefix(r.Key, "bad") {
+			return testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(badRunAnswer)}
+		}
+		return testkit.Action{}
+	})
+	bad, good = ids("bad", n), ids("good", 10)
+	var all []amqp.Publishing
+	for _, id := range slices.Concat([]string{"first"}, bad, good) {
+		p := message(id)
+		if p.Body = []byte(`{"customer":1}`); slices.Contains(bad, id) {
+			p.Body = []byte(badBody)
+		}
+		all = append(all, p)
+	}
+	r = s.start(brakedEnv(), settings)
+	s.must(s.client.PublishTo(s.ctx, s.queue, all[0]))
+	r.waitMetric(`rabbitonce_deliveries_total{outcome="done",queue="{queue}"}`, 1)
+	s.must(s.client.PublishTo(s.ctx, s.queue, all[1:]...))
+	return r, bad, good
+}
+
+func (s *stand) passedOnce(bad, good []string) {
+	s.t.Helper()
+	s.answered(good...)
+	if letters := s.letters(len(bad)); len(letters) != len(bad) {
+		s.t.Errorf("%d dead letters, want %d", len(letters), len(bad))
+	}
+	for _, id := range slices.Concat(bad, good) {
+		s.posts(id, 1)
+	}
+}
+
+// Catches: a brake that hides the service's response from the operator or shows it to everyone, blames a setting that has worked, or needs
+// a restart to let bad messages pass.
+func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
+	t.Parallel()
+	r, bad, good := startBadRun(t, nil, 60, `{"customer":77}`)
+	s := r.stand
+	r.waitBrake(20)
+	var markup string
+	s.eventually("the page shows the response", func() (bool, error) {
+		markup = r.page("")
+		return strings.Contains(html.UnescapeString(markup), badRunAnswer), nil
+	})
+	if strings.Contains(markup, "<b>77") || strings.Contains(markup, "CSRF") {
+		t.Errorf("the page has the response as markup, or blames CSRF:\n%s", markup)
+	}
+	_, status, err := r.Get(s.ctx, "/status")
+	s.must(err)
+	if public := r.page("pod.example") + string(status) + r.Logs.Text(); strings.Contains(public, "customer") {
+		t.Errorf("the response is public:\n%s", public)
+	}
+	r.wants(nil, 0, "or later; response: "+badRunAnswer, "inspect", s.queue)
+
+	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
+	command := regexp.MustCompile(`dead-lettered, (rabbitonce .*?) lets them pass`).FindStringSubmatch(text)
+	if command == nil {
+		t.Fatalf("the page has no command for bad messages:\n%s", text)
+	}
+	shell := exec.CommandContext(s.ctx, "sh", "-c", command[1])
+	shell.Env = []string{"PATH=" + filepath.Dir(shared.Binary.Path), "ADMIN_ADDR=" + r.adminAddr()}
+	if out, err := shell.CombinedOutput(); err != nil || strings.Contains(string(out), "brake is on") {
+		t.Fatalf("%s: %v\n%s", command[1], err, out)
+	}
+	s.passedOnce(bad, good)
+}
+
+// page gets the status page, with another Host header if one is given.
+func (r *replica) page(host string) string {
+	s := r.stand
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, r.HealthURL+"/", nil)
+	s.must(err)
+	request.Host, request.Close = host, true
+	response, err := http.DefaultClient.Do(request)
+	s.must(err)
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	s.must(err)
+	return string(body)
+}
+
+// Catches: malformed messages that hold up good ones with growing pauses, which would outlast the test's patience.
+func TestMalformedMessagesPassTheBrake(t *testing.T) {
+	t.Parallel()
+	r, bad, good := startBadRun(t, env{"FORWARD_BRAKE_AFTER": "3", "FORWARD_CONCURRENCY": "1", "PREFETCH": "1"}, 8, `{"customer":null}`)
+	r.stand.passedOnce(bad, good)
+	r.waitLog("too many messages failed in a row: processing one at a time until one succeeds")
+}
