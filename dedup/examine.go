@@ -67,20 +67,35 @@ func (b *redisBackend) ping(ctx context.Context) error {
 }
 
 func (b *redisBackend) warnings(ctx context.Context) (warnings []string) {
-	const format = "Redis has maxmemory-policy %s: when its memory is full it drops records, and their messages are executed again; " +
+	const evicts = "Redis has maxmemory-policy %s: when its memory is full it drops records, and their messages are executed again; " +
 		"set maxmemory-policy noeviction"
-	var once sync.Once
+	// The order matters: a server that starts with appendonly yes and has no such file ignores its snapshot.
+	const forgets = "Redis has appendonly no: a restart or crash loses all records that no snapshot holds, and their messages are " +
+		"executed again; run CONFIG SET appendonly yes, and then set it in the server's configuration"
+	var mu sync.Mutex
 	_ = b.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
-		policy := infoFields(node.Info(ctx, "memory").Val())["maxmemory_policy"]
-		if policy == "" {
-			policy = node.ConfigGet(ctx, "maxmemory-policy").Val()["maxmemory-policy"]
-		}
+		policy := serverSetting(ctx, node, "memory", "maxmemory_policy", "maxmemory-policy")
+		appendOnly := serverSetting(ctx, node, "persistence", "aof_enabled", "appendonly")
+		mu.Lock()
+		defer mu.Unlock()
 		if policy != "" && policy != "noeviction" {
-			once.Do(func() { warnings = []string{fmt.Sprintf(format, policy)} })
+			warnings = append(warnings, fmt.Sprintf(evicts, policy))
+		}
+		if appendOnly == "0" || appendOnly == "no" {
+			warnings = append(warnings, forgets)
 		}
 		return nil
 	})
-	return warnings
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
+}
+
+// serverSetting returns a field of INFO, or else a parameter of CONFIG GET, or "" if the user may read neither.
+func serverSetting(ctx context.Context, node *redis.Client, section, field, parameter string) string {
+	if value := infoFields(node.Info(ctx, section).Val())[field]; value != "" {
+		return value
+	}
+	return node.ConfigGet(ctx, parameter).Val()[parameter]
 }
 
 func (b *redisBackend) examine(ctx context.Context) (all []Server, err error) {

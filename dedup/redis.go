@@ -19,6 +19,7 @@ type redisBackend struct {
 	scriptHash string
 	replicas   int // DEDUP_WAIT_REPLICAS
 	clocks     clocks
+	markers    markers
 }
 
 func newRedis(cfg Config, settings *redisSettings) *redisBackend {
@@ -28,6 +29,7 @@ func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 		scriptHash: protocolHash(),
 		replicas:   cfg.WaitReplicas,
 		clocks:     clocks{latest: map[string]clockReading{}},
+		markers:    markers{seen: map[string]mark{}, evictions: map[string]int64{}},
 	}
 	settings.Dialer = b.dialer.dial
 	switch {

@@ -80,6 +80,12 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 			if err := s.Succeed(ctx, r.Key, 200, payload, keep); err != nil {
 				t.Error(err)
 			}
+			if _, err := s.Mark(ctx, "rabbitonce"); err != nil {
+				t.Error(err)
+			}
+			if marker, err := s.ReadMarker(ctx, "rabbitonce"); err != nil || marker.Since.IsZero() {
+				t.Errorf("marker: %+v, %v", marker, err)
+			}
 			r.Key = "another:c:id"
 			_, err := s.Claim(ctx, r)
 			wantError(t, "another prefix", err, "NOPERM")

@@ -103,7 +103,7 @@ func TestServersThatRefuseWrites(t *testing.T) {
 }
 
 func TestAdvice(t *testing.T) {
-	server := newServer(t)
+	server := newServer(t, "--appendonly", "yes")
 	s := openStore(t, server.config())
 	client := newClient(t, server)
 	ctx := context.Background()

@@ -393,6 +393,7 @@ components:
         request_deadline: {type: string, format: date-time}
         status: {type: integer, description: "of the answer, when done"}
         to_do: {type: string, description: "what the operator must do, if anything"}
+        store_loss: {type: string, description: "present if the store lost records within DEDUP_RETENTION, so that this one may lack earlier attempts or a success"}
     Forgotten:
       type: object
       required: [forgotten, was, next]

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -75,6 +76,12 @@ func Key(prefix, consumer string, id ID) string {
 	}
 	escape := keyEscaper.Replace
 	return escape(prefix) + ":" + escape(consumer) + from + escape(id.Source) + hashed + ":" + id.Value
+}
+
+// MarkerKey returns the n-th key that can hold a marker of the store. No record has such a key, because an escaped consumer
+// cannot begin with "%m".
+func MarkerKey(prefix string, n int) string {
+	return keyEscaper.Replace(prefix) + ":%marker:" + strconv.Itoa(n)
 }
 
 // InKey returns the ID in a key, in its hashed form if it is long. It returns false for a key of another prefix or consumer.

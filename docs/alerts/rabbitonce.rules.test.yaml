@@ -327,6 +327,28 @@ tests:
       - eval_time: 10m
         alertname: RabbitonceBrakeOn
         exp_alerts: []
+  - name: 'RabbitonceStoreLostRecords: one alert for all replicas, and an end'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_store_loss_timestamp_seconds{job="rabbitonce", instance="a:8085"}'
+        values: '0x4 300x70'
+      - series: 'rabbitonce_store_loss_timestamp_seconds{job="rabbitonce", instance="b:8085"}'
+        values: '0x4 300x70'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RabbitonceStoreLostRecords
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: RabbitonceStoreLostRecords
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', severity: 'critical'}
+            exp_annotations:
+              summary: 'Redis lost records'
+              description: 'Redis was emptied, lost its latest writes or evicted keys. Finished messages that arrive again are processed again.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceStoreLostRecords.md'
+      - eval_time: 70m
+        alertname: RabbitonceStoreLostRecords
+        exp_alerts: []
   - name: 'RabbitonceUnrecorded: the first event since the start, and an end'
     interval: 1m
     input_series:

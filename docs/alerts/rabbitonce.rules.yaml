@@ -72,6 +72,14 @@ groups:
           description: '{{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} succeeded and were acknowledged, but Redis did not record them in time. A duplicate would be processed again.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnrecorded.md
 
+      - alert: RabbitonceStoreLostRecords
+        expr: max without (instance, pod) (rabbitonce_store_loss_timestamp_seconds > 0) > time() - 3600
+        labels: {severity: critical}
+        annotations:
+          summary: Redis lost records
+          description: Redis was emptied, lost its latest writes or evicted keys. Finished messages that arrive again are processed again.
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceStoreLostRecords.md
+
       - alert: RabbitonceTableUnreadable
         expr: rabbitonce_table_up == 0
         for: 3m

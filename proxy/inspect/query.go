@@ -54,7 +54,9 @@ func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
 	found, err := q.findEntries(ctx, "")
 	records := []RecordInfo{}
 	for _, e := range found {
-		records = append(records, describe(q.Queue, q.ID, e))
+		r := describe(q.Queue, q.ID, e)
+		r.StoreLoss = lossText(q.marker(ctx), q.Queue.Dedup.Retention)
+		records = append(records, r)
 	}
 	return records, err
 }
@@ -77,8 +79,9 @@ func (q *Query) findEntries(ctx context.Context, consequence string) (found []en
 		}
 	}
 	if len(found) == 0 {
+		reasons := explainNoRecord(q.Queue, q.ID) + lossReason(q.marker(ctx), q.Queue.Dedup.Retention)
 		return nil, answer.NotFoundError{Text: fmt.Sprintf("nothing is recorded for message ID %s in queue %s%s. Keys checked:\n%s%s",
-			answer.Printable(q.ID), q.Queue.Name, consequence, listKeys(absent), explainNoRecord(q.Queue, q.ID))}
+			answer.Printable(q.ID), q.Queue.Name, consequence, listKeys(absent), reasons)}
 	}
 	return found, nil
 }

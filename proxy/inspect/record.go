@@ -42,7 +42,8 @@ type RecordInfo struct {
 	Now             *time.Time `json:"now,omitempty"`
 	Expires         *time.Time `json:"expires,omitempty"` // unless the record changes
 	Where           string     `json:"where"`
-	ToDo            string     `json:"to_do,omitempty"` // empty if the operator need not act
+	ToDo            string     `json:"to_do,omitempty"`      // empty if the operator need not act
+	StoreLoss       string     `json:"store_loss,omitempty"` // if set, the record may lack earlier attempts or a success
 }
 
 func describe(q config.Queue, messageID string, e entry) RecordInfo {
@@ -51,7 +52,8 @@ func describe(q config.Queue, messageID string, e entry) RecordInfo {
 		r.State = stateForeign
 		r.Where = "the key holds a value that rabbitonce did not write, so a message with this ID cannot be claimed. " +
 			"It is retried every 30 seconds, and meanwhile is " + locateWaiting(q)
-		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then delete the key: redis-cli del " +
+		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then delete the key in the server and database of REDIS_URL: " +
+			"redis-cli del " +
 			answer.ShellQuote(printableOr(e.key, "KEY"))
 		return r
 	}
@@ -150,6 +152,9 @@ func (r RecordInfo) Text(q config.Queue) string {
 		line("record expires", retention+" after its last change (grant the store user +pttl to see the time)")
 	}
 	line("key", answer.Printable(r.Key))
+	if r.StoreLoss != "" {
+		line("warning", r.StoreLoss+"; an earlier attempt or success may be missing here")
+	}
 	line("where", r.Where)
 	line("to do", r.ToDo)
 	return b.String()

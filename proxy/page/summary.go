@@ -135,6 +135,8 @@ func (v *view) dependencies() g.Node {
 		store, storeText = status.SeverityInfo, "has not answered yet"
 	case !v.process.Store.Up:
 		store = status.SeverityStopped
+	case v.process.StoreLoss != nil:
+		store, storeText = status.SeverityInfo, storeText+", lost records "+v.since(v.process.StoreLoss.At)+" ago"
 	}
 	broker, brokerText := v.availability("consumer", func(q queueView) bool { return q.Consumer.Up })
 	if !slices.ContainsFunc(v.notices, func(n noticeGroup) bool { return n.Name == status.ConditionBroker }) {

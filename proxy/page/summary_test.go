@@ -187,6 +187,18 @@ func TestConditions(t *testing.T) {
 			"The work queue is not consumed | The queue is consumed",
 			[]string{"access refused"},
 		},
+		"lost records": {
+			func(s *status.Snapshot) { s.StoreLoss = &status.StoreLoss{At: *ago(time.Minute), Cause: "emptied"} },
+			[]string{"store-loss"},
+			"The store (Redis) lost records | The queue is consumed",
+			[]string{"without persistence", "not flagged"},
+		},
+		"records lost over an hour ago": {
+			func(s *status.Snapshot) {
+				s.StoreLoss = &status.StoreLoss{At: *ago(61 * time.Minute), Cause: "emptied"}
+			},
+			nil, "The queue is consumed", nil,
+		},
 		"unrecorded": {
 			func(s *status.Snapshot) { s.Recent.Sums[status.TallyUnrecorded] = 2 },
 			[]string{"unrecorded"},

@@ -39,6 +39,7 @@ type Process struct {
 	tables    *table.Pool
 	preStop   *preStop
 	depths    *depthCache
+	losses    *lossWatch
 	draining  atomic.Bool
 }
 
@@ -59,8 +60,11 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	if cfg.Publish.Enabled() {
 		p.Outbound = outbound.New(cfg, registry, log)
 	}
+	p.losses = newLossWatch(store.Mark, cfg.Queues, log)
 	if cfg.PublishesOnly() {
 		registry.Unregister(m.StoreUp)
+	} else {
+		registry.MustRegister(p.losses.gauge())
 	}
 	probeKey := config.ProbeKey(cfg)
 	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
@@ -112,6 +116,7 @@ func (p *Process) Run(ctx context.Context) {
 		t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
 		t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
 		t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
+		t.background.Go(func() { p.losses.run(drainCtx, p.StoreGate) })
 		t.background.Go(func() { p.depths.run(drainCtx) })
 	}
 	p.traces.Start()

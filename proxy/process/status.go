@@ -23,7 +23,7 @@ func (p *Process) Status() status.Status {
 	if p.Cfg.PublishesOnly() {
 		s.State = status.StatePublishing
 	} else {
-		s.Store = p.StoreGate.Dependency.Status()
+		s.Store, s.StoreLoss = p.StoreGate.Dependency.Status(), p.losses.current()
 		need("store", s.Store)
 	}
 	if p.Outbound != nil {

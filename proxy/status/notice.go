@@ -88,6 +88,7 @@ func Conditions() []Condition {
 		{"table-unreadable", SeverityWarning, tableDown},
 		{"table-transaction", SeverityWarning, longTransaction},
 		{"without-store", SeverityWarning, forwardingWithoutStore},
+		{"store-loss", SeverityWarning, storeLostRecords},
 		{"unrecorded", SeverityWarning, unrecordedResults},
 		{"unclaimable", SeverityWarning, unclaimableMessages},
 		{"set-aside", SeverityWarning, setAsideMessages},

@@ -18,6 +18,7 @@ type Status struct {
 	Queues   []Queue    `json:"queues"`
 
 	Publishing *Publishing `json:"publishing,omitempty"` // nil without PUBLISH_TO
+	StoreLoss  *StoreLoss  `json:"store_loss,omitempty"` // nil unless the store lost records within DEDUP_RETENTION
 }
 
 // The values of Status.State.

@@ -166,7 +166,7 @@ func (s *stage) forget() error {
 	if s.servers.Redis != nil {
 		return nil // it goes as a whole
 	}
-	var keys []string
+	keys := []string{id.MarkerKey(s.name, 0)}
 	for number := range s.orders {
 		messageID := id.ID{Value: newOrder(number + 1).MessageID}
 		keys = append(keys, id.Key(s.name, consumerName, messageID))

@@ -174,6 +174,9 @@ func (b *bench) records() map[string]string {
 	must(b.t, err)
 	records := map[string]string{}
 	for _, key := range keys {
+		if strings.Contains(key, ":%marker:") {
+			continue
+		}
 		value, err := shared.store.Get(ctx, key).Result()
 		must(b.t, err)
 		records[key] = value

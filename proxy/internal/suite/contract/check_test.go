@@ -82,7 +82,6 @@ func TestCheckFindsAllWell(t *testing.T) {
 		{"info", "policies", "list_policies -p /"},
 		{"ok", "store", "accepts claims"},
 		{"ok", "store " + shared.Redis.Addr, product, "master", "round trip"},
-		{"warn", "store " + shared.Redis.Addr, "appendonly yes"},
 		{"ok", "service of " + b.queue, b.service.Addr, "accepts connections"},
 	})
 	if strings.Contains(output, "FAIL") || strings.Contains(output, "permissions") {

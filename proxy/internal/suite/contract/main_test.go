@@ -59,7 +59,7 @@ func (s *servers) start(ctx context.Context) error {
 	err = s.Start(ctx, testkit.ServersOptions{
 		Race:   testkit.RaceEnabled,
 		Broker: testkit.BrokerOptions{Config: []string{"load_definitions = " + definitions}},
-		Redis:  testkit.RedisOptions{Volatile: true, Args: []string{"--requirepass", redisPassword}},
+		Redis:  testkit.RedisOptions{Args: []string{"--requirepass", redisPassword, "--appendfsync", "no"}},
 	})
 	if err != nil {
 		return err

@@ -332,6 +332,10 @@ func TestInspectSpoiltKey(t *testing.T) {
 		if n, err := shared.store.Exists(within(t), key).Result(); err != nil || n != 1 {
 			t.Errorf("%s: %d keys left (%v)", name, n, err)
 		}
+		words := command(t, strings.TrimSpace(output), "redis-cli")
+		if n, err := shared.store.Do(within(t), words[0], words[1]).Int(); err != nil || n != 1 || len(words) != 2 {
+			t.Errorf("%s: %q deleted %d keys (%v)", name, words, n, err)
+		}
 	}
 }
 

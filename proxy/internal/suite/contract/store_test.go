@@ -70,14 +70,18 @@ func TestServiceSaysNo(t *testing.T) {
 // TestAdvice: risky settings are reported at startup, and safe ones are not.
 func TestAdvice(t *testing.T) {
 	t.Parallel()
-	evicting, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru"}})
+	evicting, err := testkit.StartRedis(within(t), testkit.RedisOptions{Args: []string{"--maxmemory-policy", "allkeys-lru"}})
 	must(t, err)
 	defer evicting.Close()
+	forgetful, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true})
+	must(t, err)
+	defer forgetful.Close()
 	for name, c := range map[string]struct {
 		settings env
 		words    []string
 	}{
 		"evicting Redis":  {env{"REDIS_URL": evicting.URL}, []string{"allkeys-lru", "noeviction"}},
+		"forgetful Redis": {env{"REDIS_URL": forgetful.URL}, []string{"appendonly no", "CONFIG SET appendonly yes"}},
 		"too much held":   {env{"PREFETCH": "5000", "FORWARD_TIMEOUT": "60s", "FORWARD_CONCURRENCY": "4", "SHUTDOWN_GRACE": "61s"}, []string{"PREFETCH", "5000", "60"}},
 		"short grace":     {env{"SHUTDOWN_GRACE": "5s", "FORWARD_TIMEOUT": "6s"}, []string{"SHUTDOWN_GRACE", "FORWARD_TIMEOUT"}},
 		"store in memory": {env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, []string{"memory", "replica"}},

@@ -1,0 +1,219 @@
+package dedup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// wantLoss marks until the store answers, and demands this cause, or no loss for "".
+func wantLoss(t *testing.T, s *Store, cause string) (marker Marker) {
+	t.Helper()
+	err := within(patience, func() (err error) {
+		marker, err = s.Mark(context.Background(), "p")
+		return err
+	})
+	if err != nil || marker.Cause != cause || marker.Lost.IsZero() != (cause == "") || marker.Since.IsZero() {
+		t.Fatalf("marker: %+v, %v; want the cause %q", marker, err, cause)
+	}
+	return marker
+}
+
+func order(t *testing.T, client *redis.Client, command string) {
+	t.Helper()
+	var words []any
+	for word := range strings.FieldsSeq(command) {
+		words = append(words, word)
+	}
+	if err := client.Do(context.Background(), words...).Err(); err != nil {
+		t.Fatalf("%s: %v", command, err)
+	}
+}
+
+func crashAndStart(t *testing.T, server *redisServer) {
+	t.Helper()
+	if err := errors.Join(server.kill(), server.start()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAllReplicasReportOneLoss(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	replica := func() *Store { return openStore(t, server.config()) }
+	a, b := replica(), replica()
+	for _, s := range []*Store{a, b, a, b} {
+		wantLoss(t, s, "")
+	}
+
+	crashAndStart(t, server)
+	newcomer := replica()
+	wantLoss(t, newcomer, "") // it cannot tell this from a first start, and must not hide the loss from the others
+	first := wantLoss(t, a, "emptied")
+	for _, s := range []*Store{b, a, newcomer, replica()} {
+		if got := wantLoss(t, s, "emptied"); got != first {
+			t.Errorf("%+v, want the same loss as %+v", got, first)
+		}
+	}
+	if got, err := replica().ReadMarker(context.Background(), "p"); got != first || err != nil {
+		t.Errorf("read %+v, %v; want %+v", got, err, first)
+	}
+
+	order(t, newClient(t, server), "FLUSHALL")
+	if second := wantLoss(t, b, "emptied"); !second.Lost.After(first.Lost) || wantLoss(t, a, "emptied") != second {
+		t.Errorf("%+v is no second loss after %+v", second, first)
+	}
+	if err := everyKeyExpires(context.Background(), server); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestASnapshotLosesLaterWrites(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	s := openStore(t, server.config())
+	wantLoss(t, s, "")
+	order(t, newClient(t, server), "SAVE")
+	crashAndStart(t, server)
+	wantLoss(t, s, "") // the snapshot had everything
+	crashAndStart(t, server)
+	wantLoss(t, s, "rolled-back")
+}
+
+func TestAnExpiredMarkerIsNoLoss(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	s := openStore(t, server.config())
+	wantLoss(t, s, "")
+	seen := s.backend.(*redisBackend).markers.seen
+	for key, m := range seen {
+		m.expires = m.expires.Add(-markerLifetime)
+		seen[key] = m
+		order(t, newClient(t, server), "DEL "+key)
+	}
+	wantLoss(t, s, "")
+}
+
+func TestEvictionIsALoss(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, "--maxmemory", "4mb", "--maxmemory-policy", "volatile-ttl")
+	s, client := openStore(t, server.config()), newClient(t, server)
+	wantLoss(t, s, "")
+	for i := range 80 {
+		order(t, client, "SET k"+strconv.Itoa(i)+" "+strings.Repeat("x", 50_000)+" EX 60")
+	}
+	wantLoss(t, openStore(t, server.config()), "") // evictions before its start have no time
+	first := wantLoss(t, s, "evicted")
+	order(t, client, "CONFIG SET maxmemory 0")
+	last := wantLoss(t, s, "evicted")
+	if got := wantLoss(t, s, "evicted"); got != last || got.Since != first.Since {
+		t.Errorf("%+v after %+v, without further evictions", got, last)
+	}
+}
+
+func TestEachPrimaryOfAClusterHasAMarker(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	s := openStore(t, c.config())
+	before := wantLoss(t, s, "")
+	for i, primary := range c.primaries {
+		order(t, newClient(t, primary), "FLUSHALL")
+		time.Sleep(2 * time.Millisecond) // the resolution of a loss's time
+		got := wantLoss(t, s, "emptied")
+		read, err := openStore(t, c.config()).ReadMarker(context.Background(), "p")
+		if !got.Lost.After(before.Lost) || read != got || err != nil {
+			t.Errorf("primary %d: %+v after %+v; read %+v, %v", i, got, before, read, err)
+		}
+		before = got
+	}
+}
+
+func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
+	t.Parallel()
+	tr := newTrio(t)
+	cfg := tr.config()
+	cfg.WaitReplicas = 1
+	s := openStore(t, cfg)
+	wantLoss(t, s, "")
+	if err := within(patience, func() error { return s.Probe(context.Background(), testKey(t)) }); err != nil { // waits for the replica
+		t.Fatal(err)
+	}
+	if err := tr.primary.kill(); err != nil {
+		t.Fatal(err)
+	}
+	wantLoss(t, s, "")
+	order(t, newClient(t, tr.replica), "FLUSHALL")
+	wantLoss(t, s, "emptied")
+}
+
+func TestTheMemoryStoreHasNoMarker(t *testing.T) {
+	s := openStore(t, Config{Store: StoreMemory})
+	marked, markErr := s.Mark(context.Background(), "p")
+	read, readErr := s.ReadMarker(context.Background(), "p")
+	if marked != (Marker{}) || read != (Marker{}) || markErr != nil || readErr != nil {
+		t.Error(marked, markErr, read, readErr)
+	}
+}
+
+func TestAdviceOnPersistenceKeepsTheRecords(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	s, client, ctx := openStore(t, server.config()), newClient(t, server), context.Background()
+	r := claimRequest(testKey(t))
+	if err := succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200); err != nil {
+		t.Fatal(err)
+	}
+	advised := regexp.MustCompile(`run (CONFIG SET \w+ \w+), and then set it`).FindStringSubmatch(strings.Join(s.Advise(ctx), "\n"))
+	if advised == nil {
+		t.Fatalf("advice: %q", s.Advise(ctx))
+	}
+	order(t, client, advised[1])
+	err := within(patience, func() error {
+		if info := infoFields(client.Info(ctx, "persistence").Val()); info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
+			return errors.New("the file is not written yet")
+		}
+		return nil
+	})
+	if advice := s.Advise(ctx); err != nil || len(advice) > 0 {
+		t.Fatal(err, advice)
+	}
+	server.args = append(server.args, "--appendonly", "yes")
+	crashAndStart(t, server)
+	eventually(t, s, r, Done)
+}
+
+func TestAdviceOnABlockingScriptKeepsTheRecords(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, "--lua-time-limit", "10")
+	s, client, ctx := openStore(t, server.config()), newClient(t, server), context.Background()
+	r := claimRequest(testKey(t))
+	if err := succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200); err != nil {
+		t.Fatal(err)
+	}
+	operator := client.Conn() // a blocked server refuses the setup of a new connection
+	defer operator.Close()
+	if err := operator.Ping(ctx).Err(); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- client.Eval(ctx, "while true do end", nil).Err() }()
+	var advised []string
+	if err := within(patience, func() error {
+		_, err := s.Claim(ctx, r)
+		if advised = regexp.MustCompile(`end it with (\w+) (\w+)`).FindStringSubmatch(fmt.Sprint(err)); advised == nil {
+			return fmt.Errorf("claim: %v", err)
+		}
+		return operator.Do(ctx, advised[1], advised[2]).Err()
+	}); err != nil {
+		t.Fatal(err)
+	}
+	<-ended
+	eventually(t, s, r, Done)
+}

@@ -1,0 +1,34 @@
+package status
+
+import (
+	"cmp"
+	"time"
+)
+
+// StoreLoss is the latest time that the store was found to have lost records.
+type StoreLoss struct {
+	At    time.Time `json:"at"`
+	Cause string    `json:"cause"` // emptied, rolled-back or evicted
+}
+
+// storeLossNotice is how long a loss is a notice. An operator cannot undo it, so it must not hide other problems for days.
+const storeLossNotice = time.Hour
+
+func storeLostRecords(s Snapshot) *Notice {
+	if s.StoreLoss == nil || time.Since(s.StoreLoss.At) > storeLossNotice {
+		return nil
+	}
+	remedy := map[string]string{
+		"emptied":     "Redis was restarted without persistence, flushed or replaced. ",
+		"rolled-back": "Redis lost its latest writes in a crash, a failover or a restore. ",
+		"evicted":     "Redis was full and evicted keys. ",
+	}[s.StoreLoss.Cause]
+	return &Notice{
+		What: "the store (Redis) lost records",
+		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, and is not flagged. " +
+			"This notice ends an hour after the loss.",
+		Remedy: cmp.Or(remedy, "Read the log of Redis. ") + "Unless the service stores each Idempotency-Key, avoid replays and look for work " +
+			"that was done twice. For settings that prevent a loss, run rabbitonce check.",
+		Since: s.StoreLoss.At,
+	}
+}
