@@ -48,6 +48,7 @@ func Parse(environ []string) (*Config, []string) {
 	env.report(cfg.BrokerConfig.Validate()...)
 	env.report(cfg.AdminConfig.Validate()...)
 	cfg.Warnings = slices.Concat(cfg.BrokerConfig.warnings(), tokenWarnings("ADMIN_TOKEN", cfg.AdminToken))
+	cfg.checkManagement(env)
 	if publishes {
 		cfg.checkPublish(env)
 	} else if len(cfg.QueueNames) == 0 {
@@ -110,7 +111,8 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	q.DeadLetterQueue = strings.ReplaceAll(q.DeadLetterQueue, "{queue}", name)
 	if q.DeadLetterMode == DeadLetterByReject {
 		q.DeadLetterQueue = ""
-		// Always a warning: an AMQP client cannot see whether a policy sets the exchange, or whether it routes.
+	}
+	if q.DeadLetterMode == DeadLetterByReject && c.ManagementURL == "" { // AMQP shows neither policies nor bindings
 		c.warnf("DEADLETTER_MODE=reject: dead letters of queue %s go to the dead-letter exchange of that queue; "+
 			"without one, or when no queue is bound to it, the broker drops the message", q.Name)
 	}

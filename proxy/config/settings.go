@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/secure"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/table"
@@ -38,6 +39,8 @@ type Config struct {
 	AdminConfig
 	SidecarConfig
 
+	// ManagementURL is the broker's management API, from which policies are read. Default: policies are unchecked.
+	ManagementURL secure.Secret `env:"RABBITMQ_MANAGEMENT_URL"`
 	// QueueNames are the queues to consume, comma-separated. Required without PUBLISH_TO.
 	QueueNames Names `env:"QUEUES"`
 	// QueuesVerbatim confirms names in QUEUES with blanks, ; or #. Without it they cause a warning, and are never declared.

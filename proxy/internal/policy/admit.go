@@ -1,0 +1,65 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// capacity measures a dead-letter queue that would drop its oldest letter when it is full.
+type capacity struct {
+	depths  func(ctx context.Context, queues []string) map[string]int
+	turn    chan struct{} // held from the count to the confirm; guards largest
+	largest int64         // of the letters so far
+}
+
+// Admit calls publish, unless a message of this size could be lost in the queue, or push another out of it.
+func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func() error) error {
+	v := g.Verdict()
+	if err := v.Refusal(Publishing, queue); err != nil {
+		return err
+	}
+	limits := v.Limits[queue]
+	if queue != g.queue.DeadLetterQueue || !limits.Checked || limits.MaxLength == NoLimit && limits.MaxBytes == NoLimit {
+		return publish()
+	}
+	select {
+	case g.deadLetters.turn <- struct{}{}:
+		defer func() { <-g.deadLetters.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	key, err := g.deadLetters.exceeded(ctx, queue, limits, int64(size))
+	for _, d := range v.Dangers {
+		if d.Queue == queue && d.Key == key {
+			return fmt.Errorf("the queue %s is full: redrive or delete dead letters, or change its limit, because %w", queue, d)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return publish()
+}
+
+// exceeded returns the key of the limit that one more letter would exceed, or "". AMQP counts no bytes, so each letter in the queue
+// is taken to be as large as the largest that this process has admitted. Another replica can still publish at the same moment.
+func (c *capacity) exceeded(ctx context.Context, queue string, limits Limits, size int64) (key string, err error) {
+	depths := c.depths(ctx, []string{queue}) // omits a missing queue
+	if depths == nil || ctx.Err() != nil {
+		return "", errors.New("the letters in the queue " + queue + ", which has a length limit, could not be counted: check the broker")
+	}
+	ready := int64(depths[queue])
+	if ready == 0 {
+		c.largest = 0
+	} else if c.largest == 0 {
+		c.largest = size
+	}
+	switch {
+	case ready >= limits.MaxLength:
+		return keyMaxLength, nil
+	case ready*c.largest+size > limits.MaxBytes:
+		return keyMaxBytes, nil
+	}
+	c.largest = max(c.largest, size)
+	return "", nil
+}

@@ -1,0 +1,190 @@
+package policy
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+// finder collects the dangers of one queue under one set of rules. The table in docs/policies.md lists them.
+type finder struct {
+	rules
+	limits  Limits
+	reading *Reading
+	vhost   string
+	guessed bool // it is not known whether the policies apply
+	found   []Danger
+}
+
+func (f *finder) source(q *config.Queue) {
+	f.flags("the queue, its bindings and its messages are deleted when the last replica stops or loses the broker")
+	if f.AutoDelete && q.Ordering.Enabled() && f.Arguments["x-single-active-consumer"] != true {
+		f.found = append(f.found, Danger{
+			Queue: f.Name, Key: "single-active-consumer", Remedy: Redeclare + "with x-single-active-consumer",
+			What: "the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order",
+		})
+	}
+	if !f.reading.keepsDeadLetters(f.rules) {
+		const orExchange = "give the queue a dead-letter exchange with a bound queue, or "
+		if s, ok := f.lowest(keyTTL); ok {
+			f.warn(s, fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun, "+
+				"and no dead-letter exchange keeps it", s.duration()), orExchange+f.remove(s))
+		}
+		for _, s := range f.dropsOldest() {
+			f.warn(s, "when the queue is full, the broker deletes its oldest message, and no dead-letter exchange keeps it",
+				orExchange+f.refuseWhenFull(s))
+		}
+		if q.DeadLetterMode == config.DeadLetterByReject && f.reading != nil {
+			f.noDeadLetterRoute()
+		}
+	}
+	f.expiry("the queue, its bindings and its messages")
+	f.sourceDeliveryLimit(q.Ordering.Enabled())
+	if s, ok := f.word(keyDelayedRetry); ok && s.text != "disabled" && f.Type == broker.TypeQuorum && q.Ordering.Enabled() {
+		f.refuse(Ordering, s, "later messages overtake a returned one, which breaks ORDERING", "The queue is not processed", f.remove(s))
+	}
+	if s, ok := f.lowest(keyConsumerTimeout); ok && s.duration() < 2*config.LongestHold {
+		if q.Ordering.Enabled() || s.duration() < 2*q.Forward.Timeout { // otherwise a wait queue takes the message in time
+			f.warn(s, fmt.Sprintf("the broker takes back a message that is held for %v, which a slow request or a wait under ORDERING "+
+				"can exceed", s.duration()), f.remove(s))
+		}
+	}
+}
+
+func (f *finder) noDeadLetterRoute() {
+	const dropped, meanwhile = "the broker would drop what DEADLETTER_MODE=reject rejects", "Dead letters wait"
+	if s, ok := f.word(keyExchange); ok {
+		f.refuse(Rejecting, s, "that leads to no queue, so "+dropped, meanwhile,
+			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
+		return
+	}
+	d := f.danger(setting{key: keyExchange, from: f.policy}, "",
+		"set DEADLETTER_MODE=queue, or add "+keyExchange+" to the queue's policy and bind a queue to that exchange")
+	if d.What = "the queue " + f.Name + " has no " + keyExchange; f.policy != nil {
+		d.What += " in " + f.policy.title()
+	}
+	d.What += ", so " + dropped
+	f.addRefused(d, Rejecting, meanwhile)
+}
+
+func (f *finder) sourceDeliveryLimit(ordered bool) {
+	switch s, ok := f.deliveryLimit(); {
+	case !ok:
+	case ordered: // it cannot escape the limit through a wait queue, and a closed channel counts in every version
+		f.warn(s, "with ORDERING, each restart, crash, lost connection and lack of memory for a body returns all held messages, "+
+			"until the broker drops or dead-letters them", f.liftDeliveryLimit(s))
+	case s.number < broker.ArrivalLimit:
+		f.warn(s, fmt.Sprintf("the broker drops or dead-letters a message that is returned more than %d time(s), "+
+			"as by a crash or a lost connection", s.number), f.raiseDeliveryLimit(s))
+	}
+}
+
+func (f *finder) deadLetterQueue() {
+	f.flags("the queue and its dead letters are deleted when its last consumer ends")
+	if s, ok := f.lowest(keyTTL); ok {
+		f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), f.remove(s))
+	}
+	f.expiry("the queue and its dead letters")
+	for _, s := range f.dropsOldest() {
+		what := "when the queue is full, the broker deletes its oldest dead letter"
+		if f.limits.Checked {
+			what += ". Further dead letters wait while it seems full"
+		}
+		f.warn(s, what, f.refuseWhenFull(s))
+	}
+	if s, ok := f.deliveryLimit(); ok && (f.limits.Checked || f.Arguments["x-"+keyDeliveryLimit] != nil) {
+		f.warn(s, fmt.Sprintf("the broker deletes a dead letter that is returned more than %d time(s), "+
+			"as by viewing it in the management UI or by an interrupted redrive", s.number), f.liftDeliveryLimit(s))
+	}
+}
+
+func (f *finder) waitQueue() {
+	const meanwhile = "Messages wait in the process instead"
+	if s, _ := f.word(keyOverflow); !f.refusesWhenFull() { // at-least-once dead-lettering needs it
+		f.refuse(Publishing, s, "the broker deletes a waiting message if the source queue does not take it back", meanwhile,
+			f.change(s, "reject-publish"))
+	}
+	millis, _ := toNumber(f.Arguments["x-"+keyTTL])
+	s, ok := f.lowest(keyExpires)
+	if ok && (s.duration() <= 2*time.Duration(millis)*time.Millisecond || f.cannotRefresh()) {
+		f.refuse(Publishing, s, "the broker can delete the queue while messages wait in it", meanwhile, f.remove(s))
+	} else {
+		f.expiry("the queue and its waiting messages")
+	}
+}
+
+// flags warns of a queue that is not durable, or is auto-delete with this effect.
+func (f *finder) flags(effect string) {
+	if f.Arguments != nil && !f.Durable {
+		f.found = append(f.found, Danger{
+			Queue: f.Name, Key: "durable", Remedy: Redeclare + "as durable",
+			What: "the queue " + f.Name + " is not durable, so a broker restart loses all its messages",
+		})
+	}
+	if f.AutoDelete {
+		f.found = append(f.found, Danger{
+			Queue: f.Name, Key: "auto-delete", Remedy: Redeclare + "without auto-delete",
+			What: "the queue " + f.Name + " is auto-delete: " + effect,
+		})
+	}
+}
+
+func (f *finder) expiry(contents string) {
+	s, ok := f.lowest(keyExpires)
+	if !ok {
+		return
+	}
+	what := fmt.Sprintf("%s are deleted when no replica has been connected for %v", contents, s.duration())
+	if f.cannotRefresh() {
+		what = fmt.Sprintf("%s are deleted after %v without a consumer, even while replicas run: "+
+			"on this version of RabbitMQ, keeping the queue alive would use up a delivery limit", contents, s.duration())
+	}
+	f.warn(s, what, f.remove(s))
+}
+
+func (f *finder) cannotRefresh() bool {
+	return f.Type == broker.TypeQuorum && f.version > 0 && f.limits.Refresh(f.version) == RefreshIfEmpty
+}
+
+func (f *finder) warn(s setting, effect, remedy string) {
+	f.found = append(f.found, f.danger(s, effect, remedy))
+}
+
+func (f *finder) refuse(use Use, s setting, effect, meanwhile, remedy string) {
+	f.addRefused(f.danger(s, effect, remedy), use, meanwhile)
+}
+
+// addRefused only warns if the rules in force are unchecked or guessed, because a refusal on a guess could stop a sound setup for good.
+func (f *finder) addRefused(d Danger, use Use, meanwhile string) {
+	if f.reading != nil && !f.guessed {
+		d.Refused, d.What = use, d.What+". "+meanwhile
+	}
+	f.found = append(f.found, d)
+}
+
+// danger names the key, its value, the queue and the policy, and then their effect.
+func (f *finder) danger(s setting, effect, remedy string) Danger {
+	d := Danger{Queue: f.Name, Key: s.key, Remedy: remedy}
+	value := strconv.FormatInt(s.number, 10)
+	if len(f.numbers(s.key)) == 0 && s.key != keyDeliveryLimit {
+		value = strconv.Quote(s.text)
+	}
+	switch {
+	case s.from != nil && s.from.matcher == nil && f.guessed:
+		d.Policy = s.from.Name
+		d.What = fmt.Sprintf("%s sets %s %s, and its pattern may match the queue %s", s.from.title(), s.key, value, f.Name)
+	case s.from != nil:
+		d.Policy, d.What = s.from.Name, fmt.Sprintf("%s sets %s %s on the queue %s", s.from.title(), s.key, value, f.Name)
+	case f.Arguments["x-"+s.key] != nil:
+		d.What = fmt.Sprintf("the queue %s was declared with x-%s %v", f.Name, s.key, f.Arguments["x-"+s.key])
+	case f.reading == nil:
+		d.What = fmt.Sprintf("the queue %s has the broker's default %s of %s, unless a policy changes it", f.Name, s.key, value)
+	default:
+		d.What = fmt.Sprintf("the queue %s has the broker's default %s of %s", f.Name, s.key, value)
+	}
+	d.What += ": " + effect
+	return d
+}

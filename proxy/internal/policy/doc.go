@@ -1,0 +1,8 @@
+// Package policy finds out what is in force on a queue, and how that can lose messages.
+//
+// A queue's rules come from its arguments, one policy and one operator policy. AMQP shows only the arguments, so a [Reader] gets
+// the policies from the management API, if RABBITMQ_MANAGEMENT_URL is set. [Judge] merges both into a [Verdict]: the [Limits] that
+// the process adapts to, and each [Danger] that it warns of or refuses. A [Guard] keeps the verdict of one source queue current.
+//
+// The process runs [Reader.Run]. Nothing here blocks a message because the API fails: the last [Reading] stays in force.
+package policy
