@@ -235,6 +235,7 @@ components:
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
+        refused: {type: string, description: "the policy under which an ordered queue is not processed; only while there is one"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
         jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}
         table: {$ref: '#/components/schemas/Table', description: "only with FORWARD_ON_UNKNOWN=table"}

@@ -64,6 +64,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	want["queue_danger"] = []string{"action", "affected_queue", "key", "policy", "queue"} // exists only while there is one
 	for _, family := range families {
 		name, ours := strings.CutPrefix(family.GetName(), "rabbitonce_")
 		if !ours {
@@ -98,7 +99,7 @@ func documentedProxy(t *testing.T) *process.Process {
 	cfg, err := config.Load([]string{
 		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/", "FORWARD_WORK_MAX=1h",
 		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
-		"PUBLISH_TO=shop/#",
+		"PUBLISH_TO=shop/#", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672",
 	}, "test")
 	if err != nil {
 		t.Fatal(err)

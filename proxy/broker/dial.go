@@ -40,7 +40,14 @@ const (
 
 // Dial connects to the first host that accepts the login.
 func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error) {
-	return b.dial(ctx, purpose, nil)
+	if purpose != ForKeepAlive {
+		return b.dial(ctx, purpose, nil)
+	}
+	c, err := b.dialPooled(ctx, purpose) // survives a message that cannot be decoded, and so can return it without a count
+	if err != nil {
+		return nil, err
+	}
+	return c.Connection, nil
 }
 
 // dial takes the pooledConn that the connection is for, or nil.

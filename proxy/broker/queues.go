@@ -36,10 +36,7 @@ func WorkQueue(queue string) Destination {
 // WaitQueues lists all wait queues that q may use, including its work queue. An ordered queue has one, for refused dead letters.
 func WaitQueues(q *config.Queue) (all []Destination) {
 	if q.Ordering.Enabled() {
-		if q.DeadLetterQueue != "" {
-			all = append(all, WaitQueue(q.Name, config.ReturnStep))
-		}
-		return all
+		return []Destination{WaitQueue(q.Name, config.ReturnStep)}
 	}
 	for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
 		all = append(all, WaitQueue(q.Name, step))

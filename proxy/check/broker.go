@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
@@ -64,16 +63,17 @@ func checkQueues(ctx context.Context, cfg *config.Config, b *broker.Broker) []fi
 		return []finding{about("queues").info("not checked: no host of RABBITMQ_URL is usable")}
 	}
 	defer disconnect()
+	reading, policies := readPolicies(ctx, cfg)
 	checks := []func() []finding{func() []finding { return []finding{checkPublishing(ctx, b)} }}
+	version := broker.VersionNumber(broker.ServerVersion(conn))
 	for _, q := range cfg.Queues {
-		checks = append(checks, (&queueCheck{cfg: cfg, queue: q, conn: conn}).run)
+		checks = append(checks, (&queueCheck{cfg: cfg, queue: q, conn: conn, version: version, reading: reading}).run)
 	}
 	all := inParallel(checks)
 	if ctx.Err() != nil {
 		all = append(all, about("queues").failWith(context.Cause(ctx)))
 	}
-	return append(all, about("policies").info("clients cannot read policies. Make sure that none sets a length limit, a message TTL "+
-		"or an expiry on these queues: rabbitmqctl list_policies -p %s", answer.ShellQuote(cfg.Vhost())))
+	return append(all, policies)
 }
 
 // checkPublishing uses its own connection, because the broker may block it (https://www.rabbitmq.com/docs/connection-blocked).

@@ -9,8 +9,8 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/policy"
 )
 
 // queueCheck checks a consumed queue, its dead-letter queue and its wait queues.
@@ -18,9 +18,14 @@ type queueCheck struct {
 	cfg   *config.Config
 	queue config.Queue
 	conn  *broker.Connection
+
+	version  int                        // the broker's VersionNumber
+	reading  *policy.Reading            // nil: policies are unchecked
+	declared map[string]policy.Declared // what the checks have found so far
 }
 
 func (c *queueCheck) run() []finding {
+	c.declared = map[string]policy.Declared{}
 	all := c.checkSource()
 	if c.queue.DeadLetterMode != config.DeadLetterByReject {
 		all = append(all, c.checkDeadLetterQueue()...)
@@ -28,7 +33,7 @@ func (c *queueCheck) run() []finding {
 	if !c.queue.Ordering.Enabled() {
 		all = append(all, c.checkWaitQueues()...)
 	}
-	return all
+	return append(all, c.checkDangers()...)
 }
 
 func (c *queueCheck) checkSource() []finding {
@@ -50,19 +55,27 @@ func (c *queueCheck) checkSource() []finding {
 	case kind != broker.TypeClassic && kind != broker.TypeQuorum:
 		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
 	}
-	d, err := broker.ReadDeclaration(c.conn, name, kind)
-	version := broker.VersionNumber(broker.ServerVersion(c.conn))
+	d, err := c.readDeclaration(name, kind)
 	if err != nil {
 		unread := subject.info("could not read the queue's arguments: %v", err)
 		if broker.EndReasonOf(err) == broker.EndPermission {
 			unread = subject.info("cannot read the queue's arguments without the configure permission (optional): "+
 				"rabbitmqctl list_queues -p %s name arguments auto_delete", answer.ShellQuote(c.cfg.Vhost()))
 		}
-		return append([]finding{found, unread}, c.adviseDeliveryLimit(subject, kind, broker.Declaration{}, version)...)
+		return []finding{found, unread}
 	}
 	found.Message += ", " + d.String()
-	all := append([]finding{found}, adviseSource(subject, kind, d)...)
-	return append(all, c.checkSettings(subject, kind, d, version)...)
+	return append([]finding{found}, c.checkSettings(subject, d)...)
+}
+
+// readDeclaration also notes the result for checkDangers.
+func (c *queueCheck) readDeclaration(queue, kind string) (broker.Declaration, error) {
+	d, err := broker.ReadDeclaration(c.conn, queue, kind)
+	if err != nil {
+		d = broker.Declaration{}
+	}
+	c.declared[queue] = policy.Declared{Name: queue, Type: kind, Declaration: d}
+	return d, err
 }
 
 // checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
@@ -81,18 +94,19 @@ func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding
 	return []finding{found}
 }
 
-// checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue. version is the broker's VersionNumber.
-func (c *queueCheck) checkSettings(subject about, kind string, d broker.Declaration, version int) (all []finding) {
-	if c.queue.DeadLetterMode == config.DeadLetterByReject {
+// checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue.
+func (c *queueCheck) checkSettings(subject about, d broker.Declaration) (all []finding) {
+	if c.queue.DeadLetterMode == config.DeadLetterByReject && c.reading == nil { // otherwise checkDangers knows more
 		if exchange, _ := d.Arguments["x-dead-letter-exchange"].(string); exchange != "" {
 			all = append(all, c.checkDeadLetterExchange(subject, exchange))
 		} else if !d.Has("x-dead-letter-exchange") {
 			all = append(all, subject.warn("DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. "+
-				"Unless a policy sets one, the broker drops dead letters", "set a policy with dead-letter-exchange, or DEADLETTER_MODE=queue"))
+				"Unless a policy sets one, the broker drops dead letters",
+				"set DEADLETTER_MODE=queue, or add dead-letter-exchange to the queue's policy; a second policy would replace the first"))
 		}
 	}
 	if c.queue.Ordering.Enabled() {
-		all = append(all, c.adviseOrdering(subject, kind, d, version)...)
+		all = append(all, adviseOrdering(subject, d)...)
 	}
 	return all
 }
@@ -128,9 +142,7 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), e.Refused.User)))
 	}
 	if kind == broker.TypeClassic || kind == broker.TypeQuorum {
-		if d, err := broker.ReadDeclaration(c.conn, name, kind); err == nil {
-			all = append(all, adviseDeadLetterQueue(subject, d)...)
-		}
+		_, _ = c.readDeclaration(name, kind)
 	}
 	return all
 }
@@ -168,60 +180,11 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 	return all
 }
 
-const redeclare = keepalive.Redeclare
-
-func warnOf(subject about, risks []keepalive.Risk) (all []finding) {
-	for _, r := range risks {
-		all = append(all, subject.warn(r.What, r.Remedy))
-	}
-	return all
-}
-
-// adviseDeliveryLimit also works with the zero Declaration, if the queue's cannot be read.
-func (c *queueCheck) adviseDeliveryLimit(subject about, kind string, d broker.Declaration, version int) []finding {
-	if !c.queue.Ordering.Enabled() {
-		return nil
-	}
-	facts := keepalive.Facts{Declaration: d, Type: kind, Version: version}
-	return warnOf(subject, facts.OrderingRisks(c.cfg.Vhost(), c.queue.Name))
-}
-
-// adviseSource warns of ways in which the consumed queue can lose messages.
-func adviseSource(subject about, kind string, d broker.Declaration) (all []finding) {
-	if !d.Durable {
-		all = append(all, subject.warn("the queue is not durable, so a broker restart loses all its messages", redeclare+"as durable"))
-	}
-	all = append(all, warnOf(subject, keepalive.DeletionRisks(d))...)
-	if limit, ok := d.Arguments["x-delivery-limit"].(int64); ok && kind == broker.TypeQuorum && limit >= 0 && limit < broker.ReturnsLimit {
-		all = append(all, subject.warn(
-			fmt.Sprintf("the broker drops or dead-letters a message that is requeued more than %d time(s), also by a lost connection", limit),
-			fmt.Sprintf(redeclare+"without x-delivery-limit, or with %d or more", broker.ReturnsLimit)))
-	}
-	return all
-}
-
-func (c *queueCheck) adviseOrdering(subject about, kind string, d broker.Declaration, version int) (all []finding) {
+func adviseOrdering(subject about, d broker.Declaration) (all []finding) {
 	if active, _ := d.Arguments["x-single-active-consumer"].(bool); !active {
 		all = append(all, subject.warn("ORDERING holds with one replica only, because the queue has no single active consumer",
-			"run one replica, or "+redeclare+"with x-single-active-consumer"))
+			"run one replica, or "+policy.Redeclare+"with x-single-active-consumer"))
 	}
-	all = append(all, c.adviseDeliveryLimit(subject, kind, d, version)...)
 	return append(all, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
 		"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"))
-}
-
-// adviseDeadLetterQueue warns of ways in which the queue can lose dead letters.
-func adviseDeadLetterQueue(subject about, d broker.Declaration) (all []finding) {
-	warn := func(risk, how string) { all = append(all, subject.warn(risk, redeclare+how)) }
-	if !d.Durable || d.AutoDelete {
-		warn("dead letters can be lost: the queue is not durable, or is deleted with its last consumer", "as durable, without auto-delete")
-	}
-	limited := d.Has("x-max-length") || d.Has("x-max-length-bytes")
-	if overflow, _ := d.Arguments["x-overflow"].(string); limited && !strings.HasPrefix(overflow, "reject-publish") {
-		warn("at its length limit, the queue drops its oldest dead letters", "with x-overflow reject-publish, or without a limit")
-	}
-	if d.Has("x-message-ttl") || d.Has("x-expires") {
-		warn("the dead letters or the whole queue can expire (x-message-ttl, x-expires)", "without them")
-	}
-	return all
 }

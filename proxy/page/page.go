@@ -69,11 +69,23 @@ func (v *view) render(w io.Writer) error {
 				h.H2(g.Text("All queues together")), countsTable("all queues", v.recent, v.counts))),
 			g.If(len(v.queues) > 0, h.H2(h.Class("list"), g.Text("Queues"))),
 			h.Div(h.Class(density), g.Map(v.queues, v.queueDetails)),
-			g.If(len(v.process.Warnings) > 0, h.Section(h.Class("notice info"), h.H2(g.Text("Configuration warnings")),
-				h.Ul(g.Map(v.process.Warnings, func(warning string) g.Node { return h.Li(g.Text(warning)) })))),
+			warningList("How the broker can lose messages", v.brokerWarnings()),
+			warningList("Configuration warnings", v.process.Warnings),
 			v.footer(),
 		),
 	))).Render(answer.EscapingWriter{To: w})
+}
+
+func warningList(title string, warnings []string) g.Node {
+	return g.If(len(warnings) > 0, h.Section(h.Class("notice info"), h.H2(g.Text(title)),
+		h.Ul(g.Map(warnings, func(warning string) g.Node { return h.Li(g.Text(warning)) }))))
+}
+
+func (v *view) brokerWarnings() (all []string) {
+	for _, q := range v.process.Queues {
+		all = append(all, q.Warnings...)
+	}
+	return all
 }
 
 func head(title string) g.Node {

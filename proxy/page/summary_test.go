@@ -50,6 +50,22 @@ func TestConditions(t *testing.T) {
 			"An operator paused the queue with rabbitonce pause | The queue is stopped",
 			[]string{"rabbitonce resume orders"},
 		},
+		"deleted during a pause": {
+			func(s *status.Snapshot) {
+				s.Paused, s.Consumer = []status.Pause{{Why: "admin", Since: time.Now()}}, downWith("no queue", "queue-missing")
+			},
+			[]string{"paused", "broker"},
+			"An operator paused the queue with rabbitonce pause, and 1 more problem | The queue is stopped",
+			[]string{"are lost"},
+		},
+		"policy": {
+			func(s *status.Snapshot) {
+				s.Refused, s.Consumer = "the policy slow sets delayed-retry-type", downWith(status.NotReachedYet, "")
+			},
+			[]string{"policy"},
+			"A policy of the broker would break the order | The queue is stopped",
+			[]string{"the policy slow", "Nothing is lost"},
+		},
 		"drained": {
 			func(s *status.Snapshot) {
 				s.Paused, s.Consumer = []status.Pause{{Why: "drain", Since: time.Now()}}, downWith("paused on request", "halted")

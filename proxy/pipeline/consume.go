@@ -78,7 +78,7 @@ func (q *Queue) consume(abortCtx, drainCtx, untilPause context.Context, delays *
 			return
 		}
 		if errors.Is(err, session.ErrRenew) {
-			if err := q.deadLetters.oversized.checkReturns(); err != nil {
+			if err := q.deadLetters.oversized.checkReturns(q.limits().Returns); err != nil {
 				q.consumer.Down(err)
 				<-untilPause.Done()
 				return
@@ -87,9 +87,7 @@ func (q *Queue) consume(abortCtx, drainCtx, untilPause context.Context, delays *
 		}
 		q.journal.metrics.sessionEnds[broker.EndReasonOf(err)].Inc()
 		q.consumer.Down(err)
-		if !errors.Is(err, errServiceDown) {
-			q.broker.Invalidate()
-		}
+		q.broker.Invalidate()
 		delay, giveUp := head.sessionEnded(err, handled)
 		switch {
 		case giveUp:
@@ -117,11 +115,13 @@ func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consume
 	s.Observe(q.deadLetters.oversized)
 	s.Slots = flow.WorkerSlots(q.cfg.Forward)
 	s.Ordered = q.order != nil
+	s.Limits = q.limits
 	drainCtx, drain := context.WithCancelCause(drainCtx)
 	watch := sessionWatch{q: q, consumer: c, drain: drain}
 	watch.start(drainCtx)
 	err = s.Run(drainCtx, func(drainCtx context.Context, d *broker.Delivery) {
 		watch.delivered.Store(true)
+		watch.everDelivered.Store(true)
 		q.receive(abortCtx, drainCtx, s, d)
 	})
 	err = cmp.Or(context.Cause(drainCtx), err)

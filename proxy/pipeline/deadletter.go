@@ -94,9 +94,12 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 	if !info.keepRecord {
 		dead.clearDeadID = info.DeadID
 	}
-	if d.cfg.DeadLetterMode == config.DeadLetterByReject {
-		dead.reject = &info
-		return dead
+	byReject := d.cfg.DeadLetterMode == config.DeadLetterByReject
+	if byReject {
+		if dead.reject = &info; d.rejectRefusal() == nil {
+			d.dependency.Up()
+			return dead
+		}
 	}
 	d.delayer.addWaiting(1)
 	defer d.delayer.addWaiting(-1)
@@ -111,7 +114,13 @@ func (d *deadLetters) publish(drainCtx context.Context, m *message, info DeadLet
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
 	defer d.oversized.trying.CompareAndSwap(m, nil)
 	for drainCtx.Err() == nil {
-		err := d.publishToFit(drainCtx, m, info)
+		var err error
+		if !byReject {
+			err = d.publishToFit(drainCtx, m, info)
+		} else if err = d.rejectRefusal(); err == nil {
+			d.dependency.Up()
+			return dead
+		}
 		if err == nil {
 			d.dependency.Up()
 			d.oversized.letterAccepted(m)

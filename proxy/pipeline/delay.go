@@ -174,10 +174,11 @@ func (d *delayer) withoutSlot(drainCtx context.Context, m *message, err error) r
 	return result{}
 }
 
-// avoidDeliveryLimit returns a delivery through a wait queue if one more redelivery could make the broker drop it. One that
-// follows a job leaves its source queue in any case, because a requeue may put it behind the backlog.
-func (d *delayer) avoidDeliveryLimit(abortCtx, drainCtx context.Context, m *message) result {
-	mustMove := broker.DeliveryCount(m.Delivery) >= broker.ReturnsLimit || m.isFollowing() && !m.job.inWorkQueue
+// avoidDeliveryLimit returns a delivery through a wait queue if it has had returnsLimit returns, or would come straight back. One
+// that follows a job leaves its source queue in any case, because a requeue may put it behind the backlog.
+func (d *delayer) avoidDeliveryLimit(abortCtx, drainCtx context.Context, m *message, returnsLimit int64) result {
+	mustMove := broker.DeliveryCount(m.Delivery) >= returnsLimit || m.isFollowing() && !m.job.inWorkQueue ||
+		errors.Is(context.Cause(drainCtx), errConsumerTimeout)
 	if mustMove && !errors.Is(context.Cause(drainCtx), session.ErrEnded) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(abortCtx), finalMoveTimeout) // also after a POST was cut off
 		defer cancel()
@@ -239,7 +240,7 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 		}
 		err = d.publisher.Publish(ctx, to, msg)
 	}
-	interruptions := []error{session.ErrEnded, ErrDraining, errServiceDown, flow.ErrPaused, ErrGraceOver, publish.ErrClosing}
+	interruptions := []error{session.ErrEnded, ErrDraining, errServiceDown, flow.ErrPaused, ErrGraceOver, publish.ErrClosing, errConsumerTimeout}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {

@@ -26,6 +26,10 @@ func (q *Queue) deliver(a arrival) {
 		var cancel context.CancelFunc
 		drainCtx, cancel = q.pause.During(drainCtx)
 		defer cancel()
+	} else if deadline, ok := q.holdDeadline(a); ok {
+		var cancel context.CancelFunc
+		drainCtx, cancel = context.WithDeadlineCause(drainCtx, deadline, errConsumerTimeout)
+		defer cancel()
 	}
 
 	m := q.identify(a) // 1. identify
@@ -99,7 +103,8 @@ func settleAs(d disposition) result { return result{final: true, disposition: d}
 
 // admit does what comes before the first turn. A final result means that the delivery gets none.
 func (q *Queue) admit(drainCtx context.Context, m *message) result {
-	if broker.DeliveryCount(m.Delivery) >= broker.ArrivalLimit { // too close to the delivery limit; a wait queue resets the count
+	// A copy starts a new count, unless it is returned in the wait queue too. Then the move would repeat, so its age ends that.
+	if broker.DeliveryCount(m.Delivery) >= broker.ArrivalLimit && time.Since(m.firstSeen) <= q.cfg.Retry.MaxAge {
 		q.intake.markEntered(m)
 		if q.delayer.tryMoveWithin(drainCtx, m, config.ReturnStep, arrivalMoveTimeout) {
 			return settleAs(dispositionDelayed)

@@ -56,10 +56,14 @@ func (w *sessionWatch) handOver(ctx context.Context) {
 	for backoff.Sleep(ctx, standbyInterval) == nil {
 		var cause error
 		switch {
+		case q.guard.OrderingRefusal() != nil && !q.order.isEmpty(): // a return would break the order
+			continue
 		case q.pause.IsPaused():
 			cause = flow.ErrPaused
 		case !q.idle():
-			working = time.Now()
+			if working = time.Now(); q.hidesStandby() && !w.everDelivered.Load() {
+				q.order.standby.announce(ctx)
+			}
 			continue
 		case time.Since(working) < q.cfg.Retry.Hold:
 			continue
@@ -73,17 +77,17 @@ func (w *sessionWatch) handOver(ctx context.Context) {
 	}
 }
 
+// mayHandOver judges by the counts on the deliveries, because a policy that is unchecked can set a limit that the declaration denies.
 func (w *sessionWatch) mayHandOver(ctx context.Context) bool {
-	facts := w.q.broker.Facts()
-	limit, declared := facts.Arguments["x-delivery-limit"].(int64)
-	if !facts.Unlimited() && (w.q.order.nearLimit.Load() > 0 || declared && limit <= 2*broker.ReturnsLimit) {
+	q, limits := w.q, w.q.limits()
+	if !limits.Unlimited() && (q.order.nearLimit.Load() > 0 || limits.Returns <= 2*broker.ReturnsLimit) {
 		return false // the remaining returns are for restarts and crashes
 	}
-	if facts.Type == broker.TypeQuorum && !facts.ServesAllConsumers() {
-		return true // it does not count consumers that stand by
+	if q.hidesStandby() && (q.order.isEmpty() || q.order.standby.exists(ctx)) {
+		return true
 	}
 	_, consumers, err := w.consumer.Count(ctx)
-	return err == nil && consumers > w.q.broker.OwnConsumers()
+	return err == nil && consumers > q.broker.OwnConsumers()
 }
 
 // issueTicket puts a delivery of a session in line.

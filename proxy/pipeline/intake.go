@@ -31,7 +31,7 @@ type arrival struct {
 
 // receive runs in the session's goroutine, so that tickets are issued in the order of delivery.
 func (q *Queue) receive(abortCtx, drainCtx context.Context, s *session.Session, d *broker.Delivery) {
-	expiry := expiryOf(d, q.broker.Declaration())
+	expiry := expiryOf(d, q.limits().MessageTTL)
 	firstSeen, seenBefore := q.restore(d)
 	if q.journal.advisor != nil && !seenBefore {
 		q.journal.advisor.learn(d)

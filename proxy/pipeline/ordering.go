@@ -19,8 +19,8 @@ func (q *Queue) orderingKey(d *broker.Delivery) string {
 	return key.Value
 }
 
-// awaitPredecessors waits until all earlier deliveries of the key are settled. It reports false once drainCtx has ended: a message
-// that started then could overtake one that is returning to the broker.
+// awaitPredecessors waits until all earlier deliveries of the key are settled, and no policy forbids ORDERING. It reports false once
+// drainCtx has ended: a message that started then could overtake one that is returning to the broker.
 func (q *Queue) awaitPredecessors(drainCtx context.Context, m *message) bool {
 	q.intake.markEntered(m)
 	q.delayer.addWaiting(1)
@@ -29,6 +29,7 @@ func (q *Queue) awaitPredecessors(drainCtx context.Context, m *message) bool {
 	case <-m.ticket.turn:
 	case <-drainCtx.Done():
 	}
+	_ = q.guard.AwaitOrdering(drainCtx)
 	// The end of a session reaches the contexts of its deliveries one after another.
 	return drainCtx.Err() == nil && m.ticket.sessionErr() == nil
 }
@@ -37,6 +38,7 @@ func (q *Queue) awaitPredecessors(drainCtx context.Context, m *message) bool {
 // session ends keeps its position, and its redelivery waits behind it.
 type keyQueues struct {
 	nearLimit atomic.Int64 // tickets with that flag
+	standby   *standby
 
 	mu  sync.Mutex
 	all map[string]*ticket // the last ticket of each non-empty queue
@@ -56,6 +58,12 @@ type ticket struct {
 }
 
 func newKeyQueues() *keyQueues { return &keyQueues{all: map[string]*ticket{}} }
+
+func (k *keyQueues) isEmpty() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.all) == 0
+}
 
 func (k *keyQueues) join(key string) *ticket {
 	k.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/internal/policy"
 )
 
 // maxTrying ends the tries of a dead letter in time for its session to requeue the delivery.
@@ -27,6 +28,7 @@ const bridgeTimeout = 5 * time.Second
 type oversized struct {
 	log    *slog.Logger
 	broker *keepalive.Keeper
+	guard  *policy.Guard
 	memory *broker.Memory
 
 	aside       atomic.Int64
@@ -41,7 +43,7 @@ type oversized struct {
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
 	memory = cmp.Or(memory, broker.NewMemory(math.MaxInt64, 1))
 	q.broker.UseMemory(memory)
-	return &oversized{log: q.log, broker: q.broker, memory: memory}
+	return &oversized{log: q.log, broker: q.broker, guard: q.guard, memory: memory}
 }
 
 // BodySkipped implements session.Observer.
@@ -67,11 +69,10 @@ func (o *oversized) Renewing(ctx context.Context) {
 
 // checkReturns fails if an ordered queue must stop, after it has returned all its messages to fetch a body again. No message behind
 // that body has been returned more often. A lower prefetch would save returns, but at the risk of the order.
-func (o *oversized) checkReturns() error {
+func (o *oversized) checkReturns(limit int64) error {
 	const spare = 2 // for a standby replica and a restart
 	returns := o.skippedReturns.Swap(0)
-	limit, limited := o.broker.Facts().DeliveryLimit()
-	if !limited || returns < max(1, limit-max(spare, limit/5)) || returns > limit+1 { // above it, a policy has lifted the limit
+	if returns < max(1, limit-max(spare, limit/5)) || returns-1 > limit { // above it, an unchecked policy has lifted the limit
 		return nil
 	}
 	return fmt.Errorf("stopped before the delivery limit of %d: the bodies of this ordered queue do not fit in memory, and were returned "+
@@ -88,7 +89,7 @@ func (o *oversized) count() int {
 
 // letterRefused decides what follows when a dead letter exceeds the broker's limit. Unless the result is final, try again.
 func (o *oversized) letterRefused(m *message, info DeadLetterInfo, err error) result {
-	if o.broker.Facts().DeadLetterExchange { // the limit does not apply to what the broker dead-letters itself
+	if o.broker.Facts().DeadLetterExchange && o.guard.Verdict().Source.DeadLetters { // the limit does not apply to what the broker dead-letters itself
 		info.Problem = err.Error()
 		return result{final: true, disposition: dispositionDead, reject: &info} // the record stays, in case the exchange routes it back
 	}

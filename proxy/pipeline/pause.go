@@ -33,6 +33,9 @@ func (q *Queue) pauseCauses() map[string]func() bool {
 	if q.service.table != nil { // From the start until the table has passed its examination.
 		causes["table"] = q.awaitsTable
 	}
+	if q.order != nil { // While a policy would break the order. The next reading of the policies ends it.
+		causes["policy"] = func() bool { return q.guard.OrderingRefusal() != nil }
+	}
 	// On request: `rabbitonce pause` and `rabbitonce drain` until the operator resumes; the preStop hook until the service has
 	// restarted or five minutes have passed. POSTs in flight finish and the other deliveries return to the broker, as at shutdown.
 	for _, r := range status.PauseReasons() {

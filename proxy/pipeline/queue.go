@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/table"
 	"rabbitonce/proxy/tracing"
 )
@@ -39,13 +40,16 @@ type Shared struct {
 	Memory    *broker.Memory // nil: no limit
 	Tables    *table.Pool
 	Pool      broker.Pool
+	Policies  *policy.Reader // nil: unchecked
 }
 
 // Queue consumes one queue and leads each delivery through its components, all of which are safe for concurrent use.
+// It has many fields because it has one for each of them.
 type Queue struct {
 	cfg      *config.Queue
 	log      *slog.Logger
 	broker   *keepalive.Keeper
+	guard    *policy.Guard
 	consumer *flow.Dependency
 	pause    *flow.Pause
 	handlers handlerGroup
@@ -68,18 +72,21 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open service of queue %s: %w", cfg.Name, err)
 	}
+	guard := shared.Policies.Guard(&cfg, shared.Cfg.Vhost(), log)
+	publisher := guardedPublisher{shared.Publisher, guard}
 	q := &Queue{
-		cfg: &cfg, log: log, pause: flow.NewPause(), service: service,
+		cfg: &cfg, log: log, guard: guard, pause: flow.NewPause(), service: service,
 		consumer: flow.NewDependency("consumer", log, metrics.sessionUp),
-		delayer:  newDelayer(&cfg, shared.Publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
+		delayer:  newDelayer(&cfg, publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
 	}
 	q.broker = keepalive.New(shared.sourceBroker(&cfg), keepalive.Options{
 		StandIn: shared.Pool.StandIn(shared.Cfg, cfg.Name),
-		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Republish: q.republishKept,
+		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Guard: guard, Found: q.noteExistence,
 	})
 	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
 	if cfg.Ordering.Enabled() {
 		q.order = newKeyQueues()
+		q.order.standby = newStandby(shared.Store, &cfg)
 	}
 	storeOptional := shared.Cfg.Dedup.OnStoreDown == dedup.StoreDownForward || q.observing()
 	addWaiting := q.delayer.addWaiting
@@ -96,7 +103,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		locks: newKeyLocks(), late: make(chan struct{}, maxLateSuccesses),
 	}
 	q.deadLetters = &deadLetters{
-		cfg: &cfg, log: log, publisher: shared.Publisher, recorder: q.recorder, journal: q.journal, delayer: q.delayer,
+		cfg: &cfg, log: log, publisher: publisher, recorder: q.recorder, journal: q.journal, delayer: q.delayer,
 		dependency: flow.NewQuietDependency("dead letters", log, metrics.deadLettersUp),
 		oversized:  newOversized(q, shared.Memory),
 	}

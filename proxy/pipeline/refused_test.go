@@ -73,7 +73,7 @@ func (b *refusalBench) take(queue string) []broker.Publishing {
 
 func (b *refusalBench) arrive(p broker.Publishing) *message {
 	d := &broker.Delivery{MessageId: p.MessageId, Body: p.Body, Headers: maps.Clone(p.Headers), Expiration: p.Expiration, RoutingKey: "order.paid"}
-	a := arrival{delivery: d, received: time.Now(), expiry: expiryOf(d, b.q.broker.Declaration())}
+	a := arrival{delivery: d, received: time.Now(), expiry: expiryOf(d, b.q.limits().MessageTTL)}
 	a.firstSeen, _ = b.q.restore(d)
 	if b.q.order != nil {
 		a.ticket = b.q.issueTicket(b.t.Context(), d)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/status"
 )
@@ -31,6 +32,7 @@ func (q *Queue) Status() status.Queue {
 	if table := q.service.table; table != nil {
 		s.Table = table.Status()
 	}
+	s.Refused = answer.ErrText(q.guard.OrderingRefusal())
 	s.SetAside = q.deadLetters.oversized.count()
 	s.Retrying, s.Unclaimable = q.journal.failures.due(time.Now())
 	return s

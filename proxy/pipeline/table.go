@@ -33,6 +33,9 @@ func (q *Queue) awaitsTable() bool { return q.service.table != nil && !q.service
 
 // waitReady waits until a session may begin.
 func (q *Queue) waitReady(ctx context.Context) error {
+	if err := cmp.Or(q.guard.AwaitReading(ctx), q.guard.AwaitOrdering(ctx)); err != nil {
+		return err
+	}
 	if q.service.table != nil {
 		if err := q.service.table.WaitExamined(ctx); err != nil {
 			return err

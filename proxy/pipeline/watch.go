@@ -8,7 +8,6 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/republish"
 )
 
 const (
@@ -25,6 +24,8 @@ type sessionWatch struct {
 	drain     context.CancelCauseFunc
 	delivered atomic.Bool // since the last look
 	running   sync.WaitGroup
+
+	everDelivered atomic.Bool // otherwise the session may be standing by
 }
 
 func (w *sessionWatch) start(ctx context.Context) {
@@ -64,14 +65,19 @@ func (w *sessionWatch) seemsForgotten(ctx context.Context) bool {
 
 // idle reports whether the queue can start no work at present.
 func (q *Queue) idle() bool {
-	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore() || q.awaitsTable()
+	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore() || q.awaitsTable() || q.guard.OrderingRefusal() != nil
 }
 
-// republishKept resets the delivery count of a message that was received only to keep its queue from expiring.
-func (q *Queue) republishKept(ctx context.Context, from string, d *broker.Delivery) bool {
-	if from != q.cfg.Name {
-		return q.delayer.publisher.Publish(ctx, broker.DeadLetterQueue(from), republish.DeadLetter{Delivery: d}.Moved()) == nil
+// noteExistence reports a queue that is deleted, or is back, while it is idle. No session would.
+func (q *Queue) noteExistence(refusal error) {
+	switch reported := q.consumer.Status().Why == broker.EndQueueMissing.String(); {
+	case refusal != nil:
+		if broker.EndReasonOf(refusal) == broker.EndQueueMissing && q.idle() {
+			q.consumer.Down(refusal)
+		}
+	case reported && q.pause.IsPaused():
+		q.consumer.Suspend()
+	case reported:
+		q.consumer.Down(errServiceDown)
 	}
-	firstSeen, _ := q.restore(d)
-	return q.delayer.move(ctx, &message{Delivery: d, firstSeen: firstSeen}, q.delayer.steps[0])
 }

@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
@@ -37,6 +38,7 @@ type Process struct {
 	publisher *publish.Publisher
 	traces    *tracing.Tracer
 	tables    *table.Pool
+	policies  *policy.Reader
 	preStop   *preStop
 	depths    *depthCache
 	losses    *lossWatch
@@ -56,6 +58,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
 		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log), tables: table.NewPool(),
 	}
+	p.policies = policy.NewReader(cfg, log, registry)
 	p.publisher.Alarm = p.reportBlocked
 	if cfg.Publish.Enabled() {
 		p.Outbound = outbound.New(cfg, registry, log)
@@ -71,7 +74,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
 	shared := &pipeline.Shared{
 		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, Publisher: p.publisher, Traces: p.traces, StoreGate: p.StoreGate,
-		Memory: bodyMemory(cfg), Tables: p.tables,
+		Memory: bodyMemory(cfg), Tables: p.tables, Policies: p.policies,
 	}
 	var counters []func() status.Counts
 	for i, settings := range cfg.Queues {
@@ -117,6 +120,7 @@ func (p *Process) Run(ctx context.Context) {
 		t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
 		t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
 		t.background.Go(func() { p.losses.run(drainCtx, p.StoreGate) })
+		t.background.Go(func() { p.policies.Run(drainCtx) })
 		t.background.Go(func() { p.depths.run(drainCtx) })
 	}
 	p.traces.Start()

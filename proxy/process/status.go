@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/status"
@@ -12,8 +13,8 @@ import (
 // Status returns the content of /status. It is safe for concurrent use.
 func (p *Process) Status() status.Status {
 	s := status.Status{
-		Warnings: p.Cfg.Warnings, Version: p.Cfg.Version, Replica: p.Holder.String(), State: status.StateConsuming,
-		Started: p.started.UTC(), Queues: []status.Queue{},
+		Warnings: slices.Concat(p.Cfg.Warnings, p.policies.Warnings()), Version: p.Cfg.Version, Replica: p.Holder.String(),
+		State: status.StateConsuming, Started: p.started.UTC(), Queues: []status.Queue{},
 	}
 	need := func(name string, dependency status.Dependency) {
 		if !dependency.Up {
@@ -39,12 +40,16 @@ func (p *Process) Status() status.Status {
 		if len(qs.Paused) > 0 {
 			paused++
 			s.Missing = append(s.Missing, "consumer of queue "+qs.Name+": "+status.PausedText(qs.Name, q.Pauses().Reasons()))
+			if qs.Consumer.Why == broker.EndQueueMissing.String() {
+				need("queue "+qs.Name, qs.Consumer)
+			}
 		} else {
 			need("consumer of queue "+qs.Name, qs.Consumer)
 			if qs.Jobs != nil {
 				need("work queue of queue "+qs.Name, qs.Jobs.Consumer)
 			}
 		}
+		need("policy of queue "+qs.Name, status.Dependency{Up: qs.Refused == "", Problem: qs.Refused})
 		need("service of queue "+qs.Name, qs.Service)
 		if qs.Table != nil {
 			need("table of queue "+qs.Name, qs.Table.Database)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 )
 
 // Severity is how much a condition affects a queue. Higher is worse.
@@ -80,6 +81,7 @@ func Conditions() []Condition {
 		{"store", SeverityStopped, storeDown},
 		{"service", SeverityStopped, serviceDown},
 		{"table", SeverityStopped, tableNotExamined},
+		{"policy", SeverityStopped, refusedByPolicy},
 		{ConditionBroker, SeverityStopped, consumerDown},
 		{"brake", SeveritySlowed, brakeOn},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
@@ -108,6 +110,9 @@ func Notices(s Snapshot) []Notice {
 	for _, c := range Conditions() {
 		if n := c.detect(s); n != nil {
 			n.Name, n.Severity = c.Name, c.severity
+			if c.severity == SeverityStopped && s.queueIsMissing() { // its messages do not stay there
+				n.Meanwhile = broker.DescribeEndReason(s.Consumer.Why).Meanwhile
+			}
 			notices = append(notices, *n)
 		}
 	}

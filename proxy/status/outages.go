@@ -48,11 +48,26 @@ func serviceDown(s Snapshot) *Notice {
 	})
 }
 
-// consumerDown ignores a consumer that is down only because of a pause, the store, the service or its table.
+func refusedByPolicy(s Snapshot) *Notice {
+	if s.Refused == "" {
+		return nil
+	}
+	return &Notice{
+		What:      "a policy of the broker would break the order",
+		Meanwhile: "Nothing is sent to the service. Nothing is lost: messages stay in the queue or in this process.",
+		Remedy:    "Correct the policy as the message says, or set ORDERING=none. The queue resumes within a minute after the policy has changed.",
+		Said:      s.Refused,
+	}
+}
+
+func (s Snapshot) queueIsMissing() bool { return s.Consumer.Why == broker.EndQueueMissing.String() }
+
+// consumerDown ignores a consumer that is down only because of a pause, a policy, the store, the service or its table.
 func consumerDown(s Snapshot) *Notice {
 	c := s.Consumer
-	othersDown := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore || s.Table.holdsQueue()
+	othersDown := !s.Service.Up || !s.Store.Up && !s.GoesOnWithoutStore || s.Table.holdsQueue() || s.Refused != ""
 	switch {
+	case s.queueIsMissing():
 	case len(s.Paused) > 0, othersDown && (c.Pending() || c.Why == broker.EndServiceDown.String()):
 		return nil
 	case c.Pending():
@@ -61,7 +76,7 @@ func consumerDown(s Snapshot) *Notice {
 	reason := broker.DescribeEndReason(c.Why)
 	const waiting = "Messages wait in the queue. rabbitonce keeps retrying every few seconds, on all hosts of RABBITMQ_URL."
 	n := Notice{What: reason.What, Meanwhile: cmp.Or(reason.Meanwhile, waiting), Remedy: reason.Remedy}
-	if c.Why == broker.EndQueueMissing.String() {
+	if s.queueIsMissing() {
 		n.Command = createQueueCommand(s)
 	}
 	return c.ifDown(n)

@@ -11,7 +11,11 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/policy"
 )
+
+// lookInterval is how often an idle queue is looked for.
+const lookInterval = 5 * time.Second
 
 // Options connect a [Keeper] to its queue.
 type Options struct {
@@ -22,7 +26,11 @@ type Options struct {
 	StandIn *broker.Broker
 	// Idle reports whether the queue is paused or waits for its service or store, so that no consumer is being started.
 	Idle func() bool
-	// Republish publishes a copy of a message from the source or dead-letter queue, and reports whether it was confirmed.
+	// Guard knows what is in force on the queues. Nil: policies are unchecked.
+	Guard *policy.Guard
+	// Found is told now and then whether the queue exists, while it is idle: nil, or the broker's refusal. It may be nil.
+	Found func(error)
+	// Deprecated: Republish is never called, because no message is moved to keep its queue alive.
 	Republish func(ctx context.Context, from string, d *broker.Delivery) bool
 }
 
@@ -41,6 +49,9 @@ type Keeper struct {
 
 // New returns a Keeper that has not connected yet.
 func New(b *broker.Broker, opts Options) *Keeper {
+	if opts.Guard == nil {
+		opts.Guard = policy.NewGuard(opts.Queue, opts.Vhost, opts.Log)
+	}
 	k := &Keeper{Broker: b, opts: opts, turn: make(chan struct{}, 1)}
 	k.facts.Store(&Facts{})
 	return k
@@ -58,6 +69,7 @@ func (k *Keeper) Invalidate() { k.fresh.Store(false) }
 // Consume is Broker.Consume, preceded by a stand-in if the queue needs one.
 func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (c *broker.Consumer, err error) {
 	err = k.withTurn(ctx, func() error {
+		k.Invalidate() // the queue may have been declared again while it had no consumer
 		if err := k.protect(ctx, true); err != nil {
 			return err
 		}
@@ -87,11 +99,27 @@ func (k *Keeper) Start(ctx context.Context) (stop func()) {
 		}
 		r.refreshIfDue(ctx)
 	})
+	backoff.Every(ctx, lookInterval, &running, func() { k.lookIfIdle(ctx) })
 	return func() {
 		cancel()
 		running.Wait()
 		k.standIn.Swap(nil).stop()
 	}
+}
+
+// lookIfIdle notices that the queue was deleted, which a session would otherwise do.
+func (k *Keeper) lookIfIdle(ctx context.Context) {
+	if k.opts.Found == nil || !k.opts.Idle() {
+		return
+	}
+	var refusal error
+	if k.WithConnection(ctx, func(conn *broker.Connection) { refusal = broker.CheckQueue(conn, k.opts.Queue.Name, broker.AccessRead) }) != nil {
+		return
+	}
+	if refusal != nil {
+		k.Invalidate()
+	}
+	k.opts.Found(refusal)
 }
 
 // Close is Broker.Close, also for the stand-in.
@@ -121,7 +149,7 @@ func (k *Keeper) protect(ctx context.Context, consuming bool) error {
 	err := k.WithConnection(ctx, func(conn *broker.Connection) {
 		_, consumers, refusal = broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
 		if refusal == nil && !k.fresh.Load() {
-			if read, err := readFacts(conn, k.opts.Queue.Name); err == nil {
+			if read, err := readFacts(conn, k.opts.Queue.Name, k.Facts()); err == nil {
 				facts = read
 			}
 		}
@@ -142,39 +170,19 @@ func (k *Keeper) protect(ctx context.Context, consuming bool) error {
 }
 
 func (k *Keeper) learn(facts *Facts) {
-	logged := k.risks()
 	k.facts.Store(facts)
 	k.fresh.Store(true)
-	for _, r := range k.risks() {
-		if !slices.Contains(logged, r) {
-			k.logRisk(r)
-		}
-	}
+	k.opts.Guard.Learn(facts.declared(k.opts.Queue.Name), facts.Version)
 }
 
 func (k *Keeper) logRisk(r Risk) {
-	k.opts.Log.Warn("the broker can delete messages of this queue", "risk", r.What, "hint", r.Remedy)
+	k.opts.Log.Warn(policy.RiskMessage, "risk", r.What, "hint", r.Remedy)
 }
 
-func (k *Keeper) risks() []Risk {
-	f := k.Facts()
-	all := DeletionRisks(f.Declaration)
-	if k.opts.Queue.Ordering.Enabled() {
-		all = append(all, f.OrderingRisks(k.opts.Vhost, k.opts.Queue.Name)...)
-		if f.AutoDelete && !f.singleActive() {
-			all = append(all, Risk{
-				"the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order",
-				Redeclare + "with x-single-active-consumer",
-			})
-		}
-	}
-	return all
-}
-
-// Warnings describes the risks of the source queue, and Losses.
+// Warnings describes the dangers of the queues, and Losses.
 func (k *Keeper) Warnings() (all []string) {
-	for _, r := range k.risks() {
-		all = append(all, r.String())
+	for _, d := range k.opts.Guard.Verdict().Dangers {
+		all = append(all, d.Error())
 	}
 	return append(all, k.Losses()...)
 }
@@ -196,13 +204,4 @@ func (k *Keeper) noteVanished(queue string) {
 	if !slices.Contains(k.vanished, queue) {
 		k.vanished = append(k.vanished, queue)
 	}
-}
-
-// dial returns a separate connection, which also closes when ctx ends.
-func (k *Keeper) dial(ctx context.Context) (conn *broker.Connection, disconnect func(), err error) {
-	if conn, err = k.Dial(ctx, broker.ForKeepAlive); err != nil {
-		return nil, nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
-	return conn, func() { stop(); broker.Disconnect(conn) }, nil
 }

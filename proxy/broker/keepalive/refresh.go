@@ -6,151 +6,134 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/policy"
 )
 
 const (
-	// refreshInterval is for an expiry set by a policy, which a client cannot read.
+	// refreshInterval is for an expiry that is long, or set by a policy that is unchecked.
 	refreshInterval = 5 * time.Minute
 	refreshTimeout  = 30 * time.Second
-	// deliveryTimeout ends the wait for a message that has expired or was taken since it was counted, or is very large.
-	deliveryTimeout = 5 * time.Second
+	// deliveryTimeout ends the wait for messages that have expired or were taken since they were counted.
+	deliveryTimeout = 2 * time.Second
 )
 
-// refresher restarts the expiry time of queues without a consumer (https://www.rabbitmq.com/docs/ttl#queue-ttl). A passive declaration
-// does that for a classic queue. A quorum queue needs a consumer, and counts the return of the message that this receives.
+// refresher restarts the expiry time of each queue that can expire and has no consumer (https://www.rabbitmq.com/docs/ttl#queue-ttl).
+// A passive declaration does that for a classic queue. A quorum queue needs a consumer, and gets one only where that adds no
+// counted return to a message.
 type refresher struct {
-	keeper *Keeper
-	cfg    *config.Queue
-	last   time.Time
-	queues map[string]*queueState
-}
-
-type queueState struct {
-	facts   *Facts
-	ready   int
-	stuckAt int // the depth at which the first message could be neither returned again nor republished; otherwise 0
+	keeper   *Keeper
+	last     time.Time
+	interval time.Duration
+	facts    map[string]*Facts // of the source and dead-letter queue
+	ready    map[string]int
 }
 
 func newRefresher(k *Keeper) *refresher {
-	cfg := k.opts.Queue
-	r := &refresher{keeper: k, cfg: cfg, last: time.Now(), queues: map[string]*queueState{cfg.Name: {}}}
+	r := &refresher{keeper: k, last: time.Now(), interval: refreshInterval, ready: map[string]int{}}
+	r.facts = map[string]*Facts{k.opts.Queue.Name: {}, k.opts.Queue.DeadLetterQueue: {}}
 	if k.Shares() { // each refresh opens a connection, so many queues must not be due together
 		r.last = r.last.Add(-rand.N(refreshInterval / 2))
-	}
-	if cfg.DeadLetterQueue != "" {
-		r.queues[cfg.DeadLetterQueue] = &queueState{}
-	}
-	for _, wait := range broker.WaitQueues(cfg) {
-		r.queues[wait.Queue] = &queueState{}
 	}
 	return r
 }
 
 func (r *refresher) refreshIfDue(ctx context.Context) {
-	interval := refreshInterval
-	if after := expiresAfter(r.keeper.Declaration()); after > 0 {
-		interval = min(interval, after/3)
+	limits := r.keeper.opts.Guard.Verdict().Limits
+	before, needed := r.interval, false
+	r.interval = refreshInterval
+	for _, l := range limits {
+		r.interval, needed = min(r.interval, l.Expires/3), needed || l.CanExpire()
 	}
-	if time.Since(r.last) < interval {
+	if !needed || time.Since(r.last) < r.interval && r.interval >= before { // an expiry that is news may have run for long
 		return
 	}
-	r.last = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	conn, disconnect, err := r.keeper.dial(ctx)
-	if err != nil {
-		return // the queue's consumer reports that
+	r.last = time.Now()
+	conn, err := r.keeper.Dial(ctx, broker.ForKeepAlive)
+	if err != nil { // the queue's consumer reports that
+		r.last = r.last.Add(min(0, lookInterval-r.interval))
+		return
 	}
-	defer disconnect()
-	for name, state := range r.queues {
-		if name != r.cfg.Name {
-			r.refresh(ctx, conn, name, state)
-		} else if r.keeper.opts.Idle() {
-			_ = r.keeper.withTurn(ctx, func() error { r.refresh(ctx, conn, name, state); return nil })
-		} else {
-			*state = queueState{}
+	defer broker.Disconnect(conn)
+	defer context.AfterFunc(ctx, func() { broker.Disconnect(conn) })()
+	for queue, l := range limits {
+		if l.CanExpire() {
+			r.refresh(ctx, conn, queue)
 		}
 	}
 }
 
-func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue string, s *queueState) {
+func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue string) {
+	k, prefetch := r.keeper, 1
+	if queue == k.opts.Queue.Name && k.opts.Queue.Ordering.Enabled() {
+		prefetch = k.opts.Queue.Prefetch // fewer would return behind the others that have been returned before
+		select {
+		case k.turn <- struct{}{}: // a session that started meanwhile would overtake them
+			defer func() { <-k.turn }()
+		case <-time.After(deliveryTimeout): // Consume is waiting for memory
+		case <-ctx.Done():
+		}
+	}
 	ready, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
-		if s.ready > 0 && queue != r.cfg.Name {
-			r.keeper.noteVanished(queue)
+		if r.ready[queue] > 0 && queue != k.opts.Queue.Name {
+			k.noteVanished(queue)
 		}
-		*s = queueState{}
+		delete(r.ready, queue)
 	}
 	if err != nil {
 		return
 	}
-	s.ready = ready
-	if consumers > 0 || s.stuckAt > 0 && ready >= s.stuckAt {
-		return
-	}
-	if r.isWaitQueue(queue) { // nobody else declares these
-		s.facts = &Facts{Type: broker.TypeQuorum}
-	} else if s.facts == nil {
-		if s.facts, err = readFacts(conn, queue); err != nil {
-			s.facts = nil
-			return
+	if r.ready[queue] = ready; consumers == 0 && r.isQuorum(conn, queue) {
+		way := k.opts.Guard.Verdict().Limits[queue].Refresh(broker.VersionNumber(broker.ServerVersion(conn)))
+		if way != policy.RefreshIfEmpty || ready == 0 {
+			touch(conn, queue, way, min(ready, prefetch), prefetch)
 		}
 	}
-	s.stuckAt = 0
-	if s.facts.Type == broker.TypeQuorum && r.worthTouching(queue, s) && !r.touch(ctx, conn, queue, s) {
-		s.stuckAt = ready
-		r.keeper.logRisk(Risk{
-			"the queue " + queue + " is no longer kept from expiring, because its first message could reach a delivery limit",
-			"make sure that neither x-expires nor a policy lets it expire",
-		})
-	}
 }
 
-func (r *refresher) isWaitQueue(queue string) bool {
-	return queue != r.cfg.Name && queue != r.cfg.DeadLetterQueue
-}
-
-// freeNacks is the version from which a nack does not count towards the delivery limit.
-const freeNacks = 403
-
-// worthTouching is false where a delivery limit is a greater danger than an expiry of which there is no sign. Each process may add a
-// return to a message that it cannot republish.
-func (r *refresher) worthTouching(queue string, s *queueState) bool {
-	switch f := s.facts; {
-	case s.ready == 0, f.Unlimited(), f.Has("x-expires"), r.keeper.Facts().Has("x-expires"):
+// isQuorum reads the declaration each time: a consumer would delete a queue that has been declared again as auto-delete.
+func (r *refresher) isQuorum(conn *broker.Connection, queue string) bool {
+	known, read := r.facts[queue]
+	if !read { // a wait queue, which nobody else declares
 		return true
-	case queue == r.cfg.DeadLetterQueue:
-		return f.Version >= freeNacks || f.Version < 400 && !f.Has("x-delivery-limit")
 	}
-	return !r.cfg.Ordering.Enabled()
+	facts, err := readFacts(conn, queue, known)
+	if err == nil {
+		r.facts[queue] = facts
+		r.keeper.opts.Guard.Learn(facts.declared(queue), facts.Version)
+	}
+	return err == nil && facts.Type == broker.TypeQuorum
 }
 
-// touch consumes for a moment, and reports whether doing so again is safe.
-func (r *refresher) touch(ctx context.Context, conn *broker.Connection, queue string, s *queueState) (repeatable bool) {
-	prefetch, ordered := 1, queue == r.cfg.Name && r.cfg.Ordering.Enabled()
-	if ordered {
-		prefetch = r.cfg.Prefetch // fewer would return behind the others that have been returned before
+// touch consumes for a moment. It nacks what it has received before it closes the channel, which would count in every version.
+func touch(conn *broker.Connection, queue string, way policy.Refresh, expected, prefetch int) {
+	arguments := broker.Table{}
+	if way == policy.RefreshWithoutCredit { // parse_credit_args in rabbit_quorum_queue.erl, up to RabbitMQ 3.13
+		arguments["x-credit"], expected = broker.Table{"credit": int64(0), "drain": false}, 0
 	}
-	ch, deliveries, err := subscribe(conn, queue, prefetch)
+	ch, deliveries, err := subscribe(conn, queue, prefetch, arguments)
 	if err != nil {
-		return true
+		return
 	}
 	defer func() { _ = ch.Close() }()
-	if s.ready == 0 || s.facts.Unlimited() || r.isWaitQueue(queue) { // the limit of a wait queue only sends a message home early
-		return true
+	var last uint64
+	for timeout := time.After(deliveryTimeout); expected > 0; expected-- {
+		select {
+		case d := <-deliveries:
+			last = max(last, d.DeliveryTag)
+		case <-timeout:
+			expected = 0
+		}
 	}
-	select {
-	case <-time.After(deliveryTimeout):
-		return false
-	case d, ok := <-deliveries:
-		if ok && !ordered && s.facts.Version >= freeNacks {
-			return ch.Cancel(consumerTag, false) == nil && d.Nack(false, true) == nil
-		}
-		if !ok || broker.DeliveryCount(&d)+1 < broker.ReturnsLimit {
-			return ok
-		}
-		// A copy starts a new count. An empty body may be a large one that this connection has skipped.
-		return !ordered && len(d.Body) > 0 && ch.Cancel(consumerTag, false) == nil && r.keeper.opts.Republish(ctx, queue, &d) && d.Ack(false) == nil
+	if ch.Cancel(consumerTag, false) != nil {
+		return
+	}
+	for d := range deliveries {
+		last = d.DeliveryTag
+	}
+	if last > 0 {
+		_ = ch.Nack(last, true, true) // one command, which the channel passes to the queue ahead of its own end
 	}
 }

@@ -95,12 +95,12 @@ func (k *Keeper) relay(ctx context.Context, conn *broker.Connection, consuming f
 	if kind, err := broker.QueueType(conn, k.opts.Queue.Name); kind != broker.TypeClassic { // it may have been replaced
 		return errors.Join(errStandInEnded, err)
 	}
-	ch, deliveries, err := subscribe(conn, k.opts.Queue.Name, 1)
+	ch, deliveries, err := subscribe(conn, k.opts.Queue.Name, 1, broker.Table{})
 	for err == nil {
 		consuming()
 		previous := ch
 		if err = k.holdOne(ctx, deliveries); err == nil {
-			ch, deliveries, err = subscribe(conn, k.opts.Queue.Name, 1)
+			ch, deliveries, err = subscribe(conn, k.opts.Queue.Name, 1, broker.Table{})
 		}
 		_ = previous.Close() // the next consumer notices a lost connection
 	}
@@ -131,12 +131,15 @@ const consumerTag = "rabbitonce-keepalive"
 
 // subscribe starts a consumer that gets messages only while no ordinary consumer has room for them
 // (https://www.rabbitmq.com/docs/consumer-priority). A failure ends the channel.
-func subscribe(conn *broker.Connection, queue string, prefetch int) (ch *broker.Channel, deliveries <-chan broker.Delivery, err error) {
+func subscribe(
+	conn *broker.Connection, queue string, prefetch int, arguments broker.Table,
+) (ch *broker.Channel, deliveries <-chan broker.Delivery, err error) {
+	arguments["x-priority"] = int32(-1)
 	if ch, err = conn.Channel(); err == nil {
 		err = ch.Qos(prefetch, 0, false)
 	}
 	if err == nil {
-		deliveries, err = ch.Consume(queue, consumerTag, false, false, false, false, broker.Table{"x-priority": int32(-1)})
+		deliveries, err = ch.Consume(queue, consumerTag, false, false, false, false, arguments)
 	}
 	return ch, deliveries, broker.ExplainOn(broker.AccessRead, err)
 }

@@ -7,16 +7,20 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/policy"
 )
 
 // ErrEnded cancels the deliveries of a session that has ended.
 var ErrEnded = errors.New("the session that brought the delivery has ended")
 
 // Session is one consumer on one channel. The goroutine of Run owns the channel and the unexported fields.
+// It has many fields because it is all the state of that loop.
 type Session struct {
 	Consumer *broker.Consumer
 	Slots    int  // how many deliveries can be processed at once; set before Run
 	Ordered  bool // requeue only by closing the channel, see cancelIfDraining; set before Run
+	// Limits returns what is in force on the queue, if that is known; set before Run.
+	Limits func() *policy.Limits
 
 	Settled chan Settlement // from the handlers to Run; its capacity is the prefetch
 	Ended   chan struct{}   // closed when Run returns; Lost and Handled may be read after that
@@ -130,6 +134,13 @@ func (s *Session) cancelIfDraining(drainCtx context.Context) error {
 
 func (s *Session) drainingInOrder() bool { return s.Ordered && s.draining }
 
+func (s *Session) returnsLimit() int64 {
+	if s.Limits == nil {
+		return broker.ReturnsLimit
+	}
+	return s.Limits().ReturnsLimit()
+}
+
 // isStream asks the broker, once per session, if a delivery has the header of a stream: a publisher can set it too.
 func (s *Session) isStream(d *broker.Delivery) bool {
 	if _, ok := d.Headers[broker.StreamOffset]; !ok || s.streamChecked {
@@ -146,7 +157,7 @@ func (s *Session) receive(ctx context.Context, d *broker.Delivery, start func(co
 		return nil
 	}
 	s.open++
-	if ctx.Err() == nil || broker.DeliveryCount(d) >= broker.ReturnsLimit {
+	if ctx.Err() == nil || broker.DeliveryCount(d) >= s.returnsLimit() {
 		start(ctx, d)
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,14 @@ func (s *stand) hasDefaultLimit() bool {
 	version, err := s.broker.Version()
 	s.must(err)
 	return !strings.HasPrefix(version, "RabbitMQ 3.")
+}
+
+// countsEveryRefresh reports whether the broker has no way to keep a quorum queue alive without a counted return.
+func (s *stand) countsEveryRefresh() bool {
+	s.t.Helper()
+	version, err := s.broker.Version()
+	s.must(err)
+	return regexp.MustCompile(`^RabbitMQ 4\.[012]\.`).MatchString(version)
 }
 
 // redeclare replaces a queue.
@@ -64,7 +73,7 @@ func TestOrderedQueueReturnsNothing(t *testing.T) {
 	s := newStand(t, deferAll)
 	arguments, remedy := amqp.Table{"x-delivery-limit": 20}, "without x-delivery-limit"
 	if s.hasDefaultLimit() {
-		arguments, remedy = nil, "rabbitmqctl set_policy"
+		arguments, remedy = nil, "a second policy would replace the first"
 	}
 	s.redeclare(s.queue, s.client.DeclareQuorum, arguments)
 	orders := ids("order", 3)
@@ -210,7 +219,7 @@ func TestForgottenConsumerIsReplaced(t *testing.T) {
 	r.checkSays("none", 0, "consumes the queue")
 }
 
-// The limit of 2 would drop a message that every refresh simply returned.
+// The limit of 2 would drop a message that every refresh simply returned. On RabbitMQ 4.0 to 4.2 only a warning is possible.
 func TestExpiringQueuesAreKept(t *testing.T) {
 	t.Parallel()
 	const expires = 15 * time.Second
@@ -227,6 +236,10 @@ func TestExpiringQueuesAreKept(t *testing.T) {
 	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
 	r.waitMetric(`rabbitonce_deliveries_total{outcome="dead_letter",queue="{queue}"}`, 1)
 	r.pauseAndWait()
+	if s.countsEveryRefresh() {
+		r.warnsOf("none", "even while replicas run")
+		return
+	}
 	s.publish("later")
 	s.outage(expires + 8*time.Second) // a quorum queue looks at its expiry every 5 s
 	r.resume()

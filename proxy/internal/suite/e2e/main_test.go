@@ -31,7 +31,8 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{
-		Broker: testkit.BrokerOptions{Config: []string{roomyLog}}, Race: testkit.RaceEnabled, AlsoPlain: true, After: lastLook,
+		Broker: testkit.BrokerOptions{Management: true, Config: []string{roomyLog, "management_agent.disable_metrics_collector = true"}},
+		Race:   testkit.RaceEnabled, AlsoPlain: true, After: lastLook,
 	}))
 }
 

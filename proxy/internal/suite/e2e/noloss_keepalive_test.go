@@ -1,0 +1,165 @@
+package e2e
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// shortExpiry makes a replica refresh its queues every five seconds.
+const shortExpiry = 15 * time.Second
+
+func (s *stand) expiring() {
+	s.t.Helper()
+	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds()})
+}
+
+// Catches: a refresh that returns the first dead letter, because the declaration says that the queue has no delivery limit.
+func TestNoLossOfLettersByARefresh(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"under a policy", "declared again"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
+			s.expiring()
+			s.must(s.client.Delete(s.dead))
+			s.start()
+			s.publish("a", "b", "c")
+			s.eventually("the replica has declared the queue", func() (bool, error) { return s.client.Exists(s.dead) })
+			s.holdsReady(s.dead, 3)
+			if name == "under a policy" {
+				s.underPolicy("", object{"delivery-limit": 2})
+			} else {
+				s.outage(shortExpiry / 2)
+				s.must(s.client.Delete(s.dead))
+				s.outage(time.Second) // see docs/guarantees.md
+				s.must(s.client.DeclareQuorum(s.dead, nil))
+				s.publishLetters("a", "b", "c")
+			}
+			s.outage(shortExpiry * 3 / 4)
+			s.holdsReady(s.dead, 3)
+			s.neverReturned(s.letters(3))
+		})
+	}
+}
+
+// Catches: a refresh that raises the count of a waiting message, which is then parked again at each arrival.
+func TestNoLossOfARetryByARefresh(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		return testkit.Action{Status: map[int]int{1: http.StatusInternalServerError}[r.Number]}
+	})
+	s.expiring()
+	r := s.start(env{"RETRY_BACKOFF": "20s"})
+	s.publish("a")
+	s.answered("a")
+	if samples, err := r.Metrics(s.ctx); err != nil || samples[`rabbitonce_deliveries_total{outcome="parked",queue="`+s.queue+`"}`] > 1 {
+		t.Errorf("parked more than once: %v", err)
+	}
+}
+
+// Catches: a message that others keep returning in its wait queue, parked for ever.
+func TestNoLossOfAMessageThatArrivesWithReturnsForTooLong(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	s.redeclare(s.queue, s.client.DeclareQuorum, nil)
+	m := message("a")
+	m.Headers = amqp.Table{
+		"x-rabbitonce-parked-exchange": "", "x-rabbitonce-parked-routing-key": s.queue,
+		"x-rabbitonce-parked-first-seen": time.Now().Add(-25 * time.Hour).Format(time.RFC3339),
+	}
+	s.must(s.client.PublishTo(s.ctx, s.queue, m))
+	for range 3 {
+		channel, end := s.channel()
+		s.get(channel)
+		end()
+	}
+	r := s.start()
+	s.answered("a")
+	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`: 0})
+}
+
+// Catches: a queue that expires while a replica is connected, because its reason for having no consumer was not on a list.
+func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
+	t.Parallel()
+	outlast := func(s *stand, r *replica) (kept bool) {
+		if s.countsEveryRefresh() {
+			r.warnsOf("none", "even while replicas run")
+			return false
+		}
+		s.outage(shortExpiry + 3*time.Second)
+		return true
+	}
+	t.Run("ordered, without its service", func(t *testing.T) {
+		t.Parallel()
+		s := newStand(t, nil)
+		s.expiring()
+		orders := ids("order", 50)
+		s.publish(orders...)
+		r := s.start(env{"ORDERING": "queue", "PREFETCH": "40", "FORWARD_TIMEOUT": "10s", "FORWARD_URL": s.absentService()})
+		if outlast(s, r) {
+			r.term()
+			kept, err := s.client.Drain(s.queue)
+			s.must(err)
+			s.neverReturned(kept)
+			if !slices.EqualFunc(kept, orders, func(d amqp.Delivery, id string) bool { return d.MessageId == id }) {
+				t.Errorf("%d messages, or in another order", len(kept))
+			}
+		}
+	})
+	t.Run("stopped at an undecodable message", func(t *testing.T) {
+		t.Parallel()
+		s := newStand(t, nil)
+		s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds(), "x-delivery-limit": 3})
+		poison := message("poison")
+		poison.Headers = nested(40)
+		s.must(s.client.PublishTo(s.ctx, s.queue, poison))
+		r := s.start()
+		r.waitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="undecodable"}`, 2)
+		if outlast(s, r) {
+			s.holdsReady(s.queue, 1)
+		}
+	})
+}
+
+// absentService is the URL of a service that has stopped.
+func (s *stand) absentService() string {
+	s.service.Stop()
+	return s.service.URL
+}
+
+// Catches: "messages stay in the queue", said of a queue that was deleted while no session could notice.
+func TestNoLossUnreportedWhileAQueueIsIdle(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]func(*replica){
+		"paused": (*replica).pauseAndWait,
+		"service away": func(r *replica) {
+			r.stand.service.Stop()
+			r.stand.publish("a")
+			r.waitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="paused"}`, 1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStand(t, nil)
+			r := s.start(env{"RETRY_HOLD": "100ms"})
+			r.waitConsuming()
+			stop(r)
+			s.must(s.client.Delete(s.queue))
+			r.waitLog("waiting", "why", "queue-missing")
+			if text := r.publicText(); !holdsAll(text, []string{"There is no such queue", "are lost"}) || holdsAll(text, []string{"stay in the queue"}) {
+				t.Errorf("the page does not report the loss:\n%s", text)
+			}
+			s.outage(time.Second)
+			s.declare(s.queue)
+			r.waitStatus("no longer missing its queue", func(st status) bool {
+				return !slices.ContainsFunc(st.Missing, func(line string) bool { return holdsAll(line, []string{"are lost"}) })
+			})
+		})
+	}
+}
