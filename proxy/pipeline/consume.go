@@ -34,6 +34,8 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.pause.MarkStopped()
 	stopKeeper := q.broker.Start(abortCtx)
 	defer stopKeeper()
+	stopWatch := q.watchWhileIdle(abortCtx)
+	defer stopWatch()
 	defer q.handlers.Wait()
 	defer q.limiter.Stop()
 	if table := q.service.table; table != nil {

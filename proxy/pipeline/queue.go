@@ -81,7 +81,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	}
 	q.broker = keepalive.New(shared.sourceBroker(&cfg), keepalive.Options{
 		StandIn: shared.Pool.StandIn(shared.Cfg, cfg.Name),
-		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Guard: guard, Found: q.noteExistence,
+		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Guard: guard,
 	})
 	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
 	if cfg.Ordering.Enabled() {

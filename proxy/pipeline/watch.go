@@ -13,6 +13,8 @@ import (
 const (
 	// idleInterval is how long a session may go without a delivery before it looks at its queue.
 	idleInterval = 10 * time.Second
+	// existenceInterval is how often an idle queue is looked for.
+	existenceInterval = 5 * time.Second
 	// confirmDelay separates two looks, because a delivery may be on its way during the first.
 	confirmDelay = 2 * time.Second
 )
@@ -68,16 +70,29 @@ func (q *Queue) idle() bool {
 	return q.pause.IsPaused() || !q.service.gate.IsOpen() || q.limiter.BlockedByStore() || q.awaitsTable() || q.guard.OrderingRefusal() != nil
 }
 
-// noteExistence reports a queue that is deleted, or is back, while it is idle. No session would.
+// watchWhileIdle reports that the queue is deleted, or is back, while it is idle and no session would notice.
+func (q *Queue) watchWhileIdle(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // its end can close the connection, so it follows the last session
+	var running sync.WaitGroup
+	backoff.Every(ctx, existenceInterval, &running, func() {
+		var refusal error
+		look := func(conn *broker.Connection) { refusal = broker.CheckQueue(conn, q.cfg.Name, broker.AccessRead) }
+		if q.idle() && q.broker.WithConnection(ctx, look) == nil && q.idle() {
+			q.noteExistence(refusal)
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
 func (q *Queue) noteExistence(refusal error) {
 	switch reported := q.consumer.Status().Why == broker.EndQueueMissing.String(); {
-	case refusal != nil:
-		if broker.EndReasonOf(refusal) == broker.EndQueueMissing && q.idle() {
-			q.consumer.Down(refusal)
-		}
-	case reported && q.pause.IsPaused():
+	case broker.EndReasonOf(refusal) == broker.EndQueueMissing:
+		q.broker.Invalidate()
+		q.consumer.Down(refusal)
+	case refusal != nil, !reported:
+	case q.pause.IsPaused():
 		q.consumer.Suspend()
-	case reported:
+	default:
 		q.consumer.Down(errServiceDown)
 	}
 }

@@ -14,9 +14,6 @@ import (
 	"rabbitonce/proxy/internal/policy"
 )
 
-// lookInterval is how often an idle queue is looked for.
-const lookInterval = 5 * time.Second
-
 // Options connect a [Keeper] to its queue.
 type Options struct {
 	Queue *config.Queue
@@ -28,8 +25,6 @@ type Options struct {
 	Idle func() bool
 	// Guard knows what is in force on the queues. Nil: policies are unchecked.
 	Guard *policy.Guard
-	// Found is told now and then whether the queue exists, while it is idle: nil, or the broker's refusal. It may be nil.
-	Found func(error)
 	// Deprecated: Republish is never called, because no message is moved to keep its queue alive.
 	Republish func(ctx context.Context, from string, d *broker.Delivery) bool
 }
@@ -99,27 +94,11 @@ func (k *Keeper) Start(ctx context.Context) (stop func()) {
 		}
 		r.refreshIfDue(ctx)
 	})
-	backoff.Every(ctx, lookInterval, &running, func() { k.lookIfIdle(ctx) })
 	return func() {
 		cancel()
 		running.Wait()
 		k.standIn.Swap(nil).stop()
 	}
-}
-
-// lookIfIdle notices that the queue was deleted, which a session would otherwise do.
-func (k *Keeper) lookIfIdle(ctx context.Context) {
-	if k.opts.Found == nil || !k.opts.Idle() {
-		return
-	}
-	var refusal error
-	if k.WithConnection(ctx, func(conn *broker.Connection) { refusal = broker.CheckQueue(conn, k.opts.Queue.Name, broker.AccessRead) }) != nil {
-		return
-	}
-	if refusal != nil {
-		k.Invalidate()
-	}
-	k.opts.Found(refusal)
 }
 
 // Close is Broker.Close, also for the stand-in.

@@ -12,6 +12,7 @@ import (
 const (
 	// refreshInterval is for an expiry that is long, or set by a policy that is unchecked.
 	refreshInterval = 5 * time.Minute
+	redialInterval  = 5 * time.Second
 	refreshTimeout  = 30 * time.Second
 	// deliveryTimeout ends the wait for messages that have expired or were taken since they were counted.
 	deliveryTimeout = 2 * time.Second
@@ -52,7 +53,7 @@ func (r *refresher) refreshIfDue(ctx context.Context) {
 	r.last = time.Now()
 	conn, err := r.keeper.Dial(ctx, broker.ForKeepAlive)
 	if err != nil { // the queue's consumer reports that
-		r.last = r.last.Add(min(0, lookInterval-r.interval))
+		r.last = r.last.Add(min(0, redialInterval-r.interval))
 		return
 	}
 	defer broker.Disconnect(conn)
