@@ -1,0 +1,2 @@
+// Package scripted tests the logic of the whole program in virtual time, one story at a time, in the simulated world of package world.
+package scripted
