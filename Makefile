@@ -24,7 +24,7 @@ GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 # The packages whose tests are quick.
 UNIT = $$(go list ./... | grep -vE '/internal/(kit|suite|cmd)/')
 
-.PHONY: help demo servers docs-check reference bench test services page check simulate faults mutations records matrix model alerts charts kube image examples compare build packages install-check lint format fuzz clean
+.PHONY: help demo servers docs-check reference bench test no-loss services page check simulate faults mutations records matrix model alerts charts kube image examples compare build packages install-check lint format fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -53,6 +53,13 @@ test: ## test against real servers with -race, except suites with their own targ
 	@.ci/install
 	@.ci/install databases
 	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image|install)$$') # -count=1: the cache does not see the binaries that tests build
+
+no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; needs root
+	@.ci/install
+	@.ci/install databases
+	@.ci/servers sid
+	RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
+		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/suite/e2e ./proxy/internal/kit/fakebroker
 
 services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
 	@.ci/install
