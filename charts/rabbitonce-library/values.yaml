@@ -19,6 +19,9 @@ publishTo: []
 # -- Required: where the messages go (`FORWARD_URL`), for example `http://127.0.0.1:8080/orders`. The service is in the same pod: 127.0.0.1 and the port it listens on.
 forwardUrl: ""
 
+# -- RabbitMQ's management API (`RABBITMQ_MANAGEMENT_URL`), such as `http://rabbitmq:15672`, from which [policies](../../docs/policies.md) are read with the broker's login. A URL with a password belongs in `secrets`.
+managementUrl: ""
+
 # -- Time limit of one request (`FORWARD_TIMEOUT`). Keep it above the service's own limit. The pod's grace period is derived from it.
 forwardTimeoutSeconds: 60
 

@@ -43,6 +43,12 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env "SHUTDOWN_GRACE" (printf "%ds" (add (include "rabbitonce.shutdownGraceSeconds" $) (int $sidecar.serviceStopSeconds))) -}}
 {{- end -}}
 {{- end -}}
+{{- with $sidecar.managementUrl -}}
+{{- if dig "RABBITMQ_MANAGEMENT_URL" "name" "" $sidecar.secrets -}}
+{{- fail "RABBITMQ_MANAGEMENT_URL is in rabbitonce.secrets and in rabbitonce.managementUrl too" -}}
+{{- end -}}
+{{- $_ := set $env "RABBITMQ_MANAGEMENT_URL" . -}}
+{{- end -}}
 {{- if $sidecar.drain -}}
 {{- $_ := set $env "HEALTH_DRAIN" "true" -}}
 {{- end -}}

@@ -38,6 +38,21 @@ tests:
     asserts:
       - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: FORWARD_TABLE_URL_FILE, value: /etc/rabbitonce/secrets/FORWARD_TABLE_URL}}
 
+  - it: are not needed for the management API
+    set: {rabbitonce.managementUrl: "http://rabbitmq:15672"}
+    asserts:
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: RABBITMQ_MANAGEMENT_URL, value: "http://rabbitmq:15672"}}
+
+  - it: include the URL of the management API with its own login
+    set: {rabbitonce.secretsAs: files, rabbitonce.secrets.RABBITMQ_MANAGEMENT_URL: {name: broker, key: management}}
+    asserts:
+      - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: RABBITMQ_MANAGEMENT_URL_FILE, value: /etc/rabbitonce/secrets/RABBITMQ_MANAGEMENT_URL}}
+
+  - it: do not give the management API a second URL
+    set: {rabbitonce.managementUrl: "http://rabbitmq:15672", rabbitonce.secrets.RABBITMQ_MANAGEMENT_URL: {name: broker, key: management}}
+    asserts:
+      - failedTemplate: {errorPattern: "in rabbitonce.secrets and in rabbitonce.managementUrl"}
+
   - it: may come from whole Secrets
     set: {rabbitonce.envFrom: [{secretRef: {name: all}}], rabbitonce.secrets.RABBITMQ_URL.name: "", rabbitonce.secrets.REDIS_URL.name: ""}
     asserts:
