@@ -234,6 +234,7 @@ components:
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
+        memory: {$ref: '#/components/schemas/Part', description: "only while a large message waits for memory; the problem names the queues that hold it"}
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
         refused: {type: string, description: "the policy under which an ordered queue is not processed; only while there is one"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}

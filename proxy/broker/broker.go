@@ -57,7 +57,10 @@ func New(cfg *config.Config) *Broker {
 }
 
 // UseMemory limits the bodies of consumers. Call it before Consume.
-func (b *Broker) UseMemory(m *Memory) { b.window.store = newBodyStore(m) }
+func (b *Broker) UseMemory(m *Memory) {
+	b.window.store = newBodyStore(m)
+	b.window.store.queue = b.queue
+}
 
 // Disconnect closes conn, which fails every call that waits on it. It does not wait long for an unresponsive broker.
 func Disconnect(conn *Connection) { _ = conn.CloseDeadline(time.Now().Add(CloseTimeout)) }

@@ -33,7 +33,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	}
 	b.window.full = prefetch
 	b.window.store.clear()
-	if err := b.window.awaitRoom(ctx); err != nil {
+	if err := b.window.awaitRoomForSession(ctx); err != nil {
 		b.turn.release()
 		return nil, err
 	}
@@ -117,6 +117,7 @@ func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, false) }
 func (c *Consumer) Close() {
 	_ = c.ch.Close()
 	c.window.store.clear()
+	c.window.store.memory.withdraw(c.window.store)
 }
 
 // EndCause returns why the consumer ended, with the broker's message if there is one.
@@ -163,13 +164,15 @@ const (
 	ArrivalLimit = 3
 )
 
+const deliveryCountHeader = "x-delivery-count"
+
 // DeliveryCount is how often a quorum queue has delivered the message before. It is not an attempt count. On a first
 // delivery the header could only be the publisher's, so it is ignored.
 func DeliveryCount(d *Delivery) int64 {
 	if !d.Redelivered {
 		return 0
 	}
-	switch n := d.Headers["x-delivery-count"].(type) {
+	switch n := d.Headers[deliveryCountHeader].(type) {
 	case int64:
 		return n
 	case int32:

@@ -12,17 +12,30 @@ const (
 	flagsAt = 12 // in a content header, after the size of the body
 )
 
-// translateProperties rewrites the header table of a content header in place. It reports false for a table that the library would
-// refuse. Two optional properties precede the table (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
-func translateProperties(payload []byte) bool {
+// translateProperties rewrites the header table of a content header in place. It estimates the memory of the decoded table, and
+// reports false for one that the library would refuse.
+func translateProperties(payload []byte) (size int64, ok bool) {
+	at, ok := headersAt(payload)
+	if at == 0 || !ok {
+		return 0, ok
+	}
+	table, _, ok := cutLongString(payload[at:])
+	size = int64(len(table))
+	ok = ok && translateFields(table, true, 0, &size)
+	return size, ok
+}
+
+// headersAt finds the header table in a content header, or returns 0. Two optional properties precede it
+// (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
+func headersAt(payload []byte) (at int, ok bool) {
 	const moreFlags = 1
 	const hasType, hasEncoding, hasHeaders = 1 << 15, 1 << 14, 1 << 13
 	if len(payload) < flagsAt+2 {
-		return true
+		return 0, true
 	}
 	flags := binary.BigEndian.Uint16(payload[flagsAt:])
 	if flags&hasHeaders == 0 || flags&moreFlags != 0 {
-		return true
+		return 0, true
 	}
 	rest, ok := payload[flagsAt+2:], true
 	for _, before := range []uint16{hasType, hasEncoding} {
@@ -30,24 +43,28 @@ func translateProperties(payload []byte) bool {
 			rest, ok = skipShortString(rest)
 		}
 	}
-	table, _, found := cutLongString(rest)
-	return ok && found && translateFields(table, true, 0)
+	return len(payload) - len(rest), ok
 }
 
 // translateFields translates the content of a table (named) or an array, and reports whether the library can decode it.
-func translateFields(b []byte, named bool, depth int) bool {
+// It adds the overhead of decoding to size.
+func translateFields(b []byte, named bool, depth int, size *int64) bool {
+	if named {
+		*size += tableOverhead
+	}
 	ok := depth <= maxNesting
 	for n := 0; ok && len(b) > 0 && n < maxElements; n++ {
 		if named {
 			b, _ = skipShortString(b) // nil if malformed, which translateValue refuses
 		}
-		b, ok = translateValue(b, depth)
+		*size += fieldOverhead
+		b, ok = translateValue(b, depth, size)
 	}
 	return ok && len(b) == 0
 }
 
 // translateValue translates the first value in b and returns what follows it.
-func translateValue(b []byte, depth int) (rest []byte, ok bool) {
+func translateValue(b []byte, depth int, size *int64) (rest []byte, ok bool) {
 	if len(b) == 0 {
 		return nil, false
 	}
@@ -60,13 +77,13 @@ func translateValue(b []byte, depth int) (rest []byte, ok bool) {
 		return rest, ok
 	case 'A', 'F':
 		inner, rest, ok := cutLongString(b[1:])
-		return rest, ok && translateFields(inner, kind == 'F', depth+1)
+		return rest, ok && translateFields(inner, kind == 'F', depth+1, size)
 	}
-	size := int(fixedSizes[kind])
-	if size == 0 || len(b) < size {
+	length := int(fixedSizes[kind])
+	if length == 0 || len(b) < length {
 		return nil, false
 	}
-	return b[size:], true
+	return b[length:], true
 }
 
 // fixedSizes has the size of each fixed-size field type, including the type byte.

@@ -94,10 +94,14 @@ func (c *frameConn) nextFrame() error {
 			return err
 		}
 		payload := c.buffer[c.begin+frameHeaderSize:][:size]
-		if !translateProperties(payload) && c.pooled != nil {
+		headers, decodable := translateProperties(payload)
+		if !decodable && c.pooled != nil {
 			return c.substituteHeader(channel, whole)
 		}
-		c.divertBody(channel, payload)
+		if c.divertBody(channel, payload, headers) {
+			c.begin += whole
+			return nil
+		}
 	}
 	c.frameLeft = whole
 	return nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 	bodySizeAt  = 4 // in a content header, after class and weight
 
 	secretSize = 16
-	tokenSize  = secretSize + 8 + 8 // secret, serial number, size of the body
+	tokenSize  = secretSize + 8 + 8 // secret, serial number, size of the message
 )
 
 var errBodyFrame = errors.New("malformed body frame")
@@ -26,6 +27,8 @@ type bodyStore struct {
 	memory  *Memory
 	discard bool // the library gets an empty body instead of a token
 	secret  [secretSize]byte
+	queue   string
+	shed    atomic.Int64 // what the queue held when it shed a body
 
 	mu     sync.Mutex
 	serial uint64
@@ -78,33 +81,49 @@ func (s *bodyStore) clear() {
 	clear(s.bodies)
 }
 
-// partialBody is a large body whose frames are arriving.
+// partialBody is the body of a large message whose frames are arriving.
 type partialBody struct {
-	store      *bodyStore
-	bytes      []byte // nil: there is no room, and the frames are skipped
-	size, read int64
+	store        *bodyStore
+	bytes        []byte // nil: there is no room, and the frames are skipped
+	length, read int64
+	size         int64 // with the headers
 }
 
-// divertBody looks at a content header. If the body is large, it makes the header announce a token instead.
-func (c *frameConn) divertBody(channel uint16, header []byte) {
+// divertBody looks at a content header, whose table needs so much memory. For a large message it inserts a header that announces a
+// token instead of the body, and reports true. If there is no room, the table is skipped too.
+func (c *frameConn) divertBody(channel uint16, header []byte, headers int64) bool {
 	store := c.storeOf(channel)
 	if store == nil || len(header) < bodySizeAt+8 {
-		return
+		return false
 	}
 	delete(c.partial, channel)
-	if size := int64(binary.BigEndian.Uint64(header[bodySizeAt:])); size >= store.memory.large {
-		c.partial[channel] = &partialBody{store: store, bytes: store.memory.allocate(store, size), size: size}
-		binary.BigEndian.PutUint64(header[bodySizeAt:], tokenSize)
-		if store.discard {
-			binary.BigEndian.PutUint64(header[bodySizeAt:], 0)
-		}
+	length := int64(binary.BigEndian.Uint64(header[bodySizeAt:]))
+	size := max(length, min(length+headers, store.memory.alone)) // headers make no message too large
+	if length < 0 || size < store.memory.large {
+		return false
 	}
+	body := &partialBody{store: store, bytes: store.memory.allocate(store, length, size), length: length, size: size}
+	binary.BigEndian.PutUint64(header[bodySizeAt:], tokenSize)
+	if store.discard {
+		binary.BigEndian.PutUint64(header[bodySizeAt:], 0)
+	} else if body.bytes == nil {
+		header = withoutHeaders(header)
+	}
+	c.insertHeader(channel, header)
+	if c.partial[channel] = body; length == 0 { // no body frame follows
+		c.finishBody(channel)
+	}
+	return true
+}
+
+func (c *frameConn) insertHeader(channel uint16, payload []byte) {
+	c.inserted = append(append(frameHead(contentHeader, channel, len(payload)), payload...), frameEnd)
 }
 
 // readBodyFrame consumes a frame with n bytes of a large body. After the last one it inserts a frame with the token.
 func (c *frameConn) readBodyFrame(channel uint16, n int64) (err error) {
 	body := c.partial[channel]
-	if n > body.size-body.read {
+	if n > body.length-body.read {
 		return errBodyFrame
 	}
 	c.begin += frameHeaderSize
@@ -123,12 +142,17 @@ func (c *frameConn) readBodyFrame(channel uint16, n int64) (err error) {
 		return errBodyFrame
 	}
 	c.begin++
-	if body.read += n; body.read == body.size {
-		delete(c.partial, channel)
-		if body.store.discard {
-			return nil
-		}
-		c.inserted = append(body.store.appendToken(frameHead(contentBody, channel, tokenSize), body.bytes, body.size), frameEnd)
+	if body.read += n; body.read == body.length {
+		c.finishBody(channel)
 	}
 	return nil
+}
+
+func (c *frameConn) finishBody(channel uint16) {
+	body := c.partial[channel]
+	delete(c.partial, channel)
+	if !body.store.discard {
+		head := append(c.inserted, frameHead(contentBody, channel, tokenSize)...)
+		c.inserted = append(body.store.appendToken(head, body.bytes, body.size), frameEnd)
+	}
 }

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"testing/iotest"
 
@@ -79,18 +79,39 @@ func TestKeepAliveConnectionsSeeLargeBodiesAsEmpty(t *testing.T) {
 	}
 }
 
-func TestMemoryCountsABodyWhileItIsInUse(t *testing.T) {
-	m := NewMemory(2<<20, 1)
-	a, b := newBodyStore(m), newBodyStore(m)
-	first := m.allocate(a, 1<<20)
-	if first == nil || m.allocate(a, 1<<19) != nil {
-		t.Fatal("want room for the first body only")
+// Catches: headers that take no room, or that are decoded although there is none; a delivery count that is skipped with them.
+func TestHeadersCountAndAreSkipped(t *testing.T) {
+	const count = "\x10x-delivery-countl\x00\x00\x00\x00\x00\x00\x00\x02"
+	header := func(table string, length int) []byte {
+		payload := binary.BigEndian.AppendUint64([]byte{0, 60, 0, 0}, uint64(length))
+		payload = append(binary.BigEndian.AppendUint16(payload, 1<<13|1<<7), longText(table)...)
+		return rawFrame(contentHeader, append(payload, "\x02id"...))
 	}
-	runtime.KeepAlive(first)
-	if err := m.reserve(t.Context(), b, 1<<20); err != nil {
-		t.Fatal(err)
-	}
-	if m.allocate(a, 1<<19) != nil || m.allocate(b, 1<<20) == nil || m.IsShort() {
-		t.Error("want the room to go to the queue that reserved it, which ends the reservation")
+	for name, table := range map[string]string{
+		"one long":   "\x01aS" + string(longText(strings.Repeat("x", 100_000))) + count,
+		"many short": strings.Repeat("\x01aV", 500) + count + strings.Repeat("\x01bV", 500),
+	} {
+		for _, body := range []string{"", "body"} {
+			sent := header(table, len(body))
+			if body != "" {
+				sent = append(sent, rawFrame(contentBody, []byte(body))...)
+			}
+			store := newBodyStore(&Memory{large: minLargeBody, shared: 150_000, alone: 150_000})
+			read, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(slices.Concat(sent, sent))}, store))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, table := range []string{table, count} {
+				rest, ok := bytes.CutPrefix(read, header(table, tokenSize))
+				if !ok {
+					t.Fatalf("%s, body %q: the header of message %d is not as expected", name, body, i)
+				}
+				got, size := store.redeem(rest[frameHeaderSize:][:tokenSize])
+				if fits := i == 0; size < 90_000 || fits != (got != nil) || fits && string(got) != body {
+					t.Errorf("%s, body %q: message %d has the size %d and the body %q", name, body, i, size, got)
+				}
+				read = rest[frameHeaderSize+tokenSize+1:]
+			}
+		}
 	}
 }

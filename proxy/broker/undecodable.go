@@ -33,7 +33,8 @@ func (c *frameConn) substituteHeader(channel uint16, whole int) error {
 		secret = store.secret
 	}
 	payload = append(append(binary.BigEndian.AppendUint16(payload, hasMessageID), secretSize), secret[:]...)
-	c.divertBody(channel, payload)
-	c.inserted = append(append(frameHead(contentHeader, channel, len(payload)), payload...), frameEnd)
+	if !c.divertBody(channel, payload, 0) {
+		c.insertHeader(channel, payload)
+	}
 	return nil
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"cmp"
-	"context"
 	"sync/atomic"
 )
 
@@ -20,12 +19,15 @@ const (
 // It outlives sessions, and is used by one at a time.
 type window struct {
 	store   *bodyStore
-	full    int   // the configured prefetch
-	lowered int   // 0: the prefetch is full
-	skipped int64 // the largest body that the current consumer had no room for
-	small   int   // deliveries in a row that would have fitted with a higher prefetch
-	raised  int   // the highest with which they all would
+	full    int // the configured prefetch
+	lowered int // 0: the prefetch is full
+	small   int // deliveries in a row that would have fitted with a higher prefetch
+	raised  int // the highest with which they all would
 	start   startPhase
+
+	wait     roomWait
+	requeued int         // after earlier waits, and not seen again
+	report   func(error) // may be nil
 
 	cautious atomic.Bool // may be set while an abandoned Consume still runs
 }
@@ -60,43 +62,42 @@ func (w *window) prefetch() int {
 	if w.start == startSingly {
 		return 1
 	}
+	if w.wait.goesOn {
+		return w.full
+	}
 	return min(cmp.Or(w.lowered, w.full), w.full)
 }
 
-// awaitRoom waits until a prefetch of bodies like the skipped ones fits.
-func (w *window) awaitRoom(ctx context.Context) error {
-	size := w.skipped * int64(max(w.lowered, 1))
-	if w.skipped = 0; size == 0 {
-		return nil
-	}
-	return w.store.memory.reserve(ctx, w.store, size)
-}
-
-// AttachBody must be called for each delivery before its body is used.
+// AttachBody must be called for each delivery before its body is used. The size of a large message includes its headers.
 func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 	w, memory := c.window, c.window.store.memory
 	d.Body, size = w.store.redeem(d.Body)
 	if DeliveryCount(d) < ReturnsLimit {
 		w.start = startOver
 	}
+	if w.requeued = max(0, w.requeued-1); !d.Redelivered {
+		w.requeued = 0
+	}
 	switch {
-	case int64(len(d.Body)) == size:
+	case d.Body != nil || size == 0:
 		w.noteAttached(size)
 		return size, Fits
 	case size > memory.alone:
 		return size, FitsNever
 	}
-	w.skipped, w.small = max(w.skipped, size), 0
+	w.want(size)
+	w.wait.skipped, w.wait.returns, w.small = w.wait.skipped+1, max(w.wait.returns, DeliveryCount(d)), 0
 	return size, FitsLater
 }
 
 // DropBody replaces AttachBody for a delivery that will not be processed.
 func (c *Consumer) DropBody(d *Delivery) { c.window.store.redeem(d.Body) }
 
-// LowerPrefetch makes the next consumer ask for as many as fit, after d had no room.
+// LowerPrefetch makes the next consumer ask for as many as fit, after d had no room. It is not for ordered queues.
 func (c *Consumer) LowerPrefetch(d *Delivery) {
 	w := c.window
-	w.lowered = int(max(1, min(w.store.memory.shared/w.skipped, int64(w.prefetch()), int64(c.prefetch)*3/4)))
+	w.wait.unordered = true
+	w.lowered = int(max(1, min(w.store.memory.shared/w.wait.size, int64(w.prefetch()), int64(c.prefetch)*3/4)))
 	if DeliveryCount(d) > 0 { // take no further chance with its delivery limit
 		w.lowered = 1
 	}
@@ -104,7 +105,7 @@ func (c *Consumer) LowerPrefetch(d *Delivery) {
 
 // noteAttached raises the prefetch after so many smaller bodies that no returned large one can be behind them.
 func (w *window) noteAttached(size int64) {
-	if w.lowered == 0 || w.skipped > 0 {
+	if w.lowered == 0 || w.wait.size > 0 {
 		return
 	}
 	fitting := w.full
@@ -116,7 +117,7 @@ func (w *window) noteAttached(size int64) {
 	}
 	if w.raised <= w.lowered {
 		w.small = 0
-	} else if w.small++; w.small > w.full {
+	} else if w.small++; w.small > w.full && w.requeued == 0 {
 		w.lowered, w.small = w.raised, 0
 		if w.lowered == w.full {
 			w.lowered = 0
@@ -126,6 +127,3 @@ func (w *window) noteAttached(size int64) {
 
 // Prefetch returns the prefetch in force, and the one that the next consumer will have.
 func (c *Consumer) Prefetch() (current, next int) { return c.prefetch, c.window.prefetch() }
-
-// AwaitRoom waits until there is memory for the bodies that were skipped. No delivery may be attached meanwhile.
-func (c *Consumer) AwaitRoom(ctx context.Context) error { return c.window.awaitRoom(ctx) }

@@ -227,6 +227,12 @@ func TestConditions(t *testing.T) {
 			"Messages are too large and have been set aside | The queue is consumed",
 			[]string{"max_message_size"},
 		},
+		"no memory": {
+			func(s *status.Snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} },
+			[]string{"memory"},
+			"A large message waits for memory | The queue is slowed down",
+			[]string{"GOMEMLIMIT", "mails holds 28.0 MiB"},
+		},
 		"foreign keys": {
 			func(s *status.Snapshot) { s.Unclaimable = 1 },
 			[]string{"unclaimable"},

@@ -221,7 +221,7 @@ func (d *delayer) tryMoveWithin(drainCtx context.Context, m *message, step, time
 // move publishes a copy to a wait queue and reports whether the broker confirmed it. The caller then acks the delivery.
 // A message that follows a job goes to the work queue whatever the step, so that it never queues behind the backlog.
 func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool {
-	if d.cfg.Ordering.Enabled() && (step != config.ReturnStep || !m.hasVerdict()) {
+	if d.cfg.Ordering.Enabled() && (step != config.ReturnStep || m.mayLackBody() || !m.hasVerdict()) {
 		return false // it would lose its position. A dead message has none, and one wait queue
 	}
 	msg := republish.DelayedCopy(m.Delivery, m.firstSeen)

@@ -39,7 +39,7 @@ func (q *Queue) deliver(a arrival) {
 			t  turn
 			ok bool
 		)
-		r, ok = q.awaitTurn(drainCtx, m, &t) // 2. wait for a turn
+		r, ok = q.awaitTurnOrShed(drainCtx, m, &t) // 2. wait for a turn
 		if ok {
 			q.prepareRescue(abortCtx, m)
 			r, ok = q.claim(abortCtx, drainCtx, m, &t, &polls) // 3. claim
@@ -57,7 +57,7 @@ func (q *Queue) deliver(a arrival) {
 			q.recorder.locks.unlock(m.key)
 		}
 		if !r.final {
-			r = q.delayer.wait(drainCtx, m, r)
+			r = q.waitOrShed(drainCtx, m, r)
 		}
 	}
 	q.intake.markEntered(m)
@@ -66,7 +66,9 @@ func (q *Queue) deliver(a arrival) {
 			q.holdUntilResumed(a, m)
 			return
 		}
-		r = q.giveBack(abortCtx, drainCtx, m)
+		if !m.isShed() {
+			r = q.giveBack(abortCtx, drainCtx, m)
+		}
 	}
 	q.settle(m, r) // 7. settle
 }

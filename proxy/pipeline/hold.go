@@ -25,10 +25,12 @@ func (q *Queue) holdUntilResumed(a arrival, m *message) {
 	q.delayer.addWaiting(1)
 	q.handlers.Go(func() {
 		defer q.delayer.addWaiting(-1)
+		withdraw := q.offerBody(m, q.cfg.Retry.Hold)
 		select {
 		case <-q.pause.Resumed():
 		case <-a.drainCtx.Done():
 		}
+		withdraw()
 		q.intake.add(a)
 	})
 }
@@ -77,17 +79,23 @@ func (w *sessionWatch) handOver(ctx context.Context) {
 	}
 }
 
-// mayHandOver judges by the counts on the deliveries, because a policy that is unchecked can set a limit that the declaration denies.
 func (w *sessionWatch) mayHandOver(ctx context.Context) bool {
-	q, limits := w.q, w.q.limits()
-	if !limits.Unlimited() && (q.order.nearLimit.Load() > 0 || limits.Returns <= 2*broker.ReturnsLimit) {
-		return false // the remaining returns are for restarts and crashes
+	q := w.q
+	if !q.mayReturn() {
+		return false
 	}
 	if q.hidesStandby() && (q.order.isEmpty() || q.order.standby.exists(ctx)) {
 		return true
 	}
 	_, consumers, err := w.consumer.Count(ctx)
 	return err == nil && consumers > q.broker.OwnConsumers()
+}
+
+// mayReturn reports whether one more return of all held deliveries is harmless. The last ones are for restarts and crashes.
+// It judges by the counts on the deliveries, because a policy that is unchecked can set a limit that the declaration denies.
+func (q *Queue) mayReturn() bool {
+	limits := q.limits()
+	return limits.Unlimited() || q.order.nearLimit.Load() == 0 && limits.Returns > 2*broker.ReturnsLimit
 }
 
 // issueTicket puts a delivery of a session in line.

@@ -43,6 +43,7 @@ func newLongWork(q *Queue, shared *Shared, m *Metrics) *longWork {
 	w := &longWork{jobs: jobs.New(opts), consumer: flow.NewDependency("work queue", q.log, up)}
 	w.broker = shared.Pool.Consumer(shared.Cfg, broker.WorkQueue(q.cfg.Name).Queue)
 	w.broker.UseMemory(q.deadLetters.oversized.memory)
+	w.broker.ReportWaits(q.deadLetters.oversized.waits.report)
 	return w
 }
 

@@ -87,7 +87,7 @@ type queueMetrics struct {
 	unrecorded  *counter
 	endToEnd    *histogram
 
-	sessionUp, serviceUp, deadLettersUp, waitQueuesUp prometheus.Gauge
+	sessionUp, serviceUp, deadLettersUp, waitQueuesUp, memoryUp prometheus.Gauge
 }
 
 func (m *Metrics) queue(name string, longWork bool) *queueMetrics {
@@ -108,6 +108,7 @@ func (m *Metrics) queue(name string, longWork bool) *queueMetrics {
 		serviceUp:     m.gauge("service_up", "1 while the queue's service answers.", queue),
 		deadLettersUp: m.gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.", queue),
 		waitQueuesUp:  m.gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.", queue),
+		memoryUp:      m.gauge("memory_up", "0 while a large message waits for memory.", queue),
 	}
 }
 

@@ -25,13 +25,15 @@ func (q *Queue) awaitPredecessors(drainCtx context.Context, m *message) bool {
 	q.intake.markEntered(m)
 	q.delayer.addWaiting(1)
 	defer q.delayer.addWaiting(-1)
+	withdraw := q.offerBody(m, q.cfg.Retry.Hold)
 	select {
 	case <-m.ticket.turn:
 	case <-drainCtx.Done():
 	}
+	withdraw()
 	_ = q.guard.AwaitOrdering(drainCtx)
 	// The end of a session reaches the contexts of its deliveries one after another.
-	return drainCtx.Err() == nil && m.ticket.sessionErr() == nil
+	return drainCtx.Err() == nil && m.ticket.sessionErr() == nil && m.hasBody()
 }
 
 // keyQueues keeps one FIFO queue of tickets per ordering key. The queues outlive sessions: a message that is in a POST when its
@@ -51,6 +53,8 @@ type ticket struct {
 	turn       chan struct{} // closed when all earlier tickets have left
 	sessionErr func() error  // not nil once the session drains
 	nearLimit  bool          // the delivery has been returned broker.ReturnsLimit times
+	offered    bool          // it may lose its body at any moment
+	shed       bool          // it has lost its body, see shed.go
 
 	// guarded by queues.mu
 	next        *ticket

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/policy"
 )
 
@@ -30,6 +31,7 @@ type oversized struct {
 	broker *keepalive.Keeper
 	guard  *policy.Guard
 	memory *broker.Memory
+	waits  *memoryWaits
 
 	aside       atomic.Int64
 	asideCopies atomic.Int64            // of the work queue
@@ -43,7 +45,9 @@ type oversized struct {
 func newOversized(q *Queue, memory *broker.Memory) *oversized {
 	memory = cmp.Or(memory, broker.NewMemory(math.MaxInt64, 1))
 	q.broker.UseMemory(memory)
-	return &oversized{log: q.log, broker: q.broker, guard: q.guard, memory: memory}
+	waits := &memoryWaits{Dependency: flow.NewQuietDependency("memory", q.log, q.journal.metrics.memoryUp)}
+	q.broker.ReportWaits(waits.report)
+	return &oversized{log: q.log, broker: q.broker, guard: q.guard, memory: memory, waits: waits}
 }
 
 // BodySkipped implements session.Observer.

@@ -33,6 +33,9 @@ func (q *Queue) Status() status.Queue {
 		s.Table = table.Status()
 	}
 	s.Refused = answer.ErrText(q.guard.OrderingRefusal())
+	if memory := q.deadLetters.oversized.waits.Status(); !memory.Up && len(s.Paused) == 0 {
+		s.Memory = &memory
+	}
 	s.SetAside = q.deadLetters.oversized.count()
 	s.Retrying, s.Unclaimable = q.journal.failures.due(time.Now())
 	return s

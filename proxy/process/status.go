@@ -56,6 +56,9 @@ func (p *Process) Status() status.Status {
 		}
 		need("dead letters of queue "+qs.Name, qs.DeadLetters)
 		need("wait queues of queue "+qs.Name, qs.WaitQueues)
+		if qs.Memory != nil {
+			need("memory of queue "+qs.Name, *qs.Memory)
+		}
 		if qs.Brake != nil {
 			s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages failed in a row, the last %s: %s",
 				qs.Name, qs.Brake.InARow, qs.Brake.Last, qs.Brake.Hint))

@@ -84,6 +84,7 @@ func Conditions() []Condition {
 		{"policy", SeverityStopped, refusedByPolicy},
 		{ConditionBroker, SeverityStopped, consumerDown},
 		{"brake", SeveritySlowed, brakeOn},
+		{"memory", SeveritySlowed, memoryShort},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
 		{"wait-queue-publishing", SeverityWarning, waitQueuePublishingDown},
 		{"work-queue", SeverityWarning, workQueueDown},

@@ -96,6 +96,22 @@ func createQueueCommand(s Snapshot) string {
 		` >"$f" && chmod a+r "$f" && rabbitmqctl import_definitions "$f" && rm "$f"`
 }
 
+func memoryShort(s Snapshot) *Notice {
+	if s.Memory == nil {
+		return nil
+	}
+	n := Notice{
+		What:      "a large message waits for memory",
+		Meanwhile: "It stays in its queue and is fetched again when there is room. Smaller messages are processed until too many large ones wait.",
+		Remedy: "The error names the queues that hold the memory: check what their messages wait for. " +
+			"If this lasts or recurs, raise the memory limit and GOMEMLIMIT.",
+	}
+	if s.Ordered {
+		n.Meanwhile = "It stays in its queue and is fetched again when there is room. Because of ORDERING, the messages behind it wait too."
+	}
+	return s.Memory.ifDown(n)
+}
+
 func deadLetterPublishingDown(s Snapshot) *Notice {
 	return s.DeadLetters.ifDown(Notice{
 		What: "dead letters cannot be published",

@@ -60,6 +60,7 @@ type Queue struct {
 	GoesOnWithoutStore bool           `json:"goes_on_without_store,omitempty"`
 	Unclaimable        int            `json:"unclaimable,omitempty"` // messages whose keys hold another program's data
 	SetAside           int            `json:"set_aside,omitempty"`   // messages too large for the memory limit or for a dead letter
+	Memory             *Dependency    `json:"memory,omitempty"`      // nil unless a large message waits for memory
 	Brake              *Brake         `json:"brake,omitempty"`       // nil while the brake is off
 	Advice             *advice.Advice `json:"advice,omitempty"`      // which DEDUP_ID_FROM fits; only with DEDUP_MODE=observe
 	Hint               string         `json:"hint,omitempty"`        // a setting that the service's responses suggest

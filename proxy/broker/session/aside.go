@@ -18,6 +18,9 @@ const AsideTime = 25 * time.Minute
 // slow request or a retry must not stop the queue.
 const trialTime = time.Second
 
+// roomInterval is how often a session that goes on without its skipped bodies looks for room.
+const roomInterval = 500 * time.Millisecond
+
 // ErrRenew is the result of an ordered session that is to be followed by a new one at once.
 var ErrRenew = errors.New("the consumer is being replaced")
 
@@ -42,7 +45,8 @@ type renewal struct {
 	aside    []uint64 // deliveries to requeue at asideDue
 	asideDue <-chan time.Time
 	trialEnd <-chan time.Time
-	vacated  int // places in the prefetch of the current consumer that will not come free soon
+	roomDue  <-chan time.Time // the next look for room while other messages go on
+	vacated  int              // places in the prefetch of the current consumer that will not come free soon
 }
 
 // Observe must be called before Run.
@@ -80,6 +84,9 @@ func (s *Session) keepSkipped(d *broker.Delivery, fit broker.Fit) error {
 	if s.Ordered {
 		return nil // see renewInOrder
 	}
+	if s.Consumer.GoesOn() {
+		return nil // see lookForRoom
+	}
 	s.Consumer.LowerPrefetch(d)
 	return s.renew()
 }
@@ -95,6 +102,9 @@ func (s *Session) renewInOrder() {
 		r.drain(ErrRenew)
 	}
 }
+
+// Renew ends an ordered session with ErrRenew. A handler may call it.
+func (s *Session) Renew() { s.renewal.drain(ErrRenew) }
 
 // renew cancels the consumer of an unordered session. Run starts the next.
 func (s *Session) renew() error {
@@ -118,16 +128,29 @@ func (s *Session) awaitRoom(ctx context.Context) {
 	})
 }
 
+// lookForRoom replaces the consumer once the skipped bodies fit.
+func (s *Session) lookForRoom() error {
+	if s.renewal.active || s.draining || s.Consumer.HasRoom() { // during a renewal, awaitRoom looks
+		return s.renew()
+	}
+	s.renewal.roomDue = time.After(roomInterval)
+	return nil
+}
+
 // finishRenewal starts the next consumer and returns its deliveries; nil during a drain.
 func (s *Session) finishRenewal() (<-chan broker.Delivery, error) {
 	r := &s.renewal
 	if r.room = nil; s.draining {
 		return nil, nil
 	}
-	if err := s.requeuePinned(r.skipped); err != nil {
+	if s.Consumer.GoesOn() {
+		r.roomDue = time.After(roomInterval)
+	} else if err := s.requeuePinned(r.skipped); err != nil {
 		return nil, err
+	} else {
+		r.skipped, r.roomDue = nil, nil
 	}
-	r.active, r.skipped, r.vacated = false, nil, 0
+	r.active, r.vacated = false, 0
 	err := s.Consumer.Subscribe()
 	return s.Consumer.Deliveries, err
 }

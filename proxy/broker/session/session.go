@@ -82,6 +82,8 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 			}
 		case <-s.renewal.room:
 			deliveries, err = s.finishRenewal()
+		case <-s.renewal.roomDue:
+			err = s.lookForRoom()
 		case <-s.renewal.asideDue:
 			err = s.recall()
 		case <-s.renewal.trialEnd:
