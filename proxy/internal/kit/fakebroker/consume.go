@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // consumer gets the messages of one queue on one channel.
@@ -14,10 +16,13 @@ type consumer struct {
 	noAck    bool
 	prefetch int // 0: no bound
 	priority int64
+	noCredit bool // it asked for x-credit 0, which works before 4.0
 	unacked  int
 }
 
-func (c *consumer) hasRoom() bool { return c.noAck || c.prefetch == 0 || c.unacked < c.prefetch }
+func (c *consumer) hasRoom() bool {
+	return !c.noCredit && (c.noAck || c.prefetch == 0 || c.unacked < c.prefetch)
+}
 
 func (c *consumer) deliver(m *message) {
 	ch := c.channel
@@ -94,6 +99,8 @@ func (ch *channel) consume(d *decoder) error {
 	}
 	c := &consumer{channel: ch, queue: q, tag: tag, noAck: bits&2 != 0, prefetch: ch.prefetch}
 	c.priority, _ = integer(arguments["x-priority"])
+	credit, _ := arguments["x-credit"].(amqp.Table)
+	c.noCredit = number(credit["credit"]) == 0 && !ch.conn.broker.since(4, 0)
 	ch.consumers[tag] = c
 	q.consumers = append(q.consumers, c)
 	if bits&8 == 0 {

@@ -76,7 +76,11 @@ func (ch *channel) watchTimeout(h *handedOut) {
 			if ch.consumers[h.consumer.tag] == h.consumer {
 				h.consumer.cancelled()
 			}
-			h.giveBack(byTimeout)
+			for _, older := range ch.unacked { // timers of one instant fire in any order
+				if older.consumer == h.consumer && older.tag <= h.tag {
+					older.giveBack(byTimeout)
+				}
+			}
 			h.queue.settle()
 		default:
 			if b.since(4, 3) {

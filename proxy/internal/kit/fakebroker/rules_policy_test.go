@@ -272,6 +272,19 @@ var policyRules = []rule{
 			return err
 		})
 	}},
+	{"a consumer without credit gets nothing before 4.0", []string{quorum}, func(s *stand) {
+		s.declare(s.queue, nil)
+		s.publish(s.queue, "a")
+		ch := s.channel()
+		s.check(ch.Qos(1, 0, false))
+		deliveries, err := ch.Consume(s.queue, "c", false, false, false, false, amqp.Table{"x-credit": amqp.Table{"credit": int64(0), "drain": false}})
+		s.check(err)
+		if s.since("4.0") {
+			s.next(deliveries, "a")
+		} else if s.take(s.channel(), s.queue, "a").Redelivered {
+			s.Error("it was delivered")
+		}
+	}},
 	{"since 4.3 the consumer timeout cancels the consumer, and a delayed retry lets others pass", []string{quorum}, func(s *stand) {
 		var definition object
 		if s.since("4.3") { // earlier versions refuse these keys, and keep the order
