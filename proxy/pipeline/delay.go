@@ -228,6 +228,7 @@ func (d *delayer) move(ctx context.Context, m *message, step time.Duration) bool
 	if m.lookups > 0 {
 		msg.Headers[republish.LookupsHeader] = int64(m.lookups)
 	}
+	m.putUnclaimedCounts(msg.Headers)
 	to := broker.WaitQueue(d.cfg.Name, step)
 	if m.isFollowing() {
 		to, msg.Priority = broker.WorkQueue(d.cfg.Name), 0 // running jobs take turns

@@ -51,6 +51,7 @@ func (q *Queue) identify(a arrival) *message {
 	lookups, _ := m.Headers[republish.LookupsHeader].(int64) // so that their delays keep growing after a wait queue
 	m.lookups = int(lookups)
 	delete(m.Headers, republish.LookupsHeader)
+	m.takeUnclaimedCounts()
 	if q.work != nil {
 		attempt, _ := m.Headers[republish.JobHeader].(int64)
 		m.job = &jobState{inWorkQueue: a.inWorkQueue, following: a.inWorkQueue || attempt > 0, attempt: int(attempt)}
@@ -103,6 +104,10 @@ func (q *Queue) handleMissingID(drainCtx context.Context, m *message) result {
 
 // restore undoes what a wait queue or the dead-letter queue changed in d.
 func (q *Queue) restore(d *broker.Delivery) (firstSeen time.Time, seenBefore bool) {
+	if deadLetteredFrom(q.cfg.Name, d.Headers) { // in reject mode, the dead letter is the copy that had the verdict
+		delete(d.Headers, verdictHeader)
+		delete(d.Headers, unclaimedHeader)
+	}
 	firstSeen, delayed := republish.RestoreDelayed(d)
 	if !delayed {
 		firstSeen = time.Now()

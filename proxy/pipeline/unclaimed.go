@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"rabbitonce/dedup"
@@ -9,7 +10,9 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/republish"
 )
 
 // maxLateSuccesses limits how many successes of a queue wait for the store to come back.
@@ -17,7 +20,7 @@ const maxLateSuccesses = 10_000
 
 // postUnclaimed makes one attempt without a claim: for DEDUP_ON_MISSING_ID=forward, for DEDUP_ON_STORE_DOWN=forward, and in
 // DEDUP_MODE=observe when the verdict would have stopped the message. Nothing prevents a second execution, so the request is
-// flagged as outcome unknown. Attempts are counted in memory only.
+// flagged as outcome unknown. The store does not count its attempts.
 func (q *Queue) postUnclaimed(abortCtx, drainCtx context.Context, m *message, slot *flow.Slot) result {
 	if err := slot.Admit(drainCtx); err != nil {
 		return q.delayer.withoutSlot(drainCtx, m, err)
@@ -61,6 +64,24 @@ func (q *Queue) postUnclaimed(abortCtx, drainCtx context.Context, m *message, sl
 	retry := unclaimedDelay(d, began.Add(q.cfg.Forward.Timeout))
 	q.journal.logRetry(m, rec.Attempts, flow.Failure{Outcome: res.Outcome, Status: res.Status}, retry.delay)
 	return retry
+}
+
+// unclaimedHeader carries the counts of attempts without a claim through a wait queue, so that their limits hold.
+const unclaimedHeader = republish.HeaderPrefix + "parked-unclaimed"
+
+func (m *message) putUnclaimedCounts(headers broker.Table) {
+	if rec := &m.unclaimed; rec.Attempts > 0 {
+		headers[unclaimedHeader] = fmt.Sprint(rec.Attempts, rec.Deferred, rec.Unknown)
+	}
+}
+
+func (m *message) takeUnclaimedCounts() {
+	if text, ok := m.Headers[unclaimedHeader].(string); ok {
+		var attempts, deferred, unknown uint32
+		_, _ = fmt.Sscan(text, &attempts, &deferred, &unknown) // what is unreadable counts as none
+		m.unclaimed.Attempts, m.unclaimed.Deferred, m.unclaimed.Unknown = int(attempts), int(min(deferred, attempts)), int(unknown)
+		delete(m.Headers, unclaimedHeader)
+	}
 }
 
 // recordLate records a success without a claim in the background, as soon as the store is up. Successes beyond maxLateSuccesses,

@@ -20,11 +20,12 @@ const withManagement = "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddre
 
 type object = map[string]any
 
-// story is a world with a quorum queue, whose service defers every message until it is ready.
+// story is a world with a quorum queue, whose service defers every message unless it is ready or failing.
 type story struct {
 	*world.World
-	t     *testing.T
-	ready atomic.Bool
+	t *testing.T
+
+	ready, failing atomic.Bool
 }
 
 func tell(t *testing.T, version string, arguments amqp.Table, environ []string, plot func(*story)) {
@@ -32,7 +33,10 @@ func tell(t *testing.T, version string, arguments amqp.Table, environ []string, 
 	synctest.Test(t, func(t *testing.T) {
 		s := &story{t: t}
 		s.World = world.New(t, world.Options{Environ: environ, Broker: fakebroker.Options{Version: version}, Answer: func(world.Request) int {
-			if s.ready.Load() {
+			switch {
+			case s.failing.Load():
+				return http.StatusInternalServerError
+			case s.ready.Load():
 				return http.StatusOK
 			}
 			return http.StatusServiceUnavailable
@@ -131,6 +135,39 @@ func TestMessagesLeaveBeforeAShortConsumerTimeout(t *testing.T) {
 		if i := slices.IndexFunc(s.Logs(), func(l world.Line) bool { return l.Fields["why"] == "ack-timeout" }); i >= 0 {
 			s.t.Errorf("%s: %v", r.Name, s.Logs()[i])
 		}
+	})
+}
+
+func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.T) {
+	tell(t, "4.3.6", nil, []string{withManagement, "DEDUP_ON_MISSING_ID=forward"}, func(s *story) {
+		s.setPolicy(object{"consumer-timeout": 1_200_000})
+		s.failing.Store(true)
+		s.Start("first")
+		s.publish("")
+		time.Sleep(3 * time.Hour)
+		if letters := s.Broker.Messages(world.DeadLetterQueue); len(s.Requests()) != 6 || len(letters) != 1 {
+			s.t.Errorf("%d requests and %d dead letters, want 6 and 1", len(s.Requests()), len(letters))
+		}
+	})
+}
+
+func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
+	tell(t, "4.3.6", nil, []string{withManagement, "DEADLETTER_MODE=reject", "RETRY_MAX_ATTEMPTS=1"}, func(s *story) {
+		s.failing.Store(true)
+		s.Start("first")
+		s.publish("a")
+		time.Sleep(20 * time.Minute)
+		if err := s.Broker.Declare("graveyard", amqp.Table{ // it moves the letter back, as a shovel would
+			"x-message-ttl": int64(3_600_000), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": world.Queue,
+		}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.setPolicy(object{"dead-letter-exchange": "", "dead-letter-routing-key": "graveyard"})
+		time.Sleep(30 * time.Minute)
+		s.failing.Store(false)
+		s.ready.Store(true)
+		time.Sleep(time.Hour)
+		s.done("a")
 	})
 }
 
