@@ -30,8 +30,11 @@ func (c *queueCheck) run() []finding {
 	if c.queue.DeadLetterMode != config.DeadLetterByReject {
 		all = append(all, c.checkDeadLetterQueue()...)
 	}
-	if !c.queue.Ordering.Enabled() {
-		all = append(all, c.checkWaitQueues()...)
+	for _, f := range c.checkWaitQueues() {
+		if c.queue.Ordering.Enabled() && f.Level == levelFail { // it needs one only for dead letters that the broker refuses
+			f.Level, f.Message = levelWarn, f.Message+", so dead letters that the broker refuses can fill the prefetch"
+		}
+		all = append(all, f)
 	}
 	return append(all, c.checkDangers()...)
 }

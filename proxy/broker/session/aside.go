@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
 )
 
 // AsideTime is how long deliveries stay set aside before they are requeued: below RabbitMQ's default consumer_timeout of 30
@@ -167,12 +168,20 @@ func (s *Session) endRenewal(drainCtx context.Context) error {
 	return nil
 }
 
+// asideTime allows for a queue whose consumer timeout is below the default.
+func (s *Session) asideTime() time.Duration {
+	if s.Limits != nil && s.Limits().ConsumerTimeout < 2*config.LongestHold {
+		return s.Limits().ConsumerTimeout / 2
+	}
+	return AsideTime
+}
+
 // vacate notes that a delivery will stay unsettled for long, and replaces the consumer once such take up half its prefetch.
 func (s *Session) vacate(tag uint64) error {
 	r := &s.renewal
 	s.batcher.pin(tag)
 	if r.asideDue == nil {
-		r.asideDue = time.After(AsideTime)
+		r.asideDue = time.After(s.asideTime())
 	}
 	r.vacated++
 	if prefetch, _ := s.Consumer.Prefetch(); s.Ordered || 2*r.vacated < prefetch {

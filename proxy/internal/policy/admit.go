@@ -8,9 +8,10 @@ import (
 
 // capacity measures a dead-letter queue that would drop its oldest letter when it is full.
 type capacity struct {
-	depths  func(ctx context.Context, queues []string) map[string]int
-	turn    chan struct{} // held from the count to the confirm; guards largest
-	largest int64         // of the letters so far
+	depths func(ctx context.Context, queues []string) map[string]int
+	turn   chan struct{} // held from the count to the confirm; guards the rest
+
+	letters, bytes int64 // admitted since the queue was empty
 }
 
 // Admit calls publish, unless a message of this size could be lost in the queue, or push another out of it.
@@ -20,7 +21,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 		return err
 	}
 	limits := v.Limits[queue]
-	if queue != g.queue.DeadLetterQueue || !limits.Checked || limits.MaxLength == NoLimit && limits.MaxBytes == NoLimit {
+	if queue != g.queue.DeadLetterQueue || !limits.Checked || limits.guessed || limits.MaxLength == NoLimit && limits.MaxBytes == NoLimit {
 		return publish()
 	}
 	select {
@@ -32,7 +33,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 	key, err := g.deadLetters.exceeded(ctx, queue, limits, int64(size))
 	for _, d := range v.Dangers {
 		if d.Queue == queue && d.Key == key {
-			return fmt.Errorf("the queue %s is full: redrive or delete dead letters, or change its limit, because %w", queue, d)
+			return fmt.Errorf("the queue %s seems full: redrive or delete dead letters, or change its limit, because %w", queue, d)
 		}
 	}
 	if err != nil {
@@ -41,25 +42,25 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 	return publish()
 }
 
-// exceeded returns the key of the limit that one more letter would exceed, or "". AMQP counts no bytes, so each letter in the queue
-// is taken to be as large as the largest that this process has admitted. Another replica can still publish at the same moment.
+// exceeded returns the key of the limit that one more letter would exceed, or "". AMQP counts no bytes, so the letters in the queue
+// are taken to have the mean size of those that this process has admitted. Another replica can still publish at the same moment.
 func (c *capacity) exceeded(ctx context.Context, queue string, limits Limits, size int64) (key string, err error) {
 	depths := c.depths(ctx, []string{queue}) // omits a missing queue
 	if depths == nil || ctx.Err() != nil {
 		return "", errors.New("the letters in the queue " + queue + ", which has a length limit, could not be counted: check the broker")
 	}
-	ready := int64(depths[queue])
+	ready, mean := int64(depths[queue]), size
 	if ready == 0 {
-		c.largest = 0
-	} else if c.largest == 0 {
-		c.largest = size
+		c.letters, c.bytes = 0, 0
+	} else if c.letters > 0 {
+		mean = c.bytes / c.letters
 	}
 	switch {
 	case ready >= limits.MaxLength:
 		return keyMaxLength, nil
-	case ready*c.largest+size > limits.MaxBytes:
+	case ready*mean+size > limits.MaxBytes:
 		return keyMaxBytes, nil
 	}
-	c.largest = max(c.largest, size)
+	c.letters, c.bytes = c.letters+1, c.bytes+size
 	return "", nil
 }

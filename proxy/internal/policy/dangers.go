@@ -90,7 +90,7 @@ func (f *finder) deadLetterQueue() {
 	f.expiry("the queue and its dead letters")
 	for _, s := range f.dropsOldest() {
 		what := "when the queue is full, the broker deletes its oldest dead letter"
-		if f.limits.Checked {
+		if f.limits.Checked && !f.guessed {
 			what += ". Further dead letters wait while it seems full"
 		}
 		f.warn(s, what, f.refuseWhenFull(s))
@@ -101,7 +101,9 @@ func (f *finder) deadLetterQueue() {
 	}
 }
 
-func (f *finder) waitQueue() {
+// waitQueue refuses a queue that cannot be kept alive only if its expiry is shorter than maxAge. A message that waits in the
+// process is in danger too: each consumer timeout counts towards its delivery limit.
+func (f *finder) waitQueue(maxAge time.Duration) {
 	const meanwhile = "Messages wait in the process instead"
 	if s, _ := f.word(keyOverflow); !f.refusesWhenFull() { // at-least-once dead-lettering needs it
 		f.refuse(Publishing, s, "the broker deletes a waiting message if the source queue does not take it back", meanwhile,
@@ -109,7 +111,7 @@ func (f *finder) waitQueue() {
 	}
 	millis, _ := toNumber(f.Arguments["x-"+keyTTL])
 	s, ok := f.lowest(keyExpires)
-	if ok && (s.duration() <= 2*time.Duration(millis)*time.Millisecond || f.cannotRefresh()) {
+	if ok && (s.duration() <= 2*time.Duration(millis)*time.Millisecond || f.cannotRefresh() && s.duration() <= maxAge) {
 		f.refuse(Publishing, s, "the broker can delete the queue while messages wait in it", meanwhile, f.remove(s))
 	} else {
 		f.expiry("the queue and its waiting messages")

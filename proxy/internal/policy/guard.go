@@ -44,6 +44,15 @@ func (g *Guard) Learn(q Declared, version int) {
 	g.update(func() { g.broker.Queues[q.Name], g.broker.Version = q, version })
 }
 
+// learnPolicies prefers what the API says of the dead-letter queue, which AMQP shows only while that is being refreshed.
+func (g *Guard) learnPolicies(r *Reading) {
+	g.update(func() {
+		if g.reading = r; r.Knows(g.queue.DeadLetterQueue) {
+			delete(g.broker.Queues, g.queue.DeadLetterQueue)
+		}
+	})
+}
+
 // AwaitReading waits for the first reading of the policies, but only some seconds from the start of the process.
 func (g *Guard) AwaitReading(ctx context.Context) error {
 	if g.ready == nil {

@@ -16,6 +16,7 @@ const (
 // Limits are the values in force on one queue. If it is uncertain which policy applies, they are the worst possible.
 type Limits struct {
 	Checked bool // policies were read; otherwise any limit may be lower
+	guessed bool // a pattern could not be evaluated, so any limit may be higher
 
 	MessageTTL, Expires, ConsumerTimeout time.Duration
 	Returns                              int64 // the delivery limit
@@ -23,9 +24,9 @@ type Limits struct {
 	DeadLetters                          bool  // the broker dead-letters what it drops
 }
 
-func limitsOf(r *Reading, possible []rules) Limits {
+func limitsOf(r *Reading, possible []rules, guessed bool) Limits {
 	l := Limits{
-		Checked: r != nil, MessageTTL: Never, Expires: Never, ConsumerTimeout: Never,
+		Checked: r != nil, guessed: guessed, MessageTTL: Never, Expires: Never, ConsumerTimeout: Never,
 		Returns: NoLimit, MaxLength: NoLimit, MaxBytes: NoLimit, DeadLetters: true,
 	}
 	for _, one := range possible {

@@ -103,7 +103,7 @@ func (r *Reader) Run(ctx context.Context) {
 		if err == nil {
 			latest, round = reading, round+1
 			for _, g := range r.guards {
-				g.update(func() { g.reading = reading })
+				g.learnPolicies(reading)
 			}
 		}
 		if ctx.Err() == nil {

@@ -196,6 +196,7 @@ func TestQueuesAreReadAgainAfterAChangeAndNowAndThen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cfg := newAPI(t, "[]")
 		_, g, _ := run(t, cfg)
+		g.Learn(Declared{Name: "orders.dead", Type: broker.TypeClassic, Declaration: broker.Declaration{Arguments: broker.Table{}}}, 403)
 		pass(readInterval)
 		a.answer(policiesPath, says(delaying))
 		pass(readInterval)
@@ -256,5 +257,16 @@ func TestAFullDeadLetterQueueIsRefused(t *testing.T) {
 				t.Errorf("%s: %d letters, want %d", definition, letters, fitting)
 			}
 		})
+	}
+}
+
+func TestOneLargeLetterDoesNotMakeTheQueueSeemFull(t *testing.T) {
+	c := &capacity{depths: func(context.Context, []string) map[string]int { return map[string]int{"dead": 2000} }}
+	limits := Limits{MaxLength: NoLimit, MaxBytes: 1 << 30}
+	_, _ = c.exceeded(t.Context(), "dead", limits, 1<<20)
+	for _, size := range []int64{1 << 10, 1 << 10, 1 << 10, 1 << 20, 1 << 10} {
+		if key, err := c.exceeded(t.Context(), "dead", limits, size); key != "" || err != nil {
+			t.Errorf("a letter of %d bytes exceeds %q: %v", size, key, err)
+		}
 	}
 }

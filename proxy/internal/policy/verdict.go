@@ -48,7 +48,7 @@ func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 	v := &Verdict{Limits: map[string]Limits{}}
 	judge := func(queue Declared, findDangers func(*finder)) {
 		possible, guessed := r.rulesOf(queue, b.Version)
-		v.Limits[queue.Name] = limitsOf(r, possible)
+		v.Limits[queue.Name] = limitsOf(r, possible, guessed)
 		for _, one := range possible {
 			f := finder{rules: one, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed}
 			findDangers(&f)
@@ -75,7 +75,7 @@ func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 	}
 	for _, wait := range broker.WaitQueues(q) {
 		ours := broker.Declaration{Durable: true, Arguments: wait.Arguments}
-		judge(Declared{Name: wait.Queue, Type: broker.TypeQuorum, Declaration: ours}, (*finder).waitQueue)
+		judge(Declared{Name: wait.Queue, Type: broker.TypeQuorum, Declaration: ours}, func(f *finder) { f.waitQueue(q.Retry.MaxAge) })
 	}
 	return v
 }

@@ -82,7 +82,7 @@ func TestNoLossInAFullDeadLetterQueue(t *testing.T) {
 	r := s.start(s.withPolicies())
 	r.namesDanger(nil, "warn", s.dead, "max-length")
 	s.publish(ids("order", 4)...)
-	r.waitMissing("is full")
+	r.waitMissing("seems full")
 	seen := map[string]bool{}
 	s.eventually("each message has been a dead letter", func() (bool, error) {
 		letters, err := s.client.Drain(s.dead)
