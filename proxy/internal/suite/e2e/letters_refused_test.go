@@ -14,7 +14,7 @@ import (
 
 const refusalAnswer = `{"error":"customer 77 is unknown"}`
 
-// newRefusingStand has a service that rejects IDs beginning with "bad", and a dead-letter queue without room for any of them.
+// newRefusingStand has a service that rejects IDs beginning with "bad", and a dead-letter queue that one message fills.
 func newRefusingStand(t *testing.T) *stand {
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if strings.HasPrefix(r.Key, "bad") {
@@ -22,9 +22,18 @@ func newRefusingStand(t *testing.T) *stand {
 		}
 		return testkit.Action{}
 	})
+	const room = 1000
 	s.must(s.client.Delete(s.dead))
-	s.must(s.client.DeclareClassic(s.dead, amqp.Table{"x-max-length-bytes": int32(1), "x-overflow": "reject-publish"}))
+	s.must(s.client.DeclareClassic(s.dead, amqp.Table{"x-max-length-bytes": int32(room), "x-overflow": "reject-publish"}))
+	s.must(s.client.PublishTo(s.ctx, s.dead, amqp.Publishing{Body: make([]byte, room)}))
 	return s
+}
+
+// makeRoom removes that message. Deleting the queue would not do: the broker confirms and drops what is on its way there.
+func (s *stand) makeRoom() {
+	s.t.Helper()
+	_, err := s.client.Take(s.ctx, s.dead, 1)
+	s.must(err)
 }
 
 // Catches: good messages stuck behind dead letters that the broker refuses; a refused message that is lost, is sent again,
@@ -38,7 +47,7 @@ func TestNoLossBehindRefusedLetters(t *testing.T) {
 	s.answered(good...)
 	r.waitMissing("length limit")
 	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, float64(len(bad)-8))
-	s.must(s.client.Delete(s.dead)) // the replica declares it again, without a limit
+	s.makeRoom()
 	s.eventually("every dead letter arrives", func() (bool, error) {
 		n, _, err := s.client.Depth(s.dead)
 		return n > len(bad), fmt.Errorf("%d dead letters, %w", n, err)
@@ -93,8 +102,7 @@ func rollBackWithRefusedLetters(t *testing.T, released *testkit.Binary) {
 	s.publish("bad")
 	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
 	r.term()
-	s.must(s.client.Delete(s.dead))
-	s.declare(s.dead)
+	s.makeRoom()
 	old := s.startBinary(released)
 	s.eventually("the dead letter arrives", func() (bool, error) {
 		n, _, err := s.client.Depth(s.dead)
