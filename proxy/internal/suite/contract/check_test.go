@@ -104,7 +104,7 @@ func TestCheckFindsAllWell(t *testing.T) {
 
 	code, text := b.check(nil, "--json")
 	var f found
-	if err := json.Unmarshal([]byte(text), &f); err != nil || code != 0 || f.Worst != "warn" || len(f.Findings) < 8 || f.Findings[0].Subject != "configuration" {
+	if err := json.Unmarshal([]byte(text), &f); err != nil || code != 0 || f.Worst != "info" || len(f.Findings) < 8 || f.Findings[0].Subject != "configuration" {
 		t.Errorf("exit code %d, %v, %+v:\n%s", code, err, f, text)
 	}
 }
