@@ -62,6 +62,7 @@ paths:
         - {name: from, in: query, schema: {type: string}, description: "as in the body, and wins over it"}
         - {name: reason, in: query, schema: {type: string}, description: "repeatable"}
         - {name: id, in: query, schema: {type: string}, description: "repeatable"}
+        - {name: body, in: query, schema: {type: string}, description: "the first 12 digits of the body's SHA-256"}
         - {name: limit, in: query, schema: {type: integer}, description: "maximum number of dead letters"}
         - {name: rate, in: query, schema: {type: number}, description: "dead letters per second"}
         - {name: dry_run, in: query, schema: {type: boolean}, description: "put nothing back"}
@@ -407,6 +408,7 @@ components:
       description: "The options of `rabbitonce redrive`, see docs/commands.md#options"
       type: object
       properties:
+        body: {type: string, description: "only bodies whose SHA-256 begins with these 12 digits"}
         delete: {type: boolean, description: "delete the dead letters instead"}
         dry_run: {type: boolean, description: "put nothing back"}
         from: {type: string, description: "take the dead letters from this queue, default DEADLETTER_QUEUE"}

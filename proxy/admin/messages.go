@@ -102,6 +102,7 @@ type redriveRequest struct {
 	From   string   `json:"from"`
 	Reason []string `json:"reason"`
 	ID     []string `json:"id"`
+	Body   string   `json:"body"`
 	Limit  int      `json:"limit"`
 	Rate   float64  `json:"rate"`
 	DryRun bool     `json:"dry_run"`
@@ -112,12 +113,12 @@ type redriveRequest struct {
 func (a *api) redrive(processCtx context.Context, r *request) error {
 	in := redriveRequest{Rate: redrive.DefaultRate}
 	if err := cmp.Or(
-		readBody(r.Request, &in), r.option("from", &in.From), r.option("reason", &in.Reason), r.option("id", &in.ID),
+		readBody(r.Request, &in), r.option("from", &in.From), r.option("reason", &in.Reason), r.option("id", &in.ID), r.option("body", &in.Body),
 		r.option("limit", &in.Limit), r.option("rate", &in.Rate), r.option("dry_run", &in.DryRun), r.option("delete", &in.Delete),
 	); err != nil {
 		return err
 	}
-	o := &redrive.Options{From: in.From, Reasons: in.Reason, IDs: in.ID, Limit: in.Limit, Rate: in.Rate, DryRun: in.DryRun, Delete: in.Delete}
+	o := &redrive.Options{From: in.From, Reasons: in.Reason, IDs: in.ID, Body: in.Body, Limit: in.Limit, Rate: in.Rate, DryRun: in.DryRun, Delete: in.Delete}
 	run, err := redrive.Prepare(r.queue.Config(), o, answer.OnHTTP)
 	if err != nil {
 		return err

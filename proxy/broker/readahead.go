@@ -2,7 +2,7 @@ package broker
 
 import (
 	"context"
-	"crypto/rand"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -23,17 +23,26 @@ type batch struct {
 	acks       []uint64
 }
 
-// ReadAhead requests the next n messages at once, unless some are requested already. The caller must Take them all, because an unseen
+// ReadAhead requests up to n messages at once, unless some are requested already. The caller must Take them all, because an unseen
 // return could exceed a delivery limit. It does so only for a quorum queue, where each basic.get waits for the disk and slows down
 // with every unacknowledged message. A classic queue is fast without it, and if auto-delete, would vanish with the consumer.
 func (s *Source) ReadAhead(n int) error {
 	if s.batch != nil || !s.isQuorum() {
 		return nil
 	}
+	// A consumer with room to spare could get messages while it is cancelled, which the broker returns unseen.
+	ready, err := countReady(s.ch, s.queue)
+	if err != nil {
+		return s.readError(err)
+	}
+	if n = min(n, ready); n == 0 {
+		return nil
+	}
 	if err := s.ch.Qos(n, 0, false); err != nil {
 		return s.readError(err)
 	}
-	tag := "redrive-" + rand.Text()
+	s.batches++
+	tag := fmt.Sprintf("redrive-%09d", s.batches) // the broker requeues in the order of the tags
 	arriving, err := s.ch.Consume(s.queue, tag, false, false, false, false, nil)
 	if err != nil {
 		return s.readError(err)
@@ -78,7 +87,7 @@ func (s *Source) TakeAhead() (*Delivery, error) {
 func (s *Source) endBatch() error {
 	s.work.Wait()
 	acks := s.batch.acks
-	s.batch = nil
+	s.batch, s.acks = nil, unappliedAcks{} // the consumer's start passed all earlier acks on, and its end followed them
 	for _, tag := range acks {
 		if err := s.Ack(tag); err != nil {
 			return err

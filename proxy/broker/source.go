@@ -25,7 +25,9 @@ type Source struct {
 	grants Grants
 
 	isQuorum func() bool
+	acks     unappliedAcks
 	batch    *batch // nil unless messages are being read ahead
+	batches  int    // how many were started
 	backlog  backlog
 	work     sync.WaitGroup // the goroutines of the batch
 }
@@ -60,11 +62,16 @@ func (s *Source) Take() (d *Delivery, ok bool, err error) {
 		return d, err == nil, err
 	}
 	taken, ok, err := s.ch.Get(s.queue, false)
-	if err == nil {
-		return &taken, ok, nil
+	if err != nil {
+		return nil, false, s.readError(err)
 	}
-	return nil, false, s.readError(err)
+	s.acks.afterCall()
+	return &taken, ok, nil
 }
+
+// CanClose reports whether Close would lose no ack. If not, the caller must Take again, and settle or keep that message too: only
+// reading makes a quorum queue's channel pass on the acks that it holds back.
+func (s *Source) CanClose() bool { return !s.acks.mayBeHeldBack() || !s.isQuorum() }
 
 func (s *Source) readError(err error) error {
 	if reply, ok := errors.AsType[*AMQPError](err); !ok || !reply.Server {
@@ -82,6 +89,7 @@ func (s *Source) Ack(tag uint64) error {
 	if err := s.ch.Ack(tag, false); err != nil {
 		return s.endCause(err)
 	}
+	s.acks.recent++
 	return nil
 }
 
@@ -101,41 +109,38 @@ func (s *Source) Abort() {
 	Disconnect(s.Conn)
 }
 
-// Close requeues the unacked messages by closing the channel: a classic queue puts them back in place, a quorum queue at
-// its head, possibly reordered. (A nack would send them to the tail of a quorum queue without a delivery limit.) Close
-// waits until they are ready again, so that the next command finds them. Nil means that the broker received every ack.
+// Close requeues the unacked messages, and waits until they are ready again, so that the next command finds them. After CanClose,
+// nil means that the queue has every ack.
+//
+// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. Before, it counts like closing the channel and
+// changes the order. A classic queue puts messages back in place either way.
 func (s *Source) Close(ctx context.Context, unacked int) error {
 	defer s.Abort()
-	requeued := s.watchRequeue(unacked)
+	awaitRequeue := s.watchRequeue(unacked)
+	if unacked > 0 && VersionNumber(ServerVersion(s.Conn)) >= 403 && s.ch.Nack(0, true, true) == nil {
+		awaitRequeue(ctx) // the channel may hold nacks back too
+		awaitRequeue = func(context.Context) {}
+	}
 	if err := s.ch.Close(); err != nil {
 		return fmt.Errorf("close channel: %w", s.endCause(err))
 	}
-	ctx, cancel := context.WithTimeout(ctx, requeueTimeout+time.Duration(unacked)*requeueTimeEach)
-	defer cancel()
-	for requeued != nil && !requeued() {
-		if backoff.Sleep(ctx, 20*time.Millisecond) != nil {
-			break
-		}
-	}
+	awaitRequeue(ctx)
 	return nil
 }
 
-// watchRequeue returns a function that reports whether n more messages are ready than now; nil if there is nothing to
-// wait for, or no way to count.
-func (s *Source) watchRequeue(n int) func() bool {
+// watchRequeue returns a function that waits until n more messages are ready than now, if it can count them.
+func (s *Source) watchRequeue(n int) func(context.Context) {
 	if n == 0 {
-		return nil
+		return func(context.Context) {}
 	}
-	ch, err := s.Conn.Channel()
-	if err != nil {
-		return nil
-	}
-	before, err := countReady(ch, s.queue)
-	if err != nil {
-		return nil
-	}
-	return func() bool {
-		now, err := countReady(ch, s.queue)
-		return err != nil || now >= before+n
+	before, err := checkBacklog(s.Conn, s.queue, AccessRead)
+	return func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, requeueTimeout+time.Duration(n)*requeueTimeEach)
+		defer cancel()
+		for now := 0; err == nil; err = backoff.Sleep(ctx, 20*time.Millisecond) {
+			if now, err = checkBacklog(s.Conn, s.queue, AccessRead); err != nil || now >= before+n {
+				return
+			}
+		}
 	}
 }

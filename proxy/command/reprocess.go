@@ -22,14 +22,15 @@ func redriveCommand() Command {
 Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or belong to other queues, stay.
 Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
-The service may already have processed messages with reason unknown-outcome. Check that first and --delete those it has,
-or exclude them with --reason.
-Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid arguments.`,
+The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
+--id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
+Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid or ambiguous arguments.`,
 		setup: func(flags *flag.FlagSet) action {
 			var o redrive.Options
 			flags.StringVar(&o.From, "from", "", "read the dead letters from this `queue` instead of DEADLETTER_QUEUE")
 			flags.Var(&o.Reasons, "reason", "select only these `reasons`, comma-separated: "+strings.Join(republish.RedriveReasons(), ", "))
 			flags.Var(&o.IDs, "id", "select only these message `IDs`, comma-separated (\\, for a comma in an ID); repeatable")
+			flags.StringVar(&o.Body, "body", "", "select only bodies whose SHA-256 begins with these 12 `digits`")
 			flags.IntVar(&o.Limit, "limit", 0, "at most `N` dead letters, 0 for all")
 			flags.Float64Var(&o.Rate, "rate", redrive.DefaultRate, "at most `N` dead letters per second; 0 is unlimited and does not keep the order")
 			flags.BoolVar(&o.DryRun, "dry-run", false, "only list the selected dead letters")

@@ -77,10 +77,10 @@ func locateDead(q config.Queue, rec dedup.Record) string {
 	return where + ". The record is deleted once the broker has the dead letter"
 }
 
-// deadLetterRemedy explains how to get a dead letter processed.
+// deadLetterRemedy explains how to get a dead letter processed. It names the reason, because a conflict has the same ID.
 func deadLetterRemedy(q config.Queue, messageID string, rec dedup.Record) string {
-	retry := "run `" + redriveCommand(q, messageID) + "`"
-	discard := "run `" + redriveCommand(q, messageID, "--delete") + "`"
+	retry := "run `" + redriveCommand(q, messageID, "--reason", rec.Reason.String()) + "`"
+	discard := "run `" + redriveCommand(q, messageID, "--reason", rec.Reason.String(), "--delete") + "`"
 	if q.DeadLetterMode == config.DeadLetterByReject {
 		retry, discard = "put it back from the queue of the dead-letter exchange", "delete the dead letter"
 		if rec.EverUnknown {

@@ -46,6 +46,7 @@ func (s *fakeSource) Take() (*broker.Delivery, bool, error) {
 	return &d, true, nil
 }
 
+func (*fakeSource) CanClose() bool                       { return true }
 func (*fakeSource) ReadAhead(int) error                  { return nil }
 func (*fakeSource) TakeAhead() (*broker.Delivery, error) { return nil, nil }
 
@@ -148,7 +149,7 @@ func newRedrive(letters ...broker.Delivery) (*Redrive, *fakeSource, *fakePublish
 	p := &fakePublisher{deadLetters: s}
 	r := &Redrive{
 		Report: newReport("orders", "orders.dead", Options{}),
-		source: s, publisher: p, out: &Output{Out: io.Discard, Notes: io.Discard},
+		bodies: bodiesByID{}, source: s, publisher: p, out: &Output{Out: io.Discard, Notes: io.Discard},
 	}
 	r.queue.Name, r.queue.DeadLetterQueue = "orders", "orders.dead"
 	r.queue.Dedup = dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), Retention: time.Hour}

@@ -36,7 +36,7 @@ func (s *letterList) add(l republish.DeadLetter) {
 type heldLetters struct {
 	letterList
 	since   time.Time
-	expired bool // maxHeldTime has passed: all further skipped dead letters are moved too, which keeps their order
+	expired bool // maxHeldTime has passed: no further dead letter is held
 }
 
 // takeExpired gives up all dead letters once maxHeldTime has passed, before the broker closes the channel.
@@ -69,10 +69,14 @@ func (r *Redrive) tryHold(l republish.DeadLetter) bool {
 	return true
 }
 
+// followsMoved reports whether a dead letter that stays must be moved to remain behind those that were. That keeps the order only
+// if the run reads the whole queue.
+func (r *Redrive) followsMoved() bool { return r.options.Limit == 0 && r.Report.MovedToEnd > 0 }
+
 // keep holds or moves dead letters that stay.
 func (r *Redrive) keep(abortCtx context.Context, letters ...republish.DeadLetter) error {
 	for _, l := range letters {
-		if r.tryHold(l) {
+		if r.kept++; !r.followsMoved() && r.tryHold(l) {
 			continue
 		}
 		if r.toMove.bytes+broker.Footprint(l.Delivery) > maxBatchBytes { // a large one goes alone: the broker may refuse its size
@@ -90,16 +94,41 @@ func (r *Redrive) keep(abortCtx context.Context, letters ...republish.DeadLetter
 
 // keepUnread takes what was read ahead when a run ends early. Its return counts towards a delivery limit like any other.
 func (r *Redrive) keepUnread(abortCtx context.Context) (moveErr error) {
-	identify := republish.Identifier(r.queue.Dedup)
 	for {
 		d, err := r.source.TakeAhead()
 		if d == nil || err != nil {
 			return errors.Join(moveErr, err)
 		}
-		if r.unacked++; moveErr == nil && broker.DeliveryCount(d) >= broker.ReturnsLimit {
-			moveErr = r.keep(abortCtx, republish.ReadDeadLetter(d, identify))
+		if r.unacked++; moveErr == nil {
+			moveErr = r.keepUnlisted(abortCtx, d)
 		}
 	}
+}
+
+// keepUnlisted keeps a dead letter that the run does not look at.
+func (r *Redrive) keepUnlisted(abortCtx context.Context, d *broker.Delivery) error {
+	if broker.DeliveryCount(d) < broker.ReturnsLimit {
+		return nil
+	}
+	return r.keep(abortCtx, republish.ReadDeadLetter(d, republish.Identifier(r.queue.Dedup)))
+}
+
+// flushAcks reads on until closing the source loses no ack. That takes at most two dead letters.
+func (r *Redrive) flushAcks(abortCtx context.Context) error {
+	for !r.source.CanClose() {
+		d, ok, err := r.source.Take()
+		if err != nil {
+			return fmt.Errorf("the last acknowledgements may be lost, which leaves copies: %w", err)
+		}
+		if !ok {
+			continue
+		}
+		r.unacked++
+		if err := errors.Join(r.keepUnlisted(abortCtx, d), r.moveToEnd(abortCtx)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // moveToEnd publishes r.toMove to the dead-letter queue, and then acknowledges the originals.

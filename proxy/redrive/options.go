@@ -26,6 +26,7 @@ type Options struct {
 	Rate    float64  // messages per second; 0 is unlimited and does not keep the order
 	DryRun  bool
 	Delete  bool
+	Body    string // the first 12 digits of the body's SHA-256; empty selects all
 }
 
 // Validate returns a UsageError for the first invalid option.
@@ -38,6 +39,8 @@ func (o *Options) Validate(syntax answer.Syntax) error {
 	switch {
 	case o.Delete && len(o.IDs) == 0:
 		return answer.Usagef("%[1]sdelete cannot be undone: select the dead letters with %[1]sid", syntax.Prefix)
+	case o.Body != "" && !digestPattern.MatchString(o.Body):
+		return answer.Usagef("%sbody: %q is not the first 12 digits of a SHA-256, in lower case", syntax.Prefix, o.Body)
 	case o.Limit < 0:
 		return answer.Usagef("%slimit: %d is less than 0", syntax.Prefix, o.Limit)
 	case math.IsNaN(o.Rate) || math.IsInf(o.Rate, 0) || o.Rate != 0 && o.Rate < minRate:
@@ -48,7 +51,8 @@ func (o *Options) Validate(syntax answer.Syntax) error {
 
 func (o *Options) selects(l republish.DeadLetter) bool {
 	reasonMatches := len(o.Reasons) == 0 || slices.Contains(o.Reasons, l.Reason)
-	return reasonMatches && (len(o.IDs) == 0 || l.ID != "" && slices.Contains(o.IDs, l.ID))
+	idMatches := len(o.IDs) == 0 || l.ID != "" && slices.Contains(o.IDs, l.ID)
+	return reasonMatches && idMatches && (o.Body == "" || o.Body == digest(l))
 }
 
 // listFlag is a repeatable flag with a comma-separated list. A comma within an entry is written \,.

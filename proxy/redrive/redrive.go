@@ -24,6 +24,7 @@ type Redrive struct {
 	Report Report
 
 	options   Options
+	syntax    answer.Syntax
 	queue     config.Queue
 	source    source
 	publisher publisher
@@ -33,6 +34,7 @@ type Redrive struct {
 	start    time.Time
 	toMove   letterList
 	held     heldLetters
+	bodies   bodiesByID         // of a deletion: filled by a dry run, and otherwise by the survey
 	results  chan publishResult // has room for all publishes in flight
 	next     time.Time          // when the rate allows the next publish
 	progress <-chan time.Time
@@ -44,6 +46,7 @@ type counters struct {
 	inFlight int // publishes without a result
 	unacked  int
 	skipped  int // in a row
+	kept     int // held or moved
 
 	stuck    int   // compressed ones that could not be put back
 	whyStuck error // of the last of them
@@ -55,6 +58,7 @@ type source interface {
 	ReadAhead(n int) error
 	TakeAhead() (*broker.Delivery, error) // nil when all that was read ahead is taken
 	Ack(tag uint64) error
+	CanClose() bool // false if an ack could be lost before the next Take
 }
 
 // publisher returns once the broker has confirmed the message. It is safe for concurrent use.
@@ -74,13 +78,23 @@ func Prepare(q config.Queue, o *Options, syntax answer.Syntax) (*Redrive, error)
 	case q.Name:
 		return nil, answer.Usagef("%sfrom: %q is the destination of the redrive", syntax.Prefix, q.Name)
 	}
-	return &Redrive{options: *o, queue: q, Report: newReport(q.Name, q.DeadLetterQueue, *o)}, nil
+	return newRun(q, *o, syntax), nil
+}
+
+func newRun(q config.Queue, o Options, syntax answer.Syntax) *Redrive {
+	return &Redrive{options: o, syntax: syntax, queue: q, bodies: bodiesByID{}, Report: newReport(q.Name, q.DeadLetterQueue, o)}
 }
 
 // Run redrives over its own connections and completes r.Report. When ctx ends, publishes in flight get a short time to finish.
 func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) error {
 	r.out = out
-	err := r.connectAndTransfer(ctx, cfg)
+	var err error
+	if r.options.Delete && !r.options.DryRun {
+		err = r.survey(ctx, cfg)
+	}
+	if err == nil {
+		err = cmp.Or(r.connectAndTransfer(ctx, cfg), r.bodies.needChoice(r.syntax))
+	}
 	if err == nil && !r.limitReached() { // the whole queue was searched
 		r.Report.IDsNotFound = r.Report.missing(r.options.IDs)
 	}

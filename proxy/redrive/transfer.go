@@ -15,8 +15,8 @@ import (
 const (
 	// maxInFlight is the number of concurrent publishes when there is no rate limit.
 	maxInFlight = 4
-	// The bounds of the number of dead letters that are requested at once.
-	minReadAhead, maxReadAhead = 32, 1000
+	// maxReadAhead is the most dead letters that are requested at once.
+	maxReadAhead = 1000
 )
 
 type publishResult struct {
@@ -32,6 +32,7 @@ func (r *Redrive) transfer(ctx, abortCtx context.Context) error {
 	for r.inFlight > 0 {
 		err = errors.Join(err, r.awaitEvent(context.WithoutCancel(ctx), nil))
 	}
+	err = errors.Join(err, r.flushAcks(abortCtx))
 	if r.stuck > 0 {
 		err = errors.Join(err, fmt.Errorf("%d of the compressed dead letters could not be put back: %w", r.stuck, r.whyStuck))
 	}
@@ -49,7 +50,7 @@ func (r *Redrive) readLetters(ctx, abortCtx context.Context) error {
 		if err := r.keep(abortCtx, r.held.takeExpired()...); err != nil {
 			return err
 		}
-		if err := r.readAhead(total - r.Report.LookedAt); err != nil {
+		if err := r.readAhead(abortCtx, total-r.Report.LookedAt); err != nil {
 			return err
 		}
 		d, ok, err := r.source.Take()
@@ -57,6 +58,9 @@ func (r *Redrive) readLetters(ctx, abortCtx context.Context) error {
 			return err
 		}
 		r.unacked++
+		if r.Report.Letters == 0 { // so does a busy one, but a get has the true count
+			total += int(d.MessageCount)
+		}
 		if err := r.handleLetter(ctx, abortCtx, republish.ReadDeadLetter(d, identify)); err != nil {
 			return err
 		}
@@ -82,9 +86,12 @@ func (r *Redrive) handleLetter(ctx, abortCtx context.Context, l republish.DeadLe
 	case isNew:
 	case l.Queue != r.queue.Name:
 		r.Report.OtherQueues++
-	case !r.options.selects(l):
+	case !r.options.selects(l), r.options.Delete && !r.options.DryRun && !r.bodies.has(l):
 		r.Report.NotSelected++
 	case r.options.DryRun:
+		if r.options.Delete {
+			r.bodies.add(l)
+		}
 		r.selected++
 		r.Report.count(l, r.queue.Dedup.Retention)
 		if err := r.out.printLetter(l); err != nil {
@@ -139,16 +146,24 @@ func (r *Redrive) putBackCompressed(abortCtx context.Context, l republish.DeadLe
 }
 
 // readAhead requests as many dead letters as were skipped in a row. Any of them may be selected, and its ack then waits for the
-// others, so they are no more than the rate allows in a few seconds.
-func (r *Redrive) readAhead(left int) error {
-	n := min(r.skipped, left, maxReadAhead)
+// others, so they are no more than the rate allows in a few seconds. Once dead letters stay, even a single one is requested this way,
+// because only those return in order.
+//
+// The last dead letter is requested alone, after all moves: reading it flushes their acks.
+func (r *Redrive) readAhead(abortCtx context.Context, left int) error {
+	if r.kept == 0 && !r.options.DryRun {
+		return nil
+	}
+	if left == 1 {
+		if err := r.moveToEnd(abortCtx); err != nil {
+			return err
+		}
+	}
+	n := min(r.skipped, left-1, maxReadAhead)
 	if r.options.Rate > 0 && !r.options.DryRun {
 		n = int(min(float64(n), 5*r.options.Rate))
 	}
-	if n < minReadAhead {
-		return nil
-	}
-	return r.source.ReadAhead(n)
+	return r.source.ReadAhead(max(n, 1))
 }
 
 func (r *Redrive) waitForRate(ctx context.Context) error {

@@ -15,6 +15,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/republish"
 )
 
 func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
@@ -133,7 +134,7 @@ func TestRedriveLeavesTheRest(t *testing.T) {
 	}
 }
 
-// TestRedriveMovesWhatItCannotHold: each of these would be lost or too much when it was held.
+// TestRedriveMovesWhatItCannotHold: each of these would be lost or too much when it was held. Those behind follow, in order.
 func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 	often := lettersFrom("billing", "a", "b", "c")
 	often[1].Redelivered, often[1].Headers["x-delivery-count"] = true, int64(broker.ReturnsLimit)
@@ -143,8 +144,8 @@ func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 		letters []broker.Delivery
 		moved   []string
 	}{
-		"that came back often": {often, []string{"b"}},
-		"that are big":         {big, []string{"b"}},
+		"that came back often": {often, []string{"b", "c"}},
+		"that are big":         {big, []string{"b", "c"}},
 		"that are many":        {lettersFrom("billing", numbered(maxHeld+2)...), []string{fmt.Sprint("0", maxHeld), fmt.Sprint("0", maxHeld+1)}},
 	} {
 		for _, dry := range []bool{false, true} {
@@ -287,18 +288,24 @@ func TestRedriveGivesUpOnAStuckBroker(t *testing.T) {
 
 // TestRedriveDeletes what was asked for and nothing else, and publishes nothing.
 func TestRedriveDeletes(t *testing.T) {
-	r, s, p := newRedrive(lettersFrom("orders", "a", "b", "c")...)
+	letters := lettersFrom("orders", "a", "b", "c", "b")
+	letters[3].Body = []byte("came after the survey")
+	r, s, p := newRedrive(letters...)
 	r.options.IDs, r.options.Delete, r.Report.delete = []string{"b"}, true, true
+	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]})
 	if err := r.transfer(t.Context(), t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var text strings.Builder
 	r.Report.writeText(&text)
-	if len(p.source) > 0 || len(s.left()) != 2 || slices.Contains(s.left(), "b") || !strings.Contains(text.String(), "\ndeleted: 1 (") {
+	if len(p.source) > 0 || len(s.left()) != 3 || s.taken[2].Body != nil || !strings.Contains(text.String(), "\ndeleted: 1 (") {
 		t.Errorf("published %v, left %v:\n%s", p.source, s.left(), &text)
 	}
 	if err := (&Options{Delete: true}).Validate(answer.OnCommandLine); err == nil || !strings.Contains(err.Error(), "--id") {
 		t.Errorf("without an ID: %v", err)
+	}
+	if err := (&Options{Body: "16367"}).Validate(answer.OnCommandLine); err == nil || !strings.Contains(err.Error(), "--body") {
+		t.Errorf("with half a digest: %v", err)
 	}
 }
 

@@ -128,14 +128,15 @@ func recentDeadLetters(s Snapshot) *Notice {
 		What:      "messages were dead-lettered in the last 15 minutes",
 		Meanwhile: "The dead-letter queue keeps each message with its reason.",
 		Remedy: "rabbitonce redrive QUEUE --dry-run lists them with their reasons. Fix the cause, then run rabbitonce redrive QUEUE " +
-			"to retry them. If the reason is unknown-outcome, first check whether the service did the work.",
+			"--reason REASON to retry them. If the reason is unknown-outcome, first check whether the service did the work.",
 	}
 	switch {
 	case s.DeadLetterQueue == "":
 		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 			"If it could not route them to a queue, it has dropped them."
 		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. Check that a queue is bound to that exchange. " +
-			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue."
+			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue. " +
+			"If a reason is unknown-outcome, first check whether the service did the work."
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
 		n.Remedy += " If it is conflict, publish the message under a new ID instead, because a redrive is refused again."
 	}

@@ -50,7 +50,11 @@ func TestDryRunOfMany(t *testing.T) {
 	t.Parallel()
 	all := ids("a", *manyLetters)
 	s := newLimitedStand(t, all)
-	for run, moved := range []int{0, 0, len(all), 0} {
+	moves := []int{0, 0, 0, 0}
+	if s.countsReturns() {
+		moves[2] = len(all)
+	}
+	for run, moved := range moves {
 		began := time.Now()
 		if got := s.listsExactly(nil, all); got.MovedToEnd != moved {
 			t.Errorf("run %d moved %d letters, want %d", run+1, got.MovedToEnd, moved)

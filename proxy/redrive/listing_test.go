@@ -1,0 +1,71 @@
+package redrive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+)
+
+// Catches: acks that the closing channel drops when the queue is slow, however a run ends; a return beyond the delivery limit.
+func TestRunsLeaveTheSameLettersInAStalledQueue(t *testing.T) {
+	for _, version := range []string{"3.10.8", "4.0.5", "4.3.6"} {
+		for name, options := range map[string]Options{
+			"a listing": {DryRun: true}, "a part": {DryRun: true, Limit: 120}, "a filter": {Reasons: []string{"conflict"}, Rate: DefaultRate},
+		} {
+			for _, limit := range []int{2, 20} { // a limit of 2 would drop the original whose ack was lost
+				t.Run(fmt.Sprintf("%s, %s, limit %d", version, name, limit), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { leavesTheSameLetters(t, version, limit, options) })
+				})
+			}
+		}
+	}
+}
+
+func leavesTheSameLetters(t *testing.T, version string, limit int, options Options) {
+	fake := fakebroker.New(fakebroker.Options{Version: version, SettleTime: time.Hour})
+	defer fake.Close()
+	fake.SetPolicy(fakebroker.Policy{Name: "limit", Pattern: ".*", Definition: map[string]any{"delivery-limit": limit}})
+	for _, queue := range []string{"orders", "orders.dead"} {
+		_ = fake.Declare(queue, broker.Table{"x-queue-type": "quorum"})
+	}
+	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@broker/"))
+	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
+		client, served := net.Pipe()
+		go fake.Serve(served)
+		return client, nil
+	})
+	all := numbered(150)
+	var letters []broker.Publishing
+	for _, l := range lettersFrom("orders", all...) {
+		letters = append(letters, broker.Publishing{MessageId: l.MessageId, Headers: l.Headers})
+	}
+	p := publish.New(broker.New(cfg))
+	defer p.Close()
+	if err := p.PublishAll(t.Context(), "orders.dead", letters); err != nil {
+		t.Fatal(err)
+	}
+	for run := range 5 {
+		r, err := Prepare(cfg.Queues[0], &options, answer.OnCommandLine)
+		if err == nil {
+			err = r.Run(t.Context(), cfg, &Output{Out: io.Discard, Notes: io.Discard})
+		}
+		var left []string
+		for _, m := range fake.Messages("orders.dead") {
+			left = append(left, m.ID)
+		}
+		if slices.Sort(left); err != nil || !slices.Equal(left, all) {
+			t.Fatalf("run %d left %d of %d dead letters: %v", run+1, len(left), len(all), err)
+		}
+	}
+}
