@@ -15,6 +15,7 @@ type channel struct {
 	unacked   []*handedOut // in the order of their tags
 	lastTag   uint64
 	burst     burst
+	tx        *transaction // nil until tx.select
 
 	confirming bool
 	published  uint64
@@ -88,7 +89,7 @@ func (ch *channel) end() {
 		touched = append(touched, c.queue)
 	}
 	clear(ch.consumers)
-	var unacked []*handedOut
+	unacked := ch.tx.abandon()
 	for _, lost := range ch.endBurst() {
 		unacked = append(unacked, lost.deliveries...)
 	}
@@ -127,13 +128,13 @@ func (ch *channel) handle(m method, d *decoder) error {
 	case basicGet:
 		return ch.get(d)
 	case basicAck:
-		return ch.settle(d.llong(), d.octet()&1 != 0, (*handedOut).acknowledge)
+		return ch.settle(d.llong(), d.octet()&1 != 0, action{ack: true})
 	case basicReject:
 		tag, requeue := d.llong(), d.octet()&1 != 0
-		return ch.settle(tag, false, refusal(byReject, requeue))
+		return ch.settle(tag, false, action{how: byReject, requeue: requeue})
 	case basicNack:
 		tag, bits := d.llong(), d.octet()
-		return ch.settle(tag, bits&1 != 0, refusal(byNack, bits&2 != 0))
+		return ch.settle(tag, bits&1 != 0, action{how: byNack, requeue: bits&2 != 0})
 	case queueDeclare:
 		return ch.declare(d)
 	case exchangeDeclare:
@@ -144,6 +145,10 @@ func (ch *channel) handle(m method, d *decoder) error {
 		return ch.purge(d)
 	case queueDelete:
 		return ch.delete(d)
+	case txSelect:
+		ch.selectTransactions()
+	case txCommit:
+		return ch.commit()
 	case confirmSelect:
 		ch.confirming = true
 		ch.send(confirmSelectOK, nil)

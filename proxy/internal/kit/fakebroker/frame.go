@@ -106,6 +106,11 @@ var (
 
 	confirmSelect   = method{85, 10}
 	confirmSelectOK = method{85, 11}
+
+	txSelect   = method{90, 10}
+	txSelectOK = method{90, 11}
+	txCommit   = method{90, 20}
+	txCommitOK = method{90, 21}
 )
 
 // Reply codes.

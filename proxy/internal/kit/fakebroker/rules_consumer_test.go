@@ -45,6 +45,20 @@ var consumerRules = []rule{
 		s.take(s.channel(), s.queue, "c")
 		s.empty(s.queue)
 	}},
+	{"a transaction settles at its commit, and not without", nil, func(s *stand) {
+		s.declare(s.queue, nil)
+		s.publish(s.queue, "a", "b", "c")
+		ch, deliveries := s.consume(s.queue, 10)
+		a, b, c := s.next(deliveries, "a"), s.next(deliveries, "b"), s.next(deliveries, "c")
+		s.check(ch.Tx())
+		s.check(a.Ack(false))
+		s.check(b.Ack(false))
+		s.check(ch.TxCommit())
+		s.check(c.Ack(false))
+		s.check(ch.Close())
+		s.take(s.channel(), s.queue, "c")
+		s.empty(s.queue)
+	}},
 	{"multiple of a tag that is settled ends the channel", nil, func(s *stand) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")

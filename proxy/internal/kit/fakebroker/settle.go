@@ -50,17 +50,26 @@ func (h *handedOut) discard() {
 	}
 }
 
-// refusal is what a nack or a reject does with a delivery.
-func refusal(how way, requeue bool) func(*handedOut) {
-	if !requeue {
-		return (*handedOut).discard
+// action is what an ack, a nack or a reject does with a delivery.
+type action struct {
+	ack, requeue bool
+	how          way
+}
+
+func (a action) apply(h *handedOut) {
+	switch {
+	case a.ack:
+		h.acknowledge()
+	case a.requeue:
+		h.giveBack(a.how)
+	default:
+		h.discard()
 	}
-	return func(h *handedOut) { h.giveBack(how) }
 }
 
 // settle settles one tag, or all up to it; 0 with multiple is all. A tag that is not outstanding ends the channel
 // (https://www.rabbitmq.com/docs/confirms#consumer-acks-double-acking).
-func (ch *channel) settle(tag uint64, multiple bool, apply func(*handedOut)) error {
+func (ch *channel) settle(tag uint64, multiple bool, a action) error {
 	at := slices.IndexFunc(ch.unacked, func(h *handedOut) bool { return h.tag == tag })
 	from := at
 	switch {
@@ -71,9 +80,11 @@ func (ch *channel) settle(tag uint64, multiple bool, apply func(*handedOut)) err
 	case multiple:
 		from = 0
 	}
-	s := settlement{slices.Clone(ch.unacked[from : at+1]), apply}
+	s := settlement{slices.Clone(ch.unacked[from : at+1]), a}
 	ch.unacked = slices.Delete(ch.unacked, from, at+1)
-	if !ch.holdBack(s) {
+	if ch.tx != nil {
+		ch.tx.add(s)
+	} else if !ch.holdBack(s) {
 		s.run()
 	}
 	return nil
@@ -82,7 +93,7 @@ func (ch *channel) settle(tag uint64, multiple bool, apply func(*handedOut)) err
 // settlement is one ack, nack or reject.
 type settlement struct {
 	deliveries []*handedOut
-	apply      func(*handedOut)
+	action
 }
 
 func (s settlement) run() {
