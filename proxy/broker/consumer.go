@@ -110,6 +110,17 @@ func (c *Consumer) Nack(tag uint64, requeue bool) error { return c.ch.Nack(tag, 
 // repeating the prefetch has no effect.
 func (c *Consumer) Sync() error { return c.ch.Qos(c.prefetch, 0, false) }
 
+// Transact sends the acks and nacks of f as one transaction. Afterwards the channel settles nothing outside a transaction.
+func (c *Consumer) Transact(f func() error) error {
+	if err := c.ch.Tx(); err != nil {
+		return err
+	}
+	if err := f(); err != nil {
+		return err
+	}
+	return c.ch.TxCommit()
+}
+
 // Cancel stops new deliveries. Those in flight still arrive, then Deliveries is closed.
 func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, false) }
 

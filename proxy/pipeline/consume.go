@@ -118,6 +118,7 @@ func (q *Queue) runSession(abortCtx, drainCtx context.Context, c *broker.Consume
 	s.Slots = flow.WorkerSlots(q.cfg.Forward)
 	s.Ordered = q.order != nil
 	s.Limits = q.limits
+	s.HurryOn(abortCtx.Done())
 	drainCtx, drain := context.WithCancelCause(drainCtx)
 	watch := sessionWatch{q: q, consumer: c, drain: drain}
 	watch.start(drainCtx)

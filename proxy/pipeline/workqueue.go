@@ -69,6 +69,7 @@ func (q *Queue) runWorkSession(abortCtx, drainCtx context.Context, c *broker.Con
 	q.work.consumer.Up()
 	s := session.New(c, q.cfg.WorkPrefetch())
 	s.Observe(workObserver{q.deadLetters.oversized})
+	s.HurryOn(abortCtx.Done())
 	drainCtx, drain := context.WithCancelCause(drainCtx)
 	var watch sync.WaitGroup
 	defer watch.Wait()

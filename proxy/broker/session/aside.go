@@ -222,8 +222,7 @@ func (s *Session) requeueKept() error {
 func (s *Session) requeuePinned(tags []uint64) error {
 	for _, tag := range tags {
 		s.batcher.skip(tag)
-		s.burst.add(time.Now())
-		if err := s.Consumer.Nack(tag, true); err != nil {
+		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Requeue}}); err != nil {
 			return err
 		}
 	}

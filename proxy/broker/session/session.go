@@ -29,7 +29,7 @@ type Session struct {
 
 	ack           func(tag uint64, multiple bool) error
 	batcher       *ackBatcher
-	burst         burst
+	ending        ending
 	open          int  // deliveries received and not settled
 	timerArmed    bool // the ack timer is running
 	draining      bool
@@ -57,7 +57,7 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 	ackTimer := time.NewTimer(time.Hour)
 	ackTimer.Stop()
 	defer ackTimer.Stop()
-	deliveries, drain := s.Consumer.Deliveries, drainCtx.Done()
+	deliveries, drain, abort := s.Consumer.Deliveries, drainCtx.Done(), s.ending.abort
 	for (deliveries != nil && !s.drainingInOrder()) || s.open > 0 || s.renewing() {
 		select {
 		case d, ok := <-deliveries:
@@ -91,6 +91,11 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 		case <-ackTimer.C:
 			s.timerArmed = false
 			err = s.ackFinished(ackTimer, true)
+		case <-s.ending.budget.commitDue():
+			err = s.commit()
+		case <-abort:
+			abort = nil
+			err = s.commitBeforeAbort()
 		case <-drain:
 			drain = nil
 			err = s.cancelIfDraining(drainCtx)
@@ -102,17 +107,7 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 		}
 		s.renewInOrder()
 	}
-	if err := s.ackFinished(ackTimer, true); err != nil {
-		return err
-	}
-	if err := s.ackSingles(); err != nil {
-		return err
-	}
-	if err := s.requeueKept(); err != nil {
-		return err
-	}
-	time.Sleep(s.burst.closeDelay(time.Now()))
-	return nil
+	return s.finish(ackTimer)
 }
 
 // cancelIfDraining cancels the consumer once drainCtx has ended. This must precede any requeue, or the broker would deliver
@@ -131,6 +126,7 @@ func (s *Session) cancelIfDraining(drainCtx context.Context) error {
 	if s.Ordered || s.renewal.active {
 		return nil
 	}
+	s.ending.budget = newDrainBudget()
 	return s.Consumer.Cancel()
 }
 

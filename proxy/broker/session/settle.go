@@ -53,7 +53,7 @@ func (s *Session) submit(st Settlement) {
 	}
 }
 
-// AckNow acks without batching and reports whether the ack reached the broker. A quorum queue may apply it later: see burst.
+// AckNow acks without batching and reports whether the ack reached the broker. A quorum queue may apply it later.
 func (s *Session) AckNow(tag uint64) bool { return s.settleNow(tag, Ack) }
 
 // RejectNow rejects a delivery and reports whether the reject reached the broker.
@@ -94,7 +94,7 @@ func (s *Session) settleAll(st Settlement, ackTimer *time.Timer) error {
 	return s.ackFinished(ackTimer, false)
 }
 
-func (s *Session) settleOne(st Settlement) (err error) {
+func (s *Session) settleOne(st Settlement) error {
 	switch st.Action {
 	case vacate:
 		return s.vacate(st.Tag)
@@ -114,20 +114,7 @@ func (s *Session) settleOne(st Settlement) (err error) {
 		return nil
 	}
 	s.batcher.skip(st.Tag)
-	s.burst.add(time.Now())
-	if st.Action == Ack {
-		err = s.ack(st.Tag, false)
-	} else {
-		err = s.Consumer.Nack(st.Tag, st.Action == Requeue)
-	}
-	if err != nil || st.Sent == nil {
-		return err
-	}
-	if err := s.Consumer.Sync(); err != nil {
-		return err
-	}
-	close(st.Sent)
-	return nil
+	return s.send(command{Settlement: st})
 }
 
 // batchSize is how many finished deliveries may wait for more: a quarter of the prefetch.
@@ -150,8 +137,7 @@ func (s *Session) ackFinished(ackTimer *time.Timer, waited bool) error {
 	}
 	tag, acks := s.batcher.prefix()
 	if acks > 0 {
-		s.burst.add(time.Now())
-		if err := s.ack(tag, acks > 1); err != nil {
+		if err := s.send(command{Settlement{Tag: tag, Action: Ack}, acks > 1}); err != nil {
 			return err
 		}
 	}
@@ -166,8 +152,7 @@ func (s *Session) ackFinished(ackTimer *time.Timer, waited bool) error {
 
 func (s *Session) ackSingles() error {
 	for _, tag := range s.batcher.singles() {
-		s.burst.add(time.Now())
-		if err := s.ack(tag, false); err != nil {
+		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Ack}}); err != nil {
 			return err
 		}
 	}
