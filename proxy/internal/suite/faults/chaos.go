@@ -79,6 +79,10 @@ func (s *stage) victim(k kind, draw *rand.Rand) *replica {
 
 // inflict returns the fault once for each process that it hit.
 func (s *stage) inflict(k kind, r *replica, draw *rand.Rand) ([]check.Fault, error) {
+	if k.part == check.PartLetters || k.part == check.PartBroker && r == nil {
+		s.listings.broker.Lock()
+		defer s.listings.broker.Unlock()
+	}
 	hit := check.Fault{Kind: k.name, Part: k.part}
 	if r != nil {
 		hit.Process = r.process()

@@ -18,6 +18,9 @@ type mix struct {
 	ordering   bool // ORDERING by key, with a single active consumer
 	autoDelete bool
 	jobs       bool // three more queues, with long work
+	listings   bool // of dead letters
+
+	deliveryLimit int // of a policy on all queues; 0: no policy
 }
 
 func (m mix) queues() []string {
@@ -93,13 +96,16 @@ func (s *stage) awaitConsumers() error {
 	return nil
 }
 
-// lanes leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.
+// lanes adds the listings. It leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.
 func (m mix) lanes() []lane {
 	all := lanes()
 	for i, l := range all {
 		if m.autoDelete && !l.each {
 			all[i].kinds = slices.DeleteFunc(l.kinds, func(k kind) bool { return k.part == check.PartBroker && k.name != "memory alarm" })
 		}
+	}
+	if m.listings {
+		all = append(all, listingLane())
 	}
 	return all
 }

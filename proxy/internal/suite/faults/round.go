@@ -14,6 +14,10 @@ import (
 
 // round publishes under faults for a while, waits until everything has settled, and returns what was recorded.
 func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.History, error) {
+	planted, err := s.plant()
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	p := &publisher{
@@ -38,18 +42,22 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	for _, q := range s.mix.queues() {
 		h.Queues[q] = queueOf(q)
 	}
-	return h, s.fill(h)
+	err = s.fill(h)
+	separatePlanted(h, planted)
+	return h, err
 }
 
 // fill reads all the journals.
 func (s *stage) fill(h *check.History) error {
-	var requestsErr, journalErr, processesErr, writesErr, lettersErr error
+	var requestsErr, journalErr, processesErr, writesErr, lettersErr, limitErr error
 	h.Requests, requestsErr = s.wire.take()
 	entries, journalErr := s.service.Journal.Take()
 	h.Processes, processesErr = s.processes()
 	h.Writes, writesErr = s.log.take(keys(h.Publications))
 	h.Letters, h.Left, lettersErr = s.collect()
-	if err := errors.Join(requestsErr, journalErr, processesErr, writesErr, lettersErr); err != nil {
+	h.OverLimit, limitErr = s.collectOverLimit()
+	h.Listings = s.listings.take()
+	if err := errors.Join(requestsErr, journalErr, processesErr, writesErr, lettersErr, limitErr); err != nil {
 		return err
 	}
 	var err error

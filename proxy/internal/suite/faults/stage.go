@@ -24,6 +24,7 @@ type stage struct {
 	wire     *wire
 	log      *storeLog
 	replicas []*replica
+	listings listings
 	rest     map[string]vitals // of each process that was measured, when it first was at rest
 	parked   float64           // messages that the last replica has moved to wait queues
 	dir      string            // of the clocks
@@ -48,7 +49,7 @@ var brokerArgs = []string{"-rabbit", "dead_letter_worker_publisher_confirm_timeo
 func newStage(servers *testkit.Servers, run programs, n int, logf func(string, ...any)) (*stage, error) {
 	s := &stage{
 		servers: servers, mix: run.mix, logf: logf, wire: &wire{}, rest: map[string]vitals{},
-		log: newStoreLog(servers.Redis),
+		log: newStoreLog(servers.Redis), listings: listings{binary: run.binary},
 	}
 	if err := s.open(run, n); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -107,6 +108,9 @@ func (s *stage) declare() error {
 			}
 		}
 	}
+	if err := s.setLimit(client); err != nil {
+		return err
+	}
 	for _, q := range s.mix.queues() {
 		err := errors.Join(s.mix.declareSource(s.servers.Broker, client, q), client.DeclareQuorum(deadLetters(q), nil))
 		for name, step := range waitQueues(q) {
@@ -163,7 +167,7 @@ func (s *stage) newReplica(name string, run programs) (*replica, error) {
 }
 
 func (s *stage) close() error {
-	var err error
+	err := s.clearLimit()
 	for _, r := range s.replicas {
 		err = errors.Join(err, r.close())
 	}

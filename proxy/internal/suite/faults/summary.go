@@ -90,6 +90,9 @@ func (s *summary) conclusive() error {
 			errs = append(errs, fmt.Errorf("inconclusive: %d of at least %d %s", s.remarks[remark], enough, remark))
 		}
 	}
+	if n := s.remarks[check.Listings] - s.remarks[check.ListingFailed]; s.mix.listings && n < enough {
+		errs = append(errs, fmt.Errorf("inconclusive: %d of at least %d listings succeeded", n, enough))
+	}
 	for _, l := range s.mix.lanes() {
 		for _, k := range l.kinds {
 			if s.hit[k.name] < enough {

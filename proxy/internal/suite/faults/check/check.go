@@ -25,6 +25,7 @@ func Check(h *History) Report {
 		c.countJobs(s)
 	}
 	c.strayLimit()
+	c.listings(h)
 	c.countFaults(h.Faults)
 	return c.report
 }
@@ -32,7 +33,7 @@ func Check(h *History) Report {
 // rules has one function a promise.
 func rules() []func(*checker, *story) {
 	return []func(*checker, *story){
-		(*checker).neverPublished, (*checker).lost, (*checker).left,
+		(*checker).neverPublished, (*checker).lost, (*checker).left, (*checker).overLimit,
 		(*checker).atOnce, (*checker).unflagged, (*checker).secondPost, (*checker).onceUnderLookup, (*checker).tooEarly,
 		(*checker).attempts, (*checker).attemptsSpent, (*checker).reportsRefused,
 		(*checker).afterDone, (*checker).unrecorded,

@@ -79,6 +79,6 @@ func leftOpen() []Remark {
 	return []Remark{
 		AtOnceStopped, AtOncePastDeadline, Stray, AfterDoneOvertaken, LookupTooSoon, SkippedKilled, SkippedStopped, SkippedStore,
 		SkippedTerminated, UnknownRequest, UnknownLost, UnknownClaim, UnknownWire, UnknownThoughDone, UnknownLastAttempt, LetterRepeated, UnrecordedStore,
-		AtOnceSilent, UnknownSilent, SkippedStandIn, UnknownStandIn,
+		AtOnceSilent, UnknownSilent, SkippedStandIn, UnknownStandIn, ListingFailedCopy, OverDeliveryLimit,
 	}
 }

@@ -12,6 +12,9 @@ type History struct {
 	Writes       []Write // in the store's order
 	Letters      []Letter
 	Left         []Left
+	Listings     []Listing
+	Planted      []Planted
+	OverLimit    []OverLimit
 	End          time.Time // when the journals were closed
 }
 
@@ -102,6 +105,7 @@ const (
 	PartBroker  Part = "broker" // the broker, or the network to it
 	PartStore   Part = "store"
 	PartService Part = "service"
+	PartLetters Part = "letters" // the dead-letter queues
 )
 
 // Fault is one that was injected.
@@ -146,4 +150,23 @@ type Letter struct {
 type Left struct {
 	ID ID
 	In string
+}
+
+// Listing is one run of `redrive` that keeps every dead letter of a queue.
+type Listing struct {
+	Queue  string
+	Failed bool // its exit code was not 0
+}
+
+// Planted is a dead letter that the run itself published, once. It is not among the Letters.
+type Planted struct {
+	ID    ID
+	Found int // copies at the End
+}
+
+// OverLimit is a message that the broker dead-lettered for a delivery limit.
+type OverLimit struct {
+	ID        ID
+	Body      string // as in Payload
+	WasLetter bool   // it came from the dead-letter queue of ID.Queue
 }

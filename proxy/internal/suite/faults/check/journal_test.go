@@ -24,6 +24,9 @@ import (
 //	report AT WORD STATUS                                makes the last request a job
 //	letter REASON ATTEMPTS [changed|conflict]
 //	left QUEUE
+//	planted FOUND
+//	over [conflict|letter]                               the broker dead-lettered it for the delivery limit
+//	listing QUEUE [failed]
 //
 // All queues have a timeout of 10 s, a lease of 5 s and three attempts. The run ends at 1000.
 // Those named jobs_POLICY have long work, with a silence of 20 s.
@@ -104,6 +107,12 @@ func (j *journal) add(kind string, words []string) {
 		j.Letters = append(j.Letters, l)
 	case "left":
 		j.Left = append(j.Left, Left{ID: j.id, In: words[0]})
+	case "planted":
+		j.Planted = append(j.Planted, Planted{ID: j.id, Found: number(words[0])})
+	case "over":
+		j.OverLimit = append(j.OverLimit, OverLimit{ID: j.id, Body: j.payload(strings.Join(words, " ")).Body, WasLetter: has("letter")})
+	case "listing":
+		j.Listings = append(j.Listings, Listing{Queue: words[0], Failed: has("failed")})
 	default:
 		panic("no such line: " + kind)
 	}

@@ -13,18 +13,18 @@ func (c *checker) neverPublished(s *story) {
 	}
 }
 
-// lost: every confirmed message was processed, was dead-lettered or is still queued. Another rule checks the dead letter's
-// content. A conflict is never processed and must be dead-lettered.
+// lost: every confirmed message was processed, is still queued, or was dead-lettered by the program or for the delivery limit.
+// Another rule checks the dead letter's content. A conflict is never processed and must be dead-lettered.
 func (c *checker) lost(s *story) {
 	if len(s.left) > 0 {
 		return
 	}
-	if s.published > 0 && s.worked() == 0 && !s.letter(noConflict) {
+	if s.published > 0 && s.worked() == 0 && !s.letter(noConflict) && !s.wentOverLimit(s.original) {
 		c.violate(Lost, s.id, "published %s: no request worked on it, and there is no letter", clock(s.original.At))
 	}
 	for _, p := range s.conflicts {
 		carries := func(l *Letter) bool { return isConflict(l) && l.Payload == p.Payload }
-		if p.Confirmed && !s.letter(carries) {
+		if p.Confirmed && !s.letter(carries) && !s.wentOverLimit(p) {
 			c.violate(LostConflict, s.id, "conflict published %s: no letter has its payload", clock(p.At))
 		}
 	}

@@ -20,6 +20,8 @@ const (
 	LetterReason    Rule = "letter reason"
 	LetterNeedless  Rule = "letter needless"
 	ReportRefused   Rule = "timely report refused"
+	ListingLost     Rule = "listing lost a dead letter"
+	ListingCopied   Rule = "listing added a copy"
 	Strays          Rule = "strays"
 )
 
@@ -45,6 +47,8 @@ const (
 	UnknownThoughDone  Remark = "letter unknown-outcome: recorded done"
 	UnknownLastAttempt Remark = "letter unknown-outcome: of the last attempt"
 	LetterRepeated     Remark = "letter repeated"
+	ListingFailedCopy  Remark = "listings: a copy after one that failed"
+	OverDeliveryLimit  Remark = "dead-lettered by the broker for the delivery limit"
 	UnrecordedStore    Remark = "unrecorded: the store was away until the process ended"
 )
 
@@ -60,6 +64,8 @@ const (
 	JobsKeptAlive      Remark = "jobs: kept alive by reports past the first silence"
 	JobsSilent         Remark = "jobs: fell silent"
 	JobsRepeated       Remark = "jobs: fell silent, and were repeated with the flag"
+	Listings           Remark = "listings"
+	ListingFailed      Remark = "listings: failed"
 	WorkedTwice        Remark = "work done twice"
 	Outcomes           Remark = "outcomes unknown"
 	OutcomeDoneLater   Remark = "outcomes unknown: done by a later request"

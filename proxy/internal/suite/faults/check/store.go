@@ -48,7 +48,7 @@ func (c *checker) overtaken(s *story, r *Request, done int) bool {
 
 // unrecorded: every processed message is recorded, unless it was dead-lettered.
 func (c *checker) unrecorded(s *story) {
-	if s.worked() == 0 || s.done() >= 0 || len(s.left) > 0 || s.letter(noConflict) {
+	if s.worked() == 0 || s.done() >= 0 || len(s.left) > 0 || s.letter(noConflict) || s.original != nil && s.wentOverLimit(s.original) {
 		return
 	}
 	for _, r := range s.requests {

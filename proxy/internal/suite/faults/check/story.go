@@ -14,6 +14,7 @@ type story struct {
 	writes    []*Write
 	letters   []*Letter
 	left      []*Left
+	overLimit []*OverLimit
 
 	strays map[*Request]bool
 	lives  []time.Time // when the record was recreated after a dead letter
@@ -50,6 +51,10 @@ func stories(h *History) []*story {
 	for i := range h.Left {
 		s := of(h.Left[i].ID)
 		s.left = append(s.left, &h.Left[i])
+	}
+	for i := range h.OverLimit {
+		s := of(h.OverLimit[i].ID)
+		s.overLimit = append(s.overLimit, &h.OverLimit[i])
 	}
 	for _, s := range all {
 		s.lives = lives(s.writes)
