@@ -2,9 +2,11 @@ package check
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/policy"
 )
@@ -31,17 +33,16 @@ func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, fin
 func (c *queueCheck) checkDangers() (all []finding) {
 	name := c.queue.Name
 	if _, exists := c.declared[name]; exists && c.reading != nil && !c.reading.Knows(name) {
-		all = append(all, about("queue "+name).warn("the management API does not show this queue, so its policies may be others",
-			"make sure that RABBITMQ_MANAGEMENT_URL names the same broker as RABBITMQ_URL"))
+		all = append(all, about("queue "+name).warn("the management API does not show this queue, so its dead-letter exchange is unchecked",
+			"make sure that RABBITMQ_MANAGEMENT_URL names the same broker as RABBITMQ_URL, and that a proxy passes %2F on unchanged"))
 	}
 	known := policy.Broker{Vhost: c.cfg.Vhost(), Version: c.version, Queues: c.declared}
 	for _, d := range policy.Judge(c.reading, &c.queue, known).Dangers {
-		subject := about("wait queues of " + name)
-		switch d.Queue {
-		case name:
+		subject := about("dead letters " + d.Queue)
+		if d.Queue == name {
 			subject = about("queue " + name)
-		case c.queue.DeadLetterQueue:
-			subject = about("dead letters " + d.Queue)
+		} else if slices.ContainsFunc(broker.WaitQueues(&c.queue), func(wait broker.Destination) bool { return wait.Queue == d.Queue }) {
+			subject = about("wait queues of " + name)
 		}
 		if d.Refused != 0 {
 			all = append(all, subject.fail(d.What, d.Remedy))

@@ -121,7 +121,9 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 		q.Forward.WorkConcurrency = cmp.Or(q.Forward.WorkConcurrency, q.Forward.Concurrency)
 		env.report(q.validateWork(c.QueueNames)...)
 	}
-	if q.Ordering.Enabled() {
+	if q.Ordering.Enabled() && c.ManagementURL != "" { // the queue's limits are checked
+		c.Notes = append(c.Notes, fmt.Sprintf("ORDERING=%s of queue %s holds with one replica, or with x-single-active-consumer", q.Ordering, name))
+	} else if q.Ordering.Enabled() {
 		c.warnf("ORDERING=%s of queue %s holds with one replica, or when the queue was declared with x-single-active-consumer. "+
 			"Messages stay unacknowledged while earlier ones are retried: give the queue no delivery limit "+
 			"(RabbitMQ 4.0 and later have one by default) and the broker a consumer_timeout longer than the retries", q.Ordering, name)

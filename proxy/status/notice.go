@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/broker"
 )
 
 // Severity is how much a condition affects a queue. Higher is worse.
@@ -111,8 +110,8 @@ func Notices(s Snapshot) []Notice {
 	for _, c := range Conditions() {
 		if n := c.detect(s); n != nil {
 			n.Name, n.Severity = c.Name, c.severity
-			if c.severity == SeverityStopped && s.queueIsMissing() { // its messages do not stay there
-				n.Meanwhile = broker.DescribeEndReason(s.Consumer.Why).Meanwhile
+			if c.severity == SeverityStopped && c.Name != ConditionBroker && s.queueIsMissing() {
+				n.Meanwhile = "The queue does not exist. Any messages that it had are gone, and those published to it now are lost."
 			}
 			notices = append(notices, *n)
 		}

@@ -19,11 +19,13 @@ import (
 const (
 	requestTimeout = 10 * time.Second
 	maxAnswer      = 4 << 20 // some 20,000 policies
+	// maxDestinations is how many queues of a dead-letter exchange are examined. With more, most are those of other services.
+	maxDestinations = 5
 )
 
 var (
-	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, and the vhost in RABBITMQ_URL")
-	errRefused  = errors.New("the login was refused: check the password, and give the user the tag management and permissions in the vhost")
+	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, and that the user has a permission entry in the vhost")
+	errRefused  = errors.New("the login was refused: check the password, and give the user the tag management")
 	errNonsense = errors.New("the answer is not that of RabbitMQ's management API: check the port and path in RABBITMQ_MANAGEMENT_URL")
 )
 
@@ -82,6 +84,8 @@ func (c *client) policies(ctx context.Context, operator bool) (list []Policy, er
 	err = c.get(ctx, path, &list, func() bool {
 		return list != nil && !slices.ContainsFunc(list, func(p Policy) bool { return p.Name == "" || p.Definition == nil })
 	})
+	// A proxy that decodes %2F turns the request for the vhost / into one for all vhosts.
+	list = slices.DeleteFunc(list, func(p Policy) bool { return p.Vhost != "" && url.PathEscape(p.Vhost) != c.vhost })
 	prepare(list, operator)
 	return list, err
 }
@@ -102,39 +106,54 @@ func (c *client) queue(ctx context.Context, name string) (*queueAnswer, error) {
 	return q, c.get(ctx, "queues/"+c.vhost+"/"+url.PathEscape(name)+"?disable_stats=true", q, func() bool { return q.Type != "" })
 }
 
-// routes reports whether dead letters can reach a queue this way. It does not compare routing keys with bindings.
-func (c *client) routes(ctx context.Context, to route) (ok bool, err error) {
-	switch {
-	case to.exchange != "":
-		ok, err = c.isBound(ctx, to.exchange)
-	case to.key != "":
-		_, err = c.queue(ctx, to.key)
-		ok = err == nil
-	default: // each message's own routing key names the queue
-		return true, nil
-	}
-	if errors.Is(err, errNotFound) {
-		return false, nil
-	}
-	return ok, err
+// destination is where a route leads.
+type destination struct {
+	unrouted bool     // the broker drops what goes this way
+	queues   []string // those that are known to get it
 }
 
-// isBound also accepts an exchange that has an alternate exchange, or a policy that may set one.
-func (c *client) isBound(ctx context.Context, name string) (bool, error) {
-	path := "exchanges/" + c.vhost + "/" + url.PathEscape(name)
-	var bindings []struct{}
-	if err := c.get(ctx, path+"/bindings/source", &bindings, func() bool { return bindings != nil }); err != nil || len(bindings) > 0 {
-		return err == nil, err
+// follow does not compare routing keys with bindings.
+func (c *client) follow(ctx context.Context, to route) (d destination, err error) {
+	switch {
+	case to.exchange != "":
+		d, err = c.followExchange(ctx, to.exchange)
+	case to.key != "":
+		_, err = c.queue(ctx, to.key)
+		d.queues = []string{to.key}
+	} // otherwise each message's own routing key names the queue
+	switch {
+	case errors.Is(err, errNotFound):
+		return destination{unrouted: true}, nil
+	case errors.Is(err, errRefused):
+		return d, nil
 	}
-	var exchange struct {
+	return d, err
+}
+
+// followExchange also takes an exchange for bound that has an alternate exchange, or a policy that may set one.
+func (c *client) followExchange(ctx context.Context, name string) (d destination, err error) {
+	path := "exchanges/" + c.vhost + "/" + url.PathEscape(name)
+	var bindings []struct {
+		Destination string `json:"destination"`
+		Type        string `json:"destination_type"`
+	}
+	if err = c.get(ctx, path+"/bindings/source", &bindings, func() bool { return bindings != nil }); err != nil {
+		return d, err
+	}
+	for _, b := range bindings {
+		if b.Type == "queue" && len(d.queues) < maxDestinations && !slices.Contains(d.queues, b.Destination) {
+			d.queues = append(d.queues, b.Destination)
+		}
+	}
+	if len(bindings) > 0 {
+		return d, nil
+	}
+	var exchange struct { // stays empty without a permission on the exchange
 		Policy    string         `json:"policy"`
 		Arguments map[string]any `json:"arguments"`
 	}
-	err := c.get(ctx, path+"?disable_stats=true", &exchange, func() bool { return true })
-	if errors.Is(err, errRefused) { // without a permission on the exchange, only its bindings can be seen
-		return false, nil
-	}
-	return exchange.Policy != "" || exchange.Arguments["alternate-exchange"] != nil, err
+	err = c.get(ctx, path+"?disable_stats=true", &exchange, func() bool { return true })
+	return destination{unrouted: exchange.Policy == "" && exchange.Arguments["alternate-exchange"] == nil}, err
 }
 
 // get decodes an answer, which must be plausible. Its errors quote nothing of the body, which could come from any server.

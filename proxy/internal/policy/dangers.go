@@ -27,7 +27,11 @@ func (f *finder) source(q *config.Queue) {
 			What: "the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order",
 		})
 	}
-	if !f.reading.keepsDeadLetters(f.rules) {
+	if f.reading.keepsDeadLetters(f.rules) {
+		if _, hasTTL := f.lowest(keyTTL); hasTTL || len(f.dropsOldest()) > 0 || q.DeadLetterMode == config.DeadLetterByReject {
+			f.destinations(q.DeadLetterQueue)
+		}
+	} else {
 		const orExchange = "give the queue a dead-letter exchange with a bound queue, or "
 		if s, ok := f.lowest(keyTTL); ok {
 			f.warn(s, fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun, "+
@@ -54,6 +58,29 @@ func (f *finder) source(q *config.Queue) {
 	}
 }
 
+// destinations looks into the queues that get what the broker dead-letters, except ours. It skips one that passes its own dead
+// letters on, as the queue of a retry loop does.
+func (f *finder) destinations(ours string) {
+	if f.reading == nil {
+		return
+	}
+	to, _ := f.deadLetterRoute()
+	for _, name := range f.reading.routes[to].queues {
+		possible, guessed := f.reading.rulesOf(Declared{Name: name}, f.version)
+		for _, one := range possible {
+			if onward, ok := one.deadLetterRoute(); name == ours || name == f.Name || ok && onward != to {
+				continue
+			}
+			there := finder{rules: one, reading: f.reading, vhost: f.vhost, guessed: guessed}
+			there.deletesLetters("")
+			if s, ok := one.lowest(keyExpires); ok {
+				there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
+			}
+			f.found = append(f.found, there.found...)
+		}
+	}
+}
+
 func (f *finder) noDeadLetterRoute() {
 	const dropped, meanwhile = "the broker would drop what DEADLETTER_MODE=reject rejects", "Dead letters wait"
 	if s, ok := f.word(keyExchange); ok {
@@ -66,7 +93,9 @@ func (f *finder) noDeadLetterRoute() {
 	if d.What = "the queue " + f.Name + " has no " + keyExchange; f.policy != nil {
 		d.What += " in " + f.policy.title()
 	}
-	d.What += ", so " + dropped
+	if d.What += ", so " + dropped; f.Type == broker.TypeClassic {
+		d.Remedy += ". A classic queue skips a whole policy that has " + keyDeliveryLimit
+	}
 	f.addRefused(d, Rejecting, meanwhile)
 }
 
@@ -84,20 +113,25 @@ func (f *finder) sourceDeliveryLimit(ordered bool) {
 
 func (f *finder) deadLetterQueue() {
 	f.flags("the queue and its dead letters are deleted when its last consumer ends")
-	if s, ok := f.lowest(keyTTL); ok {
-		f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), f.remove(s))
+	if f.limits.Checked && !f.guessed {
+		f.deletesLetters(". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time")
+	} else {
+		f.deletesLetters("")
 	}
 	f.expiry("the queue and its dead letters")
-	for _, s := range f.dropsOldest() {
-		what := "when the queue is full, the broker deletes its oldest dead letter"
-		if f.limits.Checked && !f.guessed {
-			what += ". Further dead letters wait while it seems full"
-		}
-		f.warn(s, what, f.refuseWhenFull(s))
-	}
 	if s, ok := f.deliveryLimit(); ok && (f.limits.Checked || f.Arguments["x-"+keyDeliveryLimit] != nil) {
 		f.warn(s, fmt.Sprintf("the broker deletes a dead letter that is returned more than %d time(s), "+
 			"as by viewing it in the management UI or by an interrupted redrive", s.number), f.liftDeliveryLimit(s))
+	}
+}
+
+// deletesLetters warns of a TTL or a length limit on a queue of dead letters.
+func (f *finder) deletesLetters(whenFull string) {
+	if s, ok := f.lowest(keyTTL); ok {
+		f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), f.remove(s))
+	}
+	for _, s := range f.dropsOldest() {
+		f.warn(s, "a dead letter that arrives in the full queue deletes the oldest"+whenFull, f.refuseWhenFull(s))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 // Policy is a policy or an operator policy, as the management API lists it (https://www.rabbitmq.com/docs/policies).
 type Policy struct {
 	Name       string         `json:"name"`
+	Vhost      string         `json:"vhost"`
 	Pattern    string         `json:"pattern"`
 	ApplyTo    string         `json:"apply-to"`
 	Priority   int64          `json:"priority"`

@@ -195,6 +195,7 @@ func TestTheBrokerDecidesWhatAPatternCannot(t *testing.T) {
 func TestQueuesAreReadAgainAfterAChangeAndNowAndThen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cfg := newAPI(t, "[]")
+		a.answer(ordersPath, says(`{"type":"quorum"}`))
 		_, g, _ := run(t, cfg)
 		g.Learn(Declared{Name: "orders.dead", Type: broker.TypeClassic, Declaration: broker.Declaration{Arguments: broker.Table{}}}, 403)
 		pass(readInterval)
@@ -227,6 +228,7 @@ func TestRejectingNeedsARoute(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, cfg := newAPI(t, `[{"name":"p","pattern":"^orders$","definition":{"dead-letter-exchange":`+c.definition+`}}]`, "DEADLETTER_MODE=reject")
+			a.answer(ordersPath, says(`{"type":"quorum"}`))
 			for path, body := range c.answers {
 				a.answer(path, says(body))
 			}
@@ -235,6 +237,17 @@ func TestRejectingNeedsARoute(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Such a proxy asks for the policies of all vhosts, and finds neither queues nor exchanges.
+func TestBehindAProxyThatDecodesTheVhost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cfg := newAPI(t, `[{"vhost":"other","name":"p","pattern":"orders","priority":1,"definition":{"max-length":9}},
+			{"vhost":"shop","name":"p","pattern":"orders","definition":{"dead-letter-exchange":"dlx"}}]`, "DEADLETTER_MODE=reject")
+		if _, g, _ := run(t, cfg); len(g.Verdict().Dangers) > 0 || !g.Verdict().Source.Checked {
+			t.Errorf("%+v", g.Verdict())
+		}
+	})
 }
 
 func TestAFullDeadLetterQueueIsRefused(t *testing.T) {

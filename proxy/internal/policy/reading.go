@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 
 	"rabbitonce/proxy/broker"
@@ -13,8 +14,8 @@ import (
 // Reading is what the management API said of a vhost. It is never changed. A nil Reading means that policies are unchecked.
 type Reading struct {
 	policies, operatorPolicies []Policy
-	queues                     map[string]*queueAnswer // a missing queue has none
-	unrouted                   map[route]bool          // the broker drops what goes this way
+	queues                     map[string]*queueAnswer // nil for one that is missing
+	routes                     map[route]destination
 }
 
 // Read asks the management API once about the policies of the configured queues.
@@ -27,7 +28,7 @@ func read(ctx context.Context, cfg *config.Config, earlier *Reading) (*Reading, 
 		return nil, err
 	}
 	defer api.close()
-	r := &Reading{queues: map[string]*queueAnswer{}, unrouted: map[route]bool{}}
+	r := &Reading{queues: map[string]*queueAnswer{}, routes: map[route]destination{}}
 	if r.policies, err = api.policies(ctx, false); err != nil {
 		return nil, err
 	}
@@ -35,53 +36,64 @@ func read(ctx context.Context, cfg *config.Config, earlier *Reading) (*Reading, 
 		return nil, err
 	}
 	if earlier != nil && reflect.DeepEqual(r.policies, earlier.policies) && reflect.DeepEqual(r.operatorPolicies, earlier.operatorPolicies) {
-		r.queues = earlier.queues
-	} else if err := r.readQueues(ctx, api, cfg); err != nil {
-		return nil, err
+		r.queues = maps.Clone(earlier.queues)
 	}
-	if err := r.readRoutes(ctx, api, cfg); err != nil {
-		return nil, err
+	for _, q := range cfg.Queues {
+		if err := r.readQueuesOf(ctx, api, &q); err != nil {
+			return nil, err
+		}
 	}
 	return r, nil
 }
 
-// readQueues leaves out the wait queues that no policy can match, because their arguments are ours.
-func (r *Reading) readQueues(ctx context.Context, api *client, cfg *config.Config) error {
-	for _, q := range cfg.Queues {
-		names := []string{q.Name}
-		if q.DeadLetterQueue != "" {
-			names = append(names, q.DeadLetterQueue)
+// readQueuesOf leaves out the wait queues that no policy can match, because their arguments are ours.
+func (r *Reading) readQueuesOf(ctx context.Context, api *client, q *config.Queue) error {
+	if !r.Knows(q.Name) { // it may be there by now
+		delete(r.queues, q.Name)
+	}
+	names := []string{q.Name}
+	if q.DeadLetterQueue != "" {
+		names = append(names, q.DeadLetterQueue)
+	}
+	for _, wait := range broker.WaitQueues(q) {
+		if all, _ := r.rulesOf(Declared{Name: wait.Queue}, 0); all[0].policy != nil || all[0].operator != nil {
+			names = append(names, wait.Queue)
 		}
-		for _, wait := range broker.WaitQueues(&q) {
-			if all, _ := r.rulesOf(Declared{Name: wait.Queue}, 0); all[0].policy != nil || all[0].operator != nil {
-				names = append(names, wait.Queue)
-			}
+	}
+	if err := r.readQueues(ctx, api, names); err != nil || !r.Knows(q.Name) {
+		return err // an API that cannot show the queue, as behind a proxy that decodes %2F, would miss its exchange too
+	}
+	all, _ := r.rulesOf(Declared{Name: q.Name}, 0)
+	for _, possible := range all {
+		to, ok := possible.deadLetterRoute()
+		if _, known := r.routes[to]; known || !ok {
+			continue
 		}
-		for _, name := range names {
-			switch answer, err := api.queue(ctx, name); {
-			case err == nil:
-				r.queues[name] = answer
-			case !errors.Is(err, errNotFound) && !errors.Is(err, errRefused):
-				return err
-			}
+		d, err := api.follow(ctx, to)
+		if err == nil {
+			err = r.readQueues(ctx, api, d.queues)
 		}
+		if err != nil {
+			return err
+		}
+		r.routes[to] = d
 	}
 	return nil
 }
 
-func (r *Reading) readRoutes(ctx context.Context, api *client, cfg *config.Config) error {
-	for _, q := range cfg.Queues {
-		all, _ := r.rulesOf(Declared{Name: q.Name}, 0)
-		for _, possible := range all {
-			to, ok := possible.deadLetterRoute()
-			if _, known := r.unrouted[to]; known || !ok {
-				continue
-			}
-			routes, err := api.routes(ctx, to)
-			if err != nil && !errors.Is(err, errRefused) {
-				return err
-			}
-			r.unrouted[to] = err == nil && !routes
+// readQueues asks about those that it has not asked about yet.
+func (r *Reading) readQueues(ctx context.Context, api *client, names []string) error {
+	for _, name := range names {
+		if _, asked := r.queues[name]; asked {
+			continue
+		}
+		switch answer, err := api.queue(ctx, name); {
+		case err == nil:
+			r.queues[name] = answer
+		case errors.Is(err, errNotFound), errors.Is(err, errRefused):
+			r.queues[name] = nil
+		default:
+			return err
 		}
 	}
 	return nil
@@ -121,5 +133,5 @@ func (r *Reading) rulesOf(q Declared, version int) (all []rules, guessed bool) {
 // keepsDeadLetters reports whether the queue has a dead-letter exchange that is not known to drop them.
 func (r *Reading) keepsDeadLetters(of rules) bool {
 	to, ok := of.deadLetterRoute()
-	return ok && (r == nil || !r.unrouted[to])
+	return ok && (r == nil || !r.routes[to].unrouted)
 }

@@ -17,6 +17,9 @@ import (
 // Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue.
 const Redeclare = "when it is empty, delete it and declare it "
 
+// oneAtATime is needed because each command repeats the other keys as they are now.
+const oneAtATime = ", for all its queues, and check again before you change another key: "
+
 // remove takes a key out of where it comes from.
 func (f *finder) remove(s setting) string {
 	if s.from == nil {
@@ -26,11 +29,11 @@ func (f *finder) remove(s setting) string {
 	delete(definition, s.key)
 	switch {
 	case len(definition) > 0:
-		return "remove the key from the policy, for all its queues: " + s.from.command(f.vhost, definition)
+		return "remove the key from the policy" + oneAtATime + s.from.command(f.vhost, definition)
 	case !s.from.operator && len(f.reading.policies) > 1, s.from.operator && len(f.reading.operatorPolicies) > 1:
-		return "delete the policy, which has no other key, after checking which of the others its queues would then get"
+		return "delete the policy, since that is its only key. Its queues then get the next policy that matches, so look at that one first"
 	}
-	return "delete the policy, which has no other key: " + s.from.rabbitmqctl("clear", f.vhost, nil, s.from.Name)
+	return "delete the policy, since that is its only key: " + s.from.rabbitmqctl("clear", f.vhost, nil, s.from.Name)
 }
 
 // change gives a key another value in the policy that it comes from.
@@ -40,7 +43,7 @@ func (f *finder) change(s setting, value any) string {
 	}
 	definition := maps.Clone(s.from.Definition)
 	definition[s.key] = value
-	return fmt.Sprintf("set %s to %v in the policy, for all its queues: %s", s.key, value, s.from.command(f.vhost, definition))
+	return fmt.Sprintf("set %s to %v in the policy%s%s", s.key, value, oneAtATime, s.from.command(f.vhost, definition))
 }
 
 // refuseWhenFull makes a queue refuse new messages at its length limit.

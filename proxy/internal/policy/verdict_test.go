@@ -26,7 +26,7 @@ type situation struct {
 
 func (s situation) judge(t *testing.T) *Verdict {
 	t.Helper()
-	r := &Reading{unrouted: map[route]bool{{exchange: s.unbound}: true}}
+	r := &Reading{routes: map[route]destination{{exchange: s.unbound}: {unrouted: true}, {exchange: "bound"}: {queues: []string{"parking"}}}}
 	for _, text := range s.policies {
 		words := append(strings.Fields(text), "queues")
 		p := Policy{Name: words[0], Pattern: words[1], ApplyTo: words[4]}
@@ -104,6 +104,12 @@ func TestDangers(t *testing.T) {
 			under(source+`{"dead-letter-exchange":"x"}`).set("DEADLETTER_MODE=reject").declared("x-dead-letter-exchange", "y").
 				with(func(s *situation) { s.unbound = "y" }), "refuse orders  dead-letter-exchange",
 		},
+		"reject, into a queue that expires letters": {
+			under(`p ^(orders|parking)$ 0 {"dead-letter-exchange":"bound","message-ttl":9}`).set("DEADLETTER_MODE=reject"), "warn parking p message-ttl",
+		},
+		"reject, into a retry loop": {
+			under(source+`{"dead-letter-exchange":"bound"}`, `q parking 0 {"dead-letter-exchange":"back","message-ttl":9}`).set("DEADLETTER_MODE=reject"), "",
+		},
 		"wait, short expiry":      {under(wait + `{"expires":60000}`), "refuse orders.wait.30s p expires"},
 		"wait, long expiry":       {under(wait + `{"expires":60001}`), "warn orders.wait.30s p expires"},
 		"wait, no free refresh":   {under(wait + `{"expires":60001}`).on(400), "refuse orders.wait.30s p expires"},
@@ -113,7 +119,7 @@ func TestDangers(t *testing.T) {
 		"work, drop-head":         {under(`p work 0 {"overflow":"drop-head"}`).set("FORWARD_WORK_MAX=1h"), "refuse orders.work p overflow"},
 		"dead": {
 			under(dead + `{"message-ttl":9,"expires":9,"max-length":9,"delivery-limit":9}`),
-			"warn orders.dead p message-ttl, warn orders.dead p expires, warn orders.dead p max-length, warn orders.dead p delivery-limit",
+			"warn orders.dead p message-ttl, warn orders.dead p max-length, warn orders.dead p expires, warn orders.dead p delivery-limit",
 		},
 
 		"higher priority hides": {under(source+`{"expires":9}`, `q ^orders$ 1 {"delivery-limit":9}`), ""},

@@ -109,7 +109,8 @@ func TestNoLossByARejectWithoutARoute(t *testing.T) {
 	r.waitMissing("leads to no queue")
 	r.term()
 	s.must(s.client.Bind(s.dead, "", s.queue))
-	s.start(settings, s.withPolicies())
+	s.underPolicy(`(\.dead)?$`, object{"dead-letter-exchange": s.queue, "max-length": 9})
+	s.start(settings, s.withPolicies()).namesDanger(settings, "warn", s.dead, "max-length")
 	if letters := s.letters(1); len(letters) != 1 || letters[0].MessageId != "bad" {
 		t.Errorf("dead letters: %v", letters)
 	}
