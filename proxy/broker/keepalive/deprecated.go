@@ -9,7 +9,9 @@ import (
 )
 
 // Redeclare starts the remedy for a risky declaration.
-const Redeclare = policy.Redeclare
+//
+// Deprecated: it does not mention the queue's bindings.
+const Redeclare = "when it is empty, delete it and declare it "
 
 // Unlimited reports whether the queue was declared without a delivery limit.
 //

@@ -14,8 +14,9 @@ import (
 // Only one policy applies to a queue, so a second one would replace the user's. A remedy therefore prints the policy in force
 // with one key changed. Where that could make other queues lose their policy, it gives words and no command.
 
-// Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue.
-const Redeclare = "when it is empty, delete it and declare it "
+// Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue. Deleting a queue deletes its
+// bindings too, and the broker drops what is published until they are back.
+const Redeclare = "stop its publishers, let it run empty, delete it, and create it and its bindings again, "
 
 // oneAtATime is needed because each command repeats the other keys as they are now.
 const oneAtATime = ", for all its queues, and check again before you change another key: "
