@@ -42,7 +42,7 @@ func (s *stand) run(settings env, args ...string) redriven {
 	s.t.Helper()
 	c := exec.CommandContext(s.ctx, shared.Binary.Path, args...)
 	c.Env = []string{}
-	for name, value := range s.redriveEnv(settings) {
+	for name, value := range s.redriveEnv(env{"ADMIN_ADDR": "none"}, settings) { // the default address may be another program's
 		c.Env = append(c.Env, name+"="+value)
 	}
 	var out, notes bytes.Buffer
