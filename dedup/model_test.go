@@ -194,6 +194,10 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 		t.Fatal("extend exceeded the longest work")
 	case op.kind == opFinish && after.fingerprint != before.fingerprint:
 		t.Fatal("finish changed the fingerprint")
+	case op.kind == opBury && before.state == StateDead && op.deadID == before.deadID:
+		if stored(after) != stored(before) {
+			t.Fatal("a repeated bury did more than restart the retention")
+		}
 	case d.write && !granted && op.kind != opSucceed && op.kind != opFinish && op.kind != opUndead && !own:
 		t.Fatalf("%s changed what is not its own", op.kind)
 	case op.kind == opClear && d.write && (after.everUnknown || after.state != StateProcessing || after.attempts != before.attempts || after.deadline != before.deadline):
