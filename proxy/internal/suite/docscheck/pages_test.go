@@ -24,6 +24,7 @@ func TestPages(t *testing.T) {
 	t.Run("migration", func(t *testing.T) { testMigration(t, s, all["docs/migration.md"]) })
 	t.Run("blocks", func(t *testing.T) {
 		env := s.startWork(t)
+		defer s.underUsersPolicy(t)()
 		for _, page := range slices.Sorted(maps.Keys(all)) {
 			if page == followed {
 				continue
