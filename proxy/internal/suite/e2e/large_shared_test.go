@@ -140,15 +140,16 @@ func TestSmallMessagesPassOneThatWaitsForMemory(t *testing.T) {
 	r.waitLog("up", "queue", c.other, "part", "memory")
 }
 
-// Catches: a prefetch of headers that exceeds the memory; a message that is sent without them.
+// Catches: a prefetch of headers that exceeds the memory; a message that loses its ID with them.
 func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, nil)
+	release := make(chan struct{})
+	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: release} })
 	nested := make([]any, 2000) // 16 kB that take 700 kB when decoded
 	for i := range nested {
 		nested[i] = amqp.Table{"a": nil}
 	}
-	all := ids("heavy", 128)
+	all := ids("heavy", 96)
 	for i, id := range all {
 		m := amqp.Publishing{Headers: amqp.Table{"nested": nested, "x-message-id": id}}
 		if i%2 == 0 {
@@ -157,8 +158,10 @@ func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
 		s.must(s.client.PublishTo(s.ctx, s.queue, m))
 	}
 	s.withoutRaceDetector()
-	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "128", "FORWARD_RATE": "40"})
+	r := s.start(env{"GOMEMLIMIT": "32MiB", "PREFETCH": "96"})
+	r.waitStatus("full", func(s status) bool { return strings.Contains(strings.Join(s.Missing, ""), "memory of queue") })
+	close(release)
 	s.answered(all...)
-	r.peakBelow(80 * mib) // the limit is soft, and excludes the program's code
+	r.peakBelow(64 * mib) // the limit is soft, and excludes the program's code
 	s.once(all...)
 }
