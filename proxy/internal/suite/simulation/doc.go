@@ -1,3 +1,5 @@
-// Package simulation runs several replicas against a fake broker, store and service in virtual time, with random faults, and checks
-// the guarantees. It has only tests: see `make simulate`.
+// Package simulation runs the whole program in virtual time, in the surroundings of package world. It has only tests.
+//
+// TestSimulation runs several replicas under random faults and checks the guarantees: see `make simulate`.
+// TestNothingIsLostUnannounced runs one replica under random policies, pauses, outages and listings, and accounts for every message.
 package simulation
