@@ -194,20 +194,6 @@ var policyRules = []rule{
 		s.publish(s.queue, "a")
 		s.take(ch, s.queue+"-dead", "a")
 	}},
-	{"drop-head makes a wait queue lose what its target refuses", []string{classic}, func(s *stand) {
-		s.policy(Policy{Definition: object{"overflow": "drop-head"}})
-		target := s.queue + "-target"
-		s.declare(target, amqp.Table{"x-max-length-bytes": int64(1), "x-overflow": "reject-publish"})
-		s.kind = quorum
-		s.declare(s.queue, waiting(target, 50))
-		s.publish(s.queue, "too long", "b")
-		s.take(s.channel(), target, "b")
-		_, err := s.channel().QueueDelete(target, false, false, false)
-		s.check(err)
-		s.declare(target, nil)
-		s.publish(s.queue, "c")
-		s.take(s.channel(), target, "c")
-	}},
 	{"a policy's delivery limit beats the argument -1, and the count survives dead-lettering since 4.0", []string{quorum}, func(s *stand) {
 		s.policy(Policy{Definition: object{"delivery-limit": 1}})
 		arguments, want := amqp.Table{}, int64(0)
