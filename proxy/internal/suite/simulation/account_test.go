@@ -106,10 +106,13 @@ func (p *play) unavoidable(d fakebroker.Drop) bool {
 }
 
 // couldRescue reports whether a running replica had the message, and had begun its work. A retry that waits in a wait queue is out
-// of its hands.
+// of its hands, and a rescued copy is at the mercy of the dead-letter queue's own TTL.
 func (p *play) couldRescue(d fakebroker.Drop) bool {
 	begun := slices.ContainsFunc(p.Requests(), func(r world.Request) bool { return r.ID == d.ID })
-	return begun && d.Headers["x-last-death-queue"] != config.WaitQueueName(world.Queue, longBackoff) &&
+	rescued := slices.ContainsFunc(p.Broker.Drops(), func(letter fakebroker.Drop) bool {
+		return letter.ID == d.ID && letter.Queue == world.DeadLetterQueue && p.announced(letter)
+	})
+	return begun && !rescued && d.Headers["x-last-death-queue"] != config.WaitQueueName(world.Queue, longBackoff) &&
 		!slices.ContainsFunc(p.absences, func(a absence) bool { return a.sudden && !a.from.After(d.At) })
 }
 
