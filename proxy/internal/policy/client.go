@@ -137,7 +137,10 @@ func (c *client) followExchange(ctx context.Context, name string) (d destination
 		Destination string `json:"destination"`
 		Type        string `json:"destination_type"`
 	}
-	if err = c.get(ctx, path+"/bindings/source", &bindings, func() bool { return bindings != nil }); err != nil {
+	switch err = c.get(ctx, path+"/bindings/source", &bindings, func() bool { return bindings != nil }); {
+	case errors.Is(err, errNotFound): // the broker lists even those of a missing exchange, so a proxy has changed the path
+		return d, nil
+	case err != nil:
 		return d, err
 	}
 	for _, b := range bindings {

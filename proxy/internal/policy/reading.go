@@ -60,14 +60,17 @@ func (r *Reading) readQueuesOf(ctx context.Context, api *client, q *config.Queue
 			names = append(names, wait.Queue)
 		}
 	}
-	if err := r.readQueues(ctx, api, names); err != nil || !r.Knows(q.Name) {
-		return err // an API that cannot show the queue, as behind a proxy that decodes %2F, would miss its exchange too
+	if err := r.readQueues(ctx, api, names); err != nil {
+		return err
 	}
 	all, _ := r.rulesOf(Declared{Name: q.Name}, 0)
 	for _, possible := range all {
 		to, ok := possible.deadLetterRoute()
 		if _, known := r.routes[to]; known || !ok {
 			continue
+		}
+		if to.exchange == "" && !r.Knows(q.Name) {
+			continue // an API that cannot show queues, as behind a proxy that decodes %2F, would miss the destination too
 		}
 		d, err := api.follow(ctx, to)
 		if err == nil {

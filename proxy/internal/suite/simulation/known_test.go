@@ -69,6 +69,10 @@ func TestKnownDangersLoseNothingUnannounced(t *testing.T) {
 		"rejecting to an unbound exchange": {scenario: scenario{
 			rejects: true, policies: on(onSource, definition{"dead-letter-exchange": unboundExchange}), steps: do(rejected, 1, stepIdle, time.Second),
 		}},
+		"rejecting to an unbound exchange from a queue that is missing at the start": {scenario: scenario{
+			source: "declared", rejects: true,
+			policies: on(onSource, definition{"dead-letter-exchange": unboundExchange}), steps: do(rejected, 1, stepIdle, time.Second),
+		}},
 		"restarting an ordered queue with delayed retries": {scenario: scenario{
 			ordered: true, policies: on(onSource, definition{"delayed-retry-type": "all", "delayed-retry-min": 5000}),
 			steps: do(deferred, 1, stepRestart, 0, fateDone),

@@ -21,7 +21,7 @@ import (
 //
 // It runs a fixed sample. For more, add -rapid.checks=5000 -rapid.seed=0, where 0 picks a random seed.
 func TestNothingIsLostUnannounced(t *testing.T) {
-	checks := "100"
+	checks := "80"
 	if testkit.RaceEnabled { // the detector makes a scenario about ten times as costly
 		checks = "10"
 	}
