@@ -84,8 +84,8 @@ docs-check: ## run the manual's commands, check its links and tables; needs root
 reference: ## update docs/configuration.md from the settings
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
 
-simulate: ## simulate random schedules of messages and faults (SCHEDULES=100000)
-	go test -count=1 -timeout 5h -run TestSimulation -v ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
+simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000)
+	go test -count=1 -timeout 5h ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED)
 	@.ci/install
