@@ -203,9 +203,11 @@ func TestQueuesAreReadAgainAfterAChangeAndNowAndThen(t *testing.T) {
 		pass(readInterval)
 		a.answer(ordersPath+".dead", says(`{"type":"classic","durable":true,"arguments":{"x-message-ttl":1000}}`))
 		pass(2 * readInterval)
+		a.mu.Lock()
 		if a.asked[policiesPath] != 5 || a.asked[ordersPath] != 2 || a.asked[ordersPath+".wait.30s"] != 0 {
 			t.Errorf("requests: %v", a.asked)
 		}
+		a.mu.Unlock()
 		if pass(readInterval); g.Verdict().Limits["orders.dead"].MessageTTL != time.Second {
 			t.Error("a queue that was declared again went unseen")
 		}
