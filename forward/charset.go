@@ -27,8 +27,8 @@ var charsets = func() map[string]string {
 
 var separators = strings.NewReplacer("-", "", "_", "")
 
-// charsetFamilies begin the names of further character sets, such as cp500 and iso-2022-jp-2.
-var charsetFamilies = strings.Fields("utf us-ascii ascii iso-8859- iso8859 latin windows- cp koi8 big5 gb euc- shift_jis iso-2022-")
+// charsetFamilies begin the names of further character sets, such as iso-2022-jp-2.
+var charsetFamilies = strings.Fields("utf us-ascii ascii iso-8859- iso8859 latin windows- koi8 big5 gb euc- shift_jis iso-2022-")
 
 // webCharset returns the web's name for a character set in lower case. Any other name of a known family is returned as it is,
 // and "" for what is no character set.
@@ -40,7 +40,8 @@ func webCharset(name string) string {
 		return web
 	}
 	inFamily := slices.ContainsFunc(charsetFamilies, func(family string) bool { return strings.HasPrefix(name, family) })
-	if inFamily && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == "" {
+	page, isPage := strings.CutPrefix(name, "cp") // but not cpickle
+	if isPage && page != "" && strings.Trim(page, "0123456789") == "" || inFamily && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == "" {
 		return name
 	}
 	return ""

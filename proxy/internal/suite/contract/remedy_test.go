@@ -246,7 +246,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	_, output = b.inspect(settings.with(env{"ADMIN_ADDR": b.adminAddr()}))
 	id := strings.Fields(lineWith(output, []string{"two", "never", "rejected (status 422)"}))[0]
 	_, output = b.inspect(settings, id)
-	redrive := command(t, toldTo(t, output, `(rabbitonce redrive \S+ --id \w+ --reason \w+)`), "rabbitonce")
+	redrive := command(t, toldTo(t, output, `(rabbitonce redrive \S+ --id \w+)`), "rabbitonce")
 	if code, output := execute(t, b.env().with(settings), redrive...); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, output)
 	}
