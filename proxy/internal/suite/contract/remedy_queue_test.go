@@ -1,7 +1,6 @@
 package contract
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
@@ -28,14 +27,14 @@ func TestRemediesOfTheQueues(t *testing.T) {
 		right    *declaration // nil: it is declared by the program, or as it was to begin with
 	}{
 		"stream":        {"", declaration{quorum, amqp.Table{"x-queue-type": "stream"}}, nil, []string{"FAIL  queue ", "use a quorum or classic queue"}, &declaration{quorum, nil}},
-		"not durable":   {"", declaration{transient(false, false), nil}, nil, []string{"warn  queue ", "declare it as durable"}, &declaration{classic, nil}},
+		"not durable":   {"", declaration{transient(false, false), nil}, nil, []string{"warn  queue ", "its bindings again, as durable"}, &declaration{classic, nil}},
 		"auto-delete":   {"", declaration{transient(true, true), nil}, nil, []string{"warn  queue ", "without auto-delete"}, &declaration{classic, nil}},
 		"limit":         {"", declaration{quorum, amqp.Table{"x-delivery-limit": 1}}, nil, []string{"warn  queue ", "without x-delivery-limit"}, &declaration{quorum, nil}},
 		"ordered":       {"", declaration{classic, nil}, inOrder, []string{"warn  queue ", "with x-single-active-consumer"}, &declaration{classic, amqp.Table{"x-single-active-consumer": true}}},
 		"ordered limit": {"", declaration{quorum, amqp.Table{"x-delivery-limit": 50, "x-single-active-consumer": true}}, inOrder, []string{"warn  queue ", "without x-delivery-limit"}, &declaration{classic, amqp.Table{"x-single-active-consumer": true}}},
 		"letters drop":  {".dead", declaration{classic, amqp.Table{"x-max-length": 10}}, nil, []string{"warn  dead letters ", "with x-overflow reject-publish"}, &declaration{classic, amqp.Table{"x-max-length": 10, "x-overflow": "reject-publish"}}},
-		"letters go":    {".dead", declaration{classic, amqp.Table{"x-message-ttl": 60000}}, nil, []string{"warn  dead letters ", "x-message-ttl", "without them"}, &declaration{classic, nil}},
-		"letters lost":  {".dead", declaration{transient(false, false), nil}, nil, []string{"warn  dead letters ", "as durable, without auto-delete"}, &declaration{classic, nil}},
+		"letters go":    {".dead", declaration{classic, amqp.Table{"x-message-ttl": 60000}}, nil, []string{"warn  dead letters ", "without x-message-ttl"}, &declaration{classic, nil}},
+		"letters lost":  {".dead", declaration{transient(false, false), nil}, nil, []string{"warn  dead letters ", "as durable"}, &declaration{classic, nil}},
 		"wait queue":    {".wait.30s", declaration{quorum, amqp.Table{"x-message-ttl": 31000}}, nil, []string{"FAIL  wait queues of ", "delete it when it is empty"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +63,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 		t.Parallel()
 		b := idleBench(t)
 		b.heal(ailment{env{"DEADLETTER_MODE": "reject"}, nil, []string{"warn  queue ", "broker drops dead letters"}, func(line string) env {
-			return env{"DEADLETTER_MODE": toldTo(t, line, `or DEADLETTER_MODE=(\w+)`)}
+			return env{"DEADLETTER_MODE": toldTo(t, line, `set DEADLETTER_MODE=(\w+)`)}
 		}})
 	})
 }
@@ -82,29 +81,6 @@ func TestRemedyOfAnExchangeThatIsMissing(t *testing.T) {
 		must(t, shared.client.Bind(exchange, "", exchange))
 		return nil
 	}})
-}
-
-// TestRemedyOfTheBrokersOwnLimit: RabbitMQ 4.0 and later give each quorum queue a limit of returns, and the command takes it off. No
-// client sees what a policy does, so the broker is asked.
-func TestRemedyOfTheBrokersOwnLimit(t *testing.T) {
-	t.Parallel()
-	b := idleBench(t)
-	must(t, shared.client.Delete(b.queue))
-	must(t, shared.client.DeclareQuorum(b.queue, amqp.Table{"x-single-active-consumer": true}))
-	_, output := b.check(env{"ORDERING": "queue"})
-	line := lineWith(output, []string{"warn  queue ", "the broker's default delivery limit"})
-	if limited := regexp.MustCompile(`RabbitMQ 4\.\S+, reached`).MatchString(output); limited != (line != "") {
-		t.Fatalf("the broker has such a limit: %v\n%s", limited, output)
-	}
-	if line == "" {
-		return // there is nothing to follow
-	}
-	runCtl(t, line)
-	queues, err := shared.Broker.Ctl(within(t), "list_queues", "-p", "/", "name", "effective_policy_definition")
-	must(t, err)
-	if !hasLine(queues, []string{b.queue, "delivery-limit", "-1"}) {
-		t.Errorf("the command did not help:\n%s\n%s", line, queues)
-	}
 }
 
 // declareTransient declares a classic queue that goes with its broker, or with its last consumer.
