@@ -151,12 +151,13 @@ func (c *client) followExchange(ctx context.Context, name string) (d destination
 	if len(bindings) > 0 {
 		return d, nil
 	}
-	var exchange struct { // stays empty without a permission on the exchange
+	var exchange struct {
 		Policy    string         `json:"policy"`
 		Arguments map[string]any `json:"arguments"`
 	}
-	err = c.get(ctx, path+"?disable_stats=true", &exchange, func() bool { return true })
-	return destination{unrouted: exchange.Policy == "" && exchange.Arguments["alternate-exchange"] == nil}, err
+	// This needs a permission on the exchange, and RabbitMQ 3.10 without statistics answers 500. The bindings then decide alone.
+	_ = c.get(ctx, path+"?disable_stats=true", &exchange, func() bool { return true })
+	return destination{unrouted: exchange.Policy == "" && exchange.Arguments["alternate-exchange"] == nil}, ctx.Err()
 }
 
 // get decodes an answer, which must be plausible. Its errors quote nothing of the body, which could come from any server.
