@@ -76,7 +76,8 @@ func (s *stage) listOnce(queue string, flags []string) error {
 	s.listings.mu.Lock()
 	defer s.listings.mu.Unlock()
 	s.listings.done = append(s.listings.done, check.Listing{Queue: queue, Failed: code != 0})
-	return errors.Join(err, alarm("a listing of "+queue, process), process.Close())
+	printed := strings.ReplaceAll(process.Logs.Text(), "response: "+echo, "") // a listing is meant to show that, but no body or secret
+	return errors.Join(err, alarmIn("a listing of "+queue, process, printed), process.Close())
 }
 
 // awaitReaders waits a while until the queue has seen the end of the listings' channels. Their acks are on its disk then, and

@@ -152,12 +152,16 @@ func (r *replica) take() ([]check.Process, error) {
 
 // alarm is an error when the process has printed what no test may pass over.
 func alarm(name string, process *testkit.Replica) error {
-	words := append(process.Alarms(), shown(process.Logs.Text())...)
+	return alarmIn(name, process, process.Logs.Text())
+}
+
+func alarmIn(name string, process *testkit.Replica, printed string) error {
+	words := append(process.Alarms(), shown(printed)...)
 	if len(words) == 0 {
 		return nil
 	}
 	const shown = 6000
-	_, text, _ := strings.Cut(process.Logs.Text(), words[0])
+	_, text, _ := strings.Cut(printed, words[0])
 	return fmt.Errorf("%s printed:\n%s%s", name, words[0], text[:min(len(text), shown)])
 }
 
