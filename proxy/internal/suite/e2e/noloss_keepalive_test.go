@@ -89,7 +89,7 @@ func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
 	t.Parallel()
 	outlast := func(s *stand, r *replica) (kept bool) {
 		if s.countsEveryRefresh() {
-			r.warnsOf("none", "even while replicas run")
+			s.eventually("the replica warns", func() (bool, error) { return holdsAll(r.Logs.Text(), []string{"even while replicas run"}), nil })
 			return false
 		}
 		s.outage(shortExpiry + 3*time.Second)
