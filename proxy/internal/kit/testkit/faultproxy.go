@@ -37,6 +37,7 @@ type FaultProxy struct {
 	faults     [2]directionFaults // by Direction
 	barriers   []*Barrier         // armed, not reached
 	watchers   [2][]func(Unit)    // by Direction
+	takeTurns  bool               // see WatchRequests
 	closed     bool
 	work       sync.WaitGroup // accept loop and links
 }
@@ -246,6 +247,15 @@ func (p *FaultProxy) Watch(d Direction, see func(Unit)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.watchers[d] = append(p.watchers[d], see)
+}
+
+// WatchRequests is Watch for clients that send one request and then await its answer. No reset hides a request from see: an idle client
+// gets its RST only in answer to its next request. Sent sooner, the RST could cross that request, which the system would discard unread.
+func (p *FaultProxy) WatchRequests(see func(Unit)) {
+	p.Watch(ToServer, see)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.takeTurns = true
 }
 
 func (p *FaultProxy) show(units []Unit) {

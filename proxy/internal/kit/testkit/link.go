@@ -21,6 +21,11 @@ type link struct {
 	discard   [2]atomic.Bool  // by Direction: read on, forward nothing
 	done      chan struct{}   // closed when the link is to end: nothing waits any longer
 	doneOnce  sync.Once
+
+	takeTurns bool // see FaultProxy.WatchRequests
+	mu        sync.Mutex
+	awaiting  bool // the client has spoken last
+	resetDue  bool // in answer to its next request
 }
 
 func newLink(p *FaultProxy, client, server *net.TCPConn) *link {
@@ -29,6 +34,7 @@ func newLink(p *FaultProxy, client, server *net.TCPConn) *link {
 		ends:      [2]*net.TCPConn{ToServer: server, ToClient: client},
 		splitters: p.protocol.splitters(),
 		done:      make(chan struct{}),
+		takeTurns: p.takeTurns,
 	}
 }
 
@@ -43,7 +49,7 @@ func (l *link) run() {
 
 // pump reads one direction until its sender ends it. The end is forwarded as it came: FIN as FIN, RST as RST.
 func (l *link) pump(d Direction) {
-	from, to := l.ends[1-d], l.ends[d]
+	from := l.ends[1-d]
 	buffer := make([]byte, chunkSize)
 	for {
 		n, err := from.Read(buffer)
@@ -58,19 +64,19 @@ func (l *link) pump(d Direction) {
 			continue
 		}
 		if l.pass(d) && !l.discard[d].Load() {
-			passEnd(to, err)
+			l.passEnd(d, err)
 		}
 		return
 	}
 }
 
 // passEnd forwards the sender's close or reset to the receiver. If the proxy ended the connection, it has already notified both ends.
-func passEnd(to *net.TCPConn, cause error) {
+func (l *link) passEnd(d Direction, cause error) {
 	switch {
 	case errors.Is(cause, io.EOF):
-		_ = to.CloseWrite()
+		_ = l.ends[d].CloseWrite()
 	case !errors.Is(cause, net.ErrClosed):
-		abort(to)
+		l.abort(d)
 	}
 }
 
@@ -99,6 +105,7 @@ func (l *link) show(d Direction, chunk []byte) []Unit {
 		units[i].Direction = d
 	}
 	l.proxy.show(units)
+	l.noteTurn(d)
 	return units
 }
 
@@ -126,7 +133,7 @@ func (l *link) write(d Direction, data []byte) {
 		return
 	}
 	l.discard[d].Store(true)
-	abort(l.ends[1-d]) // the receiver is gone: so it is for the sender
+	l.abort(1 - d) // the receiver is gone: so it is for the sender
 }
 
 // pass waits out what is wrong with the direction now; it reports false when the link was ended meanwhile.
@@ -166,7 +173,7 @@ func (l *link) cut(directions ...Direction) {
 func (l *link) reset(directions ...Direction) {
 	for _, d := range orBoth(directions) {
 		l.discard[d].Store(true)
-		abort(l.ends[d])
+		l.abort(d)
 	}
 	if len(directions) == 0 {
 		l.end()
@@ -189,6 +196,26 @@ func (l *link) ended() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// abort sends RST to the receiver of a direction, now or at its next request.
+func (l *link) abort(d Direction) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if d == ToClient && l.takeTurns && !l.awaiting {
+		l.resetDue = true
+		return
+	}
+	abort(l.ends[d])
+}
+
+// noteTurn follows each chunk that the watchers have seen.
+func (l *link) noteTurn(d Direction) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.awaiting = d == ToServer; l.resetDue && l.awaiting {
+		abort(l.ends[ToClient])
 	}
 }
 

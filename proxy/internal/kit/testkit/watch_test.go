@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -75,4 +76,22 @@ func TestProxyRetargets(t *testing.T) {
 	_, second := newProxy(t, Raw)
 	proxy.Retarget(second.Addr().String())
 	connect(t, proxy, second)
+}
+
+func TestWatchersSeeEveryRequestThatMeetsAReset(t *testing.T) {
+	proxy, listener := newProxy(t, Raw)
+	var h heard
+	proxy.WatchRequests(h.see)
+	var written []string
+	for range 200 {
+		c := connect(t, proxy, listener)
+		var resetting sync.WaitGroup
+		resetting.Go(func() { proxy.Reset() })
+		if _, err := c.client.Write([]byte("request")); err == nil {
+			written = append(written, "request")
+			ends(t, c.client, syscall.ECONNRESET)
+		}
+		resetting.Wait()
+		h.want(t, written...)
+	}
 }

@@ -23,7 +23,7 @@ type wire struct {
 
 // watch reads what goes through a process's way to the service.
 func (w *wire) watch(p *testkit.FaultProxy) {
-	p.Watch(testkit.ToServer, func(u testkit.Unit) {
+	p.WatchRequests(func(u testkit.Unit) {
 		if chunk := u.Fresh(); bytes.HasPrefix(chunk, []byte("POST ")) {
 			w.note(chunk, time.Now())
 		}
