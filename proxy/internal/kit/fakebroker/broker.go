@@ -188,10 +188,14 @@ type Message struct {
 	ID      string
 	Headers amqp.Table
 	Body    []byte
+
+	Exchange, Key string
+	Publishing    amqp.Publishing // all of it
 }
 
 func (m *message) view() Message {
-	return Message{ID: m.properties.messageID, Headers: maps.Clone(m.properties.headers), Body: m.body}
+	p := m.publishing()
+	return Message{ID: p.MessageId, Headers: p.Headers, Body: p.Body, Exchange: m.exchange, Key: m.key, Publishing: p}
 }
 
 // Messages returns all that is in a queue: from its head, and then what is unacknowledged.

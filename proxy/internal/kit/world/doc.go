@@ -1,6 +1,21 @@
 // Package world runs whole replicas against a fake broker, store and service on a simulated network, in virtual time.
 //
-// A test calls [New] inside a bubble of testing/synctest, starts replicas, publishes, breaks things, lets time pass with
-// time.Sleep, and then reads [World.Requests], [World.Logs] and the broker's queues. Settings are environment variables, as for
-// the program. The end of the test stops everything, and the bubble finds goroutines that are left.
+// A test calls [Run], scripts the service, starts replicas, publishes, breaks things, lets time pass with time.Sleep or
+// [World.Until], and says what it wants:
+//
+//	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+//		w.Script("a", world.Reply{Status: 500}, world.Reply{Status: 400})
+//		w.Start("first", "RETRY_BACKOFF=10s")
+//		w.Publish("a")
+//		time.Sleep(time.Minute)
+//		w.WantRequests("a #1 500 @0s", "a #2 400 +8s..10s")
+//		w.WantDeadLetters("a rejected")
+//		w.WantSettled()
+//	})
+//
+// Settings are environment variables, as for the program. The end of the test stops everything, and the bubble finds goroutines
+// that are left. A test that fails prints the requests and the end of the log.
+//
+// Commands, the health listener and the export of traces open real sockets, so they do not run here. [Replica.Admin] calls the
+// handler of the admin API, and the embedded process has what the health listener serves: Status, NotReady and PreStop.
 package world

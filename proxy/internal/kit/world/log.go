@@ -6,8 +6,13 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"rabbitonce/proxy/config"
 )
+
+const clock = "15:04:05.000"
 
 // Line is a line of a replica's log.
 type Line struct {
@@ -18,7 +23,7 @@ type Line struct {
 }
 
 func (l Line) String() string {
-	text := fmt.Sprintf("%s %s %s %s", l.At.UTC().Format("15:04:05.000"), l.Replica, l.Level, l.Message)
+	text := fmt.Sprintf("%s %s %s %s", l.At.UTC().Format(clock), l.Replica, l.Level, l.Message)
 	for _, key := range slices.Sorted(maps.Keys(l.Fields)) {
 		text += fmt.Sprintf(" %s=%v", key, l.Fields[key])
 	}
@@ -32,11 +37,21 @@ func (w *World) Logs() []Line {
 	return slices.Clone(w.lines)
 }
 
-func (w *World) logOf(replica string) *slog.Logger {
+// Logged returns the lines whose message contains a text, and that have these fields, such as "id=a", "level=WARN" or "by=first".
+func (w *World) Logged(message string, fields ...string) []Line {
+	return slices.DeleteFunc(w.Logs(), func(l Line) bool {
+		return !strings.Contains(l.Message, message) || slices.ContainsFunc(fields, func(field string) bool {
+			name, value, _ := strings.Cut(field, "=")
+			return field != "level="+l.Level && field != "by="+l.Replica && fmt.Sprint(l.Fields[name]) != value
+		})
+	})
+}
+
+func (w *World) logOf(replica string, cfg *config.Config) *slog.Logger {
 	if w.options.Log != nil {
 		return w.options.Log(replica)
 	}
-	return slog.New(slog.NewJSONHandler(logWriter{w, replica}, nil))
+	return slog.New(cfg.LogHandler(logWriter{w, replica}))
 }
 
 type logWriter struct {

@@ -2,15 +2,17 @@ package world
 
 import (
 	"context"
-	"errors"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"
 )
-
-var errStoreDown = errors.New("simulated: the store does not answer")
 
 // Replica is one process.
 type Replica struct {
@@ -21,19 +23,27 @@ type Replica struct {
 	cancel context.CancelFunc
 	killed bool // under the world's lock
 	gone   chan struct{}
+	ended  time.Time // set before gone is closed
+	admin  func() http.Handler
 }
 
-// Start runs a replica under a name that no other has had. adjust may change what settings cannot, such as the way to the store.
-func (w *World) Start(name string, adjust ...func(*config.Config)) *Replica {
+// Start runs a replica under a name that no other has had. Its settings, NAME=VALUE, override those of the world.
+func (w *World) Start(name string, settings ...string) *Replica {
+	w.t.Helper()
+	return w.StartAdjusted(name, func(*config.Config) {}, settings...)
+}
+
+// StartAdjusted is Start with a change that settings cannot make, such as the way to the store.
+func (w *World) StartAdjusted(name string, adjust func(*config.Config), settings ...string) *Replica {
+	w.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &Replica{Name: name, world: w, cancel: cancel, gone: make(chan struct{})}
-	cfg := w.configOf(name)
+	r.admin = sync.OnceValue(func() http.Handler { return admin.Routes(ctx, r.Process, cancel) })
+	cfg := w.Config(name, settings...)
 	cfg.Dedup.Memory = func() *dedup.Memory { return w.Store.By(r.reachStore) }
-	for _, f := range adjust {
-		f(cfg)
-	}
+	adjust(cfg)
 	var err error
-	if r.Process, err = process.New(cfg, w.logOf(name)); err != nil {
+	if r.Process, err = process.New(cfg, w.logOf(name, cfg)); err != nil {
 		w.t.Fatal(err)
 	}
 	w.mu.Lock()
@@ -42,27 +52,33 @@ func (w *World) Start(name string, adjust ...func(*config.Config)) *Replica {
 	w.running.Go(func() {
 		defer close(r.gone)
 		r.Run(ctx)
+		r.ended = time.Now()
 		r.Kill() // nothing that it has left running reaches others
 	})
 	return r
 }
 
-func (r *Replica) reachStore(_ context.Context, trip func()) error {
-	r.world.mu.Lock()
-	down := r.killed || r.world.storeDown
-	r.world.mu.Unlock()
-	if down {
-		return errStoreDown
-	}
-	trip()
-	return nil
-}
-
 // Terminate begins a shutdown, as SIGTERM does.
 func (r *Replica) Terminate() { r.cancel() }
 
-// Wait returns when the replica has ended.
-func (r *Replica) Wait() { <-r.gone }
+// Wait waits until the replica has ended, and returns when that was, as the time since the world began.
+func (r *Replica) Wait() time.Duration {
+	if !closedWithin(r.gone, 24*time.Hour) {
+		r.world.t.Errorf("%s does not end", r.Name)
+		return r.world.Elapsed()
+	}
+	return r.ended.Sub(r.world.Began)
+}
+
+// WantState wants the state in /status, and these parts among what is missing.
+func (r *Replica) WantState(state string, missing ...string) {
+	r.world.t.Helper()
+	s := r.Status()
+	if s.State != state {
+		r.world.t.Errorf("%s is %s at %v, want %s; missing: %q", r.Name, s.State, r.world.Elapsed(), state, s.Missing)
+	}
+	r.world.WantText("what "+r.Name+" is missing", strings.Join(s.Missing, "\n"), missing...)
+}
 
 // Kill ends the replica at once. Its goroutines find out by themselves.
 func (r *Replica) Kill() {

@@ -1,16 +1,13 @@
 package world
 
 import (
-	"fmt"
 	"net/http"
-	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/redrive"
 )
 
@@ -25,37 +22,28 @@ func TestOutagesHoldMessagesBack(t *testing.T) {
 		"store":   func(w *World, _ *Replica, on bool) { w.SetStoreDown(on) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				statuses := map[string][]int{"retried": {500, 200}, "rejected": {400}}
-				w := New(t, Options{
-					Environ: []string{"RABBITMQ_DECLARE=true", "ORDERING=queue"},
-					Answer:  func(r Request) int { return statuses[r.ID][r.Earlier] },
-				})
+			Run(t, Options{Environ: []string{"ORDERING=queue"}}, func(t *testing.T, w *World) {
+				w.Script("retried", Reply{Status: 500}, Reply{})
+				w.Script("rejected", Reply{Status: 400})
 				r := w.Start("first")
 				time.Sleep(time.Minute)
 				set(w, r, true)
 				time.Sleep(time.Second)
-				w.Publish("retried")
-				w.Publish("rejected")
+				w.Publish("retried", "rejected")
 				time.Sleep(time.Minute)
-				if got := w.Requests(); len(got) > 0 {
-					t.Errorf("requests during the outage: %v", got)
-				}
+				w.WantRequests()
 				set(w, r, false)
 				time.Sleep(2 * time.Minute)
-
-				var got []string
-				for _, r := range w.Requests() {
-					got = append(got, fmt.Sprint(r.ID, " ", r.Status))
-				}
-				if diff := cmp.Diff([]string{"retried 500", "retried 200", "rejected 400"}, got); diff != "" {
-					t.Errorf("requests (-want +got):\n%s", diff)
-				}
+				w.WantRequests("retried #1 500", "retried #2 200 +800ms..1s", "rejected #1 400")
+				w.WantDeadLetters("rejected rejected")
+				w.WantSettled()
+				w.WantRecord("retried", dedup.StateDone)
+				w.WantLogged(1, "", "level=WARN", "id=rejected")
+				r.WantState("consuming")
+				r.WantMetric(`rabbitonce_dead_letters_total{reason="rejected"}`, 1)
+				r.WantAdmin("GET /queues/orders/messages/retried", http.StatusOK, `"done"`)
 				if report, err := w.Redrive(redrive.Options{DryRun: true}); err != nil || report.LookedAt != 1 {
 					t.Errorf("listing: %+v, %v", report, err)
-				}
-				if !slices.ContainsFunc(w.Logs(), func(l Line) bool { return l.Level == "WARN" && l.Fields["id"] == "rejected" }) {
-					t.Errorf("the dead letter is not in the log: %v", w.Logs())
 				}
 			})
 		})
@@ -63,9 +51,8 @@ func TestOutagesHoldMessagesBack(t *testing.T) {
 }
 
 func TestTheManagementAPIIsOnTheNetwork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := New(t, Options{})
-		client := http.Client{Transport: &http.Transport{DialContext: w.configOf("client").Queues[0].Forward.Dial, DisableKeepAlives: true}}
+	Run(t, Options{}, func(t *testing.T, w *World) {
+		client := http.Client{Transport: &http.Transport{DialContext: w.Config("client").Queues[0].Forward.Dial, DisableKeepAlives: true}}
 		const url = "http://guest:guest@" + ManagementAddress + "/api/policies/%2F"
 		response, err := client.Get(url)
 		if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {

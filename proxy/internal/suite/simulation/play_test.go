@@ -42,8 +42,9 @@ type absence struct {
 func playScenario(t *testing.T, s *scenario) (problems []string, log []world.Line) {
 	p := &play{scenario: s, began: time.Now()}
 	p.World = world.New(t, world.Options{
-		Environ: s.environ(), Answer: p.answer, Broker: fakebroker.Options{Version: s.version, SettleTime: time.Millisecond},
+		Environ: s.environ(), Broker: fakebroker.Options{Version: s.version, SettleTime: time.Millisecond},
 	})
+	p.Handle(func(r world.Request) world.Reply { return world.Reply{Status: p.answer(r)} })
 	p.setUp()
 	for _, st := range s.steps {
 		p.publish(st.before)

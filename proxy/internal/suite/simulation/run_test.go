@@ -161,7 +161,7 @@ func (w *simulation) start(slot int, before *replica) {
 	w.mu.Unlock()
 
 	w.logf("%s starts", r.name)
-	r.process = w.Start(r.name, func(cfg *config.Config) {
+	r.process = w.StartAdjusted(r.name, func(cfg *config.Config) {
 		cfg.Dedup.Memory = func() *dedup.Memory { return w.Store.By(w.wayOf(r)) }
 		dial := cfg.Queues[0].Forward.Dial
 		cfg.Queues[0].Forward.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {

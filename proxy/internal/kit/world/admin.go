@@ -1,0 +1,47 @@
+package world
+
+import (
+	"context"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing/synctest"
+	"time"
+)
+
+// Response is an answer of the admin API. It is zero until there is one.
+type Response struct {
+	Status int
+	Body   string
+	At     time.Time
+}
+
+// Admin calls the admin API with a request such as "POST /drain", or "PUT /log-level BODY", and waits for the answer.
+func (r *Replica) Admin(request string) Response {
+	method, rest, _ := strings.Cut(request, " ")
+	path, body, _ := strings.Cut(rest, " ")
+	ctx, cancel := context.WithTimeout(r.world.t.Context(), 24*time.Hour)
+	defer cancel()
+	recorder := httptest.NewRecorder()
+	r.admin().ServeHTTP(recorder, httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)))
+	return Response{Status: recorder.Code, Body: recorder.Body.String(), At: time.Now()}
+}
+
+// AdminAsync is Admin in the background. The function returns the answer so far.
+func (r *Replica) AdminAsync(request string) func() Response {
+	var response atomic.Pointer[Response]
+	response.Store(&Response{})
+	go func() { response.Store(new(r.Admin(request))) }()
+	synctest.Wait()
+	return func() Response { return *response.Load() }
+}
+
+// WantAdmin calls the admin API, and wants this status and these parts in the body.
+func (r *Replica) WantAdmin(request string, status int, parts ...string) {
+	r.world.t.Helper()
+	got := r.Admin(request)
+	if got.Status != status {
+		r.world.t.Errorf("%s answers %d, want %d: %s", request, got.Status, status, got.Body)
+	}
+	r.world.WantText(request, got.Body, parts...)
+}
