@@ -48,14 +48,3 @@ func TestCommands(t *testing.T) {
 		})
 	}
 }
-
-// TestMainIsATableOfContents keeps the wiring out of main.
-func TestMainIsATableOfContents(t *testing.T) {
-	b, err := os.ReadFile("main.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if lines := strings.Count(string(b), "\n"); lines > 80 {
-		t.Errorf("main.go has %d lines", lines)
-	}
-}

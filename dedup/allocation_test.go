@@ -18,9 +18,7 @@ func TestMessageAllocations(t *testing.T) {
 		if err != nil || claim.Verdict != Claimed {
 			t.Fatal(claim.Verdict, err)
 		}
-		if err := s.Succeed(t.Context(), key, 200, 0, time.Minute); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Succeed(t.Context(), key, 200, 0, time.Minute))
 		claim.Lease.Drop()
 	})
 	const most = 36 // 26, and what the race detector adds

@@ -79,9 +79,7 @@ func TestAsyncSuccess(t *testing.T) {
 		g.gate <- nil
 		got.expect(t, nil, broken, context.DeadlineExceeded, context.DeadlineExceeded)
 
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Close())
 		succeed("closed")
 		got.expect(t, nil, broken, context.DeadlineExceeded, context.DeadlineExceeded, ErrClosed)
 	})

@@ -19,18 +19,14 @@ func BenchmarkClaimAndRecord(b *testing.B) {
 	for _, inFlight := range []int{1, 16, 64} {
 		b.Run(fmt.Sprintf("batched/%d", inFlight), func(b *testing.B) {
 			s, err := New(shared.config())
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			defer s.Close()
 			measure(b, inFlight, s.do)
 		})
 		b.Run(fmt.Sprintf("library/%d", inFlight), func(b *testing.B) { measure(b, inFlight, libraryDo(b)) })
 		b.Run(fmt.Sprintf("unbatched/%d", inFlight), func(b *testing.B) {
 			options, err := redisOptions(shared.config())
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			options.PoolSize = inFlight
 			backend := newRedis(shared.config(), options)
 			defer backend.close()
@@ -47,19 +43,13 @@ func BenchmarkClaimAndRecord(b *testing.B) {
 // with its own settings for it.
 func libraryDo(b *testing.B) func(context.Context, operation) (reply, error) {
 	settings, err := redisOptions(shared.config())
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	options := settings.Simple()
 	options.PipelinePoolSize = 0 // the library's default
 	client := redis.NewClient(options)
 	batching, err := client.AutoPipeline()
-	if err != nil {
-		b.Fatal(err)
-	}
-	if err := client.ScriptLoad(context.Background(), protocolSource).Err(); err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
+	must(b, client.ScriptLoad(context.Background(), protocolSource).Err())
 	hash := redis.NewScript(protocolSource).Hash()
 	b.Cleanup(func() {
 		_ = batching.Close()

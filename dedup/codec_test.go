@@ -47,9 +47,7 @@ func TestRecordsSurviveStorage(t *testing.T) {
 	for name, want := range sampleRecords() {
 		t.Run(name, func(t *testing.T) {
 			got, err := parseRecord(string(appendRecord(nil, want)), sampleTime)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			if diff := cmp.Diff(want, got, cmp.AllowUnexported(record{})); diff != "" {
 				t.Errorf("record (-want +got):\n%s", diff)
 			}

@@ -19,9 +19,7 @@ func load[T any](t *testing.T, env map[string]string) T {
 	t.Helper()
 	var cfg T
 	err := envconfig.ProcessWith(context.Background(), &envconfig.Config{Target: &cfg, Lookuper: envconfig.MapLookuper(env)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return cfg
 }
 
@@ -168,9 +166,7 @@ func TestSecretsDoNotShow(t *testing.T) {
 	var log strings.Builder
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("config", "config", cfg, "password", cfg.RedisPassword)
 	encoded, err := json.Marshal(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, text := range []string{
 		fmt.Sprint(cfg), fmt.Sprintf("%+v", cfg), fmt.Sprintf("%#v", cfg), fmt.Sprintf("%q", cfg.RedisPassword),
 		log.String(), string(encoded),

@@ -72,9 +72,7 @@ func benchOn(t *testing.T, cfg Config, client redis.UniversalClient) *bench {
 			return value, err == nil
 		},
 		put: func(key, value string) {
-			if err := client.Set(context.Background(), key, value, redis.KeepTTL).Err(); err != nil {
-				t.Fatal(err)
-			}
+			must(t, client.Set(context.Background(), key, value, redis.KeepTTL).Err())
 		},
 	}
 }
@@ -87,9 +85,7 @@ func (b *bench) travel(d time.Duration) {
 		return
 	}
 	r, err := parseRecord(value, time.Now().UnixMilli())
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	r.shift(d.Milliseconds())
 	b.put(b.key, string(appendRecord(nil, r)))
 }
@@ -125,9 +121,7 @@ func (b *bench) request(token Token) ClaimRequest {
 func (b *bench) claimAs(r ClaimRequest, want Verdict) Claim {
 	b.Helper()
 	c, err := b.store.Claim(context.Background(), r)
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	if c.Verdict != want {
 		b.Fatalf("claim: got %v, want %v (record %+v)", c.Verdict, want, c.Record)
 	}
@@ -145,9 +139,7 @@ func (b *bench) claim(want Verdict) Claim {
 
 func (b *bench) settled(got Settlement, err error) func(Settlement) {
 	b.Helper()
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	return func(want Settlement) {
 		b.Helper()
 		if got != want {
@@ -173,16 +165,12 @@ func (b *bench) release(l *Lease, want Settlement) {
 
 func (b *bench) succeed(status int) {
 	b.Helper()
-	if err := b.store.Succeed(context.Background(), b.key, status, payload, keep); err != nil {
-		b.Fatal(err)
-	}
+	must(b, b.store.Succeed(context.Background(), b.key, status, payload, keep))
 }
 
 func (b *bench) undead(deadID string) {
 	b.Helper()
-	if err := b.store.Undead(context.Background(), b.key, deadID); err != nil {
-		b.Fatal(err)
-	}
+	must(b, b.store.Undead(context.Background(), b.key, deadID))
 }
 
 // record returns what the store has, and demands that there is something.

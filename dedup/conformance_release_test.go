@@ -106,9 +106,7 @@ func TestKeepDeadChangesOnlyTheRetention(t *testing.T) {
 		deadID := NewDeadID()
 		keepDead := func(deadID string, keep time.Duration) {
 			b.Helper()
-			if err := b.store.KeepDead(b.Context(), b.key, deadID, keep); err != nil {
-				b.Fatal(err)
-			}
+			must(b, b.store.KeepDead(b.Context(), b.key, deadID, keep))
 		}
 		keepDead(deadID, keep)
 		b.absent()

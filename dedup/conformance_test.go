@@ -102,9 +102,7 @@ func TestSuccessIsRecordedWhateverTheRecord(t *testing.T) {
 				b := &bench{T: t, store: b.store, key: testKey(t), raw: b.raw, put: b.put}
 				prepare(b)
 				before, found, err := b.store.Inspect(context.Background(), b.key)
-				if err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
 				b.succeed(200)
 				after := b.record()
 				if !found {
@@ -223,9 +221,7 @@ func TestCountersStopAtTheirWidth(t *testing.T) {
 		b.wait(b.claim(Claimed).Lease, 0, WaitFailed, Applied)
 		value, _ := b.raw(b.key)
 		r, err := parseRecord(value, time.Now().UnixMilli())
-		if err != nil {
-			b.Fatal(err)
-		}
+		must(b, err)
 		r.attempts, r.deferred, r.unknowns = 65535, 65535, 255
 		b.put(b.key, string(appendRecord(nil, r)))
 		b.wait(b.claim(Claimed).Lease, 0, WaitDeferred, Applied)
@@ -273,9 +269,7 @@ func TestBadDeadIDsAreRefused(t *testing.T) {
 
 func TestAClosedStoreSaysSo(t *testing.T) {
 	eachStore(t, func(b *bench) {
-		if err := b.store.Close(); err != nil {
-			b.Fatal(err)
-		}
+		must(b, b.store.Close())
 		_, err := b.store.Claim(context.Background(), b.request(NewToken()))
 		if !cmp.Equal(err, ErrClosed, cmpopts.EquateErrors()) {
 			b.Errorf("claim: %v", err)

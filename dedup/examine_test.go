@@ -14,9 +14,7 @@ import (
 func examined(t *testing.T, cfg Config) []Server {
 	t.Helper()
 	servers, err := openStore(t, cfg).Examine(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, s := range servers {
 		if s.RoundTrip <= 0 || s.RoundTrip > 5*time.Second || s.Ahead.Abs() > time.Second {
 			t.Errorf("%s: round trip %v, clock ahead by %v", s.Address, s.RoundTrip, s.Ahead)
@@ -78,9 +76,7 @@ func TestExamineEveryKind(t *testing.T) {
 func TestExamineWithFewPermissions(t *testing.T) {
 	ctx := context.Background()
 	server := newServer(t)
-	if err := newClient(t, server).Do(ctx, documentedUser(t)...).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, newClient(t, server).Do(ctx, documentedUser(t)...).Err())
 	cfg := server.config()
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	if got := examined(t, cfg)[0]; got.Told || got.Version != "" {

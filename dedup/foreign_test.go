@@ -17,9 +17,7 @@ func TestForeignRecordsAreNotStoreFailures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			key := testKey(t)
-			if err := put(key); err != nil {
-				t.Fatal(err)
-			}
+			must(t, put(key))
 			defer client.Del(ctx, key)
 			if _, err := s.Claim(ctx, claimRequest(key)); !errors.Is(err, ErrForeignRecord) {
 				t.Errorf("claim: %v", err)

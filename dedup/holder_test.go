@@ -48,25 +48,17 @@ func TestAStoppedProcessLosesItsLease(t *testing.T) {
 	process.Env = append(os.Environ(), holderVariable+"="+shared.address+" "+key)
 	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	output, err := process.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, process.Start())
 	lines := bufio.NewReader(output)
 	expectLine(t, lines, "claimed <nil>\n")
-	if err := process.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	must(t, process.Process.Signal(syscall.SIGSTOP))
 	s := openStore(t, shared.config())
 	ours := claimWhenFree(t, s, ClaimRequest{Key: key, Token: NewToken(), Lease: lease, Retention: keep})
 	if !ours.Record.EverUnknown || ours.Record.Attempts != 2 {
 		t.Errorf("taken over: %+v", ours.Record)
 	}
-	if err := process.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	must(t, process.Process.Signal(syscall.SIGCONT))
 	expectLine(t, lines, "lost, over true not-ours <nil>\n")
 	if err := process.Wait(); err != nil {
 		t.Error(err)

@@ -16,18 +16,14 @@ import (
 func (b *bench) look() Sighting {
 	b.Helper()
 	seen, err := b.store.Look(context.Background(), b.key)
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	return seen
 }
 
 func (b *bench) forget(seen Sighting, want bool) {
 	b.Helper()
 	forgotten, err := b.store.Forget(context.Background(), seen)
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	if forgotten != want {
 		b.Fatalf("forget: %v, want %v (seen %+v)", forgotten, want, seen)
 	}
@@ -180,9 +176,7 @@ func TestLookAndForgetWithForeignKeys(t *testing.T) {
 	})
 	t.Run("a list", func(t *testing.T) {
 		client, key := newClient(t, shared), testKey(t)
-		if err := client.RPush(ctx, key, "x").Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.RPush(ctx, key, "x").Err())
 		defer client.Del(ctx, key)
 		if _, err := openStore(t, shared.config()).Look(ctx, key); !errors.Is(err, ErrForeignRecord) {
 			t.Errorf("look: %v", err)
@@ -201,9 +195,7 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	ctx := context.Background()
 	server := newServer(t)
 	client := newClient(t, server)
-	if err := client.Do(ctx, documentedUser(t)...).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, client.Do(ctx, documentedUser(t)...).Err())
 	cfg := server.config()
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	s := openStore(t, cfg)
@@ -221,9 +213,7 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	if n, err := client.Exists(ctx, r.Key).Result(); err != nil || n != 0 {
 		t.Errorf("%d keys left, %v", n, err)
 	}
-	if err := client.Do(ctx, "ACL", "SETUSER", "rabbitonce", "+pttl").Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, client.Do(ctx, "ACL", "SETUSER", "rabbitonce", "+pttl").Err())
 	if _, err := s.Claim(ctx, r); err != nil {
 		t.Fatal(err)
 	}

@@ -23,9 +23,7 @@ type lossyProxy struct {
 func newLossyProxy(t *testing.T, target string) *lossyProxy {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	p := &lossyProxy{listener: listener, target: target}
 	p.work.Go(p.accept)
 	return p

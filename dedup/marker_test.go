@@ -39,9 +39,7 @@ func order(t *testing.T, client *redis.Client, command string) {
 
 func crashAndStart(t *testing.T, server *redisServer) {
 	t.Helper()
-	if err := errors.Join(server.kill(), server.start()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(server.kill(), server.start()))
 }
 
 func TestAllReplicasReportOneLoss(t *testing.T) {
@@ -145,9 +143,7 @@ func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
 	if err := within(patience, func() error { return s.Probe(context.Background(), testKey(t)) }); err != nil { // waits for the replica
 		t.Fatal(err)
 	}
-	if err := tr.primary.kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, tr.primary.kill())
 	wantLoss(t, s, "")
 	order(t, newClient(t, tr.replica), "FLUSHALL")
 	wantLoss(t, s, "emptied")
@@ -167,9 +163,7 @@ func TestAdviceOnPersistenceKeepsTheRecords(t *testing.T) {
 	server := newServer(t)
 	s, client, ctx := openStore(t, server.config()), newClient(t, server), context.Background()
 	r := claimRequest(testKey(t))
-	if err := succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200); err != nil {
-		t.Fatal(err)
-	}
+	must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
 	advised := regexp.MustCompile(`run (CONFIG SET \w+ \w+), and then set it`).FindStringSubmatch(strings.Join(s.Advise(ctx), "\n"))
 	if advised == nil {
 		t.Fatalf("advice: %q", s.Advise(ctx))
@@ -194,14 +188,10 @@ func TestAdviceOnABlockingScriptKeepsTheRecords(t *testing.T) {
 	server := newServer(t, "--lua-time-limit", "10")
 	s, client, ctx := openStore(t, server.config()), newClient(t, server), context.Background()
 	r := claimRequest(testKey(t))
-	if err := succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200); err != nil {
-		t.Fatal(err)
-	}
+	must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
 	operator := client.Conn() // a blocked server refuses the setup of a new connection
 	defer operator.Close()
-	if err := operator.Ping(ctx).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, operator.Ping(ctx).Err())
 	ended := make(chan error, 1)
 	go func() { ended <- client.Eval(ctx, "while true do end", nil).Err() }()
 	var advised []string

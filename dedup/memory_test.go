@@ -31,9 +31,7 @@ func TestStoresShareAMemory(t *testing.T) {
 	}
 	open := func(m *Memory) *Store {
 		s, err := New(Config{Store: StoreMemory, Memory: func() *Memory { return m }})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return s
 	}
 	one, other := open(memory.By(way)), open(memory)

@@ -11,9 +11,7 @@ func TestProbeLeavesNothingBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			key := testKey(t)
 			for range 2 {
-				if err := s.Probe(ctx, key); err != nil {
-					t.Fatal(err)
-				}
+				must(t, s.Probe(ctx, key))
 			}
 			if rec, found, err := s.Inspect(ctx, key); found || err != nil {
 				t.Errorf("left %+v, %v", rec, err)

@@ -16,9 +16,7 @@ import (
 func documentedUser(t *testing.T) []any {
 	t.Helper()
 	page, err := os.ReadFile("../docs/stores.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	line := regexp.MustCompile(`(?m)^ACL SETUSER (.+)$`).FindSubmatch(page)
 	if line == nil {
 		t.Fatal("docs/stores.md has no ACL SETUSER line")
@@ -38,13 +36,9 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 	servers := append(c.nodes(), newServer(t), tr.primary)
 	for _, server := range servers {
 		client := newClient(t, server)
-		if err := client.Do(ctx, user...).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.Do(ctx, user...).Err())
 		// Without a name one may be a replica, and nothing else.
-		if err := client.Do(ctx, "ACL", "SETUSER", "default", "-@all", "+psync", "+replconf", "+ping").Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.Do(ctx, "ACL", "SETUSER", "default", "-@all", "+psync", "+replconf", "+ping").Err())
 	}
 	single := servers[3].config()
 	waiting := tr.config()
@@ -110,17 +104,11 @@ func TestCredentialsThatChange(t *testing.T) {
 		}
 		return err
 	}
-	if err := claim(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, claim())
 	admin := redis.NewClient(&redis.Options{Addr: server.address, Password: "first", DisableIdentity: true})
 	defer admin.Close()
-	if err := admin.ConfigSet(ctx, "requirepass", "second").Err(); err != nil {
-		t.Fatal(err)
-	}
-	if err := admin.ClientKillByFilter(ctx, "TYPE", "normal", "SKIPME", "yes").Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, admin.ConfigSet(ctx, "requirepass", "second").Err())
+	must(t, admin.ClientKillByFilter(ctx, "TYPE", "normal", "SKIPME", "yes").Err())
 	wantError(t, "with the old password", claim(), "WRONGPASS")
 	password, problem = "second", errors.New("the vault is sealed")
 	wantError(t, "without any", claim(), "the vault is sealed")
@@ -135,9 +123,7 @@ func TestSentinelsThatWantAPassword(t *testing.T) {
 	ctx := context.Background()
 	cfg := tr.config()
 	for _, sentinel := range tr.sentinels {
-		if err := newClient(t, sentinel).Do(ctx, "ACL", "SETUSER", "default", "resetpass", ">of sentinels").Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, newClient(t, sentinel).Do(ctx, "ACL", "SETUSER", "default", "resetpass", ">of sentinels").Err())
 	}
 	s := openStore(t, cfg)
 	_, err := s.Claim(ctx, claimRequest(testKey(t)))

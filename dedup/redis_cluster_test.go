@@ -150,9 +150,7 @@ func (c *redisCluster) client() *redis.ClusterClient {
 func newCluster(t *testing.T, replicas int, args ...string) *redisCluster {
 	t.Helper()
 	c, err := startCluster(t.TempDir(), replicas, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if err := c.stop(); err != nil {
 			t.Error(err)
@@ -169,9 +167,7 @@ func keyOn(t *testing.T, c *redisCluster, i int) (key string, slot int) {
 	for n := 0; ; n++ {
 		key = testKey(t) + strconv.Itoa(n)
 		slot, err := client.ClusterKeySlot(context.Background(), key).Result()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if slot := int(slot); slot >= i*slots/3 && slot < (i+1)*slots/3 {
 			return key, slot
 		}

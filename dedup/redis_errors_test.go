@@ -14,9 +14,7 @@ func TestCredentials(t *testing.T) {
 	const password = `p@ss:w#rd/% "'` // any character, in REDIS_PASSWORD
 	server := newServer(t)
 	ctx := context.Background()
-	if err := newClient(t, server).ConfigSet(ctx, "requirepass", password).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, newClient(t, server).ConfigSet(ctx, "requirepass", password).Err())
 	cfg := server.config()
 	withPassword := func(user, password string) Config {
 		with := cfg
@@ -28,9 +26,7 @@ func TestCredentials(t *testing.T) {
 	// What the remedy for NOPERM says is enough for one server.
 	err := admin.ACLSetUser(ctx, "sidecar", "on", ">few", "resetkeys", "~rabbitonce:*", "-@all",
 		"+evalsha", "+eval", "+get", "+set", "+del", "+time", "+ping").Err()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	tests := map[string]struct {
 		cfg  Config
 		key  string
@@ -108,9 +104,7 @@ func TestAdvice(t *testing.T) {
 	client := newClient(t, server)
 	ctx := context.Background()
 	for policy, want := range map[string]int{"noeviction": 0, "allkeys-lru": 1, "volatile-ttl": 1} {
-		if err := client.ConfigSet(ctx, "maxmemory-policy", policy).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.ConfigSet(ctx, "maxmemory-policy", policy).Err())
 		got := s.Advise(ctx)
 		if len(got) != want || want == 1 && !strings.Contains(got[0], policy) {
 			t.Errorf("%s: %q", policy, got)

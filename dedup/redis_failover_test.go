@@ -18,9 +18,7 @@ const patience = 30 * time.Second
 
 func (s *redisServer) signal(t *testing.T, signal syscall.Signal) {
 	t.Helper()
-	if err := s.process.Process.Signal(signal); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.process.Process.Signal(signal))
 }
 
 // wantError demands an error with this text in it, or one of several, which |
@@ -76,17 +74,13 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 		t.Errorf("a claim took %s", took)
 	}
 	tr.replica.signal(t, syscall.SIGCONT)
-	if err := within(patience, func() error { return s.Succeed(ctx, r.Key, 200, payload, keep) }); err != nil {
-		t.Fatal(err)
-	}
+	must(t, within(patience, func() error { return s.Succeed(ctx, r.Key, 200, payload, keep) }))
 
 	if err := s.Probe(ctx, testKey(t)); err != nil {
 		t.Error(err)
 	}
 
-	if err := tr.primary.kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, tr.primary.kill())
 	eventually(t, s, claimRequest(r.Key), Done)
 	eventually(t, other, claimRequest(testKey(t)), Claimed) // the new primary takes writes
 
@@ -106,9 +100,7 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 
 	// As many connections as the store ever has at a time: the server answers
 	// none of the batches before all of them are there.
-	if err := newClient(t, old).ClientPause(ctx, replyTimeout/2).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, newClient(t, old).ClientPause(ctx, replyTimeout/2).Err())
 	var work sync.WaitGroup
 	for range maxInFlight {
 		work.Go(func() {
@@ -124,9 +116,7 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 	}
 
 	client := newClient(t, old)
-	if err := client.Do(ctx, "REPLICAOF", "127.0.0.1", promoted.port()).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, client.Do(ctx, "REPLICAOF", "127.0.0.1", promoted.port()).Err())
 	proxy.lead(promoted.address)
 	_, err := s.Claim(ctx, claimRequest(testKey(t)))
 	wantError(t, "the first claim", err, "this is a replica")
@@ -145,20 +135,12 @@ func TestAServerThatLoads(t *testing.T) {
 	eventually(t, s, r, Claimed)
 	client := newClient(t, server)
 	for i := range 300 {
-		if err := client.Set(ctx, fmt.Sprint(i), strings.Repeat("x", 1000), time.Hour).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.Set(ctx, fmt.Sprint(i), strings.Repeat("x", 1000), time.Hour).Err())
 	}
-	if err := client.Save(ctx).Err(); err != nil {
-		t.Fatal(err)
-	}
-	if err := server.kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, client.Save(ctx).Err())
+	must(t, server.kill())
 	server.args = append(server.args, "--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024")
-	if err := server.start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, server.start())
 	_, err := s.Claim(ctx, r)
 	for err != nil && !strings.Contains(err.Error(), "LOADING") { // connections from before the restart
 		_, err = s.Claim(ctx, r)
@@ -176,9 +158,7 @@ func TestMemoryThatIsFreed(t *testing.T) {
 	r := claimRequest(testKey(t))
 	_, err := s.Claim(ctx, r)
 	wantError(t, "claim", err, "raise maxmemory")
-	if err := newClient(t, server).ConfigSet(ctx, "maxmemory", "0").Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, newClient(t, server).ConfigSet(ctx, "maxmemory", "0").Err())
 	if c, err := s.Claim(ctx, r); err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
 		t.Errorf("claim: %v, %+v, %v", c.Verdict, c.Record, err)
 	}
@@ -206,9 +186,7 @@ func TestASlotThatMoves(t *testing.T) {
 	defer to.Close()
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 	}
 	fromID, err := from.Do(ctx, "CLUSTER", "MYID").Text()
 	must(err)
@@ -273,21 +251,15 @@ func TestAClusterThatLosesANode(t *testing.T) {
 	onThird, _ := keyOn(t, c, 2)
 	eventually(t, careful, claimRequest(onFirst), Claimed)
 	eventually(t, s, claimRequest(onThird), Claimed)
-	if err := within(patience, func() error { return careful.Succeed(ctx, onFirst, 200, payload, keep) }); err != nil {
-		t.Fatal(err)
-	}
+	must(t, within(patience, func() error { return careful.Succeed(ctx, onFirst, 200, payload, keep) }))
 
 	// Its replica takes over, with what it had to have.
-	if err := c.primaries[0].kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.primaries[0].kill())
 	eventually(t, careful, claimRequest(onFirst), Done)
 	eventually(t, s, claimRequest(onThird), Busy)
 
 	// No replica: nothing of the cluster is served until the node is back.
-	if err := c.primaries[2].kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.primaries[2].kill())
 	if err := within(patience, func() error {
 		_, err := s.Claim(ctx, claimRequest(onFirst))
 		return ignoring(err, "CLUSTERDOWN")
@@ -296,9 +268,7 @@ func TestAClusterThatLosesANode(t *testing.T) {
 	}
 	_, err := s.Claim(ctx, claimRequest(onFirst))
 	wantError(t, "claim", err, "does not serve all slots")
-	if err := c.primaries[2].start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.primaries[2].start())
 	eventually(t, s, claimRequest(onFirst), Done)
 	eventually(t, s, claimRequest(onThird), Busy)
 }

@@ -85,9 +85,7 @@ func TestAClockThatWasSet(t *testing.T) {
 func TestARenewalWithTheSuccess(t *testing.T) {
 	s := openStore(t, shared.config())
 	c, err := s.Claim(t.Context(), claimRequest(testKey(t)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	done := &request{op: success(c.Lease.key, 200, payload, c.Lease.retention)}
 	done.op.created = c.Lease.created
 	renewal := &request{op: c.Lease.operation(opRenew)}
@@ -122,9 +120,7 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	address := c.primaries[0].address
 	dial := func() net.Conn {
 		connection, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return connection
 	}
 	stuck := &stuckAt{Conn: dial(), word: string(opRelease)}

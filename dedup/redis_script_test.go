@@ -13,20 +13,14 @@ import (
 func TestOperationsTogether(t *testing.T) {
 	for _, reverse := range []bool{false, true} {
 		options, err := redisOptions(shared.config())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		b := newRedis(shared.config(), options)
 		t.Cleanup(func() { _ = b.close() })
 		ctx := t.Context()
 		fresh, list, text := testKey(t)+"fresh", testKey(t)+"list", testKey(t)+"text"
-		if err := b.single.LPush(ctx, list, "x").Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, b.single.LPush(ctx, list, "x").Err())
 		b.single.Expire(ctx, list, time.Hour)
-		if err := b.single.Set(ctx, text, "no record", time.Hour).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, b.single.Set(ctx, text, "no record", time.Hour).Err())
 		claim := func(key string) *request {
 			return &request{op: operation{kind: opClaim, key: key, token: NewToken(), fingerprint: payload, compare: true, lease: 30_000, deadline: 60_000, retention: 60_000}}
 		}

@@ -116,9 +116,7 @@ func (tr *trio) config() Config {
 func newTrio(t *testing.T, args ...string) *trio {
 	t.Helper()
 	tr, err := startTrio(t.TempDir(), args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if err := tr.stop(); err != nil {
 			t.Error(err)

@@ -130,9 +130,7 @@ func (s *redisServer) config() Config {
 func newServer(t *testing.T, args ...string) *redisServer {
 	t.Helper()
 	s, err := startRedis(t.TempDir(), args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if err := s.kill(); err != nil {
 			t.Error(err)
@@ -161,9 +159,7 @@ func openStore(t *testing.T, cfg Config, opts ...Option) *Store {
 		t.Fatal(problems)
 	}
 	s, err := New(cfg, opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)

@@ -48,16 +48,12 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if err := s.Succeed(ctx, r.Key, 200, payload, keep); err == nil {
 		t.Fatal("succeed: the answer was lost, but no error")
 	}
-	if err := s.Succeed(ctx, r.Key, 500, payload, keep); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Succeed(ctx, r.Key, 500, payload, keep))
 	if record, _, _ := s.Inspect(ctx, r.Key); record.State != StateDone || record.Status != 200 {
 		t.Errorf("record: %+v", record)
 	}
 	held, err := s.Claim(ctx, claimRequest(testKey(t)+"2"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	proxy.loseAnswerTo("set")
 	if err := succeedUnder(s, held.Lease, 200); err == nil {
 		t.Fatal("the holder's success: the answer was lost, but no error")
@@ -75,12 +71,8 @@ func TestAPausedServer(t *testing.T) {
 	s := openStore(t, server.config())
 	r := claimRequest(testKey(t))
 	ctx := context.Background()
-	if err := s.Ping(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := newClient(t, server).ClientPause(ctx, replyTimeout+300*time.Millisecond).Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Ping(ctx))
+	must(t, newClient(t, server).ClientPause(ctx, replyTimeout+300*time.Millisecond).Err())
 	start := time.Now()
 	_, err := s.Claim(ctx, r)
 	if err == nil || !strings.Contains(err.Error(), "did not answer in time") {
@@ -104,9 +96,7 @@ func TestALostScriptIsSentAgain(t *testing.T) {
 	client := newClient(t, server)
 	ctx := context.Background()
 	for range 3 {
-		if err := client.ScriptFlush(ctx).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.ScriptFlush(ctx).Err())
 		var work sync.WaitGroup
 		for range 20 {
 			work.Go(func() {
@@ -128,17 +118,13 @@ func TestARestartedServer(t *testing.T) {
 	if _, err := s.Claim(ctx, r); err != nil {
 		t.Fatal(err)
 	}
-	if err := server.kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, server.kill())
 	for range maxInFlight + 2 { // more than the pool needs to notice
 		if c, err := s.Claim(ctx, r); err == nil {
 			t.Fatalf("claim without a server: %+v", c)
 		}
 	}
-	if err := server.start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, server.start())
 	deadline := time.Now().Add(5 * time.Second)
 	for {
 		c, err := s.Claim(ctx, r)
@@ -160,9 +146,7 @@ func TestOneBadKeyFailsAlone(t *testing.T) {
 	client := newClient(t, shared)
 	ctx := context.Background()
 	foreign, good := testKey(t), testKey(t)
-	if err := client.LPush(ctx, foreign, "x").Err(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, client.LPush(ctx, foreign, "x").Err())
 	defer client.Del(ctx, foreign)
 	batch := make([]*request, 3)
 	for i, key := range []string{foreign, good, foreign} {
@@ -192,9 +176,7 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 			t.Errorf("after %s the key lives %v, %v; want %v", after, left, err, keep)
 		}
 		// The next write has to set it again.
-		if err := client.Expire(ctx, b.key, time.Minute).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, client.Expire(ctx, b.key, time.Minute).Err())
 	}
 	r := b.request(NewToken())
 	b.claimAs(r, Claimed)

@@ -50,9 +50,7 @@ func (a *authority) issue(t *testing.T, dir, name string, names ...string) (cert
 	cert, key = filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")
 	writePEM(t, cert, "CERTIFICATE", certificate.Raw)
 	encoded, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	writePEM(t, key, "PRIVATE KEY", encoded)
 	return cert, key
 }
@@ -61,28 +59,20 @@ func (a *authority) issue(t *testing.T, dir, name string, names ...string) (cert
 func sign(t *testing.T, template, parent *x509.Certificate, by *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if by == nil {
 		by = key
 	}
 	raw, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, by)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	certificate, err := x509.ParseCertificate(raw)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return certificate, key
 }
 
 func writePEM(t *testing.T, file, kind string, raw []byte) {
 	t.Helper()
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: raw}), 0o600))
 }
 
 // newTLSServer listens for TLS on its own port and for plain text on its
@@ -91,9 +81,7 @@ func newTLSServer(t *testing.T, dir string, a *authority) *redisServer {
 	t.Helper()
 	cert, key := a.issue(t, dir, "server", "redis.example.com")
 	port, err := freePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s := newServer(t,
 		"--tls-port", port, "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", a.file, "--tls-auth-clients", "yes")
 	return &redisServer{address: "127.0.0.1:" + port, dir: s.dir}
@@ -150,9 +138,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	if c, err := s.Claim(context.Background(), r); err != nil || c.Verdict != Claimed {
 		t.Errorf("with a certificate that was replaced: %v, %v", c.Verdict, err)
 	}
-	if err := os.Remove(cert); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(cert))
 	s.backend.(*redisBackend).dropConnections("")
 	_, err = s.Claim(context.Background(), r)
 	wantError(t, "without the file", err, "REDIS_TLS_CERT_FILE")
@@ -163,9 +149,7 @@ func TestTLSFilesAreCheckedAtTheStart(t *testing.T) {
 	a := newAuthority(t, dir, "authority")
 	cert, key := a.issue(t, dir, "client")
 	empty := filepath.Join(dir, "empty")
-	if err := os.WriteFile(empty, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(empty, nil, 0o600))
 	for name, test := range map[string]struct {
 		cfg  Config
 		want string // the problems' variables

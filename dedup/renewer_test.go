@@ -116,9 +116,7 @@ func TestARenewalOvertakenByTheSuccessIsNoLoss(t *testing.T) {
 		if renewals, _ := m.counts(); renewals != 1 {
 			t.Fatalf("%d renewals in flight", renewals)
 		}
-		if err := s.Succeed(t.Context(), "key", 200, payload, keep); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Succeed(t.Context(), "key", 200, payload, keep))
 		l.Drop()
 		time.Sleep(2 * time.Second)
 		if lost(l) {
@@ -281,9 +279,7 @@ func TestClaimingAgainRefreshesTheLease(t *testing.T) {
 	keeping(t, func(t *testing.T, s *Store, m *meddler) {
 		r := ClaimRequest{Key: "key", Token: NewToken(), Lease: lease, Deadline: deadline, Retention: keep}
 		first, err := s.Claim(t.Context(), r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		time.Sleep(5 * time.Second)
 		if left := first.Lease.DeadlineLeft(); left != deadline-5*time.Second {
 			t.Errorf("deadline left: %v", left)

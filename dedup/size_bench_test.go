@@ -29,9 +29,7 @@ func BenchmarkRecordBytes(b *testing.B) {
 	address := os.Getenv(serverVariable)
 	if address == "" {
 		server, err := startRedis(b.TempDir())
-		if err != nil {
-			b.Fatal(err)
-		}
+		must(b, err)
 		b.Cleanup(func() { _ = server.kill() })
 		address = server.address
 	}
@@ -59,9 +57,7 @@ func BenchmarkRecordBytes(b *testing.B) {
 // recordAll claims every key and records a success, as messages do.
 func recordAll(b *testing.B, address string, keys []string) {
 	s, err := New(Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + address + "/9")})
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	defer s.Close()
 	work := make(chan string)
 	var workers sync.WaitGroup
@@ -116,15 +112,11 @@ func emptied(b *testing.B, address string, database int) {
 
 func usedMemory(b *testing.B, client *redis.Client) int64 {
 	info, err := client.Info(context.Background(), "memory").Result()
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	_, rest, _ := strings.Cut(info, "used_memory:")
 	text, _, _ := strings.Cut(rest, "\r")
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	return n
 }
 

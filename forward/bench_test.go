@@ -14,9 +14,7 @@ import (
 func answering(tb testing.TB) string {
 	tb.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
+	must(tb, err)
 	tb.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for {
@@ -54,9 +52,7 @@ func answering(tb testing.TB) string {
 
 func benchClient(tb testing.TB) *Client {
 	client, err := New(Config{URL: answering(tb), Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry}, "orders")
-	if err != nil {
-		tb.Fatal(err)
-	}
+	must(tb, err)
 	tb.Cleanup(client.Close)
 	return client
 }

@@ -16,9 +16,7 @@ func TestConfigDefaults(t *testing.T) {
 		Target:   &got,
 		Lookuper: envconfig.MapLookuper(map[string]string{"FORWARD_URL": "http://app/"}),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
 	want.Silence = 5 * time.Minute
 	if diff := cmp.Diff(want, got); diff != "" {

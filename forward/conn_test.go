@@ -96,18 +96,12 @@ func TestStaleConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			defer listener.Close() //nolint:errcheck // nothing to lose
 			near, err := net.Dial("tcp", listener.Addr().String())
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			far, err := listener.Accept()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			t.Cleanup(func() { _ = far.Close() })
 			k := newConn(near, near)
 			waitForState(t, k, spoil(far))
@@ -126,9 +120,7 @@ func TestStaleConnection(t *testing.T) {
 func TestPeek(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) { _, _ = io.Copy(c.Conn, c.reader) })
 	socket, err := net.Dial("tcp", server.listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	k := newConn(socket, socket)
 	if got := testing.AllocsPerRun(1000, func() { k.peek() }); got > 0 {
 		t.Errorf("%v allocations per peek, want none", got)

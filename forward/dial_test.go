@@ -13,9 +13,7 @@ import (
 
 func TestPostUnreachable(t *testing.T) {
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	refused := closed.Addr().String()
 	_ = closed.Close()
 	selfSigned := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -51,9 +49,7 @@ func TestPostUnaskedAnswer(t *testing.T) {
 	})
 	client := newTestClient(t, server.url())
 	conn, err := client.target.dial(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	k := newConn(conn, conn)
 	<-said
 	waitForState(t, k, socketHasData)

@@ -16,9 +16,7 @@ import (
 func tableRows(t *testing.T, heading string) [][]string {
 	t.Helper()
 	text, err := os.ReadFile("../docs/handlers.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	_, section, found := strings.Cut(string(text), "\n"+heading+"\n")
 	if !found {
 		t.Fatalf("docs/handlers.md has no heading %q", heading)
@@ -116,20 +114,5 @@ func TestDocsHeaders(t *testing.T) {
 	slices.Sort(sent)
 	if diff := cmp.Diff(sent, documented); diff != "" {
 		t.Errorf("headers (-code +docs):\n%s", diff)
-	}
-}
-
-func TestDocsNamePitfalls(t *testing.T) {
-	for page, phrases := range map[string][]string{
-		"kubernetes.md":            {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504"},
-		"handlers.md":              {"Envoy", "FORWARD_STATUS_UNKNOWN=502-504", "stores failures under the key", "no reply is published", "`eta`"},
-		"examples/inbox/README.md": {"stores failures under the key"},
-	} {
-		text, err := os.ReadFile("../docs/" + page)
-		for _, phrase := range phrases {
-			if !strings.Contains(string(text), phrase) {
-				t.Errorf("%s does not say %q (%v)", page, phrase, err)
-			}
-		}
 	}
 }

@@ -125,9 +125,7 @@ func FuzzHeaders(f *testing.F) {
 		URL: "http://h/", Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry,
 		Headers: "X-Tenant: {type}\nX-Trail: <{header:tenant}, {id}>",
 	}, "q")
-	if err != nil {
-		f.Fatal(err)
-	}
+	must(f, err)
 	f.Fuzz(func(t *testing.T, id, contentType, encoding, name, value, other string, body []byte) {
 		r := &Request{
 			Queue: other, Exchange: value, RoutingKey: name, IdempotencyKey: id, MessageID: id, CorrelationID: value,

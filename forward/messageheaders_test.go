@@ -68,9 +68,7 @@ func TestMessageHeaderCount(t *testing.T) {
 	}
 	got, result := receive(t, &Request{Headers: headers})
 	var rest map[string]int
-	if err := json.Unmarshal([]byte(got.Get("RabbitMQ-Headers")), &rest); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal([]byte(got.Get("RabbitMQ-Headers")), &rest))
 	if len(rest) != 200-maxSeparateHeaders || len(got) > 70 || result.DroppedHeaders != 0 {
 		t.Errorf("%d in JSON, %d headers in all, %d dropped", len(rest), len(got), result.DroppedHeaders)
 	}

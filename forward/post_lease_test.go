@@ -123,9 +123,7 @@ func TestPermitStopsRequest(t *testing.T) {
 	}))
 	defer server.Close()
 	c, err := New(Config{URL: server.URL, Timeout: 5 * time.Second, Concurrency: 1, OnUnknown: UnknownRetry}, "q")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer c.Close()
 	errNo := errors.New("no")
 	for _, body := range []string{"body", ""} {

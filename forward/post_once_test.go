@@ -214,9 +214,7 @@ func TestSmallRequestIsOneWrite(t *testing.T) {
 	for _, size := range []int{0, 5, 8 << 10} {
 		client := newTestClient(t, server.url())
 		conn, err := client.target.dial(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		counter := &writeCounter{Conn: conn}
 		client.dial = dialReturning(newConn(counter, counter))
 		checkOutcome(t, client.Post(t.Context(), &Request{Body: make([]byte, size)}), Done)

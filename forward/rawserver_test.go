@@ -35,9 +35,7 @@ type rawConn struct {
 func newRawServer(t *testing.T, network, address string, handle func(*rawConn)) *rawServer {
 	t.Helper()
 	listener, err := net.Listen(network, address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	s := &rawServer{listener: listener, open: map[net.Conn]bool{}}
 	s.wait.Go(func() { s.serve(handle) })
 	t.Cleanup(s.close)
@@ -129,9 +127,7 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 		f(&cfg)
 	}
 	c, err := New(cfg, "orders")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(c.Close)
 	c.pool.keepsAlive = true // as after two answers on a connection
 	return c

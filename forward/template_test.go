@@ -62,9 +62,7 @@ func FuzzURLFor(f *testing.F) {
 		f.Add(text)
 	}
 	target, err := newTarget("FORWARD_URL", "http://app/a/{type}/b?q={type}", "queue")
-	if err != nil {
-		f.Fatal(err)
-	}
+	must(f, err)
 	f.Fuzz(func(t *testing.T, text string) {
 		u, err := target.urlFor(&Request{Type: text})
 		if err != nil {

@@ -163,17 +163,13 @@ func TestTLSWaitingBytes(t *testing.T) {
 func dialTrusting(t *testing.T, client *Client, server *httptest.Server) *conn {
 	t.Helper()
 	socket, err := client.target.dial(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	over := tls.Client(socket, &tls.Config{
 		RootCAs:            server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs,
 		ServerName:         "example.com",
 		ClientSessionCache: tls.NewLRUClientSessionCache(1),
 	})
-	if err := over.HandshakeContext(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, over.HandshakeContext(t.Context()))
 	return newConn(over, socket)
 }
 
@@ -183,17 +179,13 @@ func TestCAFile(t *testing.T) {
 	t.Cleanup(server.Close)
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	write := func(der []byte) {
-		if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
 	}
 	write(server.Certificate().Raw)
 	client := newClient(t, Config{URL: strings.Replace(server.URL, "127.0.0.1", "localhost", 1), CAFile: ca, Headers: ""})
 	client.target.url.Host = strings.Replace(client.target.url.Host, "localhost", "example.com", 1) // the name in the certificate
 	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-	if err := os.WriteFile(ca, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(ca, nil, 0o600))
 	client.pool.reset()
 	result := client.Post(t.Context(), &Request{})
 	if result.Outcome != Unreachable || !strings.Contains(result.Err.Error(), "FORWARD_TLS_CA_FILE") {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // pages are README.md and every page under docs, by their paths from the root.
@@ -20,9 +21,7 @@ func pages(t *testing.T) []string {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return all
 }
 

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"log/slog"
 	"maps"
 	"math"
 	"os"
@@ -11,17 +10,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/sidecar"
 	"rabbitonce/proxy/status"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // The documentation is part of the product: these tests hold its tables to the code. Each compares whole sets, so
@@ -61,9 +62,7 @@ func letterHeaders() []string {
 func TestMonitoringPageListsEveryMetric(t *testing.T) {
 	want := map[string][]string{}
 	families, err := documentedProxy(t).Registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	want["queue_danger"] = []string{"action", "affected_queue", "key", "policy", "queue"} // exists only while there is one
 	for _, family := range families {
 		name, ours := strings.CutPrefix(family.GetName(), "rabbitonce_")
@@ -96,19 +95,9 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 // documentedProxy is a Proxy that connects to nothing.
 func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
-	cfg, err := config.Load([]string{
-		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/", "FORWARD_WORK_MAX=1h",
-		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
-		"PUBLISH_TO=shop/#", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672",
-	}, "test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := process.New(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	sidecar.NewPublishing(cfg.Publish, p.Outbound, p.Registry, p.Log)
+	p := processtest.New(t, "FORWARD_WORK_MAX=1h", "FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
+		"PUBLISH_TO=shop/#", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672")
+	sidecar.NewPublishing(p.Cfg.Publish, p.Outbound, p.Registry, p.Log)
 	return p
 }
 
@@ -216,9 +205,7 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 		found := 0
 		for _, dir := range []string{".", "*", "*/*", "..", "../docs"} {
 			files, err := filepath.Glob(filepath.Join(dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			found += len(files)
 		}
 		if found == 0 {

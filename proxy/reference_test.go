@@ -11,10 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 var writeReference = flag.Bool("reference.write", false, "write docs/configuration.md instead of comparing it (make reference)")
@@ -26,9 +27,7 @@ func TestConfigurationPageIsGenerated(t *testing.T) {
 	before := doctest.Read(t, page)
 	after := configurationPage(before, allVariables(), fieldComments(t))
 	if *writeReference {
-		if err := os.WriteFile(filepath.Join("..", page), []byte(after), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(filepath.Join("..", page), []byte(after), 0o644))
 		return
 	}
 	if diff := cmp.Diff(strings.Split(before, "\n"), strings.Split(after, "\n")); diff != "" {
@@ -111,14 +110,10 @@ func fieldComments(t *testing.T) map[string]string {
 	comments := map[string]string{}
 	for _, dir := range []string{"config", "table", "../dedup", "../forward"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		for _, file := range files {
 			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			ast.Inspect(parsed, func(n ast.Node) bool {
 				if field, is := n.(*ast.Field); is && field.Tag != nil {
 					name, _, _ := strings.Cut(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("env"), ",")

@@ -12,16 +12,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-chi/chi/v5"
-	"github.com/google/go-cmp/cmp"
-	"gopkg.in/yaml.v3"
-
 	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
+
+	"github.com/go-chi/chi/v5"
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
 )
 
 // openAPI is the part of docs/admin-api.yaml that is compared with the code.
@@ -47,9 +49,7 @@ type operation struct {
 func readOpenAPI(t *testing.T) openAPI {
 	t.Helper()
 	var page openAPI
-	if err := yaml.Unmarshal([]byte(doctest.Read(t, "docs/admin-api.yaml")), &page); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, yaml.Unmarshal([]byte(doctest.Read(t, "docs/admin-api.yaml")), &page))
 	return page
 }
 
@@ -157,9 +157,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 		want[method+" "+route] = acceptedOptions(t, h, method, route)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for path, operations := range readOpenAPI(t).Paths {
 		for method, o := range operations {
 			options := []string{}
@@ -185,7 +183,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 // acceptedOptions are what the handler names when it is asked with one that there is not.
 func acceptedOptions(t *testing.T, h http.Handler, method, route string) []string {
 	t.Helper()
-	refusal := ask(h, method, fill(route)+"?no-such-option=1", "")
+	refusal := processtest.Ask(h, method, fill(route)+"?no-such-option=1", "")
 	var said answer.Error
 	if err := json.Unmarshal(refusal.Body.Bytes(), &said); err != nil || refusal.Code != http.StatusBadRequest {
 		t.Fatalf("%s %s with an unknown option: %d %s", method, route, refusal.Code, refusal.Body)
@@ -220,7 +218,7 @@ func TestOpenAPIAnswersAreThose(t *testing.T) {
 				if method == "put" {
 					body = `{"level": "debug"}`
 				}
-				answer := ask(h, strings.ToUpper(method), fill(path)+query, body)
+				answer := processtest.Ask(h, strings.ToUpper(method), fill(path)+query, body)
 				status := "200"
 				if strings.HasSuffix(path, "/redrive") {
 					status = "502" // there is no broker here

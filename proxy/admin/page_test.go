@@ -3,7 +3,6 @@ package admin
 import (
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -12,7 +11,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"
@@ -29,25 +29,14 @@ func pageOf(t *testing.T, p *process.Process, method, path string) *http.Respons
 func bodyOf(t *testing.T, r *http.Response) string {
 	t.Helper()
 	b, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return string(b)
 }
 
 // Catches: a name or an error that reaches the browser as markup.
 func TestPageEscapes(t *testing.T) {
 	const evil = `<script>alert("1")</script>'"&`
-	env := configtest.Env()
-	for i, v := range env {
-		if strings.HasPrefix(v, "QUEUES=") {
-			env[i] = "QUEUES=<script>alert(1)</script>"
-		}
-	}
-	p, err := process.New(configtest.Load(t, env), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := processtest.New(t, "QUEUES=<script>alert(1)</script>")
 	p.StoreGate.Dependency.Down(errors.New(evil))
 	p.Queues[0].Dependencies().Consumer.Down(broker.NewError(broker.EndChannelClosed, errors.New(evil)))
 	p.Queues[0].Dependencies().DeadLetters.Down(errors.New(evil))
@@ -67,7 +56,7 @@ func TestPageEscapes(t *testing.T) {
 
 // TestPageIsGuarded: a browser may load the page's own files and nothing else, and cannot submit anything.
 func TestPageIsGuarded(t *testing.T) {
-	p := documentedProxy(t)
+	p := processtest.New(t)
 	for path := range page.Routes(p.Snapshots) {
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
 			r := pageOf(t, p, method, path)
@@ -98,7 +87,7 @@ func TestPageIsGuarded(t *testing.T) {
 
 // TestPageAsksForNothingElse: what the policy would block is not in the page either.
 func TestPageAsksForNothingElse(t *testing.T) {
-	p := documentedProxy(t)
+	p := processtest.New(t)
 	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
 	for _, refused := range []string{"<style", " style=", "javascript:", " onclick", " onload", "//"} {
 		if strings.Contains(text, refused) {
@@ -122,26 +111,10 @@ func TestPageAsksForNothingElse(t *testing.T) {
 
 // TestPageReloadsWithoutScript, with script it does not.
 func TestPageReloadsWithoutScript(t *testing.T) {
-	text := bodyOf(t, pageOf(t, documentedProxy(t), http.MethodGet, "/"))
+	text := bodyOf(t, pageOf(t, processtest.New(t), http.MethodGet, "/"))
 	if !strings.Contains(text, `<noscript><meta http-equiv="refresh" content="10"></noscript>`) || strings.Count(text, "http-equiv") != 1 {
 		t.Error("the page does not reload, or always does")
 	}
-}
-
-// documentedProxy is a Proxy that connects to nothing.
-func documentedProxy(t *testing.T) *process.Process {
-	t.Helper()
-	cfg, err := config.Load([]string{
-		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/",
-	}, "test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := process.New(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
 }
 
 func TestWhoMayReadResponsesOnThePage(t *testing.T) {

@@ -8,17 +8,17 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // oddNames are names that a path has to carry as they are.
@@ -27,32 +27,8 @@ var oddNames = []string{"orders", "a/b", "a%2Fb", "100% x", "..", "ü?#;&=+", "m
 // adminOf returns the routes of a Proxy that connects to nothing. Its store runs.
 func adminOf(t *testing.T, settings ...string) (http.Handler, *process.Process) {
 	t.Helper()
-	p, err := process.New(configtest.Load(t, append([]string{
-		"RABBITMQ_URL=amqp://127.0.0.1:1/", "DEDUP_STORE=memory", "FORWARD_URL=http://127.0.0.1:1/", "QUEUES=orders",
-	}, settings...)), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { _ = p.Store.Run(ctx) })
-	t.Cleanup(func() { stop(); running.Wait() })
-	return Routes(ctx, p, func() {}), p
-}
-
-// ask makes one request, which is a program's on the same machine unless headers say otherwise.
-func ask(h http.Handler, method, target, body string, headers ...string) *httptest.ResponseRecorder {
-	r := httptest.NewRequest(method, target, strings.NewReader(body))
-	r.Host = "127.0.0.1:8086"
-	for i := 0; i < len(headers); i += 2 {
-		if headers[i] == "Host" {
-			r.Host = headers[i+1]
-		}
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
-	return w
+	p := processtest.New(t, settings...)
+	return Routes(t.Context(), p, func() {}), p
 }
 
 func TestAdminGuard(t *testing.T) {
@@ -92,10 +68,10 @@ func TestAdminGuard(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, p := adminOf(t, "ADMIN_TOKEN="+tt.token)
-			if got := ask(h, http.MethodGet, "/queues", "", tt.headers...); got.Code != tt.want {
+			if got := processtest.Ask(h, http.MethodGet, "/queues", "", tt.headers...); got.Code != tt.want {
 				t.Errorf("got %d, want %d: %s", got.Code, tt.want, got.Body)
 			}
-			if got := ask(h, http.MethodPost, "/queues/orders/pause", "", tt.headers...); got.Code != tt.want {
+			if got := processtest.Ask(h, http.MethodPost, "/queues/orders/pause", "", tt.headers...); got.Code != tt.want {
 				t.Errorf("pause: got %d, want %d: %s", got.Code, tt.want, got.Body)
 			}
 			if halted := p.Queues[0].Pauses().IsPaused(); halted != (tt.want == 200) {
@@ -119,7 +95,7 @@ func TestHealthDrainIsForHooks(t *testing.T) {
 		"an image":        {"User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0", "", http.StatusForbidden},
 		"an endless body": {"User-Agent", "curl/8.5.0", `"` + strings.Repeat("x", 2*maxBody), http.StatusRequestEntityTooLarge},
 	} {
-		if got := ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Pauses().IsPaused() {
+		if got := processtest.Ask(h, http.MethodGet, "/drain", tt.body, tt.header, tt.value); got.Code != tt.want || p.Queues[0].Pauses().IsPaused() {
 			t.Errorf("%s: %d, want %d; paused %t", name, got.Code, tt.want, p.Queues[0].Pauses().IsPaused())
 		}
 	}
@@ -138,7 +114,7 @@ func TestHealthIsForEveryHost(t *testing.T) {
 	h := healthRoutes(p)
 	for _, host := range []string{"10.0.0.7:8085", "[fd00::7]:8085", "orders-rabbitonce.shop.svc:8085", ""} {
 		for _, path := range []string{"/livez", "/startupz", "/readyz", "/status", "/metrics", "/"} {
-			if got := ask(h, http.MethodGet, path, "", "Host", host, "User-Agent", "Mozilla/5.0"); got.Code != http.StatusOK {
+			if got := processtest.Ask(h, http.MethodGet, path, "", "Host", host, "User-Agent", "Mozilla/5.0"); got.Code != http.StatusOK {
 				t.Errorf("%s of %q: %d", path, host, got.Code)
 			}
 		}
@@ -197,7 +173,7 @@ func TestAdminErrors(t *testing.T) {
 	} {
 		t.Run(tt.method+" "+tt.target[:min(40, len(tt.target))], func(t *testing.T) {
 			h, p := adminOf(t)
-			got := ask(h, tt.method, tt.target, tt.body)
+			got := processtest.Ask(h, tt.method, tt.target, tt.body)
 			var answer map[string]string
 			if err := json.Unmarshal(got.Body.Bytes(), &answer); err != nil || len(answer) != 1 || answer["error"] == "" {
 				t.Errorf("the error is %q", got.Body)
@@ -223,7 +199,7 @@ func TestAdminOddNames(t *testing.T) {
 	for i, q := range p.Queues {
 		name := oddNames[i]
 		path := "/queues/" + url.PathEscape(name)
-		if got := ask(h, http.MethodPost, path+"/pause", ""); got.Code != http.StatusOK {
+		if got := processtest.Ask(h, http.MethodPost, path+"/pause", ""); got.Code != http.StatusOK {
 			t.Fatalf("pause of %q: %d %s", name, got.Code, got.Body)
 		}
 		for _, other := range p.Queues {
@@ -231,13 +207,13 @@ func TestAdminOddNames(t *testing.T) {
 				t.Errorf("after the pause of %q: %q paused %t", name, other.Config().Name, other.Pauses().IsPaused())
 			}
 		}
-		if got := ask(h, http.MethodPost, path+"/resume", ""); got.Code != http.StatusOK || q.Pauses().IsPaused() {
+		if got := processtest.Ask(h, http.MethodPost, path+"/resume", ""); got.Code != http.StatusOK || q.Pauses().IsPaused() {
 			t.Errorf("resume of %q: %d %s", name, got.Code, got.Body)
 		}
 		for _, id := range oddNames {
 			recorded(t, p, q, id)
 			var answer RecordsAnswer
-			got := ask(h, http.MethodGet, path+"/messages/"+url.PathEscape(id), "")
+			got := processtest.Ask(h, http.MethodGet, path+"/messages/"+url.PathEscape(id), "")
 			if err := json.Unmarshal(got.Body.Bytes(), &answer); err != nil || answer.ID != id || answer.Queue != name {
 				t.Errorf("record of %q in %q: %d %s", id, name, got.Code, got.Body)
 			}
@@ -251,9 +227,7 @@ func recorded(t *testing.T, p *process.Process, q *pipeline.Queue, messageID str
 	t.Helper()
 	cfg := q.Config()
 	key := id.Key(cfg.Dedup.Prefix, cfg.Dedup.Consumer, cfg.Dedup.Candidates(messageID)[0])
-	if err := p.Store.Succeed(t.Context(), key, 200, id.FingerprintOf(nil), time.Hour); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, p.Store.Succeed(t.Context(), key, 200, id.FingerprintOf(nil), time.Hour))
 }
 
 // forgets wants that a record of a message that is done is deleted when that is asked for in so many words.
@@ -269,7 +243,7 @@ func forgets(t *testing.T, h http.Handler, path string) {
 		{"?done=true", http.StatusOK, `"forgotten": true`},
 		{"?done=true", http.StatusNotFound, "nothing to forget"},
 	} {
-		if got := ask(h, http.MethodDelete, path+step.query, ""); got.Code != step.want || !strings.Contains(got.Body.String(), step.words) {
+		if got := processtest.Ask(h, http.MethodDelete, path+step.query, ""); got.Code != step.want || !strings.Contains(got.Body.String(), step.words) {
 			t.Errorf("DELETE %s%s: %d %s", path, step.query, got.Code, got.Body)
 		}
 	}
@@ -285,7 +259,7 @@ func TestAdminLogLevel(t *testing.T) {
 		{http.MethodPut, `{"level": "DEBUG"}`, "debug"},
 		{http.MethodGet, "", "debug"},
 	} {
-		got := ask(h, step.method, "/log-level", step.body)
+		got := processtest.Ask(h, step.method, "/log-level", step.body)
 		if diff := cmp.Diff("{\n  \"level\": \""+step.want+"\"\n}\n", got.Body.String()); diff != "" || got.Code != http.StatusOK {
 			t.Errorf("%s: %d (-want +got):\n%s", step.method, got.Code, diff)
 		}
@@ -310,8 +284,8 @@ func TestAdminWaitEndsWithItsCaller(t *testing.T) {
 	if s := p.Status(); s.State != "paused" || len(s.Queues[0].Paused) != 1 || s.Queues[0].Paused[0].Why != "drain" {
 		t.Errorf("status %+v", s)
 	}
-	ask(h, http.MethodPost, "/queues/orders/pause", "")
-	if got := ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Pauses().Has(status.PauseAdmin) || p.Queues[0].Pauses().Has(status.PauseDrain) {
+	processtest.Ask(h, http.MethodPost, "/queues/orders/pause", "")
+	if got := processtest.Ask(h, http.MethodDelete, "/drain", ""); got.Code != http.StatusOK || !p.Queues[0].Pauses().Has(status.PauseAdmin) || p.Queues[0].Pauses().Has(status.PauseDrain) {
 		t.Errorf("undo: %d %s", got.Code, got.Body)
 	}
 }
@@ -320,7 +294,7 @@ func TestReadyzAnswers503WithTheReason(t *testing.T) {
 	h, p := adminOf(t, "READY_REQUIRES=broker")
 	want := func(code int, text string) {
 		t.Helper()
-		if got := ask(healthRoutes(p), http.MethodGet, "/readyz", ""); got.Code != code || !strings.Contains(got.Body.String(), text) {
+		if got := processtest.Ask(healthRoutes(p), http.MethodGet, "/readyz", ""); got.Code != code || !strings.Contains(got.Body.String(), text) {
 			t.Errorf("got %d %q, want %d %q", got.Code, got.Body, code, text)
 		}
 	}
@@ -328,14 +302,14 @@ func TestReadyzAnswers503WithTheReason(t *testing.T) {
 	p.Queues[0].Dependencies().Consumer.Up()
 	p.Queues[0].Pause(status.PauseDrain)
 	want(http.StatusServiceUnavailable, "draining")
-	ask(h, http.MethodDelete, "/drain", "")
+	processtest.Ask(h, http.MethodDelete, "/drain", "")
 	want(http.StatusOK, "ok")
 }
 
 func TestPublishAtAnotherPortNamesSidecarAddr(t *testing.T) {
 	admin, p := adminOf(t)
 	for _, h := range []http.Handler{healthRoutes(p), admin} {
-		got := ask(h, http.MethodPost, "/publish/shop/order", "{}")
+		got := processtest.Ask(h, http.MethodPost, "/publish/shop/order", "{}")
 		if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), "SIDECAR_ADDR") {
 			t.Errorf("%d %s", got.Code, got.Body)
 		}

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	"github.com/google/go-cmp/cmp"
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // TestProbes uses a real broker: versions differ in their error texts and in the order of their checks.
@@ -21,18 +22,14 @@ func TestProbes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	server, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() {
 		if err := server.Close(); err != nil {
 			t.Error(err)
 		}
 	}()
 	conn, err := amqp.Dial(server.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer conn.Close()
 	t.Run("facts", func(t *testing.T) { declarationsAreRead(t, conn) })
 	t.Run("nothing is created", func(t *testing.T) { nothingIsCreated(t, conn) })
@@ -152,9 +149,7 @@ func nothingIsTaken(t *testing.T, conn *broker.Connection) {
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if _, err := broker.QueueType(conn, name); err != nil {
 			t.Error(err)
 		}

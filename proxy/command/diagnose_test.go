@@ -7,9 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func configOf(t *testing.T, environ []string, args ...string) string {
@@ -46,9 +47,7 @@ func TestConfigListsEveryVariable(t *testing.T) {
 
 func TestConfigShowsWhatIsSetAndNoSecret(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("hunter2\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(file, []byte("hunter2\n"), 0o600))
 	environ := []string{
 		"RABBITMQ_URL=amqp://u:hunter2@broker/", "REDIS_PASSWORD_FILE=" + file, "ADMIN_TOKEN=hunter2hunter2hunter2", "FORWARD_HEADERS=Authorization: hunter2",
 		"FORWARD_URL=http://u:hunter2@ss@h:80/{queue}/x?token=hunter2", "QUEUE_EU_ORDERS_FORWARD_URL=http://h/eu", "QUEUES=eu.orders,b",
@@ -63,9 +62,7 @@ func TestConfigShowsWhatIsSetAndNoSecret(t *testing.T) {
 		}
 	}
 	text := configOf(t, environ, "--set", "--json")
-	if err := json.Unmarshal([]byte(text), &got); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, json.Unmarshal([]byte(text), &got))
 	values := map[string]config.SetValue{}
 	for _, v := range got.Variables {
 		if v.Set != nil {

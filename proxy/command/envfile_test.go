@@ -8,13 +8,12 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func writeFile(t *testing.T, path, text string) string {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -49,9 +48,7 @@ func TestWhoReadsThePackagedFile(t *testing.T) {
 		{"run", nil, false},
 	} {
 		call := &invocation{environ: c.environ}
-		if err := call.addSettingsFromFile(c.command, packaged); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, call.addSettingsFromFile(c.command, packaged))
 		for _, variable := range []string{"DEDUP_PREFIX=packaged", "REDIS_URL_FILE=" + credential} {
 			if slices.Contains(call.environ, variable) != c.reads {
 				t.Errorf("%s with %q has %q", c.command, c.environ, call.environ)

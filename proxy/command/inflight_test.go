@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 )
 
 // TestHangingRequestsAreListed by name and age, until they end.
 func TestHangingRequestsAreListed(t *testing.T) {
-	h, p := adminOf(t)
+	p := processtest.New(t)
+	h := admin.Routes(t.Context(), p, func() {})
 	q, now := p.Queues[0], time.Now()
 	young := &pipeline.Request{ID: "young", Since: now.Add(-time.Second), Attempt: 1}
 	old := &pipeline.Request{ID: "old", Since: now.Add(-time.Hour), Attempt: 3}
@@ -21,7 +23,7 @@ func TestHangingRequestsAreListed(t *testing.T) {
 	if s := q.Status(); s.InFlight != 2 || s.Oldest == nil || !s.Oldest.Equal(now.Add(-time.Hour)) {
 		t.Errorf("%d under way, the oldest since %v", s.InFlight, s.Oldest)
 	}
-	answer := ask(h, http.MethodGet, "/queues/orders/messages", "").Body.String()
+	answer := processtest.Ask(h, http.MethodGet, "/queues/orders/messages", "").Body.String()
 	if first, second := strings.Index(answer, `"old"`), strings.Index(answer, `"young"`); first < 0 || second < first || !strings.Contains(answer, `"attempt": 3`) {
 		t.Errorf("the oldest does not come first:\n%s", answer)
 	}

@@ -9,14 +9,13 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // A token, from a file too, allows any address; a short one is warned of.
 func TestAdminWithAToken(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("0123456789abcdef\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(file, []byte("0123456789abcdef\n"), 0o600))
 	cfg := configtest.Load(t, configtest.Env("ADMIN_ADDR=:8086", "ADMIN_TOKEN_FILE="+file))
 	if got := cfg.AdminToken.Reveal(); got != "0123456789abcdef" {
 		t.Errorf("the token is %q", got)

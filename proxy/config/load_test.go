@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/kit/must"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // four are the variables that are needed; tests add to them. A later value of the same name wins.
@@ -24,9 +25,7 @@ func four(more ...string) []string {
 func mustLoad(t *testing.T, environ []string) *Config {
 	t.Helper()
 	cfg, err := Load(environ, "test")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return cfg
 }
 
@@ -141,9 +140,7 @@ func TestOneProblemIsReportedOnce(t *testing.T) {
 
 func TestWhereAValueComesFrom(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("redis://from-file:6379\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(file, []byte("redis://from-file:6379\n"), 0o600))
 	tests := map[string]struct {
 		environ []string
 		want    string // of REDIS_URL, then FORWARD_URL

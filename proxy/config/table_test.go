@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestTableMistakes(t *testing.T) {
@@ -27,9 +28,7 @@ func TestTableMistakes(t *testing.T) {
 
 func TestTableOfOneQueueFromAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(file, []byte("postgres://u@db/shop\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(file, []byte("postgres://u@db/shop\n"), 0o600))
 	cfg := configtest.Load(t, configtest.Env("QUEUES=orders,mails", "QUEUE_ORDERS_FORWARD_ON_UNKNOWN=table", "QUEUE_ORDERS_FORWARD_TABLE_URL_FILE="+file))
 	orders, mails := cfg.Queues[0].Table, cfg.Queues[1].Table
 	if orders.URL != "postgres://u@db/shop" || orders.URLFile != file || orders.Layout != "processed_messages(message_id, consumer_name)" || mails.URL != "" {

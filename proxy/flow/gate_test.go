@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -54,9 +56,7 @@ func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 		if g.IsOpen() {
 			t.Fatal("open after close")
 		}
-		if err := g.Wait(ctx); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, g.Wait(ctx))
 	})
 }
 
@@ -72,9 +72,7 @@ func TestGateDampsAServiceThatOnlyAnswersProbes(t *testing.T) {
 
 		began, opened := time.Now(), 0
 		for time.Since(began) < time.Minute {
-			if err := g.Wait(ctx); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, g.Wait(ctx))
 			opened++
 			g.Close(errAway)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // What was reached again, or at first, is not hit by all at once.
@@ -44,9 +45,7 @@ func TestNoRequestBeginsOnceHeldBack(t *testing.T) {
 			l := testLimiter(t, 4, 1)
 			l.RecordSuccess()
 			slot, err := l.Acquire(t.Context(), time.Now())
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			var want error
 			if hold != nil {
 				want = ErrHeldBack

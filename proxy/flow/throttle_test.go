@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // free is how many slots could be had at once.
@@ -267,9 +268,7 @@ func TestThrottleBrakePauses(t *testing.T) {
 		}
 		began, tried := time.Now(), 0
 		for time.Since(began) < 10*time.Minute {
-			if err := th.acquire(t.Context(), time.Now()); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, th.acquire(t.Context(), time.Now()))
 			if n := free(th); n != 0 {
 				t.Fatalf("%d more slots while it brakes", n)
 			}

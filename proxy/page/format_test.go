@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestFormatRate(t *testing.T) {
@@ -21,9 +22,7 @@ func TestFormatDuration(t *testing.T) {
 		"24h": "1 d", "50h": "2 d 2 h", "240h": "10 d", "250h": "10 d",
 	} {
 		d, err := time.ParseDuration(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if got := formatDuration(d); got != want {
 			t.Errorf("formatDuration(%s) is %q, want %q", text, got, want)
 		}

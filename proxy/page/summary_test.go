@@ -7,12 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // allWell is a queue that is consumed.
@@ -427,8 +428,6 @@ func headlineOf(v *view) string {
 func htmlOf(t *testing.T, v *view) string {
 	t.Helper()
 	var b strings.Builder
-	if err := v.render(&b); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, v.render(&b))
 	return b.String()
 }

@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Catches: acks that the closing channel drops when the queue is slow, however a run ends; a return beyond the delivery limit.
@@ -52,9 +53,7 @@ func leavesTheSameLetters(t *testing.T, version string, limit int, options Optio
 	}
 	p := publish.New(broker.New(cfg))
 	defer p.Close()
-	if err := p.PublishAll(t.Context(), "orders.dead", letters); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, p.PublishAll(t.Context(), "orders.dead", letters))
 	for run := range 5 {
 		r, err := Prepare(cfg.Queues[0], &options, answer.OnCommandLine)
 		if err == nil {

@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/republish"
+
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
-
-	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/republish"
 )
 
 // fullReport is the report about dead letters of every kind.
@@ -59,9 +60,7 @@ func TestRedriveJSON(t *testing.T) {
 	})
 	_ = out.printLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
 	empty := newReport("orders", "orders.dead", Options{DryRun: true})
-	if err := out.Summary(&empty); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, out.Summary(&empty))
 	lines := strings.Split(strings.TrimSpace(text.String()), "\n")
 	want := []string{
 		`{"letter":{"id":"a","reason":"rejected","attempts":2,"dead_at":"2023-11-14T22:13:20Z","dead_id":"00"}}`,

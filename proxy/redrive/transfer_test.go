@@ -11,11 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/republish"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
@@ -25,9 +26,7 @@ func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
 		p.before = func(context.Context, string) error { time.Sleep(20 * time.Millisecond); return nil }
 		var notes strings.Builder
 		r.out.Notes = &notes
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		if diff := cmp.Diff(numbered(50), p.source); diff != "" {
 			t.Errorf("put back (-want +got):\n%s", diff)
 		}
@@ -44,9 +43,7 @@ func TestRedriveWithoutRatePublishesSeveralAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s, p := newRedrive(lettersFrom("orders", numbered(100)...)...)
 		p.before = func(context.Context, string) error { time.Sleep(time.Millisecond); return nil }
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		slices.Sort(p.source)
 		if diff := cmp.Diff(numbered(100), p.source); diff != "" || p.most != maxInFlight || len(s.left()) > 0 {
 			t.Errorf("%d in flight at once, left %v, put back (-want +got):\n%s", p.most, s.left(), diff)
@@ -64,9 +61,7 @@ func TestRedriveEnds(t *testing.T) {
 		s.ready = append(s.ready, lettersFrom("orders", id)...)
 		return nil
 	}
-	if err := r.transfer(t.Context(), t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	if diff := cmp.Diff([]string{"a", "b", "c"}, p.source); diff != "" {
 		t.Errorf("put back (-want +got):\n%s", diff)
 	}
@@ -87,9 +82,7 @@ func TestRedriveIsNotOvertaken(t *testing.T) {
 			}
 			return nil
 		}
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		want := []string{"a", "b", "c", "d"}
 		if !holdable { // it counts as one of them then, so that there is an end
 			want = want[:3]
@@ -104,9 +97,7 @@ func TestRedriveLimit(t *testing.T) {
 	for _, rate := range []float64{0, 1e6} {
 		r, s, p := newRedrive(slices.Concat(lettersFrom("billing", "x"), lettersFrom("orders", numbered(9)...))...)
 		r.options.Rate, r.options.Limit = rate, 3
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		if len(p.source) != 3 || len(s.left()) != 7 || r.Report.PutBack != 3 {
 			t.Errorf("rate %v: put back %v, left %v", rate, p.source, s.left())
 		}
@@ -119,9 +110,7 @@ func TestRedriveLeavesTheRest(t *testing.T) {
 	letters[1].Headers["x-rabbitonce-reason"] = "unknown-outcome"
 	r, s, p := newRedrive(letters...)
 	r.options.Reasons = []string{"rejected"}
-	if err := r.transfer(t.Context(), t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	slices.Sort(p.source)
 	if diff := cmp.Diff([]string{"a", "d"}, p.source); diff != "" {
 		t.Errorf("put back (-want +got):\n%s", diff)
@@ -157,9 +146,7 @@ func TestRedriveMovesWhatItCannotHold(t *testing.T) {
 					tt.moved = nil // a dry run keeps nothing in memory, so it has no limits
 				}
 			}
-			if err := r.transfer(t.Context(), t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, r.transfer(t.Context(), t.Context()))
 			if diff := cmp.Diff(tt.moved, s.acked); diff != "" || r.Report.MovedToEnd != len(tt.moved) {
 				t.Errorf("letters %s, dry %t: report %+v, moved (-want +got):\n%s", name, dry, r.Report, diff)
 			}
@@ -176,9 +163,7 @@ func TestRedriveHoldsNothingForLong(t *testing.T) {
 		letters := slices.Concat(lettersFrom("billing", "a", "b"), lettersFrom("orders", numbered(20)...), lettersFrom("billing", "c"))
 		r, s, p := newRedrive(letters...)
 		r.options.Rate = 1.0 / 60
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		var order []string
 		for _, d := range s.ready {
 			order = append(order, d.MessageId)
@@ -197,9 +182,7 @@ func TestRedriveDryRun(t *testing.T) {
 	r.options.DryRun = true
 	var out strings.Builder
 	r.out.Out = &out
-	if err := r.transfer(t.Context(), t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	listed := regexp.MustCompile(`(?m)\S+$`).FindAllString(out.String(), -1)[1:] // the last column, without its header
 	if diff := cmp.Diff([]string{"a", "b"}, listed); diff != "" || len(p.source)+len(s.acked) > 0 || r.Report.PutBack != 2 {
 		t.Errorf("put back %v, acknowledged %v, report %+v, listed (-want +got):\n%s", p.source, s.acked, r.Report, diff)
@@ -293,9 +276,7 @@ func TestRedriveDeletes(t *testing.T) {
 	r, s, p := newRedrive(letters...)
 	r.options.IDs, r.options.Delete, r.Report.delete = []string{"b"}, true, true
 	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]})
-	if err := r.transfer(t.Context(), t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	var text strings.Builder
 	r.Report.writeText(&text)
 	if len(p.source) > 0 || len(s.left()) != 3 || s.taken[2].Body != nil || !strings.Contains(text.String(), "\ndeleted: 1 (") {
@@ -327,9 +308,7 @@ func TestSelection(t *testing.T) {
 		letters[2].Headers["x-rabbitonce-reason"] = "missing-id"
 		r, _, p := newRedrive(letters...)
 		r.queue.Name, r.options = tt.queue, tt.options
-		if err := r.transfer(t.Context(), t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.transfer(t.Context(), t.Context()))
 		slices.Sort(p.source)
 		if diff := cmp.Diff(tt.putBack, p.source); diff != "" || r.Report.OtherQueues != tt.otherQueues {
 			t.Errorf("%s: %d from other queues, put back (-want +got):\n%s", name, r.Report.OtherQueues, diff)

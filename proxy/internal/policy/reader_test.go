@@ -16,12 +16,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
-
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 )
 
 const (
@@ -102,9 +103,7 @@ func run(t *testing.T, cfg *config.Config) (*Reader, *Guard, *bytes.Buffer) {
 	r := NewReader(cfg, log, prometheus.NewRegistry())
 	g := r.Guard(&cfg.Queues[0], "shop", log)
 	go r.Run(t.Context())
-	if err := g.AwaitReading(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, g.AwaitReading(t.Context()))
 	synctest.Wait()
 	return r, g, logged
 }

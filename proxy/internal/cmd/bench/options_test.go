@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -25,7 +27,7 @@ func TestScenariosAreChosenByWholeName(t *testing.T) {
 		"":                {"standard", "dups", "classic", "slow-service", "latency", "idle", "start"},
 	} {
 		o, err := parseOptions([]string{"-scenario", pattern}, noEnvironment, io.Discard)
-		must(t, err)
+		must.Succeed(t, err)
 		if diff := cmp.Diff(want, names(o.scenarios)); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", pattern, diff)
 		}
@@ -35,7 +37,7 @@ func TestScenariosAreChosenByWholeName(t *testing.T) {
 func TestServersComeFromTheEnvironment(t *testing.T) {
 	env := map[string]string{"RABBITMQ_URL": "amqp://broker/", "REDIS_URL": "redis://store/"}
 	o, err := parseOptions(nil, func(name string) string { return env[name] }, io.Discard)
-	must(t, err)
+	must.Succeed(t, err)
 	if o.brokerURL != "amqp://broker/" || o.redisURL != "redis://store/" {
 		t.Errorf("broker %q, store %q", o.brokerURL, o.redisURL)
 	}

@@ -6,10 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/testkit"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
-
-	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // outcomes are made up, one for each scenario.
@@ -44,23 +45,23 @@ func outcomes() []outcome {
 func TestRecordKeepsOtherScenarios(t *testing.T) {
 	folder := t.TempDir()
 	page := "# Benchmarks\n\n" + generatedBegin + "\nold\n" + generatedEnd + "\n\nThe end.\n"
-	must(t, os.WriteFile(filepath.Join(folder, pageFile), []byte(page), 0o644))
+	must.Succeed(t, os.WriteFile(filepath.Join(folder, pageFile), []byte(page), 0o644))
 	all := outcomes()
-	must(t, record(folder, all))
+	must.Succeed(t, record(folder, all))
 	anew := all[0]
 	anew.Machine = "64 cores"
 	failed := all[1]
 	failed.Machine, failed.failures = "broken", 1
-	must(t, record(folder, []outcome{anew, failed}))
+	must.Succeed(t, record(folder, []outcome{anew, failed}))
 
 	kept, err := readOutcomes(filepath.Join(folder, figureFile))
-	must(t, err)
+	must.Succeed(t, err)
 	all[0] = anew
 	if diff := cmp.Diff(all, kept, cmpopts.IgnoreUnexported(outcome{}), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("kept (-want +got):\n%s", diff)
 	}
 	text, err := os.ReadFile(filepath.Join(folder, pageFile))
-	must(t, err)
+	must.Succeed(t, err)
 	for _, want := range []string{
 		"# Benchmarks\n\n" + generatedBegin, generatedEnd + "\n\nThe end.\n", "on 64 cores", "| messages/s | 1,200 | 1,000 |", "2 cores, a CPU",
 		"| queues: 200 | 3,000 |", "| CPU µs/message / baseline | 1.20 | ≤ 0.65, missed |",
@@ -86,11 +87,11 @@ func TestPageWithoutMarkersIsLeftAlone(t *testing.T) {
 
 func TestPageShowsTheRecordedFigures(t *testing.T) {
 	page, err := os.ReadFile(testkit.RepositoryPath("docs/" + pageFile))
-	must(t, err)
+	must.Succeed(t, err)
 	recorded, err := readOutcomes(testkit.RepositoryPath("docs/" + figureFile))
-	must(t, err)
+	must.Succeed(t, err)
 	want, err := replaceGenerated(string(page), generated(recorded, allScenarios()))
-	must(t, err)
+	must.Succeed(t, err)
 	if diff := cmp.Diff(want, string(page)); diff != "" {
 		t.Errorf("%s differs from %s (-want +got):\n%s", pageFile, figureFile, diff)
 	}

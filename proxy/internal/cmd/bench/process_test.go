@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestCPUTimeIsParsed(t *testing.T) {
@@ -29,7 +31,7 @@ func TestMemoryIsParsed(t *testing.T) {
 	const text = "Name:\tbench\nVmPeak:\t 2000 kB\nVmHWM:\t   35840 kB\nVmRSS:\t   15360 kB\n"
 	for which, want := range map[string]float64{peakMemory: 35, currentMemory: 15} {
 		got, err := parseMemory(text, which)
-		must(t, err)
+		must.Succeed(t, err)
 		if got != want {
 			t.Errorf("%s is %v, want %v", which, got, want)
 		}

@@ -11,14 +11,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func newService(t *testing.T, messages int, takes time.Duration) (*service, *ledger) {
 	t.Helper()
 	l := newLedger("00000000-0000-4000-8000-", messages)
 	s, err := startService(l, takes)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.close()) })
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, s.close()) })
 	return s, l
 }
 
@@ -33,13 +35,13 @@ func newClient(t *testing.T) *http.Client {
 func post(t *testing.T, client *http.Client, url, key string, body []byte) {
 	t.Helper()
 	request, err := http.NewRequest(http.MethodPost, url, bytes.NewReader(body))
-	must(t, err)
+	must.Succeed(t, err)
 	request.Header.Set("Idempotency-Key", key)
 	answer, err := client.Do(request)
-	must(t, err)
+	must.Succeed(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	if answer.StatusCode != http.StatusOK || len(text) != 0 {
 		t.Errorf("answer %d %q", answer.StatusCode, text)
 	}
@@ -71,8 +73,8 @@ func TestServiceCountsWhatGoesWrong(t *testing.T) {
 		post(t, client, s.url, key, nil)
 	}
 	answer, err := client.Get(s.url)
-	must(t, err)
-	must(t, answer.Body.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, answer.Body.Close())
 	if l.missing() != 1 || l.extra() != 1 || l.strange.Load() != 4 {
 		t.Errorf("missing %d, extra %d, strange %d", l.missing(), l.extra(), l.strange.Load())
 	}
@@ -91,13 +93,13 @@ func TestServiceTakesItsTime(t *testing.T) {
 func TestServiceEndsWithConnectionsOpen(t *testing.T) {
 	l := newLedger("x", 1)
 	s, err := startService(l, 0)
-	must(t, err)
+	must.Succeed(t, err)
 	connection, err := net.Dial("tcp", s.listener.Addr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	defer connection.Close()
 	_, err = fmt.Fprint(connection, "POST / HTTP/1.1\r\nContent-Length: 100\r\n\r\nhalf")
-	must(t, err)
-	must(t, s.close())
+	must.Succeed(t, err)
+	must.Succeed(t, s.close())
 	if _, err := connection.Read(make([]byte, 1)); err == nil {
 		t.Error("half a request has been answered")
 	}

@@ -6,23 +6,18 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestPageShowsThisTable holds docs/comparison.md to the troubles and contenders here. That its cells are right is for make compare to say.
 func TestPageShowsThisTable(t *testing.T) {
 	page, err := os.ReadFile(testkit.RepositoryPath(pagePath))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	_, inside, _, err := splitPage(string(page))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	results := parse(inside)
-	if err := results.complete(make(table, len(troubles))); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, results.complete(make(table, len(troubles))))
 	for i, row := range results {
 		for _, cell := range row {
 			if !slices.Contains([]string{once, twice, lost, byHand}, cell) {

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // TestDemo runs the whole demo on existing servers, with shorter pauses, and checks what it leaves there.
@@ -19,8 +20,8 @@ func TestDemo(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	var servers testkit.Servers
-	must(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
-	defer func() { must(t, servers.Close()) }()
+	must.Succeed(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
+	defer func() { must.Succeed(t, servers.Close()) }()
 	broker, store := servers.Broker, servers.Redis
 
 	var out bytes.Buffer
@@ -29,7 +30,7 @@ func TestDemo(t *testing.T) {
 		pace: 5 * time.Millisecond, serviceDown: time.Second, brokerGone: 500 * time.Millisecond,
 	})
 	t.Logf("output:\n%s", out.String())
-	must(t, err)
+	must.Succeed(t, err)
 	if code := exitCode(result, err); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
@@ -64,12 +65,12 @@ func leavesNothing(t *testing.T, ctx context.Context, broker *testkit.Broker, st
 	t.Helper()
 	for _, kind := range []string{"queues", "exchanges"} {
 		names, err := broker.Ctl(ctx, "list_"+kind, "--no-table-headers", "name")
-		must(t, err)
+		must.Succeed(t, err)
 		if strings.Contains(names, "rabbitonce-demo") {
 			t.Errorf("%s left on the broker:\n%s", kind, names)
 		}
 	}
-	must(t, withRedis(store.URL, func(client *redis.Client) error {
+	must.Succeed(t, withRedis(store.URL, func(client *redis.Client) error {
 		keys, err := client.Keys(ctx, "*").Result()
 		if len(keys) > 0 {
 			t.Errorf("records left in Redis: %q", keys)
@@ -91,7 +92,7 @@ func TestUnreachableBrokerIsSaid(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	must(t, err)
+	must.Succeed(t, err)
 	defer null.Close()
 	if code := command([]string{"--help"}, null); code != exitUsage {
 		t.Errorf("exit code %d, want %d", code, exitUsage)

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestInterruptLeavesNothing sends SIGINT in the middle of the demo, with temporary servers, both consumers running and a
@@ -18,9 +20,9 @@ import (
 func TestInterruptLeavesNothing(t *testing.T) {
 	// The folder's name marks all that the demo starts; the broker's user must be able to enter it.
 	dir, err := os.MkdirTemp("", "rabbitonce-interrupt-")
-	must(t, err)
+	must.Succeed(t, err)
 	defer os.RemoveAll(dir)
-	must(t, os.Chmod(dir, 0o755))
+	must.Succeed(t, os.Chmod(dir, 0o755))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // then it is killed, and the reading below ends
 	defer cancel()
@@ -32,24 +34,24 @@ func TestInterruptLeavesNothing(t *testing.T) {
 	}
 	demo.Env = append(demo.Env, demoVariable+"=1", "TMPDIR="+dir)
 	pipe, err := demo.StdoutPipe()
-	must(t, err)
-	must(t, demo.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, demo.Start())
 	reader := bufio.NewReader(pipe)
 	output := readUntil(t, reader, "service crashes")
 	if len(using(t, dir)) == 0 {
 		t.Error("nothing is found of a demo at work: this test would find nothing of one that has ended either")
 	}
-	must(t, demo.Process.Signal(syscall.SIGINT))
+	must.Succeed(t, demo.Process.Signal(syscall.SIGINT))
 	rest := new(bytes.Buffer)
 	_, err = rest.ReadFrom(reader)
-	must(t, err)
+	must.Succeed(t, err)
 	_ = demo.Wait()
 	output += rest.String()
 	if code := demo.ProcessState.ExitCode(); code != exitInterrupted || !strings.Contains(output, "interrupted: nothing") {
 		t.Errorf("exit code %d, want %d; output:\n%s", code, exitInterrupted, output)
 	}
 	left, err := os.ReadDir(dir)
-	must(t, err)
+	must.Succeed(t, err)
 	if len(left) > 0 {
 		t.Errorf("folders left: %v", left)
 	}
@@ -76,7 +78,7 @@ func readUntil(t *testing.T, reader *bufio.Reader, text string) string {
 func using(t *testing.T, dir string) []string {
 	t.Helper()
 	lines, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	must(t, err)
+	must.Succeed(t, err)
 	var found []string
 	for _, path := range lines {
 		line, err := os.ReadFile(path)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -94,10 +96,10 @@ func TestPrintFaultsOfRabbitonce(t *testing.T) {
 
 func TestWantsColor(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
-	must(t, err)
+	must.Succeed(t, err)
 	defer file.Close()
 	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a character device, as a terminal is
-	must(t, err)
+	must.Succeed(t, err)
 	defer device.Close()
 	for _, test := range []struct {
 		name string

@@ -5,14 +5,16 @@ import (
 	"net/http"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
 func opened(t *testing.T) *shop {
 	t.Helper()
 	s, err := openShop()
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, s.Close()) })
 	return s
 }
 
@@ -20,11 +22,11 @@ func opened(t *testing.T) *shop {
 func send(t *testing.T, s *shop, o order) int {
 	t.Helper()
 	body, err := o.body()
-	must(t, err)
+	must.Succeed(t, err)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Post(s.URL+"/orders", "application/json", bytes.NewReader(body))
-	must(t, err)
-	must(t, response.Body.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, response.Body.Close())
 	return response.StatusCode
 }
 
@@ -53,7 +55,7 @@ func TestShopHoldsOneAnswer(t *testing.T) {
 	h := s.holdBack("order-01")
 	answered := make(chan int)
 	go func() { answered <- send(t, s, newOrder(1)) }()
-	must(t, h.wait(t.Context()))
+	must.Succeed(t, h.wait(t.Context()))
 	if diff := cmp.Diff([]string{"order-01"}, s.journal()); diff != "" {
 		t.Errorf("journal while held (-want +got):\n%s", diff)
 	}

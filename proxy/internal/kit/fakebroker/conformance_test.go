@@ -22,7 +22,7 @@ type server struct {
 	stop, start func(t *testing.T)
 	kill        func(t *testing.T)
 	api         string // the management API
-	setPolicy   func(s *stand, p Policy)
+	setPolicy   func(s *ruleTest, p Policy)
 	settling    time.Duration // how long a new queue takes to be safe
 }
 
@@ -30,7 +30,7 @@ type server struct {
 type rule struct {
 	name  string
 	kinds []string // of queues; nil: both
-	holds func(s *stand)
+	holds func(s *ruleTest)
 }
 
 // TestTheFakeObeys runs the rules on the fake.
@@ -110,14 +110,14 @@ func (r rule) queueKinds() []string {
 }
 
 func (r rule) try(t *testing.T, srv server, kind, queue string) {
-	s := &stand{T: t, server: srv, kind: kind, queue: queue}
+	s := &ruleTest{T: t, server: srv, kind: kind, queue: queue}
 	s.conn = s.dial()
 	defer func() { _ = s.conn.Close() }()
 	r.holds(s)
 }
 
-// stand is where one rule is tried.
-type stand struct {
+// ruleTest is where one rule is tried.
+type ruleTest struct {
 	*testing.T
 	server
 	kind  string
@@ -128,7 +128,7 @@ type stand struct {
 // patience bounds every wait.
 const patience = 20 * time.Second
 
-func (s *stand) dial() *amqp.Connection {
+func (s *ruleTest) dial() *amqp.Connection {
 	s.Helper()
 	conn, err := amqp.Dial(s.url)
 	if err != nil {
@@ -137,14 +137,14 @@ func (s *stand) dial() *amqp.Connection {
 	return conn
 }
 
-func (s *stand) check(err error) {
+func (s *ruleTest) check(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-func (s *stand) channel() *amqp.Channel {
+func (s *ruleTest) channel() *amqp.Channel {
 	s.Helper()
 	ch, err := s.conn.Channel()
 	s.check(err)
@@ -152,7 +152,7 @@ func (s *stand) channel() *amqp.Channel {
 }
 
 // declare makes a durable queue of the rule's kind.
-func (s *stand) declare(queue string, arguments amqp.Table) {
+func (s *ruleTest) declare(queue string, arguments amqp.Table) {
 	s.Helper()
 	all := amqp.Table{"x-queue-type": s.kind}
 	for name, value := range arguments {
@@ -163,7 +163,7 @@ func (s *stand) declare(queue string, arguments amqp.Table) {
 }
 
 // publish sends messages with these bodies, and waits for the confirms.
-func (s *stand) publish(queue string, bodies ...string) {
+func (s *ruleTest) publish(queue string, bodies ...string) {
 	s.Helper()
 	for _, body := range bodies {
 		if !s.publishOne(queue, amqp.Publishing{DeliveryMode: 2, Body: []byte(body)}) {
@@ -172,7 +172,7 @@ func (s *stand) publish(queue string, bodies ...string) {
 	}
 }
 
-func (s *stand) publishOne(queue string, p amqp.Publishing) (acked bool) {
+func (s *ruleTest) publishOne(queue string, p amqp.Publishing) (acked bool) {
 	s.Helper()
 	ch := s.channel()
 	defer func() { _ = ch.Close() }()
@@ -182,7 +182,7 @@ func (s *stand) publishOne(queue string, p amqp.Publishing) (acked bool) {
 	return s.confirmed(confirm)
 }
 
-func (s *stand) confirmed(confirm *amqp.DeferredConfirmation) bool {
+func (s *ruleTest) confirmed(confirm *amqp.DeferredConfirmation) bool {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -192,7 +192,7 @@ func (s *stand) confirmed(confirm *amqp.DeferredConfirmation) bool {
 }
 
 // consume begins to consume on a channel of its own.
-func (s *stand) consume(queue string, prefetch int) (*amqp.Channel, <-chan amqp.Delivery) {
+func (s *ruleTest) consume(queue string, prefetch int) (*amqp.Channel, <-chan amqp.Delivery) {
 	s.Helper()
 	ch := s.channel()
 	s.check(ch.Qos(prefetch, 0, false))
@@ -202,7 +202,7 @@ func (s *stand) consume(queue string, prefetch int) (*amqp.Channel, <-chan amqp.
 }
 
 // next is the next delivery, with this body.
-func (s *stand) next(deliveries <-chan amqp.Delivery, body string) amqp.Delivery {
+func (s *ruleTest) next(deliveries <-chan amqp.Delivery, body string) amqp.Delivery {
 	s.Helper()
 	select {
 	case d, ok := <-deliveries:
@@ -217,7 +217,7 @@ func (s *stand) next(deliveries <-chan amqp.Delivery, body string) amqp.Delivery
 }
 
 // take takes the head of a queue, which must have this body, and keeps it unsettled.
-func (s *stand) take(ch *amqp.Channel, queue, body string) amqp.Delivery {
+func (s *ruleTest) take(ch *amqp.Channel, queue, body string) amqp.Delivery {
 	s.Helper()
 	deadline := time.Now().Add(patience)
 	for {
@@ -235,7 +235,7 @@ func (s *stand) take(ch *amqp.Channel, queue, body string) amqp.Delivery {
 	}
 }
 
-func (s *stand) empty(queue string) {
+func (s *ruleTest) empty(queue string) {
 	s.Helper()
 	d, ok, err := s.channel().Get(queue, false)
 	s.check(err)
@@ -245,7 +245,7 @@ func (s *stand) empty(queue string) {
 }
 
 // ends waits for the end of a channel or connection with this code and these words.
-func (s *stand) ends(closed <-chan *amqp.Error, code int, words string) {
+func (s *ruleTest) ends(closed <-chan *amqp.Error, code int, words string) {
 	s.Helper()
 	select {
 	case err := <-closed:
@@ -258,7 +258,7 @@ func (s *stand) ends(closed <-chan *amqp.Error, code int, words string) {
 }
 
 // refuses wants an error with this code and these words.
-func (s *stand) refuses(err error, code int, words string) {
+func (s *ruleTest) refuses(err error, code int, words string) {
 	s.Helper()
 	e, ok := err.(*amqp.Error) //nolint:errorlint // the library's own
 	if !ok || e.Code != code || e.Reason != words {

@@ -10,7 +10,7 @@ import (
 )
 
 var consumerRules = []rule{
-	{"an acknowledgement counts once, a second one ends the channel", nil, func(s *stand) {
+	{"an acknowledgement counts once, a second one ends the channel", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		ch, deliveries := s.consume(s.queue, 10)
@@ -23,7 +23,7 @@ var consumerRules = []rule{
 			s.Error("what was unsettled on the channel is not redelivered")
 		}
 	}},
-	{"a tag of another channel ends the channel", nil, func(s *stand) {
+	{"a tag of another channel ends the channel", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a")
 		_, deliveries := s.consume(s.queue, 10)
@@ -33,7 +33,7 @@ var consumerRules = []rule{
 		s.check(other.Ack(1, false))
 		s.ends(closed, amqp.PreconditionFailed, "PRECONDITION_FAILED - unknown delivery tag 1")
 	}},
-	{"multiple settles all up to its tag", nil, func(s *stand) {
+	{"multiple settles all up to its tag", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b", "c")
 		ch, deliveries := s.consume(s.queue, 10)
@@ -45,7 +45,7 @@ var consumerRules = []rule{
 		s.take(s.channel(), s.queue, "c")
 		s.empty(s.queue)
 	}},
-	{"a transaction settles at its commit, and not without", nil, func(s *stand) {
+	{"a transaction settles at its commit, and not without", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b", "c")
 		ch, deliveries := s.consume(s.queue, 10)
@@ -59,7 +59,7 @@ var consumerRules = []rule{
 		s.take(s.channel(), s.queue, "c")
 		s.empty(s.queue)
 	}},
-	{"multiple of a tag that is settled ends the channel", nil, func(s *stand) {
+	{"multiple of a tag that is settled ends the channel", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		ch, deliveries := s.consume(s.queue, 10)
@@ -70,7 +70,7 @@ var consumerRules = []rule{
 		s.check(d.Ack(true))
 		s.ends(closed, amqp.PreconditionFailed, "PRECONDITION_FAILED - unknown delivery tag 2")
 	}},
-	{"the prefetch bounds what is unsettled", nil, func(s *stand) {
+	{"the prefetch bounds what is unsettled", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b", "c", "d")
 		_, deliveries := s.consume(s.queue, 2)
@@ -81,7 +81,7 @@ var consumerRules = []rule{
 		s.check(a.Ack(false))
 		s.next(deliveries, "d")
 	}},
-	{"the end of a channel gives back in order", nil, func(s *stand) {
+	{"the end of a channel gives back in order", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b", "c", "d")
 		ch, deliveries := s.consume(s.queue, 3)
@@ -96,7 +96,7 @@ var consumerRules = []rule{
 			}
 		}
 	}},
-	{"the end of a connection gives back", nil, func(s *stand) {
+	{"the end of a connection gives back", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		_, deliveries := s.consume(s.queue, 10)
@@ -107,7 +107,7 @@ var consumerRules = []rule{
 		s.next(deliveries, "a")
 		s.next(deliveries, "b")
 	}},
-	{"what is given back comes again, marked, and a quorum queue counts", nil, func(s *stand) {
+	{"what is given back comes again, marked, and a quorum queue counts", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a")
 		_, deliveries := s.consume(s.queue, 10)
@@ -123,7 +123,7 @@ var consumerRules = []rule{
 			}
 		}
 	}},
-	{"what is given back comes before the rest", nil, func(s *stand) {
+	{"what is given back comes before the rest", nil, func(s *ruleTest) {
 		var arguments amqp.Table
 		if s.kind == quorum { // without one, some versions put it behind the rest
 			arguments = amqp.Table{"x-delivery-limit": int64(20)}
@@ -136,7 +136,7 @@ var consumerRules = []rule{
 		s.check(s.next(deliveries, "a").Ack(false))
 		s.next(deliveries, "b")
 	}},
-	{"a consumer that is cancelled gets no more, and keeps what it has", nil, func(s *stand) {
+	{"a consumer that is cancelled gets no more, and keeps what it has", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b", "c")
 		ch, deliveries := s.consume(s.queue, 2)
@@ -151,7 +151,7 @@ var consumerRules = []rule{
 		s.check(ch.Close())
 		s.take(s.channel(), s.queue, "b")
 	}},
-	{"the deletion of a queue cancels its consumers", nil, func(s *stand) {
+	{"the deletion of a queue cancels its consumers", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		ch, deliveries := s.consume(s.queue, 2)
 		cancelled := ch.NotifyCancel(make(chan string, 1))
@@ -170,7 +170,7 @@ var consumerRules = []rule{
 		}
 		s.check(ch.Qos(1, 0, false)) // the channel lives on
 	}},
-	{"consumers take turns", nil, func(s *stand) {
+	{"consumers take turns", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		_, one := s.consume(s.queue, 1)
 		_, two := s.consume(s.queue, 1)
@@ -189,11 +189,11 @@ var consumerRules = []rule{
 			s.Error("one got both")
 		}
 	}},
-	{"to consume a queue that is not there ends the channel", []string{classic}, func(s *stand) {
+	{"to consume a queue that is not there ends the channel", []string{classic}, func(s *ruleTest) {
 		_, err := s.channel().Consume(s.queue, "c", false, false, false, false, nil)
 		s.refuses(err, amqp.NotFound, fmt.Sprintf("NOT_FOUND - no queue '%s' in vhost '/'", s.queue))
 	}},
-	{"a message arrives as it was published", nil, func(s *stand) {
+	{"a message arrives as it was published", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		sent := amqp.Publishing{
 			Headers: amqp.Table{

@@ -27,7 +27,7 @@ func death(d amqp.Delivery) amqp.Table {
 }
 
 var deadLetterRules = []rule{
-	{"a message leaves a wait queue after its time, for the queue it names", []string{quorum}, func(s *stand) {
+	{"a message leaves a wait queue after its time, for the queue it names", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.declare(s.queue+"-wait", waiting(s.queue, 200))
 		began := time.Now()
@@ -46,7 +46,7 @@ var deadLetterRules = []rule{
 			s.Errorf("headers are %v", d.Headers)
 		}
 	}},
-	{"a rejected message goes to the dead-letter queue", nil, func(s *stand) {
+	{"a rejected message goes to the dead-letter queue", nil, func(s *ruleTest) {
 		s.declare(s.queue+"-dead", nil)
 		s.declare(s.queue, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue + "-dead"})
 		s.publish(s.queue, "a")
@@ -59,7 +59,7 @@ var deadLetterRules = []rule{
 		}
 		s.empty(s.queue)
 	}},
-	{"a rejected message without one is gone", nil, func(s *stand) {
+	{"a rejected message without one is gone", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		ch, deliveries := s.consume(s.queue, 1)
@@ -69,7 +69,7 @@ var deadLetterRules = []rule{
 		s.take(s.channel(), s.queue, "b")
 		s.empty(s.queue)
 	}},
-	{"a message's own expiration counts when it is shorter", nil, func(s *stand) {
+	{"a message's own expiration counts when it is shorter", nil, func(s *ruleTest) {
 		s.declare(s.queue+"-dead", nil)
 		s.declare(s.queue, amqp.Table{"x-message-ttl": int64(600_000), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue + "-dead"})
 		s.publishOne(s.queue, amqp.Publishing{DeliveryMode: 2, Expiration: "100", Body: []byte("a")})
@@ -78,7 +78,7 @@ var deadLetterRules = []rule{
 			s.Errorf("x-death is %v, the expiration %q", got, d.Expiration)
 		}
 	}},
-	{"a message that came back more often than the limit is a dead letter", []string{quorum}, func(s *stand) {
+	{"a message that came back more often than the limit is a dead letter", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue+"-dead", nil)
 		s.declare(s.queue, amqp.Table{"x-delivery-limit": int64(2), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue + "-dead"})
 		s.publish(s.queue, "a")
@@ -91,7 +91,7 @@ var deadLetterRules = []rule{
 		}
 		s.empty(s.queue)
 	}},
-	{"a message that goes round by itself is dropped", []string{classic}, func(s *stand) {
+	{"a message that goes round by itself is dropped", []string{classic}, func(s *ruleTest) {
 		s.declare(s.queue, amqp.Table{"x-message-ttl": int64(50), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue + "-2"})
 		s.declare(s.queue+"-2", amqp.Table{"x-message-ttl": int64(50), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue})
 		s.declare(s.queue+"-3", amqp.Table{"x-message-ttl": int64(1000), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.queue + "-4"})
@@ -105,7 +105,7 @@ var deadLetterRules = []rule{
 }
 
 var outageRules = []rule{
-	{"an alarm blocks who publishes, and nobody else", []string{quorum}, func(s *stand) {
+	{"an alarm blocks who publishes, and nobody else", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a")
 		consuming := s.dial()
@@ -167,7 +167,7 @@ var outageRules = []rule{
 			s.confirmed(confirm)
 		}
 	}},
-	{"a broker that stops says so, and keeps what is durable", []string{quorum}, func(s *stand) {
+	{"a broker that stops says so, and keeps what is durable", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		closed := s.conn.NotifyClose(make(chan *amqp.Error, 1))
@@ -184,7 +184,7 @@ var outageRules = []rule{
 		s.take(ch, s.queue, "a")
 		s.take(ch, s.queue, "b")
 	}},
-	{"a broker that is killed keeps what it confirmed", []string{quorum}, func(s *stand) {
+	{"a broker that is killed keeps what it confirmed", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a")
 		_, deliveries := s.consume(s.queue, 1)

@@ -23,7 +23,7 @@ func TestTheFakeObeysPolicies(t *testing.T) {
 			b := New(Options{Version: version})
 			api := httptest.NewServer(b.Management())
 			t.Cleanup(api.Close)
-			conformToPolicies(t, server{url: serveFake(t, b), api: api.URL, setPolicy: func(_ *stand, p Policy) { b.SetPolicy(p) }})
+			conformToPolicies(t, server{url: serveFake(t, b), api: api.URL, setPolicy: func(_ *ruleTest, p Policy) { b.SetPolicy(p) }})
 		})
 	}
 }
@@ -41,7 +41,7 @@ func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = b.Close() })
-	conformToPolicies(t, server{url: b.URL, api: b.ManagementURL, setPolicy: func(s *stand, p Policy) {
+	conformToPolicies(t, server{url: b.URL, api: b.ManagementURL, setPolicy: func(s *ruleTest, p Policy) {
 		body := object{"pattern": p.Pattern, "apply-to": "queues", "priority": p.Priority, "definition": p.Definition}
 		if status := s.request(http.MethodPut, listOf(p)+"/"+p.Name, body, nil); status >= 300 {
 			s.Fatalf("setting %v: status %d", p, status)
@@ -68,7 +68,7 @@ func listOf(p Policy) string {
 }
 
 // request calls the management API.
-func (s *stand) request(method, path string, body, answer any) (status int) {
+func (s *ruleTest) request(method, path string, body, answer any) (status int) {
 	s.Helper()
 	var sent bytes.Buffer
 	if body != nil {
@@ -89,13 +89,13 @@ func (s *stand) request(method, path string, body, answer any) (status int) {
 }
 
 // policy sets one for the rule's queue, which is not declared yet.
-func (s *stand) policy(p Policy) {
+func (s *ruleTest) policy(p Policy) {
 	p.Name, p.Pattern = s.queue+p.Name, "^"+s.queue+"$"
 	s.setPolicy(s, p)
 }
 
 // declareWithDead declares the rule's queue and one that gets its dead letters.
-func (s *stand) declareWithDead(arguments amqp.Table) (dead string) {
+func (s *ruleTest) declareWithDead(arguments amqp.Table) (dead string) {
 	dead = s.queue + "-dead"
 	s.declare(dead, nil)
 	arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"] = "", dead
@@ -103,12 +103,12 @@ func (s *stand) declareWithDead(arguments amqp.Table) (dead string) {
 	return dead
 }
 
-func (s *stand) since(version string) bool {
+func (s *ruleTest) since(version string) bool {
 	return fmt.Sprint(s.conn.Properties["version"]) >= version
 }
 
 // await polls until something has happened.
-func (s *stand) await(what string, happened func() bool) {
+func (s *ruleTest) await(what string, happened func() bool) {
 	s.Helper()
 	for deadline := time.Now().Add(patience); !happened(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -118,7 +118,7 @@ func (s *stand) await(what string, happened func() bool) {
 }
 
 // bounce returns the head of the queue by closing a channel, and reports its count.
-func (s *stand) bounce(queue, body string) int64 {
+func (s *ruleTest) bounce(queue, body string) int64 {
 	s.Helper()
 	ch := s.channel()
 	count, _ := s.take(ch, queue, body).Headers["x-delivery-count"].(int64)
@@ -127,7 +127,7 @@ func (s *stand) bounce(queue, body string) int64 {
 }
 
 // outlivesUse uses the rule's queue some time after its declaration, and wants its whole expiry to pass from then on.
-func (s *stand) outlivesUse(use func(ch *amqp.Channel) error) {
+func (s *ruleTest) outlivesUse(use func(ch *amqp.Channel) error) {
 	for expires := time.Second; ; expires *= 2 {
 		s.queue += "x"
 		s.declare(s.queue, amqp.Table{"x-expires": expires.Milliseconds()})
@@ -149,7 +149,7 @@ func (s *stand) outlivesUse(use func(ch *amqp.Channel) error) {
 }
 
 var policyRules = []rule{
-	{"the lowest of argument, policy and operator policy holds, and only the first policy applies", nil, func(s *stand) {
+	{"the lowest of argument, policy and operator policy holds, and only the first policy applies", nil, func(s *ruleTest) {
 		s.policy(Policy{Name: "-hidden", Definition: object{"max-length": 1}})
 		s.policy(Policy{Priority: 1, Definition: object{"max-length": 3}})
 		s.policy(Policy{Operator: true, Definition: object{"max-length": 2}})
@@ -160,14 +160,14 @@ var policyRules = []rule{
 		}
 		s.take(s.channel(), s.queue, "b")
 	}},
-	{"a policy with a foreign key is skipped whole", []string{classic}, func(s *stand) {
+	{"a policy with a foreign key is skipped whole", []string{classic}, func(s *ruleTest) {
 		s.policy(Policy{Name: "-foreign", Priority: 1, Definition: object{"max-length": 5, "delivery-limit": 5}})
 		s.policy(Policy{Definition: object{"max-length-bytes": 3}})
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "aa", "bb")
 		s.take(s.channel(), s.queue, "bb")
 	}},
-	{"a policy's overflow beats the argument of a quorum queue only", nil, func(s *stand) {
+	{"a policy's overflow beats the argument of a quorum queue only", nil, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"max-length": 1, "overflow": "drop-head"}})
 		s.declare(s.queue, amqp.Table{"x-overflow": "reject-publish"})
 		s.publish(s.queue, "a")
@@ -176,7 +176,7 @@ var policyRules = []rule{
 		}
 		s.take(s.channel(), s.queue, map[string]string{classic: "a", quorum: "b"}[s.kind])
 	}},
-	{"a quorum queue takes one message more than its limit", []string{quorum}, func(s *stand) {
+	{"a quorum queue takes one message more than its limit", []string{quorum}, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"max-length": 1, "overflow": "reject-publish"}})
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
@@ -184,7 +184,7 @@ var policyRules = []rule{
 			s.Error("it takes a third")
 		}
 	}},
-	{"a policy expires messages to its exchange, under the key of the argument", nil, func(s *stand) {
+	{"a policy expires messages to its exchange, under the key of the argument", nil, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"message-ttl": 50, "dead-letter-exchange": s.queue, "dead-letter-routing-key": "policy"}})
 		s.declare(s.queue+"-dead", nil)
 		ch := s.channel()
@@ -194,7 +194,7 @@ var policyRules = []rule{
 		s.publish(s.queue, "a")
 		s.take(ch, s.queue+"-dead", "a")
 	}},
-	{"a policy's delivery limit beats the argument -1, and the count survives dead-lettering since 4.0", []string{quorum}, func(s *stand) {
+	{"a policy's delivery limit beats the argument -1, and the count survives dead-lettering since 4.0", []string{quorum}, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"delivery-limit": 1}})
 		arguments, want := amqp.Table{}, int64(0)
 		if s.since("4.0") {
@@ -208,7 +208,7 @@ var policyRules = []rule{
 			s.Errorf("the dead letter has the count %d, want %d", count, want)
 		}
 	}},
-	{"the default delivery limit is 20 since 4.0", []string{quorum}, func(s *stand) {
+	{"the default delivery limit is 20 since 4.0", []string{quorum}, func(s *ruleTest) {
 		last := s.declareWithDead(amqp.Table{})
 		s.publish(s.queue, "a")
 		for range 21 {
@@ -219,7 +219,7 @@ var policyRules = []rule{
 		}
 		s.take(s.channel(), last, "a")
 	}},
-	{"a reject counts, and a nack does before 4.3", []string{quorum}, func(s *stand) {
+	{"a reject counts, and a nack does before 4.3", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, amqp.Table{"x-delivery-limit": int64(9)})
 		s.publish(s.queue, "a")
 		_, deliveries := s.consume(s.queue, 1)
@@ -233,7 +233,7 @@ var policyRules = []rule{
 			s.Errorf("headers (-want +got):\n%s", diff)
 		}
 	}},
-	{"a declaration does not keep a quorum queue from expiring", []string{quorum}, func(s *stand) {
+	{"a declaration does not keep a quorum queue from expiring", []string{quorum}, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"expires": 500}})
 		s.declare(s.queue, nil)
 		s.await("the queue has expired", func() bool {
@@ -243,22 +243,22 @@ var policyRules = []rule{
 			return err != nil
 		})
 	}},
-	{"a declaration restarts the expiry of a classic queue", []string{classic}, func(s *stand) {
+	{"a declaration restarts the expiry of a classic queue", []string{classic}, func(s *ruleTest) {
 		s.outlivesUse(func(ch *amqp.Channel) error {
 			_, err := ch.QueueDeclarePassive(s.queue, true, false, false, false, nil)
 			return err
 		})
 	}},
-	{"a get restarts the expiry", nil, func(s *stand) {
+	{"a get restarts the expiry", nil, func(s *ruleTest) {
 		s.outlivesUse(func(ch *amqp.Channel) error { _, _, err := ch.Get(s.queue, false); return err })
 	}},
-	{"a consumer restarts the expiry", nil, func(s *stand) {
+	{"a consumer restarts the expiry", nil, func(s *ruleTest) {
 		s.outlivesUse(func(ch *amqp.Channel) error {
 			_, err := ch.Consume(s.queue, "c", false, false, false, false, nil)
 			return err
 		})
 	}},
-	{"a consumer without credit gets nothing before 4.0", []string{quorum}, func(s *stand) {
+	{"a consumer without credit gets nothing before 4.0", []string{quorum}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a")
 		ch := s.channel()
@@ -271,7 +271,7 @@ var policyRules = []rule{
 			s.Error("it was delivered")
 		}
 	}},
-	{"since 4.3 the consumer timeout cancels the consumer, and a delayed retry lets others pass", []string{quorum}, func(s *stand) {
+	{"since 4.3 the consumer timeout cancels the consumer, and a delayed retry lets others pass", []string{quorum}, func(s *ruleTest) {
 		var definition object
 		if s.since("4.3") { // earlier versions refuse these keys, and keep the order
 			definition = object{"consumer-timeout": 1000, "delayed-retry-type": "returned", "delayed-retry-min": 600_000}
@@ -298,7 +298,7 @@ var policyRules = []rule{
 		s.check(d.Ack(false)) // too late, but no error
 		s.check(ch.Close())
 	}},
-	{"the management API shows policies, queues and bindings", []string{quorum}, func(s *stand) {
+	{"the management API shows policies, queues and bindings", []string{quorum}, func(s *ruleTest) {
 		s.policy(Policy{Priority: 3, Definition: object{"delivery-limit": 7, "message-ttl": 9000}})
 		s.policy(Policy{Operator: true, Definition: object{"delivery-limit": 5}})
 		s.declare(s.queue, nil)
@@ -342,7 +342,7 @@ var policyRules = []rule{
 }
 
 // lists wants this entry in a list of the management API, and finds it by one field.
-func (s *stand) lists(path, field string, want object) {
+func (s *ruleTest) lists(path, field string, want object) {
 	s.Helper()
 	var list []object
 	s.request(http.MethodGet, path, nil, &list)

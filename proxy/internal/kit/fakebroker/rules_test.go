@@ -9,7 +9,7 @@ import (
 )
 
 var connectionRules = []rule{
-	{"a wrong password is refused in words", []string{classic}, func(s *stand) {
+	{"a wrong password is refused in words", []string{classic}, func(s *ruleTest) {
 		_, err := amqp.DialConfig(strings.Replace(s.url, "guest:guest", "guest:wrong", 1), amqp.Config{
 			SASL: []amqp.Authentication{&amqp.PlainAuth{Username: "guest", Password: "wrong"}},
 		})
@@ -17,16 +17,16 @@ var connectionRules = []rule{
 			s.Errorf("got %v", err)
 		}
 	}},
-	{"a vhost that is not there is refused", []string{classic}, func(s *stand) {
+	{"a vhost that is not there is refused", []string{classic}, func(s *ruleTest) {
 		_, err := amqp.Dial(s.url + "nowhere")
 		s.refuses(err, amqp.NotAllowed, "NOT_ALLOWED - vhost nowhere not found")
 	}},
-	{"the end of a channel leaves the connection alone", []string{classic}, func(s *stand) {
+	{"the end of a channel leaves the connection alone", []string{classic}, func(s *ruleTest) {
 		_, err := s.channel().QueueDeclarePassive(s.queue, true, false, false, false, nil)
 		s.refuses(err, amqp.NotFound, fmt.Sprintf("NOT_FOUND - no queue '%s' in vhost '/'", s.queue))
 		s.declare(s.queue, nil)
 	}},
-	{"a consumer tag that is taken ends the connection", []string{classic}, func(s *stand) {
+	{"a consumer tag that is taken ends the connection", []string{classic}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		closed := s.conn.NotifyClose(make(chan *amqp.Error, 1))
 		ch, _ := s.consume(s.queue, 1)
@@ -41,7 +41,7 @@ func differing(queue, name, received, current string) string {
 }
 
 var queueRules = []rule{
-	{"a declaration that differs is refused and names the difference", nil, func(s *stand) {
+	{"a declaration that differs is refused and names the difference", nil, func(s *ruleTest) {
 		s.declare(s.queue, amqp.Table{"x-message-ttl": int64(60000)})
 		declare := func(durable bool, arguments amqp.Table) error {
 			arguments["x-queue-type"] = s.kind
@@ -57,7 +57,7 @@ var queueRules = []rule{
 			s.refuses(declare(false, amqp.Table{"x-message-ttl": int64(60000)}), amqp.PreconditionFailed, differing(s.queue, "durable", "'false'", "'true'"))
 		}
 	}},
-	{"an argument that no queue of the kind has creates none", nil, func(s *stand) {
+	{"an argument that no queue of the kind has creates none", nil, func(s *ruleTest) {
 		_, err := s.channel().QueueDeclare(s.queue, true, false, false, false, amqp.Table{"x-queue-type": s.kind, "x-max-age": "1D"})
 		s.refuses(err, amqp.PreconditionFailed, fmt.Sprintf(
 			"PRECONDITION_FAILED - invalid arg 'x-max-age' for queue '%s' in vhost '/' of queue type rabbit_%s_queue", s.queue, s.kind))
@@ -65,11 +65,11 @@ var queueRules = []rule{
 		_, err = s.channel().QueueDeclare(s.queue, true, false, false, false, amqp.Table{"x-queue-type": s.kind, "x-max-age": "?"})
 		s.check(err) // and of a queue that is there it is not compared
 	}},
-	{"a reserved name is refused", []string{classic}, func(s *stand) {
+	{"a reserved name is refused", []string{classic}, func(s *ruleTest) {
 		_, err := s.channel().QueueDeclare("amq.mine", true, false, false, false, nil)
 		s.refuses(err, amqp.AccessRefused, "ACCESS_REFUSED - queue name 'amq.mine' contains reserved prefix 'amq.*'")
 	}},
-	{"a declaration tells how many messages are ready", []string{classic}, func(s *stand) {
+	{"a declaration tells how many messages are ready", []string{classic}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		q, err := s.channel().QueueDeclarePassive(s.queue, true, false, false, false, nil)
@@ -78,7 +78,7 @@ var queueRules = []rule{
 			s.Errorf("got %+v", q)
 		}
 	}},
-	{"get takes the head, and says when there is none", nil, func(s *stand) {
+	{"get takes the head, and says when there is none", nil, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.publish(s.queue, "a", "b")
 		ch := s.channel()
@@ -89,7 +89,7 @@ var queueRules = []rule{
 }
 
 var publishRules = []rule{
-	{"a return comes before the confirm", []string{classic}, func(s *stand) {
+	{"a return comes before the confirm", []string{classic}, func(s *ruleTest) {
 		ch := s.channel()
 		returns := ch.NotifyReturn(make(chan amqp.Return)) // without room: what comes after it waits
 		s.check(ch.Confirm(false))
@@ -107,7 +107,7 @@ var publishRules = []rule{
 			s.Error("it is a nack")
 		}
 	}},
-	{"what nobody takes is confirmed and gone without mandatory", []string{classic}, func(s *stand) {
+	{"what nobody takes is confirmed and gone without mandatory", []string{classic}, func(s *ruleTest) {
 		ch := s.channel()
 		returns := ch.NotifyReturn(make(chan amqp.Return, 1))
 		s.check(ch.Confirm(false))
@@ -117,7 +117,7 @@ var publishRules = []rule{
 			s.Error("refused or returned")
 		}
 	}},
-	{"a full queue that rejects publishes answers with a nack", nil, func(s *stand) {
+	{"a full queue that rejects publishes answers with a nack", nil, func(s *ruleTest) {
 		s.declare(s.queue, amqp.Table{"x-max-length": int64(1), "x-overflow": "reject-publish"})
 		for range 10 { // a quorum queue takes some more, before it says so
 			if !s.publishOne(s.queue, amqp.Publishing{DeliveryMode: 2}) {
@@ -126,20 +126,20 @@ var publishRules = []rule{
 		}
 		s.Error("all were taken")
 	}},
-	{"an exchange that is not there ends the channel", []string{classic}, func(s *stand) {
+	{"an exchange that is not there ends the channel", []string{classic}, func(s *ruleTest) {
 		ch := s.channel()
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 		s.check(ch.Publish("nowhere", "x", false, false, amqp.Publishing{}))
 		s.ends(closed, amqp.NotFound, "NOT_FOUND - no exchange 'nowhere' in vhost '/'")
 	}},
-	{"another user's id ends the channel", []string{classic}, func(s *stand) {
+	{"another user's id ends the channel", []string{classic}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		ch := s.channel()
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 		s.check(ch.Publish("", s.queue, false, false, amqp.Publishing{UserId: "somebody"}))
 		s.ends(closed, amqp.PreconditionFailed, "PRECONDITION_FAILED - user_id property set to 'somebody' but authenticated user was 'guest'")
 	}},
-	{"CC routes to more queues", []string{classic}, func(s *stand) {
+	{"CC routes to more queues", []string{classic}, func(s *ruleTest) {
 		s.declare(s.queue, nil)
 		s.declare(s.queue+"-cc", nil)
 		s.publishOne(s.queue, amqp.Publishing{Headers: amqp.Table{"CC": []any{s.queue + "-cc"}}, Body: []byte("x")})

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // chromium is a browser without a window. Its methods are for one goroutine.
@@ -44,22 +46,16 @@ func startChromium(t *testing.T) *chromium {
 		t.Fatalf("%v: .ci/install browser installs it", err)
 	}
 	hear, to, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	from, say, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	c := &chromium{to: to, answers: make(chan message, 1024)}
 	c.process = exec.Command(path, "--headless=new", "--remote-debugging-pipe", "--user-data-dir="+t.TempDir(), "--no-first-run",
 		"--no-sandbox", // it is refused as root, and everything that is opened here is ours
 		"--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--hide-scrollbars")
 	c.process.ExtraFiles = []*os.File{hear, say}                // its descriptors 3 and 4
 	c.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // with all its processes
-	if err := c.process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, c.process.Start())
 	_, _ = hear.Close(), say.Close()
 	c.reading.Go(func() { c.read(from) })
 	t.Cleanup(c.close)
@@ -107,9 +103,7 @@ func (c *chromium) close() {
 // must sends a command and decodes its answer, unless into is nil.
 func (c *chromium) must(t *testing.T, method string, params, into any) {
 	t.Helper()
-	if err := c.call(t.Context(), method, params, into); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, c.call(t.Context(), method, params, into))
 }
 
 func (c *chromium) call(ctx context.Context, method string, params, into any) error {
@@ -194,7 +188,5 @@ func (c *chromium) ask(t *testing.T, script string, into any) {
 	if answer.Exception != nil {
 		t.Fatalf("%s: %s", answer.Exception.Text, answer.Exception.Exception.Description)
 	}
-	if err := json.Unmarshal(answer.Result.Value, into); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, json.Unmarshal(answer.Result.Value, into))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -51,16 +52,10 @@ func (c *chromium) picture(t *testing.T, name string, whole bool) {
 	}
 	c.must(t, "Page.captureScreenshot", map[string]any{"format": "png", "captureBeyondViewport": whole}, &shot)
 	content, err := base64.StdEncoding.DecodeString(shot.Data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	dir := testkit.RepositoryPath(".cache/page")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, name+".png"), content, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.MkdirAll(dir, 0o755))
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, name+".png"), content, 0o644))
 }
 
 // seen is what judge.js finds on the page.
@@ -141,9 +136,7 @@ func (c *chromium) quiet(t *testing.T, url string) {
 					URL string `json:"url"`
 				} `json:"request"`
 			}
-			if err := json.Unmarshal(e.Params, &sent); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, json.Unmarshal(e.Params, &sent))
 			if !strings.HasPrefix(sent.Request.URL, url+"/") {
 				t.Errorf("the page asked for %s", sent.Request.URL)
 			}

@@ -8,9 +8,10 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // traffic is how long messages are published before the page is looked at: minutes, for a chart that has something to show.
@@ -42,9 +43,7 @@ func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, sett
 	var err error
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 	}
 	closing := func(closer interface{ Close() error }) {
 		t.Cleanup(func() {
@@ -93,9 +92,7 @@ func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, sett
 func (s *fixture) sampled(t *testing.T) {
 	t.Helper()
 	err := s.replica.WaitFor(s.ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "were dead-lettered") })
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 }
 
 // until waits until /status has these words, each as often as it is given.
@@ -111,16 +108,12 @@ func (s *fixture) until(t *testing.T, words ...string) {
 		}
 		return true
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 }
 
 func (s *fixture) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
 	t.Helper()
-	if err := s.client.PublishTo(s.ctx, queue, messages...); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, s.client.PublishTo(s.ctx, queue, messages...))
 }
 
 func order(id, kind string) amqp.Publishing {
@@ -206,9 +199,7 @@ func TestPage(t *testing.T) {
 			page := s.browser.see(t, s.replica.HealthURL, "store-down", l)
 			page.wants(t, "The store (Redis) does not answer or refuses writes", "All 3 queues are stopped", "REDIS_URL", "all 3 queues", "1 waiting")
 		}
-		if err := s.store.Reopen(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, s.store.Reopen())
 		s.until(t, `"state": "consuming"`)
 	})
 
@@ -221,16 +212,12 @@ func TestPage(t *testing.T) {
 			page := s.browser.see(t, s.replica.HealthURL, "broker-down", l)
 			page.wants(t, "The broker cannot be reached", "All 3 queues are stopped", "RABBITMQ_URL")
 		}
-		if err := s.broker.Reopen(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, s.broker.Reopen())
 		s.until(t, `"state": "consuming"`)
 	})
 
 	t.Run("one queue is missing", func(t *testing.T) {
-		if err := s.client.Delete("refunds"); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, s.client.Delete("refunds"))
 		s.until(t, `"why": "queue-missing"`)
 		page := s.browser.see(t, s.replica.HealthURL, "queue-missing", desk)
 		page.wants(t, "There is no such queue (refunds)", "1 of 3 queues is stopped", "Create the queue", "NOT_FOUND")
@@ -239,9 +226,7 @@ func TestPage(t *testing.T) {
 	t.Run("an old page says so", func(t *testing.T) {
 		s.browser.at(t, desk)
 		s.browser.open(t, s.replica.HealthURL+"/")
-		if err := s.replica.Kill(); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, s.replica.Kill())
 		var said string
 		s.browser.ask(t, `(async () => {
 			const age = document.getElementById("age");
@@ -309,9 +294,7 @@ func TestPageOfManyQueues(t *testing.T) {
 		queues = append(queues, fmt.Sprintf("tenant-%02d.orders", i))
 	}
 	down, err := testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP) // only for an address that refuses connections
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = down.Close() })
 	down.Refuse()
 	s := newFixture(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://" + down.Addr})

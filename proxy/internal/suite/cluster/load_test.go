@@ -20,7 +20,7 @@ const (
 // load publishes new IDs until it is stopped, to whichever node takes them. A batch without a confirm is published again, so that the
 // queue holds duplicates after each fault, as it would with any at-least-once publisher.
 type load struct {
-	stand *stand
+	test  *clusterTest
 	stop  chan struct{}
 	ended chan struct{} // closed when no more is published
 
@@ -28,8 +28,8 @@ type load struct {
 	ids []string // confirmed
 }
 
-func (s *stand) startLoad() *load {
-	l := &load{stand: s, stop: make(chan struct{}), ended: make(chan struct{})}
+func (s *clusterTest) startLoad() *load {
+	l := &load{test: s, stop: make(chan struct{}), ended: make(chan struct{})}
 	go l.run()
 	return l
 }
@@ -47,14 +47,14 @@ func (l *load) run() {
 		for !l.publish(&client, publishings) {
 			select {
 			case <-time.After(100 * time.Millisecond): // nodes are down: not in a tight loop
-			case <-l.stand.ctx.Done():
+			case <-l.test.Ctx.Done():
 				return
 			}
 		}
 		l.mu.Lock()
 		l.ids = append(l.ids, names...)
 		l.mu.Unlock()
-		if l.over() || l.stand.answered(l.stand.ctx, max(0, first+batch-lead)) != nil {
+		if l.over() || l.test.answered(l.test.Ctx, max(0, first+batch-lead)) != nil {
 			return
 		}
 	}
@@ -71,9 +71,9 @@ func (l *load) over() bool {
 
 // publish reports whether a batch was confirmed, and leaves a client that works, or none.
 func (l *load) publish(client **testkit.Client, publishings []amqp.Publishing) bool {
-	ctx, cancel := context.WithTimeout(l.stand.ctx, confirmed)
+	ctx, cancel := context.WithTimeout(l.test.Ctx, confirmed)
 	defer cancel()
-	for _, node := range l.stand.nodes {
+	for _, node := range l.test.nodes {
 		if *client == nil {
 			var err error
 			if *client, err = testkit.Dial(node.URL); err != nil {
@@ -81,7 +81,7 @@ func (l *load) publish(client **testkit.Client, publishings []amqp.Publishing) b
 				continue
 			}
 		}
-		if (*client).PublishTo(ctx, l.stand.queue, publishings...) == nil {
+		if (*client).PublishTo(ctx, l.test.queue, publishings...) == nil {
 			return true
 		}
 		_ = (*client).Close()
@@ -112,7 +112,7 @@ func message(id string) amqp.Publishing {
 }
 
 // answered waits until n different IDs were answered with a 2xx.
-func (s *stand) answered(ctx context.Context, n int) error {
+func (s *clusterTest) answered(ctx context.Context, n int) error {
 	return s.service.Journal.Wait(ctx, func(entries []testkit.Entry) bool {
 		good := map[string]bool{}
 		for _, e := range entries {
@@ -125,19 +125,19 @@ func (s *stand) answered(ctx context.Context, n int) error {
 }
 
 // progress waits until the load and the replica have gone on from here: new IDs were published and answered.
-func (s *stand) progress() {
-	s.t.Helper()
-	s.must(s.answered(s.ctx, len(s.service.Journal.Keys())+lead+3*batch))
+func (s *clusterTest) progress() {
+	s.Helper()
+	s.Must(s.answered(s.Ctx, len(s.service.Journal.Keys())+lead+3*batch))
 }
 
 // allDone stops the load and wants all of it done once, and nothing left: the queue empty, also when the replica is gone, and no dead letters.
 // Apart are the IDs that did not come from the load, and how many POSTs of each there are to be.
-func (s *stand) allDone(apart map[string]int) {
-	s.t.Helper()
+func (s *clusterTest) allDone(apart map[string]int) {
+	s.Helper()
 	ids := s.load.finish()
-	s.must(s.answered(s.ctx, len(ids)))
+	s.Must(s.answered(s.Ctx, len(ids)))
 	s.emptied()
-	s.must(s.replica.Kill())
+	s.Must(s.replica.Kill())
 	s.stillEmpty()
 	keys := s.service.Journal.Keys()
 	for _, id := range ids {
@@ -146,30 +146,30 @@ func (s *stand) allDone(apart map[string]int) {
 	}
 	for id, entries := range keys {
 		if len(entries) != apart[id] {
-			s.t.Errorf("%d POSTs of %s, want %d: %+v", len(entries), id, apart[id], entries)
+			s.Errorf("%d POSTs of %s, want %d: %+v", len(entries), id, apart[id], entries)
 		}
 	}
 	if letters := s.lettersNow(); len(letters) > 0 {
-		s.t.Errorf("%d dead letters, the first of %s: %v", len(letters), letters[0].MessageId, letters[0].Headers)
+		s.Errorf("%d dead letters, the first of %s: %v", len(letters), letters[0].MessageId, letters[0].Headers)
 	}
 }
 
-func (s *stand) once(id string, entries []testkit.Entry) {
-	s.t.Helper()
+func (s *clusterTest) once(id string, entries []testkit.Entry) {
+	s.Helper()
 	if len(entries) != 1 {
-		s.t.Errorf("%d POSTs of %s, want 1: %+v", len(entries), id, entries)
+		s.Errorf("%d POSTs of %s, want 1: %+v", len(entries), id, entries)
 		return
 	}
 	if e := entries[0]; e.Status/100 != 2 || e.Attempt != "1" || e.Unknown {
-		s.t.Errorf("POST of %s: attempt %s, unknown %t, answered %d; want attempt 1, known, 2xx", id, e.Attempt, e.Unknown, e.Status)
+		s.Errorf("POST of %s: attempt %s, unknown %t, answered %d; want attempt 1, known, 2xx", id, e.Attempt, e.Unknown, e.Status)
 	}
 }
 
 // emptied waits until the queue has no message, neither ready nor unacknowledged.
-func (s *stand) emptied() {
-	s.t.Helper()
-	s.eventually("the queue is empty", func() error {
-		ready, unacknowledged, err := s.running().QueueCounts(s.ctx, s.queue)
+func (s *clusterTest) emptied() {
+	s.Helper()
+	s.Eventually("the queue is empty", func() error {
+		ready, unacknowledged, err := s.running().QueueCounts(s.Ctx, s.queue)
 		if err == nil && ready+unacknowledged > 0 {
 			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
 		}
@@ -178,16 +178,16 @@ func (s *stand) emptied() {
 }
 
 // stillEmpty wants nothing to come back to the queue when its consumer has gone.
-func (s *stand) stillEmpty() {
-	s.t.Helper()
-	s.eventually("the queue has no consumer", func() error {
+func (s *clusterTest) stillEmpty() {
+	s.Helper()
+	s.Eventually("the queue has no consumer", func() error {
 		return s.onAnyNode(func(c *testkit.Client) error {
 			ready, consumers, err := c.Depth(s.queue)
 			if err == nil && consumers > 0 {
 				err = fmt.Errorf("%d consumers", consumers)
 			}
 			if err == nil && ready > 0 {
-				s.t.Errorf("%d messages came back to the queue: they were not acknowledged", ready)
+				s.Errorf("%d messages came back to the queue: they were not acknowledged", ready)
 			}
 			return err
 		})
@@ -196,16 +196,16 @@ func (s *stand) stillEmpty() {
 
 // lettersNow takes what is in the dead-letter queue. Its leader may have to be elected first, and a queue without one appears empty, so the
 // test publishes a marker to detect the end.
-func (s *stand) lettersNow() []amqp.Delivery {
-	s.t.Helper()
+func (s *clusterTest) lettersNow() []amqp.Delivery {
+	s.Helper()
 	var letters []amqp.Delivery
-	s.eventually("the dead letters are read", func() error {
+	s.Eventually("the dead letters are read", func() error {
 		return s.onAnyNode(func(c *testkit.Client) error {
-			if err := c.PublishTo(s.ctx, s.queue+".dead", message("last")); err != nil {
+			if err := c.PublishTo(s.Ctx, s.queue+".dead", message("last")); err != nil {
 				return err
 			}
 			for {
-				taken, err := c.Take(s.ctx, s.queue+".dead", 1)
+				taken, err := c.Take(s.Ctx, s.queue+".dead", 1)
 				if err != nil || taken[0].MessageId == "last" {
 					return err
 				}

@@ -1,12 +1,12 @@
 package cluster
 
 import (
-	"context"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -20,11 +20,11 @@ func TestTwoNodesAreLost(t *testing.T) {
 	var consuming, publishing, third leg
 	for i, l := range []*leg{&publishing, &consuming, &third} {
 		l.node = shared.Cluster.Nodes[i]
-		l.open(t)
+		l.FaultProxy = fixture.New(t).StartFaultProxy(l.node.Addr, testkit.AMQP)
 	}
 	publishing.Refuse()
 	third.Refuse()
-	s := newStandVia(t, shared.Cluster.Nodes[0].URLVia(publishing.Addr+","+consuming.Addr+","+third.Addr), func(r testkit.Received) testkit.Action {
+	s := newClusterTestVia(t, shared.Cluster.Nodes[0].URLVia(publishing.Addr+","+consuming.Addr+","+third.Addr), func(r testkit.Received) testkit.Action {
 		held := testkit.Action{Status: http.StatusBadRequest}
 		if strings.HasSuffix(r.Key, "held") {
 			held.Wait = answer
@@ -39,25 +39,25 @@ func TestTwoNodesAreLost(t *testing.T) {
 		return brief(r)
 	})
 	consuming.Refuse()
-	s.must(publishing.Reopen())
-	s.must(s.onAnyNode(func(c *testkit.Client) error {
-		return c.PublishTo(s.ctx, s.queue, message("reject-now"), message("fail-now"), message("reject-held"), message("fail-held"))
+	s.Must(publishing.Reopen())
+	s.Must(s.onAnyNode(func(c *testkit.Client) error {
+		return c.PublishTo(s.Ctx, s.queue, message("reject-now"), message("fail-now"), message("reject-held"), message("fail-held"))
 	}))
 	s.begun(map[string]int{"reject-now": 1, "fail-now": 2, "reject-held": 1, "fail-held": 1}) // the publisher is connected by now
-	s.must(consuming.Reopen())
-	s.must(third.Reopen())
+	s.Must(consuming.Reopen())
+	s.Must(third.Reopen())
 
 	letter := publishing.Barrier(testkit.ToServer, testkit.Contains("reject-held"))
-	s.must(third.node.Kill())
-	s.must(consuming.node.Pause())
+	s.Must(third.node.Kill())
+	s.Must(consuming.node.Pause())
 	t.Cleanup(func() { _ = consuming.node.Resume() }) // or nothing else could be cleaned up
 	close(answer)
-	s.must(letter.Wait(s.ctx))
+	s.Must(letter.Wait(s.Ctx))
 	letter.Release()
-	s.must(publishing.node.Kill())
-	s.must(consuming.node.Resume())
-	s.outage(3 * time.Second)
-	s.must(shared.Cluster.StartAll(s.ctx))
+	s.Must(publishing.node.Kill())
+	s.Must(consuming.node.Resume())
+	testkit.Sleep(s.Ctx, 3*time.Second) // the length of the outage
+	s.Must(shared.Cluster.StartAll(s.Ctx))
 
 	s.begun(map[string]int{"fail-held": 2})
 	s.progress()
@@ -82,32 +82,10 @@ type leg struct {
 	node *testkit.Broker
 }
 
-func (l *leg) open(t *testing.T) {
-	t.Helper()
-	var err error
-	if l.FaultProxy, err = testkit.NewFaultProxy(l.node.Addr, testkit.AMQP); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := l.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 // begun waits until so many POSTs of these IDs have begun.
-func (s *stand) begun(posts map[string]int) {
-	s.t.Helper()
+func (s *clusterTest) begun(posts map[string]int) {
+	s.Helper()
 	for id, n := range posts {
-		s.must(s.service.Journal.WaitBegun(s.ctx, id, n))
+		s.Must(s.service.Journal.WaitBegun(s.Ctx, id, n))
 	}
-}
-
-// outage lets time pass while nodes are down: the length of an outage is the test's subject.
-func (s *stand) outage(length time.Duration) {
-	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, length)
-	defer cancel()
-	<-ctx.Done()
-	s.must(s.ctx.Err())
 }

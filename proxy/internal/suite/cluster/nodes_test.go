@@ -13,7 +13,7 @@ func brief(testkit.Received) testkit.Action { return testkit.Action{Delay: 40 * 
 
 // Catches: a session that takes a moved leader for lost messages, or does not go on with the new one.
 func TestLeaderMoves(t *testing.T) {
-	s := newStand(t, brief)
+	s := newClusterTest(t, brief)
 	for _, node := range s.nodes {
 		s.moveLeader(node)
 		s.progress()
@@ -23,31 +23,31 @@ func TestLeaderMoves(t *testing.T) {
 
 // Catches: deliveries of the dead leader given up, or POSTed again when its successor hands them out a second time.
 func TestLeaderIsKilled(t *testing.T) {
-	s := newStand(t, brief)
+	s := newClusterTest(t, brief)
 	leader := s.others(s.consumersNode())[0] // elsewhere: the consumer's connection stays
 	s.moveLeader(leader)
-	s.must(leader.Kill())
+	s.Must(leader.Kill())
 	s.progress()
-	s.must(leader.Start(s.ctx))
+	s.Must(leader.Start(s.Ctx))
 	s.allDone(nil)
 }
 
 // Catches: a reconnect to the dead node only, late acks of the lost session on the new one, a success that is not found again.
 func TestNodeOfTheConsumerIsKilled(t *testing.T) {
-	s := newStand(t, brief)
+	s := newClusterTest(t, brief)
 	node := s.consumersNode()
 	s.moveLeader(node) // the leader goes with it
-	s.must(node.Kill())
+	s.Must(node.Kill())
 	s.progress()
-	s.must(node.Start(s.ctx))
+	s.Must(node.Start(s.Ctx))
 	s.allDone(nil)
 }
 
 // Catches: anything that piles up from one restart to the next: an upgrade restarts each node.
 func TestEachNodeRestarts(t *testing.T) {
-	s := newStand(t, brief)
+	s := newClusterTest(t, brief)
 	for _, node := range s.nodes {
-		s.must(node.Restart(s.ctx))
+		s.Must(node.Restart(s.Ctx))
 		s.progress()
 	}
 	s.allDone(nil)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // comparison finds what a program that compiled against the old tree would miss in the current one.
@@ -53,9 +55,7 @@ func breaks(t *testing.T, old, current *tree) []string {
 func scope(t *testing.T, tr *tree, folder string) *types.Scope {
 	t.Helper()
 	pkg, err := tr.check(folder)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return pkg.Scope()
 }
 

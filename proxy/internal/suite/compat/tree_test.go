@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 const root = "../../../.."
@@ -35,9 +37,7 @@ type tree struct {
 func parseTree(t *testing.T, source fs.FS) *tree {
 	t.Helper()
 	goMod, err := fs.ReadFile(source, "go.mod")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	tr := &tree{
 		module:    strings.Fields(string(goMod))[1],
 		positions: token.NewFileSet(),
@@ -67,9 +67,7 @@ func parseTree(t *testing.T, source fs.FS) *tree {
 		tr.files[path.Dir(name)] = append(tr.files[path.Dir(name)], file)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return tr
 }
 
@@ -151,9 +149,7 @@ func sourceAt(t *testing.T, commit string) fs.FS {
 	t.Helper()
 	archive := run(t, "git", "archive", "--format=zip", "-0", commit)
 	source, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return source
 }
 

@@ -16,10 +16,10 @@ import (
 
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.PostgreSQL)
-	pooler, err := testkit.StartPgBouncer(s.ctx, s.inbox.Postgres)
-	s.must(err)
-	defer func() { s.must(pooler.Close()) }()
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
+	pooler, err := testkit.StartPgBouncer(s.Ctx, s.inbox.Postgres)
+	s.Must(err)
+	defer func() { s.Must(pooler.Close()) }()
 	s.url = s.inbox.ReaderURL(pooler.Addr)
 	lifeOfAKey(s)
 	s.url += "?options=-cwork_mem%3D1MB"
@@ -29,22 +29,22 @@ func TestPgBouncer(t *testing.T) {
 func TestPostgresRestartsAndBecomesAReplica(t *testing.T) {
 	t.Parallel()
 	own := &testkit.Databases{PostgresSettings: []string{"max_prepared_transactions=1"}}
-	s := newStand(t, own, testkit.PostgreSQL)
-	defer func() { s.must(own.Close()) }()
+	s := newInboxTest(t, own, testkit.PostgreSQL)
+	defer func() { s.Must(own.Close()) }()
 	s.exec("BEGIN;" + insert("a") + "; PREPARE TRANSACTION 'x'")
 	s.finds("a", table.Open)
-	s.must(s.inbox.Postgres.Crash())
+	s.Must(s.inbox.Postgres.Crash())
 	s.refuses("refused", "database is running")
-	s.must(s.inbox.Postgres.Start(s.ctx))
+	s.Must(s.inbox.Postgres.Start(s.Ctx))
 	s.finds("a", table.Open)
 	s.exec("COMMIT PREPARED 'x'")
 	s.finds("a", table.Done)
-	s.must(s.inbox.Postgres.Demote(s.ctx))
+	s.Must(s.inbox.Postgres.Demote(s.Ctx))
 	s.refuses("replica", "name the primary")
 }
 
 func TestMariaDBBecomesAReplica(t *testing.T) {
-	s := newStand(t, &shared, testkit.MariaDB)
+	s := newInboxTest(t, &shared, testkit.MariaDB)
 	s.finds("a", table.NotDone)
 	s.exec("SET GLOBAL read_only = 1")
 	defer s.exec("SET GLOBAL read_only = 0")
@@ -53,7 +53,7 @@ func TestMariaDBBecomesAReplica(t *testing.T) {
 }
 
 func TestDatabaseDown(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		proxy := s.viaProxy()
 		s.finds("a", table.NotDone)
 		s.session("BEGIN;" + insert("a"))
@@ -63,7 +63,7 @@ func TestDatabaseDown(t *testing.T) {
 		proxy.Refuse()
 		proxy.Cut()
 		s.refuses("refused", "database is running")
-		s.must(proxy.Reopen())
+		s.Must(proxy.Reopen())
 		s.finds("a", table.Open)
 	})
 }
@@ -73,12 +73,12 @@ func TestNoAnswerInTenSeconds(t *testing.T) {
 	var looks sync.WaitGroup
 	defer looks.Wait()
 	for _, dialect := range []testkit.Dialect{testkit.PostgreSQL, testkit.MariaDB} {
-		s := newStand(t, &shared, dialect)
+		s := newInboxTest(t, &shared, dialect)
 		s.session(either(s, "BEGIN; LOCK TABLE processed_messages", "LOCK TABLES processed_messages WRITE"))
 		locked := s.table()
 		for range 3 {
 			looks.Go(func() {
-				if got, err := locked.Look(s.ctx, "a", &table.Watch{}); got != table.NotKnown || !strings.Contains(fmt.Sprint(err), "within 10s") {
+				if got, err := locked.Look(s.Ctx, "a", &table.Watch{}); got != table.NotKnown || !strings.Contains(fmt.Sprint(err), "within 10s") {
 					t.Errorf("%s: %s, %v", dialect, got, err)
 				}
 			})
@@ -88,7 +88,7 @@ func TestNoAnswerInTenSeconds(t *testing.T) {
 
 func TestTwoConnectionsAtMost(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.PostgreSQL)
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
 	proxy := s.viaProxy()
 	url := s.url
 	var looks sync.WaitGroup
@@ -96,36 +96,36 @@ func TestTwoConnectionsAtMost(t *testing.T) {
 		s.url = fmt.Sprint(url, "?application_name=", i%4)
 		each := s.table()
 		looks.Go(func() {
-			if got, err := each.Look(s.ctx, "a", &table.Watch{}); got != table.NotDone {
+			if got, err := each.Look(s.Ctx, "a", &table.Watch{}); got != table.NotDone {
 				t.Errorf("%s, %v", got, err)
 			}
 		})
 	}
 	looks.Wait()
 	for _, want := range []int{2, 0} {
-		s.must(testkit.Poll(s.ctx, 20*time.Millisecond, func() (bool, error) { return proxy.Connections() == want, nil }))
+		s.Must(testkit.Poll(s.Ctx, 20*time.Millisecond, func() (bool, error) { return proxy.Connections() == want, nil }))
 		s.pool.Close()
 	}
 }
 
 func TestURLFileIsReadAgain(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.MariaDB)
+	s := newInboxTest(t, &shared, testkit.MariaDB)
 	file, expired := filepath.Join(t.TempDir(), "url"), strings.Replace(s.url, "hunter2", "expired", 1)
 	rotating, err := table.New(s.pool, table.Config{URL: secure.Secret(expired), URLFile: file, Layout: defaultLayout}, "orders")
-	s.must(err)
-	if _, err := rotating.Examine(s.ctx); err == nil {
+	s.Must(err)
+	if _, err := rotating.Examine(s.Ctx); err == nil {
 		t.Error("the old password works")
 	}
-	s.must(os.WriteFile(file, []byte(s.url+"\n"), 0o600))
-	_, err = rotating.Examine(s.ctx)
-	s.must(err)
+	s.Must(os.WriteFile(file, []byte(s.url+"\n"), 0o600))
+	_, err = rotating.Examine(s.Ctx)
+	s.Must(err)
 }
 
 func TestTLS(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		if s.inbox.Dialect == testkit.PostgreSQL {
-			s.must(s.inbox.Postgres.UseCertificate(s.ctx, certificate))
+			s.Must(s.inbox.Postgres.UseCertificate(s.Ctx, certificate))
 		}
 		verifying := s.url + either(s, "?sslmode=verify-full", "?tls=true")
 		s.url = verifying + "&sslrootcert=" + authority.File

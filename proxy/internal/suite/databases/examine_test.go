@@ -9,7 +9,7 @@ import (
 )
 
 func TestWrongNamesAndRights(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.layout = "missing(message_id)"
 		s.refuses(either(s, `relation "missing" does not exist`, "SELECT command denied"), "FORWARD_TABLE")
 		s.layout = "processed_messages(missing)"
@@ -38,7 +38,7 @@ func TestWrongNamesAndRights(t *testing.T) {
 func TestFormOfTheTable(t *testing.T) {
 	type form struct{ definition, cause, remedy string } // no cause: it passes
 	const noIndex, keepIndex = "no unique index", "a narrower index would"
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		forms := append(either(s, []form{
 			{"(k TEXT, q TEXT, day int, UNIQUE (k, q) INCLUDE (day))", "", ""},
 			{"(k TEXT, q TEXT, day int); CREATE UNIQUE INDEX ON t (k, q) WHERE day > 0", noIndex, keepIndex},
@@ -73,7 +73,7 @@ func TestFormOfTheTable(t *testing.T) {
 
 func TestRowSecurity(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.PostgreSQL)
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
 	s.exec(insert("a"))
 	for _, hiding := range []string{
 		"ALTER TABLE processed_messages ENABLE ROW LEVEL SECURITY",

@@ -11,24 +11,24 @@ import (
 
 func TestNeverBegunOpenRolledBackCommitted(t *testing.T) { onBoth(t, lifeOfAKey) }
 
-func lifeOfAKey(s *stand) {
+func lifeOfAKey(s *inboxTest) {
 	s.passes()
 	s.finds("never", table.NotDone)
 	for end, want := range map[string]table.Finding{"COMMIT": table.Done, "ROLLBACK": table.NotDone} {
 		service := s.session("BEGIN;" + insert(end))
 		s.finds(end, table.Open)
 		s.finds(end, table.Open)
-		s.must(service.Exec(s.ctx, end))
+		s.Must(service.Exec(s.Ctx, end))
 		s.finds(end, want)
 	}
 }
 
 func TestDefaultIsolationSerializable(t *testing.T) {
-	s := newStand(t, &shared, testkit.PostgreSQL)
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
 	s.exec("ALTER DATABASE " + s.inbox.Name + " SET default_transaction_isolation = serializable")
 	lifeOfAKey(s)
 
-	s = newStand(t, &shared, testkit.MariaDB)
+	s = newInboxTest(t, &shared, testkit.MariaDB)
 	s.exec("SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE")
 	defer s.exec("SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ")
 	lifeOfAKey(s)
@@ -36,7 +36,7 @@ func TestDefaultIsolationSerializable(t *testing.T) {
 
 // No look sees a request before it stores its key. The index stops it once the repeat has committed.
 func TestOpenBeforeTheKeyThenARepeat(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec("CREATE TABLE invoices (id int)")
 		first := s.session("BEGIN; INSERT INTO invoices VALUES (1)")
 		s.finds("a", table.NotDone)
@@ -45,7 +45,7 @@ func TestOpenBeforeTheKeyThenARepeat(t *testing.T) {
 		s.waitBlocked(either(s, "transactionid", "Update"))
 		clear(s.watches)
 		s.finds("a", table.Open) // and no deadlock with the two
-		s.must(repeat.Exec(s.ctx, "COMMIT"))
+		s.Must(repeat.Exec(s.Ctx, "COMMIT"))
 		if err := firstEnded(); !strings.Contains(fmt.Sprint(err), "uplicate") {
 			s.Errorf("the first request ended with %v, want a duplicate key", err)
 		}
@@ -55,7 +55,7 @@ func TestOpenBeforeTheKeyThenARepeat(t *testing.T) {
 
 // Catches: reading committed rows before open transactions.
 func TestCommitDuringALook(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		proxy := s.viaProxy()
 		s.url += either(s, "?sslmode=disable", "")
 		s.passes()
@@ -65,41 +65,41 @@ func TestCommitDuringALook(t *testing.T) {
 			held := proxy.Barrier(testkit.ToServer, testkit.Contains(statement))
 			looked := make(chan error, 1)
 			go func() { looked <- s.look(key, table.Done) }()
-			s.must(held.Wait(s.ctx))
-			s.must(service.Exec(s.ctx, "COMMIT"))
+			s.Must(held.Wait(s.Ctx))
+			s.Must(service.Exec(s.Ctx, "COMMIT"))
 			held.Release()
-			s.must(<-looked)
+			s.Must(<-looked)
 		}
 	})
 }
 
 func TestPreparedBetweenTwoLooks(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		service := s.session(either(s, "BEGIN;", "XA START 'x';") + insert("a"))
 		s.finds("a", table.Open)
-		s.must(service.Exec(s.ctx, either(s, "PREPARE TRANSACTION 'x'", "XA END 'x'; XA PREPARE 'x'")))
+		s.Must(service.Exec(s.Ctx, either(s, "PREPARE TRANSACTION 'x'", "XA END 'x'; XA PREPARE 'x'")))
 		s.finds("a", table.Open)
-		s.must(service.Exec(s.ctx, either(s, "COMMIT PREPARED 'x'", "XA COMMIT 'x'")))
+		s.Must(service.Exec(s.Ctx, either(s, "COMMIT PREPARED 'x'", "XA COMMIT 'x'")))
 		s.finds("a", table.Done)
 	})
 }
 
 func TestCommitWaitingForAReplica(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.PostgreSQL)
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
 	committed := s.background(s.session("SET synchronous_commit = on"), insert("a"))
 	s.waitBlocked("SyncRep")
 	s.finds("a", table.Open)
 	s.exec("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") // ends the wait, not the commit
-	s.must(committed())
+	s.Must(committed())
 	s.finds("a", table.Done)
 }
 
 func TestServiceKilled(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		service := s.session("BEGIN;" + insert("idle"))
 		s.finds("idle", table.Open)
-		s.must(service.Kill())
+		s.Must(service.Kill())
 		s.soonFinds("idle", table.NotDone)
 
 		s.exec("CREATE TABLE invoices (id int PRIMARY KEY)")
@@ -108,38 +108,38 @@ func TestServiceKilled(t *testing.T) {
 		service = s.session("BEGIN;" + insert("in a statement"))
 		s.background(service, work)
 		s.waitBlocked(either(s, "transactionid", "Update"))
-		s.must(service.Kill())
+		s.Must(service.Kill())
 		s.finds("in a statement", table.Open)
-		s.must(blocker.Exec(s.ctx, "ROLLBACK"))
+		s.Must(blocker.Exec(s.Ctx, "ROLLBACK"))
 		s.soonFinds("in a statement", table.NotDone)
 	})
 }
 
 func TestAnotherMessagesLongTransaction(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec(insert("done"))
 		other := s.session("BEGIN;" + insert("other"))
 		s.finds("done", table.Done)
 		s.finds("a", either(s, table.Open, table.NotDone))
 		s.session("BEGIN;" + insert("later"))
-		s.must(other.Exec(s.ctx, "COMMIT; BEGIN;"+insert("later in the same session")))
+		s.Must(other.Exec(s.Ctx, "COMMIT; BEGIN;"+insert("later in the same session")))
 		s.finds("a", table.NotDone)
 	})
 }
 
 func TestCleaningUnderWay(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec(insert("old"))
 		cleaning := s.session("BEGIN; DELETE FROM processed_messages")
 		s.finds("old", table.Done)
 		s.finds("a", either(s, table.Open, table.NotDone))
-		s.must(cleaning.Exec(s.ctx, "COMMIT"))
+		s.Must(cleaning.Exec(s.Ctx, "COMMIT"))
 		s.finds("a", table.NotDone)
 	})
 }
 
 func TestKeyWithAndWithoutQueue(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec(testkit.InsertKey("a", "refunds") + ";" + insert(either(s, `it''s \?$1`, `it''s \\?$1`)))
 		s.finds("a", table.NotDone)
 		s.finds(`it's \?$1`, table.Done)
@@ -153,7 +153,7 @@ func TestKeyWithAndWithoutQueue(t *testing.T) {
 }
 
 func TestUUID(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		const key = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 		s.exec("CREATE TABLE t (id uuid PRIMARY KEY); INSERT INTO t VALUES ('" + key + "')")
 		s.layout = "t(id)"
@@ -169,7 +169,7 @@ func TestUUID(t *testing.T) {
 }
 
 func TestKeyDifferingInCase(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec(either(s,
 			"CREATE EXTENSION citext; ALTER TABLE processed_messages ALTER message_id TYPE citext, ALTER consumer_name TYPE citext",
 			"ALTER TABLE processed_messages CONVERT TO CHARACTER SET ascii COLLATE ascii_general_ci"))
@@ -177,7 +177,7 @@ func TestKeyDifferingInCase(t *testing.T) {
 		s.finds("order-1", table.Done)
 		s.finds("ORDER-1", table.NotDone)
 		s.finds("order-2", table.NotDone)
-		if warnings, err := s.table().Examine(s.ctx); err != nil || !strings.Contains(fmt.Sprint(warnings), either(s, "TYPE text", "ascii_bin")) {
+		if warnings, err := s.table().Examine(s.Ctx); err != nil || !strings.Contains(fmt.Sprint(warnings), either(s, "TYPE text", "ascii_bin")) {
 			s.Errorf("examination: %v, warnings %v; want one that advises a case-sensitive type", err, warnings)
 		}
 	})

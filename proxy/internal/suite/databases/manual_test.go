@@ -11,8 +11,8 @@ import (
 	"rabbitonce/proxy/table"
 )
 
-// manual returns the SQL of a section for the stand's dialect. Each block begins with a comment that names its dialect.
-func (s *stand) manual(page, heading string) string {
+// manual returns the SQL of a section for the test's dialect. Each block begins with a comment that names its dialect.
+func (s *inboxTest) manual(page, heading string) string {
 	s.Helper()
 	block := regexp.MustCompile("(?s)```sql\n-- " + either(s, "PostgreSQL", "MariaDB and MySQL") + "\n(.*?)```")
 	found := block.FindStringSubmatch(doctest.Section(s, page, heading))
@@ -23,7 +23,7 @@ func (s *stand) manual(page, heading string) string {
 }
 
 func TestStatementsOfTheManual(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec("CREATE DATABASE orders")
 		s.inbox.Name = "orders"
 		s.url = s.inbox.ReaderURL(s.inbox.Addr)
@@ -34,14 +34,14 @@ func TestStatementsOfTheManual(t *testing.T) {
 
 		store := func(key, queue string) error {
 			values := fmt.Sprintf("('%s', '%s')", key, queue)
-			return testkit.ExecSQL(s.ctx, s.inbox.OwnerURL(), strings.Replace(transaction, either(s, "($1, $2)", "(?, ?)"), values, 1))
+			return testkit.ExecSQL(s.Ctx, s.inbox.OwnerURL(), strings.Replace(transaction, either(s, "($1, $2)", "(?, ?)"), values, 1))
 		}
 		long := strings.Repeat("x", 511)
 		keys := []string{"order-1", "ORDER-1", long + "1", long + "2"}
 		for _, key := range keys {
 			s.finds(key, table.NotDone)
-			s.must(store(key, "refunds"))
-			s.must(store(key, "orders"))
+			s.Must(store(key, "refunds"))
+			s.Must(store(key, "orders"))
 			s.finds(key, table.Done)
 		}
 		if err := store("order-1", "orders"); either(s, err != nil, !strings.Contains(fmt.Sprint(err), "Error 1062")) {

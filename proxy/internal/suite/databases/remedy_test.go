@@ -15,8 +15,8 @@ import (
 var advisedStatement = regexp.MustCompile(`\b(?:ALTER TABLE|CREATE POLICY|SHOW INDEX) .*?(?:\. |, and |$)`)
 
 // problems returns the error or the warnings of an examination.
-func (s *stand) problems() []table.Problem {
-	warnings, err := s.table().Examine(s.ctx)
+func (s *inboxTest) problems() []table.Problem {
+	warnings, err := s.table().Examine(s.Ctx)
 	if p, failed := errors.AsType[table.Problem](err); failed {
 		return []table.Problem{p}
 	}
@@ -24,7 +24,7 @@ func (s *stand) problems() []table.Problem {
 }
 
 // follow wants a problem with these words, and runs every statement of every remedy as it is printed. It returns their number.
-func (s *stand) follow(words string) (statements int) {
+func (s *inboxTest) follow(words string) (statements int) {
 	s.Helper()
 	problems := s.problems()
 	if !strings.Contains(fmt.Sprint(problems), words) {
@@ -40,7 +40,7 @@ func (s *stand) follow(words string) (statements int) {
 }
 
 // create replaces the table t. In the definition, TEXT is a type that fits every key.
-func (s *stand) create(definition, readable string) {
+func (s *inboxTest) create(definition, readable string) {
 	s.Helper()
 	definition = strings.ReplaceAll(definition, "TEXT", either(s, "text", "varchar(512) COLLATE ascii_bin"))
 	s.exec("DROP TABLE IF EXISTS t CASCADE; CREATE TABLE t " + definition + "; GRANT SELECT " + readable + " ON t TO rabbitonce")
@@ -49,9 +49,9 @@ func (s *stand) create(definition, readable string) {
 	}
 }
 
-func (s *stand) rejects(statement string) {
+func (s *inboxTest) rejects(statement string) {
 	s.Helper()
-	if testkit.ExecSQL(s.ctx, s.inbox.OwnerURL(), statement) == nil {
+	if testkit.ExecSQL(s.Ctx, s.inbox.OwnerURL(), statement) == nil {
 		s.Errorf("the table accepts %s", statement)
 	}
 }
@@ -63,7 +63,7 @@ func TestNoRemedyNarrowsAnIndex(t *testing.T) {
 		twoClasses = "('a', 'Billing', 1), ('a', 'Mailer', 1)"
 		twoTenants = "('a', 'orders', 1), ('a', 'orders', 0)"
 	)
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		for _, c := range append(either(s, []shared{
 			{"t(k, q)", "", "CREATE UNIQUE INDEX ON t (k, q) WHERE n > 0", twoTenants},
 			{"t(k, q)", "", "CREATE UNIQUE INDEX ON t ((k || n), q)", twoTenants},
@@ -77,7 +77,7 @@ func TestNoRemedyNarrowsAnIndex(t *testing.T) {
 			s.layout = c.layout
 			s.create("(k TEXT, q TEXT, n int); "+c.index, c.readable)
 			s.follow("no unique index")
-			if err := testkit.ExecSQL(s.ctx, s.inbox.OwnerURL(), "INSERT INTO t VALUES "+c.rows); err != nil {
+			if err := testkit.ExecSQL(s.Ctx, s.inbox.OwnerURL(), "INSERT INTO t VALUES "+c.rows); err != nil {
 				s.Errorf("%+v: after the remedy: %v", c, err)
 			}
 		}
@@ -85,7 +85,7 @@ func TestNoRemedyNarrowsAnIndex(t *testing.T) {
 }
 
 func TestRemedyForAMissingIndex(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.layout = "t(k, q)"
 		s.create("(id int PRIMARY KEY, k TEXT, q TEXT); INSERT INTO t VALUES (1, 'a', 'orders')", "")
 		s.follow("no unique index")
@@ -100,7 +100,7 @@ func TestRemediesKeepRowsAndIndexes(t *testing.T) {
 	type flaw struct{ definition, words string }
 	const index = ", PRIMARY KEY (k, q))"
 	long := strings.Repeat("x", 511)
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.layout = "t(k, q)"
 		for _, f := range append(either(s, []flaw{
 			{"(k TEXT, q TEXT" + index + "; ALTER TABLE t SET UNLOGGED", "unlogged"},
@@ -131,7 +131,7 @@ func TestRemediesKeepRowsAndIndexes(t *testing.T) {
 // MODIFY replaces the whole definition of a column.
 func TestRemedyKeepsTheRestOfAColumn(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, &shared, testkit.MariaDB)
+	s := newInboxTest(t, &shared, testkit.MariaDB)
 	s.layout = "t(k, q)"
 	s.create("(k char(36) NOT NULL, q varchar(40), UNIQUE (k, q)) CHARACTER SET utf8mb4; INSERT INTO t VALUES ('a', 'Büro'), ('b', NULL)", "(k, q)")
 	s.follow("36 characters")
@@ -147,7 +147,7 @@ func TestRemedyKeepsTheRestOfAColumn(t *testing.T) {
 
 // These tables have worked so far, so they draw a warning and stay in use. No single statement mends them.
 func TestWarningsWithoutAStatement(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.layout = "t(k, q)"
 		flaws := either(s, map[string]string{
 			"(k TEXT, q TEXT, UNIQUE (k, q)); CREATE TABLE child () INHERITS (t)": "child inherits",
@@ -169,7 +169,7 @@ func TestWarningsWithoutAStatement(t *testing.T) {
 }
 
 func TestQueuesThatShareATable(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.sharedWith = "refunds"
 		s.passes()
 		s.create("(k TEXT PRIMARY KEY, q TEXT)", "")
@@ -182,7 +182,7 @@ func TestQueuesThatShareATable(t *testing.T) {
 
 // A remedy cannot know the user's host or the schema of the search path, so it names them in words.
 func TestRemediesForRights(t *testing.T) {
-	onBoth(t, func(s *stand) {
+	onBoth(t, func(s *inboxTest) {
 		s.exec(insert("a") + "; REVOKE SELECT (consumer_name) ON processed_messages FROM rabbitonce")
 		if s.inbox.Dialect == testkit.PostgreSQL {
 			s.exec("REVOKE USAGE ON SCHEMA public FROM rabbitonce; REVOKE CONNECT ON DATABASE " + s.inbox.Name + " FROM rabbitonce")

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // block is a fenced block of a page.
@@ -68,9 +69,7 @@ func TestBlocks(t *testing.T) {
 
 func TestKubernetesPageQuotesTheExample(t *testing.T) {
 	example, err := os.ReadFile(filepath.Join(repository, "docs/examples/deployment.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	podSpec := strings.ReplaceAll(string(example), "\n      ", "\n")
 	if shown := pages(t)["docs/kubernetes.md"][0]; !strings.HasSuffix(podSpec, shown.text) {
 		t.Errorf("%s differs from the pod spec in docs/examples/deployment.yaml", shown.place())
@@ -107,9 +106,7 @@ func pages(t *testing.T) map[string][]block {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(repository, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		all[name] = blocks(name, string(text))
 	}
 	return all
@@ -121,27 +118,17 @@ func copyTree(t *testing.T) string {
 	to := t.TempDir()
 	for _, name := range files(t) {
 		from, copied := filepath.Join(repository, name), filepath.Join(to, name)
-		if err := os.MkdirAll(filepath.Dir(copied), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.MkdirAll(filepath.Dir(copied), 0o755))
 		info, err := os.Lstat(from)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if info.Mode()&os.ModeSymlink != 0 {
 			target, err := os.Readlink(from)
-			if err := errors.Join(err, os.Symlink(target, copied)); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, errors.Join(err, os.Symlink(target, copied)))
 			continue
 		}
 		content, err := os.ReadFile(from)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(copied, content, info.Mode()); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
+		must.Succeed(t, os.WriteFile(copied, content, info.Mode()))
 	}
 	return to
 }

@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // copiesWithin is how many messages later the last copy of a message comes: less than a stage has.
@@ -22,12 +23,12 @@ const copiesWithin, stage = 40, 100
 
 // testMigration follows docs/migration.md and rolls back, while messages and duplicates arrive. Every message must be processed
 // once, by either consumer. Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
-func testMigration(t *testing.T, s *stand, page []block) {
+func testMigration(t *testing.T, s *manualSetup, page []block) {
 	observe := migrationSettings(t, page)
 	enforce := maps.Clone(observe)
 	delete(enforce, "DEDUP_MODE")
 	shop := startMigratingShop(t, observe["FORWARD_URL"])
-	orders := &orders{stand: s, queue: observe["QUEUES"], name: fmt.Sprintf("order-%d", time.Now().Unix()), later: map[int][]int{}}
+	orders := &orders{test: s, queue: observe["QUEUES"], name: fmt.Sprintf("order-%d", time.Now().Unix()), later: map[int][]int{}}
 	s.declare(t, orders.queue)
 
 	old := startOldConsumer(t, s, orders.queue, shop)
@@ -74,7 +75,7 @@ func migrationSettings(t *testing.T, page []block) map[string]string {
 
 // orders publishes messages: a third of them once, the others two or three times.
 type orders struct {
-	stand *stand
+	test  *manualSetup
 	queue string
 	name  string // begins the IDs
 	next  int
@@ -119,9 +120,7 @@ func (o *orders) send(t *testing.T, id int) {
 // flush publishes what was sent, and waits for the broker's confirms.
 func (o *orders) flush(t *testing.T) {
 	t.Helper()
-	if err := o.stand.client.PublishTo(t.Context(), o.queue, o.batch...); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, o.test.client.PublishTo(t.Context(), o.queue, o.batch...))
 	o.sent += len(o.batch)
 	o.batch = nil
 }
@@ -144,13 +143,9 @@ func (o *orders) caughtUp(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	for {
-		if err := o.stand.client.WaitEmpty(ctx, o.queue); err != nil {
-			t.Fatal(err)
-		}
-		ready, held, err := o.stand.broker.QueueCounts(ctx, o.queue)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, o.test.client.WaitEmpty(ctx, o.queue))
+		ready, held, err := o.test.broker.QueueCounts(ctx, o.queue)
+		must.Succeed(t, err)
 		if ready+held == 0 {
 			return
 		}
@@ -172,13 +167,9 @@ func startMigratingShop(t *testing.T, forwardURL string) *migratingShop {
 	t.Helper()
 	shop := &migratingShop{known: map[string]string{}, worked: map[string]int{}, writing: true}
 	to, err := url.Parse(forwardURL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	listener, err := net.Listen("tcp", to.Host)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost || r.URL.Path != to.Path {
 			w.WriteHeader(http.StatusNotFound)
@@ -240,23 +231,15 @@ type oldConsumer struct {
 	done    chan struct{}
 }
 
-func startOldConsumer(t *testing.T, s *stand, queue string, shop *migratingShop) *oldConsumer {
+func startOldConsumer(t *testing.T, s *manualSetup, queue string, shop *migratingShop) *oldConsumer {
 	t.Helper()
 	connection, err := amqp.Dial(s.broker.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	channel, err := connection.Channel()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := channel.Qos(10, 0, false); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
+	must.Succeed(t, channel.Qos(10, 0, false))
 	deliveries, err := channel.Consume(queue, "old", false, false, false, false, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	c := &oldConsumer{channel: channel, close: connection.Close, done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
@@ -273,9 +256,7 @@ func startOldConsumer(t *testing.T, s *stand, queue string, shop *migratingShop)
 // stop is graceful: no more messages, finish, ack.
 func (c *oldConsumer) stop(t *testing.T) {
 	t.Helper()
-	if err := c.channel.Cancel("old", false); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, c.channel.Cancel("old", false))
 	<-c.done
 	if err := c.close(); err != nil {
 		t.Error(err)
@@ -285,14 +266,12 @@ func (c *oldConsumer) stop(t *testing.T) {
 // sidecar is a rabbitonce that can be stopped before its test ends.
 type sidecar struct{ replica *testkit.Replica }
 
-func (s *stand) startSidecar(t *testing.T, settings map[string]string) *sidecar {
+func (s *manualSetup) startSidecar(t *testing.T, settings map[string]string) *sidecar {
 	t.Helper()
 	env := maps.Clone(s.settings)
 	maps.Copy(env, settings)
 	replica, err := testkit.StartReplica(s.program, env)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = replica.Close() })
 	return &sidecar{replica}
 }
@@ -301,9 +280,7 @@ func (s *sidecar) stop(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := s.replica.Term(); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, s.replica.Term())
 	if code, err := s.replica.Wait(ctx); code != 0 || err != nil {
 		t.Errorf("rabbitonce ended with %d, %v", code, err)
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"gopkg.in/yaml.v3"
 )
 
@@ -19,7 +21,7 @@ const followed = "docs/quickstart.md"
 
 // TestPages runs what pages show beside a broker, a Redis and a service.
 func TestPages(t *testing.T) {
-	s := startStand(t)
+	s := startManualSetup(t)
 	all := pages(t)
 	t.Run("migration", func(t *testing.T) { testMigration(t, s, all["docs/migration.md"]) })
 	t.Run("blocks", func(t *testing.T) {
@@ -37,7 +39,7 @@ func TestPages(t *testing.T) {
 }
 
 // try does with a block what its kind allows.
-func (s *stand) try(t *testing.T, b block, env map[string]string) {
+func (s *manualSetup) try(t *testing.T, b block, env map[string]string) {
 	t.Helper()
 	if reason, isLeft := strings.CutPrefix(b.mark, notRunMark); isLeft {
 		leaveOut(b.place(), reason)
@@ -64,7 +66,7 @@ func (s *stand) try(t *testing.T, b block, env map[string]string) {
 }
 
 // parse has a language read a part of a program.
-func (s *stand) parse(t *testing.T, b block, text, program string, args ...string) {
+func (s *manualSetup) parse(t *testing.T, b block, text, program string, args ...string) {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), program, args...)
 	c.Stdin = strings.NewReader(text)
@@ -77,7 +79,7 @@ func (s *stand) parse(t *testing.T, b block, text, program string, args ...strin
 var prompt = regexp.MustCompile(`(?m)^\$ (.+)$`)
 
 // plain is a block that is no program: settings, commands with what they print, or something to look at.
-func (s *stand) plain(t *testing.T, b block, env map[string]string) {
+func (s *manualSetup) plain(t *testing.T, b block, env map[string]string) {
 	t.Helper()
 	if settings := settingsOf(b.text); settings != nil {
 		return // proxy/docs_test.go reads them as the program does
@@ -127,20 +129,16 @@ rabbitonce resume QUEUE
 rabbitonce wait`
 
 // shell types commands as they are written.
-func (s *stand) shell(t *testing.T, b block, text string, env map[string]string) {
+func (s *manualSetup) shell(t *testing.T, b block, text string, env map[string]string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	dir := t.TempDir()
 	failed, left := filepath.Join(dir, "failed"), filepath.Join(dir, "left")
 	root, err := filepath.Abs(repository)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	realMake, err := exec.LookPath("make")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	c := exec.CommandContext(ctx, "/bin/bash", "-c", watchErrors+text)
 	c.Dir = dir
 	c.Env = []string{"FAILED=" + failed, "LEFT_OUT=" + left, "BIN=" + s.bin, "REPOSITORY=" + root, "REAL_MAKE=" + realMake}

@@ -6,7 +6,7 @@ import (
 )
 
 // underUsersPolicy gives the queues that pages name a policy of their own. unharmed wants it still in force, and no message dropped.
-func (s *stand) underUsersPolicy(t *testing.T) (unharmed func()) {
+func (s *manualSetup) underUsersPolicy(t *testing.T) (unharmed func()) {
 	t.Helper()
 	const policy, dropped = "users-own", "dropped"
 	s.declare(t, dropped)

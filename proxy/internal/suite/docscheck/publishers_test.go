@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -28,9 +29,7 @@ const awaitDuplicates = `until curl --silent http://127.0.0.1:8085/metrics |
 func (u *tutorial) tryPublishers(t *testing.T) {
 	t.Helper()
 	broker, err := testkit.Dial("amqp://guest:guest@127.0.0.1:5672/")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer broker.Close()
 	for i, p := range publishers {
 		program := exec.CommandContext(t.Context(), p.interpreter, filepath.Join(repository, "docs/examples/publishers", p.file))

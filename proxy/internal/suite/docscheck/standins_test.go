@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // standIns are what the blocks of pages find on their PATH. $LEFT_OUT is a file for what they could not do.
@@ -39,21 +41,17 @@ esac
 echo "go test: it is run by make test, and by hand" >>"$LEFT_OUT"`,
 }
 
-// writeStandIns returns a folder with them, with rabbitonce and with a rabbitmqctl for the stand's broker.
-func (s *stand) writeStandIns(t *testing.T) string {
+// writeStandIns returns a folder with them, with rabbitonce and with a rabbitmqctl for the setup's broker.
+func (s *manualSetup) writeStandIns(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	write := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755))
 	}
 	for name, text := range standIns {
 		write(name, "#!/bin/bash\n"+strings.TrimSpace(text)+"\n")
 	}
 	write("rabbitmqctl", s.broker.CtlScript())
-	if err := os.Symlink(s.program, filepath.Join(dir, "rabbitonce")); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Symlink(s.program, filepath.Join(dir, "rabbitonce")))
 	return dir
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -156,9 +157,7 @@ func (u *tutorial) screens(t *testing.T) string {
 	logs, _ := filepath.Glob(filepath.Join(u.logs, "*.log"))
 	for _, log := range logs {
 		content, err := os.ReadFile(log)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		text += "\n" + string(content)
 	}
 	return text

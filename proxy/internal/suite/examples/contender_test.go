@@ -13,9 +13,10 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // contender is an example with a sidecar of its own, which gets all orders.
@@ -50,7 +51,7 @@ func declare(client *testkit.Client, queue string) error {
 func newContender(t *testing.T, name string, service *service, redis *testkit.Redis, file string, more map[string]string) *contender {
 	t.Helper()
 	way, err := testkit.NewFaultProxy(service.addr, testkit.Raw)
-	must(t, err)
+	must.Succeed(t, err)
 	c := &contender{name: name, service: service, way: way}
 	t.Cleanup(func() { c.close(t) })
 	c.env = map[string]string{
@@ -61,8 +62,8 @@ func newContender(t *testing.T, name string, service *service, redis *testkit.Re
 	}
 	maps.Copy(c.env, settings(t, file, way.Addr))
 	maps.Copy(c.env, more)
-	must(t, c.start())
-	must(t, c.replica.WaitReady(t.Context()))
+	must.Succeed(t, c.start())
+	must.Succeed(t, c.replica.WaitReady(t.Context()))
 	return c
 }
 
@@ -74,7 +75,7 @@ func settings(t *testing.T, file, addr string) map[string]string {
 		return all
 	}
 	text, err := os.ReadFile(filepath.Join(folder, file))
-	must(t, err)
+	must.Succeed(t, err)
 	for line := range strings.Lines(string(text)) {
 		if name, value, found := strings.Cut(strings.TrimSpace(line), "="); found && !strings.HasPrefix(line, "#") {
 			all[name] = strings.ReplaceAll(value, "127.0.0.1:8080", addr)

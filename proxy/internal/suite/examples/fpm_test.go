@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 const fpmConfig = `[global]
@@ -57,6 +59,6 @@ func nginxFor(fpm *service) language {
 func writeConfig(t *testing.T, text string) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "server.conf")
-	must(t, os.WriteFile(path, []byte(text), 0o600))
+	must.Succeed(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -29,24 +30,24 @@ func TestOneResultAJob(t *testing.T) {
 	s.publishJobs(1, jobsInAll/2)
 	for _, c := range s.contenders {
 		s.awaitMetric(c, `rabbitonce_reports_total{queue=%q,report="working",status="204"}`, jobsInAll)
-		must(t, c.replica.Kill())
+		must.Succeed(t, c.replica.Kill())
 	}
 	for _, c := range s.contenders {
 		s.await("the first invoice of "+c.name, func() bool { return s.ask(c, "select count(*) from invoices") != "0" })
-		must(t, errors.Join(c.service.kill(), c.service.start(ctx), c.restart()))
+		must.Succeed(t, errors.Join(c.service.kill(), c.service.start(ctx), c.restart()))
 	}
 
 	// Then all jobs die halfway, and the servers after them.
 	s.publishJobs(jobsInAll/2+1, jobsInAll)
 	for _, c := range s.contenders {
 		s.awaitMetric(c, "rabbitonce_jobs{queue=%q}", jobsInAll/2)
-		must(t, errors.Join(c.service.kill(), c.service.start(ctx)))
+		must.Succeed(t, errors.Join(c.service.kill(), c.service.start(ctx)))
 	}
-	must(t, errors.Join(shared.Broker.Kill(), shared.Broker.Start(ctx)))
+	must.Succeed(t, errors.Join(shared.Broker.Kill(), shared.Broker.Start(ctx)))
 	for _, c := range s.contenders {
 		s.awaitMetric(c, "rabbitonce_jobs{queue=%q}", 1)
 	}
-	must(t, errors.Join(shared.Redis.Kill(), shared.Redis.Start(ctx), s.postgres.Crash(), s.postgres.Start(ctx)))
+	must.Succeed(t, errors.Join(shared.Redis.Kill(), shared.Redis.Start(ctx), s.postgres.Crash(), s.postgres.Start(ctx)))
 
 	for _, c := range s.contenders {
 		s.awaitMetric(c, `rabbitonce_reports_total{queue=%q,report="done",status="204"}`, jobsInAll)
@@ -72,7 +73,7 @@ func (s *stage) enterJobs(l language) {
 		front = startService(s.t, nginxFor(worker), source, s.postgres, name)
 	}
 	sidecar, release, err := testkit.ReserveAddr()
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	s.t.Cleanup(release)
 	c := newContender(s.t, name, front, shared.Redis, "", nil)
 	c.service = worker
@@ -80,16 +81,16 @@ func (s *stage) enterJobs(l language) {
 		"FORWARD_WORK_MAX": "1h", "FORWARD_WORK_CONCURRENCY": strconv.Itoa(jobsInAll), "SIDECAR_ADDR": sidecar,
 		"FORWARD_TIMEOUT": "1s", "FORWARD_SILENCE": "4s", "RETRY_HOLD": "5s",
 	})
-	must(s.t, c.restart())
-	must(s.t, c.replica.WaitReady(s.ctx))
+	must.Succeed(s.t, c.restart())
+	must.Succeed(s.t, c.replica.WaitReady(s.ctx))
 	s.contenders = append(s.contenders, c)
 }
 
 func withClient(t *testing.T, do func(*testkit.Client) error) {
 	t.Helper()
 	client, err := testkit.Dial(shared.Broker.URL)
-	must(t, err)
-	must(t, errors.Join(do(client), client.Close()))
+	must.Succeed(t, err)
+	must.Succeed(t, errors.Join(do(client), client.Close()))
 }
 
 // publishJobs sends each of the orders from..to twice to each contender.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -91,9 +92,9 @@ func (i inbox) lostDatabase(t *testing.T) {
 	answer := make(chan int, 1)
 	go func() { answer <- i.post(t, "lost", "orders", body) }()
 	i.await(t, "select count(*) from pg_locks where not granted")
-	must(t, i.postgres.Crash())
+	must.Succeed(t, i.postgres.Crash())
 	i.want(t, http.StatusInternalServerError, <-answer)
-	must(t, i.postgres.Start(t.Context()))
+	must.Succeed(t, i.postgres.Start(t.Context()))
 	i.want(t, http.StatusOK, i.post(t, "lost", "orders", body))
 	i.invoices(t, "lost", 1)
 }
@@ -103,7 +104,7 @@ func (i inbox) await(t *testing.T, count string) {
 	t.Helper()
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		got, err := i.postgres.Query(t.Context(), i.database, count)
-		must(t, err)
+		must.Succeed(t, err)
 		switch {
 		case got != "0":
 			return
@@ -146,7 +147,7 @@ func (i inbox) want(t *testing.T, want, got int) {
 func (i inbox) invoices(t *testing.T, order string, want int) {
 	t.Helper()
 	got, err := i.postgres.Query(t.Context(), i.database, fmt.Sprintf("select count(*) from invoices where order_id = '%s'", order))
-	must(t, err)
+	must.Succeed(t, err)
 	if got != fmt.Sprint(want) {
 		t.Errorf("%s invoices for %s, want %d", got, order, want)
 	}

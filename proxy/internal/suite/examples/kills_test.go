@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -68,8 +69,8 @@ func TestOneInvoiceAnOrder(t *testing.T) {
 	s := &stage{t: t, ctx: ctx, postgres: startPostgres(t), kills: map[string]int{}}
 	var err error
 	s.forgetful, err = testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true})
-	must(t, err)
-	t.Cleanup(func() { must(t, s.forgetful.Close()) })
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, s.forgetful.Close()) })
 	judges := map[*contender]func(*stage, *contender, int){}
 	for _, e := range entrants() {
 		if chosen.MatchString(e.name) {
@@ -106,12 +107,12 @@ func (s *stage) enter(e entrant) *contender {
 	s.t.Helper()
 	createDatabase(s.t, s.postgres, e.name)
 	_, err := s.postgres.Query(s.ctx, e.name, slow)
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	client, err := testkit.Dial(shared.Broker.URL)
-	must(s.t, err)
-	must(s.t, client.DeclareExchange(orders, "fanout"))
-	must(s.t, declare(client, e.name))
-	must(s.t, client.Close())
+	must.Succeed(s.t, err)
+	must.Succeed(s.t, client.DeclareExchange(orders, "fanout"))
+	must.Succeed(s.t, declare(client, e.name))
+	must.Succeed(s.t, client.Close())
 	redis := s.forgetful
 	if e.source == "legacy-php" {
 		redis = shared.Redis
@@ -128,10 +129,10 @@ func (s *stage) loseAnswers() {
 	for _, c := range s.contenders {
 		answers = append(answers, c.way.Barrier(testkit.ToClient, testkit.Contains("HTTP/1.")))
 	}
-	must(s.t, publish(s.ctx, 1, 1))
+	must.Succeed(s.t, publish(s.ctx, 1, 1))
 	for i, c := range s.contenders {
-		must(s.t, answers[i].Wait(s.ctx))
-		must(s.t, c.restart())
+		must.Succeed(s.t, answers[i].Wait(s.ctx))
+		must.Succeed(s.t, c.restart())
 		answers[i].Drop()
 	}
 }
@@ -143,7 +144,7 @@ func (s *stage) underKills(do func() error) {
 	if text := os.Getenv("EXAMPLES_SEED"); text != "" {
 		var err error
 		seed, err = strconv.ParseUint(text, 10, 64)
-		must(s.t, err)
+		must.Succeed(s.t, err)
 	}
 	s.t.Logf("EXAMPLES_SEED=%d", seed)
 	over := make(chan struct{})
@@ -161,7 +162,7 @@ func (s *stage) underKills(do func() error) {
 	err := do()
 	close(over)
 	lanes.Wait()
-	must(s.t, errors.Join(append(problems, err)...))
+	must.Succeed(s.t, errors.Join(append(problems, err)...))
 }
 
 // kind is something to kill. hit starts it again.
@@ -227,7 +228,7 @@ func (s *stage) settle(n int) {
 	const looks = 8
 	for quiet := 0; quiet < looks; quiet++ {
 		for _, c := range s.contenders {
-			must(s.t, c.service.gone())
+			must.Succeed(s.t, c.service.gone())
 		}
 		if why := s.busy(n); why != "" {
 			quiet = -1
@@ -276,7 +277,7 @@ func (s *stage) once(c *contender, n int) {
 func (s *stage) onceByHand(c *contender, n int) {
 	s.t.Helper()
 	letters, err := c.letters(s.ctx)
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	invoiced := strings.Fields(s.ask(c, "select distinct order_id from invoices"))
 	var again []string
 	for _, id := range letters {
@@ -291,7 +292,7 @@ func (s *stage) onceByHand(c *contender, n int) {
 	}
 	for some := range slices.Chunk(again, 100) {
 		_, err := c.command(s.ctx, "redrive", c.name, "--id", strings.Join(some, ","))
-		must(s.t, err)
+		must.Succeed(s.t, err)
 	}
 	for s.ctx.Err() == nil && s.ask(c, "select count(distinct order_id) from invoices") != strconv.Itoa(n) {
 		time.Sleep(500 * time.Millisecond)
@@ -314,6 +315,6 @@ func (s *stage) notOnce(c *contender, _ int) {
 func (s *stage) ask(c *contender, query string) string {
 	s.t.Helper()
 	answer, err := s.postgres.Query(s.ctx, c.name, query)
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	return answer
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -48,9 +49,7 @@ func runPython(_ *testing.T, source, addr string) (string, []string) {
 func runNode(t *testing.T, source, _ string) (string, []string) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.CopyFS(dir, os.DirFS(source)))
 	build(t, dir, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund")
 	return "node", []string{filepath.Join(dir, "server.js")}
 }
@@ -82,12 +81,12 @@ type service struct {
 func startService(t *testing.T, l language, source string, postgres *testkit.Postgres, database string) *service {
 	t.Helper()
 	addr, release, err := testkit.ReserveAddr()
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(release)
 	source, err = filepath.Abs(filepath.Join(folder, source))
-	must(t, err)
+	must.Succeed(t, err)
 	_, port, err := net.SplitHostPort(addr)
-	must(t, err)
+	must.Succeed(t, err)
 	dir := t.TempDir()
 	env := postgres.Environment(database)
 	env["DATABASE_URL"] = "jdbc:postgresql://" + net.JoinHostPort(env["PGHOST"], env["PGPORT"]) + "/" + database + "?user=" + env["PGUSER"]
@@ -98,7 +97,7 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 		Name: database, Path: path, Args: args, Env: env, Dir: dir, LogPath: filepath.Join(dir, "log"),
 		Leads: strings.Contains(path, "php-fpm"),
 	}}
-	must(t, s.start(t.Context()))
+	must.Succeed(t, s.start(t.Context()))
 	t.Cleanup(func() {
 		if err := s.kill(); err != nil {
 			t.Error(err)
@@ -149,7 +148,7 @@ func (s *service) gone() error {
 func startPostgres(t *testing.T) *testkit.Postgres {
 	t.Helper()
 	postgres, err := testkit.StartPostgres(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		if err := postgres.Close(); err != nil {
 			t.Error(err)
@@ -162,16 +161,9 @@ func startPostgres(t *testing.T) *testkit.Postgres {
 func createDatabase(t *testing.T, postgres *testkit.Postgres, name string) {
 	t.Helper()
 	_, err := postgres.Query(t.Context(), "postgres", `create database "`+name+`"`)
-	must(t, err)
+	must.Succeed(t, err)
 	schema, err := os.ReadFile(filepath.Join(folder, "schema.sql"))
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = postgres.Query(t.Context(), name, string(schema))
-	must(t, err)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 }

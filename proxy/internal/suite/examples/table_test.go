@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 const tableSettings = "table.env"
@@ -19,9 +21,9 @@ func (s *stage) prepareTable(e entrant) map[string]string {
 		return nil
 	}
 	reader, err := os.ReadFile(filepath.Join(folder, "reader.sql"))
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	_, err = s.postgres.Query(s.ctx, e.name, string(reader)+overlong)
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	return map[string]string{
 		"FORWARD_TABLE_URL":   strings.Replace(settings(s.t, e.file, "")["FORWARD_TABLE_URL"], "127.0.0.1:5432/orders", s.postgres.Addr+"/"+e.name, 1),
 		"FORWARD_UNKNOWN_MAX": "0", // any unknown outcome that the table does not settle is a dead letter

@@ -4,31 +4,24 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestClockJumps: what a process writes into its log has the time of its own clock.
 func TestClockJumps(t *testing.T) {
 	binary, err := buildJumping(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = binary.Remove() }()
 	r := &replica{clock: t.TempDir() + "/clock"}
 	for _, seconds := range []int{0, -7200, 7200} {
-		if err := r.setClock(seconds); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, r.setClock(seconds))
 		env := environment("x", "amqp://127.0.0.1:1/", "redis://127.0.0.1:1/", "127.0.0.1:1")
 		env[clockVariable], env["LOG_LEVEL"] = r.clock, "info"
 		p, err := testkit.StartReplica(binary.Path, env)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		line, err := p.Logs.Wait(t.Context(), func(testkit.LogLine) bool { return true })
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		if err := p.Close(); err != nil {
 			t.Error(err)
 		}

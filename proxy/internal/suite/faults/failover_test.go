@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -17,9 +18,7 @@ func TestFailOver(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			p, err := newPair(ctx)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			defer func() {
 				if err := p.close(); err != nil {
 					t.Error(err)
@@ -28,9 +27,7 @@ func TestFailOver(t *testing.T) {
 			servers := shared
 			servers.Redis = p.master
 			s, err := newStage(&servers, programs{binary: shared.Binary.Path, settings: map[string]string{"DEDUP_WAIT_REPLICAS": fmt.Sprint(waits)}}, 3, t.Logf)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			defer func() {
 				if err := s.close(); err != nil {
 					t.Error(err)
@@ -38,9 +35,7 @@ func TestFailOver(t *testing.T) {
 			}()
 			s.log = newStoreLog(p.replica)
 			h, err := s.round(uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix()))), 20*time.Second, p.lanes())
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			broken := map[check.Rule]int{}
 			report := check.Check(h)
 			for _, v := range report.Violations {

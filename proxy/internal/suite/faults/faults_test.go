@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -19,9 +20,7 @@ func TestFaults(t *testing.T) {
 	roundLength := time.Duration(max(1, setting(t, "FAULTS_ROUND_SECONDS", 180))) * time.Second
 	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
 	jumping, err := buildJumping(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = jumping.Remove() }()
 	queues := mix{
 		ordering: setting(t, "FAULTS_ORDERING", 0) > 0, autoDelete: setting(t, "FAULTS_AUTO_DELETE", 0) > 0, jobs: setting(t, "FAULTS_JOBS", 1) > 0,
@@ -57,9 +56,7 @@ func TestFaults(t *testing.T) {
 func newTestStage(t *testing.T, run programs, replicas int) *stage {
 	t.Helper()
 	s, err := newStage(&shared, run, replicas, t.Logf)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		if err := s.close(); err != nil {
 			t.Error(err)

@@ -7,22 +7,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/secure"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/suite/faults/check"
+
+	"github.com/google/go-cmp/cmp"
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // TestStoreLogHasEveryChange: what the store's own log says of a record is what happened to it, over a restart of the store.
 func TestStoreLogHasEveryChange(t *testing.T) {
 	ctx := t.Context()
 	redis, err := testkit.StartRedis(ctx, testkit.RedisOptions{Args: storeArgs})
-	must(t, err)
-	defer func() { must(t, redis.Close()) }()
+	must.Succeed(t, err)
+	defer func() { must.Succeed(t, redis.Close()) }()
 	log := newStoreLog(redis)
 	id := check.ID{Queue: retryQueue, Value: "a"}
 	ids := keys([]check.Publication{{ID: id}})
@@ -31,23 +31,23 @@ func TestStoreLogHasEveryChange(t *testing.T) {
 	}
 	act := func(do func(*dedup.Store)) {
 		store, err := dedup.New(dedup.Config{Store: dedup.StoreRedis, RedisURL: secure.Secret(redis.URL)})
-		must(t, err)
+		must.Succeed(t, err)
 		do(store)
-		must(t, store.Close())
+		must.Succeed(t, store.Close())
 	}
 	request := dedup.ClaimRequest{Key: key, Token: dedup.NewToken(), Lease: lease, Deadline: timeout, Retention: retention}
 	began := time.Now().Add(-time.Millisecond)
 	act(func(s *dedup.Store) {
 		claim, err := s.Claim(ctx, request)
-		must(t, err)
+		must.Succeed(t, err)
 		_, err = s.Wait(ctx, claim.Lease, 0, dedup.WaitUnknown)
-		must(t, err)
+		must.Succeed(t, err)
 	})
-	must(t, redis.Kill())
-	must(t, redis.Start(ctx))
-	act(func(s *dedup.Store) { must(t, s.Succeed(ctx, key, http.StatusOK, 0, retention)) })
+	must.Succeed(t, redis.Kill())
+	must.Succeed(t, redis.Start(ctx))
+	act(func(s *dedup.Store) { must.Succeed(t, s.Succeed(ctx, key, http.StatusOK, 0, retention)) })
 	got, err := log.take(ids)
-	must(t, err)
+	must.Succeed(t, err)
 	var states []check.State
 	for _, w := range got {
 		states = append(states, w.State)
@@ -80,9 +80,9 @@ func TestEveryRequestHasItsEntry(t *testing.T) {
 		w.note([]byte("POST /work HTTP/1.1\r\nHost: x\r\nIdempotency-Key: a\r\nRabbitMQ-Queue: retry\r\n"+processHeader+": r1.1\r\nDelivery-Attempt: "+attempt+"\r\n\r\nbody"), now)
 	}
 	sent, err := w.take()
-	must(t, err)
+	must.Succeed(t, err)
 	got, err := joined(sent, []testkit.Entry{entry("2", now.Add(time.Second))})
-	must(t, err)
+	must.Succeed(t, err)
 	want := []check.Request{
 		{ID: id, Process: "r1.1", Attempt: 1, Sent: now},
 		{ID: id, Process: "r1.1", Attempt: 2, Sent: now, Began: now, Ended: now.Add(time.Second), Worked: true, Status: 200},
@@ -122,7 +122,7 @@ func TestPayloadsTellMessagesApart(t *testing.T) {
 func TestEditsFindTheirPlace(t *testing.T) {
 	list := t.TempDir() + "/overlay.json"
 	root, err := testkit.ModuleRoot(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	for _, m := range mutations() {
 		if err := writeOverlay(list, root, m.edits); err != nil {
 			t.Errorf("%s: %v", m.name, err)
@@ -159,12 +159,5 @@ func TestLongRunsHaveToHit(t *testing.T) {
 	s.took, s.hit["kill -9"], s.parked = longRun, enough, 0
 	if err := s.conclusive(); err == nil {
 		t.Error("no message took a wait queue: no error")
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
@@ -18,9 +19,7 @@ const (
 // TestMutationsFit finds out at once when a line that a mutation replaces has changed.
 func TestMutationsFit(t *testing.T) {
 	root, err := testkit.ModuleRoot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, m := range mutations() {
 		if err := writeOverlay(filepath.Join(t.TempDir(), "overlay.json"), root, m.edits); err != nil {
 			t.Errorf("%s: %v", m.name, err)
@@ -34,17 +33,13 @@ func TestMutationsAreCaught(t *testing.T) {
 	for _, m := range mutations() {
 		t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
 			binary, err := buildWith(t.Context(), m.edits)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			defer func() { _ = binary.Remove() }()
 			s := newTestStage(t, programs{binary: binary.Path, mix: m.mix}, 3)
 			seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
 			for n := range mutationRounds {
 				h, err := s.round(seed+uint64(n), mutationRound, m.lanes())
-				if err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, err)
 				if found := m.caught(check.Check(h)); len(found) > 0 {
 					t.Logf("round %d: %v", n+1, found[0])
 					return
@@ -67,9 +62,7 @@ func TestTheProgramWithstandsTheFaultsOfMutations(t *testing.T) {
 	s := newTestStage(t, programs{binary: shared.Binary.Path}, 3)
 	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
 	h, err := s.round(seed, 2*mutationRound, own)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if report := check.Check(h); len(report.Violations) > 0 {
 		t.Errorf("FAULTS_SEED=%d:\n%s", seed, explain(h, report))
 	}

@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 const (
@@ -29,32 +30,26 @@ const (
 func TestImageBesideAService(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	archive := os.Getenv("IMAGE")
 	info, err := os.Stat(archive)
-	must(err)
+	must.Succeed(t, err)
 	if t.Logf("the image has %.1f MB", float64(info.Size())/1e6); info.Size() > sizeLimit {
 		t.Errorf("that is more than %d bytes", sizeLimit)
 	}
 
 	var servers testkit.Servers
-	must(servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
+	must.Succeed(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
 	defer servers.Close()
 	broker, redis := servers.Broker, servers.Redis
 	service, err := testkit.StartService(nil)
-	must(err)
+	must.Succeed(t, err)
 	defer service.Close()
 	client, err := testkit.Dial(broker.URL)
-	must(err)
+	must.Succeed(t, err)
 	defer client.Close()
-	must(client.DeclareQuorum("orders", nil))
+	must.Succeed(t, client.DeclareQuorum("orders", nil))
 	health, release, err := testkit.ReserveAddr()
-	must(err)
+	must.Succeed(t, err)
 	defer release()
 
 	bundle := t.TempDir()
@@ -69,19 +64,19 @@ func TestImageBesideAService(t *testing.T) {
 		Name: "runc", Path: "/usr/sbin/runc", Args: []string{"run", "--bundle", bundle, name}, Env: map[string]string{"PATH": os.Getenv("PATH")},
 		Dir: bundle, LogPath: filepath.Join(t.TempDir(), "log"),
 	}, func() error { return startupz(ctx, health) })
-	must(err)
+	must.Succeed(t, err)
 	t.Logf("/startupz answers %d ms after the start of the container", time.Since(began).Milliseconds())
 
 	confined(t, name)
 	for range 2 { // each message comes twice
 		for i := range messages {
-			must(client.PublishTo(ctx, "orders", amqp.Publishing{MessageId: fmt.Sprint("order-", i), Body: []byte("coffee")}))
+			must.Succeed(t, client.PublishTo(ctx, "orders", amqp.Publishing{MessageId: fmt.Sprint("order-", i), Body: []byte("coffee")}))
 		}
 	}
-	must(service.Journal.WaitAnswered(ctx, messages))
-	must(client.WaitEmpty(ctx, "orders"))
-	must(exec.CommandContext(ctx, "runc", "exec", name, "/rabbitonce", "healthcheck").Run())
-	must(exec.CommandContext(ctx, "runc", "kill", name, "TERM").Run())
+	must.Succeed(t, service.Journal.WaitAnswered(ctx, messages))
+	must.Succeed(t, client.WaitEmpty(ctx, "orders"))
+	must.Succeed(t, exec.CommandContext(ctx, "runc", "exec", name, "/rabbitonce", "healthcheck").Run())
+	must.Succeed(t, exec.CommandContext(ctx, "runc", "kill", name, "TERM").Run())
 	select {
 	case <-container.Exited():
 	case <-ctx.Done():
@@ -108,9 +103,7 @@ func unpack(t *testing.T, archive, root string) imageSettings {
 		Layers []string
 	}
 	decodeFile(t, filepath.Join(folder, "manifest.json"), &manifest)
-	if err := os.Mkdir(root, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Mkdir(root, 0o755))
 	for _, layer := range manifest[0].Layers {
 		run(t, "tar", "--extract", "--file", filepath.Join(folder, layer), "--directory", root)
 	}
@@ -148,22 +141,16 @@ func writeSpec(t *testing.T, bundle string, image imageSettings, env []string) {
 	if err == nil {
 		err = os.WriteFile(file, text, 0o644)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 }
 
 // confined looks at the process from outside.
 func confined(t *testing.T, container string) {
 	t.Helper()
 	var state struct{ PID int }
-	if err := json.Unmarshal([]byte(run(t, "runc", "state", container)), &state); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, json.Unmarshal([]byte(run(t, "runc", "state", container)), &state))
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", state.PID))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, want := range []string{"Uid:\t65532\t65532\t65532\t65532", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1"} {
 		if !strings.Contains(string(status), want+"\n") {
 			t.Errorf("the process has no %q:\n%s", want, status)

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"go.uber.org/goleak"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	"go.uber.org/goleak"
 )
 
 var servers testkit.Servers
@@ -22,7 +23,7 @@ func shell(t *testing.T, dir, script string) string {
 	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = dir
 	root, err := testkit.ModuleRoot(t.Context())
-	must(t, err)
+	must.Succeed(t, err)
 	cmd.Env = append(cmd.Environ(), "REPOSITORY="+root, "PROGRAM="+servers.Binary.Path)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -35,12 +36,5 @@ func expect(t *testing.T, dir, script, want string) {
 	t.Helper()
 	if got := shell(t, dir, script); !strings.Contains(got, want) {
 		t.Errorf("%s: no %q in:\n%s", script, want, got)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -8,10 +8,11 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/command"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // emptySystem makes a root with a shell, and a systemctl that only notes its arguments.
@@ -54,14 +55,14 @@ func useInstalled(t *testing.T, root, queue string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	service, err := testkit.StartService(func(testkit.Received) testkit.Action { return testkit.Action{} })
-	must(t, err)
+	must.Succeed(t, err)
 	defer service.Close()
 	client, err := testkit.Dial(servers.BrokerURL)
-	must(t, err)
+	must.Succeed(t, err)
 	defer client.Close()
-	must(t, client.DeclareQuorum(queue, nil))
-	must(t, client.DeclareQuorum(queue+".dead", nil))
-	must(t, client.PublishTo(ctx, queue, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "2"}))
+	must.Succeed(t, client.DeclareQuorum(queue, nil))
+	must.Succeed(t, client.DeclareQuorum(queue+".dead", nil))
+	must.Succeed(t, client.PublishTo(ctx, queue, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "2"}))
 	shell(t, root, fmt.Sprintf(`printf '%%s\n' RABBITMQ_URL=%q REDIS_URL=%q QUEUES=%s FORWARD_URL=%s ORDERING=queue \
 		HEALTH_ADDR=127.0.0.1:0 ADMIN_ADDR=none >>etc/rabbitonce/environment`, servers.BrokerURL, servers.RedisURL, queue, service.URL))
 
@@ -71,9 +72,9 @@ func useInstalled(t *testing.T, root, queue string) {
 	expect(t, root, rabbitonce+`check`, queue)
 
 	sidecar := exec.CommandContext(ctx, "chroot", root, "rabbitonce", "--env-file", "/etc/rabbitonce/environment")
-	must(t, sidecar.Start())
+	must.Succeed(t, sidecar.Start())
 	defer func() { cancel(); _ = sidecar.Wait() }()
-	must(t, service.Journal.WaitBegun(ctx, "2", 1)) // in order, so both copies of the first are settled
+	must.Succeed(t, service.Journal.WaitBegun(ctx, "2", 1)) // in order, so both copies of the first are settled
 	if n := len(service.Journal.ByKey("1")); n != 1 {
 		t.Errorf("the duplicate was POSTed %d times", n)
 	}

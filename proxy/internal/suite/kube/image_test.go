@@ -11,13 +11,13 @@ import (
 //
 // Catches: a context that the runtime does not apply, an image that needs more.
 func TestContainerIsConfined(t *testing.T) {
-	s := newStand(t, brief)
+	s := newNamespaceTest(t, brief)
 	s.install("replicas: 1")
 	s.startLoad().finish()
 	name := s.pods(1)[0].Metadata.Name
 	found := 0
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	s.must(err)
+	s.Must(err)
 	for _, command := range commands {
 		if line, err := os.ReadFile(command); err != nil || string(line) != "/rabbitonce\x00" {
 			continue
@@ -28,14 +28,14 @@ func TestContainerIsConfined(t *testing.T) {
 		}
 		found++
 		status, err := os.ReadFile(filepath.Join(process, "status"))
-		s.must(err)
+		s.Must(err)
 		for _, want := range []string{"Uid:\t65532\t65532\t65532\t65532", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2"} {
 			if !strings.Contains(string(status), want+"\n") {
 				t.Errorf("the process has no %q:\n%s", want, status)
 			}
 		}
 		mounts, err := os.ReadFile(filepath.Join(process, "mountinfo"))
-		s.must(err)
+		s.Must(err)
 		root := ""
 		for line := range strings.Lines(string(mounts)) {
 			if fields := strings.Fields(line); fields[4] == "/" {

@@ -15,14 +15,14 @@ func TestJob(t *testing.T) {
 		"plain":  "{workload: {kind: Job}, service: {env: {SERVE_FOR: 6s, QUIT: yes}}, rabbitonce: {sidecar: plain}}",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStand(t, brief)
+			s := newNamespaceTest(t, brief)
 			const published = 400
 			for i := range published {
-				s.must(s.client.PublishTo(s.ctx, s.name, order(i)))
+				s.Must(s.client.PublishTo(s.Ctx, s.name, order(i)))
 			}
 			s.install(values)
-			_, err := run(s.ctx, "", "kubectl", "wait", "--for", "condition=Complete", "job", "--all", "--namespace", s.name, "--timeout", "2m")
-			s.must(err)
+			_, err := run(s.Ctx, "", "kubectl", "wait", "--for", "condition=Complete", "job", "--all", "--namespace", s.name, "--timeout", "2m")
+			s.Must(err)
 			entries := s.service.Journal.Entries()
 			for _, e := range entries {
 				if e.Status != 200 || e.Attempt != "1" {
@@ -32,8 +32,8 @@ func TestJob(t *testing.T) {
 			if n := len(entries); n == 0 || n == published {
 				t.Fatalf("%d of %d messages were done: the test shows nothing", n, published)
 			}
-			s.eventually("the others are in the queue", func() error {
-				ready, unacknowledged, err := shared.Broker.QueueCounts(s.ctx, s.name)
+			s.Eventually("the others are in the queue", func() error {
+				ready, unacknowledged, err := shared.Broker.QueueCounts(s.Ctx, s.name)
 				if err == nil && (ready != published-len(entries) || unacknowledged != 0) {
 					err = fmt.Errorf("%d done, %d ready, %d unacknowledged", len(entries), ready, unacknowledged)
 				}

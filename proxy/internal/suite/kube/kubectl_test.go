@@ -10,8 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -45,17 +46,10 @@ stringData:
 	if _, err := run(t.Context(), manifest, "kubectl", "apply", "-f", "-"); err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(time.Minute) // a pod needs its account, which the controller manager makes
-	for {
+	fixture.New(t).Eventually("the controller manager makes the account that a pod needs", func() error {
 		_, err := run(t.Context(), "", "kubectl", "get", "serviceaccount", "default", "--namespace", name)
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		return err
+	})
 }
 
 // chart is what Helm makes of values, later ones laid over earlier ones.
@@ -64,15 +58,11 @@ func chart(t *testing.T, namespace string, values ...string) string {
 	args := []string{"template", "orders", testkit.RepositoryPath("charts/rabbitonce"), "--namespace", namespace, "--kube-version", "1.37.0"}
 	for i, document := range values {
 		file := filepath.Join(t.TempDir(), fmt.Sprintf("values-%d.yaml", i))
-		if err := os.WriteFile(file, []byte(document), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(file, []byte(document), 0o600))
 		args = append(args, "--values", file)
 	}
 	text, err := run(t.Context(), "", os.Getenv("HELM"), args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return text
 }
 

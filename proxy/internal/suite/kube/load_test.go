@@ -25,16 +25,16 @@ func order(n int) amqp.Publishing {
 
 // load publishes new IDs until it is stopped.
 type load struct {
-	stand *stand
+	test  *namespaceTest
 	stop  chan struct{}
 	ended chan error
 	n     int // published and confirmed: order-0 and so on. Read after ended
 }
 
-func (s *stand) startLoad() *load {
-	l := &load{stand: s, stop: make(chan struct{}), ended: make(chan error, 1)}
+func (s *namespaceTest) startLoad() *load {
+	l := &load{test: s, stop: make(chan struct{}), ended: make(chan error, 1)}
 	go func() { l.ended <- l.run() }()
-	s.must(s.service.Journal.WaitAnswered(s.ctx, lead))
+	s.Must(s.service.Journal.WaitAnswered(s.Ctx, lead))
 	return l
 }
 
@@ -50,11 +50,11 @@ func (l *load) run() error {
 			return nil
 		default:
 		}
-		if err := client.PublishTo(l.stand.ctx, l.stand.name, order(l.n)); err != nil {
+		if err := client.PublishTo(l.test.Ctx, l.test.name, order(l.n)); err != nil {
 			return err
 		}
 		l.n++
-		if err := l.stand.service.Journal.WaitAnswered(l.stand.ctx, l.n-lead); err != nil {
+		if err := l.test.service.Journal.WaitAnswered(l.test.Ctx, l.n-lead); err != nil {
 			return err
 		}
 	}
@@ -62,11 +62,11 @@ func (l *load) run() error {
 
 // finish stops the load and waits until everything is done and nothing is left.
 func (l *load) finish() {
-	s := l.stand
-	s.t.Helper()
+	s := l.test
+	s.Helper()
 	close(l.stop)
-	s.must(<-l.ended)
-	s.eventually("every ID is answered", func() error {
+	s.Must(<-l.ended)
+	s.Eventually("every ID is answered", func() error {
 		keys := s.service.Journal.Keys()
 		for i := range l.n {
 			if id := order(i).MessageId; !answered(keys[id]) {
@@ -75,15 +75,15 @@ func (l *load) finish() {
 		}
 		return nil
 	})
-	s.eventually("the queue is empty", func() error {
-		ready, unacknowledged, err := shared.Broker.QueueCounts(s.ctx, s.name)
+	s.Eventually("the queue is empty", func() error {
+		ready, unacknowledged, err := shared.Broker.QueueCounts(s.Ctx, s.name)
 		if err == nil && ready+unacknowledged > 0 {
 			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
 		}
 		return err
 	})
 	if letters, _, err := s.client.Depth(s.name + ".dead"); err != nil || letters > 0 {
-		s.t.Errorf("%d dead letters, %v", letters, err)
+		s.Errorf("%d dead letters, %v", letters, err)
 	}
 }
 
@@ -98,23 +98,23 @@ func answered(entries []testkit.Entry) bool {
 
 // eachOnce wants one POST of each ID: the first attempt, of known outcome, to a service that was not shutting down.
 func (l *load) eachOnce() {
-	s := l.stand
-	s.t.Helper()
+	s := l.test
+	s.Helper()
 	keys := s.service.Journal.Keys()
 	for i := range l.n {
 		id := order(i).MessageId
 		if len(keys[id]) != 1 {
-			s.t.Errorf("%d POSTs of %s, want 1: %+v", len(keys[id]), id, keys[id])
+			s.Errorf("%d POSTs of %s, want 1: %+v", len(keys[id]), id, keys[id])
 			continue
 		}
 		if e := keys[id][0]; e.Attempt != "1" || e.Unknown || e.Header.Get("Stopping") != "" {
-			s.t.Errorf("POST of %s: attempt %s, unknown %t, to a stopping service %q", id, e.Attempt, e.Unknown, e.Header.Get("Stopping"))
+			s.Errorf("POST of %s: attempt %s, unknown %t, to a stopping service %q", id, e.Attempt, e.Unknown, e.Header.Get("Stopping"))
 		}
 	}
 	for _, e := range s.heard("stopping") {
 		if e.open != "0" {
-			s.t.Errorf("the service of %s had %s requests under way when SIGTERM came", e.pod, e.open)
+			s.Errorf("the service of %s had %s requests under way when SIGTERM came", e.pod, e.open)
 		}
 	}
-	s.t.Logf("%d messages, each POSTed once", l.n)
+	s.Logf("%d messages, each POSTed once", l.n)
 }

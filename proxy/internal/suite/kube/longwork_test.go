@@ -29,16 +29,16 @@ func TestDrainWaitsForJob(t *testing.T) {
 	for _, sidecar := range []string{"native", "plain"} {
 		t.Run(sidecar, func(t *testing.T) {
 			finish := make(chan struct{})
-			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
+			s := newNamespaceTest(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
 			s.install(fmt.Sprintf(longWorkValues, sidecar))
 			victim := s.pods(1)[0].Metadata.Name
-			s.must(s.client.PublishTo(s.ctx, s.name, order(0)))
+			s.Must(s.client.PublishTo(s.Ctx, s.name, order(0)))
 			s.awaitMessages(s.name+".work", 1) // what KEDA's second trigger counts
 
 			logs := s.follow(victim)
 			deleted := time.Now()
-			_, err := run(s.ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name, "--wait=false")
-			s.must(err)
+			_, err := run(s.Ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name, "--wait=false")
+			s.Must(err)
 			s.pods(1)
 			time.Sleep(time.Until(deleted.Add(2 * shortGrace))) // nothing may happen in this time
 			if len(s.heard("stopping")) > 0 {
@@ -53,7 +53,7 @@ func TestDrainWaitsForJob(t *testing.T) {
 			}
 			s.awaitMessages(s.name+".work", 0)
 			s.awaitMessages(s.name+".dead", 0)
-			(&load{stand: s, n: 1}).eachOnce()
+			(&load{test: s, n: 1}).eachOnce()
 			t.Logf("the job ended %.1f s after the deletion, and the sidecar %.1f s later",
 				finished.Sub(deleted).Seconds(), lines["stopped"].Sub(finished).Seconds())
 		})
@@ -61,10 +61,10 @@ func TestDrainWaitsForJob(t *testing.T) {
 }
 
 // awaitMessages counts unacknowledged messages too.
-func (s *stand) awaitMessages(queue string, want int) {
-	s.t.Helper()
-	s.eventually(fmt.Sprintf("%d messages in %s", want, queue), func() error {
-		ready, unacknowledged, err := shared.Broker.QueueCounts(s.ctx, queue)
+func (s *namespaceTest) awaitMessages(queue string, want int) {
+	s.Helper()
+	s.Eventually(fmt.Sprintf("%d messages in %s", want, queue), func() error {
+		ready, unacknowledged, err := shared.Broker.QueueCounts(s.Ctx, queue)
 		if err == nil && ready+unacknowledged != want {
 			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
 		}

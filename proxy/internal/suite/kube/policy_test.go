@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -57,14 +58,10 @@ func TestPolicyInjects(t *testing.T) {
 				spec = "containers: [{name: service, image: i, " + confined + "}]"
 			}
 			manifest := fmt.Sprintf("{apiVersion: v1, kind: Pod, metadata: {name: %s, labels: {%s}, annotations: {%s}}, spec: {%s}}", test.name, test.labels, test.annotations, spec)
-			text, err := run(s.ctx, manifest, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
-			if err != nil {
-				t.Fatal(err)
-			}
+			text, err := run(s.Ctx, manifest, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
+			must.Succeed(t, err)
 			var made pod
-			if err := json.Unmarshal([]byte(text), &made); err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, json.Unmarshal([]byte(text), &made))
 			var names []string
 			for _, c := range made.Spec.InitContainers {
 				names = append(names, c.Name)
@@ -80,7 +77,7 @@ func TestPolicyInjects(t *testing.T) {
 	t.Run("elsewhere", func(t *testing.T) {
 		namespace(t, "no-config")
 		manifest := "{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {rabbitonce/inject: 'true'}}, spec: {containers: [{name: service, image: i, " + confined + "}]}}"
-		_, err := run(s.ctx, manifest, "kubectl", "create", "--namespace", "no-config", "-f", "-")
+		_, err := run(s.Ctx, manifest, "kubectl", "create", "--namespace", "no-config", "-f", "-")
 		if err == nil || !strings.Contains(err.Error(), "rabbitonce") {
 			t.Errorf("a labelled pod where the ConfigMap is missing: %v, want a refusal that names the policy", err)
 		}
@@ -91,7 +88,7 @@ func TestPolicyInjects(t *testing.T) {
 func TestPolicyDeploymentWorks(t *testing.T) {
 	s := policyStand(t)
 	way, err := startRelay(s.service.Addr)
-	s.must(err)
+	s.Must(err)
 	t.Cleanup(func() { _ = way.Close() })
 	s.apply(fmt.Sprintf(`
 apiVersion: apps/v1
@@ -112,26 +109,26 @@ spec:
           %s
 `, way.Addr, confined))
 	l := s.startLoad()
-	_, err = run(s.ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
-	s.must(err)
+	_, err = run(s.Ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
+	s.Must(err)
 	s.rolledOut()
 	l.finish()
 	l.eachOnce()
 }
 
 // policyStand has the policy, and a namespace with its ConfigMap.
-func policyStand(t *testing.T) *stand {
+func policyStand(t *testing.T) *namespaceTest {
 	t.Helper()
-	s := newStand(t, brief)
+	s := newNamespaceTest(t, brief)
 	// It stays for later tests: with client-side fields on it, the dry run in TestServerTakesEverythingRendered would meet a conflict.
-	_, err := run(s.ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
-	s.must(err)
-	_, err = run(s.ctx, "", "kubectl", "create", "configmap", "rabbitonce", "--namespace", s.name, "--from-literal", "image=localhost/rabbitonce:dev",
+	_, err := run(s.Ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
+	s.Must(err)
+	_, err = run(s.Ctx, "", "kubectl", "create", "configmap", "rabbitonce", "--namespace", s.name, "--from-literal", "image=localhost/rabbitonce:dev",
 		"--from-literal", "queues="+s.name, "--from-literal", "path=/orders", "--from-literal", "secret=orders-messaging")
-	s.must(err)
+	s.Must(err)
 	probe := "{apiVersion: v1, kind: Pod, metadata: {name: probe, labels: {rabbitonce/inject: 'true'}}, spec: {containers: [{name: service, image: i, " + confined + "}]}}"
-	s.eventually("the policy is in force", func() error { // the server reads it some moments later
-		text, err := run(s.ctx, probe, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
+	s.Eventually("the policy is in force", func() error { // the server reads it some moments later
+		text, err := run(s.Ctx, probe, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
 		if err == nil && !strings.Contains(text, "startupz") {
 			err = fmt.Errorf("there is no sidecar: %s", text)
 		}

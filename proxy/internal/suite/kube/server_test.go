@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -17,9 +18,7 @@ func TestServerTakesEverythingRendered(t *testing.T) {
 	ctx := t.Context()
 	must := func(_ string, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 	}
 	definitions := filepath.Join(filepath.Dir(os.Getenv("SCHEMAS")), "crds")
 	must(run(ctx, "", "kubectl", "apply", "--server-side", "-f", definitions))

@@ -19,15 +19,15 @@ import (
 func TestRollingRestart(t *testing.T) {
 	for _, sidecar := range []string{"native", "plain"} {
 		t.Run(sidecar, func(t *testing.T) {
-			s := newStand(t, brief)
+			s := newNamespaceTest(t, brief)
 			s.install("rabbitonce: {sidecar: " + sidecar + "}")
 			before := s.pods(2)
 			l := s.startLoad()
 			for range 2 {
-				_, err := run(s.ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
-				s.must(err)
+				_, err := run(s.Ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
+				s.Must(err)
 				s.rolledOut()
-				s.must(s.service.Journal.WaitAnswered(s.ctx, s.service.Journal.Count()+lead))
+				s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
 			}
 			for _, p := range s.pods(2) {
 				if slices.ContainsFunc(before, func(old pod) bool { return old.Metadata.Name == p.Metadata.Name }) {
@@ -47,13 +47,13 @@ func TestRollingRestart(t *testing.T) {
 //
 // Catches: what TestRollingRestart catches, where nothing waits for the new pod first.
 func TestPodsAreDeleted(t *testing.T) {
-	s := newStand(t, brief)
+	s := newNamespaceTest(t, brief)
 	s.install("")
 	l := s.startLoad()
 	for range 4 {
-		_, err := run(s.ctx, "", "kubectl", "delete", "pod", s.pods(2)[0].Metadata.Name, "--namespace", s.name, "--wait=false")
-		s.must(err)
-		s.must(s.service.Journal.WaitAnswered(s.ctx, s.service.Journal.Count()+lead))
+		_, err := run(s.Ctx, "", "kubectl", "delete", "pod", s.pods(2)[0].Metadata.Name, "--namespace", s.name, "--wait=false")
+		s.Must(err)
+		s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
 	}
 	s.pods(2)
 	l.finish()
@@ -65,19 +65,19 @@ func TestPodsAreDeleted(t *testing.T) {
 // Catches: a hook that answers before the last request has ended; a sidecar that is stopped before the service, or not at all in time.
 func TestTimeline(t *testing.T) {
 	const request = 3 * time.Second
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Delay: request} })
+	s := newNamespaceTest(t, func(testkit.Received) testkit.Action { return testkit.Action{Delay: request} })
 	s.install("replicas: 1")
 	victim := s.pods(1)[0].Metadata.Name
 	for i := range 20 {
-		s.must(s.client.PublishTo(s.ctx, s.name, order(i)))
+		s.Must(s.client.PublishTo(s.Ctx, s.name, order(i)))
 	}
 	// All four requests at once begin after the first few have ended.
-	s.must(s.service.Journal.Wait(s.ctx, func(entries []testkit.Entry) bool { return openOnes(entries) == 4 }))
+	s.Must(s.service.Journal.Wait(s.Ctx, func(entries []testkit.Entry) bool { return openOnes(entries) == 4 }))
 
 	logs := s.follow(victim)
 	deleted := time.Now()
-	_, err := run(s.ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name)
-	s.must(err)
+	_, err := run(s.Ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name)
+	s.Must(err)
 	gone := time.Now()
 	lines := logs()
 
@@ -134,12 +134,12 @@ func openOnes(entries []testkit.Entry) int {
 }
 
 // follow reads the sidecar's log until the pod is gone; what it returns waits for that, and gives the first time of each message.
-func (s *stand) follow(pod string) func() map[string]time.Time {
-	s.t.Helper()
-	command := exec.CommandContext(s.ctx, "kubectl", "logs", "--follow", "--namespace", s.name, pod, "--container", "rabbitonce")
+func (s *namespaceTest) follow(pod string) func() map[string]time.Time {
+	s.Helper()
+	command := exec.CommandContext(s.Ctx, "kubectl", "logs", "--follow", "--namespace", s.name, pod, "--container", "rabbitonce")
 	var output bytes.Buffer
 	command.Stdout = &output
-	s.must(command.Start())
+	s.Must(command.Start())
 	return func() map[string]time.Time {
 		_ = command.Wait() // the log of a pod that goes may end in an error
 		times := map[string]time.Time{}

@@ -17,7 +17,7 @@ import (
 // Catches: a request that was cut off taken for a failure, or not flagged when it comes again; an attempt used by a message whose request had
 // not begun; a sidecar that goes with its service.
 func TestServiceCrashes(t *testing.T) {
-	s := newStand(t, brief)
+	s := newNamespaceTest(t, brief)
 	s.install("{replicas: 1, rabbitonce: {env: {DEDUP_LEASE: 5s}, forwardTimeoutSeconds: 5}}")
 	l := s.startLoad()
 	for crash := range 2 { // the kubelet waits longer before each restart
@@ -26,14 +26,14 @@ func TestServiceCrashes(t *testing.T) {
 			_ = response.Body.Close()
 			t.Fatalf("the service answered %s instead of crashing", response.Status)
 		}
-		s.eventually("the service's container is started anew", func() error {
+		s.Eventually("the service's container is started anew", func() error {
 			restarts := s.pods(1)[0].restarts()
 			if want := map[string]int{"service": crash + 1, "rabbitonce": 0}; !maps.Equal(restarts, want) {
 				return fmt.Errorf("restarts are %v, want %v", restarts, want)
 			}
 			return nil
 		})
-		s.must(s.service.Journal.WaitAnswered(s.ctx, s.service.Journal.Count()+lead))
+		s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
 	}
 	l.finish()
 	cut := 0
@@ -58,30 +58,30 @@ func TestServiceCrashes(t *testing.T) {
 //
 // Catches: a pod that leaves its Service, or is restarted, for a broker that is down; a sidecar that does not come back.
 func TestBrokerIsDown(t *testing.T) {
-	s := newStand(t, brief)
+	s := newNamespaceTest(t, brief)
 	s.install("")
 	l := s.startLoad()
 	close(l.stop)
-	s.must(<-l.ended)
+	s.Must(<-l.ended)
 	before := s.pods(2)
-	s.must(shared.Broker.Stop(s.ctx))
+	s.Must(shared.Broker.Stop(s.Ctx))
 	for end := time.Now().Add(45 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
-		now, err := pods(s.ctx, s.name)
-		s.must(err)
+		now, err := pods(s.Ctx, s.name)
+		s.Must(err)
 		for i, p := range now {
 			if !p.ready() || p.Metadata.Name != before[i].Metadata.Name || !maps.Equal(p.restarts(), map[string]int{"service": 0, "rabbitonce": 0}) {
 				t.Fatalf("ready %t, restarts %v while the broker is down", p.ready(), p.restarts())
 			}
 		}
 	}
-	s.must(shared.Broker.Start(s.ctx))
+	s.Must(shared.Broker.Start(s.Ctx))
 	client, err := testkit.Dial(shared.Broker.URL)
-	s.must(err)
+	s.Must(err)
 	s.client = client
 	t.Cleanup(func() { _ = client.Close() })
-	again := &load{stand: s, stop: make(chan struct{}), ended: make(chan error, 1), n: l.n}
+	again := &load{test: s, stop: make(chan struct{}), ended: make(chan error, 1), n: l.n}
 	go func() { again.ended <- again.run() }()
-	s.must(s.service.Journal.WaitAnswered(s.ctx, l.n+lead))
+	s.Must(s.service.Journal.WaitAnswered(s.Ctx, l.n+lead))
 	again.finish()
 	again.eachOnce()
 }
@@ -90,8 +90,8 @@ func TestBrokerIsDown(t *testing.T) {
 //
 // Catches: a startup probe that waits for the broker, which would keep the service from starting.
 func TestStartsBeforeTheBroker(t *testing.T) {
-	s := newStand(t, brief)
-	s.must(shared.Broker.Stop(s.ctx))
+	s := newNamespaceTest(t, brief)
+	s.Must(shared.Broker.Stop(s.Ctx))
 	t.Cleanup(func() {
 		if !shared.Broker.Running() {
 			_ = shared.Broker.Start(t.Context())
@@ -99,9 +99,9 @@ func TestStartsBeforeTheBroker(t *testing.T) {
 	})
 	s.install("replicas: 1")
 	s.pods(1)
-	s.must(shared.Broker.Start(s.ctx))
+	s.Must(shared.Broker.Start(s.Ctx))
 	client, err := testkit.Dial(shared.Broker.URL)
-	s.must(err)
+	s.Must(err)
 	s.client = client
 	t.Cleanup(func() { _ = client.Close() })
 	s.startLoad().finish()

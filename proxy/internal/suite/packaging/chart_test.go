@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/doctest"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -34,14 +36,14 @@ type timing struct {
 
 func readLibraryValues(t *testing.T) libraryValues {
 	t.Helper()
-	return decodeYAML[libraryValues](t, readRepositoryFile(t, "charts/rabbitonce-library/values.yaml"))
+	return decodeYAML[libraryValues](t, doctest.Read(t, "charts/rabbitonce-library/values.yaml"))
 }
 
 func TestChartDefaultsAreTheProgramsDefaults(t *testing.T) {
 	documented, values := documentedSettings(t), readLibraryValues(t)
-	documented.checkDefault(t, "the library chart", "HEALTH_ADDR", ":"+itoa(values.HealthPort))
-	documented.checkDefault(t, "the library chart", "FORWARD_TIMEOUT", itoa(values.ForwardTimeoutSeconds)+"s")
-	_, concurrency, _ := strings.Cut(readRepositoryFile(t, "charts/rabbitonce-library/templates/_work.tpl"), "coalesce $jobs $requests ")
+	documented.checkDefault(t, "the library chart", "HEALTH_ADDR", ":"+strconv.Itoa(values.HealthPort))
+	documented.checkDefault(t, "the library chart", "FORWARD_TIMEOUT", strconv.Itoa(values.ForwardTimeoutSeconds)+"s")
+	_, concurrency, _ := strings.Cut(doctest.Read(t, "charts/rabbitonce-library/templates/_work.tpl"), "coalesce $jobs $requests ")
 	concurrency, _, _ = strings.Cut(concurrency, " ")
 	documented.checkDefault(t, "the library chart", "FORWARD_CONCURRENCY", concurrency)
 }
@@ -50,7 +52,7 @@ func TestChartsSetOnlyDocumentedSettings(t *testing.T) {
 	documented := documentedSettings(t)
 	name := regexp.MustCompile(`(?:"|name: "?)([A-Z]+_?[A-Z_]+)"?[ ,]`)
 	for _, file := range []string{"charts/rabbitonce-library/templates/_env.tpl", "charts/kustomize/sidecar/sidecar.yaml", "charts/kustomize/drain/kustomization.yaml", "charts/policy/policy.yaml"} {
-		names := name.FindAllStringSubmatch(readRepositoryFile(t, file), -1)
+		names := name.FindAllStringSubmatch(doctest.Read(t, file), -1)
 		if len(names) == 0 {
 			t.Errorf("%s sets nothing", file)
 		}
@@ -65,7 +67,7 @@ func TestChartsSetOnlyDocumentedSettings(t *testing.T) {
 func TestSidecarIsTheSameEverywhere(t *testing.T) {
 	values := readLibraryValues(t)
 	for _, file := range []string{"docs/examples/deployment.yaml", "charts/kustomize/sidecar/sidecar.yaml"} {
-		pod := decodeYAML[deployment](t, readRepositoryFile(t, file)).Spec.Template.Spec
+		pod := decodeYAML[deployment](t, doctest.Read(t, file)).Spec.Template.Spec
 		sidecar := pod.InitContainers[0]
 		checkProbes(t, sidecar)
 		checkRestricted(t, sidecar.SecurityContext)
@@ -79,11 +81,11 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 			t.Errorf("%s: the startup probe is %+v, the library's %+v", file, sidecar.StartupProbe, startup)
 		}
 		limit, _ := strconv.Atoi(strings.TrimSuffix(sidecar.Resources.Limits["memory"], "Mi"))
-		if got, want := sidecar.env(t)["GOMEMLIMIT"].Value, itoa(limit*9/10)+"MiB"; got != want {
+		if got, want := sidecar.env(t)["GOMEMLIMIT"].Value, strconv.Itoa(limit*9/10)+"MiB"; got != want {
 			t.Errorf("%s: GOMEMLIMIT is %q, want %s", file, got, want)
 		}
 		grace := values.ForwardTimeoutSeconds + 5
-		if got := sidecar.env(t)["SHUTDOWN_GRACE"].Value; got != itoa(grace)+"s" {
+		if got := sidecar.env(t)["SHUTDOWN_GRACE"].Value; got != strconv.Itoa(grace)+"s" {
 			t.Errorf("%s: SHUTDOWN_GRACE is %s, the library's %ds", file, got, grace)
 		}
 		if want := grace + values.ServiceStopSeconds + 5; pod.TerminationGracePeriodSeconds != want {
@@ -95,28 +97,27 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 func TestChartsHaveOneVersion(t *testing.T) {
 	version := readLibraryValues(t).Image.Tag
 	for _, file := range []string{"charts/rabbitonce/Chart.yaml", "charts/rabbitonce-library/Chart.yaml"} {
-		text := readRepositoryFile(t, file)
+		text := doctest.Read(t, file)
 		for _, line := range []string{"\nversion: " + version, "\nappVersion: " + version} {
 			if !strings.Contains(text, line+"\n") {
 				t.Errorf("%s has no line %q", file, strings.TrimSpace(line))
 			}
 		}
 	}
-	if !strings.Contains(readRepositoryFile(t, "charts/rabbitonce/Chart.yaml"), "\n    version: "+version+"\n") {
+	if !strings.Contains(doctest.Read(t, "charts/rabbitonce/Chart.yaml"), "\n    version: "+version+"\n") {
 		t.Error("charts/rabbitonce/Chart.yaml depends on another version of the library")
 	}
-	wantText(t, "docs/CONTRIBUTING.md", "`version` and `appVersion` are the program's version")
 }
 
 func TestTemplatesRepeatTheBlocksOfTheValues(t *testing.T) {
 	t.Parallel()
 	for _, chart := range []string{"charts/rabbitonce", "charts/rabbitonce-library"} {
-		want := decodeYAML[map[string]any](t, readRepositoryFile(t, chart+"/values.yaml"))
+		want := decodeYAML[map[string]any](t, doctest.Read(t, chart+"/values.yaml"))
 		maps.DeleteFunc(want, func(_ string, value any) bool {
 			kind := reflect.ValueOf(value).Kind()
 			return kind != reflect.Map && kind != reflect.Slice
 		})
-		_, blocks, _ := strings.Cut(readRepositoryFile(t, chart+"/templates/_defaults.tpl"), `Blocks" -}}`)
+		_, blocks, _ := strings.Cut(doctest.Read(t, chart+"/templates/_defaults.tpl"), `Blocks" -}}`)
 		blocks, _, _ = strings.Cut(blocks, "{{- end")
 		if diff := cmp.Diff(want, decodeYAML[map[string]any](t, blocks)); diff != "" {
 			t.Errorf("%s (-values.yaml +_defaults.tpl):\n%s", chart, diff)
@@ -128,12 +129,7 @@ func TestPolicyFixesNoUser(t *testing.T) {
 	t.Parallel()
 	const file = "charts/policy/policy.yaml"
 	wantText(t, file, "runAsNonRoot: true")
-	if field := regexp.MustCompile(`runAs(User|Group):`).FindString(readRepositoryFile(t, file)); field != "" {
+	if field := regexp.MustCompile(`runAs(User|Group):`).FindString(doctest.Read(t, file)); field != "" {
 		t.Errorf("%s has %q, which OpenShift does not admit", file, field)
 	}
-}
-
-func TestUpgradeOfAJobIsDocumented(t *testing.T) {
-	t.Parallel()
-	wantText(t, "docs/kubernetes.md", "field is immutable", "kubectl delete job")
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -76,7 +78,7 @@ type queueDefinition struct {
 
 func readCompose(t *testing.T) composeFile {
 	t.Helper()
-	return decodeYAML[composeFile](t, readRepositoryFile(t, "compose.yaml"))
+	return decodeYAML[composeFile](t, doctest.Read(t, "compose.yaml"))
 }
 
 func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
@@ -106,9 +108,7 @@ func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
 		}
 	}
 	grace, err := time.ParseDuration(sidecar.StopGrace)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if least := seconds(t, documented["SHUTDOWN_GRACE"]); grace < time.Duration(least)*time.Second {
 		t.Errorf("stop_grace_period is %s, SHUTDOWN_GRACE is %ds", grace, least)
 	}
@@ -162,7 +162,7 @@ func TestComposeReferencesResolve(t *testing.T) {
 func TestComposeExampleFilesAgree(t *testing.T) {
 	compose := readCompose(t)
 	var broker definitions
-	if err := json.Unmarshal([]byte(readRepositoryFile(t, compose.Configs["definitions"].File)), &broker); err != nil {
+	if err := json.Unmarshal([]byte(doctest.Read(t, compose.Configs["definitions"].File)), &broker); err != nil {
 		t.Fatalf("decode definitions: %v", err)
 	}
 	brokerURL := parseSecretURL(t, compose, "rabbitmq_url")
@@ -177,7 +177,7 @@ func TestComposeExampleFilesAgree(t *testing.T) {
 	}
 	storeURL := parseSecretURL(t, compose, "redis_url")
 	password, _ = storeURL.User.Password()
-	store := strings.Split(readRepositoryFile(t, compose.Secrets["redis.conf"].File), "\n")
+	store := strings.Split(doctest.Read(t, compose.Secrets["redis.conf"].File), "\n")
 	for _, line := range []string{"appendonly yes", "maxmemory-policy noeviction", "requirepass " + password} {
 		if !slices.Contains(store, line) {
 			t.Errorf("redis.conf lacks the line %q", line)
@@ -204,7 +204,7 @@ func checkSource(t *testing.T, service string, sources map[string]composeSource,
 
 func parseSecretURL(t *testing.T, compose composeFile, secret string) *url.URL {
 	t.Helper()
-	parsed, err := url.Parse(strings.TrimSpace(readRepositoryFile(t, compose.Secrets[secret].File)))
+	parsed, err := url.Parse(strings.TrimSpace(doctest.Read(t, compose.Secrets[secret].File)))
 	if err != nil {
 		t.Fatalf("parse secret %s: %v", secret, err)
 	}

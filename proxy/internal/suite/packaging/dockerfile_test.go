@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 // instruction is one instruction of a Dockerfile, continuation lines joined.
@@ -14,7 +16,7 @@ type instruction struct {
 
 func readDockerfile(t *testing.T) []instruction {
 	t.Helper()
-	joined := strings.ReplaceAll(readRepositoryFile(t, "Dockerfile"), "\\\n", " ")
+	joined := strings.ReplaceAll(doctest.Read(t, "Dockerfile"), "\\\n", " ")
 	var instructions []instruction
 	for line := range strings.Lines(joined) {
 		line = strings.TrimSpace(line)

@@ -2,12 +2,14 @@ package packaging
 
 import (
 	"fmt"
-	"strings"
+	"strconv"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 func TestDeploymentExample(t *testing.T) {
-	example := readRepositoryFile(t, "docs/examples/deployment.yaml")
+	example := doctest.Read(t, "docs/examples/deployment.yaml")
 	decoded := decodeYAML[deployment](t, example)
 	sidecar := sidecarOf(t, decoded)
 	documented := documentedSettings(t)
@@ -24,14 +26,11 @@ func TestDeploymentExample(t *testing.T) {
 	if len(sidecar.EnvFrom) != 1 || sidecar.EnvFrom[0]["secretRef"] == nil {
 		t.Errorf("the URLs come from %v, want one Secret", sidecar.EnvFrom)
 	}
-	if port := ":" + itoa(sidecar.Ports[0].ContainerPort); port != documented["HEALTH_ADDR"] {
+	if port := ":" + strconv.Itoa(sidecar.Ports[0].ContainerPort); port != documented["HEALTH_ADDR"] {
 		t.Errorf("health port is %s, the default is %s", port, documented["HEALTH_ADDR"])
 	}
 	checkForwardPort(t, variables["FORWARD_URL"].Value, decoded.Spec.Template.Spec.Containers[0].Ports)
 	if hook := fmt.Sprint(decoded.Spec.Template.Spec.Containers[0].Lifecycle); hook != "map[preStop:map[httpGet:map[path:/drain port:8085]]]" || variables["HEALTH_DRAIN"].Value != "true" {
 		t.Errorf("the hook is %s, with HEALTH_DRAIN %q", hook, variables["HEALTH_DRAIN"].Value)
-	}
-	if lines := strings.Count(example, "\n"); lines > 40 {
-		t.Errorf("the example has %d lines; it is meant to be read at a glance", lines)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-func itoa(number int) string { return strconv.Itoa(number) }
+	"rabbitonce/proxy/internal/kit/doctest"
+)
 
 // seconds reads a whole number of seconds from a duration.
 func seconds(t *testing.T, duration string) int {
@@ -28,7 +28,7 @@ func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
 		t.Fatalf("parse FORWARD_URL: %v", err)
 	}
 	for _, port := range ports {
-		if parsed.Port() == itoa(port.ContainerPort) {
+		if parsed.Port() == strconv.Itoa(port.ContainerPort) {
 			return
 		}
 	}
@@ -38,7 +38,7 @@ func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
 // wantText fails the test for each fragment that a file of the repository lacks.
 func wantText(t *testing.T, file string, fragments ...string) {
 	t.Helper()
-	text := readRepositoryFile(t, file)
+	text := doctest.Read(t, file)
 	for _, fragment := range fragments {
 		if !strings.Contains(text, fragment) {
 			t.Errorf("%s lacks %q", file, fragment)

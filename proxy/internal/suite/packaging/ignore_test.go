@@ -4,6 +4,8 @@ import (
 	"path"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 // ignoreRules is a .dockerignore in the one form that ours has: everything is left out but the
@@ -15,7 +17,7 @@ type ignoreRules struct {
 
 func readIgnoreRules(t *testing.T) ignoreRules {
 	t.Helper()
-	return parseIgnoreRules(t, readRepositoryFile(t, ".dockerignore"))
+	return parseIgnoreRules(t, doctest.Read(t, ".dockerignore"))
 }
 
 func parseIgnoreRules(t *testing.T, content string) ignoreRules {

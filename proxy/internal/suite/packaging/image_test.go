@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -53,9 +54,7 @@ func TestBuiltBinary(t *testing.T) {
 func checkStatic(t *testing.T, binary string) {
 	t.Helper()
 	file, err := elf.Open(binary)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer file.Close()
 	for _, program := range file.Progs {
 		if program.Type == elf.PT_INTERP {
@@ -63,9 +62,7 @@ func checkStatic(t *testing.T, binary string) {
 		}
 	}
 	info, err := os.Stat(binary)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	if info.Size() > sizeLimit {
 		t.Errorf("binary has %d bytes, more than %d", info.Size(), sizeLimit)
 	}

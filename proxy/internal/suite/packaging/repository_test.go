@@ -3,23 +3,11 @@ package packaging
 import (
 	"errors"
 	"io"
-	"os"
 	"strings"
 	"testing"
 
 	"gopkg.in/yaml.v3"
-
-	"rabbitonce/proxy/internal/kit/testkit"
 )
-
-func readRepositoryFile(t *testing.T, name string) string {
-	t.Helper()
-	content, err := os.ReadFile(testkit.RepositoryPath(name))
-	if err != nil {
-		t.Fatalf("read repository file: %v", err)
-	}
-	return string(content)
-}
 
 // decodeYAML decodes exactly one document into a T. A field that T does not have, a repeated key
 // and a second document are errors, so that a misspelt field is not passed over.

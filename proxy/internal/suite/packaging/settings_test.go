@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/doctest"
 )
 
 // settings maps each variable that docs/configuration.md describes to the default given there.
@@ -18,7 +20,7 @@ var settingName = regexp.MustCompile("`([A-Z][A-Z0-9_]+)`")
 func documentedSettings(t *testing.T) settings {
 	t.Helper()
 	documented := settings{}
-	for line := range strings.Lines(readRepositoryFile(t, "docs/configuration.md")) {
+	for line := range strings.Lines(doctest.Read(t, "docs/configuration.md")) {
 		cells := strings.Split(line, "|")
 		if len(cells) < 4 || strings.TrimSpace(cells[0]) != "" {
 			continue

@@ -11,17 +11,17 @@ func testBackend(t *testing.T, k kind, h *host) {
 	if k.absent == "" {
 		return
 	}
-	s := newStand(t, h, env{"FORWARD_ON_UNKNOWN": "deadletter"})
+	s := newServerTest(t, h, env{"FORWARD_ON_UNKNOWN": "deadletter"})
 	before := s.batch("before", 2*workers, nil)
 	s.publish(before...)
 	s.done(before...)
 	backend := h.keepers[0]
-	s.must(backend.stop())
+	s.Must(backend.stop())
 	lost := s.batch("meanwhile", workers, nil)
 	s.publish(lost...)
 	if k.absent == "503" {
 		s.deferred()
-		s.must(backend.start())
+		s.Must(backend.start())
 		s.finished(len(s.published))
 		s.comeAgain(lost)
 		s.emptied()
@@ -32,15 +32,15 @@ func testBackend(t *testing.T, k kind, h *host) {
 		fates[m.id] = fate{reason: "unknown-outcome", statuses: []string{k.absent}}
 	}
 	s.settled(fates)
-	s.must(backend.start())
+	s.Must(backend.start())
 }
 
 // deferred waits until messages wait for their next attempt.
-func (s *stand) deferred() {
-	s.t.Helper()
+func (s *serverTest) deferred() {
+	s.Helper()
 	name := fmt.Sprintf("rabbitonce_waiting{queue=%q}", s.queue)
-	s.eventually("messages are deferred", func() error {
-		samples, err := s.replica.Metrics(s.ctx)
+	s.Eventually("messages are deferred", func() error {
+		samples, err := s.replica.Metrics(s.Ctx)
 		if err == nil && samples[name] < workers {
 			err = fmt.Errorf("%v wait", samples[name])
 		}
@@ -49,12 +49,12 @@ func (s *stand) deferred() {
 }
 
 // comeAgain wants messages that were deferred to have been done once, by a later attempt that is not flagged.
-func (s *stand) comeAgain(messages []message) {
-	s.t.Helper()
+func (s *serverTest) comeAgain(messages []message) {
+	s.Helper()
 	for _, m := range messages {
 		got := s.story(m.id)
 		if len(got.requests) != 1 || len(got.works) != 1 || got.requests[0].Attempt == "1" || got.requests[0].Unknown {
-			s.t.Errorf("%s: %s; want one request, not the first attempt, not flagged", m.id, got)
+			s.Errorf("%s: %s; want one request, not the first attempt, not flagged", m.id, got)
 		}
 	}
 }

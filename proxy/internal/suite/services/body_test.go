@@ -11,7 +11,7 @@ const big = 5 << 20
 
 // testBody: a body of 5 MB arrives whole, and an answer of 5 MB is an answer.
 func testBody(t *testing.T, k kind, h *host) {
-	s := newStand(t, h, nil)
+	s := newServerTest(t, h, nil)
 	s.publish(
 		message{id: s.queue + ".request", body: strings.Repeat("0123456789abcdef", big/16)},
 		message{id: s.queue + ".answer", body: "{}", headers: amqp.Table{"answer": int32(big)}},
@@ -24,7 +24,7 @@ func testBody(t *testing.T, k kind, h *host) {
 
 // testBodyLimit: without a limit of the operator's, nginx refuses it before the service sees it.
 func testBodyLimit(t *testing.T, h *host) {
-	s := newStand(t, h, env{"FORWARD_URL": h.url + "/limited"})
+	s := newServerTest(t, h, env{"FORWARD_URL": h.url + "/limited"})
 	large := message{id: s.queue + ".large", body: strings.Repeat("0123456789abcdef", big/16)}
 	s.publish(large)
 	s.publish(s.batch("small", 3, nil)...)

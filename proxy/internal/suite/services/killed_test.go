@@ -15,7 +15,7 @@ func testKilled(t *testing.T, k kind, h *host) {
 	if k.alone {
 		again *= 3 // each kill is followed by a restart
 	}
-	s := newStand(t, h, withOneAtATime(k, env{"FORWARD_TIMEOUT": again.String()}))
+	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_TIMEOUT": again.String()}))
 	before, after := s.publishVictims(k)
 	fates := map[string]fate{}
 	for _, m := range before {
@@ -29,7 +29,7 @@ func testKilled(t *testing.T, k kind, h *host) {
 
 // testKilledDeadletter is the same where doing the work twice is worse than looking at some messages by hand.
 func testKilledDeadletter(t *testing.T, k kind, h *host) {
-	s := newStand(t, h, withOneAtATime(k, env{"FORWARD_ON_UNKNOWN": "deadletter"}))
+	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_ON_UNKNOWN": "deadletter"}))
 	before, after := s.publishVictims(k)
 	fates := map[string]fate{}
 	for _, m := range before {
@@ -52,8 +52,8 @@ func withOneAtATime(k kind, settings env) env {
 // publishVictims publishes messages that kill the process that serves them, before and after the work, amid others. If the kill
 // leaves no listener, the others are published once it is gone: while the process exits, the kernel accepts connections that are
 // never read, and requests on them have an unknown outcome.
-func (s *stand) publishVictims(k kind) (before, after []message) {
-	s.t.Helper()
+func (s *serverTest) publishVictims(k kind) (before, after []message) {
+	s.Helper()
 	const victims = 3
 	for range victims {
 		before = append(before, s.publishVictim(k, "before"))
@@ -63,8 +63,8 @@ func (s *stand) publishVictims(k kind) (before, after []message) {
 }
 
 // publishVictim publishes one, and others after it.
-func (s *stand) publishVictim(k kind, when string) message {
-	s.t.Helper()
+func (s *serverTest) publishVictim(k kind, when string) message {
+	s.Helper()
 	victim := s.batch(when, 1, amqp.Table{"do": "die-" + when})[0]
 	s.publish(victim)
 	s.victims++
@@ -72,8 +72,8 @@ func (s *stand) publishVictim(k kind, when string) message {
 	case k.alone:
 		select {
 		case <-s.host.keepers[0].deaths:
-		case <-s.ctx.Done():
-			s.t.Fatalf("%s killed nobody", victim.id)
+		case <-s.Ctx.Done():
+			s.Fatalf("%s killed nobody", victim.id)
 		}
 	case k.crowded: // the process that distributes connections must notice the kill first
 		s.unknown(s.victims)
@@ -84,11 +84,11 @@ func (s *stand) publishVictim(k kind, when string) message {
 }
 
 // unknown waits until so many requests have ended unknown.
-func (s *stand) unknown(n int) {
-	s.t.Helper()
+func (s *serverTest) unknown(n int) {
+	s.Helper()
 	name := fmt.Sprintf("rabbitonce_request_seconds_count{outcome=\"unknown\",queue=%q}", s.queue)
-	s.eventually("requests are cut off", func() error {
-		samples, err := s.replica.Metrics(s.ctx)
+	s.Eventually("requests are cut off", func() error {
+		samples, err := s.replica.Metrics(s.Ctx)
 		if err == nil && samples[name] < float64(n) {
 			err = fmt.Errorf("%v of %d", samples[name], n)
 		}

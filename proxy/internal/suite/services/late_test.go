@@ -15,7 +15,7 @@ func testLate(t *testing.T, k kind, h *host) {
 	if k.late == "" && !k.killsLate {
 		settings["FORWARD_TIMEOUT"] = timeLimit.String()
 	}
-	s := newStand(t, h, settings)
+	s := newServerTest(t, h, settings)
 	late := s.batch("late", 1, amqp.Table{"sleep": strconv.Itoa(int((timeLimit + 3*time.Second).Milliseconds()))})[0]
 	want := fate{requests: 1, works: 1, reason: "unknown-outcome", statuses: []string{k.late}}
 	if k.killsLate {

@@ -14,7 +14,7 @@ import (
 // testNames: front servers drop headers whose names have underscores, CGI and its heirs take - and _ for the same, and all
 // limit the size. What a publisher sends arrives whole anyway.
 func testNames(t *testing.T, k kind, h *host) {
-	s := newStand(t, h, env{"FORWARD_HEADERS": "X_Own_Underscore: lost\nX-Own: kept"})
+	s := newServerTest(t, h, env{"FORWARD_HEADERS": "X_Own_Underscore: lost\nX-Own: kept"})
 	odd := amqp.Table{
 		"x_tenant": "underscore", "x.tenant": "dot", "X-Tenant": "hyphen", "x tenant": "space", "x-tenänt": "umlaut",
 		"proxy": "http://127.0.0.1:1", "content-length": "12", "transfer-encoding": "chunked", "host": "elsewhere",
@@ -42,8 +42,8 @@ func testNames(t *testing.T, k kind, h *host) {
 }
 
 // arrived wants the service to have got all of a message's headers, in whichever of the two ways.
-func (s *stand) arrived(id string, headers amqp.Table) {
-	s.t.Helper()
+func (s *serverTest) arrived(id string, headers amqp.Table) {
+	s.Helper()
 	s.done(message{id: id})
 	got := map[string]string{}
 	request := s.story(id).requests[0]
@@ -55,7 +55,7 @@ func (s *stand) arrived(id string, headers amqp.Table) {
 	if text, ok := request.Headers["rabbitmq-headers"]; ok {
 		var rest map[string]string
 		if err := json.Unmarshal([]byte(s.decoded(text)), &rest); err != nil {
-			s.t.Errorf("%s: RabbitMQ-Headers: %v: %s", id, err, text)
+			s.Errorf("%s: RabbitMQ-Headers: %v: %s", id, err, text)
 		}
 		for name, value := range rest {
 			got[name] = value
@@ -69,7 +69,7 @@ func (s *stand) arrived(id string, headers amqp.Table) {
 		want[name] = value.(string)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		s.t.Errorf("%s: headers (-published +arrived):\n%s", id, diff)
+		s.Errorf("%s: headers (-published +arrived):\n%s", id, diff)
 	}
 }
 
@@ -83,26 +83,26 @@ func canonical(name string) string {
 }
 
 // decoded undoes the percent-encoding; + stays +.
-func (s *stand) decoded(text string) string {
-	s.t.Helper()
+func (s *serverTest) decoded(text string) string {
+	s.Helper()
 	plain, err := url.PathUnescape(text)
-	s.must(err)
+	s.Must(err)
 	return plain
 }
 
 // ownHeaders looks at a header that the operator named: the control that shows which servers would lose the others too.
-func (s *stand) ownHeaders(id string, dropped bool) {
-	s.t.Helper()
+func (s *serverTest) ownHeaders(id string, dropped bool) {
+	s.Helper()
 	headers := s.story(id).requests[0].Headers
 	if headers["x-own"] != "kept" {
-		s.t.Errorf("X-Own did not arrive: %v", headers)
+		s.Errorf("X-Own did not arrive: %v", headers)
 	}
 	own, arrived := headers["x-own-underscore"]
 	if !arrived {
 		own, arrived = headers["x_own_underscore"]
 	}
 	if dropped && arrived {
-		s.t.Errorf("X_Own_Underscore arrived as %q: this server was thought to drop it", own)
+		s.Errorf("X_Own_Underscore arrived as %q: this server was thought to drop it", own)
 	}
-	s.t.Logf("a header whose name has an underscore arrives: %t", arrived)
+	s.Logf("a header whose name has an underscore arrives: %t", arrived)
 }

@@ -13,7 +13,7 @@ const reloads = 3
 // that keeps connections may close one right behind an answer that did not say so; a request sent on it meanwhile has an
 // unknown outcome and was not processed.
 func testReload(t *testing.T, k kind, h *host) {
-	s := newStand(t, h, env{"FORWARD_TIMEOUT": timeLimit.String()})
+	s := newServerTest(t, h, env{"FORWARD_TIMEOUT": timeLimit.String()})
 	s.reloadUnderLoad()
 	s.reloaded(k)
 }
@@ -23,13 +23,13 @@ func testReloadClosing(t *testing.T, k kind, h *host) {
 	if !k.graceful {
 		return
 	}
-	s := newStand(t, h, env{"FORWARD_HEADERS": "Connection: close"})
+	s := newServerTest(t, h, env{"FORWARD_HEADERS": "Connection: close"})
 	s.reloadUnderLoad()
 	s.settled(nil)
 }
 
-func (s *stand) reloadUnderLoad() {
-	s.t.Helper()
+func (s *serverTest) reloadUnderLoad() {
+	s.Helper()
 	first := s.batch("first", 2*workers, nil)
 	s.publish(first...)
 	s.done(first...)
@@ -37,27 +37,27 @@ func (s *stand) reloadUnderLoad() {
 		messages := s.batch("load", 40, amqp.Table{"sleep": int32(40)})
 		s.publish(messages...)
 		s.done(messages[:5]...) // so others are in flight
-		s.must(s.host.reload())
+		s.Must(s.host.reload())
 	}
 	s.publish(s.batch("last", 2*workers, nil)...)
 }
 
 // reloaded wants each message to have been done, and again only when that was said. It ends the replica.
-func (s *stand) reloaded(k kind) {
-	s.t.Helper()
+func (s *serverTest) reloaded(k kind) {
+	s.Helper()
 	s.finished(len(s.published))
 	s.emptied()
 	stories, err := s.host.journal.stories()
-	s.must(err)
+	s.Must(err)
 	cut := 0
 	for id, m := range s.published {
 		got := stories[id]
 		if wasCutOff(got) {
 			cut++
-			s.t.Logf("cut off: %s: %s", id, got)
+			s.Logf("cut off: %s: %s", id, got)
 		}
 		if len(got.works) == 0 || k.graceful && len(got.works) > 1 {
-			s.t.Errorf("%s: %s; want one execution, more only where a reload cuts off work", id, got)
+			s.Errorf("%s: %s; want one execution, more only where a reload cuts off work", id, got)
 		}
 		s.repeats(m, got)
 	}
@@ -66,9 +66,9 @@ func (s *stand) reloaded(k kind) {
 		most *= 2 // and those that followed while the system took connections for a process that was ending
 	}
 	if cut > most {
-		s.t.Errorf("%d messages were cut off, want at most %d", cut, most)
+		s.Errorf("%d messages were cut off, want at most %d", cut, most)
 	}
-	s.t.Logf("%d of %d messages were cut off by %d reloads", cut, len(s.published), reloads)
+	s.Logf("%d of %d messages were cut off by %d reloads", cut, len(s.published), reloads)
 }
 
 // wasCutOff reports whether a request of a message had no answer. The service may not have read that one.
@@ -78,14 +78,14 @@ func wasCutOff(got story) bool {
 
 // repeats wants all requests but those of the first attempt to say that the work may be done, and no attempt to have been
 // used but by requests that were cut off, of which a message meets one a reload at most.
-func (s *stand) repeats(m message, got story) {
-	s.t.Helper()
+func (s *serverTest) repeats(m message, got story) {
+	s.Helper()
 	last := 0
 	for _, request := range got.requests {
 		s.whole(m, request)
 		attempt, err := strconv.Atoi(request.Attempt)
 		if err != nil || attempt <= last || attempt > 1+reloads || request.Unknown != (attempt > 1) {
-			s.t.Errorf("%s: %s", m.id, got)
+			s.Errorf("%s: %s", m.id, got)
 		}
 		last = attempt
 	}

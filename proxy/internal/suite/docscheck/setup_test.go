@@ -13,22 +13,23 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// stand is what pages take for granted: a broker, a Redis and a service where they look for them, and the users and queues that
+// manualSetup is what pages take for granted: a broker, a Redis and a service where they look for them, and the users and queues that
 // they name.
-type stand struct {
+type manualSetup struct {
 	broker   *testkit.Broker
 	client   *testkit.Client
 	program  string            // the path of the binary
-	bin      string            // a folder with the stand-ins of other programs
+	bin      string            // a folder with the setup-ins of other programs
 	settings map[string]string // of a rabbitonce beside them
 }
 
-func startStand(t *testing.T) *stand {
+func startManualSetup(t *testing.T) *manualSetup {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
@@ -40,17 +41,13 @@ func startStand(t *testing.T) *stand {
 		},
 		Redis: testkit.RedisOptions{Port: 6379},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	closing(&servers)
 	broker, store := servers.Broker, servers.Redis
 	client, err := testkit.Dial(broker.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	closing(client)
-	s := &stand{broker: broker, client: client, program: servers.Binary.Path, settings: map[string]string{
+	s := &manualSetup{broker: broker, client: client, program: servers.Binary.Path, settings: map[string]string{
 		"RABBITMQ_URL": broker.URL, "REDIS_URL": store.URL, "HEALTH_ADDR": "127.0.0.1:8085", "ADMIN_ADDR": "127.0.0.1:8086",
 	}}
 	s.define(t)
@@ -74,12 +71,10 @@ const definitions = `{
   ]
 }`
 
-func (s *stand) define(t *testing.T) {
+func (s *manualSetup) define(t *testing.T) {
 	t.Helper()
 	file, err := os.CreateTemp("", "rabbitonce-definitions-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer os.Remove(file.Name())
 	_, writeErr := file.WriteString(definitions)
 	if err := errors.Join(writeErr, file.Chmod(0o644), file.Close()); err != nil { // the broker has a user of its own
@@ -91,7 +86,7 @@ func (s *stand) define(t *testing.T) {
 }
 
 // declare makes quorum queues. A connection to a broker that was just started can take longer than the kit waits, on a busy machine.
-func (s *stand) declare(t *testing.T, queues ...string) {
+func (s *manualSetup) declare(t *testing.T, queues ...string) {
 	t.Helper()
 	for _, queue := range queues {
 		var err error
@@ -100,19 +95,15 @@ func (s *stand) declare(t *testing.T, queues ...string) {
 				break
 			}
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 	}
 }
 
 // startService answers 200 on port 8080, 500 to what asks for it, and nothing to what is to have an unknown outcome.
-func (s *stand) startService(t *testing.T) {
+func (s *manualSetup) startService(t *testing.T) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:8080")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.Header.Get("RabbitMQ-Type") {
 		case "rejected":
@@ -130,7 +121,7 @@ func (s *stand) startService(t *testing.T) {
 const restarts = `while :; do "$1"; done`
 
 // startWork runs a rabbitonce with two queues, of which it has done a message and given up others.
-func (s *stand) startWork(t *testing.T) map[string]string {
+func (s *manualSetup) startWork(t *testing.T) map[string]string {
 	t.Helper()
 	s.startService(t)
 	env := environment()
@@ -146,9 +137,7 @@ func (s *stand) startWork(t *testing.T) map[string]string {
 	}, func() error {
 		return contains(log, `"part":"consumer","after"`)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		if err := program.Kill(); err != nil {
 			t.Error(err)
@@ -159,13 +148,9 @@ func (s *stand) startWork(t *testing.T) map[string]string {
 			amqp.Publishing{MessageId: "order-1"}, amqp.Publishing{MessageId: "order-2", Type: "unknown"}, amqp.Publishing{MessageId: "order-3", Type: "rejected"}),
 		s.client.PublishTo(t.Context(), "QUEUE", amqp.Publishing{MessageId: "ID"}, amqp.Publishing{MessageId: "ID-2", Type: "unknown"}),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for _, letter := range []string{"order-2", "order-3", "ID-2"} {
-		if err := program.Await(t.Context(), func() error { return contains(log, `"dead letter","queue"`, `"id":"`+letter+`"`) }); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, program.Await(t.Context(), func() error { return contains(log, `"dead letter","queue"`, `"id":"`+letter+`"`) }))
 	}
 	env["PATH"] = s.bin + ":" + env["PATH"]
 	return env

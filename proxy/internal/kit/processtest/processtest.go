@@ -1,7 +1,7 @@
-package command
+// Package processtest makes processes that connect to nothing, for tests of their routes, pages and metrics.
+package processtest
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -9,29 +9,26 @@ import (
 	"sync"
 	"testing"
 
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/process"
 )
 
-// adminOf returns the routes of a Proxy that connects to nothing. Its store runs.
-func adminOf(t *testing.T, settings ...string) (http.Handler, *process.Process) {
+// New returns a process with the queue orders, of which only the store runs. Settings are NAME=VALUE.
+func New(t *testing.T, settings ...string) *process.Process {
 	t.Helper()
 	p, err := process.New(configtest.Load(t, append([]string{
 		"RABBITMQ_URL=amqp://127.0.0.1:1/", "DEDUP_STORE=memory", "FORWARD_URL=http://127.0.0.1:1/", "QUEUES=orders",
 	}, settings...)), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
+	must.Succeed(t, err)
 	var running sync.WaitGroup
-	running.Go(func() { _ = p.Store.Run(ctx) })
-	t.Cleanup(func() { stop(); running.Wait() })
-	return admin.Routes(ctx, p, func() {}), p
+	running.Go(func() { _ = p.Store.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	return p
 }
 
-// ask makes one request, which is a program's on the same machine unless headers say otherwise.
-func ask(h http.Handler, method, target, body string, headers ...string) *httptest.ResponseRecorder {
+// Ask makes one request, which is a program's on the same machine unless headers say otherwise.
+func Ask(h http.Handler, method, target, body string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	r.Host = "127.0.0.1:8086"
 	for i := 0; i < len(headers); i += 2 {
