@@ -21,11 +21,13 @@ type Config struct {
 	Layout string `env:"FORWARD_TABLE, default=processed_messages(message_id, consumer_name)"`
 	// SharedWith, if set, is another queue of this process that reads the same table.
 	SharedWith string
+	// Dial, if set, opens the connections to the database instead of the driver's dialer.
+	Dial netDialer `json:"-"`
 }
 
 // Validate returns every problem. Each starts with the name of its variable and never quotes the URL.
 func (c Config) Validate() (problems []error) {
-	if _, err := parseURL(c.URL); err != nil {
+	if _, err := parseURL(c.URL, c.Dial); err != nil {
 		problems = append(problems, err)
 	}
 	if _, err := parseLayout(c.Layout); err != nil {
@@ -62,7 +64,7 @@ func (c Config) currentURL() secure.Secret {
 const exampleURL = "postgres://user:password@host/database or mysql://user:password@host/database"
 
 // parseURL refuses every URL in which part of a password could be taken for a host or a database, because errors quote those.
-func parseURL(secret secure.Secret) (dial dialer, err error) {
+func parseURL(secret secure.Secret, via netDialer) (dial dialer, err error) {
 	text := secret.Reveal()
 	scheme, _, _ := strings.Cut(text, "://")
 	u, err := url.Parse(text)
@@ -78,9 +80,9 @@ func parseURL(secret secure.Secret) (dial dialer, err error) {
 		u.Hostname() == "" && !u.Query().Has("host"):
 		err = errors.New("is malformed: write " + exampleURL + ", and percent-encode @ / ? # % in user and password")
 	case scheme == "mysql":
-		dial, err = mysqlDialer(u)
+		dial, err = mysqlDialer(u, via)
 	default:
-		dial, err = postgresDialer(text)
+		dial, err = postgresDialer(text, via)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("FORWARD_TABLE_URL: %w", err)

@@ -7,7 +7,7 @@ const probeKey = "72616262-6974-4f6e-8365-70726f626521"
 
 // Examine checks the rights, the form and the index of the table. The error is a [Problem].
 func (t *Table) Examine(ctx context.Context) (warnings []Problem, err error) {
-	err = t.pool.use(ctx, t.config.currentURL(), func(ctx context.Context, c *connection) error {
+	err = t.pool.use(ctx, t.config, func(ctx context.Context, c *connection) error {
 		if err := t.examine(ctx, c); err != nil {
 			return err
 		}

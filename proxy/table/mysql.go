@@ -31,13 +31,13 @@ type mySQL struct {
 	schema string // of the URL
 }
 
-func mysqlDialer(u *url.URL) (dialer, error) {
+func mysqlDialer(u *url.URL, via netDialer) (dialer, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.DBName = u.User.Username(), u.Path[1:]
 	cfg.Passwd, _ = u.User.Password()
 	cfg.Addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306"))
 	cfg.InterpolateParams = true // the driver escapes the values, which saves preparing each statement
-	cfg.Logger = &mysql.NopLogger{}
+	cfg.Logger, cfg.DialFunc = &mysql.NopLogger{}, via
 	if err := setMySQLTLS(cfg, u.Query()); err != nil {
 		return nil, err
 	}

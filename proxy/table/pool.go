@@ -3,6 +3,7 @@ package table
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -27,6 +28,8 @@ type database interface {
 }
 
 type dialer func(context.Context) (database, error)
+
+type netDialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // row is a row as text. NULL is empty.
 type row []string
@@ -63,7 +66,8 @@ func NewPool() *Pool {
 }
 
 // use calls do with a connection. If an idle connection fails, do is called again with a new one: the server may have closed it.
-func (p *Pool) use(ctx context.Context, url secure.Secret, do func(context.Context, *connection) error) error {
+func (p *Pool) use(ctx context.Context, cfg Config, do func(context.Context, *connection) error) error {
+	url := cfg.currentURL()
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, errTimeout)
 	defer cancel()
 	for _, tokens := range []chan struct{}{p.turnOf(url), p.inUse} {
@@ -77,7 +81,7 @@ func (p *Pool) use(ctx context.Context, url secure.Secret, do func(context.Conte
 	for ctx.Err() == nil {
 		c := p.take(url)
 		reused := c.database != nil
-		err := c.ensureDialled(ctx)
+		err := c.ensureDialled(ctx, cfg.Dial)
 		if err == nil {
 			err = do(ctx, c)
 		}
@@ -148,11 +152,11 @@ func (p *Pool) closeOldestLocked() {
 }
 
 // ensureDialled parses the URL for each connection, which reads its certificate files again.
-func (c *connection) ensureDialled(ctx context.Context) error {
+func (c *connection) ensureDialled(ctx context.Context, via netDialer) error {
 	if c.database != nil {
 		return nil
 	}
-	dial, err := parseURL(c.url)
+	dial, err := parseURL(c.url, via)
 	if err == nil {
 		c.database, err = dial(ctx)
 	}

@@ -51,7 +51,7 @@ FROM (SELECT polpermissive, pg_get_expr(polqual, polrelid) = 'true' AS shows_all
 
 type postgres struct{ conn *pgconn.PgConn }
 
-func postgresDialer(url string) (dialer, error) {
+func postgresDialer(url string, via netDialer) (dialer, error) {
 	cfg, err := pgconn.ParseConfig(url)
 	if err != nil {
 		if e, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
@@ -60,6 +60,9 @@ func postgresDialer(url string) (dialer, error) {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "cannot parse ``: "))
 	}
 	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "rabbitonce")
+	if via != nil {
+		cfg.DialFunc = via
+	}
 	return func(ctx context.Context) (database, error) {
 		conn, err := pgconn.ConnectConfig(ctx, cfg)
 		if err != nil {

@@ -77,7 +77,7 @@ func (w *Watch) update(connection uint64, current []Writer) {
 // Look reports what became of the requests with this Idempotency-Key. The error explains NotKnown and includes a remedy.
 func (t *Table) Look(ctx context.Context, key string, w *Watch) (Finding, error) {
 	finding := NotKnown
-	err := t.pool.use(ctx, t.config.currentURL(), func(ctx context.Context, c *connection) (err error) {
+	err := t.pool.use(ctx, t.config, func(ctx context.Context, c *connection) (err error) {
 		finding, err = t.look(ctx, c, key, w)
 		return err
 	})

@@ -46,6 +46,7 @@ func (w *World) StartAdjusted(name string, adjust func(*config.Config), settings
 	if r.Process, err = process.New(cfg, w.logOf(name, cfg)); err != nil {
 		w.t.Fatal(err)
 	}
+	r.serveReports()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.replicas = append(w.replicas, r)

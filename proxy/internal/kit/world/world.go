@@ -51,6 +51,7 @@ type World struct {
 	Broker *fakebroker.Broker
 	Net    *simnet.Network
 	Store  *dedup.Memory
+	Table  Table
 	Began  time.Time
 
 	t       *testing.T
@@ -109,6 +110,7 @@ func New(t *testing.T, options Options) *World {
 	w.Net.Serve(BrokerAddress, w.Broker.Serve)
 	w.Net.Serve(ManagementAddress, serveHTTP(w.Broker.Management()))
 	w.Net.Serve(ServiceAddress, w.serveService)
+	w.Net.Serve(TableAddress, w.Table.serve)
 	t.Cleanup(w.Close)
 	return w
 }
@@ -148,6 +150,7 @@ func (w *World) Config(host string, settings ...string) *config.Config {
 	})
 	for i := range cfg.Queues {
 		cfg.Queues[i].Forward.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return w.Net.Dial(ctx, host, address) }
+		cfg.Queues[i].Table.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Net.Dial(ctx, host, TableAddress) }
 	}
 	return &cfg
 }
