@@ -146,6 +146,7 @@ func (p *process) signalAll(s syscall.Signal) error {
 
 // kill ends the group at once and returns when it is gone. A process that is gone already is no error.
 func (p *process) kill() error {
+	_ = p.signal(syscall.SIGKILL) // finding the rest of the group takes a moment, in which the child must not go on
 	err := p.signalAll(syscall.SIGKILL)
 	if err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
