@@ -15,6 +15,7 @@ const (
 	storeRootVariable    = "RABBITONCE_TEST_STORE_ROOT"  // where StartRedis finds its server; unset: on this machine
 	storeProgramVariable = "RABBITONCE_TEST_STORE"       // redis-server (when unset) or valkey-server
 	queuesVariable       = "RABBITONCE_TEST_QUEUES"      // quorum (when unset) or classic: the source queues of tests that work with both
+	logsVariable         = "RABBITONCE_TEST_LOGS"        // an absolute folder that keeps the servers' logs; unset: they are deleted
 )
 
 // SourceType is the type of the source queues of this test run: quorum or classic.

@@ -3,6 +3,7 @@ package testkit
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -20,6 +21,12 @@ func withTail(err error, path string) error {
 	return fmt.Errorf("%w; the end of its log:\n%s", err, strings.Join(lines, "\n"))
 }
 
+// openLog opens a log for appending. If RABBITONCE_TEST_LOGS names a folder, the log of a server that has a temporary folder of
+// the kit is a link to a file there, which outlives the server.
 func openLog(path string) (*os.File, error) {
+	server, ours := strings.CutPrefix(filepath.Base(filepath.Dir(path)), "rabbitonce-")
+	if kept := os.Getenv(logsVariable); kept != "" && ours {
+		_ = os.Symlink(filepath.Join(kept, filepath.Base(os.Args[0])+"-"+server+"-"+filepath.Base(path)), path) // it exists at a restart
+	}
 	return os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 }
