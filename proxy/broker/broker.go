@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
 )
 
@@ -56,11 +57,16 @@ func New(cfg *config.Config) *Broker {
 	return b
 }
 
-// UseMemory limits the bodies of consumers. Call it before Consume.
-func (b *Broker) UseMemory(m *Memory) {
-	b.window.store = newBodyStore(m)
-	b.window.store.queue = b.queue
+// Memory allocates the bodies of all queues' large messages within the process's memory limit. It is safe for concurrent use.
+type Memory = bodies.Memory
+
+// NewMemory divides a limit in bytes. prefetch is the sum over all queues.
+func NewMemory(limit int64, prefetch int) *Memory {
+	return bodies.NewMemory(bodies.Divide(limit, prefetch))
 }
+
+// UseMemory limits the bodies of consumers. Call it before Consume.
+func (b *Broker) UseMemory(m *Memory) { b.window.store = bodies.NewStore(m, b.queue) }
 
 // Disconnect closes conn, which fails every call that waits on it. It does not wait long for an unresponsive broker.
 func Disconnect(conn *Connection) { _ = conn.CloseDeadline(time.Now().Add(CloseTimeout)) }

@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"rabbitonce/proxy/broker/internal/bodies"
+	"rabbitonce/proxy/broker/internal/wire"
 )
 
 const consumerTag = "rabbitonce"
@@ -32,7 +35,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 		return nil, err
 	}
 	b.window.full = prefetch
-	b.window.store.clear()
+	b.window.store.Clear()
 	if err := b.window.awaitRoomForSession(ctx); err != nil {
 		b.turn.release()
 		return nil, err
@@ -127,8 +130,13 @@ func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, false) }
 // Close closes the channel. The broker requeues unsettled deliveries.
 func (c *Consumer) Close() {
 	_ = c.ch.Close()
-	c.window.store.clear()
-	c.window.store.memory.withdraw(c.window.store)
+	c.window.store.Clear()
+	c.window.store.Withdraw()
+}
+
+// IsUndecodable reports whether d has lost its properties. It must then be neither processed nor acked.
+func (c *Consumer) IsUndecodable(d *Delivery) bool {
+	return len(d.MessageId) == bodies.SecretSize && d.MessageId == string(c.window.store.Secret[:])
 }
 
 // EndCause returns why the consumer ended, with the broker's message if there is one.
@@ -151,7 +159,7 @@ func (c *Consumer) EndCause() error {
 
 // StreamOffset names both a header of every delivery from a stream and a consumer argument that only streams accept
 // (https://www.rabbitmq.com/docs/streams#consuming).
-const StreamOffset = "x-stream-offset"
+const StreamOffset = wire.StreamOffsetHeader
 
 // IsStream asks the broker whether the queue is a stream.
 func (c *Consumer) IsStream() bool {
@@ -175,15 +183,13 @@ const (
 	ArrivalLimit = 3
 )
 
-const deliveryCountHeader = "x-delivery-count"
-
 // DeliveryCount is how often a quorum queue has delivered the message before. It is not an attempt count. On a first
 // delivery the header could only be the publisher's, so it is ignored.
 func DeliveryCount(d *Delivery) int64 {
 	if !d.Redelivered {
 		return 0
 	}
-	switch n := d.Headers[deliveryCountHeader].(type) {
+	switch n := d.Headers[wire.DeliveryCountHeader].(type) {
 	case int64:
 		return n
 	case int32:

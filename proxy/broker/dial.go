@@ -13,6 +13,8 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/broker/internal/bodies"
+	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
 )
 
@@ -50,8 +52,8 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 	return c.Connection, nil
 }
 
-// dial takes the pooledConn that the connection is for, or nil.
-func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *pooledConn) (*Connection, error) {
+// dial takes the consumers of a pooled connection, or nil.
+func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consumers) (*Connection, error) {
 	cfg, err := b.config()
 	if err != nil {
 		return nil, NewError(endSettings, err)
@@ -87,7 +89,7 @@ func (b *Broker) DialHost(
 }
 
 func (b *Broker) dialHost(
-	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration, pooled *pooledConn,
+	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration, pooled *wire.Consumers,
 ) (*Connection, error) {
 	login, err := cfg.Login(e)
 	if err != nil {
@@ -97,8 +99,8 @@ func (b *Broker) dialHost(
 	if err != nil {
 		return nil, NewError(endUnreachable, err)
 	}
-	watched := &heartbeatConn{Conn: raw, address: e.Address(), timeout: silenceLimit(heartbeat), watchWrites: purpose == forConsuming}
-	watched.onFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
+	watched := wire.NewHeartbeatConn(raw, e.Address(), wire.SilenceLimit(wire.Heartbeat), purpose == forConsuming)
+	watched.OnFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // shutdown interrupts the handshake
 	defer stop()
 	_ = watched.SetDeadline(time.Now().Add(timeout))
@@ -110,13 +112,16 @@ func (b *Broker) dialHost(
 			_ = raw.Close()
 			return nil, err
 		}
-		conn, alert = secured, secured.alert
+		conn, alert = secured, secured.Alert
 	}
-	if purpose == ForService {
-		conn = newBatchConn(conn)
-	} else if purpose != ForPublishing {
-		frames := newFrameConn(conn, bodyStoreFor(purpose))
-		conn, frames.pooled = frames, pooled
+	switch purpose {
+	case ForPublishing:
+	case ForService:
+		conn = wire.NewBatchConn(conn)
+	case ForKeepAlive:
+		conn = wire.NewFrameConn(conn, bodies.Discarding(), pooled)
+	default:
+		conn = wire.NewFrameConn(conn, nil, pooled)
 	}
 	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
 	if err != nil {
@@ -125,7 +130,7 @@ func (b *Broker) dialHost(
 		_ = conn.Close()
 		return nil, loginError(err, login, e.TLS)
 	}
-	watched.setTimeout(silenceLimit(opened.Config.Heartbeat))
+	watched.SetTimeout(wire.SilenceLimit(opened.Config.Heartbeat))
 	return opened, nil
 }
 
@@ -146,7 +151,7 @@ func openConnection(conn net.Conn, vhost string, login config.Login, name, versi
 	}
 	return amqp.Open(conn, amqp.Config{
 		Vhost: vhost, SASL: []amqp.Authentication{notifyingAuth{auth, properties}}, Properties: properties,
-		Heartbeat: heartbeat, FrameSize: DefaultFrameSize, Locale: "en_US",
+		Heartbeat: wire.Heartbeat, FrameSize: DefaultFrameSize, Locale: "en_US",
 	})
 }
 

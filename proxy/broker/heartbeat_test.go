@@ -2,43 +2,120 @@ package broker
 
 import (
 	"context"
-	"errors"
+	"encoding/binary"
 	"io"
 	"net"
-	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rabbitonce/proxy/broker/internal/wire"
+	"rabbitonce/proxy/config"
 )
 
-// watchedPipe is a watched connection after its handshake, and the broker's end of it.
-func watchedPipe(t *testing.T, writes bool) (*heartbeatConn, net.Conn) {
-	t.Helper()
-	ours, theirs := net.Pipe()
-	t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
-	c := &heartbeatConn{Conn: ours, timeout: heartbeat, watchWrites: writes}
-	if err := c.SetDeadline(time.Time{}); err != nil {
-		t.Fatal(err)
-	}
-	return c, theirs
+// A broker's side of a connection, as far as these tests go: it opens connections and channels, sends heartbeats, and stops
+// reading or sending on demand. The frames are those of https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, section 4.2.
+
+const frameOfMethod, frameOfHeader, frameOfHeartbeat = 1, 2, 8
+
+func frame(kind byte, channel uint16, payload []byte) []byte {
+	f := binary.BigEndian.AppendUint16([]byte{kind}, channel)
+	f = binary.BigEndian.AppendUint32(f, uint32(len(payload)))
+	return append(append(f, payload...), 0xCE)
 }
 
-// longestSilence is when a silent broker must have been noticed.
-const longestSilence = heartbeat + heartbeat/5
+func method(channel, class, id uint16, arguments ...byte) []byte {
+	payload := binary.BigEndian.AppendUint16(nil, class)
+	return frame(frameOfMethod, channel, append(binary.BigEndian.AppendUint16(payload, id), arguments...))
+}
 
-func TestASilentBrokerIsNoticed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, _ := watchedPipe(t, false)
-		began := time.Now()
-		_, err := c.Read(make([]byte, 10))
-		if err == nil || !strings.Contains(err.Error(), "heartbeat") {
-			t.Errorf("read: %v", err)
+func long(s string) string { return string(binary.BigEndian.AppendUint32(nil, uint32(len(s)))) + s }
+
+// readFrame reads one frame of the client.
+func readFrame(t *testing.T, conn net.Conn) {
+	head := make([]byte, 7)
+	if _, err := io.ReadFull(conn, head); err != nil {
+		t.Errorf("read frame: %v", err)
+		return
+	}
+	if _, err := io.CopyN(io.Discard, conn, int64(binary.BigEndian.Uint32(head[3:]))+1); err != nil {
+		t.Errorf("read frame: %v", err)
+	}
+}
+
+// acceptConnection does the broker's part until the first channel is open.
+func acceptConnection(t *testing.T, conn net.Conn, interval time.Duration) {
+	send := func(b []byte) {
+		if _, err := conn.Write(b); err != nil {
+			t.Errorf("write frame: %v", err)
 		}
-		if silence := time.Since(began); silence < heartbeat || silence > longestSilence {
-			t.Errorf("noticed after %v", silence)
-		}
-	})
+	}
+	if _, err := io.ReadFull(conn, make([]byte, 8)); err != nil {
+		t.Errorf("read header: %v", err)
+	}
+	start := append([]byte{0, 9, 0, 0, 0, 0}, long("PLAIN")...)
+	send(method(0, 10, 10, append(start, long("en_US")...)...))
+	readFrame(t, conn)                                                         // start-ok
+	send(method(0, 10, 30, 0, 100, 0, 2, 0, 0, 0, byte(interval/time.Second))) // tune
+	readFrame(t, conn)                                                         // tune-ok
+	readFrame(t, conn)                                                         // open
+	send(method(0, 10, 41, 0))
+	readFrame(t, conn) // channel.open
+	send(method(1, 20, 11, 0, 0, 0, 0))
+}
+
+// TestAStalledBrokerEndsTheConnection holds the AMQP library to it: it must not hang with the write that it
+// waits for. In real time: a library's goroutine that waits for a lock stops the clock of a bubble.
+func TestAStalledBrokerEndsTheConnection(t *testing.T) {
+	const timeout = 300 * time.Millisecond
+	for name, heartbeats := range map[string]bool{"sends heartbeats and reads nothing": true, "does nothing": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ours, theirs := net.Pipe()
+			ended := make(chan struct{})
+			brokerEnded := make(chan struct{})
+			go func() {
+				defer close(brokerEnded)
+				acceptConnection(t, theirs, wire.Heartbeat)
+				beat := time.NewTicker(timeout / 3)
+				defer beat.Stop()
+				for heartbeats {
+					select {
+					case <-ended:
+						return
+					case <-beat.C:
+						_, _ = theirs.Write(frame(frameOfHeartbeat, 0, nil))
+					}
+				}
+			}()
+			watched := wire.NewHeartbeatConn(ours, "", timeout, true)
+			conn, err := openConnection(watched, "/", config.Login{Username: "u", Password: "p"}, "test", "test")
+			if err != nil {
+				t.Fatal(err)
+			}
+			ch, err := conn.Channel()
+			if err != nil {
+				t.Fatal(err)
+			}
+			closed := ch.NotifyClose(make(chan *AMQPError, 1))
+			acked := make(chan error, 1)
+			go func() { acked <- ch.Ack(1, false) }()
+			select {
+			case notice := <-closed:
+				if notice == nil || EndReasonOf(ChannelEnd(notice)) != endNetwork {
+					t.Errorf("the notice is %v", notice)
+				}
+			case <-time.After(wire.Heartbeat):
+				t.Error("nobody noticed")
+			}
+			_, _ = ours.Close(), theirs.Close()
+			if err := <-acked; err == nil {
+				t.Error("the ack was written")
+			}
+			close(ended)
+			<-brokerEnded
+		})
+	}
 }
 
 // Catches: a connection dropped for a short hold of its traffic, because a healthy broker was already silent for almost an interval.
@@ -68,156 +145,4 @@ func TestSilenceLastsTwoIntervalsBeyondAHealthyOne(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestHeartbeatsKeepAConnection: whatever the library does with its own deadline.
-func TestHeartbeatsKeepAConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, broker := watchedPipe(t, true)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			for range 20 {
-				time.Sleep(heartbeat - time.Millisecond)
-				_, _ = broker.Write([]byte("beat"))
-			}
-			_ = broker.Close()
-		}()
-		got, buffer := 0, make([]byte, 4)
-		for {
-			n, err := c.Read(buffer)
-			got += n
-			if errors.Is(err, io.EOF) {
-				break
-			}
-			if err != nil {
-				t.Fatalf("after %d bytes: %v", got, err)
-			}
-			if err := c.SetReadDeadline(time.Now().Add(time.Millisecond)); err != nil { // not ours to keep
-				t.Fatal(err)
-			}
-		}
-		if <-done; got != 80 {
-			t.Errorf("%d bytes", got)
-		}
-	})
-}
-
-// slowConn answers the first read with a missed deadline, as after the process was stopped: the bytes were there.
-type slowConn struct {
-	net.Conn
-	missed bool
-}
-
-func (c *slowConn) Read(p []byte) (int, error) {
-	if !c.missed {
-		c.missed = true
-		return 0, os.ErrDeadlineExceeded
-	}
-	return c.Conn.Read(p)
-}
-
-func TestWhatCameWhileTheProcessWasStoppedIsRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, broker := watchedPipe(t, false)
-		c.Conn = &slowConn{Conn: c.Conn}
-		go func() { _, _ = broker.Write([]byte("beat")) }()
-		if n, err := c.Read(make([]byte, 10)); n != 4 || err != nil {
-			t.Errorf("%d bytes, %v", n, err)
-		}
-	})
-}
-
-func TestAStalledWriteIsNoticed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, _ := watchedPipe(t, true)
-		began := time.Now()
-		_, err := c.Write([]byte("ack"))
-		if err == nil || !strings.Contains(err.Error(), "took no data") {
-			t.Errorf("write: %v", err)
-		}
-		if still := time.Since(began); still < heartbeat || still > longestSilence {
-			t.Errorf("noticed after %v", still)
-		}
-	})
-}
-
-// TestASlowWriteGoesOn: a large message over a slow line takes as long as it takes.
-func TestASlowWriteGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, broker := watchedPipe(t, true)
-		read := make(chan string, 1)
-		go func() {
-			var all []byte
-			for one := make([]byte, 1); len(all) < 5; {
-				time.Sleep(heartbeat - time.Second)
-				n, _ := broker.Read(one)
-				all = append(all, one[:n]...)
-			}
-			read <- string(all)
-		}()
-		if n, err := c.Write([]byte("large")); n != 5 || err != nil {
-			t.Errorf("%d bytes, %v", n, err)
-		}
-		if got := <-read; got != "large" {
-			t.Errorf("the broker got %q", got)
-		}
-	})
-}
-
-// TestABlockedPublisherWaits: the broker stops reading from publishers while an alarm is on, and keeps sending heartbeats.
-func TestABlockedPublisherWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, broker := watchedPipe(t, false)
-		go func() {
-			time.Sleep(time.Hour)
-			_, _ = broker.Read(make([]byte, 10))
-		}()
-		if n, err := c.Write([]byte("letter")); n != 6 || err != nil {
-			t.Errorf("%d bytes, %v", n, err)
-		}
-	})
-}
-
-// TestTheEndOfReadingEndsWriting: the library closes a connection only after a write in progress has returned.
-func TestTheEndOfReadingEndsWriting(t *testing.T) {
-	for _, writes := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			c, _ := watchedPipe(t, writes)
-			wrote := make(chan error, 1)
-			go func() {
-				_, err := c.Write([]byte("ack"))
-				wrote <- err
-			}()
-			if _, err := c.Read(make([]byte, 1)); err == nil {
-				t.Error("read: no error")
-			}
-			if err := <-wrote; err == nil {
-				t.Error("write: no error")
-			}
-			if _, err := c.Write([]byte("ack")); err == nil {
-				t.Error("a later write: no error")
-			}
-		})
-	}
-}
-
-// TestDeadlinesOfAnOrderlyCloseHold: CloseDeadline must not take longer than it is given.
-func TestDeadlinesOfAnOrderlyCloseHold(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, _ := watchedPipe(t, true)
-		began := time.Now()
-		if err := c.SetDeadline(time.Now().Add(CloseTimeout)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.Write([]byte("close")); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("write: %v", err)
-		}
-		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("read: %v", err)
-		}
-		if took := time.Since(began); took != CloseTimeout {
-			t.Errorf("took %v", took)
-		}
-	})
 }

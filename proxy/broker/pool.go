@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
 )
 
@@ -62,7 +63,7 @@ func newLink(dialer *Broker, purpose Purpose) *link {
 
 // join returns a seat on an open connection. Callers that waited for a dial share its failure: otherwise each would wait for the
 // timeouts of all before it.
-func (l *link) join(ctx context.Context, store *bodyStore) (*seat, error) {
+func (l *link) join(ctx context.Context, store *bodies.Store) (*seat, error) {
 	earlier := l.failure.Load()
 	if err := l.turn.take(ctx); err != nil {
 		return nil, err

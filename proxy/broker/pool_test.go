@@ -13,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
@@ -120,10 +121,10 @@ func TestUndecodableAgreesWithTheLibrary(t *testing.T) {
 	}
 	for excess := range 2 {
 		for name, table := range map[string]string{
-			"nested tables": nest(maxNesting+excess, ""),
-			"nested array":  nest(maxNesting-1+excess, "\x01aA"+long("")),
-			"long table":    fields(maxElements + excess),
-			"long array":    "\x01aA" + long(strings.Repeat("V", maxElements+excess)),
+			"nested tables": nest(wire.MaxNesting+excess, ""),
+			"nested array":  nest(wire.MaxNesting-1+excess, "\x01aA"+long("")),
+			"long table":    fields(wire.MaxElements + excess),
+			"long array":    "\x01aA" + long(strings.Repeat("V", wire.MaxElements+excess)),
 			"frame size":    "\x01aS" + long(strings.Repeat("x", DefaultFrameSize-33+excess)),
 			"field type":    "\x01a" + "V?"[excess:][:1],
 		} {
@@ -146,14 +147,13 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 		t.Fatal(err)
 	}
 	const channel = 2 // the first checks the queue
-	method := rawFrame(methodFrame, []byte(basicDeliver+"\x0a"+consumerTag+eight+"\x00\x00\x00"))
-	header := rawFrame(contentHeader, content(1<<13, long(table)))
-	method[2], header[2] = channel, channel
+	basicDeliver := method(channel, 60, 60, []byte("\x0a"+consumerTag+"12345678\x00\x00\x00")...)
+	header := frame(frameOfHeader, channel, append([]byte{1: 60, 12: 1 << 5, 13: 0}, long(table)...)) // no body, and only headers
 	deliver := func(c *Consumer, err error) (marked, arrived bool) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = server.Write(append(method, header...)) // fails if the library hangs up
+		_, _ = server.Write(append(basicDeliver, header...)) // fails if the library hangs up
 		d, arrived := <-c.Deliveries
 		return c.IsUndecodable(&d), arrived
 	}

@@ -1,14 +1,15 @@
 package broker
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/broker/internal/bodies"
+	"rabbitonce/proxy/broker/internal/wire"
 )
 
 // channelsPerSeat allows for a consumer, a count of its queue and a probe at the same time.
@@ -20,10 +21,8 @@ type pooledConn struct {
 	shared      bool
 	afterBreak  bool              // a queue has broken an earlier connection of the same link
 	closeNotice func() *AMQPError // waits until the connection has ended; nil after Disconnect
-	frameSize   atomic.Int64      // as negotiated; 0 during the handshake
-
-	mu     sync.Mutex
-	stores map[string]*bodyStore // by the tag of a seat
+	consumers   wire.Consumers
+	seats       int // guarded by the turn of its link
 }
 
 // seat is a queue's place on a connection.
@@ -33,40 +32,27 @@ type seat struct {
 }
 
 func (b *Broker) dialPooled(ctx context.Context, purpose Purpose) (_ *pooledConn, err error) {
-	c := &pooledConn{stores: map[string]*bodyStore{}}
-	if c.Connection, err = b.dial(ctx, purpose, c); err != nil {
+	c := &pooledConn{}
+	if c.Connection, err = b.dial(ctx, purpose, &c.consumers); err != nil {
 		return nil, b.Advise(err)
 	}
-	c.frameSize.Store(int64(c.Config.FrameSize))
+	c.consumers.FrameSize.Store(int64(c.Config.FrameSize))
 	closed := c.NotifyClose(make(chan *AMQPError, 1))
 	c.closeNotice = sync.OnceValue(func() *AMQPError { return <-closed })
 	return c, nil
 }
 
 // isFull reports whether a further queue could exceed the broker's channel_max.
-func (c *pooledConn) isFull() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.stores) >= int(c.Config.ChannelMax)/channelsPerSeat
-}
+func (c *pooledConn) isFull() bool { return c.seats >= int(c.Config.ChannelMax)/channelsPerSeat }
 
-func (c *pooledConn) addSeat(store *bodyStore) *seat {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *pooledConn) addSeat(store *bodies.Store) *seat {
+	c.seats++
 	s := &seat{conn: c, tag: consumerTag}
 	if c.shared {
-		s.tag = fmt.Sprintf("%s.%d", consumerTag, len(c.stores)+1)
+		s.tag = fmt.Sprintf("%s.%d", consumerTag, c.seats)
 	}
-	c.stores[s.tag] = store
+	c.consumers.Add(s.tag, store)
 	return s
-}
-
-// storeOf returns nil for the consumer of a probe. It goes by the tag, because the library does not reveal channel numbers.
-func (c *pooledConn) storeOf(tag []byte) *bodyStore {
-	tag, _, _ = bytes.Cut(tag, []byte("-"))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.stores[string(tag)]
 }
 
 // suspects reports whether the queue may have broken this closed connection. If the broker names a queue, the others are cleared,

@@ -63,7 +63,7 @@ func QueueType(conn *Connection, queue string) (string, error) {
 	}
 	// Other words than RabbitMQ's come from a broker that only borrows the name, and may ignore the offset.
 	if HasCode(err, PreconditionFailed) && refusesArgument(err, "x-priority") && !queueTypePattern.MatchString(err.Error()) {
-		if err = consume(Table{"x-stream-offset": "next"}); err == nil {
+		if err = consume(Table{StreamOffset: "next"}); err == nil {
 			return TypeStream, nil
 		}
 	}

@@ -6,14 +6,12 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"rabbitonce/proxy/broker/internal/wire"
 )
 
-const (
-	// maxBacklog bounds the memory of messages that were read ahead. One message may exceed it.
-	maxBacklog = 1 << 20
-	// batchTimeout ends a batch that does not fill: messages may have expired, or gone to another client.
-	batchTimeout = 2 * time.Second
-)
+// batchTimeout ends a batch that does not fill: messages may have expired, or gone to another client.
+const batchTimeout = 2 * time.Second
 
 // batch is a consumer for a fixed number of messages. Acks wait for its end, because each would admit another message.
 type batch struct {
@@ -54,7 +52,7 @@ func (s *Source) ReadAhead(n int) error {
 	s.work.Go(func() {
 		defer close(b.deliveries)
 		for d := range arriving {
-			if s.backlog.add(Footprint(&d)) {
+			if s.backlog.Add(Footprint(&d)) {
 				b.deliveries <- &d
 			}
 		}
@@ -71,7 +69,7 @@ func (s *Source) TakeAhead() (*Delivery, error) {
 			if !open {
 				return nil, s.endBatch()
 			}
-			s.backlog.add(-Footprint(d))
+			s.backlog.Add(-Footprint(d))
 			if b.left--; b.left == 0 {
 				b.cancel()
 				return d, s.endBatch()
@@ -118,56 +116,11 @@ func valueFootprint(value any) int {
 	return size
 }
 
-// backlog pauses the reading of a socket while too many bytes wait to be taken. RabbitMQ has no prefetch by bytes, and the AMQP
-// library buffers whatever arrives.
-type backlog struct {
-	changed *sync.Cond
-	bytes   int
-	closed  bool
-}
-
-// add reports false after close.
-func (b *backlog) add(bytes int) bool {
-	b.changed.L.Lock()
-	defer b.changed.L.Unlock()
-	b.bytes += bytes
-	b.changed.Broadcast()
-	return !b.closed
-}
-
-func (b *backlog) close() {
-	b.changed.L.Lock()
-	defer b.changed.L.Unlock()
-	b.closed = true
-	b.changed.Broadcast()
-}
-
-func (b *backlog) awaitRoom() (waited bool) {
-	b.changed.L.Lock()
-	defer b.changed.L.Unlock()
-	for ; b.bytes > maxBacklog && !b.closed; waited = true {
-		b.changed.Wait()
-	}
-	return waited
-}
-
 // pacedBy returns a Broker whose connections obey the backlog.
-func (b *Broker) pacedBy(backlog *backlog) *Broker {
+func (b *Broker) pacedBy(backlog *wire.Backlog) *Broker {
 	connect := func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 		conn, err := b.dialTCP(ctx, address, timeout)
-		return pacedConn{conn, backlog}, err
+		return backlog.Pace(conn), err
 	}
 	return &Broker{config: b.config, version: b.version, connect: connect}
-}
-
-type pacedConn struct {
-	net.Conn
-	backlog *backlog
-}
-
-func (c pacedConn) Read(p []byte) (int, error) {
-	if c.backlog.awaitRoom() {
-		_ = c.SetReadDeadline(time.Now().Add(silenceLimit(heartbeat))) // the pause was not the broker's silence
-	}
-	return c.Conn.Read(p)
 }

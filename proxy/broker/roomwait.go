@@ -2,13 +2,11 @@ package broker
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker/internal/bodies"
 )
 
 // patience is how long a queue waits for room before that is reported, and its other messages go on.
@@ -44,7 +42,7 @@ func (w *window) reportLater(size int64) (end func()) {
 	reporting.Add(1)
 	timer := time.AfterFunc(patience, func() {
 		defer reporting.Done()
-		w.report(w.store.memory.shortage(size))
+		w.report(w.store.Shortage(size))
 	})
 	return func() {
 		if !timer.Stop() {
@@ -54,36 +52,12 @@ func (w *window) reportLater(size int64) (end func()) {
 	}
 }
 
-func (m *Memory) shortage(size int64) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	mib := func(size int64) string { return fmt.Sprintf("%.1f MiB", float64(size)/(1<<20)) }
-	var holders []string
-	for owner, held := range m.holdersLocked() {
-		holders = append(holders, owner.queue+" holds "+mib(held))
-	}
-	slices.Sort(holders)
-	const named = 5
-	if len(holders) > named {
-		holders = append(holders[:named], "and others hold more")
-	}
-	return fmt.Errorf("%s; if this lasts, raise the memory limit and GOMEMLIMIT",
-		strings.Join(slices.Insert(holders, 0, fmt.Sprintf("no room for %s of the %s for large messages", mib(size), mib(m.shared))), ", "))
-}
-
 // hasRoom reports whether a prefetch of messages like the skipped ones fits, and if so keeps the room.
 func (w *window) hasRoom() bool {
-	memory := w.store.memory
 	if w.wait.unordered && time.Since(w.wait.since) >= patience { // settle for fewer
-		w.lowered = int(max(1, min(int64(w.lowered), memory.leftByOthers(w.store)/w.wait.size)))
+		w.lowered = int(max(1, min(int64(w.lowered), w.store.LeftByOthers()/w.wait.size)))
 	}
-	return memory.reserve(w.store, min(w.wait.size*int64(max(w.lowered, 1)), memory.alone))
-}
-
-func (m *Memory) leftByOthers(owner *bodyStore) int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.shared - m.used + m.holdersLocked()[owner]
+	return w.store.Reserve(min(w.wait.size*int64(max(w.lowered, 1)), w.store.Alone))
 }
 
 // awaitRoom ends the wait when there is room. If the queue may go on without, it returns after patience at the latest.
@@ -91,18 +65,18 @@ func (w *window) awaitRoom(ctx context.Context, mayGoOn bool) error {
 	if w.wait.size == 0 {
 		return nil
 	}
-	polls := backoff.Backoff{First: 10 * time.Millisecond, Last: roomInterval}
+	polls := backoff.Backoff{First: 10 * time.Millisecond, Last: bodies.RoomInterval}
 	for !w.hasRoom() {
 		if mayGoOn && time.Since(w.wait.since) >= patience {
 			w.wait.goesOn = true
 			return nil
 		}
 		if err := backoff.Sleep(ctx, polls.Next()); err != nil {
-			w.store.memory.withdraw(w.store)
+			w.store.Withdraw()
 			return err
 		}
 	}
-	w.store.memory.use(w.store)
+	w.store.Use()
 	w.endWait()
 	return nil
 }
@@ -116,14 +90,14 @@ func (w *window) endWait() {
 // awaitRoomForSession precedes a session. Without room it would skip the same messages again, so it does not wait only if that
 // leaves them within ReturnsLimit.
 func (w *window) awaitRoomForSession(ctx context.Context) error {
-	if size := w.store.shed.Swap(0); size > 0 {
+	if size := w.store.Shed.Swap(0); size > 0 {
 		w.want(size)
 	}
 	w.wait.goesOn = false
 	if err := w.awaitRoom(ctx, w.wait.unordered && w.wait.returns+1 < ReturnsLimit); err != nil || !w.wait.goesOn {
 		return err
 	}
-	w.store.memory.withdraw(w.store)
+	w.store.Withdraw()
 	w.endWait()
 	w.lowered = 0
 	return nil
@@ -145,9 +119,6 @@ func (c *Consumer) HasRoom() bool { return c.window.hasRoom() }
 // Shed frees the body and headers of a delivery, which must then be neither processed nor acked. The next session waits for as
 // much room as the queue holds now. Any goroutine may call it.
 func (c *Consumer) Shed(d *Delivery) {
-	store := c.window.store
-	store.memory.mu.Lock()
-	defer store.memory.mu.Unlock()
-	store.shed.Store(max(store.shed.Load(), store.memory.holdersLocked()[store]))
+	c.window.store.NoteShed()
 	d.Body, d.Headers = nil, nil
 }

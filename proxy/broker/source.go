@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker/internal/wire"
 )
 
 // requeueTimeout bounds the wait for requeued messages to be ready again: another client may take them meanwhile.
@@ -28,18 +29,18 @@ type Source struct {
 	acks     unappliedAcks
 	batch    *batch // nil unless messages are being read ahead
 	batches  int    // how many were started
-	backlog  backlog
+	backlog  *wire.Backlog
 	work     sync.WaitGroup // the goroutines of the batch
 }
 
 // OpenSource connects and returns how many messages are ready. If ctx ends during the call, the connection is closed.
 func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready int, err error) {
-	s = &Source{queue: queue, grants: b.Grants(), backlog: backlog{changed: sync.NewCond(new(sync.Mutex))}}
+	s = &Source{queue: queue, grants: b.Grants(), backlog: wire.NewBacklog()}
 	s.isQuorum = sync.OnceValue(func() bool {
 		kind, _ := QueueType(s.Conn, queue) // Take reports what is wrong
 		return kind == TypeQuorum
 	})
-	if s.Conn, err = b.pacedBy(&s.backlog).Dial(ctx, "redrive"); err != nil {
+	if s.Conn, err = b.pacedBy(s.backlog).Dial(ctx, "redrive"); err != nil {
 		return nil, 0, fmt.Errorf("connect: %w", err)
 	}
 	stop := context.AfterFunc(ctx, s.Abort)
@@ -105,7 +106,7 @@ func (s *Source) endCause(err error) error {
 
 // Abort closes the connection, which fails a call that waits for the broker.
 func (s *Source) Abort() {
-	s.backlog.close()
+	s.backlog.Close()
 	Disconnect(s.Conn)
 }
 

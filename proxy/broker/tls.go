@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,15 +8,14 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
+	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
 )
 
 // startTLS reads the certificate files again and does the TLS handshake.
-func startTLS(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, address string) (*alertConn, error) {
+func startTLS(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, address string) (*wire.AlertConn, error) {
 	settings, err := cfg.TLSFiles().Load(address)
 	if err != nil {
 		return nil, NewError(endSettings, err)
@@ -26,7 +24,7 @@ func startTLS(ctx context.Context, cfg *config.BrokerConfig, plain net.Conn, add
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, &Error{reason: endTLS, err: fmt.Errorf("tls handshake: %w", err), hint: handshakeHint(err, settings.ServerName)}
 	}
-	return newAlertConn(conn), nil
+	return wire.NewAlertConn(conn), nil
 }
 
 // handshakeHint names the variable to check after a failed TLS handshake.
@@ -49,11 +47,10 @@ func handshakeHint(err error, serverName string) string {
 // lostAlertHint applies when a connection reset has overtaken the broker's alert.
 const lostAlertHint = "the broker may require a client certificate, or refuse this one: check RABBITMQ_TLS_CERT_FILE and the broker's log"
 
-// alertHint explains a TLS alert from the broker; "" if err is none. It matches text because with TLS 1.3 the alert arrives
-// after the client's handshake, and the AMQP library passes on only its text (https://pkg.go.dev/crypto/tls#AlertError).
+// alertHint explains a TLS alert from the broker; "" if err is none.
 func alertHint(err error) string {
 	switch text := err.Error(); {
-	case !strings.Contains(text, "remote error: tls: "):
+	case !wire.IsAlert(err):
 		return ""
 	case strings.Contains(text, "expired certificate"):
 		return "the client certificate has expired: renew RABBITMQ_TLS_CERT_FILE"
@@ -61,56 +58,4 @@ func alertHint(err error) string {
 		return "the broker does not accept the client certificate: check RABBITMQ_TLS_CERT_FILE and the authorities that the broker trusts"
 	}
 	return "the broker refused the handshake and may require a client certificate: check RABBITMQ_TLS_CERT_FILE and the broker's log"
-}
-
-// alertTimeout is how long a failed write waits for the reader to receive an alert.
-const alertTimeout = 500 * time.Millisecond
-
-// alertConn is a TLS connection whose failed writes return the broker's alert. A broker may refuse the client certificate
-// after the handshake (RFC 8446, 4.4.2.4): it sends an alert and closes, and a write would report only the reset. Safe for
-// one reader and one writer.
-type alertConn struct {
-	net.Conn
-	accepted atomic.Bool // the broker has sent data
-	once     sync.Once
-	readDone chan struct{} // closed once readErr is set
-	readErr  error
-}
-
-func newAlertConn(c net.Conn) *alertConn { return &alertConn{Conn: c, readDone: make(chan struct{})} }
-
-func (c *alertConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if n > 0 {
-		c.accepted.Store(true)
-	}
-	if err != nil {
-		c.once.Do(func() { c.readErr = err; close(c.readDone) })
-	}
-	return n, err
-}
-
-func (c *alertConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	if err == nil || c.accepted.Load() {
-		return n, err
-	}
-	select {
-	case <-c.readDone:
-		return n, cmp.Or(c.alert(), err)
-	case <-time.After(alertTimeout):
-		return n, err
-	}
-}
-
-// alert returns the alert that ended reading, or nil.
-func (c *alertConn) alert() error {
-	select {
-	case <-c.readDone:
-		if alertHint(c.readErr) != "" {
-			return c.readErr
-		}
-	default:
-	}
-	return nil
 }

@@ -3,6 +3,8 @@ package broker
 import (
 	"cmp"
 	"sync/atomic"
+
+	"rabbitonce/proxy/broker/internal/bodies"
 )
 
 // Fit says whether there was memory for the body of a delivery.
@@ -18,7 +20,7 @@ const (
 // window lowers a queue's prefetch while its bodies are too large for the configured one. RabbitMQ has no prefetch in bytes.
 // It outlives sessions, and is used by one at a time.
 type window struct {
-	store   *bodyStore
+	store   *bodies.Store
 	full    int // the configured prefetch
 	lowered int // 0: the prefetch is full
 	small   int // deliveries in a row that would have fitted with a higher prefetch
@@ -70,8 +72,8 @@ func (w *window) prefetch() int {
 
 // AttachBody must be called for each delivery before its body is used. The size of a large message includes its headers.
 func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
-	w, memory := c.window, c.window.store.memory
-	d.Body, size = w.store.redeem(d.Body)
+	w := c.window
+	d.Body, size = w.store.Redeem(d.Body)
 	if DeliveryCount(d) < ReturnsLimit {
 		w.start = startOver
 	}
@@ -82,7 +84,7 @@ func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 	case d.Body != nil || size == 0:
 		w.noteAttached(size)
 		return size, Fits
-	case size > memory.alone:
+	case size > w.store.Alone:
 		return size, FitsNever
 	}
 	w.want(size)
@@ -91,13 +93,13 @@ func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 }
 
 // DropBody replaces AttachBody for a delivery that will not be processed.
-func (c *Consumer) DropBody(d *Delivery) { c.window.store.redeem(d.Body) }
+func (c *Consumer) DropBody(d *Delivery) { c.window.store.Redeem(d.Body) }
 
 // LowerPrefetch makes the next consumer ask for as many as fit, after d had no room. It is not for ordered queues.
 func (c *Consumer) LowerPrefetch(d *Delivery) {
 	w := c.window
 	w.wait.unordered = true
-	w.lowered = int(max(1, min(w.store.memory.shared/w.wait.size, int64(w.prefetch()), int64(c.prefetch)*3/4)))
+	w.lowered = int(max(1, min(w.store.Shared/w.wait.size, int64(w.prefetch()), int64(c.prefetch)*3/4)))
 	if DeliveryCount(d) > 0 { // take no further chance with its delivery limit
 		w.lowered = 1
 	}
@@ -109,8 +111,8 @@ func (w *window) noteAttached(size int64) {
 		return
 	}
 	fitting := w.full
-	if memory := w.store.memory; size >= memory.large { // beside the bodies that the current consumer still holds
-		fitting = int(min(memory.shared/size-int64(w.lowered), int64(w.full)))
+	if size >= w.store.Large { // beside the bodies that the current consumer still holds
+		fitting = int(min(w.store.Shared/size-int64(w.lowered), int64(w.full)))
 	}
 	if w.small == 0 || fitting < w.raised {
 		w.raised = fitting

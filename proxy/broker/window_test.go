@@ -1,10 +1,19 @@
 package broker
 
-import "testing"
+import (
+	"context"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/proxy/broker/internal/bodies"
+	"rabbitonce/proxy/broker/internal/wire"
+)
 
 func TestLoweredPrefetchRisesToWhatFits(t *testing.T) {
 	for size, want := range map[int64]int{100: 16, 1e6: 16, 5e6: 4, 20e6: 1} {
-		w := window{store: newBodyStore(NewMemory(57<<20, 16)), full: 16, lowered: 1}
+		w := window{store: bodies.NewStore(NewMemory(57<<20, 16), ""), full: 16, lowered: 1}
 		for range w.full {
 			w.noteAttached(size)
 		}
@@ -12,5 +21,46 @@ func TestLoweredPrefetchRisesToWhatFits(t *testing.T) {
 		if w.noteAttached(100); early != 1 || w.prefetch() != want {
 			t.Errorf("bodies of %d bytes: prefetch %d, then %d, want 1, then %d", size, early, w.prefetch(), want)
 		}
+	}
+}
+
+// Catches: a queue that goes on without room and so skips, wait after wait, messages that it has already returned.
+func TestAQueueGoesOnOnlyIfThatSparesReturnedMessages(t *testing.T) {
+	for name, c := range map[string]struct {
+		returns, ahead        int
+		ordered               bool
+		goesOn, startsWithout bool
+	}{
+		"first delivery":             {goesOn: true, startsWithout: true},
+		"returned once":              {returns: 1, goesOn: true},
+		"returned twice":             {returns: 2},
+		"other returned ones follow": {returns: 1, ahead: 1},
+		"ordered":                    {ordered: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := NewMemory(20<<20, 1)
+			held := bodies.NewStore(m, "").Allocate(6<<20, 6<<20)
+			w := &window{store: bodies.NewStore(m, ""), full: 8, requeued: c.ahead + 1}
+			consumer := &Consumer{window: w, prefetch: w.full}
+			d := &Delivery{Body: w.store.AppendToken(nil, nil, 8<<20), Redelivered: c.returns > 0, Headers: Table{wire.DeliveryCountHeader: int64(c.returns)}}
+			if consumer.AttachBody(d); !c.ordered {
+				consumer.LowerPrefetch(d)
+			}
+			returns := func(wait func(context.Context) error) bool {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				return wait(ctx) == nil
+			}
+			if got := returns(consumer.AwaitRoom); got != c.goesOn || consumer.GoesOn() != c.goesOn {
+				t.Errorf("%s: goes on: %t", name, got)
+			}
+			if got := returns(w.awaitRoomForSession); got != c.startsWithout {
+				t.Errorf("%s: the next session starts without room: %t", name, got)
+			}
+			runtime.KeepAlive(held)
+			if !returns(w.awaitRoomForSession) || consumer.GoesOn() {
+				t.Errorf("%s: still waits with room", name)
+			}
+		})
 	}
 }

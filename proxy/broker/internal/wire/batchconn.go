@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"bufio"
@@ -19,11 +19,11 @@ const (
 	lastBatchTimeout = 100 * time.Millisecond
 )
 
-// batchConn joins writes. The AMQP library writes each message by itself, which costs a system call here, and a wake-up and a disk
+// BatchConn joins writes. The AMQP library writes each message by itself, which costs a system call here, and a wake-up and a disk
 // sync in the broker. Only on a busy connection does a write wait for others.
 //
 // As with the socket's own buffer, a successful Write does not mean that the broker got the bytes: only a confirm does.
-type batchConn struct {
+type BatchConn struct {
 	net.Conn
 	written chan struct{} // has a token if there was a write since the flusher last looked
 	stop    func()        // ends the flusher and waits for it
@@ -33,9 +33,9 @@ type batchConn struct {
 	writes int // since the buffer was last sent
 }
 
-// newBatchConn starts a goroutine that runs until Close.
-func newBatchConn(conn net.Conn) *batchConn {
-	c := &batchConn{Conn: conn, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(conn, batchBytes)}
+// NewBatchConn starts a goroutine that runs until Close.
+func NewBatchConn(conn net.Conn) *BatchConn {
+	c := &BatchConn{Conn: conn, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(conn, batchBytes)}
 	var flusher sync.WaitGroup
 	closed := make(chan struct{})
 	flusher.Go(func() { c.flushUntil(closed) })
@@ -47,7 +47,7 @@ func newBatchConn(conn net.Conn) *batchConn {
 }
 
 // Write implements net.Conn. After a batch has failed, every Write returns its error.
-func (c *batchConn) Write(p []byte) (int, error) {
+func (c *BatchConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	select {
@@ -62,14 +62,14 @@ func (c *batchConn) Write(p []byte) (int, error) {
 }
 
 // Close sends the last batch first: when the broker ends a connection, the library writes its reply and closes at once.
-func (c *batchConn) Close() error {
+func (c *BatchConn) Close() error {
 	_ = c.SetWriteDeadline(time.Now().Add(lastBatchTimeout))
 	c.stop()
 	c.flush()
 	return c.Conn.Close()
 }
 
-func (c *batchConn) flushUntil(closed <-chan struct{}) {
+func (c *BatchConn) flushUntil(closed <-chan struct{}) {
 	previous := 0
 	for {
 		select {
@@ -86,7 +86,7 @@ func (c *batchConn) flushUntil(closed <-chan struct{}) {
 }
 
 // flush returns how many writes the batch had.
-func (c *batchConn) flush() (writes int) {
+func (c *BatchConn) flush() (writes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_ = c.buffer.Flush() // the buffer keeps the error, and a broken socket fails Read too
@@ -99,7 +99,7 @@ func (c *batchConn) flush() (writes int) {
 }
 
 // gather waits until the batch has that many writes, or gatherTimeout is over.
-func (c *batchConn) gather(writes int) {
+func (c *BatchConn) gather(writes int) {
 	timeout := time.After(gatherTimeout)
 	for !c.holds(writes) {
 		select {
@@ -110,14 +110,14 @@ func (c *batchConn) gather(writes int) {
 	}
 }
 
-func (c *batchConn) holds(writes int) bool {
+func (c *BatchConn) holds(writes int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.writes >= writes
 }
 
 // yieldToWriters lets other goroutines run for as long as that brings further writes.
-func (c *batchConn) yieldToWriters() {
+func (c *BatchConn) yieldToWriters() {
 	for range batchYields {
 		runtime.Gosched()
 		select {

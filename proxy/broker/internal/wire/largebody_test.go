@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"testing/iotest"
 
 	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/broker/internal/bodies"
 )
 
 func headerFrame(size int) []byte {
@@ -19,17 +21,21 @@ func headerFrame(size int) []byte {
 	return rawFrame(contentHeader, payload)
 }
 
-func tinyStore() *bodyStore { return newBodyStore(&Memory{large: 50, alone: 150, shared: 1 << 20}) }
+func storeWith(l bodies.Limits) *bodies.Store { return bodies.NewStore(bodies.NewMemory(l), "") }
+
+func tinyStore() *bodies.Store {
+	return storeWith(bodies.Limits{Large: 50, Alone: 150, Shared: 1 << 20})
+}
 
 // Catches: a body that is changed, swapped or cut, however it is divided into frames and reads.
 func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 	const heartbeatFrame = 8
 	rapid.Check(t, func(t *rapid.T) {
-		var bodies [][]byte
+		var all [][]byte
 		var sent []byte
 		for _, size := range rapid.SliceOfN(rapid.IntRange(0, 200), 1, 8).Draw(t, "sizes") {
 			body := rapid.SliceOfN(rapid.Byte(), size, size).Draw(t, "body")
-			bodies, sent = append(bodies, body), append(sent, headerFrame(size)...)
+			all, sent = append(all, body), append(sent, headerFrame(size)...)
 			for part := range slices.Chunk(body, rapid.IntRange(1, 200).Draw(t, "frame")) {
 				sent = slices.Concat(sent, rawFrame(heartbeatFrame, nil), rawFrame(contentBody, part))
 			}
@@ -38,7 +44,7 @@ func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 		if rapid.Bool().Draw(t, "slow") {
 			reader = iotest.OneByteReader(reader)
 		}
-		read, err := io.ReadAll(newFrameConn(readerConn{reader: reader}, store))
+		read, err := io.ReadAll(editing(reader, store))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,13 +53,13 @@ func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 			read = read[frameHeaderSize+len(payload)+1:]
 			return payload
 		}
-		for _, want := range bodies {
+		for _, want := range all {
 			var passed []byte
 			for size := int(binary.BigEndian.Uint64(next()[bodySizeAt:])); len(passed) < size; {
 				passed = append(passed, next()...)
 			}
-			got, size := store.redeem(passed)
-			if skipped := size > store.memory.alone; int(size) != len(want) || skipped && got != nil || !skipped && !bytes.Equal(got, want) {
+			got, size := store.Redeem(passed)
+			if skipped := size > store.Alone; int(size) != len(want) || skipped && got != nil || !skipped && !bytes.Equal(got, want) {
 				t.Fatalf("got %x of %d bytes, want %x", got, size, want)
 			}
 		}
@@ -64,7 +70,7 @@ func TestMalformedBodyFramesEndTheConnection(t *testing.T) {
 	unterminated := rawFrame(contentBody, make([]byte, 60))
 	unterminated[len(unterminated)-1] = 0
 	for _, frame := range [][]byte{rawFrame(contentBody, make([]byte, 61)), unterminated} {
-		conn := newFrameConn(readerConn{reader: bytes.NewReader(append(headerFrame(60), frame...))}, tinyStore())
+		conn := editing(bytes.NewReader(append(headerFrame(60), frame...)), tinyStore())
 		if _, err := io.ReadAll(conn); !errors.Is(err, errBodyFrame) || len(conn.partial) > 0 {
 			t.Errorf("error %v, %d bodies kept", err, len(conn.partial))
 		}
@@ -72,8 +78,8 @@ func TestMalformedBodyFramesEndTheConnection(t *testing.T) {
 }
 
 func TestKeepAliveConnectionsSeeLargeBodiesAsEmpty(t *testing.T) {
-	sent := append(headerFrame(minLargeBody), rawFrame(contentBody, make([]byte, minLargeBody))...)
-	got, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(sent)}, bodyStoreFor(ForKeepAlive)))
+	sent := append(headerFrame(16<<10), rawFrame(contentBody, make([]byte, 16<<10))...)
+	got, err := io.ReadAll(editing(bytes.NewReader(sent), bodies.Discarding()))
 	if err != nil || !bytes.Equal(got, headerFrame(0)) {
 		t.Errorf("read %d bytes, error %v", len(got), err)
 	}
@@ -84,11 +90,11 @@ func TestHeadersCountAndAreSkipped(t *testing.T) {
 	const count = "\x10x-delivery-countl\x00\x00\x00\x00\x00\x00\x00\x02"
 	header := func(table string, length int) []byte {
 		payload := binary.BigEndian.AppendUint64([]byte{0, 60, 0, 0}, uint64(length))
-		payload = append(binary.BigEndian.AppendUint16(payload, 1<<13|1<<7), longText(table)...)
+		payload = append(binary.BigEndian.AppendUint16(payload, 1<<13|1<<7), long(table)...)
 		return rawFrame(contentHeader, append(payload, "\x02id"...))
 	}
 	for name, table := range map[string]string{
-		"one long":   "\x01aS" + string(longText(strings.Repeat("x", 100_000))) + count,
+		"one long":   "\x01aS" + long(strings.Repeat("x", 100_000)) + count,
 		"many short": strings.Repeat("\x01aV", 500) + count + strings.Repeat("\x01bV", 500),
 	} {
 		for _, body := range []string{"", "body"} {
@@ -96,21 +102,21 @@ func TestHeadersCountAndAreSkipped(t *testing.T) {
 			if body != "" {
 				sent = append(sent, rawFrame(contentBody, []byte(body))...)
 			}
-			store := newBodyStore(&Memory{large: minLargeBody, shared: 150_000, alone: 150_000})
-			read, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(slices.Concat(sent, sent))}, store))
+			store := storeWith(bodies.Limits{Large: 16 << 10, Shared: 150_000, Alone: 150_000})
+			read, err := io.ReadAll(editing(bytes.NewReader(slices.Concat(sent, sent)), store))
 			if err != nil {
 				t.Fatal(err)
 			}
 			for i, table := range []string{table, count} {
-				rest, ok := bytes.CutPrefix(read, header(table, tokenSize))
+				rest, ok := bytes.CutPrefix(read, header(table, bodies.TokenSize))
 				if !ok {
 					t.Fatalf("%s, body %q: the header of message %d is not as expected", name, body, i)
 				}
-				got, size := store.redeem(rest[frameHeaderSize:][:tokenSize])
+				got, size := store.Redeem(rest[frameHeaderSize:][:bodies.TokenSize])
 				if fits := i == 0; size < 90_000 || fits != (got != nil) || fits && string(got) != body {
 					t.Errorf("%s, body %q: message %d has the size %d and the body %q", name, body, i, size, got)
 				}
-				read = rest[frameHeaderSize+tokenSize+1:]
+				read = rest[frameHeaderSize+bodies.TokenSize+1:]
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"bufio"
@@ -17,10 +17,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// batchPipe returns a batchConn and its other end, where each Read gets at most one write to the socket.
-func batchPipe(t interface{ Cleanup(func()) }) (*batchConn, net.Conn) {
+// batchPipe returns a BatchConn and its other end, where each Read gets at most one write to the socket.
+func batchPipe(t interface{ Cleanup(func()) }) (*BatchConn, net.Conn) {
 	near, far := net.Pipe()
-	conn := newBatchConn(near)
+	conn := NewBatchConn(near)
 	t.Cleanup(func() { _ = conn.Close() })
 	_ = far.SetDeadline(time.Now().Add(10 * time.Second))
 	return conn, far
@@ -110,7 +110,7 @@ func TestBatchConnWaitsOnlyAfterABusyBatch(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				near, _ := net.Pipe()
 				socket := socketLog{near, make(chan time.Time, 16)}
-				conn := &batchConn{Conn: socket, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(socket, batchBytes)}
+				conn := &BatchConn{Conn: socket, written: make(chan struct{}, 1), buffer: bufio.NewWriterSize(socket, batchBytes)}
 				for _, size := range c.previous { // before the flusher starts, so that they are one batch
 					_, _ = conn.Write(make([]byte, size))
 				}

@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import "encoding/binary"
 
@@ -7,9 +7,13 @@ import "encoding/binary"
 // passes it on, and the AMQP library closes the whole connection when it reads one.
 
 const (
-	maxNesting, maxElements = 32, 8192 // of tables and arrays, as in the library
+	// MaxNesting and MaxElements limit tables and arrays, as in the library.
+	MaxNesting, MaxElements = 32, 8192
 
 	flagsAt = 12 // in a content header, after the size of the body
+
+	// What the AMQP library allocates for a header beyond its bytes on the wire. A table of many short fields grows tenfold and more.
+	fieldOverhead, tableOverhead = 96, 352
 )
 
 // translateProperties rewrites the header table of a content header in place. It estimates the memory of the decoded table, and
@@ -52,8 +56,8 @@ func translateFields(b []byte, named bool, depth int, size *int64) bool {
 	if named {
 		*size += tableOverhead
 	}
-	ok := depth <= maxNesting
-	for n := 0; ok && len(b) > 0 && n < maxElements; n++ {
+	ok := depth <= MaxNesting
+	for n := 0; ok && len(b) > 0 && n < MaxElements; n++ {
 		if named {
 			b, _ = skipShortString(b) // nil if malformed, which translateValue refuses
 		}

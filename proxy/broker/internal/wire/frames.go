@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"bytes"
@@ -6,6 +6,10 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"sync"
+	"sync/atomic"
+
+	"rabbitonce/proxy/broker/internal/bodies"
 )
 
 const (
@@ -20,28 +24,29 @@ const (
 	basicDeliver = "\x00\x3c\x00\x3c" // class and method, which the consumer tag follows
 )
 
-// frameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only one goroutine may read.
-type frameConn struct {
+// FrameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only one goroutine may read.
+type FrameConn struct {
 	net.Conn
 	buffer     []byte
 	begin, end int // the unread part of buffer
 	frameLeft  int // unread bytes of the current frame
 
-	pooled   *pooledConn             // nil outside a pool
-	stores   map[uint16]*bodyStore   // by channel: that of its latest delivery
-	store    *bodyStore              // for channels without one; nil: their bodies pass
-	partial  map[uint16]*partialBody // by channel
-	inserted []byte                  // the unread part of a frame that the broker did not send
+	pooled   *Consumers               // nil outside a pool
+	stores   map[uint16]*bodies.Store // by channel: that of its latest delivery
+	store    *bodies.Store            // for channels without one; nil: their bodies pass
+	partial  map[uint16]*partialBody  // by channel
+	inserted []byte                   // the unread part of a frame that the broker did not send
 }
 
-func newFrameConn(c net.Conn, store *bodyStore) *frameConn {
-	return &frameConn{
-		Conn: c, buffer: make([]byte, firstBufferSize),
-		store: store, stores: map[uint16]*bodyStore{}, partial: map[uint16]*partialBody{},
+// NewFrameConn wraps c. store and pooled may be nil.
+func NewFrameConn(c net.Conn, store *bodies.Store, pooled *Consumers) *FrameConn {
+	return &FrameConn{
+		Conn: c, buffer: make([]byte, firstBufferSize), pooled: pooled,
+		store: store, stores: map[uint16]*bodies.Store{}, partial: map[uint16]*partialBody{},
 	}
 }
 
-func (c *frameConn) Read(p []byte) (n int, err error) {
+func (c *FrameConn) Read(p []byte) (n int, err error) {
 	for err == nil && c.frameLeft == 0 && len(c.inserted) == 0 {
 		err = c.nextFrame()
 	}
@@ -60,7 +65,7 @@ func (c *frameConn) Read(p []byte) (n int, err error) {
 }
 
 // unframed reads the bytes as the broker sent them, the buffered ones first.
-type unframed struct{ *frameConn }
+type unframed struct{ *FrameConn }
 
 func (c unframed) Read(p []byte) (int, error) {
 	if c.begin == c.end {
@@ -72,7 +77,7 @@ func (c unframed) Read(p []byte) (int, error) {
 }
 
 // nextFrame begins the next frame. A content header is buffered whole and edited; a frame of a large body is consumed.
-func (c *frameConn) nextFrame() error {
+func (c *FrameConn) nextFrame() error {
 	if err := c.fill(frameHeaderSize); err != nil {
 		return err
 	}
@@ -108,7 +113,7 @@ func (c *frameConn) nextFrame() error {
 }
 
 // noteDelivery finds the queue that the content after a basic.deliver belongs to.
-func (c *frameConn) noteDelivery(channel uint16, method []byte) {
+func (c *FrameConn) noteDelivery(channel uint16, method []byte) {
 	if arguments, ok := bytes.CutPrefix(method, []byte(basicDeliver)); ok {
 		if rest, ok := skipShortString(arguments); ok {
 			c.stores[channel] = c.pooled.storeOf(arguments[1 : len(arguments)-len(rest)])
@@ -116,14 +121,14 @@ func (c *frameConn) noteDelivery(channel uint16, method []byte) {
 	}
 }
 
-func (c *frameConn) storeOf(channel uint16) *bodyStore { return cmp.Or(c.stores[channel], c.store) }
+func (c *FrameConn) storeOf(channel uint16) *bodies.Store { return cmp.Or(c.stores[channel], c.store) }
 
 func frameHead(kind byte, channel uint16, size int) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16([]byte{kind}, channel), uint32(size))
 }
 
 // fill reads until n bytes are in the buffer.
-func (c *frameConn) fill(n int) error {
+func (c *FrameConn) fill(n int) error {
 	have := c.end - c.begin
 	if have >= n {
 		return nil
@@ -143,4 +148,30 @@ func (c *frameConn) fill(n int) error {
 		err = io.ErrUnexpectedEOF
 	}
 	return err
+}
+
+// Consumers lists the queues on a pooled connection. It is safe for concurrent use.
+type Consumers struct {
+	FrameSize atomic.Int64 // as negotiated; 0 during the handshake
+
+	mu     sync.Mutex
+	stores map[string]*bodies.Store
+}
+
+// Add sends the large bodies of a queue to its store, which may be nil. tag is its consumer tags up to the first hyphen.
+func (c *Consumers) Add(tag string, store *bodies.Store) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stores == nil {
+		c.stores = map[string]*bodies.Store{}
+	}
+	c.stores[tag] = store
+}
+
+// storeOf returns nil for the consumer of a probe. It goes by the tag, because the library does not reveal channel numbers.
+func (c *Consumers) storeOf(tag []byte) *bodies.Store {
+	tag, _, _ = bytes.Cut(tag, []byte("-"))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stores[string(tag)]
 }

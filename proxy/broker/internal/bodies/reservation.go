@@ -1,4 +1,4 @@
-package broker
+package bodies
 
 import (
 	"slices"
@@ -8,14 +8,14 @@ import (
 const (
 	// reservationTime is how long room is kept for a returned message, which another replica may have taken.
 	reservationTime = 5 * time.Second
-	// roomInterval is the longest pause between two looks for room.
-	roomInterval = 500 * time.Millisecond
+	// RoomInterval is the longest pause between two looks for room.
+	RoomInterval = 500 * time.Millisecond
 )
 
 // reservation is a queue's place in the line for memory. Queues take turns, so that a busy one cannot make another return the same
 // message again and again.
 type reservation struct {
-	owner *bodyStore
+	owner *Store
 	size  int64
 	state reservationState
 	since time.Time
@@ -54,19 +54,20 @@ func (m *Memory) IsWanted(body []byte, waited time.Duration) bool {
 	return holders[m.bodies[i].owner]*int64(len(holders)) >= m.used
 }
 
-// reserve puts owner in line unless it is there, and reports whether size bytes are now kept for it. use or withdraw must follow.
-func (m *Memory) reserve(owner *bodyStore, size int64) bool {
+// Reserve puts the queue in line unless it is there, and reports whether size bytes are now kept for it. Use or Withdraw must follow.
+func (s *Store) Reserve(size int64) bool {
+	m := s.memory
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := m.reservationLocked(owner)
+	r := m.reservationLocked(s)
 	if r == nil || r.state == inUse {
 		m.removeLocked(r)
-		r = &reservation{owner: owner, since: time.Now(), after: m.serial}
+		r = &reservation{owner: s, since: time.Now(), after: m.serial}
 		m.line = append(m.line, r)
 	}
 	if r.state == requested || size > r.size {
 		r.state = requested
-		if m.makeRoomLocked(owner, size, r, min(time.Since(r.since)/4, roomInterval/2)) { // all who wait share the collections
+		if m.makeRoomLocked(s, size, r, min(time.Since(r.since)/4, RoomInterval/2)) { // all who wait share the collections
 			r.state = granted
 		}
 	}
@@ -74,11 +75,12 @@ func (m *Memory) reserve(owner *bodyStore, size int64) bool {
 	return r.state == granted
 }
 
-// use lets owner's bodies draw on its granted reservation for reservationTime.
-func (m *Memory) use(owner *bodyStore) {
+// Use lets the queue's bodies draw on its granted reservation for reservationTime.
+func (s *Store) Use() {
+	m := s.memory
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r := m.reservationLocked(owner); r != nil {
+	if r := m.reservationLocked(s); r != nil {
 		r.state = inUse
 		time.AfterFunc(reservationTime, func() {
 			m.mu.Lock()
@@ -88,11 +90,12 @@ func (m *Memory) use(owner *bodyStore) {
 	}
 }
 
-// withdraw takes owner out of the line.
-func (m *Memory) withdraw(owner *bodyStore) {
+// Withdraw takes the queue out of the line.
+func (s *Store) Withdraw() {
+	m := s.memory
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.removeLocked(m.reservationLocked(owner))
+	m.removeLocked(m.reservationLocked(s))
 }
 
 // keptLocked is the room that a queue must leave to others; own is its reservation, or nil. A request holds up those behind it only
@@ -109,7 +112,7 @@ func (m *Memory) keptLocked(own *reservation) (kept int64) {
 	return kept
 }
 
-func (m *Memory) reservationLocked(owner *bodyStore) *reservation {
+func (m *Memory) reservationLocked(owner *Store) *reservation {
 	if i := slices.IndexFunc(m.line, func(r *reservation) bool { return r.owner == owner }); i >= 0 {
 		return m.line[i]
 	}

@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"errors"
@@ -27,7 +27,7 @@ func TestAFailedWriteReturnsTheAlert(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inner := &saidConn{said: c.said, speak: make(chan struct{})}
-			conn := newAlertConn(inner)
+			conn := NewAlertConn(inner)
 			read := make(chan struct{})
 			go func() { defer close(read); _, _ = conn.Read(nil) }()
 			wrote := make(chan error, 1)
@@ -49,13 +49,13 @@ func TestAFailedWriteReturnsTheAlert(t *testing.T) {
 // TestTheAlertIsKept for a library that only says that the connection is closed.
 func TestTheAlertIsKept(t *testing.T) {
 	inner := &saidConn{said: errors.New("remote error: tls: expired certificate"), speak: make(chan struct{})}
-	conn := newAlertConn(inner)
-	if err := conn.alert(); err != nil {
+	conn := NewAlertConn(inner)
+	if err := conn.Alert(); err != nil {
 		t.Errorf("%v before anything was read", err)
 	}
 	close(inner.speak)
 	_, _ = conn.Read(nil)
-	if err := conn.alert(); !errors.Is(err, inner.said) {
+	if err := conn.Alert(); !errors.Is(err, inner.said) {
 		t.Errorf("%v", err)
 	}
 }

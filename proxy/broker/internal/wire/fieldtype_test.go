@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/proxy/broker/internal/bodies"
 )
 
 // rawFrame builds one, with its mark.
@@ -49,7 +51,7 @@ func TestFieldTypeLIsTranslated(t *testing.T) {
 		for how, reader := range map[string]io.Reader{
 			"whole": bytes.NewReader(stream), "by halves": iotest.HalfReader(bytes.NewReader(stream)), "byte by byte": iotest.OneByteReader(bytes.NewReader(stream)),
 		} {
-			got, err := io.ReadAll(newFrameConn(readerConn{reader: reader}, nil))
+			got, err := io.ReadAll(editing(reader, nil))
 			if diff := cmp.Diff(want, got); diff != "" || err != nil {
 				t.Errorf("%s, read %s: %v (-want +got):\n%s", name, how, err, diff)
 			}
@@ -63,6 +65,10 @@ type readerConn struct {
 	reader io.Reader
 }
 
+func editing(r io.Reader, store *bodies.Store) *FrameConn {
+	return NewFrameConn(readerConn{reader: r}, store, nil)
+}
+
 func (c readerConn) Read(p []byte) (int, error) { return c.reader.Read(p) }
 
 // TestALargeHeaderFrameIsReadWhole has more properties than the buffer holds at first.
@@ -70,7 +76,7 @@ func TestALargeHeaderFrameIsReadWhole(t *testing.T) {
 	table := func(kind string) []byte {
 		return rawFrame(contentHeader, content(1<<13, long("\x01aS"+long(string(make([]byte, 100_000)))+"\x01b"+kind+eight)))
 	}
-	got, err := io.ReadAll(newFrameConn(readerConn{reader: iotest.HalfReader(bytes.NewReader(table("L")))}, nil))
+	got, err := io.ReadAll(editing(iotest.HalfReader(bytes.NewReader(table("L"))), nil))
 	if err != nil || !bytes.Equal(got, table("l")) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
@@ -80,7 +86,7 @@ func TestALargeHeaderFrameIsReadWhole(t *testing.T) {
 func TestTheEndOfAConnectionIsPassedOn(t *testing.T) {
 	whole := rawFrame(contentHeader, content(1<<13, long("\x01aL"+eight)))
 	for n := range len(whole) {
-		got, err := io.ReadAll(newFrameConn(readerConn{reader: bytes.NewReader(whole[:n])}, nil))
+		got, err := io.ReadAll(editing(bytes.NewReader(whole[:n]), nil))
 		if want := n == 0; (err == nil) != want || len(got) != 0 {
 			t.Errorf("after %d of %d bytes: %d handed on, %v", n, len(whole), len(got), err)
 		}

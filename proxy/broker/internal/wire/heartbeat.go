@@ -1,4 +1,4 @@
-package broker
+package wire
 
 import (
 	"errors"
@@ -9,22 +9,22 @@ import (
 	"time"
 )
 
-// heartbeat is the interval requested from the broker, which may agree only to a shorter one.
-const heartbeat = 10 * time.Second
+// Heartbeat is the interval requested from the broker, which may agree only to a shorter one.
+const Heartbeat = 10 * time.Second
 
-// silenceLimit is how long a broker with this heartbeat interval may be silent. Every half interval it sends a heartbeat, unless it
+// SilenceLimit is how long a broker with this heartbeat interval may be silent. Every half interval it sends a heartbeat, unless it
 // has sent anything since the last check, so a healthy broker is silent for up to a whole interval. Two more are for the network
 // (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit_common/src/rabbit_heartbeat.erl). The broker waits as long for us.
-func silenceLimit(interval time.Duration) time.Duration { return max(3*interval, heartbeat) }
+func SilenceLimit(interval time.Duration) time.Duration { return max(3*interval, Heartbeat) }
 
-// heartbeatConn detects a dead broker. The AMQP library has a deadline too, but cannot close a connection while a write is stalled.
+// HeartbeatConn detects a dead broker. The AMQP library has a deadline too, but cannot close a connection while a write is stalled.
 //
 // A missed deadline is followed by a grace period, so that a process that was suspended first reads what has arrived.
-type heartbeatConn struct {
+type HeartbeatConn struct {
 	net.Conn
 	address     string // as configured
-	watchWrites bool   // a stalled write also ends the connection
-	onFirstRead func() // only Read touches it
+	watchWrites bool
+	OnFirstRead func() // may be nil; after the handshake has begun, only Read touches it
 
 	mu              sync.Mutex
 	timeout         time.Duration
@@ -32,25 +32,30 @@ type heartbeatConn struct {
 	readBy, writeBy time.Time // the deadlines while watching
 }
 
-// graceLocked is also the slack added to a deadline, so that not every read and write has to move it.
-func (c *heartbeatConn) graceLocked() time.Duration { return min(c.timeout/10, time.Second) }
+// NewHeartbeatConn wraps a connection to address. With watchWrites, a stalled write also ends it.
+func NewHeartbeatConn(conn net.Conn, address string, timeout time.Duration, watchWrites bool) *HeartbeatConn {
+	return &HeartbeatConn{Conn: conn, address: address, timeout: timeout, watchWrites: watchWrites}
+}
 
-// setTimeout also applies to a read that is in progress.
-func (c *heartbeatConn) setTimeout(timeout time.Duration) {
+// graceLocked is also the slack added to a deadline, so that not every read and write has to move it.
+func (c *HeartbeatConn) graceLocked() time.Duration { return min(c.timeout/10, time.Second) }
+
+// SetTimeout also applies to a read that is in progress.
+func (c *HeartbeatConn) SetTimeout(timeout time.Duration) {
 	c.mu.Lock()
 	c.timeout, c.readBy, c.writeBy = timeout, time.Time{}, time.Time{}
 	c.mu.Unlock()
 	c.extendDeadline(&c.readBy, c.Conn.SetReadDeadline)
 }
 
-func (c *heartbeatConn) timeoutError(what string) error {
+func (c *HeartbeatConn) timeoutError(what string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return fmt.Errorf("%s for %v", what, c.timeout)
 }
 
 // RemoteAddr returns the configured address, so that traces show a host name.
-func (c *heartbeatConn) RemoteAddr() net.Addr { return namedAddr(c.address) }
+func (c *HeartbeatConn) RemoteAddr() net.Addr { return namedAddr(c.address) }
 
 type namedAddr string
 
@@ -58,7 +63,7 @@ func (namedAddr) Network() string  { return "tcp" }
 func (a namedAddr) String() string { return string(a) }
 
 // SetDeadline is called by the library with zero after the handshake, which starts the watch, and with a time on close.
-func (c *heartbeatConn) SetDeadline(t time.Time) error {
+func (c *HeartbeatConn) SetDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.watching = t.IsZero()
@@ -67,10 +72,10 @@ func (c *heartbeatConn) SetDeadline(t time.Time) error {
 }
 
 // SetReadDeadline ignores the deadline that the library sets after each frame.
-func (c *heartbeatConn) SetReadDeadline(time.Time) error { return nil }
+func (c *HeartbeatConn) SetReadDeadline(time.Time) error { return nil }
 
 // Read implements net.Conn. The library calls it from one goroutine.
-func (c *heartbeatConn) Read(p []byte) (int, error) {
+func (c *HeartbeatConn) Read(p []byte) (int, error) {
 	c.extendDeadline(&c.readBy, c.Conn.SetReadDeadline)
 	n, err := c.Conn.Read(p)
 	if n == 0 && c.timedOut(err) {
@@ -82,15 +87,15 @@ func (c *heartbeatConn) Read(p []byte) (int, error) {
 	if err != nil {
 		c.abortWrites()
 	}
-	if n > 0 && c.onFirstRead != nil {
-		c.onFirstRead()
-		c.onFirstRead = nil
+	if n > 0 && c.OnFirstRead != nil {
+		c.OnFirstRead()
+		c.OnFirstRead = nil
 	}
 	return n, err
 }
 
 // Write implements net.Conn. The library calls it from one goroutine at a time.
-func (c *heartbeatConn) Write(p []byte) (int, error) {
+func (c *HeartbeatConn) Write(p []byte) (int, error) {
 	if !c.watchWrites {
 		return c.Conn.Write(p)
 	}
@@ -115,14 +120,14 @@ func (c *heartbeatConn) Write(p []byte) (int, error) {
 }
 
 // abortWrites fails writes in progress, because the library waits for them before it closes the connection.
-func (c *heartbeatConn) abortWrites() {
+func (c *HeartbeatConn) abortWrites() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.watching = false
 	_ = c.Conn.SetWriteDeadline(time.Unix(1, 0))
 }
 
-func (c *heartbeatConn) extendDeadline(by *time.Time, set func(time.Time) error) {
+func (c *HeartbeatConn) extendDeadline(by *time.Time, set func(time.Time) error) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +137,7 @@ func (c *heartbeatConn) extendDeadline(by *time.Time, set func(time.Time) error)
 	}
 }
 
-func (c *heartbeatConn) grantGrace(by *time.Time, set func(time.Time) error) {
+func (c *HeartbeatConn) grantGrace(by *time.Time, set func(time.Time) error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.watching {
@@ -142,7 +147,7 @@ func (c *heartbeatConn) grantGrace(by *time.Time, set func(time.Time) error) {
 }
 
 // timedOut reports whether err comes from a deadline of the watch.
-func (c *heartbeatConn) timedOut(err error) bool {
+func (c *HeartbeatConn) timedOut(err error) bool {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}
