@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/publishing"
 )
 
 const (
@@ -35,7 +36,7 @@ type channel struct {
 	confirmed chan struct{} // signals that the channel may have become idle
 	idleTicks <-chan time.Time
 
-	amqp        *broker.Channel
+	amqp        publishing.Channel
 	closed      chan struct{}     // closed with the AMQP channel
 	notice      *broker.AMQPError // why; set before closed is closed
 	slots       chan struct{}     // one token for each unconfirmed message
@@ -63,7 +64,7 @@ func (c *channel) run() {
 		if c.conn.amqp.IsClosed() {
 			c.retire(notWritten)
 		} else {
-			c.retire(Failf(NoRoom, "open channel: %v", broker.Explain(err)))
+			c.retire(Failf(NoRoom, "%v", err))
 		}
 		return
 	}
@@ -79,17 +80,13 @@ func (c *channel) run() {
 }
 
 func (c *channel) open() (err error) {
-	if c.amqp, err = c.conn.amqp.Channel(); err != nil {
+	if c.amqp, err = c.conn.amqp.OpenChannel(); err != nil {
 		return err
 	}
-	if err = c.amqp.Confirm(false); err != nil {
-		return err
-	}
-	notices := c.amqp.NotifyClose(make(chan *broker.AMQPError, 1))
 	returns, marked := c.amqp.NotifyReturn(make(chan broker.Returned)), c.amqp.NotifyReturn(make(chan broker.Returned))
 	c.readers.Go(func() {
 		c.unconfirmed.readReturns(returns, marked)
-		c.notice = <-notices
+		c.notice = <-c.amqp.Notice
 		close(c.closed)
 	})
 	return nil
@@ -128,10 +125,9 @@ func (c *channel) writeNext() (answered <-chan struct{}) {
 	}
 }
 
-// write uses a deferred confirm, because NotifyPublish keeps the order: one slow queue would delay all.
 func (c *channel) write(r request) (answered <-chan struct{}) {
 	m, sent := r.message, c.unconfirmed.add(r)
-	confirm, err := c.amqp.PublishWithDeferredConfirm(WireName(m.Exchange), m.Key, true, false, m.Publishing)
+	confirm, err := c.amqp.Send(WireName(m.Exchange), m.Key, m.Publishing)
 	if errors.Is(err, broker.ErrClosed) { // the message's last frame was not written
 		c.unconfirmed.remove(sent)
 		sent.result <- notWritten
@@ -141,7 +137,8 @@ func (c *channel) write(r request) (answered <-chan struct{}) {
 	}
 	c.unconfirmed.setAnswered(sent, confirm.Done())
 	c.readers.Go(func() {
-		if acked := confirm.Wait(); acked || !c.amqp.IsClosed() { // the library also reports a closed channel as a nack
+		<-confirm.Done()
+		if acked := confirm.Acked(); acked || !c.amqp.IsClosed() { // the library also reports a closed channel as a nack
 			c.unconfirmed.remove(sent)
 			<-c.slots
 			sent.result <- sent.verdict(acked)
@@ -161,7 +158,7 @@ func (c *channel) awaitFirst(answered <-chan struct{}) bool {
 		case <-answered:
 			return !c.amqp.IsClosed()
 		case <-time.After(c.conn.timeout):
-			if !c.conn.blocked.Load() {
+			if !c.conn.amqp.Alarm.Active() {
 				return false
 			}
 		}

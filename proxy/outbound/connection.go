@@ -1,14 +1,12 @@
 package outbound
 
 import (
-	"cmp"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/publishing"
 	"rabbitonce/proxy/republish"
 )
 
@@ -20,10 +18,9 @@ type route struct{ exchange, queue string }
 
 // connection is one AMQP connection with its channels. It is never reopened.
 type connection struct {
-	amqp    *broker.Connection
+	amqp    *publishing.Conn
 	timeout time.Duration // PUBLISH_TIMEOUT
 	places  places
-	blocked atomic.Bool
 	work    sync.WaitGroup
 
 	mu       sync.Mutex
@@ -32,7 +29,7 @@ type connection struct {
 
 // publish hands m to its channel and waits for the result. interrupted is closed when the connection is blocked or lost.
 func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan struct{}) *Failure {
-	room := republish.HeaderRoom(m.Publishing, cmp.Or(c.amqp.Config.FrameSize, broker.DefaultFrameSize))
+	room := republish.HeaderRoom(m.Publishing, c.amqp.FrameSize)
 	if size := republish.TableSize(m.Headers); size > room { // the broker would close the whole connection
 		return Failf(Invalid, "the headers have %d bytes, but the broker's frame_max leaves room for %d: move data into the body", size, room)
 	}

@@ -37,7 +37,7 @@ func runningPublisher(t *testing.T, commitTime func() time.Duration) *Publisher 
 	t.Cleanup(running.Wait)
 	synctest.Wait()
 	for i := range 8 {
-		if err := broker.DeclareQueue(p.state.Load().conn.amqp, broker.DeadLetterQueue(fmt.Sprint(i))); err != nil {
+		if err := broker.DeclareQueue(p.state.Load().conn.amqp.Connection, broker.DeadLetterQueue(fmt.Sprint(i))); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -2,7 +2,6 @@ package outbound
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/publishing"
 	"rabbitonce/proxy/status"
 )
 
@@ -61,7 +61,7 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 func (p *Publisher) Run(ctx context.Context) {
 	pause := backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
 	for ctx.Err() == nil {
-		if conn, err := p.broker.Dial(ctx, broker.ForService); err == nil {
+		if conn, err := publishing.Dial(ctx, p.broker, broker.ForService); err == nil {
 			p.serve(ctx, conn)
 			pause.Reset()
 		} else if ctx.Err() == nil {
@@ -72,20 +72,19 @@ func (p *Publisher) Run(ctx context.Context) {
 }
 
 // serve offers a connection until it ends. A blocked connection stays open: closing it would lose what the broker has not read.
-func (p *Publisher) serve(ctx context.Context, conn *broker.Connection) {
-	closed, notices := conn.NotifyClose(make(chan *broker.AMQPError, 1)), conn.NotifyBlocked(make(chan broker.Blocking, 1))
+func (p *Publisher) serve(ctx context.Context, conn *publishing.Conn) {
+	closed := conn.NotifyClose(make(chan *broker.AMQPError, 1))
 	c := &connection{amqp: conn, timeout: p.timeout, places: newPlaces(int(conn.Config.ChannelMax)), channels: map[route]*channel{}}
 	defer c.wait()
-	defer context.AfterFunc(ctx, func() { broker.Disconnect(conn) })()
+	defer context.AfterFunc(ctx, conn.Disconnect)()
 	p.setState(status.PublishingConnected, c, nil)
-	for notice := range notices {
-		c.blocked.Store(notice.Active)
-		if notice.Active {
-			p.setState(status.PublishingBlocked, nil, fmt.Errorf("the broker blocks publishers (%s): free memory or disk on the broker", notice.Reason))
+	conn.Alarm.Watch(func(alarm error) {
+		if alarm != nil {
+			p.setState(status.PublishingBlocked, nil, alarm)
 		} else {
 			p.setState(status.PublishingConnected, c, nil)
 		}
-	}
+	})
 	if ctx.Err() == nil {
 		p.setState(status.PublishingAway, nil, broker.ChannelEnd(<-closed))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/publishing"
 )
 
 // Why a publish failed. The caller must not ack the original message after any of these.
@@ -22,65 +23,47 @@ var (
 		"delete it when it is empty, and rabbitonce declares it again; until then messages wait where they are")
 )
 
-// channel has one message in flight at a time, so a return, nack or close always refers to that message.
+// channel has one message or batch in flight at a time, so a return, nack or close always refers to that.
 type channel interface {
-	// send publishes m and waits for the confirm until giveUp is closed.
-	send(queue string, m broker.Publishing, giveUp <-chan struct{}) error
+	// send publishes the messages and waits for their confirms until giveUp is closed.
+	send(queue string, giveUp <-chan struct{}, batch ...broker.Publishing) error
 	reusable() bool
 	close()
 }
 
-// confirmChannel is an AMQP channel in confirm mode.
+// confirmChannel is the channel of a real connection.
 type confirmChannel struct {
-	ch             *broker.Channel
+	ch             publishing.Channel
 	returns        <-chan broker.Returned
-	closed         <-chan *broker.AMQPError
 	confirmPending bool // a publish was given up, and its confirm may still arrive
 }
 
-func openConfirmChannel(conn *broker.Connection, inFlight int) (*confirmChannel, error) {
-	ch, err := conn.Channel()
+func openConfirmChannel(conn *publishing.Conn, inFlight int) (channel, error) {
+	ch, err := conn.OpenChannel()
 	if err != nil {
-		return nil, fmt.Errorf("open channel: %w", broker.Explain(err))
+		return nil, err
 	}
-	c := &confirmChannel{
-		ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, inFlight)), closed: ch.NotifyClose(make(chan *broker.AMQPError, 1)),
-	}
-	if err := ch.Confirm(false); err != nil {
-		c.close()
-		return nil, fmt.Errorf("enable confirms: %w", broker.Explain(err))
-	}
-	return c, nil
+	return &confirmChannel{ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, inFlight))}, nil
 }
 
-// send sets mandatory, because the broker also confirms an unroutable message. The return always precedes the confirm
-// (https://www.rabbitmq.com/docs/confirms#when-publishes-are-confirmed).
-func (c *confirmChannel) send(queue string, m broker.Publishing, giveUp <-chan struct{}) error {
-	confirm, err := c.start(queue, m)
-	if err != nil {
-		return err
+func (c *confirmChannel) send(queue string, giveUp <-chan struct{}, batch ...broker.Publishing) (err error) {
+	confirms := make([]publishing.Confirm, len(batch))
+	for i, m := range batch {
+		if confirms[i], err = c.ch.Send("", queue, m); err != nil && c.ch.IsClosed() {
+			return c.endCause()
+		} else if err != nil {
+			return broker.Explain(err)
+		}
 	}
-	return c.await(confirm, giveUp)
-}
-
-// confirmation is the broker's pending answer to a publish.
-type confirmation interface {
-	Done() <-chan struct{}
-	Acked() bool
-}
-
-func (c *confirmChannel) start(queue string, m broker.Publishing) (confirmation, error) {
-	confirm, err := c.ch.PublishWithDeferredConfirm("", queue, true, false, m)
-	switch {
-	case err != nil && c.ch.IsClosed():
-		return nil, c.endCause()
-	case err != nil:
-		return nil, broker.Explain(err)
+	for _, confirm := range confirms {
+		if err := c.await(confirm, giveUp); err != nil {
+			return err
+		}
 	}
-	return confirm, nil
+	return nil
 }
 
-func (c *confirmChannel) await(confirm confirmation, giveUp <-chan struct{}) error {
+func (c *confirmChannel) await(confirm publishing.Confirm, giveUp <-chan struct{}) error {
 	select {
 	case <-confirm.Done():
 	case <-giveUp:
@@ -106,7 +89,7 @@ func (c *confirmChannel) close()         { _ = c.ch.Close() }
 
 func (c *confirmChannel) endCause() error {
 	select {
-	case notice := <-c.closed:
+	case notice := <-c.ch.Notice:
 		return fmt.Errorf("no confirm: %w", broker.ChannelEnd(notice))
 	case <-time.After(broker.NoticeTimeout):
 		return errors.New("the broker closed the channel before the confirm")

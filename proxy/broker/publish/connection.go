@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/publishing"
 )
 
 // SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ 3.10
@@ -21,15 +22,14 @@ const maxIdleChannels = 16
 // connection is one AMQP connection with its channels. It is never reopened, and is safe for concurrent use.
 type connection struct {
 	// The operations on the broker. They block until it answers or the connection ends.
-	openChannel func() (channel, error)
-	sendAll     func(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error
+	openChannel func(inFlight int) (channel, error)
 	declare     func(broker.Destination) error
 	isClosed    func() bool
 	disconnect  func()
 
 	frameSize int
 	version   int // the broker's VersionNumber
-	alarm     *alarm
+	alarm     *publishing.Alarm
 	ended     chan struct{} // closed after the last notice of the connection was handled
 
 	// Channels in use and idle ones together stay within the broker's channel_max.
@@ -48,10 +48,10 @@ type knownQueue struct {
 	since time.Time // zero: not seen yet, or deleted
 }
 
-func newConnection(notices <-chan broker.Blocking, channelMax int) *connection {
+func newConnection(alarm *publishing.Alarm, channelMax int) *connection {
 	maxIdle := min(maxIdleChannels, channelMax/4)
 	return &connection{
-		alarm: newAlarm(notices), ended: make(chan struct{}), queues: map[string]*knownQueue{},
+		alarm: alarm, ended: make(chan struct{}), queues: map[string]*knownQueue{},
 		inUse: make(chan struct{}, channelMax-maxIdle), maxIdle: maxIdle,
 	}
 }
@@ -68,19 +68,15 @@ func (c *connection) withRoom(giveUp <-chan struct{}, operation func() error) er
 }
 
 func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
-	conn, err := p.broker.Dial(ctx, broker.ForPublishing)
+	conn, err := publishing.Dial(ctx, p.broker, broker.ForPublishing)
 	if err != nil {
 		return nil, err
 	}
-	c := newConnection(conn.NotifyBlocked(make(chan broker.Blocking, 1)), int(conn.Config.ChannelMax))
-	c.frameSize, c.version = conn.Config.FrameSize, broker.VersionNumber(broker.ServerVersion(conn))
-	c.openChannel = func() (channel, error) { return openConfirmChannel(conn, 1) }
-	c.sendAll = func(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error {
-		return c.withRoom(giveUp, func() error { return sendAll(conn, queue, batch, giveUp) })
-	}
-	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn, to) }
-	c.isClosed = conn.IsClosed
-	c.disconnect = func() { broker.Disconnect(conn) }
+	c := newConnection(conn.Alarm, int(conn.Config.ChannelMax))
+	c.frameSize, c.version = conn.FrameSize, broker.VersionNumber(broker.ServerVersion(conn.Connection))
+	c.openChannel = func(inFlight int) (channel, error) { return openConfirmChannel(conn, inFlight) }
+	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn.Connection, to) }
+	c.isClosed, c.disconnect = conn.IsClosed, conn.Disconnect
 	return c, nil
 }
 
@@ -97,6 +93,13 @@ func (c *connection) publish(to broker.Destination, m broker.Publishing, giveUp 
 		err = c.publishOnce(to, m, giveUp)
 	}
 	return publishError(err, len(m.Body))
+}
+
+// priorityDelaysExpiry reports whether a message with a priority would make others overstay in a wait queue. The quorum queues
+// of RabbitMQ 4.0 to 4.2 expire only the message that is next by priority. Earlier ones have no priorities, and later ones
+// look at each priority. version is the broker's VersionNumber.
+func priorityDelaysExpiry(to broker.Destination, version int) bool {
+	return to.Arguments["x-message-ttl"] != nil && version >= 400 && version <= 402
 }
 
 func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
@@ -118,7 +121,19 @@ func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giv
 			return err
 		}
 		defer c.releaseChannel(ch)
-		return ch.send(to.Queue, m, giveUp)
+		return ch.send(to.Queue, giveUp, m)
+	})
+}
+
+// publishAll opens a channel for the batch, with room for the return of every message.
+func (c *connection) publishAll(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error {
+	return c.withRoom(giveUp, func() error {
+		ch, err := c.openChannel(len(batch))
+		if err != nil {
+			return err
+		}
+		defer ch.close()
+		return ch.send(queue, giveUp, batch...)
 	})
 }
 
@@ -152,7 +167,7 @@ func (c *connection) acquireChannel() (channel, error) {
 		n := len(c.idle)
 		if n == 0 {
 			c.mu.Unlock()
-			return c.openChannel()
+			return c.openChannel(1)
 		}
 		ch := c.idle[n-1]
 		c.idle = c.idle[:n-1]

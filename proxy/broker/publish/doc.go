@@ -1,5 +1,5 @@
 // Package publish publishes messages and waits for the broker's confirm.
 //
-// It has its own connection: during a memory or disk alarm the broker stops reading from a connection that has published,
-// which would hold up acks too (https://www.rabbitmq.com/docs/connection-blocked).
+// It has a connection of its own for dead letters, wait queues and redrives. Unlike package outbound, it gives each message or batch
+// a channel to itself, and waits until an alarm is over.
 package publish

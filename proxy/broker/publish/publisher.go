@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -51,6 +50,20 @@ func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker
 	return nil
 }
 
+// PublishAll puts messages into an existing queue, in order, without waiting for each confirm. Nil means that the broker has
+// confirmed them all. After an error it may have any of them.
+func (p *Publisher) PublishAll(ctx context.Context, queue string, batch []broker.Publishing) error {
+	err := p.publish(ctx, queue, func(c *connection, giveUp <-chan struct{}) error { return c.publishAll(queue, batch, giveUp) })
+	if err != nil {
+		largest := 0
+		for _, m := range batch {
+			largest = max(largest, len(m.Body))
+		}
+		return p.broker.Advise(fmt.Errorf("publish to queue %s: %w", queue, publishError(err, largest)))
+	}
+	return nil
+}
+
 func (p *Publisher) publish(ctx context.Context, queue string, send func(c *connection, giveUp <-chan struct{}) error) error {
 	slots := p.slotsOf(queue)
 	select {
@@ -61,7 +74,7 @@ func (p *Publisher) publish(ctx context.Context, queue string, send func(c *conn
 	release := func() { <-slots }
 	conn, err := p.connect(ctx)
 	if err == nil {
-		err = await(ctx, conn.alarm.state().cleared) // a message sent during an alarm would only fill the socket
+		err = await(ctx, conn.alarm.Cleared()) // a message sent during an alarm would only fill the socket
 	}
 	if err != nil {
 		release()
@@ -70,7 +83,7 @@ func (p *Publisher) publish(ctx context.Context, queue string, send func(c *conn
 	result, done, timedOut := make(chan error, 1), make(chan struct{}), make(chan struct{})
 	started := p.goUnlessClosed(func() {
 		defer release()
-		p.work.Go(func() { conn.alarm.timeConfirm(done, timedOut) })
+		p.work.Go(func() { conn.alarm.TimeOut(confirmTimeout, done, timedOut) })
 		result <- send(conn, timedOut)
 		close(done)
 	})
@@ -94,7 +107,7 @@ func (p *Publisher) FrameSize(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, p.broker.Advise(err)
 	}
-	return cmp.Or(conn.frameSize, broker.DefaultFrameSize), nil
+	return conn.frameSize, nil
 }
 
 // Prepare declares a queue in the background, so that a later Publish need not wait for SettlingTime. It ignores errors, which
@@ -117,7 +130,7 @@ func (p *Publisher) Prepare(ctx context.Context, to broker.Destination) {
 // IsBlocked reports whether the broker blocks publishers now.
 func (p *Publisher) IsBlocked() bool {
 	conn, open := p.latestConn()
-	return open && conn.alarm.state().active
+	return open && conn.alarm.Active()
 }
 
 // Close closes the connection, which fails every publish in flight.
@@ -191,7 +204,9 @@ func (p *Publisher) adoptUnlessClosed(conn *connection) (adopted bool) {
 		p.conn = conn
 		p.work.Go(func() {
 			defer close(conn.ended)
-			conn.alarm.watch(p.Alarm)
+			if conn.alarm.Watch(p.Alarm) {
+				p.Alarm(nil)
+			}
 		})
 	}
 	return !p.closed

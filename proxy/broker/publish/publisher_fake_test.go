@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/publishing"
 )
 
 // fakeBroker makes conns whose queues answer as a test says. Its methods are for the test's goroutine and the
@@ -16,7 +16,6 @@ type fakeBroker struct {
 	answers  map[string]func() error // by queue; nil means a confirm at once
 	declares chan struct{}           // a declaration waits for its end; nil does not
 	declared []string
-	old      []string // queues that a new conn has known for long
 	conns    []*fakeConn
 	channels int // opened
 	closed   int // channels closed
@@ -46,11 +45,8 @@ func (b *fakeBroker) publisher(t *testing.T) *Publisher {
 
 func (b *fakeBroker) dial(context.Context) (*connection, error) {
 	f := &fakeConn{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
-	l := newConnection(f.notices, 2047)
-	for _, queue := range b.old {
-		l.queues[queue] = &knownQueue{lock: make(chan struct{}, 1), since: time.Now().Add(-SettlingTime)}
-	}
-	l.openChannel = func() (channel, error) {
+	l := newConnection(publishing.NewAlarm(f.notices), 2047)
+	l.openChannel = func(int) (channel, error) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.channels++
@@ -65,15 +61,7 @@ func (b *fakeBroker) dial(context.Context) (*connection, error) {
 		b.declared = append(b.declared, to.Queue)
 		return nil
 	}
-	l.isClosed = func() bool {
-		select {
-		case <-f.dead:
-			return true
-		default:
-			return false
-		}
-	}
-	l.disconnect = f.end
+	l.isClosed, l.disconnect = f.isDead, f.end
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.conns = append(b.conns, f)
@@ -107,7 +95,7 @@ type fakeChannel struct {
 	shut   bool
 }
 
-func (l *fakeChannel) send(queue string, _ broker.Publishing, giveUp <-chan struct{}) error {
+func (l *fakeChannel) send(queue string, giveUp <-chan struct{}, _ ...broker.Publishing) error {
 	l.broker.enter(queue, 1)
 	defer l.broker.enter(queue, -1)
 	l.broker.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/internal/publishing"
 )
 
 var errConnLost = errors.New("connection lost")
@@ -275,10 +276,11 @@ func TestAQueueIsDeclaredOnce(t *testing.T) {
 
 // TestAChannelThatIsOwedAConfirmIsNotUsedAgain holds what the broker's channel says of itself.
 func TestAChannelThatIsOwedAConfirmIsNotUsedAgain(t *testing.T) {
-	if c := (&confirmChannel{ch: &broker.Channel{}}); !c.reusable() {
+	open := publishing.Channel{Channel: &broker.Channel{}}
+	if c := (&confirmChannel{ch: open}); !c.reusable() {
 		t.Error("an open channel is not used again")
 	}
-	if c := (&confirmChannel{ch: &broker.Channel{}, confirmPending: true}); c.reusable() {
+	if c := (&confirmChannel{ch: open, confirmPending: true}); c.reusable() {
 		t.Error("a channel is used again on which the confirm of an earlier message is still to come")
 	}
 }

@@ -1,4 +1,4 @@
-package publish
+package publishing
 
 import (
 	"testing"
@@ -9,13 +9,14 @@ import (
 )
 
 func TestTheEndOfAnAlarmRestartsTheConfirmTimeout(t *testing.T) {
+	const confirmTimeout = 15 * time.Second
 	for _, lasts := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			notices, timedOut := make(chan broker.Blocking), make(chan struct{})
 			defer close(notices)
-			a := newAlarm(notices)
-			go a.watch(func(error) {})
-			go a.timeConfirm(nil, timedOut)
+			a := NewAlarm(notices)
+			go a.Watch(func(error) {})
+			go a.TimeOut(confirmTimeout, nil, timedOut)
 			notices <- broker.Blocking{Active: true}
 			time.Sleep(lasts)
 			notices <- broker.Blocking{Active: true} // a second resource
