@@ -80,7 +80,7 @@ func (s *Session) keepSkipped(d *broker.Delivery, fit broker.Fit) error {
 	if fit == broker.FitsNever {
 		return s.setAside(d.DeliveryTag)
 	}
-	s.batcher.pin(d.DeliveryTag)
+	s.out.batcher.pin(d.DeliveryTag)
 	s.renewal.skipped = append(s.renewal.skipped, d.DeliveryTag)
 	if s.Ordered {
 		return nil // see renewInOrder
@@ -99,7 +99,7 @@ func (s *Session) renewInOrder() {
 	if !r.blocked || len(r.skipped) == 0 {
 		return
 	}
-	if vacated := len(s.batcher.pinned) - len(r.skipped) - len(r.aside); s.open <= vacated {
+	if vacated := len(s.out.batcher.pinned) - len(r.skipped) - len(r.aside); s.open <= vacated {
 		r.drain(ErrRenew)
 	}
 }
@@ -146,7 +146,7 @@ func (s *Session) finishRenewal() (<-chan broker.Delivery, error) {
 	}
 	if s.Consumer.GoesOn() {
 		r.roomDue = time.After(roomInterval)
-	} else if err := s.requeuePinned(r.skipped); err != nil {
+	} else if err := s.out.requeuePinned(r.skipped); err != nil {
 		return nil, err
 	} else {
 		r.skipped, r.roomDue = nil, nil
@@ -156,13 +156,13 @@ func (s *Session) finishRenewal() (<-chan broker.Delivery, error) {
 	return s.Consumer.Deliveries, err
 }
 
-// endRenewal cleans up after Run. It returns ErrRenew if that is why the session drained.
-func (s *Session) endRenewal(drainCtx context.Context) error {
-	s.renewal.drain(ErrEnded)
-	s.renewal.waiter.Wait()
-	s.renewal.observer.CountSetAside(0)
+// end cleans up after Run. It returns ErrRenew if that is why the session drained.
+func (r *renewal) end(drainCtx context.Context) error {
+	r.drain(ErrEnded)
+	r.waiter.Wait()
+	r.observer.CountSetAside(0)
 	if errors.Is(context.Cause(drainCtx), ErrRenew) {
-		s.renewal.observer.Renewing(context.WithoutCancel(drainCtx))
+		r.observer.Renewing(context.WithoutCancel(drainCtx))
 		return ErrRenew
 	}
 	return nil
@@ -179,7 +179,7 @@ func (s *Session) asideTime() time.Duration {
 // vacate notes that a delivery will stay unsettled for long, and replaces the consumer once such take up half its prefetch.
 func (s *Session) vacate(tag uint64) error {
 	r := &s.renewal
-	s.batcher.pin(tag)
+	s.out.batcher.pin(tag)
 	if r.asideDue == nil {
 		r.asideDue = time.After(s.asideTime())
 	}
@@ -208,23 +208,13 @@ func (s *Session) recall() error {
 		r.drain(ErrRenew)
 		return nil
 	}
-	return s.requeuePinned(aside)
+	return s.out.requeuePinned(aside)
 }
 
-// requeueKept precedes the closing of the channel, which unlike a requeue counts towards a delivery limit on every version.
-func (s *Session) requeueKept() error {
+// kept lists what to requeue before the channel closes, which unlike a requeue counts towards a delivery limit on every version.
+func (s *Session) kept() []uint64 {
 	if s.Ordered {
 		return nil
 	}
-	return s.requeuePinned(slices.Concat(s.renewal.skipped, s.renewal.aside))
-}
-
-func (s *Session) requeuePinned(tags []uint64) error {
-	for _, tag := range tags {
-		s.batcher.skip(tag)
-		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Requeue}}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return slices.Concat(s.renewal.skipped, s.renewal.aside)
 }

@@ -4,7 +4,21 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"rabbitonce/proxy/broker"
 )
+
+// sender sends the acks and nacks of a session. It belongs to the goroutine of Run.
+type sender struct {
+	consumer   *broker.Consumer
+	ack        func(tag uint64, multiple bool) error
+	batcher    *ackBatcher
+	batchSize  int // how many finished deliveries may wait for more
+	ackTimer   *time.Timer
+	timerArmed bool
+	budget     *drainBudget // nil unless the consumer was cancelled for a drain
+	burst      burst
+}
 
 // command is one ack or nack on the channel.
 type command struct {
@@ -23,15 +37,9 @@ const (
 	commitGrowth   = 5 // so that the early commits span several seconds
 )
 
-// ending is what a session needs to close its channel without losing a command.
-type ending struct {
-	budget *drainBudget // nil unless the consumer was cancelled for a drain
-	burst  burst
-	abort  <-chan struct{}
-}
-
-// HurryOn names the signal that precedes a shutdown's closing of the connection. It must be called before Run.
-func (s *Session) HurryOn(abort <-chan struct{}) { s.ending.abort = abort }
+// ackDelay is how long a finished delivery waits to share an ack with others. A quorum queue writes each ack to all its
+// replicas, which costs the broker as much as the delivery did.
+const ackDelay = 5 * time.Millisecond
 
 // drainBudget is the state of a session whose consumer was cancelled for a drain.
 type drainBudget struct {
@@ -61,44 +69,93 @@ func (b *drainBudget) commitDue() <-chan time.Time {
 	return b.due
 }
 
+func (s *sender) armTimer() {
+	if !s.timerArmed {
+		s.timerArmed = true
+		s.ackTimer.Reset(ackDelay)
+	}
+}
+
+// ackFinished sends one ack for all finished deliveries up to the first open one. Those behind it are acked singly if they
+// are many, or have waited without progress.
+func (s *sender) ackFinished(waited bool) error {
+	if len(s.batcher.pinned) > 0 {
+		if err := s.ackSingles(); err != nil {
+			return err
+		}
+	}
+	tag, acks := s.batcher.prefix()
+	if acks > 0 {
+		if err := s.send(command{Settlement{Tag: tag, Action: Ack}, acks > 1}); err != nil {
+			return err
+		}
+	}
+	switch behind := s.batcher.waiting(); {
+	case behind > 2*s.batchSize, waited && acks == 0:
+		return s.ackSingles()
+	case behind > 0:
+		s.armTimer()
+	}
+	return nil
+}
+
+func (s *sender) ackSingles() error {
+	for _, tag := range s.batcher.singles() {
+		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Ack}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sender) requeuePinned(tags []uint64) error {
+	for _, tag := range tags {
+		s.batcher.skip(tag)
+		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Requeue}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // send sends a command, or leaves it to commit.
-func (s *Session) send(c command) error {
-	if b := s.ending.budget; b != nil {
+func (s *sender) send(c command) error {
+	if b := s.budget; b != nil {
 		if b.singles == 0 {
 			b.gather(c)
 			return nil
 		}
 		b.singles--
 	}
-	s.ending.burst.add(time.Now())
+	s.burst.add(time.Now())
 	if err := s.write(c); err != nil || c.Sent == nil {
 		return err
 	}
-	if err := s.Consumer.Sync(); err != nil {
+	if err := s.consumer.Sync(); err != nil {
 		return err
 	}
 	close(c.Sent)
 	return nil
 }
 
-func (s *Session) write(c command) error {
+func (s *sender) write(c command) error {
 	if c.Action == Ack {
 		return s.ack(c.Tag, c.multiple)
 	}
-	return s.Consumer.Nack(c.Tag, c.Action == Requeue)
+	return s.consumer.Nack(c.Tag, c.Action == Requeue)
 }
 
 // commit sends the gathered commands. The broker merges neighbours of one action. The acks come last, because an ack with
 // `multiple` would cover a delivery whose nack has not been sent.
-func (s *Session) commit() error {
-	b := s.ending.budget
+func (s *sender) commit() error {
+	b := s.budget
 	if b == nil || len(b.gathered) == 0 {
 		return nil
 	}
 	commands := b.gathered
 	b.gathered, b.due = nil, nil
 	slices.SortStableFunc(commands, func(x, y command) int { return cmp.Compare(y.Action, x.Action) })
-	err := s.Consumer.Transact(func() error {
+	err := s.consumer.Transact(func() error {
 		for _, c := range commands {
 			if err := s.write(c); err != nil {
 				return err
@@ -115,26 +172,26 @@ func (s *Session) commit() error {
 }
 
 // commitBeforeAbort stops waiting: the connection may be closed before the session ends.
-func (s *Session) commitBeforeAbort() error {
-	if b := s.ending.budget; b != nil {
+func (s *sender) commitBeforeAbort() error {
+	if b := s.budget; b != nil {
 		b.commits, b.delay = earlyCommits, firstCommit
 	}
 	return s.commit()
 }
 
 // finish sends all that is left before the channel closes.
-func (s *Session) finish(ackTimer *time.Timer) error {
-	if err := s.ackFinished(ackTimer, true); err != nil {
+func (s *sender) finish(requeue []uint64) error {
+	if err := s.ackFinished(true); err != nil {
 		return err
 	}
 	if err := s.ackSingles(); err != nil {
 		return err
 	}
-	if err := s.requeueKept(); err != nil {
+	if err := s.requeuePinned(requeue); err != nil {
 		return err
 	}
-	if s.ending.budget == nil { // no cancel began this drain, so nothing can be proved. The records absorb a dropped ack
-		time.Sleep(s.ending.burst.closeDelay(time.Now()))
+	if s.budget == nil { // no cancel began this drain, so nothing can be proved. The records absorb a dropped ack
+		time.Sleep(s.burst.closeDelay(time.Now()))
 	}
 	return s.commit()
 }

@@ -14,7 +14,6 @@ import (
 var ErrEnded = errors.New("the session that brought the delivery has ended")
 
 // Session is one consumer on one channel. The goroutine of Run owns the channel and the unexported fields.
-// It has many fields because it is all the state of that loop.
 type Session struct {
 	Consumer *broker.Consumer
 	Slots    int  // how many deliveries can be processed at once; set before Run
@@ -27,11 +26,9 @@ type Session struct {
 	Lost    error           // the result of Run
 	Handled bool            // at least one delivery was acked or rejected
 
-	ack           func(tag uint64, multiple bool) error
-	batcher       *ackBatcher
-	ending        ending
-	open          int  // deliveries received and not settled
-	timerArmed    bool // the ack timer is running
+	out           sender
+	abort         <-chan struct{}
+	open          int // deliveries received and not settled
 	draining      bool
 	streamChecked bool
 	renewal       renewal
@@ -39,8 +36,13 @@ type Session struct {
 
 // New returns the session of a consumer that was started with this prefetch.
 func New(c *broker.Consumer, prefetch int) *Session {
-	return &Session{Consumer: c, ack: c.Ack, Settled: make(chan Settlement, prefetch), Ended: make(chan struct{}), batcher: newAckBatcher()}
+	out := sender{consumer: c, ack: c.Ack, batcher: newAckBatcher(), batchSize: prefetch / 4, ackTimer: time.NewTimer(time.Hour)}
+	out.ackTimer.Stop()
+	return &Session{Consumer: c, Settled: make(chan Settlement, prefetch), Ended: make(chan struct{}), out: out}
 }
+
+// HurryOn names the signal that precedes a shutdown's closing of the connection. It must be called before Run.
+func (s *Session) HurryOn(abort <-chan struct{}) { s.abort = abort }
 
 // Run calls start for each delivery, with a context that ends with drainCtx or the session, and sends the settlements. It
 // returns nil once drainCtx has ended and every delivery is settled, or an error if the channel ends first, or ErrRenew.
@@ -50,15 +52,13 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 	defer func() {
 		cancel(ErrEnded)
 		s.Lost = err
-		err = cmp.Or(err, s.endRenewal(drainCtx))
+		err = cmp.Or(err, s.renewal.end(drainCtx))
 		close(s.Ended)
 		s.Consumer.Close()
 	}()
-	ackTimer := time.NewTimer(time.Hour)
-	ackTimer.Stop()
-	defer ackTimer.Stop()
-	deliveries, drain, abort := s.Consumer.Deliveries, drainCtx.Done(), s.ending.abort
-	for (deliveries != nil && !s.drainingInOrder()) || s.open > 0 || s.renewing() {
+	defer s.out.ackTimer.Stop()
+	deliveries, drain, abort := s.Consumer.Deliveries, drainCtx.Done(), s.abort
+	for (deliveries != nil && (!s.Ordered || !s.draining)) || s.open > 0 || s.renewing() {
 		select {
 		case d, ok := <-deliveries:
 			switch {
@@ -78,7 +78,7 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 			}
 		case st := <-s.Settled:
 			if err = s.cancelIfDraining(drainCtx); err == nil {
-				err = s.settleAll(st, ackTimer)
+				err = s.settleAll(st)
 			}
 		case <-s.renewal.room:
 			deliveries, err = s.finishRenewal()
@@ -88,14 +88,14 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 			err = s.recall()
 		case <-s.renewal.trialEnd:
 			err = s.renew()
-		case <-ackTimer.C:
-			s.timerArmed = false
-			err = s.ackFinished(ackTimer, true)
-		case <-s.ending.budget.commitDue():
-			err = s.commit()
+		case <-s.out.ackTimer.C:
+			s.out.timerArmed = false
+			err = s.out.ackFinished(true)
+		case <-s.out.budget.commitDue():
+			err = s.out.commit()
 		case <-abort:
 			abort = nil
-			err = s.commitBeforeAbort()
+			err = s.out.commitBeforeAbort()
 		case <-drain:
 			drain = nil
 			err = s.cancelIfDraining(drainCtx)
@@ -107,7 +107,7 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 		}
 		s.renewInOrder()
 	}
-	return s.finish(ackTimer)
+	return s.out.finish(s.kept())
 }
 
 // cancelIfDraining cancels the consumer once drainCtx has ended. This must precede any requeue, or the broker would deliver
@@ -126,11 +126,9 @@ func (s *Session) cancelIfDraining(drainCtx context.Context) error {
 	if s.Ordered || s.renewal.active {
 		return nil
 	}
-	s.ending.budget = newDrainBudget()
+	s.out.budget = newDrainBudget()
 	return s.Consumer.Cancel()
 }
-
-func (s *Session) drainingInOrder() bool { return s.Ordered && s.draining }
 
 func (s *Session) returnsLimit() int64 {
 	if s.Limits == nil {

@@ -1,9 +1,6 @@
 package session
 
-import (
-	"runtime"
-	"time"
-)
+import "runtime"
 
 // Action is how a delivery is settled.
 type Action uint8
@@ -24,10 +21,6 @@ type Settlement struct {
 	Action Action
 	Sent   chan<- struct{} // if not nil, closed once the broker has received the ack or reject
 }
-
-// ackDelay is how long a finished delivery waits to share an ack with others. A quorum queue writes each ack to all its
-// replicas, which costs the broker as much as the delivery did.
-const ackDelay = 5 * time.Millisecond
 
 // Settle acks or requeues a delivery without blocking. It has no effect after the session has ended.
 func (s *Session) Settle(tag uint64, action Action) {
@@ -75,7 +68,7 @@ func (s *Session) settleNow(tag uint64, action Action) bool {
 }
 
 // settleAll settles st and all queued settlements. It first yields to runnable handlers, so that one ack can cover many.
-func (s *Session) settleAll(st Settlement, ackTimer *time.Timer) error {
+func (s *Session) settleAll(st Settlement) error {
 	runtime.Gosched()
 	for more := true; more; {
 		if err := s.settleOne(st); err != nil {
@@ -87,11 +80,11 @@ func (s *Session) settleAll(st Settlement, ackTimer *time.Timer) error {
 			more = false
 		}
 	}
-	if s.open > s.Slots && s.batcher.waiting() <= s.batchSize() { // no slot needs the deliveries that an ack would bring
-		s.armTimer(ackTimer)
+	if s.open > s.Slots && s.out.batcher.waiting() <= s.out.batchSize { // no slot needs the deliveries that an ack would bring
+		s.out.armTimer()
 		return nil
 	}
-	return s.ackFinished(ackTimer, false)
+	return s.out.ackFinished(false)
 }
 
 func (s *Session) settleOne(st Settlement) error {
@@ -109,52 +102,10 @@ func (s *Session) settleOne(st Settlement) error {
 	switch {
 	case st.Action == Requeue && s.Ordered:
 		return nil // stays open in the batcher: no ack may cover it
-	case st.Action != Requeue && st.Sent == nil && !s.batcher.isPinned(st.Tag):
-		s.batcher.finish(st.Tag)
+	case st.Action != Requeue && st.Sent == nil && !s.out.batcher.isPinned(st.Tag):
+		s.out.batcher.finish(st.Tag)
 		return nil
 	}
-	s.batcher.skip(st.Tag)
-	return s.send(command{Settlement: st})
-}
-
-// batchSize is how many finished deliveries may wait for more: a quarter of the prefetch.
-func (s *Session) batchSize() int { return cap(s.Settled) / 4 }
-
-func (s *Session) armTimer(ackTimer *time.Timer) {
-	if !s.timerArmed {
-		s.timerArmed = true
-		ackTimer.Reset(ackDelay)
-	}
-}
-
-// ackFinished sends one ack for all finished deliveries up to the first open one. Those behind it are acked singly if they
-// are many, or have waited without progress.
-func (s *Session) ackFinished(ackTimer *time.Timer, waited bool) error {
-	if len(s.batcher.pinned) > 0 {
-		if err := s.ackSingles(); err != nil {
-			return err
-		}
-	}
-	tag, acks := s.batcher.prefix()
-	if acks > 0 {
-		if err := s.send(command{Settlement{Tag: tag, Action: Ack}, acks > 1}); err != nil {
-			return err
-		}
-	}
-	switch behind := s.batcher.waiting(); {
-	case behind > 2*s.batchSize(), waited && acks == 0:
-		return s.ackSingles()
-	case behind > 0:
-		s.armTimer(ackTimer)
-	}
-	return nil
-}
-
-func (s *Session) ackSingles() error {
-	for _, tag := range s.batcher.singles() {
-		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Ack}}); err != nil {
-			return err
-		}
-	}
-	return nil
+	s.out.batcher.skip(st.Tag)
+	return s.out.send(command{Settlement: st})
 }

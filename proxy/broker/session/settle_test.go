@@ -2,7 +2,6 @@ package session
 
 import (
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -41,30 +40,28 @@ func TestAcksWaitForEachOther(t *testing.T) {
 			var got []sent
 			s := New(&broker.Consumer{}, prefetch)
 			s.Slots, s.open = slots, c.open+len(c.finished)
-			s.ack = func(tag uint64, multiple bool) error {
+			s.out.ack = func(tag uint64, multiple bool) error {
 				got = append(got, sent{tag, multiple})
 				return nil
 			}
 			for _, tag := range c.finished[1:] {
 				s.Settle(tag, Ack)
 			}
-			ackTimer := time.NewTimer(time.Hour)
-			defer ackTimer.Stop()
-			if err := s.settleAll(Settlement{Tag: c.finished[0]}, ackTimer); err != nil {
+			if err := s.settleAll(Settlement{Tag: c.finished[0]}); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.atOnce, got); diff != "" {
 				t.Errorf("at once (-want +got):\n%s", diff)
 			}
-			if s.timerArmed != (c.then != nil) {
-				t.Fatalf("the timer runs: %t", s.timerArmed)
+			if s.out.timerArmed != (c.then != nil) {
+				t.Fatalf("the timer runs: %t", s.out.timerArmed)
 			}
-			if got = nil; !s.timerArmed {
+			if got = nil; !s.out.timerArmed {
 				return
 			}
-			<-ackTimer.C
-			s.timerArmed = false
-			if err := s.ackFinished(ackTimer, true); err != nil {
+			<-s.out.ackTimer.C
+			s.out.timerArmed = false
+			if err := s.out.ackFinished(true); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.then, got); diff != "" {

@@ -57,7 +57,7 @@ func mutations() []mutation {
 				{"proxy/broker/consumer.go", "// Address is", "func (c *Consumer) Queue() string { return c.queue }\n\n// Address is"},
 				{"proxy/broker/session/session.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"sync\"\n"},
 				{"proxy/broker/session/session.go", "// Run calls", "var latest sync.Map\n\n// Run calls"},
-				{"proxy/broker/session/session.go", "\tackTimer := ", "\tlatest.Store(s.Consumer.Queue(), s)\n\tackTimer := "},
+				{"proxy/broker/session/session.go", "\tdefer s.out.ackTimer", "\tlatest.Store(s.Consumer.Queue(), s)\n\tdefer s.out.ackTimer"},
 				{
 					"proxy/broker/session/settle.go", "\tst := Settlement{",
 					"\tif now, ok := latest.Load(s.Consumer.Queue()); ok {\n\t\ts = now.(*Session)\n\t}\n\tst := Settlement{",
