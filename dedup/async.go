@@ -11,7 +11,7 @@ import (
 // SucceedThen is an asynchronous Succeed for the holder of a lease. It calls then exactly once: with the result, or with
 // context.DeadlineExceeded up to a tenth after the timeout. then must not block.
 func (s *Store) SucceedThen(l *Lease, status int, fp id.Fingerprint, timeout time.Duration, then func(error)) {
-	r := s.requests.Get().(*request)
+	r := s.batcher.requests.Get().(*request)
 	r.op, r.onDone = success(l.key, status, fp, l.retention), s.async.onDone
 	if lost := l.beginEnd(FoundDone); !lost && !l.reports { // a report may have changed the record
 		r.op.created = l.created
@@ -41,7 +41,7 @@ func newAsyncRequests(s *Store) *asyncRequests {
 	a := &asyncRequests{store: s, callbacks: map[*request]callback{}}
 	a.onDone = func(r *request) {
 		if a.complete(r, r.err) {
-			s.recycle(r)
+			s.batcher.recycle(r)
 		}
 	}
 	return a

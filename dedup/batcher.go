@@ -40,10 +40,11 @@ func failAll(batch []*request, err error) {
 //
 // Workers are reused, because a new goroutine spends more on growing its stack than on a single operation.
 type batcher struct {
-	backend backend
-	workers sync.WaitGroup
-	wakeup  chan struct{} // one value wakes one idle worker
-	closed  chan struct{}
+	backend  backend
+	workers  sync.WaitGroup
+	wakeup   chan struct{} // one value wakes one idle worker
+	closed   chan struct{}
+	requests sync.Pool // a request that was cancelled or timed out is never reused
 
 	mu       sync.Mutex
 	pending  []*request
@@ -53,7 +54,36 @@ type batcher struct {
 }
 
 func newBatcher(b backend) *batcher {
-	return &batcher{backend: b, wakeup: make(chan struct{}, maxInFlight), closed: make(chan struct{})}
+	return &batcher{
+		backend: b, wakeup: make(chan struct{}, maxInFlight), closed: make(chan struct{}),
+		requests: sync.Pool{New: func() any { return &request{done: make(chan struct{}, 1)} }},
+	}
+}
+
+// start submits an operation for await.
+func (b *batcher) start(ctx context.Context, op operation) (*request, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	r := b.requests.Get().(*request)
+	r.op = op
+	return r, b.submit(r)
+}
+
+func (b *batcher) await(ctx context.Context, r *request) (reply, error) {
+	select {
+	case <-r.done:
+		defer b.recycle(r)
+		return r.reply, r.err
+	case <-ctx.Done():
+		b.cancel(r)
+		return reply{}, context.Cause(ctx)
+	}
+}
+
+func (b *batcher) recycle(r *request) {
+	*r = request{done: r.done}
+	b.requests.Put(r)
 }
 
 // submit queues a request. Unless it returns an error, a worker completes the request later.

@@ -66,12 +66,12 @@ func (s *Store) Look(ctx context.Context, key string) (Sighting, error) {
 func (s *Store) LookAll(ctx context.Context, keys []string) ([]Sighting, []error) {
 	seen, errs, requests := make([]Sighting, len(keys)), make([]error, len(keys)), make([]*request, len(keys))
 	for i, key := range keys {
-		requests[i], errs[i] = s.submit(ctx, operation{kind: opRead, key: key})
+		requests[i], errs[i] = s.batcher.start(ctx, operation{kind: opRead, key: key})
 	}
 	for i, key := range keys {
 		var result reply
 		if errs[i] == nil {
-			result, errs[i] = s.await(ctx, requests[i])
+			result, errs[i] = s.batcher.await(ctx, requests[i])
 		}
 		errs[i] = s.conclude(&operation{kind: opRead, key: key}, errs[i])
 		seen[i] = Sighting{Key: key, Now: time.UnixMilli(result.now)}

@@ -23,7 +23,6 @@ type Store struct {
 	renewer   *renewer
 	async     *asyncRequests
 	metrics   *metrics
-	requests  sync.Pool // a request that was cancelled or timed out is never reused
 	closeOnce func() error
 }
 
@@ -72,7 +71,6 @@ func newStore(b backend, opts []Option) *Store {
 		option(&o)
 	}
 	s := &Store{backend: b, batcher: newBatcher(b), metrics: newMetrics(o.registerer)}
-	s.requests.New = func() any { return &request{done: make(chan struct{}, 1)} }
 	s.renewer = &renewer{batcher: s.batcher, metrics: s.metrics, wakeup: make(chan struct{}, 1), leases: map[Token]*Lease{}}
 	s.async = newAsyncRequests(s)
 	s.closeOnce = sync.OnceValue(func() error {
@@ -94,9 +92,9 @@ func (s *Store) Close() error { return s.closeOnce() }
 // do runs and counts one operation. If the context ends after the operation was sent, it may still take effect.
 func (s *Store) do(ctx context.Context, op operation) (reply, error) {
 	var result reply
-	r, err := s.submit(ctx, op)
+	r, err := s.batcher.start(ctx, op)
 	if err == nil {
-		result, err = s.await(ctx, r)
+		result, err = s.batcher.await(ctx, r)
 	}
 	return result, s.conclude(&op, err)
 }
@@ -105,31 +103,6 @@ func (s *Store) do(ctx context.Context, op operation) (reply, error) {
 func (s *Store) conclude(op *operation, err error) error {
 	s.metrics.count(op.kind, err)
 	return op.wrapError(err)
-}
-
-func (s *Store) submit(ctx context.Context, op operation) (*request, error) {
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	r := s.requests.Get().(*request)
-	r.op = op
-	return r, s.batcher.submit(r)
-}
-
-func (s *Store) await(ctx context.Context, r *request) (reply, error) {
-	select {
-	case <-r.done:
-		defer s.recycle(r)
-		return r.reply, r.err
-	case <-ctx.Done():
-		s.batcher.cancel(r)
-		return reply{}, context.Cause(ctx)
-	}
-}
-
-func (s *Store) recycle(r *request) {
-	*r = request{done: r.done}
-	s.requests.Put(r)
 }
 
 // wrap prefixes an error with the action that failed. It returns nil for nil.
