@@ -22,7 +22,7 @@ import (
 	"rabbitonce/proxy/tracing"
 )
 
-// Process is one running replica. Package admin adds its HTTP listeners. It has many fields because it wires all parts together.
+// Process is one running replica. Package admin adds its HTTP listeners.
 type Process struct {
 	Cfg       *config.Config
 	Log       *slog.Logger
@@ -34,15 +34,11 @@ type Process struct {
 	History   *status.History
 	Outbound  *outbound.Publisher // nil without PUBLISH_TO; it runs as long as the listener on SIDECAR_ADDR
 
-	started   time.Time
-	publisher *publish.Publisher
-	traces    *tracing.Tracer
-	tables    *table.Pool
-	policies  *policy.Reader
-	preStop   *preStop
-	depths    *depthCache
-	losses    *lossWatch
-	draining  atomic.Bool
+	started    time.Time
+	components []component
+	preStop    *preStop
+	depths     *depthCache
+	draining   atomic.Bool
 }
 
 // New builds a Process. It does not connect to anything.
@@ -54,27 +50,21 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{
-		Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder(),
-		publisher: publish.New(broker.New(cfg)), traces: tracing.New(&cfg.Traces, cfg.Version, log), tables: table.NewPool(),
-	}
-	p.policies = policy.NewReader(cfg, log, registry)
-	p.publisher.Alarm = p.reportBlocked
-	if cfg.Publish.Enabled() {
-		p.Outbound = outbound.New(cfg, registry, log)
-	}
-	p.losses = newLossWatch(store.Mark, cfg.Queues, log)
+	p := &Process{Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: dedup.NewHolder()}
 	if cfg.PublishesOnly() {
 		registry.Unregister(m.StoreUp)
-	} else {
-		registry.MustRegister(p.losses.gauge())
+	}
+	if cfg.Publish.Enabled() {
+		p.Outbound = outbound.New(cfg, registry, log)
 	}
 	probeKey := config.ProbeKey(cfg)
 	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
 	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
+	publisher := publish.New(broker.New(cfg))
+	publisher.Alarm = p.reportBlocked
 	shared := &pipeline.Shared{
-		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, Publisher: p.publisher, Traces: p.traces, StoreGate: p.StoreGate,
-		Memory: bodyMemory(cfg), Tables: p.tables, Policies: p.policies,
+		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, StoreGate: p.StoreGate, Memory: bodyMemory(cfg), Publisher: publisher,
+		Traces: tracing.New(&cfg.Traces, cfg.Version, log), Tables: table.NewPool(), Policies: policy.NewReader(cfg, log, registry),
 	}
 	var counters []func() status.Counts
 	for i, settings := range cfg.Queues {
@@ -89,6 +79,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	p.preStop = newPreStop(p.Queues)
 	p.History = status.NewHistory(counters)
 	p.depths = newDepthCache(broker.New(cfg).QueueDepths, cfg.QueueNames)
+	p.components = p.listComponents(shared, publisher)
 	return p, nil
 }
 
@@ -111,26 +102,9 @@ func (p *Process) Run(ctx context.Context) {
 	for _, w := range p.Cfg.Warnings {
 		p.Log.Warn(w)
 	}
-
-	var t tasks
-	backgroundCtx, abortCtx, drainCtx := t.newContexts()
-	t.background.Go(func() { _ = p.Store.Run(backgroundCtx) })
-	if !p.Cfg.PublishesOnly() {
-		t.background.Go(func() { p.StoreGate.Run(backgroundCtx) })
-		t.background.Go(func() { p.StoreGate.Watch(drainCtx, p.Store.Ping) })
-		t.background.Go(func() { p.logStoreAdvice(backgroundCtx) })
-		t.background.Go(func() { p.losses.run(drainCtx, p.StoreGate) })
-		t.background.Go(func() { p.policies.Run(drainCtx) })
-		t.background.Go(func() { p.depths.run(drainCtx) })
-	}
-	p.traces.Start()
-	for _, q := range p.Queues {
-		t.background.Go(func() { q.ServiceGate().Run(drainCtx) })
-		t.queues.Go(func() { q.Run(abortCtx, drainCtx) })
-	}
-	t.background.Go(func() { p.preStop.run(drainCtx) })
+	t := p.start()
 	<-ctx.Done()
-	p.shutdown(&t)
+	p.shutdown(t)
 }
 
 // logStoreAdvice warns of risky server settings once the store is reachable.

@@ -13,66 +13,73 @@ import (
 // Status returns the content of /status. It is safe for concurrent use.
 func (p *Process) Status() status.Status {
 	s := status.Status{
-		Warnings: slices.Concat(p.Cfg.Warnings, p.policies.Warnings()), Version: p.Cfg.Version, Replica: p.Holder.String(),
+		Warnings: slices.Concat(p.Cfg.Warnings), Version: p.Cfg.Version, Replica: p.Holder.String(),
 		State: status.StateConsuming, Started: p.started.UTC(), Queues: []status.Queue{},
 	}
-	need := func(name string, dependency status.Dependency) {
-		if !dependency.Up {
-			s.Missing = append(s.Missing, name+": "+dependency.Problem)
-		}
-	}
-	if p.Cfg.PublishesOnly() {
-		s.State = status.StatePublishing
-	} else {
-		s.Store, s.StoreLoss = p.StoreGate.Dependency.Status(), p.losses.current()
-		need("store", s.Store)
-	}
-	if p.Outbound != nil {
-		s.Publishing = p.Outbound.Status()
-		need("publishing", status.Dependency{Up: !s.Publishing.Down(), Problem: s.Publishing.Problem})
-	}
-	paused := 0
-	for i, q := range p.Queues {
-		qs := q.Status()
-		qs.Rates = p.History.Recent(i).RatesByName()
-		qs.Depth = p.depths.get(qs.Name)
-		s.Queues = append(s.Queues, qs)
-		if len(qs.Paused) > 0 {
-			paused++
-			s.Missing = append(s.Missing, "consumer of queue "+qs.Name+": "+status.PausedText(qs.Name, q.Pauses().Reasons()))
-			if qs.Consumer.Why == broker.EndQueueMissing.String() {
-				need("queue "+qs.Name, qs.Consumer)
-			}
-		} else {
-			need("consumer of queue "+qs.Name, qs.Consumer)
-			if qs.Jobs != nil {
-				need("work queue of queue "+qs.Name, qs.Jobs.Consumer)
-			}
-		}
-		need("policy of queue "+qs.Name, status.Dependency{Up: qs.Refused == "", Problem: qs.Refused})
-		need("service of queue "+qs.Name, qs.Service)
-		if qs.Table != nil {
-			need("table of queue "+qs.Name, qs.Table.Database)
-		}
-		need("dead letters of queue "+qs.Name, qs.DeadLetters)
-		need("wait queues of queue "+qs.Name, qs.WaitQueues)
-		if qs.Memory != nil {
-			need("memory of queue "+qs.Name, *qs.Memory)
-		}
-		if qs.Brake != nil {
-			s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages failed in a row, the last %s: %s",
-				qs.Name, qs.Brake.InARow, qs.Brake.Last, qs.Brake.Hint))
+	for _, c := range p.components {
+		if c.report != nil {
+			c.report(&s)
 		}
 	}
 	switch {
 	case p.draining.Load():
 		s.State = status.StateDraining
-	case paused > 0 && paused == len(p.Queues):
+	case len(s.Queues) > 0 && !slices.ContainsFunc(s.Queues, func(q status.Queue) bool { return len(q.Paused) == 0 }):
 		s.State = status.StatePaused
 	case len(s.Missing) > 0:
 		s.State = status.StateWaiting
+	case p.Cfg.PublishesOnly():
+		s.State = status.StatePublishing
 	}
 	return s
+}
+
+// need lists a dependency as missing if it is down.
+func need(s *status.Status, name string, dependency status.Dependency) {
+	if !dependency.Up {
+		s.Missing = append(s.Missing, name+": "+dependency.Problem)
+	}
+}
+
+func (p *Process) reportStore(s *status.Status) {
+	s.Store = p.StoreGate.Dependency.Status()
+	need(s, "store", s.Store)
+}
+
+func (p *Process) reportPublishing(s *status.Status) {
+	s.Publishing = p.Outbound.Status()
+	need(s, "publishing", status.Dependency{Up: !s.Publishing.Down(), Problem: s.Publishing.Problem})
+}
+
+func (p *Process) reportQueue(s *status.Status, i int) {
+	q := p.Queues[i].Status()
+	q.Rates, q.Depth = p.History.Recent(i).RatesByName(), p.depths.get(q.Name)
+	s.Queues = append(s.Queues, q)
+	if len(q.Paused) > 0 {
+		s.Missing = append(s.Missing, "consumer of queue "+q.Name+": "+status.PausedText(q.Name, p.Queues[i].Pauses().Reasons()))
+		if q.Consumer.Why == broker.EndQueueMissing.String() {
+			need(s, "queue "+q.Name, q.Consumer)
+		}
+	} else {
+		need(s, "consumer of queue "+q.Name, q.Consumer)
+		if q.Jobs != nil {
+			need(s, "work queue of queue "+q.Name, q.Jobs.Consumer)
+		}
+	}
+	need(s, "policy of queue "+q.Name, status.Dependency{Up: q.Refused == "", Problem: q.Refused})
+	need(s, "service of queue "+q.Name, q.Service)
+	if q.Table != nil {
+		need(s, "table of queue "+q.Name, q.Table.Database)
+	}
+	need(s, "dead letters of queue "+q.Name, q.DeadLetters)
+	need(s, "wait queues of queue "+q.Name, q.WaitQueues)
+	if q.Memory != nil {
+		need(s, "memory of queue "+q.Name, *q.Memory)
+	}
+	if q.Brake != nil {
+		s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages failed in a row, the last %s: %s",
+			q.Name, q.Brake.InARow, q.Brake.Last, q.Brake.Hint))
+	}
 }
 
 // Snapshots returns the status, and for each queue its status with its recent history.
@@ -97,15 +104,15 @@ func (p *Process) NotReady() []string {
 		return nil
 	}
 	var all []string
-	need := func(required, name string, dependency *flow.Dependency) {
+	require := func(required, name string, dependency *flow.Dependency) {
 		if s := dependency.Status(); slices.Contains(p.Cfg.ReadyRequires, required) && !s.Up {
 			all = append(all, name+": "+s.Problem)
 		}
 	}
-	need(config.ReadyStore, "store", p.StoreGate.Dependency)
+	require(config.ReadyStore, "store", p.StoreGate.Dependency)
 	for _, q := range p.Queues {
-		need(config.ReadyBroker, "consumer of queue "+q.Config().Name, q.Dependencies().Consumer)
-		need(config.ReadyService, "service of queue "+q.Config().Name, q.Dependencies().Service)
+		require(config.ReadyBroker, "consumer of queue "+q.Config().Name, q.Dependencies().Consumer)
+		require(config.ReadyService, "service of queue "+q.Config().Name, q.Dependencies().Service)
 	}
 	return all
 }

@@ -94,6 +94,8 @@ func (w *lossWatch) look(ctx context.Context) {
 		"cause", marker.Cause, "noticed", marker.Lost.UTC().Format(time.RFC3339), "hint", "run rabbitonce check")
 }
 
+func (w *lossWatch) report(s *status.Status) { s.StoreLoss = w.current() }
+
 // current returns the latest loss while it can cause repeats, or nil.
 func (w *lossWatch) current() *status.StoreLoss {
 	if loss := w.latest.Load(); loss != nil && time.Since(loss.At) < w.retention {
