@@ -58,7 +58,12 @@ type Job struct {
 func (w *World) Job(id string, n int) Job {
 	w.t.Helper()
 	w.Await("a request of "+id, func() bool { return len(w.Requests(id)) >= n })
-	return Job{URL: w.Requests(id)[n-1].Header.Get("Delivery-Report"), Header: http.Header{}, id: id, world: w}
+	return w.JobOf(w.Requests(id)[n-1])
+}
+
+// JobOf returns the job of a request.
+func (w *World) JobOf(r Request) Job {
+	return Job{URL: r.Header.Get("Delivery-Report"), Header: http.Header{}, id: r.ID, world: w}
 }
 
 // Via returns the job with its URL at another replica, as after a restart behind one address.

@@ -1,0 +1,157 @@
+package scripted
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/redrive"
+)
+
+// wantPutBack runs a redrive that must succeed with n dead letters.
+func wantPutBack(w *world.World, n int, options redrive.Options) redrive.Report {
+	report, _ := w.Redrive(options)
+	w.Want("the redrive's error and count", []any{report.Error, report.PutBack}, []any{"", n})
+	return report
+}
+
+// fillDeadLetterQueue publishes n dead letters of the default queue, and returns their IDs.
+func fillDeadLetterQueue(w *world.World, n int) []string {
+	all := world.IDs("a", n)
+	for _, id := range all {
+		m := world.Message(id)
+		m.Headers = amqp.Table{"x-rabbitonce-queue": world.Queue, "x-rabbitonce-reason": "rejected", "x-rabbitonce-dead-at": "1999-01-02T03:04:05Z"}
+		w.PublishTo(world.DeadLetterQueue, m)
+	}
+	return all
+}
+
+func queuedIDs(w *world.World, queue string) (ids []string) {
+	for _, m := range w.Broker.Messages(queue) {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
+func TestRedriveStartsEveryReasonAnew(t *testing.T) {
+	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_ON_UNKNOWN=deadletter", "FORWARD_BRAKE_AFTER=0"}
+	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
+		w.Handle(func(r world.Request) world.Reply {
+			return map[string]world.Reply{"rejected": {Status: 400}, "exhausted": {Status: 500}, "old": {Status: 503}, "unknown": {Drop: true}}[r.ID]
+		})
+		first := w.Start("first")
+		publishExpiring(w, "rejected", "1000")
+		w.Publish("exhausted", "old", "unknown", "")
+		w.Until(time.Minute)
+		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "unknown", Body: []byte("another body")})
+		w.Until(2 * time.Minute)
+		first.Kill()
+		for _, m := range w.Broker.Messages(world.DeadLetterQueue) { // as if a redrive had been killed before its acks
+			w.PublishTo(world.DeadLetterQueue, m.Publishing)
+		}
+		report := wantPutBack(w, 12, redrive.Options{})
+		w.Want("reasons", report.ByReason, map[string]int{"rejected": 2, "attempts-exhausted": 2, "max-age": 2, "unknown-outcome": 2, "missing-id": 2, "conflict": 2})
+		w.Want("unknown outcomes", report.UnknownOutcome, 2)
+		w.Until(3 * time.Minute) // an expiration would act meanwhile
+		w.Handle(nil)
+		w.Start("second")
+		w.Until(4 * time.Minute)
+		w.WantRequests("rejected #1 400", "rejected #1 200", "exhausted #1 500", "exhausted #2 500", "exhausted #1 200",
+			"old #1 503", "old #2 503", "old #3 503", "old #1 200", "unknown #1 unanswered", "unknown #1 flagged 200")
+		w.WantDeadLetters("missing-id", "missing-id", "unknown conflict", "unknown conflict")
+		w.WantSettled()
+	})
+}
+
+func TestRedriveRestoresWhatTheBrokerDeadLettered(t *testing.T) {
+	expiring := amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": world.DeadLetterQueue}
+	world.Run(t, world.Options{Arguments: expiring}, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		w.Declare("other", expiring)
+		w.Broker.DeclareExchange("shop", "direct")
+		w.Broker.Bind("shop", "new.eu", world.Queue)
+		w.Broker.Send("shop", "new.eu", amqp.Publishing{MessageId: "a", Expiration: "1"})
+		w.PublishTo("other", amqp.Publishing{MessageId: "b", Expiration: "1"})
+		time.Sleep(time.Second)
+		report := wantPutBack(w, 1, redrive.Options{})
+		w.Want("by reason, by the broker, of other queues", []int{report.ByReason["broker-expired"], report.ByBroker, report.OtherQueues}, []int{1, 1, 1})
+		w.Start("first")
+		time.Sleep(time.Second)
+		w.WantOnce("a")
+		for name, want := range map[string]string{"Exchange": "shop", "Routing-Key": "new.eu", "Header-x-death": ""} {
+			w.Want(name, w.Requests()[0].Header.Get("RabbitMQ-"+name), want)
+		}
+		w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), []string{"b"})
+	})
+}
+
+func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		all := fillDeadLetterQueue(w, 500)
+		cfg, notes := w.Config("operator"), new(strings.Builder)
+		run, _ := redrive.Prepare(cfg.Queues[0], &redrive.Options{Rate: 50, Limit: 101}, answer.Syntax{})
+		w.Want("the error", run.Run(t.Context(), cfg, &redrive.Output{Out: io.Discard, Notes: notes}), nil)
+		w.WantDuration("the run", w.Elapsed(), "2s")
+		w.WantText("the progress", notes.String(), " put back, ")
+		w.Want("the queue", queuedIDs(w, world.Queue), all[:101])
+
+		var both sync.WaitGroup
+		for range 2 {
+			both.Go(func() { report, _ := w.Redrive(redrive.Options{}); w.Want("the error", report.Error, "") })
+		}
+		both.Wait()
+		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(queuedIDs(w, world.Queue))), slices.Sorted(slices.Values(all)))
+		w.WantDeadLetters()
+	})
+}
+
+func TestRedriveStopsWhenItsQueueIsDeleted(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		all := fillDeadLetterQueue(w, 10)
+		time.AfterFunc(2500*time.Millisecond, func() { w.Broker.Delete(world.Queue) })
+		report, _ := w.Redrive(redrive.Options{Rate: 1})
+		w.WantText("the error", report.Error, "stopped, nothing is lost")
+		w.Want("queues", w.Broker.Queues(), []string{world.DeadLetterQueue})
+		w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), all[3:])
+	})
+}
+
+// A quorum queue drops these dead letters at their third return, so the third run that skips them moves them instead.
+func TestRunsThatSkipDeadLettersLeaveThemInOrder(t *testing.T) {
+	limited := amqp.Table{"x-delivery-limit": int64(2)}
+	for name, c := range map[string]struct {
+		arguments amqp.Table // nil: auto-delete
+		options   redrive.Options
+		n, moved  int
+	}{
+		"listings":               {limited, redrive.Options{DryRun: true}, 2100, 2100},
+		"no match":               {limited, redrive.Options{Reasons: []string{"conflict"}}, 3, 3},
+		"listings, classic":      {amqp.Table{"x-queue-type": "classic"}, redrive.Options{DryRun: true}, 300, 0},
+		"listings, auto-deleted": {nil, redrive.Options{DryRun: true}, 100, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			world.Run(t, world.Options{Broker: fakebroker.Options{Version: "4.0.5"}}, func(t *testing.T, w *world.World) {
+				if w.Declare(world.DeadLetterQueue, c.arguments); c.arguments == nil {
+					declareAutoDelete(t, w, nil, world.DeadLetterQueue)
+				}
+				all := fillDeadLetterQueue(w, c.n)
+				for _, moved := range []int{0, 0, c.moved, 0} {
+					report, _ := w.Redrive(c.options)
+					w.Want("error, looked at and moved", []any{report.Error, report.LookedAt, report.MovedToEnd}, []any{"", c.n, moved})
+					w.Want("all are left in order", slices.Equal(queuedIDs(w, world.DeadLetterQueue), all), true)
+				}
+				w.WantSettled()
+			})
+		})
+	}
+}
