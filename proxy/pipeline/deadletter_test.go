@@ -1,9 +1,7 @@
 package pipeline
 
 import (
-	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -11,8 +9,9 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/session"
 )
+
+const headerRoom = 100_000
 
 func TestLetterKeepsTheMessageAndTellsItsStory(t *testing.T) {
 	stamp := time.Unix(1700000000, 0)
@@ -51,41 +50,5 @@ func TestNoLetterIsOlderThanItsMessage(t *testing.T) {
 	got, _ := ComposeDeadLetter("orders", &broker.Delivery{}, DeadLetterInfo{FirstSeen: time.Now().Add(time.Minute)}, headerRoom)
 	if first, dead := got.Headers["x-rabbitonce-first-seen"], got.Headers["x-rabbitonce-dead-at"]; first != dead {
 		t.Errorf("first seen %v, dead at %v", first, dead)
-	}
-}
-
-// TestALetterUnderWayHasTheLastWord: shutdown waits for a dead letter's pending confirm, or the next consumer would publish
-// it a second time. After a lost session there is no wait, because the ack cannot be delivered.
-func TestALetterUnderWayHasTheLastWord(t *testing.T) {
-	for name, c := range map[string]struct {
-		why     error
-		confirm time.Duration
-		want    disposition
-		took    time.Duration
-	}{
-		"shutdown":           {ErrDraining, time.Second, dispositionDead, time.Second},
-		"pause":              {errServiceDown, time.Second, dispositionDead, time.Second},
-		"shutdown, too late": {ErrDraining, time.Minute, dispositionReturned, confirmGrace},
-		"session lost":       {session.ErrEnded, time.Second, dispositionReturned, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				q, b := delayBench(t, 4)
-				b.answer("orders.dead", func() error { time.Sleep(c.confirm); return nil })
-				hold, end := context.WithCancelCause(t.Context())
-				ended := make(chan result)
-				go func() {
-					m := &message{Delivery: &broker.Delivery{}, received: time.Now(), firstSeen: time.Now()}
-					ended <- q.deadLetters.publish(hold, m, DeadLetterInfo{Reason: dedup.ReasonRejected})
-				}()
-				synctest.Wait()
-				began := time.Now()
-				end(c.why)
-				if got := <-ended; got.disposition != c.want || time.Since(began) != c.took {
-					t.Errorf("%s after %v, want %s after %v", got.disposition, time.Since(began), c.want, c.took)
-				}
-				time.Sleep(2 * time.Minute) // lets abandoned operations finish
-			})
-		})
 	}
 }

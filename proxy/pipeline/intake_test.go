@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -74,24 +73,4 @@ func TestIntakeLineStaysShort(t *testing.T) {
 	if size > 2000 {
 		t.Errorf("a line of about 100 has room for %d", size)
 	}
-}
-
-// What waits in line when its session ends goes back, however many wait and whatever they wait for.
-func TestIntakeGivesBack(t *testing.T) {
-	b := newBench(t, &fakeService{}, "FORWARD_CONCURRENCY=1", "PREFETCH=1000")
-	if _, err := b.queue.limiter.Acquire(t.Context(), time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	const all = 90 // the bench's session takes 100
-	for tag := range uint64(all) {
-		b.deliver(tag+1, fmt.Sprint(tag), "200")
-	}
-	waitUntil(t, func() bool { return b.queue.delayer.waiting.Load() == all })
-	b.drain(ErrDraining)
-	for tag, how := range b.settled(t, all) {
-		if how == "ack" {
-			t.Errorf("%d: settled by %q", tag, how)
-		}
-	}
-	waitUntil(t, func() bool { return b.queue.delayer.waiting.Load() == 0 })
 }

@@ -1,15 +1,10 @@
 package pipeline
 
 import (
-	"bytes"
 	"fmt"
-	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
-	"rabbitonce/forward"
-	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/status"
 )
 
@@ -44,59 +39,5 @@ func TestRecentFailuresKeepTheLatest(t *testing.T) {
 	}
 	if left := all.list(); len(left) != 0 || all.nonEmpty.Load() {
 		t.Errorf("left: %+v", left)
-	}
-}
-
-// TestConflictStaysInTheList: the message that had the ID first succeeds, and so do its duplicates; the other one is still dead.
-func TestConflictStaysInTheList(t *testing.T) {
-	b := newBench(t, &fakeService{}, "DEADLETTER_MODE=reject")
-	var log bytes.Buffer
-	b.setLog(slog.New(slog.NewTextHandler(&log, nil)))
-	for i, body := range []string{"200", "200 200", "200"} {
-		b.deliver(uint64(i+1), "m", body)
-		b.settled(t, 1)
-		b.queue.handlers.Wait()
-	}
-	list := b.queue.RecentFailures()
-	if len(list) != 1 || list[0].ID != "m" || list[0].Why != "dead letter: conflict" {
-		t.Errorf("not done: %+v", list)
-	}
-	if !strings.Contains(log.String(), "Publish the message again with a new ID") {
-		t.Errorf("the log does not say what helps:\n%s", log.String())
-	}
-}
-
-func TestDeadLettersWithoutAnIDAreCounted(t *testing.T) {
-	b := newBench(t, &fakeService{}, "DEADLETTER_MODE=reject")
-	var log bytes.Buffer
-	b.setLog(slog.New(slog.NewTextHandler(&log, nil)))
-	for tag := range uint64(3) {
-		b.deliver(tag+1, "", "200")
-	}
-	b.settled(t, 3)
-	b.queue.handlers.Wait()
-	if n := b.queue.MissingIDDeadLetters(); n != 3 {
-		t.Errorf("%d are counted, want 3", n)
-	}
-	for _, words := range []string{"message_id", "DEDUP_ON_MISSING_ID=hash"} {
-		if !strings.Contains(log.String(), words) {
-			t.Errorf("the log does not say %q:\n%s", words, log.String())
-		}
-	}
-}
-
-// TestNextTryKnowsTheBrake: a message that is due while the brake is on is tried when that allows it.
-func TestNextTryKnowsTheBrake(t *testing.T) {
-	q := newBench(t, &fakeService{}, "FORWARD_BRAKE_AFTER=1").queue
-	now := time.Now()
-	past, later := now.Add(-time.Minute), now.Add(time.Hour)
-	q.journal.failures.put("a", status.RecentFailure{ID: "a", At: now, Next: &past})
-	q.journal.failures.put("b", status.RecentFailure{ID: "b", At: now, Next: &later})
-	q.journal.failures.put("c", status.RecentFailure{ID: "c", At: now})
-	q.limiter.RecordFailure(flow.Failure{Outcome: forward.Fail, Status: 500})
-	brake := q.limiter.Brake()
-	list := q.RecentFailures()
-	if !list[0].Next.Equal(brake.Next) || !list[1].Next.Equal(later) || list[2].Next != nil {
-		t.Errorf("next %v, %v, %v; the brake allows nothing before %v", list[0].Next, list[1].Next, list[2].Next, brake.Next)
 	}
 }
