@@ -16,11 +16,11 @@ type Response struct {
 	At     time.Time
 }
 
-// Admin calls the admin API with a request such as "POST /drain", or "PUT /log-level BODY", and waits for the answer.
+// Admin calls the admin API with a request such as "POST /drain", or "PUT /log-level BODY", and waits up to an hour for the answer.
 func (r *Replica) Admin(request string) Response {
 	method, rest, _ := strings.Cut(request, " ")
 	path, body, _ := strings.Cut(rest, " ")
-	ctx, cancel := context.WithTimeout(r.world.t.Context(), 24*time.Hour)
+	ctx, cancel := context.WithTimeout(r.world.t.Context(), time.Hour)
 	defer cancel()
 	recorder := httptest.NewRecorder()
 	r.admin().ServeHTTP(recorder, httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)))

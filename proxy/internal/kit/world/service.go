@@ -111,6 +111,9 @@ func (w *World) received(keep func(Request) bool) []Request {
 	return slices.DeleteFunc(slices.Clone(w.requests), func(r Request) bool { return !keep(r) })
 }
 
+// ServeServiceAt gives the service one more address, which can be down by itself.
+func (w *World) ServeServiceAt(address string) { w.Net.Serve(address, w.serveService) }
+
 // serveService answers the requests of one connection.
 func (w *World) serveService(conn net.Conn) {
 	defer conn.Close()

@@ -1,0 +1,143 @@
+package scripted
+
+import (
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/world"
+)
+
+func TestAReplicaWaitsForWhatIsMissingAtItsStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		part string
+		set  func(w *world.World, missing bool)
+	}{
+		"service": {"service", func(w *world.World, missing bool) { w.SetDown(world.ServiceAddress, missing) }},
+		"broker":  {"consumer", func(w *world.World, missing bool) { w.SetDown(world.BrokerAddress, missing) }},
+		"store":   {"store", (*world.World).SetStoreDown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+				backlog := world.IDs("order", 30)
+				w.Publish(backlog...)
+				c.set(w, true)
+				r := w.Start("first", "RETRY_MAX_ATTEMPTS=1")
+				time.Sleep(10 * time.Minute)
+				r.WantState("waiting", c.part)
+				w.WantQueue(world.Queue, 30, 0)
+				c.set(w, false)
+				time.Sleep(7 * time.Second)
+				r.WantState("consuming")
+				w.WantOnce(backlog...)
+				w.WantSettled()
+			})
+		})
+	}
+}
+
+func TestAReplicaWaitsForAQueueThatIsMissingOrDeleted(t *testing.T) {
+	world.Run(t, world.Options{NoQueue: true}, func(t *testing.T, w *world.World) {
+		r := w.Start("first")
+		for _, ids := range [][]string{{"a"}, {"a", "b"}} { // the records outlive the queue
+			w.Broker.Delete(world.Queue)
+			time.Sleep(time.Minute)
+			r.WantState("waiting", "consumer")
+			w.Declare(world.Queue, nil)
+			w.Publish(ids...)
+			time.Sleep(7 * time.Second)
+			r.WantState("consuming")
+			w.WantOnce(ids...)
+			w.WantSettled()
+		}
+	})
+}
+
+func TestAServiceThatStopsInGoodOrderCostsNoAttemptAndOneReturn(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Delay: 2 * time.Second, Header: map[string][]string{"Connection": {"close"}}}))
+		r, backlog := w.Start("first", "RETRY_MAX_ATTEMPTS=1"), world.IDs("order", 30)
+		time.Sleep(time.Second)
+		w.Publish(backlog...)
+		time.Sleep(time.Second)
+		w.Net.Refuse(world.ServiceAddress, true) // the four requests in flight end at 3 s
+		w.Until(7900 * time.Millisecond)
+		r.WantState("waiting", "service")
+		w.WantQueue(world.Queue, 10, 16)
+		w.Until(8100 * time.Millisecond) // RETRY_HOLD is over
+		w.WantQueue(world.Queue, 26, 0)
+		time.Sleep(10 * time.Minute)
+		w.Net.Refuse(world.ServiceAddress, false)
+		time.Sleep(time.Minute)
+		w.WantOnce(backlog...)
+		w.Want("returns", mostReturns(w), 1)
+		w.WantSettled()
+	})
+}
+
+func TestOnlyRequestsInFlightAreRepeatedWhenTheServiceCrashes(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Hang: true}))
+		r := w.Start("first", "FORWARD_CONCURRENCY=2")
+		w.Publish("a", "b")
+		time.Sleep(time.Second)
+		w.Publish("c", "d", "e")
+		time.Sleep(time.Second)
+		w.SetDown(world.ServiceAddress, true)
+		time.Sleep(10 * time.Second)
+		r.WantState("waiting", "service")
+		w.Handle(nil)
+		w.SetDown(world.ServiceAddress, false)
+		time.Sleep(5 * time.Minute)
+		w.WantRequests("a #1 unanswered", "a #2 flagged 200", "b #1 unanswered", "b #2 flagged 200", "c #1 200", "d #1 200", "e #1 200")
+		w.WantDeadLetters()
+		w.WantSettled()
+	})
+}
+
+// The outage is shorter than the lease.
+func TestNothingIsSentOrAckedWhileTheStoreIsDown(t *testing.T) {
+	for name, state := range map[string]world.StoreState{"refusing": world.StoreDown, "hanging": world.StoreHangs} {
+		t.Run(name, func(t *testing.T) {
+			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+				w.Script("a", world.Reply{Delay: 2 * time.Second})
+				r := w.Start("first")
+				w.Publish("a")
+				time.Sleep(time.Second)
+				w.SetStore(state)
+				w.Publish("b")
+				time.Sleep(20 * time.Second)
+				w.WantOnce("a")
+				w.WantQueue(world.Queue, 0, 2)
+				r.WantState("waiting", "store")
+				r.WantMetric("rabbitonce_waiting", 1)
+				w.SetStore(world.StoreUp)
+				time.Sleep(10 * time.Second)
+				w.Publish("a", "b")
+				time.Sleep(time.Second)
+				w.WantOnce("a", "b")
+				w.WantSettled()
+			})
+		})
+	}
+}
+
+func TestForwardingWithoutTheStoreIsFlaggedAndRecordedLater(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		r := w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
+		w.Publish("before")
+		time.Sleep(time.Second)
+		w.SetStoreDown(true)
+		w.Publish("during")
+		time.Sleep(time.Minute)
+		r.WantState("waiting", "store")
+		w.SetStoreDown(false)
+		time.Sleep(10 * time.Second)
+		r.WantState("consuming")
+		w.WantRecord("during", dedup.StateDone)
+		w.Publish("before", "during", "after")
+		time.Sleep(time.Second)
+		w.WantRequests("before #1 200", "during #1 flagged 200 @1s", "after #1 200")
+		w.WantSettled()
+	})
+}
