@@ -46,12 +46,6 @@ func (r *replica) does(method, path string) string {
 	return body
 }
 
-// pause and resume are for the stand's queue.
-func (r *replica) pause() {
-	r.stand.t.Helper()
-	r.does(http.MethodPost, "/queues/"+r.stand.queue+"/pause")
-}
-
 func (r *replica) resume() {
 	r.stand.t.Helper()
 	r.does(http.MethodPost, "/queues/"+r.stand.queue+"/resume")

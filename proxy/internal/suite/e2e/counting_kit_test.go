@@ -15,12 +15,6 @@ import (
 // The tests of this file give the queue a delivery limit that is far below what happens to its messages, and a dead-letter exchange to a queue that
 // is watched: what the broker drops would be seen there.
 
-// lowLimit is the delivery limit of a quorum queue here; the default of RabbitMQ 4 is 20.
-const lowLimit = 5
-
-// roomy is a PREFETCH of which the messages of a test take up less than half, so that none has to make room for others and leaves by that way.
-const roomy = "40"
-
 // byArgument and byPolicy are the two ways to set a limit, on a queue that the stand takes from now on. A client cannot see the second.
 func (s *stand) byArgument(limit int) {
 	s.t.Helper()
@@ -96,19 +90,6 @@ func (s *stand) numbered(ids ...string) {
 		if len(entries) == 0 {
 			s.t.Errorf("no POST of %s", id)
 		}
-	}
-}
-
-// roll starts one replica after another; each is ended when the next one runs, and the next goes on with what came back. The last one is left running.
-func (s *stand) roll(n int, settings env, end func(last *replica)) {
-	s.t.Helper()
-	last := s.start(settings)
-	for range n - 1 {
-		last.waitMetric(`rabbitonce_waiting{queue="{queue}"}`, 1)
-		next := s.start(settings)
-		s.must(next.WaitFor(s.ctx, "/livez", func(status int, _ []byte) bool { return status == http.StatusOK }))
-		end(last)
-		last = next
 	}
 }
 

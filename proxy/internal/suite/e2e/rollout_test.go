@@ -60,7 +60,7 @@ func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 
 	s.service.Behave(nil)
 	s.publish("done")
-	s.startBinary(to, rollOutEnv)
+	s.startBinary(to, rollOutEnv, env{"FORWARD_TIMEOUT": "", "DEDUP_LEASE": ""}) // only the killed replica's claim has to expire
 	s.redriveAs(to)
 	s.answered("delayed", "rejected", "unknown", "running")
 	s.settled()

@@ -212,7 +212,7 @@ func TestRedrivenMessageWithoutAnAnswerReachesMaxAge(t *testing.T) {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			s := newTableStand(t, testkit.PostgreSQL, breakFirst(testkit.Action{}))
-			s.asks(inOrder(http.StatusInternalServerError))
+			s.asks(http.StatusInternalServerError)
 			s.openKey("a")
 			r := s.start(s.env, env{"FORWARD_ON_UNKNOWN": "deadletter"})
 			s.publish("a")

@@ -83,3 +83,9 @@ func TestTraces(t *testing.T) {
 		t.Errorf("requests %v, deliveries %v: want one of each, and two of each over a wait queue", posts, waits)
 	}
 }
+
+// publishOne publishes a message as it stands.
+func (s *stand) publishOne(p amqp.Publishing) {
+	s.t.Helper()
+	s.must(s.client.PublishTo(s.ctx, s.queue, p))
+}
