@@ -20,6 +20,9 @@ func TestCommands(t *testing.T) {
 	}{
 		"version":              {[]string{"version"}, proxy.ExitOK, "rabbitonce dev\n", ""},
 		"help":                 {[]string{"--help"}, proxy.ExitOK, "usage: rabbitonce", ""},
+		"version as a flag":    {[]string{"--version"}, proxy.ExitOK, "rabbitonce dev\n", ""},
+		"help as a command":    {[]string{"help"}, proxy.ExitOK, "usage: rabbitonce", ""},
+		"flag of no command":   {[]string{"--frobnicate"}, proxy.ExitUsage, "", "usage: rabbitonce"},
 		"unknown":              {[]string{"consume"}, proxy.ExitUsage, "", "usage: rabbitonce"},
 		"help for one":         {[]string{"help", "run"}, proxy.ExitOK, "SIGTERM", ""},
 		"own help":             {[]string{"healthcheck", "-h"}, proxy.ExitOK, "usage: rabbitonce healthcheck", ""},

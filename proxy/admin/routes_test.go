@@ -315,3 +315,24 @@ func TestPublishAtAnotherPortNamesSidecarAddr(t *testing.T) {
 		}
 	}
 }
+
+func TestHealthPagesAreReadOnly(t *testing.T) {
+	h := healthRoutes(processtest.New(t))
+	for path, contentType := range map[string]string{
+		"/livez": "text/plain", "/startupz": "text/plain", "/readyz": "text/plain", "/status": "application/json", "/metrics": "text/plain",
+	} {
+		if got := processtest.Ask(h, http.MethodGet, path, "").Header().Get("Content-Type"); !strings.HasPrefix(got, contentType) {
+			t.Errorf("GET %s: %s", path, got)
+		}
+		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
+			if got := processtest.Ask(h, method, path, "body"); got.Code != http.StatusMethodNotAllowed {
+				t.Errorf("%s %s: %d, want 405", method, path, got.Code)
+			}
+		}
+	}
+	for _, path := range []string{"/debug/pprof/", "/drain", "/quit", "/queues", "/../etc/passwd"} {
+		if got := processtest.Ask(h, http.MethodGet, path, ""); got.Code != http.StatusNotFound {
+			t.Errorf("GET %s: %d, want 404", path, got.Code)
+		}
+	}
+}

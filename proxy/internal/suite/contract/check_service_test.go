@@ -1,78 +1,77 @@
 package contract
 
 import (
+	"log/slog"
 	"net/http"
-	"os"
-	"path/filepath"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// TestCheckService asks as the program does before it consumes, and POSTs nothing.
-func TestCheckService(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		settings env
-		code     int
-		line     []string
-	}{
-		"unreachable":  {env{"FORWARD_URL": "http://" + serviceUser + ":Kx9%23service%2Fpw%40@" + nobody + "/messages"}, 1, []string{"FAIL", "service of ", nobody, "connection refused", "FORWARD_URL"}},
-		"not healthy":  {env{"FORWARD_HEALTH_PATH": "/unhealthy"}, 1, []string{"FAIL", "service of ", "/unhealthy", "503"}},
-		"healthy":      {env{"FORWARD_HEALTH_PATH": "/healthz"}, 0, []string{"ok", "service of ", "answers at /healthz"}},
-		"no such host": {env{"FORWARD_URL": "http://service.invalid/messages"}, 1, []string{"FAIL", "service of ", "service.invalid"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := idleBench(t)
-			b.service.Other(func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/unhealthy" {
-					w.WriteHeader(http.StatusServiceUnavailable)
-				}
-			})
-			b.lines(c.settings, c.code, [][]string{c.line, {"ok", "queue " + b.queue}, {"ok", "store"}})
-			b.assertPosts(0)
-		})
-	}
-}
-
 // TestCheckSendsADryRequest when it is asked to, marked so that the service need not work, and says what the answer would mean.
 func TestCheckSendsADryRequest(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "body.json")
-	must(t, os.WriteFile(file, []byte(`{"order":1}`), 0o600))
 	for name, c := range map[string]struct {
 		status   int
+		response string
 		settings env
-		body     string // of the option
-		want     string
-		code     int
 		line     []string
 	}{
-		"done":       {200, nil, `{"order":1}`, `{"order":1}`, 0, []string{"ok", "service of ", "answered 200: a message would succeed"}},
-		"of a file":  {204, nil, "@" + file, `{"order":1}`, 0, []string{"ok", "service of ", "answered 204"}},
-		"wrong path": {404, nil, "", "", 1, []string{"FAIL", "service of ", "answered 404: a message would be retried", "FORWARD_URL"}},
-		"refused":    {422, nil, "{}", "{}", 1, []string{"FAIL", "service of ", "answered 422: a message would be dead-lettered at once"}},
-		"done by us": {422, env{"FORWARD_STATUS_DONE": "200-299,422"}, "{}", "{}", 0, []string{"ok", "service of ", "answered 422: a message would succeed"}},
-		"busy":       {503, nil, "{}", "{}", 0, []string{"warn", "service of ", "answered 503: a message would be retried later"}},
-		"bad gateway": {
-			502, nil, "{}", "{}", 1, []string{"FAIL", "service of ", "answered 502: the outcome of a message would be unknown", "FORWARD_TIMEOUT"},
-		},
+		"done":         {200, "", nil, []string{"ok", "answered 200: a message would succeed (empty body)"}},
+		"with a body":  {200, "stored\nsecond", nil, []string{"ok", "(text/plain; charset=utf-8: stored)"}},
+		"headers file": {204, "", env{"FORWARD_HEADERS_FILE": writeFile(t, "X-Token: a\n")}, []string{"ok", "answered 204"}},
+		"error page":   {200, "<br />\n<b>Fatal error</b>: x", nil, []string{"warn", "error page", "text/html", "FORWARD_FAIL_TEXT to: Fatal error"}},
+		"fail text":    {200, "Fatal error", env{"FORWARD_FAIL_TEXT": "Fatal error"}, []string{"FAIL", "would be retried", "FORWARD_FAIL_TEXT"}},
+		"source code":  {200, "<?php charge();", nil, []string{"warn", "source code"}},
+		"web page":     {200, "<html>Sign in", nil, []string{"warn", "login"}},
+		"redirect":     {302, "", nil, []string{"FAIL", "redirects to /login,"}},
+		"forbidden":    {403, "", nil, []string{"FAIL", "CSRF"}},
+		"wrong path":   {404, "", nil, []string{"FAIL", "answered 404: a message would be retried", "FORWARD_URL"}},
+		"conflict":     {409, "", nil, []string{"warn", "FORWARD_STATUS_DONE=200-299,409"}},
+		"wrong type":   {415, "", nil, []string{"FAIL", "Content-Type: application/json to FORWARD_HEADERS"}},
+		"page expired": {419, "", nil, []string{"FAIL", "CSRF"}},
+		"rejected":     {422, "", nil, []string{"FAIL", "answered 422: a message would be dead-lettered at once", "CSRF"}},
+		"own statuses": {422, "", env{"FORWARD_STATUS_DONE": "200-299,422"}, []string{"ok", "answered 422: a message would succeed"}},
+		"bad gateway":  {502, "", nil, []string{"FAIL", "answered 502: the outcome of a message would be unknown", "FORWARD_TIMEOUT"}},
+		"busy":         {503, "", nil, []string{"warn", "answered 503: a message would be retried later"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := idleBench(t)
-			b.service.KeepBodies()
-			b.service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Status: c.status} })
-			b.lines(c.settings, c.code, [][]string{c.line}, "--dry-request", c.body)
+			b := withQueue(t)
+			b.always(testkit.Action{Status: c.status, Body: []byte(c.response), Header: http.Header{"Location": {"/login;jsessionid=1?token=2"}}})
+			code := map[string]int{"FAIL": 1}[c.line[0]]
+			output := b.wantCheck(c.settings, code, [][]string{append(c.line, "service of ")}, "--dry-request", "@"+writeFile(t, `{"order":1}`))
+			wantNoText(t, output, "cannot exist")
 			posts := b.service.Journal.Entries()
-			if len(posts) != 1 || string(posts[0].Body) != c.want || posts[0].Header.Get("Rabbitonce-Dry-Run") != "true" || !strings.HasPrefix(posts[0].Key, "rabbitonce-check-") {
+			if len(posts) != 1 || string(posts[0].Body) != `{"order":1}` || posts[0].Header.Get("Rabbitonce-Dry-Run") != "true" || !strings.HasPrefix(posts[0].Key, "rabbitonce-check-") {
 				t.Errorf("the service received %+v", posts)
 			}
 		})
 	}
-	b := idleBench(t)
-	b.lines(nil, 2, [][]string{{"invalid value", "no such file"}}, "--dry-request", "@"+file+".none")
-	b.assertPosts(0)
+}
+
+func TestCheckDoubtsAServiceThatAcceptsEveryPath(t *testing.T) {
+	b := withQueue(t)
+	b.service.Other(func(http.ResponseWriter, *http.Request) {})
+	b.wantCheck(nil, 0, [][]string{{"warn", "a path that cannot exist", "200 with an empty body"}})
+}
+
+func TestPlainHTTPToATLSPort(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	settings := env{"FORWARD_URL": "http://" + server.Listener.Addr().String()}
+	b := withReplica(t, settings)
+	b.wantCheck(settings, 1, [][]string{{"FAIL", "service of ", "use https://"}})
+	b.publish(text("one", "x"))
+	b.waitWarning("use https://")
+	b.stop()
+
+	b.start(nil)
+	b.waitOutcomes(map[string]float64{"done": 1})
+	if h := b.service.Journal.Entries()[0].Header; h.Get("Delivery-Attempt") != "1" || h.Get("Delivery-Outcome-Unknown") != "" {
+		t.Errorf("the refused request was counted: %v", h)
+	}
 }

@@ -1,8 +1,6 @@
-// Package contract tests the built binary against its documented behaviour.
-//
-// With a real RabbitMQ, Redis and HTTP service, it checks requests, dead letters, message identity, configuration errors,
-// probes, metrics and logs. Package e2e covers crashes and outages.
+// Package contract tests the built binary where only real servers can show its behaviour: commands and exit codes, check and its
+// remedies, logins, permissions, TLS and the records in Redis. Package scripted tests the logic, and e2e crashes and outages.
 //
 // The tests share one broker and one Redis, and each has its own queues and key prefix. Every replica must exit with code 0
-// after SIGTERM, have no data race, log only valid JSON, and never reveal a password.
+// after SIGTERM, have no data race, log only in its format, and never reveal a password.
 package contract

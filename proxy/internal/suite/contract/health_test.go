@@ -1,151 +1,95 @@
 package contract
 
 import (
-	"encoding/json"
+	"errors"
+	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// TestHealthPages reads each page, and finds that none can be written to.
-func TestHealthPages(t *testing.T) {
-	t.Parallel()
-	b := newBench(t, nil)
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	request := func(method, path string) *http.Response {
-		t.Helper()
-		r, err := http.NewRequestWithContext(within(t), method, b.HealthURL+path, strings.NewReader("body"))
-		must(t, err)
-		response, err := client.Do(r)
-		must(t, err)
-		must(t, response.Body.Close())
-		return response
-	}
-	for path, contentType := range map[string]string{
-		"/livez": "text/plain", "/startupz": "text/plain", "/readyz": "text/plain", "/status": "application/json", "/metrics": "text/plain",
-	} {
-		if r := request(http.MethodGet, path); r.StatusCode != 200 || !strings.HasPrefix(r.Header.Get("Content-Type"), contentType) {
-			t.Errorf("GET %s: %s, %s", path, r.Status, r.Header.Get("Content-Type"))
-		}
-		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
-			if r := request(method, path); r.StatusCode != http.StatusMethodNotAllowed {
-				t.Errorf("%s %s: %s, want 405", method, path, r.Status)
-			}
-		}
-	}
-	for _, path := range []string{"/debug/pprof/", "/drain", "/quit", "/queues", "/../etc/passwd"} {
-		if r := request(http.MethodGet, path); r.StatusCode != http.StatusNotFound {
-			t.Errorf("GET %s: %s, want 404", path, r.Status)
-		}
-	}
-	s := b.waitState("consuming")
-	if len(s.Missing) != 0 || !s.Store.Up || len(s.Queues) != 1 || s.Version == "" {
-		t.Errorf("/status: %+v", s)
-	}
-	if q := s.Queues[0]; q.Name != b.queue || !q.Consumer.Up || !q.Service.Up || !q.DeadLetters.Up {
-		t.Errorf("/status of the queue: %+v", q)
-	}
-}
-
-// TestStatusShowsWork counts in-flight and waiting messages.
-func TestStatusShowsWork(t *testing.T) {
-	t.Parallel()
-	b := newBench(t, env{"FORWARD_CONCURRENCY": "2", "PREFETCH": "5"})
+// From SIGTERM on the pod takes no new traffic, and requests in flight finish.
+func TestProbesDuringAShutdown(t *testing.T) {
+	b := withReplica(t, env{"SHUTDOWN_GRACE": "5m"})
 	finish := make(chan struct{})
-	b.service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
-	for _, id := range []string{"1", "2", "3", "4", "5", "6"} {
-		b.publish(text(id, "body"))
-	}
-	type counts struct {
-		InFlight int `json:"posts_in_flight"`
-		Waiting  int
-	}
-	must(t, b.WaitFor(within(t), "/status", func(_ int, body []byte) bool {
-		var s struct{ Queues []counts }
-		return json.Unmarshal(body, &s) == nil && s.Queues[0] == counts{InFlight: 2, Waiting: 3}
-	}))
-	b.waitMetrics(func(m samples) bool {
-		return m[`rabbitonce_posts_in_flight{queue="`+b.queue+`"}`] == 2 && m[`rabbitonce_waiting{queue="`+b.queue+`"}`] == 3
-	})
-	close(finish)
-	b.waitOutcomes(map[string]float64{"done": 6})
-	b.finish()
-}
-
-// TestDraining: from SIGTERM on the pod takes no new traffic, and requests in flight finish.
-func TestDraining(t *testing.T) {
-	t.Parallel()
-	b := newBench(t, nil)
-	finish := make(chan struct{})
-	b.service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
+	b.always(testkit.Action{Wait: finish})
 	b.publish(text("one", "body"))
-	must(t, b.service.Journal.WaitBegun(within(t), "one", 1))
-	must(t, b.Term())
-	must(t, b.WaitFor(within(t), "/readyz", func(code int, _ []byte) bool { return code == http.StatusServiceUnavailable }))
+	b.Must(b.service.Journal.WaitBegun(b.Ctx, "one", 1))
+	b.Must(b.Term())
+	b.Must(b.WaitFor(b.Ctx, "/readyz", func(code int, _ []byte) bool { return code == http.StatusServiceUnavailable }))
 	b.waitState("draining")
-	if code, _, err := b.Get(within(t), "/livez"); err != nil || code != 200 {
-		t.Errorf("/livez while draining: %d, %v", code, err)
-	}
+	b.get("/livez")
 	close(finish)
-	code, err := b.Wait(within(t))
-	must(t, err)
-	if code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	b.stopped = true
-	b.checkLogs()
-	if ready, _, err := shared.client.Depth(b.queue); err != nil || ready != 0 {
-		t.Errorf("%d messages left (%v)", ready, err)
-	}
-	if e := b.service.Journal.Entries(); len(e) != 1 || e[0].Status != 200 {
-		t.Errorf("POSTs: %+v", e)
-	}
+	b.wantExit()
+	b.wantReady(0)
+	b.wantPosts(1)
 }
 
 // TestHealthcheck is what an image without a shell runs as its probe.
 func TestHealthcheck(t *testing.T) {
-	t.Parallel()
-	b := newBench(t, nil)
+	b := withReplica(t, nil)
 	address := strings.TrimPrefix(b.HealthURL, "http://")
 	_, port, _ := strings.Cut(address, ":")
-	for healthAddr, want := range map[string]int{address: 0, ":" + port: 0, "0.0.0.0:" + port: 0, "127.0.0.1:1": 1} {
-		began := time.Now()
-		code, output := execute(t, b.env().with(env{"HEALTH_ADDR": healthAddr}), "healthcheck")
-		if code != want || time.Since(began) > 20*time.Second {
-			t.Errorf("HEALTH_ADDR=%s: exit code %d, want %d:\n%s", healthAddr, code, want, output)
-		}
+	for healthAddr, want := range map[string]int{address: 0, ":" + port: 0, "0.0.0.0:" + port: 0, shared.closedAddr: 1} {
+		b.wantCommand(env{"HEALTH_ADDR": healthAddr}, []string{"healthcheck"}, want)
 	}
-	code, output := execute(t, b.env().with(env{"HEALTH_ADDR": address}))
-	if code != 1 || !strings.Contains(output, "HEALTH_ADDR") || !strings.Contains(output, "in use") || !strings.Contains(output, "set a different HEALTH_ADDR") {
-		t.Errorf("a second process on one HEALTH_ADDR: exit code %d:\n%s", code, output)
-	}
+	b.wantCommand(env{"HEALTH_ADDR": address}, nil, 1, "in use", "set a different HEALTH_ADDR")
 }
 
-// TestCommands need no environment.
-func TestCommands(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		args []string
-		code int
-		says string
-	}{
-		{[]string{"version"}, 0, "rabbitonce dev"},
-		{[]string{"--version"}, 0, "rabbitonce dev"},
-		{[]string{"help"}, 0, "usage: rabbitonce"},
-		{[]string{"frobnicate"}, 2, "usage: rabbitonce"},
-		{[]string{"--frobnicate"}, 2, "usage: rabbitonce"},
-		{[]string{"run", "fast"}, 2, "usage: rabbitonce"},
+// TestHealthNamesNoMessage: a client of HEALTH_ADDR sees neither IDs nor payloads, whatever is wrong with a message.
+func TestHealthNamesNoMessage(t *testing.T) {
+	b := withQueue(t)
+	b.Must(shared.client.DeclareClassic(b.queue+".dead", amqp.Table{"x-max-length": 1, "x-overflow": "reject-publish"}))
+	b.Must(shared.client.DeclareQuorum(b.queue+".wait.30s", amqp.Table{"x-message-ttl": 31000}))
+	b.service.Behave(func(r testkit.Received) testkit.Action {
+		if strings.HasSuffix(r.Key, "later") {
+			return testkit.Action{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"31"}}}
+		}
+		return testkit.Action{Status: http.StatusBadRequest}
+	})
+	b.start(env{"FORWARD_URL": serviceURL(b.service.Addr) + "/customers/{id}"})
+	const id, body = "customer-4711-", "payload-4711"
+	b.publish(text(id+"bad", body), text(id+"worse", body), text(id+"later", body))
+	b.waitMissing("dead letters", "length limit")
+	b.waitMissing("wait queues", "other arguments")
+	b.service.Stop()
+	b.publish(text(id+"down", body))
+	b.waitMissing("service", "refused")
+	for _, path := range []string{"/", "/status", "/metrics", "/readyz"} {
+		wantNoText(t, b.get(path), "4711")
+	}
+	wantText(t, b.inspect(b.admin(), 0), "rejected (status 400), not published yet", id+"later")
+}
+
+// TestSlowClients cannot hold a connection, nor give an order that is not whole.
+func TestSlowClients(t *testing.T) {
+	b := withReplica(t, env{"HEALTH_DRAIN": "true"})
+	admin, health := b.admin()["ADMIN_ADDR"], strings.TrimPrefix(b.HealthURL, "http://")
+	deadline, _ := b.Ctx.Deadline()
+	clients := map[string]net.Conn{}
+	for name, c := range map[string]struct{ address, sent string }{
+		"half a header, admin":  {admin, "POST /drain HTTP/1.1\r\nHost: localhost\r\n"},
+		"half a header, health": {health, "GET /drain HTTP/1.1\r\nHost: localhost\r\n"},
+		"no body, admin":        {admin, "POST /drain HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n"},
+		"half a body, admin":    {admin, "PUT /log-level HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99\r\n\r\n{\"level\": \"error\"}"},
+		"no body, health":       {health, "GET /drain HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n"},
 	} {
-		code, output := execute(t, nil, c.args...)
-		if code != c.code || !strings.Contains(output, c.says) {
-			t.Errorf("%q: exit code %d, want %d; output:\n%s", c.args, code, c.code, output)
+		client, err := net.Dial("tcp", c.address)
+		b.Must(err)
+		b.CloseAtEnd(client)
+		_, err = io.WriteString(client, c.sent)
+		b.Must(errors.Join(err, client.SetDeadline(deadline)))
+		clients[name] = client
+	}
+	for name, client := range clients {
+		if answer, err := io.ReadAll(client); err != nil || strings.Contains(string(answer), "200 OK") {
+			t.Errorf("%s: not closed (%v), or obeyed: %s", name, err, answer)
 		}
 	}
-	code, output := execute(t, plausible().with(env{"SHUTDOWN_GRACE": "0s"}), "run")
-	if code != 2 || !strings.Contains(output, "SHUTDOWN_GRACE") {
-		t.Errorf("run is not the default command: exit code %d\n%s", code, output)
-	}
+	b.works()
 }

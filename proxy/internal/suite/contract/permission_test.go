@@ -1,263 +1,166 @@
 package contract
 
 import (
-	"regexp"
-	"slices"
+	"net/http"
 	"strings"
 	"testing"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// allowed are permissions as RabbitMQ has them: a pattern each.
-type allowed struct{ configure, write, read string }
-
-// leastUsers are users that each lack one permission of those that the queue TestLeastPermissions-NAME needs, by NAME.
-func leastUsers() map[string]allowed {
-	users := map[string]allowed{}
-	for name, without := range map[string]func(*allowed, string){
-		"nothing":     func(*allowed, string) {},
-		"depth":       func(*allowed, string) {},
-		"consuming":   func(a *allowed, q string) { a.read = `^` + q + `\.wait\.(5|30)s$` },
-		"letters":     func(a *allowed, q string) { a.configure = `^` + q + `\.wait\.(5|30)s$` },
-		"publishing":  func(a *allowed, q string) { a.write = "^$" },
-		"wait-queue":  func(a *allowed, q string) { a.configure = `^` + q + `\.dead$` },
-		"wait-return": func(a *allowed, q string) { a.read = `^` + q + `$` },
-		"declaring":   func(a *allowed, q string) { a.read = ".*" },
+// limitedUsers each lack something of what the queue of the same name needs.
+func limitedUsers() map[string]permissions {
+	users := map[string]permissions{}
+	for name, without := range map[string]func(p *permissions, queue string){
+		"nothing":    func(*permissions, string) {},
+		"depth":      func(*permissions, string) {},
+		"declaring":  func(p *permissions, _ string) { p.read = ".*" },
+		"consuming":  func(p *permissions, q string) { p.read = q + `\.wait\.(5|30)s$` },
+		"dead":       func(p *permissions, q string) { p.configure = q + `\.wait\.(5|30)s$` },
+		"waiting":    func(p *permissions, q string) { p.configure = q + `\.dead$` },
+		"returning":  func(p *permissions, q string) { p.read = q + `$` },
+		"publishing": func(p *permissions, _ string) { p.write = "^$" },
+		"everything": func(p *permissions, _ string) { *p = permissions{"^$", "^$", "^$"} },
 	} {
-		q := "TestLeastPermissions-" + name
-		a := allowed{`^(` + q + `\.dead|` + q + `\.wait\.(5|30)s)$`, `^amq\.default$`, `^(` + q + `|` + q + `\.wait\.(5|30)s)$`}
-		without(&a, q)
-		users["least-"+name] = a
+		q := "^limited-" + name
+		p := permissions{q + `\.(dead|wait\.(5|30)s)$`, `^amq\.default$`, q + `(\.wait\.(5|30)s)?$`}
+		without(&p, q)
+		users["limited-"+name] = p
 	}
 	return users
 }
 
-// TestLeastPermissions: with all of them everything works; each one that lacks is named, with the pattern.
-func TestLeastPermissions(t *testing.T) {
+// withLimitedUser begins a test as the user that lacks this. The queue is not declared.
+func withLimitedUser(t *testing.T, lacking string) *queueTest {
+	b := withoutQueue(t)
+	b.queue = "limited-" + lacking
+	b.settings["QUEUES"], b.settings["RABBITMQ_URL"] = b.queue, urlOf(b.queue)
+	b.service.Behave(func(r testkit.Received) testkit.Action {
+		return testkit.Action{Status: map[string]int{"bad": 400, "later": 503}[r.Key], Header: http.Header{"Retry-After": {"3600"}}}
+	})
+	return b
+}
+
+func TestLeastPermissionsAreEnough(t *testing.T) {
+	b := withLimitedUser(t, "nothing")
+	b.Must(shared.client.DeclareSource(b.queue, nil))
+	b.wantCheck(nil, 0, [][]string{
+		{"ok", "publishing"},
+		{"ok", "queue " + b.queue},
+		{"ok", "dead letters"},
+		{"ok", "wait queues"},
+		{"info", "queue " + b.queue, "configure permission", "list_queues -p / name arguments"},
+	})
+	b.start(nil)
+	b.publish(text("good", "body"), text("bad", "body"), text("later", "body"))
+	b.waitMetric("rabbitonce_deliveries_total", "parked", 1)
+	b.waitMetric("rabbitonce_deliveries_total", "done", 1)
+	b.deadLetters(1)
+}
+
+// TestMissingPermissionsAreNamed with their patterns, by check and by the program. Q stands for the queue.
+func TestMissingPermissionsAreNamed(t *testing.T) {
 	t.Parallel()
-	start := func(t *testing.T, settings env) *bench {
-		b := idleBench(t)
-		b.service.Behave(func(r testkit.Received) testkit.Action {
-			switch {
-			case r.Key == "bad":
-				return testkit.Action{Status: 400}
-			case r.Key == "later" && r.Number == 1:
-				return testkit.Action{Status: 503, Header: map[string][]string{"Retry-After": {"31"}}}
+	const waits = `^(Q\.wait\.5s|Q\.wait\.30s)$`
+	for lacking, c := range map[string]struct {
+		lines   [][]string // of check
+		id      string     // of a message that needs the permission
+		missing []string
+	}{
+		"consuming":  {[][]string{{"FAIL", "queue Q", "grant the user Q in the vhost /: read ^Q$"}, {"ok", "publishing"}, {"ok", "dead letters"}}, "good", []string{"consumer", "read ^Q$", "grant the user Q in the vhost /"}},
+		"dead":       {[][]string{{"FAIL", "dead letters Q.dead", `configure ^Q\.dead$`}, {"ok", "queue Q"}, {"ok", "wait queues"}}, "bad", []string{"dead letters", `configure ^Q\.dead$`}},
+		"waiting":    {[][]string{{"FAIL", "wait queues of Q", "configure and read " + waits}, {"ok", "dead letters"}}, "later", []string{"wait queues", `configure and read ^Q\.wait\.30s$`}},
+		"returning":  {[][]string{{"FAIL", "wait queues of Q", "read " + waits}, {"ok", "dead letters"}}, "later", []string{"wait queues", `read ^Q\.wait\.30s$`}},
+		"publishing": {[][]string{{"FAIL", "publishing", `write ^amq\.default$`}, {"ok", "queue Q"}}, "bad", []string{"dead letters", "refused for user 'Q'", `write ^amq\.default$`}},
+		"everything": {[][]string{{"FAIL", "publishing"}, {"FAIL", "queue Q"}, {"FAIL", "dead letters"}, {"FAIL", "wait queues"}, {"ok", "store"}}, "good", []string{"consumer", "access to queue 'Q'"}},
+	} {
+		t.Run(lacking, func(t *testing.T) {
+			b := withLimitedUser(t, lacking)
+			lines := append(c.lines, []string{"info", "permissions", "rabbitmqctl set_permissions -p / Q"})
+			for _, words := range append(lines, c.missing) {
+				for i := range words {
+					words[i] = strings.ReplaceAll(words[i], "Q", b.queue)
+				}
 			}
-			return testkit.Action{}
+			b.Must(shared.client.DeclareSource(b.queue, nil))
+			b.wantCheck(nil, 1, lines)
+			b.start(nil)
+			b.publish(text(c.id, "body"))
+			q := b.waitMissing(c.missing...).Queues[0]
+			if why := map[string]string{"good": q.Consumer.Why, "bad": q.DeadLetters.Why}[c.id]; c.id != "later" && why != "permission" {
+				t.Errorf("the reason is %q", why)
+			}
+			if c.id == "bad" {
+				b.deadLetterWaitsForPermission()
+			}
 		})
-		_, name, _ := strings.Cut(b.queue, "-")
-		b.replica = launch(t, b.env().with(env{
-			"RABBITMQ_URL": brokerURL("least-"+name, sidecarPassword, shared.Broker.Addr, "/"), "RETRY_BACKOFF": "1s",
-		}).with(settings))
-		return b
 	}
-	saysNotParked := func(b *bench, words string) {
-		_, err := b.Logs.Wait(within(b.t), func(l testkit.LogLine) bool {
-			problem, _ := l.Fields["error"].(string)
-			return l.Message() == "waiting" && l.Fields["part"] == "wait queues" && strings.Contains(problem, words)
-		})
-		must(b.t, err)
-	}
-	t.Run("nothing", func(t *testing.T) { // lacks
-		t.Parallel()
-		b := start(t, nil)
-		b.waitState("consuming")
-		b.publish(text("good", "body"), text("bad", "body"), text("later", "body"))
-		b.waitOutcomes(map[string]float64{"done": 1, "dead_letter": 1, "parked": 1})
-	})
-	t.Run("depth", func(t *testing.T) { // the status page needs no extra permission
-		t.Parallel()
-		store, err := testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP)
-		must(t, err)
-		t.Cleanup(func() { must(t, store.Close()) })
-		store.Refuse() // so that the messages stay in RabbitMQ
-		b := start(t, env{"REDIS_URL": shared.Redis.URLVia(store.Addr)})
-		b.publish(text("1", "body"), text("2", "body"), text("3", "body"))
-		b.waitMissing("store")
-		get := func(path string) string {
-			_, body, err := b.Get(within(t), path)
-			must(t, err)
-			return string(body)
-		}
-		if body := get("/status"); strings.Contains(body, "messages_ready") {
-			t.Errorf("the depth was read without a request for the page:\n%s", body)
-		}
-		must(t, b.WaitFor(within(t), "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in RabbitMQ") }))
-		if body := get("/status"); !strings.Contains(body, `"messages_ready": 3`) {
-			t.Errorf("/status lacks the depth:\n%s", body)
-		}
-	})
-	t.Run("consuming", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, nil)
-		b.waitMissing("consumer", "read ^"+b.queue+"$", "grant the user least-consuming in the vhost /")
-	})
-	t.Run("letters", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, nil)
-		b.waitState("consuming")
-		b.publish(text("bad", "body"))
-		b.waitMissing("dead letters", `configure ^`+b.queue+`\.dead$`)
-		if why := b.waitStatus(func(status) bool { return true }).Queues[0].DeadLetters.Why; why != "permission" {
-			t.Errorf("the reason is %q", why)
-		}
-	})
-	t.Run("publishing", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, nil)
-		b.waitState("consuming")
-		b.publish(text("bad", "body"))
-		b.waitMissing("dead letters", `write ^amq\.default$`)
-	})
-	t.Run("wait-queue", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, nil)
-		b.waitState("consuming")
-		b.publish(text("later", "body"))
-		saysNotParked(b, `configure and read ^`+b.queue+`\.wait\.30s$`)
-	})
-	t.Run("wait-return", func(t *testing.T) {
-		t.Parallel()
-		b := start(t, nil)
-		b.waitState("consuming")
-		b.publish(text("later", "body"))
-		saysNotParked(b, `read ^`+b.queue+`\.wait\.30s$`)
-	})
-	t.Run("declaring", func(t *testing.T) {
-		t.Parallel()
-		queue := nameOf(t)
-		b := &bench{t: t, queue: queue, service: startService(t)}
-		b.replica = launch(t, b.env().with(env{
-			"RABBITMQ_URL": brokerURL("least-declaring", sidecarPassword, shared.Broker.Addr, "/"), "RABBITMQ_DECLARE": "true",
-		}))
-		b.waitMissing("consumer", "declare queue", "configure ^"+queue+"$")
-	})
 }
 
-var grantCommand = regexp.MustCompile(`rabbitmqctl (set_permissions .*)$`)
-
-// TestTheCommandThatIsSaidHelps runs it, word for word, for a user that had no permission at all.
-func TestTheCommandThatIsSaidHelps(t *testing.T) {
-	t.Parallel()
-	b := idleBench(t)
-	b.answer(400, "")
-	b.replica = launch(t, b.env().with(env{
-		"RABBITMQ_URL": brokerURL(beginnerUser, sidecarPassword, shared.Broker.Addr, "/"), "QUEUES": b.queue,
-	}))
-	b.publish(text("one", "body"))
-	b.waitMissing("consumer", "the user "+beginnerUser+" has no permissions in the vhost /")
-	problem := b.waitStatus(func(status) bool { return true }).Queues[0].Consumer.Problem
-	m := grantCommand.FindStringSubmatch(problem)
-	if m == nil {
-		t.Fatalf("no command in: %s", problem)
+// deadLetterWaitsForPermission wants other messages to go on, and the rejected one to stay in its queue without another request.
+func (b *queueTest) deadLetterWaitsForPermission() {
+	b.publish(text("bad", "body"), text("good", "body"))
+	b.waitMetric("rabbitonce_deliveries_total", "done", 1)
+	b.stop()
+	b.start(env{"RABBITMQ_URL": urlOf("sidecar")})
+	for _, d := range b.deadLetters(2) {
+		if d.Headers["x-rabbitonce-reason"] != "rejected" || d.Headers["x-rabbitonce-attempts"] != int64(1) {
+			b.Errorf("dead letter with %v", d.Headers)
+		}
 	}
-	var words []string
-	for word := range strings.FieldsSeq(m[1]) {
-		words = append(words, strings.Trim(word, "'"))
-	}
-	_, err := shared.Broker.Ctl(within(t), words...)
-	must(t, err)
-	b.waitState("consuming")
-	b.letters(1)
-	b.finish()
+	b.wantPosts(2)
 }
 
-// sharedPatterns are the configure, write and read permissions of sharedUser.
-var sharedPatterns = [3]string{"", `^amq\.topic$`, `^billing\.`}
+func TestDeclaringNeedsItsPermission(t *testing.T) {
+	b := withLimitedUser(t, "declaring")
+	b.start(env{"RABBITMQ_DECLARE": "true"})
+	b.waitMissing("consumer", "declare queue", "configure ^"+b.queue+"$")
+}
+
+func TestDepthOnThePageNeedsNoPermission(t *testing.T) {
+	b := withLimitedUser(t, "depth")
+	b.Must(shared.client.DeclareSource(b.queue, nil))
+	b.publish(text("1", "body"), text("2", "body"), text("3", "body"))
+	b.start(env{"REDIS_URL": "redis://" + shared.closedAddr}) // so that the messages stay in RabbitMQ
+	b.waitMissing("store")
+	wantNoText(t, b.get("/status"), "messages_ready") // only a request for the page reads the depth
+	b.Must(b.WaitFor(b.Ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in RabbitMQ") }))
+	wantText(t, b.get("/status"), `"messages_ready": 3`)
+}
+
+// TestPrintedGrantHelps runs it, word for word, for a user that had no permission at all.
+func TestPrintedGrantHelps(t *testing.T) {
+	b := withQueue(t)
+	b.start(env{"RABBITMQ_URL": urlOf("beginner")})
+	problem := b.waitMissing("consumer", "the user beginner has no permissions in the vhost /").Queues[0].Consumer.Problem
+	b.ctl(arguments(t, submatch(t, problem, `(rabbitmqctl set_permissions .*)`), "rabbitmqctl")...)
+	b.works()
+}
 
 // TestTheGrantKeepsTheRightsOfASharedUser follows the advice for a user that another program needs too.
 func TestTheGrantKeepsTheRightsOfASharedUser(t *testing.T) {
-	t.Parallel()
-	b := idleBench(t)
-	settings := env{"RABBITMQ_URL": brokerURL(sharedUser, sidecarPassword, shared.Broker.Addr, "/")}
+	b := withQueue(t)
+	settings := env{"RABBITMQ_URL": urlOf("shared")}
 	_, output := b.check(settings)
 	line := lineWith(output, []string{"info", "permissions"})
-	says(t, line, "append each of its current non-empty patterns to the new one, after a |")
-	words := command(t, line, "rabbitmqctl")
-	for i, current := range sharedPatterns {
+	wantText(t, line, "append each of its current non-empty patterns to the new one, after a |")
+	words := arguments(t, line, "rabbitmqctl")
+	for i, current := range []string{sharedPermissions.configure, sharedPermissions.write, sharedPermissions.read} {
 		if current != "" {
 			words[len(words)-3+i] += "|" + current
 		}
 	}
-	_, err := shared.Broker.Ctl(within(t), words...)
-	must(t, err)
-	b.lines(settings, 0, [][]string{{"ok", "publishing"}, {"ok", "queue"}, {"ok", "dead letters"}, {"ok", "wait queues"}})
+	b.ctl(words...)
+	b.wantCheck(settings, 0, [][]string{{"ok", "publishing"}, {"ok", "queue"}, {"ok", "dead letters"}, {"ok", "wait queues"}})
 
 	theirs := "billing." + b.queue
-	must(t, shared.client.DeclareClassic(theirs, nil))
-	must(t, shared.client.Bind(theirs, theirs, "amq.topic"))
-	other, err := testkit.Dial(settings["RABBITMQ_URL"])
-	must(t, err)
-	defer other.Close()
-	must(t, other.Publish(within(t), testkit.Message{Exchange: "amq.topic", RoutingKey: theirs, Publishing: text("one", "body")}))
-	_, err = other.Take(within(t), theirs, 1)
-	must(t, err)
+	b.Must(shared.client.DeclareClassic(theirs, nil))
+	b.Must(shared.client.Bind(theirs, theirs, "amq.topic"))
+	other := b.Dial(settings["RABBITMQ_URL"])
+	b.Must(other.Publish(b.Ctx, testkit.Message{Exchange: "amq.topic", RoutingKey: theirs, Publishing: text("one", "body")}))
+	_, err := other.Take(b.Ctx, theirs, 1)
+	b.Must(err)
 	if other.Delete(theirs) == nil {
 		t.Error("the user may now delete a queue that it could not configure before")
-	}
-}
-
-// TestDeclare: a missing source queue is declared as a durable quorum queue, again when it is deleted; one that exists
-// is used as it is.
-func TestDeclare(t *testing.T) {
-	t.Parallel()
-	t.Run("missing", func(t *testing.T) {
-		t.Parallel()
-		b := &bench{t: t, queue: nameOf(t), service: startService(t)}
-		b.replica = launch(t, b.env().with(env{"RABBITMQ_DECLARE": "true"}))
-		b.waitState("consuming")
-		must(t, shared.client.DeclareQuorum(b.queue, nil)) // would be refused if it were another kind
-		if !slices.ContainsFunc(b.warnings(), func(w string) bool { return strings.Contains(w, "was declared") }) {
-			t.Error("nobody is told of a new queue, which a misspelt name would make, too")
-		}
-		b.publish(text("one", "body"))
-		b.waitOutcomes(map[string]float64{"done": 1})
-		must(t, shared.client.Delete(b.queue))
-		b.waitMetrics(func(m samples) bool {
-			return m.byLabel("rabbitonce_session_ends_total", b.queue, "why")["cancelled"] == 1
-		})
-		b.waitState("consuming")
-		b.publish(text("two", "body"))
-		b.waitOutcomes(map[string]float64{"done": 2})
-		b.finish()
-	})
-	t.Run("there", func(t *testing.T) {
-		t.Parallel()
-		b := &bench{t: t, queue: nameOf(t), service: startService(t)}
-		must(t, shared.client.DeclareClassic(b.queue, amqp.Table{"x-max-priority": int8(3)}))
-		b.replica = launch(t, b.env().with(env{"RABBITMQ_DECLARE": "true"}))
-		b.waitState("consuming")
-		b.publish(text("one", "body"))
-		b.waitOutcomes(map[string]float64{"done": 1})
-		b.finish()
-	})
-}
-
-// TestNotAskedInAHurry: whatever is refused is tried again at a pace that a broker does not feel.
-func TestNotAskedInAHurry(t *testing.T) {
-	t.Parallel()
-	b := &bench{t: t, queue: nameOf(t), service: startService(t)}
-	must(t, shared.client.DeclareQuorum(b.queue, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeStream}))
-	b.replica = launch(t, b.env())
-	b.waitState("consuming")
-	for {
-		b.publish(text("one", "body")) // a consumer of a stream begins at its end
-		s := b.waitStatus(func(status) bool { return true })
-		if s.Queues[0].Consumer.Why == "stream" {
-			break
-		}
-	}
-	for range 20 {
-		b.publish(text("one", "body"))
-	}
-	if ends := b.metrics().byLabel("rabbitonce_session_ends_total", b.queue, "why"); ends["stream"] != 1 {
-		t.Errorf("session_ends_total: %v", ends)
-	}
-	if !slices.Contains(b.waitStatus(func(status) bool { return true }).Missing, "consumer of queue "+b.queue+": the queue is a stream, which cannot be consumed: use a quorum or classic queue") {
-		t.Error("/status does not say it")
 	}
 }

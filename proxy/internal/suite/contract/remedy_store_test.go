@@ -13,15 +13,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // configure runs the command for redis-cli that a line ends with.
 func configure(t *testing.T, line string) {
 	t.Helper()
-	words := command(t, line, "-cli")
+	words := arguments(t, line, "-cli")
 	if len(words) < 5 || words[0] != "-h" || words[2] != "-p" {
 		t.Fatalf("not a command for a server: %q", words)
 	}
@@ -31,68 +32,61 @@ func configure(t *testing.T, line string) {
 	for _, w := range words[4:] {
 		order = append(order, w)
 	}
-	must(t, server.Do(within(t), order...).Err())
+	must.Succeed(t, server.Do(t.Context(), order...).Err())
 }
 
 // TestRemediesOfTheStore on a server of their own, one after the other.
 func TestRemediesOfTheStore(t *testing.T) {
-	t.Parallel()
-	b := idleBench(t)
+	b := withQueue(t)
 	data := filepath.Join(t.TempDir(), "data")
-	must(t, os.Mkdir(data, 0o700))
-	server, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true, Args: []string{"--dir", data, "--maxmemory-policy", "allkeys-lru", "--maxmemory", "10mb"}})
-	must(t, err)
-	defer func() { must(t, server.Close()) }()
-	link, err := testkit.NewFaultProxy(server.Addr, testkit.Raw)
-	must(t, err)
-	defer func() { must(t, link.Close()) }()
+	b.Must(os.Mkdir(data, 0o700))
+	server := b.startRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--dir", data, "--maxmemory-policy", "allkeys-lru", "--maxmemory", "10mb"}})
+	link := b.StartFaultProxy(server.Addr, testkit.Raw)
 	direct, linked := env{"REDIS_URL": server.URL}, env{"REDIS_URL": server.URLVia(link.Addr)}
 	command := func(line string) env { configure(t, line); return nil }
 	nearer := func(string) env { return direct }
-	repaired := func(do func() error) func(string) env { return func(string) env { must(t, do()); return nil } }
+	repaired := func(do func() error) func(string) env { return func(string) env { b.Must(do()); return nil } }
 
-	b.heal(ailment{direct, nil, []string{"warn  store " + server.Addr, "allkeys-lru"}, command})
-	b.heal(ailment{direct, nil, []string{"warn  store " + server.Addr, "appendonly"}, command})
-	b.heal(ailment{direct, []string{"--rate", "10"}, []string{"warn  store memory", "maxmemory"}, command})
+	b.followRemedy(fault{direct, nil, []string{"warn  store " + server.Addr, "allkeys-lru"}, command})
+	b.followRemedy(fault{direct, nil, []string{"warn  store " + server.Addr, "appendonly"}, command})
+	b.followRemedy(fault{direct, []string{"--rate", "10"}, []string{"warn  store memory", "maxmemory"}, command})
 
 	client := redis.NewClient(&redis.Options{Addr: server.Addr})
 	defer client.Close()
-	must(t, client.ConfigSet(within(t), "maxmemory", "1mb").Err())
-	b.heal(ailment{direct, nil, []string{"FAIL  store", "its memory is full"}, command})
+	b.Must(client.ConfigSet(b.Ctx, "maxmemory", "1mb").Err())
+	b.followRemedy(fault{direct, nil, []string{"FAIL  store", "its memory is full"}, command})
 
-	must(t, client.ConfigSet(within(t), "min-replicas-to-write", "1").Err())
-	b.heal(ailment{direct, nil, []string{"FAIL  store", "NOREPLICAS", "min-replicas-to-write: restore them, or lower the setting"}, repaired(func() error {
-		return client.ConfigSet(within(t), "min-replicas-to-write", "0").Err()
+	b.Must(client.ConfigSet(b.Ctx, "min-replicas-to-write", "1").Err())
+	b.followRemedy(fault{direct, nil, []string{"FAIL  store", "NOREPLICAS", "min-replicas-to-write: restore them, or lower the setting"}, repaired(func() error {
+		return client.ConfigSet(b.Ctx, "min-replicas-to-write", "0").Err()
 	})})
 
 	inTheWay := filepath.Join(data, "dump.rdb") // of the file that the server saves to
-	must(t, os.MkdirAll(filepath.Join(inTheWay, "full"), 0o700))
-	must(t, client.ConfigSet(within(t), "save", "3600 1000000").Err())
+	b.Must(os.MkdirAll(filepath.Join(inTheWay, "full"), 0o700))
+	b.Must(client.ConfigSet(b.Ctx, "save", "3600 1000000").Err())
 	save(t, client, "err")
-	b.heal(ailment{direct, nil, []string{"FAIL  store", "MISCONF", "BGSAVE"}, repaired(func() error {
+	b.followRemedy(fault{direct, nil, []string{"FAIL  store", "MISCONF", "BGSAVE"}, repaired(func() error {
 		err := os.RemoveAll(inTheWay)
 		save(t, client, "ok")
 		return err
 	})})
-	must(t, client.ConfigSet(within(t), "save", "").Err())
+	b.Must(client.ConfigSet(b.Ctx, "save", "").Err())
 
 	link.Refuse()
-	b.heal(ailment{linked, nil, []string{"FAIL  store", "connection refused"}, repaired(link.Reopen)})
+	b.followRemedy(fault{linked, nil, []string{"FAIL  store", "connection refused"}, repaired(link.Reopen)})
 	link.Delay(25 * time.Millisecond)
-	b.heal(ailment{linked, nil, []string{"warn  store " + link.Addr, "a store that is nearer"}, nearer})
-	b.heal(ailment{env{"REDIS_URL": "redis://" + changedReplies(t, server.Addr, func(reply string) string {
+	b.followRemedy(fault{linked, nil, []string{"warn  store " + link.Addr, "a store that is nearer"}, nearer})
+	b.followRemedy(fault{env{"REDIS_URL": "redis://" + changedReplies(t, server.Addr, func(reply string) string {
 		return regexp.MustCompile(`(\w+_version):\d`).ReplaceAllString(reply, "$1:5")
 	})}, nil, []string{"FAIL  store 127", "the server is too old", "or later"}, nearer})
-	b.heal(ailment{env{"REDIS_URL": "redis://" + changedReplies(t, server.Addr, func(reply string) string {
+	b.followRemedy(fault{env{"REDIS_URL": "redis://" + changedReplies(t, server.Addr, func(reply string) string {
 		return timeReply.ReplaceAllStringFunc(reply, func(seconds string) string {
 			n, _ := strconv.Atoi(seconds[len(seconds)-10:])
 			return seconds[:len(seconds)-10] + strconv.Itoa(n+600)
 		})
 	})}, nil, []string{"warn  store 127", "differ by 10m0s", "set the clocks"}, nearer})
 
-	replica, err := testkit.StartRedis(within(t), testkit.RedisOptions{Volatile: true})
-	must(t, err)
-	defer func() { must(t, replica.Close()) }()
+	replica := b.startRedis(testkit.RedisOptions{Volatile: true})
 	follow := func() error {
 		host, port, _ := net.SplitHostPort(server.Addr)
 		if err := replicate(t, replica.Addr, host, port); err != nil {
@@ -100,37 +94,37 @@ func TestRemediesOfTheStore(t *testing.T) {
 		}
 		conn := client.Conn() // the server waits for what its connection wrote; the first answer of a new replica takes a second
 		defer conn.Close()
-		return errors.Join(conn.Set(within(t), "seen", 1, time.Minute).Err(), conn.Wait(within(t), 1, 10*time.Second).Err())
+		return errors.Join(conn.Set(b.Ctx, "seen", 1, time.Minute).Err(), conn.Wait(b.Ctx, 1, time.Minute).Err())
 	}
-	b.heal(ailment{direct.with(env{"DEDUP_WAIT_REPLICAS": "1"}), nil, []string{"FAIL  store", "add replicas or lower it"}, repaired(follow)})
-	b.heal(ailment{env{"REDIS_URL": replica.URL}, nil, []string{"FAIL  store", "point REDIS_URL at the primary"}, nearer})
+	b.followRemedy(fault{direct.with(env{"DEDUP_WAIT_REPLICAS": "1"}), nil, []string{"FAIL  store", "add replicas or lower it"}, repaired(follow)})
+	b.followRemedy(fault{env{"REDIS_URL": replica.URL}, nil, []string{"FAIL  store", "point REDIS_URL at the primary"}, nearer})
 
-	must(t, client.Do(within(t), "ACL", "SETUSER", "few", "on", ">secret", "+ping").Err())
-	b.heal(ailment{env{"REDIS_URL": "redis://few:secret@" + server.Addr}, nil, []string{"FAIL  store", "NOPERM"}, func(line string) env {
+	b.Must(client.Do(b.Ctx, "ACL", "SETUSER", "few", "on", ">secret", "+ping").Err())
+	b.followRemedy(fault{env{"REDIS_URL": "redis://few:secret@" + server.Addr}, nil, []string{"FAIL  store", "NOPERM"}, func(line string) env {
 		order := []any{"ACL", "SETUSER", "few", "~" + b.queue + "*"}
 		for _, word := range regexp.MustCompile(`\+[a-z|]+`).FindAllString(line, -1) {
 			order = append(order, word)
 		}
-		must(t, client.Do(within(t), order...).Err())
+		b.Must(client.Do(b.Ctx, order...).Err())
 		return nil
 	}})
-	must(t, client.Do(within(t), "ACL", "SETUSER", "default", ">locked").Err())
-	b.heal(ailment{direct, nil, []string{"FAIL  store", "set REDIS_PASSWORD"}, func(string) env { return env{"REDIS_PASSWORD": "locked"} }})
-	must(t, client.Do(within(t), "ACL", "SETUSER", "default", "nopass").Err())
-	b.heal(ailment{env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, nil, []string{"warn  store", "DEDUP_STORE=memory"}, func(string) env {
+	b.Must(client.Do(b.Ctx, "ACL", "SETUSER", "default", ">locked").Err())
+	b.followRemedy(fault{direct, nil, []string{"FAIL  store", "set REDIS_PASSWORD"}, func(string) env { return env{"REDIS_PASSWORD": "locked"} }})
+	b.Must(client.Do(b.Ctx, "ACL", "SETUSER", "default", "nopass").Err())
+	b.followRemedy(fault{env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, nil, []string{"warn  store", "DEDUP_STORE=memory"}, func(string) env {
 		return env{"DEDUP_STORE": "redis", "REDIS_URL": server.URL}
 	}})
 
-	must(t, os.RemoveAll(data))
+	b.Must(os.RemoveAll(data))
 	save(t, client, "err")
-	b.heal(ailment{direct, nil, []string{"warn  store " + server.Addr, "see the server's log"}, func(string) env {
+	b.followRemedy(fault{direct, nil, []string{"warn  store " + server.Addr, "see the server's log"}, func(string) env {
 		log, err := os.ReadFile(server.LogPath)
-		must(t, err)
+		b.Must(err)
 		if !strings.Contains(string(log), "No such file or directory") {
 			t.Errorf("the server's log does not say it:\n%s", log)
 		}
-		must(t, os.Mkdir(data, 0o700))
-		must(t, errors.Join(server.Stop(within(t)), server.Start(within(t))))
+		b.Must(os.Mkdir(data, 0o700))
+		b.Must(errors.Join(server.Stop(b.Ctx), server.Start(b.Ctx)))
 		return nil
 	}})
 }
@@ -138,10 +132,10 @@ func TestRemediesOfTheStore(t *testing.T) {
 // save has the server save its data, and waits until that has ended as it should.
 func save(t *testing.T, client *redis.Client, status string) {
 	t.Helper()
-	must(t, client.Do(within(t), "BGSAVE").Err())
+	must.Succeed(t, client.Do(t.Context(), "BGSAVE").Err())
 	for ended := false; !ended; {
-		info, err := client.Info(within(t), "persistence").Result()
-		must(t, err)
+		info, err := client.Info(t.Context(), "persistence").Result()
+		must.Succeed(t, err)
 		ended = strings.Contains(info, "rdb_last_bgsave_status:"+status) && strings.Contains(info, "rdb_bgsave_in_progress:0")
 	}
 }
@@ -152,11 +146,11 @@ var timeReply = regexp.MustCompile(`\*2\r\n\$10\r\n\d{10}`)
 func replicate(t *testing.T, replica, host, port string) error {
 	client := redis.NewClient(&redis.Options{Addr: replica})
 	defer client.Close()
-	if err := client.Do(within(t), "REPLICAOF", host, port).Err(); err != nil {
+	if err := client.Do(t.Context(), "REPLICAOF", host, port).Err(); err != nil {
 		return err
 	}
 	for {
-		info, err := client.Info(within(t), "replication").Result()
+		info, err := client.Info(t.Context(), "replication").Result()
 		if err != nil || strings.Contains(info, "master_link_status:up") {
 			return err
 		}
@@ -166,10 +160,9 @@ func replicate(t *testing.T, replica, host, port string) error {
 // changedReplies is the address of a server whose replies are changed on the way.
 func changedReplies(t *testing.T, server string, change func(string) string) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
 	var work sync.WaitGroup
-	t.Cleanup(func() { _ = listener.Close(); work.Wait() })
+	t.Cleanup(work.Wait)
+	listener := alone(t).listen()
 	work.Go(func() {
 		for {
 			client, err := listener.Accept()
