@@ -48,9 +48,7 @@ func TestRecordsSurviveStorage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got, err := parseRecord(string(appendRecord(nil, want)), sampleTime)
 			must(t, err)
-			if diff := cmp.Diff(want, got, cmp.AllowUnexported(record{})); diff != "" {
-				t.Errorf("record (-want +got):\n%s", diff)
-			}
+			wantEqual(t, "record", want, got, cmp.AllowUnexported(record{}))
 		})
 	}
 }

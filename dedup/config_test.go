@@ -11,7 +11,6 @@ import (
 
 	"rabbitonce/dedup/secure"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/sethvargo/go-envconfig"
 )
 
@@ -24,9 +23,7 @@ func load[T any](t *testing.T, env map[string]string) T {
 }
 
 func TestConfigDefaults(t *testing.T) {
-	if diff := cmp.Diff(Config{Store: StoreRedis, OnStoreDown: StoreDownWait}, load[Config](t, nil)); diff != "" {
-		t.Errorf("config (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "config", Config{Store: StoreRedis, OnStoreDown: StoreDownWait}, load[Config](t, nil))
 	cfg := load[QueueConfig](t, nil)
 	if problems := cfg.Validate(); len(problems) > 0 {
 		t.Errorf("the defaults have problems: %v", problems)
@@ -128,9 +125,7 @@ func TestHostsOfAURL(t *testing.T) {
 			t.Errorf("%s: %v", url, err)
 			continue
 		}
-		if diff := cmp.Diff(want, options.Addrs); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", url, diff)
-		}
+		wantEqual(t, url, want, options.Addrs)
 	}
 	options, err := redisOptions(Config{RedisURL: "redis://one,two:1", RedisSentinelMaster: "main"})
 	if err != nil || options.Addrs[0] != "one:26379" || options.Addrs[1] != "two:1" {
@@ -152,9 +147,7 @@ func TestQueueConfigReportsEverything(t *testing.T) {
 	want := []string{
 		"DEDUP_PREFIX", "DEDUP_ID_FROM", "DEDUP_ID_FROM", "DEDUP_ON_MISSING_ID", "DEDUP_ON_CONFLICT", "DEDUP_LEASE", "DEDUP_RETENTION",
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("variables with problems (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "variables with problems", want, got)
 	cfg = load[QueueConfig](t, map[string]string{"DEDUP_RETENTION": "999999h"})
 	if len(cfg.Validate()) != 1 {
 		t.Errorf("a retention of a century: %v", cfg.Validate())

@@ -57,11 +57,7 @@ func redisBench(t *testing.T) *bench {
 
 // benchOn looks behind the store's back with a client of its own.
 func benchOn(t *testing.T, cfg Config, client redis.UniversalClient) *bench {
-	t.Cleanup(func() {
-		if err := client.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, client.Close()) })
 	return &bench{
 		T: t, store: openStore(t, cfg), key: testKey(t),
 		raw: func(key string) (string, bool) {

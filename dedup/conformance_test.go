@@ -31,9 +31,7 @@ func TestAFreshIDIsClaimed(t *testing.T) {
 			State: StateProcessing, Attempts: 1, FirstClaimed: c.Now, Fingerprint: payload,
 			LeaseUntil: c.Now.Add(lease), Deadline: c.Now.Add(deadline),
 		}
-		if diff := cmp.Diff(want, c.Record); diff != "" {
-			b.Errorf("claimed record (-want +got):\n%s", diff)
-		}
+		wantEqual(b, "claimed record", want, c.Record)
 		b.same(want)
 		if left := c.Lease.Left(); left <= 0 || left > lease {
 			b.Errorf("lease left: %v", left)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
@@ -50,9 +49,7 @@ func TestExamine(t *testing.T) {
 			server := newServer(t, c.args...)
 			c.want.Address = server.address
 			got := examined(t, server.config())
-			if diff := cmp.Diff([]Server{c.want}, got, times); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
+			wantEqual(t, "result", []Server{c.want}, got, times)
 			if got[0].UsedMemory == 0 || !strings.Contains(got[0].Version, ".") {
 				t.Errorf("%+v", got[0])
 			}
@@ -99,7 +96,5 @@ func TestServerReadsValkey(t *testing.T) {
 		Told: true, Product: "Valkey", Version: "8.1.1", Role: "slave", Replicas: 2, Eviction: "noeviction",
 		UsedMemory: 12, MaxMemory: 34, AppendOnly: true, SavingFailed: true,
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	wantEqual(t, "result", want, got)
 }

@@ -88,9 +88,7 @@ func TestLookAtNothing(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		seen := b.look()
 		want := Sighting{Key: b.key, Now: seen.Now}
-		if diff := cmp.Diff(want, seen, cmpopts.IgnoreUnexported(Sighting{})); diff != "" {
-			b.Errorf("(-want +got):\n%s", diff)
-		}
+		wantEqual(b, "result", want, seen, cmpopts.IgnoreUnexported(Sighting{}))
 		if seen.Live() || time.Since(seen.Now).Abs() > time.Minute {
 			b.Errorf("sighting of nothing: %+v", seen)
 		}
@@ -235,9 +233,7 @@ func TestCandidates(t *testing.T) {
 		"hash twice":     {config("message-id,hash", MissingHash), []id.ID{{Value: "one"}, {Source: "hash", Value: "one"}}},
 		"hash first":     {config("hash", MissingHash), []id.ID{{Value: "one"}}},
 	} {
-		if diff := cmp.Diff(c.want, c.config.Candidates("one")); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		wantEqual(t, name, c.want, c.config.Candidates("one"))
 	}
 	c := config("message-id,header:x-id", MissingDeadletter)
 	for source, want := range map[string]id.ID{

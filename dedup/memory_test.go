@@ -5,8 +5,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // TestStoresShareAMemory claims in one store and finds it in another; the way of one loses an answer, and then its way back is
@@ -62,9 +60,7 @@ func TestStoresShareAMemory(t *testing.T) {
 	if err := other.Succeed(t.Context(), "k", 200, payload, time.Hour); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff([]State{StateProcessing, StateProcessing, StateDone}, states); diff != "" {
-		t.Errorf("written (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "written", []State{StateProcessing, StateProcessing, StateDone}, states)
 	if err := one.Ping(t.Context()); err != nil {
 		t.Error(err)
 	}

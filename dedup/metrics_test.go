@@ -4,7 +4,6 @@ import (
 	"context"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -16,17 +15,13 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 		want["rabbitonce_store_operations_total "+string(w)+" ok"] = 0
 		want["rabbitonce_store_operations_total "+string(w)+" error"] = 0
 	}
-	if diff := cmp.Diff(want, gather(t, registry)); diff != "" {
-		t.Errorf("at the start (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "at the start", want, gather(t, registry))
 	if _, err := s.Claim(context.Background(), claimRequest(testKey(t))); err != nil {
 		t.Fatal(err)
 	}
 	want["rabbitonce_claim_seconds"] = 1
 	want["rabbitonce_store_operations_total claim ok"] = 1
-	if diff := cmp.Diff(want, gather(t, registry)); diff != "" {
-		t.Errorf("after a claim (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "after a claim", want, gather(t, registry))
 }
 
 // gather returns each series' count, by its name and label values.

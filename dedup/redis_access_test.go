@@ -49,9 +49,7 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 			s := openStore(t, cfg)
 			r := claimRequest("rabbitonce:c:" + NewDeadID())
 			claim := eventually(t, s, r, Claimed)
-			if err := s.Ping(ctx); err != nil {
-				t.Error(err)
-			}
+			must(t, s.Ping(ctx))
 			if _, _, err := s.Inspect(ctx, r.Key); err != nil {
 				t.Error(err)
 			}
@@ -62,18 +60,12 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 			if _, err := s.Bury(ctx, eventually(t, s, r, Claimed).Lease, ReasonRejected, id, false); err != nil {
 				t.Error(err)
 			}
-			if err := s.Undead(ctx, r.Key, id); err != nil {
-				t.Error(err)
-			}
+			must(t, s.Undead(ctx, r.Key, id))
 			if _, err := s.Release(ctx, eventually(t, s, r, Claimed).Lease); err != nil {
 				t.Error(err)
 			}
-			if err := succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200); err != nil {
-				t.Error(err)
-			}
-			if err := s.Succeed(ctx, r.Key, 200, payload, keep); err != nil {
-				t.Error(err)
-			}
+			must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
+			must(t, s.Succeed(ctx, r.Key, 200, payload, keep))
 			if _, err := s.Mark(ctx, "rabbitonce"); err != nil {
 				t.Error(err)
 			}

@@ -151,11 +151,7 @@ func newCluster(t *testing.T, replicas int, args ...string) *redisCluster {
 	t.Helper()
 	c, err := startCluster(t.TempDir(), replicas, args...)
 	must(t, err)
-	t.Cleanup(func() {
-		if err := c.stop(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, c.stop()) })
 	return c
 }
 

@@ -117,11 +117,7 @@ func newTrio(t *testing.T, args ...string) *trio {
 	t.Helper()
 	tr, err := startTrio(t.TempDir(), args...)
 	must(t, err)
-	t.Cleanup(func() {
-		if err := tr.stop(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, tr.stop()) })
 	return tr
 }
 

@@ -131,11 +131,7 @@ func newServer(t *testing.T, args ...string) *redisServer {
 	t.Helper()
 	s, err := startRedis(t.TempDir(), args...)
 	must(t, err)
-	t.Cleanup(func() {
-		if err := s.kill(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, s.kill()) })
 	return s
 }
 
@@ -143,11 +139,7 @@ func newServer(t *testing.T, args ...string) *redisServer {
 func newClient(t *testing.T, s *redisServer) *redis.Client {
 	t.Helper()
 	client := s.client()
-	t.Cleanup(func() {
-		if err := client.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, client.Close()) })
 	return client
 }
 
@@ -160,11 +152,7 @@ func openStore(t *testing.T, cfg Config, opts ...Option) *Store {
 	}
 	s, err := New(cfg, opts...)
 	must(t, err)
-	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must(t, s.Close()) })
 	return s
 }
 

@@ -93,9 +93,7 @@ func TestAnswers(t *testing.T) {
 				_, _ = server.seen()
 				again := client.Post(t.Context(), &Request{Body: []byte("x")})
 				checkOutcome(t, again, c.want)
-				if connections, requests := server.seen(); connections != map[bool]int{true: 1, false: 2}[c.kept] || requests != 2 {
-					t.Errorf("service saw %d connections and %d requests", connections, requests)
-				}
+				server.wantSeen(t, map[bool]int{true: 1, false: 2}[c.kept], 2)
 			})
 		}
 	}
@@ -103,11 +101,7 @@ func TestAnswers(t *testing.T) {
 
 // A request that is cut off at any moment leaves no trace in the next one, and its outcome agrees with what the service saw.
 func TestCutOffAtAnyMoment(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
+	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
 	client := newTestClient(t, server.url(), func(c *Config) { c.Concurrency = 4 })
 	var all sync.WaitGroup
 	var mu sync.Mutex

@@ -1,57 +1,20 @@
 package forward
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 )
 
-// answering is the plainest service there is: it reads headers and body, and says 200.
-func answering(tb testing.TB) string {
-	tb.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(tb, err)
-	tb.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for {
-			c, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer c.Close() //nolint:errcheck // nothing to lose
-				in := bufio.NewReader(c)
-				for {
-					length := 0
-					for {
-						line, err := in.ReadSlice('\n')
-						if err != nil {
-							return
-						}
-						if len(line) <= 2 {
-							break
-						}
-						_, _ = fmt.Sscanf(string(line), "Content-Length: %d", &length)
-					}
-					if _, err := in.Discard(length); err != nil {
-						return
-					}
-					if _, err := io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"); err != nil {
-						return
-					}
-				}
-			}()
-		}
-	}()
-	return "http://" + listener.Addr().String() + "/"
-}
-
 func benchClient(tb testing.TB) *Client {
-	client, err := New(Config{URL: answering(tb), Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry}, "orders")
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
+	tb.Cleanup(server.Close)
+	client, err := New(Config{URL: server.URL, Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry}, "orders")
 	must(tb, err)
 	tb.Cleanup(client.Close)
 	return client

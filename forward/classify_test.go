@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // wantOutcome is the table of docs/handlers.md, written independently of the code.
@@ -120,9 +118,7 @@ func TestOutcomeNames(t *testing.T) {
 		names = append(names, o.String())
 	}
 	want := []string{"done", "defer", "fail", "reject", "unknown", "unreachable", "accepted"}
-	if diff := cmp.Diff(want, names); diff != "" {
-		t.Errorf("names (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "names", want, names)
 	if got := Outcome(200).String(); got != "unknown" {
 		t.Errorf("a value outside the set is %q, want unknown", got)
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/sethvargo/go-envconfig"
 )
 
@@ -19,9 +18,7 @@ func TestConfigDefaults(t *testing.T) {
 	must(t, err)
 	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
 	want.Silence = 5 * time.Minute
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("defaults (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "defaults", want, got)
 	if problems := got.Validate(); len(problems) > 0 {
 		t.Errorf("defaults have problems: %v", problems)
 	}
@@ -74,9 +71,7 @@ func TestConfigValidate(t *testing.T) {
 			for _, problem := range cfg.Validate() {
 				got = append(got, problem.Error())
 			}
-			if diff := cmp.Diff(c.want, got); diff != "" {
-				t.Errorf("problems (-want +got):\n%s", diff)
-			}
+			wantEqual(t, "problems", c.want, got)
 			if _, err := New(cfg, "q"); (err != nil) != (len(c.want) > 0) {
 				t.Errorf("New: %v", err)
 			}

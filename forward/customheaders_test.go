@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestCustomHeaders(t *testing.T) {
@@ -27,9 +25,7 @@ func TestCustomHeaders(t *testing.T) {
 		"Authorization": "Bearer abc", "X-Tenant": "%C3%BC", "X-From": "orders/a%0Ab", "X-Nothing": "", "User-Agent": "mine", "X-Json": `{"user":"u","list":[{}]}`, "X-Long": "",
 	}
 	for name, value := range want {
-		if diff := cmp.Diff(value, strings.Join(got.Values(name), "|")); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		wantEqual(t, name, value, strings.Join(got.Values(name), "|"))
 	}
 	if host != "shop.internal" {
 		t.Errorf("Host: %s", host)

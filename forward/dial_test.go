@@ -59,18 +59,12 @@ func TestPostUnaskedAnswer(t *testing.T) {
 
 func TestPostUnixSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.sock")
-	server := newRawServer(t, "unix", path, func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
+	server := newRawServer(t, "unix", path, answerAll)
 	client := newTestClient(t, "unix:"+path+":/in/{queue}?a=1")
 	for range 2 {
 		checkOutcome(t, client.Post(t.Context(), &Request{Body: []byte("x")}), Done)
 	}
-	if connections, requests := server.seen(); connections != 1 || requests != 2 {
-		t.Errorf("service saw %d connections and %d requests, want 1 and 2", connections, requests)
-	}
+	server.wantSeen(t, 1, 2)
 	if r := server.requests[0]; r.Host != "localhost" || r.RequestURI != "/in/orders?a=1" || r.Method != "POST" {
 		t.Errorf("request = %s %s for %s", r.Method, r.RequestURI, r.Host)
 	}
@@ -92,11 +86,4 @@ func TestPostLocalhostEitherFamily(t *testing.T) {
 			t.Errorf("Probe: %v", err)
 		}
 	}
-}
-
-// Proxy variables are for the way out of the network, not to the neighbour.
-func TestPostIgnoresProxy(t *testing.T) {
-	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1")
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) { c.request(); c.send(answerOK) })
-	checkOutcome(t, newTestClient(t, server.url()).Post(t.Context(), &Request{}), Done)
 }

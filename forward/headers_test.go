@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // receive posts a request and returns the headers as the service gets them.
@@ -60,9 +58,7 @@ func TestHeadersFull(t *testing.T) {
 		"Traceparent":      {"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"},
 		"Tracestate":       {"a=1"}, "Baggage": {"user=%41"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("headers (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "headers", want, got)
 	if result.DroppedHeaders != 0 {
 		t.Errorf("dropped %d headers, want 0", result.DroppedHeaders)
 	}
@@ -75,9 +71,7 @@ func TestHeadersEmptyOnesAreOmitted(t *testing.T) {
 		"User-Agent": {"rabbitonce"}, "Content-Length": {"0"}, "Content-Type": {"application/octet-stream"},
 		"Delivery-Attempt": {"1"}, "Rabbitmq-Queue": {"orders"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("headers (-want +got):\n%s", diff)
-	}
+	wantEqual(t, "headers", want, got)
 }
 
 func TestHeadersCredentials(t *testing.T) {

@@ -90,22 +90,6 @@ type closableConn struct {
 
 func (c *closableConn) Close() error { c.closed = true; return nil }
 
-// At most Concurrency connections are kept, and they are used again.
-func TestPostReusesConnections(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
-	client := newTestClient(t, server.url(), func(c *Config) { c.Concurrency = 1 })
-	for i := range 100 {
-		checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: fmt.Sprint(i)}), Done)
-	}
-	if connections, requests := server.seen(); connections != 1 || requests != 100 {
-		t.Errorf("service saw %d connections and %d requests, want 1 and 100", connections, requests)
-	}
-}
-
 // A service that closes right behind each answer, and did not say so, takes no request with it, even when a CPU limit stops it for most of
 // the time, between an answer and its end, too.
 func TestPostSilentlyClosed(t *testing.T) {
@@ -137,23 +121,17 @@ func TestPostSilentlyClosed(t *testing.T) {
 	posts.Wait()
 }
 
-// Another one keeps its connections: they are used again as soon as that is known.
+// The connections of a service that keeps them are used again as soon as that is known.
 func TestPostLearnsToKeep(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
-	client := newTestClient(t, server.url())
+	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
+	client := newTestClient(t, server.url(), func(c *Config) { c.Concurrency = 1 })
 	client.pool.keepsAlive = false
 	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
 	time.Sleep(quarantine)
 	for range 100 {
 		checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
 	}
-	if connections, requests := server.seen(); connections != 1 || requests != 101 {
-		t.Errorf("service saw %d connections and %d requests, want 1 and 101", connections, requests)
-	}
+	server.wantSeen(t, 1, 101)
 }
 
 // TestPostKeepsNoConnection: the operator may say so. A service that closes right behind an answer, which said that the
@@ -161,19 +139,13 @@ func TestPostLearnsToKeep(t *testing.T) {
 func TestPostKeepsNoConnection(t *testing.T) {
 	for _, header := range []string{"Connection: close", "connection: Close"} {
 		t.Run(header, func(t *testing.T) {
-			server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-				for c.request() {
-					c.send(answerOK)
-				}
-			})
+			server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
 			client := newTestClient(t, server.url(), func(c *Config) { c.Headers = header })
 			const posts = 20
 			for i := range posts {
 				checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: fmt.Sprint(i)}), Done)
 			}
-			if connections, requests := server.seen(); connections != posts || requests != posts {
-				t.Fatalf("service saw %d connections and %d requests, want %d of each", connections, requests, posts)
-			}
+			server.wantSeen(t, posts, posts)
 			server.mu.Lock()
 			defer server.mu.Unlock()
 			for _, request := range server.requests {

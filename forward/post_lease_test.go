@@ -145,11 +145,7 @@ func TestPermitStopsRequest(t *testing.T) {
 // A process may be stopped at any moment, and what it was about to send is late when it resumes. TestPostTooLate stops it at the last
 // check before the first byte: nothing may leave after the time that the request itself names as its deadline.
 func TestPostTooLate(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
+	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
 	client := newTestClient(t, server.url())
 	const timeout = 50 * time.Millisecond
 	stop := func() error { time.Sleep(2 * timeout); return nil }

@@ -33,10 +33,7 @@ func TestReusedConnectionBreaksAfterRequest(t *testing.T) {
 				if result.Err == nil {
 					t.Error("no error says what happened")
 				}
-				connections, requests := server.seen()
-				if connections != 1 || requests != 2 {
-					t.Errorf("service saw %d connections and %d requests, want 1 and 2", connections, requests)
-				}
+				server.wantSeen(t, 1, 2)
 			})
 		}
 	}
@@ -65,9 +62,7 @@ func TestServiceClosesIdleConnection(t *testing.T) {
 				checkOutcome(t, result, Done)
 				<-closed
 			}
-			if connections, requests := server.seen(); connections != posts || requests != posts {
-				t.Errorf("service saw %d connections and %d requests, want %d of each", connections, requests, posts)
-			}
+			server.wantSeen(t, posts, posts)
 		})
 	}
 }
@@ -89,11 +84,7 @@ func (c *failingConn) Write(p []byte) (int, error) {
 // A kept connection that takes nothing is replaced once; a fresh one is not, nor
 // is one that was never opened.
 func TestPostDialsAgainOnce(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		for c.request() {
-			c.send(answerOK)
-		}
-	})
+	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
 	cases := map[string]struct {
 		posts     []Outcome
 		failAfter int // dials that work

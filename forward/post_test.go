@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,8 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestPostEveryStatus(t *testing.T) {
@@ -32,9 +31,7 @@ func TestPostEveryStatus(t *testing.T) {
 		if status/100 == 3 {
 			want.Location = "/elsewhere"
 		}
-		if diff := cmp.Diff(want, result); diff != "" {
-			t.Errorf("status %d (-want +got):\n%s", status, diff)
-		}
+		wantEqual(t, fmt.Sprintf("status %d", status), want, result)
 	}
 	if n := requests.Load(); n != 400 {
 		t.Errorf("service saw %d requests, want 400: none repeated, no redirect followed", n)

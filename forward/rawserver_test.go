@@ -155,3 +155,17 @@ func newClient(t *testing.T, cfg Config) *Client {
 		}
 	})
 }
+
+// answerAll answers 200 to every request of a connection.
+func answerAll(c *rawConn) {
+	for c.request() {
+		c.send(answerOK)
+	}
+}
+
+func (s *rawServer) wantSeen(t *testing.T, connections, requests int) {
+	t.Helper()
+	if c, r := s.seen(); c != connections || r != requests {
+		t.Fatalf("the service saw %d connections and %d requests, want %d and %d", c, r, connections, requests)
+	}
+}

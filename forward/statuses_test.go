@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -17,9 +18,7 @@ func TestStatusesDecode(t *testing.T) {
 		if err := got.EnvDecode(text); err != nil {
 			t.Errorf("%q: %v", text, err)
 		}
-		if diff := cmp.Diff(want, got, cmp.AllowUnexported(statusRange{})); diff != "" {
-			t.Errorf("%q (-want +got):\n%s", text, diff)
-		}
+		wantEqual(t, fmt.Sprintf("%q", text), want, got, cmp.AllowUnexported(statusRange{}))
 	}
 	for _, text := range []string{"199", "600", "300-200", "2xx", "200,", ",", "200-", "-200", "200-299-300", "1e2"} {
 		if err := new(Statuses).EnvDecode(text); err == nil || !strings.Contains(err.Error(), "200-299,409") {

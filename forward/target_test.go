@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestNewTarget(t *testing.T) {
@@ -43,9 +41,7 @@ func TestNewTarget(t *testing.T) {
 		if got := target.url.RequestURI(); got != c.uri || target.url.Host != c.host || target.String() != c.text {
 			t.Errorf("%s = %s for %s, shown as %s", c.raw, got, target.url.Host, target)
 		}
-		if diff := cmp.Diff(c.addresses, target.addresses); diff != "" {
-			t.Errorf("%s addresses (-want +got):\n%s", c.raw, diff)
-		}
+		wantEqual(t, fmt.Sprintf("%s addresses", c.raw), c.addresses, target.addresses)
 	}
 }
 

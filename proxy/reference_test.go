@@ -41,9 +41,7 @@ func TestConfigurationPageFollowsTheStructs(t *testing.T) {
 	comments := map[string]string{"CC": "CC is new."}
 	before := "text\n| `AA` | `1` | words | no |\n| `GONE` | `1` | words | no |\n| `BB` | the URL's | words | no |\n| `DD` | `old` | words | no |\nend\n"
 	want := "text\n| `AA` | `2` | words | no |\n| `BB` | the URL's | words | yes |\n| `CC` | `x` | CC is new. | no |\n| `DD` | none | words | no |\nend\n"
-	if diff := cmp.Diff(want, configurationPage(before, all, comments)); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
-	}
+	must.Equal(t, "result", want, configurationPage(before, all, comments))
 }
 
 // documentedVariable is what the structs say of a row.

@@ -89,11 +89,7 @@ func TestPageIsGuarded(t *testing.T) {
 func TestPageAsksForNothingElse(t *testing.T) {
 	p := processtest.New(t)
 	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
-	for _, refused := range []string{"<style", " style=", "javascript:", " onclick", " onload", "//"} {
-		if strings.Contains(text, refused) {
-			t.Errorf("the page has %q", refused)
-		}
-	}
+	must.Omit(t, text, "<style", " style=", "javascript:", " onclick", " onload", "//")
 	for _, m := range regexp.MustCompile(`(?:src|href)="([^"]*)"`).FindAllStringSubmatch(text, -1) {
 		if m[1] == "" {
 			continue

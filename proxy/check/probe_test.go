@@ -13,7 +13,6 @@ import (
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
@@ -98,9 +97,7 @@ func declarationsAreRead(t *testing.T, conn *broker.Connection) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if diff := cmp.Diff(c.facts, facts); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		must.Equal(t, name, c.facts, facts)
 	}
 	declared(t, conn, "stream", true, false, broker.Table{"x-queue-type": "stream"})
 	if kind, err := broker.QueueType(conn, "stream"); err != nil || kind != broker.TypeStream {

@@ -4,16 +4,14 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestFindingsAreLines(t *testing.T) {
 	all := []finding{about("a").ok("fine"), about("longer").warn("what\nhappened", "do it"), about("b").failWith(errors.New("broken"))}
 	report := newReport(all)
 	want := "ok    a       fine\nwarn  longer  what happened: do it\nFAIL  b       broken\n"
-	if diff := cmp.Diff(want, report.String()); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	must.Equal(t, "result", want, report.String())
 	if w := report.Worst; w != levelFail {
 		t.Errorf("worst is %v", w)
 	}

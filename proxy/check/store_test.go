@@ -5,12 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func levels(all []finding) (l []level) {
@@ -93,9 +94,7 @@ func TestForecast(t *testing.T) {
 		"store away":   {nil, 100, []level{levelInfo}},
 	} {
 		all := forecastMemory(cfg, c.servers, c.rate)
-		if diff := cmp.Diff(c.want, levels(all)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		must.Equal(t, name, c.want, levels(all))
 		text := "100 a second x DEDUP_RETENTION 96h x 200 bytes a record = 6912 MB"
 		if c.rate == 0 {
 			text = "maxmemory 6912 MB is enough for 100 message(s) a second"

@@ -86,9 +86,7 @@ func TestConfigShowsWhatIsSetAndNoSecret(t *testing.T) {
 		"OTEL_EXPORTER_OTLP_TRACES_HEADERS": {By: "OTEL_EXPORTER_OTLP_TRACES_HEADERS", Value: "***"},
 		"LOG_LEVEL":                         {By: "LOG_LEVEL", Value: "loud"},
 	}
-	if diff := cmp.Diff(want, values); diff != "" {
-		t.Errorf("what is set (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "what is set", want, values)
 	for _, out := range []string{text, configOf(t, environ), configOf(t, environ, "--set")} {
 		if strings.Contains(out, "hunter2") || strings.Contains(out, "@ss") {
 			t.Errorf("it shows a secret:\n%s", out)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 )
@@ -28,11 +29,7 @@ func TestHangingRequestsAreListed(t *testing.T) {
 		t.Errorf("the oldest does not come first:\n%s", answer)
 	}
 	text := queueText(admin.FailuresAnswer{Requests: q.Requests().List()}, now)
-	for _, words := range []string{"old         1h0m0s ago  3", "young       1s ago", "no other message"} {
-		if !strings.Contains(text, words) {
-			t.Errorf("it does not say %q:\n%s", words, text)
-		}
-	}
+	must.Contain(t, text, "old         1h0m0s ago  3", "young       1s ago", "no other message")
 	q.Requests().Remove(old)
 	q.Requests().Remove(young)
 	if s := q.Status(); s.InFlight != 0 || s.Oldest != nil {

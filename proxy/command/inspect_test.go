@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 )
@@ -22,11 +23,7 @@ func queueText(answer admin.FailuresAnswer, now time.Time) string {
 // TestInspectCountsDeadLettersWithoutAnID: nothing names them, and they are not passed over.
 func TestInspectCountsDeadLettersWithoutAnID(t *testing.T) {
 	text := queueText(admin.FailuresAnswer{Nameless: 3}, time.Now())
-	for _, words := range []string{"3 message(s) without an ID were dead-lettered", "rabbitonce redrive orders --dry-run", "no other message"} {
-		if !strings.Contains(text, words) {
-			t.Errorf("it does not say %q:\n%s", words, text)
-		}
-	}
+	must.Contain(t, text, "3 message(s) without an ID were dead-lettered", "rabbitonce redrive orders --dry-run", "no other message")
 	if text = queueText(admin.FailuresAnswer{}, time.Now()); strings.Contains(text, "without an ID") || !strings.Contains(text, "knows of no message") {
 		t.Errorf("there are none:\n%s", text)
 	}
@@ -40,11 +37,7 @@ func TestInspectSaysWhenNext(t *testing.T) {
 	text := queueText(admin.FailuresAnswer{Messages: []status.RecentFailure{
 		{ID: "a", At: tried, Why: "fail", Next: &past}, {ID: "b", At: tried, Why: "fail", Next: &soon}, {ID: "c", At: tried, Why: "dead letter: rejected"},
 	}}, now)
-	for _, words := range []string{"  due    fail", "  in 9s  fail", "  never  dead letter"} {
-		if !strings.Contains(text, words) {
-			t.Errorf("it does not say %q:\n%s", words, text)
-		}
-	}
+	must.Contain(t, text, "  due    fail", "  in 9s  fail", "  never  dead letter")
 }
 
 // TestInspectTellsTwoMessagesWithOneIDApart: the record is that of the first, the dead letter the other one.

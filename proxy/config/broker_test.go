@@ -3,6 +3,8 @@ package config
 import (
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -38,9 +40,7 @@ func TestParseBrokerURL(t *testing.T) {
 			if (err != nil) != (want == nil) {
 				t.Fatalf("error is %v", err)
 			}
-			if diff := cmp.Diff(want, got, cmp.AllowUnexported(Endpoint{})); diff != "" {
-				t.Errorf("endpoints (-want +got):\n%s", diff)
-			}
+			must.Equal(t, "endpoints", want, got, cmp.AllowUnexported(Endpoint{}))
 		})
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestFourVariablesAreEnough(t *testing.T) {
@@ -36,9 +34,7 @@ func TestFourVariablesAreEnough(t *testing.T) {
 		q.Prefetch, q.Forward.Concurrency, q.Retry.MaxAttempts, q.DeadLetterQueue, q.Dedup.Consumer,
 		q.Dedup.Lease, q.Dedup.Retention, q.Forward.Timeout, q.Retry.MaxAge, q.Retry.Backoff, q.Forward.OnUnknown, cfg.ShutdownGrace,
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("defaults (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "defaults", want, got)
 }
 
 func TestWhereAValueComesFrom(t *testing.T) {

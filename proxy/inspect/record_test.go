@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // storeTime is the store's clock in these tests.
@@ -78,16 +79,8 @@ func TestRecordText(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			q, s := infoOf(t, c.record, 47*time.Hour)
 			text := s.Text(q)
-			for _, w := range append(c.words, "queue orders, message ID one (message-id)", "rabbitonce:shop/orders:one", "in 47h0m0s; each change resets it to 48h") {
-				if !strings.Contains(text, w) {
-					t.Errorf("the text does not say %q:\n%s", w, text)
-				}
-			}
-			for _, w := range c.not {
-				if strings.Contains(text, w) {
-					t.Errorf("the text says %q:\n%s", w, text)
-				}
-			}
+			must.Contain(t, text, append(c.words, "queue orders, message ID one (message-id)", "rabbitonce:shop/orders:one", "in 47h0m0s; each change resets it to 48h")...)
+			must.Omit(t, text, c.not...)
 		})
 	}
 }
@@ -103,11 +96,7 @@ func TestForeignKey(t *testing.T) {
 	q := configtest.Load(t, configtest.Env()).Queues[0]
 	s := describe(q, "one\n", entry{source: "message-id", key: "k\x1b[2J", foreign: true})
 	text := s.Text(q)
-	for _, w := range []string{`"one\n"`, `"k\x1b[2J"`, "foreign", "delete the key", "DEDUP_PREFIX", "redis-cli del KEY"} {
-		if !strings.Contains(text, w) {
-			t.Errorf("the text does not say %q:\n%s", w, text)
-		}
-	}
+	must.Contain(t, text, `"one\n"`, `"k\x1b[2J"`, "foreign", "delete the key", "DEDUP_PREFIX", "redis-cli del KEY")
 	if strings.Contains(text, "attempts") {
 		t.Errorf("a foreign key has no attempts:\n%s", text)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
 )
 
@@ -22,11 +23,7 @@ func TestPageShowsFigures(t *testing.T) {
 		t.Errorf("%q, %q", headlineOf(v), v.subheading())
 	}
 	text := htmlOf(t, v)
-	for _, want := range []string{"1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome", "ask the service first", quiet.Name, "<b>12</b> waiting", "All queues together"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the page does not show %q", want)
-		}
-	}
+	must.Contain(t, text, "1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome", "ask the service first", quiet.Name, "<b>12</b> waiting", "All queues together")
 	if strings.Contains(text, "missing-id") {
 		t.Error("the page shows a reason that nothing was dead-lettered for")
 	}

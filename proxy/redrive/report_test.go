@@ -11,7 +11,6 @@ import (
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/republish"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
@@ -47,9 +46,7 @@ dead-lettered by the broker, without a dead-id: 1; a message whose record is dea
 missing headers that did not fit into the dead letter: 1; see x-rabbitonce-left-out
 not found: "e e"
 `
-	if diff := cmp.Diff(want, text.String()); diff != "" {
-		t.Errorf("summary (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "summary", want, text.String())
 }
 
 func TestRedriveJSON(t *testing.T) {
@@ -66,9 +63,7 @@ func TestRedriveJSON(t *testing.T) {
 		`{"letter":{"id":"a","reason":"rejected","attempts":2,"dead_at":"2023-11-14T22:13:20Z","dead_id":"00"}}`,
 		`{"letter":{"id":"b","reason":"broker-expired","attempts":null,"dead_at":"","dead_id":""}}`,
 	}
-	if diff := cmp.Diff(want, lines[:2]); diff != "" {
-		t.Errorf("letters (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "letters", want, lines[:2])
 	var last struct{ Summary map[string]any }
 	if err := json.Unmarshal([]byte(lines[2]), &last); err != nil || last.Summary["queue"] != "orders" || last.Summary["put_back"] != 0.0 || last.Summary["ids_not_found"] == nil {
 		t.Errorf("summary %s (%v)", lines[2], err)

@@ -7,15 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/republish"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // byMessageID is how most queues find IDs.
@@ -125,9 +126,7 @@ func TestRedriveRemovesDeadLetterHeaders(t *testing.T) {
 		}
 	}
 	slices.Sort(stays)
-	if diff := cmp.Diff([]string{"x-rabbitonce-dead-id", "x-rabbitonce-left-out"}, stays); diff != "" {
-		t.Errorf("headers of a letter that stay (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "headers of a letter that stay", []string{"x-rabbitonce-dead-id", "x-rabbitonce-left-out"}, stays)
 }
 
 // TestMovedIsTheSameLetter: at the end of the dead letters it reads as it did before.

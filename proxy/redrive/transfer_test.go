@@ -27,9 +27,7 @@ func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
 		var notes strings.Builder
 		r.out.Notes = &notes
 		must.Succeed(t, r.transfer(t.Context(), t.Context()))
-		if diff := cmp.Diff(numbered(50), p.source); diff != "" {
-			t.Errorf("put back (-want +got):\n%s", diff)
-		}
+		must.Equal(t, "put back", numbered(50), p.source)
 		if took := p.at[49].Sub(p.at[0]); took != 4900*time.Millisecond || p.most != 1 {
 			t.Errorf("50 letters at 10 a second took %v, %d in flight at once", took, p.most)
 		}
@@ -62,9 +60,7 @@ func TestRedriveEnds(t *testing.T) {
 		return nil
 	}
 	must.Succeed(t, r.transfer(t.Context(), t.Context()))
-	if diff := cmp.Diff([]string{"a", "b", "c"}, p.source); diff != "" {
-		t.Errorf("put back (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "put back", []string{"a", "b", "c"}, p.source)
 }
 
 // TestRedriveIsNotOvertaken: a priority message that is dead-lettered again at once overtakes the others, but is not
@@ -112,9 +108,7 @@ func TestRedriveLeavesTheRest(t *testing.T) {
 	r.options.Reasons = []string{"rejected"}
 	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	slices.Sort(p.source)
-	if diff := cmp.Diff([]string{"a", "d"}, p.source); diff != "" {
-		t.Errorf("put back (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "put back", []string{"a", "d"}, p.source)
 	if diff := cmp.Diff([]string{"b", "c", "stranger"}, s.left()); diff != "" || len(s.taken) != 3 {
 		t.Errorf("left, %d of them held (-want +got):\n%s", len(s.taken), diff)
 	}
@@ -171,9 +165,7 @@ func TestRedriveHoldsNothingForLong(t *testing.T) {
 		if diff := cmp.Diff([]string{"a", "b", "c"}, order); diff != "" || len(s.taken) > 0 {
 			t.Errorf("%d held, at the end of the queue (-want +got):\n%s", len(s.taken), diff)
 		}
-		if diff := cmp.Diff(numbered(20), p.source); diff != "" {
-			t.Errorf("put back (-want +got):\n%s", diff)
-		}
+		must.Equal(t, "put back", numbered(20), p.source)
 	})
 }
 
@@ -263,9 +255,7 @@ func TestRedriveGivesUpOnAStuckBroker(t *testing.T) {
 		if !errors.Is(err, errInterrupted) || time.Since(began) != time.Minute+interruptGrace {
 			t.Errorf("error %v after %v", err, time.Since(began))
 		}
-		if diff := cmp.Diff([]string{"a", "b"}, s.left()); diff != "" {
-			t.Errorf("left (-want +got):\n%s", diff)
-		}
+		must.Equal(t, "left", []string{"a", "b"}, s.left())
 	})
 }
 

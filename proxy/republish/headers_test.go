@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestFitHeaders(t *testing.T) {
@@ -100,9 +99,7 @@ func TestPlainHeaders(t *testing.T) {
 	want := map[string]any{
 		"text": "x", "table": map[string]any{"inner": map[string]any{"n": int32(1)}}, "list": []any{map[string]any{"a": nil}, "19.99"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("headers (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "headers", want, got)
 }
 
 func TestDecimalText(t *testing.T) {

@@ -1,9 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestBoundsAreJudged(t *testing.T) {
@@ -23,9 +24,7 @@ func TestBoundsAreJudged(t *testing.T) {
 		{atMost(cost, 1.6).over(programFloor), verdict{What: "CPU µs/message / floor", Got: "not measured", Bound: "≤ 1.6"}},
 		{atMost(idleCPU, 0.5), verdict{What: "CPU % of a core", Got: "not measured", Bound: "≤ 0.5"}},
 	} {
-		if diff := cmp.Diff(c.want, c.bound.judge(by)); diff != "" {
-			t.Errorf("%+v (-want +got):\n%s", c.bound, diff)
-		}
+		must.Equal(t, fmt.Sprintf("%+v", c.bound), c.want, c.bound.judge(by))
 	}
 }
 

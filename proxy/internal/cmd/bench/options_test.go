@@ -1,13 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func names(scenarios []scenario) []string {
@@ -28,9 +27,7 @@ func TestScenariosAreChosenByWholeName(t *testing.T) {
 	} {
 		o, err := parseOptions([]string{"-scenario", pattern}, noEnvironment, io.Discard)
 		must.Succeed(t, err)
-		if diff := cmp.Diff(want, names(o.scenarios)); diff != "" {
-			t.Errorf("%q (-want +got):\n%s", pattern, diff)
-		}
+		must.Equal(t, fmt.Sprintf("%q", pattern), want, names(o.scenarios))
 	}
 }
 

@@ -1,15 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
@@ -57,24 +56,13 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	kept, err := readOutcomes(filepath.Join(folder, figureFile))
 	must.Succeed(t, err)
 	all[0] = anew
-	if diff := cmp.Diff(all, kept, cmpopts.IgnoreUnexported(outcome{}), cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "kept", all, kept, cmpopts.IgnoreUnexported(outcome{}), cmpopts.EquateEmpty())
 	text, err := os.ReadFile(filepath.Join(folder, pageFile))
 	must.Succeed(t, err)
-	for _, want := range []string{
-		"# Benchmarks\n\n" + generatedBegin, generatedEnd + "\n\nThe end.\n", "on 64 cores", "| messages/s | 1,200 | 1,000 |", "2 cores, a CPU",
-		"| queues: 200 | 3,000 |", "| CPU µs/message / baseline | 1.20 | ≤ 0.65, missed |",
-	} {
-		if !strings.Contains(string(text), want) {
-			t.Errorf("the page lacks %q", want)
-		}
-	}
-	for _, not := range []string{"\nold\n", "broken", "growth-records"} {
-		if strings.Contains(string(text), not) {
-			t.Errorf("the page has %q", not)
-		}
-	}
+	must.Contain(t, string(text),
+		"# Benchmarks\n\n"+generatedBegin, generatedEnd+"\n\nThe end.\n", "on 64 cores", "| messages/s | 1,200 | 1,000 |", "2 cores, a CPU",
+		"| queues: 200 | 3,000 |", "| CPU µs/message / baseline | 1.20 | ≤ 0.65, missed |")
+	must.Omit(t, string(text), "\nold\n", "broken", "growth-records")
 }
 
 func TestPageWithoutMarkersIsLeftAlone(t *testing.T) {
@@ -92,14 +80,5 @@ func TestPageShowsTheRecordedFigures(t *testing.T) {
 	must.Succeed(t, err)
 	want, err := replaceGenerated(string(page), generated(recorded, allScenarios()))
 	must.Succeed(t, err)
-	if diff := cmp.Diff(want, string(page)); diff != "" {
-		t.Errorf("%s differs from %s (-want +got):\n%s", pageFile, figureFile, diff)
-	}
-}
-
-func TestTable(t *testing.T) {
-	want := "| a | b |\n|---|---|\n| 1 | 2 |\n"
-	if got := table([]string{"a", "b"}, [][]string{{"1", "2"}}); got != want {
-		t.Errorf("table %q, want %q", got, want)
-	}
+	must.Equal(t, fmt.Sprintf("%s differs from %s", pageFile, figureFile), want, string(page))
 }

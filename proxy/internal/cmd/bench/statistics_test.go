@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestMedian(t *testing.T) {
@@ -40,9 +40,7 @@ func TestPercentile(t *testing.T) {
 
 func TestMediansOfFigures(t *testing.T) {
 	got := medians([]figures{{speed: 10, cost: 3}, {speed: 30, cost: 1}, {speed: 20, cost: 2}})
-	if diff := cmp.Diff(figures{speed: 20, cost: 2}, got); diff != "" {
-		t.Errorf("medians (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "medians", figures{speed: 20, cost: 2}, got)
 	if got := medians(nil); len(got) != 0 {
 		t.Errorf("medians of nothing: %v", got)
 	}

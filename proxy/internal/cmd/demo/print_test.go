@@ -63,17 +63,10 @@ rabbitonce charged no order twice and lost none.
 `
 
 func TestPrint(t *testing.T) {
-	if diff := cmp.Diff(strings.TrimPrefix(written, "\n"), write(false)); diff != "" {
-		t.Errorf("plain text (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "plain text", strings.TrimPrefix(written, "\n"), write(false))
 	colored := write(true)
-	for _, want := range []string{
-		green + "charged" + reset, cyan + "skipped" + reset, red + "CHARGED TWICE" + reset, red + "a kill" + reset,
-	} {
-		if !strings.Contains(colored, want) {
-			t.Errorf("%q is not in the coloured text:\n%s", want, colored)
-		}
-	}
+	must.Contain(t, colored,
+		green+"charged"+reset, cyan+"skipped"+reset, red+"CHARGED TWICE"+reset, red+"a kill"+reset)
 	if diff := cmp.Diff(write(false), strings.NewReplacer(green, "", cyan, "", red, "", reset, "").Replace(colored)); diff != "" {
 		t.Errorf("the colours change more than the colour (-plain +coloured):\n%s", diff)
 	}
@@ -84,11 +77,7 @@ func TestPrintFaultsOfRabbitonce(t *testing.T) {
 	var out bytes.Buffer
 	p := &printer{out: &out}
 	p.table(tally{}, count(books{confirmed: []string{"a", "b"}, charges: []string{"a", "a"}}))
-	for _, want := range []string{"rabbitonce charged twice: a\n", "rabbitonce lost: b\n"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is missing in:\n%s", want, out.String())
-		}
-	}
+	must.Contain(t, out.String(), "rabbitonce charged twice: a\n", "rabbitonce lost: b\n")
 	if strings.Contains(out.String(), "no order twice") {
 		t.Errorf("praise for a failure:\n%s", out.String())
 	}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func opened(t *testing.T) *shop {
@@ -42,9 +40,7 @@ func TestShopChargesWhateverComes(t *testing.T) {
 			t.Errorf("%v: status %d, want %d", test.order, status, test.want)
 		}
 	}
-	if diff := cmp.Diff([]string{"order-01", "order-01"}, s.journal()); diff != "" {
-		t.Errorf("journal (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "journal", []string{"order-01", "order-01"}, s.journal())
 	if n := s.received("order-02"); n != 1 {
 		t.Errorf("the poison order was received %d times, want 1", n)
 	}
@@ -56,9 +52,7 @@ func TestShopHoldsOneAnswer(t *testing.T) {
 	answered := make(chan int)
 	go func() { answered <- send(t, s, newOrder(1)) }()
 	must.Succeed(t, h.wait(t.Context()))
-	if diff := cmp.Diff([]string{"order-01"}, s.journal()); diff != "" {
-		t.Errorf("journal while held (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "journal while held", []string{"order-01"}, s.journal())
 	if status := send(t, s, newOrder(1)); status != 200 { // the next charge is not held
 		t.Errorf("status %d, want 200", status)
 	}

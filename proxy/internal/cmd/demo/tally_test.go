@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -82,9 +84,7 @@ func TestCount(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got := count(test.books)
-			if diff := cmp.Diff(test.want, got, cmp.AllowUnexported(tally{}, letter{}, doubt{})); diff != "" {
-				t.Errorf("tally (-want +got):\n%s", diff)
-			}
+			must.Equal(t, "tally", test.want, got, cmp.AllowUnexported(tally{}, letter{}, doubt{}))
 			if got.kept() != test.kept {
 				t.Errorf("kept = %v, want %v", got.kept(), test.kept)
 			}

@@ -41,32 +41,24 @@ func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, sett
 	t.Cleanup(cancel)
 	s := &fixture{ctx: ctx}
 	var err error
-	must := func(err error) {
-		t.Helper()
-		must.Succeed(t, err)
-	}
 	closing := func(closer interface{ Close() error }) {
-		t.Cleanup(func() {
-			if err := closer.Close(); err != nil {
-				t.Error(err)
-			}
-		})
+		t.Cleanup(func() { must.Succeed(t, closer.Close()) })
 	}
 	s.client, err = testkit.Dial(shared.Broker.URL)
-	must(err)
+	must.Succeed(t, err)
 	closing(s.client)
 	for _, queue := range queues {
-		must(s.client.DeclareClassic(queue, nil))
-		must(s.client.DeclareClassic(queue+".dead", nil))
+		must.Succeed(t, s.client.DeclareClassic(queue, nil))
+		must.Succeed(t, s.client.DeclareClassic(queue+".dead", nil))
 	}
 	s.service, err = testkit.StartService(behaviour)
-	must(err)
+	must.Succeed(t, err)
 	closing(s.service)
 	s.broker, err = testkit.NewFaultProxy(shared.Broker.Addr, testkit.AMQP)
-	must(err)
+	must.Succeed(t, err)
 	closing(s.broker)
 	s.store, err = testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP)
-	must(err)
+	must.Succeed(t, err)
 	closing(s.store)
 	env := map[string]string{
 		"RABBITMQ_URL": shared.Broker.URLVia(s.broker.Addr), "REDIS_URL": shared.Redis.URLVia(s.store.Addr), "QUEUES": strings.Join(queues, ","),
@@ -77,7 +69,7 @@ func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, sett
 		env[name] = value
 	}
 	s.replica, err = testkit.StartReplica(shared.Binary.Path, env)
-	must(err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the end of the log:\n%s", s.replica.Logs.Tail(20))
@@ -126,11 +118,7 @@ func (s seen) wants(t *testing.T, headline string, words ...string) {
 	if s.Headline != headline {
 		t.Errorf("headline %q, want %q", s.Headline, headline)
 	}
-	for _, w := range words {
-		if !strings.Contains(s.Text, w) {
-			t.Errorf("the page does not say %q:\n%s", w, s.Text)
-		}
-	}
+	must.Contain(t, s.Text, words...)
 }
 
 // work obeys a message's header: most are done.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -42,7 +43,7 @@ func TestCheckSendsADryRequest(t *testing.T) {
 			b.always(testkit.Action{Status: c.status, Body: []byte(c.response), Header: http.Header{"Location": {"/login;jsessionid=1?token=2"}}})
 			code := map[string]int{"FAIL": 1}[c.line[0]]
 			output := b.wantCheck(c.settings, code, [][]string{append(c.line, "service of ")}, "--dry-request", "@"+writeFile(t, `{"order":1}`))
-			wantNoText(t, output, "cannot exist")
+			must.Omit(t, output, "cannot exist")
 			posts := b.service.Journal.Entries()
 			if len(posts) != 1 || string(posts[0].Body) != `{"order":1}` || posts[0].Header.Get("Rabbitonce-Dry-Run") != "true" || !strings.HasPrefix(posts[0].Key, "rabbitonce-check-") {
 				t.Errorf("the service received %+v", posts)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -35,7 +36,7 @@ func TestCheckFindsAllWell(t *testing.T) {
 		{"ok", "store " + shared.Redis.Addr, product, "master", "round trip"},
 		{"ok", "service of " + b.queue, b.service.Addr, "accepts connections"},
 	})
-	wantNoText(t, output, "FAIL", "permissions", "SHUTDOWN_GRACE")
+	must.Omit(t, output, "FAIL", "permissions", "SHUTDOWN_GRACE")
 	b.wantNoQueue(b.queue+".dead", b.queue+".wait.30s")
 	b.wantNoRecords()
 	b.wantPosts(0)

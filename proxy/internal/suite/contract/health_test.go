@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -61,9 +62,9 @@ func TestHealthNamesNoMessage(t *testing.T) {
 	b.publish(text(id+"down", body))
 	b.waitMissing("service", "refused")
 	for _, path := range []string{"/", "/status", "/metrics", "/readyz"} {
-		wantNoText(t, b.get(path), "4711")
+		must.Omit(t, b.get(path), "4711")
 	}
-	wantText(t, b.inspect(b.admin(), 0), "rejected (status 400), not published yet", id+"later")
+	must.Contain(t, b.inspect(b.admin(), 0), "rejected (status 400), not published yet", id+"later")
 }
 
 // TestSlowClients cannot hold a connection, nor give an order that is not whole.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -101,9 +102,7 @@ func TestRequestAndDeadLetterAreComplete(t *testing.T) {
 	} {
 		want.Set(name, value)
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("headers (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "headers", want, got)
 
 	for name, value := range map[string]any{
 		"reason": "rejected", "attempts": int64(1), "status": int64(422), "response": response[:1024], "queue": b.queue,

@@ -29,7 +29,7 @@ func (b *queueTest) wantCommand(settings env, args []string, want int, words ...
 	if code != want {
 		b.Errorf("%q: exit code %d, want %d:\n%s", args, code, want, output)
 	}
-	wantText(b.T, output, words...)
+	must.Contain(b.T, output, words...)
 	return output
 }
 
@@ -66,24 +66,6 @@ func lineWith(output string, words []string) string {
 
 func containsAll(text string, words []string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) })
-}
-
-func wantText(t *testing.T, output string, words ...string) {
-	t.Helper()
-	for _, w := range words {
-		if !strings.Contains(output, w) {
-			t.Errorf("the output does not say %q:\n%s", w, output)
-		}
-	}
-}
-
-func wantNoText(t *testing.T, output string, words ...string) {
-	t.Helper()
-	for _, w := range words {
-		if strings.Contains(output, w) {
-			t.Errorf("%q must not be in:\n%s", w, output)
-		}
-	}
 }
 
 // submatch returns the first group of the pattern.

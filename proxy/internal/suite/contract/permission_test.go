@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -123,9 +124,9 @@ func TestDepthOnThePageNeedsNoPermission(t *testing.T) {
 	b.publish(text("1", "body"), text("2", "body"), text("3", "body"))
 	b.start(env{"REDIS_URL": "redis://" + shared.closedAddr}) // so that the messages stay in RabbitMQ
 	b.waitMissing("store")
-	wantNoText(t, b.get("/status"), "messages_ready") // only a request for the page reads the depth
+	must.Omit(t, b.get("/status"), "messages_ready") // only a request for the page reads the depth
 	b.Must(b.WaitFor(b.Ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in RabbitMQ") }))
-	wantText(t, b.get("/status"), `"messages_ready": 3`)
+	must.Contain(t, b.get("/status"), `"messages_ready": 3`)
 }
 
 // TestPrintedGrantHelps runs it, word for word, for a user that had no permission at all.
@@ -143,7 +144,7 @@ func TestTheGrantKeepsTheRightsOfASharedUser(t *testing.T) {
 	settings := env{"RABBITMQ_URL": urlOf("shared")}
 	_, output := b.check(settings)
 	line := lineWith(output, []string{"info", "permissions"})
-	wantText(t, line, "append each of its current non-empty patterns to the new one, after a |")
+	must.Contain(t, line, "append each of its current non-empty patterns to the new one, after a |")
 	words := arguments(t, line, "rabbitmqctl")
 	for i, current := range []string{sharedPermissions.configure, sharedPermissions.write, sharedPermissions.read} {
 		if current != "" {

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
@@ -66,8 +66,8 @@ func TestInspectAndForgetDone(t *testing.T) {
 		t.Errorf("expires in %v, want 48h", left)
 	}
 	output := b.inspect(nil, 0, "one")
-	wantNoText(t, output, "secret body")
-	wantText(t, output, "done, HTTP status 201", "in no queue", r.Key, "each change resets it to 48h")
+	must.Omit(t, output, "secret body")
+	must.Contain(t, output, "done, HTTP status 201", "in no queue", r.Key, "each change resets it to 48h")
 
 	b.forget(1, []string{"refused", "--done", "second time"}, "one")
 	b.forget(1, []string{"refused", "--done"}, "one", "--force")
@@ -75,8 +75,8 @@ func TestInspectAndForgetDone(t *testing.T) {
 	b.waitOutcomes(map[string]float64{"done": 1, "duplicate": 1})
 	b.publish(text("one", "another body"), text("", "no ID"))
 	b.deadLetters(2)
-	wantText(t, b.inspect(b.admin(), 0, "one"), "the message that came first", "different body")
-	wantText(t, b.inspect(b.admin(), 0), "1 message(s) without an ID were dead-lettered")
+	must.Contain(t, b.inspect(b.admin(), 0, "one"), "the message that came first", "different body")
+	must.Contain(t, b.inspect(b.admin(), 0), "1 message(s) without an ID were dead-lettered")
 	b.forget(0, []string{"forgotten", "SECOND TIME", "It was:", "done, HTTP status 201"}, "one", "--done")
 	b.publish(text("one", "secret body"))
 	b.waitOutcomes(map[string]float64{"done": 2, "duplicate": 1, "dead_letter": 2})
@@ -86,7 +86,7 @@ func TestInspectAndForgetDone(t *testing.T) {
 func TestInspectWithoutAnID(t *testing.T) {
 	b := withReplica(t, env{"RETRY_BACKOFF": "1h", "RETRY_MAX_AGE": "2h"})
 	admin := b.admin()
-	wantText(t, b.inspect(admin, 0), "queue "+b.queue+": 0 request(s) in flight", "knows of no message")
+	must.Contain(t, b.inspect(admin, 0), "queue "+b.queue+": 0 request(s) in flight", "knows of no message")
 
 	b.Must(shared.store.Set(b.Ctx, b.queue+"://"+b.queue+":spoilt", "garbage", time.Hour).Err())
 	b.answerByID(map[string]int{"failing": 500, "wrong": 422})
@@ -115,25 +115,23 @@ func TestInspectWithoutAnID(t *testing.T) {
 	want := map[string]string{
 		"failing": "fail (status 500)", "wrong": "dead letter: rejected (status 422)", "spoilt": "its key in the store holds what another program wrote",
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("messages (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "messages", want, got)
 	for _, output := range b.pageAndInspect() {
-		wantText(t, output, "dead-lettered in the last 15 minutes")
-		wantNoText(t, output, "No message arrived")
+		must.Contain(t, output, "dead-lettered in the last 15 minutes")
+		must.Omit(t, output, "No message arrived")
 	}
 	output = b.inspect(admin, 0)
-	wantNoText(t, output, "secret body", "fine")
-	wantText(t, output, "Messages cannot be claimed", "rabbitonce inspect "+b.queue+" lists them", "3 message(s) did not succeed", "fail (status 500)", "never", "rabbitonce inspect "+b.queue+" ID")
-	wantText(t, b.inspect(admin, 0, "failing"), "last outcome     failed", "tried it", "without success: fail (status 500)")
-	wantText(t, b.inspect(env{"ADMIN_ADDR": shared.closedAddr}, 1), "is rabbitonce running")
+	must.Omit(t, output, "secret body", "fine")
+	must.Contain(t, output, "Messages cannot be claimed", "rabbitonce inspect "+b.queue+" lists them", "3 message(s) did not succeed", "fail (status 500)", "never", "rabbitonce inspect "+b.queue+" ID")
+	must.Contain(t, b.inspect(admin, 0, "failing"), "last outcome     failed", "tried it", "without success: fail (status 500)")
+	must.Contain(t, b.inspect(env{"ADMIN_ADDR": shared.closedAddr}, 1), "is rabbitonce running")
 }
 
 // TestInspectNothing says what it means, and where was looked.
 func TestInspectNothing(t *testing.T) {
 	b := withQueue(t)
-	wantText(t, b.inspect(nil, 1, "never"), "nothing is recorded", "message-id", "header:x-message-id", "%from=header%3Ax-message-id:never", "processed as if it were new", "48h", b.queue+".dead")
-	wantText(t, b.inspect(nil, 1, "never", "--json"), `"records": []`)
+	must.Contain(t, b.inspect(nil, 1, "never"), "nothing is recorded", "message-id", "header:x-message-id", "%from=header%3Ax-message-id:never", "processed as if it were new", "48h", b.queue+".dead")
+	must.Contain(t, b.inspect(nil, 1, "never", "--json"), `"records": []`)
 	b.forget(1, []string{"nothing to forget", "message-id"}, "never")
 	b.forget(1, []string{`"forgotten": false`, `"problem"`, "nothing to forget"}, "never", "--json")
 }
@@ -249,7 +247,7 @@ func TestInspectOddIDs(t *testing.T) {
 		if r := b.record(id); r.State != "done" {
 			t.Errorf("%q: %+v", id, r)
 		}
-		wantNoText(t, b.inspect(nil, 0, "--", id), "line\nbreak")
+		must.Omit(t, b.inspect(nil, 0, "--", id), "line\nbreak")
 		b.forget(0, []string{"forgotten"}, "--done", "--", id)
 	}
 	b.wantNoRecords()
@@ -266,7 +264,7 @@ func TestInspectForeignKey(t *testing.T) {
 		b.Must(shared.store.Del(b.Ctx, key).Err())
 		b.Must(spoil())
 		output := b.inspect(nil, 0, "one")
-		wantText(t, output, "foreign", "did not write", "DEDUP_PREFIX", key)
+		must.Contain(t, output, "foreign", "did not write", "DEDUP_PREFIX", key)
 		b.forget(1, []string{"nothing was deleted", "delete the key"}, "one", "--force", "--done")
 		if n, err := shared.store.Exists(b.Ctx, key).Result(); err != nil || n != 1 {
 			t.Errorf("%s: %d keys left (%v)", name, n, err)

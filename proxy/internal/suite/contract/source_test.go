@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -78,10 +79,10 @@ func TestDeletedQueueIsReportedAsLoss(t *testing.T) {
 	b.waitMissing("NOT_FOUND", "are lost")
 	told := b.pageAndInspect()
 	for _, output := range told {
-		wantText(t, output, "are lost", "bindings")
-		wantNoText(t, output, "Messages wait in the queue")
+		must.Contain(t, output, "are lost", "bindings")
+		must.Omit(t, output, "Messages wait in the queue")
 	}
-	wantText(t, told[0], "rabbitmqctl import_definitions")
+	must.Contain(t, told[0], "rabbitmqctl import_definitions")
 	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + submatch(t, told[1], `(f=.* import_definitions .* rm "\$f")`)
 	follow := func() {
 		if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", shared.Broker.CtlScript()).CombinedOutput(); err != nil {
@@ -112,15 +113,15 @@ func TestUndecodableMessageIsExplained(t *testing.T) {
 	b.waitMetric("rabbitonce_session_ends_total", "undecodable", 2)
 	b.waitMissing("move only the first message", "Do not purge")
 	for _, output := range b.pageAndInspect() {
-		wantText(t, output, "Move only this message")
-		wantNoText(t, output, "No message arrived", "knows of no message", "keeps retrying")
+		must.Contain(t, output, "Move only this message")
+		must.Omit(t, output, "No message arrived", "knows of no message", "keeps retrying")
 	}
 }
 
 // TestMemoryOfManyQueues holds the program to the figures in docs/sizing.md.
 func TestMemoryOfManyQueues(t *testing.T) {
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.15e6, 15e3
-	wantText(t, doctest.Read(t, "docs/sizing.md"), "35 MB + for each queue (0.15 MB", "15 KB")
+	must.Contain(t, doctest.Read(t, "docs/sizing.md"), "35 MB + for each queue (0.15 MB", "15 KB")
 	b := alone(t) // its queues keep the broker busy
 	ch := b.channel()
 	names := make([]string, queues)

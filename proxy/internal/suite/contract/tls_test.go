@@ -86,7 +86,7 @@ func TestPublishingOverTLS(t *testing.T) {
 			defer response.Body.Close()
 			answer, err := io.ReadAll(response.Body)
 			b.Must(err)
-			wantText(t, string(answer), want)
+			must.Contain(t, string(answer), want)
 		})
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // password is that of the broker's users, of Redis and of the service. It has every character that a URL, JSON or a shell treats specially.
@@ -16,7 +18,7 @@ const password = `Kplugh#?%/@ :,äß☃<&>"\'Kxyzzy`
 // wantNoPassword fails the test if a text has either end of the password, however the middle is escaped.
 func wantNoPassword(t *testing.T, text string) {
 	t.Helper()
-	wantNoText(t, text, "plugh", "xyzzy", base64.StdEncoding.EncodeToString([]byte("caller:"+password)))
+	must.Omit(t, text, "plugh", "xyzzy", base64.StdEncoding.EncodeToString([]byte("caller:"+password)))
 }
 
 // slashVhost has to be written team%2Fa in a URL.

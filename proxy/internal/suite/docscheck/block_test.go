@@ -62,9 +62,7 @@ func TestBlocks(t *testing.T) {
 		{page: "p", line: 10, text: "two\n  three\n", mark: "not run: why"},
 		{page: "p", line: 15, language: "yaml", text: "four\n"},
 	}
-	if diff := cmp.Diff(want, blocks("p", page), cmp.AllowUnexported(block{})); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
-	}
+	must.Equal(t, "result", want, blocks("p", page), cmp.AllowUnexported(block{}))
 }
 
 func TestKubernetesPageQuotesTheExample(t *testing.T) {

@@ -138,11 +138,7 @@ func (s *manualSetup) startWork(t *testing.T) map[string]string {
 		return contains(log, `"part":"consumer","after"`)
 	})
 	must.Succeed(t, err)
-	t.Cleanup(func() {
-		if err := program.Kill(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must.Succeed(t, program.Kill()) })
 	err = errors.Join(
 		s.client.PublishTo(t.Context(), "orders",
 			amqp.Publishing{MessageId: "order-1"}, amqp.Publishing{MessageId: "order-2", Type: "unknown"}, amqp.Publishing{MessageId: "order-3", Type: "rejected"}),

@@ -149,11 +149,7 @@ func startPostgres(t *testing.T) *testkit.Postgres {
 	t.Helper()
 	postgres, err := testkit.StartPostgres(t.Context())
 	must.Succeed(t, err)
-	t.Cleanup(func() {
-		if err := postgres.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must.Succeed(t, postgres.Close()) })
 	return postgres
 }
 

@@ -1,9 +1,10 @@
 package packaging
 
 import (
+	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // The parts of a Deployment that our files use; decoding refuses every other field.
@@ -158,9 +159,7 @@ func checkProbes(t *testing.T, sidecar container) {
 			t.Errorf("the probe of %s is missing", path)
 			continue
 		}
-		if diff := cmp.Diff(httpGet{Path: path, Port: "health"}, probe.HTTPGet); diff != "" {
-			t.Errorf("probe of %s (-want +got):\n%s", path, diff)
-		}
+		must.Equal(t, fmt.Sprintf("probe of %s", path), httpGet{Path: path, Port: "health"}, probe.HTTPGet)
 	}
 	if len(sidecar.Ports) != 1 || sidecar.Ports[0].Name != "health" {
 		t.Errorf("ports are %v, want one named health", sidecar.Ports)
@@ -179,7 +178,5 @@ func checkRestricted(t *testing.T, got securityContext) {
 		Capabilities:             capabilities{Drop: []string{"ALL"}},
 		SeccompProfile:           seccompProfile{Type: "RuntimeDefault"},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("security context (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "security context", want, got)
 }

@@ -3,11 +3,11 @@ package packaging
 import (
 	"net/url"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // seconds reads a whole number of seconds from a duration.
@@ -39,9 +39,5 @@ func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
 func wantText(t *testing.T, file string, fragments ...string) {
 	t.Helper()
 	text := doctest.Read(t, file)
-	for _, fragment := range fragments {
-		if !strings.Contains(text, fragment) {
-			t.Errorf("%s lacks %q", file, fragment)
-		}
-	}
+	must.Contain(t, text, fragments...)
 }

@@ -31,7 +31,7 @@ func messagesWithoutID() []amqp.Publishing {
 	}
 	add("", amqp.Table{"X-ID": "other-case", "x-identity": "other-name"}, "another header %d")
 	for _, member := range []string{
-		`"other": 1`, `"id": null`, `"id": ""`, `"id": "  "`, `"id": "\u0000"`, `"id": false`, `"id": true`, `"id": {}`, `"id": []`,
+		`"other": 1`, `"id": 0`, `"id": null`, `"id": ""`, `"id": "  "`, `"id": "\u0000"`, `"id": false`, `"id": true`, `"id": {}`, `"id": []`,
 		`"id": ["a"]`, `"ID": "other-case"`, `"id": "twice", "id": "twice"`, `"nested": {"id": "deeper"}`,
 	} {
 		add("", nil, `{"n": %d, `+member+`}`)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -62,9 +64,7 @@ func accepted(t *testing.T, excuses []excuse) {
 					got[r] = n
 				}
 			}
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("remarks (-want +got):\n%s", diff)
-			}
+			must.Equal(t, "remarks", want, got)
 			outside := slices.Clone(e.outside)
 			for i := range outside {
 				outside[i].story = e.story

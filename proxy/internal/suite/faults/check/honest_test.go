@@ -3,7 +3,7 @@ package check
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // cast is the processes and faults of the honest run. Everything quiet is before 95.
@@ -148,9 +148,7 @@ func TestAnHonestRunPasses(t *testing.T) {
 		FaultsOf("kill"): 1, FaultsOf("stop"): 1, FaultsOf("outage"): 1, FaultsOf("refuse"): 3,
 		InFlightOf("kill"): 3, InFlightOf("stop"): 2, InFlightOf("outage"): 5, InFlightOf("refuse"): 9,
 	}
-	if diff := cmp.Diff(want, report.Remarks); diff != "" {
-		t.Errorf("remarks (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "remarks", want, report.Remarks)
 }
 
 // TestViolationsSayWhereAndWhen: violations are understandable without the journals.
@@ -158,9 +156,7 @@ func TestViolationsSayWhereAndWhen(t *testing.T) {
 	got := text(Check(parse(t, swap(t, honest, "send 82.1 c 3 flagged", "send 82.1 c 3"))))
 	want := "unflagged: retry sticky: attempt 3 of c, sent 22:14:42.100, at work 22:14:42.100 to 22:14:42.200, status 200, worked; " +
 		"after attempt 2 of b, sent 22:14:41.200, flagged, at work 22:14:41.200 to 22:14:41.300, status 500\n"
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("violations (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "violations", want, got)
 	began := seconds("40")
 	for _, row := range []struct {
 		request Request

@@ -1,0 +1,116 @@
+package page
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/status"
+)
+
+// TestConditions: each condition is found where it should be, is the only one found, and shows the facts that an operator needs.
+func TestConditions(t *testing.T) {
+	type snapshot = *status.Snapshot
+	const stopped, slowed, consumed = "is stopped", "is slowed down", "is consumed"
+	refused, notYet := downWith("dial tcp: refused", ""), downWith(status.NotReachedYet, "")
+	halted, givenUp, unreachable := downWith("paused on request", "halted"), downWith("paused", "paused"), downWith("dial tcp: refused", "unreachable")
+	paused := func(why string, consumer status.Dependency) func(snapshot) {
+		return func(s snapshot) { s.Paused, s.Consumer = []status.Pause{{Why: why, Since: time.Now()}}, consumer }
+	}
+	lost := func(d time.Duration) func(snapshot) {
+		return func(s snapshot) { s.StoreLoss = &status.StoreLoss{At: *ago(d), Cause: "emptied"} }
+	}
+	dead := func(queue string, reasons map[string]uint64) func(snapshot) {
+		return func(s snapshot) {
+			s.Recent.Sums[status.TallyDeadLetters], s.DeadLetterQueue, s.Reasons = 1, queue, reasons
+		}
+	}
+	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
+	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
+	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
+	tried := map[string]bool{}
+	for name, c := range map[string]struct {
+		change  func(snapshot)
+		notices string   // their names
+		impact  string   // in or below the headline
+		shows   []string // the first in the headline, the others anywhere
+	}{
+		"all well":                {func(snapshot) {}, "", consumed, nil},
+		"paused":                  {paused("admin", halted), "paused", stopped, []string{"rabbitonce pause", "rabbitonce resume orders"}},
+		"deleted during a pause":  {paused("admin", downWith("no queue", "queue-missing")), "paused broker", stopped, []string{"1 more problem", "are lost"}},
+		"drained":                 {paused("drain", halted), "paused", stopped, []string{"rabbitonce drain"}},
+		"before the service ends": {paused("pre-stop", halted), "paused", stopped, []string{"GET /drain", "by itself"}},
+		"shutting down":           {func(s snapshot) { s.State, s.Store, s.InFlight = status.StateDraining, refused, 2 }, "", "Shutting down: 2 requests", nil},
+		"policy":                  {func(s snapshot) { s.Refused, s.Consumer = "the policy slow", notYet }, "policy", stopped, []string{"policy", "the policy slow"}},
+
+		"store down":       {func(s snapshot) { s.Store = refused }, "store", stopped, []string{"does not answer", "REDIS_URL", "dial tcp: refused"}},
+		"store not asked":  {func(s snapshot) { s.Store = notYet }, "store", stopped, []string{"not answered yet"}},
+		"store not needed": {func(s snapshot) { s.Store, s.GoesOnWithoutStore = refused, true }, "without-store", consumed, []string{"Redis", "twice", "DEDUP_ON_STORE_DOWN"}},
+		"lost records":     {lost(time.Minute), "store-loss", consumed, []string{"lost records", "without persistence", "not flagged"}},
+		"lost an hour ago": {lost(61 * time.Minute), "", consumed, nil},
+		"unrecorded":       {func(s snapshot) { s.Recent.Sums[status.TallyUnrecorded] = 2 }, "unrecorded", consumed, []string{"not be recorded", "second time"}},
+		"foreign keys":     {func(s snapshot) { s.Unclaimable = 1 }, "unclaimable", consumed, []string{"cannot be claimed", "rabbitonce inspect"}},
+
+		"table refused":    {func(s snapshot) { s.Table, s.Consumer = &status.Table{Database: refused}, notYet }, "table", stopped, []string{"table", "dial tcp: refused"}},
+		"table unreadable": {func(s snapshot) { s.Table = &unreadable }, "table-unreadable", consumed, []string{"table", "7 done and 3 not done", "2 for the database"}},
+		"long transaction": {func(s snapshot) { s.Table = &blocked }, "table-transaction", consumed, []string{"transaction", "pid 4711"}},
+
+		"service down":          {func(s snapshot) { s.Service = refused }, "service", stopped, []string{"cannot be reached", "FORWARD_URL", "dial tcp: refused"}},
+		"service down for long": {func(s snapshot) { s.Service, s.Consumer = refused, givenUp }, "service", stopped, []string{"cannot be reached"}},
+		"service never there":   {func(s snapshot) { s.Service, s.Consumer = refused, notYet }, "service", stopped, []string{"cannot be reached"}},
+		"service not asked":     {func(s snapshot) { s.Service = notYet }, "service", stopped, []string{"not answered yet"}},
+		"service just back":     {func(s snapshot) { s.Consumer = givenUp }, "broker", stopped, []string{"resuming"}},
+		"brake":                 {func(s snapshot) { s.Brake = &brake }, "brake", slowed, []string{"answers 404", "Check FORWARD_URL.", "00:01:00 UTC", "rabbitonce resume orders --release-brake"}},
+		"none succeeds":         {func(s snapshot) { s.Retrying = 1 }, "waiting", consumed, []string{"No message succeeded", "503", "rabbitonce inspect orders"}},
+		"some succeed":          {func(s snapshot) { s.Retrying, s.Recent.Rates[status.TallyDone] = 16, 1 }, "", consumed, nil},
+		"hanging":               {func(s snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Minute), 4, 12 }, "hanging", consumed, []string{"does not answer", "FORWARD_TIMEOUT", "rabbitonce inspect orders", "4 of 4", "1 min"}},
+		"long, and none waits":  {func(s snapshot) { s.Oldest, s.InFlight = ago(time.Minute), 1 }, "", consumed, nil},
+		"just begun":            {func(s snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Second), 1, 9 }, "", consumed, nil},
+		"hint":                  {func(s snapshot) { s.Hint = "set FORWARD_STATUS_DONE" }, "hint", consumed, []string{"", "Set FORWARD_STATUS_DONE."}},
+
+		"broker not asked":  {func(s snapshot) { s.Consumer = notYet }, "broker", stopped, []string{"not answered yet"}},
+		"broker down":       {func(s snapshot) { s.Consumer = unreachable }, "broker", stopped, []string{"cannot be reached", "RABBITMQ_URL", "dial tcp: refused"}},
+		"broker and store":  {func(s snapshot) { s.Consumer, s.Store = unreachable, refused }, "store broker", stopped, []string{"refuses writes, and 1 more"}},
+		"an unknown reason": {func(s snapshot) { s.Consumer = downWith("odd", "eclipse") }, "broker", stopped, []string{"Consuming ended", "odd"}},
+		"no dead letters":   {func(s snapshot) { s.DeadLetters = refused }, "dead-letter-publishing", consumed, []string{"Dead letters", "dial tcp: refused"}},
+		"no wait queues":    {func(s snapshot) { s.WaitQueues = refused }, "wait-queue-publishing", consumed, []string{"wait queues", "dial tcp: refused"}},
+		"no work queue":     {func(s snapshot) { s.Jobs = &status.Jobs{Consumer: refused} }, "work-queue", consumed, []string{"work queue", "dial tcp: refused"}},
+		"too large":         {func(s snapshot) { s.SetAside = 1 }, "set-aside", consumed, []string{"too large", "max_message_size"}},
+		"no memory":         {func(s snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} }, "memory", slowed, []string{"memory", "GOMEMLIMIT", "mails holds 28.0 MiB"}},
+
+		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "redrive", "unknown-outcome"}},
+		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders --from"}},
+		"conflicts":    {dead("orders.dead", map[string]uint64{"conflict": 1}), "dead-letters", consumed, []string{"dead-lettered", "new ID", "different body"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := allWell()
+			c.change(&s)
+			v := viewOf(s)
+			var got []string
+			for _, n := range v.notices {
+				got, tried[n.Name] = append(got, n.Name), true
+				if n.What == "" || n.Meanwhile == "" || n.Remedy == "" {
+					t.Errorf("%s lacks words: %+v", n.Name, n.Notice)
+				}
+			}
+			must.Equal(t, "notices", c.notices, strings.Join(got, " "))
+			must.Contain(t, headlineOf(v), append([]string{c.impact}, c.shows[:min(1, len(c.shows))]...)...)
+			must.Contain(t, htmlOf(t, v), c.shows...)
+		})
+	}
+	for _, c := range status.Conditions() {
+		if !tried[c.Name] {
+			t.Errorf("no case finds %s", c.Name)
+		}
+	}
+}
+
+func TestEveryReasonOfADeadLetterHasWords(t *testing.T) {
+	for _, r := range dedup.Reasons() {
+		if reasonTexts[r] == "" {
+			t.Errorf("%s has no words", r)
+		}
+	}
+}
