@@ -125,7 +125,7 @@ func (l *Limiter) Brake() *status.Brake {
 	if b == nil {
 		return nil
 	}
-	return &status.Brake{Since: b.since.UTC(), Next: b.until.UTC(), InARow: streak, Last: b.last.String(), Hint: b.hint()}
+	return &status.Brake{Since: b.since.UTC(), Next: b.until.UTC(), InARow: streak, Last: b.last.String(), Hint: b.hint(), Failure: b.last.described()}
 }
 
 // NextAttempt returns due, or the end of the brake's wait if that is later.

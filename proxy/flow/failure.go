@@ -3,13 +3,12 @@ package flow
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/internal/failure"
 )
 
 // MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.
@@ -58,20 +57,16 @@ func (f Failure) sent() bool {
 // cutOff reports whether the request ended without a response.
 func (f Failure) cutOff() bool { return f.Outcome == forward.Unknown && f.Status == 0 && f.Reason == 0 }
 
-func (f Failure) String() string {
+func (f Failure) String() string { return f.described().String() }
+
+func (f Failure) described() failure.Failure {
 	switch {
 	case f.Reason != 0:
-		return f.Reason.String()
-	case f.OfJob && f.cutOff():
-		return status.SilentJob
+		return failure.Failure{Kind: failure.Unsent, Reason: f.Reason}
 	case f.OfJob:
-		return f.Outcome.String() + " (reported)"
-	case f.Status != 0:
-		return fmt.Sprintf("%s (status %d)", f.Outcome, f.Status)
-	case f.cutOff():
-		return f.Outcome.String() + " (no complete response)"
+		return failure.Failure{Kind: failure.Job, Outcome: f.Outcome, Status: f.Status}
 	}
-	return f.Outcome.String()
+	return failure.Failure{Kind: failure.Request, Outcome: f.Outcome, Status: f.Status}
 }
 
 // hint names the likely cause of repeated failures like f, and the setting to check.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
 )
@@ -27,7 +28,7 @@ func TestConditions(t *testing.T) {
 			s.Recent.Sums[status.TallyDeadLetters], s.DeadLetterQueue, s.Reasons = 1, queue, reasons
 		}
 	}
-	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
+	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
 	tried := map[string]bool{}

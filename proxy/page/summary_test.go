@@ -9,7 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
 )
@@ -73,18 +73,19 @@ func TestNoticesOfManyQueues(t *testing.T) {
 }
 
 func TestHeadlineNamesTheCause(t *testing.T) {
-	for want, failure := range map[string]flow.Failure{
-		"The service of orders answers 500":                    {Outcome: forward.Fail, Status: 500},
-		"The service of orders answers 504":                    {Outcome: forward.Unknown, Status: 504},
-		"The service of orders times out or drops connections": {Outcome: forward.Unknown},
-		"Messages have no ID (orders)":                         {Reason: dedup.ReasonMissingID},
-		"Different messages have the same ID (orders)":         {Reason: dedup.ReasonConflict},
+	for want, f := range map[string]failure.Failure{
+		"The service of orders answers 500":                    {Kind: failure.Request, Outcome: forward.Fail, Status: 500},
+		"The service of orders answers 504":                    {Kind: failure.Request, Outcome: forward.Unknown, Status: 504},
+		"The service of orders times out or drops connections": {Kind: failure.Request, Outcome: forward.Unknown},
+		"The service of orders does not report on its jobs":    {Kind: failure.Job, Outcome: forward.Unknown},
+		"Messages have no ID (orders)":                         {Kind: failure.Unsent, Reason: dedup.ReasonMissingID},
+		"Different messages have the same ID (orders)":         {Kind: failure.Unsent, Reason: dedup.ReasonConflict},
 	} {
 		healthy, braked, retrying := allWell(), allWell(), allWell()
 		healthy.Name = "refunds"
-		braked.Brake = &status.Brake{Last: failure.String()}
+		braked.Brake = &status.Brake{Failure: f}
 		retrying.Retrying = 1
-		retrying.Failures = []status.RecentFailure{{Why: "dead letter: rejected (status 422)"}, {Why: failure.String(), Next: ago(0)}}
+		retrying.Failures = []status.RecentFailure{{Failure: failure.Failure{Kind: failure.DeadLetter, Status: 422}}, {Failure: f, Next: ago(0)}}
 		for _, q := range []status.Snapshot{braked, retrying} {
 			if _, got := viewOf(healthy, q).headline(); got != want {
 				t.Errorf("headline %q, want %q", got, want)

@@ -2,13 +2,10 @@ package status
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 )
 
@@ -21,7 +18,7 @@ func brakeOn(s Snapshot) *Notice {
 	}
 	n := &Notice{
 		What:  "the brake is on: too many messages failed in a row",
-		Cause: failureCause(b.Last),
+		Cause: b.Failure.Cause(),
 		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
 			"dead-letter the whole queue. The first success releases the brake.",
 		Remedy: answer.Sentence(b.Hint) + " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
@@ -30,30 +27,11 @@ func brakeOn(s Snapshot) *Notice {
 		Said:  fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later", b.InARow, b.Last, Clock(b.Next)),
 		Since: b.Since,
 	}
-	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return failureCause(f.Why) == n.Cause })
+	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == n.Cause })
 	if i >= 0 && s.Failures[i].Response != "" {
 		n.Said += "; response: " + s.Failures[i].Response
 	}
 	return n
-}
-
-var httpStatus = regexp.MustCompile(`\(status (\d+)\)`)
-
-// failureCause turns a Brake.Last or RecentFailure.Why into a Notice.Cause. It returns "" if the failure names no cause.
-func failureCause(failure string) string {
-	switch code := httpStatus.FindStringSubmatch(failure); {
-	case code != nil:
-		return "the service answers " + code[1]
-	case failure == SilentJob:
-		return "the service does not report on its jobs"
-	case strings.HasPrefix(failure, forward.Unknown.String()):
-		return "the service times out or drops connections"
-	case failure == dedup.ReasonMissingID.String():
-		return "messages have no ID"
-	case failure == dedup.ReasonConflict.String():
-		return "different messages have the same ID"
-	}
-	return ""
 }
 
 func unrecordedResults(s Snapshot) *Notice {
@@ -103,7 +81,7 @@ func onlyRetries(s Snapshot) *Notice {
 			"check its log. Messages of a killed replica are retried automatically after the request timeout.",
 	}
 	if i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Next != nil }); i >= 0 {
-		n.Cause = failureCause(s.Failures[i].Why)
+		n.Cause = s.Failures[i].Failure.Cause()
 	}
 	return n
 }

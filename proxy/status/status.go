@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/advice"
+	"rabbitonce/proxy/internal/failure"
 )
 
 // Status is the response of /status.
@@ -87,6 +88,8 @@ type Brake struct {
 	InARow int       `json:"in_a_row"`
 	Last   string    `json:"last"` // the latest failure, such as "fail (status 500)"
 	Hint   string    `json:"hint"`
+
+	Failure failure.Failure `json:"-"` // of which Last is the text
 }
 
 // Jobs summarises the jobs that the service has accepted from this process.
@@ -121,12 +124,14 @@ type RecentFailure struct {
 	Why      string     `json:"why"`
 	Next     *time.Time `json:"next"`               // the approximate time of the retry; nil for a dead letter
 	Response string     `json:"response,omitempty"` // its first line; it may hold payload, so it is not for every client of HEALTH_ADDR
+
+	Failure failure.Failure `json:"-"` // of which Why is the text
 }
 
 // Parts of RecentFailure.Why that its readers branch on.
 const (
-	DeadLetterPrefix  = "dead letter: "       // the reason follows
-	UnpublishedSuffix = ", not published yet" // the broker has not confirmed the dead letter
-	SilentJob         = "unknown (silent job)"
-	ForeignKey        = "its key in the store holds what another program wrote"
+	DeadLetterPrefix  = failure.DeadLetterPrefix  // the reason follows
+	UnpublishedSuffix = failure.UnpublishedSuffix // the broker has not confirmed the dead letter
+	SilentJob         = failure.SilentJobText
+	ForeignKey        = failure.ForeignKeyText
 )

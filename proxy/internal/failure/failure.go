@@ -1,0 +1,90 @@
+// Package failure describes why a message has not succeeded.
+package failure
+
+import (
+	"fmt"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+)
+
+// Kind is what kept a message from succeeding.
+type Kind uint8
+
+// The kinds.
+const (
+	Request               Kind = iota + 1 // it ended with Outcome, and with Status if there was a response
+	Job                                   // Outcome was reported, or is unknown because the job fell silent
+	Unsent                                // Reason ruled a request out
+	DeadLetter                            // for Reason, with the Status of the last response
+	UnpublishedDeadLetter                 // the same, before the broker has confirmed it
+	Busy                                  // another holder has the record
+	NotDue                                // the record waits for a retry
+	ForeignKey
+)
+
+// Parts of the text that clients of the admin API recognise.
+const (
+	DeadLetterPrefix  = "dead letter: "
+	UnpublishedSuffix = ", not published yet"
+	SilentJobText     = "unknown (silent job)"
+	ForeignKeyText    = "its key in the store holds what another program wrote"
+)
+
+// Failure says why a message has not succeeded.
+type Failure struct {
+	Kind    Kind
+	Outcome forward.Outcome
+	Reason  dedup.Reason
+	Status  int
+}
+
+func (f Failure) String() string {
+	switch f.Kind {
+	case Unsent:
+		return f.withStatus(f.Reason)
+	case DeadLetter:
+		return DeadLetterPrefix + f.withStatus(f.Reason)
+	case UnpublishedDeadLetter:
+		return DeadLetterPrefix + f.withStatus(f.Reason) + UnpublishedSuffix
+	case Busy:
+		return "a request for it may still be in flight"
+	case NotDue:
+		return "it waits for its next attempt"
+	case ForeignKey:
+		return ForeignKeyText
+	}
+	switch unanswered := f.Outcome == forward.Unknown && f.Status == 0; {
+	case f.Kind == Job && unanswered:
+		return SilentJobText
+	case f.Kind == Job:
+		return f.Outcome.String() + " (reported)"
+	case unanswered:
+		return f.Outcome.String() + " (no complete response)"
+	}
+	return f.withStatus(f.Outcome)
+}
+
+func (f Failure) withStatus(what fmt.Stringer) string {
+	if f.Status == 0 {
+		return what.String()
+	}
+	return fmt.Sprintf("%s (status %d)", what, f.Status)
+}
+
+// Cause names what many such failures have in common, or is "".
+func (f Failure) Cause() string {
+	switch {
+	case f.Status != 0 && f.Kind != Job:
+		return fmt.Sprint("the service answers ", f.Status)
+	case f.Kind == Job && f.Outcome == forward.Unknown:
+		return "the service does not report on its jobs"
+	case f.Kind == Request && f.Outcome == forward.Unknown:
+		return "the service times out or drops connections"
+	case f.Kind == Unsent && f.Reason == dedup.ReasonMissingID:
+		return "messages have no ID"
+	case f.Kind == Unsent && f.Reason == dedup.ReasonConflict:
+		return "different messages have the same ID"
+	}
+	return ""
+}
