@@ -26,17 +26,6 @@ type Store struct {
 	closeOnce func() error
 }
 
-// backend is Redis or memory. All methods are safe for concurrent use.
-type backend interface {
-	// run executes a batch and sets each request's reply or error. Requests fail independently.
-	run(ctx context.Context, batch []*request)
-	read(ctx context.Context, key string) (rawRecord, error)
-	ping(ctx context.Context) error
-	warnings(ctx context.Context) []string
-	examine(ctx context.Context) ([]Server, error)
-	close() error
-}
-
 // Option configures a Store.
 type Option func(*options)
 

@@ -1,0 +1,22 @@
+package dedup
+
+import "context"
+
+// backend keeps the records: in Redis (redis.go) or in memory (memory.go). All methods are safe for concurrent use.
+//
+// A new store is a backend, with its name in Config.Validate, a case in [New] and a run of the conformance tests. Batching, leases
+// and metrics come with [Store], so the rest of the program does not change. memory.go is the model: it reads the record, lets
+// decide (protocol.go) apply the rules, and writes the result.
+type backend interface {
+	// run executes a batch and sets each request's reply or error. Requests fail independently. Each operation is atomic on its
+	// key, and timed by the store's clock.
+	run(ctx context.Context, batch []*request)
+	// read returns the stored bytes of a key without changing them.
+	read(ctx context.Context, key string) (rawRecord, error)
+	ping(ctx context.Context) error
+	// warnings describes the server's settings that can lose records.
+	warnings(ctx context.Context) []string
+	// examine describes the servers, for rabbitonce check.
+	examine(ctx context.Context) ([]Server, error)
+	close() error
+}
