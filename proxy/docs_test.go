@@ -203,7 +203,7 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 	}
 	for _, name := range names {
 		found := 0
-		for _, dir := range []string{".", "*", "*/*", "..", "../docs"} {
+		for _, dir := range []string{".", "*", "*/*", "*/internal", "..", "../docs"} {
 			files, err := filepath.Glob(filepath.Join(dir, name))
 			must.Succeed(t, err)
 			found += len(files)

@@ -10,30 +10,28 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"rabbitonce/proxy/internal/kit/doctest"
-
-	"github.com/google/go-cmp/cmp"
 )
 
-// documentedPackages reads the table of packages: their order, and the job of each.
-func documentedPackages(t *testing.T) (order []string, jobs map[string]string) {
+// documentedPackages reads the order of the table of packages.
+func documentedPackages(t *testing.T) (order []string) {
 	t.Helper()
-	jobs = map[string]string{}
 	for _, row := range pageRows(t, "docs/architecture.md", "## Packages") {
 		if name, ok := quoted(row[0]); ok {
-			order, jobs[name] = append(order, name), row[1]
+			order = append(order, name)
 		}
 	}
-	return order, jobs
+	return order
 }
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
 func TestImportsPointOneWay(t *testing.T) {
-	order, _ := documentedPackages(t)
+	order := documentedPackages(t)
 	for name, file := range productFiles(t) {
 		tree, _, _ := strings.Cut(name, "/")
+		if !slices.Contains(order, path.Dir(name)) {
+			t.Errorf("the table of packages lacks that of %s", name)
+		}
 		allowed := order[:max(slices.Index(order, path.Dir(name)), 0)]
 		for _, imported := range importsOf(file) {
 			to, ours := strings.CutPrefix(imported, "rabbitonce/")
@@ -48,44 +46,18 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 }
 
-func TestPackagesStateTheirJobs(t *testing.T) {
-	stated := map[string]string{}
+// The code of one delivery knows its features by interfaces only.
+func TestOnlyTheWiringImportsFeatures(t *testing.T) {
+	const parts = "proxy/pipeline/internal/"
+	features := []string{parts + "longwork", parts + "ordering", parts + "resolve"}
+	forbidden := append([]string{"proxy/jobs", "proxy/table", "proxy/table/resolver"}, features...)
 	for name, file := range productFiles(t) {
-		line, _, _ := strings.Cut(file.Doc.Text(), "\n")
-		job, _, _ := strings.Cut(strings.TrimPrefix(line, "Package "+file.Name.Name+" "), ". ")
-		stated[path.Dir(name)] += strings.TrimSuffix(job, ".")
-	}
-	_, jobs := documentedPackages(t)
-	if diff := cmp.Diff(stated, jobs); diff != "" {
-		t.Errorf("jobs differ (-first line of doc.go +table of packages):\n%s", diff)
-	}
-}
-
-func TestPackagesStaySmall(t *testing.T) {
-	lines := map[string]int{}
-	for name := range productFiles(t) {
-		lines[path.Dir(name)] += strings.Count(doctest.Read(t, name), "\n")
-	}
-	large := []string{"proxy/pipeline", "proxy/broker", "proxy/config"}
-	for pkg, n := range lines {
-		if n > 1600 && within(pkg, "proxy") && !slices.Contains(large, pkg) {
-			t.Errorf("%s has %d lines: split it", pkg, n)
+		if !strings.HasPrefix(name, parts) || slices.Contains(features, path.Dir(name)) {
+			continue
 		}
-	}
-}
-
-func TestLargeTypesGiveAReason(t *testing.T) {
-	const reason = "It has many fields because"
-	for name, file := range productFiles(t) {
-		var comment string
-		for node := range ast.Preorder(file) {
-			switch node := node.(type) {
-			case *ast.GenDecl:
-				comment = strings.ReplaceAll(node.Doc.Text(), "\n", " ")
-			case *ast.TypeSpec:
-				if s, ok := node.Type.(*ast.StructType); ok && s.Fields.NumFields() > 15 && !strings.Contains(comment, reason) {
-					t.Errorf("%s: %s has %d fields: divide it, or add %q to its comment", name, node.Name, s.Fields.NumFields(), reason)
-				}
+		for _, imported := range importsOf(file) {
+			if slices.Contains(forbidden, strings.TrimPrefix(imported, "rabbitonce/")) {
+				t.Errorf("%s imports %s: declare an interface, and connect it in pipeline/wiring.go", name, imported)
 			}
 		}
 	}

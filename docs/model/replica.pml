@@ -1,4 +1,4 @@
-/* A replica: the life of one delivery after another, as proxy/pipeline/pipeline.go has it. Each option of the loop is one step,
+/* A replica: the life of one delivery after another, as package delivery has it. Each option of the loop is one step,
  * and between any two the process can be killed, stopped, or lose its session. */
 
 inline new_token(where) {

@@ -5,7 +5,7 @@
 // its next report.
 //
 // Silence is decided by the store: once a record's lease and deadline have passed, the next claim takes it over as an unknown
-// outcome. Package pipeline makes that claim (follow.go) and applies FORWARD_ON_UNKNOWN (decide.go). A Tracker notices silence
+// outcome. The pipeline makes that claim (longwork/follow.go) and applies FORWARD_ON_UNKNOWN. A Tracker notices silence
 // only to count it and free the job's slot (outcome.go).
 //
 // [Tracker.Run] owns all goroutines. See docs/long-work.md for the service's side.

@@ -2,147 +2,114 @@ package pipeline
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"sync"
 
-	"rabbitonce/dedup"
-	"rabbitonce/dedup/advice"
-	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/policy"
-	"rabbitonce/proxy/table"
-	"rabbitonce/proxy/tracing"
+	"rabbitonce/proxy/jobs"
+	"rabbitonce/proxy/pipeline/internal/consumer"
+	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/longwork"
+	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/status"
 )
 
-// Publisher publishes to dead-letter and wait queues.
-type Publisher interface {
-	// Publish returns nil only after the broker has confirmed the message.
-	Publish(ctx context.Context, to broker.Destination, msg broker.Publishing) error
-	// Prepare declares a queue in the background.
-	Prepare(ctx context.Context, to broker.Destination)
-	// FrameSize is the size limit of a message's properties and headers.
-	FrameSize(ctx context.Context) (int, error)
-	// IsBlocked reports whether the broker currently blocks publishers.
-	IsBlocked() bool
-}
+// The causes with which the process ends drainCtx and abortCtx.
+var (
+	ErrDraining  = message.ErrDraining
+	ErrGraceOver = message.ErrGraceOver
+)
 
-// Shared is what all queues of a process have in common.
-type Shared struct {
-	Cfg       *config.Config
-	Log       *slog.Logger
-	Store     *dedup.Store
-	Holder    dedup.Holder
-	Publisher Publisher
-	Traces    *tracing.Tracer // nil without tracing
-	StoreGate *flow.Gate
-	Memory    *broker.Memory // nil: no limit
-	Tables    *table.Pool
-	Pool      broker.Pool
-	Policies  *policy.Reader // nil: unchecked
-}
+// ShutdownReserve is the most of SHUTDOWN_GRACE that is kept for after abortCtx: half to record outcomes, the rest for closing.
+const ShutdownReserve = message.ShutdownReserve
 
-// Queue consumes one queue and leads each delivery through its components, all of which are safe for concurrent use.
-// It has many fields because it has one for each of them.
+// Queue consumes one queue. It is safe for concurrent use.
 type Queue struct {
-	cfg      *config.Queue
-	log      *slog.Logger
-	broker   *keepalive.Keeper
-	guard    *policy.Guard
-	consumer *flow.Dependency
-	pause    *flow.Pause
-	handlers handlerGroup
-
-	intake      *intake
-	order       *keyQueues // nil without ORDERING
-	limiter     *flow.Limiter
-	recorder    *recorder
-	service     *service
-	delayer     *delayer
-	deadLetters *deadLetters
-	journal     *journal
-	work        *longWork // nil without FORWARD_WORK_MAX
+	cfg       *config.Queue
+	log       *slog.Logger
+	transport service.Transport
+	loop      *consumer.Loop
+	source    *consumer.Source
+	deliverer *delivery.Deliverer
+	features  []feature
+	longWork  *longwork.Handler // nil without FORWARD_WORK_MAX
 }
 
-// NewQueue wires a queue and registers its metrics. It connects to nothing.
-func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
-	log, metrics := shared.Log.With("queue", cfg.Name), m.queue(cfg.Name, cfg.Forward.LongWork())
-	service, err := newService(&cfg, log, metrics, shared.Traces)
-	if err != nil {
-		return nil, fmt.Errorf("open service of queue %s: %w", cfg.Name, err)
+// feature is an optional part with goroutines and a status of its own.
+type feature interface {
+	Run(abortCtx, drainCtx context.Context)
+	AddStatus(s *status.Queue)
+}
+
+// Run consumes the queue until drainCtx ends, and returns when all handlers have finished. abortCtx cuts off POSTs in flight.
+func (q *Queue) Run(abortCtx, drainCtx context.Context) {
+	defer q.loop.Pause.MarkStopped()
+	stopKeeper := q.source.Keeper.Start(abortCtx)
+	defer stopKeeper()
+	stopWatch := q.source.WatchWhileIdle(abortCtx)
+	defer stopWatch()
+	defer q.source.Handlers.Wait()
+	defer q.loop.Limiter.Stop()
+	var features sync.WaitGroup
+	defer features.Wait()
+	for _, f := range q.features {
+		features.Go(func() { f.Run(abortCtx, drainCtx) })
 	}
-	guard := shared.Policies.Guard(&cfg, shared.Cfg.Vhost(), log)
-	publisher := guardedPublisher{shared.Publisher, guard}
-	q := &Queue{
-		cfg: &cfg, log: log, guard: guard, pause: flow.NewPause(), service: service,
-		consumer: flow.NewDependency("consumer", log, metrics.sessionUp),
-		delayer:  newDelayer(&cfg, publisher, flow.NewQuietDependency("wait queues", log, metrics.waitQueuesUp)),
+	q.loop.Run(abortCtx, drainCtx, q.source)
+}
+
+// Close closes the connections to the service and the broker. Other queues may share the latter, so it is for the shutdown only.
+func (q *Queue) Close() {
+	q.transport.Close()
+	q.source.Keeper.Close()
+	if q.longWork != nil {
+		q.longWork.Queue.Broker.Close()
 	}
-	q.broker = keepalive.New(shared.sourceBroker(&cfg), keepalive.Options{
-		StandIn: shared.Pool.StandIn(shared.Cfg, cfg.Name),
-		Queue:   &cfg, Vhost: shared.Cfg.Vhost(), Log: log, Idle: q.idle, Guard: guard,
-	})
-	q.broker.Declare = broker.SourceArguments(shared.Cfg, cfg)
-	if cfg.Ordering.Enabled() {
-		q.order = newKeyQueues()
-		q.order.standby = newStandby(shared.Store, &cfg)
-	}
-	storeOptional := shared.Cfg.Dedup.OnStoreDown == dedup.StoreDownForward || q.observing()
-	addWaiting := q.delayer.addWaiting
-	q.intake = newIntake(q.deliver, q.handlers.start, addWaiting)
-	q.limiter = flow.NewLimiter(&cfg, flow.LimiterOptions{
-		Service: service.gate, Store: shared.StoreGate, StoreOptional: storeOptional,
-		AddWaiting: addWaiting, Log: log, Target: service.client.Target(),
-	})
-	q.journal = &journal{log: log, metrics: metrics, nextAttempt: q.limiter.NextAttempt}
-	q.journal.warnOf202.Store(q.cfg.Forward.LongWork())
-	q.recorder = &recorder{
-		cfg: &cfg, log: log, metrics: metrics, addWaiting: addWaiting, handlers: &q.handlers,
-		store: shared.Store, holder: shared.Holder, gate: shared.StoreGate, storeOptional: storeOptional,
-		locks: newKeyLocks(), late: make(chan struct{}, maxLateSuccesses),
-	}
-	q.deadLetters = &deadLetters{
-		cfg: &cfg, log: log, publisher: publisher, recorder: q.recorder, journal: q.journal, delayer: q.delayer,
-		dependency: flow.NewQuietDependency("dead letters", log, metrics.deadLettersUp),
-		oversized:  newOversized(q, shared.Memory),
-	}
-	if q.observing() {
-		q.journal.advisor = &advisor{queue: cfg.Name, log: log, learner: advice.NewLearner(cfg.Dedup.IDFrom)}
-	}
-	if cfg.Forward.LongWork() {
-		q.work = newLongWork(q, shared, m)
-	}
-	if err := q.openTable(shared, m); err != nil {
-		return nil, fmt.Errorf("open table of queue %s: %w", cfg.Name, err)
-	}
-	q.registerStatusMetrics(m)
-	q.registerPauseMetrics(m)
-	return q, nil
 }
 
 // Config returns the queue's settings.
 func (q *Queue) Config() config.Queue { return *q.cfg }
 
 // ServiceGate returns the gate of the queue's service, which the caller must run.
-func (q *Queue) ServiceGate() *flow.Gate { return q.service.gate }
+func (q *Queue) ServiceGate() *flow.Gate { return q.loop.Service }
 
-// Close closes the connections to the service and the broker. Other queues may share the latter, so it is for the shutdown only.
-func (q *Queue) Close() {
-	q.service.client.Close()
-	q.broker.Close()
-	if q.work != nil {
-		q.work.broker.Close()
+// OfferReports tells a queue with long work where the service reaches SIDECAR_ADDR, and returns the receiver of its reports.
+// Call it before Run. Without long work it returns nil.
+func (q *Queue) OfferReports(baseURL string) *jobs.Tracker {
+	if q.longWork == nil {
+		return nil
 	}
+	q.longWork.ReportBase = baseURL + jobs.ReportPath
+	return q.longWork.Jobs
 }
 
-func (q *Queue) observing() bool { return q.cfg.Dedup.Mode == dedup.ModeObserve }
-
-// sourceBroker keeps an ordered queue off the shared connections, which another queue's failure can close. That would delete an
-// auto-delete queue or count towards a delivery limit, and ORDERING allows neither a stand-in nor a wait queue to prevent it.
-func (s *Shared) sourceBroker(cfg *config.Queue) *broker.Broker {
-	if cfg.Ordering.Enabled() {
-		return broker.Unshared(s.Cfg, cfg.Name)
+// Jobs lists the running jobs of this process, oldest first.
+func (q *Queue) Jobs() []status.Job {
+	if q.longWork == nil {
+		return nil
 	}
-	return s.Pool.Consumer(s.Cfg, cfg.Name)
+	all := q.longWork.Jobs.List()
+	for i := range all {
+		all[i].ID = ShortID(all[i].ID)
+	}
+	return all
+}
+
+// WaitJobs waits until the paused queue has no running job. The error is flow.ErrResumed or the cause of ctx's end.
+func (q *Queue) WaitJobs(ctx context.Context) error {
+	running := len(q.Jobs())
+	if running == 0 {
+		return nil
+	}
+	q.log.Info("the drain waits for running jobs", "jobs", running)
+	select {
+	case <-q.longWork.Jobs.Idle():
+		return nil
+	case <-q.loop.Pause.Resumed():
+		return flow.ErrResumed
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

@@ -23,13 +23,13 @@ type mutation struct {
 }
 
 func mutations() []mutation {
-	const service = "service network reset"
+	const service, complete = "service network reset", "proxy/pipeline/internal/delivery/complete.go"
 	return []mutation{
 		{
 			name: "ack before record",
 			edits: []edit{
-				{"proxy/pipeline/record.go", "\tq.recorder.store.SucceedThen(", "\tm.session.Settle(m.DeliveryTag, session.Ack)\n\tq.recorder.store.SucceedThen("},
-				{"proxy/pipeline/record.go", "\tend := dispositionDone\n", "\tend := dispositionUnrecorded\n"},
+				{complete, "\tc.Records.Store.SucceedThen(", "\tm.Session.Settle(m.DeliveryTag, session.Ack)\n\tc.Records.Store.SucceedThen("},
+				{complete, "\toutcome := message.Done\n", "\toutcome := message.Unrecorded\n"},
 			},
 			own: []kind{{name: "killed while the store is stalled", part: check.PartStore, fatal: true, hit: killedUnrecorded}}, each: true,
 			rules: []check.Rule{check.Unrecorded},
@@ -87,7 +87,7 @@ func mutations() []mutation {
 					"dedup/scripts/protocol.lua", "      not_before = math.max(not_before, nearest((struct.unpack('>I5', found, 39))))\n    end\n    return write(struct.pack(HEAD, letter('w')",
 					"    end\n    return write(struct.pack(HEAD, letter('w')",
 				},
-				{"proxy/pipeline/delay.go", "r.delay = max(r.delay, lease.DeadlineLeft()+clockSlack+backoff.Spread(d.delay))", "_ = lease"},
+				{"proxy/pipeline/internal/retry/howlong.go", "next.Delay = max(next.Delay, lease.DeadlineLeft()+ClockSlack+backoff.Spread(d.Nominal))", "_ = lease"},
 			},
 			kinds: []string{service}, rules: []check.Rule{check.TooEarly},
 		},
@@ -98,7 +98,7 @@ func mutations() []mutation {
 		},
 		{
 			name: "job acked without a copy", mix: mix{jobs: true},
-			edits: []edit{{"proxy/pipeline/follow.go", "q.delayer.tryMove(drainCtx, m, config.WorkQueueTTL)", "config.WorkQueueTTL > 0"}},
+			edits: []edit{{"proxy/pipeline/internal/longwork/follow.go", "h.Waits.TryMove(a.DrainCtx, m, config.WorkQueueTTL)", "config.WorkQueueTTL > 0"}},
 			kinds: []string{"service restarted"}, rules: []check.Rule{check.Lost},
 		},
 	}

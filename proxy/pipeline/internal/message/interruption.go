@@ -1,0 +1,30 @@
+package message
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rabbitonce/proxy/broker"
+)
+
+// The causes that interrupt a delivery, besides flow.ErrPaused and session.ErrEnded.
+var (
+	ErrDraining        = errors.New("shutting down")
+	ErrGraceOver       = errors.New("SHUTDOWN_GRACE is over")
+	ErrServiceDown     = broker.NewError(broker.EndServiceDown, errors.New("paused: the service does not answer"))
+	ErrConsumerTimeout = errors.New("half of the consumer timeout is over")
+)
+
+const (
+	// ShutdownReserve is the most of SHUTDOWN_GRACE that is kept for after abortCtx: half to record outcomes, the rest for closing.
+	ShutdownReserve = 3 * time.Second
+	// RecordTimeout limits one try to write a result. It fits into half of the shutdown reserve (unless SHUTDOWN_GRACE is under 9 s),
+	// so a success is still acked in time when the store hangs.
+	RecordTimeout = ShutdownReserve * 4 / 10
+)
+
+// RecordContext is for one call of the store. No interruption ends it, so that a POST that was cut off is still recorded.
+func RecordContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), RecordTimeout)
+}

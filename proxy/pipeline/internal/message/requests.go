@@ -1,0 +1,53 @@
+package message
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"rabbitonce/proxy/status"
+)
+
+// Request is a POST in flight.
+type Request struct {
+	ID      string
+	Since   time.Time
+	Attempt int
+	index   int // in Requests.all
+}
+
+// Requests is a set of POSTs in flight, which shows an operator what hangs. It is safe for concurrent use.
+type Requests struct {
+	mu  sync.Mutex
+	all []*Request
+}
+
+// Add adds a request, which must not change until it is removed.
+func (s *Requests) Add(r *Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.index = len(s.all)
+	s.all = append(s.all, r)
+}
+
+// Remove removes a request that was added.
+func (s *Requests) Remove(r *Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := len(s.all) - 1
+	s.all[r.index] = s.all[last]
+	s.all[r.index].index = r.index
+	s.all = slices.Delete(s.all, last, last+1)
+}
+
+// List returns the requests, oldest first.
+func (s *Requests) List() []status.InFlightRequest {
+	s.mu.Lock()
+	all := make([]status.InFlightRequest, len(s.all))
+	for i, r := range s.all {
+		all[i] = status.InFlightRequest{ID: ShortID(r.ID), Since: r.Since.UTC(), Attempt: r.Attempt}
+	}
+	s.mu.Unlock()
+	slices.SortFunc(all, func(a, b status.InFlightRequest) int { return a.Since.Compare(b.Since) })
+	return all
+}
