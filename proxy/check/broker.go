@@ -44,17 +44,17 @@ func checkHost(ctx context.Context, cfg *config.Config, b *broker.Broker, e conf
 		return subject.failWith(err)
 	}
 	defer broker.Disconnect(conn)
-	transport, user := "without TLS", ""
+	transport := "without TLS"
 	if e.TLS {
 		transport = "with TLS"
 	}
-	if login, err := cfg.Login(e); err == nil && login.External {
-		user = " by certificate"
-	} else if err == nil {
-		user = " as " + login.Username
+	login, _ := cfg.Login(e) // validated by checkBroker
+	user := "as " + login.Username
+	if login.External {
+		user = "by certificate"
 	}
 	product, _ := conn.Properties["product"].(string)
-	return subject.ok("%s %s, reached %s, logged in%s, vhost %s", product, broker.ServerVersion(conn), transport, user, e.Vhost)
+	return subject.ok("%s %s, reached %s, logged in %s, vhost %s", product, broker.ServerVersion(conn), transport, user, e.Vhost)
 }
 
 func checkQueues(ctx context.Context, cfg *config.Config, b *broker.Broker) []finding {

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/table"
@@ -106,32 +104,6 @@ func checkConfig(cfg *config.Config, problems []string) (all []finding) {
 	}
 	for _, w := range cfg.Warnings {
 		all = append(all, subject.warn(w, ""))
-	}
-	return all
-}
-
-// checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
-func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // short, because the process need not be running
-	defer cancel()
-	for _, name := range cfg.QueueNames {
-		var state admin.FailuresAnswer
-		if err := admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(name)+"/messages", nil, &state); err != nil {
-			return append(all, about("process").info("not checked: %v", err))
-		}
-		subject := about("process of " + name)
-		if len(state.Notices) == 0 {
-			all = append(all, subject.ok("consumes the queue"))
-		}
-		for _, loss := range state.Losses {
-			all = append(all, subject.warn(loss, ""))
-		}
-		for _, n := range state.Notices {
-			if n.Said != "" {
-				n.What += " (" + answer.OneLine(n.Said) + ")"
-			}
-			all = append(all, subject.warn(n.What, n.RemedyFor(name)))
-		}
 	}
 	return all
 }

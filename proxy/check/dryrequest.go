@@ -11,12 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"rabbitonce/proxy/flow"
-
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
 )
 
 // sendDryRequest POSTs body and reports what the response would mean for a real message.

@@ -38,8 +38,7 @@ func checkTargets(ctx context.Context, targets config.PublishTargets, b *broker.
 
 // isMissing is false if the user may not look at the queue, which publishing does not require.
 func isMissing(conn *broker.Connection, queue string) bool {
-	err := broker.CheckQueue(conn, queue, broker.AccessWrite)
-	return err != nil && broker.EndReasonOf(err) == broker.EndQueueMissing
+	return broker.EndReasonOf(broker.CheckQueue(conn, queue, broker.AccessWrite)) == broker.EndQueueMissing
 }
 
 // probeTarget publishes with an invalid expiration and returns the broker's refusal. The broker checks the expiration after the

@@ -7,17 +7,44 @@ import (
 	"time"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
+
+// checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
+func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // short, because the process need not be running
+	defer cancel()
+	for _, name := range cfg.QueueNames {
+		state, err := askProcess(ctx, environ, name)
+		if err != nil {
+			return append(all, about("process").info("not checked: %v", err))
+		}
+		subject := about("process of " + name)
+		if len(state.Notices) == 0 {
+			all = append(all, subject.ok("consumes the queue"))
+		}
+		for _, loss := range state.Losses {
+			all = append(all, subject.warn(loss, ""))
+		}
+		for _, n := range state.Notices {
+			if n.Said != "" {
+				n.What += " (" + answer.OneLine(n.Said) + ")"
+			}
+			all = append(all, subject.warn(n.What, n.RemedyFor(name)))
+		}
+	}
+	return all
+}
 
 // checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no consumer.
 func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	consuming := func(queue string) bool {
-		var state admin.FailuresAnswer
-		return admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state) == nil && state.Consuming
+		state, err := askProcess(ctx, environ, queue)
+		return err == nil && state.Consuming
 	}
 	if !slices.ContainsFunc(cfg.QueueNames, consuming) {
 		return nil
@@ -38,4 +65,9 @@ func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (
 		}
 	}
 	return all
+}
+
+func askProcess(ctx context.Context, environ []string, queue string) (state admin.FailuresAnswer, err error) {
+	err = admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
+	return state, err
 }
