@@ -96,7 +96,7 @@ func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) erro
 		err = cmp.Or(r.connectAndTransfer(ctx, cfg), r.bodies.needChoice(r.syntax))
 	}
 	if err == nil && !r.limitReached() { // the whole queue was searched
-		r.Report.IDsNotFound = r.Report.missing(r.options.IDs)
+		r.Report.IDsNotFound = r.Report.pendingIDs
 	}
 	if n := len(r.Report.IDsNotFound); n > 0 {
 		err = answer.NotFoundError{Text: fmt.Sprintf("%d of the IDs were not found in %s", n, r.queue.DeadLetterQueue)}
@@ -146,7 +146,7 @@ func withGrace(ctx context.Context) (abortCtx context.Context, release func()) {
 
 // explainMissing replaces the error for a missing queue, whose usual remedy is meant for a consumer.
 func explainMissing(err error, queue, remedy string) error {
-	if e, ok := errors.AsType[*broker.AMQPError](err); ok && e.Code == broker.NotFound {
+	if broker.HasCode(err, broker.NotFound) {
 		return fmt.Errorf("the queue %s does not exist: %s", queue, remedy)
 	}
 	return err

@@ -43,27 +43,21 @@ type Report struct {
 	IDsNotFound     []string       `json:"ids_not_found"`
 	Error           string         `json:"error,omitempty"`
 
-	found  map[string]bool // for each of Options.IDs, whether it was put back or deleted
-	delete bool
+	pendingIDs []string // those of Options.IDs that were not counted yet; never nil, so that JSON shows a list
+	delete     bool
 }
 
 func newReport(queue, deadLetterQueue string, o Options) Report {
-	found := map[string]bool{}
-	for _, id := range o.IDs {
-		found[id] = false
-	}
 	return Report{
 		Queue: queue, DeadLetterQueue: deadLetterQueue, DryRun: o.DryRun, delete: o.Delete,
-		ByReason: map[string]int{}, IDsNotFound: []string{}, found: found,
+		ByReason: map[string]int{}, IDsNotFound: []string{}, pendingIDs: append([]string{}, o.IDs...),
 	}
 }
 
 // count adds a dead letter that was put back or deleted, or would be in a dry run.
 func (r *Report) count(l republish.DeadLetter, retention time.Duration) {
 	r.ByReason[l.Reason]++
-	if _, wanted := r.found[l.ID]; wanted {
-		r.found[l.ID] = true
-	}
+	r.pendingIDs = slices.DeleteFunc(r.pendingIDs, func(id string) bool { return id == l.ID })
 	if r.delete {
 		r.Deleted++
 		return
@@ -81,11 +75,6 @@ func (r *Report) count(l republish.DeadLetter, retention time.Duration) {
 	if l.LeftOut {
 		r.HeadersLeftOut++
 	}
-}
-
-// missing returns the IDs that were not found. It is never nil, so that JSON shows a list.
-func (r *Report) missing(ids []string) []string {
-	return slices.DeleteFunc(append([]string{}, ids...), func(id string) bool { return r.found[id] })
 }
 
 func (r *Report) writeText(w io.Writer) {

@@ -27,7 +27,7 @@ func fullReport() *Report {
 	} {
 		r.count(l, 2*time.Hour)
 	}
-	r.IDsNotFound = r.missing([]string{"a", "e e", "d"})
+	r.IDsNotFound = r.pendingIDs
 	return &r
 }
 
