@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,10 +123,8 @@ func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
 	if len(s.Queues) == 0 {
 		return s.Missing // the process only publishes
 	}
-	for _, q := range s.Queues {
-		if !q.Consumer.Up {
-			return append([]string{}, s.Missing...)
-		}
+	if slices.ContainsFunc(s.Queues, func(q status.Queue) bool { return !q.Consumer.Up }) {
+		return append([]string{}, s.Missing...)
 	}
 	return nil
 }

@@ -107,11 +107,10 @@ func readBody(r *http.Request, value any) error {
 		}
 		err = errors.New("there is more than one value")
 	}
-	var tooLarge *http.MaxBytesError
-	switch {
+	switch tooLarge, ok := errors.AsType[*http.MaxBytesError](err); {
 	case err == io.EOF:
 		return nil
-	case errors.As(err, &tooLarge):
+	case ok:
 		return errorf(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes", tooLarge.Limit)
 	}
 	return errorf(http.StatusBadRequest, "the body is not the JSON that this route expects: %v", err)

@@ -75,12 +75,15 @@ func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
 		return nil, fmt.Errorf("ADMIN_ADDR: listen: %w (the containers of a pod share their loopback: "+
 			"give each process its own ADMIN_ADDR, or none)", err)
 	}
-	if tcp, ok := l.Addr().(*net.TCPAddr); ok && cfg.AdminToken == "" && !tcp.IP.IsLoopback() {
+	if ip := boundIP(l); cfg.AdminToken == "" && !ip.IsLoopback() {
 		_ = l.Close()
-		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is not a loopback address: set ADMIN_TOKEN", cfg.AdminAddr, tcp.IP)
+		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is not a loopback address: set ADMIN_TOKEN", cfg.AdminAddr, ip)
 	}
 	return l, nil
 }
+
+// boundIP returns the address of a TCP listener, to which the configured name has resolved.
+func boundIP(l net.Listener) net.IP { return l.Addr().(*net.TCPAddr).IP }
 
 // serve serves l in the background. stop gives open requests one second to finish.
 func serve(l net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {

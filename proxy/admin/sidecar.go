@@ -21,7 +21,7 @@ func serveSidecar(ctx context.Context, p *process.Process) (stop func(), err err
 	if err != nil {
 		return nil, err
 	}
-	if p.Outbound != nil && p.Cfg.Publish.Token == "" && !isLoopback(l) {
+	if p.Outbound != nil && p.Cfg.Publish.Token == "" && !boundIP(l).IsLoopback() {
 		_ = l.Close()
 		return nil, fmt.Errorf("SIDECAR_ADDR: %s is %s, which is not a loopback address: set PUBLISH_TOKEN", p.Cfg.SidecarAddr, l.Addr())
 	}
@@ -64,9 +64,4 @@ func servePublishing(ctx context.Context, l net.Listener, handler *sidecar.Handl
 		case <-time.After(broker.CloseTimeout):
 		}
 	}
-}
-
-func isLoopback(l net.Listener) bool {
-	tcp, ok := l.Addr().(*net.TCPAddr)
-	return ok && tcp.IP.IsLoopback()
 }

@@ -9,12 +9,11 @@ import (
 // checkManagement drops an unusable RABBITMQ_MANAGEMENT_URL with a warning. Messages do not depend on it, and other programs in the
 // pod use that name too.
 func (c *Config) checkManagement(env *environment) {
-	const name = "RABBITMQ_MANAGEMENT_URL"
 	endpoints, err := ParseBrokerURL(c.RabbitMQURL.Reveal())
 	if c.ManagementURL == "" || err != nil {
 		return
 	}
-	address, err := management.ParseURL(c.ManagementURL.Reveal(), c.Vhost())
+	address, err := management.ParseURL(c.ManagementURL.Reveal(), endpoints[0].Vhost)
 	switch login, _ := c.Login(endpoints[0]); {
 	case err != nil, address.Username != "":
 	case login.External:
@@ -23,7 +22,7 @@ func (c *Config) checkManagement(env *environment) {
 		err = errors.New("would send the broker's password without TLS: write https://, or give it its own login")
 	}
 	if err != nil {
-		env.warn(name, "%v. Until then, policies are unchecked", err)
+		env.warn("RABBITMQ_MANAGEMENT_URL", "%v. Until then, policies are unchecked", err)
 		c.ManagementURL = ""
 	}
 }

@@ -53,8 +53,7 @@ func describe(q config.Queue, messageID string, e entry) RecordInfo {
 		r.Where = "the key holds a value that rabbitonce did not write, so a message with this ID cannot be claimed. " +
 			"It is retried every 30 seconds, and meanwhile is " + locateWaiting(q)
 		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then delete the key in the server and database of REDIS_URL: " +
-			"redis-cli del " +
-			answer.ShellQuote(printableOr(e.key, "KEY"))
+			"redis-cli del " + answer.ShellQuote(printableOr(e.key, "KEY"))
 		return r
 	}
 	rec, now := e.sighting.Record, e.sighting.Now

@@ -80,23 +80,14 @@ func (v *view) activity() string {
 	switch rate, done := v.recent.Rates[status.TallyDone], v.recent.Sums[status.TallyDone]; {
 	case rate > 0:
 		return formatRate(rate) + " done in the last minute."
-	case v.runningJobs() > 0:
-		return plural(v.runningJobs(), "job") + " running; " + formatNumber(done) + " done " + period
+	case v.runningJobs > 0:
+		return plural(v.runningJobs, "job") + " running; " + formatNumber(done) + " done " + period
 	case done > 0:
 		return "No message succeeded in the last minute; " + formatNumber(done) + " did " + period
 	case v.hasProblem() || v.waiting+v.inFlight > 0 || v.recent.Sums != status.Counts{}:
 		return "No message succeeded " + period
 	}
 	return "No message arrived " + period
-}
-
-func (v *view) runningJobs() (n int) {
-	for _, q := range v.queues {
-		if q.Jobs != nil {
-			n += q.Jobs.Running
-		}
-	}
-	return n
 }
 
 // noticeSection shows a notice. Its commands name the first affected queue.

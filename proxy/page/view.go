@@ -25,6 +25,7 @@ type view struct {
 	recent            status.Recent
 	counts            map[string]uint64
 	inFlight, waiting int64
+	runningJobs       int
 }
 
 // noticeGroup is a notice that one or more queues have in common. Only their errors differ.
@@ -76,6 +77,9 @@ func (v *view) addQueue(s *status.Snapshot) {
 	v.recent.Add(s.Recent)
 	v.inFlight += s.InFlight
 	v.waiting += s.Waiting
+	if s.Jobs != nil {
+		v.runningJobs += s.Jobs.Running
+	}
 	for name, n := range s.Counts {
 		v.counts[name] += n
 	}
