@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/wait"
 )
 
 // Types of the AMQP library, for packages that may not import it.
@@ -44,14 +45,14 @@ type Broker struct {
 
 	queue string // as the broker's errors name it
 	link  *link
-	turn  turn                 // held during a call
+	turn  wait.Semaphore       // held during a call
 	seat  atomic.Pointer[seat] // may be nil, or on a closed connection
 }
 
 // New returns a Broker that has not connected yet, and shares no connection.
 func New(cfg *config.Config) *Broker {
 	b := &Broker{config: cfg.ReloadBroker, connect: cfg.BrokerDialer(), version: cfg.Version}
-	b.link, b.turn = newLink(b, forConsuming), make(turn, 1)
+	b.link, b.turn = newLink(b, forConsuming), make(wait.Semaphore, 1)
 	b.Grants = func() Grants { return NeededGrants(cfg) }
 	b.UseMemory(NewMemory(math.MaxInt64, 1))
 	return b

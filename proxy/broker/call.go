@@ -8,7 +8,7 @@ import (
 // WithConnection runs f on the queue's connection, one call at a time. After an error f may still be running (see call), so the
 // caller must not read what f writes.
 func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error {
-	if err := b.turn.take(ctx); err != nil {
+	if err := b.turn.Take(ctx); err != nil {
 		return err
 	}
 	return b.call(ctx, func(s *seat) { f(s.conn.Connection) }, func() {})
@@ -21,12 +21,12 @@ func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error 
 func (b *Broker) call(ctx context.Context, f func(*seat), undo func()) error {
 	s, err := b.takeSeat(ctx)
 	if err != nil {
-		b.turn.release()
+		b.turn.Release()
 		return err
 	}
 	finished, abandoned := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer b.turn.release()
+		defer b.turn.Release()
 		f(s)
 		select {
 		case finished <- struct{}{}:

@@ -31,13 +31,13 @@ type Consumer struct {
 
 // Consume starts a consumer on a queue. A consumer that starts after Consume has given up is closed.
 func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Consumer, error) {
-	if err := b.turn.take(ctx); err != nil {
+	if err := b.turn.Take(ctx); err != nil {
 		return nil, err
 	}
 	b.window.full = prefetch
 	b.window.store.Clear()
 	if err := b.window.awaitRoomForSession(ctx); err != nil {
-		b.turn.release()
+		b.turn.Release()
 		return nil, err
 	}
 	var c *Consumer

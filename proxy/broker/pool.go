@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/wait"
 )
 
 // PoolSize is how many connections the consumers of a process share. Up to this many consumers have one each.
@@ -52,23 +53,23 @@ type link struct {
 	shared  bool
 	failure atomic.Pointer[error] // of the latest dial that failed
 
-	turn    turn // guards the rest, and is held during a dial
+	turn    wait.Semaphore // guards the rest, and is held during a dial
 	current *pooledConn
 	broke   bool // a queue has broken an earlier connection
 }
 
 func newLink(dialer *Broker, purpose Purpose) *link {
-	return &link{dialer: dialer, purpose: purpose, turn: make(turn, 1)}
+	return &link{dialer: dialer, purpose: purpose, turn: make(wait.Semaphore, 1)}
 }
 
 // join returns a seat on an open connection. Callers that waited for a dial share its failure: otherwise each would wait for the
 // timeouts of all before it.
 func (l *link) join(ctx context.Context, store *bodies.Store) (*seat, error) {
 	earlier := l.failure.Load()
-	if err := l.turn.take(ctx); err != nil {
+	if err := l.turn.Take(ctx); err != nil {
 		return nil, err
 	}
-	defer l.turn.release()
+	defer l.turn.Release()
 	if c := l.current; c != nil && c.IsClosed() {
 		l.broke = l.broke || causedByQueue(c.closeNotice())
 	} else if c != nil && !c.isFull() {
@@ -87,17 +88,3 @@ func (l *link) join(ctx context.Context, store *bodies.Store) (*seat, error) {
 	l.current, c.shared, c.afterBreak = c, l.shared, l.broke
 	return c.addSeat(store), nil
 }
-
-// turn is a mutex whose waiters can give up. Its capacity is 1.
-type turn chan struct{}
-
-func (t turn) take(ctx context.Context) error {
-	select {
-	case t <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-func (t turn) release() { <-t }

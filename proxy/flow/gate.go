@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/wait"
 )
 
 const (
@@ -60,7 +61,7 @@ func (g *Gate) Run(ctx context.Context) {
 		closeOnce(g.probed)
 		if err == nil {
 			closed, _ := g.signals()
-			if await(ctx, closed) == nil && g.wasStable.Load() {
+			if wait.For(ctx, closed) == nil && g.wasStable.Load() {
 				delays.Reset()
 			}
 		}
@@ -130,17 +131,17 @@ func (g *Gate) Wait(ctx context.Context) error {
 		return nil
 	}
 	_, opened := g.signals()
-	return await(ctx, opened)
+	return wait.For(ctx, opened)
 }
 
 // WaitProbed waits for the result of the first probe.
-func (g *Gate) WaitProbed(ctx context.Context) error { return await(ctx, g.probed) }
+func (g *Gate) WaitProbed(ctx context.Context) error { return wait.For(ctx, g.probed) }
 
 // WaitOutage waits until the gate has been closed for d without interruption.
 func (g *Gate) WaitOutage(ctx context.Context, d time.Duration) error {
 	for {
 		closed, _ := g.signals()
-		if err := await(ctx, closed); err != nil {
+		if err := wait.For(ctx, closed); err != nil {
 			return err
 		}
 		_, opened := g.signals()
@@ -171,15 +172,6 @@ func (g *Gate) signals() (closed, opened <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.closed, g.opened
-}
-
-func await(ctx context.Context, signal <-chan struct{}) error {
-	select {
-	case <-signal:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func closedSignal() chan struct{} {

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/wait"
 )
 
 var (
@@ -34,16 +35,16 @@ type Limiter struct {
 	throttle  *throttle
 	pacer     *pacer
 	good      goodShapes
-	requests  chan struct{} // one token per admitted request
-	conflicts atomic.Int64  // 409 responses in a row
-	hinting   atomic.Bool   // they reached conflictsForHint since the last success
+	requests  wait.Semaphore // one token per admitted request
+	conflicts atomic.Int64   // 409 responses in a row
+	hinting   atomic.Bool    // they reached conflictsForHint since the last success
 }
 
 // NewLimiter must be called before the service's gate runs.
 func NewLimiter(cfg *config.Queue, opts LimiterOptions) *Limiter {
 	t := newThrottle(WorkerSlots(cfg.Forward), cfg.BrakeAfter)
 	opts.Service.beforeOpen = t.restartRamp
-	return &Limiter{opts: opts, throttle: t, pacer: newPacer(cfg.Forward.Rate), requests: make(chan struct{}, cfg.Forward.Concurrency)}
+	return &Limiter{opts: opts, throttle: t, pacer: newPacer(cfg.Forward.Rate), requests: make(wait.Semaphore, cfg.Forward.Concurrency)}
 }
 
 // WorkerSlots is how many messages may be in progress at once: FORWARD_CONCURRENCY, plus a few that are claimed ahead so that the
@@ -115,10 +116,8 @@ func (s *Slot) Admit(ctx context.Context) error {
 	default:
 		l.opts.AddWaiting(1)
 		defer l.opts.AddWaiting(-1)
-		select {
-		case l.requests <- struct{}{}:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := l.requests.Take(ctx); err != nil {
+			return err
 		}
 	}
 	s.admitted = true
@@ -142,7 +141,7 @@ func (s *Slot) Release() {
 		s.limiter.pacer.passTurn()
 	}
 	if s.admitted {
-		<-s.limiter.requests
+		s.limiter.requests.Release()
 	}
 	if s.limiter != nil {
 		s.limiter.throttle.release()
@@ -156,15 +155,15 @@ const pacerSlack = 200 * time.Millisecond
 // pacer spaces requests by FORWARD_RATE. One caller at a time has the turn; a turn without a request costs nothing.
 type pacer struct {
 	interval time.Duration // 0 is unlimited
-	turn     chan struct{} // the sender of its one token has the turn
-	next     time.Time     // earliest start of the next request; guarded by turn
+	turn     wait.Semaphore
+	next     time.Time // earliest start of the next request; guarded by turn
 }
 
 func newPacer(perSecond float64) *pacer {
 	if perSecond == 0 {
 		return &pacer{}
 	}
-	return &pacer{interval: time.Duration(float64(time.Second) / perSecond), turn: make(chan struct{}, 1)}
+	return &pacer{interval: time.Duration(float64(time.Second) / perSecond), turn: make(wait.Semaphore, 1)}
 }
 
 // wait waits until a request may start. The caller then calls useTurn or passTurn.
@@ -172,10 +171,8 @@ func (p *pacer) wait(ctx context.Context) error {
 	if p.interval == 0 {
 		return nil
 	}
-	select {
-	case p.turn <- struct{}{}:
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := p.turn.Take(ctx); err != nil {
+		return err
 	}
 	if left := time.Until(p.next); left > 0 {
 		if err := backoff.Sleep(ctx, left); err != nil {
@@ -197,4 +194,4 @@ func (p *pacer) useTurn() {
 	p.passTurn()
 }
 
-func (p *pacer) passTurn() { <-p.turn }
+func (p *pacer) passTurn() { p.turn.Release() }

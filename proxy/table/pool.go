@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/secure"
+	"rabbitonce/proxy/internal/wait"
 )
 
 const (
@@ -51,18 +52,18 @@ type connection struct {
 // Pool holds the connections of a process: two at most, and one per URL, so that a database that hangs does not block the others.
 // It is safe for concurrent use.
 type Pool struct {
-	inUse chan struct{} // one token per connection in use
+	inUse wait.Semaphore // one token per connection in use
 
 	mu      sync.Mutex
-	turns   map[secure.Secret]chan struct{} // one token while the URL's connection is in use
-	idle    []*connection                   // least recently used first
-	open    int                             // idle or in use
+	turns   map[secure.Secret]wait.Semaphore // one token while the URL's connection is in use
+	idle    []*connection                    // least recently used first
+	open    int                              // idle or in use
 	created uint64
 }
 
 // NewPool returns a pool without connections.
 func NewPool() *Pool {
-	return &Pool{inUse: make(chan struct{}, maxConnections), turns: map[secure.Secret]chan struct{}{}}
+	return &Pool{inUse: make(wait.Semaphore, maxConnections), turns: map[secure.Secret]wait.Semaphore{}}
 }
 
 // use calls do with a connection. If an idle connection fails, do is called again with a new one: the server may have closed it.
@@ -70,13 +71,11 @@ func (p *Pool) use(ctx context.Context, cfg Config, do func(context.Context, *co
 	url := cfg.currentURL()
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, errTimeout)
 	defer cancel()
-	for _, tokens := range []chan struct{}{p.turnOf(url), p.inUse} {
-		select {
-		case tokens <- struct{}{}:
-			defer func() { <-tokens }()
-		case <-ctx.Done():
-			return context.Cause(ctx)
+	for _, tokens := range []wait.Semaphore{p.turnOf(url), p.inUse} {
+		if err := tokens.Take(ctx); err != nil {
+			return err
 		}
+		defer tokens.Release()
 	}
 	for ctx.Err() == nil {
 		c := p.take(url)
@@ -96,11 +95,11 @@ func (p *Pool) use(ctx context.Context, cfg Config, do func(context.Context, *co
 	return context.Cause(ctx)
 }
 
-func (p *Pool) turnOf(url secure.Secret) chan struct{} {
+func (p *Pool) turnOf(url secure.Secret) wait.Semaphore {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.turns[url] == nil {
-		p.turns[url] = make(chan struct{}, 1)
+		p.turns[url] = make(wait.Semaphore, 1)
 	}
 	return p.turns[url]
 }

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/wait"
 )
 
 // Options connect a [Keeper] to its queue.
@@ -36,7 +37,7 @@ type Keeper struct {
 	facts   atomic.Pointer[Facts]
 	fresh   atomic.Bool // the queue cannot have been replaced since facts were read
 	standIn atomic.Pointer[standIn]
-	turn    chan struct{} // held while a consumer of the source queue is being started, or facts are read
+	turn    wait.Semaphore // held while a consumer of the source queue is being started, or facts are read
 
 	mu       sync.Mutex
 	vanished []string // wait and dead-letter queues that disappeared with messages
@@ -47,7 +48,7 @@ func New(b *broker.Broker, opts Options) *Keeper {
 	if opts.Guard == nil {
 		opts.Guard = policy.NewGuard(opts.Queue, opts.Vhost, opts.Log)
 	}
-	k := &Keeper{Broker: b, opts: opts, turn: make(chan struct{}, 1)}
+	k := &Keeper{Broker: b, opts: opts, turn: make(wait.Semaphore, 1)}
 	k.facts.Store(&Facts{})
 	return k
 }
@@ -108,13 +109,11 @@ func (k *Keeper) Close() {
 }
 
 func (k *Keeper) withTurn(ctx context.Context, f func() error) error {
-	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
-		return f()
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := k.turn.Take(ctx); err != nil {
+		return err
 	}
+	defer k.turn.Release()
+	return f()
 }
 
 // protect reads the facts and starts the stand-in, if either is due. It fails only without a connection.

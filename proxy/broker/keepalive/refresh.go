@@ -71,7 +71,7 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 		prefetch = k.opts.Queue.Prefetch // fewer would return behind the others that have been returned before
 		select {
 		case k.turn <- struct{}{}: // a session that started meanwhile would overtake them
-			defer func() { <-k.turn }()
+			defer k.turn.Release()
 		case <-time.After(deliveryTimeout): // Consume is waiting for memory
 		case <-ctx.Done():
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/wait"
 )
 
 const (
@@ -24,18 +25,18 @@ type Publisher struct {
 
 	broker   *broker.Broker
 	dial     func(context.Context) (*connection, error)
-	dialLock chan struct{}
+	dialLock wait.Semaphore
 
 	mu     sync.Mutex
-	conn   *connection              // the latest; may be nil or closed
-	slots  map[string]chan struct{} // by queue, one token for each message in flight
+	conn   *connection               // the latest; may be nil or closed
+	slots  map[string]wait.Semaphore // by queue, one token for each message in flight
 	closed bool
 	work   sync.WaitGroup
 }
 
 // New returns a Publisher that connects on first use.
 func New(b *broker.Broker) *Publisher {
-	p := &Publisher{Alarm: func(error) {}, broker: b, dialLock: make(chan struct{}, 1), slots: map[string]chan struct{}{}}
+	p := &Publisher{Alarm: func(error) {}, broker: b, dialLock: make(wait.Semaphore, 1), slots: map[string]wait.Semaphore{}}
 	p.dial = p.dialBroker
 	return p
 }
@@ -66,29 +67,26 @@ func (p *Publisher) PublishAll(ctx context.Context, queue string, batch []broker
 
 func (p *Publisher) publish(ctx context.Context, queue string, send func(c *connection, giveUp <-chan struct{}) error) error {
 	slots := p.slotsOf(queue)
-	select {
-	case slots <- struct{}{}:
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := slots.Take(ctx); err != nil {
+		return err
 	}
-	release := func() { <-slots }
 	conn, err := p.connect(ctx)
 	if err == nil {
-		err = await(ctx, conn.alarm.Cleared()) // a message sent during an alarm would only fill the socket
+		err = wait.For(ctx, conn.alarm.Cleared()) // a message sent during an alarm would only fill the socket
 	}
 	if err != nil {
-		release()
+		slots.Release()
 		return err
 	}
 	result, done, timedOut := make(chan error, 1), make(chan struct{}), make(chan struct{})
 	started := p.goUnlessClosed(func() {
-		defer release()
+		defer slots.Release()
 		p.work.Go(func() { conn.alarm.TimeOut(confirmTimeout, done, timedOut) })
 		result <- send(conn, timedOut)
 		close(done)
 	})
 	if !started {
-		release()
+		slots.Release()
 		return ErrClosing
 	}
 	select {
@@ -117,7 +115,7 @@ func (p *Publisher) Prepare(ctx context.Context, to broker.Destination) {
 	p.goUnlessClosed(func() {
 		select {
 		case slots <- struct{}{}:
-			defer func() { <-slots }()
+			defer slots.Release()
 		default:
 			return // the queue is in use already
 		}
@@ -145,11 +143,11 @@ func (p *Publisher) Close() {
 	p.work.Wait()
 }
 
-func (p *Publisher) slotsOf(queue string) chan struct{} {
+func (p *Publisher) slotsOf(queue string) wait.Semaphore {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.slots[queue] == nil {
-		p.slots[queue] = make(chan struct{}, maxInFlightPerQueue)
+		p.slots[queue] = make(wait.Semaphore, maxInFlightPerQueue)
 	}
 	return p.slots[queue]
 }
@@ -174,18 +172,16 @@ func (p *Publisher) connect(ctx context.Context) (*connection, error) {
 	if conn, open := p.latestConn(); open {
 		return conn, nil
 	}
-	select {
-	case p.dialLock <- struct{}{}:
-		defer func() { <-p.dialLock }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	if err := p.dialLock.Take(ctx); err != nil {
+		return nil, err
 	}
+	defer p.dialLock.Release()
 	conn, open := p.latestConn()
 	if open {
 		return conn, nil
 	}
 	if conn != nil { // a late notice of the old connection must not clear an alarm of the new one
-		if err := await(ctx, conn.ended); err != nil {
+		if err := wait.For(ctx, conn.ended); err != nil {
 			return nil, err
 		}
 	}
@@ -210,13 +206,4 @@ func (p *Publisher) adoptUnlessClosed(conn *connection) (adopted bool) {
 		})
 	}
 	return !p.closed
-}
-
-func await(ctx context.Context, done <-chan struct{}) error {
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

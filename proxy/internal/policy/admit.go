@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"rabbitonce/proxy/internal/wait"
 )
 
 // capacity measures a dead-letter queue that would drop its oldest letter when it is full.
 type capacity struct {
 	depths func(ctx context.Context, queues []string) map[string]int
-	turn   chan struct{} // held from the count to the confirm; guards the rest
+	turn   wait.Semaphore // held from the count to the confirm; guards the rest
 
 	letters, bytes int64 // admitted since the queue was empty
 }
@@ -24,12 +26,10 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 	if queue != g.queue.DeadLetterQueue || !limits.Checked || limits.guessed || limits.MaxLength == NoLimit && limits.MaxBytes == NoLimit {
 		return publish()
 	}
-	select {
-	case g.deadLetters.turn <- struct{}{}:
-		defer func() { <-g.deadLetters.turn }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := g.deadLetters.turn.Take(ctx); err != nil {
+		return err
 	}
+	defer g.deadLetters.turn.Release()
 	key, err := g.deadLetters.exceeded(ctx, queue, limits, int64(size))
 	for _, d := range v.Dangers {
 		if d.Queue == queue && d.Key == key {

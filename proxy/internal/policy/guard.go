@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/wait"
 )
 
 // Guard keeps the verdict of one source queue current, and reports each danger when it begins and ends. It is safe for
@@ -58,12 +59,7 @@ func (g *Guard) AwaitReading(ctx context.Context) error {
 	if g.ready == nil {
 		return nil
 	}
-	select {
-	case <-g.ready:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return wait.For(ctx, g.ready)
 }
 
 // AwaitOrdering waits while a policy forbids ORDERING.
@@ -75,10 +71,8 @@ func (g *Guard) AwaitOrdering(ctx context.Context) error {
 		if g.OrderingRefusal() == nil {
 			break
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := wait.For(ctx, changed); err != nil {
+			return err
 		}
 	}
 	return nil
