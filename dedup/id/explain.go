@@ -20,7 +20,7 @@ func (s Sources) Explain(e Envelope) string {
 		for _, place := range splitPlaces(entry) {
 			if cause := explainPlace(place, &e); cause != "" {
 				causes = append(causes, place+": "+cause)
-			} else if place != entry && !hasValue(place, &e) {
+			} else if value, _ := valueOf(place, &e); place != entry && value == "" {
 				causes = append(causes, place+": not found")
 			}
 		}
@@ -34,11 +34,6 @@ func valueOf(place string, e *Envelope) (string, bool) {
 		return "", false
 	}
 	return find(e)
-}
-
-func hasValue(place string, e *Envelope) bool {
-	value, _ := valueOf(place, e)
-	return value != ""
 }
 
 func explainPlace(place string, e *Envelope) string {

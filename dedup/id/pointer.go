@@ -4,32 +4,36 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 )
 
-// pointer is a JSON pointer (RFC 6901), split and unescaped.
-type pointer []string
+// Part selects a value in a JSON body.
+type Part struct {
+	pointer []string // split and unescaped
+}
 
-func parsePointer(text string) (pointer, error) {
+// ParsePart reads a JSON pointer (RFC 6901), like /message or /0.
+func ParsePart(text string) (Part, error) {
 	if !strings.HasPrefix(text, "/") {
-		return nil, errors.New("a JSON pointer begins with /")
+		return Part{}, errors.New("a JSON pointer begins with /")
 	}
 	tokens := strings.Split(text[1:], "/")
 	for i, token := range tokens {
 		if strings.Contains(strings.NewReplacer("~0", "", "~1", "").Replace(token), "~") {
-			return nil, errors.New("in a JSON pointer ~ is written ~0 and / is written ~1")
+			return Part{}, errors.New("in a JSON pointer ~ is written ~0 and / is written ~1")
 		}
 		tokens[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(token)
 	}
-	return tokens, nil
+	return Part{tokens}, nil
 }
 
 // find returns the string or number at the pointer. A number keeps its exact text, so 1 differs from 1.0.
 // Other types, zero, and a string with a lone surrogate, which has no UTF-8 form, count as missing.
-func (p pointer) find(body []byte) (string, bool) {
-	value, ok := Part{p}.Of(body)
+func (p Part) find(body []byte) (string, bool) {
+	value, ok := p.Of(body)
 	if !ok {
 		return "", false
 	}
@@ -41,15 +45,6 @@ func (p pointer) find(body []byte) (string, bool) {
 		return number, !IsZeroNumber(number)
 	}
 	return "", false
-}
-
-// Part selects a value in a JSON body.
-type Part struct{ pointer pointer }
-
-// ParsePart reads a JSON pointer (RFC 6901), like /message or /0.
-func ParsePart(text string) (Part, error) {
-	p, err := parsePointer(text)
-	return Part{p}, err
 }
 
 // Of returns the selected value as a slice of body. It returns false if the body is not valid JSON in UTF-8,
@@ -173,43 +168,18 @@ func unquote(quoted []byte) (string, bool) {
 	if bytes.IndexByte(quoted, '\\') < 0 {
 		return string(quoted[1 : len(quoted)-1]), true
 	}
-	if hasLoneSurrogate(quoted) {
+	var text string
+	if json.Unmarshal(quoted, &text) != nil || strings.Contains(text, "\ufffd") && hasLoneSurrogate(quoted) {
 		return "", false
 	}
-	var text string
-	err := json.Unmarshal(quoted, &text)
-	return text, err == nil
+	return text, true
 }
 
-// hasLoneSurrogate reports whether a \u escape is an unpaired UTF-16 surrogate.
+// jsonEscape matches a pair of UTF-16 surrogates, an unpaired one as its group, or the start of any other escape.
+var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]|(\\ud[89a-f])|\\.`)
+
+// hasLoneSurrogate reports whether a \u escape is an unpaired surrogate, which encoding/json decodes as U+FFFD.
 func hasLoneSurrogate(quoted []byte) bool {
-	for i := 0; i < len(quoted); i++ {
-		if quoted[i] != '\\' {
-			continue
-		}
-		first, ok := escapedUnit(quoted[i:])
-		i++
-		switch {
-		case !ok || first < 0xd800 || first > 0xdfff:
-			continue
-		case first > 0xdbff:
-			return true
-		}
-		i += 5
-		second, ok := escapedUnit(quoted[i:])
-		if !ok || second < 0xdc00 || second > 0xdfff {
-			return true
-		}
-		i++
-	}
-	return false
-}
-
-// escapedUnit reads the escape of a UTF-16 unit (\u and four digits) that text begins with.
-func escapedUnit(text []byte) (uint64, bool) {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return 0, false
-	}
-	unit, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	return unit, err == nil
+	onlyLone := jsonEscape.ReplaceAll(quoted, []byte("$1")) // removes every other escape
+	return bytes.ContainsRune(onlyLone, '\\')
 }

@@ -72,7 +72,7 @@ func TestPointerFind(t *testing.T) {
 		{"/0", `{"0":"a key"}`, "a key"},
 	}
 	for _, test := range tests {
-		p, err := parsePointer(test.pointer)
+		p, err := ParsePart(test.pointer)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +94,7 @@ func FuzzPointer(f *testing.F) {
 		f.Add("/a/b/1", body)
 	}
 	f.Fuzz(func(t *testing.T, text, body string) {
-		p, err := parsePointer(text)
+		p, err := ParsePart(text)
 		if err != nil {
 			return
 		}
@@ -111,9 +111,9 @@ func FuzzPointer(f *testing.F) {
 }
 
 // lookUp follows a pointer by decoding level after level.
-func lookUp(body []byte, p pointer) (string, bool) {
+func lookUp(body []byte, p Part) (string, bool) {
 	raw := json.RawMessage(body)
-	for _, token := range p {
+	for _, token := range p.pointer {
 		var object map[string]json.RawMessage
 		var array []json.RawMessage
 		switch {

@@ -3,9 +3,7 @@ package id
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -116,11 +114,11 @@ func parsePlace(name string) (finder, error) {
 	case kind == "header" && rest != "":
 		return func(e *Envelope) (string, bool) { return HeaderText(e.Headers[rest]) }, nil
 	case kind == "json" && rest != "":
-		pointer, err := parsePointer(rest)
+		part, err := ParsePart(rest)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", name, err)
 		}
-		return func(e *Envelope) (string, bool) { return pointer.find(e.Body) }, nil
+		return func(e *Envelope) (string, bool) { return part.find(e.Body) }, nil
 	}
 	return nil, fmt.Errorf("%q is not an ID source; use message-id, correlation-id, header:NAME, json:/POINTER or hash", name)
 }
@@ -133,12 +131,9 @@ func HeaderText(value any) (string, bool) {
 		return v, true
 	case []byte:
 		return string(v), true
-	case int8, int16, int32, int64, int:
-		n := reflect.ValueOf(v).Int()
-		return strconv.FormatInt(n, 10), n != 0
-	case uint8, uint16, uint32, uint64:
-		n := reflect.ValueOf(v).Uint()
-		return strconv.FormatUint(n, 10), n != 0
+	case int8, int16, int32, int64, int, uint8, uint16, uint32, uint64:
+		text := fmt.Sprint(v)
+		return text, text != "0"
 	}
 	return "", false
 }

@@ -1,7 +1,7 @@
 package republish
 
 import (
-	"fmt"
+	"math/big"
 	"strings"
 	"time"
 
@@ -147,16 +147,6 @@ func plainValue(v any) any {
 }
 
 func decimalText(d broker.Decimal) string {
-	sign, digits := "", fmt.Sprint(d.Value)
-	if d.Value < 0 {
-		sign, digits = "-", digits[1:]
-	}
-	scale := int(d.Scale)
-	if scale == 0 {
-		return sign + digits
-	}
-	if len(digits) <= scale {
-		digits = strings.Repeat("0", scale-len(digits)+1) + digits
-	}
-	return sign + digits[:len(digits)-scale] + "." + digits[len(digits)-scale:]
+	divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.Scale)), nil)
+	return new(big.Rat).SetFrac(big.NewInt(int64(d.Value)), divisor).FloatString(int(d.Scale))
 }
