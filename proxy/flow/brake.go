@@ -23,12 +23,6 @@ const (
 	conflictsForHint = 3 // 409 responses in a row
 )
 
-// failureState is the part of a throttle that controls the brake.
-type failureState struct {
-	proven bool // a message has succeeded since the start
-	run
-}
-
 // run is the state of the failures in a row. A success ends it.
 type run struct {
 	streak   int       // how many there are

@@ -35,7 +35,8 @@ type throttle struct {
 	rampStart     time.Time // zero until the first slot is requested
 	rampSuccesses int
 
-	failureState
+	proven bool // a message has succeeded since the start
+	run
 }
 
 type waiter struct {

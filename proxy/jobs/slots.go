@@ -78,18 +78,16 @@ func (s *Slot) Begin(messageID string, claim dedup.Claim) {
 }
 
 // Answered keeps the slot for an accepted job, and after a lost answer, which may have been "accepted". Otherwise it frees it.
+// It does nothing if the job's outcome was reported before the answer.
 func (s *Slot) Answered(o forward.Outcome) {
-	t := s.tracker
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch j := t.jobs[s.attempt]; {
-	case j == nil: // its outcome was reported before the answer
-	case o == forward.Accepted, o == forward.Unknown:
-		j.unanswered = o == forward.Unknown
-		t.acceptLocked(j)
-	default:
-		t.removeLocked(s.attempt)
-	}
+	s.tracker.update(s.attempt, func(j *job) {
+		if o == forward.Accepted || o == forward.Unknown {
+			j.unanswered = o == forward.Unknown
+			s.tracker.acceptLocked(j)
+		} else {
+			s.tracker.removeLocked(s.attempt)
+		}
+	})
 }
 
 // Release frees a slot under which no request began. s may be nil or spent.

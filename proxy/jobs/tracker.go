@@ -67,12 +67,10 @@ type job struct {
 
 // New returns a tracker without jobs, and registers its metrics.
 func New(opts Options) *Tracker {
-	t := &Tracker{
-		opts: opts, wake: make(chan struct{}, 1),
+	return &Tracker{
+		opts: opts, metrics: newMetrics(opts.Metrics, opts.Queue.Name), wake: make(chan struct{}, 1),
 		jobs: map[dedup.Attempt]*job{}, watches: map[*Watch]bool{}, stale: map[string]bool{},
 	}
-	t.metrics = newMetrics(opts.Metrics, opts.Queue.Name)
-	return t
 }
 
 // Run follows the records of jobs and watches until ctx ends.
@@ -91,12 +89,8 @@ func (t *Tracker) Idle() <-chan struct{} { return t.running.Empty() }
 
 // List returns the running jobs, oldest first.
 func (t *Tracker) List() (all []status.Job) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, j := range t.jobs {
-		if j.accepted {
-			all = append(all, j.Job)
-		}
+	for _, j := range t.accepted() {
+		all = append(all, j.Job)
 	}
 	slices.SortFunc(all, func(a, b status.Job) int { return a.Since.Compare(b.Since) })
 	return all
@@ -149,12 +143,10 @@ func (t *Tracker) acceptLocked(j *job) {
 
 // end measures a job and frees its slot. It does nothing if the job is not tracked.
 func (t *Tracker) end(attempt dedup.Attempt, o outcome) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if j := t.jobs[attempt]; j != nil {
+	t.update(attempt, func(j *job) {
 		t.metrics.seconds.WithLabelValues(string(o)).Observe(time.Since(j.Since).Seconds())
 		t.removeLocked(attempt)
-	}
+	})
 }
 
 func (t *Tracker) removeLocked(attempt dedup.Attempt) {

@@ -139,18 +139,14 @@ func (k *Keeper) protect(ctx context.Context, consuming bool) error {
 		k.standIn.Swap(nil).stop()
 	}
 	if facts != nil {
-		k.learn(facts)
+		k.facts.Store(facts)
+		k.fresh.Store(true)
+		k.opts.Guard.Learn(facts.declared(k.opts.Queue.Name), facts.Version)
 	}
 	if k.fresh.Load() && k.needsStandIn() && (consuming || consumers > 0) { // a queue that never had a consumer is safer without one
 		k.startStandIn(ctx)
 	}
 	return nil
-}
-
-func (k *Keeper) learn(facts *Facts) {
-	k.facts.Store(facts)
-	k.fresh.Store(true)
-	k.opts.Guard.Learn(facts.declared(k.opts.Queue.Name), facts.Version)
 }
 
 func (k *Keeper) logRisk(r Risk) {

@@ -73,8 +73,6 @@ func newClient(cfg *config.Config) (*client, error) {
 	}}, nil
 }
 
-func (c *client) close() { c.http.CloseIdleConnections() }
-
 // policies returns a prepared list. A paged answer is an object and so an error: a part must never pass for the whole.
 func (c *client) policies(ctx context.Context, operator bool) (list []Policy, err error) {
 	path := "policies/" + c.vhost

@@ -22,10 +22,8 @@ type finder struct {
 func (f *finder) source(q *config.Queue) {
 	f.flags("the queue, its bindings and its messages are deleted when the last replica stops or loses the broker")
 	if f.AutoDelete && q.Ordering.Enabled() && f.Arguments["x-single-active-consumer"] != true {
-		f.found = append(f.found, Danger{
-			Queue: f.Name, Key: "single-active-consumer", Remedy: Redeclare + "with x-single-active-consumer",
-			What: "the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order",
-		})
+		f.warnOfDeclaration("single-active-consumer", "with x-single-active-consumer",
+			"the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order")
 	}
 	if f.reading.keepsDeadLetters(f.rules) {
 		if _, hasTTL := f.lowest(keyTTL); hasTTL || len(f.dropsOldest()) > 0 || q.DeadLetterMode == config.DeadLetterByReject {
@@ -155,17 +153,15 @@ func (f *finder) waitQueue(maxAge time.Duration) {
 // flags warns of a queue that is not durable, or is auto-delete with this effect.
 func (f *finder) flags(effect string) {
 	if f.Arguments != nil && !f.Durable {
-		f.found = append(f.found, Danger{
-			Queue: f.Name, Key: "durable", Remedy: Redeclare + "as durable",
-			What: "the queue " + f.Name + " is not durable, so a broker restart loses all its messages",
-		})
+		f.warnOfDeclaration("durable", "as durable", "the queue "+f.Name+" is not durable, so a broker restart loses all its messages")
 	}
 	if f.AutoDelete {
-		f.found = append(f.found, Danger{
-			Queue: f.Name, Key: "auto-delete", Remedy: Redeclare + "without auto-delete",
-			What: "the queue " + f.Name + " is auto-delete: " + effect,
-		})
+		f.warnOfDeclaration("auto-delete", "without auto-delete", "the queue "+f.Name+" is auto-delete: "+effect)
 	}
+}
+
+func (f *finder) warnOfDeclaration(key, how, what string) {
+	f.found = append(f.found, Danger{Queue: f.Name, Key: key, What: what, Remedy: Redeclare + how})
 }
 
 func (f *finder) expiry(contents string) {

@@ -27,7 +27,7 @@ func read(ctx context.Context, cfg *config.Config, earlier *Reading) (*Reading, 
 	if err != nil {
 		return nil, err
 	}
-	defer api.close()
+	defer api.http.CloseIdleConnections()
 	r := &Reading{queues: map[string]*queueAnswer{}, routes: map[route]destination{}}
 	if r.policies, err = api.policies(ctx, false); err != nil {
 		return nil, err
