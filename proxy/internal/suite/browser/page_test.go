@@ -4,10 +4,12 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
@@ -25,8 +27,8 @@ const (
 	oddName  = "<script>alert(1)</script>"
 )
 
-// fixture is a process of the program in front of a service, its ways to the servers, and a browser.
-type fixture struct {
+// pageTest is a process of the program in front of a service, its ways to the servers, and a browser.
+type pageTest struct {
 	ctx           context.Context
 	client        *testkit.Client
 	service       *testkit.Service
@@ -35,60 +37,37 @@ type fixture struct {
 	browser       *chromium
 }
 
-func newFixture(t *testing.T, behaviour testkit.Behaviour, queues []string, settings map[string]string) *fixture {
+func newPageTest(t *testing.T, behaviour testkit.Behaviour, queues []string, settings map[string]string) *pageTest {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout+*traffic)
 	t.Cleanup(cancel)
-	s := &fixture{ctx: ctx}
-	var err error
-	closing := func(closer interface{ Close() error }) {
-		t.Cleanup(func() { must.Succeed(t, closer.Close()) })
-	}
-	s.client, err = testkit.Dial(shared.Broker.URL)
-	must.Succeed(t, err)
-	closing(s.client)
+	f := fixture.New(t)
+	s := &pageTest{ctx: ctx, client: f.Dial(shared.Broker.URL), service: f.StartService(behaviour)}
 	for _, queue := range queues {
 		must.Succeed(t, s.client.DeclareClassic(queue, nil))
 		must.Succeed(t, s.client.DeclareClassic(queue+".dead", nil))
 	}
-	s.service, err = testkit.StartService(behaviour)
-	must.Succeed(t, err)
-	closing(s.service)
-	s.broker, err = testkit.NewFaultProxy(shared.Broker.Addr, testkit.AMQP)
-	must.Succeed(t, err)
-	closing(s.broker)
-	s.store, err = testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP)
-	must.Succeed(t, err)
-	closing(s.store)
+	s.broker, s.store = f.StartFaultProxy(shared.Broker.Addr, testkit.AMQP), f.StartFaultProxy(shared.Redis.Addr, testkit.RESP)
 	env := map[string]string{
 		"RABBITMQ_URL": shared.Broker.URLVia(s.broker.Addr), "REDIS_URL": shared.Redis.URLVia(s.store.Addr), "QUEUES": strings.Join(queues, ","),
 		"QUEUES_VERBATIM": "true",
 		"FORWARD_URL":     s.service.URL + "/work", "DEDUP_PREFIX": t.Name(), "ADMIN_ADDR": "", "RETRY_BACKOFF": "2s,4s", "RETRY_MAX_ATTEMPTS": "3",
 	}
-	for name, value := range settings {
-		env[name] = value
-	}
-	s.replica, err = testkit.StartReplica(shared.Binary.Path, env)
-	must.Succeed(t, err)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the end of the log:\n%s", s.replica.Logs.Tail(20))
-		}
-	})
-	closing(s.replica)
+	maps.Copy(env, settings)
+	s.replica = f.StartReplica(shared.Binary, env)
 	s.browser = startChromium(t)
 	return s
 }
 
 // sampled waits until the page knows what was just counted, which takes a few seconds.
-func (s *fixture) sampled(t *testing.T) {
+func (s *pageTest) sampled(t *testing.T) {
 	t.Helper()
 	err := s.replica.WaitFor(s.ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "were dead-lettered") })
 	must.Succeed(t, err)
 }
 
 // until waits until /status has these words, each as often as it is given.
-func (s *fixture) until(t *testing.T, words ...string) {
+func (s *pageTest) until(t *testing.T, words ...string) {
 	t.Helper()
 	err := s.replica.WaitFor(s.ctx, "/status", func(_ int, body []byte) bool {
 		rest := string(body)
@@ -103,7 +82,7 @@ func (s *fixture) until(t *testing.T, words ...string) {
 	must.Succeed(t, err)
 }
 
-func (s *fixture) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
+func (s *pageTest) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
 	t.Helper()
 	must.Succeed(t, s.client.PublishTo(s.ctx, queue, messages...))
 }
@@ -141,7 +120,7 @@ func work(r testkit.Received) testkit.Action {
 // TestPage goes through the states of one process, each looked at in several ways.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	s := newFixture(t, work, []string{"orders", "refunds", longName}, nil)
+	s := newPageTest(t, work, []string{"orders", "refunds", longName}, nil)
 	s.until(t, `"state": "consuming"`)
 
 	t.Run("quiet", func(t *testing.T) {
@@ -229,7 +208,7 @@ func TestPage(t *testing.T) {
 }
 
 // traffic publishes messages of all kinds for a while, more and fewer.
-func (s *fixture) traffic(t *testing.T) {
+func (s *pageTest) traffic(t *testing.T) {
 	t.Helper()
 	const pause = 250 * time.Millisecond
 	rounds := int(*traffic / pause)
@@ -261,7 +240,7 @@ func (s *fixture) traffic(t *testing.T) {
 func TestPageBrake(t *testing.T) {
 	t.Parallel()
 	refuse := func(testkit.Received) testkit.Action { return testkit.Action{Status: 404} }
-	s := newFixture(t, refuse, []string{"invoices"}, nil)
+	s := newPageTest(t, refuse, []string{"invoices"}, nil)
 	s.until(t, `"state": "consuming"`)
 	for i := range 8 {
 		s.publish(t, "invoices", order(fmt.Sprint(i), "work"))
@@ -281,11 +260,9 @@ func TestPageOfManyQueues(t *testing.T) {
 	for i := range 49 {
 		queues = append(queues, fmt.Sprintf("tenant-%02d.orders", i))
 	}
-	down, err := testkit.NewFaultProxy(shared.Redis.Addr, testkit.RESP) // only for an address that refuses connections
-	must.Succeed(t, err)
-	t.Cleanup(func() { _ = down.Close() })
+	down := fixture.New(t).StartFaultProxy(shared.Redis.Addr, testkit.RESP) // only for an address that refuses connections
 	down.Refuse()
-	s := newFixture(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://" + down.Addr})
+	s := newPageTest(t, work, queues, map[string]string{"QUEUE_TENANT_07_ORDERS_FORWARD_URL": "http://" + down.Addr})
 	s.until(t, `"problem"`, "tenant-48.orders")
 	for _, l := range []look{desk, phone} {
 		page := s.browser.see(t, s.replica.HealthURL, "many", l)
@@ -296,7 +273,7 @@ func TestPageOfManyQueues(t *testing.T) {
 // TestPageNamesTheCauseOfRetries has one failing message, too few for the brake.
 func TestPageNamesTheCauseOfRetries(t *testing.T) {
 	t.Parallel()
-	s := newFixture(t, work, []string{"new payments"}, map[string]string{"RETRY_BACKOFF": "1h"})
+	s := newPageTest(t, work, []string{"new payments"}, map[string]string{"RETRY_BACKOFF": "1h"})
 	s.publish(t, "new payments", order("1", "fail"))
 	s.until(t, `"retrying": 1`)
 	page := s.browser.see(t, s.replica.HealthURL, "retrying", desk)

@@ -3,12 +3,12 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 const (
@@ -20,16 +20,15 @@ const (
 // load publishes new IDs until it is stopped, to whichever node takes them. A batch without a confirm is published again, so that the
 // queue holds duplicates after each fault, as it would with any at-least-once publisher.
 type load struct {
-	test  *clusterTest
-	stop  chan struct{}
-	ended chan struct{} // closed when no more is published
+	test    *clusterTest
+	stopped atomic.Bool
+	ended   chan struct{} // closed when no more is published
 
-	mu  sync.Mutex
-	ids []string // confirmed
+	ids []string // confirmed; read only after ended
 }
 
 func (s *clusterTest) startLoad() *load {
-	l := &load{test: s, stop: make(chan struct{}), ended: make(chan struct{})}
+	l := &load{test: s, ended: make(chan struct{})}
 	go l.run()
 	return l
 }
@@ -51,21 +50,10 @@ func (l *load) run() {
 				return
 			}
 		}
-		l.mu.Lock()
 		l.ids = append(l.ids, names...)
-		l.mu.Unlock()
-		if l.over() || l.test.answered(l.test.Ctx, max(0, first+batch-lead)) != nil {
+		if l.stopped.Load() || l.test.answered(l.test.Ctx, max(0, first+batch-lead)) != nil {
 			return
 		}
-	}
-}
-
-func (l *load) over() bool {
-	select {
-	case <-l.stop:
-		return true
-	default:
-		return false
 	}
 }
 
@@ -92,10 +80,8 @@ func (l *load) publish(client **testkit.Client, publishings []amqp.Publishing) b
 
 // finish stops the load and returns what was confirmed.
 func (l *load) finish() []string {
-	close(l.stop)
+	l.stopped.Store(true)
 	<-l.ended
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	return l.ids
 }
 

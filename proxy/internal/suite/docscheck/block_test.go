@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
@@ -66,9 +67,7 @@ func TestBlocks(t *testing.T) {
 }
 
 func TestKubernetesPageQuotesTheExample(t *testing.T) {
-	example, err := os.ReadFile(filepath.Join(repository, "docs/examples/deployment.yaml"))
-	must.Succeed(t, err)
-	podSpec := strings.ReplaceAll(string(example), "\n      ", "\n")
+	podSpec := strings.ReplaceAll(doctest.Read(t, "docs/examples/deployment.yaml"), "\n      ", "\n")
 	if shown := pages(t)["docs/kubernetes.md"][0]; !strings.HasSuffix(podSpec, shown.text) {
 		t.Errorf("%s differs from the pod spec in docs/examples/deployment.yaml", shown.place())
 	}
@@ -103,9 +102,7 @@ func pages(t *testing.T) map[string][]block {
 		if filepath.Ext(name) != ".md" {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(repository, name))
-		must.Succeed(t, err)
-		all[name] = blocks(name, string(text))
+		all[name] = blocks(name, doctest.Read(t, name))
 	}
 	return all
 }

@@ -258,9 +258,7 @@ func (c *oldConsumer) stop(t *testing.T) {
 	t.Helper()
 	must.Succeed(t, c.channel.Cancel("old", false))
 	<-c.done
-	if err := c.close(); err != nil {
-		t.Error(err)
-	}
+	must.Succeed(t, c.close())
 }
 
 // sidecar is a rabbitonce that can be stopped before its test ends.
@@ -284,7 +282,5 @@ func (s *sidecar) stop(t *testing.T) {
 	if code, err := s.replica.Wait(ctx); code != 0 || err != nil {
 		t.Errorf("rabbitonce ended with %d, %v", code, err)
 	}
-	if err := s.replica.Close(); err != nil {
-		t.Error(err)
-	}
+	must.Succeed(t, s.replica.Close())
 }

@@ -1,18 +1,19 @@
 package docscheck
 
 import (
-	"context"
 	"errors"
-	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
@@ -31,23 +32,18 @@ type manualSetup struct {
 
 func startManualSetup(t *testing.T) *manualSetup {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	defer cancel()
-	closing := func(c io.Closer) { t.Cleanup(func() { _ = c.Close() }) }
+	f := fixture.New(t)
 	var servers testkit.Servers
-	err := servers.Start(ctx, testkit.ServersOptions{
+	err := servers.Start(f.Ctx, testkit.ServersOptions{
 		Broker: testkit.BrokerOptions{
 			Port: 5672, Plugins: []string{"rabbitmq_management", "rabbitmq_shovel"}, Config: []string{"management.tcp.port = 15672"},
 		},
 		Redis: testkit.RedisOptions{Port: 6379},
 	})
 	must.Succeed(t, err)
-	closing(&servers)
+	f.CloseAtEnd(&servers)
 	broker, store := servers.Broker, servers.Redis
-	client, err := testkit.Dial(broker.URL)
-	must.Succeed(t, err)
-	closing(client)
-	s := &manualSetup{broker: broker, client: client, program: servers.Binary.Path, settings: map[string]string{
+	s := &manualSetup{broker: broker, client: f.Dial(broker.URL), program: servers.Binary.Path, settings: map[string]string{
 		"RABBITMQ_URL": broker.URL, "REDIS_URL": store.URL, "HEALTH_ADDR": "127.0.0.1:8085", "ADMIN_ADDR": "127.0.0.1:8086",
 	}}
 	s.define(t)
@@ -125,9 +121,7 @@ func (s *manualSetup) startWork(t *testing.T) map[string]string {
 	t.Helper()
 	s.startService(t)
 	env := environment()
-	for name, value := range s.settings {
-		env[name] = value
-	}
+	maps.Copy(env, s.settings)
 	env["QUEUES"], env["FORWARD_URL"], env["FORWARD_ON_UNKNOWN"] = "orders,QUEUE", "http://127.0.0.1:8080/{queue}", "deadletter"
 	env["DEDUP_WAIT_REPLICAS"], env["QUEUE_QUEUE_DEDUP_MODE"] = "0", "enforce"
 	s.declare(t, "orders", "QUEUE")
@@ -159,11 +153,7 @@ func contains(file string, words ...string) error {
 		return err
 	}
 	for line := range strings.Lines(string(text)) {
-		all := true
-		for _, word := range words {
-			all = all && strings.Contains(line, word)
-		}
-		if all {
+		if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(line, word) }) {
 			return nil
 		}
 	}

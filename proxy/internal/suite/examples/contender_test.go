@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
@@ -37,7 +38,7 @@ var waits = []time.Duration{5 * time.Second, 30 * time.Second}
 
 // declare makes a contender's queues.
 func declare(client *testkit.Client, queue string) error {
-	err := errors.Join(client.DeclareSource(queue, nil), client.DeclareQuorum(queue+".dead", nil), client.Bind(queue, "", orders))
+	err := errors.Join(client.DeclareExchange(orders, "fanout"), client.DeclareSource(queue, nil), client.DeclareQuorum(queue+".dead", nil), client.Bind(queue, "", orders))
 	for _, wait := range waits {
 		err = errors.Join(err, client.DeclareQuorum(fmt.Sprintf("%s.wait.%v", queue, wait), amqp.Table{
 			"x-message-ttl": wait.Milliseconds(), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue,
@@ -50,8 +51,7 @@ func declare(client *testkit.Client, queue string) error {
 // newContender returns a contender whose sidecar is at work. Of its settings, those of the file are what the example is about.
 func newContender(t *testing.T, name string, service *service, redis *testkit.Redis, file string, more map[string]string) *contender {
 	t.Helper()
-	way, err := testkit.NewFaultProxy(service.addr, testkit.Raw)
-	must.Succeed(t, err)
+	way := fixture.New(t).StartFaultProxy(service.addr, testkit.Raw)
 	c := &contender{name: name, service: service, way: way}
 	t.Cleanup(func() { c.close(t) })
 	c.env = map[string]string{
@@ -109,9 +109,6 @@ func (c *contender) close(t *testing.T) {
 		for _, alarm := range append(c.alarms, c.replica.Alarms()...) {
 			t.Errorf("the sidecar of %s: %s", c.name, alarm)
 		}
-	}
-	if err := c.way.Close(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -63,9 +63,7 @@ func (s *stage) enterJobs(l language) {
 	s.t.Helper()
 	name, source := "jobs-"+l.name, "../long-work/"+l.name
 	createDatabase(s.t, s.postgres, name)
-	withClient(s.t, func(c *testkit.Client) error {
-		return errors.Join(c.DeclareExchange(orders, "fanout"), declare(c, name))
-	})
+	withClient(s.t, func(c *testkit.Client) error { return declare(c, name) })
 	s.t.Cleanup(func() { withClient(s.t, func(c *testkit.Client) error { return c.Delete(name) }) }) // it would get other tests' orders
 	worker := startService(s.t, l, source, s.postgres, name)
 	front := worker
@@ -120,11 +118,7 @@ func (s *stage) awaitMetric(c *contender, format string, least float64) {
 
 func (s *stage) await(what string, reached func() bool) {
 	s.t.Helper()
-	for !reached() {
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-s.ctx.Done():
-			s.t.Fatalf("timed out waiting for %s", what)
-		}
+	if err := testkit.Poll(s.ctx, 200*time.Millisecond, func() (bool, error) { return reached(), nil }); err != nil {
+		s.t.Fatalf("timed out waiting for %s", what)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
@@ -40,14 +41,14 @@ type inbox struct {
 
 func (i inbox) again(t *testing.T) {
 	for range 2 {
-		i.want(t, http.StatusOK, i.post(t, "again", "orders", `{"orderId":"again","amount":12.5}`))
+		must.Equal(t, "status", http.StatusOK, i.post(t, "again", "orders", `{"orderId":"again","amount":12.5}`))
 	}
 	i.invoices(t, "again", 1)
 }
 
 func (i inbox) otherQueue(t *testing.T) {
 	for _, queue := range []string{"orders", "refunds", "orders"} {
-		i.want(t, http.StatusOK, i.post(t, "pair", queue, `{"orderId":"pair","amount":1}`))
+		must.Equal(t, "status", http.StatusOK, i.post(t, "pair", queue, `{"orderId":"pair","amount":1}`))
 	}
 	i.invoices(t, "pair", 2)
 }
@@ -57,9 +58,7 @@ func (i inbox) atOnce(t *testing.T) {
 	var requests sync.WaitGroup
 	for range 8 {
 		requests.Go(func() {
-			if status := i.post(t, "at-once", "orders", `{"orderId":"at-once","amount":1}`); status != http.StatusOK {
-				t.Errorf("answer %d", status)
-			}
+			must.Equal(t, "status", http.StatusOK, i.post(t, "at-once", "orders", `{"orderId":"at-once","amount":1}`))
 		})
 	}
 	requests.Wait()
@@ -68,8 +67,8 @@ func (i inbox) atOnce(t *testing.T) {
 
 // afterAFailure: the key of work that failed is not kept.
 func (i inbox) afterAFailure(t *testing.T) {
-	i.want(t, http.StatusInternalServerError, i.post(t, "failure", "orders", `{"orderId":"failure","amount":null}`))
-	i.want(t, http.StatusOK, i.post(t, "failure", "orders", `{"orderId":"failure","amount":1}`))
+	must.Equal(t, "status", http.StatusInternalServerError, i.post(t, "failure", "orders", `{"orderId":"failure","amount":null}`))
+	must.Equal(t, "status", http.StatusOK, i.post(t, "failure", "orders", `{"orderId":"failure","amount":1}`))
 	i.invoices(t, "failure", 1)
 }
 
@@ -93,25 +92,19 @@ func (i inbox) lostDatabase(t *testing.T) {
 	go func() { answer <- i.post(t, "lost", "orders", body) }()
 	i.await(t, "select count(*) from pg_locks where not granted")
 	must.Succeed(t, i.postgres.Crash())
-	i.want(t, http.StatusInternalServerError, <-answer)
+	must.Equal(t, "status", http.StatusInternalServerError, <-answer)
 	must.Succeed(t, i.postgres.Start(t.Context()))
-	i.want(t, http.StatusOK, i.post(t, "lost", "orders", body))
+	must.Equal(t, "status", http.StatusOK, i.post(t, "lost", "orders", body))
 	i.invoices(t, "lost", 1)
 }
 
 // await returns once a count is not 0.
 func (i inbox) await(t *testing.T, count string) {
 	t.Helper()
-	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+	must.Succeed(t, testkit.Poll(fixture.New(t).Ctx, 20*time.Millisecond, func() (bool, error) {
 		got, err := i.postgres.Query(t.Context(), i.database, count)
-		must.Succeed(t, err)
-		switch {
-		case got != "0":
-			return
-		case time.Since(start) > time.Minute:
-			t.Fatalf("still 0: %s", count)
-		}
-	}
+		return got != "0", err
+	}))
 }
 
 // post returns the status; 0 for no answer.
@@ -137,18 +130,9 @@ func (i inbox) post(t *testing.T, key, queue, body string) int {
 	return response.StatusCode
 }
 
-func (i inbox) want(t *testing.T, want, got int) {
-	t.Helper()
-	if got != want {
-		t.Errorf("answer %d, want %d", got, want)
-	}
-}
-
 func (i inbox) invoices(t *testing.T, order string, want int) {
 	t.Helper()
 	got, err := i.postgres.Query(t.Context(), i.database, fmt.Sprintf("select count(*) from invoices where order_id = '%s'", order))
 	must.Succeed(t, err)
-	if got != fmt.Sprint(want) {
-		t.Errorf("%s invoices for %s, want %d", got, order, want)
-	}
+	must.Equal(t, "invoices for "+order, fmt.Sprint(want), got)
 }

@@ -108,11 +108,7 @@ func (s *stage) enter(e entrant) *contender {
 	createDatabase(s.t, s.postgres, e.name)
 	_, err := s.postgres.Query(s.ctx, e.name, slow)
 	must.Succeed(s.t, err)
-	client, err := testkit.Dial(shared.Broker.URL)
-	must.Succeed(s.t, err)
-	must.Succeed(s.t, client.DeclareExchange(orders, "fanout"))
-	must.Succeed(s.t, declare(client, e.name))
-	must.Succeed(s.t, client.Close())
+	withClient(s.t, func(c *testkit.Client) error { return declare(c, e.name) })
 	redis := s.forgetful
 	if e.source == "legacy-php" {
 		redis = shared.Redis

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 
@@ -28,8 +29,8 @@ const (
 //
 // Catches: an image that needs root, a capability or a writable file; one that is too big; a message that is not done, or done twice.
 func TestImageBesideAService(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
+	f := fixture.New(t)
+	ctx := f.Ctx
 	archive := os.Getenv("IMAGE")
 	info, err := os.Stat(archive)
 	must.Succeed(t, err)
@@ -41,12 +42,7 @@ func TestImageBesideAService(t *testing.T) {
 	must.Succeed(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))
 	defer servers.Close()
 	broker, redis := servers.Broker, servers.Redis
-	service, err := testkit.StartService(nil)
-	must.Succeed(t, err)
-	defer service.Close()
-	client, err := testkit.Dial(broker.URL)
-	must.Succeed(t, err)
-	defer client.Close()
+	service, client := f.StartService(nil), f.Dial(broker.URL)
 	must.Succeed(t, client.DeclareQuorum("orders", nil))
 	health, release, err := testkit.ReserveAddr()
 	must.Succeed(t, err)

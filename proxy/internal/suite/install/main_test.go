@@ -2,7 +2,6 @@ package install
 
 import (
 	"os/exec"
-	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
@@ -34,7 +33,5 @@ func shell(t *testing.T, dir, script string) string {
 
 func expect(t *testing.T, dir, script, want string) {
 	t.Helper()
-	if got := shell(t, dir, script); !strings.Contains(got, want) {
-		t.Errorf("%s: no %q in:\n%s", script, want, got)
-	}
+	must.Contain(t, shell(t, dir, script), want)
 }

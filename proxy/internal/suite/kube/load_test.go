@@ -3,11 +3,13 @@ package kube
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"sync/atomic"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/internal/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // lead is how many messages the load may be ahead of the service: some wait in the queue at any time.
@@ -25,14 +27,14 @@ func order(n int) amqp.Publishing {
 
 // load publishes new IDs until it is stopped.
 type load struct {
-	test  *namespaceTest
-	stop  chan struct{}
-	ended chan error
-	n     int // published and confirmed: order-0 and so on. Read after ended
+	test    *namespaceTest
+	stopped atomic.Bool
+	ended   chan error
+	n       int // published and confirmed: order-0 and so on. Read after ended
 }
 
 func (s *namespaceTest) startLoad() *load {
-	l := &load{test: s, stop: make(chan struct{}), ended: make(chan error, 1)}
+	l := &load{test: s, ended: make(chan error, 1)}
 	go func() { l.ended <- l.run() }()
 	s.Must(s.service.Journal.WaitAnswered(s.Ctx, lead))
 	return l
@@ -44,12 +46,7 @@ func (l *load) run() error {
 		return err
 	}
 	defer client.Close()
-	for {
-		select {
-		case <-l.stop:
-			return nil
-		default:
-		}
+	for !l.stopped.Load() {
 		if err := client.PublishTo(l.test.Ctx, l.test.name, order(l.n)); err != nil {
 			return err
 		}
@@ -58,13 +55,14 @@ func (l *load) run() error {
 			return err
 		}
 	}
+	return nil
 }
 
 // finish stops the load and waits until everything is done and nothing is left.
 func (l *load) finish() {
 	s := l.test
 	s.Helper()
-	close(l.stop)
+	l.stopped.Store(true)
 	s.Must(<-l.ended)
 	s.Eventually("every ID is answered", func() error {
 		keys := s.service.Journal.Keys()
@@ -88,12 +86,7 @@ func (l *load) finish() {
 }
 
 func answered(entries []testkit.Entry) bool {
-	for _, e := range entries {
-		if e.Status/100 == 2 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(entries, func(e testkit.Entry) bool { return e.Status/100 == 2 })
 }
 
 // eachOnce wants one POST of each ID: the first attempt, of known outcome, to a service that was not shutting down.

@@ -61,7 +61,7 @@ func TestBrokerIsDown(t *testing.T) {
 	s := newNamespaceTest(t, brief)
 	s.install("")
 	l := s.startLoad()
-	close(l.stop)
+	l.stopped.Store(true)
 	s.Must(<-l.ended)
 	before := s.pods(2)
 	s.Must(shared.Broker.Stop(s.Ctx))
@@ -79,7 +79,7 @@ func TestBrokerIsDown(t *testing.T) {
 	s.Must(err)
 	s.client = client
 	t.Cleanup(func() { _ = client.Close() })
-	again := &load{test: s, stop: make(chan struct{}), ended: make(chan error, 1), n: l.n}
+	again := &load{test: s, ended: make(chan error, 1), n: l.n}
 	go func() { again.ended <- again.run() }()
 	s.Must(s.service.Journal.WaitAnswered(s.Ctx, l.n+lead))
 	again.finish()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -40,16 +41,16 @@ func readLibraryValues(t *testing.T) libraryValues {
 }
 
 func TestChartDefaultsAreTheProgramsDefaults(t *testing.T) {
-	documented, values := documentedSettings(t), readLibraryValues(t)
-	documented.checkDefault(t, "the library chart", "HEALTH_ADDR", ":"+strconv.Itoa(values.HealthPort))
-	documented.checkDefault(t, "the library chart", "FORWARD_TIMEOUT", strconv.Itoa(values.ForwardTimeoutSeconds)+"s")
+	documented, values := documentedSettings(), readLibraryValues(t)
+	must.Equal(t, "HEALTH_ADDR", documented["HEALTH_ADDR"], ":"+strconv.Itoa(values.HealthPort))
+	must.Equal(t, "FORWARD_TIMEOUT", documented["FORWARD_TIMEOUT"], strconv.Itoa(values.ForwardTimeoutSeconds)+"s")
 	_, concurrency, _ := strings.Cut(doctest.Read(t, "charts/rabbitonce-library/templates/_work.tpl"), "coalesce $jobs $requests ")
 	concurrency, _, _ = strings.Cut(concurrency, " ")
-	documented.checkDefault(t, "the library chart", "FORWARD_CONCURRENCY", concurrency)
+	must.Equal(t, "FORWARD_CONCURRENCY", documented["FORWARD_CONCURRENCY"], concurrency)
 }
 
 func TestChartsSetOnlyDocumentedSettings(t *testing.T) {
-	documented := documentedSettings(t)
+	documented := documentedSettings()
 	name := regexp.MustCompile(`(?:"|name: "?)([A-Z]+_?[A-Z_]+)"?[ ,]`)
 	for _, file := range []string{"charts/rabbitonce-library/templates/_env.tpl", "charts/kustomize/sidecar/sidecar.yaml", "charts/kustomize/drain/kustomization.yaml", "charts/policy/policy.yaml"} {
 		names := name.FindAllStringSubmatch(doctest.Read(t, file), -1)
@@ -97,16 +98,9 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 func TestChartsHaveOneVersion(t *testing.T) {
 	version := readLibraryValues(t).Image.Tag
 	for _, file := range []string{"charts/rabbitonce/Chart.yaml", "charts/rabbitonce-library/Chart.yaml"} {
-		text := doctest.Read(t, file)
-		for _, line := range []string{"\nversion: " + version, "\nappVersion: " + version} {
-			if !strings.Contains(text, line+"\n") {
-				t.Errorf("%s has no line %q", file, strings.TrimSpace(line))
-			}
-		}
+		must.Contain(t, doctest.Read(t, file), "\nversion: "+version+"\n", "\nappVersion: "+version+"\n")
 	}
-	if !strings.Contains(doctest.Read(t, "charts/rabbitonce/Chart.yaml"), "\n    version: "+version+"\n") {
-		t.Error("charts/rabbitonce/Chart.yaml depends on another version of the library")
-	}
+	must.Contain(t, doctest.Read(t, "charts/rabbitonce/Chart.yaml"), "\n    version: "+version+"\n") // of the library
 }
 
 func TestTemplatesRepeatTheBlocksOfTheValues(t *testing.T) {
@@ -128,8 +122,6 @@ func TestTemplatesRepeatTheBlocksOfTheValues(t *testing.T) {
 func TestPolicyFixesNoUser(t *testing.T) {
 	t.Parallel()
 	const file = "charts/policy/policy.yaml"
-	wantText(t, file, "runAsNonRoot: true")
-	if field := regexp.MustCompile(`runAs(User|Group):`).FindString(doctest.Read(t, file)); field != "" {
-		t.Errorf("%s has %q, which OpenShift does not admit", file, field)
-	}
+	must.Contain(t, doctest.Read(t, file), "runAsNonRoot: true")
+	must.Omit(t, doctest.Read(t, file), "runAsUser:", "runAsGroup:") // OpenShift admits only those that it assigns
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -84,7 +85,7 @@ func readCompose(t *testing.T) composeFile {
 func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
 	compose := readCompose(t)
 	sidecar := compose.Services["rabbitonce"]
-	documented := documentedSettings(t)
+	documented := documentedSettings()
 
 	if sidecar.NetworkMode != "service:app" || sidecar.Build != "." || !sidecar.DependsOn["app"].Restart {
 		t.Errorf("sidecar is not built here, or not bound to the service: %+v", sidecar)
@@ -109,8 +110,8 @@ func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
 	}
 	grace, err := time.ParseDuration(sidecar.StopGrace)
 	must.Succeed(t, err)
-	if least := seconds(t, documented["SHUTDOWN_GRACE"]); grace < time.Duration(least)*time.Second {
-		t.Errorf("stop_grace_period is %s, SHUTDOWN_GRACE is %ds", grace, least)
+	if least := configtest.Load(t, configtest.Env()).ShutdownGrace; grace < least {
+		t.Errorf("stop_grace_period is %s, SHUTDOWN_GRACE is %s", grace, least)
 	}
 }
 

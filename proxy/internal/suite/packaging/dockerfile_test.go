@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // instruction is one instruction of a Dockerfile, continuation lines joined.
@@ -73,11 +74,11 @@ func TestImageHasANumericUser(t *testing.T) {
 	}
 	checkRestricted(t, readLibraryValues(t).SecurityContext)
 	uid, gid, _ := strings.Cut(user, ":")
-	wantText(t, "charts/rabbitonce/templates/_pod.tpl", `"runAsUser" `+uid, `"runAsGroup" `+gid)
+	must.Contain(t, doctest.Read(t, "charts/rabbitonce/templates/_pod.tpl"), `"runAsUser" `+uid, `"runAsGroup" `+gid)
 }
 
 func TestImageExposesTheHealthPort(t *testing.T) {
-	_, port, _ := strings.Cut(documentedSettings(t)["HEALTH_ADDR"], ":")
+	_, port, _ := strings.Cut(documentedSettings()["HEALTH_ADDR"], ":")
 	wantInstruction(t, finalStage(t), "EXPOSE", port)
 }
 

@@ -2,6 +2,7 @@ package packaging
 
 import (
 	"fmt"
+	"net/url"
 	"strconv"
 	"testing"
 
@@ -12,7 +13,7 @@ func TestDeploymentExample(t *testing.T) {
 	example := doctest.Read(t, "docs/examples/deployment.yaml")
 	decoded := decodeYAML[deployment](t, example)
 	sidecar := sidecarOf(t, decoded)
-	documented := documentedSettings(t)
+	documented := documentedSettings()
 
 	variables := sidecar.env(t)
 	for name := range variables {
@@ -33,4 +34,19 @@ func TestDeploymentExample(t *testing.T) {
 	if hook := fmt.Sprint(decoded.Spec.Template.Spec.Containers[0].Lifecycle); hook != "map[preStop:map[httpGet:map[path:/drain port:8085]]]" || variables["HEALTH_DRAIN"].Value != "true" {
 		t.Errorf("the hook is %s, with HEALTH_DRAIN %q", hook, variables["HEALTH_DRAIN"].Value)
 	}
+}
+
+// checkForwardPort fails the test when the sidecar forwards to a port that the service does not have.
+func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
+	t.Helper()
+	parsed, err := url.Parse(forwardURL)
+	if err != nil {
+		t.Fatalf("parse FORWARD_URL: %v", err)
+	}
+	for _, port := range ports {
+		if parsed.Port() == strconv.Itoa(port.ContainerPort) {
+			return
+		}
+	}
+	t.Errorf("FORWARD_URL is %s, the service listens on %v", forwardURL, ports)
 }

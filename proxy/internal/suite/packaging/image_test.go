@@ -2,6 +2,7 @@ package packaging
 
 import (
 	"debug/elf"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -36,19 +37,18 @@ func TestBuiltBinary(t *testing.T) {
 			t.Errorf("rabbitonce version: %v, %q does not hold %s", err, output, version)
 		}
 	})
-	t.Run("is healthy when livez says so", func(t *testing.T) {
-		if err := healthcheck(t, binary, livez(t, http.StatusOK)); err != nil {
-			t.Errorf("healthcheck: %v", err)
+	for status, want := range map[int]int{http.StatusOK: 0, http.StatusServiceUnavailable: 1, 0: 1} { // 0: nothing listens
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		server := httptest.NewServer(mux)
+		if t.Cleanup(server.Close); status == 0 {
+			server.Close()
 		}
-	})
-	t.Run("is unhealthy when livez says so", func(t *testing.T) {
-		wantExitCode(t, 1, healthcheck(t, binary, livez(t, http.StatusServiceUnavailable)))
-	})
-	t.Run("is unhealthy when nothing listens", func(t *testing.T) {
-		server := httptest.NewServer(http.NotFoundHandler())
-		server.Close()
-		wantExitCode(t, 1, healthcheck(t, binary, server.Listener.Addr().String()))
-	})
+		command := exec.CommandContext(t.Context(), binary, "healthcheck")
+		command.Env = []string{"HEALTH_ADDR=" + server.Listener.Addr().String()}
+		_ = command.Run()
+		must.Equal(t, fmt.Sprint("exit code of healthcheck for status ", status), want, command.ProcessState.ExitCode())
+	}
 }
 
 func checkStatic(t *testing.T, binary string) {
@@ -65,31 +65,6 @@ func checkStatic(t *testing.T, binary string) {
 	must.Succeed(t, err)
 	if info.Size() > sizeLimit {
 		t.Errorf("binary has %d bytes, more than %d", info.Size(), sizeLimit)
-	}
-}
-
-// livez serves /livez with the given status and returns the server's address.
-func livez(t *testing.T, status int) string {
-	t.Helper()
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return server.Listener.Addr().String()
-}
-
-func healthcheck(t *testing.T, binary, addr string) error {
-	t.Helper()
-	command := exec.CommandContext(t.Context(), binary, "healthcheck")
-	command.Env = []string{"HEALTH_ADDR=" + addr}
-	return command.Run()
-}
-
-func wantExitCode(t *testing.T, code int, err error) {
-	t.Helper()
-	exit, exited := err.(*exec.ExitError)
-	if !exited || exit.ExitCode() != code {
-		t.Errorf("got %v, want exit code %d", err, code)
 	}
 }
 

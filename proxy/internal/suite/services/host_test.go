@@ -16,6 +16,7 @@ import (
 	"text/template"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -45,13 +46,9 @@ type host struct {
 // newHost returns a host that runs nothing yet.
 func newHost(t *testing.T) *host {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	t.Cleanup(cancel)
 	dir, err := os.MkdirTemp("", "rabbitonce-services-") // a short name: there are Unix sockets in it
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &host{t: t, ctx: ctx, dir: dir, journal: journal{filepath.Join(dir, "journal")}}
+	must.Succeed(t, err)
+	h := &host{t: t, ctx: t.Context(), dir: dir, journal: journal{filepath.Join(dir, "journal")}}
 	t.Cleanup(h.close)
 	h.addr = h.reserve()
 	h.url = "http://" + h.addr
@@ -62,7 +59,7 @@ func newHost(t *testing.T) *host {
 func (h *host) reserve() string {
 	h.t.Helper()
 	addr, release, err := testkit.ReserveAddr()
-	h.must(err)
+	must.Succeed(h.t, err)
 	h.t.Cleanup(release)
 	return addr
 }
@@ -102,7 +99,7 @@ func (h *host) keep(options testkit.ProgramOptions, addr string) *keeper {
 	options.Env, options.Dir, options.LogPath = all, h.dir, filepath.Join(h.dir, options.Name+".log")
 	k := &keeper{ctx: h.ctx, ready: func() error { return answers(addr) }, options: options, deaths: make(chan struct{}, 100)}
 	h.keepers = append(h.keepers, k)
-	h.must(k.start())
+	must.Succeed(h.t, k.start())
 	return k
 }
 
@@ -129,7 +126,7 @@ func answers(addr string) error {
 func (h *host) write(name, content string) string {
 	h.t.Helper()
 	path := filepath.Join(h.dir, name)
-	h.must(os.WriteFile(path, []byte(content), 0o644))
+	must.Succeed(h.t, os.WriteFile(path, []byte(content), 0o644))
 	return path
 }
 
@@ -137,7 +134,7 @@ func (h *host) write(name, content string) string {
 func (h *host) copy(name string) string {
 	h.t.Helper()
 	content, err := testdata.ReadFile("testdata/" + name)
-	h.must(err)
+	must.Succeed(h.t, err)
 	return h.write(name, string(content))
 }
 
@@ -156,9 +153,9 @@ type settings struct {
 func (h *host) configure(name string, backends ...string) string {
 	h.t.Helper()
 	parsed, err := template.ParseFS(testdata, "testdata/"+name)
-	h.must(err)
+	must.Succeed(h.t, err)
 	var text strings.Builder
-	h.must(parsed.ExecuteTemplate(&text, name, settings{
+	must.Succeed(h.t, parsed.ExecuteTemplate(&text, name, settings{
 		Dir: h.dir, Addr: h.addr, Journal: h.journal.path, Root: os.Geteuid() == 0, Workers: workers,
 		KeepAlive: fmt.Sprintf("%dms", keepAlive.Milliseconds()), TimeLimit: timeLimit.String(),
 		Backends: backends, Modules: apacheModules,
@@ -188,13 +185,6 @@ func (h *host) signal(k *keeper, s syscall.Signal, words string) error {
 			return err
 		})
 	})
-}
-
-func (h *host) must(err error) {
-	h.t.Helper()
-	if err != nil {
-		h.t.Fatal(err)
-	}
 }
 
 func (h *host) check(err error) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"syscall"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // startPHP starts the server that PHP has built in: one process, one request at a time, each connection closed after one
@@ -19,7 +21,7 @@ func startPHP(h *host) {
 func startPHPFPM(h *host) {
 	h.copy("service.php")
 	program, err := findFPM()
-	h.must(err)
+	must.Succeed(h.t, err)
 	// -R: allowed to run as root, which it does only when the tests do.
 	// It makes itself the leader of a session, in the foreground too.
 	fpm := h.runLeader("php-fpm", program, filepath.Join(h.dir, "fpm.sock"),
