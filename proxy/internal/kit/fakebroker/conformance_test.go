@@ -61,7 +61,7 @@ func serveFake(t *testing.T, b *Broker) string {
 // TestTheRealOneObeys runs the same rules on RabbitMQ: what the fake is held to is so.
 func TestTheRealOneObeys(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it starts a broker, which make test does and the quick make check does not")
+		t.Skip("it starts a broker: make test-all runs it")
 	}
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{Logf: t.Logf})
@@ -130,11 +130,21 @@ const patience = 20 * time.Second
 
 func (s *ruleTest) dial() *amqp.Connection {
 	s.Helper()
-	conn, err := amqp.Dial(s.url)
-	if err != nil {
-		s.Fatal(err)
-	}
+	conn, err := amqp.DialConfig(s.url, amqp.Config{Locale: "en_US", Dial: func(network, addr string) (net.Conn, error) {
+		socket, err := net.Dial(network, addr)
+		return readerDecides{socket}, err
+	}})
+	s.check(err)
 	return conn
+}
+
+// readerDecides hides write errors, so that a connection ends with what the broker said. A stopping RabbitMQ sends
+// connection.close and resets the socket at once. A slow client's close-ok then fails, and the library may report that instead.
+type readerDecides struct{ net.Conn }
+
+func (c readerDecides) Write(p []byte) (int, error) {
+	_, _ = c.Conn.Write(p)
+	return len(p), nil
 }
 
 func (s *ruleTest) check(err error) {

@@ -174,11 +174,11 @@ var outageRules = []rule{
 		_, deliveries := s.consume(s.queue, 1)
 		s.next(deliveries, "a")
 		s.stop(s.T)
-		s.ends(closed, amqp.ConnectionForced, "CONNECTION_FORCED - broker forced connection closure with reason 'shutdown'")
 		if _, err := amqp.Dial(s.url); err == nil {
 			s.Error("it takes connections")
 		}
-		s.start(s.T)
+		s.start(s.T) // before anything can end this rule: the next one needs the broker
+		s.ends(closed, amqp.ConnectionForced, "CONNECTION_FORCED - broker forced connection closure with reason 'shutdown'")
 		s.conn = s.dial()
 		ch := s.channel()
 		s.take(ch, s.queue, "a")

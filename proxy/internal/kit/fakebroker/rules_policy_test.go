@@ -31,7 +31,7 @@ func TestTheFakeObeysPolicies(t *testing.T) {
 // TestNoLossRulesHoldOnTheRealOne runs the same rules on RabbitMQ.
 func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it starts a broker, which make test does and the quick make check does not")
+		t.Skip("it starts a broker: make test-all runs it")
 	}
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{
