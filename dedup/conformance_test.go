@@ -16,7 +16,7 @@ const (
 	deadline = 60 * time.Second
 	keep     = time.Hour
 
-	tick = 100 * time.Millisecond // how much later than the server's clock its reckoning may be here
+	tick = 2 * replyTimeout // how much later than the server's clock its reckoning may be
 )
 
 var (
@@ -157,13 +157,13 @@ func TestTheLeaseOutlivesAShortDeadline(t *testing.T) {
 
 func TestADuplicateCannotSkipTheRetryDelay(t *testing.T) {
 	eachStore(t, func(b *bench) {
-		b.wait(b.claim(Claimed).Lease, 5*time.Second, WaitFailed, Applied)
+		b.wait(b.claim(Claimed).Lease, 5*time.Minute, WaitFailed, Applied)
 		before := b.record()
-		if c := b.claim(Waiting); c.Wait <= 4*time.Second || c.Wait > 5*time.Second {
-			b.Errorf("waiting for %v, want 5s", c.Wait)
+		if c := b.claim(Waiting); c.Wait <= 4*time.Minute || c.Wait > 5*time.Minute {
+			b.Errorf("waiting for %v, want 5m", c.Wait)
 		}
 		b.same(before)
-		b.travel(6 * time.Second)
+		b.travel(6 * time.Minute)
 		b.claim(Claimed)
 		b.counts(counters{State: StateProcessing, Attempts: 2})
 	})

@@ -28,7 +28,7 @@ func holder(task string) int {
 	}
 	go s.Run(context.Background()) // ends with the process
 	c, err := s.Claim(context.Background(), ClaimRequest{
-		Key: key, Token: NewToken(), Lease: time.Second, Retention: keep,
+		Key: key, Token: NewToken(), Lease: 5 * time.Second, Retention: keep,
 	})
 	fmt.Println(c.Verdict, err)
 	if c.Lease == nil {

@@ -18,6 +18,13 @@ var (
 	sharedTrio    = lazy[*trio]{start: func() (*trio, error) { return startTrio(os.TempDir()) }}
 )
 
+// needsSeveralServers leaves a test to make test-all: a cluster or sentinels take seconds to form.
+func needsSeveralServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-all runs it")
+	}
+}
+
 // lazy is what only some tests need. Tests do not ask in parallel.
 type lazy[T interface{ stop() error }] struct {
 	start   func() (T, error)
@@ -27,6 +34,7 @@ type lazy[T interface{ stop() error }] struct {
 
 func (l *lazy[T]) get(t *testing.T) T {
 	t.Helper()
+	needsSeveralServers(t)
 	if !l.started {
 		var err error
 		if l.value, err = l.start(); err != nil {

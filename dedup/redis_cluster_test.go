@@ -149,6 +149,7 @@ func (c *redisCluster) client() *redis.ClusterClient {
 // newCluster starts a cluster for one test.
 func newCluster(t *testing.T, replicas int, args ...string) *redisCluster {
 	t.Helper()
+	needsSeveralServers(t)
 	c, err := startCluster(t.TempDir(), replicas, args...)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.stop()) })

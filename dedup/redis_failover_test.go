@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"rabbitonce/dedup/secure"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // patience is how long a fail-over may take on a busy machine.
@@ -66,12 +67,13 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	wantError(t, "the repeat of another", other.Succeed(ctx, r.Key, 200, payload, keep), unsafe)
 	wantError(t, "probe", s.Probe(ctx, testKey(t)), unsafe)
 	// Only a success waits for the replica.
-	start := time.Now()
+	stats := newClient(t, tr.primary)
+	must(t, stats.ConfigResetStat(ctx).Err())
 	if c, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || c.Verdict != Done {
 		t.Errorf("claim: %v, %v", c.Verdict, err)
 	}
-	if took := time.Since(start); took >= replicaTimeout {
-		t.Errorf("a claim took %s", took)
+	if calls, err := stats.Info(ctx, "commandstats").Result(); err != nil || strings.Contains(calls, "cmdstat_wait:") {
+		t.Errorf("a claim waited for the replica (%v):\n%s", err, calls)
 	}
 	tr.replica.signal(t, syscall.SIGCONT)
 	must(t, within(patience, func() error { return s.Succeed(ctx, r.Key, 200, payload, keep) }))
@@ -98,19 +100,15 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + proxy.listener.Addr().String())})
 	ctx := context.Background()
 
-	// As many connections as the store ever has at a time: the server answers
-	// none of the batches before all of them are there.
-	must(t, newClient(t, old).ClientPause(ctx, replyTimeout/2).Err())
-	var work sync.WaitGroup
+	// As many connections as the store ever has at a time.
+	var held []*redis.Conn
 	for range maxInFlight {
-		work.Go(func() {
-			c := &request{op: operation{kind: opUndead, key: testKey(t)}}
-			if s.backend.run(ctx, []*request{c}); c.err != nil {
-				t.Error(c.err)
-			}
-		})
+		held = append(held, s.backend.(*redisBackend).single.Conn())
+		must(t, held[len(held)-1].Ping(ctx).Err())
 	}
-	work.Wait()
+	for _, connection := range held {
+		must(t, connection.Close()) // back into the pool
+	}
 	if n := s.backend.(*redisBackend).client.PoolStats().TotalConns; n != maxInFlight {
 		t.Fatalf("%d connections, want %d", n, maxInFlight)
 	}

@@ -66,14 +66,16 @@ func TestAClockThatWasSet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b.clocks.update(b.single.Options().Addr, clockReading{time.Now().Add(wrong).UnixMilli(), time.Now()})
 			for range 2 { // the second time it is known again
+				began := time.Now()
 				c, err := s.Claim(t.Context(), claimRequest(testKey(t)+NewDeadID()))
+				margin := time.Since(began) + 500*time.Millisecond
 				if err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
 					t.Fatalf("%v, %+v, %v", c.Verdict, c.Record, err)
 				}
-				if off := time.Until(c.Record.LeaseUntil) - lease; off.Abs() > 500*time.Millisecond {
+				if off := c.Record.LeaseUntil.Sub(began) - lease; off.Abs() > margin {
 					t.Errorf("the lease ends %v from when it should", off)
 				}
-				if age := time.Since(c.Record.FirstClaimed); age.Abs() > 500*time.Millisecond {
+				if age := began.Sub(c.Record.FirstClaimed); age.Abs() > margin {
 					t.Errorf("first claimed %v ago", age)
 				}
 			}

@@ -115,6 +115,7 @@ func (tr *trio) config() Config {
 // newTrio starts a trio for one test.
 func newTrio(t *testing.T, args ...string) *trio {
 	t.Helper()
+	needsSeveralServers(t)
 	tr, err := startTrio(t.TempDir(), args...)
 	must(t, err)
 	t.Cleanup(func() { must(t, tr.stop()) })

@@ -67,7 +67,7 @@ func (s *redisServer) start() error {
 	if err := s.process.Start(); err != nil {
 		return fmt.Errorf("start redis-server: %w", err)
 	}
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(patience)
 	for time.Now().Before(deadline) {
 		if s.answers() {
 			return nil

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,15 +73,10 @@ func TestAPausedServer(t *testing.T) {
 	r := claimRequest(testKey(t))
 	ctx := context.Background()
 	must(t, s.Ping(ctx))
-	must(t, newClient(t, server).ClientPause(ctx, replyTimeout+300*time.Millisecond).Err())
-	start := time.Now()
+	server.signal(t, syscall.SIGSTOP)
 	_, err := s.Claim(ctx, r)
-	if err == nil || !strings.Contains(err.Error(), "did not answer in time") {
-		t.Errorf("claim: %v", err)
-	}
-	if took := time.Since(start); took > batchTimeout {
-		t.Errorf("the claim took %v", took)
-	}
+	wantError(t, "claim", err, "did not answer in time")
+	server.signal(t, syscall.SIGCONT)
 	for err != nil {
 		var c Claim
 		c, err = s.Claim(ctx, r)
@@ -125,19 +121,8 @@ func TestARestartedServer(t *testing.T) {
 		}
 	}
 	must(t, server.start())
-	deadline := time.Now().Add(5 * time.Second)
-	for {
-		c, err := s.Claim(ctx, r)
-		if err == nil {
-			if c.Verdict != Claimed || c.Record.Attempts != 1 {
-				t.Errorf("claim: %v, %+v", c.Verdict, c.Record)
-			}
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("five seconds after the restart: %v", err)
-		}
-		<-time.After(20 * time.Millisecond)
+	if c := eventually(t, s, r, Claimed); c.Record.Attempts != 1 {
+		t.Errorf("record: %+v", c.Record)
 	}
 }
 

@@ -24,16 +24,9 @@ func TestPostTimeout(t *testing.T) {
 	for name, handle := range cases {
 		t.Run(name, func(t *testing.T) {
 			server := newRawServer(t, "tcp", "127.0.0.1:0", handle)
-			client := newTestClient(t, server.url())
-			started := time.Now()
-			result := client.Post(t.Context(), &Request{Timeout: 100 * time.Millisecond, Body: make([]byte, 8<<20)})
-			checkOutcome(t, result, Unknown)
-			if !errors.Is(result.Err, ErrTimeout) || !errors.Is(result.Err, context.DeadlineExceeded) {
-				t.Errorf("error = %v, want %v", result.Err, ErrTimeout)
-			}
-			if took := time.Since(started); took < 100*time.Millisecond || took > 10*time.Second {
-				t.Errorf("took %s, want 100ms", took)
-			}
+			wantTimeout(t, func(timeout time.Duration) Result {
+				return newTestClient(t, server.url()).Post(t.Context(), &Request{Timeout: timeout, Body: make([]byte, 8<<20)})
+			})
 		})
 	}
 }
@@ -57,14 +50,31 @@ func waitForClose(c *rawConn) <-chan struct{} {
 
 func TestPostTimeoutIsBoundedByConfig(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) { c.request(); c.untilClosed() })
-	client := newTestClient(t, server.url(), func(c *Config) { c.Timeout = 50 * time.Millisecond })
-	for _, timeout := range []time.Duration{0, -1, time.Hour} {
-		result := client.Post(t.Context(), &Request{Timeout: timeout})
-		checkOutcome(t, result, Unknown)
-		if !errors.Is(result.Err, ErrTimeout) {
-			t.Errorf("error = %v, want %v", result.Err, ErrTimeout)
-		}
+	for _, asked := range []time.Duration{0, -1, time.Hour} {
+		wantTimeout(t, func(timeout time.Duration) Result {
+			return newTestClient(t, server.url(), func(c *Config) { c.Timeout = timeout }).Post(t.Context(), &Request{Timeout: asked})
+		})
 	}
+}
+
+// wantTimeout wants a request to time out after it was sent, and before the test client's own 20 seconds. On a busy machine
+// the time can be over before the first byte, so it tries again with more.
+func wantTimeout(t *testing.T, post func(timeout time.Duration) Result) {
+	t.Helper()
+	for timeout := 50 * time.Millisecond; timeout < 5*time.Second; timeout *= 3 {
+		began := time.Now()
+		result := post(timeout)
+		if result.Outcome == Unreachable {
+			continue
+		}
+		checkOutcome(t, result, Unknown)
+		took := time.Since(began)
+		if !errors.Is(result.Err, ErrTimeout) || !errors.Is(result.Err, context.DeadlineExceeded) || took < timeout || took >= 20*time.Second {
+			t.Errorf("%v after %v, want %v after %v", result.Err, took, ErrTimeout, timeout)
+		}
+		return
+	}
+	t.Error("no request was sent")
 }
 
 func TestPostContextEnds(t *testing.T) {

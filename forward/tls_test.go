@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -124,19 +125,21 @@ func TestTLSGivesUpInTime(t *testing.T) {
 	certificate := httptest.NewUnstartedServer(http.NotFoundHandler())
 	certificate.StartTLS()
 	defer certificate.Close()
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		over := tls.Server(c.Conn, &tls.Config{Certificates: certificate.TLS.Certificates})
-		_ = over.Handshake()
-		<-t.Context().Done()
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		go tls.Server(theirs, &tls.Config{Certificates: certificate.TLS.Certificates, SessionTicketsDisabled: true}).Handshake()
+		client := newTestClient(t, "http://localhost/")
+		client.dial = func(ctx context.Context) (*conn, error) {
+			over := tls.Client(ours, &tls.Config{InsecureSkipVerify: true})
+			return newConn(over, ours), over.HandshakeContext(ctx)
+		}
+		began := time.Now()
+		result := client.Post(t.Context(), &Request{Body: make([]byte, 1<<20), Timeout: 300 * time.Millisecond})
+		checkOutcome(t, result, Unknown)
+		if took := time.Since(began); took != 300*time.Millisecond || !errors.Is(result.Err, ErrTimeout) {
+			t.Errorf("%v after %v", result.Err, took)
+		}
 	})
-	client := newTestClient(t, server.url())
-	client.dial = dialUnverified(client)
-	began := time.Now()
-	result := client.Post(t.Context(), &Request{Body: make([]byte, 64<<20), Timeout: 300 * time.Millisecond})
-	checkOutcome(t, result, Unknown)
-	if took := time.Since(began); took > 3*time.Second || !errors.Is(result.Err, ErrTimeout) {
-		t.Errorf("%v after %v", result.Err, took)
-	}
 }
 
 // Bytes that wait under TLS are tickets on a fresh connection, and a reason not to

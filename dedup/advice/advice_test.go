@@ -121,6 +121,9 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 			continue
 		}
 		tried[fmt.Sprint(m.envelope)] = true
+		if testing.Short() && len(tried)%16 != 1 { // make test-all runs all publishers
+			continue
+		}
 		if m.envelope.Body == nil { // nothing but an ID
 			m.envelope.Body = []byte(`{"orderId":42}`)
 		}

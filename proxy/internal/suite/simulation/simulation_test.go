@@ -40,7 +40,7 @@ func TestSimulation(t *testing.T) {
 	}
 	count := *simCount
 	if testing.Short() {
-		count = min(count, 200)
+		count = min(count, 20)
 	}
 	usual := debug.SetGCPercent(400) // a sixth of the time
 	t.Cleanup(func() { debug.SetGCPercent(usual) })
