@@ -5,6 +5,7 @@ SHELL := /bin/bash
 
 GOFUMPT_VERSION := v0.12.0
 STATICCHECK_VERSION := v0.8.2
+GOTESTSUM_VERSION := v1.13.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 10s
 SEQUENCES ?= 10000
@@ -14,20 +15,54 @@ TEST ?= .
 SCHEDULES ?= 100000
 MUTATION ?= .
 ROUNDS ?= 9
+SHUFFLE ?= off
 
 # Tools are built once for each version, theirs and Go's.
 TOOLS := .cache/bin/$(shell go env GOVERSION)
 GOFUMPT := $(TOOLS)/$(GOFUMPT_VERSION)/gofumpt
 STATICCHECK := $(TOOLS)/$(STATICCHECK_VERSION)/staticcheck
+GOTESTSUM := $(TOOLS)/$(GOTESTSUM_VERSION)/gotestsum
 
 GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
-# The packages whose tests are quick.
-UNIT = $$(go list ./... | grep -vE '/internal/(kit|suite|cmd)/')
 
-.PHONY: help demo servers docs-check reference bench test no-loss services page check simulate faults mutations records matrix model alerts charts kube image examples compare build packages install-check lint format fuzz clean
+# Every package is in exactly one of QUICK, the suites with a target of their own, and REST. make test passes -short, so REST
+# also has the quick packages in which that leaves something out.
+TOOLING := /proxy/internal/(kit|suite|cmd)/
+QUICK_TOOLING := /proxy/internal/(kit/(fakebroker|simnet|world)|suite/(guarantees|scripted|simulation))(/|$$)
+OWN_TARGET := /proxy/internal/suite/(e2e|contract|cluster|services|examples|faults|browser|docscheck|kube|image|install)$$
+PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
+QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
+SHORTENED = $$(grep -rlF --include='*_test.go' --exclude-dir='.?*' 'testing.Short()' . | xargs dirname | xargs go list)
+REST = $$({ echo "$(SHORTENED)"; go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)'; } | grep -vE '$(OWN_TARGET)' | sort -u)
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
+# detector sleeps for a second before a program exits.
+GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off -shuffle=$(SHUFFLE)
+# go test's cache does not see the binaries that tests build.
+RACE_TEST = $(GO_TEST) -race -count=1 -timeout 30m
+CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
+
+.PHONY: check test test-all format demo servers build help \
+	lint e2e contract test-rest no-loss faults mutations simulate model services examples page alerts charts docs-check install-check \
+	matrix kube image records fuzz coverage bench compare \
+	reference packages clean
+
+##@ Every day
+
+check: lint $(GOTESTSUM) ## run lint and the quick tests of every product package
+	@.ci/install redis
+	@$(GO_TEST) -short -p 3 ./proxy/internal/suite/scripted/... $(PRODUCT)
+
+test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (SHUFFLE=on)
+	@.ci/install rabbitmq redis compiler
+	@echo "==> building and testing; the first build takes a few minutes" >&2
+	@$(RACE_TEST) -short -p 3 $(QUICK)
+
+test-all: $(GOTESTSUM) ## run everything else that CI runs; needs root (LANES=2)
+	@.ci/test-all
+
+format: $(GOFUMPT) ## format the Go files
+	$(GOFUMPT) -w $(GO_FILES)
 
 demo: ## show a plain consumer and rabbitonce under failures (RABBITMQ_URL, REDIS_URL)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
@@ -41,18 +76,35 @@ servers: ## run RabbitMQ (5672, management 15672) and Redis (6379) until Ctrl-C
 	@go build -o .cache/bin/servers ./proxy/internal/cmd/servers
 	@exec .cache/bin/servers
 
-bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
-	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
-	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
-	@[[ ! instructions =~ ^($(SCENARIO))$$ ]] || .ci/install valgrind
-	@go build -o .cache/bin/bench ./proxy/internal/cmd/bench
-	@exec .cache/bin/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
-		$(if $(AGAINST),-against '$(abspath $(AGAINST))') $(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
+build: ## build the static binary ./rabbitonce
+	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
 
-test: ## test against real servers with -race, except suites with their own target
+help: ## list the targets
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Parts of make test-all
+
+lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck
+	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \
+	if [[ -n "$$unformatted" ]]; then printf 'not formatted (make format):\n%s\n' "$$unformatted" >&2; exit 1; fi
+	go vet ./...
+	$(STATICCHECK) ./...
+
+e2e: $(GOTESTSUM) ## test the built binary through crashes and outages (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
-	go test -race -count=1 -p 2 -timeout 40m $$(go list ./... | grep -vE '/internal/suite/(cluster|services|examples|faults|browser|docscheck|kube|image|install)$$') # -count=1: the cache does not see the binaries that tests build
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/suite/e2e
+
+contract: $(GOTESTSUM) ## test what the built binary promises to services and operators (TEST=regexp)
+	@.ci/install
+	@.ci/install databases
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/suite/contract
+
+test-rest: $(GOTESTSUM) ## test the kit, tools and databases, and what make test leaves out of its packages
+	@.ci/install
+	@.ci/install databases
+	@$(RACE_TEST) -p 2 $$(echo "$(REST)" | grep -v /dedup/advice$$)
+	@$(GO_TEST) ./dedup/advice # its full sample only computes, which the race detector makes ten times as slow
 
 no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; needs root
 	@.ci/install
@@ -60,32 +112,6 @@ no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; ne
 	@.ci/servers sid
 	RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
 		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/suite/e2e ./proxy/internal/kit/fakebroker
-
-services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
-	@.ci/install
-	@.ci/install services
-	go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
-
-page: ## test the status page in a browser; screenshots go to .cache/page
-	@.ci/install
-	@.ci/install browser
-	go test -count=1 -timeout 10m ./proxy/internal/suite/browser
-
-check: lint ## run lint and unit tests
-	@.ci/install rabbitmq redis
-	go test -short $(UNIT)
-
-docs-check: ## run the manual's commands, check its links and tables; needs root
-	@.ci/install rabbitmq redis php node curl clients
-	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
-	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
-	go test -count=1 -timeout 10m -v ./proxy/internal/suite/docscheck
-
-reference: ## update docs/configuration.md from the settings
-	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
-
-simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000)
-	go test -count=1 -timeout 5h ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED)
 	@.ci/install
@@ -95,15 +121,26 @@ mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
 	@.ci/install
 	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/suite/faults
 
-records: ## compare the Redis and memory stores on random histories (SEQUENCES=10000)
-	@.ci/install redis
-	go test -count=1 -timeout 60m -run 'TestRedisAndMemoryAgree|TestTheProtocolKeepsItsPromises' -v ./dedup -rapid.checks=$(SEQUENCES)
-
-matrix: ## test every supported server version; needs root (MATRIX_ONLY="4.3 quorum")
-	@.ci/matrix
+simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000)
+	go test -count=1 -timeout 5h ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
+
+services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
+	@.ci/install
+	@.ci/install services
+	go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
+
+examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
+	@.ci/install
+	@.ci/install examples
+	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
+
+page: ## test the status page in a browser; screenshots go to .cache/page
+	@.ci/install
+	@.ci/install browser
+	go test -count=1 -timeout 10m ./proxy/internal/suite/browser
 
 alerts: ## test the alert rules and dashboard queries
 	@.ci/install promtool
@@ -112,6 +149,21 @@ alerts: ## test the alert rules and dashboard queries
 charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
 
+docs-check: ## run the manual's commands, check its links and tables; needs root
+	@.ci/install rabbitmq redis php node curl clients
+	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
+	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
+	go test -count=1 -timeout 10m -v ./proxy/internal/suite/docscheck
+
+install-check: ## test go install and the packages; needs root
+	@.ci/install rabbitmq redis packages
+	go test -count=1 -timeout 20m ./proxy/internal/suite/install
+
+##@ Longer tests and measurements
+
+matrix: ## test every supported server version; needs root (MATRIX_ONLY="4.3 quorum")
+	@.ci/matrix
+
 kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
 	@.ci/kube '$(TEST)'
 
@@ -119,41 +171,42 @@ image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
 	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/suite/image
 
-examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
-	@.ci/install
-	@.ci/install examples
-	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
-
-compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPARE_RECORD=1)
-	@.ci/install rabbitmq redis postgres
-	@go build -o .cache/bin/compare ./proxy/internal/cmd/compare
-	@exec .cache/bin/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
-
-build: ## build the static binary ./rabbitonce
-	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
-
-packages: VERSION = $(shell sed -n 's/^version: //p' charts/rabbitonce/Chart.yaml)
-packages: build ## build .deb, .rpm and .tar.gz into dist
-	@.ci/package/build rabbitonce $(VERSION) $$(go env GOARCH) dist
-
-install-check: ## test go install and the packages; needs root
-	@.ci/install rabbitmq redis packages
-	go test -count=1 -timeout 20m ./proxy/internal/suite/install
-
-lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck
-	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \
-	if [[ -n "$$unformatted" ]]; then printf 'not formatted (make format):\n%s\n' "$$unformatted" >&2; exit 1; fi
-	go vet ./...
-	$(STATICCHECK) ./...
-
-format: $(GOFUMPT) ## format the Go files
-	$(GOFUMPT) -w $(GO_FILES)
+records: ## compare the Redis and memory stores on random histories (SEQUENCES=10000)
+	@.ci/install redis
+	go test -count=1 -timeout 60m -run 'TestRedisAndMemoryAgree|TestTheProtocolKeepsItsPromises' -v ./dedup -rapid.checks=$(SEQUENCES)
 
 fuzz: ## run each fuzz test (FUZZTIME=10s)
 	@grep -roH --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed 's/:func /:/' | while IFS=: read -r file name; do \
 		echo "$$(dirname "$$file") $$name"; \
 		go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) "$$(dirname "$$file")" </dev/null; \
 	done
+
+coverage: ## measure statement coverage of the product by test, test-rest, e2e and contract
+	@.ci/install
+	@.ci/install databases
+	@.ci/coverage ./proxy/internal/suite/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
+
+bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
+	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
+	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
+	@[[ ! instructions =~ ^($(SCENARIO))$$ ]] || .ci/install valgrind
+	@go build -o .cache/bin/bench ./proxy/internal/cmd/bench
+	@exec .cache/bin/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
+		$(if $(AGAINST),-against '$(abspath $(AGAINST))') $(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
+
+compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPARE_RECORD=1)
+	@.ci/install rabbitmq redis postgres
+	@go build -o .cache/bin/compare ./proxy/internal/cmd/compare
+	@exec .cache/bin/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
+
+##@ Maintenance
+
+reference: ## update docs/configuration.md from the settings
+	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
+
+packages: VERSION = $(shell sed -n 's/^version: //p' charts/rabbitonce/Chart.yaml)
+packages: build ## build .deb, .rpm and .tar.gz into dist
+	@.ci/package/build rabbitonce $(VERSION) $$(go env GOARCH) dist
 
 clean: ## remove build output and caches
 	rm -rf --one-file-system .cache dist rabbitonce
@@ -165,3 +218,7 @@ $(GOFUMPT):
 $(STATICCHECK):
 	@echo "==> building staticcheck $(STATICCHECK_VERSION)" >&2
 	@GOBIN=$(CURDIR)/$(@D) go install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+
+$(GOTESTSUM):
+	@echo "==> building gotestsum $(GOTESTSUM_VERSION)" >&2
+	@GOBIN=$(CURDIR)/$(@D) go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)

@@ -90,7 +90,7 @@ func (e usageError) Error() string { return e.problem }
 func printNext(out io.Writer, took time.Duration) {
 	_, _ = fmt.Fprintf(out, `
 The demo took %.0f s. What to do next:
-  make test            unit, conformance and end-to-end tests, against real servers
+  make test            the everyday tests, with each guarantee on real servers
   README.md            how to put rabbitonce in front of your service: four environment variables
   docs/guarantees.md   the guarantees, their limits, and unknown outcomes
 `, took.Seconds())
