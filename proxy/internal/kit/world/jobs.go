@@ -57,8 +57,14 @@ type Job struct {
 // Job waits for the n-th POST of an ID, from 1, and returns its job.
 func (w *World) Job(id string, n int) Job {
 	w.t.Helper()
+	return w.JobOf(w.AwaitRequest(id, n))
+}
+
+// AwaitRequest returns the n-th POST of an ID, from 1, within 10 ms of its arrival.
+func (w *World) AwaitRequest(id string, n int) Request {
+	w.t.Helper()
 	w.Await("a request of "+id, func() bool { return len(w.Requests(id)) >= n })
-	return w.JobOf(w.Requests(id)[n-1])
+	return w.Requests(id)[n-1]
 }
 
 // JobOf returns the job of a request.

@@ -100,15 +100,6 @@ func (s *stand) unanswered(answer <-chan string) {
 	}
 }
 
-// stillness waits until the queue has n messages that are ready, and no consumer.
-func (s *stand) stillness(n int) {
-	s.t.Helper()
-	s.eventually(fmt.Sprintf("%d messages are back and there is no consumer", n), func() (bool, error) {
-		ready, consumers, err := s.client.Depth(s.queue)
-		return ready == n && consumers == 0, errors.Join(err, fmt.Errorf("%d ready, %d consumers", ready, consumers))
-	})
-}
-
 // givenBack waits until the queue has n messages that are ready. A quorum queue counts a consumer that was cancelled for as long as it has deliveries that
 // are not settled.
 func (s *stand) givenBack(n int) {

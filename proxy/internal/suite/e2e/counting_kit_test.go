@@ -24,13 +24,6 @@ func (s *stand) byArgument(limit int) {
 	}))
 }
 
-func (s *stand) byPolicy(limit int) {
-	s.t.Helper()
-	s.move()
-	s.setPolicy(s.queue, map[string]any{"delivery-limit": limit, "dead-letter-exchange": "", "dead-letter-routing-key": s.watch()})
-	s.declare(s.queue)
-}
-
 // move gives the stand another queue, not declared yet, with its dead letters.
 func (s *stand) move() {
 	s.t.Helper()
@@ -88,25 +81,6 @@ func (s *stand) numbered(ids ...string) {
 			}
 		}
 		if len(entries) == 0 {
-			s.t.Errorf("no POST of %s", id)
-		}
-	}
-}
-
-// onceEach wants one success of each ID, the last of its POSTs, and attempts that are counted upwards whatever happened in between.
-func (s *stand) onceEach(ids ...string) {
-	s.t.Helper()
-	for _, id := range ids {
-		entries := s.service.Journal.ByKey(id)
-		last := 0
-		for i, e := range entries {
-			n, err := strconv.Atoi(e.Attempt)
-			if err != nil || n <= last || (e.Status/100 == 2) != (i == len(entries)-1) {
-				s.t.Errorf("POST %d of %d of %s says attempt %s after %d, and was answered %d", i+1, len(entries), id, e.Attempt, last, e.Status)
-			}
-			last = n
-		}
-		if last == 0 {
 			s.t.Errorf("no POST of %s", id)
 		}
 	}

@@ -23,10 +23,7 @@ var (
 	reportWords = []string{"working", "done", "fail", "reject", "defer"}
 )
 
-const (
-	jobsRunning = `rabbitonce_jobs{queue="{queue}"}`
-	jobsSilent  = `rabbitonce_job_seconds_count{outcome="silent",queue="{queue}"}`
-)
+const jobsRunning = `rabbitonce_jobs{queue="{queue}"}`
 
 // acceptJobs is a service with long work. The test sends its reports.
 func acceptJobs(r testkit.Received) testkit.Action {
@@ -71,13 +68,10 @@ func (r *replica) via(job string) string {
 }
 
 // tryReport sends a report, whose body quotes its URL, and returns the status.
-func (s *stand) tryReport(job, word string, header http.Header) int {
+func (s *stand) tryReport(job, word string) int {
 	s.t.Helper()
 	request, err := http.NewRequestWithContext(s.ctx, http.MethodPost, job+"/"+word, strings.NewReader("note for "+job))
 	s.must(err)
-	if header != nil {
-		request.Header = header
-	}
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
 	s.must(err)
 	s.closed(response.Body.Close())
@@ -89,7 +83,7 @@ func (s *stand) report(job, word string, want ...int) {
 	s.t.Helper()
 	var got int
 	s.eventually("report "+word+" is answered", func() (bool, error) {
-		got = s.tryReport(job, word, nil)
+		got = s.tryReport(job, word)
 		return got != http.StatusServiceUnavailable, nil
 	})
 	if !slices.Contains(want, got) {
@@ -133,16 +127,4 @@ func (s *stand) unflagged(id string, n int) {
 			s.t.Errorf("attempt %s of %s is flagged", e.Attempt, id)
 		}
 	}
-}
-
-// lookupsAnswer serves lookups with the status that answer returns for an ID, and returns the settings that use them.
-func (s *stand) lookupsAnswer(answer func(id string) int) env {
-	s.service.Other(func(w http.ResponseWriter, r *http.Request) {
-		if id := path.Base(r.URL.Path); strings.HasPrefix(id, "rabbitonce-") {
-			w.WriteHeader(http.StatusNotFound)
-		} else {
-			w.WriteHeader(answer(id))
-		}
-	})
-	return env{"FORWARD_ON_UNKNOWN": "lookup", "FORWARD_LOOKUP_URL": s.service.URL + "/jobs/{id}"}
 }

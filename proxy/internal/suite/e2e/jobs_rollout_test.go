@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -52,4 +54,22 @@ func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
 	for id, n := range map[string]int{"done": 1, "reject": 1, "fail": 2, "defer": 2} {
 		s.unflagged(id, n)
 	}
+}
+
+// startJobsAndPause starts a job for each word, and pauses before they fall silent, so that no claim takes over. A pause before
+// their messages are in the work queue could return them to the source queue, where they would count as duplicates.
+func (s *stand) startJobsAndPause() *replica {
+	s.t.Helper()
+	r := s.start(longWork, soonSilent, env{"FORWARD_SILENCE": "10s"})
+	s.publish(reportWords...)
+	r.waitSettled("parked", len(reportWords))
+	r.pauseAndWait()
+	return r
+}
+
+// shortenWorkQueueTTL uses a policy, because the lower of a policy's and the queue's own TTL applies.
+func (s *stand) shortenWorkQueueTTL(ttl time.Duration) {
+	s.t.Helper()
+	pattern := "^" + regexp.QuoteMeta(s.queue+".work") + "$"
+	s.ctl("set_policy", "--apply-to", "queues", s.queue, pattern, fmt.Sprintf(`{"message-ttl":%d}`, ttl.Milliseconds()))
 }

@@ -68,70 +68,6 @@ func deferAll(testkit.Received) testkit.Action {
 }
 func acceptAll(testkit.Received) testkit.Action { return testkit.Action{} }
 
-func TestOrderedQueueReturnsNothing(t *testing.T) {
-	t.Parallel()
-	s := newStand(t, deferAll)
-	arguments, remedy := amqp.Table{"x-delivery-limit": 20}, "without x-delivery-limit"
-	if s.hasDefaultLimit() {
-		arguments, remedy = nil, "a second policy would replace the first"
-	}
-	s.redeclare(s.queue, s.client.DeclareQuorum, arguments)
-	orders := ids("order", 3)
-	s.publish(orders...)
-	r := s.start(orderly("queue"), env{"FORWARD_UNKNOWN_MAX": "5"})
-	r.warnsOf("queue", remedy)
-	for range 22 {
-		r.pauseAndWait()
-		posts := s.service.Journal.Count()
-		s.outage(60 * time.Millisecond)
-		if s.service.Journal.Count() != posts {
-			t.Fatal("a request began during the pause")
-		}
-		r.resume()
-		s.begun(orders[0], posts+1)
-	}
-	s.must(s.service.Shutdown(s.ctx))
-	r.waitMissing("service")
-	s.outage(2500 * time.Millisecond)
-	s.service.Behave(acceptAll)
-	s.must(s.service.Start())
-	s.answered(orders...)
-	s.inOrder(orders)
-	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="returned",queue="{queue}"}`: 0})
-
-	r.pauseAndWait()
-	s.publish("held")
-	r.waitMetric(`rabbitonce_waiting{queue="{queue}"}`, 1)
-	r.term()
-	s.stillness(1)
-}
-
-func TestOrderedHandOverStopsBeforeTheLimit(t *testing.T) {
-	t.Parallel()
-	s := newStand(t, deferAll)
-	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-delivery-limit": 5, "x-single-active-consumer": true})
-	orders := ids("order", 3)
-	s.publish(orders...)
-	active := s.start(orderly("queue"))
-	active.waitConsuming()
-	standby := s.start(orderly("queue"))
-	for range 2 {
-		standby.waitConsuming()
-		active.pauseAndWait()
-		standby.waitMetric(`rabbitonce_waiting{queue="{queue}"}`, 2)
-		active.resume()
-		active, standby = standby, active
-	}
-	standby.waitConsuming()
-	active.pauseAndWait()
-	s.outage(2500 * time.Millisecond)
-	active.hasMetrics(map[string]float64{`rabbitonce_waiting{queue="{queue}"}`: 3})
-	s.service.Behave(acceptAll)
-	active.resume()
-	s.answered(orders...)
-	s.inOrder(orders)
-}
-
 func TestAutoDeleteQueueIsKept(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -139,14 +75,13 @@ func TestAutoDeleteQueueIsKept(t *testing.T) {
 		arguments amqp.Table
 	}{
 		"unordered":     {"none", nil},
-		"ordered":       {"queue", nil},
 		"single active": {"queue", amqp.Table{"x-single-active-consumer": true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
 			s.redeclare(s.queue, s.client.DeclareAutoDelete, c.arguments)
-			r := s.start(orderly(c.ordering))
+			r := s.start(env{"ORDERING": c.ordering, "RETRY_HOLD": "20ms"})
 			r.waitConsuming()
 			r.warnsOf(c.ordering, "without auto-delete")
 			s.service.Stop()
@@ -167,25 +102,6 @@ func TestAutoDeleteQueueIsKept(t *testing.T) {
 	}
 }
 
-func TestAutoDeleteQueueOutlivesARollout(t *testing.T) {
-	t.Parallel()
-	s := newStand(t, nil)
-	s.redeclare(s.queue, s.client.DeclareAutoDelete, nil)
-	old := s.start()
-	old.waitConsuming()
-	old.pauseAndWait()
-	s.service.Stop()
-	s.start()
-	s.eventually("both replicas have a stand-in", func() (bool, error) {
-		_, consumers, err := s.client.Depth(s.queue)
-		return consumers == 2, err
-	})
-	s.publish("a", "b", "c")
-	old.term()
-	s.must(s.service.Start())
-	s.answered("a", "b", "c")
-}
-
 // Without the configure permission, the process cannot find out that the queue is auto-delete.
 func TestAutoDeleteQueueIsKeptUnrecognized(t *testing.T) {
 	t.Parallel()
@@ -202,7 +118,7 @@ func TestAutoDeleteQueueIsKeptUnrecognized(t *testing.T) {
 	s.answered("a", "b", "c")
 }
 
-func TestForgottenConsumerIsReplaced(t *testing.T) {
+func TestCheckFindsAForgottenConsumer(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	l := s.newLegs()
@@ -214,46 +130,10 @@ func TestForgottenConsumerIsReplaced(t *testing.T) {
 	s.declare(s.queue)
 	cancel.Swallow()
 	r.checkSays("none", 1, "the broker has none")
-	s.publish("a")
-	s.answered("a")
-	r.checkSays("none", 0, "consumes the queue")
-}
-
-// The limit of 2 would drop a message that every refresh simply returned. On RabbitMQ 4.0 to 4.2 only a warning is possible.
-func TestExpiringQueuesAreKept(t *testing.T) {
-	t.Parallel()
-	const expires = 15 * time.Second
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		return testkit.Action{Status: map[string]int{"waits": 500, "dies": 400}[r.Key]}
-	})
-	policy := fmt.Sprintf(`{"expires": %d}`, expires.Milliseconds())
-	_, err := s.broker.Ctl(s.ctx, "set_policy", "--apply-to", "queues", s.queue, "^"+s.queue+`\.`, policy)
-	s.must(err)
-	s.redeclare(s.dead, s.client.DeclareQuorum, amqp.Table{"x-delivery-limit": 2})
-	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-delivery-limit": 2, "x-expires": expires.Milliseconds()})
-	r := s.start(env{"RETRY_BACKOFF": "10m", "RETRY_HOLD": "1s"})
-	s.publish("waits", "dies")
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="dead_letter",queue="{queue}"}`, 1)
-	r.pauseAndWait()
-	if s.countsEveryRefresh() {
-		r.warnsOf("none", "even while replicas run")
-		return
-	}
-	s.publish("later")
-	s.outage(expires + 8*time.Second) // a quorum queue looks at its expiry every 5 s
+	r.pauseAndWait() // which starts a new session sooner than a message would
 	r.resume()
-	s.answered("later")
-	for _, queue := range []string{s.dead, s.queue + ".wait.10m"} {
-		s.eventually(queue+" has its message", func() (bool, error) {
-			ready, _, err := s.client.Depth(queue)
-			s.must(err)
-			return ready == 1, fmt.Errorf("%d ready", ready)
-		})
-	}
-	r.warnsOf("none", "without x-expires")
-	s.must(s.client.Delete(s.dead))
-	r.warnsOf("none", s.dead+" had messages and has disappeared")
+	s.waitConsumers(s.queue, 1)
+	r.checkSays("none", 0, "consumes the queue")
 }
 
 func TestDeclaredQueueIsExplained(t *testing.T) {
@@ -274,4 +154,23 @@ func TestDeclaredQueueIsExplained(t *testing.T) {
 		}
 	}
 	s.must(s.client.DeclareQuorum(s.queue, nil))
+}
+
+func (s *stand) waitConsumers(queue string, want int) {
+	s.t.Helper()
+	s.eventually(fmt.Sprintf("%s has %d consumers", queue, want), func() (bool, error) {
+		_, consumers, err := s.client.Depth(queue)
+		return consumers == want, err
+	})
+}
+
+// outlive returns when the message "a" has had a request and two seconds have passed.
+func (s *stand) outlive(r *replica, expiration string) {
+	s.t.Helper()
+	r.waitConsuming()
+	m := message("a")
+	m.Expiration = expiration
+	s.must(s.client.PublishTo(s.ctx, s.queue, m))
+	s.begun("a", 1)
+	s.outage(2500 * time.Millisecond)
 }

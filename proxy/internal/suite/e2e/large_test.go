@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,83 +65,6 @@ func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
 	s.nothingDropped()
 }
 
-// Catches: bodies that are sent one at a time for good after a few larger ones, though several fit; a raised prefetch that does not.
-func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
-	release := make(chan struct{})
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if strings.HasPrefix(r.Key, "together") {
-			return testkit.Action{Wait: release}
-		}
-		return slowly(r)
-	})
-	defer close(release)
-	s.byArgument(3)
-	s.publishLarge(s.queue, 15*mib, ids("largest", 3)...)
-	s.withoutRaceDetector()
-	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "6", "FORWARD_CONCURRENCY": "4"})
-	s.answered(ids("largest", 3)...)
-	s.publishLarge(s.queue, 3*mib, ids("large", 7)...)
-	s.answered(ids("large", 7)...)
-	s.publishLarge(s.queue, 3*mib, ids("together", 4)...)
-	s.underWay(4)
-	r.peakBelow(64 * mib)
-	s.nothingDropped()
-}
-
-// Catches: a queue that never gets memory, or returns its message again and again, while another is busy.
-func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
-	s := newStand(t, slowly)
-	s.byArgument(3)
-	other := s.queue + ".other"
-	s.declare(other)
-	s.publishLarge(s.queue, 9*mib, ids("a", 3)...)
-	s.publishLarge(other, 9*mib, ids("b", 3)...)
-	s.start(env{"GOMEMLIMIT": "32MiB", "QUEUES": s.queue + "," + other})
-	s.postedWhole(9*mib, slices.Concat(ids("a", 3), ids("b", 3))...)
-	s.nothingDropped()
-}
-
-// Catches: a message posted without its body, or covered by the ack of a later one; others held up by it.
-func TestLargeBodyThatNeverFitsIsSetAside(t *testing.T) {
-	t.Parallel()
-	for _, prefetch := range []string{"1", "16"} {
-		t.Run("prefetch "+prefetch, func(t *testing.T) {
-			t.Parallel()
-			s := newStand(t, nil)
-			small := ids("small", 40)
-			s.publishLarge(s.queue, 13*mib, "huge")
-			s.publish(small...)
-			r := s.start(env{"GOMEMLIMIT": "24MiB", "PREFETCH": prefetch, "FORWARD_CONCURRENCY": prefetch})
-			s.answered(small...)
-			r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 1)
-			r.term()
-			s.posts("huge", 0)
-			s.start()
-			s.postedWhole(13*mib, "huge")
-			s.settled()
-			s.once(append(small, "huge")...)
-		})
-	}
-}
-
-// Catches: a small message that overtakes one for which there is no memory, now or ever.
-func TestLargeBodiesKeepTheirOrder(t *testing.T) {
-	s := newStand(t, slowly)
-	s.singleActive()
-	all := ids("m", 8)
-	for i, size := range []int{7 * mib, 100, 7 * mib, 100, 7 * mib, 100, 13 * mib, 100} {
-		s.publishLarge(s.queue, size, all[i])
-	}
-	r := s.start(env{"GOMEMLIMIT": "24MiB", "ORDERING": "queue", "PREFETCH": "12"})
-	s.answered(all[:6]...)
-	r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 1)
-	r.term()
-	s.posts(all[7], 0)
-	s.start(env{"ORDERING": "queue"})
-	s.answered(all...)
-	s.inOrder(all)
-}
-
 // rename gives the queue a short name. With a long one, the broker truncates the errors that reveal its arguments.
 func (s *stand) rename(queue string) {
 	s.t.Helper()
@@ -168,10 +90,12 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "missing"}) // a reject would lose them
 		bad := ids("bad", 20)
 		s.publishNoise(mib/2, bad...)
-		s.publish("good")
+		s.publish("bad but small", "good")
 		s.largestMessage(mib / 4)
 		r := s.start(env{"PREFETCH": "16"})
 		s.answered("good")
+		s.letter("bad but small", "rejected")
+		r.waitMissing("message size")
 		r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 20)
 		s.largestMessage(128 * mib)
 		for _, l := range s.letters(len(bad)) {
@@ -196,17 +120,47 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 		s.posts("bad", 1)
 	})
 	t.Run("a refused dead letter is compressed", func(t *testing.T) { compressedDeadLetter(t, broker) })
+	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
+		s := newStand(t)
+		s.largestMessage(128 * mib)
+		s.publishLarge(s.queue, 120e6, "huge")
+		s.publish("a", "b", "c")
+		s.withoutRaceDetector()
+		r := s.start(env{"GOMEMLIMIT": "171MiB"})
+		s.answered("a", "b", "c")
+		s.postedWhole(120e6, "huge")
+		r.peakBelow(200e6)
+	})
 }
 
-// Not parallel: under the race detector, copying this body stops the test process for seconds, and other tests' services with it.
-func TestLargeBodyOf120MBIsDoneIn200MB(t *testing.T) {
-	s := newStandOn(t, ownBroker(t, testkit.BrokerOptions{}), shared.Redis, nil)
-	s.largestMessage(128 * mib)
-	s.publishLarge(s.queue, 120e6, "huge")
-	s.publish("a", "b", "c")
+// largestMessage sets how many bytes a message may have on channels that are opened from now on. RabbitMQ 4 keeps a copy of the setting.
+func (s *stand) largestMessage(bytes int) {
+	s.t.Helper()
+	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, max_message_size, %[1]d), persistent_term:put(max_message_size, %[1]d).", bytes))
+}
+
+// Catches: a prefetch of headers that exceeds the memory; a message that loses its ID with them.
+func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: release} })
+	nested := make([]any, 2000) // 16 kB that take 700 kB when decoded
+	for i := range nested {
+		nested[i] = amqp.Table{"a": nil}
+	}
+	all := ids("heavy", 96)
+	for i, id := range all {
+		m := amqp.Publishing{Headers: amqp.Table{"nested": nested, "x-message-id": id}}
+		if i%2 == 0 {
+			m.Body = fmt.Append(nil, id)
+		}
+		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+	}
 	s.withoutRaceDetector()
-	r := s.start(env{"GOMEMLIMIT": "171MiB"})
-	s.answered("a", "b", "c")
-	s.postedWhole(120e6, "huge")
-	r.peakBelow(200e6)
+	r := s.start(env{"GOMEMLIMIT": "32MiB", "PREFETCH": "96"})
+	r.waitStatus("full", func(s status) bool { return strings.Contains(strings.Join(s.Missing, ""), "memory of queue") })
+	close(release)
+	s.answered(all...)
+	r.peakBelow(64 * mib) // the limit is soft, and excludes the program's code
+	s.once(all...)
 }

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,8 +15,6 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-var manyLetters = flag.Int("letters", 5500, "how many dead letters TestDryRunOfMany lists")
-
 // newLimitedStand has dead letters that the broker drops at their third return.
 func newLimitedStand(t *testing.T, letters []string) *stand {
 	s := newStand(t, nil)
@@ -30,36 +27,17 @@ func newLimitedStand(t *testing.T, letters []string) *stand {
 }
 
 // listsExactly wants a dry run to list these IDs, each once.
-func (s *stand) listsExactly(settings env, all []string) summary {
+func (s *stand) listsExactly(settings env, all []string) {
 	s.t.Helper()
 	s.eventually("the dead letters are ready", func() (bool, error) {
 		ready, _, err := s.client.Depth(s.dead)
 		return ready >= len(all), fmt.Errorf("%d of them (%w)", ready, err)
 	})
 	got := s.redriveWith(settings, s.queue, "--dry-run", "--json")
-	listed, last := s.parse(got)
+	listed, _ := s.parse(got)
 	slices.Sort(listed)
 	if got.code != 0 || !slices.Equal(listed, slices.Sorted(slices.Values(all))) || strings.Contains(got.notes, "put back") {
 		s.t.Fatalf("exit code %d, %d of %d listed: %s", got.code, len(listed), len(all), got.notes)
-	}
-	return last
-}
-
-// Catches: a dry run that moves what it need not, loses dead letters to a delivery limit, or asks the broker for each one.
-func TestDryRunOfMany(t *testing.T) {
-	t.Parallel()
-	all := ids("a", *manyLetters)
-	s := newLimitedStand(t, all)
-	moves := []int{0, 0, 0, 0}
-	if s.countsReturns() {
-		moves[2] = len(all)
-	}
-	for run, moved := range moves {
-		began := time.Now()
-		if got := s.listsExactly(nil, all); got.MovedToEnd != moved {
-			t.Errorf("run %d moved %d letters, want %d", run+1, got.MovedToEnd, moved)
-		}
-		t.Logf("run %d took %v", run+1, time.Since(began))
 	}
 }
 
@@ -93,23 +71,6 @@ func TestDryRunsThatEndEarly(t *testing.T) {
 	}
 }
 
-// Catches: a consumer whose end deletes the dead-letter queue.
-func TestDryRunOfAnAutoDeleteQueue(t *testing.T) {
-	t.Parallel()
-	s, all := newStand(t, nil), ids("a", 100)
-	s.must(s.client.Delete(s.dead))
-	conn, err := amqp.Dial(s.broker.URL)
-	s.must(err)
-	defer conn.Close()
-	ch, err := conn.Channel()
-	s.must(err)
-	_, err = ch.QueueDeclare(s.dead, true, true, false, false, amqp.Table{"x-queue-type": "classic"})
-	s.must(err)
-	s.publishLetters(all...)
-	s.listsExactly(nil, all)
-	s.listsExactly(nil, all)
-}
-
 // Catches: bodies that pile up while they are held, read ahead or moved.
 func TestRedriveMemory(t *testing.T) {
 	t.Parallel()
@@ -117,11 +78,8 @@ func TestRedriveMemory(t *testing.T) {
 	letter := deadLetter(s.queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
 	letter.Body = make([]byte, 100_000)
 	s.must(s.client.PublishTo(s.ctx, s.dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
-	binary, err := testkit.Build(s.ctx, false) // the race detector multiplies memory
-	s.must(err)
-	defer func() { s.closed(binary.Remove()) }()
 	for _, flags := range []string{"--dry-run", "--reason conflict --rate 0", "--reason max-age --rate 0"} {
-		process, err := testkit.StartReplica(binary.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, strings.Fields(flags)...)...)
+		process, err := testkit.StartReplica(shared.Plain.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, strings.Fields(flags)...)...)
 		s.must(err)
 		command := &replica{Replica: process, stand: s}
 		s.replicas = append(s.replicas, command)

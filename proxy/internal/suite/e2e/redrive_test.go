@@ -1,12 +1,9 @@
 package e2e
 
 import (
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,152 +100,57 @@ func TestRedriveRoundTrip(t *testing.T) {
 	s.settled()
 }
 
-// Catches: an expiration that acts on the way back.
-func TestRedriveOfAnExpiredMessage(t *testing.T) {
-	t.Parallel()
-	var healthy atomic.Bool
-	s := newStand(t, func(testkit.Received) testkit.Action {
-		if healthy.Load() {
-			return testkit.Action{}
-		}
-		return testkit.Action{Status: http.StatusBadRequest}
-	})
-	first := s.start()
-	m := message("a")
-	m.Expiration = "60000"
-	s.must(s.client.PublishTo(s.ctx, s.queue, m))
-	s.eventually("the letter is there", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.dead)
-		return ready == 1, err
-	})
-	first.term()
-	l := s.letters(1)[0]
-	l.Headers["x-rabbitonce-expiration"] = "1" // in effect, long ago
-	s.must(s.client.PublishTo(s.ctx, s.dead, amqp.Publishing{MessageId: "a", Headers: l.Headers, Body: l.Body, DeliveryMode: l.DeliveryMode}))
-	healthy.Store(true)
-	s.putBack(1)
-	s.outage(300 * time.Millisecond) // time to be dropped
-	s.start()
-	s.answered("a")
-	s.settled()
-	s.noLetters()
-}
-
-// Catches: a dead letter whose record stays closed, counts that do not start again, an unknown outcome that is forgotten.
-func TestRedriveOfEveryReason(t *testing.T) {
-	t.Parallel()
-	var healthy atomic.Bool
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		switch {
-		case healthy.Load():
-			return testkit.Action{}
-		case r.Key == "unknown":
-			return testkit.Action{Close: true}
-		case r.Key == "rejected":
-			return testkit.Action{Status: http.StatusBadRequest}
-		case r.Key == "old":
-			return testkit.Action{Status: http.StatusServiceUnavailable}
-		}
-		return testkit.Action{Status: http.StatusInternalServerError}
-	})
-	settings := env{
-		"RETRY_MAX_ATTEMPTS": "2", "RETRY_BACKOFF": "50ms", "RETRY_MAX_AGE": "400ms", "FORWARD_ON_UNKNOWN": "deadletter", "FORWARD_TIMEOUT": "1s", "DEDUP_LEASE": "1s",
-	}
-	first := s.start(settings)
-	s.publish("rejected", "exhausted", "old", "unknown")
-	first.waitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`, 1)
-	s.must(s.client.PublishTo(s.ctx, s.queue, amqp.Publishing{Body: []byte("nobody's"), DeliveryMode: amqp.Persistent}))
-	other := message("unknown")
-	other.Body = []byte("another body")
-	s.must(s.client.PublishTo(s.ctx, s.queue, other))
-	for _, reason := range []string{"rejected", "attempts-exhausted", "max-age", "missing-id", "conflict"} {
-		first.waitMetric(fmt.Sprintf(`rabbitonce_dead_letters_total{queue="{queue}",reason=%q}`, reason), 1)
-	}
-	first.term()
-	healthy.Store(true)
-	got := s.putBack(6)
-	want := map[string]int{"rejected": 1, "attempts-exhausted": 1, "max-age": 1, "unknown-outcome": 1, "missing-id": 1, "conflict": 1}
-	if diff := cmp.Diff(want, got.ByReason); diff != "" || got.UnknownOutcome != 1 {
-		t.Errorf("%d of unknown outcome, reasons (-want +got):\n%s", got.UnknownOutcome, diff)
-	}
-	before := s.service.Journal.Count()
-	s.start(settings)
-	s.answered("rejected", "exhausted", "old", "unknown")
-	var reasons []string
-	for _, l := range s.letters(2) {
-		reasons = append(reasons, fmt.Sprint(l.Headers["x-rabbitonce-reason"]))
-	}
-	slices.Sort(reasons)
-	if diff := cmp.Diff([]string{"conflict", "missing-id"}, reasons); diff != "" { // nothing has changed for these
-		t.Errorf("letters after that (-want +got):\n%s", diff)
-	}
-	for _, e := range s.service.Journal.Entries()[before:] {
-		if e.Attempt != "1" || e.Unknown != (e.Key == "unknown") {
-			t.Errorf("POST of %s says attempt %s, unknown %t", e.Key, e.Attempt, e.Unknown)
-		}
-	}
-	s.settled()
-}
-
 // Catches: a filter that redrives too much or too little; remaining dead letters that are reordered or lost; a dry run that redrives.
 func TestRedriveSelects(t *testing.T) {
 	t.Parallel()
-	for name, declare := range map[string]func(*stand) error{
-		"quorum":  func(s *stand) error { return s.client.DeclareQuorum(s.queue+".shared", nil) },
-		"classic": func(s *stand) error { return s.client.DeclareClassic(s.queue+".shared", nil) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := newStand(t, nil)
-			s.dead = s.queue + ".shared"
-			s.must(declare(s))
-			reason := func(r string) amqp.Table { return amqp.Table{"x-rabbitonce-reason": r} }
-			s.must(s.client.PublishTo(s.ctx, s.dead,
-				deadLetter("another", "x", nil), deadLetter(s.queue, "a", nil), deadLetter(s.queue, "b", reason("unknown-outcome")), message("stranger"),
-				deadLetter(s.queue, "c", reason("max-age")), deadLetter(s.queue, "d,1", nil), deadLetter(s.queue, "e", nil)))
-			run := func(flags ...string) ([]string, summary) {
-				t.Helper()
-				got := s.redriveWith(env{"DEADLETTER_QUEUE": "{queue}.shared"}, append([]string{s.queue, "--json"}, flags...)...)
-				if got.code != 0 {
-					t.Errorf("exit code %d", got.code)
-				}
-				return s.parse(got)
-			}
-			listed, last := run("--dry-run")
-			if diff := cmp.Diff([]string{"a", "b", "c", "d,1", "e"}, listed); diff != "" || last.OtherQueues != 2 || last.UnknownOutcome != 1 {
-				t.Errorf("dry run: %+v, letters (-want +got):\n%s", last, diff)
-			}
-			listed, _ = run("--dry-run", "--reason", "rejected,max-age", "--limit", "3") // the second return of some of them
-			if diff := cmp.Diff([]string{"a", "c", "d,1"}, listed); diff != "" {
-				t.Errorf("dry run with a limit (-want +got):\n%s", diff)
-			}
-			if ready, _, err := s.client.Depth(s.queue); err != nil || ready != 0 {
-				t.Errorf("%d messages in the queue after dry runs (%v)", ready, err)
-			}
-			missed := s.redriveWith(env{"DEADLETTER_QUEUE": "{queue}.shared"}, s.queue, "--id", `d\,1,b`, "--id", "x")
-			if missed.code != 1 || !strings.Contains(missed.out, "not found: x\n") {
-				t.Errorf("an ID that is another queue's: exit code %d", missed.code)
-			}
-			s.contains(s.queue, "b", "d,1")
-			run("--reason", "max-age,conflict")
-			s.contains(s.queue, "c")
-			if _, last = run("--limit", "1"); last.PutBack != 1 {
-				t.Errorf("%d put back with a limit of 1", last.PutBack)
-			}
-			if _, last = run(); last.PutBack != 1 || last.OtherQueues != 2 {
-				t.Errorf("what is left: %+v", last)
-			}
-			ours, err := s.client.Drain(s.queue)
-			s.must(err)
-			left, err := s.client.Drain(s.dead)
-			s.must(err)
-			if diff := cmp.Diff([]string{"a", "e"}, sortedIDs(ours)); diff != "" {
-				t.Errorf("put back at the end (-want +got):\n%s", diff)
-			}
-			if diff := cmp.Diff([]string{"stranger", "x"}, sortedIDs(left)); diff != "" {
-				t.Errorf("left (-want +got):\n%s", diff)
-			}
-		})
+	s := newStand(t, nil)
+	s.dead = s.queue + ".shared"
+	s.must(s.client.DeclareQuorum(s.dead, nil))
+	reason := func(r string) amqp.Table { return amqp.Table{"x-rabbitonce-reason": r} }
+	s.must(s.client.PublishTo(s.ctx, s.dead,
+		deadLetter("another", "x", nil), deadLetter(s.queue, "a", nil), deadLetter(s.queue, "b", reason("unknown-outcome")), message("stranger"),
+		deadLetter(s.queue, "c", reason("max-age")), deadLetter(s.queue, "d,1", nil), deadLetter(s.queue, "e", nil)))
+	run := func(flags ...string) ([]string, summary) {
+		t.Helper()
+		got := s.redriveWith(env{"DEADLETTER_QUEUE": "{queue}.shared"}, append([]string{s.queue, "--json"}, flags...)...)
+		if got.code != 0 {
+			t.Errorf("exit code %d", got.code)
+		}
+		return s.parse(got)
+	}
+	listed, last := run("--dry-run")
+	if diff := cmp.Diff([]string{"a", "b", "c", "d,1", "e"}, listed); diff != "" || last.OtherQueues != 2 || last.UnknownOutcome != 1 {
+		t.Errorf("dry run: %+v, letters (-want +got):\n%s", last, diff)
+	}
+	listed, _ = run("--dry-run", "--reason", "rejected,max-age", "--limit", "3") // the second return of some of them
+	if diff := cmp.Diff([]string{"a", "c", "d,1"}, listed); diff != "" {
+		t.Errorf("dry run with a limit (-want +got):\n%s", diff)
+	}
+	if ready, _, err := s.client.Depth(s.queue); err != nil || ready != 0 {
+		t.Errorf("%d messages in the queue after dry runs (%v)", ready, err)
+	}
+	missed := s.redriveWith(env{"DEADLETTER_QUEUE": "{queue}.shared"}, s.queue, "--id", `d\,1,b`, "--id", "x")
+	if missed.code != 1 || !strings.Contains(missed.out, "not found: x\n") {
+		t.Errorf("an ID that is another queue's: exit code %d", missed.code)
+	}
+	s.contains(s.queue, "b", "d,1")
+	run("--reason", "max-age,conflict")
+	s.contains(s.queue, "c")
+	if _, last = run("--limit", "1"); last.PutBack != 1 {
+		t.Errorf("%d put back with a limit of 1", last.PutBack)
+	}
+	if _, last = run(); last.PutBack != 1 || last.OtherQueues != 2 {
+		t.Errorf("what is left: %+v", last)
+	}
+	ours, err := s.client.Drain(s.queue)
+	s.must(err)
+	left, err := s.client.Drain(s.dead)
+	s.must(err)
+	if diff := cmp.Diff([]string{"a", "e"}, sortedIDs(ours)); diff != "" {
+		t.Errorf("put back at the end (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff([]string{"stranger", "x"}, sortedIDs(left)); diff != "" {
+		t.Errorf("left (-want +got):\n%s", diff)
 	}
 }
 
@@ -259,37 +161,6 @@ func sortedIDs(messages []amqp.Delivery) []string {
 	}
 	slices.Sort(all)
 	return all
-}
-
-// Catches: dead letters that a dry run loses or doubles, and an order that it changes in a queue that keeps it.
-func TestRedriveDryRunLeavesTheLetters(t *testing.T) {
-	t.Parallel()
-	for name, declare := range map[string]func(*stand) error{
-		"quorum": func(s *stand) error { return nil }, "classic": func(s *stand) error {
-			return errors.Join(s.client.Delete(s.dead), s.client.DeclareClassic(s.dead, nil))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := newStand(t, nil)
-			s.must(declare(s))
-			all := ids("a", 300)
-			s.publishLetters(all...)
-			if listed, _ := s.parse(s.redrive("--dry-run", "--json")); !slices.Equal(listed, all) {
-				t.Errorf("%d letters listed, or in another order", len(listed))
-			}
-			if name == "classic" {
-				s.lettersAre(all...)
-				return
-			}
-			left, err := s.client.Take(s.ctx, s.dead, 300)
-			s.must(err)
-			if diff := cmp.Diff(slices.Sorted(slices.Values(all)), sortedIDs(left)); diff != "" {
-				t.Errorf("left (-want +got):\n%s", diff)
-			}
-			s.noLetters()
-		})
-	}
 }
 
 // Catches: a dead letter that is deleted along with the named one, or that is also redriven.

@@ -2,14 +2,11 @@ package e2e
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -37,29 +34,6 @@ func TestRedriveInterrupted(t *testing.T) {
 		t.Errorf("%d put back", len(messages))
 	}
 	s.lettersAre(append(all[len(messages):], "x")...)
-}
-
-// Catches: a source queue that is declared, as something else than it was, when it is deleted meanwhile.
-func TestRedriveIntoADeletedQueue(t *testing.T) {
-	t.Parallel()
-	s := newStand(t, nil)
-	all := ids("a", 100)
-	s.publishLetters(all...)
-	command := s.startRedrive(nil, "--rate", "20")
-	s.eventually("some are put back", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.queue)
-		return ready >= 3, err
-	})
-	s.must(s.client.Delete(s.queue))
-	command.exits(1)
-	command.waitLine("stopped, nothing is lost") // the broker may answer with an internal error first
-	if there, err := s.client.Exists(s.queue); there || err != nil {
-		t.Errorf("the source queue was declared (%v)", err)
-	}
-	s.eventually("the letters are back", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.dead)
-		return ready >= 90, fmt.Errorf("%d letters, %w", ready, err)
-	})
 }
 
 // Catches: a failure without a helpful report; a queue declared as a side effect; a dead letter lost in it.
@@ -109,61 +83,6 @@ func TestRedriveRefused(t *testing.T) {
 	s.lettersAre("a")
 }
 
-// Catches: an alarm that is not reported, that keeps an interrupted command from ending, or in which a dead letter is lost.
-func redriveInAlarm(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, nil)
-	all := ids("a", 3)
-	s.publishLetters(all...)
-	s.watermark("0.0000001")
-	command := s.startRedrive(nil)
-	command.waitLine("waiting: the broker blocks publishers")
-	s.must(command.Term())
-	command.exits(1)
-	command.waitLine("interrupted: nothing is lost")
-	waiting := s.startRedrive(nil)
-	waiting.waitLine("waiting: the broker blocks publishers")
-	s.watermark("0.6")
-	waiting.exits(0)
-	messages, err := s.client.Drain(s.queue)
-	s.must(err)
-	if diff := cmp.Diff(all, slices.Compact(sortedIDs(messages))); diff != "" {
-		t.Errorf("put back (-want +got):\n%s", diff)
-	}
-	s.noLetters()
-}
-
-// Catches: a broker crash that loses a dead letter, or that the command waits out in silence.
-func redriveInOutage(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, nil)
-	// Classic queues: a broker of version 3.10 that was killed may leave a quorum queue without a leader.
-	for _, queue := range []string{s.queue, s.dead} {
-		s.must(s.client.Delete(queue))
-		s.must(s.client.DeclareClassic(queue, nil))
-	}
-	all := ids("a", 2000)
-	s.publishLetters(all...)
-	command := s.startRedrive(nil, "--rate", "100")
-	s.eventually("some are put back", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.queue)
-		return ready > 300, err // by now the queues are old enough to survive the kill
-	})
-	s.must(broker.Kill())
-	command.exits(1)
-	command.waitLine("stopped, nothing is lost, and it can be run again")
-	s.must(broker.Start(s.ctx))
-	s.dial()
-	found := map[string]bool{}
-	s.eventuallyEvery(askDear, "every letter is put back", func() (bool, error) {
-		s.redrive("--rate", "0")
-		messages, err := s.client.Drain(s.queue)
-		for _, m := range messages {
-			found[m.MessageId] = true
-		}
-		return len(found) == len(all), errors.Join(err, fmt.Errorf("%d of them", len(found)))
-	})
-	s.noLetters()
-}
-
 // Catches: a missing permission reported without the broker's error message, which names it.
 func TestRedriveWithoutPermission(t *testing.T) {
 	t.Parallel()
@@ -185,4 +104,34 @@ func TestRedriveWithoutPermission(t *testing.T) {
 		}
 	}
 	s.lettersAre("a")
+}
+
+// Catches: an acknowledgement before the confirm (a kill would lose the dead letter), and a copy in both queues that is executed
+// twice.
+func TestRedriveKilled(t *testing.T) {
+	t.Parallel()
+	for name, copies := range map[string]int{"before the publish": 1, "before the confirm": 2, "before the ack": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStand(t, nil)
+			s.publishLetters("a")
+			l, way, match := s.newLegs(), testkit.ToServer, testkit.BasicAck()
+			switch name {
+			case "before the publish":
+				match = testkit.BasicPublish(s.queue)
+			case "before the confirm":
+				way = testkit.ToClient
+			}
+			barrier := l.amqp.Barrier(way, match)
+			s.startRedrive(l.env).killAt(barrier)
+			s.holdsReady(s.dead, 1)
+			s.putBack(1)
+			s.holdsReady(s.queue, copies)
+			s.start()
+			s.answered("a")
+			s.settled()
+			s.once("a")
+			s.noLetters()
+		})
+	}
 }

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -14,7 +13,6 @@ var databases testkit.Databases
 type tableStand struct {
 	*stand
 	inbox testkit.Inbox
-	leg   *testkit.FaultProxy // from the replicas to the database
 	env   env
 }
 
@@ -23,24 +21,8 @@ func newTableStand(t *testing.T, dialect testkit.Dialect, behaviour testkit.Beha
 	inbox, err := databases.NewInbox(t.Context(), dialect)
 	s := &tableStand{stand: newStand(t, behaviour), inbox: inbox}
 	s.must(err)
-	s.leg, err = testkit.NewFaultProxy(inbox.Addr, testkit.Raw)
-	s.must(err)
-	t.Cleanup(func() { s.closed(s.leg.Close()) })
-	s.env = env{
-		"FORWARD_ON_UNKNOWN": "table", "FORWARD_TABLE_URL": inbox.ReaderURL(s.leg.Addr), "FORWARD_UNKNOWN_MAX": "0",
-		"FORWARD_TIMEOUT": "2s", "RETRY_BACKOFF": "100ms",
-	}
+	s.env = env{"FORWARD_ON_UNKNOWN": "table", "FORWARD_TABLE_URL": inbox.ReaderURL(inbox.Addr), "FORWARD_UNKNOWN_MAX": "0"}
 	return s
-}
-
-// breakFirst leaves the first outcome of each message unknown, and answers later requests so.
-func breakFirst(later testkit.Action) testkit.Behaviour {
-	return func(r testkit.Received) testkit.Action {
-		if r.Number == 1 {
-			return testkit.Action{Close: true}
-		}
-		return later
-	}
 }
 
 func (s *tableStand) sql(statements string) {
@@ -58,17 +40,4 @@ func (s *tableStand) openKey(key string) (end func(statement string)) {
 	s.t.Cleanup(session.Close)
 	s.must(session.Exec(s.ctx, "BEGIN;"+testkit.InsertKey(key, s.queue)))
 	return func(statement string) { s.must(session.Exec(s.ctx, statement)) }
-}
-
-func (s *tableStand) databaseDown() {
-	s.leg.Refuse()
-	s.leg.Cut()
-}
-
-func tableFindings(finding string) string {
-	return fmt.Sprintf(`rabbitonce_table_findings_total{finding=%q,queue="{queue}"}`, finding)
-}
-
-func tableWaiting(why string) string {
-	return fmt.Sprintf(`rabbitonce_table_waiting{queue="{queue}",why=%q}`, why)
 }

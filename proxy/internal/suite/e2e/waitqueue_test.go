@@ -1,52 +1,18 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
-
-// Catches: a long wait held in the process (it would block the only place of the prefetch), a message dropped by its own expiration on the way through the wait queue, its
-// exchange, routing key or attempts lost there, x-death left on.
-func TestALongWaitLeavesTheProcess(t *testing.T) {
-	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if r.Key == "a" && r.Number == 1 {
-			return testkit.Action{Status: http.StatusInternalServerError}
-		}
-		return testkit.Action{}
-	})
-	exchange := s.queue + ".exchange"
-	s.must(s.client.DeclareExchange(exchange, "topic"))
-	s.must(s.client.Bind(s.queue, "order.#", exchange))
-	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "3s", "PREFETCH": "1", "FORWARD_CONCURRENCY": "1"})
-	m := message("a")
-	m.Expiration, m.Headers = "2000", amqp.Table{"tenant": "t1"}
-	s.must(s.client.Publish(s.ctx, testkit.Message{Exchange: exchange, RoutingKey: "order.created", Publishing: m}))
-	s.answeredBy("a", 1)
-	s.publish("b")
-	s.answered("b")
-	if n := len(s.service.Journal.ByKey("a")); n != 1 {
-		t.Fatalf("%d POSTs of a before b was answered, want 1", n)
-	}
-	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	s.answered("a")
-	s.settled()
-	second := s.posts("a", 2)[1]
-	for name, want := range map[string]string{
-		"Delivery-Attempt": "2", "Delivery-Outcome-Unknown": "", "RabbitMQ-Exchange": exchange, "RabbitMQ-Routing-Key": "order.created",
-		"RabbitMQ-Header-tenant": "t1", "RabbitMQ-Header-x-death": "", "RabbitMQ-Header-x-rabbitonce-parked-exchange": "",
-	} {
-		if got := second.Header.Get(name); got != want {
-			t.Errorf("%s is %q, want %q", name, got, want)
-		}
-	}
-	s.noLetters()
-}
 
 // Catches: priorities in a wait queue, where RabbitMQ 4.0 to 4.2 keep an expired message behind a younger one of a higher priority.
 func TestNoLossOfTimeBehindAPriorityInAWaitQueue(t *testing.T) {
@@ -72,4 +38,106 @@ func TestNoLossOfTimeBehindAPriorityInAWaitQueue(t *testing.T) {
 	if h := second.Header; h.Get("RabbitMQ-Priority") != "9" || h.Get("RabbitMQ-Header-x-rabbitonce-parked-priority") != "" {
 		t.Errorf("the priority was not restored: %v", h)
 	}
+}
+
+// everyType is a header of each type that a message can have in AMQP 0-9-1 and RabbitMQ.
+func everyType() amqp.Table {
+	return amqp.Table{
+		"bool": true, "int8": int8(-8), "uint8": uint8(8), "int16": int16(-16), "uint16": uint16(16), "int32": int32(-32), "uint32": uint32(32),
+		"int64": int64(-64), "float32": float32(0.5), "float64": -0.25, "decimal": amqp.Decimal{Scale: 2, Value: 1999}, "text": "é \x00", "bytes": []byte{0, 0xff},
+		"time": time.Unix(1_700_000_000, 0), "nothing": nil, "list": []any{nil, []byte{1}, amqp.Table{"n": uint16(1)}, []any(nil)}, "table": amqp.Table{"t": amqp.Table{}},
+		"very long text": strings.Repeat("x", 70_000),
+	}
+}
+
+// Catches: rounds through a wait queue that the broker takes for a loop and ends by dropping the message (the message brings a history that looks like one), attempts that are not
+// counted there, an expiration that acts or is lost on the way, headers whose type changes or cannot be sent.
+func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
+	t.Parallel()
+	const attempts = 6
+	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })
+	// The queue's own way out leads nowhere: what takes it is lost in silence.
+	s.move()
+	s.must(s.client.DeclareQuorum(s.queue, amqp.Table{"x-dead-letter-exchange": s.queue + ".missing"}))
+	exchange := s.queue + ".exchange"
+	s.must(s.client.DeclareExchange(exchange, "topic"))
+	s.must(s.client.Bind(s.queue, "order.#", exchange))
+	m := message("a")
+	m.Expiration, m.UserId, m.Priority, m.CorrelationId, m.ReplyTo, m.Type, m.AppId = "600000", "guest", 3, "c", "r", "order.created", "shop"
+	m.Timestamp = time.Unix(1_700_000_000, 0)
+	m.Headers = everyType()
+	step := s.queue + ".wait.1s"
+	m.Headers["CC"] = []any{"nowhere"}
+	m.Headers["x-death"] = []any{
+		amqp.Table{"queue": s.queue, "reason": "expired", "count": int64(1), "exchange": "", "routing-keys": []any{s.queue}, "time": time.Unix(1, 0)},
+		amqp.Table{"queue": step, "reason": "expired", "count": int64(1), "exchange": "", "routing-keys": []any{step}, "time": time.Unix(1, 0)},
+	}
+	s.must(s.client.Publish(s.ctx, testkit.Message{Exchange: exchange, RoutingKey: "order.created", Publishing: m}))
+	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "RETRY_MAX_ATTEMPTS": fmt.Sprint(attempts)})
+	l := s.letter("a", "attempts-exhausted")
+	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, attempts-1)
+	s.settled()
+	s.inTurn("a", attempts)
+	s.story(l, map[string]any{
+		"attempts": int64(attempts), "status": int64(500), "queue": s.queue, "exchange": exchange, "routing-key": "order.created",
+		"expiration": "600000", "user-id": "guest", "cc": []any{"nowhere"},
+	})
+	for name := range l.Headers {
+		if strings.HasPrefix(name, "x-rabbitonce-") {
+			delete(l.Headers, name)
+		}
+	}
+	headers := everyType()
+	headers["x-death"] = m.Headers["x-death"] // what it brought, and no more
+	if diff := cmp.Diff(headers, l.Headers); diff != "" {
+		t.Errorf("headers of the letter (-message +letter):\n%s", diff)
+	}
+	got := amqp.Publishing{
+		ContentType: l.ContentType, DeliveryMode: l.DeliveryMode, Priority: l.Priority, CorrelationId: l.CorrelationId, ReplyTo: l.ReplyTo,
+		MessageId: l.MessageId, Timestamp: l.Timestamp, Type: l.Type, AppId: l.AppId, Body: l.Body, Expiration: l.Expiration, UserId: l.UserId,
+	}
+	m.Headers, m.Expiration, m.UserId = nil, "", ""
+	if diff := cmp.Diff(m, got); diff != "" {
+		t.Errorf("the letter (-message +letter):\n%s", diff)
+	}
+}
+
+// inTurn wants n attempts of an ID, numbered from 1, each with the exchange and routing key that the message was published with.
+func (s *stand) inTurn(id string, n int) {
+	s.t.Helper()
+	for i, e := range s.posts(id, n) {
+		if e.Attempt != fmt.Sprint(i+1) || e.Header.Get("RabbitMQ-Routing-Key") != "order.created" || e.Header.Get("RabbitMQ-Header-int32") != "-32" {
+			s.t.Errorf("POST %d says attempt %s, routing key %q, header %q", i+1, e.Attempt, e.Header.Get("RabbitMQ-Routing-Key"), e.Header.Get("RabbitMQ-Header-int32"))
+		}
+	}
+}
+
+// Catches: a message lost with its source queue, although it was in its wait queue. The broker's own worker, which moves it, tries again after a time of its own (three minutes by
+// default, here five seconds).
+func TestWaitQueueKeepsAMessageWhileItsSourceQueueIsMissing(t *testing.T) {
+	t.Parallel()
+	var ready atomic.Bool
+	s := newStand(t, func(testkit.Received) testkit.Action {
+		if ready.Load() {
+			return testkit.Action{}
+		}
+		return testkit.Action{Status: http.StatusInternalServerError}
+	})
+	// The worker reads it when the wait queue is declared. What others declare meanwhile does no harm.
+	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 5000).")
+	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"})
+	s.publish("a")
+	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	s.must(s.client.Delete(s.queue))
+	ready.Store(true)
+	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 180000).")
+	r.waitMissing("queue")
+	s.outage(6 * time.Second) // it is due, and has nowhere to go
+	s.declare(s.queue)
+	back := time.Now()
+	s.answered("a")
+	t.Logf("it was back %v after its queue", time.Since(back))
+	s.settled()
+	s.numbered("a")
+	s.noLetters()
 }

@@ -193,8 +193,9 @@ func TestLargeMessagesThatWaitMakeRoom(t *testing.T) {
 				if name == "paused" {
 					r.WantAdmin("POST /queues/orders/pause", 200)
 				}
-				w.Until(8 * time.Second)
-				awaitRequest(w, "large")
+				if w.Until(9 * time.Second); len(w.Requests("large")) == 0 {
+					t.Fatal("the other queue's message still waits")
+				}
 				w.WantDuration("the other queue's request", w.Requests("large")[0].At.Sub(w.Began), c.want)
 				r.SetPaused(false)
 				finishCrowd(w, c.ordering, held)

@@ -36,11 +36,6 @@ func wantInOrder(w *world.World, ids []string) {
 	w.Want("the order", slices.Compact(order), ids)
 }
 
-// awaitRequest returns while the first request of an ID is in flight.
-func awaitRequest(w *world.World, id string) {
-	w.Await("a request of "+id, func() bool { return len(w.Requests(id)) > 0 })
-}
-
 // troubledService takes 100 ms. It fails some messages twice, defers some, rejects order-10, and leaves the outcome of order-16 unknown.
 func troubledService(r world.Request) world.Reply {
 	reply := world.Reply{Delay: 100 * time.Millisecond, Drop: r.ID == "order-16" && r.Earlier == 0}
@@ -75,15 +70,15 @@ func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 					}
 				}
 				first := w.Start("first")
-				awaitRequest(w, "order-12")
+				w.AwaitRequest("order-12", 1)
 				first.Terminate()
 				first.Wait()
 				second := w.Start("second")
-				awaitRequest(w, "order-25")
+				w.AwaitRequest("order-25", 1)
 				second.Kill()
 				w.Start("third")
 				for _, id := range []string{"order-35", "order-43", "order-51"} {
-					awaitRequest(w, id)
+					w.AwaitRequest(id, 1)
 					if id == "order-43" {
 						time.Sleep(time.Second / 2) // it waits for its next attempt
 					}
@@ -114,11 +109,11 @@ func TestOrderSurvivesChangesOfTheActiveReplica(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 				publishKeyed(w, 40, keys)
-				awaitRequest(w, "order-8")
+				w.AwaitRequest("order-8", 1)
 				replicas[0].Terminate()
-				awaitRequest(w, "order-20")
+				w.AwaitRequest("order-20", 1)
 				replicas[1].Kill()
-				awaitRequest(w, "order-30")
+				w.AwaitRequest("order-30", 1)
 				cutFromBroker(w, "third") // its request continues while the fourth has the message
 				time.Sleep(2 * time.Minute)
 				for _, key := range keys {
@@ -180,7 +175,7 @@ func TestOrderSurvivesAReplicaThatIsCutOffWithoutNotice(t *testing.T) {
 		second := w.Start("second")
 		orders := world.IDs("order", 30)
 		w.Publish(orders...)
-		awaitRequest(w, "order-5")
+		w.AwaitRequest("order-5", 1)
 		for _, leg := range w.Net.Legs("first", world.BrokerAddress) {
 			leg.Lose()
 		}
@@ -202,11 +197,11 @@ func TestOrderedQueueIsHandedOverWhenItsServiceStops(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		orders := world.IDs("order", 30)
 		w.Publish(orders...)
-		awaitRequest(w, "order-5")
+		w.AwaitRequest("order-5", 1)
 		w.Net.Refuse("other:8080", true)
 		time.Sleep(time.Minute)
 		first.WantState("waiting", "service")
-		next := w.Requests("order-6")[0]
+		next := w.AwaitRequest("order-6", 1)
 		w.Want("the replicas of order-5 and order-6", w.Requests("order-5")[0].Replica+" "+next.Replica, "first second")
 		w.WantDuration("the hand-over", next.At.Sub(w.Began), "6.8s..8s")
 		wantInOrder(w, orders)
@@ -270,7 +265,7 @@ func TestOrderedQueueReturnsNothingInPausesAndOutages(t *testing.T) {
 				time.Sleep(time.Minute)
 				wantInOrder(w, []string{"a", "b", "c"})
 				w.WantDone("a", "b", "c")
-				w.Want("the delivery count", w.Requests("c")[0].Header.Get("RabbitMQ-Header-X-Delivery-Count"), "")
+				w.Want("the delivery count", w.AwaitRequest("c", 1).Header.Get("RabbitMQ-Header-X-Delivery-Count"), "")
 				r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
 
 				r.SetPaused(true)

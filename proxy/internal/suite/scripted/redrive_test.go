@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"context"
 	"io"
 	"slices"
 	"strings"
@@ -97,11 +98,8 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
 		all := fillDeadLetterQueue(w, 500)
-		cfg, notes := w.Config("operator"), new(strings.Builder)
-		run, _ := redrive.Prepare(cfg.Queues[0], &redrive.Options{Rate: 50, Limit: 101}, answer.Syntax{})
-		w.Want("the error", run.Run(t.Context(), cfg, &redrive.Output{Out: io.Discard, Notes: notes}), nil)
+		w.WantText("the progress", redriveForAMinute(t, w, redrive.Options{Rate: 50, Limit: 101}), " put back, ")
 		w.WantDuration("the run", w.Elapsed(), "2s")
-		w.WantText("the progress", notes.String(), " put back, ")
 		w.Want("the queue", queuedIDs(w, world.Queue), all[:101])
 
 		var both sync.WaitGroup
@@ -114,16 +112,41 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 	})
 }
 
-func TestRedriveStopsWhenItsQueueIsDeleted(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		w.Declare(world.DeadLetterQueue, nil)
-		all := fillDeadLetterQueue(w, 10)
-		time.AfterFunc(2500*time.Millisecond, func() { w.Broker.Delete(world.Queue) })
-		report, _ := w.Redrive(redrive.Options{Rate: 1})
-		w.WantText("the error", report.Error, "stopped, nothing is lost")
-		w.Want("queues", w.Broker.Queues(), []string{world.DeadLetterQueue})
-		w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), all[3:])
-	})
+func TestRedriveStopsAtTroubleAndLosesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		trouble func(*fakebroker.Broker)
+		words   []string
+	}{
+		"deleted queue": {func(b *fakebroker.Broker) { b.Delete(world.Queue) }, []string{"stopped, nothing is lost"}},
+		"killed broker": {func(b *fakebroker.Broker) { b.Kill(fakebroker.Damage{}) }, []string{"stopped, nothing is lost, and it can be run again"}},
+		"alarm":         {func(b *fakebroker.Broker) { b.SetAlarm(true) }, []string{"waiting: the broker blocks publishers", "interrupted: nothing is lost"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+				w.Declare(world.DeadLetterQueue, nil)
+				all := fillDeadLetterQueue(w, 10)
+				time.AfterFunc(2500*time.Millisecond, func() { c.trouble(w.Broker) })
+				w.WantText("the output", redriveForAMinute(t, w, redrive.Options{Rate: 1}), c.words...)
+				w.Broker.Start()
+				time.Sleep(time.Second)
+				w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), all[3:])
+				w.Want("the queue exists", slices.Contains(w.Broker.Queues(), world.Queue), name != "deleted queue")
+				w.Declare(world.Queue, nil)
+				time.AfterFunc(time.Minute, func() { w.Broker.SetAlarm(false) })
+				wantPutBack(w, 7, redrive.Options{}) // it waits for the end of an alarm
+			})
+		})
+	}
+}
+
+// redriveForAMinute interrupts a redrive after that time, and returns its notes and its error.
+func redriveForAMinute(t *testing.T, w *world.World, options redrive.Options) string {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cfg, notes := w.Config("operator"), new(strings.Builder)
+	run, _ := redrive.Prepare(cfg.Queues[0], &options, answer.Syntax{})
+	_ = run.Run(ctx, cfg, &redrive.Output{Out: io.Discard, Notes: notes})
+	return notes.String() + run.Report.Error
 }
 
 // A quorum queue drops these dead letters at their third return, so the third run that skips them moves them instead.

@@ -218,14 +218,14 @@ func TestRedrivenMessageWithoutAnAnswerReachesMaxAge(t *testing.T) {
 				w.Until(5 * time.Minute)
 				first.Kill()
 				wantPutBack(w, 1, redrive.Options{})
-				r := w.Start("second", "FORWARD_ON_UNKNOWN="+policy, "FORWARD_LOOKUP_URL="+world.LookupURL, "RETRY_MAX_AGE=5m", "RETRY_BACKOFF=30s")
+				w.Start("second", "FORWARD_ON_UNKNOWN="+policy, "FORWARD_LOOKUP_URL="+world.LookupURL, "RETRY_MAX_AGE=5m", "RETRY_BACKOFF=30s")
 				w.Until(10 * time.Minute)
 				w.WantDeadLetters()
 				w.Until(11 * time.Minute)
 				w.WantDeadLetters("a unknown-outcome")
 				w.Want("requests", len(w.Requests()), 1)
 				if policy == "table" {
-					r.WantMetric(`rabbitonce_table_waiting{why="transaction"}`, 1) // one watch, until its next look is overdue
+					w.Want("one watch lasts until it is logged", len(w.Logged("an open transaction")) > 0, true)
 				}
 			})
 		})

@@ -1,10 +1,14 @@
 package e2e
 
 import (
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // Not about the program but about what it relies on: what is unsettled when its channel closes comes back in its order, before all that follows, to a
@@ -60,4 +64,31 @@ func (s *stand) holdAndClose(connection *amqp.Connection, queue string, prefetch
 		got = append(got, d.MessageId)
 	}
 	return got
+}
+
+// Catches: a single active consumer that the broker replaces before the last one's messages are back.
+func TestOrderOverReplicas(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, func(r testkit.Received) testkit.Action {
+		if strings.HasSuffix(r.Key, "3") && r.Number == 1 {
+			return testkit.Action{Status: http.StatusInternalServerError}
+		}
+		return testkit.Action{Delay: brief}
+	})
+	s.singleActive()
+	settings, l := env{"ORDERING": "queue", "RETRY_BACKOFF": "30ms", "RETRY_HOLD": "20ms", "PREFETCH": "12"}, s.newLegs()
+	first := s.start(settings)
+	first.waitConsuming()
+	s.start(settings, l.env).waitConsuming()
+	orders := ids("order", 120)
+	s.publish(orders[:60]...)
+	s.begun("order-20", 1)
+	first.term()
+	s.start(settings).waitConsuming()
+	s.publish(orders[60:]...)
+	s.begun("order-80", 1)
+	l.amqp.Reset()
+	s.answered(orders...)
+	s.settled()
+	s.inOrder(orders)
 }

@@ -58,13 +58,6 @@ func part(list []string, place int) []string {
 	return list[min(len(list), max(0, place-3)):min(len(list), place+5)]
 }
 
-// keyed is a message with an ordering key.
-func keyed(id, key string) amqp.Publishing {
-	m := message(id)
-	m.Headers = amqp.Table{"customer": key}
-	return m
-}
-
 // without returns the list without some of its entries.
 func without(list []string, some ...string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(e string) bool { return slices.Contains(some, e) })

@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"regexp"
+	"testing"
+
+	"rabbitonce/proxy/internal/kit/testkit"
+)
+
+// Catches: a report that Redis's scripts or SIDECAR_ADDR treat otherwise than their simulations do.
+func TestJobsReport(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, acceptFirst)
+	r := s.start(longWork, env{"FORWARD_SILENCE": "5m"})
+	s.publish(reportWords...)
+	r.waitSettled("parked", 5)
+	for _, word := range reportWords {
+		s.report(s.job(word, 1), word, 204)
+	}
+	s.report(s.job("working", 1), "done", 204)
+	r.waitSettled("done", 4)
+	s.letter("reject", "rejected")
+	s.jobsSettled(r)
+	for id, n := range map[string]int{"working": 1, "done": 1, "reject": 1, "fail": 2, "defer": 2} {
+		s.unflagged(id, n)
+	}
+}
+
+// Catches: a second job beside the first, and an ack before the copy.
+func TestJobsSurviveAKill(t *testing.T) {
+	t.Parallel()
+	for name, kill := range map[string]func(*stand, legs, *replica){
+		"before the answer": func(s *stand, _ legs, r *replica) {
+			s.service.Behave(func(r testkit.Received) testkit.Action { return testkit.Action{Hang: r.Number == 1} })
+			s.publish("a")
+			s.begun("a", 1)
+			r.kill()
+		},
+		"before the copy": func(s *stand, l legs, r *replica) {
+			copying := l.amqp.Barrier(testkit.ToServer, testkit.BasicPublish(s.queue+".work"))
+			s.publish("a")
+			r.killAt(copying)
+		},
+		"before the ack": func(s *stand, l legs, r *replica) {
+			ack := l.amqp.Barrier(testkit.ToServer, testkit.BasicAck())
+			s.publish("a")
+			r.killAt(ack)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStand(t, acceptFirst)
+			l := s.newLegs()
+			kill(s, l, s.start(longWork, l.env, env{"FORWARD_SILENCE": "5m"}))
+			r := s.start(longWork)
+			job := r.via(s.job("a", 1))
+			s.report(job, "working", 204)
+			r.hasMetrics(map[string]float64{jobsRunning: 1})
+			s.posts("a", 1)
+			s.report(job, "fail", 204) // the retry shows that the message still exists
+			r.waitSettled("done", 1)
+			s.unflagged("a", 2)
+		})
+	}
+}
+
+func TestJobsAreShownToTheOperator(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, acceptJobs)
+	s.must(s.client.DeclareQuorum(s.queue+".work", nil)) // without the arguments of a wait queue
+	r := s.start(longWork)
+	same := env{
+		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "DEDUP_PREFIX": s.queue, "FORWARD_URL": s.service.URL,
+		"FORWARD_WORK_MAX": "1h",
+	}
+	s.publish("a")
+	r.waitMetric(jobsRunning, 1)
+	r.waitLog("waiting", "part", "work queue")
+	r.wants(nil, 0, "work queue is not consumed", "inspect", s.queue)
+	r.wants(same, 1, ".work was declared differently", "check")
+	s.must(s.client.Delete(s.queue + ".work"))
+	r.waitConsuming()
+
+	s.report(s.job("a", 1), "working", 204)
+	r.wants(same, 0, "as a service with long work should", "check", "--dry-request", "{}")
+	r.wants(same, 0, "Running jobs", "inspect", s.queue)
+	r.wants(same, 0, "accepted it as a job", "inspect", s.queue, "a")
+	r.wants(same, 1, "--force", "forget", s.queue, "a")
+	for path, want := range map[string]string{
+		"/status": `"running": ?1,\s*"limit": ?8,\s*"oldest": ?"[^"]+",\s*"last_report"`, "/": `1 of 8 at once .* last report`,
+	} {
+		if _, body, err := r.Get(s.ctx, path); err != nil || !regexp.MustCompile(want).Match(body) {
+			t.Errorf("%s does not match %s: %v\n%s", path, want, err, body)
+		}
+	}
+}
