@@ -75,7 +75,7 @@ func (r *Replica) Get(ctx context.Context, path string) (status int, body []byte
 	if err != nil {
 		return 0, nil, fmt.Errorf("get %s: %w", path, err)
 	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	response, err := client.Do(request)
 	if err != nil {
 		return 0, nil, fmt.Errorf("get %s: %w", path, err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestBrokerTrouble(t *testing.T) {
 	broker := ownBroker(t, testkit.BrokerOptions{})
 	t.Run("stuck dead-letter queue", func(t *testing.T) { stuckDeadLetterQueue(t, broker) })
 	t.Run("message too large", func(t *testing.T) { messageTooLarge(t, broker) })
+	t.Run("acknowledgement timeout", func(t *testing.T) { acknowledgementTimeout(t, broker) })
 	t.Run("memory alarm", func(t *testing.T) { memoryAlarm(t, broker) })
 	t.Run("restart", func(t *testing.T) {
 		brokerOutage(t, broker, broker.Restart)
@@ -30,19 +32,22 @@ func TestBrokerTrouble(t *testing.T) {
 // Catches: a session that does not come back, deliveries of the old session settled on the new one (lost), redelivered ones POSTed
 // again although their success is on record, work given up with its session.
 func brokerOutage(t *testing.T, broker *testkit.Broker, breakIt func(context.Context) error) {
+	down := make(chan struct{})
+	var begun atomic.Int64
 	s := newStandOn(t, broker, shared.Redis, func(testkit.Received) testkit.Action {
+		if begun.Add(1) > 200 { // so that work is left, however long the broker takes to go
+			return testkit.Action{Wait: down}
+		}
 		return testkit.Action{Delay: 50 * time.Millisecond}
 	})
 	orders := ids("order", 400)
 	s.publish(orders...)
-	r := s.start()
+	r := s.start(env{"FORWARD_TIMEOUT": "3m"})
 	s.underWay(60)
 	broken := make(chan error, 1)
 	go func() { broken <- breakIt(s.ctx) }()
-	r.waitLog("waiting", "part", "consumer")
-	if s.service.Journal.Count() == len(orders) {
-		t.Error("everything was done before the broker went down: this shows nothing")
-	}
+	r.lost()
+	close(down)
 	s.must(<-broken)
 	s.dial()
 	s.answered(orders...)
@@ -76,7 +81,7 @@ func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 		return testkit.Action{Wait: accept}
 	})
 	orders := ids("order", 40)
-	s.start(env{"FORWARD_CONCURRENCY": "60", "PREFETCH": "60"})
+	s.start(env{"FORWARD_CONCURRENCY": "60", "PREFETCH": "60", "FORWARD_TIMEOUT": "3m"})
 	s.publish(append(append(slices.Clone(rejects), rejects...), orders...)...) // a copy of each reject
 	s.underWay(len(rejects) + len(orders))
 	s.watermark("0.0000001")

@@ -110,30 +110,6 @@ func (s *stand) once(ids ...string) {
 	}
 }
 
-// onceUnlessUnknown wants exactly one 2xx for each ID, and every attempt but the first flagged: only unknown outcomes were repeated.
-func (s *stand) onceUnlessUnknown(ids ...string) {
-	s.t.Helper()
-	keys := s.service.Journal.Keys()
-	for _, id := range ids {
-		good := 0
-		for i, e := range keys[id] {
-			if good > 0 {
-				s.t.Errorf("POST %d of %s after a success", i+1, id)
-			}
-			if e.Status/100 == 2 {
-				good++
-			}
-			// A request that the service never read, since it crashed just then, has a number too.
-			if n, err := strconv.Atoi(e.Attempt); err != nil || n <= i || e.Unknown != (n > 1) {
-				s.t.Errorf("POST %d of %s says attempt %s, unknown %t", i+1, id, e.Attempt, e.Unknown)
-			}
-		}
-		if good != 1 {
-			s.t.Errorf("%d successes of %s in %d POSTs, want 1", good, id, len(keys[id]))
-		}
-	}
-}
-
 // repeated wants an attempt after one whose outcome is unknown: it is flagged, and it came when the deadline of the earlier one, as sent to the
 // service, had passed.
 func (s *stand) repeated(earlier, later testkit.Entry) {

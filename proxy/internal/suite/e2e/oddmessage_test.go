@@ -50,7 +50,7 @@ func TestHeadersThatCannotBeDecoded(t *testing.T) {
 
 // Catches: a dead letter whose headers exceed the broker's frame, tried for ever, and a queue whose whole prefetch waits for such dead
 // letters.
-func TestLettersAtTheFrameLimit(t *testing.T) {
+func TestDeadLettersAtTheFrameLimit(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if strings.HasPrefix(r.Key, "big") {
@@ -102,7 +102,7 @@ func TestASpoiltKeyHoldsUpItsOwnMessageOnly(t *testing.T) {
 // that outgrows the frame with what the broker adds.
 func TestHeadersInTheSmallestFrame(t *testing.T) {
 	t.Parallel()
-	s := newStandOn(t, ownBroker(t, testkit.BrokerOptions{}), shared.Redis, func(r testkit.Received) testkit.Action {
+	s := newStand(t, func(r testkit.Received) testkit.Action {
 		if r.Number == 1 {
 			return testkit.Action{Status: http.StatusInternalServerError}
 		}
@@ -114,18 +114,16 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 	if strings.HasPrefix(version, "RabbitMQ 3.") || strings.HasPrefix(version, "RabbitMQ 4.0.") {
 		frame = 4096
 	}
-	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, frame_max, %d).", frame))
-	s.dial()
 	spare := map[string]int{}
 	for n := 200; n <= 1400; n += 40 {
 		m := message(fmt.Sprint("spare-", n))
 		m.Headers, spare[m.MessageId] = amqp.Table{"tenant": "a", "large": strings.Repeat("x", frame-n)}, n
 		s.must(s.client.PublishTo(s.ctx, s.queue, m))
 	}
-	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
+	replica := s.start(s.disguised(tuning(defaultFrameMax, 60), tuning(uint32(frame), 60)), env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
 	for _, l := range s.letters(len(spare)) {
 		kept, listed := l.Headers["large"] != nil, l.Headers["x-rabbitonce-left-out"] == "large"
-		if l.Headers["tenant"] != "a" || kept == listed || !kept && spare[l.MessageId] > 900 {
+		if l.Headers["tenant"] != "a" || kept == listed || kept && spare[l.MessageId] == 200 || !kept && spare[l.MessageId] > 900 {
 			t.Errorf("%s: tenant %v, left out %v", l.MessageId, l.Headers["tenant"], l.Headers["x-rabbitonce-left-out"])
 		}
 	}

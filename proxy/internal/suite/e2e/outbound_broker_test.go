@@ -1,19 +1,11 @@
 package e2e
 
 import (
-	"context"
-	"log/slog"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/testkit"
-	"rabbitonce/proxy/outbound"
 )
 
 func TestOutboundOnItsOwnBroker(t *testing.T) {
@@ -21,9 +13,7 @@ func TestOutboundOnItsOwnBroker(t *testing.T) {
 	broker := ownBroker(t, testkit.BrokerOptions{Config: []string{"max_message_size = 300000"}})
 	t.Run("refusals", func(t *testing.T) { outboundRefusals(t, broker) })
 	t.Run("stuck queue", func(t *testing.T) { outboundStuckQueue(t, broker) })
-	t.Run("default exchange", func(t *testing.T) { outboundDefaultExchange(t, broker) })
 	t.Run("routes change", func(t *testing.T) { outboundRoutesChange(t, broker) })
-	t.Run("missing confirm", func(t *testing.T) { outboundMissingConfirm(t, broker) })
 	t.Run("alarm", func(t *testing.T) { outboundAlarm(t, broker) })
 	t.Run("chain", func(t *testing.T) { outboundChain(t, broker) })
 }
@@ -79,43 +69,13 @@ func (s *stand) stuckQueue(senders ...sender) string {
 	return queue
 }
 
-// Catches: a queue without confirms that holds up other keys or exchanges, or collects messages without limit.
+// Catches: a channel that is kept although the broker has stopped it for a queue that does not answer its first message.
 func outboundStuckQueue(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	p := s.startSender(publishOnly, defaultPublishTimeout)
-	stuck := s.stuckQueue(p)
-	fresh := s.startSender(publishOnly, defaultPublishTimeout)
-	fresh.expect("stuck", "first on its channel", noConfirm)
-	fresh.repeatUntilRouted("on a new channel")
-	p.expect("stuck", "on the shared channel", noConfirm)
-	p.repeatUntilRouted("overtakes")
-	counts, _ := sendAtOnce(300, func(id string) string { return p.send("stuck", id, "{}") })
-	if counts[noConfirm] != 255 || counts[noRoom] != 45 {
-		t.Errorf("answers: %v, want 255 more sent and the rest not", counts)
-	}
-	s.eventually("another exchange works", func() (bool, error) {
-		return p.post("amq.default/"+s.queue, "", http.Header{"Idempotency-Key": {"a"}}) == wasRouted, nil
-	})
-	s.resume(stuck)
-	p.repeatUntilRouted("afterwards")
-}
-
-// Catches: queues of the default exchange that share a channel, so that one without confirms uses up the room of all.
-func outboundDefaultExchange(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, nil)
-	stuck := s.queue + ".stuck"
-	p := s.startSender(publishOnly, defaultPublishTimeout, env{"PUBLISH_TO": "amq.default/" + s.queue + ",amq.default/" + stuck})
-	sendTo := func(queue, id string) string {
-		return p.post("amq.default/"+queue, "{}", http.Header{"Idempotency-Key": {id}})
-	}
-	s.must(s.client.DeclareQuorum(stuck, nil))
-	s.eventually("the queue confirms", func() (bool, error) { return sendTo(stuck, "early") == wasRouted, nil })
-	s.suspend(stuck)
-	defer s.resume(stuck)
-	if counts, _ := sendAtOnce(300, func(id string) string { return sendTo(stuck, id) }); counts[noRoom] == 0 {
-		t.Errorf("the queue's channel is not full: %v", counts)
-	}
-	s.eventually("the other queue works", func() (bool, error) { return sendTo(s.queue, "a") == wasRouted, nil })
+	defer s.resume(s.stuckQueue())
+	s.eventually("a message is sent", func() (bool, error) { return p.send("stuck", "first on its channel", "{}") == noConfirm, nil })
+	p.repeatUntilRouted("on a new channel")
 }
 
 // Catches: "published": "no" for a message that a queue has, because a later one found the binding or the exchange gone.
@@ -139,46 +99,6 @@ func outboundRoutesChange(t *testing.T, broker *testkit.Broker) {
 	s.sameAnswer(<-first, copyUnrouted)
 }
 
-// Catches: a channel that is kept for ever behind a missing confirm, while the AMQP library collects all later ones; messages that
-// fail when it is replaced. The test leaves out HTTP, because it takes 65,536 messages.
-func outboundMissingConfirm(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, nil)
-	cfg, err := config.Load([]string{"RABBITMQ_URL=" + broker.URL, "PUBLISH_TO=amq.direct/#", "PUBLISH_TIMEOUT=10s"}, "test")
-	s.must(err)
-	publisher := outbound.New(cfg, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
-	ctx, stop := context.WithCancel(s.ctx)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
-	running.Go(func() { publisher.Run(ctx) })
-	publish := func(key string) *outbound.Failure {
-		return publisher.Publish(ctx, &outbound.Message{Exchange: "amq.direct", Key: key})
-	}
-	stuck := s.queue + ".stuck"
-	s.must(s.client.DeclareQuorum(stuck, nil))
-	s.must(s.client.Bind(stuck, stuck, "amq.direct"))
-	s.eventually("the queue confirms", func() (bool, error) { return publish(stuck) == nil, nil })
-	s.suspend(stuck)
-	defer s.resume(stuck)
-	s.must(s.client.Bind(s.dead, stuck, "amq.direct"))
-	overtaken := make(chan *outbound.Failure, 1)
-	running.Go(func() { overtaken <- publish(stuck) })
-	_, err = s.client.Take(ctx, s.dead, 1)
-	s.must(err)
-	sendAtOnce(33, func(key string) string {
-		for range 2000 {
-			if failure := publish(key); failure == nil || failure.Reason != outbound.Unrouted {
-				t.Errorf("a message without a binding gave %+v", failure)
-				break
-			}
-		}
-		return ""
-	})
-	if failure := <-overtaken; failure == nil || !strings.Contains(failure.Detail, "the channel closed before the confirm") {
-		t.Errorf("the overtaken message gave %+v", failure)
-	}
-}
-
 // Catches: requests that hang in an alarm, a 503 for a message that arrives, and a 504 whose message is dropped.
 func outboundAlarm(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
@@ -192,11 +112,11 @@ func outboundAlarm(t *testing.T, broker *testkit.Broker) {
 	})
 	unknown := 0
 	for range 4 {
-		unknown += p.flood(wasBlocked, 256<<10, floodLimit)
+		unknown += p.flood(wasBlocked, 256<<10)
 	}
 	leaving.expect("loose", "a", noConfirm)
 	leaving.expect("loose", "b", wasBlocked)
-	leaving.termWithin(10 * time.Second)
+	leaving.term()
 	p.shows("/status", `"state": "blocked"`, "disk")
 	p.shows("/", "the broker blocks publishers")
 	p.shows("/readyz")

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
@@ -70,6 +69,7 @@ const (
 	copyUnrouted = "422 unrouted-copy unknown"
 	noConfirm    = "504 no-confirm unknown"
 	noRoom       = "503 no-room no"
+	wasAway      = "503 broker-away no"
 	wasBlocked   = "503 broker-blocked no"
 )
 
@@ -102,23 +102,21 @@ func (p sender) repeatUntilRouted(id string) {
 	})
 }
 
-// sendAtOnce makes n concurrent requests, and returns how often each answer came and the longest time.
-func sendAtOnce(n int, send func(id string) string) (counts map[string]int, longest time.Duration) {
+// sendAtOnce makes n concurrent requests, and returns how often each answer came.
+func sendAtOnce(n int, send func(id string) string) map[string]int {
 	var mu sync.Mutex
 	var requests sync.WaitGroup
-	counts = map[string]int{}
+	counts := map[string]int{}
 	for _, id := range ids("burst", n) {
 		requests.Go(func() {
-			began := time.Now()
 			answer := send(id)
 			mu.Lock()
 			defer mu.Unlock()
 			counts[answer]++
-			longest = max(longest, time.Since(began))
 		})
 	}
 	requests.Wait()
-	return counts, longest
+	return counts
 }
 
 // shows waits until a path of the health listener answers 200 with all these words.

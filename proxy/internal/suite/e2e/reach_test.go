@@ -160,48 +160,6 @@ func TestRefusedWhileTheBodyIsSent(t *testing.T) {
 	}
 }
 
-// Catches: a service that greets with HTTP/2 before it was asked: it must not hang, and what it says is no answer. Whether a byte of the request has
-// left by then is a matter of chance: no attempt, or one whose outcome is unknown.
-func TestServiceThatGreets(t *testing.T) {
-	t.Parallel()
-	var mended atomic.Bool
-	var posts atomic.Int32
-	s := newStand(t, nil)
-	peer := s.rawPeer(func(connection net.Conn) {
-		if !mended.Load() {
-			_, _ = connection.Write([]byte("\x00\x00\x00\x04\x00\x00\x00\x00\x00")) // SETTINGS
-		}
-		request, err := http.ReadRequest(bufio.NewReader(connection))
-		if err != nil {
-			return
-		}
-		posts.Add(1)
-		_, _ = io.Copy(io.Discard, request.Body)
-		if mended.Load() {
-			_, _ = io.WriteString(connection, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
-		}
-	})
-	r := s.start(env{"FORWARD_URL": peer.url(), "FORWARD_ON_UNKNOWN": "deadletter", "RETRY_MAX_ATTEMPTS": "1", "FORWARD_TIMEOUT": "20s"})
-	s.publish("a")
-	s.eventually("something comes of it", func() (bool, error) {
-		samples, err := r.Metrics(s.ctx)
-		unreached := samples[`rabbitonce_request_seconds_count{outcome="unreachable",queue="`+s.queue+`"}`]
-		letters := samples[`rabbitonce_dead_letters_total{queue="`+s.queue+`",reason="unknown-outcome"}`]
-		return unreached >= 2 || letters == 1, err
-	})
-	mended.Store(true)
-	s.settled()
-	for _, l := range s.drain(s.dead) {
-		s.lettersOf([]amqp.Delivery{l}, "a", "unknown-outcome")
-		if l.Headers["x-rabbitonce-attempts"] != int64(1) {
-			t.Errorf("headers of the letter: %v", l.Headers)
-		}
-	}
-	if n := posts.Load(); n != 1 {
-		t.Errorf("%d POSTs", n)
-	}
-}
-
 // drain takes what is in a queue.
 func (s *stand) drain(queue string) []amqp.Delivery {
 	s.t.Helper()

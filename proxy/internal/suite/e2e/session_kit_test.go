@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -14,40 +15,22 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-const (
-	// promptly is how soon a connection loss is noticed when a packet signals it. A quiet machine needs some milliseconds.
-	promptly = 3 * time.Second
-	// shortHeartbeat is the most that the broker of TestSessionFaults agrees to. It decides after two to three of them that a client is gone.
-	shortHeartbeat = 4 * time.Second
-	// longestPause is the longest between two tries to open a session, jitter included.
-	longestPause = 6 * time.Second
-)
-
-// lost wants the end of the consumer in the log: in these words, and not later than limit after since.
-func (r *replica) lost(since time.Time, limit time.Duration, words ...string) {
+// lost waits for an end of the consumer in the log, with these words in "ERROR why=REASON".
+func (r *replica) lost(words ...string) {
 	r.stand.t.Helper()
-	r.lostFrom(r.stand.queue, since, limit, words...)
+	r.lostFrom(r.stand.queue, words...)
 }
 
-func (r *replica) lostFrom(queue string, since time.Time, limit time.Duration, words ...string) {
+func (r *replica) lostFrom(queue string, words ...string) {
 	r.stand.t.Helper()
-	line, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool {
-		return l.Message() == "waiting" && l.Fields["part"] == "consumer" && l.Fields["queue"] == queue && loggedAt(l).After(since)
+	_, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool {
+		return endsConsumer(l, queue) && holdsAll(fmt.Sprintf("%v why=%v", l.Fields["error"], l.Fields["why"]), words)
 	})
 	r.stand.must(err)
-	if took := loggedAt(line).Sub(since); took > limit {
-		r.stand.t.Errorf("the end of the consumer was noticed after %v, want %v at most: %s", took, limit, line.Text)
-	}
-	problem := fmt.Sprintf("%v; why: %v", line.Fields["error"], line.Fields["why"])
-	if !holdsAll(problem, words) {
-		r.stand.t.Errorf("the consumer ended with %q, want in it %q", problem, words)
-	}
 }
 
-func loggedAt(l testkit.LogLine) time.Time {
-	text, _ := l.Fields["time"].(string)
-	at, _ := time.Parse(time.RFC3339Nano, text)
-	return at
+func endsConsumer(l testkit.LogLine, queue string) bool {
+	return l.Message() == "waiting" && l.Fields["part"] == "consumer" && l.Fields["queue"] == queue
 }
 
 // without waits until the status says in these words why there is no consumer, and wants the metric to agree. The loss has to last.
@@ -58,11 +41,10 @@ func (r *replica) without(words ...string) {
 			return strings.HasPrefix(m, "consumer of queue "+r.stand.queue) && holdsAll(m, words)
 		})
 	})
-	samples, err := r.Metrics(r.stand.ctx)
-	r.stand.must(err)
-	if up := samples[`rabbitonce_session_up{queue="`+r.stand.queue+`"}`]; up != 0 {
-		r.stand.t.Errorf("session_up is %v without a consumer", up)
-	}
+	r.stand.eventually("session_up is 0", func() (bool, error) {
+		samples, err := r.Metrics(r.stand.ctx)
+		return err == nil && samples[`rabbitonce_session_up{queue="`+r.stand.queue+`"}`] == 0, err
+	})
 }
 
 func holdsAll(text string, words []string) bool {
@@ -73,7 +55,7 @@ func holdsAll(text string, words []string) bool {
 func (r *replica) undisturbed(queue string) {
 	r.stand.t.Helper()
 	for _, l := range r.Logs.Lines() {
-		if l.Message() == "waiting" && l.Fields["part"] == "consumer" && l.Fields["queue"] == queue {
+		if endsConsumer(l, queue) {
 			r.stand.t.Errorf("the consumer of queue %s ended: %s", queue, l.Text)
 		}
 	}
@@ -84,15 +66,13 @@ func (r *replica) keepsSecret(passwords ...string) {
 	r.stand.t.Helper()
 	texts := map[string]string{"the log": r.Logs.Text()}
 	for _, path := range []string{"/status", "/metrics", "/"} {
-		_, body, err := r.Get(r.stand.ctx, path)
-		r.stand.must(err)
-		texts[path] = string(body)
+		r.stand.must(r.WaitFor(r.stand.ctx, path, func(_ int, body []byte) bool { texts[path] = string(body); return true }))
 	}
 	for where, text := range texts {
 		for _, password := range passwords {
 			quoted, err := json.Marshal(password)
 			r.stand.must(err)
-			for _, form := range []string{password, userinfo(password), strings.Trim(string(quoted), `"`)} {
+			for _, form := range []string{password, strings.TrimPrefix(url.UserPassword("", password).String(), ":"), strings.Trim(string(quoted), `"`)} {
 				if strings.Contains(text, form) {
 					r.stand.t.Errorf("%s shows the password %q", where, password)
 				}

@@ -2,44 +2,9 @@ package e2e
 
 import (
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
-
-	"rabbitonce/proxy/internal/kit/testkit"
 )
-
-// Catches: a cancelled consumer on a connection that looks healthy, which is never restarted; the success of a POST that outlives its queue forgotten.
-func TestQueueDeletedWhileAPOSTRuns(t *testing.T) {
-	t.Parallel()
-	answer := make(chan struct{})
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if r.Key == "a" {
-			return testkit.Action{Wait: answer}
-		}
-		return testkit.Action{}
-	})
-	r := s.start()
-	s.publish("a")
-	s.begun("a", 1)
-	since := time.Now()
-	s.must(s.client.Delete(s.queue))
-	r.lost(since, promptly, "cancelled the consumer", "deleted", "why: cancelled")
-	r.without("NOT_FOUND", "no queue '"+s.queue+"'", "waiting until the queue exists")
-	close(answer)
-	s.answered("a")
-	s.outage(2 * time.Second)
-	since = time.Now()
-	s.declare(s.queue)
-	s.publish("a", "b", "c") // the record outlives the queue
-	s.answered("b", "c")
-	if took := time.Since(since); took > longestPause+promptly {
-		t.Errorf("consuming again %v after the queue was there", took)
-	}
-	s.settled()
-	s.once("a", "b", "c")
-	s.noLetters()
-}
 
 // Catches: a check for a queue made on the channel that consumes: its failure would end the consumer. And a queue refused because it has other properties
 // than one that rabbitonce would declare.

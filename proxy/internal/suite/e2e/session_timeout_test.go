@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"testing"
-	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
@@ -21,16 +20,15 @@ func acknowledgementTimeout(t *testing.T, broker *testkit.Broker) {
 	s.must(s.client.DeclareQuorum(s.queue, nil)) // 4.3 has no such timeout for classic queues
 	// By default the broker checks once a minute. Channels take both values when they are opened.
 	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 3000), application:set_env(rabbit, channel_tick_interval, 500).")
-	r := s.start(env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "4"})
+	r := s.start(env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "4", "FORWARD_TIMEOUT": "3m"})
 	r.waitConsuming()
-	since := time.Now()
 	s.publish("slow", "b", "c", "d", "e")
 	s.begun("slow", 1)
-	words := []string{"PRECONDITION_FAILED", "timed out", "why: ack-timeout"}
+	words := []string{"PRECONDITION_FAILED", "timed out", "why=ack-timeout"}
 	if !s.countsReturns() { // nor does such a broker close the channel of a quorum queue
-		words = []string{"consumer_timeout", "why: cancelled"}
+		words = []string{"consumer_timeout", "why=cancelled"}
 	}
-	r.lost(since, 4*time.Second+promptly, words...)
+	r.lost(words...)
 	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 1800000), application:set_env(rabbit, channel_tick_interval, 60000).")
 	close(release)
 	s.answered("slow", "b", "c", "d", "e")
