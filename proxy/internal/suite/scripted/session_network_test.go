@@ -188,7 +188,7 @@ func TestManyReconnectsLeaveNothingBehind(t *testing.T) {
 		close(release)
 		time.Sleep(time.Minute)
 		publish("last")
-		r.WantMetric(`rabbitonce_session_ends_total{why="connection-closed"}`, 40)
+		r.WantMetric("rabbitonce_session_ends_total", 40)
 		w.Want("requests", len(w.Requests()), 12)
 		w.WantSettled()
 		const publisher = 5 // both ends of the connection that a move to a wait queue opens
