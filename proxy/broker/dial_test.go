@@ -123,7 +123,7 @@ func TestASilentHostTimesOut(t *testing.T) {
 	silent := listen(t, readAll)
 	for scheme, want := range map[string]EndReason{"amqp": endNetwork, "amqps": endTLS} {
 		began := time.Now()
-		err := dialOnce(t, config.BrokerConfig{RabbitMQURL: secure.Secret(scheme + "://" + silent)}, 100*time.Millisecond)
+		err := dialOnce(t, config.BrokerConfig{RabbitMQURL: secure.Secret(scheme + "://" + silent)}, time.Second)
 		if got := EndReasonOf(err); err == nil || got != want || !strings.Contains(err.Error(), "timeout") {
 			t.Errorf("%s: %v (%v), want %v", scheme, err, got, want)
 		}

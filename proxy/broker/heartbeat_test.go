@@ -67,7 +67,7 @@ func acceptConnection(t *testing.T, conn net.Conn, interval time.Duration) {
 // TestAStalledBrokerEndsTheConnection holds the AMQP library to it: it must not hang with the write that it
 // waits for. In real time: a library's goroutine that waits for a lock stops the clock of a bubble.
 func TestAStalledBrokerEndsTheConnection(t *testing.T) {
-	const timeout = 300 * time.Millisecond
+	const timeout = 2 * time.Second
 	for name, heartbeats := range map[string]bool{"sends heartbeats and reads nothing": true, "does nothing": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

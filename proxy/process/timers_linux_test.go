@@ -10,6 +10,9 @@ import (
 
 // The test needs a process whose timers no other test has relaxed, built without cgo like a release.
 func TestOnlyOneCoreRelaxesTimers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds the program once more: make test-all runs it")
+	}
 	const alone = "RABBITONCE_TEST_ALONE"
 	if os.Getenv(alone) == "" {
 		again := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-run", "^"+t.Name()+"$", ".")
