@@ -15,6 +15,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -28,30 +29,30 @@ func startBadRun(t *testing.T) (r *replica, bad, good []string) {
 		}
 		return testkit.Action{}
 	})
-	bad, good = ids("bad", 60), ids("good", 10)
+	bad, good = fixture.IDs("bad", 60), fixture.IDs("good", 10)
 	var all []amqp.Publishing
 	for _, id := range slices.Concat([]string{"first"}, bad, good) {
-		p := message(id)
+		p := fixture.Message(id)
 		if p.Body = []byte(`{"customer":1}`); slices.Contains(bad, id) {
 			p.Body = []byte(`{"customer":77}`)
 		}
 		all = append(all, p)
 	}
 	r = s.start(env{"FORWARD_BRAKE_AFTER": "", "LOG_LEVEL": "info"})
-	s.must(s.client.PublishTo(s.ctx, s.queue, all[0]))
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="done",queue="{queue}"}`, 1)
-	s.must(s.client.PublishTo(s.ctx, s.queue, all[1:]...))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, all[0]))
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="done",queue="{queue}"}`, 1)
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, all[1:]...))
 	return r, bad, good
 }
 
 func (s *stand) passedOnce(bad, good []string) {
-	s.t.Helper()
-	s.answered(good...)
-	if letters := s.letters(len(bad)); len(letters) != len(bad) {
-		s.t.Errorf("%d dead letters, want %d", len(letters), len(bad))
+	s.Helper()
+	s.Answered(good...)
+	if letters := s.DeadLetters(len(bad)); len(letters) != len(bad) {
+		s.Errorf("%d dead letters, want %d", len(letters), len(bad))
 	}
 	for _, id := range slices.Concat(bad, good) {
-		s.posts(id, 1)
+		s.Posts(id, 1)
 	}
 }
 
@@ -63,26 +64,26 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 	s := r.stand
 	r.waitBrake(20)
 	var markup string
-	s.eventually("the page shows the response", func() (bool, error) {
+	s.Until("the page shows the response", func() (bool, error) {
 		markup = r.page("")
 		return strings.Contains(html.UnescapeString(markup), badRunAnswer), nil
 	})
 	if strings.Contains(markup, "<b>77") || strings.Contains(markup, "CSRF") {
 		t.Errorf("the page has the response as markup, or blames CSRF:\n%s", markup)
 	}
-	_, status, err := r.Get(s.ctx, "/status")
-	s.must(err)
+	_, status, err := r.Get(s.Ctx, "/status")
+	s.Must(err)
 	if public := r.page("pod.example") + string(status) + r.Logs.Text(); strings.Contains(public, "customer") {
 		t.Errorf("the response is public:\n%s", public)
 	}
-	r.wants(nil, 0, "or later; response: "+badRunAnswer, "inspect", s.queue)
+	r.wants(nil, 0, "or later; response: "+badRunAnswer, "inspect", s.Queue)
 
 	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
 	command := regexp.MustCompile(`dead-lettered, (rabbitonce .*?) lets them pass`).FindStringSubmatch(text)
 	if command == nil {
 		t.Fatalf("the page has no command for bad messages:\n%s", text)
 	}
-	shell := exec.CommandContext(s.ctx, "sh", "-c", command[1])
+	shell := exec.CommandContext(s.Ctx, "sh", "-c", command[1])
 	shell.Env = []string{"PATH=" + filepath.Dir(shared.Binary.Path), "ADMIN_ADDR=" + r.adminAddr()}
 	if out, err := shell.CombinedOutput(); err != nil || strings.Contains(string(out), "brake is on") {
 		t.Fatalf("%s: %v\n%s", command[1], err, out)
@@ -93,15 +94,15 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 // page gets the status page, with another Host header if one is given.
 func (r *replica) page(host string) string {
 	s := r.stand
-	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, r.HealthURL+"/", nil)
-	s.must(err)
+	s.Helper()
+	request, err := http.NewRequestWithContext(s.Ctx, http.MethodGet, r.HealthURL+"/", nil)
+	s.Must(err)
 	request.Host, request.Close = host, true
 	response, err := http.DefaultClient.Do(request)
-	s.must(err)
+	s.Must(err)
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(response.Body)
-	s.must(err)
+	s.Must(err)
 	return string(body)
 }
 
@@ -122,11 +123,11 @@ type brake struct {
 
 // waitBrake waits until that many messages have failed in a row and the replica brakes.
 func (r *replica) waitBrake(inARow int) *brake {
-	r.stand.t.Helper()
+	r.stand.Helper()
 	var last *brake
-	r.stand.eventually(fmt.Sprintf("it brakes after %d", inARow), func() (bool, error) {
+	r.stand.Until(fmt.Sprintf("it brakes after %d", inARow), func() (bool, error) {
 		var all braked
-		if err := r.Status(r.stand.ctx, &all); err != nil {
+		if err := r.Status(r.stand.Ctx, &all); err != nil {
 			return false, err
 		}
 		last = all.Queues[0].Brake

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -40,31 +41,31 @@ func brokerOutage(t *testing.T, broker *testkit.Broker, breakIt func(context.Con
 		}
 		return testkit.Action{Delay: 50 * time.Millisecond}
 	})
-	orders := ids("order", 400)
-	s.publish(orders...)
+	orders := fixture.IDs("order", 400)
+	s.Publish(orders...)
 	r := s.start(env{"FORWARD_TIMEOUT": "3m"})
-	s.underWay(60)
+	s.InFlight(60)
 	broken := make(chan error, 1)
-	go func() { broken <- breakIt(s.ctx) }()
+	go func() { broken <- breakIt(s.Ctx) }()
 	r.lost()
 	close(down)
-	s.must(<-broken)
-	s.dial()
-	s.answered(orders...)
+	s.Must(<-broken)
+	s.Redial()
+	s.Answered(orders...)
 	r.saysNoLetters()
-	s.settled()
-	s.once(orders...)
+	s.Settled()
+	s.Once(orders...)
 }
 
 // saysNoLetters wants no dead letter counted. A broker of version 3.10 that was killed may leave an unused quorum queue without a leader,
 // so that the dead letters themselves cannot be read.
 func (r *replica) saysNoLetters() {
-	r.stand.t.Helper()
-	samples, err := r.Metrics(r.stand.ctx)
-	r.stand.must(err)
+	r.stand.Helper()
+	samples, err := r.Metrics(r.stand.Ctx)
+	r.stand.Must(err)
 	for sample, n := range samples {
 		if strings.HasPrefix(sample, "rabbitonce_dead_letters_total") && n > 0 {
-			r.stand.t.Errorf("%s is %v", sample, n)
+			r.stand.Errorf("%s is %v", sample, n)
 		}
 	}
 }
@@ -73,44 +74,44 @@ func (r *replica) saysNoLetters() {
 // duplicate POSTed while the dead letter waits, dead letters dropped.
 func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 	reject, accept := make(chan struct{}), make(chan struct{})
-	rejects := ids("reject", 5)
+	rejects := fixture.IDs("reject", 5)
 	s := newStandOn(t, broker, shared.Redis, func(r testkit.Received) testkit.Action {
 		if slices.Contains(rejects, r.Key) {
 			return testkit.Action{Wait: reject, Status: 400}
 		}
 		return testkit.Action{Wait: accept}
 	})
-	orders := ids("order", 40)
+	orders := fixture.IDs("order", 40)
 	s.start(env{"FORWARD_CONCURRENCY": "60", "PREFETCH": "60", "FORWARD_TIMEOUT": "3m"})
-	s.publish(append(append(slices.Clone(rejects), rejects...), orders...)...) // a copy of each reject
-	s.underWay(len(rejects) + len(orders))
+	s.Publish(append(append(slices.Clone(rejects), rejects...), orders...)...) // a copy of each reject
+	s.InFlight(len(rejects) + len(orders))
 	s.watermark("0.0000001")
 	close(reject)
-	s.eventually("the broker blocks who published", func() (bool, error) {
-		out, err := broker.Ctl(s.ctx, "list_connections", "--no-table-headers", "state")
+	s.Until("the broker blocks who published", func() (bool, error) {
+		out, err := broker.Ctl(s.Ctx, "list_connections", "--no-table-headers", "state")
 		return slices.Contains(strings.Fields(out), "blocked"), err
 	})
 	close(accept)
-	s.answered(orders...)
-	s.eventually("the orders' acks flow", func() (bool, error) {
-		ready, unacknowledged, err := s.counts()
+	s.Answered(orders...)
+	s.Until("the orders' acks flow", func() (bool, error) {
+		ready, unacknowledged, err := s.Counts()
 		return ready+unacknowledged == 2*len(rejects), fmt.Errorf("%d ready, %d unacknowledged, %w", ready, unacknowledged, err)
 	})
-	s.outage(2 * time.Second)
+	s.Outage(2 * time.Second)
 	if n := s.left(); n != 2*len(rejects) {
 		t.Errorf("%d messages left, want %d: one was acked although its letter cannot be out", n, 2*len(rejects))
 	}
-	if letters, _, err := s.client.Depth(s.dead); err != nil || letters != 0 {
+	if letters, _, err := s.Client.Depth(s.Dead); err != nil || letters != 0 {
 		t.Errorf("%d dead letters, %v: the alarm does not block", letters, err)
 	}
 	for _, id := range append(rejects, orders...) {
-		s.posts(id, 1)
+		s.Posts(id, 1)
 	}
 	s.watermark("0.6")
-	letters := s.letters(len(rejects))
-	s.settled()
-	more, err := s.client.Drain(s.dead)
-	s.must(err)
+	letters := s.DeadLetters(len(rejects))
+	s.Settled()
+	more, err := s.Client.Drain(s.Dead)
+	s.Must(err)
 	perID := map[string]int{}
 	for _, l := range append(letters, more...) {
 		perID[l.MessageId]++
@@ -124,7 +125,7 @@ func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 
 // watermark sets the share of memory at which the broker raises its alarm and blocks publishers.
 func (s *stand) watermark(share string) {
-	s.t.Helper()
-	_, err := s.broker.Ctl(s.ctx, "set_vm_memory_high_watermark", share)
-	s.must(err)
+	s.Helper()
+	_, err := s.Broker.Ctl(s.Ctx, "set_vm_memory_high_watermark", share)
+	s.Must(err)
 }

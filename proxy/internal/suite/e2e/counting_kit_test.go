@@ -17,46 +17,46 @@ import (
 
 // byArgument and byPolicy are the two ways to set a limit, on a queue that the stand takes from now on. A client cannot see the second.
 func (s *stand) byArgument(limit int) {
-	s.t.Helper()
+	s.Helper()
 	s.move()
-	s.must(s.client.DeclareQuorum(s.queue, amqp.Table{
+	s.Must(s.Client.DeclareQuorum(s.Queue, amqp.Table{
 		"x-delivery-limit": int32(limit), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.watch(),
 	}))
 }
 
 // move gives the stand another queue, not declared yet, with its dead letters.
 func (s *stand) move() {
-	s.t.Helper()
-	s.queue += ".limited"
-	s.dead = s.queue + ".dead"
-	s.declare(s.dead)
+	s.Helper()
+	s.Queue += ".limited"
+	s.Dead = s.Queue + ".dead"
+	s.Declare(s.Dead)
 }
 
 // watch declares the queue that gets what the broker drops, and makes the way through a wait queue short.
 func (s *stand) watch() string {
-	s.t.Helper()
-	watched := s.queue + ".dropped"
-	s.declare(watched)
-	s.setPolicy(s.queue+".wait.30s", map[string]any{"message-ttl": 1000}) // of argument and policy the lower holds
+	s.Helper()
+	watched := s.Queue + ".dropped"
+	s.Declare(watched)
+	s.setPolicy(s.Queue+".wait.30s", map[string]any{"message-ttl": 1000}) // of argument and policy the lower holds
 	return watched
 }
 
 // nothingDropped wants no message in the watched queue, and no dead letter of ours.
 func (s *stand) nothingDropped() {
-	s.t.Helper()
-	dropped, err := s.client.Drain(s.queue + ".dropped")
-	s.must(err)
+	s.Helper()
+	dropped, err := s.Client.Drain(s.Queue + ".dropped")
+	s.Must(err)
 	for _, d := range dropped {
-		s.t.Errorf("the broker dropped %s: %v", d.MessageId, d.Headers["x-death"])
+		s.Errorf("the broker dropped %s: %v", d.MessageId, d.Headers["x-death"])
 	}
-	s.noLetters()
+	s.NoDeadLetters()
 }
 
 // setPolicy sets a policy on one queue of the stand, for as long as the test runs.
 func (s *stand) setPolicy(queue string, definition map[string]any) {
-	s.t.Helper()
+	s.Helper()
 	text, err := json.Marshal(definition)
-	s.must(err)
+	s.Must(err)
 	s.ctl("set_policy", queue, "^"+queue+"$", string(text), "--apply-to", "queues")
 }
 
@@ -72,27 +72,27 @@ func later(ready *atomic.Bool) testkit.Behaviour {
 
 // numbered wants the attempts of each ID to be numbered from 1 without a gap, none of unknown outcome, and the last one alone to have succeeded.
 func (s *stand) numbered(ids ...string) {
-	s.t.Helper()
+	s.Helper()
 	for _, id := range ids {
-		entries := s.service.Journal.ByKey(id)
+		entries := s.Service.Journal.ByKey(id)
 		for i, e := range entries {
 			if e.Attempt != strconv.Itoa(i+1) || e.Unknown || (e.Status == http.StatusOK) != (i == len(entries)-1) {
-				s.t.Errorf("POST %d of %d of %s says attempt %s, unknown %t, and was answered %d", i+1, len(entries), id, e.Attempt, e.Unknown, e.Status)
+				s.Errorf("POST %d of %d of %s says attempt %s, unknown %t, and was answered %d", i+1, len(entries), id, e.Attempt, e.Unknown, e.Status)
 			}
 		}
 		if len(entries) == 0 {
-			s.t.Errorf("no POST of %s", id)
+			s.Errorf("no POST of %s", id)
 		}
 	}
 }
 
 // countsReturns reports whether a quorum queue of the broker counts explicitly requeued messages: up to 4.2.
 func (s *stand) countsReturns() bool {
-	s.t.Helper()
-	version, err := s.broker.Version()
-	s.must(err)
+	s.Helper()
+	version, err := s.Broker.Version()
+	s.Must(err)
 	var major, minor int
 	_, err = fmt.Sscanf(version, "RabbitMQ %d.%d", &major, &minor)
-	s.must(err)
+	s.Must(err)
 	return major < 4 || major == 4 && minor < 3
 }

@@ -9,6 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -23,17 +24,17 @@ func newRefusingStand(t *testing.T) *stand {
 		return testkit.Action{}
 	})
 	const room = 1000
-	s.must(s.client.Delete(s.dead))
-	s.must(s.client.DeclareClassic(s.dead, amqp.Table{"x-max-length-bytes": int32(room), "x-overflow": "reject-publish"}))
-	s.must(s.client.PublishTo(s.ctx, s.dead, amqp.Publishing{Body: make([]byte, room)}))
+	s.Must(s.Client.Delete(s.Dead))
+	s.Must(s.Client.DeclareClassic(s.Dead, amqp.Table{"x-max-length-bytes": int32(room), "x-overflow": "reject-publish"}))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, amqp.Publishing{Body: make([]byte, room)}))
 	return s
 }
 
 // makeRoom removes that message. Deleting the queue would not do: the broker confirms and drops what is on its way there.
 func (s *stand) makeRoom() {
-	s.t.Helper()
-	_, err := s.client.Take(s.ctx, s.dead, 1)
-	s.must(err)
+	s.Helper()
+	_, err := s.Client.Take(s.Ctx, s.Dead, 1)
+	s.Must(err)
 }
 
 // Catches: good messages stuck behind dead letters that the broker refuses; a refused message that is lost, is sent again,
@@ -41,24 +42,24 @@ func (s *stand) makeRoom() {
 func TestNoLossBehindRefusedLetters(t *testing.T) {
 	t.Parallel()
 	s := newRefusingStand(t)
-	bad, good := ids("bad", 18), ids("good", 5)
-	s.publish(slices.Concat(bad, []string{""}, good)...)
+	bad, good := fixture.IDs("bad", 18), fixture.IDs("good", 5)
+	s.Publish(slices.Concat(bad, []string{""}, good)...)
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "PREFETCH": "16"})
-	s.answered(good...)
-	r.waitMissing("length limit")
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, float64(len(bad)-8))
+	s.Answered(good...)
+	r.WaitMissing("length limit")
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, float64(len(bad)-8))
 	s.makeRoom()
-	s.eventually("every dead letter arrives", func() (bool, error) {
-		n, _, err := s.client.Depth(s.dead)
+	s.Until("every dead letter arrives", func() (bool, error) {
+		n, _, err := s.Client.Depth(s.Dead)
 		return n > len(bad), fmt.Errorf("%d dead letters, %w", n, err)
 	})
-	s.settled()
-	letters := s.letters(len(bad) + 1)
+	s.Settled()
+	letters := s.DeadLetters(len(bad) + 1)
 	var got []string
 	for _, l := range letters {
 		got = append(got, l.MessageId)
 		if l.MessageId != "" {
-			s.posts(l.MessageId, 1)
+			s.Posts(l.MessageId, 1)
 			s.story(l, map[string]any{"reason": "rejected", "attempts": int64(1), "status": int64(422), "response": refusalAnswer})
 		}
 		for name := range l.Headers {
@@ -76,17 +77,17 @@ func TestNoLossBehindRefusedLetters(t *testing.T) {
 func TestNoLossBehindRefusedLettersInOrder(t *testing.T) {
 	t.Parallel()
 	s := newRefusingStand(t)
-	bad, good := ids("bad", 18), ids("good", 5)
-	s.publish(slices.Concat(bad, good)...)
+	bad, good := fixture.IDs("bad", 18), fixture.IDs("good", 5)
+	s.Publish(slices.Concat(bad, good)...)
 	r := s.start(orderly("queue"))
-	s.answered(good...)
-	r.term()
+	s.Answered(good...)
+	r.Terminate()
 	s.inOrder(slices.Concat(bad, good))
 	kept := map[string]bool{}
-	s.eventually("every refused message is in a queue", func() (bool, error) {
-		for _, queue := range []string{s.queue + ".wait.30s", s.queue} {
-			messages, err := s.client.Drain(queue)
-			s.must(err)
+	s.Until("every refused message is in a queue", func() (bool, error) {
+		for _, queue := range []string{s.Queue + ".wait.30s", s.Queue} {
+			messages, err := s.Client.Drain(queue)
+			s.Must(err)
 			for _, m := range messages {
 				kept[m.MessageId] = true
 			}
@@ -99,19 +100,19 @@ func TestNoLossBehindRefusedLettersInOrder(t *testing.T) {
 func rollBackWithRefusedLetters(t *testing.T, released *testkit.Binary) {
 	s := newRefusingStand(t)
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "PREFETCH": "1", "FORWARD_CONCURRENCY": "1"})
-	s.publish("bad")
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	r.term()
+	s.Publish("bad")
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	r.Terminate()
 	s.makeRoom()
 	old := s.startBinary(released)
-	s.eventually("the dead letter arrives", func() (bool, error) {
-		n, _, err := s.client.Depth(s.dead)
+	s.Until("the dead letter arrives", func() (bool, error) {
+		n, _, err := s.Client.Depth(s.Dead)
 		return n > 0, err
 	})
-	old.term()
-	s.posts("bad", 1)
-	s.service.Behave(nil)
+	old.Terminate()
+	s.Posts("bad", 1)
+	s.Service.Behave(nil)
 	s.redriveAs(released)
 	s.start()
-	s.answered("bad")
+	s.Answered("bad")
 }

@@ -1,6 +1,7 @@
 // Package e2e tests the built binary through crashes and outages.
 //
-// Replicas run as separate processes with a real RabbitMQ, a real Redis and an HTTP service that keeps a journal.
+// Replicas run as separate processes with a real RabbitMQ, a real Redis and an HTTP service that keeps a journal. Package
+// guarantees has the kill points, and package scripted the logic that needs no real server.
 //
 // # Faults
 //

@@ -14,21 +14,21 @@ func TestTermDuringADrain(t *testing.T) {
 	finish := make(chan struct{})
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
 	replica := s.start()
-	s.publish("a")
-	s.begun("a", 1)
+	s.Publish("a")
+	s.Begun("a", 1)
 	waiting := replica.drained(http.MethodPost, "http://"+replica.adminAddr()+"/drain")
-	replica.waitMetric(`rabbitonce_queue_paused{queue="{queue}",why="drain"}`, 1)
-	s.must(replica.Term())
-	replica.waitLog("draining")
+	replica.WaitMetric(`rabbitonce_queue_paused{queue="{queue}",why="drain"}`, 1)
+	s.Must(replica.Term())
+	replica.WaitLog("draining")
 	close(finish)
 	s.answeredWith(waiting, "200")
-	code, err := replica.Wait(s.ctx)
-	s.must(err)
+	code, err := replica.Wait(s.Ctx)
+	s.Must(err)
 	if code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	s.settled()
-	s.once("a")
+	s.Settled()
+	s.Once("a")
 }
 
 // Catches: a hook that is open although it was not enabled, accepts another method, or is answered while a request runs; a drained
@@ -38,25 +38,25 @@ func TestDrainAndQuitOverTheListeners(t *testing.T) {
 	finish := make(chan struct{})
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
 	off := s.start()
-	off.waitConsuming()
+	off.WaitConsuming()
 	s.answeredWith(off.drained(http.MethodGet, off.HealthURL+"/drain"), "404")
 	off.does(http.MethodPost, "/quit")
-	off.exits(0)
+	off.Exits(0)
 
 	on := s.start(env{"HEALTH_DRAIN": "true"})
-	on.waitConsuming()
+	on.WaitConsuming()
 	s.answeredWith(on.drained(http.MethodPost, on.HealthURL+"/drain"), "405")
-	s.publish("a")
-	s.begun("a", 1)
+	s.Publish("a")
+	s.Begun("a", 1)
 	hook := on.drained(http.MethodGet, on.HealthURL+"/drain")
-	on.waitMetric(`rabbitonce_queue_paused{queue="{queue}",why="pre-stop"}`, 1)
+	on.WaitMetric(`rabbitonce_queue_paused{queue="{queue}",why="pre-stop"}`, 1)
 	s.answeredWith(on.drained(http.MethodGet, on.HealthURL+"/readyz"), "503")
 	s.unanswered(hook)
 	close(finish)
 	s.answeredWith(hook, "200 drained")
-	on.term()
-	s.settled()
-	s.once("a")
+	on.Terminate()
+	s.Settled()
+	s.Once("a")
 }
 
 // Catches: two processes on one address, of which the second goes without, and an error that does not say what to do.
@@ -65,12 +65,12 @@ func TestAdminAddressInUse(t *testing.T) {
 	s := newStand(t, nil)
 	replica := s.start()
 	second := s.start(env{"ADMIN_ADDR": replica.adminAddr()})
-	second.exits(1)
+	second.Exits(1)
 	if text := second.Logs.Text(); !strings.Contains(text, "ADMIN_ADDR") || !strings.Contains(text, "in use") || !strings.Contains(text, "or none") {
 		t.Errorf("it says:\n%s", text)
 	}
 	none := s.start(env{"ADMIN_ADDR": "none"})
-	none.waitConsuming()
+	none.WaitConsuming()
 	if addr := none.adminAddr(); addr != "" {
 		t.Errorf("with ADMIN_ADDR=none it listens on %s", addr)
 	}
@@ -80,18 +80,18 @@ func TestAdminAddressInUse(t *testing.T) {
 func TestCommandsOfARunningProcess(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	odd := s.queue + " a/b%2F"
-	s.declare(odd)
+	odd := s.Queue + " a/b%2F"
+	s.Declare(odd)
 	const token = "a-token-of-twenty-six-chars"
-	replica := s.start(env{"QUEUES": s.queue + "," + odd, "QUEUES_VERBATIM": "true", "ADMIN_TOKEN": token, "LOG_LEVEL": "info"})
+	replica := s.start(env{"QUEUES": s.Queue + "," + odd, "QUEUES_VERBATIM": "true", "ADMIN_TOKEN": token, "LOG_LEVEL": "info"})
 	with := env{"ADMIN_TOKEN": token}
 	replica.wants(nil, 0, "ready after", "wait", "--timeout=2m")
 	replica.wants(nil, 0, `"ready": true`, "wait", "--json")
 	replica.wants(nil, 0, `"alive": true`, "healthcheck", "--json")
 	replica.wants(nil, 0, `"version": "dev"`, "version", "--json")
-	replica.wants(nil, 1, "requires its ADMIN_TOKEN, and this command has none", "pause", s.queue)
+	replica.wants(nil, 1, "requires its ADMIN_TOKEN, and this command has none", "pause", s.Queue)
 	replica.wants(env{"ADMIN_TOKEN": token + "x"}, 1, "requires its ADMIN_TOKEN, and this command has another one", "drain", "--json")
-	for _, queue := range []string{s.queue, odd} {
+	for _, queue := range []string{s.Queue, odd} {
 		replica.wants(with, 0, "queue "+queue+": paused (admin since", "pause", queue)
 		replica.wants(with, 0, `"why": "admin"`, "pause", "--json", "--wait", queue)
 		replica.wants(nil, 1, "paused (admin)", "wait", "--timeout=1s")
@@ -110,11 +110,11 @@ func TestCommandsOfARunningProcess(t *testing.T) {
 	replica.wants(with, 0, "debug\n", "log-level", "debug")
 	replica.wants(with, 0, `"level": "debug"`, "log-level", "--json")
 	replica.wants(with, 2, `"loud" is not a log level`, "log-level", "loud")
-	s.publish("a")
-	s.answered("a")
-	replica.waitLog("posted", "id", "a") // at debug
+	s.Publish("a")
+	s.Answered("a")
+	replica.WaitLog("posted", "id", "a") // at debug
 	replica.wants(with, 0, "set to *** by ADMIN_TOKEN", "config", "--set")
 	replica.wants(with, 0, `"name": "FORWARD_TIMEOUT"`, "config", "--json")
-	s.settled()
-	replica.wants(with, 1, "is rabbitonce running", "pause", s.queue)
+	s.Settled()
+	replica.wants(with, 1, "is rabbitonce running", "pause", s.Queue)
 }

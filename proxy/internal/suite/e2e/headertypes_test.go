@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -40,16 +41,16 @@ func (c unsigned) Write(b []byte) (int, error) {
 
 // unsignedPublisher is a channel in confirm mode of a client that can send type L.
 func (s *stand) unsignedPublisher() *amqp.Channel {
-	s.t.Helper()
-	connection, err := amqp.DialConfig(s.broker.URL, amqp.Config{Dial: func(network, addr string) (net.Conn, error) {
+	s.Helper()
+	connection, err := amqp.DialConfig(s.Broker.URL, amqp.Config{Dial: func(network, addr string) (net.Conn, error) {
 		c, err := net.DialTimeout(network, addr, 10*time.Second)
 		return unsigned{c}, err
 	}})
-	s.must(err)
-	s.t.Cleanup(func() { s.closed(connection.Close()) })
+	s.Must(err)
+	s.CloseAtEnd(connection)
 	ch, err := connection.Channel()
-	s.must(err)
-	s.must(ch.Confirm(false))
+	s.Must(err)
+	s.Must(ch.Confirm(false))
 	return ch
 }
 
@@ -74,25 +75,25 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
-	s.must(s.client.Delete(s.queue))
+	s.Must(s.Client.Delete(s.Queue))
 	if kind == amqp.QueueTypeClassic {
-		s.must(s.client.DeclareClassic(s.queue, nil))
+		s.Must(s.Client.DeclareClassic(s.Queue, nil))
 	} else {
-		s.must(s.client.DeclareQuorum(s.queue, nil))
+		s.Must(s.Client.DeclareQuorum(s.Queue, nil))
 	}
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "FORWARD_CONCURRENCY": "30", "PREFETCH": "60"})
 	publisher := s.unsignedPublisher()
 	values := headerValues()
 	for name, value := range values {
 		p := everyProperty(name)
-		p.Headers = amqp.Table{"v": value, "CC": []any{s.queue + ".nowhere"}}
-		confirm, err := publisher.PublishWithDeferredConfirm("", s.queue, true, false, p)
-		s.must(err)
+		p.Headers = amqp.Table{"v": value, "CC": []any{s.Queue + ".nowhere"}}
+		confirm, err := publisher.PublishWithDeferredConfirm("", s.Queue, true, false, p)
+		s.Must(err)
 		if !confirm.Wait() {
 			t.Fatalf("the broker does not take type %s", name)
 		}
 	}
-	for _, l := range s.letters(len(values)) {
+	for _, l := range s.DeadLetters(len(values)) {
 		want, known := values[l.MessageId]
 		if !known {
 			t.Fatalf("a letter of %q, which came before or was not published", l.MessageId)
@@ -108,7 +109,7 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 			t.Errorf("type %s (-published +in its letter):\n%s", l.MessageId, diff)
 		}
 		headers := l.Headers
-		if diff := cmp.Diff([]any{s.queue + ".nowhere"}, headers["x-rabbitonce-cc"]); diff != "" || headers["x-rabbitonce-expiration"] != "3600000" || headers["x-rabbitonce-user-id"] != "guest" {
+		if diff := cmp.Diff([]any{s.Queue + ".nowhere"}, headers["x-rabbitonce-cc"]); diff != "" || headers["x-rabbitonce-expiration"] != "3600000" || headers["x-rabbitonce-user-id"] != "guest" {
 			t.Errorf("type %s: headers %v", l.MessageId, headers)
 		}
 		for name := range headers {
@@ -117,13 +118,13 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 			}
 		}
 	}
-	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, float64(len(headerValues())))
-	s.settled()
+	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, float64(len(headerValues())))
+	s.Settled()
 }
 
 // everyProperty is a message with all properties.
 func everyProperty(id string) amqp.Publishing {
-	p := message(id)
+	p := fixture.Message(id)
 	p.ContentEncoding, p.Priority, p.CorrelationId, p.ReplyTo, p.Timestamp = "gzip", 3, "c", "r", time.Unix(1700000000, 0)
 	p.Type, p.AppId, p.UserId, p.Expiration = "t", "a", "guest", "3600000"
 	return p

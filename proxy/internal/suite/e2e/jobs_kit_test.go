@@ -52,68 +52,68 @@ func answerAfter(release <-chan struct{}, behaviour testkit.Behaviour) testkit.B
 
 // job waits for the n-th POST of an ID and returns its Delivery-Report.
 func (s *stand) job(id string, n int) string {
-	s.t.Helper()
-	s.begun(id, n)
-	return s.service.Journal.ByKey(id)[n-1].Header.Get("Delivery-Report")
+	s.Helper()
+	s.Begun(id, n)
+	return s.Service.Journal.ByKey(id)[n-1].Header.Get("Delivery-Report")
 }
 
 // via returns a job's URL at this replica.
 func (r *replica) via(job string) string {
-	r.stand.t.Helper()
-	line, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool { return l.Message() == "listening for the service" })
-	r.stand.must(err)
+	r.stand.Helper()
+	line, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return l.Message() == "listening for the service" })
+	r.stand.Must(err)
 	u, err := url.Parse(job)
-	r.stand.must(err)
+	r.stand.Must(err)
 	return fmt.Sprint(line.Fields["url"], u.Path)
 }
 
 // tryReport sends a report, whose body quotes its URL, and returns the status.
 func (s *stand) tryReport(job, word string) int {
-	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.ctx, http.MethodPost, job+"/"+word, strings.NewReader("note for "+job))
-	s.must(err)
+	s.Helper()
+	request, err := http.NewRequestWithContext(s.Ctx, http.MethodPost, job+"/"+word, strings.NewReader("note for "+job))
+	s.Must(err)
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
-	s.must(err)
-	s.closed(response.Body.Close())
+	s.Must(err)
+	s.Must(response.Body.Close())
 	return response.StatusCode
 }
 
 // report repeats a report after 503, as a service does, and wants one of the statuses.
 func (s *stand) report(job, word string, want ...int) {
-	s.t.Helper()
+	s.Helper()
 	var got int
-	s.eventually("report "+word+" is answered", func() (bool, error) {
+	s.Until("report "+word+" is answered", func() (bool, error) {
 		got = s.tryReport(job, word)
 		return got != http.StatusServiceUnavailable, nil
 	})
 	if !slices.Contains(want, got) {
-		s.t.Errorf("report %s was answered %d, want %v", word, got, want)
+		s.Errorf("report %s was answered %d, want %v", word, got, want)
 	}
 }
 
 // waitSettled waits until the replica has settled n deliveries with this outcome.
 func (r *replica) waitSettled(outcome string, n int) {
-	r.stand.t.Helper()
-	r.waitMetric(fmt.Sprintf(`rabbitonce_deliveries_total{outcome=%q,queue="{queue}"}`, outcome), float64(n))
+	r.stand.Helper()
+	r.WaitMetric(fmt.Sprintf(`rabbitonce_deliveries_total{outcome=%q,queue="{queue}"}`, outcome), float64(n))
 }
 
 // jobsSettled stops the replicas, which sends their last acks. It wants both queues empty, and no job's secret in a log.
 func (s *stand) jobsSettled(running ...*replica) {
-	s.t.Helper()
+	s.Helper()
 	for _, r := range running {
-		r.term()
+		r.Terminate()
 	}
-	for _, queue := range []string{s.queue, s.queue + ".work"} {
-		s.eventually(queue+" is empty", func() (bool, error) {
-			ready, consumers, err := s.client.Depth(queue)
+	for _, queue := range []string{s.Queue, s.Queue + ".work"} {
+		s.Until(queue+" is empty", func() (bool, error) {
+			ready, consumers, err := s.Client.Depth(queue)
 			return err == nil && ready+consumers == 0, err
 		})
 	}
-	for _, r := range s.replicas {
+	for _, r := range s.Replicas {
 		log := r.Logs.Text()
-		for _, e := range s.service.Journal.Entries() {
+		for _, e := range s.Service.Journal.Entries() {
 			if job := e.Header.Get("Delivery-Report"); job != "" && strings.Contains(log, path.Base(job)) {
-				s.t.Errorf("the log shows the report URL of %s", e.Key)
+				s.Errorf("the log shows the report URL of %s", e.Key)
 			}
 		}
 	}
@@ -121,10 +121,10 @@ func (s *stand) jobsSettled(running ...*replica) {
 
 // unflagged wants n POSTs of an ID, none of them flagged as outcome unknown.
 func (s *stand) unflagged(id string, n int) {
-	s.t.Helper()
-	for _, e := range s.posts(id, n) {
+	s.Helper()
+	for _, e := range s.Posts(id, n) {
 		if e.Unknown {
-			s.t.Errorf("attempt %s of %s is flagged", e.Attempt, id)
+			s.Errorf("attempt %s of %s is flagged", e.Attempt, id)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -14,25 +15,25 @@ func jobsBesideReleased(t *testing.T, released *testkit.Binary) {
 	s := newStand(t, acceptJobs)
 	settings := env{"RETRY_BACKOFF": "300ms"} // longer than RETRY_HOLD, so a deferred message can change replicas
 	old := s.startBinary(released, longWork, settings)
-	all := ids("job", 6)
-	s.publish(all...)
-	s.underWay(len(all))
+	all := fixture.IDs("job", 6)
+	s.Publish(all...)
+	s.InFlight(len(all))
 	r := s.start(longWork, settings)
-	r.waitMetric(jobsRunning, float64(len(all)))
-	posts := s.service.Journal.Count()
+	r.WaitMetric(jobsRunning, float64(len(all)))
+	posts := s.Service.Journal.Count()
 
 	r.pauseAndWait()
-	s.publish(all...)
-	old.waitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, float64(len(all)))
+	s.Publish(all...)
+	old.WaitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, float64(len(all)))
 	r.resume()
 	for _, id := range all {
-		s.report(s.job(id, len(s.service.Journal.ByKey(id))), "done", 204)
+		s.report(s.job(id, len(s.Service.Journal.ByKey(id))), "done", 204)
 	}
 	r.waitSettled("done", len(all))
-	if more := s.service.Journal.Count() - posts; more > 0 {
+	if more := s.Service.Journal.Count() - posts; more > 0 {
 		t.Errorf("%d requests after every message had its job", more)
 	}
-	s.noLetters()
+	s.NoDeadLetters()
 }
 
 // rollBackWithJobs leaves the work queue without a consumer. Its messages must return and end as their records say.
@@ -43,14 +44,14 @@ func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
 	for _, word := range reportWords {
 		s.report(s.job(word, 1), word, 204)
 	}
-	r.term()
+	r.Terminate()
 
 	old := s.startBinary(released, longWork)
 	old.waitSettled("done", 3)
 	old.waitSettled("duplicate", 1)
-	s.letter("reject", "rejected")
+	s.DeadLetter("reject", "rejected")
 	s.jobsSettled(old)
-	s.flagged(s.posts("working", 2)[1], 2)
+	s.Flagged(s.Posts("working", 2)[1], 2)
 	for id, n := range map[string]int{"done": 1, "reject": 1, "fail": 2, "defer": 2} {
 		s.unflagged(id, n)
 	}
@@ -59,9 +60,9 @@ func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
 // startJobsAndPause starts a job for each word, and pauses before they fall silent, so that no claim takes over. A pause before
 // their messages are in the work queue could return them to the source queue, where they would count as duplicates.
 func (s *stand) startJobsAndPause() *replica {
-	s.t.Helper()
+	s.Helper()
 	r := s.start(longWork, soonSilent, env{"FORWARD_SILENCE": "10s"})
-	s.publish(reportWords...)
+	s.Publish(reportWords...)
 	r.waitSettled("parked", len(reportWords))
 	r.pauseAndWait()
 	return r
@@ -69,7 +70,7 @@ func (s *stand) startJobsAndPause() *replica {
 
 // shortenWorkQueueTTL uses a policy, because the lower of a policy's and the queue's own TTL applies.
 func (s *stand) shortenWorkQueueTTL(ttl time.Duration) {
-	s.t.Helper()
-	pattern := "^" + regexp.QuoteMeta(s.queue+".work") + "$"
-	s.ctl("set_policy", "--apply-to", "queues", s.queue, pattern, fmt.Sprintf(`{"message-ttl":%d}`, ttl.Milliseconds()))
+	s.Helper()
+	pattern := "^" + regexp.QuoteMeta(s.Queue+".work") + "$"
+	s.ctl("set_policy", "--apply-to", "queues", s.Queue, pattern, fmt.Sprintf(`{"message-ttl":%d}`, ttl.Milliseconds()))
 }

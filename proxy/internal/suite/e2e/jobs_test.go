@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -12,14 +13,14 @@ func TestJobsReport(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, acceptFirst)
 	r := s.start(longWork, env{"FORWARD_SILENCE": "5m"})
-	s.publish(reportWords...)
+	s.Publish(reportWords...)
 	r.waitSettled("parked", 5)
 	for _, word := range reportWords {
 		s.report(s.job(word, 1), word, 204)
 	}
 	s.report(s.job("working", 1), "done", 204)
 	r.waitSettled("done", 4)
-	s.letter("reject", "rejected")
+	s.DeadLetter("reject", "rejected")
 	s.jobsSettled(r)
 	for id, n := range map[string]int{"working": 1, "done": 1, "reject": 1, "fail": 2, "defer": 2} {
 		s.unflagged(id, n)
@@ -29,34 +30,34 @@ func TestJobsReport(t *testing.T) {
 // Catches: a second job beside the first, and an ack before the copy.
 func TestJobsSurviveAKill(t *testing.T) {
 	t.Parallel()
-	for name, kill := range map[string]func(*stand, legs, *replica){
-		"before the answer": func(s *stand, _ legs, r *replica) {
-			s.service.Behave(func(r testkit.Received) testkit.Action { return testkit.Action{Hang: r.Number == 1} })
-			s.publish("a")
-			s.begun("a", 1)
-			r.kill()
+	for name, kill := range map[string]func(*stand, fixture.Proxies, *replica){
+		"before the answer": func(s *stand, _ fixture.Proxies, r *replica) {
+			s.Service.Behave(func(r testkit.Received) testkit.Action { return testkit.Action{Hang: r.Number == 1} })
+			s.Publish("a")
+			s.Begun("a", 1)
+			r.MustKill()
 		},
-		"before the copy": func(s *stand, l legs, r *replica) {
-			copying := l.amqp.Barrier(testkit.ToServer, testkit.BasicPublish(s.queue+".work"))
-			s.publish("a")
-			r.killAt(copying)
+		"before the copy": func(s *stand, l fixture.Proxies, r *replica) {
+			copying := l.AMQP.Barrier(testkit.ToServer, testkit.BasicPublish(s.Queue+".work"))
+			s.Publish("a")
+			r.KillAt(copying)
 		},
-		"before the ack": func(s *stand, l legs, r *replica) {
-			ack := l.amqp.Barrier(testkit.ToServer, testkit.BasicAck())
-			s.publish("a")
-			r.killAt(ack)
+		"before the ack": func(s *stand, l fixture.Proxies, r *replica) {
+			ack := l.AMQP.Barrier(testkit.ToServer, testkit.BasicAck())
+			s.Publish("a")
+			r.KillAt(ack)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, acceptFirst)
-			l := s.newLegs()
-			kill(s, l, s.start(longWork, l.env, env{"FORWARD_SILENCE": "5m"}))
+			l := s.NewProxies()
+			kill(s, l, s.start(longWork, l.Env, env{"FORWARD_SILENCE": "5m"}))
 			r := s.start(longWork)
 			job := r.via(s.job("a", 1))
 			s.report(job, "working", 204)
 			r.hasMetrics(map[string]float64{jobsRunning: 1})
-			s.posts("a", 1)
+			s.Posts("a", 1)
 			s.report(job, "fail", 204) // the retry shows that the message still exists
 			r.waitSettled("done", 1)
 			s.unflagged("a", 2)
@@ -67,29 +68,29 @@ func TestJobsSurviveAKill(t *testing.T) {
 func TestJobsAreShownToTheOperator(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, acceptJobs)
-	s.must(s.client.DeclareQuorum(s.queue+".work", nil)) // without the arguments of a wait queue
+	s.Must(s.Client.DeclareQuorum(s.Queue+".work", nil)) // without the arguments of a wait queue
 	r := s.start(longWork)
 	same := env{
-		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "DEDUP_PREFIX": s.queue, "FORWARD_URL": s.service.URL,
+		"RABBITMQ_URL": s.Broker.URL, "REDIS_URL": s.Redis.URL, "QUEUES": s.Queue, "DEDUP_PREFIX": s.Queue, "FORWARD_URL": s.Service.URL,
 		"FORWARD_WORK_MAX": "1h",
 	}
-	s.publish("a")
-	r.waitMetric(jobsRunning, 1)
-	r.waitLog("waiting", "part", "work queue")
-	r.wants(nil, 0, "work queue is not consumed", "inspect", s.queue)
+	s.Publish("a")
+	r.WaitMetric(jobsRunning, 1)
+	r.WaitLog("waiting", "part", "work queue")
+	r.wants(nil, 0, "work queue is not consumed", "inspect", s.Queue)
 	r.wants(same, 1, ".work was declared differently", "check")
-	s.must(s.client.Delete(s.queue + ".work"))
-	r.waitConsuming()
+	s.Must(s.Client.Delete(s.Queue + ".work"))
+	r.WaitConsuming()
 
 	s.report(s.job("a", 1), "working", 204)
 	r.wants(same, 0, "as a service with long work should", "check", "--dry-request", "{}")
-	r.wants(same, 0, "Running jobs", "inspect", s.queue)
-	r.wants(same, 0, "accepted it as a job", "inspect", s.queue, "a")
-	r.wants(same, 1, "--force", "forget", s.queue, "a")
+	r.wants(same, 0, "Running jobs", "inspect", s.Queue)
+	r.wants(same, 0, "accepted it as a job", "inspect", s.Queue, "a")
+	r.wants(same, 1, "--force", "forget", s.Queue, "a")
 	for path, want := range map[string]string{
 		"/status": `"running": ?1,\s*"limit": ?8,\s*"oldest": ?"[^"]+",\s*"last_report"`, "/": `1 of 8 at once .* last report`,
 	} {
-		if _, body, err := r.Get(s.ctx, path); err != nil || !regexp.MustCompile(want).Match(body) {
+		if _, body, err := r.Get(s.Ctx, path); err != nil || !regexp.MustCompile(want).Match(body) {
 			t.Errorf("%s does not match %s: %v\n%s", path, want, err, body)
 		}
 	}

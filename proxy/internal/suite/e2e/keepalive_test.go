@@ -12,52 +12,53 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 const riskLine = "the broker can delete messages of this queue"
 
 func (s *stand) hasDefaultLimit() bool {
-	s.t.Helper()
-	version, err := s.broker.Version()
-	s.must(err)
+	s.Helper()
+	version, err := s.Broker.Version()
+	s.Must(err)
 	return !strings.HasPrefix(version, "RabbitMQ 3.")
 }
 
 // countsEveryRefresh reports whether the broker has no way to keep a quorum queue alive without a counted return.
 func (s *stand) countsEveryRefresh() bool {
-	s.t.Helper()
-	version, err := s.broker.Version()
-	s.must(err)
+	s.Helper()
+	version, err := s.Broker.Version()
+	s.Must(err)
 	return regexp.MustCompile(`^RabbitMQ 4\.[012]\.`).MatchString(version)
 }
 
 // redeclare replaces a queue.
 func (s *stand) redeclare(queue string, declare func(string, amqp.Table) error, arguments amqp.Table) {
-	s.t.Helper()
-	s.must(s.client.Delete(queue))
-	s.must(declare(queue, arguments))
+	s.Helper()
+	s.Must(s.Client.Delete(queue))
+	s.Must(declare(queue, arguments))
 }
 
 // checkSays runs check next to the replica.
 func (r *replica) checkSays(ordering string, code int, words string) {
 	s := r.stand
-	s.t.Helper()
+	s.Helper()
 	r.wants(env{
-		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "FORWARD_URL": s.service.URL, "ORDERING": ordering,
+		"RABBITMQ_URL": s.Broker.URL, "REDIS_URL": s.Redis.URL, "QUEUES": s.Queue, "FORWARD_URL": s.Service.URL, "ORDERING": ordering,
 	}, code, words, "check", "--timeout", "1m")
 }
 
 // warnsOf wants the words in the log, in /status and from check.
 func (r *replica) warnsOf(ordering, words string) {
 	s := r.stand
-	s.t.Helper()
-	_, err := r.Logs.Wait(s.ctx, func(l testkit.LogLine) bool {
+	s.Helper()
+	_, err := r.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool {
 		return l.Message() == riskLine && strings.Contains(fmt.Sprint(l.Fields), words)
 	})
-	s.must(err)
-	s.eventually("/status warns", func() (bool, error) {
-		_, body, err := r.Get(s.ctx, "/status")
+	s.Must(err)
+	s.Until("/status warns", func() (bool, error) {
+		_, body, err := r.Get(s.Ctx, "/status")
 		return strings.Contains(string(body), words), err
 	})
 	r.checkSays(ordering, 0, words)
@@ -80,21 +81,21 @@ func TestAutoDeleteQueueIsKept(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
-			s.redeclare(s.queue, s.client.DeclareAutoDelete, c.arguments)
+			s.redeclare(s.Queue, s.Client.DeclareAutoDelete, c.arguments)
 			r := s.start(env{"ORDERING": c.ordering, "RETRY_HOLD": "20ms"})
-			r.waitConsuming()
+			r.WaitConsuming()
 			r.warnsOf(c.ordering, "without auto-delete")
-			s.service.Stop()
-			orders := ids("order", 30)
-			s.publish(orders...)
-			r.waitMissing("service")
-			s.outage(1500 * time.Millisecond)
+			s.Service.Stop()
+			orders := fixture.IDs("order", 30)
+			s.Publish(orders...)
+			r.WaitMissing("service")
+			s.Outage(1500 * time.Millisecond)
 			r.pauseAndWait()
-			s.outage(1500 * time.Millisecond)
-			s.must(s.service.Start())
+			s.Outage(1500 * time.Millisecond)
+			s.Must(s.Service.Start())
 			r.resume()
-			s.answered(orders...)
-			s.once(orders...)
+			s.Answered(orders...)
+			s.Once(orders...)
 			if c.ordering != "none" {
 				s.inOrder(orders)
 			}
@@ -106,71 +107,71 @@ func TestAutoDeleteQueueIsKept(t *testing.T) {
 func TestAutoDeleteQueueIsKeptUnrecognized(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	s.redeclare(s.queue, s.client.DeclareAutoDelete, nil)
-	user := s.queue
+	s.redeclare(s.Queue, s.Client.DeclareAutoDelete, nil)
+	user := s.Queue
 	s.ctl("add_user", user, sessionPassword)
 	s.ctl("set_permissions", user, "^none$", ".*", ".*")
 	r := s.start(env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": sessionPassword})
-	r.waitConsuming()
+	r.WaitConsuming()
 	r.pauseAndWait()
-	s.publish("a", "b", "c")
+	s.Publish("a", "b", "c")
 	r.resume()
-	s.answered("a", "b", "c")
+	s.Answered("a", "b", "c")
 }
 
 func TestCheckFindsAForgottenConsumer(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	l := s.newLegs()
-	r := s.start(l.env)
-	r.waitConsuming()
-	cancel := l.amqp.Barrier(testkit.ToClient, testkit.AMQPMethod(60, 30))
-	s.must(s.client.Delete(s.queue))
-	s.must(cancel.Wait(s.ctx)) // RabbitMQ 3.10 sends none if the queue is back at once: see docs/guarantees.md
-	s.declare(s.queue)
+	l := s.NewProxies()
+	r := s.start(l.Env)
+	r.WaitConsuming()
+	cancel := l.AMQP.Barrier(testkit.ToClient, testkit.AMQPMethod(60, 30))
+	s.Must(s.Client.Delete(s.Queue))
+	s.Must(cancel.Wait(s.Ctx)) // RabbitMQ 3.10 sends none if the queue is back at once: see docs/guarantees.md
+	s.Declare(s.Queue)
 	cancel.Swallow()
 	r.checkSays("none", 1, "the broker has none")
 	r.pauseAndWait() // which starts a new session sooner than a message would
 	r.resume()
-	s.waitConsumers(s.queue, 1)
+	s.waitConsumers(s.Queue, 1)
 	r.checkSays("none", 0, "consumes the queue")
 }
 
 func TestDeclaredQueueIsExplained(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	s.must(s.client.Delete(s.queue))
-	s.start(env{"RABBITMQ_DECLARE": "true"}).waitLog("the queue was missing and was declared as a quorum queue")
-	refusal, ok := errors.AsType[*amqp.Error](s.client.DeclareClassic(s.queue, nil))
+	s.Must(s.Client.Delete(s.Queue))
+	s.start(env{"RABBITMQ_DECLARE": "true"}).WaitLog("the queue was missing and was declared as a quorum queue")
+	refusal, ok := errors.AsType[*amqp.Error](s.Client.DeclareClassic(s.Queue, nil))
 	if !ok {
 		t.Fatal("the broker accepted another declaration")
 	}
 	page, err := os.ReadFile("../../../../docs/quickstart.md")
-	s.must(err)
+	s.Must(err)
 	reason, _, _ := strings.Cut(refusal.Reason, " '")
 	for _, words := range []string{fmt.Sprint(refusal.Code, " ", reason), "x-queue-type: quorum"} {
 		if !strings.Contains(string(page), words) {
 			t.Errorf("the quickstart does not say %q", words)
 		}
 	}
-	s.must(s.client.DeclareQuorum(s.queue, nil))
+	s.Must(s.Client.DeclareQuorum(s.Queue, nil))
 }
 
 func (s *stand) waitConsumers(queue string, want int) {
-	s.t.Helper()
-	s.eventually(fmt.Sprintf("%s has %d consumers", queue, want), func() (bool, error) {
-		_, consumers, err := s.client.Depth(queue)
+	s.Helper()
+	s.Until(fmt.Sprintf("%s has %d consumers", queue, want), func() (bool, error) {
+		_, consumers, err := s.Client.Depth(queue)
 		return consumers == want, err
 	})
 }
 
 // outlive returns when the message "a" has had a request and two seconds have passed.
 func (s *stand) outlive(r *replica, expiration string) {
-	s.t.Helper()
-	r.waitConsuming()
-	m := message("a")
+	s.Helper()
+	r.WaitConsuming()
+	m := fixture.Message("a")
 	m.Expiration = expiration
-	s.must(s.client.PublishTo(s.ctx, s.queue, m))
-	s.begun("a", 1)
-	s.outage(2500 * time.Millisecond)
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
+	s.Begun("a", 1)
+	s.Outage(2500 * time.Millisecond)
 }

@@ -9,6 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -20,9 +21,9 @@ func noise(id string, size int) []byte {
 }
 
 func (s *stand) publishNoise(size int, ids ...string) {
-	s.t.Helper()
+	s.Helper()
 	for _, id := range ids {
-		m := message(id)
+		m := fixture.Message(id)
 		m.Body = noise(id, size)
 		s.publishOne(m)
 	}
@@ -30,8 +31,8 @@ func (s *stand) publishNoise(size int, ids ...string) {
 
 // shovel publishes a dead letter unchanged.
 func (s *stand) shovel(l amqp.Delivery, to string) {
-	s.t.Helper()
-	s.must(s.client.PublishTo(s.ctx, to, amqp.Publishing{
+	s.Helper()
+	s.Must(s.Client.PublishTo(s.Ctx, to, amqp.Publishing{
 		MessageId: l.MessageId, Headers: l.Headers, ContentType: l.ContentType, ContentEncoding: l.ContentEncoding, Body: l.Body,
 	}))
 }
@@ -44,24 +45,24 @@ func compressedDeadLetter(t *testing.T, broker *testkit.Broker) {
 		}
 		return testkit.Action{}
 	})
-	s.publishLarge(s.queue, mib/2, "bad")
+	s.publishLarge(s.Queue, mib/2, "bad")
 	s.largestMessage(mib / 4)
 	s.start()
-	first := s.letters(1)[0]
+	first := s.DeadLetters(1)[0]
 	s.story(first, map[string]any{"uncompressed-size": int64(mib / 2), "status": int64(400)})
-	s.shovel(first, s.queue)
-	again := s.letters(1)[0]
+	s.shovel(first, s.Queue)
+	again := s.DeadLetters(1)[0]
 	s.story(again, map[string]any{"dead-id": first.Headers["x-rabbitonce-dead-id"]})
-	s.shovel(again, s.dead)
+	s.shovel(again, s.Dead)
 	s.publishLetters("behind")
-	if got := s.redriveWith(nil, s.queue); got.code != 1 || !strings.Contains(got.notes, "raise max_message_size") {
+	if got := s.redriveWith(nil, s.Queue); got.code != 1 || !strings.Contains(got.notes, "raise max_message_size") {
 		t.Errorf("a redrive above the limit ended with %+v", got)
 	}
-	s.answered("behind")
+	s.Answered("behind")
 	s.largestMessage(128 * mib)
 	s.putBack(1)
-	s.answered("bad")
-	if posts := s.posts("bad", 2); posts[0].BodySHA256 != posts[1].BodySHA256 || posts[1].Header.Get("Content-Encoding") != "" {
+	s.Answered("bad")
+	if posts := s.Posts("bad", 2); posts[0].BodySHA256 != posts[1].BodySHA256 || posts[1].Header.Get("Content-Encoding") != "" {
 		t.Errorf("the redriven message has %d bytes and the headers %v", posts[1].BodyLength, posts[1].Header)
 	}
 }

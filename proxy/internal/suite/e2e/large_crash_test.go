@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -16,25 +17,25 @@ func TestFatalBodyTakesNoOtherToTheDeliveryLimit(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
 			s.byArgument(limit)
-			legs, innocent := s.newLegs(), ids("innocent", 8)
-			s.publish(innocent[:before]...)
-			s.publishLarge(s.queue, mib/2, "fatal")
-			s.publish(innocent[before:]...)
+			legs, innocent := s.NewProxies(), fixture.IDs("innocent", 8)
+			s.Publish(innocent[:before]...)
+			s.publishLarge(s.Queue, mib/2, "fatal")
+			s.Publish(innocent[before:]...)
 			for range limit + 1 {
-				arriving := legs.amqp.Barrier(testkit.ToClient, testkit.Contains("fatal fatal"))
-				s.start(legs.env, crashEnv()).killAt(arriving)
-				s.eventually("the broker notices the crash", func() (bool, error) {
-					_, consumers, err := s.client.Depth(s.queue)
+				arriving := legs.AMQP.Barrier(testkit.ToClient, testkit.Contains("fatal fatal"))
+				s.start(legs.Env, crashEnv()).KillAt(arriving)
+				s.Until("the broker notices the crash", func() (bool, error) {
+					_, consumers, err := s.Client.Depth(s.Queue)
 					return err == nil && consumers == 0, err
 				})
 			}
-			dropped, err := s.client.Take(s.ctx, s.queue+".dropped", 1)
-			s.must(err)
+			dropped, err := s.Client.Take(s.Ctx, s.Queue+".dropped", 1)
+			s.Must(err)
 			if s.nothingDropped(); t.Failed() || dropped[0].MessageId != "fatal" {
 				t.Fatalf("the broker dropped %s first, want only the fatal message", dropped[0].MessageId)
 			}
 			s.start(crashEnv())
-			s.answered(innocent...)
+			s.Answered(innocent...)
 		})
 	}
 }

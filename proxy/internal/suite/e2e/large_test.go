@@ -11,6 +11,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -21,20 +22,20 @@ func largeBody(id string, size int) []byte { return bytes.Repeat([]byte(id+" "),
 // publishLarge holds up all quorum queues of the broker, which share one log. Tests that move more than 30 MiB of such bodies are
 // therefore not parallel: the others would wait seconds for a new queue.
 func (s *stand) publishLarge(queue string, size int, ids ...string) {
-	s.t.Helper()
+	s.Helper()
 	for _, id := range ids {
-		m := message(id)
+		m := fixture.Message(id)
 		m.Body = largeBody(id, size)
-		s.must(s.client.PublishTo(s.ctx, queue, m))
+		s.Must(s.Client.PublishTo(s.Ctx, queue, m))
 	}
 }
 
 func (s *stand) postedWhole(size int, ids ...string) {
-	s.t.Helper()
-	s.answered(ids...)
+	s.Helper()
+	s.Answered(ids...)
 	for _, id := range ids {
-		if e := s.posts(id, 1)[0]; e.BodySHA256 != fmt.Sprintf("%x", sha256.Sum256(largeBody(id, size))) {
-			s.t.Errorf("the body of %s was changed: %d bytes of %d", id, e.BodyLength, size)
+		if e := s.Posts(id, 1)[0]; e.BodySHA256 != fmt.Sprintf("%x", sha256.Sum256(largeBody(id, size))) {
+			s.Errorf("the body of %s was changed: %d bytes of %d", id, e.BodyLength, size)
 		}
 	}
 }
@@ -52,24 +53,24 @@ func TestLargeBodiesStayWithinTheMemoryLimit(t *testing.T) {
 	})
 	defer close(release)
 	s.byArgument(3)
-	large, small := ids("large", 16), ids("small", 40)
-	s.publishLarge(s.queue, 6*mib, large...)
+	large, small := fixture.IDs("large", 16), fixture.IDs("small", 40)
+	s.publishLarge(s.Queue, 6*mib, large...)
 	s.withoutRaceDetector()
 	r := s.start(env{"GOMEMLIMIT": "57MiB", "PREFETCH": "16", "FORWARD_CONCURRENCY": "8"})
 	s.postedWhole(6*mib, large...)
-	s.publish(small...)
-	s.answered(small...)
-	s.publish(ids("together", 8)...)
-	s.underWay(8)
+	s.Publish(small...)
+	s.Answered(small...)
+	s.Publish(fixture.IDs("together", 8)...)
+	s.InFlight(8)
 	r.peakBelow(64 * mib)
 	s.nothingDropped()
 }
 
 // rename gives the queue a short name. With a long one, the broker truncates the errors that reveal its arguments.
 func (s *stand) rename(queue string) {
-	s.t.Helper()
-	s.queue, s.dead = queue, queue+".dead"
-	s.declare(s.dead)
+	s.Helper()
+	s.Queue, s.Dead = queue, queue+".dead"
+	s.Declare(s.Dead)
 }
 
 // These change the broker's max_message_size, and so run in turn on a broker of their own.
@@ -87,47 +88,47 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 	t.Run("refused dead letters stop nothing and arrive whole later", func(t *testing.T) {
 		s := newStand(t)
 		s.rename("kept")
-		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "missing"}) // a reject would lose them
-		bad := ids("bad", 20)
+		s.redeclare(s.Queue, s.Client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "missing"}) // a reject would lose them
+		bad := fixture.IDs("bad", 20)
 		s.publishNoise(mib/2, bad...)
-		s.publish("bad but small", "good")
+		s.Publish("bad but small", "good")
 		s.largestMessage(mib / 4)
 		r := s.start(env{"PREFETCH": "16"})
-		s.answered("good")
-		s.letter("bad but small", "rejected")
-		r.waitMissing("message size")
-		r.waitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 20)
+		s.Answered("good")
+		s.DeadLetter("bad but small", "rejected")
+		r.WaitMissing("message size")
+		r.WaitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 20)
 		s.largestMessage(128 * mib)
-		for _, l := range s.letters(len(bad)) {
+		for _, l := range s.DeadLetters(len(bad)) {
 			if !bytes.Equal(l.Body, noise(l.MessageId, mib/2)) {
 				t.Errorf("the dead letter of %s has another body", l.MessageId)
 			}
-			s.posts(l.MessageId, 1)
+			s.Posts(l.MessageId, 1)
 		}
-		s.settled()
+		s.Settled()
 	})
 	t.Run("a refused dead letter goes to the dead-letter exchange", func(t *testing.T) {
 		s := newStand(t)
 		s.rename("rejected")
-		s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.dead})
+		s.redeclare(s.Queue, s.Client.DeclareSource, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.Dead})
 		s.publishNoise(mib/2, "bad")
 		s.largestMessage(mib / 4)
 		defer s.largestMessage(128 * mib)
 		s.start()
-		if l := s.letters(1)[0]; l.Headers["x-first-death-reason"] != "rejected" || !bytes.Equal(l.Body, noise("bad", mib/2)) {
+		if l := s.DeadLetters(1)[0]; l.Headers["x-first-death-reason"] != "rejected" || !bytes.Equal(l.Body, noise("bad", mib/2)) {
 			t.Errorf("the dead letter has %d bytes and the headers %v", len(l.Body), l.Headers)
 		}
-		s.posts("bad", 1)
+		s.Posts("bad", 1)
 	})
 	t.Run("a refused dead letter is compressed", func(t *testing.T) { compressedDeadLetter(t, broker) })
 	t.Run("a body of 120 MB is done in 200 MB", func(t *testing.T) {
 		s := newStand(t)
 		s.largestMessage(128 * mib)
-		s.publishLarge(s.queue, 120e6, "huge")
-		s.publish("a", "b", "c")
+		s.publishLarge(s.Queue, 120e6, "huge")
+		s.Publish("a", "b", "c")
 		s.withoutRaceDetector()
 		r := s.start(env{"GOMEMLIMIT": "171MiB"})
-		s.answered("a", "b", "c")
+		s.Answered("a", "b", "c")
 		s.postedWhole(120e6, "huge")
 		r.peakBelow(200e6)
 	})
@@ -135,7 +136,7 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 
 // largestMessage sets how many bytes a message may have on channels that are opened from now on. RabbitMQ 4 keeps a copy of the setting.
 func (s *stand) largestMessage(bytes int) {
-	s.t.Helper()
+	s.Helper()
 	s.ctl("eval", fmt.Sprintf("application:set_env(rabbit, max_message_size, %[1]d), persistent_term:put(max_message_size, %[1]d).", bytes))
 }
 
@@ -148,19 +149,19 @@ func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
 	for i := range nested {
 		nested[i] = amqp.Table{"a": nil}
 	}
-	all := ids("heavy", 96)
+	all := fixture.IDs("heavy", 96)
 	for i, id := range all {
 		m := amqp.Publishing{Headers: amqp.Table{"nested": nested, "x-message-id": id}}
 		if i%2 == 0 {
 			m.Body = fmt.Append(nil, id)
 		}
-		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	}
 	s.withoutRaceDetector()
 	r := s.start(env{"GOMEMLIMIT": "32MiB", "PREFETCH": "96"})
-	r.waitStatus("full", func(s status) bool { return strings.Contains(strings.Join(s.Missing, ""), "memory of queue") })
+	r.WaitStatus("full", func(s fixture.Status) bool { return strings.Contains(strings.Join(s.Missing, ""), "memory of queue") })
 	close(release)
-	s.answered(all...)
+	s.Answered(all...)
 	r.peakBelow(64 * mib) // the limit is soft, and excludes the program's code
-	s.once(all...)
+	s.Once(all...)
 }

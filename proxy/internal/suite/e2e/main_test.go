@@ -1,18 +1,16 @@
 package e2e
 
 import (
-	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	// The program under test is built by TestMain, out of sight of go test's cache: without this import a result from before a change to the program
 	// would count as a result of today.
 	_ "rabbitonce/proxy"
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -32,21 +30,6 @@ func TestMain(m *testing.M) {
 	}
 	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{
 		Broker: testkit.BrokerOptions{Management: true, Config: []string{roomyLog, "management_agent.disable_metrics_collector = true"}},
-		Race:   testkit.RaceEnabled, AlsoPlain: true, After: lastLook,
+		Race:   testkit.RaceEnabled, AlsoPlain: true, After: func() error { return errors.Join(fixture.CheckLeftovers(shared), databases.Close()) },
 	}))
-}
-
-// lastLook is at what the tests left on the shared servers.
-func lastLook() error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	mistakes, err := protocolMistakes(shared.Broker.LogPath)
-	for _, m := range mistakes {
-		err = errors.Join(err, fmt.Errorf("the broker's log: %s", m))
-	}
-	immortal, redisErr := immortalRecords(ctx, shared.Redis.URL)
-	for _, key := range immortal {
-		err = errors.Join(err, fmt.Errorf("a record that never expires: %s", key))
-	}
-	return errors.Join(err, redisErr, databases.Close())
 }

@@ -7,14 +7,14 @@ import (
 )
 
 // withoutRaceDetector is for replicas whose memory or speed a test judges: the detector multiplies both costs.
-func (s *stand) withoutRaceDetector() { s.binary = shared.Plain }
+func (s *stand) withoutRaceDetector() { s.Binary = shared.Plain }
 
 // peakBelow judges the largest resident set so far.
 func (r *replica) peakBelow(limit int) {
-	t := r.stand.t
+	t := r.stand.T
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
-	r.stand.must(err)
+	r.stand.Must(err)
 	_, rest, _ := strings.Cut(string(text), "VmHWM:")
 	var kib int
 	if _, err := fmt.Sscan(rest, &kib); err != nil || kib<<10 > limit {

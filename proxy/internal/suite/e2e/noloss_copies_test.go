@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -27,27 +28,27 @@ func TestNoLossOfPriorityInAWaitQueue(t *testing.T) {
 		}
 		return testkit.Action{}
 	})
-	s.must(s.client.Delete(s.queue))
-	s.must(s.client.DeclareClassic(s.queue, amqp.Table{"x-max-priority": 9}))
-	urgent, backlog := message("urgent"), ids("backlog", 20)
+	s.Must(s.Client.Delete(s.Queue))
+	s.Must(s.Client.DeclareClassic(s.Queue, amqp.Table{"x-max-priority": 9}))
+	urgent, backlog := fixture.Message("urgent"), fixture.IDs("backlog", 20)
 	urgent.Priority = 9
-	s.must(s.client.PublishTo(s.ctx, s.queue, urgent))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, urgent))
 	s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "2s", "PREFETCH": "1", "FORWARD_CONCURRENCY": "1", "FORWARD_TIMEOUT": "2m"})
-	s.begun("urgent", 1)
-	s.publish(backlog...)
+	s.Begun("urgent", 1)
+	s.Publish(backlog...)
 	close(published)
-	s.eventually("the retry is back in its queue, or is being sent", func() (bool, error) {
-		blocking := len(s.service.Journal.ByKey("backlog-0")) > 0
-		ready, _, err := s.client.Depth(s.queue)
-		return blocking && (ready == len(backlog) || len(s.service.Journal.ByKey("urgent")) > 1), err
+	s.Until("the retry is back in its queue, or is being sent", func() (bool, error) {
+		blocking := len(s.Service.Journal.ByKey("backlog-0")) > 0
+		ready, _, err := s.Client.Depth(s.Queue)
+		return blocking && (ready == len(backlog) || len(s.Service.Journal.ByKey("urgent")) > 1), err
 	})
 	close(returned)
-	s.answered(append(backlog, "urgent")...)
+	s.Answered(append(backlog, "urgent")...)
 
-	version, err := s.broker.Version()
-	s.must(err)
-	retry, number := s.posts("urgent", 2)[1], broker.VersionNumber(strings.TrimPrefix(version, "RabbitMQ "))
-	if keeps := number < 400 || number > 402; keeps && retry.Began.After(s.posts("backlog-1", 1)[0].Began) {
+	version, err := s.Broker.Version()
+	s.Must(err)
+	retry, number := s.Posts("urgent", 2)[1], broker.VersionNumber(strings.TrimPrefix(version, "RabbitMQ "))
+	if keeps := number < 400 || number > 402; keeps && retry.Began.After(s.Posts("backlog-1", 1)[0].Began) {
 		t.Errorf("on %s the retry waited behind the backlog", version)
 	}
 	if got := retry.Header.Get("RabbitMQ-Priority"); got != "9" {
@@ -68,18 +69,18 @@ func TestNoLossWithThousandsOfHeaders(t *testing.T) {
 		return testkit.Action{}
 	})
 	for _, id := range []string{"retried", "rejected"} {
-		m := message(id)
+		m := fixture.Message(id)
 		m.Headers = amqp.Table{}
 		for i := range 8188 {
 			m.Headers[fmt.Sprint("h", i)] = true
 		}
-		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	}
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
-	s.answered("retried")
-	replica.waitMetric(`rabbitonce_deliveries_total{outcome="dead_letter",queue="{queue}"}`, 1)
+	s.Answered("retried")
+	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="dead_letter",queue="{queue}"}`, 1)
 	s.putBack(1)
-	s.answeredBy("rejected", 2)
-	s.settled()
-	s.noLetters()
+	s.AnsweredBy("rejected", 2)
+	s.Settled()
+	s.NoDeadLetters()
 }

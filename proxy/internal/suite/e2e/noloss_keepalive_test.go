@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -15,8 +16,8 @@ import (
 const shortExpiry = 15 * time.Second
 
 func (s *stand) expiring() {
-	s.t.Helper()
-	s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds()})
+	s.Helper()
+	s.redeclare(s.Queue, s.Client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds()})
 }
 
 // Catches: a refresh that returns the first dead letter, because the declaration says that the queue has no delivery limit.
@@ -27,23 +28,23 @@ func TestNoLossOfLettersByARefresh(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
 			s.expiring()
-			s.must(s.client.Delete(s.dead))
+			s.Must(s.Client.Delete(s.Dead))
 			s.start()
-			s.publish("a", "b", "c")
-			s.eventually("the replica has declared the queue", func() (bool, error) { return s.client.Exists(s.dead) })
-			s.holdsReady(s.dead, 3)
+			s.Publish("a", "b", "c")
+			s.Until("the replica has declared the queue", func() (bool, error) { return s.Client.Exists(s.Dead) })
+			s.holdsReady(s.Dead, 3)
 			if name == "under a policy" {
 				s.underPolicy("", object{"delivery-limit": 2})
 			} else {
-				s.outage(shortExpiry / 2)
-				s.must(s.client.Delete(s.dead))
-				s.outage(time.Second) // see docs/guarantees.md
-				s.must(s.client.DeclareQuorum(s.dead, nil))
+				s.Outage(shortExpiry / 2)
+				s.Must(s.Client.Delete(s.Dead))
+				s.Outage(time.Second) // see docs/guarantees.md
+				s.Must(s.Client.DeclareQuorum(s.Dead, nil))
 				s.publishLetters("a", "b", "c")
 			}
-			s.outage(shortExpiry * 3 / 4)
-			s.holdsReady(s.dead, 3)
-			s.neverReturned(s.letters(3))
+			s.Outage(shortExpiry * 3 / 4)
+			s.holdsReady(s.Dead, 3)
+			s.neverReturned(s.DeadLetters(3))
 		})
 	}
 }
@@ -56,9 +57,9 @@ func TestNoLossOfARetryByARefresh(t *testing.T) {
 	})
 	s.expiring()
 	r := s.start(env{"RETRY_BACKOFF": "20s"})
-	s.publish("a")
-	s.answered("a")
-	if samples, err := r.Metrics(s.ctx); err != nil || samples[`rabbitonce_deliveries_total{outcome="parked",queue="`+s.queue+`"}`] > 1 {
+	s.Publish("a")
+	s.Answered("a")
+	if samples, err := r.Metrics(s.Ctx); err != nil || samples[`rabbitonce_deliveries_total{outcome="parked",queue="`+s.Queue+`"}`] > 1 {
 		t.Errorf("parked more than once: %v", err)
 	}
 }
@@ -67,20 +68,20 @@ func TestNoLossOfARetryByARefresh(t *testing.T) {
 func TestNoLossOfAMessageThatArrivesWithReturnsForTooLong(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	s.redeclare(s.queue, s.client.DeclareQuorum, nil)
-	m := message("a")
+	s.redeclare(s.Queue, s.Client.DeclareQuorum, nil)
+	m := fixture.Message("a")
 	m.Headers = amqp.Table{
-		"x-rabbitonce-parked-exchange": "", "x-rabbitonce-parked-routing-key": s.queue,
+		"x-rabbitonce-parked-exchange": "", "x-rabbitonce-parked-routing-key": s.Queue,
 		"x-rabbitonce-parked-first-seen": time.Now().Add(-25 * time.Hour).Format(time.RFC3339),
 	}
-	s.must(s.client.PublishTo(s.ctx, s.queue, m))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	for range 3 {
 		channel, end := s.channel()
 		s.get(channel)
 		end()
 	}
 	r := s.start()
-	s.answered("a")
+	s.Answered("a")
 	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`: 0})
 }
 
@@ -89,23 +90,23 @@ func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
 	t.Parallel()
 	outlast := func(s *stand, r *replica) (kept bool) {
 		if s.countsEveryRefresh() {
-			s.eventually("the replica warns", func() (bool, error) { return holdsAll(r.Logs.Text(), []string{"even while replicas run"}), nil })
+			s.Until("the replica warns", func() (bool, error) { return holdsAll(r.Logs.Text(), []string{"even while replicas run"}), nil })
 			return false
 		}
-		s.outage(shortExpiry + 3*time.Second)
+		s.Outage(shortExpiry + 3*time.Second)
 		return true
 	}
 	t.Run("ordered, without its service", func(t *testing.T) {
 		t.Parallel()
 		s := newStand(t, nil)
 		s.expiring()
-		orders := ids("order", 50)
-		s.publish(orders...)
+		orders := fixture.IDs("order", 50)
+		s.Publish(orders...)
 		r := s.start(env{"ORDERING": "queue", "PREFETCH": "40", "FORWARD_TIMEOUT": "10s", "FORWARD_URL": s.absentService()})
 		if outlast(s, r) {
-			r.term()
-			kept, err := s.client.Drain(s.queue)
-			s.must(err)
+			r.Terminate()
+			kept, err := s.Client.Drain(s.Queue)
+			s.Must(err)
 			s.neverReturned(kept)
 			if !slices.EqualFunc(kept, orders, func(d amqp.Delivery, id string) bool { return d.MessageId == id }) {
 				t.Errorf("%d messages, or in another order", len(kept))
@@ -115,22 +116,22 @@ func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
 	t.Run("stopped at an undecodable message", func(t *testing.T) {
 		t.Parallel()
 		s := newStand(t, nil)
-		s.redeclare(s.queue, s.client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds(), "x-delivery-limit": 3})
-		poison := message("poison")
+		s.redeclare(s.Queue, s.Client.DeclareQuorum, amqp.Table{"x-expires": shortExpiry.Milliseconds(), "x-delivery-limit": 3})
+		poison := fixture.Message("poison")
 		poison.Headers = nested(40)
-		s.must(s.client.PublishTo(s.ctx, s.queue, poison))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, poison))
 		r := s.start()
-		r.waitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="undecodable"}`, 2)
+		r.WaitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="undecodable"}`, 2)
 		if outlast(s, r) {
-			s.holdsReady(s.queue, 1)
+			s.holdsReady(s.Queue, 1)
 		}
 	})
 }
 
 // absentService is the URL of a service that has stopped.
 func (s *stand) absentService() string {
-	s.service.Stop()
-	return s.service.URL
+	s.Service.Stop()
+	return s.Service.URL
 }
 
 // Catches: "messages stay in the queue", said of a queue that was deleted while no session could notice.
@@ -139,25 +140,25 @@ func TestNoLossUnreportedWhileAQueueIsIdle(t *testing.T) {
 	for name, stop := range map[string]func(*replica){
 		"paused": (*replica).pauseAndWait,
 		"service away": func(r *replica) {
-			r.stand.service.Stop()
-			r.stand.publish("a")
-			r.waitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="paused"}`, 1)
+			r.stand.Service.Stop()
+			r.stand.Publish("a")
+			r.WaitMetric(`rabbitonce_session_ends_total{queue="{queue}",why="paused"}`, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
 			r := s.start(env{"RETRY_HOLD": "100ms"})
-			r.waitConsuming()
+			r.WaitConsuming()
 			stop(r)
-			s.must(s.client.Delete(s.queue))
-			r.waitLog("waiting", "why", "queue-missing")
+			s.Must(s.Client.Delete(s.Queue))
+			r.WaitLog("waiting", "why", "queue-missing")
 			if text := r.publicText(); !holdsAll(text, []string{"There is no such queue", "are lost"}) || holdsAll(text, []string{"stay in the queue"}) {
 				t.Errorf("the page does not report the loss:\n%s", text)
 			}
-			s.outage(time.Second)
-			s.declare(s.queue)
-			r.waitStatus("no longer missing its queue", func(st status) bool {
+			s.Outage(time.Second)
+			s.Declare(s.Queue)
+			r.WaitStatus("no longer missing its queue", func(st fixture.Status) bool {
 				return !slices.ContainsFunc(st.Missing, func(line string) bool { return holdsAll(line, []string{"are lost"}) })
 			})
 		})

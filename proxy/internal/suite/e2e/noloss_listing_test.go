@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -25,35 +26,35 @@ func newPolicyStand(t *testing.T, letters []string) *stand {
 	if s.hasDefaultLimit() {
 		arguments["x-delivery-limit"] = int64(-1)
 	}
-	s.must(s.client.Delete(s.dead))
-	s.setPolicy(s.dead, map[string]any{"delivery-limit": 2})
-	s.must(s.client.DeclareQuorum(s.dead, arguments))
+	s.Must(s.Client.Delete(s.Dead))
+	s.setPolicy(s.Dead, map[string]any{"delivery-limit": 2})
+	s.Must(s.Client.DeclareQuorum(s.Dead, arguments))
 	s.publishLetters(letters...)
 	return s
 }
 
 // lettersAreInAnyOrder wants exactly these dead letters, and takes them.
 func (s *stand) lettersAreInAnyOrder(all []string) {
-	s.t.Helper()
+	s.Helper()
 	var ready, consumers int
-	s.eventually("no reader is left", func() (_ bool, err error) {
-		ready, consumers, err = s.client.Depth(s.dead)
+	s.Until("no reader is left", func() (_ bool, err error) {
+		ready, consumers, err = s.Client.Depth(s.Dead)
 		return consumers == 0 && ready > 0, err
 	})
 	if ready != len(all) {
-		s.t.Fatalf("%d dead letters, want %d", ready, len(all))
+		s.Fatalf("%d dead letters, want %d", ready, len(all))
 	}
-	left, err := s.client.Take(s.ctx, s.dead, ready)
-	s.must(err)
+	left, err := s.Client.Take(s.Ctx, s.Dead, ready)
+	s.Must(err)
 	if diff := cmp.Diff(slices.Sorted(slices.Values(all)), sortedIDs(left)); diff != "" {
-		s.t.Errorf("dead letters (-want +got):\n%s", diff)
+		s.Errorf("dead letters (-want +got):\n%s", diff)
 	}
 }
 
 // Catches: acks of moved dead letters that the closing channel drops. A delivery limit of 2 would hide that, by dropping the originals.
 func TestNoLossOrCopyInListings(t *testing.T) {
 	t.Parallel()
-	s, all := newStand(t, nil), ids("a", 200)
+	s, all := newStand(t, nil), fixture.IDs("a", 200)
 	s.publishLetters(all...)
 	for range 9 {
 		s.redrive("--dry-run")
@@ -67,7 +68,7 @@ func TestNoLossOrCopyInListings(t *testing.T) {
 // Catches: a return too many; an order that a listing changes.
 func TestNoLossInListings(t *testing.T) {
 	t.Parallel()
-	all := ids("a", 200)
+	all := fixture.IDs("a", 200)
 	s := newPolicyStand(t, all)
 	for run := range 7 {
 		listed, last := s.parse(s.redrive("--dry-run", "--json"))
@@ -86,7 +87,7 @@ func TestNoLossInListings(t *testing.T) {
 // Catches: listings that return each other's dead letters unseen, or both move the same.
 func TestNoLossInListingsAtOnce(t *testing.T) {
 	t.Parallel()
-	all := ids("a", 2000)
+	all := fixture.IDs("a", 2000)
 	s := newPolicyStand(t, all)
 	var both sync.WaitGroup
 	for _, flags := range [][]string{{"--dry-run"}, {"--reason", "conflict"}} {
@@ -104,35 +105,35 @@ func TestNoLossInListingsAtOnce(t *testing.T) {
 func TestNoLossInAdvisedDeletion(t *testing.T) {
 	t.Parallel()
 	s := newPolicyStand(t, nil)
-	s.service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
+	s.Service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
 	settings := env{"FORWARD_ON_UNKNOWN": "deadletter"}
 	r := s.start(settings)
-	s.publish("x")
-	r.waitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`, 1)
+	s.Publish("x")
+	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`, 1)
 	for _, body := range []string{"second", "third"} {
-		other := message("x")
+		other := fixture.Message("x")
 		other.Body = []byte(body)
-		s.must(s.client.PublishTo(s.ctx, s.queue, other))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, other))
 	}
-	r.waitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="conflict"}`, 2)
-	r.term()
+	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="conflict"}`, 2)
+	r.Terminate()
 
-	refused := s.redriveWith(nil, s.queue, "--id", "x", "--delete")
+	refused := s.redriveWith(nil, s.Queue, "--id", "x", "--delete")
 	if refused.code != 2 || !strings.Contains(refused.out, "deleted: 0") || !strings.Contains(refused.notes, "different bodies") {
 		t.Fatalf("without a choice: exit code %d", refused.code)
 	}
-	advised := regexp.MustCompile("`([^`]*--delete[^`]*)`").FindStringSubmatch(s.run(settings, "inspect", s.queue, "x").out)
+	advised := regexp.MustCompile("`([^`]*--delete[^`]*)`").FindStringSubmatch(s.run(settings, "inspect", s.Queue, "x").out)
 	if advised == nil {
 		t.Fatal("inspect advises no deletion")
 	}
 	manual, err := os.ReadFile(testkit.RepositoryPath("docs/dead-letters.md"))
-	s.must(err)
-	if general := strings.NewReplacer(s.queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]); !strings.Contains(string(manual), general) {
+	s.Must(err)
+	if general := strings.NewReplacer(s.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]); !strings.Contains(string(manual), general) {
 		t.Errorf("the manual does not advise %s", general)
 	}
 	for _, want := range []string{"deleted: 1 (unknown-outcome 1)", "not found: x"} { // the second time it must find nothing else
-		shell := exec.CommandContext(s.ctx, "sh", "-c", advised[1])
-		for name, value := range s.redriveEnv(env{"PATH": filepath.Dir(shared.Binary.Path)}) {
+		shell := exec.CommandContext(s.Ctx, "sh", "-c", advised[1])
+		for name, value := range s.Settings(env{"PATH": filepath.Dir(shared.Binary.Path)}) {
 			shell.Env = append(shell.Env, name+"="+value)
 		}
 		if out, _ := shell.CombinedOutput(); !strings.Contains(string(out), want) {
@@ -140,12 +141,12 @@ func TestNoLossInAdvisedDeletion(t *testing.T) {
 		}
 	}
 	const second = "--body 16367aacb67a" // the beginning of its SHA-256
-	if got := s.redriveWith(nil, s.queue, "--id", "x", "--reason", "conflict", "--delete"); got.code != 2 || !strings.Contains(got.notes, second) {
+	if got := s.redriveWith(nil, s.Queue, "--id", "x", "--reason", "conflict", "--delete"); got.code != 2 || !strings.Contains(got.notes, second) {
 		t.Fatalf("two conflicts: exit code %d", got.code)
 	}
 	s.redrive(append(strings.Fields(second), "--id", "x", "--delete")...)
-	if left := s.letters(1)[0]; string(left.Body) != "third" {
+	if left := s.DeadLetters(1)[0]; string(left.Body) != "third" {
 		t.Errorf("%q is left", left.Body)
 	}
-	s.noLetters()
+	s.NoDeadLetters()
 }

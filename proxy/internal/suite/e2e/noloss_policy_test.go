@@ -9,6 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -16,20 +17,20 @@ import (
 func TestNoLossOfOrderedMessagesInPauses(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, deferAll)
-	s.must(s.client.Delete(s.queue))
+	s.Must(s.Client.Delete(s.Queue))
 	s.underPolicy("$", object{"delivery-limit": 5})
 	r := s.start(orderly("queue"), env{"RABBITMQ_DECLARE": "true", "FORWARD_UNKNOWN_MAX": "9"})
-	r.waitConsuming()
-	orders := ids("order", 3)
-	s.publish(orders...)
-	s.begun(orders[0], 1)
+	r.WaitConsuming()
+	orders := fixture.IDs("order", 3)
+	s.Publish(orders...)
+	s.Begun(orders[0], 1)
 	for range 6 {
 		r.pauseAndWait()
-		s.outage(1500 * time.Millisecond)
+		s.Outage(1500 * time.Millisecond)
 		r.resume()
 	}
-	s.service.Behave(acceptAll)
-	s.answered(orders...)
+	s.Service.Behave(acceptAll)
+	s.Answered(orders...)
 	s.inOrder(orders)
 	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="returned",queue="{queue}"}`: 0})
 }
@@ -37,7 +38,7 @@ func TestNoLossOfOrderedMessagesInPauses(t *testing.T) {
 // Catches: begun work whose copy returns to a queue without a consumer, and expires there.
 func TestNoLossOfBegunWorkUnderTheQueuesTTL(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*replica){"argument, paused": (*replica).pauseAndWait, "policy, stopped": (*replica).term} {
+	for name, end := range map[string]func(*replica){"argument, paused": (*replica).pauseAndWait, "policy, stopped": (*replica).Terminate} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })
@@ -46,15 +47,15 @@ func TestNoLossOfBegunWorkUnderTheQueuesTTL(t *testing.T) {
 			if strings.HasPrefix(name, "policy") {
 				s.underPolicy("$", object{"message-ttl": 2000})
 				r = s.start(settings, s.withPolicies())
-				r.namesDanger(settings, "warn", s.queue, "message-ttl")
+				r.namesDanger(settings, "warn", s.Queue, "message-ttl")
 			} else {
-				s.redeclare(s.queue, s.client.DeclareSource, amqp.Table{"x-message-ttl": 2000})
+				s.redeclare(s.Queue, s.Client.DeclareSource, amqp.Table{"x-message-ttl": 2000})
 				r = s.start(settings)
 				r.warnsOf("none", "no dead-letter exchange keeps it")
 			}
 			s.outlive(r, "")
 			end(r)
-			s.letter("a", "max-age")
+			s.DeadLetter("a", "max-age")
 		})
 	}
 }
@@ -68,9 +69,9 @@ func TestNoLossInAWaitQueueThatExpires(t *testing.T) {
 	s.underPolicy(`\.wait`, object{"expires": 3000})
 	settings := env{"RETRY_BACKOFF": "8s", "RETRY_HOLD": "1s"}
 	r := s.start(settings, s.withPolicies())
-	r.namesDanger(settings, "refuse", s.queue+".wait.8s", "expires")
-	s.publish("a")
-	s.answered("a")
+	r.namesDanger(settings, "refuse", s.Queue+".wait.8s", "expires")
+	s.Publish("a")
+	s.Answered("a")
 	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`: 0})
 }
 
@@ -80,12 +81,12 @@ func TestNoLossInAFullDeadLetterQueue(t *testing.T) {
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
 	s.underPolicy(`\.dead`, object{"max-length": 2})
 	r := s.start(s.withPolicies())
-	r.namesDanger(nil, "warn", s.dead, "max-length")
-	s.publish(ids("order", 4)...)
-	r.waitMissing("seems full")
+	r.namesDanger(nil, "warn", s.Dead, "max-length")
+	s.Publish(fixture.IDs("order", 4)...)
+	r.WaitMissing("seems full")
 	seen := map[string]bool{}
-	s.eventually("each message has been a dead letter", func() (bool, error) {
-		letters, err := s.client.Drain(s.dead)
+	s.Until("each message has been a dead letter", func() (bool, error) {
+		letters, err := s.Client.Drain(s.Dead)
 		for _, l := range letters {
 			seen[l.MessageId] = true
 		}
@@ -99,22 +100,22 @@ func TestNoLossByARejectWithoutARoute(t *testing.T) {
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: map[string]int{"bad": http.StatusBadRequest}[r.Key]}
 	})
-	s.must(s.client.DeclareExchange(s.queue, "fanout"))
-	s.underPolicy("$", object{"dead-letter-exchange": s.queue})
+	s.Must(s.Client.DeclareExchange(s.Queue, "fanout"))
+	s.underPolicy("$", object{"dead-letter-exchange": s.Queue})
 	settings := env{"DEADLETTER_MODE": "reject"}
 	r := s.start(settings, s.withPolicies())
-	r.namesDanger(settings, "refuse", s.queue, "dead-letter-exchange")
-	s.publish("bad", "good")
-	s.answered("good")
-	r.waitMissing("leads to no queue")
-	r.term()
-	s.must(s.client.Bind(s.dead, "", s.queue))
-	s.underPolicy(`(\.dead)?$`, object{"dead-letter-exchange": s.queue, "max-length": 9})
-	s.start(settings, s.withPolicies()).namesDanger(settings, "warn", s.dead, "max-length")
-	if letters := s.letters(1); len(letters) != 1 || letters[0].MessageId != "bad" {
+	r.namesDanger(settings, "refuse", s.Queue, "dead-letter-exchange")
+	s.Publish("bad", "good")
+	s.Answered("good")
+	r.WaitMissing("leads to no queue")
+	r.Terminate()
+	s.Must(s.Client.Bind(s.Dead, "", s.Queue))
+	s.underPolicy(`(\.dead)?$`, object{"dead-letter-exchange": s.Queue, "max-length": 9})
+	s.start(settings, s.withPolicies()).namesDanger(settings, "warn", s.Dead, "max-length")
+	if letters := s.DeadLetters(1); len(letters) != 1 || letters[0].MessageId != "bad" {
 		t.Errorf("dead letters: %v", letters)
 	}
-	s.posts("bad", 1)
+	s.Posts("bad", 1)
 }
 
 // Catches: a start that depends on the management API, and a user who needs more than the tag.
@@ -122,19 +123,19 @@ func TestNoLossWhateverTheManagementAPISays(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	s.underPolicy("$", object{"message-ttl": 3_600_000})
-	s.manage(http.MethodPut, "users/"+s.queue, object{"password": sessionPassword, "tags": "management"}, nil)
-	s.manage(http.MethodPut, "permissions/%2F/"+s.queue, object{"configure": "^$", "write": "^$", "read": "^$"}, nil)
+	s.manage(http.MethodPut, "users/"+s.Queue, object{"password": sessionPassword, "tags": "management"}, nil)
+	s.manage(http.MethodPut, "permissions/%2F/"+s.Queue, object{"configure": "^$", "write": "^$", "read": "^$"}, nil)
 	loggingIn := func(password string) env {
-		return env{"RABBITMQ_MANAGEMENT_URL": strings.Replace(s.broker.ManagementURL, "//", "//"+url.UserPassword(s.queue, password).String()+"@", 1)}
+		return env{"RABBITMQ_MANAGEMENT_URL": strings.Replace(s.Broker.ManagementURL, "//", "//"+url.UserPassword(s.Queue, password).String()+"@", 1)}
 	}
 	refused := s.start(loggingIn("wrong-" + sessionPassword))
-	s.publish("a")
-	s.answered("a")
+	s.Publish("a")
+	s.Answered("a")
 	refused.waitWarning("policies cannot be read")
-	refused.wants(s.redriveEnv(loggingIn("wrong-"+sessionPassword)), 0, "the tag management", "check", "--timeout", "1m")
+	refused.wants(s.Settings(loggingIn("wrong-"+sessionPassword)), 0, "the tag management", "check", "--timeout", "1m")
 	refused.keepsSecret(sessionPassword, url.QueryEscape(sessionPassword))
 
 	least := s.start(loggingIn(sessionPassword))
-	least.namesDanger(loggingIn(sessionPassword), "warn", s.queue, "message-ttl")
+	least.namesDanger(loggingIn(sessionPassword), "warn", s.Queue, "message-ttl")
 	least.keepsSecret(sessionPassword)
 }

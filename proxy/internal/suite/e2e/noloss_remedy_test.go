@@ -17,23 +17,23 @@ import (
 
 // followed runs a line in a shell, in which rabbitmqctl reaches the stand's broker.
 func (s *stand) followed(line string) string {
-	s.t.Helper()
-	dir := s.t.TempDir()
-	s.must(os.WriteFile(filepath.Join(dir, "rabbitmqctl"), []byte(s.broker.CtlScript()), 0o755))
-	shell := exec.CommandContext(s.ctx, "sh", "-ec", line)
+	s.Helper()
+	dir := s.TempDir()
+	s.Must(os.WriteFile(filepath.Join(dir, "rabbitmqctl"), []byte(s.Broker.CtlScript()), 0o755))
+	shell := exec.CommandContext(s.Ctx, "sh", "-ec", line)
 	shell.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 	out, err := shell.CombinedOutput()
 	if err != nil {
-		s.t.Fatalf("%s: %v\n%s", line, err, out)
+		s.Fatalf("%s: %v\n%s", line, err, out)
 	}
 	return string(out)
 }
 
 // advisedPolicyCommand returns the first command in the remedies of check that changes a policy, or "".
 func (s *stand) advisedPolicyCommand(settings env) string {
-	s.t.Helper()
+	s.Helper()
 	var report struct{ Findings []struct{ Remedy string } }
-	s.must(json.Unmarshal([]byte(s.run(settings, "check", "--json", "--timeout", "1m").out), &report))
+	s.Must(json.Unmarshal([]byte(s.run(settings, "check", "--json", "--timeout", "1m").out), &report))
 	for _, f := range report.Findings {
 		if _, rest, ok := strings.Cut(f.Remedy, "rabbitmqctl "); ok && strings.Contains(rest, "_policy ") {
 			return "rabbitmqctl " + rest
@@ -46,9 +46,9 @@ func (s *stand) advisedPolicyCommand(settings env) string {
 func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	s.redeclare(s.queue, s.client.DeclareQuorum, nil)
-	graveyard := s.queue + "-graveyard"
-	s.declare(graveyard)
+	s.redeclare(s.Queue, s.Client.DeclareQuorum, nil)
+	graveyard := s.Queue + "-graveyard"
+	s.Declare(graveyard)
 	s.underPolicy("$", object{"dead-letter-exchange": "", "dead-letter-routing-key": graveyard})
 	if command := s.advisedPolicyCommand(env{"ORDERING": "queue"}); command != "" {
 		t.Fatalf("without knowing the policy in force, check advises: %s", command)
@@ -57,9 +57,9 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 	s.underPolicy(`(\.dead)?$`, object{
 		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "delivery-limit": 50, "expires": 3_600_000, "max-length": 100,
 	})
-	s.manage(http.MethodPut, "operator-policies/%2F/"+s.queue,
-		object{"pattern": "^" + s.dead + "$", "definition": object{"message-ttl": 3_600_000, "max-length": 200}, "priority": -3}, nil)
-	settings := env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": s.broker.ManagementURL}
+	s.manage(http.MethodPut, "operator-policies/%2F/"+s.Queue,
+		object{"pattern": "^" + s.Dead + "$", "definition": object{"message-ttl": 3_600_000, "max-length": 200}, "priority": -3}, nil)
+	settings := env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": s.Broker.ManagementURL}
 	var followed []string
 	for command := s.advisedPolicyCommand(settings); command != ""; command = s.advisedPolicyCommand(settings) {
 		if slices.Contains(followed, command) {
@@ -69,7 +69,7 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 		followed = append(followed, command)
 	}
 	var policy struct{ Definition object }
-	s.manage(http.MethodGet, "policies/%2F/"+s.queue, nil, &policy)
+	s.manage(http.MethodGet, "policies/%2F/"+s.Queue, nil, &policy)
 	want := object{
 		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "max-length": 100.0, "overflow": "reject-publish",
 		"delivery-limit": map[bool]float64{true: -1, false: 1_000_000}[s.hasDefaultLimit()],
@@ -77,13 +77,13 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 	if diff := cmp.Diff(want, policy.Definition); diff != "" {
 		t.Errorf("the policy after %q (-want +got):\n%s", followed, diff)
 	}
-	if out := s.run(settings, "check", "--timeout", "1m").out; strings.Contains(out, "policy "+s.queue) {
+	if out := s.run(settings, "check", "--timeout", "1m").out; strings.Contains(out, "policy "+s.Queue) {
 		t.Errorf("a danger is left:\n%s", out)
 	}
 
-	s.publish("a")
+	s.Publish("a")
 	channel, _ := s.channel()
-	s.must(s.get(channel).Reject(false))
+	s.Must(s.get(channel).Reject(false))
 	s.holdsReady(graveyard, 1)
 }
 
@@ -91,9 +91,9 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 func TestNoLossByFollowingTheRemedyForAQueueWithoutAPolicy(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	s.redeclare(s.queue, s.client.DeclareQuorum, nil)
-	s.must(s.client.Delete(s.dead))
-	settings := env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": s.broker.ManagementURL}
+	s.redeclare(s.Queue, s.Client.DeclareQuorum, nil)
+	s.Must(s.Client.Delete(s.Dead))
+	settings := env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": s.Broker.ManagementURL}
 	command := s.advisedPolicyCommand(settings)
 	if (command != "") != s.hasDefaultLimit() {
 		t.Fatalf("check advises %q", command)
@@ -105,7 +105,7 @@ func TestNoLossByFollowingTheRemedyForAQueueWithoutAPolicy(t *testing.T) {
 	s.underPolicy("$", object{"dead-letter-exchange": "amq.fanout"})
 	_, manual, _ := strings.Cut(doctest.Read(t, "docs/policies.md"), "```sh\n")
 	manual, _, _ = strings.Cut(manual, "```")
-	if out := s.followed(manual); !holdsAll(out, []string{s.queue + "\t" + s.queue, "amq.fanout"}) {
+	if out := s.followed(manual); !holdsAll(out, []string{s.Queue + "\t" + s.Queue, "amq.fanout"}) {
 		t.Errorf("the manual's commands do not show the user's policy in force:\n%s", out)
 	}
 }

@@ -17,33 +17,33 @@ func TestNoLossOfRecordsGoesUnreported(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = redis.Close() })
 	s := newStandOn(t, shared.Broker, redis, nil)
-	all := s.redriveEnv()
+	all := s.Settings()
 	r := s.start()
-	s.publish("a", "b")
+	s.Publish("a", "b")
 	r.waitSettled("done", 2)
-	s.eventually("a marker", func() (bool, error) {
-		return strings.Contains(r.command(all, "inspect", s.queue, "c").notes, "normal after the first start"), nil
+	s.Until("a marker", func() (bool, error) {
+		return strings.Contains(r.command(all, "inspect", s.Queue, "c").notes, "normal after the first start"), nil
 	})
 	r.hasMetrics(map[string]float64{metric: 0})
 
-	s.must(redis.Kill())
-	s.must(redis.Start(s.ctx))
-	s.publish("a")
+	s.Must(redis.Kill())
+	s.Must(redis.Start(s.Ctx))
+	s.Publish("a")
 	r.waitSettled("done", 3)
 	reports := func(r *replica) {
 		t.Helper()
-		r.waitLog("the store lost records: finished messages that arrive again are processed again")
-		r.waitMetric(metric, 1)
+		r.WaitLog("the store lost records: finished messages that arrive again are processed again")
+		r.WaitMetric(metric, 1)
 		for path, want := range map[string]string{"/": lost, "/status": `"emptied"`} {
-			if _, body, err := r.Get(s.ctx, path); err != nil || !strings.Contains(string(body), want) {
+			if _, body, err := r.Get(s.Ctx, path); err != nil || !strings.Contains(string(body), want) {
 				t.Errorf("%s lacks %q (%v):\n%s", path, want, err, body)
 			}
 		}
-		r.wants(all, 0, lost, "inspect", s.queue)
+		r.wants(all, 0, lost, "inspect", s.Queue)
 	}
 	reports(r)
-	r.wants(all, 0, lost, "inspect", s.queue, "a")
-	r.wants(all, 1, lost, "inspect", s.queue, "b")
-	r.term()
+	r.wants(all, 0, lost, "inspect", s.Queue, "a")
+	r.wants(all, 1, lost, "inspect", s.Queue, "b")
+	r.Terminate()
 	reports(s.start())
 }

@@ -14,7 +14,7 @@ func TestNoLossFromTheTable(t *testing.T) {
 	s := newTableStand(t, testkit.MariaDB, nil)
 	follow := func(r *replica, words string) {
 		t.Helper()
-		out := r.command(s.redriveEnv(s.env), "check").out
+		out := r.command(s.Settings(s.env), "check").out
 		if !strings.Contains(out, words) {
 			t.Errorf("check does not say %q:\n%s", words, out)
 		}
@@ -25,18 +25,18 @@ func TestNoLossFromTheTable(t *testing.T) {
 
 	s.env["FORWARD_TABLE"] = "processed_messages(message_id)"
 	r := s.start(s.env)
-	r.waitMissing("keep the index PRIMARY")
+	r.WaitMissing("keep the index PRIMARY")
 	follow(r, "keep the index PRIMARY")
-	r.term()
+	r.Terminate()
 	s.sql(testkit.InsertKey("a", "Billing") + ";" + testkit.InsertKey("a", "Mailer"))
 
-	s.declare(s.queue + ".other")
+	s.Declare(s.Queue + ".other")
 	s.sql("CREATE TABLE inbox (id char(36) PRIMARY KEY); GRANT SELECT ON inbox TO rabbitonce")
-	s.env["FORWARD_TABLE"], s.env["QUEUES"] = "inbox(id)", s.queue+","+s.queue+".other"
+	s.env["FORWARD_TABLE"], s.env["QUEUES"] = "inbox(id)", s.Queue+","+s.Queue+".other"
 	r = s.start(s.env)
-	r.waitLog("the service's table can lose work")
+	r.WaitLog("the service's table can lose work")
 	follow(r, "holds 36 characters")
 	beginning := strings.Repeat("x", 36)
 	s.sql("INSERT IGNORE INTO inbox VALUES ('" + beginning + "1'); INSERT INTO inbox VALUES ('" + beginning + "2')")
-	follow(r, "queue "+s.queue+".other uses the same table")
+	follow(r, "queue "+s.Queue+".other uses the same table")
 }

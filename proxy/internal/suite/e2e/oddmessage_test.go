@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/redis/go-redis/v9"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -26,26 +27,26 @@ func nested(depth int) amqp.Table {
 func TestHeadersThatCannotBeDecoded(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	other := s.queue + ".other"
-	s.declare(other)
-	before := ids("before", 5)
-	s.publish(before...)
-	poison := message("poison")
+	other := s.Queue + ".other"
+	s.Declare(other)
+	before := fixture.IDs("before", 5)
+	s.Publish(before...)
+	poison := fixture.Message("poison")
 	poison.Headers = nested(40)
-	s.must(s.client.PublishTo(s.ctx, s.queue, poison))
-	replica := s.start(env{"QUEUES": s.queue + "," + other})
-	replica.waitMissing("cannot be decoded")
-	s.answered(before...)
-	s.must(s.client.PublishTo(s.ctx, other, message("elsewhere")))
-	s.answered("elsewhere")
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, poison))
+	replica := s.start(env{"QUEUES": s.Queue + "," + other})
+	replica.WaitMissing("cannot be decoded")
+	s.Answered(before...)
+	s.Must(s.Client.PublishTo(s.Ctx, other, fixture.Message("elsewhere")))
+	s.Answered("elsewhere")
 	// The queue resumes once its first message is removed. A new replica need not wait for the next try of the old one.
-	replica.term()
-	s.must(s.client.Purge(s.queue))
+	replica.Terminate()
+	s.Must(s.Client.Purge(s.Queue))
 	s.start()
-	s.publish("after")
-	s.answered("after")
-	s.settled()
-	s.once(append(before, "elsewhere", "after")...)
+	s.Publish("after")
+	s.Answered("after")
+	s.Settled()
+	s.Once(append(before, "elsewhere", "after")...)
 }
 
 // Catches: a dead letter whose headers exceed the broker's frame, tried for ever, and a queue whose whole prefetch waits for such dead
@@ -60,42 +61,42 @@ func TestDeadLettersAtTheFrameLimit(t *testing.T) {
 	})
 	s.start(env{"PREFETCH": "2", "FORWARD_CONCURRENCY": "2"})
 	for _, id := range []string{"big-1", "big-2", "big-3"} {
-		m := message(id)
+		m := fixture.Message(id)
 		m.Headers = amqp.Table{"small": "kept", "large": strings.Repeat("x", 130_900)}
-		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	}
-	s.publish("good")
-	s.answered("good")
-	for _, l := range s.letters(3) {
-		s.lettersOf([]amqp.Delivery{l}, l.MessageId, "rejected")
+	s.Publish("good")
+	s.Answered("good")
+	for _, l := range s.DeadLetters(3) {
+		s.DeadLettersAre([]amqp.Delivery{l}, l.MessageId, "rejected")
 		if l.Headers["small"] != "kept" || l.Headers["large"] != nil || l.Headers["x-rabbitonce-left-out"] != "large" {
 			t.Errorf("letter of %s: small %v, left out %v", l.MessageId, l.Headers["small"], l.Headers["x-rabbitonce-left-out"])
 		}
 	}
-	s.settled()
+	s.Settled()
 }
 
 // Catches: one spoilt key taken for a store in trouble, which would hold up every message of the process.
 func TestASpoiltKeyHoldsUpItsOwnMessageOnly(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	options, err := redis.ParseURL(s.redis.URL)
-	s.must(err)
+	options, err := redis.ParseURL(s.Redis.URL)
+	s.Must(err)
 	client := redis.NewClient(options)
-	defer func() { s.closed(client.Close()) }()
-	key := s.queue + "://" + s.queue + ":spoilt" // DEDUP_PREFIX is the queue's name
-	s.must(client.Set(s.ctx, key, "garbage", 0).Err())
+	defer func() { s.Must(client.Close()) }()
+	key := s.Queue + "://" + s.Queue + ":spoilt" // DEDUP_PREFIX is the queue's name
+	s.Must(client.Set(s.Ctx, key, "garbage", 0).Err())
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
-	s.publish("spoilt")
-	replica.waitLog("a message cannot be claimed", "id", "spoilt")
-	good := ids("good", 50)
-	s.publish(good...)
-	s.answered(good...)
-	s.must(client.Del(s.ctx, key).Err())
-	s.answered("spoilt")
-	s.settled()
-	s.once(append(good, "spoilt")...)
-	s.noLetters()
+	s.Publish("spoilt")
+	replica.WaitLog("a message cannot be claimed", "id", "spoilt")
+	good := fixture.IDs("good", 50)
+	s.Publish(good...)
+	s.Answered(good...)
+	s.Must(client.Del(s.Ctx, key).Err())
+	s.Answered("spoilt")
+	s.Settled()
+	s.Once(append(good, "spoilt")...)
+	s.NoDeadLetters()
 }
 
 // Catches: headers dropped and wait queues unused although the frame has room; a first copy made for the default frame size; a copy
@@ -108,25 +109,25 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
-	version, err := s.broker.Version()
-	s.must(err)
+	version, err := s.Broker.Version()
+	s.Must(err)
 	frame := 8192 // the minimum since RabbitMQ 4.1
 	if strings.HasPrefix(version, "RabbitMQ 3.") || strings.HasPrefix(version, "RabbitMQ 4.0.") {
 		frame = 4096
 	}
 	spare := map[string]int{}
 	for n := 200; n <= 1400; n += 40 {
-		m := message(fmt.Sprint("spare-", n))
+		m := fixture.Message(fmt.Sprint("spare-", n))
 		m.Headers, spare[m.MessageId] = amqp.Table{"tenant": "a", "large": strings.Repeat("x", frame-n)}, n
-		s.must(s.client.PublishTo(s.ctx, s.queue, m))
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	}
 	replica := s.start(s.disguised(tuning(defaultFrameMax, 60), tuning(uint32(frame), 60)), env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
-	for _, l := range s.letters(len(spare)) {
+	for _, l := range s.DeadLetters(len(spare)) {
 		kept, listed := l.Headers["large"] != nil, l.Headers["x-rabbitonce-left-out"] == "large"
 		if l.Headers["tenant"] != "a" || kept == listed || kept && spare[l.MessageId] == 200 || !kept && spare[l.MessageId] > 900 {
 			t.Errorf("%s: tenant %v, left out %v", l.MessageId, l.Headers["tenant"], l.Headers["x-rabbitonce-left-out"])
 		}
 	}
-	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	replica.undisturbed(s.queue)
+	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	replica.undisturbed(s.Queue)
 }

@@ -17,16 +17,16 @@ func orderly(ordering string) env {
 
 // singleActive puts a queue with a single active consumer in the place of the stand's.
 func (s *stand) singleActive() {
-	s.t.Helper()
-	s.must(s.client.Delete(s.queue))
-	s.must(s.client.DeclareSource(s.queue, amqp.Table{"x-single-active-consumer": true}))
+	s.Helper()
+	s.Must(s.Client.Delete(s.Queue))
+	s.Must(s.Client.DeclareSource(s.Queue, amqp.Table{"x-single-active-consumer": true}))
 }
 
 // inOrder wants the messages one at a time in this order: all POSTs of an ID follow each other, and each begins when the one before it has ended.
 func (s *stand) inOrder(want []string, journals ...*testkit.Journal) {
-	s.t.Helper()
+	s.Helper()
 	var entries []testkit.Entry
-	for _, j := range append(journals, s.service.Journal) {
+	for _, j := range append(journals, s.Service.Journal) {
 		entries = append(entries, j.Entries()...)
 	}
 	slices.SortFunc(entries, func(a, b testkit.Entry) int { return a.Began.Compare(b.Began) })
@@ -34,12 +34,12 @@ func (s *stand) inOrder(want []string, journals ...*testkit.Journal) {
 }
 
 func (s *stand) inOrderOf(entries []testkit.Entry, want []string) {
-	s.t.Helper()
+	s.Helper()
 	var order []string
 	var earlier testkit.Entry
 	for i, e := range entries {
 		if i > 0 && (earlier.Open() || e.Began.Before(earlier.Ended)) {
-			s.t.Errorf("POST of %s began %v before that of %s ended", e.Key, earlier.Ended.Sub(e.Began), earlier.Key)
+			s.Errorf("POST of %s began %v before that of %s ended", e.Key, earlier.Ended.Sub(e.Began), earlier.Key)
 		}
 		if len(order) == 0 || order[len(order)-1] != e.Key {
 			order = append(order, e.Key)
@@ -48,7 +48,7 @@ func (s *stand) inOrderOf(entries []testkit.Entry, want []string) {
 	}
 	for i := range max(len(order), len(want)) {
 		if i >= len(order) || i >= len(want) || order[i] != want[i] {
-			s.t.Fatalf("place %d: the order is ...%v, want ...%v", i, part(order, i), part(want, i))
+			s.Fatalf("place %d: the order is ...%v, want ...%v", i, part(order, i), part(want, i))
 		}
 	}
 }

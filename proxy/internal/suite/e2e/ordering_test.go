@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -16,15 +17,15 @@ import (
 func TestTheBrokerReturnsInOrder(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	connection, err := amqp.Dial(s.broker.URL)
-	s.must(err)
-	t.Cleanup(func() { s.closed(connection.Close()) })
-	classic := s.queue + ".classic"
-	s.must(s.client.DeclareClassic(classic, nil))
-	orders := ids("order", 60)
-	for _, queue := range []string{s.queue, classic} {
+	connection, err := amqp.Dial(s.Broker.URL)
+	s.Must(err)
+	s.CloseAtEnd(connection)
+	classic := s.Queue + ".classic"
+	s.Must(s.Client.DeclareClassic(classic, nil))
+	orders := fixture.IDs("order", 60)
+	for _, queue := range []string{s.Queue, classic} {
 		for _, id := range orders {
-			s.must(s.client.PublishTo(s.ctx, queue, message(id)))
+			s.Must(s.Client.PublishTo(s.Ctx, queue, fixture.Message(id)))
 		}
 		rest := orders
 		for _, prefetch := range []int{40, 40, 50} { // more than 32: Erlang's maps lose their order there
@@ -42,23 +43,23 @@ func TestTheBrokerReturnsInOrder(t *testing.T) {
 
 // holdAndClose takes as many deliveries as the prefetch allows, acks the first of them, and closes the channel.
 func (s *stand) holdAndClose(connection *amqp.Connection, queue string, prefetch, acked int) []string {
-	s.t.Helper()
+	s.Helper()
 	channel, err := connection.Channel()
-	s.must(err)
-	s.must(channel.Qos(prefetch, 0, false))
+	s.Must(err)
+	s.Must(channel.Qos(prefetch, 0, false))
 	deliveries, err := channel.Consume(queue, "", false, false, false, false, nil)
-	s.must(err)
+	s.Must(err)
 	var taken []amqp.Delivery
 	for len(taken) < prefetch {
 		select {
 		case d := <-deliveries:
 			taken = append(taken, d)
-		case <-s.ctx.Done():
-			s.t.Fatalf("%s: %d of %d deliveries", queue, len(taken), prefetch)
+		case <-s.Ctx.Done():
+			s.Fatalf("%s: %d of %d deliveries", queue, len(taken), prefetch)
 		}
 	}
-	s.must(taken[acked-1].Ack(true))
-	s.must(channel.Close())
+	s.Must(taken[acked-1].Ack(true))
+	s.Must(channel.Close())
 	var got []string
 	for _, d := range taken {
 		got = append(got, d.MessageId)
@@ -76,19 +77,19 @@ func TestOrderOverReplicas(t *testing.T) {
 		return testkit.Action{Delay: brief}
 	})
 	s.singleActive()
-	settings, l := env{"ORDERING": "queue", "RETRY_BACKOFF": "30ms", "RETRY_HOLD": "20ms", "PREFETCH": "12"}, s.newLegs()
+	settings, l := env{"ORDERING": "queue", "RETRY_BACKOFF": "30ms", "RETRY_HOLD": "20ms", "PREFETCH": "12"}, s.NewProxies()
 	first := s.start(settings)
-	first.waitConsuming()
-	s.start(settings, l.env).waitConsuming()
-	orders := ids("order", 120)
-	s.publish(orders[:60]...)
-	s.begun("order-20", 1)
-	first.term()
-	s.start(settings).waitConsuming()
-	s.publish(orders[60:]...)
-	s.begun("order-80", 1)
-	l.amqp.Reset()
-	s.answered(orders...)
-	s.settled()
+	first.WaitConsuming()
+	s.start(settings, l.Env).WaitConsuming()
+	orders := fixture.IDs("order", 120)
+	s.Publish(orders[:60]...)
+	s.Begun("order-20", 1)
+	first.Terminate()
+	s.start(settings).WaitConsuming()
+	s.Publish(orders[60:]...)
+	s.Begun("order-80", 1)
+	l.AMQP.Reset()
+	s.Answered(orders...)
+	s.Settled()
 	s.inOrder(orders)
 }

@@ -17,8 +17,8 @@ func (s *stand) disguised(pairs ...string) env {
 // relayed returns a RABBITMQ_URL at which pass decides what reaches the other side.
 func (s *stand) relayed(pass func(to net.Conn, toBroker bool, data []byte)) env {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
-	s.t.Cleanup(func() { _ = listener.Close() })
+	s.Must(err)
+	s.Cleanup(func() { _ = listener.Close() })
 	relay := func(to, from net.Conn, toBroker bool) {
 		defer to.Close()
 		buffer := make([]byte, 64<<10)
@@ -28,13 +28,13 @@ func (s *stand) relayed(pass func(to net.Conn, toBroker bool, data []byte)) env 
 	}
 	go func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			if server, err := net.Dial("tcp", s.broker.Addr); err == nil {
+			if server, err := net.Dial("tcp", s.Broker.Addr); err == nil {
 				go relay(server, client, true)
 				go relay(client, server, false)
 			}
 		}
 	}()
-	return env{"RABBITMQ_URL": s.broker.URLVia(listener.Addr().String())}
+	return env{"RABBITMQ_URL": s.Broker.URLVia(listener.Addr().String())}
 }
 
 const defaultFrameMax = 128 << 10
@@ -59,16 +59,16 @@ func TestCheckIsHarmlessOnOtherBrokers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
-			s.must(s.client.Delete(s.queue))
-			s.must(s.client.Delete(s.dead))
-			s.must(s.client.DeclareAutoDelete(s.queue, nil))
-			s.publish("a")
-			settings := s.redriveEnv(s.disguised(pairs...), env{"PUBLISH_TO": "amq.default/" + s.queue, "SIDECAR_ADDR": "127.0.0.1:0"})
+			s.Must(s.Client.Delete(s.Queue))
+			s.Must(s.Client.Delete(s.Dead))
+			s.Must(s.Client.DeclareAutoDelete(s.Queue, nil))
+			s.Publish("a")
+			settings := s.Settings(s.disguised(pairs...), env{"PUBLISH_TO": "amq.default/" + s.Queue, "SIDECAR_ADDR": "127.0.0.1:0"})
 			checked := s.run(settings, "check")
-			if left, err := s.client.Drain(s.queue); err != nil || len(left) != 1 || left[0].Redelivered {
+			if left, err := s.Client.Drain(s.Queue); err != nil || len(left) != 1 || left[0].Redelivered {
 				t.Errorf("the queue has %d messages (%v), want one that was never delivered", len(left), err)
 			}
-			if declared, err := s.client.Exists(s.dead); declared || err != nil {
+			if declared, err := s.Client.Exists(s.Dead); declared || err != nil {
 				t.Errorf("the dead-letter queue exists: %t, %v", declared, err)
 			}
 			if checked.code != 0 {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -22,32 +23,32 @@ func TestOutboundOnItsOwnBroker(t *testing.T) {
 func outboundRefusals(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	s.ctl("add_user", "shop", "secret")
-	s.ctl("set_permissions", "shop", "^$", s.queue, "^$")
-	s.must(s.client.DeclareExchange(s.queue, "topic"))
-	s.ctl("set_topic_permissions", "shop", s.queue, "^(bound|stuck)", "^$")
+	s.ctl("set_permissions", "shop", "^$", s.Queue, "^$")
+	s.Must(s.Client.DeclareExchange(s.Queue, "topic"))
+	s.ctl("set_topic_permissions", "shop", s.Queue, "^(bound|stuck)", "^$")
 	login := env{"RABBITMQ_URL": "amqp://shop:secret@" + broker.Addr + "/"}
 	p := s.startSender(publishOnly, login)
-	s.sameAnswer(p.post("amq.default/"+s.queue, "", http.Header{"Idempotency-Key": {"a"}}), "403 access-refused no")
+	s.sameAnswer(p.post("amq.default/"+s.Queue, "", http.Header{"Idempotency-Key": {"a"}}), "403 access-refused no")
 	s.sameAnswer(p.send("bound", "a", strings.Repeat("x", 8*mib)), "413 too-large no")
 	other := s.startSender(publishOnly, login)
 	stuck := s.stuckQueue(p, other)
-	s.must(s.client.Bind(s.dead, "stuck", s.queue))
+	s.Must(s.Client.Bind(s.Dead, "stuck", s.Queue))
 	for p, c := range map[sender]struct{ key, body, want string }{
 		p:     {"forbidden", "", "403 access-refused no"},
 		other: {"bound", strings.Repeat("x", 300001), "413 too-large no"},
 	} {
 		neighbour := p.sendLater("stuck", "neighbour", "{}")
-		_, err := s.client.Take(s.ctx, s.dead, 1)
-		s.must(err)
+		_, err := s.Client.Take(s.Ctx, s.Dead, 1)
+		s.Must(err)
 		s.sameAnswer(p.send(c.key, "shared", c.body), c.want)
 		s.sameAnswer(<-neighbour, noConfirm)
 		s.sameAnswer(p.send(c.key, "alone", c.body), c.want)
 		p.expect("bound", "next", wasRouted)
 	}
 	s.resume(stuck)
-	login["PUBLISH_TO"] = s.queue + "/bound.*"
+	login["PUBLISH_TO"] = s.Queue + "/bound.*"
 	p.wants(login, 0, "the user may write", "check")
-	login["PUBLISH_TO"] = s.queue + "/#"
+	login["PUBLISH_TO"] = s.Queue + "/#"
 	if strings.HasPrefix(s.ctl("version"), "3.") { // RabbitMQ 4 checks the expiration first
 		p.wants(login, 0, "a topic permission refuses some of these keys", "check")
 	}
@@ -58,12 +59,12 @@ func outboundRefusals(t *testing.T, broker *testkit.Broker) {
 // stuckQueue binds a queue that does not confirm to the key "stuck". The senders use it first: the broker stops a whole channel
 // until a quorum queue has answered that channel's first message.
 func (s *stand) stuckQueue(senders ...sender) string {
-	s.t.Helper()
-	queue := s.queue + ".stuck"
-	s.must(s.client.DeclareQuorum(queue, nil))
-	s.must(s.client.Bind(queue, "stuck", s.queue))
+	s.Helper()
+	queue := s.Queue + ".stuck"
+	s.Must(s.Client.DeclareQuorum(queue, nil))
+	s.Must(s.Client.Bind(queue, "stuck", s.Queue))
 	for _, p := range senders {
-		s.eventually("the queue confirms", func() (bool, error) { return p.send("stuck", "early", "") == wasRouted, nil })
+		s.Until("the queue confirms", func() (bool, error) { return p.send("stuck", "early", "") == wasRouted, nil })
 	}
 	s.suspend(queue)
 	return queue
@@ -74,7 +75,7 @@ func outboundStuckQueue(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	p := s.startSender(publishOnly, defaultPublishTimeout)
 	defer s.resume(s.stuckQueue())
-	s.eventually("a message is sent", func() (bool, error) { return p.send("stuck", "first on its channel", "{}") == noConfirm, nil })
+	s.Until("a message is sent", func() (bool, error) { return p.send("stuck", "first on its channel", "{}") == noConfirm, nil })
 	p.repeatUntilRouted("on a new channel")
 }
 
@@ -83,16 +84,16 @@ func outboundRoutesChange(t *testing.T, broker *testkit.Broker) {
 	s := newStandOn(t, broker, shared.Redis, nil)
 	p, other := s.startSender(publishOnly), s.startSender(publishOnly)
 	stuck := s.stuckQueue(p, other)
-	s.must(s.client.Bind(s.dead, "stuck", s.queue))
+	s.Must(s.Client.Bind(s.Dead, "stuck", s.Queue))
 	first, neighbour := p.sendLater("stuck", "a", "{}"), other.sendLater("stuck", "b", "{}")
-	_, err := s.client.Take(s.ctx, s.dead, 2)
-	s.must(err)
-	s.must(s.client.Unbind(s.dead, "stuck", s.queue))
-	s.must(s.client.Unbind(stuck, "stuck", s.queue))
+	_, err := s.Client.Take(s.Ctx, s.Dead, 2)
+	s.Must(err)
+	s.Must(s.Client.Unbind(s.Dead, "stuck", s.Queue))
+	s.Must(s.Client.Unbind(stuck, "stuck", s.Queue))
 	p.expect("stuck", "a", copyUnrouted)
 	p.expect("stuck?unrouted=ok", "a", "200 false")
 	p.expect("stuck", "c", wasUnrouted)
-	s.must(s.client.DeleteExchange(s.queue))
+	s.Must(s.Client.DeleteExchange(s.Queue))
 	other.expect("bound", "d", "404 no-exchange no")
 	s.sameAnswer(<-neighbour, noConfirm)
 	s.resume(stuck)
@@ -107,7 +108,7 @@ func outboundAlarm(t *testing.T, broker *testkit.Broker) {
 	p := s.startSender(publishOnly)
 	p.expect("bound", "before", wasRouted)
 	s.ctl("set_disk_free_limit", "1000000GB")
-	s.eventuallyEvery(askDear, "disk alarm", func() (bool, error) {
+	s.UntilEvery(fixture.SlowPoll, "disk alarm", func() (bool, error) {
 		return strings.Contains(s.ctl("eval", "rabbit_alarm:get_alarms()."), "disk"), nil
 	})
 	unknown := 0
@@ -116,15 +117,15 @@ func outboundAlarm(t *testing.T, broker *testkit.Broker) {
 	}
 	leaving.expect("loose", "a", noConfirm)
 	leaving.expect("loose", "b", wasBlocked)
-	leaving.term()
+	leaving.Terminate()
 	p.shows("/status", `"state": "blocked"`, "disk")
 	p.shows("/", "the broker blocks publishers")
 	p.shows("/readyz")
-	p.wants(env{"RABBITMQ_URL": broker.URL, "PUBLISH_TO": s.queue + "/#"}, 1, "blocks publishers", "check")
+	p.wants(env{"RABBITMQ_URL": broker.URL, "PUBLISH_TO": s.Queue + "/#"}, 1, "blocks publishers", "check")
 	s.ctl("set_disk_free_limit", "10MB")
 	p.shows("/status", `"state": "connected"`)
 	p.expect("bound", "after", wasRouted)
-	if ready, _, err := s.client.Depth(s.queue); ready != unknown+2 || unknown == 0 {
+	if ready, _, err := s.Client.Depth(s.Queue); ready != unknown+2 || unknown == 0 {
 		t.Errorf("the queue has %d messages (%v), want %d + 2", ready, err, unknown)
 	}
 }

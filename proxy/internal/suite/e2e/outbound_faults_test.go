@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -18,46 +19,46 @@ var defaultPublishTimeout = env{"PUBLISH_TIMEOUT": ""}
 func TestOutboundConnectionCutBeforeTheConfirm(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	l := s.newLegs()
-	p, consumer := s.startSender(l.env, publishOnly), s.start()
-	confirm := l.holdConfirm()
+	l := s.NewProxies()
+	p, consumer := s.startSender(l.Env, publishOnly), s.start()
+	confirm := holdConfirm(l)
 	answer := p.sendLater("bound", "a", "{}")
-	s.must(confirm.Wait(s.ctx))
-	l.amqp.Refuse()
+	s.Must(confirm.Wait(s.Ctx))
+	l.AMQP.Refuse()
 	confirm.Drop()
 	s.sameAnswer(<-answer, noConfirm)
 	p.shows("/status", `"state": "away"`)
 	answer = p.sendLater("bound", "a", "{}") // waits for the next connection
-	p.waitMetric("rabbitonce_publishes_under_way", 1)
-	s.must(l.amqp.Reopen())
+	p.WaitMetric("rabbitonce_publishes_under_way", 1)
+	s.Must(l.AMQP.Reopen())
 	s.sameAnswer(<-answer, wasRouted)
 	consumer.waitSettled("duplicate", 1)
-	s.once("a")
+	s.Once("a")
 }
 
 func TestOutboundStalledBroker(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	l := s.newLegs()
+	l := s.NewProxies()
 	s.withoutRaceDetector()
-	p := s.startSender(l.env, publishOnly, defaultPublishTimeout, env{"READY_REQUIRES": "broker,store"})
+	p := s.startSender(l.Env, publishOnly, defaultPublishTimeout, env{"READY_REQUIRES": "broker,store"})
 	p.repeatUntilRouted("first")
-	l.amqp.Stall()
+	l.AMQP.Stall()
 	for _, size := range []int{256 << 10, 256 << 10, 1 << 10} {
 		p.flood(noRoom, size)
 	}
-	l.amqp.Refuse()
-	l.amqp.Reset()
+	l.AMQP.Refuse()
+	l.AMQP.Reset()
 	p.shows("/", "no connection to the broker")
 	p.shows("/readyz")
 	p.expect("bound", "a", wasAway)
-	p.term()
+	p.Terminate()
 }
 
 // flood sends 200 requests at once to a broker that reads nothing. Memory must not grow with their bodies.
 // It returns how many were sent without a confirm. All others must get the answer unsent, or what a slow machine makes of it.
 func (p sender) flood(unsent string, size int) (unknown int) {
-	t, body := p.stand.t, strings.Repeat("x", size)
+	t, body := p.stand.T, strings.Repeat("x", size)
 	t.Helper()
 	counts := sendAtOnce(200, func(id string) string { return p.send("bound", id, body) })
 	for answer := range counts {
@@ -88,19 +89,19 @@ func TestOutboundStopsWhileAWriteIsStalled(t *testing.T) {
 	if counts := sendAtOnce(32, func(id string) string { return p.send("bound", id, body) }); counts[noRoom] == 0 {
 		t.Errorf("the socket took everything: %v", counts)
 	}
-	p.term()
+	p.Terminate()
 }
 
 func TestOutboundFinishesAfterSIGTERM(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	l := s.newLegs()
-	p := s.startSender(l.env, publishOnly)
-	confirm := l.holdConfirm()
+	l := s.NewProxies()
+	p := s.startSender(l.Env, publishOnly)
+	confirm := holdConfirm(l)
 	answer := p.sendLater("bound", "a", "{}")
-	s.must(confirm.Wait(s.ctx))
-	s.must(p.Term())
-	s.eventually("the listener is closed", func() (bool, error) {
+	s.Must(confirm.Wait(s.Ctx))
+	s.Must(p.Term())
+	s.Until("the listener is closed", func() (bool, error) {
 		conn, err := net.Dial("tcp", p.host())
 		if err != nil {
 			return true, nil
@@ -109,7 +110,7 @@ func TestOutboundFinishesAfterSIGTERM(t *testing.T) {
 	})
 	confirm.Release()
 	s.sameAnswer(<-answer, wasRouted)
-	if code, err := p.Wait(s.ctx); code != 0 || err != nil {
+	if code, err := p.Wait(s.Ctx); code != 0 || err != nil {
 		t.Errorf("exit code %d (%v)", code, err)
 	}
 }
@@ -120,15 +121,15 @@ func TestOutboundOutlastsTheQueues(t *testing.T) {
 	p := s.startSender(env{"PUBLISH_LINGER": "1h", "SHUTDOWN_GRACE": "2h"})
 	p.does(http.MethodPost, "/drain")
 	p.expect("bound", "drained", wasRouted)
-	s.must(p.Term())
-	p.waitLog("draining")
-	s.outage(time.Second)
+	s.Must(p.Term())
+	p.WaitLog("draining")
+	s.Outage(time.Second)
 	p.expect("bound", "lingering", wasRouted)
 	brief, began := s.startSender(env{"PUBLISH_LINGER": "1s"}), time.Now()
-	if brief.term(); time.Since(began) < time.Second {
+	if brief.Terminate(); time.Since(began) < time.Second {
 		t.Errorf("the exit came after %v", time.Since(began))
 	}
-	p.kill()
+	p.MustKill()
 }
 
 // inbox is a service's table of processed keys. It is consulted only after an unknown outcome, so rabbitonce has to stop every
@@ -175,18 +176,18 @@ func outboundChain(t *testing.T, broker *testkit.Broker) {
 	startA := func() { sidecarA.Store(new(a.startSender(quick, defaultPublishTimeout))) }
 	startA()
 	sidecarB := b.start(quick)
-	a.must(a.client.Bind(b.queue, "paid", a.queue))
+	a.Must(a.Client.Bind(b.Queue, "paid", a.Queue))
 	inboxA, inboxB := &inbox{effects: map[string]int{}}, &inbox{effects: map[string]int{}}
 	var orders []string
 	for _, fault := range []struct {
 		name string
 		kill func()
 	}{
-		{"sidecar-a", func() { sidecarA.Load().kill(); startA() }},
-		{"sidecar-b", func() { sidecarB.kill(); sidecarB = b.start(quick) }},
-		{"services", func() { a.service.Stop(); b.service.Stop(); a.must(a.service.Start()); b.must(b.service.Start()) }},
-		{"redis", func() { a.must(redis.Kill()); a.must(redis.Start(a.ctx)) }},
-		{"broker", func() { a.must(broker.Kill()) }},
+		{"sidecar-a", func() { sidecarA.Load().MustKill(); startA() }},
+		{"sidecar-b", func() { sidecarB.MustKill(); sidecarB = b.start(quick) }},
+		{"services", func() { a.Service.Stop(); b.Service.Stop(); a.Must(a.Service.Start()); b.Must(b.Service.Start()) }},
+		{"redis", func() { a.Must(redis.Kill()); a.Must(redis.Start(a.Ctx)) }},
+		{"broker", func() { a.Must(broker.Kill()) }},
 	} {
 		killed := make(chan struct{})
 		answer := func(r testkit.Received) testkit.Action {
@@ -195,35 +196,35 @@ func outboundChain(t *testing.T, broker *testkit.Broker) {
 			}
 			return testkit.Action{}
 		}
-		a.service.Behave(func(r testkit.Received) testkit.Action {
+		a.Service.Behave(func(r testkit.Received) testkit.Action {
 			if sidecarA.Load().send("paid", r.Key+"/paid", "{}") != wasRouted {
 				return testkit.Action{Status: http.StatusInternalServerError}
 			}
 			inboxA.apply(r)
 			return answer(r)
 		})
-		b.service.Behave(func(r testkit.Received) testkit.Action { inboxB.apply(r); return answer(r) })
-		batch := ids(fault.name, 20)
+		b.Service.Behave(func(r testkit.Received) testkit.Action { inboxB.apply(r); return answer(r) })
+		batch := fixture.IDs(fault.name, 20)
 		orders = append(orders, batch...)
-		a.publish(batch...)
-		a.eventually("B works on this batch", func() (bool, error) {
-			return slices.ContainsFunc(b.service.Journal.Entries(), func(e testkit.Entry) bool { return strings.HasPrefix(e.Key, fault.name) }), nil
+		a.Publish(batch...)
+		a.Until("B works on this batch", func() (bool, error) {
+			return slices.ContainsFunc(b.Service.Journal.Entries(), func(e testkit.Entry) bool { return strings.HasPrefix(e.Key, fault.name) }), nil
 		})
 		fault.kill()
 		close(killed)
 	}
-	a.must(broker.Start(a.ctx))
-	a.dial()
-	b.dial()
+	a.Must(broker.Start(a.Ctx))
+	a.Redial()
+	b.Redial()
 	for _, order := range orders {
-		a.answered(order)
-		b.answered(order + "/paid")
+		a.Answered(order)
+		b.Answered(order + "/paid")
 	}
 	sidecarB.waitSettled("duplicate", 1)
-	a.settled()
-	b.settled()
+	a.Settled()
+	b.Settled()
 	inboxA.wantOnce(t, orders, "")
 	inboxB.wantOnce(t, orders, "/paid")
-	a.noLetters()
-	b.noLetters()
+	a.NoDeadLetters()
+	b.NoDeadLetters()
 }

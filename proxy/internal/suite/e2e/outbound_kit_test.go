@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -23,25 +24,25 @@ type sender struct {
 // startSender starts a replica that may publish to the stand's queue, and to a topic exchange of the same name that routes bound.#
 // there. Unless settings say otherwise, no request times out.
 func (s *stand) startSender(settings ...env) sender {
-	s.t.Helper()
-	s.must(s.client.DeclareExchange(s.queue, "topic"))
-	s.must(s.client.Bind(s.queue, "bound.#", s.queue))
+	s.Helper()
+	s.Must(s.Client.DeclareExchange(s.Queue, "topic"))
+	s.Must(s.Client.Bind(s.Queue, "bound.#", s.Queue))
 	r := s.start(append([]env{{
-		"PUBLISH_TO": s.queue + "/#,absent/#,amq.default/" + s.queue, "SIDECAR_ADDR": "127.0.0.1:0", "PUBLISH_TIMEOUT": "2m",
+		"PUBLISH_TO": s.Queue + "/#,absent/#,amq.default/" + s.Queue, "SIDECAR_ADDR": "127.0.0.1:0", "PUBLISH_TIMEOUT": "2m",
 	}}, settings...)...)
-	r.waitLog("started")
-	r.waitLog("up", "part", "publishing")
+	r.WaitLog("started")
+	r.WaitLog("up", "part", "publishing")
 	return sender{r, r.via("/publish/")}
 }
 
 // send publishes to the stand's exchange.
 func (p sender) send(key, id, body string) string {
-	return p.post(p.stand.queue+"/"+key, body, http.Header{"Idempotency-Key": {id}})
+	return p.post(p.stand.Queue+"/"+key, body, http.Header{"Idempotency-Key": {id}})
 }
 
 // post returns the answer in short: "200 true" (routed), "404 no-exchange no" (published), or the client's error.
 func (p sender) post(path, body string, header http.Header) string {
-	request, err := http.NewRequestWithContext(p.stand.ctx, http.MethodPost, p.base+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(p.stand.Ctx, http.MethodPost, p.base+path, strings.NewReader(body))
 	if err != nil {
 		return err.Error()
 	}
@@ -75,14 +76,14 @@ const (
 
 // expect sends a small message and wants this answer.
 func (p sender) expect(key, id, want string) {
-	p.stand.t.Helper()
+	p.stand.Helper()
 	p.stand.sameAnswer(p.send(key, id, "{}"), want)
 }
 
 func (s *stand) sameAnswer(got, want string) {
-	s.t.Helper()
+	s.Helper()
 	if got != want {
-		s.t.Errorf("the answer is %q, want %q", got, want)
+		s.Errorf("the answer is %q, want %q", got, want)
 	}
 }
 
@@ -95,8 +96,8 @@ func (p sender) sendLater(key, id, body string) <-chan string {
 
 // repeatUntilRouted follows the client's rule.
 func (p sender) repeatUntilRouted(id string) {
-	p.stand.t.Helper()
-	p.stand.eventually(id+" is published", func() (bool, error) {
+	p.stand.Helper()
+	p.stand.Until(id+" is published", func() (bool, error) {
 		got := p.send("bound", id, "{}")
 		return got == wasRouted, fmt.Errorf("answer %s", got)
 	})
@@ -107,7 +108,7 @@ func sendAtOnce(n int, send func(id string) string) map[string]int {
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	counts := map[string]int{}
-	for _, id := range ids("burst", n) {
+	for _, id := range fixture.IDs("burst", n) {
 		requests.Go(func() {
 			answer := send(id)
 			mu.Lock()
@@ -121,17 +122,17 @@ func sendAtOnce(n int, send func(id string) string) map[string]int {
 
 // shows waits until a path of the health listener answers 200 with all these words.
 func (p sender) shows(path string, words ...string) {
-	p.stand.t.Helper()
-	p.stand.must(p.WaitFor(p.stand.ctx, path, func(code int, body []byte) bool { return code == http.StatusOK && holdsAll(string(body), words) }))
+	p.stand.Helper()
+	p.stand.Must(p.WaitFor(p.stand.Ctx, path, func(code int, body []byte) bool { return code == http.StatusOK && holdsAll(string(body), words) }))
 }
 
 func (p sender) host() string {
 	u, err := url.Parse(p.base)
-	p.stand.must(err)
+	p.stand.Must(err)
 	return u.Host
 }
 
 // holdConfirm holds the next confirm on its way to the replica.
-func (l legs) holdConfirm() *testkit.Barrier {
-	return l.amqp.Barrier(testkit.ToClient, testkit.BasicAck())
+func holdConfirm(l fixture.Proxies) *testkit.Barrier {
+	return l.AMQP.Barrier(testkit.ToClient, testkit.BasicAck())
 }

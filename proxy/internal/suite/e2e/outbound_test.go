@@ -16,16 +16,16 @@ func TestOutboundAnswers(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	p := s.startSender(publishOnly, env{"PUBLISH_TOKEN": "confidential-0123456789"})
-	s.must(s.client.DeclareClassic(s.queue+".full", amqp.Table{"x-max-length": 0, "x-overflow": "reject-publish"}))
-	s.must(s.client.Bind(s.queue+".full", "bound.full", s.queue))
-	s.must(s.client.Bind(s.queue, "", s.queue))
-	s.must(s.client.Bind(s.queue, "a/b", s.queue))
-	bound := s.queue + "/bound"
+	s.Must(s.Client.DeclareClassic(s.Queue+".full", amqp.Table{"x-max-length": 0, "x-overflow": "reject-publish"}))
+	s.Must(s.Client.Bind(s.Queue+".full", "bound.full", s.Queue))
+	s.Must(s.Client.Bind(s.Queue, "", s.Queue))
+	s.Must(s.Client.Bind(s.Queue, "a/b", s.Queue))
+	bound := s.Queue + "/bound"
 	for _, c := range []struct{ path, name, value, want string }{
 		{path: bound, want: wasRouted},
-		{path: s.queue + "/", want: wasRouted},
-		{path: s.queue + "/a%2Fb", want: wasRouted},
-		{path: "amq.default/" + s.queue, want: wasRouted},
+		{path: s.Queue + "/", want: wasRouted},
+		{path: s.Queue + "/a%2Fb", want: wasRouted},
+		{path: "amq.default/" + s.Queue, want: wasRouted},
 		{bound, "Idempotency-Key", "%FF%00", wasRouted},
 		{bound, "RabbitMQ-Header-Large", strings.Repeat("x", 127<<10), wasRouted},
 		{bound, "RabbitMQ-Header-Large", strings.Repeat("x", 128<<10), "400 invalid no"},
@@ -33,12 +33,12 @@ func TestOutboundAnswers(t *testing.T) {
 		{bound, "Idempotency-Key", "", "400 missing-key no"},
 		{bound, "Authorization", "Bearer confidential", "401 token no"},
 		{bound, "Origin", "null", "403 web-page no"},
-		{path: "amq.default/" + s.dead, want: "403 not-allowed no"},
+		{path: "amq.default/" + s.Dead, want: "403 not-allowed no"},
 		{path: "absent/key", want: "404 no-exchange no"},
-		{path: s.queue + "/loose", want: wasUnrouted},
-		{path: s.queue + "/loose?unrouted=ok", want: "200 false"},
-		{s.queue + "/loose", "RabbitMQ-Header-X-Delay", "5000", "422 unrouted-delayed unknown"},
-		{s.queue + "/loose?unrouted=ok", "RabbitMQ-Headers", `{"x-delay":5000}`, "200 false"},
+		{path: s.Queue + "/loose", want: wasUnrouted},
+		{path: s.Queue + "/loose?unrouted=ok", want: "200 false"},
+		{s.Queue + "/loose", "RabbitMQ-Header-X-Delay", "5000", "422 unrouted-delayed unknown"},
+		{s.Queue + "/loose?unrouted=ok", "RabbitMQ-Headers", `{"x-delay":5000}`, "200 false"},
 		{bound, "RabbitMQ-Header-X-Delay", "5000", wasRouted},
 		{path: bound + ".full", want: "503 nacked unknown"},
 	} {
@@ -48,17 +48,17 @@ func TestOutboundAnswers(t *testing.T) {
 		}
 		s.sameAnswer(p.post(c.path, "confidential", header), c.want)
 	}
-	arrived, err := s.client.Take(s.ctx, s.queue, 8) // the nacked one too
-	s.must(err)
+	arrived, err := s.Client.Take(s.Ctx, s.Queue, 8) // the nacked one too
+	s.Must(err)
 	if m := arrived[0]; m.MessageId != "a" || m.DeliveryMode != amqp.Persistent || string(m.Body) != "confidential" {
 		t.Errorf("the queue got %+v", m)
 	}
-	s.must(s.client.WaitEmpty(s.ctx, s.queue))
+	s.Must(s.Client.WaitEmpty(s.Ctx, s.Queue))
 	for outcome, n := range map[string]float64{"confirmed": 6, "refused": 3, "unrouted": 2, "unknown": 3, "unsent": 0} {
 		p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="` + outcome + `"}`: n})
 	}
 	p.hasMetrics(map[string]float64{"rabbitonce_publish_seconds_count": 19, "rabbitonce_publishes_under_way": 0, "rabbitonce_publishing_up": 1})
-	p.term()
+	p.Terminate()
 	if log := p.Logs.Text(); strings.Contains(log, "confidential") || strings.Contains(log, `"waiting"`) {
 		t.Error("the log shows a body, a token or a lost connection")
 	}
@@ -79,7 +79,7 @@ func TestOutboundAnswersBelongToTheirRequests(t *testing.T) {
 		p.expect("bound", "same", wasRouted)
 		return ""
 	})
-	if ready, _, err := s.client.Depth(s.queue); ready != 600 {
+	if ready, _, err := s.Client.Depth(s.Queue); ready != 600 {
 		t.Errorf("the queue has %d messages (%v), want 600", ready, err)
 	}
 }
@@ -97,9 +97,9 @@ func TestOutboundPassesADeliveryOn(t *testing.T) {
 	header := sent.Clone()
 	for _, id := range []string{"5%25", "5%25/paid"} {
 		header.Set("Idempotency-Key", id)
-		s.sameAnswer(p.post(s.queue+"/bound", "text", header), wasRouted)
-		s.answered(id)
-		header = s.posts(id, 1)[0].Header.Clone()
+		s.sameAnswer(p.post(s.Queue+"/bound", "text", header), wasRouted)
+		s.Answered(id)
+		header = s.Posts(id, 1)[0].Header.Clone()
 		for name, want := range sent {
 			if got := header.Get(name); got != want[0] {
 				t.Errorf("%s of %s is %q, want %q", name, id, got, want[0])
@@ -112,7 +112,7 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	p := s.startSender(publishOnly)
-	settings := env{"RABBITMQ_URL": s.broker.URL, "PUBLISH_TO": s.queue + "/bound.#,amq.default/" + s.queue}
+	settings := env{"RABBITMQ_URL": s.Broker.URL, "PUBLISH_TO": s.Queue + "/bound.#,amq.default/" + s.Queue}
 	for line, words := range map[string]string{
 		"check": "the user may write", "wait": "ready", "healthcheck": "", "config --set": "PUBLISH_TO", "log-level": "debug",
 		"drain": "publishing continues", "drain --undo --json": "[]",
@@ -129,7 +129,7 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 	p.wants(settings, 0, "the queue does not exist", "check")
 	settings["PUBLISH_TO"] = "absent/#"
 	p.wants(settings, 1, "the exchange does not exist", "check")
-	if ready, _, err := s.client.Depth(s.queue); ready != 0 || err != nil {
+	if ready, _, err := s.Client.Depth(s.Queue); ready != 0 || err != nil {
 		t.Errorf("check routed %d messages (%v)", ready, err)
 	}
 	p.shows("/status", `"state": "publishing"`, `"state": "connected"`, `"queues": []`)
@@ -149,26 +149,26 @@ func TestOutboundExamples(t *testing.T) {
 	} {
 		t.Run(language, func(t *testing.T) {
 			s := newStand(t, nil)
-			l := s.newLegs()
-			p := s.startSender(l.env)
-			s.must(s.client.Bind(s.queue, "orders.created", s.queue))
+			l := s.NewProxies()
+			p := s.startSender(l.Env)
+			s.Must(s.Client.Bind(s.Queue, "orders.created", s.Queue))
 			_, code, _ := strings.Cut(doctest.Read(t, "docs/publishing.md"), "```"+language)
 			code, _, _ = strings.Cut(code, "```")
 			before, after, found := strings.Cut(code, "127.0.0.1:8087/publish/shop/")
 			if !found {
 				t.Fatal("the example has another URL")
 			}
-			example := exec.CommandContext(s.ctx, run.program, run.flag, fmt.Sprint(run.prelude, before, p.host(), "/publish/", s.queue, "/", after))
+			example := exec.CommandContext(s.Ctx, run.program, run.flag, fmt.Sprint(run.prelude, before, p.host(), "/publish/", s.Queue, "/", after))
 			example.Env, example.Stderr = append(example.Environ(), "no_proxy=127.0.0.1"), t.Output()
-			confirm := l.holdConfirm()
-			s.must(example.Start())
-			s.must(confirm.Wait(s.ctx))
+			confirm := holdConfirm(l)
+			s.Must(example.Start())
+			s.Must(confirm.Wait(s.Ctx))
 			confirm.Drop()
-			s.must(example.Wait())
+			s.Must(example.Wait())
 			p.waitSettled("duplicate", 1)
-			s.once("order-17-created")
-			s.must(s.client.Unbind(s.queue, "orders.created", s.queue))
-			mistake := exec.CommandContext(s.ctx, run.program, example.Args[1:]...)
+			s.Once("order-17-created")
+			s.Must(s.Client.Unbind(s.Queue, "orders.created", s.Queue))
+			mistake := exec.CommandContext(s.Ctx, run.program, example.Args[1:]...)
 			mistake.Env = example.Env
 			if out, err := mistake.CombinedOutput(); err == nil || !holdsAll(string(out), []string{"no queue took the message", "orders.created"}) {
 				t.Errorf("an unrouted message gave %q (%v)", out, err)

@@ -10,6 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -17,25 +18,25 @@ import (
 func TestPrintedCommandsCanBePasted(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
-	settings := env{"DEDUP_PREFIX": s.queue, "QUEUES_VERBATIM": "true", "FORWARD_ON_UNKNOWN": "deadletter"}
-	s.queue = "-a; echo it's " + s.queue
-	s.dead = s.queue + ".dead"
-	s.declare(s.queue)
+	settings := env{"DEDUP_PREFIX": s.Queue, "QUEUES_VERBATIM": "true", "FORWARD_ON_UNKNOWN": "deadletter"}
+	s.Queue = "-a; echo it's " + s.Queue
+	s.Dead = s.Queue + ".dead"
+	s.Declare(s.Queue)
 	r := s.start(settings)
 	settings["ADMIN_ADDR"] = r.adminAddr()
-	s.publish("-Vx3")
-	r.waitLog("dead letter")
-	byBroker := message("b")
-	byBroker.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": s.queue, "reason": "rejected"}}}
-	s.must(s.client.PublishTo(s.ctx, s.dead, byBroker))
+	s.Publish("-Vx3")
+	r.WaitLog("dead letter")
+	byBroker := fixture.Message("b")
+	byBroker.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": s.Queue, "reason": "rejected"}}}
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, byBroker))
 	paste := func(from, pattern, want string) string {
 		t.Helper()
 		found := regexp.MustCompile(pattern).FindStringSubmatch(from)
 		if found == nil {
 			t.Fatalf("no %s in:\n%s", pattern, from)
 		}
-		shell := exec.CommandContext(s.ctx, "sh", "-c", found[1])
-		for name, value := range s.redriveEnv(settings, env{"PATH": filepath.Dir(shared.Binary.Path)}) {
+		shell := exec.CommandContext(s.Ctx, "sh", "-c", found[1])
+		for name, value := range s.Settings(settings, env{"PATH": filepath.Dir(shared.Binary.Path)}) {
 			shell.Env = append(shell.Env, name+"="+value)
 		}
 		out, _ := shell.CombinedOutput()
@@ -45,12 +46,12 @@ func TestPrintedCommandsCanBePasted(t *testing.T) {
 		return string(out)
 	}
 	var overview string
-	s.eventuallyEvery(askDear, "inspect has a notice", func() (bool, error) {
-		overview = s.run(settings, "inspect", "--", s.queue).out
+	s.UntilEvery(fixture.SlowPoll, "inspect has a notice", func() (bool, error) {
+		overview = s.run(settings, "inspect", "--", s.Queue).out
 		return strings.Contains(overview, "--dry-run"), nil
 	})
 	list := paste(overview, `(rabbitonce redrive .*?) lists`, "looked at: 2 of 2")
-	paste(list, `(rabbitonce forget .*)`, "in queue "+s.queue+", so there is nothing to forget")
+	paste(list, `(rabbitonce forget .*)`, "in queue "+s.Queue+", so there is nothing to forget")
 	record := paste(overview, `one message: (.*)`, "message ID -Vx3")
 	paste(record, "`([^`]*--delete[^`]*)`", "deleted: 1")
 }
@@ -63,15 +64,15 @@ func TestResponseIsShown(t *testing.T) {
 		return testkit.Action{Status: map[string]int{"dead": 422, "retried": 500}[r.Key], Body: []byte(line + "\r\nsecond line")}
 	})
 	r := s.start()
-	s.publish("dead", "retried")
-	r.waitLog("dead letter")
-	r.waitLog("an attempt failed and will be retried")
-	for _, args := range [][]string{{"redrive", s.queue, "--dry-run"}, {"inspect", s.queue}, {"inspect", s.queue, "dead"}} {
-		if out := r.command(s.redriveEnv(), args...).out; !strings.Contains(out, line+"\n") || strings.Contains(out, "second line") {
+	s.Publish("dead", "retried")
+	r.WaitLog("dead letter")
+	r.WaitLog("an attempt failed and will be retried")
+	for _, args := range [][]string{{"redrive", s.Queue, "--dry-run"}, {"inspect", s.Queue}, {"inspect", s.Queue, "dead"}} {
+		if out := r.command(s.Settings(), args...).out; !strings.Contains(out, line+"\n") || strings.Contains(out, "second line") {
 			t.Errorf("%v:\n%s", args, out)
 		}
 	}
-	if body := r.does(http.MethodGet, "/queues/"+s.queue+"/messages"); strings.Count(body, "customer 77") != 2 {
+	if body := r.does(http.MethodGet, "/queues/"+s.Queue+"/messages"); strings.Count(body, "customer 77") != 2 {
 		t.Errorf("want the response to both messages:\n%s", body)
 	}
 	if text := r.publicText(); strings.Contains(text, "customer 77") {
@@ -83,8 +84,8 @@ func TestResponseIsShown(t *testing.T) {
 func (r *replica) publicText() string {
 	text := r.Logs.Text()
 	for _, path := range []string{"/", "/status"} {
-		_, body, err := r.Get(r.stand.ctx, path)
-		r.stand.must(err)
+		_, body, err := r.Get(r.stand.Ctx, path)
+		r.stand.Must(err)
 		text += string(body)
 	}
 	return text
@@ -98,13 +99,13 @@ func TestForeignTextIsEscaped(t *testing.T) {
 		return testkit.Action{Status: http.StatusBadRequest, Body: []byte(odd)}
 	})
 	r := s.start()
-	s.publish(odd)
-	r.waitLog("dead letter")
-	s.must(s.client.PublishTo(s.ctx, s.dead, deadLetter(s.queue, "a", amqp.Table{"x-rabbitonce-reason": odd})))
-	texts := []string{r.publicText(), r.does(http.MethodGet, "/queues/"+s.queue+"/messages")}
-	for _, args := range [][]string{{"redrive", s.queue, "--dry-run"}, {"inspect", s.queue}, {"inspect", s.queue, odd}} {
+	s.Publish(odd)
+	r.WaitLog("dead letter")
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, deadLetter(s.Queue, "a", amqp.Table{"x-rabbitonce-reason": odd})))
+	texts := []string{r.publicText(), r.does(http.MethodGet, "/queues/"+s.Queue+"/messages")}
+	for _, args := range [][]string{{"redrive", s.Queue, "--dry-run"}, {"inspect", s.Queue}, {"inspect", s.Queue, odd}} {
 		for _, format := range []string{"--json=false", "--json"} {
-			got := r.command(s.redriveEnv(), append(args, format)...)
+			got := r.command(s.Settings(), append(args, format)...)
 			texts = append(texts, got.out+got.notes)
 		}
 	}

@@ -24,7 +24,7 @@ import (
 
 // serveOn serves the stand's service at a listener, with TLS when there is a certificate.
 func (s *stand) serveOn(listener net.Listener, certificate *tls.Config) {
-	server := httptest.NewUnstartedServer(s.service.Handler())
+	server := httptest.NewUnstartedServer(s.Service.Handler())
 	_ = server.Listener.Close()
 	server.Listener, server.TLS = listener, certificate
 	server.Config.ErrorLog = log.New(io.Discard, "", 0) // of handshakes that fail
@@ -33,7 +33,7 @@ func (s *stand) serveOn(listener net.Listener, certificate *tls.Config) {
 	} else {
 		server.Start()
 	}
-	s.t.Cleanup(server.Close)
+	s.Cleanup(server.Close)
 }
 
 // Catches: a socket that is not there yet taken for a mistake, or for an attempt.
@@ -41,19 +41,19 @@ func TestUnixSocket(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	dir, err := os.MkdirTemp("", "s") // a socket's path is short
-	s.must(err)
-	t.Cleanup(func() { s.closed(os.RemoveAll(dir)) })
+	s.Must(err)
+	t.Cleanup(func() { s.Must(os.RemoveAll(dir)) })
 	path := filepath.Join(dir, "app.sock")
-	s.publish("a", "b")
+	s.Publish("a", "b")
 	r := s.start(env{"FORWARD_URL": "unix:" + path + ":/in/{queue}"})
-	r.waitMissing("service")
+	r.WaitMissing("service")
 	listener, err := net.Listen("unix", path)
-	s.must(err)
+	s.Must(err)
 	s.serveOn(listener, nil)
-	s.answered("a", "b")
-	s.settled()
-	s.once("a", "b")
-	if got := s.posts("a", 1)[0].Path; got != "/in/"+s.queue {
+	s.Answered("a", "b")
+	s.Settled()
+	s.Once("a", "b")
+	if got := s.Posts("a", 1)[0].Path; got != "/in/"+s.Queue {
 		t.Errorf("path %s", got)
 	}
 }
@@ -64,36 +64,36 @@ func TestServiceCertificate(t *testing.T) {
 	s := newStand(t, nil)
 	dir := t.TempDir()
 	theirs, err := testkit.NewAuthority(dir, "theirs")
-	s.must(err)
+	s.Must(err)
 	another, err := testkit.NewAuthority(dir, "another")
-	s.must(err)
+	s.Must(err)
 	issued, err := theirs.Issue(testkit.Holder{Name: "app", Hosts: []string{"localhost"}})
-	s.must(err)
+	s.Must(err)
 	pair, err := tls.LoadX509KeyPair(issued.File, issued.KeyFile)
-	s.must(err)
+	s.Must(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
+	s.Must(err)
 	s.serveOn(listener, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12})
 	trusted := filepath.Join(dir, "trusted.pem")
 	writeFile(t, trusted, readFile(t, theirs.File))
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 	r := s.start(env{"FORWARD_URL": "https://localhost:" + port + "/work", "FORWARD_TLS_CA_FILE": trusted, "RETRY_MAX_ATTEMPTS": "1"})
-	s.publish("first")
-	s.answered("first")
+	s.Publish("first")
+	s.Answered("first")
 	writeFile(t, trusted, readFile(t, another.File))
-	s.outage(1200 * time.Millisecond) // the connection is kept for less
-	s.publish("a", "b")
-	r.waitMetric(`rabbitonce_request_seconds_count{outcome="unreachable",queue="{queue}"}`, 1)
-	_, err = r.Logs.Wait(s.ctx, func(l testkit.LogLine) bool {
+	s.Outage(1200 * time.Millisecond) // the connection is kept for less
+	s.Publish("a", "b")
+	r.WaitMetric(`rabbitonce_request_seconds_count{outcome="unreachable",queue="{queue}"}`, 1)
+	_, err = r.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool {
 		text, _ := l.Fields["error"].(string)
 		return l.Fields["part"] == "service" && strings.Contains(text, "certificate")
 	})
-	s.must(err)
+	s.Must(err)
 	writeFile(t, trusted, readFile(t, theirs.File))
-	s.answered("a", "b")
-	s.settled()
-	s.once("first", "a", "b")
-	s.noLetters()
+	s.Answered("a", "b")
+	s.Settled()
+	s.Once("first", "a", "b")
+	s.NoDeadLetters()
 }
 
 // rawPeer listens and gives each connection to the test, which closes it by returning.
@@ -103,9 +103,9 @@ type rawPeer struct {
 }
 
 func (s *stand) rawPeer(handle func(net.Conn)) *rawPeer {
-	s.t.Helper()
+	s.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
+	s.Must(err)
 	p := &rawPeer{listener: listener}
 	p.work.Go(func() {
 		for {
@@ -119,9 +119,9 @@ func (s *stand) rawPeer(handle func(net.Conn)) *rawPeer {
 			})
 		}
 	})
-	s.t.Cleanup(func() {
-		for _, r := range s.replicas { // with their connections
-			s.closed(r.Kill())
+	s.Cleanup(func() {
+		for _, r := range s.Replicas { // with their connections
+			s.Must(r.Kill())
 		}
 		_ = listener.Close()
 		p.work.Wait()
@@ -148,13 +148,13 @@ func TestRefusedWhileTheBodyIsSent(t *testing.T) {
 	})
 	s.start(env{"FORWARD_URL": peer.url(), "FORWARD_ON_UNKNOWN": "deadletter"})
 	large := amqp.Publishing{MessageId: "a", Body: bytes.Repeat([]byte("large "), 1<<20)}
-	s.must(s.client.PublishTo(s.ctx, s.queue, large))
-	l := s.letters(1)[0]
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, large))
+	l := s.DeadLetters(1)[0]
 	if l.Headers["x-rabbitonce-reason"] != "rejected" || l.Headers["x-rabbitonce-status"] != int64(413) || l.Headers["x-rabbitonce-response"] != "at most!" ||
 		l.Headers["x-rabbitonce-attempts"] != int64(1) || !bytes.Equal(l.Body, large.Body) {
 		t.Errorf("%d bytes with %v", len(l.Body), l.Headers)
 	}
-	s.settled()
+	s.Settled()
 	if n := posts.Load(); n != 1 {
 		t.Errorf("%d POSTs", n)
 	}
@@ -162,9 +162,9 @@ func TestRefusedWhileTheBodyIsSent(t *testing.T) {
 
 // drain takes what is in a queue.
 func (s *stand) drain(queue string) []amqp.Delivery {
-	s.t.Helper()
-	all, err := s.client.Drain(queue)
-	s.must(err)
+	s.Helper()
+	all, err := s.Client.Drain(queue)
+	s.Must(err)
 	return all
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -20,29 +21,18 @@ type redriven struct {
 	out, notes string
 }
 
-// redriveEnv is the environment of the sidecar, which the command shares.
-func (s *stand) redriveEnv(settings ...env) env {
-	all := env{
-		"RABBITMQ_URL": s.broker.URL, "REDIS_URL": s.redis.URL, "QUEUES": s.queue, "FORWARD_URL": s.service.URL + "/work", "DEDUP_PREFIX": s.queue,
-	}
-	for _, more := range settings {
-		maps.Copy(all, more)
-	}
-	return all
-}
-
 // redriveWith runs the command to its end.
 func (s *stand) redriveWith(settings env, args ...string) redriven {
-	s.t.Helper()
+	s.Helper()
 	return s.run(settings, append([]string{"redrive"}, args...)...)
 }
 
 // run runs a command of the program to its end.
 func (s *stand) run(settings env, args ...string) redriven {
-	s.t.Helper()
-	c := exec.CommandContext(s.ctx, shared.Binary.Path, args...)
+	s.Helper()
+	c := exec.CommandContext(s.Ctx, shared.Binary.Path, args...)
 	c.Env = []string{}
-	for name, value := range s.redriveEnv(env{"ADMIN_ADDR": "none"}, settings) { // the default address may be another program's
+	for name, value := range s.Settings(env{"ADMIN_ADDR": "none"}, settings) { // the default address may be another program's
 		c.Env = append(c.Env, name+"="+value)
 	}
 	var out, notes bytes.Buffer
@@ -50,35 +40,35 @@ func (s *stand) run(settings env, args ...string) redriven {
 	err := c.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
-		s.t.Fatal(err)
+		s.Fatal(err)
 	}
 	got := redriven{code: c.ProcessState.ExitCode(), out: out.String(), notes: notes.String()}
-	s.t.Logf("rabbitonce %s: exit code %d\n%.4000s%s", strings.Join(args, " "), got.code, got.out, got.notes)
+	s.Logf("rabbitonce %s: exit code %d\n%.4000s%s", strings.Join(args, " "), got.code, got.out, got.notes)
 	if strings.Contains(got.notes, "DATA RACE") || strings.Contains(got.notes, "panic:") {
-		s.t.Error("the command has a fault")
+		s.Error("the command has a fault")
 	}
 	return got
 }
 
 // redrive runs the command for the stand's queue and wants exit code 0.
 func (s *stand) redrive(flags ...string) redriven {
-	s.t.Helper()
-	got := s.redriveWith(nil, append([]string{s.queue}, flags...)...)
+	s.Helper()
+	got := s.redriveWith(nil, append([]string{s.Queue}, flags...)...)
 	if got.code != 0 {
-		s.t.Errorf("exit code %d", got.code)
+		s.Errorf("exit code %d", got.code)
 	}
 	return got
 }
 
 // parse reads what a redrive with --json printed: the IDs of its dead letters, and the summary.
 func (s *stand) parse(r redriven) (ids []string, last summary) {
-	s.t.Helper()
+	s.Helper()
 	for line := range strings.Lines(r.out) {
 		var l struct {
 			Letter  *struct{ ID string }
 			Summary *summary
 		}
-		s.must(json.Unmarshal([]byte(line), &l))
+		s.Must(json.Unmarshal([]byte(line), &l))
 		if l.Letter != nil {
 			ids = append(ids, l.Letter.ID)
 		}
@@ -91,44 +81,30 @@ func (s *stand) parse(r redriven) (ids []string, last summary) {
 
 // putBack checks that a redrive republished n dead letters.
 func (s *stand) putBack(n int, flags ...string) summary {
-	s.t.Helper()
+	s.Helper()
 	_, last := s.parse(s.redrive(append(flags, "--json")...))
 	if last.PutBack != n {
-		s.t.Errorf("%d letters put back, want %d", last.PutBack, n)
+		s.Errorf("%d letters put back, want %d", last.PutBack, n)
 	}
 	return last
 }
 
 // startRedrive starts the command and does not wait for it.
 func (s *stand) startRedrive(settings env, flags ...string) *replica {
-	s.t.Helper()
-	process, err := testkit.StartReplica(shared.Binary.Path, s.redriveEnv(settings), append([]string{"redrive", s.queue}, flags...)...)
-	s.must(err)
-	r := &replica{Replica: process, stand: s}
-	s.replicas = append(s.replicas, r)
-	return r
-}
-
-// exits waits for the end of a command.
-func (r *replica) exits(code int) {
-	r.stand.t.Helper()
-	got, err := r.Wait(r.stand.ctx)
-	r.stand.must(err)
-	if got != code {
-		r.stand.t.Errorf("exit code %d, want %d:\n%s", got, code, r.Logs.Text())
-	}
+	s.Helper()
+	return &replica{s.Launch(shared.Binary, s.Settings(settings), append([]string{"redrive", s.Queue}, flags...)...), s}
 }
 
 // waitLine waits for a line of output with these words.
 func (r *replica) waitLine(words string) {
-	r.stand.t.Helper()
-	_, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Text, words) })
-	r.stand.must(err)
+	r.stand.Helper()
+	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Text, words) })
+	r.stand.Must(err)
 }
 
 // dead is a dead letter as the sidecar writes it.
 func deadLetter(queue, id string, headers amqp.Table) amqp.Publishing {
-	m := message(id)
+	m := fixture.Message(id)
 	m.Headers = amqp.Table{
 		"x-rabbitonce-queue": queue, "x-rabbitonce-reason": "rejected", "x-rabbitonce-attempts": int64(1), "x-rabbitonce-exchange": "",
 		"x-rabbitonce-routing-key": queue, "x-rabbitonce-dead-id": "00112233" + id, "x-rabbitonce-dead-at": "2026-01-02T03:04:05Z",
@@ -139,32 +115,32 @@ func deadLetter(queue, id string, headers amqp.Table) amqp.Publishing {
 
 // publishLetters publishes dead letters to the stand's dead-letter queue.
 func (s *stand) publishLetters(ids ...string) {
-	s.t.Helper()
+	s.Helper()
 	var letters []amqp.Publishing
 	for _, id := range ids {
-		letters = append(letters, deadLetter(s.queue, id, nil))
+		letters = append(letters, deadLetter(s.Queue, id, nil))
 	}
-	s.must(s.client.PublishTo(s.ctx, s.dead, letters...))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, letters...))
 }
 
 // lettersAre checks the contents and the order of the dead-letter queue.
 func (s *stand) lettersAre(ids ...string) {
-	s.t.Helper()
-	s.contains(s.dead, ids...)
+	s.Helper()
+	s.contains(s.Dead, ids...)
 }
 
 // contains wants these messages in a queue, in this order, and takes them.
 func (s *stand) contains(queue string, ids ...string) {
-	s.t.Helper()
-	taken, err := s.client.Take(s.ctx, queue, len(ids))
-	s.must(err)
-	more, err := s.client.Drain(queue)
-	s.must(err)
+	s.Helper()
+	taken, err := s.Client.Take(s.Ctx, queue, len(ids))
+	s.Must(err)
+	more, err := s.Client.Drain(queue)
+	s.Must(err)
 	var got []string
 	for _, m := range append(taken, more...) {
 		got = append(got, m.MessageId)
 	}
 	if diff := cmp.Diff(ids, got); diff != "" {
-		s.t.Errorf("in queue %s (-want +got):\n%s", queue, diff)
+		s.Errorf("in queue %s (-want +got):\n%s", queue, diff)
 	}
 }

@@ -12,14 +12,15 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // newLimitedStand has dead letters that the broker drops at their third return.
 func newLimitedStand(t *testing.T, letters []string) *stand {
 	s := newStand(t, nil)
-	s.must(s.client.Delete(s.dead))
-	s.must(s.client.DeclareQuorum(s.dead, amqp.Table{"x-delivery-limit": int32(2)}))
+	s.Must(s.Client.Delete(s.Dead))
+	s.Must(s.Client.DeclareQuorum(s.Dead, amqp.Table{"x-delivery-limit": int32(2)}))
 	for chunk := range slices.Chunk(letters, 2000) {
 		s.publishLetters(chunk...)
 	}
@@ -28,30 +29,30 @@ func newLimitedStand(t *testing.T, letters []string) *stand {
 
 // listsExactly wants a dry run to list these IDs, each once.
 func (s *stand) listsExactly(settings env, all []string) {
-	s.t.Helper()
-	s.eventually("the dead letters are ready", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.dead)
+	s.Helper()
+	s.Until("the dead letters are ready", func() (bool, error) {
+		ready, _, err := s.Client.Depth(s.Dead)
 		return ready >= len(all), fmt.Errorf("%d of them (%w)", ready, err)
 	})
-	got := s.redriveWith(settings, s.queue, "--dry-run", "--json")
+	got := s.redriveWith(settings, s.Queue, "--dry-run", "--json")
 	listed, _ := s.parse(got)
 	slices.Sort(listed)
 	if got.code != 0 || !slices.Equal(listed, slices.Sorted(slices.Values(all))) || strings.Contains(got.notes, "put back") {
-		s.t.Fatalf("exit code %d, %d of %d listed: %s", got.code, len(listed), len(all), got.notes)
+		s.Fatalf("exit code %d, %d of %d listed: %s", got.code, len(listed), len(all), got.notes)
 	}
 }
 
 // Catches: dead letters that were read ahead and are returned unseen, until the broker drops them; a request for each one.
 func TestDryRunsThatEndEarly(t *testing.T) {
 	t.Parallel()
-	all := ids("a", 300)
+	all := fixture.IDs("a", 300)
 	s := newLimitedStand(t, all)
 	for range 4 {
 		s.redrive("--dry-run", "--limit", "70")
 	}
 	for range 4 {
-		pipe := exec.CommandContext(s.ctx, "sh", "-c", `"$0" redrive "$QUEUES" --dry-run | head -n 40`, shared.Binary.Path)
-		for name, value := range s.redriveEnv() {
+		pipe := exec.CommandContext(s.Ctx, "sh", "-c", `"$0" redrive "$QUEUES" --dry-run | head -n 40`, shared.Binary.Path)
+		for name, value := range s.Settings() {
 			pipe.Env = append(pipe.Env, name+"="+value)
 		}
 		if out, err := pipe.CombinedOutput(); err != nil || !strings.Contains(string(out), "DEAD AT") {
@@ -60,13 +61,13 @@ func TestDryRunsThatEndEarly(t *testing.T) {
 	}
 	s.putBack(1, "--id", all[299])
 	var gets atomic.Int64
-	l, isGet := s.newLegs(), testkit.AMQPMethod(60, 70)
-	l.amqp.Watch(testkit.ToServer, func(u testkit.Unit) {
+	l, isGet := s.NewProxies(), testkit.AMQPMethod(60, 70)
+	l.AMQP.Watch(testkit.ToServer, func(u testkit.Unit) {
 		if isGet(u) {
 			gets.Add(1)
 		}
 	})
-	if s.listsExactly(l.env, all[:299]); gets.Load() > 100 {
+	if s.listsExactly(l.Env, all[:299]); gets.Load() > 100 {
 		t.Errorf("%d letters were requested one by one", gets.Load())
 	}
 }
@@ -74,29 +75,26 @@ func TestDryRunsThatEndEarly(t *testing.T) {
 // Catches: bodies that pile up while they are held, read ahead or moved.
 func TestRedriveMemory(t *testing.T) {
 	t.Parallel()
-	s := newLimitedStand(t, ids("small", 1100)) // so that all large ones are requested at once
-	letter := deadLetter(s.queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
+	s := newLimitedStand(t, fixture.IDs("small", 1100)) // so that all large ones are requested at once
+	letter := deadLetter(s.Queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
 	letter.Body = make([]byte, 100_000)
-	s.must(s.client.PublishTo(s.ctx, s.dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
 	for _, flags := range []string{"--dry-run", "--reason conflict --rate 0", "--reason max-age --rate 0"} {
-		process, err := testkit.StartReplica(shared.Plain.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, strings.Fields(flags)...)...)
-		s.must(err)
-		command := &replica{Replica: process, stand: s}
-		s.replicas = append(s.replicas, command)
+		command := &replica{s.Launch(shared.Plain, s.Settings(), append([]string{"redrive", s.Queue}, strings.Fields(flags)...)...), s}
 		peak := 0
-		s.eventuallyEvery(5*time.Millisecond, "the command ends", func() (bool, error) {
-			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.PID()))
+		s.UntilEvery(5*time.Millisecond, "the command ends", func() (bool, error) {
+			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", command.PID()))
 			_, value, running := strings.Cut(string(text), "RssAnon:") // the program's text is shared with the sidecar
 			var kib int
 			_, _ = fmt.Sscan(value, &kib)
 			peak = max(peak, kib>>10)
 			return !running, nil
 		})
-		command.exits(0)
+		command.Exits(0)
 		if t.Logf("%s took %d MiB", flags, peak); peak == 0 || peak > 32 {
 			t.Errorf("%s: want at most 32 MiB", flags)
 		}
 	}
 	s.givenBack(700)
-	s.must(s.client.Delete(s.queue))
+	s.Must(s.Client.Delete(s.Queue))
 }

@@ -6,9 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -16,20 +18,20 @@ import (
 func TestRedriveInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	all := ids("a", 100)
+	all := fixture.IDs("a", 100)
 	s.publishLetters(all...)
-	s.must(s.client.PublishTo(s.ctx, s.dead, deadLetter("another", "x", nil)))
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, deadLetter("another", "x", nil)))
 	command := s.startRedrive(nil, "--rate", "20")
-	s.eventually("some are put back", func() (bool, error) {
-		ready, _, err := s.client.Depth(s.queue)
+	s.Until("some are put back", func() (bool, error) {
+		ready, _, err := s.Client.Depth(s.Queue)
 		return ready >= 3, err
 	})
-	s.must(command.Term())
-	command.exits(1)
+	s.Must(command.Term())
+	command.Exits(1)
 	command.waitLine("interrupted: nothing is lost")
 	command.waitLine("looked at: ")
-	messages, err := s.client.Drain(s.queue)
-	s.must(err)
+	messages, err := s.Client.Drain(s.Queue)
+	s.Must(err)
 	if len(messages) < 3 || len(messages) > 99 {
 		t.Errorf("%d put back", len(messages))
 	}
@@ -59,25 +61,25 @@ func TestRedriveRefused(t *testing.T) {
 		{name: "no login", args: []string{"QUEUE"}, settings: env{"RABBITMQ_PASSWORD": "wrong"}, code: 1, words: "check RABBITMQ_URL"},
 		{name: "no dead-letter queue", args: []string{"QUEUE"}, settings: env{"DEADLETTER_QUEUE": "{queue}.none"}, code: 1, words: ".none does not exist"},
 		{name: "a full queue", args: []string{"QUEUE"}, code: 1, words: "length limit", arrange: func() error {
-			return errors.Join(s.client.Delete(s.queue),
-				s.client.DeclareClassic(s.queue, amqp.Table{"x-max-length": int32(0), "x-overflow": "reject-publish"}))
+			return errors.Join(s.Client.Delete(s.Queue),
+				s.Client.DeclareClassic(s.Queue, amqp.Table{"x-max-length": int32(0), "x-overflow": "reject-publish"}))
 		}},
 		{name: "no source queue", args: []string{"QUEUE"}, code: 1, words: "does not exist: create it first", arrange: func() error {
-			return s.client.Delete(s.queue)
+			return s.Client.Delete(s.Queue)
 		}},
 	} {
 		if tt.arrange != nil {
-			s.must(tt.arrange())
+			s.Must(tt.arrange())
 		}
 		for i, arg := range tt.args {
-			tt.args[i] = strings.ReplaceAll(arg, "QUEUE", s.queue)
+			tt.args[i] = strings.ReplaceAll(arg, "QUEUE", s.Queue)
 		}
 		got := s.redriveWith(tt.settings, tt.args...)
 		if got.code != tt.code || !strings.Contains(got.notes, tt.words) {
 			t.Errorf("%s: exit code %d, want %d and %q", tt.name, got.code, tt.code, tt.words)
 		}
 	}
-	if there, err := s.client.Exists(s.queue); there || err != nil {
+	if there, err := s.Client.Exists(s.Queue); there || err != nil {
 		t.Errorf("the source queue was declared (%v)", err)
 	}
 	s.lettersAre("a")
@@ -92,13 +94,13 @@ func TestRedriveWithoutPermission(t *testing.T) {
 		"to read the letters":     {write: ".*", read: "^none$", words: ": read ^"},
 		"to publish to the queue": {write: "^none$", read: ".*", words: ": write ^"},
 	} {
-		user := "user-" + strconv.FormatInt(standNumber.Add(1), 10)
-		_, err := s.broker.Ctl(s.ctx, "add_user", user, "secret")
-		s.must(err)
-		_, err = s.broker.Ctl(s.ctx, "set_permissions", user, "^none$", tt.write, tt.read)
-		s.must(err)
-		got := s.redriveWith(env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": "secret"}, s.queue)
-		granted := strings.Contains(got.notes, "set_permissions") && strings.HasSuffix(strings.TrimSpace(got.notes), regexp.QuoteMeta(s.dead)+")$'")
+		user := "user-" + strconv.FormatInt(time.Now().UnixNano(), 10)
+		_, err := s.Broker.Ctl(s.Ctx, "add_user", user, "secret")
+		s.Must(err)
+		_, err = s.Broker.Ctl(s.Ctx, "set_permissions", user, "^none$", tt.write, tt.read)
+		s.Must(err)
+		got := s.redriveWith(env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": "secret"}, s.Queue)
+		granted := strings.Contains(got.notes, "set_permissions") && strings.HasSuffix(strings.TrimSpace(got.notes), regexp.QuoteMeta(s.Dead)+")$'")
 		if got.code != 1 || !granted || !strings.Contains(got.notes, tt.words) || strings.Contains(got.notes, "secret") {
 			t.Errorf("without permission %s: exit code %d", name, got.code)
 		}
@@ -115,23 +117,23 @@ func TestRedriveKilled(t *testing.T) {
 			t.Parallel()
 			s := newStand(t, nil)
 			s.publishLetters("a")
-			l, way, match := s.newLegs(), testkit.ToServer, testkit.BasicAck()
+			l, way, match := s.NewProxies(), testkit.ToServer, testkit.BasicAck()
 			switch name {
 			case "before the publish":
-				match = testkit.BasicPublish(s.queue)
+				match = testkit.BasicPublish(s.Queue)
 			case "before the confirm":
 				way = testkit.ToClient
 			}
-			barrier := l.amqp.Barrier(way, match)
-			s.startRedrive(l.env).killAt(barrier)
-			s.holdsReady(s.dead, 1)
+			barrier := l.AMQP.Barrier(way, match)
+			s.startRedrive(l.Env).KillAt(barrier)
+			s.holdsReady(s.Dead, 1)
 			s.putBack(1)
-			s.holdsReady(s.queue, copies)
+			s.holdsReady(s.Queue, copies)
 			s.start()
-			s.answered("a")
-			s.settled()
-			s.once("a")
-			s.noLetters()
+			s.Answered("a")
+			s.Settled()
+			s.Once("a")
+			s.NoDeadLetters()
 		})
 	}
 }

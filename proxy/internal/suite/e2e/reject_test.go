@@ -8,52 +8,53 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/redis/go-redis/v9"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // withExchange redeclares the source queue with a dead-letter exchange that leads to a queue of its own, which is returned.
 func (s *stand) withExchange() (graveyard string) {
-	s.t.Helper()
-	graveyard = s.queue + ".graveyard"
-	exchange := s.queue + ".dlx"
-	s.must(s.client.DeclareExchange(exchange, "fanout"))
-	s.declare(graveyard)
-	s.must(s.client.Bind(graveyard, "", exchange))
-	s.must(s.client.Delete(s.queue))
-	s.must(s.client.DeclareSource(s.queue, amqp.Table{"x-dead-letter-exchange": exchange}))
+	s.Helper()
+	graveyard = s.Queue + ".graveyard"
+	exchange := s.Queue + ".dlx"
+	s.Must(s.Client.DeclareExchange(exchange, "fanout"))
+	s.Declare(graveyard)
+	s.Must(s.Client.Bind(graveyard, "", exchange))
+	s.Must(s.Client.Delete(s.Queue))
+	s.Must(s.Client.DeclareSource(s.Queue, amqp.Table{"x-dead-letter-exchange": exchange}))
 	return graveyard
 }
 
 // rejected waits for one message in a queue that the broker dead-letters to.
 func (s *stand) rejected(graveyard, id string) amqp.Delivery {
-	s.t.Helper()
-	letters, err := s.client.Take(s.ctx, graveyard, 1)
-	s.must(err)
+	s.Helper()
+	letters, err := s.Client.Take(s.Ctx, graveyard, 1)
+	s.Must(err)
 	l := letters[0]
-	if l.MessageId != id || string(l.Body) != string(message(id).Body) || l.Headers["x-first-death-reason"] != "rejected" {
-		s.t.Errorf("in the graveyard %q, body %q, headers %v; want %q whole, rejected", l.MessageId, l.Body, l.Headers, id)
+	if l.MessageId != id || string(l.Body) != string(fixture.Message(id).Body) || l.Headers["x-first-death-reason"] != "rejected" {
+		s.Errorf("in the graveyard %q, body %q, headers %v; want %q whole, rejected", l.MessageId, l.Body, l.Headers, id)
 	}
 	return l
 }
 
 // forgotten waits until an ID has no record.
 func (s *stand) forgotten(id string) {
-	s.t.Helper()
-	options, err := redis.ParseURL(s.redis.URL)
-	s.must(err)
+	s.Helper()
+	options, err := redis.ParseURL(s.Redis.URL)
+	s.Must(err)
 	client := redis.NewClient(options)
-	defer func() { s.closed(client.Close()) }()
-	s.eventually("no record of "+id, func() (bool, error) {
-		n, err := client.Exists(s.ctx, s.queue+"://"+s.queue+":"+id).Result() // DEDUP_PREFIX is the queue's name
+	defer func() { s.Must(client.Close()) }()
+	s.Until("no record of "+id, func() (bool, error) {
+		n, err := client.Exists(s.Ctx, s.Queue+"://"+s.Queue+":"+id).Result() // DEDUP_PREFIX is the queue's name
 		return err == nil && n == 0, err
 	})
 }
 
 // waitWarning waits for a warning that holds the words.
 func (r *replica) waitWarning(words string) {
-	r.stand.t.Helper()
-	_, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Message(), words) })
-	r.stand.must(err)
+	r.stand.Helper()
+	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Message(), words) })
+	r.stand.Must(err)
 }
 
 var rejecting = env{"DEADLETTER_MODE": "reject"}
@@ -63,18 +64,18 @@ func TestKillBetweenRecordAndReject(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
 	graveyard := s.withExchange()
-	l := s.newLegs()
-	barrier := l.amqp.Barrier(testkit.ToServer, testkit.BasicNack())
-	first := s.start(l.env, rejecting)
-	s.publish("a")
-	first.killAt(barrier)
-	if ready, _, err := s.client.Depth(graveyard); err != nil || ready > 0 {
+	l := s.NewProxies()
+	barrier := l.AMQP.Barrier(testkit.ToServer, testkit.BasicNack())
+	first := s.start(l.Env, rejecting)
+	s.Publish("a")
+	first.KillAt(barrier)
+	if ready, _, err := s.Client.Depth(graveyard); err != nil || ready > 0 {
 		t.Fatalf("%d in the graveyard, %v: the reject was not held", ready, err)
 	}
 	second := s.start(rejecting)
 	s.rejected(graveyard, "a")
-	second.waitMetric(`rabbitonce_duplicates_total{kind="dead",queue="{queue}"}`, 1)
+	second.WaitMetric(`rabbitonce_duplicates_total{kind="dead",queue="{queue}"}`, 1)
 	s.forgotten("a")
-	s.settled()
-	s.posts("a", 1)
+	s.Settled()
+	s.Posts("a", 1)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -50,27 +51,27 @@ func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 	}
 	s := newStand(t, func(r testkit.Received) testkit.Action { return actions[r.Key] })
 	first := s.startBinary(from, rollOutEnv, env{"FORWARD_ON_UNKNOWN": "deadletter"})
-	s.publish("done", "delayed", "rejected", "unknown")
+	s.Publish("done", "delayed", "rejected", "unknown")
 	for id, fate := range map[string]string{"done": "done", "delayed": "parked", "rejected": "dead_letter", "unknown": "dead_letter"} {
-		first.waitLog("settled", "id", id, "fate", fate)
+		first.WaitLog("settled", "id", id, "fate", fate)
 	}
-	s.publish("running")
-	s.begun("running", 1)
-	first.kill()
+	s.Publish("running")
+	s.Begun("running", 1)
+	first.MustKill()
 
-	s.service.Behave(nil)
-	s.publish("done")
+	s.Service.Behave(nil)
+	s.Publish("done")
 	s.startBinary(to, rollOutEnv, env{"FORWARD_TIMEOUT": "", "DEDUP_LEASE": ""}) // only the killed replica's claim has to expire
 	s.redriveAs(to)
-	s.answered("delayed", "rejected", "unknown", "running")
-	s.settled()
-	s.posts("done", 1)
-	running := s.posts("running", 2)
-	s.repeated(running[0], running[1])
-	if s.posts("rejected", 2)[1].Unknown || !s.posts("unknown", 2)[1].Unknown {
+	s.Answered("delayed", "rejected", "unknown", "running")
+	s.Settled()
+	s.Posts("done", 1)
+	running := s.Posts("running", 2)
+	s.Repeated(running[0], running[1])
+	if s.Posts("rejected", 2)[1].Unknown || !s.Posts("unknown", 2)[1].Unknown {
 		t.Error("of the dead letters, exactly the one with an unknown outcome must be flagged")
 	}
-	delayed := s.service.Journal.ByKey("delayed")
+	delayed := s.Service.Journal.ByKey("delayed")
 	if last := delayed[len(delayed)-1]; last.Attempt == "1" || last.BodySHA256 != delayed[0].BodySHA256 {
 		t.Errorf("the delayed message lost its attempts or its body: %+v", last)
 	}
@@ -91,41 +92,38 @@ func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
 	replicas := []*replica{s.startBinary(versions[0], rollOutEnv), s.startBinary(versions[1], rollOutEnv)}
 	var all []string
 	for round, version := range []int{1, 0, 0, 1, 0, 1} {
-		replicas[0].waitConsuming()
-		replicas[1].waitConsuming()
-		batch := ids(fmt.Sprint("round", round), 30)
+		replicas[0].WaitConsuming()
+		replicas[1].WaitConsuming()
+		batch := fixture.IDs(fmt.Sprint("round", round), 30)
 		all = append(all, batch...)
-		s.publish(slices.Concat(batch[:10], batch)...)
-		s.begun(batch[15], 1)
-		replicas[round%2].kill()
+		s.Publish(slices.Concat(batch[:10], batch)...)
+		s.Begun(batch[15], 1)
+		replicas[round%2].MustKill()
 		replicas[round%2] = s.startBinary(versions[version], rollOutEnv)
 	}
 	repaired.Store(true)
 	worked := func(e testkit.Entry) bool { return !e.Worked.IsZero() }
-	s.eventuallyEvery(askDear, "all work is done", func() (bool, error) {
+	s.UntilEvery(fixture.SlowPoll, "all work is done", func() (bool, error) {
 		slices.Reverse(versions)
 		s.redriveAs(versions[0], "--limit", "10")
-		posts := s.service.Journal.Keys()
+		posts := s.Service.Journal.Keys()
 		left := slices.DeleteFunc(slices.Clone(all), func(id string) bool { return slices.ContainsFunc(posts[id], worked) })
 		return len(left) == 0, fmt.Errorf("not done: %v", left)
 	})
-	s.emptied()
-	for id, posts := range s.service.Journal.Keys() {
+	s.Emptied()
+	for id, posts := range s.Service.Journal.Keys() {
 		for _, repeat := range posts[slices.IndexFunc(posts, worked)+1:] {
 			if !repeat.Unknown {
 				t.Errorf("POST %d of %s repeats work without the flag", repeat.Number, id)
 			}
 		}
-		if len(s.service.Journal.Overlaps(id)) > 0 {
+		if len(s.Service.Journal.Overlaps(id)) > 0 {
 			t.Errorf("%s was worked on twice at once", id)
 		}
 	}
 }
 
 func (s *stand) redriveAs(binary *testkit.Binary, flags ...string) {
-	s.t.Helper()
-	process, err := testkit.StartReplica(binary.Path, s.redriveEnv(), append([]string{"redrive", s.queue}, flags...)...)
-	s.must(err)
-	defer func() { s.closed(process.Close()) }()
-	(&replica{Replica: process, stand: s}).exits(0)
+	s.Helper()
+	s.Launch(binary, s.Settings(), append([]string{"redrive", s.Queue}, flags...)...).Exits(0)
 }

@@ -12,21 +12,22 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // lost waits for an end of the consumer in the log, with these words in "ERROR why=REASON".
 func (r *replica) lost(words ...string) {
-	r.stand.t.Helper()
-	r.lostFrom(r.stand.queue, words...)
+	r.stand.Helper()
+	r.lostFrom(r.stand.Queue, words...)
 }
 
 func (r *replica) lostFrom(queue string, words ...string) {
-	r.stand.t.Helper()
-	_, err := r.Logs.Wait(r.stand.ctx, func(l testkit.LogLine) bool {
+	r.stand.Helper()
+	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool {
 		return endsConsumer(l, queue) && holdsAll(fmt.Sprintf("%v why=%v", l.Fields["error"], l.Fields["why"]), words)
 	})
-	r.stand.must(err)
+	r.stand.Must(err)
 }
 
 func endsConsumer(l testkit.LogLine, queue string) bool {
@@ -35,15 +36,15 @@ func endsConsumer(l testkit.LogLine, queue string) bool {
 
 // without waits until the status says in these words why there is no consumer, and wants the metric to agree. The loss has to last.
 func (r *replica) without(words ...string) {
-	r.stand.t.Helper()
-	r.waitStatus("without a consumer: "+strings.Join(words, ", "), func(s status) bool {
+	r.stand.Helper()
+	r.WaitStatus("without a consumer: "+strings.Join(words, ", "), func(s fixture.Status) bool {
 		return s.State == "waiting" && slices.ContainsFunc(s.Missing, func(m string) bool {
-			return strings.HasPrefix(m, "consumer of queue "+r.stand.queue) && holdsAll(m, words)
+			return strings.HasPrefix(m, "consumer of queue "+r.stand.Queue) && holdsAll(m, words)
 		})
 	})
-	r.stand.eventually("session_up is 0", func() (bool, error) {
-		samples, err := r.Metrics(r.stand.ctx)
-		return err == nil && samples[`rabbitonce_session_up{queue="`+r.stand.queue+`"}`] == 0, err
+	r.stand.Until("session_up is 0", func() (bool, error) {
+		samples, err := r.Metrics(r.stand.Ctx)
+		return err == nil && samples[`rabbitonce_session_up{queue="`+r.stand.Queue+`"}`] == 0, err
 	})
 }
 
@@ -53,28 +54,28 @@ func holdsAll(text string, words []string) bool {
 
 // undisturbed wants that the queue's consumer never ended.
 func (r *replica) undisturbed(queue string) {
-	r.stand.t.Helper()
+	r.stand.Helper()
 	for _, l := range r.Logs.Lines() {
 		if endsConsumer(l, queue) {
-			r.stand.t.Errorf("the consumer of queue %s ended: %s", queue, l.Text)
+			r.stand.Errorf("the consumer of queue %s ended: %s", queue, l.Text)
 		}
 	}
 }
 
 // keepsSecret wants none of the passwords in what the program wrote and serves, neither verbatim nor as a URL or JSON holds them.
 func (r *replica) keepsSecret(passwords ...string) {
-	r.stand.t.Helper()
+	r.stand.Helper()
 	texts := map[string]string{"the log": r.Logs.Text()}
 	for _, path := range []string{"/status", "/metrics", "/"} {
-		r.stand.must(r.WaitFor(r.stand.ctx, path, func(_ int, body []byte) bool { texts[path] = string(body); return true }))
+		r.stand.Must(r.WaitFor(r.stand.Ctx, path, func(_ int, body []byte) bool { texts[path] = string(body); return true }))
 	}
 	for where, text := range texts {
 		for _, password := range passwords {
 			quoted, err := json.Marshal(password)
-			r.stand.must(err)
+			r.stand.Must(err)
 			for _, form := range []string{password, strings.TrimPrefix(url.UserPassword("", password).String(), ":"), strings.Trim(string(quoted), `"`)} {
 				if strings.Contains(text, form) {
-					r.stand.t.Errorf("%s shows the password %q", where, password)
+					r.stand.Errorf("%s shows the password %q", where, password)
 				}
 			}
 		}
@@ -83,34 +84,34 @@ func (r *replica) keepsSecret(passwords ...string) {
 
 // ctl runs the broker's own tool, one at a time: each starts an Erlang machine.
 func (s *stand) ctl(args ...string) string {
-	s.t.Helper()
-	out, err := s.broker.Ctl(s.ctx, args...)
-	s.must(err)
+	s.Helper()
+	out, err := s.Broker.Ctl(s.Ctx, args...)
+	s.Must(err)
 	return out
 }
 
 // channel opens a channel on a connection of its own, for what the test kit's client does not do. Both end with the test, or with the returned function.
 func (s *stand) channel() (*amqp.Channel, func()) {
-	s.t.Helper()
-	connection, err := amqp.DialConfig(s.broker.URL, amqp.Config{Dial: amqp.DefaultDial(10 * time.Second)})
-	s.must(err)
+	s.Helper()
+	connection, err := amqp.DialConfig(s.Broker.URL, amqp.Config{Dial: amqp.DefaultDial(10 * time.Second)})
+	s.Must(err)
 	end := func() {
 		if !connection.IsClosed() {
-			s.closed(connection.Close())
+			s.Must(connection.Close())
 		}
 	}
-	s.t.Cleanup(end)
+	s.Cleanup(end)
 	channel, err := connection.Channel()
-	s.must(err)
+	s.Must(err)
 	return channel, end
 }
 
 // keep takes n messages of the queue and keeps them, as another replica would.
 func (s *stand) keep(n int, exclusive bool) *testkit.Holding {
-	s.t.Helper()
-	held, err := s.client.Hold(s.ctx, s.queue, n, exclusive)
-	s.must(err)
-	s.t.Cleanup(func() { s.closed(held.Release()) })
+	s.Helper()
+	held, err := s.Client.Hold(s.Ctx, s.Queue, n, exclusive)
+	s.Must(err)
+	s.Cleanup(func() { s.Must(held.Release()) })
 	return held
 }
 

@@ -14,19 +14,19 @@ func TestStoppedPastTheHeartbeat(t *testing.T) {
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: answer} })
 	single := env{"PREFETCH": "1", "FORWARD_CONCURRENCY": "1", "DEDUP_LEASE": "5m", "FORWARD_TIMEOUT": "3m", "RETRY_HOLD": "5m"}
 	stopped := s.start(single, s.disguised(tuning(defaultFrameMax, 60), tuning(defaultFrameMax, 4)))
-	s.publish("a")
-	s.begun("a", 1)
+	s.Publish("a")
+	s.Begun("a", 1)
 	other := s.start(single, env{"PREFETCH": "4"}) // the duplicate waits in the process
-	other.waitConsuming()
-	stopped.freeze()
-	other.waitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, 1) // the broker has taken it back
+	other.WaitConsuming()
+	stopped.Freeze()
+	other.WaitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, 1) // the broker has taken it back
 	close(answer)
-	s.answeredBy("a", 1)
-	s.must(stopped.Resume())
+	s.AnsweredBy("a", 1)
+	s.Must(stopped.Resume())
 	stopped.lost()
-	other.waitMetric(`rabbitonce_duplicates_total{kind="done",queue="{queue}"}`, 1)
-	stopped.waitConsuming()
-	s.settled()
-	s.once("a")
-	s.noLetters()
+	other.WaitMetric(`rabbitonce_duplicates_total{kind="done",queue="{queue}"}`, 1)
+	stopped.WaitConsuming()
+	s.Settled()
+	s.Once("a")
+	s.NoDeadLetters()
 }

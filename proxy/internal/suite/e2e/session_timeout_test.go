@@ -16,14 +16,14 @@ func acknowledgementTimeout(t *testing.T, broker *testkit.Broker) {
 		}
 		return testkit.Action{}
 	})
-	s.must(s.client.Delete(s.queue))
-	s.must(s.client.DeclareQuorum(s.queue, nil)) // 4.3 has no such timeout for classic queues
+	s.Must(s.Client.Delete(s.Queue))
+	s.Must(s.Client.DeclareQuorum(s.Queue, nil)) // 4.3 has no such timeout for classic queues
 	// By default the broker checks once a minute. Channels take both values when they are opened.
 	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 3000), application:set_env(rabbit, channel_tick_interval, 500).")
 	r := s.start(env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "4", "FORWARD_TIMEOUT": "3m"})
-	r.waitConsuming()
-	s.publish("slow", "b", "c", "d", "e")
-	s.begun("slow", 1)
+	r.WaitConsuming()
+	s.Publish("slow", "b", "c", "d", "e")
+	s.Begun("slow", 1)
 	words := []string{"PRECONDITION_FAILED", "timed out", "why=ack-timeout"}
 	if !s.countsReturns() { // nor does such a broker close the channel of a quorum queue
 		words = []string{"consumer_timeout", "why=cancelled"}
@@ -31,8 +31,8 @@ func acknowledgementTimeout(t *testing.T, broker *testkit.Broker) {
 	r.lost(words...)
 	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 1800000), application:set_env(rabbit, channel_tick_interval, 60000).")
 	close(release)
-	s.answered("slow", "b", "c", "d", "e")
-	s.settled()
-	s.once("slow", "b", "c", "d", "e")
-	s.noLetters()
+	s.Answered("slow", "b", "c", "d", "e")
+	s.Settled()
+	s.Once("slow", "b", "c", "d", "e")
+	s.NoDeadLetters()
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -11,9 +12,11 @@ import (
 // dead socket that is never given up.
 func TestStoreDownUnderLoad(t *testing.T) {
 	t.Parallel()
-	for name, outage := range map[string]struct{ down, up func(s *stand, l legs) }{
-		"killed":  {func(s *stand, _ legs) { s.must(s.redis.Kill()) }, func(s *stand, _ legs) { s.must(s.redis.Start(s.ctx)) }},
-		"stalled": {func(_ *stand, l legs) { l.store.Stall() }, func(_ *stand, l legs) { l.store.Unstall() }},
+	for name, outage := range map[string]struct {
+		down, up func(s *stand, l fixture.Proxies)
+	}{
+		"killed":  {func(s *stand, _ fixture.Proxies) { s.Must(s.Redis.Kill()) }, func(s *stand, _ fixture.Proxies) { s.Must(s.Redis.Start(s.Ctx)) }},
+		"stalled": {func(_ *stand, l fixture.Proxies) { l.Store.Stall() }, func(_ *stand, l fixture.Proxies) { l.Store.Unstall() }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -27,27 +30,27 @@ func TestStoreDownUnderLoad(t *testing.T) {
 				}
 			})
 			s := newStandOn(t, shared.Broker, redis, func(testkit.Received) testkit.Action { return testkit.Action{Delay: 30 * time.Millisecond} })
-			l, orders := s.newLegs(), ids("order", 150)
-			r := s.start(l.env, env{"DEDUP_LEASE": patience.String()})
-			s.publish(orders[:100]...)
-			s.underWay(30)
+			l, orders := s.NewProxies(), fixture.IDs("order", 150)
+			r := s.start(l.Env, env{"DEDUP_LEASE": "5m"})
+			s.Publish(orders[:100]...)
+			s.InFlight(30)
 			outage.down(s, l)
-			s.publish(orders[100:]...)
-			r.waitMissing("store")
+			s.Publish(orders[100:]...)
+			r.WaitMissing("store")
 			outage.up(s, l)
-			s.answered(orders...)
-			s.publish(orders[:100]...)
-			s.settled()
-			s.once(orders...)
-			s.noLetters()
+			s.Answered(orders...)
+			s.Publish(orders[:100]...)
+			s.Settled()
+			s.Once(orders...)
+			s.NoDeadLetters()
 		})
 	}
 }
 
 // left is how many messages the queue still has.
 func (s *stand) left() int {
-	s.t.Helper()
-	ready, unacknowledged, err := s.counts()
-	s.must(err)
+	s.Helper()
+	ready, unacknowledged, err := s.Counts()
+	s.Must(err)
 	return ready + unacknowledged
 }

@@ -24,17 +24,17 @@ func TestTableSettlesUnknownOutcomes(t *testing.T) {
 			done := []string{"gr%C3%B6%C3%9Fe", fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(long))), "commits"}
 			s.commitKey(done[0])
 			s.commitKey(done[1])
-			s.publish("größe", long, "commits", "rolls-back")
-			r.waitMetric(`rabbitonce_table_waiting{queue="{queue}",why="transaction"}`, 2)
+			s.Publish("größe", long, "commits", "rolls-back")
+			r.WaitMetric(`rabbitonce_table_waiting{queue="{queue}",why="transaction"}`, 2)
 			commits("COMMIT")
 			rollsBack("ROLLBACK")
 			r.waitSettled("done", 4)
 			for _, key := range done {
-				s.posts(key, 1)
+				s.Posts(key, 1)
 			}
-			posts := s.posts("rolls-back", 2)
-			s.repeated(posts[0], posts[1])
-			s.noLetters()
+			posts := s.Posts("rolls-back", 2)
+			s.Repeated(posts[0], posts[1])
+			s.NoDeadLetters()
 		})
 	}
 }
@@ -43,23 +43,23 @@ func TestTableIsExaminedByCheckAndAtTheStart(t *testing.T) {
 	t.Parallel()
 	s := newTableStand(t, testkit.MariaDB, nil)
 	file := filepath.Join(t.TempDir(), "url")
-	s.must(os.WriteFile(file, []byte(s.env["FORWARD_TABLE_URL"]+"\n"), 0o600))
+	s.Must(os.WriteFile(file, []byte(s.env["FORWARD_TABLE_URL"]+"\n"), 0o600))
 	s.env["FORWARD_TABLE_URL"], s.env["FORWARD_TABLE_URL_FILE"] = "", file
 	s.sql("ALTER TABLE processed_messages DROP PRIMARY KEY, CONVERT TO CHARACTER SET ascii COLLATE ascii_general_ci")
 	s.sql("GRANT SELECT ON processed_messages TO rabbitonce") // which shows the user every index
-	s.publish("a")
+	s.Publish("a")
 	r := s.start(s.env)
 	const remedy = "ALTER TABLE processed_messages ADD UNIQUE (message_id, consumer_name)"
-	all := s.redriveEnv(s.env)
-	r.waitMissing(remedy)
+	all := s.Settings(s.env)
+	r.WaitMissing(remedy)
 	r.wants(all, 1, remedy, "check")
-	s.posts("a", 0)
+	s.Posts("a", 0)
 
 	s.sql(remedy)
-	s.answered("a")
-	r.waitLog("the service's table can lose work")
+	s.Answered("a")
+	r.WaitLog("the service's table can lose work")
 	r.wants(all, 0, "ascii_bin", "check")
-	r.term()
+	r.Terminate()
 	if strings.Contains(r.Logs.Text(), "hunter2") {
 		t.Error("the log shows the password")
 	}

@@ -13,6 +13,7 @@ import (
 	spans "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -63,17 +64,17 @@ func TestTraces(t *testing.T) {
 	})
 	const done, dead = "0af7651916cd43dd8448eb211c80319c", "1af7651916cd43dd8448eb211c80319c"
 	for id, trace := range map[string]string{"fine": done, "failing": dead} {
-		p := message(id)
+		p := fixture.Message(id)
 		p.Headers = amqp.Table{"traceparent": "00-" + trace + "-b7ad6b7169203331-01"}
 		s.publishOne(p)
 	}
-	s.answered("fine")
-	letter := s.letter("failing", "attempts-exhausted")
+	s.Answered("fine")
+	letter := s.DeadLetter("failing", "attempts-exhausted")
 	if got, _ := letter.Headers["traceparent"].(string); !strings.Contains(got, dead) {
 		t.Errorf("the dead letter has traceparent %q", got)
 	}
-	r.term() // which sends what has not left yet
-	s.settled()
+	r.Terminate() // which sends what has not left yet
+	s.Settled()
 	mu.Lock()
 	defer mu.Unlock()
 	if len(brokers) != 1 || !brokers["127.0.0.1"] {
@@ -86,6 +87,6 @@ func TestTraces(t *testing.T) {
 
 // publishOne publishes a message as it stands.
 func (s *stand) publishOne(p amqp.Publishing) {
-	s.t.Helper()
-	s.must(s.client.PublishTo(s.ctx, s.queue, p))
+	s.Helper()
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, p))
 }

@@ -20,13 +20,13 @@ func TestWhatABrokerCounts(t *testing.T) {
 	for kind, want := range map[string][]amqp.Table{amqp.QueueTypeQuorum: quorumCounts(t, version), amqp.QueueTypeClassic: classic} {
 		t.Run(kind, func(t *testing.T) {
 			s := newStand(t, nil)
-			s.must(s.client.Delete(s.queue))
-			s.must(map[string]func(string, amqp.Table) error{
-				amqp.QueueTypeQuorum: s.client.DeclareQuorum, amqp.QueueTypeClassic: s.client.DeclareClassic,
-			}[kind](s.queue, nil))
-			s.publish("a")
-			connection, err := amqp.Dial(s.broker.URL)
-			s.must(err)
+			s.Must(s.Client.Delete(s.Queue))
+			s.Must(map[string]func(string, amqp.Table) error{
+				amqp.QueueTypeQuorum: s.Client.DeclareQuorum, amqp.QueueTypeClassic: s.Client.DeclareClassic,
+			}[kind](s.Queue, nil))
+			s.Publish("a")
+			connection, err := amqp.Dial(s.Broker.URL)
+			s.Must(err)
 			defer connection.Close()
 			var got []amqp.Table
 			for i, giveBack := range []func(*amqp.Channel, amqp.Delivery) error{
@@ -36,13 +36,13 @@ func TestWhatABrokerCounts(t *testing.T) {
 				func(_ *amqp.Channel, d amqp.Delivery) error { return d.Ack(false) },
 			} {
 				channel, err := connection.Channel()
-				s.must(err)
+				s.Must(err)
 				d := s.get(channel)
 				if d.Redelivered != (i > 0) {
 					t.Errorf("delivery %d: redelivered %t", i+1, d.Redelivered)
 				}
 				got = append(got, counts(d.Headers))
-				s.must(giveBack(channel, d))
+				s.Must(giveBack(channel, d))
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s: headers of the first delivery, after a nack, a reject and a lost channel (-want +got):\n%s", version, diff)
@@ -82,10 +82,10 @@ func counts(headers amqp.Table) amqp.Table {
 
 // get takes one message of the stand's queue, unacknowledged.
 func (s *stand) get(channel *amqp.Channel) amqp.Delivery {
-	s.t.Helper()
+	s.Helper()
 	var delivery amqp.Delivery
-	s.eventually("message is there", func() (bool, error) {
-		d, ok, err := channel.Get(s.queue, false)
+	s.Until("message is there", func() (bool, error) {
+		d, ok, err := channel.Get(s.Queue, false)
 		delivery = d
 		return ok, err
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -24,14 +25,14 @@ func TestNoLossOfTimeBehindAPriorityInAWaitQueue(t *testing.T) {
 		return testkit.Action{}
 	})
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "FORWARD_CONCURRENCY": "1"})
-	s.publish("ordinary")
-	replica.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	s.outage(3 * time.Second)
-	urgent := message("urgent")
+	s.Publish("ordinary")
+	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	s.Outage(3 * time.Second)
+	urgent := fixture.Message("urgent")
 	urgent.Priority = 9
-	s.must(s.client.PublishTo(s.ctx, s.queue, urgent))
-	s.answered("ordinary", "urgent")
-	first, second := s.posts("ordinary", 2)[1], s.posts("urgent", 2)[1]
+	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, urgent))
+	s.Answered("ordinary", "urgent")
+	first, second := s.Posts("ordinary", 2)[1], s.Posts("urgent", 2)[1]
 	if lead := second.Began.Sub(first.Began); lead < 500*time.Millisecond {
 		t.Errorf("the ordinary message was retried %v before the urgent one, want about 3s", lead)
 	}
@@ -58,28 +59,28 @@ func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
 	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })
 	// The queue's own way out leads nowhere: what takes it is lost in silence.
 	s.move()
-	s.must(s.client.DeclareQuorum(s.queue, amqp.Table{"x-dead-letter-exchange": s.queue + ".missing"}))
-	exchange := s.queue + ".exchange"
-	s.must(s.client.DeclareExchange(exchange, "topic"))
-	s.must(s.client.Bind(s.queue, "order.#", exchange))
-	m := message("a")
+	s.Must(s.Client.DeclareQuorum(s.Queue, amqp.Table{"x-dead-letter-exchange": s.Queue + ".missing"}))
+	exchange := s.Queue + ".exchange"
+	s.Must(s.Client.DeclareExchange(exchange, "topic"))
+	s.Must(s.Client.Bind(s.Queue, "order.#", exchange))
+	m := fixture.Message("a")
 	m.Expiration, m.UserId, m.Priority, m.CorrelationId, m.ReplyTo, m.Type, m.AppId = "600000", "guest", 3, "c", "r", "order.created", "shop"
 	m.Timestamp = time.Unix(1_700_000_000, 0)
 	m.Headers = everyType()
-	step := s.queue + ".wait.1s"
+	step := s.Queue + ".wait.1s"
 	m.Headers["CC"] = []any{"nowhere"}
 	m.Headers["x-death"] = []any{
-		amqp.Table{"queue": s.queue, "reason": "expired", "count": int64(1), "exchange": "", "routing-keys": []any{s.queue}, "time": time.Unix(1, 0)},
+		amqp.Table{"queue": s.Queue, "reason": "expired", "count": int64(1), "exchange": "", "routing-keys": []any{s.Queue}, "time": time.Unix(1, 0)},
 		amqp.Table{"queue": step, "reason": "expired", "count": int64(1), "exchange": "", "routing-keys": []any{step}, "time": time.Unix(1, 0)},
 	}
-	s.must(s.client.Publish(s.ctx, testkit.Message{Exchange: exchange, RoutingKey: "order.created", Publishing: m}))
+	s.Must(s.Client.Publish(s.Ctx, testkit.Message{Exchange: exchange, RoutingKey: "order.created", Publishing: m}))
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "RETRY_MAX_ATTEMPTS": fmt.Sprint(attempts)})
-	l := s.letter("a", "attempts-exhausted")
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, attempts-1)
-	s.settled()
+	l := s.DeadLetter("a", "attempts-exhausted")
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, attempts-1)
+	s.Settled()
 	s.inTurn("a", attempts)
 	s.story(l, map[string]any{
-		"attempts": int64(attempts), "status": int64(500), "queue": s.queue, "exchange": exchange, "routing-key": "order.created",
+		"attempts": int64(attempts), "status": int64(500), "queue": s.Queue, "exchange": exchange, "routing-key": "order.created",
 		"expiration": "600000", "user-id": "guest", "cc": []any{"nowhere"},
 	})
 	for name := range l.Headers {
@@ -104,10 +105,10 @@ func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
 
 // inTurn wants n attempts of an ID, numbered from 1, each with the exchange and routing key that the message was published with.
 func (s *stand) inTurn(id string, n int) {
-	s.t.Helper()
-	for i, e := range s.posts(id, n) {
+	s.Helper()
+	for i, e := range s.Posts(id, n) {
 		if e.Attempt != fmt.Sprint(i+1) || e.Header.Get("RabbitMQ-Routing-Key") != "order.created" || e.Header.Get("RabbitMQ-Header-int32") != "-32" {
-			s.t.Errorf("POST %d says attempt %s, routing key %q, header %q", i+1, e.Attempt, e.Header.Get("RabbitMQ-Routing-Key"), e.Header.Get("RabbitMQ-Header-int32"))
+			s.Errorf("POST %d says attempt %s, routing key %q, header %q", i+1, e.Attempt, e.Header.Get("RabbitMQ-Routing-Key"), e.Header.Get("RabbitMQ-Header-int32"))
 		}
 	}
 }
@@ -126,18 +127,18 @@ func TestWaitQueueKeepsAMessageWhileItsSourceQueueIsMissing(t *testing.T) {
 	// The worker reads it when the wait queue is declared. What others declare meanwhile does no harm.
 	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 5000).")
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"})
-	s.publish("a")
-	r.waitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
-	s.must(s.client.Delete(s.queue))
+	s.Publish("a")
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	s.Must(s.Client.Delete(s.Queue))
 	ready.Store(true)
 	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 180000).")
-	r.waitMissing("queue")
-	s.outage(6 * time.Second) // it is due, and has nowhere to go
-	s.declare(s.queue)
+	r.WaitMissing("queue")
+	s.Outage(6 * time.Second) // it is due, and has nowhere to go
+	s.Declare(s.Queue)
 	back := time.Now()
-	s.answered("a")
+	s.Answered("a")
 	t.Logf("it was back %v after its queue", time.Since(back))
-	s.settled()
+	s.Settled()
 	s.numbered("a")
-	s.noLetters()
+	s.NoDeadLetters()
 }

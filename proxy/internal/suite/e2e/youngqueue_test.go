@@ -22,13 +22,13 @@ func TestKilledBrokerKeepsWhatIsInNewQueues(t *testing.T) {
 		}
 		return testkit.Action{}
 	})
-	s.must(s.client.Delete(s.dead))
+	s.Must(s.Client.Delete(s.Dead))
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
-	s.publish("bad", "later")
-	r.waitLog("settled", "id", "bad", "fate", "dead_letter")
-	r.waitLog("settled", "id", "later", "fate", "parked")
-	s.must(errors.Join(broker.Kill(), broker.Start(s.ctx)))
-	s.dial()
-	s.letter("bad", "rejected")
-	s.answered("later")
+	s.Publish("bad", "later")
+	r.WaitLog("settled", "id", "bad", "fate", "dead_letter")
+	r.WaitLog("settled", "id", "later", "fate", "parked")
+	s.Must(errors.Join(broker.Kill(), broker.Start(s.Ctx)))
+	s.Redial()
+	s.DeadLetter("bad", "rejected")
+	s.Answered("later")
 }
