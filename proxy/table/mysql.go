@@ -37,7 +37,10 @@ func mysqlDialer(u *url.URL, via netDialer) (dialer, error) {
 	cfg.Passwd, _ = u.User.Password()
 	cfg.Addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306"))
 	cfg.InterpolateParams = true // the driver escapes the values, which saves preparing each statement
-	cfg.Logger, cfg.DialFunc = &mysql.NopLogger{}, via
+	cfg.Logger = &mysql.NopLogger{}
+	if via != nil {
+		cfg.DialFunc = via.DialContext
+	}
 	if err := setMySQLTLS(cfg, u.Query()); err != nil {
 		return nil, err
 	}

@@ -30,7 +30,10 @@ type database interface {
 
 type dialer func(context.Context) (database, error)
 
-type netDialer = func(ctx context.Context, network, address string) (net.Conn, error)
+// netDialer is an interface, because a function would make Config incomparable.
+type netDialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
 
 // row is a row as text. NULL is empty.
 type row []string

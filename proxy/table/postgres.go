@@ -61,7 +61,7 @@ func postgresDialer(url string, via netDialer) (dialer, error) {
 	}
 	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "rabbitonce")
 	if via != nil {
-		cfg.DialFunc = via
+		cfg.DialFunc = via.DialContext
 	}
 	return func(ctx context.Context) (database, error) {
 		conn, err := pgconn.ConnectConfig(ctx, cfg)

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"context"
 	"net"
 	"slices"
 	"strconv"
@@ -124,4 +125,14 @@ func sendRows(client *pgproto3.Backend, rows []tableRow) {
 		client.Send(&data)
 	}
 	client.Send(&pgproto3.CommandComplete{})
+}
+
+// tableDialer reaches the database from a host.
+type tableDialer struct {
+	world *World
+	host  string
+}
+
+func (d tableDialer) DialContext(ctx context.Context, _, _ string) (net.Conn, error) {
+	return d.world.Net.Dial(ctx, d.host, TableAddress)
 }

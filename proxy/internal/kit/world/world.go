@@ -150,7 +150,7 @@ func (w *World) Config(host string, settings ...string) *config.Config {
 	})
 	for i := range cfg.Queues {
 		cfg.Queues[i].Forward.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return w.Net.Dial(ctx, host, address) }
-		cfg.Queues[i].Table.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Net.Dial(ctx, host, TableAddress) }
+		cfg.Queues[i].Table.Dial = tableDialer{w, host}
 	}
 	return &cfg
 }
