@@ -33,7 +33,7 @@ type Queue struct {
 	loop      *consumer.Loop
 	source    *consumer.Source
 	deliverer *delivery.Deliverer
-	features  []feature
+	features  *[]feature        // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler // nil without FORWARD_WORK_MAX
 }
 
@@ -54,7 +54,7 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.loop.Limiter.Stop()
 	var features sync.WaitGroup
 	defer features.Wait()
-	for _, f := range q.features {
+	for _, f := range *q.features {
 		features.Go(func() { f.Run(abortCtx, drainCtx) })
 	}
 	q.loop.Run(abortCtx, drainCtx, q.source)

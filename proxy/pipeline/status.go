@@ -26,7 +26,7 @@ func (q *Queue) Status() status.Queue {
 		s.Memory = &memory
 	}
 	s.Retrying, s.Unclaimable = source.Journal.Failures.Due(time.Now())
-	for _, f := range q.features {
+	for _, f := range *q.features {
 		f.AddStatus(&s)
 	}
 	return s

@@ -52,7 +52,7 @@ type Shared struct {
 
 // NewQueue wires a queue and registers its metrics. It connects to nothing.
 func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
-	q := &Queue{cfg: &cfg, log: shared.Log.With("queue", cfg.Name)}
+	q := &Queue{cfg: &cfg, log: shared.Log.With("queue", cfg.Name), features: new([]feature)}
 	var err error
 	if q.transport, err = openTransport(q.cfg, q.log); err != nil {
 		return nil, fmt.Errorf("open service of queue %s: %w", cfg.Name, err)
@@ -167,7 +167,7 @@ func (w wiring) addLongWork() {
 	w.longWork = longwork.New(longwork.Options{
 		Cfg: w.cfg, Log: w.log, Store: w.Store, Service: d.Service, Journal: d.Journal, Limiter: d.Limiter, Waits: d.Waits, Completer: d.Completer, Queue: queue,
 	}, w.transport, w.metrics.Factory)
-	d.Handler, w.features = w.longWork, append(w.features, w.longWork)
+	d.Handler, *w.features = w.longWork, append(*w.features, w.longWork)
 }
 
 // addResolver chooses what is asked after an unknown outcome, if FORWARD_ON_UNKNOWN asks at all.
@@ -180,7 +180,7 @@ func (w wiring) addResolver() error {
 	if err != nil {
 		return err
 	}
-	w.deliverer.Resolver, w.features, w.loop.Blockers = t, append(w.features, t), append(w.loop.Blockers, t)
+	w.deliverer.Resolver, *w.features, w.loop.Blockers = t, append(*w.features, t), append(w.loop.Blockers, t)
 	w.addPauseCause("table", t.Blocks)
 	return nil
 }
