@@ -75,7 +75,7 @@ func (c *BatchConn) flushUntil(closed <-chan struct{}) {
 		select {
 		case <-c.written:
 			if previous >= busyWrites {
-				c.gather(previous)
+				c.gather(previous, closed)
 			}
 			c.yieldToWriters()
 			previous = c.flush()
@@ -98,13 +98,15 @@ func (c *BatchConn) flush() (writes int) {
 	return writes
 }
 
-// gather waits until the batch has that many writes, or gatherTimeout is over.
-func (c *BatchConn) gather(writes int) {
+// gather waits until the batch has that many writes, gatherTimeout is over, or the connection closes.
+func (c *BatchConn) gather(writes int, closed <-chan struct{}) {
 	timeout := time.After(gatherTimeout)
 	for !c.holds(writes) {
 		select {
 		case <-c.written:
 		case <-timeout:
+			return
+		case <-closed:
 			return
 		}
 	}
