@@ -48,7 +48,7 @@ func (n *Network) Refuse(address string, refused bool) {
 
 // Dial connects a host with an address.
 func (n *Network) Dial(ctx context.Context, host, to string) (net.Conn, error) {
-	if err := n.thaw(ctx, host); err != nil {
+	if err := n.Thaw(ctx, host); err != nil {
 		return nil, err
 	}
 	n.mu.Lock()
@@ -78,8 +78,8 @@ func (n *Network) Dial(ctx context.Context, host, to string) (net.Conn, error) {
 	return &Conn{in: back, out: there, local: address(host), remote: address(to)}, nil
 }
 
-// thaw waits while a host is frozen.
-func (n *Network) thaw(ctx context.Context, host string) error {
+// Thaw waits while a host is frozen. It is also for calls that do not go through a connection.
+func (n *Network) Thaw(ctx context.Context, host string) error {
 	for {
 		n.mu.Lock()
 		frozen := n.frozen[host]
@@ -94,9 +94,6 @@ func (n *Network) thaw(ctx context.Context, host string) error {
 		}
 	}
 }
-
-// Thaw waits while a host is frozen. It is for calls that do not go through a connection.
-func (n *Network) Thaw(ctx context.Context, host string) error { return n.thaw(ctx, host) }
 
 // Freeze stalls what a host sends and gets, but for what it sends to the addresses that are excepted, until the function that
 // is returned is called.

@@ -12,7 +12,7 @@ import (
 type Match func(Unit) bool
 
 // Barrier holds a connection at a chosen message, once: the first message that matches, and all that follows it in its
-// direction on its connection, is held from Reached until Release, Insert or Drop. Other connections, and the other direction,
+// direction on its connection, is held from Reached until Release or Drop. Other connections, and the other direction,
 // go on. The server does not learn that a client was killed meanwhile before Release or Drop.
 type Barrier struct {
 	proxy     *FaultProxy
@@ -21,10 +21,8 @@ type Barrier struct {
 	reached   chan struct{}
 	decided   chan struct{}
 	once      sync.Once
-	held      []byte // a copy of the message; read after reached
-	drop      bool   // read after decided
-	swallow   bool   // read after decided
-	before    []byte // read after decided
+	drop      bool // read after decided
+	swallow   bool // read after decided
 }
 
 // Barrier arms a barrier. Bytes that were forwarded already do not reach it.
@@ -51,18 +49,11 @@ func (b *Barrier) Wait(ctx context.Context) error {
 	}
 }
 
-// Held is the message that is held. Call it only after Reached.
-func (b *Barrier) Held() []byte { return b.held }
-
 // Release forwards what is held. Before Reached it disarms the barrier.
-func (b *Barrier) Release() { b.decide(false, nil) }
-
-// Insert forwards a message of the test's own, and then what is held: to the receiver both come from the sender. Before
-// Reached it disarms the barrier.
-func (b *Barrier) Insert(message []byte) { b.decide(false, message) }
+func (b *Barrier) Release() { b.decide(false) }
 
 // Drop swallows what is held and cuts the connection (FIN to both ends). Before Reached it disarms the barrier.
-func (b *Barrier) Drop() { b.decide(true, nil) }
+func (b *Barrier) Drop() { b.decide(true) }
 
 // Swallow removes the held message and keeps the connection. It is for a short message, and may be called after Reached only.
 func (b *Barrier) Swallow() {
@@ -71,12 +62,12 @@ func (b *Barrier) Swallow() {
 }
 
 // decide acts once; later calls change nothing.
-func (b *Barrier) decide(drop bool, before []byte) {
+func (b *Barrier) decide(drop bool) {
 	b.once.Do(func() {
 		b.proxy.mu.Lock()
 		defer b.proxy.mu.Unlock()
 		b.proxy.barriers = slices.DeleteFunc(b.proxy.barriers, func(other *Barrier) bool { return other == b })
-		b.drop, b.before = drop, before
+		b.drop = drop
 		close(b.decided)
 	})
 }

@@ -21,7 +21,6 @@ const brokerStart = 3 * time.Minute
 
 // BrokerOptions are for StartBroker; the zero value is a plain node without plugins.
 type BrokerOptions struct {
-	Root    string                           // a folder made by .ci/servers; empty: what RABBITONCE_TEST_BROKER_ROOT says, or this machine's RabbitMQ
 	Port    int                              // on loopback, for clients; 0: a free one
 	Config  []string                         // more lines for rabbitmq.conf
 	Args    []string                         // more arguments of its Erlang machine, such as -rabbit NAME VALUE
@@ -56,7 +55,7 @@ type Broker struct {
 
 // StartBroker returns a node that accepts connections.
 func StartBroker(ctx context.Context, options BrokerOptions) (*Broker, error) {
-	programs, err := findBrokerPrograms(options)
+	programs, err := findBrokerPrograms()
 	if err != nil {
 		return nil, fmt.Errorf("start broker: %w", err)
 	}
@@ -138,25 +137,17 @@ func (b *Broker) prepare(mapper port, options BrokerOptions) error {
 }
 
 // Start runs the node again after Stop or Kill, and returns when it accepts AMQP connections.
-func (b *Broker) Start(ctx context.Context) error {
+func (b *Broker) Start(ctx context.Context) (err error) {
 	if b.Running() {
 		return errors.New("start broker: it is running")
 	}
 	ctx, cancel := context.WithTimeout(ctx, brokerStart)
 	defer cancel()
-	log, err := openLog(b.LogPath)
-	if err != nil {
-		return fmt.Errorf("start broker: %w", err)
-	}
-	defer log.Close()
 	b.logf("starting RabbitMQ on %s", b.Addr)
 	path, args := b.programs.command(b.programs.server)
-	b.process, err = command{name: "rabbitmq-server", path: path, args: args, env: b.env, dir: b.dir, out: log, ownSession: true}.start()
-	if err != nil {
-		return fmt.Errorf("start broker: %w", err)
-	}
-	if err := b.process.await(ctx, b.ready); err != nil {
-		return withTail(errors.Join(fmt.Errorf("start broker: %w", err), b.process.kill()), b.LogPath)
+	server := command{name: "rabbitmq-server", path: path, args: args, env: b.env, dir: b.dir, ownSession: true}
+	if b.process, err = server.startServer(ctx, b.LogPath, b.ready); err != nil {
+		return err
 	}
 	b.logf("RabbitMQ is ready on %s", b.Addr)
 	return nil
@@ -214,17 +205,7 @@ func (b *Broker) Resume() error { return b.process.signalAll(syscall.SIGCONT) }
 
 // Ctl runs rabbitmqctl against this node and returns what it printed on stdout.
 func (b *Broker) Ctl(ctx context.Context, args ...string) (string, error) {
-	return b.runTool(ctx, b.programs.ctl, args...)
-}
-
-// Queues runs rabbitmq-queues against this node, such as for the members of a quorum queue, and returns what it printed on
-// stdout.
-func (b *Broker) Queues(ctx context.Context, args ...string) (string, error) {
-	return b.runTool(ctx, b.programs.queues, args...)
-}
-
-func (b *Broker) runTool(ctx context.Context, program string, args ...string) (string, error) {
-	path, all := b.programs.command(program, append([]string{"--quiet", "-n", b.node}, args...)...)
+	path, all := b.programs.command(b.programs.ctl, append([]string{"--quiet", "-n", b.node}, args...)...)
 	tool := exec.CommandContext(ctx, path, all...)
 	tool.Env, tool.Dir = b.env, b.dir
 	tool.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // see command.ownSession
@@ -232,7 +213,7 @@ func (b *Broker) runTool(ctx context.Context, program string, args ...string) (s
 	tool.Stderr = &complaint
 	out, err := tool.Output()
 	if err != nil {
-		return string(out), fmt.Errorf("%s %s: %w: %s", filepath.Base(program), strings.Join(args, " "), err, strings.TrimSpace(complaint.String()))
+		return string(out), fmt.Errorf("rabbitmqctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(complaint.String()))
 	}
 	return string(out), nil
 }
@@ -248,8 +229,11 @@ func (b *Broker) CtlScript() string {
 }
 
 // Version returns the version that the node reports.
-func (b *Broker) Version() (string, error) {
-	connection, err := amqp.DialConfig(b.URL, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
+func (b *Broker) Version() (string, error) { return BrokerVersion(b.URL) }
+
+// BrokerVersion asks any broker for its version.
+func BrokerVersion(url string) (string, error) {
+	connection, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
 	if err != nil {
 		return "", fmt.Errorf("ask broker for its version: %w", err)
 	}

@@ -10,15 +10,15 @@ import (
 
 // brokerPrograms are the programs of one RabbitMQ installation, and how to run them.
 type brokerPrograms struct {
-	root                            root
-	account                         account
-	server, ctl, queues, epmd, call string // paths in the root
+	root                    root
+	account                 account
+	server, ctl, epmd, call string // paths in the root
 }
 
 // findBrokerPrograms prefers RabbitMQ's own scripts to those on PATH: Debian's are wrappers that change user and open a
 // session of their own, out of reach of a signal to the group.
-func findBrokerPrograms(options BrokerOptions) (brokerPrograms, error) {
-	where, err := newRoot(options.Root, brokerRootVariable)
+func findBrokerPrograms() (brokerPrograms, error) {
+	where, err := newRoot(brokerRootVariable)
 	if err != nil {
 		return brokerPrograms{}, fmt.Errorf("find RabbitMQ: %w", err)
 	}
@@ -30,7 +30,6 @@ func findBrokerPrograms(options BrokerOptions) (brokerPrograms, error) {
 	}
 	find(&p.server, "rabbitmq-server", "/usr/lib/rabbitmq/bin")
 	find(&p.ctl, "rabbitmqctl", "/usr/lib/rabbitmq/bin")
-	find(&p.queues, "rabbitmq-queues", "/usr/lib/rabbitmq/bin")
 	find(&p.epmd, "epmd")
 	find(&p.call, "erl_call", "/usr/lib/erlang/bin")
 	if err := errors.Join(problems...); err != nil {

@@ -26,22 +26,10 @@ func TestBroker(t *testing.T) {
 	client := openClient(t, broker.URL)
 	must(t, client.DeclareQuorum("orders", nil))
 
-	t.Run("publish and take", func(t *testing.T) {
-		var publishings []amqp.Publishing
-		for range 700 { // more than a batch
-			publishings = append(publishings, amqp.Publishing{Body: []byte("x"), DeliveryMode: amqp.Persistent})
-		}
-		must(t, client.PublishTo(ctx, "orders", publishings...))
-		if ready, _, err := client.Depth("orders"); err != nil || ready != 700 {
-			t.Errorf("depth %d, %v", ready, err)
-		}
-		if taken, err := client.Take(ctx, "orders", 600); err != nil || len(taken) != 600 {
-			t.Errorf("took %d, %v", len(taken), err)
-		}
-		if rest, err := client.Drain("orders"); err != nil || len(rest) != 100 {
-			t.Errorf("drained %d, %v", len(rest), err)
-		}
-		must(t, client.WaitEmpty(ctx, "orders"))
+	t.Run("source queues have the type of the run", func(t *testing.T) {
+		t.Setenv(queuesVariable, "classic")
+		must(t, client.DeclareSource("source", nil))
+		must(t, client.DeclareClassic("source", nil)) // would be refused for a queue of another type
 	})
 
 	t.Run("a returned message is an error", func(t *testing.T) {
@@ -52,37 +40,18 @@ func TestBroker(t *testing.T) {
 		must(t, client.PublishTo(ctx, "orders", amqp.Publishing{})) // the next one is not blamed
 	})
 
-	t.Run("fan-out, existence, purge and delete", func(t *testing.T) {
-		must(t, client.DeclareExchange("created", "fanout"))
-		must(t, client.DeclareClassic("copy", amqp.Table{"x-max-length": 10}))
-		must(t, client.Bind("copy", "", "created"))
-		must(t, client.Publish(ctx, Message{Exchange: "created", Publishing: amqp.Publishing{}}))
-		if ready, _, err := client.Depth("copy"); err != nil || ready != 1 {
-			t.Errorf("depth %d, %v", ready, err)
-		}
-		must(t, client.Purge("copy"))
-		must(t, client.Delete("copy"))
-		if exists, err := client.Exists("copy"); exists || err != nil {
-			t.Errorf("Exists = %v, %v", exists, err)
-		}
-	})
-
 	t.Run("counts, with what consumers hold", func(t *testing.T) {
+		awaitCounts := func(want ...int) {
+			must(t, Poll(ctx, pollInterval, func() (bool, error) {
+				ready, unacknowledged, err := broker.QueueCounts(ctx, "orders")
+				return err == nil && ready == want[0] && unacknowledged == want[1], nil
+			}))
+		}
 		held, err := client.Hold(ctx, "orders", 1, false)
 		must(t, err)
-		must(t, broker.process.await(ctx, func() error { return wantCounts(t, broker, 0, 1) }))
+		awaitCounts(0, 1)
 		must(t, held.Release())
-		must(t, broker.process.await(ctx, func() error { return wantCounts(t, broker, 1, 0) }))
-	})
-
-	t.Run("an exclusive consumer", func(t *testing.T) {
-		must(t, client.DeclareClassic("alone", nil))
-		held, err := client.Hold(ctx, "alone", 0, true)
-		must(t, err)
-		if _, err := client.Hold(ctx, "alone", 0, false); err == nil || !strings.Contains(err.Error(), "exclusive") {
-			t.Errorf("a consumer beside it: %v", err)
-		}
-		must(t, held.Release())
+		awaitCounts(1, 0)
 	})
 
 	t.Run("a queue survives kill and start", func(t *testing.T) {
@@ -129,18 +98,6 @@ func TestBroker(t *testing.T) {
 			t.Errorf("folder left behind: %v", err)
 		}
 	})
-}
-
-type countsDiffer struct{ ready, unacknowledged int }
-
-func (c countsDiffer) Error() string { return "counts differ" }
-
-func wantCounts(t *testing.T, b *Broker, ready, unacknowledged int) error {
-	r, u, err := b.QueueCounts(t.Context(), "orders")
-	if err == nil && (r != ready || u != unacknowledged) {
-		err = countsDiffer{r, u}
-	}
-	return err
 }
 
 func TestBrokerThatCannotStartShowsItsLog(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,12 +53,10 @@ func Dial(url string) (*Client, error) {
 func (c *Client) Publish(ctx context.Context, messages ...Message) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for len(messages) > 0 {
-		n := min(batch, len(messages))
-		if err := c.publishLocked(ctx, messages[:n]); err != nil {
+	for some := range slices.Chunk(messages, batch) {
+		if err := c.publishLocked(ctx, some); err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
-		messages = messages[n:]
 	}
 	return nil
 }
@@ -261,19 +260,15 @@ func ackAll(deliveries []amqp.Delivery) error {
 // WaitEmpty returns nil once a queue has no ready message. Messages with a consumer do not count: see
 // Broker.QueueCounts; nor is it to be trusted just after the broker's start, see Depth.
 func (c *Client) WaitEmpty(ctx context.Context, queue string) error {
-	tick := time.NewTicker(5 * pollInterval)
-	defer tick.Stop()
-	for {
-		ready, _, err := c.Depth(queue)
-		if err != nil || ready == 0 {
-			return err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("wait for queue %s, %d messages left: %w", queue, ready, context.Cause(ctx))
-		}
+	var ready int
+	err := Poll(ctx, 5*pollInterval, func() (_ bool, err error) {
+		ready, _, err = c.Depth(queue)
+		return ready == 0, err
+	})
+	if err != nil {
+		return fmt.Errorf("wait for queue %s, %d messages left: %w", queue, ready, err)
 	}
+	return nil
 }
 
 // Purge removes the ready messages of a queue.

@@ -20,7 +20,7 @@ type BrokerCluster struct {
 
 // StartBrokerCluster returns a cluster whose nodes all accept connections and know each other.
 func StartBrokerCluster(ctx context.Context, nodes int, options BrokerOptions) (*BrokerCluster, error) {
-	programs, err := findBrokerPrograms(options)
+	programs, err := findBrokerPrograms()
 	if err != nil {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
@@ -87,17 +87,14 @@ func startAgain(ctx context.Context, node *Broker) error {
 	return err
 }
 
-// Addrs are the addresses of all nodes, comma-separated, as RABBITMQ_URL takes them.
-func (c *BrokerCluster) Addrs() string {
+// URL has all nodes' addresses, comma-separated, as RABBITMQ_URL takes them.
+func (c *BrokerCluster) URL() string {
 	var addrs []string
 	for _, node := range c.Nodes {
 		addrs = append(addrs, node.Addr)
 	}
-	return strings.Join(addrs, ",")
+	return c.Nodes[0].URLVia(strings.Join(addrs, ","))
 }
-
-// URL has all nodes' addresses.
-func (c *BrokerCluster) URL() string { return c.Nodes[0].URLVia(c.Addrs()) }
 
 // Close kills all nodes and removes all that belongs to them.
 func (c *BrokerCluster) Close() error {

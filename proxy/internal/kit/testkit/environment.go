@@ -8,8 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// The environment chooses the servers and queues of a whole test run, so that a suite runs on others unchanged. What a test
-// asks for itself, in its options, wins.
+// The environment chooses the servers and queues of a whole test run, so that a suite runs on others unchanged.
 const (
 	brokerRootVariable   = "RABBITONCE_TEST_BROKER_ROOT" // where StartBroker finds RabbitMQ; unset: on this machine
 	storeRootVariable    = "RABBITONCE_TEST_STORE_ROOT"  // where StartRedis finds its server; unset: on this machine

@@ -65,11 +65,10 @@ func NewFaultProxy(target string, protocol Protocol) (*FaultProxy, error) {
 	return p, nil
 }
 
-// Cut ends all open connections with FIN, or only the given directions of them: the receiver of that direction sees end
-// of file and may go on sending.
-func (p *FaultProxy) Cut(directions ...Direction) {
+// Cut ends all open connections with FIN.
+func (p *FaultProxy) Cut() {
 	for _, l := range p.openLinks() {
-		l.cut(directions...)
+		l.cut()
 	}
 }
 

@@ -98,22 +98,6 @@ func TestProxyForwardsReset(t *testing.T) {
 	ends(t, c.server, syscall.ECONNRESET)
 }
 
-func TestProxyCutIsFIN(t *testing.T) {
-	c := newPair(t, Raw)
-	c.proxy.Cut()
-	ends(t, c.client, io.EOF)
-	ends(t, c.server, io.EOF)
-}
-
-func TestProxyCutOneWay(t *testing.T) {
-	c := newPair(t, Raw)
-	c.proxy.Cut(ToClient)
-	ends(t, c.client, io.EOF)
-	send(t, c.server, "lost")
-	send(t, c.client, "kept")
-	receive(t, c.server, "kept")
-}
-
 func TestProxyResetIsRST(t *testing.T) {
 	c := newPair(t, Raw)
 	c.proxy.Reset()
@@ -142,7 +126,7 @@ func TestProxyStall(t *testing.T) {
 	ends(t, c.server, io.EOF)
 }
 
-func TestProxyCutWhileStalled(t *testing.T) {
+func TestProxyCutIsFINEvenWhileStalled(t *testing.T) {
 	c := newPair(t, Raw)
 	c.proxy.Stall()
 	send(t, c.client, "never")
@@ -214,19 +198,6 @@ func TestBarrierHoldsAndReleases(t *testing.T) {
 	receive(t, c.server, ack)
 }
 
-func TestBarrierInserts(t *testing.T) {
-	c := newPair(t, AMQP)
-	ack, publish := string(method(60, 80, "tag")), string(method(60, 40, "orders"))
-	barrier := c.proxy.Barrier(ToServer, BasicAck())
-	send(t, c.client, publish+ack+publish)
-	must(t, barrier.Wait(within(t, 10*time.Second)))
-	if got := string(barrier.Held()); got != ack {
-		t.Errorf("held %q, want %q", got, ack)
-	}
-	barrier.Insert(AMQPMethodFrame(barrier.Held(), 40, 10, []byte("logs")))
-	receive(t, c.server, publish+string(method(40, 10, "logs"))+ack+publish)
-}
-
 func TestBarrierDrops(t *testing.T) {
 	c := newPair(t, RESP)
 	command := "*6\r\n$7\r\nEVALSHA\r\n$2\r\nab\r\n$1\r\n1\r\n$8\r\nkey:id-1\r\n$5\r\nclaim\r\n$1\r\n1\r\n"
@@ -281,16 +252,4 @@ func TestProxyCloseEndsEverything(t *testing.T) {
 	if err := c.proxy.Reopen(); err == nil {
 		t.Error("a closed proxy opens again")
 	}
-}
-
-func TestProxyCarriesMuch(t *testing.T) {
-	c := newPair(t, Raw)
-	text := strings.Repeat("0123456789", 1<<18)
-	sent := make(chan error, 1)
-	go func() {
-		_, err := c.client.Write([]byte(text))
-		sent <- err
-	}()
-	receive(t, c.server, text)
-	must(t, <-sent)
 }

@@ -1,7 +1,6 @@
 package testkit
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -91,7 +90,7 @@ func (l *link) forward(d Direction, chunk []byte) {
 		start := max(sent, unit.start)
 		l.write(d, chunk[sent:start])
 		sent = start
-		if l.hold(d, barrier, unit) {
+		if l.hold(barrier) {
 			sent = min(sent+len(unit.Data), len(chunk))
 		}
 	}
@@ -110,15 +109,13 @@ func (l *link) show(d Direction, chunk []byte) []Unit {
 }
 
 // hold returns when the barrier lets go. After a drop the rest of the direction is discarded.
-func (l *link) hold(d Direction, b *Barrier, u Unit) (swallowed bool) {
-	b.held = bytes.Clone(u.Data)
+func (l *link) hold(b *Barrier) (swallowed bool) {
 	close(b.reached)
 	select {
 	case <-b.decided:
 		if b.drop {
 			l.cut()
 		}
-		l.write(d, b.before)
 		return b.swallow
 	case <-l.done:
 		return false
@@ -157,16 +154,14 @@ func (l *link) pass(d Direction) bool {
 	}
 }
 
-// cut sends FIN to the receivers of the directions, or ends the whole link so. The sockets stay readable until their
+// cut ends the link with FIN to both ends. The sockets stay readable until their
 // owners end too: closing one with bytes unread would make an RST of the FIN (RFC 2525, section 2.17).
-func (l *link) cut(directions ...Direction) {
-	for _, d := range orBoth(directions) {
+func (l *link) cut() {
+	for d, end := range l.ends {
 		l.discard[d].Store(true)
-		_ = l.ends[d].CloseWrite()
+		_ = end.CloseWrite()
 	}
-	if len(directions) == 0 {
-		l.end()
-	}
+	l.end()
 }
 
 // reset sends RST to the receivers of the directions.

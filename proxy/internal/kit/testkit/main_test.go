@@ -9,12 +9,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-// helperVariable makes this test binary play a part in a process of its own, see helper.
-const helperVariable = "TESTKIT_HELPER"
+// parentVariable makes this test binary run beParent.
+const parentVariable = "TESTKIT_PARENT"
 
 func TestMain(m *testing.M) {
-	if part := os.Getenv(helperVariable); part != "" {
-		os.Exit(helper(part))
+	if os.Getenv(parentVariable) != "" {
+		os.Exit(beParent())
 	}
 	goleak.VerifyTestMain(m)
 }

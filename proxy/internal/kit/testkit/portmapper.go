@@ -3,7 +3,6 @@ package testkit
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -34,22 +33,11 @@ func (m *portMapper) start(ctx context.Context, programs brokerPrograms) error {
 	if m.dir, err = os.MkdirTemp("", "rabbitonce-epmd-"); err != nil {
 		return err
 	}
-	logPath := filepath.Join(m.dir, "epmd.log")
-	log, err := openLog(logPath)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
 	path, args := programs.root.wrap(programs.epmd, "-address", "127.0.0.1", "-port", strconv.Itoa(m.port.number))
 	env := []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}
-	m.process, err = command{name: "epmd", path: path, args: args, env: env, dir: m.dir, out: log}.start()
-	if err != nil {
-		return err
-	}
-	if err := m.process.await(ctx, func() error { return dialable(m.port.address()) }); err != nil {
-		return withTail(fmt.Errorf("start epmd: %w", err), logPath)
-	}
-	return nil
+	epmd := command{name: "epmd", path: path, args: args, env: env, dir: m.dir}
+	m.process, err = epmd.startServer(ctx, filepath.Join(m.dir, "epmd.log"), func() error { return dialable(m.port.address()) })
+	return err
 }
 
 func (m *portMapper) close() error {

@@ -93,6 +93,21 @@ func (c command) start() (*process, error) {
 	return p, nil
 }
 
+// startServer runs c with its output in a log, and polls ready until it returns nil. A server that does not get there is killed.
+func (c command) startServer(ctx context.Context, logPath string, ready func() error) (p *process, err error) {
+	if c.out, err = openLog(logPath); err != nil {
+		return nil, fmt.Errorf("start %s: %w", c.name, err)
+	}
+	defer c.out.Close()
+	if p, err = c.start(); err != nil {
+		return nil, err
+	}
+	if err := p.await(ctx, ready); err != nil {
+		return p, withTail(errors.Join(fmt.Errorf("start %s: %w", c.name, err), p.kill()), logPath)
+	}
+	return p, nil
+}
+
 // wait owns the child's end: whatever the child leaves in its group goes with it.
 func (p *process) wait() {
 	p.err = p.child.Wait()

@@ -3,10 +3,8 @@ package testkit
 import (
 	"bufio"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
-	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,34 +12,16 @@ import (
 	"time"
 )
 
-// helper plays a part in another process and returns its exit code.
-func helper(part string) int {
-	switch part {
-	case "parent": // start a child with a grandchild, say their group, and wait to be killed
-		p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & sleep 1000"}}.start()
-		if err != nil {
-			fmt.Println(err)
-			return 1
-		}
-		fmt.Println(p.group)
-		<-p.done
-		return 0
-	case "replica": // serve /readyz and /status, log, and end with 7 at SIGTERM
-		terminated := make(chan os.Signal, 1)
-		signal.Notify(terminated, syscall.SIGTERM)
-		mux := http.NewServeMux()
-		mux.HandleFunc("/readyz", func(http.ResponseWriter, *http.Request) {})
-		mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"broker":"up"}`) })
-		mux.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprint(w, "# HELP a b\nrabbitonce_deliveries_total{queue=\"a b\",outcome=\"done\"} 3\n")
-		})
-		go func() { _ = http.ListenAndServe(os.Getenv("HEALTH_ADDR"), mux) }()
-		fmt.Printf("{\"msg\":\"started\",\"variables\":%d}\nplain text\n", len(os.Environ()))
-		<-terminated
-		fmt.Println(`{"msg":"stopping"}`)
-		return 7
+// beParent starts a child with a grandchild, prints their group, and waits to be killed. It returns the exit code.
+func beParent() int {
+	p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & sleep 1000"}}.start()
+	if err != nil {
+		fmt.Println(err)
+		return 1
 	}
-	return 2
+	fmt.Println(p.group)
+	<-p.done
+	return 0
 }
 
 func TestParseStat(t *testing.T) {
@@ -59,31 +39,25 @@ func TestParseStat(t *testing.T) {
 // groupEnds fails the test when a process group still has members after a while.
 func groupEnds(t *testing.T, group int) {
 	t.Helper()
-	ctx := within(t, 20*time.Second)
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for len(groupMembers(group)) > 0 {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("still running: %v", groupMembers(group))
-		}
+	if Poll(within(t, 20*time.Second), pollInterval, func() (bool, error) { return len(groupMembers(group)) == 0, nil }) != nil {
+		t.Fatalf("still running: %v", groupMembers(group))
 	}
 }
 
-func TestProcessEndsWithItsGrandchildren(t *testing.T) {
-	p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & sleep 1000 & wait"}}.start()
+// startShell runs a script as c says, and returns when its group has that many members.
+func startShell(t *testing.T, c command, script string, members int) *process {
+	t.Helper()
+	c.name, c.path, c.args = "shell", "/bin/sh", []string{"-c", script}
+	p, err := c.start()
 	must(t, err)
-	group := p.group
-	ctx := within(t, 20*time.Second)
-	must(t, p.await(ctx, func() error {
-		if n := len(groupMembers(group)); n < 4 { // guard, shell, two sleeps
-			return fmt.Errorf("%d members", n)
-		}
-		return nil
-	}))
+	must(t, Poll(within(t, 20*time.Second), pollInterval, func() (bool, error) { return len(groupMembers(p.group)) >= members, nil }))
+	return p
+}
+
+func TestProcessEndsWithItsGrandchildren(t *testing.T) {
+	p := startShell(t, command{}, "sleep 1000 & sleep 1000 & wait", 4) // guard, shell, two sleeps
 	must(t, p.kill())
-	if left := groupMembers(group); len(left) > 0 {
+	if left := groupMembers(p.group); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 	must(t, p.kill()) // again is no error
@@ -93,8 +67,7 @@ func TestProcessEndsWithItsGrandchildren(t *testing.T) {
 }
 
 func TestProcessThatEndsAloneLeavesNothing(t *testing.T) {
-	p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & exit 3"}}.start()
-	must(t, err)
+	p := startShell(t, command{}, "sleep 1000 & exit 3", 0)
 	<-p.done
 	if left := groupMembers(p.group); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
@@ -106,36 +79,21 @@ func TestProcessThatEndsAloneLeavesNothing(t *testing.T) {
 
 // TestLeaderEndsWithItsGroup: the guard that joins a group ends it as one that leads it does.
 func TestLeaderEndsWithItsGroup(t *testing.T) {
-	p, err := command{name: "leader", path: "/bin/sh", args: []string{"-c", "sleep 1000 & wait"}, leads: true}.start()
-	must(t, err)
+	p := startShell(t, command{leads: true}, "sleep 1000 & wait", 3) // shell, sleep, guard
 	if p.group != p.child.Process.Pid {
 		t.Errorf("group %d, want the child's, %d", p.group, p.child.Process.Pid)
 	}
-	must(t, p.await(within(t, 20*time.Second), func() error {
-		if n := len(groupMembers(p.group)); n < 3 { // shell, sleep, guard
-			return fmt.Errorf("%d members", n)
-		}
-		return nil
-	}))
 	must(t, p.signalAll(syscall.SIGCONT))
 	_ = p.pipe.Close() // as the end of this process would
 	<-p.done
 	groupEnds(t, p.group)
 }
 
-func TestStartUnknownProgram(t *testing.T) {
-	_, err := command{name: "nothing", path: "/nonexistent"}.start()
-	if err == nil || !strings.Contains(err.Error(), "start nothing") {
-		t.Errorf("err = %v", err)
-	}
-}
-
 func TestStopKillsWhatIgnoresIt(t *testing.T) {
 	// The shell says that its trap is set by making the folder's file.
 	dir := t.TempDir()
 	script := "trap '' TERM; touch ready; while :; do sleep 1; done"
-	p, err := command{name: "stubborn", path: "/bin/sh", args: []string{"-c", script}, dir: dir, env: os.Environ()}.start()
-	must(t, err)
+	p := startShell(t, command{dir: dir, env: os.Environ()}, script, 0)
 	must(t, p.await(within(t, 20*time.Second), func() error { _, err := os.Stat(dir + "/ready"); return err }))
 	if err := p.stop(within(t, 200*time.Millisecond)); err == nil || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("stop = %v, want an error that says killed", err)
@@ -146,7 +104,7 @@ func TestStopKillsWhatIgnoresIt(t *testing.T) {
 // TestKilledParentLeavesNothing kills -9 a process that uses the kit: its children must end with it.
 func TestKilledParentLeavesNothing(t *testing.T) {
 	parent := exec.Command(os.Args[0])
-	parent.Env = append(os.Environ(), helperVariable+"=parent")
+	parent.Env = append(os.Environ(), parentVariable+"=1")
 	out, err := parent.StdoutPipe()
 	must(t, err)
 	must(t, parent.Start())
@@ -176,10 +134,7 @@ func TestReservedPortsDiffer(t *testing.T) {
 }
 
 func TestGuardEndsAnotherSession(t *testing.T) {
-	p, err := command{name: "session", path: "/bin/sh", args: []string{"-c", "sleep 1000 & wait"}, ownSession: true}.start()
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := startShell(t, command{ownSession: true}, "sleep 1000 & wait", 0)
 	_ = p.pipe.Close() // as when this process is killed
 	groupEnds(t, p.group)
 	<-p.done

@@ -3,7 +3,6 @@ package testkit
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"syscall"
 )
@@ -28,23 +27,13 @@ type Program struct {
 
 // StartProgram runs a program and polls ready until it returns nil.
 func StartProgram(ctx context.Context, options ProgramOptions, ready func() error) (*Program, error) {
-	log, err := openLog(options.LogPath)
-	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", options.Name, err)
-	}
-	defer log.Close()
 	started, err := command{
-		name: options.Name, path: options.Path, args: options.Args, env: environ(options.Env), dir: options.Dir, out: log,
-		leads: options.Leads,
-	}.start()
+		name: options.Name, path: options.Path, args: options.Args, env: environ(options.Env), dir: options.Dir, leads: options.Leads,
+	}.startServer(ctx, options.LogPath, ready)
 	if err != nil {
 		return nil, err
 	}
-	p := &Program{logPath: options.LogPath, process: started}
-	if err := started.await(ctx, ready); err != nil {
-		return nil, withTail(errors.Join(fmt.Errorf("start %s: %w", options.Name, err), started.kill()), options.LogPath)
-	}
-	return p, nil
+	return &Program{logPath: options.LogPath, process: started}, nil
 }
 
 // Signal signals the program, but not its children.

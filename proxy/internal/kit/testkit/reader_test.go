@@ -7,9 +7,7 @@ import (
 
 func TestReaderThatHasGone(t *testing.T) {
 	near, far, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer far.Close() //nolint:errcheck // nothing to lose
 	gone := 0
 	r := Reader{far, func() { gone++ }}

@@ -21,8 +21,6 @@ const redisStart = 30 * time.Second
 // RedisOptions are for StartRedis. The zero value is a server that has written each change to disk before it answers,
 // so that Kill loses nothing.
 type RedisOptions struct {
-	Root     string                           // a folder made by .ci/servers; empty: what RABBITONCE_TEST_STORE_ROOT says, or this machine
-	Program  string                           // redis-server or valkey-server; empty: what RABBITONCE_TEST_STORE says, or redis-server
 	Volatile bool                             // keep data in memory only
 	Port     int                              // on loopback; 0: a free one
 	Args     []string                         // more arguments, such as --maxmemory 10mb
@@ -61,10 +59,13 @@ func StartRedis(ctx context.Context, options RedisOptions) (*Redis, error) {
 }
 
 func (r *Redis) prepare(options RedisOptions) error {
-	if err := r.find(options); err != nil {
+	var err error
+	if r.root, err = newRoot(storeRootVariable); err == nil {
+		r.program, err = r.root.lookUp(cmp.Or(os.Getenv(storeProgramVariable), "redis-server"))
+	}
+	if err != nil {
 		return fmt.Errorf("find Redis (install it with .ci/install): %w", err)
 	}
-	var err error
 	if r.port, err = portOr(options.Port); err != nil {
 		return err
 	}
@@ -85,37 +86,19 @@ func (r *Redis) prepare(options RedisOptions) error {
 	return nil
 }
 
-func (r *Redis) find(options RedisOptions) error {
-	var err error
-	if r.root, err = newRoot(options.Root, storeRootVariable); err != nil {
-		return err
-	}
-	program := cmp.Or(options.Program, os.Getenv(storeProgramVariable), "redis-server")
-	r.program, err = r.root.lookUp(program)
-	return err
-}
-
 // Start runs the server again after Stop or Kill, and returns when it answers.
-func (r *Redis) Start(ctx context.Context) error {
+func (r *Redis) Start(ctx context.Context) (err error) {
 	if r.process != nil && r.process.running() {
 		return errors.New("start redis: it is running")
 	}
 	ctx, cancel := context.WithTimeout(ctx, redisStart)
 	defer cancel()
-	log, err := openLog(r.LogPath)
-	if err != nil {
-		return fmt.Errorf("start redis: %w", err)
-	}
-	defer log.Close()
 	r.logf("starting Redis on %s", r.Addr)
 	env := []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir(), "LANG=C.UTF-8"}
 	path, args := r.root.wrap(r.program, r.args...)
-	r.process, err = command{name: filepath.Base(r.program), path: path, args: args, env: env, dir: r.dir, out: log}.start()
-	if err != nil {
-		return fmt.Errorf("start redis: %w", err)
-	}
-	if err := r.process.await(ctx, r.ready); err != nil {
-		return withTail(errors.Join(fmt.Errorf("start redis: %w", err), r.process.kill()), r.LogPath)
+	server := command{name: filepath.Base(r.program), path: path, args: args, env: env, dir: r.dir}
+	if r.process, err = server.startServer(ctx, r.LogPath, r.ready); err != nil {
+		return err
 	}
 	r.logf("Redis is ready on %s", r.Addr)
 	return nil
@@ -123,53 +106,57 @@ func (r *Redis) Start(ctx context.Context) error {
 
 // ready asks for a PONG; -LOADING is not one, while -NOAUTH comes from a server that is up.
 func (r *Redis) ready() error {
-	connection, err := net.DialTimeout("tcp", r.Addr, time.Second)
-	if err != nil {
+	if _, err := r.Ask("PING"); err != nil && !strings.Contains(err.Error(), "-NOAUTH") {
 		return err
-	}
-	defer connection.Close()
-	_ = connection.SetDeadline(time.Now().Add(time.Second))
-	if _, err := connection.Write([]byte("PING\r\n")); err != nil {
-		return err
-	}
-	answer, err := bufio.NewReader(connection).ReadString('\n')
-	if err != nil {
-		return err
-	}
-	if !strings.HasPrefix(answer, "+PONG") && !strings.HasPrefix(answer, "-NOAUTH") {
-		return fmt.Errorf("redis says %q", strings.TrimSpace(answer))
 	}
 	return nil
 }
 
-// Version returns the version that the server reports. A server that requires a password reports none.
-func (r *Redis) Version() (string, error) {
+// Ask sends an inline command, and returns an answer that is one line or one bulk string. A refusal is an error.
+func (r *Redis) Ask(command string) (string, error) {
 	connection, err := net.DialTimeout("tcp", r.Addr, time.Second)
 	if err != nil {
-		return "", fmt.Errorf("ask store for its version: %w", err)
+		return "", err
 	}
 	defer connection.Close()
 	_ = connection.SetDeadline(time.Now().Add(5 * time.Second))
-	if _, err := connection.Write([]byte("INFO server\r\n")); err != nil {
+	if _, err := fmt.Fprint(connection, command, "\r\n"); err != nil {
+		return "", err
+	}
+	var answer []byte
+	for in := bufio.NewReader(connection); respLength(answer) == 0; {
+		line, err := in.ReadBytes('\n')
+		if err != nil {
+			return "", err
+		}
+		answer = append(answer, line...)
+	}
+	if answer[0] == '-' {
+		return "", fmt.Errorf("%s: redis says %q", command, answer)
+	}
+	return string(answer), nil
+}
+
+// Version returns the version that the server reports. A server that requires a password reports none.
+func (r *Redis) Version() (string, error) {
+	info, err := r.Ask("INFO server")
+	if err != nil {
 		return "", fmt.Errorf("ask store for its version: %w", err)
 	}
-	// Valkey says server_name:valkey and valkey_version, and redis_version for what it is compatible with.
-	lines := bufio.NewScanner(connection)
+	return StoreVersion(info), nil
+}
+
+// StoreVersion reads the answer to INFO. Valkey also has redis_version, for what it is compatible with.
+func StoreVersion(info string) string {
 	found := map[string]string{}
-	for lines.Scan() && found["executable"] == "" { // one of the last lines
-		if strings.HasPrefix(lines.Text(), "-") {
-			return "", fmt.Errorf("ask store for its version: %s", lines.Text())
-		}
-		name, value, _ := strings.Cut(lines.Text(), ":")
+	for line := range strings.Lines(info) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
 		found[name] = value
 	}
 	if version := found["valkey_version"]; version != "" {
-		return "Valkey " + version, nil
+		return "Valkey " + version
 	}
-	if version := found["redis_version"]; version != "" {
-		return "Redis " + version, nil
-	}
-	return "", errors.Join(errors.New("ask store for its version: it does not tell"), lines.Err())
+	return "Redis " + found["redis_version"]
 }
 
 // Stop shuts the server down gracefully.

@@ -1,50 +1,34 @@
 package testkit
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
-
-func openRedis(t *testing.T, url string) *redis.Client {
-	t.Helper()
-	options, err := redis.ParseURL(url)
-	must(t, err)
-	options.MaxRetries, options.DialerRetries, options.DisableIdentity = -1, 1, true
-	options.ContextTimeoutEnabled = true
-	client := redis.NewClient(options)
-	closing(t, client)
-	return client
-}
 
 func TestRedisKeepsDataOverKill(t *testing.T) {
 	ctx := within(t, time.Minute)
 	server, err := StartRedis(ctx, RedisOptions{})
 	must(t, err)
 	closing(t, server)
-	client := openRedis(t, server.URL)
-	must(t, client.Set(ctx, "a", "1", 0).Err())
+	_, err = server.Ask("SET a kept")
+	must(t, err)
 
 	must(t, server.Kill())
-	if err := client.Ping(ctx).Err(); err == nil {
+	if server.ready() == nil {
 		t.Error("a killed server answers")
 	}
 	must(t, server.Start(ctx))
-	if value, err := client.Get(ctx, "a").Result(); err != nil || value != "1" {
+	if value, err := server.Ask("GET a"); err != nil || value != "$4\r\nkept\r\n" {
 		t.Errorf("after kill and start: %q, %v", value, err)
 	}
 
 	must(t, server.Pause())
-	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancel()
-	if err := openRedis(t, server.URL).Ping(short).Err(); err == nil {
+	if server.ready() == nil {
 		t.Error("a paused server answers")
 	}
 	must(t, server.Resume())
-	must(t, client.Ping(ctx).Err())
+	must(t, server.ready())
 
 	must(t, server.Stop(ctx))
 	must(t, server.Start(ctx))
@@ -62,5 +46,16 @@ func TestRedisThatCannotStartShowsItsLog(t *testing.T) {
 	_, err := StartRedis(within(t, time.Minute), RedisOptions{Args: []string{"--no-such-setting", "1"}})
 	if err == nil || !strings.Contains(err.Error(), "no-such-setting") {
 		t.Errorf("err = %v, want the server's complaint", err)
+	}
+}
+
+func TestStoreVersion(t *testing.T) {
+	for info, want := range map[string]string{
+		"# Server\r\nredis_version:7.0.15\r\nos:Linux\r\n":          "Redis 7.0.15",
+		"redis_version:7.2.4\r\nvalkey_version:8.1.1\r\nos:Linux\r": "Valkey 8.1.1",
+	} {
+		if got := StoreVersion(info); got != want {
+			t.Errorf("version %q, want %q", got, want)
+		}
 	}
 }

@@ -12,11 +12,8 @@ import (
 // value is this machine. Only root (the user) can enter one.
 type root string
 
-func newRoot(option, variable string) (root, error) {
-	dir := option
-	if dir == "" {
-		dir = os.Getenv(variable)
-	}
+func newRoot(variable string) (root, error) {
+	dir := os.Getenv(variable)
 	if dir == "" {
 		return "", nil
 	}

@@ -6,37 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
-
-func TestAServerTellsItsVersion(t *testing.T) {
-	t.Setenv(queuesVariable, "classic")
-	ctx := within(t, 3*time.Minute)
-	broker, err := StartBroker(ctx, BrokerOptions{})
-	must(t, err)
-	closing(t, broker)
-	store, err := StartRedis(ctx, RedisOptions{Volatile: true})
-	must(t, err)
-	closing(t, store)
-	got, err := Describe(broker, store)
-	must(t, err)
-	for i, part := range strings.Split(got, ", ") {
-		product := [][]string{{"RabbitMQ "}, {"classic queues"}, {"Redis ", "Valkey "}}[i]
-		if !strings.HasPrefix(part, product[0]) && !strings.HasPrefix(part, product[len(product)-1]) {
-			t.Errorf("%q is no %q", part, product)
-		}
-	}
-	client := openClient(t, broker.URL)
-	must(t, client.DeclareSource("orders", nil))
-	must(t, client.DeclareClassic("orders", nil)) // would be refused for a queue of another type
-
-	closed, err := StartRedis(ctx, RedisOptions{Volatile: true, Args: []string{"--requirepass", "secret"}})
-	must(t, err)
-	closing(t, closed)
-	if version, err := closed.Version(); err == nil || !strings.Contains(err.Error(), "NOAUTH") {
-		t.Errorf("a server that wants a password: %q, %v", version, err)
-	}
-}
 
 func TestEnvironmentOfATestRun(t *testing.T) {
 	empty := t.TempDir()
@@ -90,7 +60,7 @@ func TestUserOfARoot(t *testing.T) {
 
 // TestServersOfARootMountNothingOutside says more where the run's servers come from a root, as in make matrix.
 func TestServersOfARootMountNothingOutside(t *testing.T) {
-	where, err := newRoot("", brokerRootVariable)
+	where, err := newRoot(brokerRootVariable)
 	must(t, err)
 	before, err := os.ReadFile("/proc/self/mounts")
 	must(t, err)

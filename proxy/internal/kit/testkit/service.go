@@ -1,12 +1,13 @@
 package testkit
 
 import (
-	"context"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"strconv"
@@ -140,19 +141,6 @@ func (s *Service) Stop() {
 	s.handlers.Wait()
 }
 
-// Shutdown stops gracefully: it refuses new requests and answers those in flight.
-func (s *Service) Shutdown(ctx context.Context) error {
-	s.mu.Lock()
-	server := s.server
-	s.mu.Unlock()
-	if server == nil {
-		return nil
-	}
-	err := server.Shutdown(ctx)
-	s.Stop()
-	return err
-}
-
 // Close stops the service permanently.
 func (s *Service) Close() error {
 	s.Stop()
@@ -246,13 +234,8 @@ func answer(a Action, w http.ResponseWriter) int {
 		breakOff(a, w)
 		return 0
 	}
-	status := a.Status
-	if status == 0 {
-		status = http.StatusOK
-	}
-	for name, values := range a.Header {
-		w.Header()[name] = values
-	}
+	status := cmp.Or(a.Status, http.StatusOK)
+	maps.Copy(w.Header(), a.Header)
 	if _, framed := w.Header()["Transfer-Encoding"]; !framed && status != http.StatusNoContent && status != http.StatusNotModified {
 		w.Header().Set("Content-Length", strconv.Itoa(len(a.Body)))
 	}

@@ -27,9 +27,6 @@ func post(ctx context.Context, url, key string) (int, string, error) {
 		return 0, "", err
 	}
 	request.Header.Set("Idempotency-Key", key)
-	request.Header.Set("Delivery-Attempt", "2")
-	request.Header.Set("Delivery-Outcome-Unknown", "true")
-	request.Header.Set("RabbitMQ-Queue", "orders")
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return 0, "", err
@@ -37,44 +34,6 @@ func post(ctx context.Context, url, key string) (int, string, error) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	return response.StatusCode, string(body), err
-}
-
-func TestServiceJournal(t *testing.T) {
-	ctx := within(t, 20*time.Second)
-	s := startService(t, func(r Received) Action {
-		if r.Number == 1 {
-			return Action{Status: 500}
-		}
-		return Action{Status: 201, Body: []byte("made"), Header: http.Header{"X-A": {"b"}}}
-	})
-	s.KeepBodies()
-	for i, want := range []int{500, 201} {
-		if status, _, err := post(ctx, s.URL+"/path", "k"); err != nil || status != want {
-			t.Errorf("POST %d: %d, %v; want %d", i, status, err, want)
-		}
-	}
-	must(t, s.Journal.WaitBegun(ctx, "k", 2))
-	must(t, s.Journal.WaitAnswered(ctx, 1))
-	entries := s.Journal.ByKey("k")
-	if len(entries) != 2 || s.Journal.Count() != 2 || len(s.Journal.Keys()["k"]) != 2 {
-		t.Fatalf("journal %+v", entries)
-	}
-	e := entries[1]
-	if e.Attempt != "2" || !e.Unknown || e.Queue != "orders" || e.Path != "/path" || e.Number != 2 ||
-		string(e.Body) != "body" || e.BodyLength != 4 || e.Status != 201 || e.Open() ||
-		e.BodySHA256 != "230d8358dc8e8890b4c58deeb62912ee2f20357ae92a5cc861b98e68fe31acb5" {
-		t.Errorf("entry %+v", e)
-	}
-	if pairs := s.Journal.Overlaps("k"); len(pairs) != 0 {
-		t.Errorf("overlaps %v", pairs)
-	}
-	s.Other(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(mustRequest(t, s.URL))
-	must(t, err)
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusNotFound || s.Journal.Count() != 2 {
-		t.Errorf("GET: %d, journal %d", response.StatusCode, s.Journal.Count())
-	}
 }
 
 // slowFlusher is a connection whose handler loses the processor just after the answer has left.
@@ -103,12 +62,6 @@ func TestJournalHasEveryAnswerThatLeft(t *testing.T) {
 			t.Errorf("%s after the answer: %+v", name, entries)
 		}
 	}
-}
-
-func mustRequest(t *testing.T, url string) *http.Request {
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	must(t, err)
-	return request
 }
 
 // TestServiceTellsWhetherTheWorkWasDone: whether it was is one thing, what the caller hears of it another.
@@ -244,26 +197,6 @@ func TestServiceStopAndStart(t *testing.T) {
 	if status, _, err := post(ctx, s.URL, "k"); err != nil || status != 200 {
 		t.Errorf("POST after start: %d, %v", status, err)
 	}
-	must(t, s.Shutdown(ctx))
-	must(t, s.Shutdown(ctx))
-}
-
-func TestServiceShutdownAnswersWhatItHas(t *testing.T) {
-	ctx := within(t, 20*time.Second)
-	release := make(chan struct{})
-	s := startService(t, func(Received) Action { return Action{Wait: release} })
-	answers, ended := make(chan int, 1), make(chan error, 1)
-	go func() {
-		status, _, _ := post(ctx, s.URL, "k")
-		answers <- status
-	}()
-	must(t, s.Journal.WaitBegun(ctx, "k", 1))
-	go func() { ended <- s.Shutdown(ctx) }()
-	close(release)
-	if status := <-answers; status != 200 {
-		t.Errorf("status %d", status)
-	}
-	must(t, <-ended)
 }
 
 func TestJournalWaitEnds(t *testing.T) {

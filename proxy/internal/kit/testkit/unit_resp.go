@@ -86,11 +86,6 @@ func RedisOp(name string, having ...string) Match {
 	}
 }
 
-// RedisCommand matches a command by its name, or the reply to it.
-func RedisCommand(name string) Match {
-	return func(u Unit) bool { return len(u.Command) > 0 && strings.EqualFold(u.Command[0], name) }
-}
-
 // operations returns the operations of a command, each with its key, its name and its text: EVAL script count key... and for each
 // key these two, or SET key text.
 func operations(command []string) [][]string {

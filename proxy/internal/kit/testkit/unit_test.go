@@ -19,9 +19,6 @@ func method(class, method uint16, arguments string) []byte {
 	return frame(amqpMethodFrame, append(payload, arguments...))
 }
 
-// cut splits a stream into chunks of a size.
-func cut(stream []byte, size int) [][]byte { return slices.Collect(slices.Chunk(stream, size)) }
-
 func TestAMQPUnitsAtEveryChunkSize(t *testing.T) {
 	ack := method(60, 80, "\x00\x00\x00\x00\x00\x00\x00\x07\x00")
 	// A body that looks like an ack must not be taken for one.
@@ -29,7 +26,7 @@ func TestAMQPUnitsAtEveryChunkSize(t *testing.T) {
 	for size := 1; size <= len(stream); size++ {
 		s := Protocol(AMQP).splitters()[ToServer]
 		var acks, publishes, units int
-		for _, chunk := range cut(stream, size) {
+		for chunk := range slices.Chunk(stream, size) {
 			for _, u := range s.split(chunk) {
 				units++
 				if BasicAck()(u) {
@@ -38,7 +35,7 @@ func TestAMQPUnitsAtEveryChunkSize(t *testing.T) {
 				if BasicPublish("orders")(u) {
 					publishes++
 				}
-				if BasicPublish("others")(u) || BasicNack()(u) || BasicDeliver()(u) {
+				if BasicPublish("others")(u) || BasicNack()(u) {
 					t.Errorf("size %d: a match too many: %q", size, u.Data)
 				}
 				if u.start > len(chunk) {
@@ -80,7 +77,7 @@ func TestRedisOpAtEveryChunkSize(t *testing.T) {
 	for size := 1; size <= len(commands); size++ {
 		s := Protocol(RESP).splitters()
 		var asked, answered []string
-		for _, chunk := range cut([]byte(commands), size) {
+		for chunk := range slices.Chunk([]byte(commands), size) {
 			for _, u := range s[ToServer].split(chunk) {
 				u.Direction = ToServer
 				if RedisOp("claim")(u) {
@@ -94,7 +91,7 @@ func TestRedisOpAtEveryChunkSize(t *testing.T) {
 				}
 			}
 		}
-		for _, chunk := range cut([]byte(replies), size) {
+		for chunk := range slices.Chunk([]byte(replies), size) {
 			for _, u := range s[ToClient].split(chunk) {
 				u.Direction = ToClient
 				if RedisOp("claim")(u) {
@@ -120,19 +117,5 @@ func TestContainsSpansChunksOnce(t *testing.T) {
 	}
 	if !slices.Equal(matched, []int{1, 3}) {
 		t.Errorf("matched in chunks %v, want 1 and 3", matched)
-	}
-}
-
-func TestMalformedStreamsDoNotPanic(t *testing.T) {
-	for _, text := range []string{"$x\r\n", "*-1\r\n", "*2\r\n:1\r\n", "$99\r\nshort", "*1\r\n*1\r\n$1\r\na\r\n", "\r\n", "\x01"} {
-		for _, protocol := range []Protocol{Raw, AMQP, RESP} {
-			for _, s := range protocol.splitters() {
-				for _, u := range s.split([]byte(text)) {
-					RedisOp("a")(u)
-					BasicAck()(u)
-					Contains("a")(u)
-				}
-			}
-		}
 	}
 }

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -23,19 +24,14 @@ func (h *heard) see(u Unit) {
 
 func (h *heard) want(t *testing.T, chunks ...string) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for {
+	must(t, Eventually(within(t, 10*time.Second), time.Millisecond, func() error {
 		h.mu.Lock()
-		got := slices.Clone(h.chunks)
-		h.mu.Unlock()
-		if slices.Equal(got, chunks) {
-			return
+		defer h.mu.Unlock()
+		if !slices.Equal(h.chunks, chunks) {
+			return fmt.Errorf("the watcher saw %q, want %q", h.chunks, chunks)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the watcher saw %q, want %q", got, chunks)
-		}
-		time.Sleep(time.Millisecond)
-	}
+		return nil
+	}))
 }
 
 func TestWatchersSeeWhatAFaultHolds(t *testing.T) {
@@ -52,7 +48,7 @@ func TestWatchersSeeWhatAFaultHolds(t *testing.T) {
 	nothing(t, c.server)
 	c.proxy.Unstall()
 	receive(t, c.server, "two")
-	c.proxy.Cut(ToServer)
+	c.proxy.Cut()
 	send(t, c.client, "three") // into the void
 	h.want(t, "one", "two", "three")
 }
@@ -68,14 +64,6 @@ func TestWatchersSeeWhatHasNoServer(t *testing.T) {
 	closing(t, client)
 	send(t, client.(*net.TCPConn), "lost")
 	h.want(t, "lost")
-}
-
-func TestProxyRetargets(t *testing.T) {
-	proxy, first := newProxy(t, Raw)
-	connect(t, proxy, first)
-	_, second := newProxy(t, Raw)
-	proxy.Retarget(second.Addr().String())
-	connect(t, proxy, second)
 }
 
 func TestWatchersSeeEveryRequestThatMeetsAReset(t *testing.T) {
