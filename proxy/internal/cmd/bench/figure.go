@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,42 +29,26 @@ const (
 	memoryGrown   measure = "memory-kept"  // memory in the second half of a run / that in the first
 )
 
-// title and format are what people read.
-func (m measure) title() string {
-	switch m {
-	case speed:
-		return "messages/s"
-	case machineCost:
-		return "machine CPU µs/message"
-	case instructions:
-		return "instructions/message"
-	case finishTime:
-		return "last POST after s"
-	case cost:
-		return "CPU µs/message"
-	case peak:
-		return "peak memory MB"
-	case startTime:
-		return "first POST after s"
-	case binarySize:
-		return "binary MB"
-	case medianLatency:
-		return "median ms"
-	case tailLatency:
-		return "p99 ms"
-	case idleCPU:
-		return "CPU % of a core"
-	case limitShare:
-		return "% of the limit"
-	case serviceTime:
-		return "service ms"
-	case speedKept:
-		return "speed, second half / first"
-	case memoryGrown:
-		return "memory, second half / first"
-	}
-	return string(m)
+var titles = map[measure]string{
+	speed:         "messages/s",
+	machineCost:   "machine CPU µs/message",
+	instructions:  "instructions/message",
+	finishTime:    "last POST after s",
+	cost:          "CPU µs/message",
+	peak:          "peak memory MB",
+	startTime:     "first POST after s",
+	binarySize:    "binary MB",
+	medianLatency: "median ms",
+	tailLatency:   "p99 ms",
+	idleCPU:       "CPU % of a core",
+	limitShare:    "% of the limit",
+	serviceTime:   "service ms",
+	speedKept:     "speed, second half / first",
+	memoryGrown:   "memory, second half / first",
 }
+
+// title and format are what people read.
+func (m measure) title() string { return cmp.Or(titles[m], string(m)) }
 
 func (m measure) format(value float64) string {
 	switch m {

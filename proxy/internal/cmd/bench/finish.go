@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // finish waits until the program has fallen quiet, reads what it has used, ends it, and judges the run.
@@ -43,22 +44,15 @@ func (r *run) finish(ctx context.Context, f *fleet) error {
 
 // left is how many messages are in the queue once the broker has noticed that its consumers are gone, and has put back
 // what they had not acknowledged.
-func (r *run) left(ctx context.Context) (int, error) {
+func (r *run) left(ctx context.Context) (ready int, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, runPatience, errors.New("the broker still lists a consumer"))
 	defer cancel()
-	ticker := time.NewTicker(look)
-	defer ticker.Stop()
-	for {
-		ready, consumers, err := r.depth()
-		if err != nil || consumers == 0 {
-			return ready, err
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		}
-	}
+	err = testkit.Poll(ctx, look, func() (_ bool, err error) {
+		var consumers int
+		ready, consumers, err = r.depth()
+		return consumers == 0, err
+	})
+	return ready, err
 }
 
 // judge says what went wrong with the messages of a run.

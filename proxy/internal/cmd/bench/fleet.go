@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -69,19 +70,15 @@ func (r *run) environment() map[string]string {
 	return env
 }
 
-// watch closes ended at the first end; its goroutine ends when all processes have.
+// watch closes ended at the first end; its goroutines end when all processes have.
 func (f *fleet) watch() {
-	first := make(chan struct{}, len(f.replicas))
+	end := sync.OnceFunc(func() { close(f.ended) })
 	for _, replica := range f.replicas {
 		go func() {
 			<-replica.Exited()
-			first <- struct{}{}
+			end()
 		}()
 	}
-	go func() {
-		<-first
-		close(f.ended)
-	}()
 }
 
 func (f *fleet) endedEarly() error { return fmt.Errorf("the program has ended\n%s", f.tail()) }
@@ -125,26 +122,15 @@ func (f *fleet) memory(which string) (float64, error) {
 func (f *fleet) quiet(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, quietPatience, errors.New("the program does not fall quiet"))
 	defer cancel()
-	ticker := time.NewTicker(look)
-	defer ticker.Stop()
 	last, since := time.Duration(-1), time.Now()
-	for {
+	err := testkit.Poll(ctx, look, func() (bool, error) {
 		used, err := f.cpu()
-		if err != nil {
-			return 0, err
-		}
 		if used != last {
 			last, since = used, time.Now()
 		}
-		if time.Since(since) >= quietFor {
-			return used, nil
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		}
-	}
+		return time.Since(since) >= quietFor, err
+	})
+	return last, err
 }
 
 // stop ends the processes. rabbitonce has to end in good order; yardsticks are killed by the signal.

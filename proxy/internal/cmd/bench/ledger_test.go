@@ -1,16 +1,15 @@
 package main
 
 import (
-	"slices"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestLedgerKnowsItsIDs(t *testing.T) {
 	l := newLedger("00000000-0000-4000-8000-", 1000)
-	if id := l.id(42); id != "00000000-0000-4000-8000-000000000042" {
-		t.Errorf("id %q", id)
-	}
+	must.Equal(t, "id", "00000000-0000-4000-8000-000000000042", l.id(42))
 	if n, known := l.number([]byte(l.id(42))); n != 42 || !known {
 		t.Errorf("number %d, %v", n, known)
 	}
@@ -31,9 +30,7 @@ func TestLedgerMeasuresFromPublishingToTheFirstPost(t *testing.T) {
 	l.note([]byte(l.id(1)), at(12))
 	l.note([]byte(l.id(0)), at(5))
 	l.note([]byte(l.id(0)), at(50))
-	if got := l.latencies(); !slices.Equal(got, []time.Duration{2 * time.Millisecond, 5 * time.Millisecond}) {
-		t.Errorf("latencies %v", got)
-	}
+	must.Equal(t, "latencies", []time.Duration{2 * time.Millisecond, 5 * time.Millisecond}, l.latencies())
 	if !l.lastPost().Equal(at(50)) || l.extra() != 1 || l.missing() != 0 {
 		t.Errorf("last %v, extra %d, missing %d", l.lastPost(), l.extra(), l.missing())
 	}

@@ -7,16 +7,13 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
-	"time"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // describeMachine says in a line what figures depend on: cores, CPU, kernel, versions. It names no host.
 func describeMachine(ctx context.Context, brokerURL string, s *store, version string) (string, error) {
-	broker, err := brokerVersion(brokerURL)
+	broker, err := testkit.BrokerVersion(brokerURL)
 	if err != nil {
 		return "", err
 	}
@@ -50,15 +47,6 @@ func parseCPUModel(cpuinfo string) string {
 func parseKernel(release string) string {
 	version, _, _ := strings.Cut(strings.TrimSpace(release), "-")
 	return version
-}
-
-func brokerVersion(url string) (string, error) {
-	connection, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(5 * time.Second)})
-	if err != nil {
-		return "", fmt.Errorf("ask broker for its version: %w", err)
-	}
-	product, version := connection.Properties["product"], connection.Properties["version"]
-	return fmt.Sprintf("%v %v", product, version), connection.Close()
 }
 
 // revision is the commit of the module that the working folder is in.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -35,7 +36,7 @@ func command(args []string, getenv func(string) string, out, complaints io.Write
 	}
 	o, err := parseOptions(args, getenv, complaints)
 	switch {
-	case errors.Is(err, errHelp):
+	case errors.Is(err, flag.ErrHelp):
 		return exitOK
 	case err != nil:
 		_, _ = fmt.Fprintln(complaints, "bench:", err)

@@ -2,10 +2,11 @@ package main
 
 import (
 	"bytes"
-	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,12 +32,8 @@ func TestArguments(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var output bytes.Buffer
-			if code := command(c.args, noEnvironment, &output, &output); code != c.code {
-				t.Errorf("exit code %d, want %d", code, c.code)
-			}
-			if !strings.Contains(output.String(), c.output) {
-				t.Errorf("printed %q, want %q in it", output.String(), c.output)
-			}
+			must.Equal(t, "exit code", c.code, command(c.args, noEnvironment, &output, &output))
+			must.Contain(t, output.String(), c.output)
 		})
 	}
 }

@@ -23,9 +23,6 @@ type options struct {
 	list                bool   // say which scenarios there are, and measure nothing
 }
 
-// errHelp says that the user asked for the usage, which is printed.
-var errHelp = flag.ErrHelp
-
 // parseOptions reads the command line, and where the servers are from the environment.
 func parseOptions(args []string, getenv func(string) string, complaints io.Writer) (options, error) {
 	o := options{brokerURL: getenv("RABBITMQ_URL"), redisURL: getenv("REDIS_URL")}

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -32,9 +32,7 @@ func TestMemoryIsParsed(t *testing.T) {
 	for which, want := range map[string]float64{peakMemory: 35, currentMemory: 15} {
 		got, err := parseMemory(text, which)
 		must.Succeed(t, err)
-		if got != want {
-			t.Errorf("%s is %v, want %v", which, got, want)
-		}
+		must.Equal(t, which, want, got)
 	}
 	for _, broken := range []string{"", "VmRSS:\t many kB\n"} {
 		if _, err := parseMemory(broken, currentMemory); err == nil {
@@ -43,41 +41,14 @@ func TestMemoryIsParsed(t *testing.T) {
 	}
 }
 
-func TestOwnProcessIsRead(t *testing.T) {
-	if _, err := cpuTime(os.Getpid()); err != nil {
-		t.Error(err)
-	}
-	size, err := memory(os.Getpid(), peakMemory)
-	if err != nil || size < 1 {
-		t.Errorf("%v MB, %v", size, err)
-	}
-}
-
 func TestCPUModelIsParsed(t *testing.T) {
-	if got := parseCPUModel("processor\t: 0\nmodel name\t: Some  CPU @ 2 GHz\nmodel\t: 3\n"); got != "Some CPU @ 2 GHz" {
-		t.Errorf("model %q", got)
-	}
-	if got := parseCPUModel("processor\t: 0\n"); got == "" {
-		t.Error("a machine that does not tell has no architecture either")
-	}
+	must.Equal(t, "model", "Some CPU @ 2 GHz", parseCPUModel("processor\t: 0\nmodel name\t: Some  CPU @ 2 GHz\nmodel\t: 3\n"))
+	must.Equal(t, "without a model", runtime.GOARCH, parseCPUModel("processor\t: 0\n"))
 }
 
 func TestKernelIsParsed(t *testing.T) {
 	for release, want := range map[string]string{"6.1.0-32-amd64\n": "6.1.0", "6.12.5\n": "6.12.5"} {
-		if got := parseKernel(release); got != want {
-			t.Errorf("kernel %q, want %q", got, want)
-		}
-	}
-}
-
-func TestStoreVersionIsParsed(t *testing.T) {
-	for info, want := range map[string]string{
-		"# Server\r\nredis_version:7.0.15\r\nos:Linux\r\n":          "Redis 7.0.15",
-		"redis_version:7.2.4\r\nvalkey_version:8.1.1\r\nos:Linux\r": "Valkey 8.1.1",
-	} {
-		if got := parseStoreVersion(info); got != want {
-			t.Errorf("version %q, want %q", got, want)
-		}
+		must.Equal(t, release, want, parseKernel(release))
 	}
 }
 

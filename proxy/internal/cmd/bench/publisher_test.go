@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestSequence(t *testing.T) {
@@ -41,9 +43,7 @@ func TestSequenceCanBeLeft(t *testing.T) {
 			break
 		}
 	}
-	if got := slices.Collect(sequence(2, 100)); !slices.Equal(got, []int{0, 1, 0, 1}) {
-		t.Errorf("sequence %v", got)
-	}
+	must.Equal(t, "sequence", []int{0, 1, 0, 1}, slices.Collect(sequence(2, 100)))
 }
 
 func TestBodiesHaveTheirSize(t *testing.T) {

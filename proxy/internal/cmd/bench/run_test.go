@@ -1,9 +1,10 @@
 package main
 
 import (
-	"strings"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestRunsAreJudged(t *testing.T) {
@@ -34,13 +35,11 @@ func TestRunsAreJudged(t *testing.T) {
 			for range c.strange {
 				r.ledger.note([]byte("strange"), time.Now())
 			}
-			err := r.judge(c.left, c.dead)
-			switch {
-			case c.want == "" && err != nil:
-				t.Errorf("judged %v", err)
-			case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)):
-				t.Errorf("judged %v, want %q", err, c.want)
+			got := ""
+			if err := r.judge(c.left, c.dead); err != nil {
+				got = err.Error()
 			}
+			must.Equal(t, "judgement", c.want, got)
 		})
 	}
 }
@@ -48,12 +47,8 @@ func TestRunsAreJudged(t *testing.T) {
 func TestHalvesAreCompared(t *testing.T) {
 	r := &run{figures: figures{}, tenths: []figures{{speed: 100, peak: 20}, {speed: 100, peak: 20}, {speed: 80, peak: 22}, {speed: 100, peak: 22}}}
 	r.compareHalves()
-	if r.figures[speedKept] != 0.9 || r.figures[memoryGrown] != 1.1 {
-		t.Errorf("speed %v, memory %v", r.figures[speedKept], r.figures[memoryGrown])
-	}
+	must.Equal(t, "figures", figures{speedKept: 0.9, memoryGrown: 1.1}, r.figures)
 	whole := &run{figures: figures{}}
 	whole.compareHalves()
-	if len(whole.figures) != 0 {
-		t.Errorf("a run without tenths has figures %v", whole.figures)
-	}
+	must.Equal(t, "figures without tenths", figures{}, whole.figures)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -30,8 +31,7 @@ type service struct {
 	listener net.Listener
 	running  sync.WaitGroup // the listener's goroutine and those of connections
 
-	mu          sync.Mutex
-	connections map[net.Conn]bool // open ones; nil once it is closed
+	stop context.CancelFunc // closes all connections
 }
 
 // startService listens on a free port of loopback.
@@ -40,57 +40,30 @@ func startService(book *ledger, takes time.Duration) (*service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start service: %w", err)
 	}
-	s := &service{
-		url: "http://" + listener.Addr().String() + "/", takes: takes, ledger: book, listener: listener, connections: map[net.Conn]bool{},
-	}
-	s.running.Go(s.accept)
+	ctx, stop := context.WithCancel(context.Background())
+	s := &service{url: "http://" + listener.Addr().String() + "/", takes: takes, ledger: book, listener: listener, stop: stop}
+	s.running.Go(func() { s.accept(ctx) })
 	return s, nil
 }
 
-func (s *service) accept() {
+func (s *service) accept(ctx context.Context) {
 	for {
 		connection, err := s.listener.Accept()
 		if err != nil {
 			return
 		}
-		if !s.keep(connection) {
-			return
-		}
 		s.running.Go(func() {
-			defer s.drop(connection)
+			defer connection.Close()
+			defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 			s.serve(connection)
 		})
 	}
 }
 
-// keep notes a connection, for close; false, and it is closed, when that has begun.
-func (s *service) keep(connection net.Conn) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.connections == nil {
-		_ = connection.Close()
-		return false
-	}
-	s.connections[connection] = true
-	return true
-}
-
-func (s *service) drop(connection net.Conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.connections, connection)
-	_ = connection.Close()
-}
-
 // close ends all connections and waits for their goroutines.
 func (s *service) close() error {
 	err := s.listener.Close()
-	s.mu.Lock()
-	for connection := range s.connections {
-		_ = connection.Close()
-	}
-	s.connections = nil
-	s.mu.Unlock()
+	s.stop()
 	s.running.Wait()
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 const (
@@ -80,18 +82,5 @@ func (s *store) version(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("ask store for its version: %w", err)
 	}
-	return parseStoreVersion(text), nil
-}
-
-// parseStoreVersion reads INFO. Valkey says which Redis it is compatible with, too.
-func parseStoreVersion(info string) string {
-	found := map[string]string{}
-	for line := range strings.Lines(info) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		found[name] = value
-	}
-	if version := found["valkey_version"]; version != "" {
-		return "Valkey " + version
-	}
-	return "Redis " + found["redis_version"]
+	return testkit.StoreVersion(text), nil
 }

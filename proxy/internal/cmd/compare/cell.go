@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -132,11 +133,8 @@ func (c *cell) start(ctx context.Context) error {
 
 // publish sends the order, so many times.
 func (c *cell) publish(ctx context.Context, times int) error {
-	messages := make([]amqp.Publishing, times)
-	for i := range messages {
-		messages[i] = amqp.Publishing{MessageId: order, DeliveryMode: amqp.Persistent, Body: []byte(`{"orderId":1}`)}
-	}
-	return c.client.PublishTo(ctx, c.queue, messages...)
+	message := amqp.Publishing{MessageId: order, DeliveryMode: amqp.Persistent, Body: []byte(`{"orderId":1}`)}
+	return c.client.PublishTo(ctx, c.queue, slices.Repeat([]amqp.Publishing{message}, times)...)
 }
 
 // kill ends the consumer with SIGKILL.

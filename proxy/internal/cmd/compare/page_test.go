@@ -25,9 +25,7 @@ func TestPageShowsThisTable(t *testing.T) {
 			}
 		}
 	}
-	if results.markdown() != inside {
-		t.Errorf("the page has another table than make compare writes:\n%s\nwant, with its results:\n%s", inside, results.markdown())
-	}
+	must.Equal(t, "the table as make compare writes it", results.markdown(), inside)
 }
 
 func TestCountsWantAQueueEmptyForAWhile(t *testing.T) {

@@ -3,16 +3,16 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // TestDemo runs the whole demo on existing servers, with shorter pauses, and checks what it leaves there.
@@ -31,9 +31,7 @@ func TestDemo(t *testing.T) {
 	})
 	t.Logf("output:\n%s", out.String())
 	must.Succeed(t, err)
-	if code := exitCode(result, err); code != exitOK {
-		t.Errorf("exit code %d", code)
-	}
+	must.Equal(t, "exit code", exitOK, exitCode(result, err))
 	for _, want := range []string{
 		`(?m)^10 orders +plain: 10 charged +\| rabbitonce: 10 charged$`,
 		`(?m)^order-11 published again.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
@@ -66,9 +64,7 @@ func leavesNothing(t *testing.T, ctx context.Context, broker *testkit.Broker, st
 	for _, kind := range []string{"queues", "exchanges"} {
 		names, err := broker.Ctl(ctx, "list_"+kind, "--no-table-headers", "name")
 		must.Succeed(t, err)
-		if strings.Contains(names, "rabbitonce-demo") {
-			t.Errorf("%s left on the broker:\n%s", kind, names)
-		}
+		must.Omit(t, names, "rabbitonce-demo")
 	}
 	must.Succeed(t, withRedis(store.URL, func(client *redis.Client) error {
 		keys, err := client.Keys(ctx, "*").Result()
@@ -82,19 +78,13 @@ func leavesNothing(t *testing.T, ctx context.Context, broker *testkit.Broker, st
 func TestUnreachableBrokerIsSaid(t *testing.T) {
 	var out bytes.Buffer
 	_, err := run(t.Context(), options{brokerURL: "amqp://user:secret@127.0.0.1:1/", redisURL: "redis://127.0.0.1:1/0", out: &out})
-	if err == nil || !strings.Contains(err.Error(), "RABBITMQ_URL: ") || !strings.Contains(err.Error(), "REDIS_URL: ") {
-		t.Errorf("err = %v", err)
-	}
-	if text := out.String() + err.Error(); strings.Contains(text, "secret") {
-		t.Errorf("a secret is shown:\n%s", text)
-	}
+	must.Contain(t, fmt.Sprint(err), "RABBITMQ_URL: ", "REDIS_URL: ")
+	must.Omit(t, out.String()+fmt.Sprint(err), "secret")
 }
 
 func TestUsage(t *testing.T) {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	must.Succeed(t, err)
 	defer null.Close()
-	if code := command([]string{"--help"}, null); code != exitUsage {
-		t.Errorf("exit code %d, want %d", code, exitUsage)
-	}
+	must.Equal(t, "exit code", exitUsage, command([]string{"--help"}, null))
 }

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // write prints an event of each kind and a table.
@@ -67,9 +65,7 @@ func TestPrint(t *testing.T) {
 	colored := write(true)
 	must.Contain(t, colored,
 		green+"charged"+reset, cyan+"skipped"+reset, red+"CHARGED TWICE"+reset, red+"a kill"+reset)
-	if diff := cmp.Diff(write(false), strings.NewReplacer(green, "", cyan, "", red, "", reset, "").Replace(colored)); diff != "" {
-		t.Errorf("the colours change more than the colour (-plain +coloured):\n%s", diff)
-	}
+	must.Equal(t, "without its colours", write(false), strings.NewReplacer(green, "", cyan, "", red, "", reset, "").Replace(colored))
 }
 
 // TestPrintFaultsOfRabbitonce: what must not happen is said in words too, not praised.
@@ -78,9 +74,7 @@ func TestPrintFaultsOfRabbitonce(t *testing.T) {
 	p := &printer{out: &out}
 	p.table(tally{}, count(books{confirmed: []string{"a", "b"}, charges: []string{"a", "a"}}))
 	must.Contain(t, out.String(), "rabbitonce charged twice: a\n", "rabbitonce lost: b\n")
-	if strings.Contains(out.String(), "no order twice") {
-		t.Errorf("praise for a failure:\n%s", out.String())
-	}
+	must.Omit(t, out.String(), "no order twice")
 }
 
 func TestWantsColor(t *testing.T) {
@@ -101,8 +95,6 @@ func TestWantsColor(t *testing.T) {
 		{name: "dumb terminal", out: device, env: map[string]string{"TERM": "dumb"}},
 		{name: "file", out: file},
 	} {
-		if got := wantsColor(test.out, func(name string) string { return test.env[name] }); got != test.want {
-			t.Errorf("%s: %v, want %v", test.name, got, test.want)
-		}
+		must.Equal(t, test.name, test.want, wantsColor(test.out, func(name string) string { return test.env[name] }))
 	}
 }

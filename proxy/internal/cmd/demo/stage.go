@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -204,10 +205,8 @@ func (s *stage) closing(do func() error) { s.closers = append(s.closers, do) }
 
 func (s *stage) close() error {
 	var err error
-	for len(s.closers) > 0 {
-		last := len(s.closers) - 1
-		err = errors.Join(err, s.closers[last]())
-		s.closers = s.closers[:last]
+	for _, do := range slices.Backward(s.closers) {
+		err = errors.Join(err, do())
 	}
 	return err
 }

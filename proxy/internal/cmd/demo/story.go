@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 // results.
 func (s *stage) story(ctx context.Context) error {
 	scenes := []func(context.Context) error{
-		s.opening, s.lateConfirm, s.poison, s.replay, s.serviceCrash, s.brokerDrop, s.consumerKill, s.closingOrders,
+		s.quiet("10 orders"), s.lateConfirm, s.poison, s.replay, s.serviceCrash, s.brokerDrop, s.consumerKill, s.quiet("10 more orders"),
 	}
 	for _, scene := range scenes {
 		if err := scene(ctx); err != nil {
@@ -22,14 +23,16 @@ func (s *stage) story(ctx context.Context) error {
 	return nil
 }
 
-// opening is a quiet beginning.
-func (s *stage) opening(ctx context.Context) error {
-	s.printer.event("10 orders")
-	ids, err := s.publish(ctx, 10)
-	if err != nil {
-		return err
+// quiet is a scene without a failure. At the end it shows that both sides are well again.
+func (s *stage) quiet(title string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		s.printer.event(title)
+		ids, err := s.publish(ctx, 10)
+		if err != nil {
+			return err
+		}
+		return s.report(ctx, ids, 1)
 	}
-	return s.report(ctx, ids, 1)
 }
 
 // lateConfirm is the most usual source of copies.
@@ -77,10 +80,8 @@ func (s *stage) serviceCrash(ctx context.Context) error {
 		return err
 	}
 	testkit.Sleep(ctx, s.serviceDown)
-	for _, side := range []*side{s.plain, s.rabbitonce} {
-		if err := side.shop.Start(); err != nil {
-			return err
-		}
+	if err := errors.Join(s.plain.shop.Start(), s.rabbitonce.shop.Start()); err != nil {
+		return err
 	}
 	return s.report(ctx, ids, 1)
 }
@@ -116,32 +117,18 @@ func (s *stage) consumerKill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, side := range []*side{s.plain, s.rabbitonce} {
-		if err := side.current().Kill(); err != nil {
-			return err
-		}
+	if err := errors.Join(s.plain.current().Kill(), s.rabbitonce.current().Kill()); err != nil {
+		return err
 	}
 	release()
 	more, err := s.publish(ctx, 3)
 	if err != nil {
 		return err
 	}
-	for _, side := range []*side{s.plain, s.rabbitonce} {
-		if err := side.start(); err != nil {
-			return err
-		}
-	}
-	return s.reportBroken(ctx, o.MessageID, more, 1)
-}
-
-// closingOrders shows that both sides are well again.
-func (s *stage) closingOrders(ctx context.Context) error {
-	s.printer.event("10 more orders")
-	ids, err := s.publish(ctx, 10)
-	if err != nil {
+	if err := errors.Join(s.plain.start(), s.rabbitonce.start()); err != nil {
 		return err
 	}
-	return s.report(ctx, ids, 1)
+	return s.reportBroken(ctx, o.MessageID, more, 1)
 }
 
 func (s *stage) nextOrder() order {

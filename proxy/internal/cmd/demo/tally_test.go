@@ -85,9 +85,7 @@ func TestCount(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			got := count(test.books)
 			must.Equal(t, "tally", test.want, got, cmp.AllowUnexported(tally{}, letter{}, doubt{}))
-			if got.kept() != test.kept {
-				t.Errorf("kept = %v, want %v", got.kept(), test.kept)
-			}
+			must.Equal(t, "kept", test.kept, got.kept())
 		})
 	}
 }
@@ -106,8 +104,6 @@ func TestExitCode(t *testing.T) {
 		{name: "usage", err: fmt.Errorf("prepare: %w", usageError{"RABBITMQ_URL: no"}), want: exitUsage},
 		{name: "interrupted", err: errInterrupted, want: exitInterrupted},
 	} {
-		if got := exitCode(test.result, test.err); got != test.want {
-			t.Errorf("%s: exit code %d, want %d", test.name, got, test.want)
-		}
+		must.Equal(t, test.name, test.want, exitCode(test.result, test.err))
 	}
 }
