@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -28,14 +29,12 @@ type chromium struct {
 
 // message is one of the protocol: a command, its answer, or an event.
 type message struct {
-	ID        int             `json:"id,omitempty"`
-	SessionID string          `json:"sessionId,omitempty"`
-	Method    string          `json:"method,omitempty"`
-	Params    json.RawMessage `json:"params,omitempty"`
-	Result    json.RawMessage `json:"result,omitempty"`
-	Error     *struct {
-		Message string `json:"message"`
-	} `json:"error,omitempty"`
+	ID        int                       `json:"id,omitempty"`
+	SessionID string                    `json:"sessionId,omitempty"`
+	Method    string                    `json:"method,omitempty"`
+	Params    json.RawMessage           `json:"params,omitempty"`
+	Result    json.RawMessage           `json:"result,omitempty"`
+	Error     *struct{ Message string } `json:"error,omitempty"`
 }
 
 // startChromium opens a browser with one empty tab. It ends with the test.
@@ -59,13 +58,9 @@ func startChromium(t *testing.T) *chromium {
 	_, _ = hear.Close(), say.Close()
 	c.reading.Go(func() { c.read(from) })
 	t.Cleanup(c.close)
-	var target struct {
-		TargetID string `json:"targetId"`
-	}
+	var target struct{ TargetID string }
 	c.must(t, "Target.createTarget", map[string]any{"url": "about:blank"}, &target)
-	var attached struct {
-		SessionID string `json:"sessionId"`
-	}
+	var attached struct{ SessionID string }
 	c.must(t, "Target.attachToTarget", map[string]any{"targetId": target.TargetID, "flatten": true}, &attached)
 	c.session = attached.SessionID
 	for _, domain := range []string{"Page", "Network", "Log", "Runtime"} {
@@ -160,13 +155,9 @@ func (c *chromium) open(t *testing.T, url string) {
 	c.events = nil
 	c.must(t, "Page.navigate", map[string]any{"url": url}, nil)
 	loaded := func(m message) bool { return m.Method == "Page.loadEventFired" }
-	for _, e := range c.events {
-		if loaded(e) {
-			return
-		}
-	}
-	if _, err := c.next(t.Context(), loaded); err != nil {
-		t.Fatal(err)
+	if !slices.ContainsFunc(c.events, loaded) {
+		_, err := c.next(t.Context(), loaded)
+		must.Succeed(t, err)
 	}
 }
 
@@ -174,14 +165,10 @@ func (c *chromium) open(t *testing.T, url string) {
 func (c *chromium) ask(t *testing.T, script string, into any) {
 	t.Helper()
 	var answer struct {
-		Result struct {
-			Value json.RawMessage `json:"value"`
-		} `json:"result"`
+		Result    struct{ Value json.RawMessage }
 		Exception *struct {
-			Text      string `json:"text"`
-			Exception struct {
-				Description string `json:"description"`
-			} `json:"exception"`
+			Text      string
+			Exception struct{ Description string }
 		} `json:"exceptionDetails"`
 	}
 	c.must(t, "Runtime.evaluate", map[string]any{"expression": script, "returnByValue": true, "awaitPromise": true}, &answer)

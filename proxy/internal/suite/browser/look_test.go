@@ -47,9 +47,7 @@ func (c *chromium) at(t *testing.T, l look) {
 // picture keeps what is seen.
 func (c *chromium) picture(t *testing.T, name string, whole bool) {
 	t.Helper()
-	var shot struct {
-		Data string `json:"data"`
-	}
+	var shot struct{ Data string }
 	c.must(t, "Page.captureScreenshot", map[string]any{"format": "png", "captureBeyondViewport": whole}, &shot)
 	content, err := base64.StdEncoding.DecodeString(shot.Data)
 	must.Succeed(t, err)
@@ -131,11 +129,7 @@ func (c *chromium) quiet(t *testing.T, url string) {
 		case "Log.entryAdded", "Runtime.exceptionThrown", "Runtime.consoleAPICalled":
 			t.Errorf("the browser says: %s", e.Params)
 		case "Network.requestWillBeSent":
-			var sent struct {
-				Request struct {
-					URL string `json:"url"`
-				} `json:"request"`
-			}
+			var sent struct{ Request struct{ URL string } }
 			must.Succeed(t, json.Unmarshal(e.Params, &sent))
 			if !strings.HasPrefix(sent.Request.URL, url+"/") {
 				t.Errorf("the page asked for %s", sent.Request.URL)

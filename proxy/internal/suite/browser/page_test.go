@@ -94,9 +94,7 @@ func order(id, kind string) amqp.Publishing {
 // wants fails unless the page says all of this.
 func (s seen) wants(t *testing.T, headline string, words ...string) {
 	t.Helper()
-	if s.Headline != headline {
-		t.Errorf("headline %q, want %q", s.Headline, headline)
-	}
+	must.Equal(t, "headline", headline, s.Headline)
 	must.Contain(t, s.Text, words...)
 }
 
@@ -200,9 +198,7 @@ func TestPage(t *testing.T) {
 			while (age.hidden) await new Promise(done => setTimeout(done, 50));
 			return age.textContent;
 		})()`, &said)
-		if !strings.Contains(said, "does not answer") {
-			t.Errorf("it says %q", said)
-		}
+		must.Contain(t, said, "does not answer")
 		s.browser.picture(t, "old-light", true)
 	})
 }

@@ -44,9 +44,7 @@ func (l *load) run() {
 	for first := 0; ; first += batch {
 		publishings, names := orders(first, batch)
 		for !l.publish(&client, publishings) {
-			select {
-			case <-time.After(100 * time.Millisecond): // nodes are down: not in a tight loop
-			case <-l.test.Ctx.Done():
+			if testkit.Sleep(l.test.Ctx, 100*time.Millisecond); l.test.Ctx.Err() != nil { // nodes are down: not in a tight loop
 				return
 			}
 		}

@@ -1,16 +1,17 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
 	"testing"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // clusterTest is one test's part of the cluster: a queue with its dead letters, a service, and a replica under load.
@@ -77,11 +78,7 @@ func onNode(node *testkit.Broker, do func(*testkit.Client) error) error {
 	if err != nil {
 		return err
 	}
-	if err := do(client); err != nil {
-		_ = client.Close()
-		return err
-	}
-	return client.Close()
+	return errors.Join(do(client), client.Close())
 }
 
 // running is a node to ask.

@@ -41,8 +41,6 @@ func (u *tutorial) tryPublishers(t *testing.T) {
 		if charges := strings.Count(u.screens(t), "ordered with "+p.client); charges != 1 {
 			t.Fatalf("%s: the order was charged %d times, want once", p.client, charges)
 		}
-		if err := broker.Delete("orders"); err != nil { // the clients' defaults differ
-			t.Fatal(err)
-		}
+		must.Succeed(t, broker.Delete("orders")) // the clients' defaults differ
 	}
 }

@@ -73,9 +73,7 @@ func (s *manualSetup) define(t *testing.T) {
 	must.Succeed(t, err)
 	defer os.Remove(file.Name())
 	_, writeErr := file.WriteString(definitions)
-	if err := errors.Join(writeErr, file.Chmod(0o644), file.Close()); err != nil { // the broker has a user of its own
-		t.Fatal(err)
-	}
+	must.Succeed(t, errors.Join(writeErr, file.Chmod(0o644), file.Close())) // the broker has a user of its own
 	if _, err := s.broker.Ctl(t.Context(), "import_definitions", file.Name()); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestInboxKeys(t *testing.T) {
 	for _, l := range languages {
 		t.Run(l.name, func(t *testing.T) {
 			createDatabase(t, postgres, l.name)
-			inbox := inbox{t, startService(t, l, l.name, postgres, l.name), postgres, l.name}
+			inbox := inbox{startService(t, l, l.name, postgres, l.name), postgres, l.name}
 			t.Run("again", inbox.again)
 			t.Run("other-queue", inbox.otherQueue)
 			t.Run("at-once", inbox.atOnce)
@@ -33,7 +33,6 @@ func TestInboxKeys(t *testing.T) {
 
 // inbox is a service to which tests speak as a sidecar would.
 type inbox struct {
-	t        *testing.T
 	service  *service
 	postgres *testkit.Postgres
 	database string

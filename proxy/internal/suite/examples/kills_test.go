@@ -146,14 +146,9 @@ func (s *stage) underKills(do func() error) {
 	over := make(chan struct{})
 	var lanes sync.WaitGroup
 	var mu sync.Mutex
-	var problems []error
+	problems := make([]error, 2)
 	for i, kinds := range [][]kind{s.processes(), s.servers()} {
-		lanes.Go(func() {
-			err := s.follow(kinds, rand.New(rand.NewPCG(seed, uint64(i))), over, &mu)
-			mu.Lock()
-			defer mu.Unlock()
-			problems = append(problems, err)
-		})
+		lanes.Go(func() { problems[i] = s.follow(kinds, rand.New(rand.NewPCG(seed, uint64(i))), over, &mu) })
 	}
 	err := do()
 	close(over)

@@ -22,9 +22,7 @@ func TestClockJumps(t *testing.T) {
 		must.Succeed(t, err)
 		line, err := p.Logs.Wait(t.Context(), func(testkit.LogLine) bool { return true })
 		must.Succeed(t, err)
-		if err := p.Close(); err != nil {
-			t.Error(err)
-		}
+		must.Succeed(t, p.Close())
 		text, _ := line.Fields["time"].(string)
 		at, err := time.Parse(time.RFC3339Nano, text)
 		if wrong := time.Until(at).Round(time.Minute); err != nil || wrong != time.Duration(seconds)*time.Second {

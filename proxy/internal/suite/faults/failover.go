@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -51,8 +50,8 @@ func startReplicaOf(ctx context.Context, addr string) (*testkit.Redis, error) {
 		return nil, err
 	}
 	for {
-		text, err := ask(r.Addr, "INFO replication", "master_link_status")
-		if err == nil && strings.HasSuffix(text, ":up") {
+		text, err := r.Ask("INFO replication")
+		if err == nil && strings.Contains(text, "master_link_status:up") {
 			return r, nil
 		}
 		if ctx.Err() != nil {
@@ -72,7 +71,7 @@ func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 	if err := p.master.Kill(); err != nil {
 		return err
 	}
-	if _, err := ask(p.replica.Addr, "REPLICAOF NO ONE", "+OK"); err != nil {
+	if _, err := p.replica.Ask("REPLICAOF NO ONE"); err != nil {
 		return err
 	}
 	for _, r := range s.replicas {
@@ -101,26 +100,4 @@ func (p *pair) close() error {
 		err = errors.Join(err, p.between.Close())
 	}
 	return err
-}
-
-// ask sends a command to a store and returns the line of its answer that begins so.
-func ask(addr, command, begin string) (string, error) {
-	c, err := net.DialTimeout("tcp", addr, time.Second)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = c.Close() }()
-	if err := c.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
-		return "", err
-	}
-	if _, err := c.Write([]byte(command + "\r\n")); err != nil {
-		return "", err
-	}
-	lines := bufio.NewScanner(c)
-	for lines.Scan() {
-		if strings.HasPrefix(lines.Text(), begin) {
-			return lines.Text(), nil
-		}
-	}
-	return "", errors.Join(fmt.Errorf("ask %s %q: no %s", addr, command, begin), lines.Err())
 }

@@ -19,20 +19,12 @@ func TestFailOver(t *testing.T) {
 			defer cancel()
 			p, err := newPair(ctx)
 			must.Succeed(t, err)
-			defer func() {
-				if err := p.close(); err != nil {
-					t.Error(err)
-				}
-			}()
+			defer func() { must.Succeed(t, p.close()) }()
 			servers := shared
 			servers.Redis = p.master
 			s, err := newStage(&servers, programs{binary: shared.Binary.Path, settings: map[string]string{"DEDUP_WAIT_REPLICAS": fmt.Sprint(waits)}}, 3, t.Logf)
 			must.Succeed(t, err)
-			defer func() {
-				if err := s.close(); err != nil {
-					t.Error(err)
-				}
-			}()
+			defer func() { must.Succeed(t, s.close()) }()
 			s.log = newStoreLog(p.replica)
 			h, err := s.round(uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix()))), 20*time.Second, p.lanes())
 			must.Succeed(t, err)

@@ -57,11 +57,7 @@ func newTestStage(t *testing.T, run programs, replicas int) *stage {
 	t.Helper()
 	s, err := newStage(&shared, run, replicas, t.Logf)
 	must.Succeed(t, err)
-	t.Cleanup(func() {
-		if err := s.close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { must.Succeed(t, s.close()) })
 	return s
 }
 

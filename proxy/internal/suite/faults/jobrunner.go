@@ -87,10 +87,7 @@ func (r *jobRunner) work(ctx context.Context, j *job, plan jobPlan) bool {
 
 // sleep returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	testkit.Sleep(ctx, d)
 	return ctx.Err() == nil
 }
 

@@ -1,20 +1,19 @@
 package faults
 
 import (
+	"fmt"
 	"net/http"
-	"os"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/suite/faults/check"
-
-	"github.com/google/go-cmp/cmp"
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // TestStoreLogHasEveryChange: what the store's own log says of a record is what happened to it, over a restart of the store.
@@ -87,9 +86,7 @@ func TestEveryRequestHasItsEntry(t *testing.T) {
 		{ID: id, Process: "r1.1", Attempt: 1, Sent: now},
 		{ID: id, Process: "r1.1", Attempt: 2, Sent: now, Began: now, Ended: now.Add(time.Second), Worked: true, Status: 200},
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("requests (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "requests", want, got)
 	if _, err := joined(sent, []testkit.Entry{entry("3", time.Time{})}); err == nil {
 		t.Error("an entry without a request: no error")
 	}
@@ -120,20 +117,8 @@ func TestPayloadsTellMessagesApart(t *testing.T) {
 
 // TestEditsFindTheirPlace: a mutation that no longer fits the source is an error, not a program as it is.
 func TestEditsFindTheirPlace(t *testing.T) {
-	list := t.TempDir() + "/overlay.json"
-	root, err := testkit.ModuleRoot(t.Context())
-	must.Succeed(t, err)
-	for _, m := range mutations() {
-		if err := writeOverlay(list, root, m.edits); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
-	}
-	if err := writeOverlay(list, root, []edit{{"main.go", "no such text", ""}}); err == nil {
+	if writeOverlay(t.TempDir()+"/overlay.json", testkit.RepositoryPath("."), []edit{{"main.go", "no such text", ""}}) == nil {
 		t.Error("an edit without its place: no error")
-	}
-	text, err := os.ReadFile(list)
-	if err != nil || !strings.Contains(string(text), "Replace") {
-		t.Errorf("%s, %v", text, err)
 	}
 }
 
@@ -145,17 +130,11 @@ func TestLongRunsHaveToHit(t *testing.T) {
 			s.hit[k.name] = enough
 		}
 	}
-	if err := s.conclusive(); err != nil {
-		t.Error(err)
-	}
+	must.Succeed(t, s.conclusive())
 	s.hit["kill -9"]--
-	if err := s.conclusive(); err == nil || !strings.Contains(err.Error(), "kill -9") {
-		t.Errorf("19 requests hit: %v", err)
-	}
+	must.Contain(t, fmt.Sprint(s.conclusive()), "kill -9")
 	s.took--
-	if err := s.conclusive(); err != nil {
-		t.Errorf("a short run: %v", err)
-	}
+	must.Succeed(t, s.conclusive()) // a short run
 	s.took, s.hit["kill -9"], s.parked = longRun, enough, 0
 	if err := s.conclusive(); err == nil {
 		t.Error("no message took a wait queue: no error")

@@ -55,7 +55,7 @@ func (s *summary) text() string {
 	}
 	fmt.Fprintf(&b, "%9.0f  moved to a wait queue by the process that lived throughout\n", s.parked)
 	fmt.Fprintf(&b, "\n%9s  %9s  %s\n", "faults", "requests", "kind")
-	for _, kind := range slices.SortedFunc(maps.Keys(s.faults), func(a, b string) int { return cmp.Compare(a, b) }) {
+	for _, kind := range slices.Sorted(maps.Keys(s.faults)) {
 		fmt.Fprintf(&b, "%9d  %9d  %s\n", s.faults[kind], s.hit[kind], kind)
 	}
 	return b.String()
@@ -159,11 +159,9 @@ func story(b *strings.Builder, h *check.History, id check.ID) {
 			tell(w.At, "record: %s, attempts %d, unknown %t, token %.8s", w.State, w.Attempts, w.Unknown, w.Token)
 		}
 	}
+	byTime := func(a, b event) int { return a.at.Compare(b.at) }
 	if len(events) > 0 {
-		from, to := events[0].at, events[0].at
-		for _, e := range events {
-			from, to = minTime(from, e.at), maxTime(to, e.at)
-		}
+		from, to := slices.MinFunc(events, byTime).at, slices.MaxFunc(events, byTime).at
 		for _, f := range h.Faults {
 			if f.Span.From.Before(to) && f.Span.To.After(from) {
 				tell(f.Span.From, "fault begins: %s %s", f.Kind, f.Process)
@@ -171,7 +169,7 @@ func story(b *strings.Builder, h *check.History, id check.ID) {
 			}
 		}
 	}
-	slices.SortStableFunc(events, func(a, b event) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(events, byTime)
 	for _, e := range events {
 		fmt.Fprintf(b, "    %s %s\n", e.at.Format("15:04:05.000"), e.text)
 	}
@@ -180,18 +178,4 @@ func story(b *strings.Builder, h *check.History, id check.ID) {
 			fmt.Fprintf(b, "    letter: %s after %d attempts\n", l.Reason, l.Attempts)
 		}
 	}
-}
-
-func minTime(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
-func maxTime(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -1,9 +1,11 @@
 package faults
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/suite/faults/check"
 )
 
@@ -13,15 +15,11 @@ func TestVerdictNamesTheFirstViolationOfEachRule(t *testing.T) {
 		sum.add(seed, &check.History{}, check.Report{Violations: violations}, time.Minute, 0)
 	}
 	add(7)
-	if err := sum.verdict(); err != nil {
-		t.Errorf("the verdict without a violation is %q", err)
-	}
+	must.Succeed(t, sum.verdict())
 	id := check.ID{Queue: "retry", Value: "a"}
 	add(8, check.Violation{Rule: check.Lost, ID: id, Text: "first"}, check.Violation{Rule: check.Lost, ID: id, Text: "second"})
 	add(9, check.Violation{Rule: check.AtOnce, ID: id, Text: "third"})
 	add(10)
 	const want = "FAULTS_SEED=9: at once: retry a: third\nFAULTS_SEED=8: lost: retry a: first"
-	if err := sum.verdict(); err == nil || err.Error() != want {
-		t.Errorf("the verdict is %q, want %q", err, want)
-	}
+	must.Equal(t, "verdict", want, fmt.Sprint(sum.verdict()))
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestContainerIsConfined looks at the sidecar's process from outside: what the image and the security context come to.
@@ -29,11 +31,8 @@ func TestContainerIsConfined(t *testing.T) {
 		found++
 		status, err := os.ReadFile(filepath.Join(process, "status"))
 		s.Must(err)
-		for _, want := range []string{"Uid:\t65532\t65532\t65532\t65532", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2"} {
-			if !strings.Contains(string(status), want+"\n") {
-				t.Errorf("the process has no %q:\n%s", want, status)
-			}
-		}
+		must.Contain(t, string(status), "Uid:\t65532\t65532\t65532\t65532\n",
+			"CapEff:\t0000000000000000\n", "CapBnd:\t0000000000000000\n", "NoNewPrivs:\t1\n", "Seccomp:\t2\n")
 		mounts, err := os.ReadFile(filepath.Join(process, "mountinfo"))
 		s.Must(err)
 		root := ""
@@ -46,7 +45,5 @@ func TestContainerIsConfined(t *testing.T) {
 			t.Errorf("the root is mounted %q, want read-only", root)
 		}
 	}
-	if found != 1 {
-		t.Errorf("found %d processes of rabbitonce, want 1", found)
-	}
+	must.Equal(t, "processes of rabbitonce", 1, found)
 }

@@ -21,8 +21,7 @@ func TestJob(t *testing.T) {
 				s.Must(s.client.PublishTo(s.Ctx, s.name, order(i)))
 			}
 			s.install(values)
-			_, err := run(s.Ctx, "", "kubectl", "wait", "--for", "condition=Complete", "job", "--all", "--namespace", s.name, "--timeout", "2m")
-			s.Must(err)
+			s.kubectl("wait", "--for", "condition=Complete", "job", "--all", "--timeout", "2m")
 			entries := s.service.Journal.Entries()
 			for _, e := range entries {
 				if e.Status != 200 || e.Attempt != "1" {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,12 +96,7 @@ type (
 )
 
 func (p pod) ready() bool {
-	for _, condition := range p.Status.Conditions {
-		if condition.Type == "Ready" {
-			return condition.Status == "True"
-		}
-	}
-	return false
+	return slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"Ready", "True"})
 }
 
 // restarts are those of each container.
@@ -122,11 +118,5 @@ func pods(ctx context.Context, namespace string) ([]pod, error) {
 	if err := json.Unmarshal([]byte(text), &list); err != nil {
 		return nil, err
 	}
-	var living []pod
-	for _, p := range list.Items {
-		if p.Metadata.DeletionTimestamp == "" {
-			living = append(living, p)
-		}
-	}
-	return living, nil
+	return slices.DeleteFunc(list.Items, func(p pod) bool { return p.Metadata.DeletionTimestamp != "" }), nil
 }

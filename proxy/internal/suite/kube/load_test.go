@@ -73,13 +73,7 @@ func (l *load) finish() {
 		}
 		return nil
 	})
-	s.Eventually("the queue is empty", func() error {
-		ready, unacknowledged, err := shared.Broker.QueueCounts(s.Ctx, s.name)
-		if err == nil && ready+unacknowledged > 0 {
-			err = fmt.Errorf("%d ready, %d unacknowledged", ready, unacknowledged)
-		}
-		return err
-	})
+	s.awaitMessages(s.name, 0)
 	if letters, _, err := s.client.Depth(s.name + ".dead"); err != nil || letters > 0 {
 		s.Errorf("%d dead letters, %v", letters, err)
 	}

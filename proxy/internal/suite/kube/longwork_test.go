@@ -37,8 +37,7 @@ func TestDrainWaitsForJob(t *testing.T) {
 
 			logs := s.follow(victim)
 			deleted := time.Now()
-			_, err := run(s.Ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name, "--wait=false")
-			s.Must(err)
+			s.kubectl("delete", "pod", victim, "--wait=false")
 			s.pods(1)
 			time.Sleep(time.Until(deleted.Add(2 * shortGrace))) // nothing may happen in this time
 			if len(s.heard("stopping")) > 0 {

@@ -109,8 +109,7 @@ spec:
           %s
 `, way.Addr, confined))
 	l := s.startLoad()
-	_, err = run(s.Ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
-	s.Must(err)
+	s.kubectl("rollout", "restart", "deployment")
 	s.rolledOut()
 	l.finish()
 	l.eachOnce()
@@ -123,9 +122,8 @@ func policyStand(t *testing.T) *namespaceTest {
 	// It stays for later tests: with client-side fields on it, the dry run in TestServerTakesEverythingRendered would meet a conflict.
 	_, err := run(s.Ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
 	s.Must(err)
-	_, err = run(s.Ctx, "", "kubectl", "create", "configmap", "rabbitonce", "--namespace", s.name, "--from-literal", "image=localhost/rabbitonce:dev",
+	s.kubectl("create", "configmap", "rabbitonce", "--from-literal", "image=localhost/rabbitonce:dev",
 		"--from-literal", "queues="+s.name, "--from-literal", "path=/orders", "--from-literal", "secret=orders-messaging")
-	s.Must(err)
 	probe := "{apiVersion: v1, kind: Pod, metadata: {name: probe, labels: {rabbitonce/inject: 'true'}}, spec: {containers: [{name: service, image: i, " + confined + "}]}}"
 	s.Eventually("the policy is in force", func() error { // the server reads it some moments later
 		text, err := run(s.Ctx, probe, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"context"
 	"io"
 	"net"
 	"sync"
@@ -14,9 +15,7 @@ type relay struct {
 	target   string
 	running  sync.WaitGroup
 
-	mu     sync.Mutex
-	open   map[net.Conn]bool
-	closed bool
+	stop context.CancelFunc // closes all connections
 }
 
 func startRelay(target string) (*relay, error) {
@@ -24,71 +23,43 @@ func startRelay(target string) (*relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &relay{Addr: listener.Addr().String(), listener: listener, target: target, open: map[net.Conn]bool{}}
-	r.running.Go(r.accept)
+	ctx, stop := context.WithCancel(context.Background())
+	r := &relay{Addr: listener.Addr().String(), listener: listener, target: target, stop: stop}
+	r.running.Go(func() { r.accept(ctx) })
 	return r, nil
 }
 
-func (r *relay) accept() {
+func (r *relay) accept(ctx context.Context) {
 	for {
 		client, err := r.listener.Accept()
 		if err != nil {
 			return
 		}
-		r.running.Go(func() { r.forward(client) })
+		r.running.Go(func() { r.forward(ctx, client) })
 	}
 }
 
 // forward ends when either side does: a server that is down looks to the pods like one that hangs up.
-func (r *relay) forward(client net.Conn) {
+func (r *relay) forward(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	server, err := net.Dial("tcp", r.target)
 	if err != nil {
 		return
 	}
-	defer server.Close()
-	if !r.hold(client, server) {
-		return
-	}
-	defer r.release(client, server)
-	ended := make(chan struct{}, 2)
+	hangUp := func() { _, _ = client.Close(), server.Close() }
+	defer context.AfterFunc(ctx, hangUp)()
 	pass := func(to, from net.Conn) {
 		_, _ = io.Copy(to, from)
-		ended <- struct{}{}
+		hangUp()
 	}
-	go pass(server, client)
-	go pass(client, server)
-	<-ended
-	_, _ = client.Close(), server.Close()
-	<-ended
-}
-
-func (r *relay) hold(connections ...net.Conn) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, c := range connections {
-		r.open[c] = true
-	}
-	return !r.closed
-}
-
-func (r *relay) release(connections ...net.Conn) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, c := range connections {
-		delete(r.open, c)
-	}
+	r.running.Go(func() { pass(server, client) })
+	pass(client, server)
 }
 
 // Close ends all connections and waits for it.
 func (r *relay) Close() error {
 	err := r.listener.Close()
-	r.mu.Lock()
-	r.closed = true
-	for c := range r.open {
-		_ = c.Close()
-	}
-	r.mu.Unlock()
+	r.stop()
 	r.running.Wait()
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -85,13 +86,18 @@ func (s *namespaceTest) apply(manifest string) {
 	}
 }
 
+// kubectl runs a command in the test's namespace and returns its output.
+func (s *namespaceTest) kubectl(args ...string) string {
+	s.Helper()
+	out, err := run(s.Ctx, "", "kubectl", append(args, "--namespace", s.name)...)
+	s.Must(err)
+	return out
+}
+
 func (s *namespaceTest) rolledOut() {
 	s.Helper()
-	names, err := run(s.Ctx, "", "kubectl", "get", "deployments", "--namespace", s.name, "--output", "name")
-	s.Must(err)
-	for _, name := range strings.Fields(names) {
-		_, err := run(s.Ctx, "", "kubectl", "rollout", "status", name, "--namespace", s.name, "--timeout", "2m")
-		s.Must(err)
+	for _, name := range strings.Fields(s.kubectl("get", "deployments", "--output", "name")) {
+		s.kubectl("rollout", "status", name, "--timeout", "2m")
 	}
 }
 
@@ -109,13 +115,7 @@ func (s *namespaceTest) hear(_ http.ResponseWriter, r *http.Request) {
 func (s *namespaceTest) heard(what string) []event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var of []event
-	for _, e := range s.events {
-		if e.what == what {
-			of = append(of, e)
-		}
-	}
-	return of
+	return slices.DeleteFunc(slices.Clone(s.events), func(e event) bool { return e.what != what })
 }
 
 // pods waits until there are n that are ready, and no others.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -24,8 +25,7 @@ func TestRollingRestart(t *testing.T) {
 			before := s.pods(2)
 			l := s.startLoad()
 			for range 2 {
-				_, err := run(s.Ctx, "", "kubectl", "rollout", "restart", "deployment", "--namespace", s.name)
-				s.Must(err)
+				s.kubectl("rollout", "restart", "deployment")
 				s.rolledOut()
 				s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
 			}
@@ -51,8 +51,7 @@ func TestPodsAreDeleted(t *testing.T) {
 	s.install("")
 	l := s.startLoad()
 	for range 4 {
-		_, err := run(s.Ctx, "", "kubectl", "delete", "pod", s.pods(2)[0].Metadata.Name, "--namespace", s.name, "--wait=false")
-		s.Must(err)
+		s.kubectl("delete", "pod", s.pods(2)[0].Metadata.Name, "--wait=false")
 		s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
 	}
 	s.pods(2)
@@ -76,8 +75,7 @@ func TestTimeline(t *testing.T) {
 
 	logs := s.follow(victim)
 	deleted := time.Now()
-	_, err := run(s.Ctx, "", "kubectl", "delete", "pod", victim, "--namespace", s.name)
-	s.Must(err)
+	s.kubectl("delete", "pod", victim)
 	gone := time.Now()
 	lines := logs()
 
@@ -113,9 +111,7 @@ func TestTimeline(t *testing.T) {
 		"the pod is deleted", "rabbitonce: GET /drain has come, nothing more is consumed", "rabbitonce: the last request has ended, the hook is answered",
 		"service: SIGTERM", "service: ends", "rabbitonce: SIGTERM", "rabbitonce: ends", "the pod is gone",
 	}
-	if !slices.Equal(order, want) {
-		t.Errorf("the order is %q, want %q", order, want)
-	}
+	must.Equal(t, "order", want, order)
 	for _, e := range s.service.Journal.Entries() {
 		if e.Header.Get("Pod") == victim && (e.Status != 200 || e.Unknown) {
 			t.Errorf("a request of the deleted pod was cut off: %+v", e)

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"testing"
 	"time"
-
-	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // TestServiceCrashes ends the service's process under load, three times, without a drain. The kubelet restarts that container, and rabbitonce
@@ -75,10 +73,7 @@ func TestBrokerIsDown(t *testing.T) {
 		}
 	}
 	s.Must(shared.Broker.Start(s.Ctx))
-	client, err := testkit.Dial(shared.Broker.URL)
-	s.Must(err)
-	s.client = client
-	t.Cleanup(func() { _ = client.Close() })
+	s.client = s.Dial(shared.Broker.URL)
 	again := &load{test: s, ended: make(chan error, 1), n: l.n}
 	go func() { again.ended <- again.run() }()
 	s.Must(s.service.Journal.WaitAnswered(s.Ctx, l.n+lead))
@@ -100,9 +95,6 @@ func TestStartsBeforeTheBroker(t *testing.T) {
 	s.install("replicas: 1")
 	s.pods(1)
 	s.Must(shared.Broker.Start(s.Ctx))
-	client, err := testkit.Dial(shared.Broker.URL)
-	s.Must(err)
-	s.client = client
-	t.Cleanup(func() { _ = client.Close() })
+	s.client = s.Dial(shared.Broker.URL)
 	s.startLoad().finish()
 }

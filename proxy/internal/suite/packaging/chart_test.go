@@ -10,8 +10,6 @@ import (
 
 	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // libraryValues are those of the library chart that repeat something written elsewhere.
@@ -75,23 +73,15 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 		if !strings.HasSuffix(sidecar.Image, ":"+values.Image.Tag) {
 			t.Errorf("%s: the image is %s, the library's tag %s", file, sidecar.Image, values.Image.Tag)
 		}
-		if diff := cmp.Diff(values.Resources, sidecar.Resources); diff != "" {
-			t.Errorf("%s: resources (-library +got):\n%s", file, diff)
-		}
+		must.Equal(t, file+": resources", values.Resources, sidecar.Resources)
 		if startup := values.Probes["startup"]; sidecar.StartupProbe.PeriodSeconds != startup.PeriodSeconds || sidecar.StartupProbe.FailureThreshold != startup.FailureThreshold {
 			t.Errorf("%s: the startup probe is %+v, the library's %+v", file, sidecar.StartupProbe, startup)
 		}
 		limit, _ := strconv.Atoi(strings.TrimSuffix(sidecar.Resources.Limits["memory"], "Mi"))
-		if got, want := sidecar.env(t)["GOMEMLIMIT"].Value, strconv.Itoa(limit*9/10)+"MiB"; got != want {
-			t.Errorf("%s: GOMEMLIMIT is %q, want %s", file, got, want)
-		}
+		must.Equal(t, file+": GOMEMLIMIT", strconv.Itoa(limit*9/10)+"MiB", sidecar.env(t)["GOMEMLIMIT"].Value)
 		grace := values.ForwardTimeoutSeconds + 5
-		if got := sidecar.env(t)["SHUTDOWN_GRACE"].Value; got != strconv.Itoa(grace)+"s" {
-			t.Errorf("%s: SHUTDOWN_GRACE is %s, the library's %ds", file, got, grace)
-		}
-		if want := grace + values.ServiceStopSeconds + 5; pod.TerminationGracePeriodSeconds != want {
-			t.Errorf("%s: the grace period is %d, the library's %d", file, pod.TerminationGracePeriodSeconds, want)
-		}
+		must.Equal(t, file+": SHUTDOWN_GRACE", strconv.Itoa(grace)+"s", sidecar.env(t)["SHUTDOWN_GRACE"].Value)
+		must.Equal(t, file+": grace period", grace+values.ServiceStopSeconds+5, pod.TerminationGracePeriodSeconds)
 	}
 }
 
@@ -113,9 +103,7 @@ func TestTemplatesRepeatTheBlocksOfTheValues(t *testing.T) {
 		})
 		_, blocks, _ := strings.Cut(doctest.Read(t, chart+"/templates/_defaults.tpl"), `Blocks" -}}`)
 		blocks, _, _ = strings.Cut(blocks, "{{- end")
-		if diff := cmp.Diff(want, decodeYAML[map[string]any](t, blocks)); diff != "" {
-			t.Errorf("%s (-values.yaml +_defaults.tpl):\n%s", chart, diff)
-		}
+		must.Equal(t, chart+": values.yaml in _defaults.tpl", want, decodeYAML[map[string]any](t, blocks))
 	}
 }
 

@@ -66,16 +66,11 @@ type (
 
 // definitions is the part of the broker's definitions that the test compares.
 type definitions struct {
-	Users []struct {
-		Name     string `json:"name"`
-		Password string `json:"password"`
-	} `json:"users"`
-	Queues []queueDefinition `json:"queues"`
+	Users  []struct{ Name, Password string }
+	Queues []queueDefinition
 }
 
-type queueDefinition struct {
-	Name string `json:"name"`
-}
+type queueDefinition struct{ Name string }
 
 func readCompose(t *testing.T) composeFile {
 	t.Helper()
@@ -163,9 +158,7 @@ func TestComposeReferencesResolve(t *testing.T) {
 func TestComposeExampleFilesAgree(t *testing.T) {
 	compose := readCompose(t)
 	var broker definitions
-	if err := json.Unmarshal([]byte(doctest.Read(t, compose.Configs["definitions"].File)), &broker); err != nil {
-		t.Fatalf("decode definitions: %v", err)
-	}
+	must.Succeed(t, json.Unmarshal([]byte(doctest.Read(t, compose.Configs["definitions"].File)), &broker))
 	brokerURL := parseSecretURL(t, compose, "rabbitmq_url")
 	password, _ := brokerURL.User.Password()
 	if len(broker.Users) != 1 || brokerURL.User.Username() != broker.Users[0].Name || password != broker.Users[0].Password {
@@ -206,8 +199,6 @@ func checkSource(t *testing.T, service string, sources map[string]composeSource,
 func parseSecretURL(t *testing.T, compose composeFile, secret string) *url.URL {
 	t.Helper()
 	parsed, err := url.Parse(strings.TrimSpace(doctest.Read(t, compose.Secrets[secret].File)))
-	if err != nil {
-		t.Fatalf("parse secret %s: %v", secret, err)
-	}
+	must.Succeed(t, err)
 	return parsed
 }

@@ -45,25 +45,18 @@ func finalStage(t *testing.T) map[string][]string {
 
 func TestImageHoldsOnlyTheBinary(t *testing.T) {
 	stage := finalStage(t)
-	if got := stage["FROM"]; len(got) != 1 || got[0] != "scratch" {
-		t.Errorf("final stage is from %v, want scratch", got)
-	}
+	must.Equal(t, "FROM of the final stage", []string{"scratch"}, stage["FROM"])
 	if len(stage["RUN"]) != 0 || len(stage["ADD"]) != 0 || len(stage["ENV"]) != 0 {
 		t.Error("final stage runs or adds something")
 	}
-	wantInstruction(t, stage, "ENTRYPOINT", `["/rabbitonce"]`)
+	must.Equal(t, "ENTRYPOINT", []string{`["/rabbitonce"]`}, stage["ENTRYPOINT"])
 	if got := stage["CMD"]; len(got) != 0 {
 		t.Errorf("CMD is %v: the command without an argument runs the proxy", got)
 	}
 	if check := strings.Join(stage["HEALTHCHECK"], ""); !strings.HasSuffix(check, `CMD ["/rabbitonce", "healthcheck"]`) {
 		t.Errorf("HEALTHCHECK is %q", check)
 	}
-	copied := strings.Join(stage["COPY"], "\n")
-	for _, path := range []string{"/etc/ssl/certs/ca-certificates.crt", "/rabbitonce"} {
-		if !strings.Contains(copied+"\n", " "+path+"\n") {
-			t.Errorf("nothing is copied to %s", path)
-		}
-	}
+	must.Contain(t, strings.Join(stage["COPY"], "\n")+"\n", " /etc/ssl/certs/ca-certificates.crt\n", " /rabbitonce\n")
 }
 
 // The manifests name no user, and the kubelet can verify runAsNonRoot only for a numeric one.
@@ -79,12 +72,5 @@ func TestImageHasANumericUser(t *testing.T) {
 
 func TestImageExposesTheHealthPort(t *testing.T) {
 	_, port, _ := strings.Cut(documentedSettings()["HEALTH_ADDR"], ":")
-	wantInstruction(t, finalStage(t), "EXPOSE", port)
-}
-
-func wantInstruction(t *testing.T, stage map[string][]string, name, args string) {
-	t.Helper()
-	if got := stage[name]; len(got) != 1 || got[0] != args {
-		t.Errorf("%s is %q, want %q", name, got, args)
-	}
+	must.Equal(t, "EXPOSE", []string{port}, finalStage(t)["EXPOSE"])
 }

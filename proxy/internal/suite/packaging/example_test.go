@@ -3,10 +3,12 @@ package packaging
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestDeploymentExample(t *testing.T) {
@@ -27,26 +29,13 @@ func TestDeploymentExample(t *testing.T) {
 	if len(sidecar.EnvFrom) != 1 || sidecar.EnvFrom[0]["secretRef"] == nil {
 		t.Errorf("the URLs come from %v, want one Secret", sidecar.EnvFrom)
 	}
-	if port := ":" + strconv.Itoa(sidecar.Ports[0].ContainerPort); port != documented["HEALTH_ADDR"] {
-		t.Errorf("health port is %s, the default is %s", port, documented["HEALTH_ADDR"])
+	must.Equal(t, "health port", documented["HEALTH_ADDR"], ":"+strconv.Itoa(sidecar.Ports[0].ContainerPort))
+	service := decoded.Spec.Template.Spec.Containers[0]
+	forward, err := url.Parse(variables["FORWARD_URL"].Value)
+	must.Succeed(t, err)
+	if !slices.ContainsFunc(service.Ports, func(p containerPort) bool { return strconv.Itoa(p.ContainerPort) == forward.Port() }) {
+		t.Errorf("FORWARD_URL is %s, the service listens on %v", forward, service.Ports)
 	}
-	checkForwardPort(t, variables["FORWARD_URL"].Value, decoded.Spec.Template.Spec.Containers[0].Ports)
-	if hook := fmt.Sprint(decoded.Spec.Template.Spec.Containers[0].Lifecycle); hook != "map[preStop:map[httpGet:map[path:/drain port:8085]]]" || variables["HEALTH_DRAIN"].Value != "true" {
-		t.Errorf("the hook is %s, with HEALTH_DRAIN %q", hook, variables["HEALTH_DRAIN"].Value)
-	}
-}
-
-// checkForwardPort fails the test when the sidecar forwards to a port that the service does not have.
-func checkForwardPort(t *testing.T, forwardURL string, ports []containerPort) {
-	t.Helper()
-	parsed, err := url.Parse(forwardURL)
-	if err != nil {
-		t.Fatalf("parse FORWARD_URL: %v", err)
-	}
-	for _, port := range ports {
-		if parsed.Port() == strconv.Itoa(port.ContainerPort) {
-			return
-		}
-	}
-	t.Errorf("FORWARD_URL is %s, the service listens on %v", forwardURL, ports)
+	must.Equal(t, "hook", "map[preStop:map[httpGet:map[path:/drain port:8085]]]", fmt.Sprint(service.Lifecycle))
+	must.Equal(t, "HEALTH_DRAIN", "true", variables["HEALTH_DRAIN"].Value)
 }

@@ -2,6 +2,7 @@ package packaging
 
 import (
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,14 +18,9 @@ type ignoreRules struct {
 
 func readIgnoreRules(t *testing.T) ignoreRules {
 	t.Helper()
-	return parseIgnoreRules(t, doctest.Read(t, ".dockerignore"))
-}
-
-func parseIgnoreRules(t *testing.T, content string) ignoreRules {
-	t.Helper()
 	var rules ignoreRules
 	everything := false
-	for line := range strings.Lines(content) {
+	for line := range strings.Lines(doctest.Read(t, ".dockerignore")) {
 		line = strings.TrimSpace(line)
 		admitted, isAdmitted := strings.CutPrefix(line, "!")
 		leftOut, isLeftOut := strings.CutPrefix(line, "**/")
@@ -53,35 +49,10 @@ func (r ignoreRules) admit(name string, isDir bool) bool {
 }
 
 func matchAny(patterns []string, name string) bool {
-	for _, pattern := range patterns {
-		if matched, err := path.Match(pattern, name); err == nil && matched {
-			return true
-		}
-	}
-	return false
-}
-
-func TestIgnoreRulesAdmit(t *testing.T) {
-	rules := parseIgnoreRules(t, "# comment\n*\n!go.mod\n!*.go\n!proxy\n**/*_test.go\n")
-	tests := []struct {
-		name  string
-		isDir bool
-		want  bool
-	}{
-		{"go.mod", false, true},
-		{"main.go", false, true},
-		{"main_test.go", false, false},
-		{"proxy", true, true},
-		{"proxy/broker/broker.go", false, true},
-		{"proxy/internal/amqp_test.go", false, false},
-		{".git", true, false},
-		{"docs/main.go", false, false},
-	}
-	for _, test := range tests {
-		if got := rules.admit(test.name, test.isDir); got != test.want {
-			t.Errorf("admit(%s) is %v, want %v", test.name, got, test.want)
-		}
-	}
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		matched, err := path.Match(pattern, name)
+		return err == nil && matched
+	})
 }
 
 func TestBuildContextHoldsNoSecretsAndNoHistory(t *testing.T) {

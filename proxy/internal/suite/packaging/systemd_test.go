@@ -8,14 +8,13 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestUnitNeedsOnlyItsEnvironmentFile: older systemd, such as 249 of Ubuntu 22.04, drops a line with a specifier that it lacks.
 func TestUnitNeedsOnlyItsEnvironmentFile(t *testing.T) {
 	unit := doctest.Read(t, "docs/examples/systemd/rabbitonce.service")
-	if strings.Contains(unit, "%") {
-		t.Error("the unit uses a specifier")
-	}
+	must.Omit(t, unit, "%")
 	environ, warnings := config.ParseEnvFile(doctest.Read(t, "docs/examples/systemd/environment"))
 	cfg := configtest.Load(t, environ)
 	if len(warnings)+len(cfg.Warnings) > 0 {

@@ -1,9 +1,6 @@
 package services
 
-import (
-	"fmt"
-	"testing"
-)
+import "testing"
 
 // testBackend: the server in front is there and the service behind it is not. Then the front's status decides, and not
 // all say the same: 502 may mean that the service broke off, so what was sent counts as unknown; 503 says to come again.
@@ -20,7 +17,7 @@ func testBackend(t *testing.T, k kind, h *host) {
 	lost := s.batch("meanwhile", workers, nil)
 	s.publish(lost...)
 	if k.absent == "503" {
-		s.deferred()
+		s.awaitMetric("rabbitonce_waiting{queue=%q}", workers)
 		s.Must(backend.start())
 		s.finished(len(s.published))
 		s.comeAgain(lost)
@@ -33,19 +30,6 @@ func testBackend(t *testing.T, k kind, h *host) {
 	}
 	s.settled(fates)
 	s.Must(backend.start())
-}
-
-// deferred waits until messages wait for their next attempt.
-func (s *serverTest) deferred() {
-	s.Helper()
-	name := fmt.Sprintf("rabbitonce_waiting{queue=%q}", s.queue)
-	s.Eventually("messages are deferred", func() error {
-		samples, err := s.replica.Metrics(s.Ctx)
-		if err == nil && samples[name] < workers {
-			err = fmt.Errorf("%v wait", samples[name])
-		}
-		return err
-	})
 }
 
 // comeAgain wants messages that were deferred to have been done once, by a later attempt that is not flagged.

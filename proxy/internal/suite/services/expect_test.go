@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // fate is what must become of a message, in all.
@@ -48,11 +50,17 @@ func (s *serverTest) settled(others map[string]fate) {
 // finished waits until the replica counts this many messages as done.
 func (s *serverTest) finished(n int) {
 	s.Helper()
-	name := fmt.Sprintf("rabbitonce_deliveries_total{outcome=\"done\",queue=%q}", s.queue)
-	s.Eventually("messages are done", func() error {
+	s.awaitMetric(`rabbitonce_deliveries_total{outcome="done",queue=%q}`, n)
+}
+
+// awaitMetric waits until a sample is at least so much. format has a place for the queue.
+func (s *serverTest) awaitMetric(format string, least int) {
+	s.Helper()
+	name := fmt.Sprintf(format, s.queue)
+	s.Eventually(name, func() error {
 		samples, err := s.replica.Metrics(s.Ctx)
-		if err == nil && samples[name] < float64(n) {
-			err = fmt.Errorf("%v of %d", samples[name], n)
+		if err == nil && samples[name] < float64(least) {
+			err = fmt.Errorf("%v of %d", samples[name], least)
 		}
 		return err
 	})
@@ -128,9 +136,7 @@ func (s *serverTest) emptied() {
 	s.Must(s.replica.Term())
 	code, err := s.replica.Wait(s.Ctx)
 	s.Must(err)
-	if code != 0 {
-		s.Errorf("the replica ended with %d", code)
-	}
+	must.Equal(s, "exit code", 0, code)
 	s.Eventually("queue has no consumer", func() error {
 		_, consumers, err := s.client.Depth(s.queue)
 		if err == nil && consumers > 0 {

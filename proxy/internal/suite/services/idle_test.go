@@ -5,6 +5,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // testIdle: the server closes connections that were idle for as long as rabbitonce keeps them, and messages come at just
@@ -15,19 +17,7 @@ func testIdle(t *testing.T, _ kind, h *host) {
 		messages := s.batch("idle", workers, amqp.Table{"sleep": int32(20)}) // at once, so that there are as many connections
 		s.publish(messages...)
 		s.done(messages...)
-		s.quiet(pause)
+		testkit.Sleep(s.Ctx, pause) // how long nothing comes is the test's subject
 	}
 	s.settled(nil)
-}
-
-// quiet lets time pass: how long nothing comes is the test's subject.
-func (s *serverTest) quiet(length time.Duration) {
-	s.Helper()
-	timer := time.NewTimer(length)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-s.Ctx.Done():
-		s.Fatal("the test ran out of time")
-	}
 }

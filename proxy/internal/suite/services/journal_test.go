@@ -21,31 +21,8 @@ type line struct {
 	Headers map[string]string // of what was received, by their names in lower case
 }
 
-const (
-	received = "received"
-	worked   = "worked"
-)
-
 // journal is the file that all processes of one server append to.
 type journal struct{ path string }
-
-// lines returns what was written so far, in order.
-func (j journal) lines() ([]line, error) {
-	content, err := os.ReadFile(j.path)
-	if err != nil {
-		return nil, fmt.Errorf("read journal: %w", err)
-	}
-	whole := content[:bytes.LastIndexByte(content, '\n')+1]
-	var all []line
-	for text := range bytes.Lines(whole) {
-		var l line
-		if err := json.Unmarshal(text, &l); err != nil {
-			return nil, fmt.Errorf("read journal: %w: %q", err, text)
-		}
-		all = append(all, l)
-	}
-	return all, nil
-}
 
 // story is what the journal says of one key.
 type story struct {
@@ -63,16 +40,24 @@ func (s story) String() string {
 
 // stories returns the journal by key.
 func (j journal) stories() (map[string]story, error) {
-	lines, err := j.lines()
+	content, err := os.ReadFile(j.path)
+	if err != nil {
+		return nil, fmt.Errorf("read journal: %w", err)
+	}
+	whole := content[:bytes.LastIndexByte(content, '\n')+1]
 	all := map[string]story{}
-	for _, l := range lines {
+	for text := range bytes.Lines(whole) {
+		var l line
+		if err := json.Unmarshal(text, &l); err != nil {
+			return nil, fmt.Errorf("read journal: %w: %q", err, text)
+		}
 		s := all[l.Key]
-		if l.Event == received {
+		if l.Event == "received" {
 			s.requests = append(s.requests, l)
 		} else {
 			s.works = append(s.works, l)
 		}
 		all[l.Key] = s
 	}
-	return all, err
+	return all, nil
 }

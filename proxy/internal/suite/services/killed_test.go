@@ -1,11 +1,12 @@
 package services
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // testKilled: processes are killed in the middle of requests, before their work and after it. Only those requests are sent again, and
@@ -76,24 +77,11 @@ func (s *serverTest) publishVictim(k kind, when string) message {
 			s.Fatalf("%s killed nobody", victim.id)
 		}
 	case k.crowded: // the process that distributes connections must notice the kill first
-		s.unknown(s.victims)
-		s.quiet(300 * time.Millisecond)
+		s.awaitMetric(`rabbitonce_request_seconds_count{outcome="unknown",queue=%q}`, s.victims)
+		testkit.Sleep(s.Ctx, 300*time.Millisecond)
 	}
 	s.publish(s.batch("bystander", 4, nil)...)
 	return victim
-}
-
-// unknown waits until so many requests have ended unknown.
-func (s *serverTest) unknown(n int) {
-	s.Helper()
-	name := fmt.Sprintf("rabbitonce_request_seconds_count{outcome=\"unknown\",queue=%q}", s.queue)
-	s.Eventually("requests are cut off", func() error {
-		samples, err := s.replica.Metrics(s.Ctx)
-		if err == nil && samples[name] < float64(n) {
-			err = fmt.Errorf("%v of %d", samples[name], n)
-		}
-		return err
-	})
 }
 
 // broken are the statuses that dead letters may have after a process was killed.

@@ -3,12 +3,14 @@ package services
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // testNames: front servers drop headers whose names have underscores, CGI and its heirs take - and _ for the same, and all
@@ -57,9 +59,7 @@ func (s *serverTest) arrived(id string, headers amqp.Table) {
 		if err := json.Unmarshal([]byte(s.decoded(text)), &rest); err != nil {
 			s.Errorf("%s: RabbitMQ-Headers: %v: %s", id, err, text)
 		}
-		for name, value := range rest {
-			got[name] = value
-		}
+		maps.Copy(got, rest)
 	}
 	want := map[string]string{}
 	for name, value := range headers {
@@ -68,9 +68,7 @@ func (s *serverTest) arrived(id string, headers amqp.Table) {
 		}
 		want[name] = value.(string)
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		s.Errorf("%s: headers (-published +arrived):\n%s", id, diff)
-	}
+	must.Equal(s, "headers of "+id, want, got)
 }
 
 // canonical is how the journal names a header that has a header of HTTP to itself: letters, digits and hyphens lose

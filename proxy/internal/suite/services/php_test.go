@@ -2,11 +2,8 @@ package services
 
 import (
 	"cmp"
-	"fmt"
 	"path/filepath"
 	"syscall"
-
-	"rabbitonce/proxy/internal/kit/must"
 )
 
 // startPHP starts the server that PHP has built in: one process, one request at a time, each connection closed after one
@@ -20,11 +17,13 @@ func startPHP(h *host) {
 // startPHPFPM starts php-fpm, and nginx in front of it.
 func startPHPFPM(h *host) {
 	h.copy("service.php")
-	program, err := findFPM()
-	must.Succeed(h.t, err)
+	found, _ := filepath.Glob("/usr/sbin/php-fpm*") // Debian names it by its version
+	if len(found) == 0 {
+		h.t.Fatal("there is no php-fpm: run .ci/install")
+	}
 	// -R: allowed to run as root, which it does only when the tests do.
 	// It makes itself the leader of a session, in the foreground too.
-	fpm := h.runLeader("php-fpm", program, filepath.Join(h.dir, "fpm.sock"),
+	fpm := h.runLeader("php-fpm", found[len(found)-1], filepath.Join(h.dir, "fpm.sock"),
 		"-R", "--nodaemonize", "--fpm-config", h.configure("php-fpm.conf"))
 	nginx := runNginx(h)
 	h.reload = func() error {
@@ -33,16 +32,4 @@ func startPHPFPM(h *host) {
 			h.signal(nginx, syscall.SIGHUP, nginxReloaded),
 		)
 	}
-}
-
-// findFPM finds the program, which Debian names by its version.
-func findFPM() (string, error) {
-	found, err := filepath.Glob("/usr/sbin/php-fpm*")
-	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("there is no php-fpm: run .ci/install")
-	}
-	if err != nil {
-		return "", err
-	}
-	return found[len(found)-1], nil
 }

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // forgery is the honest run plus one ID's history, in which one text is replaced.
@@ -39,9 +37,7 @@ func rejected(t *testing.T, forgeries []forgery) {
 		t.Run(f.name, func(t *testing.T) {
 			report := Check(parse(t, f.text(t)))
 			want := slices.Sorted(slices.Values(f.rules))
-			if diff := cmp.Diff(want, broken(report)); diff != "" {
-				t.Errorf("rules broken (-want +got):\n%s\n%s", diff, text(report))
-			}
+			must.Equal(t, text(report)+"rules broken", want, broken(report))
 		})
 	}
 }
@@ -52,9 +48,7 @@ func accepted(t *testing.T, excuses []excuse) {
 	for _, e := range excuses {
 		t.Run(e.name, func(t *testing.T) {
 			report := Check(parse(t, honest+e.story))
-			if len(report.Violations) > 0 {
-				t.Errorf("violations:\n%s", text(report))
-			}
+			must.Equal(t, "violations", "", text(report))
 			want, got := map[Remark]int{}, map[Remark]int{}
 			for _, r := range e.remarks {
 				want[r]++

@@ -137,9 +137,7 @@ done 82.3
 
 func TestAnHonestRunPasses(t *testing.T) {
 	report := Check(parse(t, honest))
-	if len(report.Violations) > 0 {
-		t.Errorf("violations:\n%s", text(report))
-	}
+	must.Equal(t, "violations", "", text(report))
 	want := map[Remark]int{
 		Publications: 16, IDs: 12, DuplicatesStopped: 2, Requests: 24, RequestsFlagged: 3, WorkedTwice: 1,
 		Outcomes: 5, OutcomeDoneLater: 3, OutcomeDone: 1, OutcomeLetter: 1,
@@ -165,8 +163,6 @@ func TestViolationsSayWhereAndWhen(t *testing.T) {
 		{Request{Attempt: 1, Process: "a", Sent: began}, "attempt 1 of a, sent 22:14:00.000, never arrived"},
 		{Request{Attempt: 1, Process: "a", Sent: began, Began: began}, "attempt 1 of a, sent 22:14:00.000, began 22:14:00.000, still at work"},
 	} {
-		if got := describe(&row.request); got != row.want {
-			t.Errorf("got %q, want %q", got, row.want)
-		}
+		must.Equal(t, "description", row.want, describe(&row.request))
 	}
 }

@@ -1,6 +1,9 @@
 package check
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // lettersChanged: a dead letter has the payload that was published; one for a conflict has that of the conflict.
 func (c *checker) lettersChanged(s *story) {
@@ -15,12 +18,7 @@ func (c *checker) lettersChanged(s *story) {
 }
 
 func (s *story) hasConflict(payload Payload) bool {
-	for _, p := range s.conflicts {
-		if p.Payload == payload {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.conflicts, func(p *Publication) bool { return p.Payload == payload })
 }
 
 // lettersReason: a dead letter's reason matches the service's scripted behaviour, or is an unknown outcome.
@@ -162,22 +160,12 @@ func (c *checker) lostOnWire(s *story, least int) bool {
 }
 
 func (s *story) sentAs(attempt int) bool {
-	for _, r := range s.requests {
-		if r.Attempt == attempt {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.requests, func(r *Request) bool { return r.Attempt == attempt })
 }
 
 // stoppedAt reports whether the deadline of a request passed while its process was stopped: it may not have read the answer.
 func (c *checker) stoppedAt(r *Request, deadline time.Time) bool {
-	for _, stop := range c.trouble.stops(r.Process) {
-		if stop.overlaps(deadline.Add(-repeatSlack), deadline) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.trouble.stops(r.Process), func(stop Span) bool { return stop.overlaps(deadline.Add(-repeatSlack), deadline) })
 }
 
 // lettersRepeated counts duplicate dead letters, which are allowed.

@@ -1,6 +1,9 @@
 package check
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // lastWords is how long before its end a process tried to write for the last time. An operation that was in flight when the store
 // stopped responding holds its connection for as long.
@@ -37,13 +40,10 @@ func (c *checker) overtaken(s *story, r *Request, done int) bool {
 	if !r.Unknown || s.claim(r) < 0 || !r.Sent.Before(at.Add(s.queue.Lease)) {
 		return false
 	}
-	for _, e := range s.requests {
-		if e.Worked && (c.fellSilent(s, e) || c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
-			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.requests, func(e *Request) bool {
+		return e.Worked && (c.fellSilent(s, e) || c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
+			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at))
+	})
 }
 
 // unrecorded: every processed message is recorded, unless it was dead-lettered.

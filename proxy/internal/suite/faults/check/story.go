@@ -1,6 +1,9 @@
 package check
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // story is everything that the journals record about one ID.
 type story struct {
@@ -124,12 +127,7 @@ func (s *story) claimedBefore(r *Request, t time.Time) bool {
 
 // done is the first write of a success; -1: there is none.
 func (s *story) done() int {
-	for i, w := range s.writes {
-		if w.State == Done {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(s.writes, func(w *Write) bool { return w.State == Done })
 }
 
 func (s *story) worked() int {
@@ -143,14 +141,7 @@ func (s *story) worked() int {
 }
 
 // letter reports whether any dead letter satisfies the predicate.
-func (s *story) letter(accept func(*Letter) bool) bool {
-	for _, l := range s.letters {
-		if accept(l) {
-			return true
-		}
-	}
-	return false
-}
+func (s *story) letter(accept func(*Letter) bool) bool { return slices.ContainsFunc(s.letters, accept) }
 
 func isConflict(l *Letter) bool { return l.Reason == reasonConflict }
 func noConflict(l *Letter) bool { return !isConflict(l) }

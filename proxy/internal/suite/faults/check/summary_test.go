@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestHowUnknownOutcomesEnded(t *testing.T) {
@@ -26,9 +28,7 @@ func TestHowUnknownOutcomesEnded(t *testing.T) {
 
 func TestWhatWasNotPublishedIsNotCounted(t *testing.T) {
 	before, after := Check(parse(t, honest)).Remarks, Check(parse(t, honest+"= retry/nobody\nletter rejected 1")).Remarks
-	if after[IDs] != before[IDs] {
-		t.Errorf("%d IDs, want %d", after[IDs], before[IDs])
-	}
+	must.Equal(t, "IDs", before[IDs], after[IDs])
 }
 
 // TestLargeHistories: a run has a hundred thousand requests; what looks at each of them for each would take minutes.
@@ -40,7 +40,5 @@ func TestLargeHistories(t *testing.T) {
 		h.Requests = append(h.Requests, Request{ID: id, Attempt: 1, Sent: at, Began: at, Ended: at, Worked: true, Status: 200})
 		h.Writes = append(h.Writes, Write{ID: id, At: at, State: Done})
 	}
-	if report := Check(h); len(report.Violations) > 0 {
-		t.Errorf("violations:\n%s", text(report))
-	}
+	must.Equal(t, "violations", "", text(Check(h)))
 }

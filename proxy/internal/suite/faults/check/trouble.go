@@ -1,6 +1,9 @@
 package check
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // trouble is what was done to a run. Its spans all have an end.
 type trouble struct {
@@ -65,12 +68,7 @@ func (t *trouble) wokeTo(r *Request) (Span, bool) {
 
 // stopped reports whether a process was stopped for a lease, at a time that overlaps the one given.
 func (t *trouble) stopped(process string, lease time.Duration, from, to time.Time) bool {
-	for _, stop := range t.stops(process) {
-		if stop.length() >= lease && stop.overlaps(from, to) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.stops(process), func(stop Span) bool { return stop.length() >= lease && stop.overlaps(from, to) })
 }
 
 // endOf is when a process ended; zero: it lives.
@@ -84,21 +82,11 @@ func (t *trouble) endOf(process string) (at time.Time, killed bool) {
 // storeAway reports whether a fault of the store of at least that length hit a process in that time. An empty process name
 // matches all.
 func (t *trouble) storeAway(process string, length time.Duration, from, to time.Time) bool {
-	for _, f := range t.store {
-		if hits(f, process) && f.Span.length() >= length && f.Span.overlaps(from, to) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.store, func(f Fault) bool { return hits(f, process) && f.Span.length() >= length && f.Span.overlaps(from, to) })
 }
 
 func (t *trouble) serviceAway(process string, from, to time.Time) bool {
-	for _, f := range t.service {
-		if hits(f, process) && f.Span.overlaps(from, to) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.service, func(f Fault) bool { return hits(f, process) && f.Span.overlaps(from, to) })
 }
 
 func hits(f Fault, process string) bool {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -74,10 +75,8 @@ type strict struct{ definitions map[string]schema }
 
 // named is a definition in full; within itself it admits anything.
 func (s strict) named(name string, within []string) any {
-	for _, outer := range within {
-		if outer == name {
-			return schema{}
-		}
+	if slices.Contains(within, name) {
+		return schema{}
 	}
 	if strings.HasSuffix(name, ".resource.Quantity") {
 		return schema{"type": []string{"string", "number", "null"}}
