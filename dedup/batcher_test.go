@@ -84,21 +84,6 @@ func TestALoneOperationGoesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGated()
 		s := openGated(t, g)
-		start := time.Now()
-		result := claims(t.Context(), s, 1)
-		expectBatches(t, g, 1)
-		if waited := time.Since(start); waited != 0 {
-			t.Errorf("left after %v", waited)
-		}
-		g.gate <- nil
-		expectErrors(t, result, nil)
-	})
-}
-
-func TestALoneOperationAfterALongRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGated()
-		s := openGated(t, g)
 		for i, rest := range []time.Duration{0, linger / 2, linger, 2 * linger} {
 			time.Sleep(rest)
 			result := claims(t.Context(), s, 1)

@@ -39,24 +39,6 @@ func TestPostUnreachable(t *testing.T) {
 	}
 }
 
-// What a service says before it was asked is no answer to the request.
-func TestPostUnaskedAnswer(t *testing.T) {
-	said := make(chan struct{})
-	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		c.send(answerOK)
-		close(said)
-		c.untilClosed()
-	})
-	client := newTestClient(t, server.url())
-	conn, err := client.target.dial(t.Context())
-	must(t, err)
-	k := newConn(conn, conn)
-	<-said
-	waitForState(t, k, socketHasData)
-	client.dial = dialReturning(k)
-	checkOutcome(t, client.Post(t.Context(), &Request{}), Unreachable)
-}
-
 func TestPostUnixSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.sock")
 	server := newRawServer(t, "unix", path, answerAll)

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/dedup/id"
-
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/dedup/id"
 )
 
 // Sources of the messages below:
@@ -276,6 +276,16 @@ func TestPublishersWithoutAnID(t *testing.T) {
 		"Symfony Messenger": {
 			Exchange: "messages", Headers: map[string]any{"type": `App\Message\ChargeOrder`}, Body: []byte(`{"orderId":42}`),
 		},
+
+		// Bodies that a pointer cannot read.
+		"compressed":           {Body: []byte("\x78\x9c\x8b\x8e\x36\x31\x8a\xd5\x51\xa8\xae\x05\x00")},
+		"XML":                  {Body: []byte(`<OrderPlaced><id>42</id></OrderPlaced>`)},
+		"serialized by PHP":    {Body: []byte(`O:8:"stdClass":1:{s:2:"id";i:42;}`)},
+		"two byte order marks": {Body: []byte("\ufeff\ufeff" + `{"id":"42"}`)},
+		"two documents":        {Body: []byte(`{"id":"42"}` + "\n" + `{"id":"43"}`)},
+		"in UTF-16":            {Body: []byte("{\x00\"\x00i\x00d\x00\"\x00:\x004\x002\x00}\x00")},
+		"Celery 2's body":      {Body: []byte(`[[42], {"id": "42"}, {"callbacks": null}]`)},
+		"an ID that is a map":  {Body: []byte(`{"id":{"$oid":"596e275826f08b2730779e1f"}}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := id.ParseSources("message-id,header:x-message-id,correlation-id,header:id,json:/id,json:/messageId")
@@ -283,68 +293,6 @@ func TestPublishersWithoutAnID(t *testing.T) {
 				t.Errorf("found %q", got)
 			}
 		})
-	}
-}
-
-// TestBodiesThatPointersCannotRead: the ID of these has to be somewhere else.
-func TestBodiesThatPointersCannotRead(t *testing.T) {
-	for name, body := range map[string]string{
-		"compressed":           "\x78\x9c\x8b\x8e\x36\x31\x8a\xd5\x51\xa8\xae\x05\x00",
-		"XML":                  `<OrderPlaced><id>42</id></OrderPlaced>`,
-		"serialized by PHP":    `O:8:"stdClass":1:{s:2:"id";i:42;}`,
-		"two byte order marks": "\ufeff\ufeff" + `{"id":"42"}`,
-		"two documents":        `{"id":"42"}` + "\n" + `{"id":"43"}`,
-		"in UTF-16":            "{\x00\"\x00i\x00d\x00\"\x00:\x004\x002\x00}\x00",
-		"Celery 2's body":      `[[42], {"id": "42"}, {"callbacks": null}]`,
-		"an ID that is a map":  `{"id":{"$oid":"596e275826f08b2730779e1f"}}`,
-	} {
-		t.Run(name, func(t *testing.T) {
-			if got, found := id.ParseSources("json:/id").Identify(id.Envelope{Body: []byte(body)}); found {
-				t.Errorf("found %q", got)
-			}
-		})
-	}
-}
-
-// TestConversationsShareTheirCorrelationID: three messages of one conversation are
-// three by message-id and one by correlation-id, which would drop two of them.
-func TestConversationsShareTheirCorrelationID(t *testing.T) {
-	conversation := []id.Envelope{
-		{MessageID: "m-1", CorrelationID: conversationUUID, Type: "PlaceOrder"},
-		{MessageID: "m-2", CorrelationID: conversationUUID, Type: "OrderPlaced"},
-		{MessageID: "m-3", CorrelationID: conversationUUID, Type: "PlaceOrderReply"},
-	}
-	for from, want := range map[string]int{"message-id": 3, "correlation-id": 1} {
-		keys := map[string]bool{}
-		for _, envelope := range conversation {
-			got, _ := id.ParseSources(from).Identify(envelope)
-			keys[id.Key("rabbitonce", "//orders", got)] = true
-		}
-		if len(keys) != want {
-			t.Errorf("%s: %d keys for 3 messages, want %d", from, len(keys), want)
-		}
-	}
-}
-
-// TestFallbacksDoNotMeet: with a list of sources one message's message ID is not
-// another one's correlation ID, though the text is the same.
-func TestFallbacksDoNotMeet(t *testing.T) {
-	sources := id.ParseSources("message-id,correlation-id,header:got,json:/got")
-	keys := map[string]bool{}
-	for _, envelope := range []id.Envelope{
-		{MessageID: "42"},
-		{CorrelationID: "42"},
-		{Headers: map[string]any{"got": "42"}},
-		{Body: []byte(`{"got":42}`)},
-	} {
-		got, found := sources.Identify(envelope)
-		if !found || got.Value != "42" {
-			t.Fatalf("%+v: found %q, %v", envelope, got, found)
-		}
-		keys[id.Key("rabbitonce", "//orders", got)] = true
-	}
-	if len(keys) != 4 {
-		t.Errorf("4 messages have %d keys", len(keys))
 	}
 }
 

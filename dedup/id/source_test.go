@@ -24,6 +24,7 @@ func TestIdentify(t *testing.T) {
 		"number in the body":    {"json:/n", Envelope{Body: body}, ID{"", "9007199254740993"}},
 		"first wins":            {"message-id,header:h", Envelope{MessageID: "m", Headers: map[string]any{"h": "x"}}, ID{"", "m"}},
 		"fallback":              {"message-id, header:h", Envelope{Headers: map[string]any{"h": "x"}}, ID{"header:h", "x"}},
+		"fallback, correlation": {"message-id,correlation-id", Envelope{CorrelationID: "c"}, ID{"correlation-id", "c"}},
 		"fallback past a blank": {"message-id,json:/messageId", Envelope{MessageID: " \t\x00", Body: body}, ID{"json:/messageId", "from the body"}},
 		"nothing":               {"message-id,correlation-id,header:h,json:/n", Envelope{}, ID{}},
 		"bytes are kept":        {"message-id", Envelope{MessageID: " caf\xe9\x00 "}, ID{"", " caf\xe9\x00 "}},

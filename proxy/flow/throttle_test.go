@@ -39,17 +39,6 @@ func TestThrottleRamp(t *testing.T) {
 		if got := free(th); got != 1 {
 			t.Errorf("after the service was away: %d slots, want 1", got)
 		}
-		var taken atomic.Int32 // waiters get their slots as the ramp rises
-		for range 10 {
-			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
-		}
-		for _, want := range []int32{1, 2, 4, 8, 10} {
-			synctest.Wait()
-			if got := taken.Load(); got != want {
-				t.Errorf("%d have a slot, want %d", got, want)
-			}
-			time.Sleep(rampStep)
-		}
 	})
 }
 

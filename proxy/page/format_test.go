@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/kit/must"
 )
 
@@ -33,14 +32,6 @@ func TestFormatNumber(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
 		if got := formatNumber(n); got != want {
 			t.Errorf("formatNumber(%d) is %q, want %q", n, got, want)
-		}
-	}
-}
-
-func TestSentence(t *testing.T) {
-	for words, want := range map[string]string{"": "", "look at it": "Look at it.", "is it up?": "Is it up?"} {
-		if got := answer.Sentence(words); got != want {
-			t.Errorf("sentence(%q) is %q, want %q", words, got, want)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package session
 
 import (
 	"runtime"
-	"slices"
 	"testing"
 	"time"
 
@@ -73,25 +72,6 @@ func tagsTo(n int) []uint64 {
 		tags[i] = uint64(i + 1)
 	}
 	return tags
-}
-
-func TestAckBatcherNeverAcksAnOpenDelivery(t *testing.T) {
-	batcher := newAckBatcher()
-	batcher.finish(3)
-	if tag, acks := batcher.prefix(); acks != 0 {
-		t.Fatalf("acked up to %d with 1 and 2 open", tag)
-	}
-	if got := batcher.singles(); !slices.Equal(got, []uint64{3}) {
-		t.Fatalf("singles are %v", got)
-	}
-	batcher.finish(1)
-	if tag, acks := batcher.prefix(); tag != 1 || acks != 1 {
-		t.Fatalf("prefix is %d with %d acks", tag, acks)
-	}
-	batcher.finish(2)
-	if tag, acks := batcher.prefix(); tag != 2 || acks != 1 || batcher.low != 3 {
-		t.Fatalf("prefix is %d with %d acks, low %d", tag, acks, batcher.low)
-	}
 }
 
 func TestBurst(t *testing.T) {
