@@ -46,9 +46,7 @@ func TestBatchAllocations(t *testing.T) {
 			t.Fatal(len(args))
 		}
 		for i := range answers {
-			if _, err := readReply(answers, i); err != nil {
-				t.Fatal(err)
-			}
+			must(t, errOf(readReply(answers, i)))
 		}
 	})
 	const most = 3 * size // 1.1 each, and what the race detector adds

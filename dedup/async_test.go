@@ -122,9 +122,7 @@ func TestAsyncTimeoutDoesNotAffectOtherRequests(t *testing.T) {
 		}
 		time.Sleep(timeout + timeout/5)
 		synctest.Wait()
-		if n := told.Load(); n != many+1 {
-			t.Errorf("%d successes have ended, want %d", n, many+1)
-		}
+		wantEqual(t, "successes that have ended", int32(many+1), told.Load())
 		g.gate <- nil
 		g.gate <- nil
 		synctest.Wait()

@@ -180,9 +180,7 @@ func TestCloseWaitsForWhatIsInFlight(t *testing.T) {
 		g.gate <- nil
 		expectErrors(t, first, nil)
 		expectErrors(t, second, nil)
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
+		must(t, <-closed)
 	})
 }
 

@@ -1,6 +1,7 @@
 package dedup
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -56,9 +57,7 @@ func TestRecordsSurviveStorage(t *testing.T) {
 // TestADoneRecordStaysSmall guards what a recorded ID costs: see codec.go.
 func TestADoneRecordStaysSmall(t *testing.T) {
 	for name, want := range map[string]int{"done, plainly": 20, "done": 24} {
-		if got := len(appendRecord(nil, sampleRecords()[name])); got != want {
-			t.Errorf("%s: a record of %d bytes, want %d", name, got, want)
-		}
+		wantEqual(t, name, want, len(appendRecord(nil, sampleRecords()[name])))
 	}
 }
 
@@ -67,9 +66,7 @@ func TestTimesAreTheNearest(t *testing.T) {
 	const overflow = 1 << 40
 	for _, now := range []int64{0, 946_684_800_000, sampleTime, 2*overflow - 1, 2 * overflow, 5*overflow/2 + 1} {
 		for _, away := range []int64{0, 1, -1, 60_000, -60_000, maxRetention.Milliseconds(), -maxRetention.Milliseconds()} {
-			if got := readTime(string(appendTime(nil, now+away)), now); got != now+away {
-				t.Errorf("at %d, %d away: got %d away", now, away, got-now)
-			}
+			wantEqual(t, fmt.Sprintf("at %d, %d away", now, away), now+away, readTime(string(appendTime(nil, now+away)), now))
 		}
 	}
 }
@@ -131,8 +128,6 @@ func TestMillisecondsRoundUp(t *testing.T) {
 	for d, want := range map[time.Duration]int64{
 		-time.Second: 0, 0: 0, 1: 1, time.Millisecond: 1, time.Millisecond + 1: 2, time.Second: 1000,
 	} {
-		if got := milliseconds(d); got != want {
-			t.Errorf("%v: got %d ms, want %d", d, got, want)
-		}
+		wantEqual(t, fmt.Sprint(d), want, milliseconds(d))
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup/secure"
-
 	"github.com/sethvargo/go-envconfig"
+
+	"rabbitonce/dedup/secure"
 )
 
 func load[T any](t *testing.T, env map[string]string) T {
@@ -28,9 +28,7 @@ func TestConfigDefaults(t *testing.T) {
 	if problems := cfg.Validate(); len(problems) > 0 {
 		t.Errorf("the defaults have problems: %v", problems)
 	}
-	if got := cfg.IDFrom.String(); got != "message-id,header:x-message-id" {
-		t.Errorf("DEDUP_ID_FROM: %q", got)
-	}
+	wantEqual(t, "DEDUP_ID_FROM", "message-id,header:x-message-id", cfg.IDFrom.String())
 	if cfg.Prefix != "rabbitonce" || cfg.OnMissingID != MissingDeadletter || cfg.OnConflict != ConflictDeadletter ||
 		cfg.Lease != 30*time.Second || cfg.Retention != 48*time.Hour {
 		t.Errorf("defaults: %+v", cfg)

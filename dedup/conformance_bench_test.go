@@ -107,20 +107,15 @@ func (r *record) shift(ms int64) {
 }
 
 func (b *bench) request(token Token) ClaimRequest {
-	return ClaimRequest{
-		Key: b.key, Token: token, Fingerprint: payload, Compare: true,
-		Lease: lease, Deadline: deadline, Retention: keep,
-	}
+	r := claimRequest(b.key)
+	r.Token = token
+	return r
 }
 
 // claimAs claims and demands a verdict.
 func (b *bench) claimAs(r ClaimRequest, want Verdict) Claim {
 	b.Helper()
-	c, err := b.store.Claim(context.Background(), r)
-	must(b, err)
-	if c.Verdict != want {
-		b.Fatalf("claim: got %v, want %v (record %+v)", c.Verdict, want, c.Record)
-	}
+	c := wantClaim(b, b.store, r, want)
 	if (c.Lease != nil) != (want == Claimed) {
 		b.Fatalf("claim: verdict %v with lease %v", c.Verdict, c.Lease)
 	}

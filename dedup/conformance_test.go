@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup/id"
-
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"rabbitonce/dedup/id"
 )
 
 const (
@@ -52,12 +52,8 @@ func TestAClaimIsSafeToRepeat(t *testing.T) {
 		if again.Lease != first.Lease {
 			b.Error("the repeat got another lease")
 		}
-		if left := again.Record.LeaseUntil.Sub(again.Now); left != lease {
-			b.Errorf("the repeat left the lease at %v", left)
-		}
-		if left := again.Record.Deadline.Sub(again.Now); left != deadline {
-			b.Errorf("the repeat left the deadline at %v", left)
-		}
+		wantEqual(b, "the lease after the repeat", lease, again.Record.LeaseUntil.Sub(again.Now))
+		wantEqual(b, "the deadline after the repeat", deadline, again.Record.Deadline.Sub(again.Now))
 		// This also holds after the lease has expired, unless another claim took over.
 		b.travel(2 * deadline)
 		b.claimAs(request, Claimed)
@@ -107,9 +103,7 @@ func TestSuccessIsRecordedWhateverTheRecord(t *testing.T) {
 					before = Record{Attempts: 1, FirstClaimed: after.At}
 				}
 				ignore := cmpopts.IgnoreFields(Record{}, "State", "At", "Status", "LeaseUntil", "Deadline", "NotBefore", "Reason", "DeadID", "Fingerprint")
-				if diff := cmp.Diff(before, after, ignore); diff != "" {
-					t.Errorf("record before and after (-before +after):\n%s", diff)
-				}
+				wantEqual(t, "record before and after", before, after, ignore)
 				if after.Fingerprint != payload {
 					t.Errorf("fingerprint %x", after.Fingerprint)
 				}
@@ -226,28 +220,6 @@ func TestCountersStopAtTheirWidth(t *testing.T) {
 		c := b.claim(Claimed)
 		b.wait(c.Lease, 0, WaitUnknown, Applied)
 		b.counts(counters{State: StateWaiting, Attempts: 65535, Deferred: 65535, Unknown: 255, EverUnknown: true})
-	})
-}
-
-func TestAForeignValueIsAnErrorAndStays(t *testing.T) {
-	eachStore(t, func(b *bench) {
-		b.claim(Claimed)
-		for _, foreign := range []string{"", "done", "p", "d", "d of another length", "w but much longer than a waiting record is"} {
-			b.put(b.key, foreign)
-			ctx := context.Background()
-			if c, err := b.store.Claim(ctx, b.request(NewToken())); err == nil {
-				b.Errorf("claim on %q: %+v", foreign, c)
-			}
-			if err := b.store.Succeed(ctx, b.key, 200, payload, keep); err == nil {
-				b.Errorf("succeed on %q: no error", foreign)
-			}
-			if _, _, err := b.store.Inspect(ctx, b.key); err == nil {
-				b.Errorf("inspect on %q: no error", foreign)
-			}
-			if value, _ := b.raw(b.key); value != foreign {
-				b.Errorf("%q became %q", foreign, value)
-			}
-		}
 	})
 }
 

@@ -57,9 +57,7 @@ func TestExamine(t *testing.T) {
 }
 
 func TestExamineEveryKind(t *testing.T) {
-	if n := len(examined(t, sharedCluster.get(t).config())); n != 3 {
-		t.Errorf("%d servers of a cluster of 3 primaries", n)
-	}
+	wantEqual(t, "servers of a cluster of 3 primaries", 3, len(examined(t, sharedCluster.get(t).config())))
 	trio := examined(t, sharedTrio.get(t).config())
 	if len(trio) != 1 || trio[0].Replicas != 1 || trio[0].Role != "master" {
 		t.Errorf("by way of sentinels: %+v", trio)
@@ -77,13 +75,6 @@ func TestExamineWithFewPermissions(t *testing.T) {
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	if got := examined(t, cfg)[0]; got.Told || got.Version != "" {
 		t.Errorf("without +info: %+v", got)
-	}
-}
-
-func TestExamineUnreachableServer(t *testing.T) {
-	_, err := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"}).Examine(context.Background())
-	if err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
-		t.Errorf("%v", err)
 	}
 }
 

@@ -1,30 +1,41 @@
 package dedup
 
 import (
-	"context"
 	"errors"
 	"testing"
 )
 
-func TestForeignRecordsAreNotStoreFailures(t *testing.T) {
-	ctx := context.Background()
-	client := newClient(t, shared)
-	s := openStore(t, shared.config())
-	for name, put := range map[string]func(key string) error{
-		"empty":   func(key string) error { return client.Set(ctx, key, "", 0).Err() },
-		"garbage": func(key string) error { return client.Set(ctx, key, "garbage", 0).Err() },
-		"a list":  func(key string) error { return client.RPush(ctx, key, "x").Err() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			key := testKey(t)
-			must(t, put(key))
-			defer client.Del(ctx, key)
-			if _, err := s.Claim(ctx, claimRequest(key)); !errors.Is(err, ErrForeignRecord) {
-				t.Errorf("claim: %v", err)
+func TestAForeignValueIsAnErrorAndStays(t *testing.T) {
+	eachStore(t, func(b *bench) {
+		b.claim(Claimed)
+		seen := b.look()
+		for _, foreign := range []string{"", "garbage", "done", "p", "d", "d of another length", "w but much longer than a waiting record is"} {
+			b.put(b.key, foreign)
+			wantForeign(b, foreign)
+			if err := b.store.Succeed(b.Context(), b.key, 200, payload, keep); err == nil {
+				b.Errorf("succeed on %q: no error", foreign)
 			}
-		})
-	}
-	if _, err := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"}).Claim(ctx, claimRequest("k")); err == nil || errors.Is(err, ErrForeignRecord) {
-		t.Errorf("a store that is away: %v", err)
+			if _, _, err := b.store.Inspect(b.Context(), b.key); err == nil {
+				b.Errorf("inspect on %q: no error", foreign)
+			}
+			if forgotten, err := b.store.Forget(b.Context(), seen); err == nil || forgotten {
+				b.Errorf("forget %q: %v, %v", foreign, forgotten, err)
+			}
+			value, _ := b.raw(b.key)
+			wantEqual(b, "the value afterwards", foreign, value)
+		}
+	})
+	b, client := redisBench(t), newClient(t, shared)
+	must(t, client.RPush(t.Context(), b.key, "x").Err())
+	defer client.Del(t.Context(), b.key)
+	wantForeign(b, "a list")
+}
+
+// wantForeign demands errors that are not taken for a failure of the store.
+func wantForeign(b *bench, value string) {
+	b.Helper()
+	claim, look := errOf(b.store.Claim(b.Context(), claimRequest(b.key))), errOf(b.store.Look(b.Context(), b.key))
+	if !errors.Is(claim, ErrForeignRecord) || !errors.Is(look, ErrForeignRecord) {
+		b.Errorf("%q: claim: %v, look: %v", value, claim, look)
 	}
 }

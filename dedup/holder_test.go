@@ -60,9 +60,7 @@ func TestAStoppedProcessLosesItsLease(t *testing.T) {
 	}
 	must(t, process.Process.Signal(syscall.SIGCONT))
 	expectLine(t, lines, "lost, over true not-ours <nil>\n")
-	if err := process.Wait(); err != nil {
-		t.Error(err)
-	}
+	must(t, process.Wait())
 	if r, _, err := s.Inspect(context.Background(), key); err != nil || r != ours.Record {
 		t.Errorf("the record is now %+v, %v", r, err)
 	}

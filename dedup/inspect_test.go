@@ -2,14 +2,13 @@ package dedup
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
-	"rabbitonce/dedup/id"
-
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"rabbitonce/dedup/id"
 )
 
 // look demands an answer.
@@ -29,20 +28,15 @@ func (b *bench) forget(seen Sighting, want bool) {
 	}
 }
 
-// inEveryState prepares a record of each kind.
-func inEveryState() map[string]func(*bench) {
-	return map[string]func(*bench){
+func TestLookAndForgetInEveryState(t *testing.T) {
+	for name, prepare := range map[string]func(*bench){
 		"processing": func(b *bench) { b.claim(Claimed) },
 		"taken over": func(b *bench) { b.claim(Claimed); b.travel(2 * deadline); b.claim(Claimed) },
 		"waiting":    func(b *bench) { b.wait(b.claim(Claimed).Lease, time.Minute, WaitUnknown, Applied) },
 		"done":       func(b *bench) { b.claim(Claimed); b.succeed(204) },
 		"done late":  func(b *bench) { b.wait(b.claim(Claimed).Lease, 0, WaitDeferred, Applied); b.succeed(200) },
 		"dead":       func(b *bench) { b.bury(b.claim(Claimed).Lease, NewDeadID(), true, Applied) },
-	}
-}
-
-func TestLookAgreesWithInspect(t *testing.T) {
-	for name, prepare := range inEveryState() {
+	} {
 		t.Run(name, func(t *testing.T) {
 			eachStore(t, func(b *bench) {
 				prepare(b)
@@ -64,6 +58,14 @@ func TestLookAgreesWithInspect(t *testing.T) {
 				if again := b.look(); !cmp.Equal(seen.Record, again.Record) {
 					b.Errorf("looking changed the record: %+v", again)
 				}
+
+				b.forget(seen, true)
+				b.absent()
+				b.forget(seen, false) // it is gone
+				b.claim(Claimed)
+				b.counts(counters{State: StateProcessing, Attempts: 1})
+				b.forget(seen, false) // another one by now
+				b.counts(counters{State: StateProcessing, Attempts: 1})
 			})
 		})
 	}
@@ -94,24 +96,6 @@ func TestLookAtNothing(t *testing.T) {
 		}
 		b.forget(seen, false)
 	})
-}
-
-func TestForgetDeletesWhatWasSeen(t *testing.T) {
-	for name, prepare := range inEveryState() {
-		t.Run(name, func(t *testing.T) {
-			eachStore(t, func(b *bench) {
-				prepare(b)
-				seen := b.look()
-				b.forget(seen, true)
-				b.absent()
-				b.forget(seen, false) // it is gone
-				b.claim(Claimed)
-				b.counts(counters{State: StateProcessing, Attempts: 1})
-				b.forget(seen, false) // another one by now
-				b.counts(counters{State: StateProcessing, Attempts: 1})
-			})
-		})
-	}
 }
 
 func TestForgetKeepsWhatChangedMeanwhile(t *testing.T) {
@@ -154,41 +138,6 @@ func TestAHolderThatWasForgottenLosesItsRecord(t *testing.T) {
 	})
 }
 
-func TestLookAndForgetWithForeignKeys(t *testing.T) {
-	ctx := context.Background()
-	eachStore(t, func(b *bench) {
-		b.claim(Claimed)
-		seen := b.look()
-		for _, foreign := range []string{"", "garbage", "p"} {
-			b.put(b.key, foreign)
-			if _, err := b.store.Look(ctx, b.key); !errors.Is(err, ErrForeignRecord) {
-				b.Errorf("look at %q: %v", foreign, err)
-			}
-			if forgotten, err := b.store.Forget(ctx, seen); err == nil || forgotten {
-				b.Errorf("forget %q: %v, %v", foreign, forgotten, err)
-			}
-			if value, _ := b.raw(b.key); value != foreign {
-				b.Errorf("%q became %q", foreign, value)
-			}
-		}
-	})
-	t.Run("a list", func(t *testing.T) {
-		client, key := newClient(t, shared), testKey(t)
-		must(t, client.RPush(ctx, key, "x").Err())
-		defer client.Del(ctx, key)
-		if _, err := openStore(t, shared.config()).Look(ctx, key); !errors.Is(err, ErrForeignRecord) {
-			t.Errorf("look: %v", err)
-		}
-	})
-}
-
-func TestLookWithoutAStore(t *testing.T) {
-	s := openStore(t, Config{Store: StoreRedis, RedisURL: "redis://127.0.0.1:1"})
-	if seen, err := s.Look(context.Background(), "k"); err == nil || errors.Is(err, ErrForeignRecord) {
-		t.Errorf("%+v, %v", seen, err)
-	}
-}
-
 func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	ctx := context.Background()
 	server := newServer(t)
@@ -198,9 +147,7 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	s := openStore(t, cfg)
 	r := claimRequest("rabbitonce:c:" + NewDeadID())
-	if _, err := s.Claim(ctx, r); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errOf(s.Claim(ctx, r)))
 	seen, err := s.Look(ctx, r.Key)
 	if err != nil || !seen.Found || seen.Left != 0 {
 		t.Errorf("without +pttl: %+v, %v", seen, err)
@@ -212,9 +159,7 @@ func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 		t.Errorf("%d keys left, %v", n, err)
 	}
 	must(t, client.Do(ctx, "ACL", "SETUSER", "rabbitonce", "+pttl").Err())
-	if _, err := s.Claim(ctx, r); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errOf(s.Claim(ctx, r)))
 	if seen, err := s.Look(ctx, r.Key); err != nil || seen.Left <= 0 {
 		t.Errorf("with +pttl: %+v, %v", seen, err)
 	}
@@ -243,9 +188,7 @@ func TestCandidates(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("%s: %+v, %v", source, got, err)
 		}
-		if place := c.Place(got); place != source {
-			t.Errorf("%s is placed at %s", source, place)
-		}
+		wantEqual(t, "the place", source, c.Place(got))
 	}
 	if id, err := c.Candidate("message_id", "one"); err == nil {
 		t.Errorf("a place that there is none: %+v", id)

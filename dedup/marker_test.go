@@ -56,9 +56,7 @@ func TestAllReplicasReportOneLoss(t *testing.T) {
 	wantLoss(t, newcomer, "") // it cannot tell this from a first start, and must not hide the loss from the others
 	first := wantLoss(t, a, "emptied")
 	for _, s := range []*Store{b, a, newcomer, replica()} {
-		if got := wantLoss(t, s, "emptied"); got != first {
-			t.Errorf("%+v, want the same loss as %+v", got, first)
-		}
+		wantEqual(t, "the loss", first, wantLoss(t, s, "emptied"))
 	}
 	if got, err := replica().ReadMarker(context.Background(), "p"); got != first || err != nil {
 		t.Errorf("read %+v, %v; want %+v", got, err, first)
@@ -68,9 +66,7 @@ func TestAllReplicasReportOneLoss(t *testing.T) {
 	if second := wantLoss(t, b, "emptied"); !second.Lost.After(first.Lost) || wantLoss(t, a, "emptied") != second {
 		t.Errorf("%+v is no second loss after %+v", second, first)
 	}
-	if err := everyKeyExpires(context.Background(), server); err != nil {
-		t.Error(err)
-	}
+	must(t, everyKeyExpires(context.Background(), server))
 }
 
 func TestASnapshotLosesLaterWrites(t *testing.T) {

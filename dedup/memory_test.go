@@ -49,19 +49,13 @@ func TestStoresShareAMemory(t *testing.T) {
 	}
 	theirs := request
 	theirs.Token = NewToken()
-	if c, err := other.Claim(t.Context(), theirs); err != nil || c.Verdict != Busy {
-		t.Errorf("the other store: %v, %v", c.Verdict, err)
-	}
+	wantClaim(t, other, theirs, Busy)
 	returns = true
 	c, err := one.Claim(t.Context(), request)
 	if err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
 		t.Errorf("the repeat: %v, %+v", err, c)
 	}
-	if err := other.Succeed(t.Context(), "k", 200, payload, time.Hour); err != nil {
-		t.Error(err)
-	}
+	must(t, other.Succeed(t.Context(), "k", 200, payload, time.Hour))
 	wantEqual(t, "written", []State{StateProcessing, StateProcessing, StateDone}, states)
-	if err := one.Ping(t.Context()); err != nil {
-		t.Error(err)
-	}
+	must(t, one.Ping(t.Context()))
 }

@@ -16,9 +16,7 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 		want["rabbitonce_store_operations_total "+string(w)+" error"] = 0
 	}
 	wantEqual(t, "at the start", want, gather(t, registry))
-	if _, err := s.Claim(context.Background(), claimRequest(testKey(t))); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errOf(s.Claim(context.Background(), claimRequest(testKey(t)))))
 	want["rabbitonce_claim_seconds"] = 1
 	want["rabbitonce_store_operations_total claim ok"] = 1
 	wantEqual(t, "after a claim", want, gather(t, registry))

@@ -16,10 +16,7 @@ func TestProbeLeavesNothingBehind(t *testing.T) {
 			if rec, found, err := s.Inspect(ctx, key); found || err != nil {
 				t.Errorf("left %+v, %v", rec, err)
 			}
-			c, err := s.Claim(ctx, claimRequest(key))
-			if err != nil || c.Verdict != Claimed {
-				t.Fatalf("claim: %v, %v", c.Verdict, err)
-			}
+			wantClaim(t, s, claimRequest(key), Claimed)
 			if err := s.Probe(ctx, key); err != nil {
 				t.Errorf("probe of a key in use: %v", err)
 			}

@@ -53,22 +53,14 @@ func TestTheDocumentedUserMayDoEnough(t *testing.T) {
 			if _, _, err := s.Inspect(ctx, r.Key); err != nil {
 				t.Error(err)
 			}
-			if _, err := s.Wait(ctx, claim.Lease, 0, WaitFailed); err != nil {
-				t.Error(err)
-			}
+			must(t, errOf(s.Wait(ctx, claim.Lease, 0, WaitFailed)))
 			id := NewDeadID()
-			if _, err := s.Bury(ctx, eventually(t, s, r, Claimed).Lease, ReasonRejected, id, false); err != nil {
-				t.Error(err)
-			}
+			must(t, errOf(s.Bury(ctx, eventually(t, s, r, Claimed).Lease, ReasonRejected, id, false)))
 			must(t, s.Undead(ctx, r.Key, id))
-			if _, err := s.Release(ctx, eventually(t, s, r, Claimed).Lease); err != nil {
-				t.Error(err)
-			}
+			must(t, errOf(s.Release(ctx, eventually(t, s, r, Claimed).Lease)))
 			must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
 			must(t, s.Succeed(ctx, r.Key, 200, payload, keep))
-			if _, err := s.Mark(ctx, "rabbitonce"); err != nil {
-				t.Error(err)
-			}
+			must(t, errOf(s.Mark(ctx, "rabbitonce")))
 			if marker, err := s.ReadMarker(ctx, "rabbitonce"); err != nil || marker.Since.IsZero() {
 				t.Errorf("marker: %+v, %v", marker, err)
 			}

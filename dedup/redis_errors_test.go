@@ -2,12 +2,13 @@ package dedup
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
-	"rabbitonce/dedup/secure"
-
 	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/dedup/secure"
 )
 
 func TestCredentials(t *testing.T) {
@@ -55,15 +56,11 @@ func TestCredentials(t *testing.T) {
 					t.Error(err)
 				}
 				if c.Verdict == Claimed {
-					if _, err := s.Release(ctx, c.Lease); err != nil {
-						t.Error(err)
-					}
+					must(t, errOf(s.Release(ctx, c.Lease)))
 				}
 				return
 			}
-			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("claim: %v, want %s", err, test.want)
-			}
+			wantError(t, "the error", err, test.want)
 			if err != nil && strings.Contains(err.Error(), "hunter2") {
 				t.Errorf("%v shows the password", err)
 			}
@@ -84,16 +81,9 @@ func TestServersThatRefuseWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := openStore(t, newServer(t, test.args...).config())
-			c, err := s.Claim(context.Background(), claimRequest(testKey(t)))
-			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("claim: %v, %v; want %q", c.Verdict, err, test.want)
-			}
-			if err := s.Probe(context.Background(), testKey(t)); err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("probe: %v; want %q", err, test.want)
-			}
-			if err := s.Ping(context.Background()); err != nil {
-				t.Errorf("ping: %v", err) // which is why a ping is no probe
-			}
+			wantError(t, "claim", errOf(s.Claim(t.Context(), claimRequest(testKey(t)))), test.want)
+			wantError(t, "probe", s.Probe(t.Context(), testKey(t)), test.want)
+			must(t, s.Ping(t.Context())) // which is why a ping is no probe
 		})
 	}
 }
@@ -119,8 +109,12 @@ func TestAdvice(t *testing.T) {
 // TestUnreachableServer: the error of a network says nothing of a setting.
 func TestUnreachableServer(t *testing.T) {
 	s := openStore(t, Config{RedisURL: "redis://127.0.0.1:1", Store: StoreRedis})
-	if err := s.Probe(t.Context(), "key"); err == nil || !strings.Contains(err.Error(), "is REDIS_URL right?") {
-		t.Errorf("%v", err)
+	wantError(t, "probe", s.Probe(t.Context(), "key"), "is REDIS_URL right?")
+	wantError(t, "examine", errOf(s.Examine(t.Context())), "127.0.0.1:1")
+	for _, err := range []error{errOf(s.Claim(t.Context(), claimRequest("key"))), errOf(s.Look(t.Context(), "key"))} {
+		if err == nil || errors.Is(err, ErrForeignRecord) {
+			t.Errorf("want a failure of the store, got %v", err)
+		}
 	}
 }
 

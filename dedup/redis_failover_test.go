@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup/secure"
-
 	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/dedup/secure"
 )
 
 // patience is how long a fail-over may take on a busy machine.
@@ -69,18 +69,14 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 	// Only a success waits for the replica.
 	stats := newClient(t, tr.primary)
 	must(t, stats.ConfigResetStat(ctx).Err())
-	if c, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || c.Verdict != Done {
-		t.Errorf("claim: %v, %v", c.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(r.Key), Done)
 	if calls, err := stats.Info(ctx, "commandstats").Result(); err != nil || strings.Contains(calls, "cmdstat_wait:") {
 		t.Errorf("a claim waited for the replica (%v):\n%s", err, calls)
 	}
 	tr.replica.signal(t, syscall.SIGCONT)
 	must(t, within(patience, func() error { return s.Succeed(ctx, r.Key, 200, payload, keep) }))
 
-	if err := s.Probe(ctx, testKey(t)); err != nil {
-		t.Error(err)
-	}
+	must(t, s.Probe(ctx, testKey(t)))
 
 	must(t, tr.primary.kill())
 	eventually(t, s, claimRequest(r.Key), Done)
@@ -119,9 +115,7 @@ func TestADemotedPrimaryIsLeftAtOnce(t *testing.T) {
 	_, err := s.Claim(ctx, claimRequest(testKey(t)))
 	wantError(t, "the first claim", err, "this is a replica")
 	for range maxInFlight + 1 {
-		if c, err := s.Claim(ctx, claimRequest(testKey(t))); err != nil || c.Verdict != Claimed {
-			t.Errorf("a later claim: %v, %v", c.Verdict, err)
-		}
+		wantClaim(t, s, claimRequest(testKey(t)), Claimed)
 	}
 }
 
@@ -157,9 +151,7 @@ func TestMemoryThatIsFreed(t *testing.T) {
 	_, err := s.Claim(ctx, r)
 	wantError(t, "claim", err, "raise maxmemory")
 	must(t, newClient(t, server).ConfigSet(ctx, "maxmemory", "0").Err())
-	if c, err := s.Claim(ctx, r); err != nil || c.Verdict != Claimed || c.Record.Attempts != 1 {
-		t.Errorf("claim: %v, %+v, %v", c.Verdict, c.Record, err)
-	}
+	wantEqual(t, "attempts", 1, wantClaim(t, s, r, Claimed).Record.Attempts)
 }
 
 // TestASlotThatMoves takes operations through all stages of a move: before,
@@ -179,20 +171,14 @@ func TestASlotThatMoves(t *testing.T) {
 	eventually(t, s, claimRequest(elsewhere), Claimed)
 	eventually(t, careful, claimRequest(elsewhere), Busy)
 
-	from, to := c.primaries[0].client(), c.primaries[1].client()
-	defer from.Close()
-	defer to.Close()
-	must := func(err error) {
-		t.Helper()
-		must(t, err)
-	}
+	from, to := newClient(t, c.primaries[0]), newClient(t, c.primaries[1])
 	fromID, err := from.Do(ctx, "CLUSTER", "MYID").Text()
-	must(err)
+	must(t, err)
 	toID, err := to.Do(ctx, "CLUSTER", "MYID").Text()
-	must(err)
-	must(to.Do(ctx, "CLUSTER", "SETSLOT", slot, "IMPORTING", fromID).Err())
-	must(from.Do(ctx, "CLUSTER", "SETSLOT", slot, "MIGRATING", toID).Err())
-	must(from.Do(ctx, "MIGRATE", "127.0.0.1", c.primaries[1].port(), key, 0, 5000).Err())
+	must(t, err)
+	must(t, to.Do(ctx, "CLUSTER", "SETSLOT", slot, "IMPORTING", fromID).Err())
+	must(t, from.Do(ctx, "CLUSTER", "SETSLOT", slot, "MIGRATING", toID).Err())
+	must(t, from.Do(ctx, "MIGRATE", "127.0.0.1", c.primaries[1].port(), key, 0, 5000).Err())
 
 	// A batch with keys on two nodes, one of them on its way. The target has
 	// not seen the script yet.
@@ -213,13 +199,9 @@ func TestASlotThatMoves(t *testing.T) {
 	}
 
 	for _, node := range c.primaries {
-		client := node.client()
-		must(client.Do(ctx, "CLUSTER", "SETSLOT", slot, "NODE", toID).Err())
-		must(client.Close())
+		must(t, newClient(t, node).Do(ctx, "CLUSTER", "SETSLOT", slot, "NODE", toID).Err())
 	}
-	if got, err := s.Claim(ctx, claimRequest(key)); err != nil || got.Verdict != Done {
-		t.Errorf("after the move: %v, %v", got.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(key), Done)
 	// The new place is known before long: nothing is redirected any more.
 	if err := within(patience, func() error {
 		return ignoring(careful.Succeed(ctx, key, 200, payload, keep), "only 0 of DEDUP_WAIT_REPLICAS=1")

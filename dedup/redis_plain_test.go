@@ -20,9 +20,7 @@ func succeedUnder(s *Store, l *Lease, status int) error {
 
 func (b *bench) succeedUnder(l *Lease, status int) {
 	b.Helper()
-	if err := succeedUnder(b.store, l, status); err != nil {
-		b.Error(err)
-	}
+	must(b, succeedUnder(b.store, l, status))
 }
 
 func TestTheHolderSucceeds(t *testing.T) {
@@ -139,19 +137,13 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	if claim.err == nil || stuck.kept == nil {
 		t.Fatalf("it is not stuck: %+v", claim.reply)
 	}
-	if repeat, err := s.Claim(t.Context(), r); err != nil || repeat.Verdict != Claimed {
-		t.Fatalf("the repeat: %v, %v", repeat.Verdict, err)
-	}
+	wantClaim(t, s, r, Claimed)
 	late := dial().(*net.TCPConn)
 	defer late.Close()
-	if _, err := late.Write(stuck.kept[:len(stuck.kept)/2]); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errOf(late.Write(stuck.kept[:len(stuck.kept)/2])))
 	_ = late.CloseWrite()
 	if _, err := io.ReadAll(late); err != nil { // the server has done what it can
 		t.Fatal(err)
 	}
-	if other, err := s.Claim(t.Context(), claimRequest(key)); err != nil || other.Verdict != Busy {
-		t.Errorf("another's claim: %v, %v", other.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(key), Busy)
 }

@@ -3,7 +3,6 @@ package dedup
 import (
 	"context"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -36,9 +35,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if record, found, err := s.Inspect(ctx, r.Key); err != nil || !found || record.State != StateProcessing {
 		t.Fatalf("the server did not see the claim: %+v, %v", record, err)
 	}
-	if other, err := s.Claim(ctx, claimRequest(r.Key)); err != nil || other.Verdict != Busy {
-		t.Fatalf("another claim: %v, %v", other.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(r.Key), Busy)
 	again, err := s.Claim(ctx, r)
 	if err != nil || again.Verdict != Claimed || again.Record.Attempts != 1 || again.Record.EverUnknown {
 		t.Fatalf("the repeat: %v, %+v, %v", again.Verdict, again.Record, err)
@@ -59,9 +56,7 @@ func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
 	if err := succeedUnder(s, held.Lease, 200); err == nil {
 		t.Fatal("the holder's success: the answer was lost, but no error")
 	}
-	if c, err := s.Claim(ctx, claimRequest(held.Lease.Key())); err != nil || c.Verdict != Done {
-		t.Errorf("after the holder's success: %v, %v", c.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(held.Lease.Key()), Done)
 	if proxy.lost() != 3 {
 		t.Error("no answer was lost")
 	}
@@ -111,9 +106,7 @@ func TestARestartedServer(t *testing.T) {
 	s := openStore(t, server.config())
 	r := claimRequest(testKey(t))
 	ctx := context.Background()
-	if _, err := s.Claim(ctx, r); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errOf(s.Claim(ctx, r)))
 	must(t, server.kill())
 	for range maxInFlight + 2 { // more than the pool needs to notice
 		if c, err := s.Claim(ctx, r); err == nil {
@@ -139,9 +132,7 @@ func TestOneBadKeyFailsAlone(t *testing.T) {
 		batch[i] = &request{op: op}
 	}
 	s.backend.run(ctx, batch)
-	if err := batch[0].err; err == nil || !strings.Contains(err.Error(), "DEDUP_PREFIX") {
-		t.Errorf("the bad key: %v", err)
-	}
+	wantError(t, "the error", batch[0].err, "DEDUP_PREFIX")
 	if batch[1].err != nil || batch[1].reply.code != codeClaimed {
 		t.Errorf("the good key: %q, %v", batch[1].reply.code, batch[1].err)
 	}
@@ -199,7 +190,5 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 
 func TestAUnixSocket(t *testing.T) {
 	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("unix://" + filepath.Join(shared.dir, "redis.sock"))})
-	if c, err := s.Claim(context.Background(), claimRequest(testKey(t))); err != nil || c.Verdict != Claimed {
-		t.Errorf("claim: %v, %v", c.Verdict, err)
-	}
+	wantClaim(t, s, claimRequest(testKey(t)), Claimed)
 }

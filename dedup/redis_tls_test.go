@@ -111,12 +111,10 @@ func TestTLS(t *testing.T) {
 				Store: StoreRedis, RedisURL: secure.Secret(test.url),
 				RedisTLSCAFile: test.ca, RedisTLSCertFile: test.cert, RedisTLSKeyFile: test.key, RedisTLSServerName: test.serverName,
 			})
-			c, err := s.Claim(context.Background(), claimRequest(testKey(t)))
-			switch {
-			case test.want == "" && (err != nil || c.Verdict != Claimed):
-				t.Errorf("claim: %v, %v", c.Verdict, err)
-			case test.want != "":
-				wantError(t, "claim", err, test.want)
+			if r := claimRequest(testKey(t)); test.want == "" {
+				wantClaim(t, s, r, Claimed)
+			} else {
+				wantError(t, "claim", errOf(s.Claim(t.Context(), r)), test.want)
 			}
 		})
 	}
@@ -135,9 +133,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	_, err := s.Claim(context.Background(), r)
 	wantError(t, "with a certificate of another authority", err, "unknown certificate authority|redis closed the connection")
 	ours.issue(t, dir, "client") // the same files
-	if c, err := s.Claim(context.Background(), r); err != nil || c.Verdict != Claimed {
-		t.Errorf("with a certificate that was replaced: %v, %v", c.Verdict, err)
-	}
+	wantClaim(t, s, r, Claimed)
 	must(t, os.Remove(cert))
 	s.backend.(*redisBackend).dropConnections("")
 	_, err = s.Claim(context.Background(), r)
@@ -170,9 +166,7 @@ func TestTLSFilesAreCheckedAtTheStart(t *testing.T) {
 				name, _, _ = strings.Cut(name, ",")
 				got = append(got, name)
 			}
-			if text := strings.Join(got, " "); text != test.want {
-				t.Errorf("got %q, want %q", text, test.want)
-			}
+			wantEqual(t, "variables with problems", test.want, strings.Join(got, " "))
 		})
 	}
 }

@@ -70,11 +70,7 @@ func keeping(t *testing.T, test func(t *testing.T, s *Store, m *meddler)) {
 
 func hold(t *testing.T, s *Store, key string) *Lease {
 	t.Helper()
-	c, err := s.Claim(t.Context(), ClaimRequest{Key: key, Token: NewToken(), Lease: lease, Retention: keep})
-	if err != nil || c.Verdict != Claimed {
-		t.Fatalf("claim: %v, %v", c.Verdict, err)
-	}
-	return c.Lease
+	return wantClaim(t, s, ClaimRequest{Key: key, Token: NewToken(), Lease: lease, Retention: keep}, Claimed).Lease
 }
 
 func lost(l *Lease) bool {
@@ -184,18 +180,14 @@ func TestALeaseThatCannotBeRenewedIsLostInTime(t *testing.T) {
 		if left, want := l.Left(), lostMargin(lease); left != want {
 			t.Errorf("lost with %v left, want %v", left, want)
 		}
-		if took := time.Since(start); took != lease-lostMargin(lease) {
-			t.Errorf("lost after %v", took)
-		}
+		wantEqual(t, "lost after", lease-lostMargin(lease), time.Since(start))
 		// Tried again and again, but not without a pause.
 		if renewals, _ := m.counts(); renewals < 5 || renewals > 40 {
 			t.Errorf("%d renewals were tried", renewals)
 		}
 		registry := prometheus.NewRegistry()
 		registry.MustRegister(s.metrics.leaseLost)
-		if got := gather(t, registry)["rabbitonce_lease_lost_total"]; got != 1 {
-			t.Errorf("lease_lost_total %v", got)
-		}
+		wantEqual(t, "lease_lost_total", 1.0, gather(t, registry)["rabbitonce_lease_lost_total"])
 		// Once lost it stays lost, whatever becomes of the store.
 		m.set(nil, 0)
 		before, _ := m.counts()
@@ -281,9 +273,7 @@ func TestClaimingAgainRefreshesTheLease(t *testing.T) {
 		first, err := s.Claim(t.Context(), r)
 		must(t, err)
 		time.Sleep(5 * time.Second)
-		if left := first.Lease.DeadlineLeft(); left != deadline-5*time.Second {
-			t.Errorf("deadline left: %v", left)
-		}
+		wantEqual(t, "deadline left", deadline-5*time.Second, first.Lease.DeadlineLeft())
 		again, err := s.Claim(t.Context(), r)
 		if err != nil || again.Lease != first.Lease {
 			t.Fatalf("another lease, %v", err)
@@ -349,12 +339,7 @@ func TestARenewalAfterTheHoldersResultIsNotCounted(t *testing.T) {
 			run(t, s)
 			end(t.Context(), s, hold(t, s, "key"))
 			time.Sleep(2 * lease)
-			families, _ := registry.Gather()
-			for _, f := range families {
-				if f.GetName() == "rabbitonce_lease_lost_total" && f.Metric[0].Counter.GetValue() != 0 {
-					t.Errorf("%s: %v", name, f)
-				}
-			}
+			wantEqual(t, name, 0.0, gather(t, registry)["rabbitonce_lease_lost_total"])
 		})
 	}
 }

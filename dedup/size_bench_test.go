@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"rabbitonce/dedup/id"
 	"rabbitonce/dedup/secure"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // serverVariable is the host:port of a server to measure instead of the one
@@ -43,9 +43,7 @@ func BenchmarkRecordBytes(b *testing.B) {
 			for _, key := range chunk {
 				pipeline.Set(context.Background(), key, "x", 48*time.Hour)
 			}
-			if _, err := pipeline.Exec(context.Background()); err != nil {
-				b.Fatal(err)
-			}
+			must(b, errOf(pipeline.Exec(context.Background())))
 		}
 	})
 	record := bytesOf(b, address, 9, len(keys), func(*redis.Client) { recordAll(b, address, keys) })
@@ -105,9 +103,7 @@ func bytesOf(b *testing.B, address string, database, keys int, fill func(*redis.
 func emptied(b *testing.B, address string, database int) {
 	client := redis.NewClient(&redis.Options{Addr: address, DB: database, DisableIdentity: true, ReadTimeout: time.Minute})
 	defer client.Close()
-	if err := client.FlushDB(context.Background()).Err(); err != nil {
-		b.Error(err)
-	}
+	must(b, client.FlushDB(context.Background()).Err())
 }
 
 func usedMemory(b *testing.B, client *redis.Client) int64 {

@@ -87,10 +87,7 @@ func TestAnswers(t *testing.T) {
 				if result.Status != c.status || (result.Err == nil) != (c.want != Unknown) {
 					t.Errorf("status %d, error %v", result.Status, result.Err)
 				}
-				if kept := len(client.pool.idle) == 1; kept != c.kept {
-					t.Errorf("the connection was kept: %v", kept)
-				}
-				_, _ = server.seen()
+				wantEqual(t, "the connection was kept", c.kept, len(client.pool.idle) == 1)
 				again := client.Post(t.Context(), &Request{Body: []byte("x")})
 				checkOutcome(t, again, c.want)
 				server.wantSeen(t, map[bool]int{true: 1, false: 2}[c.kept], 2)

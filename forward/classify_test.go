@@ -119,9 +119,7 @@ func TestOutcomeNames(t *testing.T) {
 	}
 	want := []string{"done", "defer", "fail", "reject", "unknown", "unreachable", "accepted"}
 	wantEqual(t, "names", want, names)
-	if got := Outcome(200).String(); got != "unknown" {
-		t.Errorf("a value outside the set is %q, want unknown", got)
-	}
+	wantEqual(t, "a value outside the set", "unknown", Outcome(200).String())
 	var zero Outcome
 	if zero != Unknown {
 		t.Errorf("zero value is %s, want unknown", zero)

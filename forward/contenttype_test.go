@@ -3,7 +3,6 @@ package forward
 import (
 	"encoding/base64"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"testing"
 )
@@ -52,8 +51,7 @@ func TestContentHeaders(t *testing.T) {
 
 func TestContentTypeSetting(t *testing.T) {
 	var got string
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = r.Header.Get("Content-Type") }))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(_ http.ResponseWriter, r *http.Request) { got = r.Header.Get("Content-Type") })
 	client := newClient(t, Config{URL: server.URL, ContentType: "text/xml"})
 	for sent, want := range map[string]string{"": "text/xml", "application/x": "application/x", "b\x01d": "text/xml"} {
 		checkOutcome(t, client.Post(t.Context(), &Request{ContentType: sent, Body: []byte("{}")}), Done)

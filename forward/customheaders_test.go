@@ -2,7 +2,6 @@ package forward
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -11,8 +10,7 @@ import (
 func TestCustomHeaders(t *testing.T) {
 	var got http.Header
 	host := ""
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got, host = r.Header, r.Host }))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(_ http.ResponseWriter, r *http.Request) { got, host = r.Header, r.Host })
 	client := newClient(t, Config{URL: strings.Replace(server.URL, "http://", "http://user:pw@", 1), HealthPath: "/healthz", Headers: strings.Join([]string{
 		"Authorization: Bearer abc", "x-tenant: {header:tenant}", "", "X-From:  {queue}/{routing_key} ", "Host: shop.internal", "X-Nothing: {type}", "User-Agent: mine",
 		`X-Json: {"user":"u","list":[{}]}`, "X-Long: {header:long}",

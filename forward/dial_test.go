@@ -64,8 +64,6 @@ func TestPostLocalhostEitherFamily(t *testing.T) {
 		_, port, _ := net.SplitHostPort(server.listener.Addr().String())
 		client := newTestClient(t, "http://localhost:"+port+"/")
 		checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-		if err := client.Probe(t.Context()); err != nil {
-			t.Errorf("Probe: %v", err)
-		}
+		must(t, client.Probe(t.Context()))
 	}
 }

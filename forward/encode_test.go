@@ -2,6 +2,7 @@ package forward
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"net/url"
 	"testing"
@@ -23,9 +24,7 @@ func TestEncodeValue(t *testing.T) {
 		`{"a":"b"}`:      `{"a":"b"}`,
 	}
 	for in, want := range cases {
-		if got := encodeValue(in); got != want {
-			t.Errorf("encodeValue(%q) = %q, want %q", in, got, want)
-		}
+		wantEqual(t, fmt.Sprintf("encodeValue(%q)", in), want, encodeValue(in))
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -18,8 +18,7 @@ import (
 func receive(t *testing.T, r *Request) (http.Header, Result) {
 	t.Helper()
 	var got http.Header
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = r.Header }))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(_ http.ResponseWriter, r *http.Request) { got = r.Header })
 	result := newTestClient(t, server.URL).Post(t.Context(), r)
 	checkOutcome(t, result, Done)
 	return got, result
@@ -75,17 +74,14 @@ func TestHeadersEmptyOnesAreOmitted(t *testing.T) {
 }
 
 func TestHeadersCredentials(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if user, password, ok := r.BasicAuth(); !ok || user != "me" || password != "p:w" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
-	}))
-	t.Cleanup(server.Close)
+	})
 	client := newTestClient(t, strings.Replace(server.URL, "http://", "http://me:p%3Aw@", 1), func(c *Config) { c.HealthPath = "/health" })
 	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
-	if err := client.Probe(t.Context()); err != nil {
-		t.Errorf("Probe: %v", err)
-	}
+	must(t, client.Probe(t.Context()))
 }
 
 func TestIdempotencyKey(t *testing.T) {
@@ -100,9 +96,7 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 	for id, want := range cases {
 		got, _ := receive(t, &Request{IdempotencyKey: id, MessageID: id})
-		if key := got.Get("Idempotency-Key"); key != want {
-			t.Errorf("key of %.20q = %.80q, want %.80q", id, key, want)
-		}
+		wantEqual(t, fmt.Sprintf("key of %.20q", id), want, got.Get("Idempotency-Key"))
 	}
 	if key := idempotencyKey(strings.Repeat("a", 513)); !strings.HasPrefix(key, "sha256:") {
 		t.Errorf("key of 513 bytes = %q, want its digest", key)
@@ -190,9 +184,7 @@ func TestIdempotencyKeyQuoted(t *testing.T) {
 	for id, want := range map[string]string{
 		"": "", "a": `"a"`, `a"b\c`: `"a\"b\\c"`, "é": `"%C3%A9"`, " a ": `"%20a%20"`,
 	} {
-		if got := KeyQuoted.format(idempotencyKey(id)); got != want {
-			t.Errorf("%q became %s, want %s", id, got, want)
-		}
+		wantEqual(t, id, want, KeyQuoted.format(idempotencyKey(id)))
 	}
 }
 

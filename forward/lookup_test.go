@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -13,12 +12,11 @@ import (
 func TestLookup(t *testing.T) {
 	var asked, auth string
 	status := 200
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		asked, auth = r.Method+" "+r.RequestURI, r.Header.Get("Authorization")
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(status)
-	}))
-	t.Cleanup(server.Close)
+	})
 	client := newClient(t, Config{
 		URL: "http://127.0.0.1:1/", OnUnknown: UnknownLookup, LookupURL: strings.Replace(server.URL, "http://", "http://me:pw@", 1) + "/{queue}/{id}?full",
 	})
@@ -69,9 +67,7 @@ func TestLookupAsksForTheKey(t *testing.T) {
 		}
 		asked, host, auth = strings.TrimPrefix(r.URL.Path, "/done/"), r.Host, r.Header.Get("Authorization")
 	})
-	server, other := httptest.NewServer(handler), httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	t.Cleanup(other.Close)
+	server, other := newHTTPServer(t, handler), newHTTPServer(t, handler)
 	cfg := Config{
 		URL: strings.Replace(server.URL, "http://", "http://me:pw@", 1), OnUnknown: UnknownLookup, LookupURL: server.URL + "/done/{id}", Headers: "Host: payments.internal",
 	}
@@ -92,8 +88,7 @@ func TestLookupAsksForTheKey(t *testing.T) {
 }
 
 func TestErrorPageIsNoFinding(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "Fatal error") }))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "Fatal error") })
 	client := newClient(t, Config{URL: server.URL, LookupURL: server.URL + "/{id}", FailText: "Fatal"})
 	if finding, err := client.Lookup(t.Context(), "a"); finding != NotKnown || !errors.Is(err, ErrFailText) {
 		t.Errorf("%v, %v", finding, err)

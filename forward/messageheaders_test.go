@@ -52,9 +52,7 @@ func TestMessageHeaderBudget(t *testing.T) {
 		t.Errorf("dropped %d, want 3", result.DroppedHeaders)
 	}
 	for name, want := range map[string]bool{"small": true, "h0": true, "h8": true, "h9": false, "huge": false} {
-		if has := got.Get("RabbitMQ-Header-"+name) != ""; has != want {
-			t.Errorf("header %s is there: %v, want %v", name, has, want)
-		}
+		wantEqual(t, "has the header "+name, want, got.Get("RabbitMQ-Header-"+name) != "")
 	}
 	if got.Get("RabbitMQ-Headers") != `{"odd name":"o"}` || got.Get("RabbitMQ-Message-Id") != "m" {
 		t.Errorf("small ones are missing: %v", got)

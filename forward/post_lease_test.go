@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -54,14 +53,13 @@ func TestALostLeaseCutsTheRequestOff(t *testing.T) {
 	for name, body := range map[string]string{"small": "body", "large": strings.Repeat("body", smallBody)} {
 		t.Run(name, func(t *testing.T) {
 			asked := make(chan struct{})
-			server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			server := newHTTPServer(t, func(_ http.ResponseWriter, r *http.Request) {
 				_, _ = io.Copy(io.Discard, r.Body)
 				if r.Header.Get("Idempotency-Key") == "slow" {
 					close(asked)
 					<-r.Context().Done()
 				}
-			}))
-			t.Cleanup(server.Close)
+			})
 			client := newTestClient(t, server.URL)
 			lease := &fakeLease{}
 			go func() { <-asked; lease.lose() }()
@@ -83,8 +81,7 @@ func TestALostLeaseCutsTheRequestOff(t *testing.T) {
 
 // A lease that is lost right after the answer takes the connection with it: it may be interrupted at any moment.
 func TestALateLossSpoilsNoOtherRequest(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(http.ResponseWriter, *http.Request) {})
 	client := newTestClient(t, server.URL)
 	for range 500 {
 		lease := &fakeLease{}
@@ -117,11 +114,10 @@ func TestALostLeaseEndsDialing(t *testing.T) {
 // connection serves the next request.
 func TestPermitStopsRequest(t *testing.T) {
 	seen := 0
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		seen++
 		_, _ = io.Copy(io.Discard, r.Body)
-	}))
-	defer server.Close()
+	})
 	c, err := New(Config{URL: server.URL, Timeout: 5 * time.Second, Concurrency: 1, OnUnknown: UnknownRetry}, "q")
 	must(t, err)
 	defer c.Close()

@@ -87,13 +87,15 @@ func TestPostDialsAgainOnce(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
 	cases := map[string]struct {
 		posts     []Outcome
+		writes    int // that each connection has behind it
 		failAfter int // dials that work
 		dials     int
 	}{
-		"kept connection, then a fresh one":  {[]Outcome{Done, Done}, 2, 2},
-		"kept connection, then none":         {[]Outcome{Done, Unreachable}, 1, 2},
-		"none at all":                        {[]Outcome{Unreachable}, 0, 1},
-		"kept connection, then fresh, twice": {[]Outcome{Done, Done, Done}, 3, 3},
+		"kept connection, then a fresh one":  {[]Outcome{Done, Done}, 0, 2, 2},
+		"kept connection, then none":         {[]Outcome{Done, Unreachable}, 0, 1, 2},
+		"fresh connection":                   {[]Outcome{Unreachable}, 1, 2, 1},
+		"none at all":                        {[]Outcome{Unreachable}, 0, 0, 1},
+		"kept connection, then fresh, twice": {[]Outcome{Done, Done, Done}, 0, 3, 3},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -104,7 +106,7 @@ func TestPostDialsAgainOnce(t *testing.T) {
 					return nil, errBroken
 				}
 				socket, err := client.target.dial(ctx)
-				failing := &failingConn{Conn: socket}
+				failing := &failingConn{Conn: socket, writes: c.writes}
 				return newConn(failing, failing), err
 			}
 			client.pool.maxIdle = 1
@@ -116,20 +118,6 @@ func TestPostDialsAgainOnce(t *testing.T) {
 			}
 		})
 	}
-	t.Run("fresh connection", func(t *testing.T) {
-		client := newTestClient(t, server.url())
-		dials := 0
-		client.dial = func(ctx context.Context) (*conn, error) {
-			dials++
-			socket, err := client.target.dial(ctx)
-			failing := &failingConn{Conn: socket, writes: 1}
-			return newConn(failing, failing), err
-		}
-		checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: "k"}), Unreachable)
-		if dials != 1 {
-			t.Errorf("dialed %d times, want once", dials)
-		}
-	})
 }
 
 // The service closes at the very moment of the next request. Whatever wins, the

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,13 +16,12 @@ import (
 
 func TestPostEveryStatus(t *testing.T) {
 	var requests atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
 		status, _ := strconv.Atoi(r.Header.Get("Idempotency-Key"))
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(status)
-	}))
-	t.Cleanup(server.Close)
+	})
 	client := newTestClient(t, server.URL)
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
@@ -33,9 +31,7 @@ func TestPostEveryStatus(t *testing.T) {
 		}
 		wantEqual(t, fmt.Sprintf("status %d", status), want, result)
 	}
-	if n := requests.Load(); n != 400 {
-		t.Errorf("service saw %d requests, want 400: none repeated, no redirect followed", n)
-	}
+	wantEqual(t, "requests, none repeated and no redirect followed", int64(400), requests.Load())
 }
 
 // Answers as they come over the wire, good and bad.
@@ -87,9 +83,7 @@ func TestPostAnswers(t *testing.T) {
 				t.Errorf("status %d, wait %s, excerpt %.20q, want %d, %s, %.20q",
 					result.Status, result.RetryAfter, result.Excerpt, c.status, c.wait, c.excerpt)
 			}
-			if broken := c.want == Unknown; broken != (result.Err != nil) {
-				t.Errorf("error = %v", result.Err)
-			}
+			wantEqual(t, fmt.Sprintf("has an error (%v)", result.Err), c.want == Unknown, result.Err != nil)
 			if _, requests := server.seen(); requests != 1 {
 				t.Errorf("service saw %d requests, want 1", requests)
 			}
@@ -128,9 +122,7 @@ func TestPostBodies(t *testing.T) {
 			t.Errorf("Content-Length %d for %d bytes", r.ContentLength, len(got))
 		}
 	})
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	client := newTestClient(t, server.URL)
+	client := newTestClient(t, newHTTPServer(t, handler).URL)
 	for name, body := range map[string][]byte{"nil": nil, "empty": {}, "small": []byte("a\x00\xff"), "large": large} {
 		checkOutcome(t, client.Post(t.Context(), &Request{IdempotencyKey: "k", Body: body}), Done)
 		if got := <-bodies; !bytes.Equal(got, body) {

@@ -1,8 +1,8 @@
 package forward
 
 import (
+	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,9 +12,7 @@ import (
 func TestProbeConnect(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) { c.untilClosed() })
 	client := newTestClient(t, server.url())
-	if err := client.Probe(t.Context()); err != nil {
-		t.Errorf("Probe: %v", err)
-	}
+	must(t, client.Probe(t.Context()))
 	address := server.listener.Addr().String()
 	server.close()
 	if err := client.Probe(t.Context()); err == nil || !strings.Contains(err.Error(), address) {
@@ -25,18 +23,15 @@ func TestProbeConnect(t *testing.T) {
 func TestProbeHealthPath(t *testing.T) {
 	var got *http.Request
 	status := 0
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		got = r
 		w.Header().Set("Location", "/fine")
 		w.WriteHeader(status)
-	}))
-	t.Cleanup(server.Close)
+	})
 	client := newTestClient(t, server.URL+"/hook", func(c *Config) { c.HealthPath = "/healthz?a=1" })
 	for status = 200; status <= 599; status++ {
 		err := client.Probe(t.Context())
-		if ready := status < 300; ready != (err == nil) {
-			t.Errorf("status %d: %v", status, err)
-		}
+		wantEqual(t, fmt.Sprintf("ready with status %d (%v)", status, err), status < 300, err == nil)
 		if err != nil && !(strings.Contains(err.Error(), server.URL+"/healthz") && strings.Contains(err.Error(), strconv.Itoa(status))) {
 			t.Errorf("%q has to name address and status", err)
 		}
@@ -74,9 +69,7 @@ func TestProbeOpensConnection(t *testing.T) {
 	})
 	client := newTestClient(t, server.url(), func(c *Config) { c.HealthPath = "/healthz" })
 	for range 3 {
-		if err := client.Probe(t.Context()); err != nil {
-			t.Errorf("Probe: %v", err)
-		}
+		must(t, client.Probe(t.Context()))
 	}
 	if connections, _ := server.seen(); connections != 3 {
 		t.Errorf("service saw %d connections, want 3", connections)

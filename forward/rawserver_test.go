@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"sync"
 	"testing"
 	"time"
@@ -18,8 +19,7 @@ type rawServer struct {
 	mu          sync.Mutex
 	open        map[net.Conn]bool
 	connections int
-	requests    []*http.Request // whole requests; their bodies are in bodies
-	bodies      [][]byte
+	requests    []*http.Request // that were read whole
 }
 
 // rawConn is one connection of a rawServer.
@@ -94,14 +94,12 @@ func (c *rawConn) request() bool {
 	if err != nil {
 		return false
 	}
-	body, err := io.ReadAll(request.Body)
-	if err != nil {
+	if _, err := io.Copy(io.Discard, request.Body); err != nil {
 		return false
 	}
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()
 	c.server.requests = append(c.server.requests, request)
-	c.server.bodies = append(c.server.bodies, body)
 	return true
 }
 
@@ -168,4 +166,11 @@ func (s *rawServer) wantSeen(t *testing.T, connections, requests int) {
 	if c, r := s.seen(); c != connections || r != requests {
 		t.Fatalf("the service saw %d connections and %d requests, want %d and %d", c, r, connections, requests)
 	}
+}
+
+// newHTTPServer serves until the test ends.
+func newHTTPServer(t *testing.T, handler http.HandlerFunc) *httptest.Server {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server
 }

@@ -46,14 +46,10 @@ func TestOutcomesByLists(t *testing.T) {
 	for name, c := range cases {
 		table := c.config.outcomes()
 		for status, want := range c.want {
-			if got := table.outcome(status); got != want {
-				t.Errorf("%s: %d is %s, want %s", name, status, got, want)
-			}
+			wantEqual(t, fmt.Sprintf("%s: %d", name, status), want, table.outcome(status))
 		}
 		for _, status := range []int{0, 100, 199, 600, 999} {
-			if got := table.outcome(status); got != Unknown {
-				t.Errorf("%s: %d is %s, want unknown", name, status, got)
-			}
+			wantEqual(t, fmt.Sprintf("%s: %d", name, status), Unknown, table.outcome(status))
 		}
 	}
 }

@@ -3,7 +3,6 @@ package forward
 import (
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -51,9 +50,7 @@ func TestURLFor(t *testing.T) {
 		}
 	}
 	target, _ := newTarget("FORWARD_URL", "http://u:p@app/a/{header:tenant}?k={id}", "q")
-	if got := target.String(); got != "http://app/a/{header:tenant}" {
-		t.Errorf("shown as %s", got)
-	}
+	wantEqual(t, "shown", "http://app/a/{header:tenant}", target.String())
 }
 
 // FuzzURLFor: whatever a message holds stays one segment and one value.
@@ -82,8 +79,7 @@ func FuzzURLFor(f *testing.F) {
 // A message that the URL cannot be made for is rejected without a request.
 func TestPostWithoutURL(t *testing.T) {
 	requests := 0
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests++ }))
-	t.Cleanup(server.Close)
+	server := newHTTPServer(t, func(http.ResponseWriter, *http.Request) { requests++ })
 	client := newTestClient(t, server.URL+"/{type}")
 	result := client.Post(t.Context(), &Request{IdempotencyKey: "k"})
 	if result.Outcome != Reject || !errors.Is(result.Err, errNoURL) || !strings.Contains(result.Err.Error(), "{type}") || result.Status != 0 {

@@ -45,8 +45,7 @@ func TestPostTLS(t *testing.T) {
 // What follows an answer is not taken for the next one, also when it was decrypted along with it: the connection is left, and the
 // next request has its own answer.
 func TestTLSAnswerToNothing(t *testing.T) {
-	certificate := httptest.NewUnstartedServer(http.NotFoundHandler())
-	certificate.StartTLS()
+	certificate := httptest.NewTLSServer(http.NotFoundHandler())
 	defer certificate.Close()
 	const stray = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 	for name, records := range map[string][]string{
@@ -122,8 +121,7 @@ func (h *heldConn) Write(p []byte) (int, error) {
 
 // A service that takes no more of a large body and says nothing costs the time of the request and no more.
 func TestTLSGivesUpInTime(t *testing.T) {
-	certificate := httptest.NewUnstartedServer(http.NotFoundHandler())
-	certificate.StartTLS()
+	certificate := httptest.NewTLSServer(http.NotFoundHandler())
 	defer certificate.Close()
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()

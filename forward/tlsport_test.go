@@ -22,9 +22,7 @@ func TestTLSAlertStopsRequestsUntilThePortSpeaksHTTP(t *testing.T) {
 		t.Errorf("probe: %v", err)
 	}
 	plain.Store(true)
-	if err := client.Probe(t.Context()); err != nil {
-		t.Error(err)
-	}
+	must(t, client.Probe(t.Context()))
 }
 
 func TestTLSPortThatClosesWithoutAnAnswer(t *testing.T) {

@@ -3,19 +3,17 @@ package forward
 import (
 	"errors"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 )
 
 func TestAcceptedNeedsAReportURL(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Delivery-Action", "Accepted")
 		_, _ = w.Write([]byte(r.Header.Get("Delivery-Report")))
-	}))
-	defer server.Close()
+	})
 	client := newTestClient(t, server.URL)
-	if res := client.Post(t.Context(), &Request{}); res.Outcome != Unknown || !errors.Is(res.Err, ErrNotOffered) {
+	if res := client.Post(t.Context(), &Request{}); res.Outcome != Unknown || !errors.Is(res.Err, ErrNotOffered) || !strings.Contains(res.Err.Error(), "FORWARD_WORK_MAX") {
 		t.Errorf("without the URL: %s, %v", res.Outcome, res.Err)
 	}
 	res := client.Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
@@ -26,19 +24,9 @@ func TestAcceptedNeedsAReportURL(t *testing.T) {
 
 func TestExcerptDoesNotEndInPartOfTheReportSecret(t *testing.T) {
 	page := strings.Repeat(".", maxExcerpt-len("http://sidecar/reports/secre"))
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write([]byte(page + r.Header.Get("Delivery-Report")))
-	}))
-	defer server.Close()
+	})
 	res := newTestClient(t, server.URL).Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
-	if got := strings.TrimPrefix(string(res.Excerpt), page); got != "http://sidecar/reports/***" {
-		t.Errorf("the excerpt ends in %q", got)
-	}
-}
-
-func TestNotOfferedNamesTheSetting(t *testing.T) {
-	res := Result{Outcome: Accepted}
-	if res.checkOffer(""); !strings.Contains(res.Err.Error(), "FORWARD_WORK_MAX") {
-		t.Error(res.Err)
-	}
+	wantEqual(t, "the end of the excerpt", "http://sidecar/reports/***", strings.TrimPrefix(string(res.Excerpt), page))
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // documentedPackages reads the order of the table of packages.
@@ -108,9 +110,7 @@ func productFiles(t *testing.T) map[string]*ast.File {
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 	}
 	if len(files) < 30 {
 		t.Fatalf("found only %d files", len(files))

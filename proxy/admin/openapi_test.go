@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-chi/chi/v5"
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+
 	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
@@ -20,10 +24,6 @@ import (
 	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
-
-	"github.com/go-chi/chi/v5"
-	"github.com/google/go-cmp/cmp"
-	"gopkg.in/yaml.v3"
 )
 
 // openAPI is the part of docs/admin-api.yaml that is compared with the code.
@@ -143,8 +143,6 @@ func withoutWords(value any) any {
 			}
 		}
 		return bare
-	case []any:
-		return value
 	}
 	return value
 }

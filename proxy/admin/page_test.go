@@ -2,7 +2,7 @@ package admin
 
 import (
 	"errors"
-	"io"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -19,18 +19,8 @@ import (
 )
 
 // pageOf asks a proxy of its own, that connects to nothing, for a path.
-func pageOf(t *testing.T, p *process.Process, method, path string) *http.Response {
-	t.Helper()
-	w := httptest.NewRecorder()
-	healthRoutes(p).ServeHTTP(w, httptest.NewRequest(method, path, nil))
-	return w.Result()
-}
-
-func bodyOf(t *testing.T, r *http.Response) string {
-	t.Helper()
-	b, err := io.ReadAll(r.Body)
-	must.Succeed(t, err)
-	return string(b)
+func pageOf(p *process.Process, method, path string) *httptest.ResponseRecorder {
+	return processtest.Ask(healthRoutes(p), method, path, "", "Host", "example.com")
 }
 
 // Catches: a name or an error that reaches the browser as markup.
@@ -45,7 +35,7 @@ func TestPageEscapes(t *testing.T) {
 	s.Queues[0].Hint, queues[0].Hint = evil, evil
 	w := httptest.NewRecorder()
 	page.Routes(func() (status.Status, []status.Snapshot) { return s, queues })["/"](w, httptest.NewRequest(http.MethodGet, "/", nil))
-	text := bodyOf(t, w.Result())
+	text := w.Body.String()
 	if strings.Contains(text, "<script>") || strings.Contains(text, `alert("1")`) || strings.Count(text, "<script ") != 1 {
 		t.Errorf("the page holds markup from outside:\n%s", text)
 	}
@@ -59,21 +49,19 @@ func TestPageIsGuarded(t *testing.T) {
 	p := processtest.New(t)
 	for path := range page.Routes(p.Snapshots) {
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
-			r := pageOf(t, p, method, path)
-			if r.StatusCode != http.StatusOK {
-				t.Errorf("%s %s: %s", method, path, r.Status)
+			r := pageOf(p, method, path)
+			if r.Code != http.StatusOK {
+				t.Errorf("%s %s: %d", method, path, r.Code)
 			}
 			for name, want := range map[string]string{
 				"Content-Security-Policy": page.ContentSecurityPolicy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
 			} {
-				if got := r.Header.Get(name); got != want {
-					t.Errorf("%s: %s is %q", path, name, got)
-				}
+				must.Equal(t, fmt.Sprintf("%s: %s", path, name), want, r.Result().Header.Get(name))
 			}
 		}
 		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodDelete} {
-			if r := pageOf(t, p, method, path); r.StatusCode != http.StatusMethodNotAllowed {
-				t.Errorf("%s %s: %s", method, path, r.Status)
+			if r := pageOf(p, method, path); r.Code != http.StatusMethodNotAllowed {
+				t.Errorf("%s %s: %d", method, path, r.Code)
 			}
 		}
 	}
@@ -88,18 +76,18 @@ func TestPageIsGuarded(t *testing.T) {
 // TestPageAsksForNothingElse: what the policy would block is not in the page either.
 func TestPageAsksForNothingElse(t *testing.T) {
 	p := processtest.New(t)
-	text := bodyOf(t, pageOf(t, p, http.MethodGet, "/"))
+	text := pageOf(p, http.MethodGet, "/").Body.String()
 	must.Omit(t, text, "<style", " style=", "javascript:", " onclick", " onload", "//")
 	for _, m := range regexp.MustCompile(`(?:src|href)="([^"]*)"`).FindAllStringSubmatch(text, -1) {
 		if m[1] == "" {
 			continue
 		}
-		if r := pageOf(t, p, http.MethodGet, "/"+m[1]); r.StatusCode != http.StatusOK {
-			t.Errorf("the page links to %s: %s", m[1], r.Status)
+		if r := pageOf(p, http.MethodGet, "/"+m[1]); r.Code != http.StatusOK {
+			t.Errorf("the page links to %s: %d", m[1], r.Code)
 		}
 	}
 	for _, file := range []string{"/page.css", "/page.js"} {
-		if content := bodyOf(t, pageOf(t, p, http.MethodGet, file)); regexp.MustCompile(`https?:|url\(|@import|innerHTML|eval\(`).MatchString(content) {
+		if content := pageOf(p, http.MethodGet, file).Body.String(); regexp.MustCompile(`https?:|url\(|@import|innerHTML|eval\(`).MatchString(content) {
 			t.Errorf("%s asks for something else, or writes markup", file)
 		}
 	}
@@ -107,7 +95,7 @@ func TestPageAsksForNothingElse(t *testing.T) {
 
 // TestPageReloadsWithoutScript, with script it does not.
 func TestPageReloadsWithoutScript(t *testing.T) {
-	text := bodyOf(t, pageOf(t, processtest.New(t), http.MethodGet, "/"))
+	text := pageOf(processtest.New(t), http.MethodGet, "/").Body.String()
 	if !strings.Contains(text, `<noscript><meta http-equiv="refresh" content="10"></noscript>`) || strings.Count(text, "http-equiv") != 1 {
 		t.Error("the page does not reload, or always does")
 	}
@@ -134,8 +122,6 @@ func TestWhoMayReadResponsesOnThePage(t *testing.T) {
 		if r.RemoteAddr, r.Host = c.peer, c.host; c.header != "" {
 			r.Header.Set(c.header, "192.0.2.1")
 		}
-		if got := mayReadResponses(c.cfg, r); got != c.want {
-			t.Errorf("%s: %t, want %t", name, got, c.want)
-		}
+		must.Equal(t, name, c.want, mayReadResponses(c.cfg, r))
 	}
 }

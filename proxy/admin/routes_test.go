@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // oddNames are names that a path has to carry as they are.
@@ -74,9 +74,7 @@ func TestAdminGuard(t *testing.T) {
 			if got := processtest.Ask(h, http.MethodPost, "/queues/orders/pause", "", tt.headers...); got.Code != tt.want {
 				t.Errorf("pause: got %d, want %d: %s", got.Code, tt.want, got.Body)
 			}
-			if halted := p.Queues[0].Pauses().IsPaused(); halted != (tt.want == 200) {
-				t.Errorf("paused: %t", halted)
-			}
+			must.Equal(t, "paused", tt.want == 200, p.Queues[0].Pauses().IsPaused())
 		})
 	}
 }
@@ -181,9 +179,7 @@ func TestAdminErrors(t *testing.T) {
 			if got.Code != tt.want || !strings.Contains(answer["error"], tt.words) {
 				t.Errorf("got %d %q, want %d %q", got.Code, answer["error"], tt.want, tt.words)
 			}
-			if kind := got.Header().Get("Content-Type"); kind != "application/json" {
-				t.Errorf("content type %q", kind)
-			}
+			must.Equal(t, "content type", "application/json", got.Header().Get("Content-Type"))
 			if got.Code == http.StatusMethodNotAllowed && got.Header().Get("Allow") == "" {
 				t.Error("405 without Allow")
 			}
@@ -265,9 +261,8 @@ func TestAdminLogLevel(t *testing.T) {
 		}
 	}
 	log.Debug("after")
-	if strings.Contains(out.String(), "before") || !strings.Contains(out.String(), "after") {
-		t.Errorf("logged:\n%s", &out)
-	}
+	must.Omit(t, out.String(), "before")
+	must.Contain(t, out.String(), "after")
 }
 
 // A pause that waits ends with its caller, and stays.

@@ -3,6 +3,8 @@ package broker
 import (
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Catches: a publisher's header of the broker's name believed, a shape of it that crashes.
@@ -27,14 +29,10 @@ func TestDeliveryCount(t *testing.T) {
 			if c.value != nil {
 				d.Headers["x-delivery-count"] = c.value
 			}
-			if got := DeliveryCount(d); got != c.want {
-				t.Errorf("%d returns, want %d", got, c.want)
-			}
+			must.Equal(t, "returns", c.want, DeliveryCount(d))
 		})
 	}
-	if got := DeliveryCount(&Delivery{Redelivered: true}); got != 0 {
-		t.Errorf("%d returns of a message without headers, want 0", got)
-	}
+	must.Equal(t, "returns of a message without headers", int64(0), DeliveryCount(&Delivery{Redelivered: true}))
 }
 
 // Catches: an arrival limit that a shutdown or a pause can bring a message to.

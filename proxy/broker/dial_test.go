@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -14,14 +16,13 @@ import (
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 func TestHostsAreTriedAtRandomAndThoseThatFailedLast(t *testing.T) {
 	endpoints, err := config.ParseBrokerURL("amqp://a,b,c")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var hosts hostOrder
 	firsts := map[string]int{}
 	for range 300 {
@@ -59,17 +60,11 @@ func TestDialFailuresNameEachHost(t *testing.T) {
 		"a file is unusable": {dialFailures{NewError(endSettings, errors.New("no file"))}, endSettings},
 	} {
 		err := c.errs.combine()
-		if got := EndReasonOf(err); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
+		must.Equal(t, name, c.want, EndReasonOf(err))
 		for _, one := range c.errs {
-			if !strings.Contains(err.Error(), one.Error()) {
-				t.Errorf("%s: %q is not in %q", name, one, err)
-			}
+			must.Contain(t, err.Error(), one.Error())
 		}
-		if strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s: more than one line: %q", name, err)
-		}
+		must.Omit(t, err.Error(), "\n")
 	}
 }
 
@@ -77,9 +72,7 @@ func TestDialFailuresNameEachHost(t *testing.T) {
 func listen(t *testing.T, serve func(net.Conn)) (address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for {
@@ -95,21 +88,12 @@ func listen(t *testing.T, serve func(net.Conn)) (address string) {
 }
 
 // readAll is a server that takes everything in and says nothing.
-func readAll(conn net.Conn) {
-	buffer := make([]byte, 512)
-	for {
-		if _, err := conn.Read(buffer); err != nil {
-			return
-		}
-	}
-}
+func readAll(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 
 func dialOnce(t *testing.T, cfg config.BrokerConfig, reach time.Duration) error {
 	t.Helper()
 	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	b := &Broker{}
 	conn, err := b.DialHost(context.Background(), &cfg, endpoints[0], forConsuming, reach)
 	if err == nil {
@@ -155,13 +139,9 @@ func TestShutdownEndsADial(t *testing.T) {
 func TestTheBrokersCertificate(t *testing.T) {
 	dir := t.TempDir()
 	ours, err := testkit.NewAuthority(dir, "ours")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	foreign, err := testkit.NewAuthority(dir, "foreign")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	for name, c := range map[string]struct {
 		holder testkit.Holder
 		cfg    config.BrokerConfig
@@ -177,25 +157,15 @@ func TestTheBrokersCertificate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			certificate, err := ours.Issue(c.holder)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			pair, err := tls.LoadX509KeyPair(certificate.File, certificate.KeyFile)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			c.cfg.RabbitMQURL = secure.Secret("amqps://" + listen(t, func(conn net.Conn) {
 				_ = tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}).Handshake()
 			}))
 			err = dialOnce(t, c.cfg, time.Minute)
-			if got := EndReasonOf(err); got != endTLS {
-				t.Errorf("the reason is %v", got)
-			}
-			for _, w := range c.words {
-				if err == nil || !strings.Contains(err.Error(), w) {
-					t.Errorf("%v does not say %q", err, w)
-				}
-			}
+			must.Equal(t, "the reason", endTLS, EndReasonOf(err))
+			must.Contain(t, fmt.Sprint(err), c.words...)
 		})
 	}
 }
@@ -220,9 +190,7 @@ func TestLogin(t *testing.T) {
 		"a certificate and one's variable": {"amqps://h", config.BrokerConfig{RabbitMQTLSCertFile: "c", RabbitMQPassword: "q"}, config.Login{Username: "guest", Password: "q"}, ""},
 	} {
 		endpoints, err := config.ParseBrokerURL(c.url)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		got, err := c.cfg.Login(endpoints[0])
 		if got != c.want || (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, c.want)
@@ -235,30 +203,22 @@ func TestBrokerSettingsAreReadAgainAlone(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 		return file
 	}
 	password, redis := write("password", "old\n"), write("redis", "redis://localhost")
 	cfg, err := config.Load([]string{
 		"RABBITMQ_URL=amqp://u@localhost/", "RABBITMQ_PASSWORD_FILE=" + password, "QUEUES=orders", "REDIS_URL_FILE=" + redis, "FORWARD_URL=http://localhost/",
 	}, "test")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	write("password", "new\n")
-	if err := os.Remove(redis); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Remove(redis))
 	b := New(cfg)
 	now, err := b.config()
 	if err != nil || now.RabbitMQPassword.Reveal() != "new" {
 		t.Errorf("read again: %v, %v", now, err)
 	}
-	if err := os.Remove(password); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.Remove(password))
 	_, err = b.Dial(context.Background(), forConsuming)
 	if EndReasonOf(err) != endSettings || !strings.Contains(err.Error(), "RABBITMQ_PASSWORD_FILE") {
 		t.Errorf("without the file: %v", err)

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // reply is a close notice as the broker sends it.
@@ -56,21 +57,15 @@ func TestReplyReason(t *testing.T) {
 		{320, "CONNECTION_FORCED - Closed via management plugin", endConnectionClosed},
 		{541, "INTERNAL_ERROR", endConnectionClosed},
 	} {
-		if got := replyReason(reply(c.code, c.words)); got != c.want {
-			t.Errorf("%s: %v, want %v", c.words, got, c.want)
-		}
+		must.Equal(t, c.words, c.want, replyReason(reply(c.code, c.words)))
 	}
 }
 
 // TestExplainKeepsTheReplyText, says what to do, and keeps the reason when it is wrapped.
 func TestExplainKeepsTheReplyText(t *testing.T) {
 	err := fmt.Errorf("consume: %w", Explain(reply(404, "NOT_FOUND - no queue 'orders' in vhost '/'")))
-	if !strings.Contains(err.Error(), "no queue 'orders'") || !strings.Contains(err.Error(), "RABBITMQ_DECLARE") {
-		t.Errorf("the words are: %v", err)
-	}
-	if got := EndReasonOf(err); got != EndQueueMissing {
-		t.Errorf("the reason is %v", got)
-	}
+	must.Contain(t, err.Error(), "no queue 'orders'", "RABBITMQ_DECLARE")
+	must.Equal(t, "the reason", EndQueueMissing, EndReasonOf(err))
 	if again := Explain(err); again != err {
 		t.Errorf("worded twice: %v", again)
 	}
@@ -90,9 +85,7 @@ func TestChannelEnd(t *testing.T) {
 		"forced":       {reply(320, "CONNECTION_FORCED - Closed via management plugin"), endConnectionClosed},
 		"queue locked": {reply(405, "RESOURCE_LOCKED - cannot obtain exclusive access to locked queue"), endExclusive},
 	} {
-		if got := EndReasonOf(ChannelEnd(c.notice)); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
+		must.Equal(t, name, c.want, EndReasonOf(ChannelEnd(c.notice)))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // A broker's side of a connection, as far as these tests go: it opens connections and channels, sends heartbeats, and stops
@@ -90,13 +91,9 @@ func TestAStalledBrokerEndsTheConnection(t *testing.T) {
 			}()
 			watched := wire.NewHeartbeatConn(ours, "", timeout, true)
 			conn, err := openConnection(watched, "/", config.Login{Username: "u", Password: "p"}, "test", "test")
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			ch, err := conn.Channel()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			closed := ch.NotifyClose(make(chan *AMQPError, 1))
 			acked := make(chan error, 1)
 			go func() { acked <- ch.Ack(1, false) }()
@@ -132,9 +129,7 @@ func TestSilenceLastsTwoIntervalsBeyondAHealthyOne(t *testing.T) {
 			b := New(loaded(t))
 			b.connect = func(context.Context, string, time.Duration) (net.Conn, error) { return ours, nil }
 			conn, err := b.Dial(t.Context(), forConsuming)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			if _, err := conn.Channel(); err != nil {
 				t.Fatal(err)
 			}

@@ -7,18 +7,16 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func loaded(t *testing.T, settings ...string) *config.Config {
 	t.Helper()
-	cfg, err := config.Load(append([]string{
+	return configtest.Load(t, append([]string{
 		"RABBITMQ_URL=amqp://localhost/", "QUEUES=orders", "DEDUP_STORE=memory", "FORWARD_URL=http://localhost/",
-	}, settings...), "test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cfg
+	}, settings...))
 }
 
 func TestPermissionsCommand(t *testing.T) {
@@ -47,9 +45,7 @@ func TestPermissionsCommand(t *testing.T) {
 			`rabbitmqctl set_permissions -p 'my vhost' 'it'\''s me' '^(d|o'\''r\+\$\(x\)\.wait\.5s|o'\''r\+\$\(x\)\.wait\.30s)$' '^amq\.default$' '^(o'\''r\+\$\(x\)|o'\''r\+\$\(x\)\.wait\.5s|o'\''r\+\$\(x\)\.wait\.30s)$'`,
 		},
 	} {
-		if got := NeededGrants(loaded(t, c.settings...)).Command(c.vhost, c.user); got != c.want {
-			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
-		}
+		must.Equal(t, name, c.want, NeededGrants(loaded(t, c.settings...)).Command(c.vhost, c.user))
 	}
 }
 
@@ -57,9 +53,7 @@ func TestPermissionsCommand(t *testing.T) {
 func TestBrokerPageShowsThePermissions(t *testing.T) {
 	want := NeededGrants(loaded(t)).Command("shop", "orders-sidecar")
 	page := strings.ReplaceAll(doctest.Section(t, "docs/rabbitmq.md", "## Permissions"), "\\\n  ", "")
-	if !strings.Contains(page, want) {
-		t.Errorf("the page does not show\n%s", want)
-	}
+	must.Contain(t, page, want)
 }
 
 func TestPatternMatchesItsNamesOnly(t *testing.T) {
@@ -99,9 +93,7 @@ func TestRefusalNamesThePattern(t *testing.T) {
 		{530, "NOT_ALLOWED - access to vhost '/' refused for user 'u'", "", `the user u has no permissions in the vhost /`},
 	} {
 		err := NeededGrants(loaded(t)).Advise(ExplainOn(c.needed, reply(c.code, c.words)))
-		if !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), c.words) {
-			t.Errorf("%s:\n got %v\nwant %s", c.words, err, c.want)
-		}
+		must.Contain(t, err.Error(), c.want, c.words)
 		if !strings.Contains(err.Error(), "rabbitmqctl set_permissions -p ") || EndReasonOf(err) != EndPermission {
 			t.Errorf("%s: no command, or no reason: %v", c.words, err)
 		}

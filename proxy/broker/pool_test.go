@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func pooledBrokers(t *testing.T, queues int, dial config.Dialer) (all []*Broker) {
@@ -34,11 +35,7 @@ func pooledBrokers(t *testing.T, queues int, dial config.Dialer) (all []*Broker)
 func fakeDialer(t *testing.T, options fakebroker.Options) config.Dialer {
 	fake := fakebroker.New(options)
 	t.Cleanup(fake.Close)
-	return func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, server := net.Pipe()
-		go fake.Serve(server)
-		return client, nil
-	}
+	return fake.DialPipe
 }
 
 func TestPoolConnections(t *testing.T) {
@@ -98,9 +95,7 @@ func TestSuspects(t *testing.T) {
 		"refused by the library":    {notice: &AMQPError{Code: amqp.FrameError, Reason: amqp.ErrSyntax.Error()}, want: true},
 	} {
 		c := &pooledConn{shared: true, afterBreak: tt.afterBreak, closeNotice: func() *AMQPError { return tt.notice }}
-		if got := c.suspects("orders"); got != tt.want {
-			t.Errorf("%s: %v", name, got)
-		}
+		must.Equal(t, name, tt.want, c.suspects("orders"))
 	}
 }
 
@@ -143,16 +138,12 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 		go fake.Serve(server)
 		return client, nil
 	})[0]
-	if err := fake.Declare(b.queue, b.Declare); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, fake.Declare(b.queue, b.Declare))
 	const channel = 2 // the first checks the queue
 	basicDeliver := method(channel, 60, 60, []byte("\x0a"+consumerTag+"12345678\x00\x00\x00")...)
 	header := frame(frameOfHeader, channel, append([]byte{1: 60, 12: 1 << 5, 13: 0}, long(table)...)) // no body, and only headers
 	deliver := func(c *Consumer, err error) (marked, arrived bool) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		_, _ = server.Write(append(basicDeliver, header...)) // fails if the library hangs up
 		d, arrived := <-c.Deliveries
 		return c.IsUndecodable(&d), arrived
@@ -161,9 +152,7 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 		t.Errorf("in a pool: arrived %v, undecodable %v", arrived, marked)
 	}
 	plain, err := b.Dial(t.Context(), ForPublishing)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer Disconnect(plain)
 	alone := &seat{conn: &pooledConn{Connection: plain}, tag: consumerTag}
 	if _, arrived := deliver(startConsumer(t.Context(), alone, b.queue, &b.window, nil)); arrived == undecodable {

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/broker/internal/wire"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestLoweredPrefetchRisesToWhatFits(t *testing.T) {
@@ -54,9 +55,7 @@ func TestAQueueGoesOnOnlyIfThatSparesReturnedMessages(t *testing.T) {
 			if got := returns(consumer.AwaitRoom); got != c.goesOn || consumer.GoesOn() != c.goesOn {
 				t.Errorf("%s: goes on: %t", name, got)
 			}
-			if got := returns(w.awaitRoomForSession); got != c.startsWithout {
-				t.Errorf("%s: the next session starts without room: %t", name, got)
-			}
+			must.Equal(t, name+": the next session starts without room", c.startsWithout, returns(w.awaitRoomForSession))
 			runtime.KeepAlive(held)
 			if !returns(w.awaitRoomForSession) || consumer.GoesOn() {
 				t.Errorf("%s: still waits with room", name)

@@ -12,7 +12,5 @@ func TestFindingsAreLines(t *testing.T) {
 	report := newReport(all)
 	want := "ok    a       fine\nwarn  longer  what happened: do it\nFAIL  b       broken\n"
 	must.Equal(t, "result", want, report.String())
-	if w := report.Worst; w != levelFail {
-		t.Errorf("worst is %v", w)
-	}
+	must.Equal(t, "worst", levelFail, report.Worst)
 }

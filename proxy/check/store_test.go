@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func levels(all []finding) (l []level) {
@@ -99,8 +99,6 @@ func TestForecast(t *testing.T) {
 		if c.rate == 0 {
 			text = "maxmemory 6912 MB is enough for 100 message(s) a second"
 		}
-		if !strings.Contains(all[0].Message, text) {
-			t.Errorf("%s: %s", name, all[0].Message)
-		}
+		must.Contain(t, all[0].Message, text)
 	}
 }

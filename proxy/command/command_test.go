@@ -3,6 +3,7 @@ package command
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Every command documents its purpose and exit codes, and reports failures as JSON on request.
@@ -35,9 +37,7 @@ func TestEveryCommand(t *testing.T) {
 			}
 			var out strings.Builder
 			code := Execute(t.Context(), "test", args, []string{"ADMIN_ADDR=127.0.0.1:1", "HEALTH_ADDR=127.0.0.1:1"}, &out, io.Discard)
-			if failed := c.Name != "config" && c.Name != "version"; failed != (code != ExitOK) {
-				t.Errorf("exit code %d", code)
-			}
+			must.Equal(t, fmt.Sprintf("failed (exit code %d)", code), c.Name != "config" && c.Name != "version", code != ExitOK)
 			if !json.Valid([]byte(out.String())) {
 				t.Errorf("exit code %d, and no JSON:\n%s", code, &out)
 			}

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func configOf(t *testing.T, environ []string, args ...string) string {
@@ -37,12 +37,8 @@ func TestConfigListsEveryVariable(t *testing.T) {
 	if diff := cmp.Diff(want, listed); diff != "" {
 		t.Errorf("variables (-structs +command):\n%s", diff)
 	}
-	if text := configOf(t, nil); !strings.Contains(text, "FORWARD_TIMEOUT (default: 60s, also for one queue)\n  Time limit of a whole request.") {
-		t.Errorf("text:\n%s", text)
-	}
-	if text := configOf(t, nil, "--set"); text != "" {
-		t.Errorf("nothing is set, and it lists\n%s", text)
-	}
+	must.Contain(t, configOf(t, nil), "FORWARD_TIMEOUT (default: 60s, also for one queue)\n  Time limit of a whole request.")
+	must.Equal(t, "the list when nothing is set", "", configOf(t, nil, "--set"))
 }
 
 func TestConfigShowsWhatIsSetAndNoSecret(t *testing.T) {
@@ -88,8 +84,6 @@ func TestConfigShowsWhatIsSetAndNoSecret(t *testing.T) {
 	}
 	must.Equal(t, "what is set", want, values)
 	for _, out := range []string{text, configOf(t, environ), configOf(t, environ, "--set")} {
-		if strings.Contains(out, "hunter2") || strings.Contains(out, "@ss") {
-			t.Errorf("it shows a secret:\n%s", out)
-		}
+		must.Omit(t, out, "hunter2", "@ss")
 	}
 }

@@ -44,16 +44,8 @@ func TestInspectSaysWhenNext(t *testing.T) {
 func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
 	now := time.Now()
 	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DeadLetterPrefix + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
-	for _, words := range []string{"the message that came first", "different body, was dead-lettered 5s ago", "new ID"} {
-		if text := lastTryText(conflict, now); !strings.Contains(text, words) {
-			t.Errorf("it does not say %q: %s", words, text)
-		}
-	}
+	must.Contain(t, lastTryText(conflict, now), "the message that came first", "different body, was dead-lettered 5s ago", "new ID")
 	conflict.Why += status.UnpublishedSuffix
-	if text := lastTryText(conflict, now); !strings.Contains(text, "different body, is being dead-lettered") {
-		t.Error(text)
-	}
-	if text := lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now); !strings.Contains(text, "without success: fail (status 500)") {
-		t.Error(text)
-	}
+	must.Contain(t, lastTryText(conflict, now), "different body, is being dead-lettered")
+	must.Contain(t, lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now), "without success: fail (status 500)")
 }

@@ -1,6 +1,10 @@
 package config
 
-import "testing"
+import (
+	"testing"
+
+	"rabbitonce/proxy/internal/kit/must"
+)
 
 func TestDefaultConsumersAreDistinct(t *testing.T) {
 	seen := map[string][2]string{}
@@ -11,7 +15,5 @@ func TestDefaultConsumersAreDistinct(t *testing.T) {
 		}
 		seen[name] = pair
 	}
-	if got := defaultConsumer("/", "orders"); got != "//orders" {
-		t.Errorf("the default vhost gives %q", got)
-	}
+	must.Equal(t, "the default vhost", "//orders", defaultConsumer("/", "orders"))
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestEnvFileSyntax(t *testing.T) {
@@ -37,9 +39,7 @@ func TestEnvFileWarningsNameTheLineAndNoValue(t *testing.T) {
 
 func TestTheEnvironmentWinsInEveryForm(t *testing.T) {
 	got := WithDefaults([]string{"A=1", "B_FILE=b", "C="}, []string{"RABBITONCE_A=2", "A_FILE=a", "B=2", "C=2", "C=3"})
-	if diff := cmp.Diff([]string{"A=1", "B_FILE=b", "C=", "C=3"}, got); diff != "" {
-		t.Error(diff)
-	}
+	must.Equal(t, "result", []string{"A=1", "B_FILE=b", "C=", "C=3"}, got)
 }
 
 func FuzzEnvFile(f *testing.F) {
@@ -47,8 +47,6 @@ func FuzzEnvFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		ParseEnvFile(value) // must end, whatever the text
 		got, _ := ParseEnvFile(`A="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(value) + "\"\nB=1")
-		if diff := cmp.Diff([]string{"A=" + value, "B=1"}, got); diff != "" {
-			t.Error(diff)
-		}
+		must.Equal(t, "result", []string{"A=" + value, "B=1"}, got)
 	})
 }

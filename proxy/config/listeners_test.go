@@ -17,9 +17,7 @@ func TestAdminWithAToken(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	must.Succeed(t, os.WriteFile(file, []byte("0123456789abcdef\n"), 0o600))
 	cfg := configtest.Load(t, configtest.Env("ADMIN_ADDR=:8086", "ADMIN_TOKEN_FILE="+file))
-	if got := cfg.AdminToken.Reveal(); got != "0123456789abcdef" {
-		t.Errorf("the token is %q", got)
-	}
+	must.Equal(t, "the token", "0123456789abcdef", cfg.AdminToken.Reveal())
 	if len(configtest.Load(t, configtest.Env()).Warnings) != len(cfg.Warnings) {
 		t.Errorf("warnings %q", cfg.Warnings)
 	}

@@ -55,21 +55,15 @@ func TestWhereAValueComesFrom(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			cfg := configtest.Load(t, tt.environ)
-			if got := cfg.Dedup.RedisURL.Reveal() + " " + cfg.Queues[0].Forward.URL; got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
-			}
+			must.Equal(t, "result", tt.want, cfg.Dedup.RedisURL.Reveal()+" "+cfg.Queues[0].Forward.URL)
 		})
 	}
 }
 
 func TestDaysAreDurationsOnlyWhereADurationIsMeant(t *testing.T) {
 	cfg := configtest.Load(t, configtest.Env("DEDUP_RETENTION=7d", "RABBITMQ_PASSWORD=7d", "RETRY_MAX_AGE=2d"))
-	if got := cfg.Queues[0].Dedup.Retention; got != 7*24*time.Hour {
-		t.Errorf("retention is %v", got)
-	}
-	if got := cfg.RabbitMQPassword.Reveal(); got != "7d" {
-		t.Errorf("password became %q", got)
-	}
+	must.Equal(t, "retention", 7*24*time.Hour, cfg.Queues[0].Dedup.Retention)
+	must.Equal(t, "password", "7d", cfg.RabbitMQPassword.Reveal())
 }
 
 func TestPrefetchFitsTheAcknowledgementTimeout(t *testing.T) {
@@ -87,12 +81,8 @@ func TestPrefetchFitsTheAcknowledgementTimeout(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			cfg := configtest.Load(t, configtest.Env(tt.more...))
-			if got := cfg.Queues[0].Prefetch; got != tt.want {
-				t.Errorf("prefetch is %d, want %d", got, tt.want)
-			}
-			if noted := strings.Contains(strings.Join(cfg.Warnings, "\n"), "PREFETCH of queue orders lowered"); noted != tt.note {
-				t.Errorf("warnings: %q", cfg.Warnings)
-			}
+			must.Equal(t, "prefetch", tt.want, cfg.Queues[0].Prefetch)
+			must.Equal(t, fmt.Sprintf("warnings: %q", cfg.Warnings), tt.note, strings.Contains(strings.Join(cfg.Warnings, "\n"), "PREFETCH of queue orders lowered"))
 		})
 	}
 }
@@ -122,7 +112,5 @@ func TestSecretsDoNotPrint(t *testing.T) {
 	for _, format := range []string{"%v", "%+v", "%#v", "%s"} {
 		b.WriteString(fmt.Sprintf(format, *cfg))
 	}
-	if strings.Contains(b.String(), "hunter2") {
-		t.Errorf("a secret prints: %s", b.String())
-	}
+	must.Omit(t, b.String(), "hunter2")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestAnUnusableManagementURLOnlyWarns(t *testing.T) {
@@ -22,9 +23,7 @@ func TestAnUnusableManagementURLOnlyWarns(t *testing.T) {
 			if used := cfg.ManagementURL != ""; used != (c.warning == "") || used != (warnings == "") || !strings.Contains(warnings, c.warning) {
 				t.Errorf("used: %t, warnings: %s", used, warnings)
 			}
-			if strings.Contains(fmt.Sprintf("%+v", cfg), "hunter2") {
-				t.Error("the password is shown")
-			}
+			must.Omit(t, fmt.Sprintf("%+v", cfg), "hunter2")
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestPublishRefusals(t *testing.T) {
@@ -44,9 +45,7 @@ func TestPublishSettingsOfAnotherProgramAreIgnored(t *testing.T) {
 
 func TestAMisspeltPublishToIsReported(t *testing.T) {
 	cfg, _ := config.Parse([]string{"PUBLISH_T0=shop/#"})
-	if !strings.Contains(strings.Join(cfg.Warnings, "\n"), "did you mean PUBLISH_TO?") {
-		t.Errorf("warnings: %q", cfg.Warnings)
-	}
+	must.Contain(t, strings.Join(cfg.Warnings, "\n"), "did you mean PUBLISH_TO?")
 }
 
 func TestMissingQueuesMentionPublishing(t *testing.T) {

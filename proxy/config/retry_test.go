@@ -1,18 +1,17 @@
 package config
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestLadder(t *testing.T) {
 	l := Ladder{time.Second, 5 * time.Second}
 	for n, want := range map[int]time.Duration{-1: time.Second, 0: time.Second, 1: time.Second, 2: 5 * time.Second, 3: 5 * time.Second, 1000: 5 * time.Second} {
-		if got := l.Step(n); got != want {
-			t.Errorf("step %d is %v, want %v", n, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("step %d", n), want, l.Step(n))
 	}
 }
 
@@ -30,8 +29,6 @@ func TestWaitSteps(t *testing.T) {
 		"a long hold":        {Ladder{s}, 60 * s, []time.Duration{30 * s, 60 * s}},
 		"hold is a step":     {Ladder{5 * s, 30 * s}, 5 * s, []time.Duration{5 * s, 30 * s}},
 	} {
-		if diff := cmp.Diff(tt.want, WaitSteps(tt.ladder, tt.hold)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		must.Equal(t, name, tt.want, WaitSteps(tt.ladder, tt.hold))
 	}
 }

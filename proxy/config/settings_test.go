@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestParseOrdering(t *testing.T) {
@@ -57,8 +59,6 @@ func TestWaitQueueNames(t *testing.T) {
 		30 * time.Second: "q.wait.30s", 2 * time.Minute: "q.wait.2m", 90 * time.Second: "q.wait.1m30s", time.Hour: "q.wait.1h",
 		10 * time.Hour: "q.wait.10h", 500 * time.Millisecond: "q.wait.500ms", time.Hour + time.Second: "q.wait.1h0m1s", 100 * time.Second: "q.wait.1m40s",
 	} {
-		if got := config.WaitQueueName("q", d); got != want {
-			t.Errorf("%v: %s, want %s", d, got, want)
-		}
+		must.Equal(t, fmt.Sprint(d), want, config.WaitQueueName("q", d))
 	}
 }

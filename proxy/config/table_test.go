@@ -47,8 +47,6 @@ func TestQueuesThatShareATable(t *testing.T) {
 	} {
 		cfg := configtest.Load(t, configtest.Env("QUEUES=orders,mails", "FORWARD_ON_UNKNOWN=table",
 			"FORWARD_TABLE_URL=postgres://u@db/shop", "FORWARD_TABLE=inbox(id)", setting))
-		if got := cfg.Queues[0].Table.SharedWith; got != want {
-			t.Errorf("%s: shared with %q, want %q", setting, got, want)
-		}
+		must.Equal(t, setting, want, cfg.Queues[0].Table.SharedWith)
 	}
 }

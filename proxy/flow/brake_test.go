@@ -14,8 +14,7 @@ import (
 // Failures of requests that were in flight when the brake engaged do not lengthen its pause.
 func TestBrakeOfManyAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(50, 20)
-		defer th.stop()
+		th := testThrottle(t, 50, 20)
 		th.recordSuccess()
 		for range 50 {
 			_ = th.acquire(t.Context(), time.Now())
@@ -34,8 +33,7 @@ func TestBrakeOfManyAtOnce(t *testing.T) {
 // While the brake is on, no delivery waits so long that the broker takes it back.
 func TestBrakeLetsGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(4, 1)
-		defer th.stop()
+		th := testThrottle(t, 4, 1)
 		th.recordSuccess()
 		went := make(chan time.Duration, 16)
 		began := time.Now()
@@ -65,8 +63,7 @@ func TestBrakeLetsGo(t *testing.T) {
 
 // Who got a slot before the brake, and waits for a turn, has to look again.
 func TestBrakeHoldsBackWhoHasASlot(t *testing.T) {
-	th := newThrottle(4, 1)
-	defer th.stop()
+	th := testThrottle(t, 4, 1)
 	th.recordSuccess()
 	if _ = th.acquire(t.Context(), time.Now()); th.holdsBack() {
 		t.Error("held back without a brake")
@@ -81,8 +78,7 @@ func TestBrakeHoldsBackWhoHasASlot(t *testing.T) {
 // separately, however quickly it ends: a service that keeps closing connections is not restarting.
 func TestRequestsCutOffTogetherCountOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(32, 20)
-		defer th.stop()
+		th := testThrottle(t, 32, 20)
 		th.recordSuccess()
 		cut := Failure{Outcome: forward.Unknown, Began: time.Now()}
 		time.Sleep(time.Second)
@@ -108,8 +104,7 @@ func TestRequestsCutOffTogetherCountOnce(t *testing.T) {
 // While the brake is on, a delivery that has waited in line for long is let go at once: no slot may come in time for all.
 func TestIntakeLetsGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(4, 1)
-		defer th.stop()
+		th := testThrottle(t, 4, 1)
 		th.recordFailure(Failure{Status: 404})
 		since := time.Now()
 		time.Sleep(maxSlotWait + time.Second)

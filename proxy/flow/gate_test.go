@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestGateWaitEndsWithItsContext(t *testing.T) {
@@ -30,7 +30,6 @@ func testGate(probe func(context.Context) error) *Gate {
 
 func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithCancel(t.Context())
 		var away atomic.Bool
 		away.Store(true)
 		g := testGate(func(context.Context) error {
@@ -39,9 +38,7 @@ func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 			}
 			return nil
 		})
-		done := make(chan struct{})
-		go func() { defer close(done); g.Run(ctx) }()
-		defer func() { stop(); <-done }()
+		go g.Run(t.Context())
 
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
@@ -49,14 +46,14 @@ func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 			t.Fatalf("open %v, status %+v", g.IsOpen(), g.Dependency.Status())
 		}
 		away.Store(false)
-		if err := g.Wait(ctx); err != nil || !g.Dependency.Status().Up {
+		if err := g.Wait(t.Context()); err != nil || !g.Dependency.Status().Up {
 			t.Fatalf("wait: %v, status %+v", err, g.Dependency.Status())
 		}
 		g.Close(errAway)
 		if g.IsOpen() {
 			t.Fatal("open after close")
 		}
-		must.Succeed(t, g.Wait(ctx))
+		must.Succeed(t, g.Wait(t.Context()))
 	})
 }
 
@@ -64,15 +61,12 @@ func TestGateOpensWhenTheProbeSucceedsAndClosesAgain(t *testing.T) {
 // connections but no requests.
 func TestGateDampsAServiceThatOnlyAnswersProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithCancel(t.Context())
 		g := testGate(func(context.Context) error { return nil })
-		done := make(chan struct{})
-		go func() { defer close(done); g.Run(ctx) }()
-		defer func() { stop(); <-done }()
+		go g.Run(t.Context())
 
 		began, opened := time.Now(), 0
 		for time.Since(began) < time.Minute {
-			must.Succeed(t, g.Wait(ctx))
+			must.Succeed(t, g.Wait(t.Context()))
 			opened++
 			g.Close(errAway)
 		}

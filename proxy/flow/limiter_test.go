@@ -3,6 +3,7 @@ package flow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"testing"
@@ -20,9 +21,7 @@ func TestRampBeginsWithTheService(t *testing.T) {
 	th := l.throttle
 	for range 2 {
 		l.opts.Service.Open()
-		if n := free(th); n != 1 {
-			t.Errorf("%d slots once the service is there, want 1", n)
-		}
+		must.Equal(t, "slots once the service is there", 1, free(th))
 		th.mu.Lock()
 		th.rampStart = th.rampStart.Add(-time.Minute)
 		th.mu.Unlock()
@@ -55,9 +54,7 @@ func TestNoRequestBeginsOnceHeldBack(t *testing.T) {
 				t.Errorf("%v, want %v", err, want)
 			}
 			slot.Release()
-			if n := len(l.requests) + l.throttle.inUse; n != 0 {
-				t.Errorf("%d places and slots are still held", n)
-			}
+			must.Equal(t, "places and slots still held", 0, len(l.requests)+l.throttle.inUse)
 		})
 	}
 }
@@ -83,17 +80,13 @@ func TestPacer(t *testing.T) {
 				all.Go(begin)
 			}
 			all.Wait()
-			if took := time.Since(start); took != want {
-				t.Errorf("21 at %v a second took %v, want %v", rate, took, want)
-			}
+			must.Equal(t, fmt.Sprintf("the time of 21 at %v a second", rate), want, time.Since(start))
 			time.Sleep(time.Hour) // what was not used is not saved up
 			start = time.Now()
 			for range 3 {
 				begin()
 			}
-			if took := time.Since(start); took != want/10 {
-				t.Errorf("3 after a pause took %v, want %v", took, want/10)
-			}
+			must.Equal(t, "the time of 3 after a pause", want/10, time.Since(start))
 			ended, cancel := context.WithCancelCause(t.Context())
 			cancel(errAway)
 			if err := p.wait(ended); rate != 0 && err != errAway {

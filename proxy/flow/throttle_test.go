@@ -3,7 +3,6 @@ package flow
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,28 +24,22 @@ func free(th *throttle) int {
 
 func TestThrottleRamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(10, 0)
-		defer th.stop()
+		th := testThrottle(t, 10, 0)
 		time.Sleep(time.Minute) // it begins with the first caller
 		for _, want := range []int{1, 2, 4, 8, 10, 10} {
-			if got := free(th); got != want {
-				t.Errorf("%d slots, want %d", got, want)
-			}
+			must.Equal(t, "slots", want, free(th))
 			time.Sleep(rampStep)
 		}
 		th.restartRamp()
 		time.Sleep(time.Minute)
-		if got := free(th); got != 1 {
-			t.Errorf("after the service was away: %d slots, want 1", got)
-		}
+		must.Equal(t, "slots after the service was away", 1, free(th))
 	})
 }
 
 // Each success makes room for three more messages, so a fast service gets all slots almost at once.
 func TestThrottleRampOfAQuickService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(10, 0)
-		defer th.stop()
+		th := testThrottle(t, 10, 0)
 		for successes, want := range []int{1, 4, 7, 10, 10} {
 			if got := free(th); got != want {
 				t.Errorf("%d slots after %d successes, want %d", got, successes, want)
@@ -54,9 +47,7 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 			th.recordSuccess()
 		}
 		th.restartRamp()
-		if got := free(th); got != 1 {
-			t.Errorf("after the service was away: %d slots, want 1", got)
-		}
+		must.Equal(t, "slots after the service was away", 1, free(th))
 		var taken atomic.Int32 // waiters get their slots when another message succeeds
 		for range 5 {
 			go func() { _ = th.acquire(t.Context(), time.Now()); taken.Add(1) }()
@@ -64,9 +55,7 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 		synctest.Wait()
 		th.recordSuccess()
 		synctest.Wait()
-		if got := taken.Load(); got != 4 {
-			t.Errorf("%d have a slot after one success, want 4", got)
-		}
+		must.Equal(t, "slots taken after one success", int32(4), taken.Load())
 		time.Sleep(2 * rampStep)
 	})
 }
@@ -74,8 +63,7 @@ func TestThrottleRampOfAQuickService(t *testing.T) {
 // An operator who has fixed the cause need not wait for the pause to end. If the cause remains, the next pause is longer.
 func TestThrottleHurries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(4, 1)
-		defer th.stop()
+		th := testThrottle(t, 4, 1)
 		if th.skipBrakeWait() {
 			t.Error("there is no brake")
 		}
@@ -83,9 +71,7 @@ func TestThrottleHurries(t *testing.T) {
 		granted := make(chan error)
 		go func() { granted <- th.acquire(t.Context(), time.Now()) }()
 		synctest.Wait()
-		if got := free(th); got != 0 {
-			t.Errorf("%d slots in the pause", got)
-		}
+		must.Equal(t, "slots in the pause", 0, free(th))
 		began := time.Now()
 		if !th.skipBrakeWait() || <-granted != nil || time.Since(began) > 0 {
 			t.Errorf("it waited for %v", time.Since(began))
@@ -104,20 +90,13 @@ func TestThrottleHurries(t *testing.T) {
 // Before the first success no more than a few can fail at once.
 func TestThrottleUnproven(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(64, 20)
-		defer th.stop()
+		th := testThrottle(t, 64, 20)
 		_ = free(th)
 		time.Sleep(time.Minute)
-		if got := free(th); got != unprovenSlots {
-			t.Errorf("%d slots before the first success", got)
-		}
+		must.Equal(t, "slots before the first success", unprovenSlots, free(th))
 		th.recordSuccess()
-		if got := free(th); got != 64 {
-			t.Errorf("%d slots after it", got)
-		}
-		if got := free(newThrottle(2, 20)); got != 1 {
-			t.Errorf("%d slots", got)
-		}
+		must.Equal(t, "slots after it", 64, free(th))
+		must.Equal(t, "slots", 1, free(newThrottle(2, 20)))
 	})
 }
 
@@ -141,8 +120,7 @@ func TestThrottleBrake(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			th := newThrottle(8, c.after)
-			defer th.stop()
+			th := testThrottle(t, 8, c.after)
 			for range c.successes {
 				th.recordSuccess()
 			}
@@ -250,8 +228,7 @@ func TestThrottleKeepsAQueue(t *testing.T) {
 // One at a time, pauses that grow to five minutes, and all at once free again after one success.
 func TestThrottleBrakePauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		th := newThrottle(8, 20)
-		defer th.stop()
+		th := testThrottle(t, 8, 20)
 		for range brakeEarly {
 			th.recordFailure(Failure{Outcome: forward.Fail, Status: 500})
 		}
@@ -273,20 +250,15 @@ func TestThrottleBrakePauses(t *testing.T) {
 			t.Error("a success does not release the brake")
 		}
 		th.release()
-		if n := free(th); n != 1 {
-			t.Errorf("%d slots after the brake, want the ramp to begin", n)
-		}
+		must.Equal(t, "slots after the brake", 1, free(th))
 		time.Sleep(time.Second)
-		if n := free(th); n != 8 {
-			t.Errorf("%d slots a second later", n)
-		}
+		must.Equal(t, "slots a second later", 8, free(th))
 	})
 }
 
 // A slot that is given while its taker gives up is not lost.
 func TestThrottleLosesNoSlot(t *testing.T) {
-	th := newThrottle(3, 0)
-	defer th.stop()
+	th := testThrottle(t, 3, 0)
 	th.rampStart = th.rampStart.Add(-time.Minute)
 	var all sync.WaitGroup
 	for range 200 {
@@ -316,9 +288,7 @@ func TestThrottleIsFair(t *testing.T) {
 		}
 		th.release()
 		for want := range 3 {
-			if got := <-order; got != want {
-				t.Errorf("%d came instead of %d", got, want)
-			}
+			must.Equal(t, "the next in line", want, <-order)
 		}
 	})
 }
@@ -331,9 +301,7 @@ func TestFailureText(t *testing.T) {
 		"unknown (no complete response)": {Outcome: forward.Unknown},
 		"conflict":                       {Reason: dedup.ReasonConflict},
 	} {
-		if got := s.String(); got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
+		must.Equal(t, "text", want, s.String())
 	}
 }
 
@@ -352,8 +320,12 @@ func TestFailureAdvice(t *testing.T) {
 		"FORWARD_CONTENT_TYPE":                    {Outcome: forward.Reject, Status: 415},
 		"a proxy in front of the service gets no": {Outcome: forward.Unknown, Status: 502},
 	} {
-		if got := s.hint(); !strings.Contains(got, want) {
-			t.Errorf("%v: %q does not say %q", s, got, want)
-		}
+		must.Contain(t, s.hint(), want)
 	}
+}
+
+func testThrottle(t *testing.T, slots, brakeAfter int) *throttle {
+	th := newThrottle(slots, brakeAfter)
+	t.Cleanup(th.stop)
+	return th
 }

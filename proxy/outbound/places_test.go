@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // runningPublisher returns a connected Publisher whose broker has the queues 0 to 7 and allows two channels.
@@ -26,20 +26,14 @@ func runningPublisher(t *testing.T, commitTime func() time.Duration) *Publisher 
 	t.Cleanup(fake.Close)
 	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@localhost/"))
 	cfg.Publish.Timeout = 5 * time.Second
-	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, server := net.Pipe()
-		go fake.Serve(server)
-		return client, nil
-	})
+	cfg.SetBrokerDialer(fake.DialPipe)
 	p := New(cfg, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	var running sync.WaitGroup
 	running.Go(func() { p.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	synctest.Wait()
 	for i := range 8 {
-		if err := broker.DeclareQueue(p.state.Load().conn.amqp.Connection, broker.DeadLetterQueue(fmt.Sprint(i))); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, broker.DeclareQueue(p.state.Load().conn.amqp.Connection, broker.DeadLetterQueue(fmt.Sprint(i))))
 	}
 	return p
 }
@@ -63,9 +57,7 @@ func TestIdleChannelsGiveWayAndClose(t *testing.T) {
 		}
 		burst.Wait()
 		time.Sleep(2*idleTime + time.Second)
-		if open := len(p.state.Load().conn.places.taken); open != 0 {
-			t.Errorf("%d idle channels are still open", open)
-		}
+		must.Equal(t, "idle channels still open", 0, len(p.state.Load().conn.places.taken))
 		if failure := publishTo(t, p, 0); failure != nil {
 			t.Error(failure)
 		}

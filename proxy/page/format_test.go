@@ -1,6 +1,7 @@
 package page
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,9 +10,7 @@ import (
 
 func TestFormatRate(t *testing.T) {
 	for perSecond, want := range map[float64]string{0: "0", .001: "0", .0167: "1/min", .5: "30/min", 1: "1.0/s", 12.34: "12.3/s", 99.4: "99.4/s", 99.6: "100/s", 12345: "12,345/s"} {
-		if got := formatRate(perSecond); got != want {
-			t.Errorf("formatRate(%v) is %q, want %q", perSecond, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("formatRate(%v)", perSecond), want, formatRate(perSecond))
 	}
 }
 
@@ -22,17 +21,13 @@ func TestFormatDuration(t *testing.T) {
 	} {
 		d, err := time.ParseDuration(text)
 		must.Succeed(t, err)
-		if got := formatDuration(d); got != want {
-			t.Errorf("formatDuration(%s) is %q, want %q", text, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("formatDuration(%s)", text), want, formatDuration(d))
 	}
 }
 
 func TestFormatNumber(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := formatNumber(n); got != want {
-			t.Errorf("formatNumber(%d) is %q, want %q", n, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("formatNumber(%d)", n), want, formatNumber(n))
 	}
 }
 
@@ -40,7 +35,5 @@ func TestBarsShowWhatIsThere(t *testing.T) {
 	if got, want := barsPath([]float64{0, 1, .001}, 1), "M1 24V1.0h.8V24zM2 24V22.0h.8V24z"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	if got := barsPath([]float64{0, 0}, 0); got != "" {
-		t.Errorf("nothing is %q", got)
-	}
+	must.Equal(t, "nothing", "", barsPath([]float64{0, 0}, 0))
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
@@ -24,9 +23,7 @@ func TestPageShowsFigures(t *testing.T) {
 	}
 	text := htmlOf(t, v)
 	must.Contain(t, text, "1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome", "ask the service first", quiet.Name, "<b>12</b> waiting", "All queues together")
-	if strings.Contains(text, "missing-id") {
-		t.Error("the page shows a reason that nothing was dead-lettered for")
-	}
+	must.Omit(t, text, "missing-id")
 }
 
 // TestPageOfFiftyQueuesIsSmall enough to be read again every few seconds.
@@ -43,23 +40,16 @@ func TestPageOfFiftyQueuesIsSmall(t *testing.T) {
 		}
 		queues[i] = q
 	}
-	began := time.Now()
 	if size := len(htmlOf(t, viewOf(queues...))); size > 700<<10 {
 		t.Errorf("the page has %d bytes", size)
-	} else {
-		t.Logf("%d bytes in %v", size, time.Since(began))
 	}
 }
 
 func TestPageShowsDepthOnlyWhenKnown(t *testing.T) {
 	q := allWell()
-	if strings.Contains(htmlOf(t, viewOf(q)), "in RabbitMQ") {
-		t.Error("the page shows an unknown depth")
-	}
+	must.Omit(t, htmlOf(t, viewOf(q)), "in RabbitMQ")
 	for depth, want := range map[int]string{0: "<b>0</b> in RabbitMQ", 12005: "<b>12,005</b> in RabbitMQ"} {
 		q.Depth = &depth
-		if !strings.Contains(htmlOf(t, viewOf(q)), want) {
-			t.Errorf("the page does not show %q", want)
-		}
+		must.Contain(t, htmlOf(t, viewOf(q)), want)
 	}
 }

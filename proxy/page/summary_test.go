@@ -102,12 +102,9 @@ func TestCommandsNameTheQueue(t *testing.T) {
 		other.Name = "refunds"
 		for _, queues := range [][]status.Snapshot{{q}, {q, other}} {
 			text := html.UnescapeString(htmlOf(t, viewOf(queues...)))
-			if !strings.Contains(text, "rabbitonce resume "+argument+" ") || strings.Contains(text, "QUEUE") {
-				t.Errorf("the command does not name %s:\n%s", argument, text)
-			}
-			if got := strings.Contains(text, "other affected queues"); got != (len(queues) > 1) {
-				t.Errorf("%d queues: mentions other queues: %v", len(queues), got)
-			}
+			must.Contain(t, text, "rabbitonce resume "+argument+" ")
+			must.Omit(t, text, "QUEUE")
+			must.Equal(t, "mentions other queues", len(queues) > 1, strings.Contains(text, "other affected queues"))
 		}
 	}
 }

@@ -3,13 +3,13 @@ package process
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
 )
 
@@ -21,10 +21,7 @@ type preStopBench struct {
 
 func newPreStopBench(t *testing.T) *preStopBench {
 	b := &preStopBench{}
-	p, err := New(configtest.Load(t, configtest.Env("QUEUES=orders,mails", "DEDUP_STORE=memory", "REDIS_URL=")), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := newProcess(t, "QUEUES=orders,mails", "DEDUP_STORE=memory", "REDIS_URL=")
 	t.Cleanup(func() { _ = p.Store.Close() })
 	first, second := p.Queues[0].ServiceGate(), p.Queues[1].ServiceGate()
 	first.Probe = func(context.Context) error {
@@ -35,17 +32,11 @@ func newPreStopBench(t *testing.T) *preStopBench {
 	}
 	second.Probe = func(context.Context) error { return nil }
 	b.preStop = newPreStop(p.Queues)
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan struct{}, 3)
+	var running sync.WaitGroup
 	for _, run := range []func(context.Context){first.Run, second.Run, b.run} {
-		go func() { run(ctx); done <- struct{}{} }()
+		running.Go(func() { run(t.Context()) })
 	}
-	t.Cleanup(func() {
-		stop()
-		for range cap(done) {
-			<-done
-		}
-	})
+	t.Cleanup(running.Wait)
 	time.Sleep(time.Second)
 	synctest.Wait()
 	return b
@@ -67,26 +58,18 @@ func TestPreStopEndsAfterAWhile(t *testing.T) {
 		b := newPreStopBench(t)
 		b.beginRequest()
 		time.Sleep(10 * time.Minute) // without an answer
-		if b.paused() != 2 {
-			t.Error("consumed before the answer")
-		}
+		must.Equal(t, "queues paused before the answer", 2, b.paused())
 		b.endRequest()
 		time.Sleep(4 * time.Minute)
 		b.beginRequest()
 		b.endRequest() // asked again
 		time.Sleep(4 * time.Minute)
-		if b.paused() != 2 {
-			t.Error("consumed 4 minutes after the second answer")
-		}
+		must.Equal(t, "queues paused 4 minutes after the second answer", 2, b.paused())
 		time.Sleep(2 * time.Minute)
-		if b.paused() != 0 {
-			t.Error("not consumed 6 minutes after the second answer")
-		}
+		must.Equal(t, "queues paused 6 minutes after the second answer", 0, b.paused())
 		b.beginRequest()
 		b.endRequest()
-		if b.paused() != 2 {
-			t.Error("a second time does nothing")
-		}
+		must.Equal(t, "queues paused a second time", 2, b.paused())
 	})
 }
 
@@ -98,14 +81,10 @@ func TestPreStopEndsWithTheRestart(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.away.Store(true)
 		time.Sleep(20 * time.Second)
-		if b.paused() != 2 {
-			t.Error("consumed while the service is away")
-		}
+		must.Equal(t, "queues paused while the service is away", 2, b.paused())
 		b.away.Store(false)
 		time.Sleep(5 * time.Second)
-		if b.paused() != 0 {
-			t.Error("not consumed although the service is back")
-		}
+		must.Equal(t, "queues paused once the service is back", 0, b.paused())
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http/httptest"
 	"runtime"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/pipeline"
 )
@@ -27,22 +27,14 @@ func TestMemoryOfAnIdleQueue(t *testing.T) {
 	names := make([]string, 500)
 	for i := range names {
 		names[i] = fmt.Sprint("queue-", i)
-		if err := fake.Declare(names[i], map[string]any{"x-queue-type": "quorum"}); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, fake.Declare(names[i], map[string]any{"x-queue-type": "quorum"}))
 	}
 	before := liveMemory()
 	cfg := configtest.Load(t, configtest.Env("QUEUES="+strings.Join(names, ","), "DEDUP_STORE=memory",
 		"RABBITMQ_URL=amqp://guest:guest@localhost/", "FORWARD_URL="+service.URL))
-	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, server := net.Pipe()
-		go fake.Serve(server)
-		return client, nil
-	})
+	cfg.SetBrokerDialer(fake.DialPipe)
 	p, err := New(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

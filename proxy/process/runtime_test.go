@@ -1,18 +1,21 @@
 package process
 
 import (
+	"context"
+	"fmt"
 	"runtime"
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 func TestGCPercent(t *testing.T) {
 	const mb = 1 << 20
 	for live, want := range map[uint64]int{0: 300, mb: 300, 4 * mb: 300, 5 * mb: 225, 8 * mb: 150, 16 * mb: 100, 1024 * mb: 100} {
-		if got := gcPercent(live); got != want {
-			t.Errorf("%d bytes: %d, want %d", live, got, want)
-		}
+		must.Equal(t, fmt.Sprint(live), want, gcPercent(live))
 	}
 }
 
@@ -31,11 +34,13 @@ func TestPaceHeap(t *testing.T) {
 	PaceHeap("")
 	becomes := func(small bool) {
 		t.Helper()
-		waitUntil(t, func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		must.Succeed(t, testkit.Poll(ctx, time.Millisecond, func() (bool, error) {
 			runtime.GC()
 			time.Sleep(10 * time.Millisecond) // finalizers have their own goroutine
-			return (set() > gcUsual) == small
-		})
+			return (set() > gcUsual) == small, nil
+		}))
 	}
 	becomes(true)
 	large := make([]byte, 4*heapHeadroom)
@@ -45,24 +50,11 @@ func TestPaceHeap(t *testing.T) {
 	becomes(true)
 }
 
-// waitUntil polls for a state that no channel signals.
-func waitUntil(t *testing.T, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatal("waited in vain")
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
-
 func TestOneCoreUnlessTheOperatorChose(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	for setting, want := range map[string]int{"": 1, "3": 3} {
 		runtime.GOMAXPROCS(3)
 		UseOneCore(setting)
-		if got := runtime.GOMAXPROCS(0); got != want {
-			t.Errorf("GOMAXPROCS=%q: %d cores, want %d", setting, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("GOMAXPROCS=%q", setting), want, runtime.GOMAXPROCS(0))
 	}
 }

@@ -10,14 +10,12 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Catches: a part that is down and that `missing` does not name.
 func TestStatusNamesEachPartThatIsDown(t *testing.T) {
-	p, err := New(configtest.Load(t, configtest.Env()), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := newProcess(t)
 	q := p.Queues[0]
 	parts := map[string]*flow.Dependency{
 		"store": p.StoreGate.Dependency, "consumer of queue orders": q.Dependencies().Consumer, "service of queue orders": q.ServiceGate().Dependency,
@@ -54,10 +52,7 @@ func TestReady(t *testing.T) {
 		"all are, and all down": {"service, broker,store", "broker service store", "service of queue orders"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, err := New(configtest.Load(t, configtest.Env("READY_REQUIRES="+c.requires)), slog.New(slog.DiscardHandler))
-			if err != nil {
-				t.Fatal(err)
-			}
+			p := newProcess(t, "READY_REQUIRES="+c.requires)
 			for name, part := range map[string]*flow.Dependency{"broker": p.Queues[0].Dependencies().Consumer, "store": p.StoreGate.Dependency, "service": p.Queues[0].ServiceGate().Dependency} {
 				part.Up()
 				if strings.Contains(c.down, name) {
@@ -77,4 +72,12 @@ func TestReady(t *testing.T) {
 	if _, err := config.Load(configtest.Env("READY_REQUIRES=redis"), ""); err == nil || !strings.Contains(err.Error(), `READY_REQUIRES: "redis" is not one of broker, store, service; or none alone`) {
 		t.Errorf("error %v", err)
 	}
+}
+
+// newProcess returns a process of which nothing runs.
+func newProcess(t *testing.T, settings ...string) *Process {
+	t.Helper()
+	p, err := New(configtest.Load(t, configtest.Env(settings...)), slog.New(slog.DiscardHandler))
+	must.Succeed(t, err)
+	return p
 }

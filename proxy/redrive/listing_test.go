@@ -1,10 +1,8 @@
 package redrive
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -41,11 +39,7 @@ func leavesTheSameLetters(t *testing.T, version string, limit int, options Optio
 		_ = fake.Declare(queue, broker.Table{"x-queue-type": "quorum"})
 	}
 	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@broker/"))
-	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, served := net.Pipe()
-		go fake.Serve(served)
-		return client, nil
-	})
+	cfg.SetBrokerDialer(fake.DialPipe)
 	all := numbered(150)
 	var letters []broker.Publishing
 	for _, l := range lettersFrom("orders", all...) {

@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/republish"
-
-	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 // byMessageID is how most queues find IDs.
@@ -110,9 +110,7 @@ func TestRedrivenIsWhatItWas(t *testing.T) {
 			for name, value := range tt.kept {
 				want.Headers[name] = value
 			}
-			if diff := cmp.Diff(want, back, sameMessage); diff != "" {
-				t.Errorf("after it was put back (-before +after):\n%s", diff)
-			}
+			must.Equal(t, "after it was put back", want, back, sameMessage)
 		})
 	}
 }
@@ -140,9 +138,7 @@ func TestMovedIsTheSameLetter(t *testing.T) {
 		t.Errorf("moved with priority %d", after.Priority)
 	}
 	before.Priority = 0
-	if diff := cmp.Diff(before, after, sameMessage); diff != "" {
-		t.Errorf("(-before +after):\n%s", diff)
-	}
+	must.Equal(t, "the moved dead letter", before, after, sameMessage)
 	foreign := rejectedByBroker("orders", "rejected", odd())
 	moved := republish.ReadDeadLetter(&foreign, byMessageID).Moved()
 	if moved.UserId != "" || moved.Headers["CC"] != nil || moved.Headers["x-death"] == nil || moved.Headers["x-delivery-count"] != nil {

@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/republish"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestRedriveKeepsToItsRateAndOrder(t *testing.T) {
@@ -272,12 +272,8 @@ func TestRedriveDeletes(t *testing.T) {
 	if len(p.source) > 0 || len(s.left()) != 3 || s.taken[2].Body != nil || !strings.Contains(text.String(), "\ndeleted: 1 (") {
 		t.Errorf("published %v, left %v:\n%s", p.source, s.left(), &text)
 	}
-	if err := (&Options{Delete: true}).Validate(answer.OnCommandLine); err == nil || !strings.Contains(err.Error(), "--id") {
-		t.Errorf("without an ID: %v", err)
-	}
-	if err := (&Options{Body: "16367"}).Validate(answer.OnCommandLine); err == nil || !strings.Contains(err.Error(), "--body") {
-		t.Errorf("with half a digest: %v", err)
-	}
+	must.Contain(t, fmt.Sprint((&Options{Delete: true}).Validate(answer.OnCommandLine)), "--id")
+	must.Contain(t, fmt.Sprint((&Options{Body: "16367"}).Validate(answer.OnCommandLine)), "--body")
 }
 
 func TestSelection(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestParkedAndBack sends a message through a wait queue and back: what the service and the ID see is the same.
@@ -42,9 +43,7 @@ func TestParkedAndBack(t *testing.T) {
 		t.Errorf("first seen %v %v, want %v", got, ok, seen)
 	}
 	before.Headers["x-delivery-count"] = int64(2)
-	if diff := cmp.Diff(before, back, cmp.FilterPath(func(p cmp.Path) bool { return p.String() == "Acknowledger" }, cmp.Ignore())); diff != "" {
-		t.Errorf("after the way through a wait queue (-before +after):\n%s", diff)
-	}
+	must.Equal(t, "after the way through a wait queue", before, back, cmp.FilterPath(func(p cmp.Path) bool { return p.String() == "Acknowledger" }, cmp.Ignore()))
 	plain := broker.Delivery{Headers: amqp.Table{"x-death": []any{}}, Exchange: "ex"}
 	if _, ok := RestoreDelayed(&plain); ok {
 		t.Error("a message that was not parked counts as parked")
@@ -70,7 +69,5 @@ func TestPriorityAcrossVersions(t *testing.T) {
 			t.Errorf("%s: restored %t, priority %d, headers %v", name, ok, back.Priority, back.Headers)
 		}
 	}
-	if got := (DeadLetter{original: original}).Redriven().Priority; got != 7 {
-		t.Errorf("redriven with priority %d", got)
-	}
+	must.Equal(t, "priority after a redrive", uint8(7), (DeadLetter{original: original}).Redriven().Priority)
 }

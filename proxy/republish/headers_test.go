@@ -86,9 +86,7 @@ func TestTableSizeCountsEveryType(t *testing.T) {
 	for want, value := range map[int]any{
 		1: nil, 2: true, 3: int16(1), 5: int32(1), 9: int64(1), 8: "abc", 14: []any{nil, "abc"}, 12: broker.Table{"a": int32(1)},
 	} {
-		if got := fieldSize(value); got != want {
-			t.Errorf("%T has %d bytes, want %d", value, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("%T", value), want, fieldSize(value))
 	}
 }
 
@@ -107,9 +105,7 @@ func TestDecimalText(t *testing.T) {
 		"0": {}, "19.99": {Scale: 2, Value: 1999}, "-19.99": {Scale: 2, Value: -1999}, "0.05": {Scale: 2, Value: 5}, "-0.005": {Scale: 3, Value: -5},
 		"7": {Value: 7}, "-2147483648": {Value: -2147483648},
 	} {
-		if got := decimalText(d); got != want {
-			t.Errorf("%+v is %q, want %q", d, got, want)
-		}
+		must.Equal(t, fmt.Sprintf("%+v", d), want, decimalText(d))
 	}
 }
 

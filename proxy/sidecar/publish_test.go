@@ -15,12 +15,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -110,9 +110,7 @@ func TestPublishKeepsHeaderTypes(t *testing.T) {
 	want := broker.Publishing{MessageId: `a"%+`, DeliveryMode: 2, Body: []byte("body"), Headers: broker.Table{
 		"tenant": "7", "N": int64(7), "T": broker.Table{"f": 7.0}, "tracestate": "a=1,b=2",
 	}}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	must.Equal(t, "result", want, got)
 }
 
 func TestPublishGeneratesKeys(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/jobs"
 )
 
@@ -69,16 +70,12 @@ func FuzzPath(f *testing.F) {
 
 func TestNoteEndsWithoutPartOfTheSecret(t *testing.T) {
 	text := strings.Repeat("x", jobs.MaxNote-3)
-	if got := string(readNote(strings.NewReader(text+"secret and more"), "secret")); got != text+"***" {
-		t.Errorf("note %q", got)
-	}
+	must.Equal(t, "note", text+"***", string(readNote(strings.NewReader(text+"secret and more"), "secret")))
 }
 
 func TestListenNamesItsSetting(t *testing.T) {
 	l, _, err := Listen(config.SidecarConfig{SidecarAddr: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer l.Close()
 	if _, _, err := Listen(config.SidecarConfig{SidecarAddr: l.Addr().String()}); err == nil || !strings.HasPrefix(err.Error(), "SIDECAR_ADDR") {
 		t.Errorf("an address in use gives %v", err)

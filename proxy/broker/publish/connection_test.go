@@ -1,9 +1,7 @@
 package publish
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // publisherOn returns a Publisher and a client of one fake broker.
@@ -21,17 +20,11 @@ func publisherOn(t *testing.T, options fakebroker.Options) (*Publisher, *amqp.Co
 	fake := fakebroker.New(options)
 	t.Cleanup(fake.Close)
 	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@localhost/"))
-	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, server := net.Pipe()
-		go fake.Serve(server)
-		return client, nil
-	})
+	cfg.SetBrokerDialer(fake.DialPipe)
 	p := New(broker.New(cfg))
 	t.Cleanup(p.Close)
 	client, err := broker.New(cfg).Dial(t.Context(), "test")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { broker.Disconnect(client) })
 	return p, client
 }
@@ -61,15 +54,11 @@ func TestPriorityIsClearedWhereItDelaysExpiry(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p, client := publisherOn(t, fakebroker.Options{Version: version})
 			ch, err := client.Channel()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			for want, to := range map[*uint8]broker.Destination{
 				&inWaitQueue: broker.WaitQueue("orders", time.Minute), new(uint8(9)): broker.DeadLetterQueue("orders.dead"),
 			} {
-				if err := p.Publish(t.Context(), to, broker.Publishing{Priority: 9}); err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, p.Publish(t.Context(), to, broker.Publishing{Priority: 9}))
 				if d, ok, err := ch.Get(to.Queue, true); !ok || d.Priority != *want {
 					t.Errorf("%s on %s: priority %d (found %t, %v), want %d", to.Queue, version, d.Priority, ok, err, *want)
 				}

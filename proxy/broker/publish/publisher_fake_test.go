@@ -32,15 +32,12 @@ type fakeConn struct {
 
 func (l *fakeConn) end() { l.once.Do(func() { close(l.dead); close(l.notices) }) }
 
-func newFakeBroker() *fakeBroker {
-	return &fakeBroker{answers: map[string]func() error{}, most: map[string]int{}, now: map[string]int{}}
-}
-
-func (b *fakeBroker) publisher(t *testing.T) *Publisher {
+func newFakeBroker(t *testing.T) (*fakeBroker, *Publisher) {
+	b := &fakeBroker{answers: map[string]func() error{}, most: map[string]int{}, now: map[string]int{}}
 	p := New(&broker.Broker{})
 	p.dial = b.dial
 	t.Cleanup(p.Close)
-	return p
+	return b, p
 }
 
 func (b *fakeBroker) dial(context.Context) (*connection, error) {
@@ -140,5 +137,16 @@ func (l *fakeConn) isDead() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// returnedOnce is the answer of a queue that was deleted: the first message comes back.
+func returnedOnce() func() error {
+	returns := 1
+	return func() error {
+		if returns--; returns >= 0 {
+			return errUnroutable
+		}
+		return nil
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/publishing"
 )
 
@@ -20,8 +21,7 @@ var errConnLost = errors.New("connection lost")
 // TestAStuckQueueDelaysNoOtherQueue has more messages for a queue that never confirms than may be in flight.
 func TestAStuckQueueDelaysNoOtherQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		b.answer("stuck", silence(t))
 		var stuck sync.WaitGroup
 		for range 10 {
@@ -54,12 +54,9 @@ func TestAStuckQueueDelaysNoOtherQueue(t *testing.T) {
 
 func TestChannelsAreUsedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		for _, queue := range []string{"a", "b", "a", "b"} {
-			if err := p.Publish(t.Context(), broker.Destination{Queue: queue}, broker.Publishing{}); err != nil {
-				t.Error(err)
-			}
+			must.Succeed(t, p.Publish(t.Context(), broker.Destination{Queue: queue}, broker.Publishing{}))
 		}
 		if b.channels != 1 || len(b.declared) != 2 {
 			t.Errorf("%d channels and %v declared, want 1 and each queue once", b.channels, b.declared)
@@ -70,19 +67,10 @@ func TestChannelsAreUsedAgain(t *testing.T) {
 // TestAReturnedMessageHasItsQueueDeclaredAgain deletes the queue after it was seen.
 func TestAReturnedMessageHasItsQueueDeclaredAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		to := broker.Destination{Queue: "a"}
-		if err := p.Publish(t.Context(), to, broker.Publishing{}); err != nil {
-			t.Fatal(err)
-		}
-		returns := 1
-		b.answer("a", func() error {
-			if returns--; returns >= 0 {
-				return errUnroutable
-			}
-			return nil
-		})
+		must.Succeed(t, p.Publish(t.Context(), to, broker.Publishing{}))
+		b.answer("a", returnedOnce())
 		if err := p.Publish(t.Context(), to, broker.Publishing{}); err != nil || len(b.declared) != 2 {
 			t.Errorf("%v, declared %v", err, b.declared)
 		}
@@ -97,8 +85,7 @@ func TestAReturnedMessageHasItsQueueDeclaredAgain(t *testing.T) {
 // another message before that, nor be lost.
 func TestACancelledPublishKeepsItsChannel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		confirm := make(chan error)
 		b.answer("a", func() error { return <-confirm })
 		ctx, stop := context.WithCancelCause(t.Context())
@@ -116,9 +103,7 @@ func TestACancelledPublishKeepsItsChannel(t *testing.T) {
 		synctest.Wait()
 		b.answer("a", nil)
 		for _, queue := range []string{"a", "b"} {
-			if err := p.Publish(t.Context(), broker.Destination{Queue: queue}, broker.Publishing{}); err != nil {
-				t.Error(err)
-			}
+			must.Succeed(t, p.Publish(t.Context(), broker.Destination{Queue: queue}, broker.Publishing{}))
 		}
 		if b.channels != 2 || b.closed != 0 {
 			t.Errorf("%d channels, %d closed", b.channels, b.closed)
@@ -130,8 +115,7 @@ func TestACancelledPublishKeepsItsChannel(t *testing.T) {
 // up, nor are others sent after it.
 func TestAnAlarmIsWaitedOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		var alarms []string
 		p.Alarm = func(err error) { alarms = append(alarms, answer.ErrText(err)) }
 		confirm := make(chan error)
@@ -151,9 +135,7 @@ func TestAnAlarmIsWaitedOut(t *testing.T) {
 		time.Sleep(confirmTimeout - time.Second) // the backlog of the alarm
 		confirm <- nil
 		for range 2 {
-			if err := <-results; err != nil {
-				t.Error(err)
-			}
+			must.Succeed(t, <-results)
 		}
 		synctest.Wait()
 		if len(alarms) != 2 || !strings.Contains(alarms[0], "low on memory") || alarms[1] != "" || p.IsBlocked() {
@@ -165,8 +147,7 @@ func TestAnAlarmIsWaitedOut(t *testing.T) {
 // TestTheEndOfAnOldConnectionClearsNothing loses a blocked connection; the next one is blocked at once.
 func TestTheEndOfAnOldConnectionClearsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		var blockedNow bool
 		p.Alarm = func(err error) { blockedNow = err != nil }
 		b.answer("a", silence(t))
@@ -186,9 +167,7 @@ func TestTheEndOfAnOldConnectionClearsNothing(t *testing.T) {
 			t.Fatal("a new connection before the old one's notices have ended")
 		}
 		close(old.notices)
-		if err := <-ended; err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, <-ended)
 		b.latest().notices <- broker.Blocking{Active: true}
 		synctest.Wait()
 		if !blockedNow || !p.IsBlocked() {
@@ -199,8 +178,7 @@ func TestTheEndOfAnOldConnectionClearsNothing(t *testing.T) {
 
 func TestCloseEndsWhatIsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		b.answer("a", silence(t))
 		results := make(chan error, 6)
 		for range 6 {
@@ -253,8 +231,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 // TestAQueueIsDeclaredOnce publishes several messages to a new queue.
 func TestAQueueIsDeclaredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		declared := make(chan struct{})
 		b.declares = declared
 		var all sync.WaitGroup
@@ -288,8 +265,7 @@ func TestAChannelThatIsOwedAConfirmIsNotUsedAgain(t *testing.T) {
 // TestANewQueueSettlesBeforeItIsUsed: a publisher that sees one of its queues for the first time does not know how old it is.
 func TestANewQueueSettlesBeforeItIsUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFakeBroker()
-		p := b.publisher(t)
+		b, p := newFakeBroker(t)
 		publish := func(to broker.Destination, want time.Duration) {
 			t.Helper()
 			began := time.Now()
@@ -304,13 +280,7 @@ func TestANewQueueSettlesBeforeItIsUsed(t *testing.T) {
 		b.latest().end()
 		publish(own, SettlingTime) // over another connection: it may have been redeclared meanwhile
 		publish(own, 0)
-		returns := 1
-		b.answer("a", func() error {
-			if returns--; returns >= 0 {
-				return errUnroutable
-			}
-			return nil
-		})
+		b.answer("a", returnedOnce())
 		publish(own, SettlingTime) // it was deleted and redeclared
 	})
 }

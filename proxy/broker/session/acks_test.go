@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestAckBatcher settles deliveries in any order and plays the broker: an ack with `multiple` settles every outstanding
@@ -83,25 +85,15 @@ func TestBurst(t *testing.T) {
 	for i := range 16 {
 		b.add(start.Add(time.Duration(i) * time.Millisecond))
 	}
-	if got := b.closeDelay(start.Add(20 * time.Millisecond)); got != 0 {
-		t.Errorf("waits %v for a few", got)
-	}
+	must.Equal(t, "the delay for a few", time.Duration(0), b.closeDelay(start.Add(20*time.Millisecond)))
 	b.add(start.Add(20 * time.Millisecond))
-	if got := b.closeDelay(start.Add(100 * time.Millisecond)); got != 400*time.Millisecond {
-		t.Errorf("waits %v for many", got)
-	}
-	if got := b.closeDelay(start.Add(time.Second)); got != 0 {
-		t.Errorf("waits %v long after", got)
-	}
+	must.Equal(t, "the delay for many", 400*time.Millisecond, b.closeDelay(start.Add(100*time.Millisecond)))
+	must.Equal(t, "the delay long after", time.Duration(0), b.closeDelay(start.Add(time.Second)))
 	late := b
 	late.add(start.Add(300 * time.Millisecond)) // one more, after the burst, does not hide it
-	if got := late.closeDelay(start.Add(300 * time.Millisecond)); got != 200*time.Millisecond {
-		t.Errorf("waits %v for an earlier burst", got)
-	}
+	must.Equal(t, "the delay for an earlier burst", 200*time.Millisecond, late.closeDelay(start.Add(300*time.Millisecond)))
 	b.add(start.Add(time.Second)) // another one begins
-	if got := b.closeDelay(start.Add(time.Second)); got != 0 {
-		t.Errorf("waits %v for one", got)
-	}
+	must.Equal(t, "the delay for one", time.Duration(0), b.closeDelay(start.Add(time.Second)))
 }
 
 // Catches: a note of every delivery that was settled behind one that stays open.

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 type noObserver struct{}
@@ -33,17 +33,11 @@ func drain(t *testing.T, n int, settleTime time.Duration, abort <-chan struct{},
 		fake.Publish("orders", fmt.Sprint(i+1), nil, func() {})
 	}
 	cfg := configtest.Load(t, configtest.Env("RABBITMQ_URL=amqp://guest:guest@broker/"))
-	cfg.SetBrokerDialer(func(context.Context, string, time.Duration) (net.Conn, error) {
-		client, served := net.Pipe()
-		go fake.Serve(served)
-		return client, nil
-	})
+	cfg.SetBrokerDialer(fake.DialPipe)
 	b := broker.New(cfg)
 	defer b.Close()
 	c, err := b.Consume(t.Context(), "orders", n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	s := New(c, n)
 	s.Observe(noObserver{})
 	s.HurryOn(abort)

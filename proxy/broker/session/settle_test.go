@@ -3,9 +3,8 @@ package session
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Catches: an ack for each message, which costs the broker as much as the message; an awaited ack held back; finished deliveries
@@ -47,12 +46,8 @@ func TestAcksWaitForEachOther(t *testing.T) {
 			for _, tag := range c.finished[1:] {
 				s.Settle(tag, Ack)
 			}
-			if err := s.settleAll(Settlement{Tag: c.finished[0]}); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(c.atOnce, got); diff != "" {
-				t.Errorf("at once (-want +got):\n%s", diff)
-			}
+			must.Succeed(t, s.settleAll(Settlement{Tag: c.finished[0]}))
+			must.Equal(t, "at once", c.atOnce, got)
 			if s.out.timerArmed != (c.then != nil) {
 				t.Fatalf("the timer runs: %t", s.out.timerArmed)
 			}
@@ -61,12 +56,8 @@ func TestAcksWaitForEachOther(t *testing.T) {
 			}
 			<-s.out.ackTimer.C
 			s.out.timerArmed = false
-			if err := s.out.ackFinished(true); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(c.then, got); diff != "" {
-				t.Errorf("after a while (-want +got):\n%s", diff)
-			}
+			must.Succeed(t, s.out.ackFinished(true))
+			must.Equal(t, "after a while", c.then, got)
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -16,13 +17,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/configtest"
 	"rabbitonce/proxy/internal/kit/must"
-
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
 )
 
 const (
@@ -143,9 +144,7 @@ func TestAFailingAPIDelaysTheStartBySecondsAtMost(t *testing.T) {
 				if g.Verdict().Source.Checked || len(r.Warnings()) != 1 || strings.Count(logged.String(), unreadable) != 1 {
 					t.Errorf("want one warning and no reading: %v\n%s", r.Warnings(), logged)
 				}
-				if strings.Contains(logged.String(), "hunter2") {
-					t.Errorf("the log has the password or the body: %s", logged)
-				}
+				must.Omit(t, logged.String(), "hunter2")
 			})
 		})
 	}
@@ -168,9 +167,7 @@ func TestARefusalOutlastsFailuresAndEndsWithItsPolicy(t *testing.T) {
 		if len(resumed) == 0 || len(r.Warnings()) > 0 || sum(r.dangers) != 0 || sum(r.up) != 1 {
 			t.Error("the corrected policy has not ended the refusal")
 		}
-		if n := strings.Count(logged.String(), "affected_queue=orders policy=slow key=delayed-retry-type action=refuse"); n != 2 {
-			t.Errorf("want a line for its beginning and one for its end:\n%s", logged)
-		}
+		must.Equal(t, fmt.Sprintf("lines for its beginning and its end in\n%s", logged), 2, strings.Count(logged.String(), "affected_queue=orders policy=slow key=delayed-retry-type action=refuse"))
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // situation is a broker with the quorum queue orders, which has one wait queue: orders.wait.30s.
@@ -173,9 +174,7 @@ func TestRefreshNeverCounts(t *testing.T) {
 		{unchecked, 403, RefreshByNack},
 		{unchecked, 204, RefreshIfEmpty}, // another broker
 	} {
-		if got := c.limits.Refresh(c.version); got != c.want {
-			t.Errorf("%+v on %d: got %d, want %d", c.limits, c.version, got, c.want)
-		}
+		must.Equal(t, fmt.Sprintf("%+v on %d", c.limits, c.version), c.want, c.limits.Refresh(c.version))
 	}
 }
 

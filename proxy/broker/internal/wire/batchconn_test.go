@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // batchPipe returns a BatchConn and its other end, where each Read gets at most one write to the socket.
@@ -62,9 +64,7 @@ func TestBatchConnJoinsWritesThatAreReady(t *testing.T) {
 	batches := 0
 	for missing := writers; missing > 0; batches++ {
 		n, err := far.Read(make([]byte, missing))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		missing -= n
 	}
 	if batches > writers/4 {

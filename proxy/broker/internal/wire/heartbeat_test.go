@@ -2,13 +2,15 @@ package wire
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // watchedPipe is a watched connection after its handshake, and the broker's end of it.
@@ -17,9 +19,7 @@ func watchedPipe(t *testing.T, writes bool) (*HeartbeatConn, net.Conn) {
 	ours, theirs := net.Pipe()
 	t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
 	c := NewHeartbeatConn(ours, "", Heartbeat, writes)
-	if err := c.SetDeadline(time.Time{}); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, c.SetDeadline(time.Time{}))
 	return c, theirs
 }
 
@@ -31,9 +31,7 @@ func TestASilentBrokerIsNoticed(t *testing.T) {
 		c, _ := watchedPipe(t, false)
 		began := time.Now()
 		_, err := c.Read(make([]byte, 10))
-		if err == nil || !strings.Contains(err.Error(), "heartbeat") {
-			t.Errorf("read: %v", err)
-		}
+		must.Contain(t, fmt.Sprint(err), "heartbeat")
 		if silence := time.Since(began); silence < Heartbeat || silence > longestSilence {
 			t.Errorf("noticed after %v", silence)
 		}
@@ -103,9 +101,7 @@ func TestAStalledWriteIsNoticed(t *testing.T) {
 		c, _ := watchedPipe(t, true)
 		began := time.Now()
 		_, err := c.Write([]byte("ack"))
-		if err == nil || !strings.Contains(err.Error(), "took no data") {
-			t.Errorf("write: %v", err)
-		}
+		must.Contain(t, fmt.Sprint(err), "took no data")
 		if still := time.Since(began); still < Heartbeat || still > longestSilence {
 			t.Errorf("noticed after %v", still)
 		}
@@ -129,9 +125,7 @@ func TestASlowWriteGoesOn(t *testing.T) {
 		if n, err := c.Write([]byte("large")); n != 5 || err != nil {
 			t.Errorf("%d bytes, %v", n, err)
 		}
-		if got := <-read; got != "large" {
-			t.Errorf("the broker got %q", got)
-		}
+		must.Equal(t, "what the broker got", "large", <-read)
 	})
 }
 
@@ -177,17 +171,13 @@ func TestDeadlinesOfAnOrderlyCloseHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := watchedPipe(t, true)
 		began := time.Now()
-		if err := c.SetDeadline(time.Now().Add(time.Second)); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, c.SetDeadline(time.Now().Add(time.Second)))
 		if _, err := c.Write([]byte("close")); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("write: %v", err)
 		}
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("read: %v", err)
 		}
-		if took := time.Since(began); took != time.Second {
-			t.Errorf("took %v", took)
-		}
+		must.Equal(t, "took", time.Second, time.Since(began))
 	})
 }

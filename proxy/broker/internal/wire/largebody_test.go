@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/proxy/broker/internal/bodies"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func headerFrame(size int) []byte {
@@ -104,9 +105,7 @@ func TestHeadersCountAndAreSkipped(t *testing.T) {
 			}
 			store := storeWith(bodies.Limits{Large: 16 << 10, Shared: 150_000, Alone: 150_000})
 			read, err := io.ReadAll(editing(bytes.NewReader(slices.Concat(sent, sent)), store))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, err)
 			for i, table := range []string{table, count} {
 				rest, ok := bytes.CutPrefix(read, header(table, bodies.TokenSize))
 				if !ok {
