@@ -91,7 +91,7 @@ func TestCheckQueues(t *testing.T) {
 func TestCheckStore(t *testing.T) {
 	t.Parallel()
 	servers := alone(t)
-	evicting := servers.startRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru", "--maxmemory", "100mb"}})
+	evicting := servers.StartRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru", "--maxmemory", "100mb"}})
 	servers.Must(shared.store.Do(servers.Ctx, "ACL", "SETUSER", "checked", "on", ">secret", "~*", "+ping", "+time").Err())
 	for name, c := range map[string]struct {
 		settings env

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
-
-	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // published is the time that messages say they were published at: AMQP knows seconds only.
@@ -114,13 +114,7 @@ func TestRequestAndDeadLetterAreComplete(t *testing.T) {
 		delete(d.Headers, "x-rabbitonce-"+varying)
 	}
 	message.Expiration, message.UserId = "", "" // one would expire the dead letter, and the other must match its publisher
-	if diff := cmp.Diff(message, amqp.Publishing{
-		Headers: d.Headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode,
-		Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, Expiration: d.Expiration, MessageId: d.MessageId,
-		Timestamp: d.Timestamp, Type: d.Type, UserId: d.UserId, AppId: d.AppId, Body: d.Body,
-	}, cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("dead letter (-want +got):\n%s", diff)
-	}
+	must.Equal(t, "dead letter", message, fixture.PublishingOf(d), cmpopts.EquateEmpty())
 }
 
 // The dead-letter queue is declared when first needed, as a quorum queue without a delivery limit.

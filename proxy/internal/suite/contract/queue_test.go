@@ -83,11 +83,7 @@ func (b *queueTest) publish(messages ...amqp.Publishing) {
 }
 
 // always sets what the service does with every POST.
-func (b *queueTest) always(action testkit.Action) {
-	b.service.Behave(func(testkit.Received) testkit.Action {
-		return action
-	})
-}
+func (b *queueTest) always(action testkit.Action) { b.service.Behave(fixture.Always(action)) }
 
 // answer sets the status of every POST.
 func (b *queueTest) answer(status int) { b.always(testkit.Action{Status: status}) }
@@ -160,15 +156,6 @@ func (b *queueTest) ctl(args ...string) string {
 	output, err := shared.Broker.Ctl(b.Ctx, args...)
 	b.Must(err)
 	return output
-}
-
-// startRedis starts one that no other test uses.
-func (b *queueTest) startRedis(options testkit.RedisOptions) *testkit.Redis {
-	b.Helper()
-	server, err := testkit.StartRedis(b.Ctx, options)
-	b.Must(err)
-	b.CloseAtEnd(server)
-	return server
 }
 
 // listen returns a listener on a free port. Unless the test accepts, connections get no answer.

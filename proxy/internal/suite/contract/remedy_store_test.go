@@ -40,7 +40,7 @@ func TestRemediesOfTheStore(t *testing.T) {
 	b := withQueue(t)
 	data := filepath.Join(t.TempDir(), "data")
 	b.Must(os.Mkdir(data, 0o700))
-	server := b.startRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--dir", data, "--maxmemory-policy", "allkeys-lru", "--maxmemory", "10mb"}})
+	server := b.StartRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--dir", data, "--maxmemory-policy", "allkeys-lru", "--maxmemory", "10mb"}})
 	link := b.StartFaultProxy(server.Addr, testkit.Raw)
 	direct, linked := env{"REDIS_URL": server.URL}, env{"REDIS_URL": server.URLVia(link.Addr)}
 	command := func(line string) env { configure(t, line); return nil }
@@ -86,7 +86,7 @@ func TestRemediesOfTheStore(t *testing.T) {
 		})
 	})}, nil, []string{"warn  store 127", "differ by 10m0s", "set the clocks"}, nearer})
 
-	replica := b.startRedis(testkit.RedisOptions{Volatile: true})
+	replica := b.StartRedis(testkit.RedisOptions{Volatile: true})
 	follow := func() error {
 		host, port, _ := net.SplitHostPort(server.Addr)
 		if err := replicate(t, replica.Addr, host, port); err != nil {

@@ -182,13 +182,13 @@ func TestLastingProblemIsLoggedOnce(t *testing.T) {
 func TestRiskySettingsAreReportedAtTheStart(t *testing.T) {
 	t.Parallel()
 	servers := alone(t)
-	evicting := servers.startRedis(testkit.RedisOptions{Args: []string{"--maxmemory-policy", "allkeys-lru"}})
+	evicting := servers.StartRedis(testkit.RedisOptions{Args: []string{"--maxmemory-policy", "allkeys-lru"}})
 	for name, c := range map[string]struct {
 		settings env
 		words    []string
 	}{
 		"evicting Redis":  {env{"REDIS_URL": evicting.URL}, []string{"allkeys-lru", "noeviction"}},
-		"forgetful Redis": {env{"REDIS_URL": servers.startRedis(testkit.RedisOptions{Volatile: true}).URL}, []string{"appendonly no", "CONFIG SET appendonly yes"}},
+		"forgetful Redis": {env{"REDIS_URL": servers.StartRedis(testkit.RedisOptions{Volatile: true}).URL}, []string{"appendonly no", "CONFIG SET appendonly yes"}},
 		"short grace":     {env{"SHUTDOWN_GRACE": "50s"}, []string{"SHUTDOWN_GRACE", "FORWARD_TIMEOUT"}},
 		"store in memory": {env{"DEDUP_STORE": "memory", "REDIS_URL": ""}, []string{"memory", "replica"}},
 	} {

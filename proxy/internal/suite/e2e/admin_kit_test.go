@@ -9,39 +9,27 @@ import (
 	"maps"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // adminAddr is where the replica takes orders.
 func (r *replica) adminAddr() string {
 	r.stand.Helper()
-	line, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return l.Message() == "started" })
-	r.stand.Must(err)
+	line := r.WaitLine(func(l testkit.LogLine) bool { return l.Message() == "started" })
 	return fmt.Sprint(line.Fields["admin"])
 }
 
-// order asks the admin listener.
-func (r *replica) order(method, path string) (status int, body string) {
-	r.stand.Helper()
-	request, err := http.NewRequestWithContext(r.stand.Ctx, method, "http://"+r.adminAddr()+path, http.NoBody)
-	r.stand.Must(err)
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Do(request)
-	r.stand.Must(err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	r.stand.Must(err)
-	return response.StatusCode, string(text)
-}
-
-// does is order, and wants 200.
+// does asks the admin listener, and wants 200.
 func (r *replica) does(method, path string) string {
 	r.stand.Helper()
-	status, body := r.order(method, path)
-	if status != http.StatusOK {
-		r.stand.Fatalf("%s %s answers %d: %s", method, path, status, body)
+	answer := <-r.drained(method, "http://"+r.adminAddr()+path)
+	body, ok := strings.CutPrefix(answer, "200 ")
+	if !ok {
+		r.stand.Fatalf("%s %s answers %s", method, path, answer)
 	}
 	return body
 }
@@ -100,16 +88,6 @@ func (s *stand) unanswered(answer <-chan string) {
 	}
 }
 
-// givenBack waits until the queue has n messages that are ready. A quorum queue counts a consumer that was cancelled for as long as it has deliveries that
-// are not settled.
-func (s *stand) givenBack(n int) {
-	s.Helper()
-	s.Until(fmt.Sprintf("%d messages are back", n), func() (bool, error) {
-		ready, _, err := s.Client.Depth(s.Queue)
-		return ready == n, errors.Join(err, fmt.Errorf("%d ready", ready))
-	})
-}
-
 // hasMetrics compares samples as they are now; {queue} stands for the stand's queue.
 func (r *replica) hasMetrics(want map[string]float64) {
 	r.stand.Helper()
@@ -131,25 +109,45 @@ type commanded struct {
 // command runs the program with the environment of the replica, as kubectl exec would.
 func (r *replica) command(settings env, args ...string) commanded {
 	r.stand.Helper()
-	c := exec.CommandContext(r.stand.Ctx, shared.Binary.Path, args...)
 	all := env{"ADMIN_ADDR": r.adminAddr(), "HEALTH_ADDR": strings.TrimPrefix(r.HealthURL, "http://")}
 	maps.Copy(all, settings)
-	c.Env = []string{}
-	for name, value := range all {
-		c.Env = append(c.Env, name+"="+value)
-	}
+	return r.stand.execute(all, args...)
+}
+
+// execute runs the program to its end with exactly these settings.
+func (s *stand) execute(settings env, args ...string) commanded {
+	s.Helper()
+	c := s.process(settings, shared.Binary.Path, args...)
 	var out, notes bytes.Buffer
 	c.Stdout, c.Stderr = &out, &notes
 	err := c.Run()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		r.stand.Fatal(err)
+	if _, exited := errors.AsType[*exec.ExitError](err); !exited {
+		s.Must(err)
 	}
 	got := commanded{code: c.ProcessState.ExitCode(), out: out.String(), notes: notes.String()}
-	if strings.Contains(got.notes, "DATA RACE") || strings.Contains(got.notes, "panic:") {
-		r.stand.Errorf("the command has a fault:\n%s", got.notes)
-	}
+	s.Logf("rabbitonce %s: exit code %d\n%.4000s%s", strings.Join(args, " "), got.code, got.out, got.notes)
+	must.Omit(s, got.notes, "DATA RACE", "panic:")
 	return got
+}
+
+// process prepares a program with exactly these settings.
+func (s *stand) process(settings env, program string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(s.Ctx, program, args...)
+	c.Env = []string{}
+	for name, value := range settings {
+		c.Env = append(c.Env, name+"="+value)
+	}
+	return c
+}
+
+// paste runs a printed command in a shell with a replica's settings, and wants these words in its output.
+func (s *stand) paste(settings env, line, want string) string {
+	s.Helper()
+	out, _ := s.process(s.Settings(settings, env{"PATH": filepath.Dir(shared.Binary.Path)}), "sh", "-c", line).CombinedOutput()
+	if !strings.Contains(string(out), want) {
+		s.Fatalf("%s does not say %q:\n%s", line, want, out)
+	}
+	return string(out)
 }
 
 // wants compares a command's end: the exit code, and words on its output or its notes.

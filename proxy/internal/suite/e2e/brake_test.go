@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"html"
 	"io"
 	"net/http"
@@ -11,11 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -23,12 +22,7 @@ const badRunAnswer = `{"error":"customer <b>77</b> is unknown"}`
 
 // startBadRun lets one message succeed, and then publishes 60 that the service rejects and ten good ones.
 func startBadRun(t *testing.T) (r *replica, bad, good []string) {
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if strings.HasPrefix(r.Key, "bad") {
-			return testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(badRunAnswer)}
-		}
-		return testkit.Action{}
-	})
+	s := newStand(t, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(badRunAnswer)}))
 	bad, good = fixture.IDs("bad", 60), fixture.IDs("good", 10)
 	var all []amqp.Publishing
 	for _, id := range slices.Concat([]string{"first"}, bad, good) {
@@ -40,20 +34,9 @@ func startBadRun(t *testing.T) (r *replica, bad, good []string) {
 	}
 	r = s.start(env{"FORWARD_BRAKE_AFTER": "", "LOG_LEVEL": "info"})
 	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, all[0]))
-	r.WaitMetric(`rabbitonce_deliveries_total{outcome="done",queue="{queue}"}`, 1)
+	r.waitSettled("done", 1)
 	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, all[1:]...))
 	return r, bad, good
-}
-
-func (s *stand) passedOnce(bad, good []string) {
-	s.Helper()
-	s.Answered(good...)
-	if letters := s.DeadLetters(len(bad)); len(letters) != len(bad) {
-		s.Errorf("%d dead letters, want %d", len(letters), len(bad))
-	}
-	for _, id := range slices.Concat(bad, good) {
-		s.Posts(id, 1)
-	}
 }
 
 // Catches: a brake that hides the service's response from the operator or shows it to everyone, blames a setting that has worked, or needs
@@ -62,20 +45,26 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 	t.Parallel()
 	r, bad, good := startBadRun(t)
 	s := r.stand
-	r.waitBrake(20)
+	s.Until("20 messages have failed in a row", func() (bool, error) {
+		var status struct {
+			Queues []struct {
+				Brake struct {
+					InARow int `json:"in_a_row"`
+				}
+			}
+		}
+		err := r.Status(s.Ctx, &status)
+		return err == nil && status.Queues[0].Brake.InARow >= 20, err
+	})
 	var markup string
 	s.Until("the page shows the response", func() (bool, error) {
 		markup = r.page("")
 		return strings.Contains(html.UnescapeString(markup), badRunAnswer), nil
 	})
-	if strings.Contains(markup, "<b>77") || strings.Contains(markup, "CSRF") {
-		t.Errorf("the page has the response as markup, or blames CSRF:\n%s", markup)
-	}
+	must.Omit(t, markup, "<b>77", "CSRF") // the response as markup, or blame for a setting that has worked
 	_, status, err := r.Get(s.Ctx, "/status")
 	s.Must(err)
-	if public := r.page("pod.example") + string(status) + r.Logs.Text(); strings.Contains(public, "customer") {
-		t.Errorf("the response is public:\n%s", public)
-	}
+	must.Omit(t, r.page("pod.example")+string(status)+r.Logs.Text(), "customer")
 	r.wants(nil, 0, "or later; response: "+badRunAnswer, "inspect", s.Queue)
 
 	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
@@ -88,7 +77,11 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 	if out, err := shell.CombinedOutput(); err != nil || strings.Contains(string(out), "brake is on") {
 		t.Fatalf("%s: %v\n%s", command[1], err, out)
 	}
-	s.passedOnce(bad, good)
+	s.Answered(good...)
+	must.Equal(t, "dead letters", len(bad), len(s.DeadLetters(len(bad))))
+	for _, id := range slices.Concat(bad, good) {
+		s.Posts(id, 1)
+	}
 }
 
 // page gets the status page, with another Host header if one is given.
@@ -104,34 +97,4 @@ func (r *replica) page(host string) string {
 	body, err := io.ReadAll(response.Body)
 	s.Must(err)
 	return string(body)
-}
-
-// braked is what the tests read of a braked queue's part of GET /status.
-type braked struct {
-	Missing []string
-	Queues  []struct {
-		Brake *brake
-		Hint  string
-	}
-}
-
-type brake struct {
-	Since, Next time.Time
-	InARow      int `json:"in_a_row"`
-	Last, Hint  string
-}
-
-// waitBrake waits until that many messages have failed in a row and the replica brakes.
-func (r *replica) waitBrake(inARow int) *brake {
-	r.stand.Helper()
-	var last *brake
-	r.stand.Until(fmt.Sprintf("it brakes after %d", inARow), func() (bool, error) {
-		var all braked
-		if err := r.Status(r.stand.Ctx, &all); err != nil {
-			return false, err
-		}
-		last = all.Queues[0].Brake
-		return last != nil && last.InARow >= inARow, fmt.Errorf("brake: %+v", last)
-	})
-	return last
 }

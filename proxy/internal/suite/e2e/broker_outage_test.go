@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -85,7 +86,7 @@ func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 	s.start(env{"FORWARD_CONCURRENCY": "60", "PREFETCH": "60", "FORWARD_TIMEOUT": "3m"})
 	s.Publish(append(append(slices.Clone(rejects), rejects...), orders...)...) // a copy of each reject
 	s.InFlight(len(rejects) + len(orders))
-	s.watermark("0.0000001")
+	s.ctl("set_vm_memory_high_watermark", "0.0000001")
 	close(reject)
 	s.Until("the broker blocks who published", func() (bool, error) {
 		out, err := broker.Ctl(s.Ctx, "list_connections", "--no-table-headers", "state")
@@ -98,34 +99,68 @@ func memoryAlarm(t *testing.T, broker *testkit.Broker) {
 		return ready+unacknowledged == 2*len(rejects), fmt.Errorf("%d ready, %d unacknowledged, %w", ready, unacknowledged, err)
 	})
 	s.Outage(2 * time.Second)
-	if n := s.left(); n != 2*len(rejects) {
-		t.Errorf("%d messages left, want %d: one was acked although its letter cannot be out", n, 2*len(rejects))
-	}
-	if letters, _, err := s.Client.Depth(s.Dead); err != nil || letters != 0 {
-		t.Errorf("%d dead letters, %v: the alarm does not block", letters, err)
-	}
+	s.Remain(2 * len(rejects)) // none is acked while its dead letter cannot be published
+	s.WantReady(s.Dead, 0)     // the alarm does block
 	for _, id := range append(rejects, orders...) {
 		s.Posts(id, 1)
 	}
-	s.watermark("0.6")
+	s.ctl("set_vm_memory_high_watermark", "0.6")
 	letters := s.DeadLetters(len(rejects))
 	s.Settled()
-	more, err := s.Client.Drain(s.Dead)
-	s.Must(err)
-	perID := map[string]int{}
-	for _, l := range append(letters, more...) {
-		perID[l.MessageId]++
-	}
+	dead := sortedIDs(append(letters, s.Drain(s.Dead)...))
 	for _, id := range rejects { // a duplicate that arrives after the dead letter counts as a new message
-		if perID[id] == 0 {
+		if !slices.Contains(dead, id) {
 			t.Errorf("no dead letter of %s", id)
 		}
 	}
 }
 
-// watermark sets the share of memory at which the broker raises its alarm and blocks publishers.
-func (s *stand) watermark(share string) {
-	s.Helper()
-	_, err := s.Broker.Ctl(s.Ctx, "set_vm_memory_high_watermark", share)
-	s.Must(err)
+// Catches: a consumer that is not started again when the broker has taken its channel, a success that comes after that forgotten, messages that waited
+// for their turn counted as attempted.
+func acknowledgementTimeout(t *testing.T, broker *testkit.Broker) {
+	release := make(chan struct{})
+	s := newStandOn(t, broker, shared.Redis, fixture.ForPrefix("slow", testkit.Action{Wait: release}))
+	s.redeclare(s.Queue, s.Client.DeclareQuorum, nil) // 4.3 has no such timeout for classic queues
+	// By default the broker checks once a minute. Channels take both values when they are opened.
+	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 3000), application:set_env(rabbit, channel_tick_interval, 500).")
+	r := s.start(env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "4", "FORWARD_TIMEOUT": "3m"})
+	r.WaitConsuming()
+	s.Publish("slow", "b", "c", "d", "e")
+	s.Begun("slow", 1)
+	words := []string{"PRECONDITION_FAILED", "timed out", "why=ack-timeout"}
+	if !s.countsReturns() { // nor does such a broker close the channel of a quorum queue
+		words = []string{"consumer_timeout", "why=cancelled"}
+	}
+	r.lost(words...)
+	s.ctl("eval", "application:set_env(rabbit, consumer_timeout, 1800000), application:set_env(rabbit, channel_tick_interval, 60000).")
+	close(release)
+	s.Answered("slow", "b", "c", "d", "e")
+	s.Settled()
+	s.Once("slow", "b", "c", "d", "e")
+	s.NoDeadLetters()
+}
+
+// Catches: a message acknowledged for a copy in a queue that was declared just before. A broker of version 3.10 that is killed within a second of the declaration comes back without a leader for the
+// queue, and never hands the copy out, although it had confirmed it.
+func TestKilledBrokerKeepsWhatIsInNewQueues(t *testing.T) {
+	t.Parallel()
+	broker := ownBroker(t, testkit.BrokerOptions{})
+	s := newStandOn(t, broker, shared.Redis, func(r testkit.Received) testkit.Action {
+		switch {
+		case r.Key == "bad":
+			return testkit.Action{Status: http.StatusBadRequest}
+		case r.Number == 1:
+			return testkit.Action{Status: http.StatusInternalServerError}
+		}
+		return testkit.Action{}
+	})
+	s.Must(s.Client.Delete(s.Dead))
+	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
+	s.Publish("bad", "later")
+	r.WaitLog("settled", "id", "bad", "fate", "dead_letter")
+	r.WaitLog("settled", "id", "later", "fate", "parked")
+	s.Must(errors.Join(broker.Kill(), broker.Start(s.Ctx)))
+	s.Redial()
+	s.DeadLetter("bad", "rejected")
+	s.Answered("later")
 }

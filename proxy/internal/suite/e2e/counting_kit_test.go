@@ -2,14 +2,10 @@ package e2e
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"strconv"
-	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
-
-	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // The tests of this file give the queue a delivery limit that is far below what happens to its messages, and a dead-letter exchange to a queue that
@@ -44,9 +40,7 @@ func (s *stand) watch() string {
 // nothingDropped wants no message in the watched queue, and no dead letter of ours.
 func (s *stand) nothingDropped() {
 	s.Helper()
-	dropped, err := s.Client.Drain(s.Queue + ".dropped")
-	s.Must(err)
-	for _, d := range dropped {
+	for _, d := range s.Drain(s.Queue + ".dropped") {
 		s.Errorf("the broker dropped %s: %v", d.MessageId, d.Headers["x-death"])
 	}
 	s.NoDeadLetters()
@@ -58,16 +52,6 @@ func (s *stand) setPolicy(queue string, definition map[string]any) {
 	text, err := json.Marshal(definition)
 	s.Must(err)
 	s.ctl("set_policy", queue, "^"+queue+"$", string(text), "--apply-to", "queues")
-}
-
-// later answers 503 and asks to come back in a second, until ready: a message is never done and never failed.
-func later(ready *atomic.Bool) testkit.Behaviour {
-	return func(testkit.Received) testkit.Action {
-		if ready.Load() {
-			return testkit.Action{}
-		}
-		return testkit.Action{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}}
-	}
 }
 
 // numbered wants the attempts of each ID to be numbered from 1 without a gap, none of unknown outcome, and the last one alone to have succeeded.
@@ -87,12 +71,4 @@ func (s *stand) numbered(ids ...string) {
 }
 
 // countsReturns reports whether a quorum queue of the broker counts explicitly requeued messages: up to 4.2.
-func (s *stand) countsReturns() bool {
-	s.Helper()
-	version, err := s.Broker.Version()
-	s.Must(err)
-	var major, minor int
-	_, err = fmt.Sscanf(version, "RabbitMQ %d.%d", &major, &minor)
-	s.Must(err)
-	return major < 4 || major == 4 && minor < 3
-}
+func (s *stand) countsReturns() bool { return brokerVersion(s.T) < 403 }

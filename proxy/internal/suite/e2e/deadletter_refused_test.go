@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -17,15 +18,9 @@ const refusalAnswer = `{"error":"customer 77 is unknown"}`
 
 // newRefusingStand has a service that rejects IDs beginning with "bad", and a dead-letter queue that one message fills.
 func newRefusingStand(t *testing.T) *stand {
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if strings.HasPrefix(r.Key, "bad") {
-			return testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(refusalAnswer)}
-		}
-		return testkit.Action{}
-	})
+	s := newStand(t, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(refusalAnswer)}))
 	const room = 1000
-	s.Must(s.Client.Delete(s.Dead))
-	s.Must(s.Client.DeclareClassic(s.Dead, amqp.Table{"x-max-length-bytes": int32(room), "x-overflow": "reject-publish"}))
+	s.redeclare(s.Dead, s.Client.DeclareClassic, amqp.Table{"x-max-length-bytes": int32(room), "x-overflow": "reject-publish"})
 	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, amqp.Publishing{Body: make([]byte, room)}))
 	return s
 }
@@ -33,8 +28,7 @@ func newRefusingStand(t *testing.T) *stand {
 // makeRoom removes that message. Deleting the queue would not do: the broker confirms and drops what is on its way there.
 func (s *stand) makeRoom() {
 	s.Helper()
-	_, err := s.Client.Take(s.Ctx, s.Dead, 1)
-	s.Must(err)
+	s.Take(s.Dead, 1)
 }
 
 // Catches: good messages stuck behind dead letters that the broker refuses; a refused message that is lost, is sent again,
@@ -55,9 +49,7 @@ func TestNoLossBehindRefusedLetters(t *testing.T) {
 	})
 	s.Settled()
 	letters := s.DeadLetters(len(bad) + 1)
-	var got []string
 	for _, l := range letters {
-		got = append(got, l.MessageId)
 		if l.MessageId != "" {
 			s.Posts(l.MessageId, 1)
 			s.story(l, map[string]any{"reason": "rejected", "attempts": int64(1), "status": int64(422), "response": refusalAnswer})
@@ -68,9 +60,7 @@ func TestNoLossBehindRefusedLetters(t *testing.T) {
 			}
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(append(bad, "")))) {
-		t.Errorf("dead letters of %q", got)
-	}
+	must.Equal(t, "dead letters", slices.Sorted(slices.Values(append(bad, ""))), sortedIDs(letters))
 }
 
 // Catches: an ordered queue that stops at a refused dead letter, or loses its order or a message in getting past it.
@@ -86,9 +76,7 @@ func TestNoLossBehindRefusedLettersInOrder(t *testing.T) {
 	kept := map[string]bool{}
 	s.Until("every refused message is in a queue", func() (bool, error) {
 		for _, queue := range []string{s.Queue + ".wait.30s", s.Queue} {
-			messages, err := s.Client.Drain(queue)
-			s.Must(err)
-			for _, m := range messages {
+			for _, m := range s.Drain(queue) {
 				kept[m.MessageId] = true
 			}
 		}
@@ -101,7 +89,7 @@ func rollBackWithRefusedLetters(t *testing.T, released *testkit.Binary) {
 	s := newRefusingStand(t)
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "PREFETCH": "1", "FORWARD_CONCURRENCY": "1"})
 	s.Publish("bad")
-	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	r.waitSettled("parked", 1)
 	r.Terminate()
 	s.makeRoom()
 	old := s.startBinary(released)

@@ -2,9 +2,10 @@ package e2e
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -12,7 +13,7 @@ import (
 func TestTermDuringADrain(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
+	s := newStand(t, fixture.Always(testkit.Action{Wait: finish}))
 	replica := s.start()
 	s.Publish("a")
 	s.Begun("a", 1)
@@ -22,11 +23,7 @@ func TestTermDuringADrain(t *testing.T) {
 	replica.WaitLog("draining")
 	close(finish)
 	s.answeredWith(waiting, "200")
-	code, err := replica.Wait(s.Ctx)
-	s.Must(err)
-	if code != 0 {
-		t.Errorf("exit code %d", code)
-	}
+	replica.Exits(0)
 	s.Settled()
 	s.Once("a")
 }
@@ -36,7 +33,7 @@ func TestTermDuringADrain(t *testing.T) {
 func TestDrainAndQuitOverTheListeners(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: finish} })
+	s := newStand(t, fixture.Always(testkit.Action{Wait: finish}))
 	off := s.start()
 	off.WaitConsuming()
 	s.answeredWith(off.drained(http.MethodGet, off.HealthURL+"/drain"), "404")
@@ -66,9 +63,7 @@ func TestAdminAddressInUse(t *testing.T) {
 	replica := s.start()
 	second := s.start(env{"ADMIN_ADDR": replica.adminAddr()})
 	second.Exits(1)
-	if text := second.Logs.Text(); !strings.Contains(text, "ADMIN_ADDR") || !strings.Contains(text, "in use") || !strings.Contains(text, "or none") {
-		t.Errorf("it says:\n%s", text)
-	}
+	must.Contain(t, second.Logs.Text(), "ADMIN_ADDR", "in use", "or none")
 	none := s.start(env{"ADMIN_ADDR": "none"})
 	none.WaitConsuming()
 	if addr := none.adminAddr(); addr != "" {

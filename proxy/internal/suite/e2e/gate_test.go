@@ -8,14 +8,6 @@ import (
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
-// unreached is how many requests ended unreachable.
-func (r *replica) unreached() float64 {
-	r.stand.Helper()
-	samples, err := r.Metrics(r.stand.Ctx)
-	r.stand.Must(err)
-	return samples[`rabbitonce_request_seconds_count{outcome="unreachable",queue="`+r.stand.Queue+`"}`]
-}
-
 // Catches: a backlog that is tried, message by message, against a service that is gone; deliveries kept from a replica whose service is there; a
 // replica that does not take its part again when its service is back.
 func TestOtherReplicasTakeOver(t *testing.T) {
@@ -36,9 +28,7 @@ func TestOtherReplicasTakeOver(t *testing.T) {
 	s.Emptied()
 	// The consumer is asked for the service every two seconds, and no message is tried for that.
 	s.Outage(3 * time.Second)
-	if n := lonely.unreached(); n != 1 {
-		t.Errorf("%v requests were tried at a service that was gone", n)
-	}
+	lonely.hasMetrics(map[string]float64{`rabbitonce_request_seconds_count{outcome="unreachable",queue="{queue}"}`: 1})
 	for id, entries := range other.Journal.Keys() {
 		if len(entries) != 1 || entries[0].Attempt != "1" || entries[0].Unknown {
 			t.Errorf("%d POSTs of %s, the first of attempt %s", len(entries), id, entries[0].Attempt)

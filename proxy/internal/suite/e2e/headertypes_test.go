@@ -14,6 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -75,12 +76,7 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
-	s.Must(s.Client.Delete(s.Queue))
-	if kind == amqp.QueueTypeClassic {
-		s.Must(s.Client.DeclareClassic(s.Queue, nil))
-	} else {
-		s.Must(s.Client.DeclareQuorum(s.Queue, nil))
-	}
+	s.redeclareAs(kind)
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "FORWARD_CONCURRENCY": "30", "PREFETCH": "60"})
 	publisher := s.unsignedPublisher()
 	values := headerValues()
@@ -102,12 +98,8 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 		if l.MessageId == "L" {
 			want = int64(-2) // as the broker writes it
 		}
-		if diff := cmp.Diff(want, l.Headers["v"], cmpopts.EquateEmpty()); diff != "" {
-			t.Errorf("type %s (-published +in its letter):\n%s", l.MessageId, diff)
-		}
-		if diff := cmp.Diff(properties(everyProperty(l.MessageId)), properties(publishing(l))); diff != "" {
-			t.Errorf("type %s (-published +in its letter):\n%s", l.MessageId, diff)
-		}
+		must.Equal(t, "the header of type "+l.MessageId, want, l.Headers["v"], cmpopts.EquateEmpty())
+		must.Equal(t, "the properties of type "+l.MessageId, properties(everyProperty(l.MessageId)), properties(fixture.PublishingOf(l)))
 		headers := l.Headers
 		if diff := cmp.Diff([]any{s.Queue + ".nowhere"}, headers["x-rabbitonce-cc"]); diff != "" || headers["x-rabbitonce-expiration"] != "3600000" || headers["x-rabbitonce-user-id"] != "guest" {
 			t.Errorf("type %s: headers %v", l.MessageId, headers)
@@ -134,12 +126,4 @@ func everyProperty(id string) amqp.Publishing {
 func properties(p amqp.Publishing) amqp.Publishing {
 	p.Headers, p.UserId, p.Expiration = nil, "", ""
 	return p
-}
-
-// publishing is a delivery as it was published.
-func publishing(d amqp.Delivery) amqp.Publishing {
-	return amqp.Publishing{
-		ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode, Priority: d.Priority, CorrelationId: d.CorrelationId,
-		ReplyTo: d.ReplyTo, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, AppId: d.AppId, Body: d.Body,
-	}
 }

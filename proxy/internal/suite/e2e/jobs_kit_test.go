@@ -41,15 +41,6 @@ func acceptFirst(r testkit.Received) testkit.Action {
 	return acceptJobs(r)
 }
 
-// answerAfter delays the answers of a behaviour until the channel is closed.
-func answerAfter(release <-chan struct{}, behaviour testkit.Behaviour) testkit.Behaviour {
-	return func(r testkit.Received) testkit.Action {
-		action := behaviour(r)
-		action.Wait = release
-		return action
-	}
-}
-
 // job waits for the n-th POST of an ID and returns its Delivery-Report.
 func (s *stand) job(id string, n int) string {
 	s.Helper()
@@ -60,8 +51,7 @@ func (s *stand) job(id string, n int) string {
 // via returns a job's URL at this replica.
 func (r *replica) via(job string) string {
 	r.stand.Helper()
-	line, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return l.Message() == "listening for the service" })
-	r.stand.Must(err)
+	line := r.WaitLine(func(l testkit.LogLine) bool { return l.Message() == "listening for the service" })
 	u, err := url.Parse(job)
 	r.stand.Must(err)
 	return fmt.Sprint(line.Fields["url"], u.Path)

@@ -3,41 +3,36 @@ package e2e
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 const riskLine = "the broker can delete messages of this queue"
 
-func (s *stand) hasDefaultLimit() bool {
-	s.Helper()
-	version, err := s.Broker.Version()
-	s.Must(err)
-	return !strings.HasPrefix(version, "RabbitMQ 3.")
-}
+func (s *stand) hasDefaultLimit() bool { return brokerVersion(s.T) >= 400 }
 
 // countsEveryRefresh reports whether the broker has no way to keep a quorum queue alive without a counted return.
-func (s *stand) countsEveryRefresh() bool {
-	s.Helper()
-	version, err := s.Broker.Version()
-	s.Must(err)
-	return regexp.MustCompile(`^RabbitMQ 4\.[012]\.`).MatchString(version)
-}
+func (s *stand) countsEveryRefresh() bool { return s.hasDefaultLimit() && s.countsReturns() }
 
 // redeclare replaces a queue.
 func (s *stand) redeclare(queue string, declare func(string, amqp.Table) error, arguments amqp.Table) {
 	s.Helper()
 	s.Must(s.Client.Delete(queue))
 	s.Must(declare(queue, arguments))
+}
+
+// redeclareAs replaces the source queue by one of this type.
+func (s *stand) redeclareAs(kind string) {
+	s.Helper()
+	s.redeclare(s.Queue, map[string]func(string, amqp.Table) error{"quorum": s.Client.DeclareQuorum, "classic": s.Client.DeclareClassic}[kind], nil)
 }
 
 // checkSays runs check next to the replica.
@@ -53,21 +48,15 @@ func (r *replica) checkSays(ordering string, code int, words string) {
 func (r *replica) warnsOf(ordering, words string) {
 	s := r.stand
 	s.Helper()
-	_, err := r.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool {
+	r.WaitLine(func(l testkit.LogLine) bool {
 		return l.Message() == riskLine && strings.Contains(fmt.Sprint(l.Fields), words)
 	})
-	s.Must(err)
 	s.Until("/status warns", func() (bool, error) {
 		_, body, err := r.Get(s.Ctx, "/status")
 		return strings.Contains(string(body), words), err
 	})
 	r.checkSays(ordering, 0, words)
 }
-
-func deferAll(testkit.Received) testkit.Action {
-	return testkit.Action{Status: http.StatusServiceUnavailable}
-}
-func acceptAll(testkit.Received) testkit.Action { return testkit.Action{} }
 
 func TestAutoDeleteQueueIsKept(t *testing.T) {
 	t.Parallel()
@@ -146,14 +135,8 @@ func TestDeclaredQueueIsExplained(t *testing.T) {
 	if !ok {
 		t.Fatal("the broker accepted another declaration")
 	}
-	page, err := os.ReadFile("../../../../docs/quickstart.md")
-	s.Must(err)
 	reason, _, _ := strings.Cut(refusal.Reason, " '")
-	for _, words := range []string{fmt.Sprint(refusal.Code, " ", reason), "x-queue-type: quorum"} {
-		if !strings.Contains(string(page), words) {
-			t.Errorf("the quickstart does not say %q", words)
-		}
-	}
+	must.Contain(t, doctest.Read(t, "docs/quickstart.md"), fmt.Sprint(refusal.Code, " ", reason), "x-queue-type: quorum")
 	s.Must(s.Client.DeclareQuorum(s.Queue, nil))
 }
 

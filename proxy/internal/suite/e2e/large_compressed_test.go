@@ -39,12 +39,8 @@ func (s *stand) shovel(l amqp.Delivery, to string) {
 
 // Catches: a compressed body that reaches the service; one that a redrive loses, or that keeps it from the dead letters behind it.
 func compressedDeadLetter(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, func(r testkit.Received) testkit.Action {
-		if r.Key == "bad" && r.Number == 1 {
-			return testkit.Action{Status: http.StatusBadRequest}
-		}
-		return testkit.Action{}
-	})
+	firstOfBad := func(r testkit.Received) bool { return r.Key == "bad" && r.Number == 1 }
+	s := newStandOn(t, broker, shared.Redis, fixture.When(firstOfBad, testkit.Action{Status: http.StatusBadRequest}))
 	s.publishLarge(s.Queue, mib/2, "bad")
 	s.largestMessage(mib / 4)
 	s.start()

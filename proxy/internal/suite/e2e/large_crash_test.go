@@ -29,8 +29,7 @@ func TestFatalBodyTakesNoOtherToTheDeliveryLimit(t *testing.T) {
 					return err == nil && consumers == 0, err
 				})
 			}
-			dropped, err := s.Client.Take(s.Ctx, s.Queue+".dropped", 1)
-			s.Must(err)
+			dropped := s.Take(s.Queue+".dropped", 1)
 			if s.nothingDropped(); t.Failed() || dropped[0].MessageId != "fatal" {
 				t.Fatalf("the broker dropped %s first, want only the fatal message", dropped[0].MessageId)
 			}
@@ -39,3 +38,6 @@ func TestFatalBodyTakesNoOtherToTheDeliveryLimit(t *testing.T) {
 		})
 	}
 }
+
+// crashEnv shortens what a takeover waits for.
+func crashEnv() env { return env{"FORWARD_TIMEOUT": "4s", "DEDUP_LEASE": "2s"} }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -78,12 +79,7 @@ func TestLargeMessagesAtTheBrokersLimit(t *testing.T) {
 	t.Parallel()
 	broker := ownBroker(t, testkit.BrokerOptions{})
 	newStand := func(t *testing.T) *stand {
-		return newStandOn(t, broker, shared.Redis, func(r testkit.Received) testkit.Action {
-			if strings.HasPrefix(r.Key, "bad") {
-				return testkit.Action{Status: http.StatusBadRequest}
-			}
-			return testkit.Action{}
-		})
+		return newStandOn(t, broker, shared.Redis, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusBadRequest}))
 	}
 	t.Run("refused dead letters stop nothing and arrive whole later", func(t *testing.T) {
 		s := newStand(t)
@@ -144,7 +140,7 @@ func (s *stand) largestMessage(bytes int) {
 func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: release} })
+	s := newStand(t, fixture.Always(testkit.Action{Wait: release}))
 	nested := make([]any, 2000) // 16 kB that take 700 kB when decoded
 	for i := range nested {
 		nested[i] = amqp.Table{"a": nil}
@@ -164,4 +160,21 @@ func TestHeadersStayWithinTheMemoryLimit(t *testing.T) {
 	s.Answered(all...)
 	r.peakBelow(64 * mib) // the limit is soft, and excludes the program's code
 	s.Once(all...)
+}
+
+// withoutRaceDetector is for replicas whose memory or speed a test judges: the detector multiplies both costs.
+func (s *stand) withoutRaceDetector() { s.Binary = shared.Plain }
+
+// peakBelow judges the largest resident set so far.
+func (r *replica) peakBelow(limit int) {
+	t := r.stand.T
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
+	r.stand.Must(err)
+	_, rest, _ := strings.Cut(string(text), "VmHWM:")
+	var kib int
+	if _, err := fmt.Sscan(rest, &kib); err != nil || kib<<10 > limit {
+		t.Errorf("the peak is above %d MiB (%v)", limit/mib, err)
+	}
+	t.Logf("peak: %d MiB", kib>>10)
 }

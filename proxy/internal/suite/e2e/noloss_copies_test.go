@@ -3,12 +3,10 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
@@ -20,16 +18,13 @@ func TestNoLossOfPriorityInAWaitQueue(t *testing.T) {
 	s := newStand(t, func(r testkit.Received) testkit.Action {
 		switch {
 		case r.Key == "urgent" && r.Number == 1:
-			return answerAfter(published, func(testkit.Received) testkit.Action {
-				return testkit.Action{Status: http.StatusInternalServerError}
-			})(r)
+			return testkit.Action{Wait: published, Status: http.StatusInternalServerError}
 		case r.Key == "backlog-0":
-			return answerAfter(returned, func(testkit.Received) testkit.Action { return testkit.Action{} })(r)
+			return testkit.Action{Wait: returned}
 		}
 		return testkit.Action{}
 	})
-	s.Must(s.Client.Delete(s.Queue))
-	s.Must(s.Client.DeclareClassic(s.Queue, amqp.Table{"x-max-priority": 9}))
+	s.redeclare(s.Queue, s.Client.DeclareClassic, amqp.Table{"x-max-priority": 9})
 	urgent, backlog := fixture.Message("urgent"), fixture.IDs("backlog", 20)
 	urgent.Priority = 9
 	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, urgent))
@@ -45,11 +40,9 @@ func TestNoLossOfPriorityInAWaitQueue(t *testing.T) {
 	close(returned)
 	s.Answered(append(backlog, "urgent")...)
 
-	version, err := s.Broker.Version()
-	s.Must(err)
-	retry, number := s.Posts("urgent", 2)[1], broker.VersionNumber(strings.TrimPrefix(version, "RabbitMQ "))
-	if keeps := number < 400 || number > 402; keeps && retry.Began.After(s.Posts("backlog-1", 1)[0].Began) {
-		t.Errorf("on %s the retry waited behind the backlog", version)
+	retry := s.Posts("urgent", 2)[1]
+	if version := brokerVersion(t); (version < 400 || version > 402) && retry.Began.After(s.Posts("backlog-1", 1)[0].Began) {
+		t.Errorf("on version %d the retry waited behind the backlog", version)
 	}
 	if got := retry.Header.Get("RabbitMQ-Priority"); got != "9" {
 		t.Errorf("the retry has the priority %q", got)
@@ -78,7 +71,7 @@ func TestNoLossWithThousandsOfHeaders(t *testing.T) {
 	}
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
 	s.Answered("retried")
-	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="dead_letter",queue="{queue}"}`, 1)
+	replica.waitSettled("dead_letter", 1)
 	s.putBack(1)
 	s.AnsweredBy("rejected", 2)
 	s.Settled()

@@ -36,7 +36,7 @@ func TestNoLossOfAcksInADrain(t *testing.T) {
 	r.Exits(0)
 	s.resume(s.Queue)
 	s.waitConsumers(s.Queue, 0)
-	for _, m := range s.drain(s.Queue) {
+	for _, m := range s.Drain(s.Queue) {
 		if m.MessageId != "later" {
 			t.Fatalf("%s was done, and is back in the queue", m.MessageId)
 		}

@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -26,7 +27,7 @@ func TestNoLossOfLettersByARefresh(t *testing.T) {
 	for _, name := range []string{"under a policy", "declared again"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
+			s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 			s.expiring()
 			s.Must(s.Client.Delete(s.Dead))
 			s.start()
@@ -52,9 +53,7 @@ func TestNoLossOfLettersByARefresh(t *testing.T) {
 // Catches: a refresh that raises the count of a waiting message, which is then parked again at each arrival.
 func TestNoLossOfARetryByARefresh(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		return testkit.Action{Status: map[int]int{1: http.StatusInternalServerError}[r.Number]}
-	})
+	s := newStand(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
 	s.expiring()
 	r := s.start(env{"RETRY_BACKOFF": "20s"})
 	s.Publish("a")
@@ -102,15 +101,13 @@ func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
 		s.expiring()
 		orders := fixture.IDs("order", 50)
 		s.Publish(orders...)
-		r := s.start(env{"ORDERING": "queue", "PREFETCH": "40", "FORWARD_TIMEOUT": "10s", "FORWARD_URL": s.absentService()})
+		s.Service.Stop()
+		r := s.start(env{"ORDERING": "queue", "PREFETCH": "40", "FORWARD_TIMEOUT": "10s"})
 		if outlast(s, r) {
 			r.Terminate()
-			kept, err := s.Client.Drain(s.Queue)
-			s.Must(err)
+			kept := s.Drain(s.Queue)
 			s.neverReturned(kept)
-			if !slices.EqualFunc(kept, orders, func(d amqp.Delivery, id string) bool { return d.MessageId == id }) {
-				t.Errorf("%d messages, or in another order", len(kept))
-			}
+			must.Equal(t, "the queue", orders, messageIDs(kept))
 		}
 	})
 	t.Run("stopped at an undecodable message", func(t *testing.T) {
@@ -126,12 +123,6 @@ func TestNoLossOfAQueueWithoutAConsumer(t *testing.T) {
 			s.holdsReady(s.Queue, 1)
 		}
 	})
-}
-
-// absentService is the URL of a service that has stopped.
-func (s *stand) absentService() string {
-	s.Service.Stop()
-	return s.Service.URL
 }
 
 // Catches: "messages stay in the queue", said of a queue that was deleted while no session could notice.
@@ -153,9 +144,9 @@ func TestNoLossUnreportedWhileAQueueIsIdle(t *testing.T) {
 			stop(r)
 			s.Must(s.Client.Delete(s.Queue))
 			r.WaitLog("waiting", "why", "queue-missing")
-			if text := r.publicText(); !holdsAll(text, []string{"There is no such queue", "are lost"}) || holdsAll(text, []string{"stay in the queue"}) {
-				t.Errorf("the page does not report the loss:\n%s", text)
-			}
+			text := r.publicText()
+			must.Contain(t, text, "There is no such queue", "are lost")
+			must.Omit(t, text, "stay in the queue")
 			s.Outage(time.Second)
 			s.Declare(s.Queue)
 			r.WaitStatus("no longer missing its queue", func(st fixture.Status) bool {

@@ -2,9 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,7 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -44,11 +43,7 @@ func (s *stand) lettersAreInAnyOrder(all []string) {
 	if ready != len(all) {
 		s.Fatalf("%d dead letters, want %d", ready, len(all))
 	}
-	left, err := s.Client.Take(s.Ctx, s.Dead, ready)
-	s.Must(err)
-	if diff := cmp.Diff(slices.Sorted(slices.Values(all)), sortedIDs(left)); diff != "" {
-		s.Errorf("dead letters (-want +got):\n%s", diff)
-	}
+	must.Equal(s, "dead letters", slices.Sorted(slices.Values(all)), sortedIDs(s.Take(s.Dead, ready)))
 }
 
 // Catches: acks of moved dead letters that the closing channel drops. A delivery limit of 2 would hide that, by dropping the originals.
@@ -81,7 +76,7 @@ func TestNoLossInListings(t *testing.T) {
 		all = append(all, fmt.Sprint("later-", run)) // returned less often than the others
 		s.publishLetters(all[len(all)-1])
 	}
-	s.lettersAre(all...)
+	s.contains(s.Dead, all...)
 }
 
 // Catches: listings that return each other's dead letters unseen, or both move the same.
@@ -105,7 +100,7 @@ func TestNoLossInListingsAtOnce(t *testing.T) {
 func TestNoLossInAdvisedDeletion(t *testing.T) {
 	t.Parallel()
 	s := newPolicyStand(t, nil)
-	s.Service.Behave(func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
+	s.Service.Behave(fixture.Always(testkit.Action{Close: true}))
 	settings := env{"FORWARD_ON_UNKNOWN": "deadletter"}
 	r := s.start(settings)
 	s.Publish("x")
@@ -126,19 +121,9 @@ func TestNoLossInAdvisedDeletion(t *testing.T) {
 	if advised == nil {
 		t.Fatal("inspect advises no deletion")
 	}
-	manual, err := os.ReadFile(testkit.RepositoryPath("docs/dead-letters.md"))
-	s.Must(err)
-	if general := strings.NewReplacer(s.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]); !strings.Contains(string(manual), general) {
-		t.Errorf("the manual does not advise %s", general)
-	}
+	must.Contain(t, doctest.Read(t, "docs/dead-letters.md"), strings.NewReplacer(s.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]))
 	for _, want := range []string{"deleted: 1 (unknown-outcome 1)", "not found: x"} { // the second time it must find nothing else
-		shell := exec.CommandContext(s.Ctx, "sh", "-c", advised[1])
-		for name, value := range s.Settings(env{"PATH": filepath.Dir(shared.Binary.Path)}) {
-			shell.Env = append(shell.Env, name+"="+value)
-		}
-		if out, _ := shell.CombinedOutput(); !strings.Contains(string(out), want) {
-			t.Fatalf("%s does not say %q:\n%s", advised[1], want, out)
-		}
+		s.paste(nil, advised[1], want)
 	}
 	const second = "--body 16367aacb67a" // the beginning of its SHA-256
 	if got := s.redriveWith(nil, s.Queue, "--id", "x", "--reason", "conflict", "--delete"); got.code != 2 || !strings.Contains(got.notes, second) {

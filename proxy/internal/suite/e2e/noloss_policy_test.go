@@ -16,7 +16,7 @@ import (
 // Catches: a hand-over at each pause, because our own declaration says that there is no limit, to a standby that does not exist.
 func TestNoLossOfOrderedMessagesInPauses(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, deferAll)
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusServiceUnavailable}))
 	s.Must(s.Client.Delete(s.Queue))
 	s.underPolicy("$", object{"delivery-limit": 5})
 	r := s.start(orderly("queue"), env{"RABBITMQ_DECLARE": "true", "FORWARD_UNKNOWN_MAX": "9"})
@@ -29,7 +29,7 @@ func TestNoLossOfOrderedMessagesInPauses(t *testing.T) {
 		s.Outage(1500 * time.Millisecond)
 		r.resume()
 	}
-	s.Service.Behave(acceptAll)
+	s.Service.Behave(nil)
 	s.Answered(orders...)
 	s.inOrder(orders)
 	r.hasMetrics(map[string]float64{`rabbitonce_deliveries_total{outcome="returned",queue="{queue}"}`: 0})
@@ -41,7 +41,7 @@ func TestNoLossOfBegunWorkUnderTheQueuesTTL(t *testing.T) {
 	for name, end := range map[string]func(*replica){"argument, paused": (*replica).pauseAndWait, "policy, stopped": (*replica).Terminate} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })
+			s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
 			settings := env{"RETRY_BACKOFF": "4s", "RETRY_HOLD": "4s", "RETRY_MAX_ATTEMPTS": "99"}
 			var r *replica
 			if strings.HasPrefix(name, "policy") {
@@ -63,9 +63,7 @@ func TestNoLossOfBegunWorkUnderTheQueuesTTL(t *testing.T) {
 // Catches: a retry sent through a wait queue that its policy deletes.
 func TestNoLossInAWaitQueueThatExpires(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		return testkit.Action{Status: map[int]int{1: http.StatusInternalServerError}[r.Number]}
-	})
+	s := newStand(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
 	s.underPolicy(`\.wait`, object{"expires": 3000})
 	settings := env{"RETRY_BACKOFF": "8s", "RETRY_HOLD": "1s"}
 	r := s.start(settings, s.withPolicies())
@@ -78,7 +76,7 @@ func TestNoLossInAWaitQueueThatExpires(t *testing.T) {
 // Catches: a dead letter that pushes an older one out of its queue.
 func TestNoLossInAFullDeadLetterQueue(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 	s.underPolicy(`\.dead`, object{"max-length": 2})
 	r := s.start(s.withPolicies())
 	r.namesDanger(nil, "warn", s.Dead, "max-length")
@@ -97,9 +95,7 @@ func TestNoLossInAFullDeadLetterQueue(t *testing.T) {
 // Catches: a message rejected into an exchange that has no queue.
 func TestNoLossByARejectWithoutARoute(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		return testkit.Action{Status: map[string]int{"bad": http.StatusBadRequest}[r.Key]}
-	})
+	s := newStand(t, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusBadRequest}))
 	s.Must(s.Client.DeclareExchange(s.Queue, "fanout"))
 	s.underPolicy("$", object{"dead-letter-exchange": s.Queue})
 	settings := env{"DEADLETTER_MODE": "reject"}
@@ -131,7 +127,7 @@ func TestNoLossWhateverTheManagementAPISays(t *testing.T) {
 	refused := s.start(loggingIn("wrong-" + sessionPassword))
 	s.Publish("a")
 	s.Answered("a")
-	refused.waitWarning("policies cannot be read")
+	refused.WaitLine(func(l testkit.LogLine) bool { return strings.Contains(l.Message(), "policies cannot be read") })
 	refused.wants(s.Settings(loggingIn("wrong-"+sessionPassword)), 0, "the tag management", "check", "--timeout", "1m")
 	refused.keepsSecret(sessionPassword, url.QueryEscape(sessionPassword))
 

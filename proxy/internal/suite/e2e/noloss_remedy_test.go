@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -10,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // followed runs a line in a shell, in which rabbitmqctl reaches the stand's broker.
@@ -74,12 +74,8 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "max-length": 100.0, "overflow": "reject-publish",
 		"delivery-limit": map[bool]float64{true: -1, false: 1_000_000}[s.hasDefaultLimit()],
 	}
-	if diff := cmp.Diff(want, policy.Definition); diff != "" {
-		t.Errorf("the policy after %q (-want +got):\n%s", followed, diff)
-	}
-	if out := s.run(settings, "check", "--timeout", "1m").out; strings.Contains(out, "policy "+s.Queue) {
-		t.Errorf("a danger is left:\n%s", out)
-	}
+	must.Equal(t, fmt.Sprintf("the policy after %q", followed), want, policy.Definition)
+	must.Omit(t, s.run(settings, "check", "--timeout", "1m").out, "policy "+s.Queue) // no danger is left
 
 	s.Publish("a")
 	channel, _ := s.channel()
@@ -105,7 +101,5 @@ func TestNoLossByFollowingTheRemedyForAQueueWithoutAPolicy(t *testing.T) {
 	s.underPolicy("$", object{"dead-letter-exchange": "amq.fanout"})
 	_, manual, _ := strings.Cut(doctest.Read(t, "docs/policies.md"), "```sh\n")
 	manual, _, _ = strings.Cut(manual, "```")
-	if out := s.followed(manual); !holdsAll(out, []string{s.Queue + "\t" + s.Queue, "amq.fanout"}) {
-		t.Errorf("the manual's commands do not show the user's policy in force:\n%s", out)
-	}
+	must.Contain(t, s.followed(manual), s.Queue+"\t"+s.Queue, "amq.fanout") // the user's policy is in force
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -11,11 +12,7 @@ import (
 func TestNoLossOfRecordsGoesUnreported(t *testing.T) {
 	t.Parallel()
 	const lost, metric = "lost records", "rabbitonce_store_loss_timestamp_seconds"
-	redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{Volatile: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = redis.Close() })
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
 	s := newStandOn(t, shared.Broker, redis, nil)
 	all := s.Settings()
 	r := s.start()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -15,9 +16,7 @@ func TestNoLossFromTheTable(t *testing.T) {
 	follow := func(r *replica, words string) {
 		t.Helper()
 		out := r.command(s.Settings(s.env), "check").out
-		if !strings.Contains(out, words) {
-			t.Errorf("check does not say %q:\n%s", words, out)
-		}
+		must.Contain(t, out, words)
 		for _, statement := range regexp.MustCompile(`ALTER TABLE [^.\n]+`).FindAllString(out, -1) {
 			s.sql(statement)
 		}

@@ -53,12 +53,7 @@ func TestHeadersThatCannotBeDecoded(t *testing.T) {
 // letters.
 func TestDeadLettersAtTheFrameLimit(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if strings.HasPrefix(r.Key, "big") {
-			return testkit.Action{Status: http.StatusBadRequest, Body: []byte(strings.Repeat("why ", 200))}
-		}
-		return testkit.Action{}
-	})
+	s := newStand(t, fixture.ForPrefix("big", testkit.Action{Status: http.StatusBadRequest, Body: []byte(strings.Repeat("why ", 200))}))
 	s.start(env{"PREFETCH": "2", "FORWARD_CONCURRENCY": "2"})
 	for _, id := range []string{"big-1", "big-2", "big-3"} {
 		m := fixture.Message(id)
@@ -109,10 +104,8 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
-	version, err := s.Broker.Version()
-	s.Must(err)
 	frame := 8192 // the minimum since RabbitMQ 4.1
-	if strings.HasPrefix(version, "RabbitMQ 3.") || strings.HasPrefix(version, "RabbitMQ 4.0.") {
+	if brokerVersion(t) < 401 {
 		frame = 4096
 	}
 	spare := map[string]int{}
@@ -128,6 +121,6 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 			t.Errorf("%s: tenant %v, left out %v", l.MessageId, l.Headers["tenant"], l.Headers["x-rabbitonce-left-out"])
 		}
 	}
-	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	replica.waitSettled("parked", 1)
 	replica.undisturbed(s.Queue)
 }

@@ -5,10 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -60,11 +62,7 @@ func (s *stand) holdAndClose(connection *amqp.Connection, queue string, prefetch
 	}
 	s.Must(taken[acked-1].Ack(true))
 	s.Must(channel.Close())
-	var got []string
-	for _, d := range taken {
-		got = append(got, d.MessageId)
-	}
-	return got
+	return messageIDs(taken)
 }
 
 // Catches: a single active consumer that the broker replaces before the last one's messages are back.
@@ -76,7 +74,7 @@ func TestOrderOverReplicas(t *testing.T) {
 		}
 		return testkit.Action{Delay: brief}
 	})
-	s.singleActive()
+	s.redeclare(s.Queue, s.Client.DeclareSource, amqp.Table{"x-single-active-consumer": true})
 	settings, l := env{"ORDERING": "queue", "RETRY_BACKOFF": "30ms", "RETRY_HOLD": "20ms", "PREFETCH": "12"}, s.NewProxies()
 	first := s.start(settings)
 	first.WaitConsuming()
@@ -93,3 +91,27 @@ func TestOrderOverReplicas(t *testing.T) {
 	s.Settled()
 	s.inOrder(orders)
 }
+
+// orderly are settings under which an attempt that a crash cut off is repeated soon. Every wait between attempts is longer than RETRY_HOLD: where no
+// order is kept it would go through a wait queue.
+func orderly(ordering string) env {
+	return env{"ORDERING": ordering, "FORWARD_TIMEOUT": "2s", "DEDUP_LEASE": "2s", "RETRY_BACKOFF": "30ms", "RETRY_HOLD": "20ms", "PREFETCH": "12"}
+}
+
+// inOrder wants the messages one at a time in this order: all POSTs of an ID follow each other, and each begins when the one before it has ended.
+func (s *stand) inOrder(want []string) {
+	s.Helper()
+	entries := s.Service.Journal.Entries()
+	slices.SortFunc(entries, func(a, b testkit.Entry) int { return a.Began.Compare(b.Began) })
+	var order []string
+	for i, e := range entries {
+		if i > 0 && (entries[i-1].Open() || e.Began.Before(entries[i-1].Ended)) {
+			s.Errorf("POST of %s began before that of %s ended", e.Key, entries[i-1].Key)
+		}
+		order = append(order, e.Key)
+	}
+	must.Equal(s, "the order", want, slices.Compact(order))
+}
+
+// brief is how long a service works on a message when there should be time to disturb it.
+const brief = 5 * time.Millisecond

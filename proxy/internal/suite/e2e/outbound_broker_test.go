@@ -38,8 +38,7 @@ func outboundRefusals(t *testing.T, broker *testkit.Broker) {
 		other: {"bound", strings.Repeat("x", 300001), "413 too-large no"},
 	} {
 		neighbour := p.sendLater("stuck", "neighbour", "{}")
-		_, err := s.Client.Take(s.Ctx, s.Dead, 1)
-		s.Must(err)
+		s.Take(s.Dead, 1)
 		s.sameAnswer(p.send(c.key, "shared", c.body), c.want)
 		s.sameAnswer(<-neighbour, noConfirm)
 		s.sameAnswer(p.send(c.key, "alone", c.body), c.want)
@@ -86,8 +85,7 @@ func outboundRoutesChange(t *testing.T, broker *testkit.Broker) {
 	stuck := s.stuckQueue(p, other)
 	s.Must(s.Client.Bind(s.Dead, "stuck", s.Queue))
 	first, neighbour := p.sendLater("stuck", "a", "{}"), other.sendLater("stuck", "b", "{}")
-	_, err := s.Client.Take(s.Ctx, s.Dead, 2)
-	s.Must(err)
+	s.Take(s.Dead, 2)
 	s.Must(s.Client.Unbind(s.Dead, "stuck", s.Queue))
 	s.Must(s.Client.Unbind(stuck, "stuck", s.Queue))
 	p.expect("stuck", "a", copyUnrouted)

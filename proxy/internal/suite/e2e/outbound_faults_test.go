@@ -110,9 +110,7 @@ func TestOutboundFinishesAfterSIGTERM(t *testing.T) {
 	})
 	confirm.Release()
 	s.sameAnswer(<-answer, wasRouted)
-	if code, err := p.Wait(s.Ctx); code != 0 || err != nil {
-		t.Errorf("exit code %d (%v)", code, err)
-	}
+	p.Exits(0)
 }
 
 func TestOutboundOutlastsTheQueues(t *testing.T) {
@@ -161,11 +159,7 @@ func (i *inbox) wantOnce(t *testing.T, keys []string, suffix string) {
 // outboundChain has service A publish an event for each order, which service B handles behind another replica. Each part is killed
 // while both services have done work that they have not answered.
 func outboundChain(t *testing.T, broker *testkit.Broker) {
-	redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{Args: []string{"--appendonly", "yes", "--appendfsync", "always"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = redis.Close() })
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: []string{"--appendonly", "yes", "--appendfsync", "always"}})
 	a, b := newStandOn(t, broker, redis, nil), newStandOn(t, broker, redis, nil)
 	time.Sleep(2 * time.Second) // RabbitMQ 3.10 can lose younger quorum queues in a kill, and does not say when they are safe
 	quick := env{

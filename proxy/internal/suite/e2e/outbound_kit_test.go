@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -82,9 +83,7 @@ func (p sender) expect(key, id, want string) {
 
 func (s *stand) sameAnswer(got, want string) {
 	s.Helper()
-	if got != want {
-		s.Errorf("the answer is %q, want %q", got, want)
-	}
+	must.Equal(s, "the answer", want, got)
 }
 
 // sendLater sends in the background.

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestOutboundAnswers(t *testing.T) {
@@ -48,8 +49,7 @@ func TestOutboundAnswers(t *testing.T) {
 		}
 		s.sameAnswer(p.post(c.path, "confidential", header), c.want)
 	}
-	arrived, err := s.Client.Take(s.Ctx, s.Queue, 8) // the nacked one too
-	s.Must(err)
+	arrived := s.Take(s.Queue, 8) // the nacked one too
 	if m := arrived[0]; m.MessageId != "a" || m.DeliveryMode != amqp.Persistent || string(m.Body) != "confidential" {
 		t.Errorf("the queue got %+v", m)
 	}
@@ -59,9 +59,7 @@ func TestOutboundAnswers(t *testing.T) {
 	}
 	p.hasMetrics(map[string]float64{"rabbitonce_publish_seconds_count": 19, "rabbitonce_publishes_under_way": 0, "rabbitonce_publishing_up": 1})
 	p.Terminate()
-	if log := p.Logs.Text(); strings.Contains(log, "confidential") || strings.Contains(log, `"waiting"`) {
-		t.Error("the log shows a body, a token or a lost connection")
-	}
+	must.Omit(t, p.Logs.Text(), "confidential", `"waiting"`) // a body, a token or a lost connection
 }
 
 // Catches: a return that marks the wrong message or comes too late; a missing exchange that leaves neighbours unknown.
@@ -79,9 +77,7 @@ func TestOutboundAnswersBelongToTheirRequests(t *testing.T) {
 		p.expect("bound", "same", wasRouted)
 		return ""
 	})
-	if ready, _, err := s.Client.Depth(s.Queue); ready != 600 {
-		t.Errorf("the queue has %d messages (%v), want 600", ready, err)
-	}
+	s.WantReady(s.Queue, 600)
 }
 
 // Catches: text whose encoding grows with each hop, and headers of a delivery that cannot be passed on.
@@ -129,14 +125,10 @@ func TestOutboundCommandsWithoutQueues(t *testing.T) {
 	p.wants(settings, 0, "the queue does not exist", "check")
 	settings["PUBLISH_TO"] = "absent/#"
 	p.wants(settings, 1, "the exchange does not exist", "check")
-	if ready, _, err := s.Client.Depth(s.Queue); ready != 0 || err != nil {
-		t.Errorf("check routed %d messages (%v)", ready, err)
-	}
+	s.WantReady(s.Queue, 0) // check has routed nothing
 	p.shows("/status", `"state": "publishing"`, `"state": "connected"`, `"queues": []`)
 	p.shows("/", "The service can publish", "connected for")
-	if strings.Contains(p.Logs.Text(), "WARN") {
-		t.Error("the log has a warning")
-	}
+	must.Omit(t, p.Logs.Text(), "WARN")
 }
 
 // Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.

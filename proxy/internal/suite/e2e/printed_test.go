@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,13 +9,14 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // Catches: a printed command that a shell splits, or whose arguments are taken for flags.
 func TestPrintedCommandsCanBePasted(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Close: true} })
+	s := newStand(t, fixture.Always(testkit.Action{Close: true}))
 	settings := env{"DEDUP_PREFIX": s.Queue, "QUEUES_VERBATIM": "true", "FORWARD_ON_UNKNOWN": "deadletter"}
 	s.Queue = "-a; echo it's " + s.Queue
 	s.Dead = s.Queue + ".dead"
@@ -35,15 +34,7 @@ func TestPrintedCommandsCanBePasted(t *testing.T) {
 		if found == nil {
 			t.Fatalf("no %s in:\n%s", pattern, from)
 		}
-		shell := exec.CommandContext(s.Ctx, "sh", "-c", found[1])
-		for name, value := range s.Settings(settings, env{"PATH": filepath.Dir(shared.Binary.Path)}) {
-			shell.Env = append(shell.Env, name+"="+value)
-		}
-		out, _ := shell.CombinedOutput()
-		if !strings.Contains(string(out), want) {
-			t.Fatalf("%s does not say %q:\n%s", found[1], want, out)
-		}
-		return string(out)
+		return s.paste(settings, found[1], want)
 	}
 	var overview string
 	s.UntilEvery(fixture.SlowPoll, "inspect has a notice", func() (bool, error) {
@@ -75,9 +66,7 @@ func TestResponseIsShown(t *testing.T) {
 	if body := r.does(http.MethodGet, "/queues/"+s.Queue+"/messages"); strings.Count(body, "customer 77") != 2 {
 		t.Errorf("want the response to both messages:\n%s", body)
 	}
-	if text := r.publicText(); strings.Contains(text, "customer 77") {
-		t.Errorf("the response is public:\n%s", text)
-	}
+	must.Omit(t, r.publicText(), "customer 77")
 }
 
 // publicText is the log, the status and the page.
@@ -95,9 +84,7 @@ func (r *replica) publicText() string {
 func TestForeignTextIsEscaped(t *testing.T) {
 	t.Parallel()
 	const odd = "x\x1b[2J\u009b\u202e\r\nforged"
-	s := newStand(t, func(testkit.Received) testkit.Action {
-		return testkit.Action{Status: http.StatusBadRequest, Body: []byte(odd)}
-	})
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusBadRequest, Body: []byte(odd)}))
 	r := s.start()
 	s.Publish(odd)
 	r.WaitLog("dead letter")

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/fixture"
@@ -22,11 +23,10 @@ func (s *stand) resume(queue string) {
 // Catches: one dead-letter queue that does not confirm stopping the dead letters of another queue, dead letters lost or
 // acked without a confirm.
 func stuckDeadLetterQueue(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
+	s := newStandOn(t, broker, shared.Redis, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 	other := s.Queue + ".other"
 	s.Declare(other)
-	s.Must(s.Client.Delete(s.Dead)) // only a quorum queue can be suspended so
-	s.Must(s.Client.DeclareQuorum(s.Dead, nil))
+	s.redeclare(s.Dead, s.Client.DeclareQuorum, nil) // only a quorum queue can be suspended so
 	s.Declare(other + ".dead")
 	replica := s.start(env{"QUEUES": s.Queue + "," + other})
 	s.Publish("first") // the queues are seen
@@ -39,8 +39,7 @@ func stuckDeadLetterQueue(t *testing.T, broker *testkit.Broker) {
 	for _, id := range good {
 		s.Must(s.Client.PublishTo(s.Ctx, other, fixture.Message(id)))
 	}
-	_, err := s.Client.Take(s.Ctx, other+".dead", len(good))
-	s.Must(err)
+	s.Take(other+".dead", len(good))
 	replica.WaitMissing("no confirm from the broker")
 	if _, unacknowledged, err := s.Counts(); err != nil || unacknowledged != len(stuck) {
 		t.Errorf("%d unacknowledged, %v; want %d: their letters are not confirmed", unacknowledged, err, len(stuck))
@@ -49,12 +48,9 @@ func stuckDeadLetterQueue(t *testing.T, broker *testkit.Broker) {
 	s.resume(s.Dead)
 	s.start(env{"QUEUES": s.Queue})
 	s.Emptied()
-	seen := map[string]bool{}
-	for _, l := range s.DeadLetters(len(stuck)) {
-		seen[l.MessageId] = true
-	}
+	dead := sortedIDs(s.DeadLetters(len(stuck)))
 	for _, id := range stuck {
-		if s.Posts(id, 1); !seen[id] {
+		if s.Posts(id, 1); !slices.Contains(dead, id) {
 			t.Errorf("no letter of %s", id)
 		}
 	}
@@ -63,21 +59,17 @@ func stuckDeadLetterQueue(t *testing.T, broker *testkit.Broker) {
 
 // messageTooLarge lowers the broker's limit for all clients. Catches: a message over it lost, or sent again in a hot loop, or holding up other dead letters.
 func messageTooLarge(t *testing.T, broker *testkit.Broker) {
-	s := newStandOn(t, broker, shared.Redis, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
-	limit := func(bytes string) {
-		_, err := broker.Ctl(s.Ctx, "eval", "application:set_env(rabbit, max_message_size, "+bytes+"), persistent_term:put(max_message_size, "+bytes+").")
-		s.Must(err)
-	}
+	s := newStandOn(t, broker, shared.Redis, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 	large := fixture.Message("large")
 	large.Body = noise("large", 20_000)
 	s.Must(s.Client.PublishTo(s.Ctx, s.Queue, large))
-	limit("10000")
+	s.largestMessage(10000)
 	replica := s.start()
 	replica.WaitMissing("raise max_message_size")
 	replica.WaitMissing("20000 bytes")
 	s.Publish("small")
 	s.DeadLetter("small", "rejected")
-	limit("134217728")
+	s.largestMessage(128 * mib)
 	letters := s.DeadLetters(1)
 	if len(letters) != 1 || len(letters[0].Body) != len(large.Body) {
 		t.Errorf("%d letters", len(letters))

@@ -19,6 +19,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -84,11 +85,10 @@ func TestServiceCertificate(t *testing.T) {
 	s.Outage(1200 * time.Millisecond) // the connection is kept for less
 	s.Publish("a", "b")
 	r.WaitMetric(`rabbitonce_request_seconds_count{outcome="unreachable",queue="{queue}"}`, 1)
-	_, err = r.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool {
+	r.WaitLine(func(l testkit.LogLine) bool {
 		text, _ := l.Fields["error"].(string)
 		return l.Fields["part"] == "service" && strings.Contains(text, "certificate")
 	})
-	s.Must(err)
 	writeFile(t, trusted, readFile(t, theirs.File))
 	s.Answered("a", "b")
 	s.Settled()
@@ -160,19 +160,9 @@ func TestRefusedWhileTheBodyIsSent(t *testing.T) {
 	}
 }
 
-// drain takes what is in a queue.
-func (s *stand) drain(queue string) []amqp.Delivery {
-	s.Helper()
-	all, err := s.Client.Drain(queue)
-	s.Must(err)
-	return all
-}
-
 func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	return string(text)
 }

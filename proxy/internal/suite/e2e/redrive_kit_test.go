@@ -1,57 +1,31 @@
 package e2e
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"maps"
-	"os/exec"
+	"slices"
 	"strings"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
-// redriven is a redrive that has ended.
-type redriven struct {
-	code       int
-	out, notes string
-}
-
 // redriveWith runs the command to its end.
-func (s *stand) redriveWith(settings env, args ...string) redriven {
+func (s *stand) redriveWith(settings env, args ...string) commanded {
 	s.Helper()
 	return s.run(settings, append([]string{"redrive"}, args...)...)
 }
 
 // run runs a command of the program to its end.
-func (s *stand) run(settings env, args ...string) redriven {
+func (s *stand) run(settings env, args ...string) commanded {
 	s.Helper()
-	c := exec.CommandContext(s.Ctx, shared.Binary.Path, args...)
-	c.Env = []string{}
-	for name, value := range s.Settings(env{"ADMIN_ADDR": "none"}, settings) { // the default address may be another program's
-		c.Env = append(c.Env, name+"="+value)
-	}
-	var out, notes bytes.Buffer
-	c.Stdout, c.Stderr = &out, &notes
-	err := c.Run()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		s.Fatal(err)
-	}
-	got := redriven{code: c.ProcessState.ExitCode(), out: out.String(), notes: notes.String()}
-	s.Logf("rabbitonce %s: exit code %d\n%.4000s%s", strings.Join(args, " "), got.code, got.out, got.notes)
-	if strings.Contains(got.notes, "DATA RACE") || strings.Contains(got.notes, "panic:") {
-		s.Error("the command has a fault")
-	}
-	return got
+	return s.execute(s.Settings(env{"ADMIN_ADDR": "none"}, settings), args...) // the default address may be another program's
 }
 
 // redrive runs the command for the stand's queue and wants exit code 0.
-func (s *stand) redrive(flags ...string) redriven {
+func (s *stand) redrive(flags ...string) commanded {
 	s.Helper()
 	got := s.redriveWith(nil, append([]string{s.Queue}, flags...)...)
 	if got.code != 0 {
@@ -61,7 +35,7 @@ func (s *stand) redrive(flags ...string) redriven {
 }
 
 // parse reads what a redrive with --json printed: the IDs of its dead letters, and the summary.
-func (s *stand) parse(r redriven) (ids []string, last summary) {
+func (s *stand) parse(r commanded) (ids []string, last summary) {
 	s.Helper()
 	for line := range strings.Lines(r.out) {
 		var l struct {
@@ -95,13 +69,6 @@ func (s *stand) startRedrive(settings env, flags ...string) *replica {
 	return &replica{s.Launch(shared.Binary, s.Settings(settings), append([]string{"redrive", s.Queue}, flags...)...), s}
 }
 
-// waitLine waits for a line of output with these words.
-func (r *replica) waitLine(words string) {
-	r.stand.Helper()
-	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Text, words) })
-	r.stand.Must(err)
-}
-
 // dead is a dead letter as the sidecar writes it.
 func deadLetter(queue, id string, headers amqp.Table) amqp.Publishing {
 	m := fixture.Message(id)
@@ -123,24 +90,32 @@ func (s *stand) publishLetters(ids ...string) {
 	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, letters...))
 }
 
-// lettersAre checks the contents and the order of the dead-letter queue.
-func (s *stand) lettersAre(ids ...string) {
-	s.Helper()
-	s.contains(s.Dead, ids...)
-}
-
 // contains wants these messages in a queue, in this order, and takes them.
 func (s *stand) contains(queue string, ids ...string) {
 	s.Helper()
-	taken, err := s.Client.Take(s.Ctx, queue, len(ids))
-	s.Must(err)
-	more, err := s.Client.Drain(queue)
-	s.Must(err)
-	var got []string
-	for _, m := range append(taken, more...) {
-		got = append(got, m.MessageId)
+	must.Equal(s, "in queue "+queue, ids, messageIDs(append(s.Take(queue, len(ids)), s.Drain(queue)...)))
+}
+
+func messageIDs(messages []amqp.Delivery) (ids []string) {
+	for _, m := range messages {
+		ids = append(ids, m.MessageId)
 	}
-	if diff := cmp.Diff(ids, got); diff != "" {
-		s.Errorf("in queue %s (-want +got):\n%s", queue, diff)
+	return ids
+}
+
+func sortedIDs(messages []amqp.Delivery) []string {
+	return slices.Sorted(slices.Values(messageIDs(messages)))
+}
+
+// story checks the failure details of a dead letter.
+func (s *stand) story(l amqp.Delivery, want map[string]any) {
+	s.Helper()
+	for name, value := range want {
+		must.Equal(s, name+" in the dead letter of "+l.MessageId, value, l.Headers["x-rabbitonce-"+name])
+	}
+	for _, name := range []string{"first-seen", "dead-at", "dead-id"} {
+		if text, _ := l.Headers["x-rabbitonce-"+name].(string); text == "" {
+			s.Errorf("the letter of %s has no %s", l.MessageId, name)
+		}
 	}
 }

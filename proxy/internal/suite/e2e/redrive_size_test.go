@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,8 +18,7 @@ import (
 // newLimitedStand has dead letters that the broker drops at their third return.
 func newLimitedStand(t *testing.T, letters []string) *stand {
 	s := newStand(t, nil)
-	s.Must(s.Client.Delete(s.Dead))
-	s.Must(s.Client.DeclareQuorum(s.Dead, amqp.Table{"x-delivery-limit": int32(2)}))
+	s.redeclare(s.Dead, s.Client.DeclareQuorum, amqp.Table{"x-delivery-limit": int32(2)})
 	for chunk := range slices.Chunk(letters, 2000) {
 		s.publishLetters(chunk...)
 	}
@@ -51,10 +49,7 @@ func TestDryRunsThatEndEarly(t *testing.T) {
 		s.redrive("--dry-run", "--limit", "70")
 	}
 	for range 4 {
-		pipe := exec.CommandContext(s.Ctx, "sh", "-c", `"$0" redrive "$QUEUES" --dry-run | head -n 40`, shared.Binary.Path)
-		for name, value := range s.Settings() {
-			pipe.Env = append(pipe.Env, name+"="+value)
-		}
+		pipe := s.process(s.Settings(), "sh", "-c", `"$0" redrive "$QUEUES" --dry-run | head -n 40`, shared.Binary.Path)
 		if out, err := pipe.CombinedOutput(); err != nil || !strings.Contains(string(out), "DEAD AT") {
 			t.Errorf("%v: %s", err, out)
 		}
@@ -95,6 +90,6 @@ func TestRedriveMemory(t *testing.T) {
 			t.Errorf("%s: want at most 32 MiB", flags)
 		}
 	}
-	s.givenBack(700)
+	s.holdsReady(s.Queue, 700)
 	s.Must(s.Client.Delete(s.Queue))
 }

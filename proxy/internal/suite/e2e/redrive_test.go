@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,20 +8,15 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // summary is the last line of a redrive with --json.
 type summary struct {
-	MovedToEnd     int            `json:"moved_to_end"`
-	Letters        int            `json:"letters"`
-	LookedAt       int            `json:"looked_at"`
-	PutBack        int            `json:"put_back"`
-	ByReason       map[string]int `json:"by_reason"`
-	OtherQueues    int            `json:"other_queues"`
-	NotSelected    int            `json:"not_selected"`
-	UnknownOutcome int            `json:"unknown_outcome"`
-	ByBroker       int            `json:"by_broker"`
-	Error          string         `json:"error"`
+	MovedToEnd     int `json:"moved_to_end"`
+	PutBack        int `json:"put_back"`
+	OtherQueues    int `json:"other_queues"`
+	UnknownOutcome int `json:"unknown_outcome"`
 }
 
 // Catches: a filter that redrives too much or too little; remaining dead letters that are reordered or lost; a dry run that redrives.
@@ -48,12 +42,8 @@ func TestRedriveSelects(t *testing.T) {
 		t.Errorf("dry run: %+v, letters (-want +got):\n%s", last, diff)
 	}
 	listed, _ = run("--dry-run", "--reason", "rejected,max-age", "--limit", "3") // the second return of some of them
-	if diff := cmp.Diff([]string{"a", "c", "d,1"}, listed); diff != "" {
-		t.Errorf("dry run with a limit (-want +got):\n%s", diff)
-	}
-	if ready, _, err := s.Client.Depth(s.Queue); err != nil || ready != 0 {
-		t.Errorf("%d messages in the queue after dry runs (%v)", ready, err)
-	}
+	must.Equal(t, "dry run with a limit", []string{"a", "c", "d,1"}, listed)
+	s.WantReady(s.Queue, 0)
 	missed := s.redriveWith(env{"DEADLETTER_QUEUE": "{queue}.shared"}, s.Queue, "--id", `d\,1,b`, "--id", "x")
 	if missed.code != 1 || !strings.Contains(missed.out, "not found: x\n") {
 		t.Errorf("an ID that is another queue's: exit code %d", missed.code)
@@ -67,25 +57,8 @@ func TestRedriveSelects(t *testing.T) {
 	if _, last = run(); last.PutBack != 1 || last.OtherQueues != 2 {
 		t.Errorf("what is left: %+v", last)
 	}
-	ours, err := s.Client.Drain(s.Queue)
-	s.Must(err)
-	left, err := s.Client.Drain(s.Dead)
-	s.Must(err)
-	if diff := cmp.Diff([]string{"a", "e"}, sortedIDs(ours)); diff != "" {
-		t.Errorf("put back at the end (-want +got):\n%s", diff)
-	}
-	if diff := cmp.Diff([]string{"stranger", "x"}, sortedIDs(left)); diff != "" {
-		t.Errorf("left (-want +got):\n%s", diff)
-	}
-}
-
-func sortedIDs(messages []amqp.Delivery) []string {
-	var all []string
-	for _, m := range messages {
-		all = append(all, m.MessageId)
-	}
-	slices.Sort(all)
-	return all
+	must.Equal(t, "put back at the end", []string{"a", "e"}, sortedIDs(s.Drain(s.Queue)))
+	must.Equal(t, "left", []string{"stranger", "x"}, sortedIDs(s.Drain(s.Dead)))
 }
 
 // Catches: a dead letter that is deleted along with the named one, or that is also redriven.
@@ -100,8 +73,6 @@ func TestRedriveDeletes(t *testing.T) {
 	if got := s.redrive("--id", "b", "--delete"); !strings.Contains(got.out, "deleted: 1") {
 		t.Errorf("%+v", got)
 	}
-	s.lettersAre("a", "c")
-	if ready, _, err := s.Client.Depth(s.Queue); err != nil || ready != 0 {
-		t.Errorf("%d messages are in the queue (%v)", ready, err)
-	}
+	s.contains(s.Dead, "a", "c")
+	s.WantReady(s.Queue, 0)
 }

@@ -28,14 +28,14 @@ func TestRedriveInterrupted(t *testing.T) {
 	})
 	s.Must(command.Term())
 	command.Exits(1)
-	command.waitLine("interrupted: nothing is lost")
-	command.waitLine("looked at: ")
-	messages, err := s.Client.Drain(s.Queue)
-	s.Must(err)
+	for _, words := range []string{"interrupted: nothing is lost", "looked at: "} {
+		command.WaitLine(func(l testkit.LogLine) bool { return strings.Contains(l.Text, words) })
+	}
+	messages := s.Drain(s.Queue)
 	if len(messages) < 3 || len(messages) > 99 {
 		t.Errorf("%d put back", len(messages))
 	}
-	s.lettersAre(append(all[len(messages):], "x")...)
+	s.contains(s.Dead, append(all[len(messages):], "x")...)
 }
 
 // Catches: a failure without a helpful report; a queue declared as a side effect; a dead letter lost in it.
@@ -82,7 +82,7 @@ func TestRedriveRefused(t *testing.T) {
 	if there, err := s.Client.Exists(s.Queue); there || err != nil {
 		t.Errorf("the source queue was declared (%v)", err)
 	}
-	s.lettersAre("a")
+	s.contains(s.Dead, "a")
 }
 
 // Catches: a missing permission reported without the broker's error message, which names it.
@@ -105,7 +105,7 @@ func TestRedriveWithoutPermission(t *testing.T) {
 			t.Errorf("without permission %s: exit code %d", name, got.code)
 		}
 	}
-	s.lettersAre("a")
+	s.contains(s.Dead, "a")
 }
 
 // Catches: an acknowledgement before the confirm (a kill would lose the dead letter), and a copy in both queues that is executed

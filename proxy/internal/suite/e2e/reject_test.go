@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -20,17 +19,14 @@ func (s *stand) withExchange() (graveyard string) {
 	s.Must(s.Client.DeclareExchange(exchange, "fanout"))
 	s.Declare(graveyard)
 	s.Must(s.Client.Bind(graveyard, "", exchange))
-	s.Must(s.Client.Delete(s.Queue))
-	s.Must(s.Client.DeclareSource(s.Queue, amqp.Table{"x-dead-letter-exchange": exchange}))
+	s.redeclare(s.Queue, s.Client.DeclareSource, amqp.Table{"x-dead-letter-exchange": exchange})
 	return graveyard
 }
 
 // rejected waits for one message in a queue that the broker dead-letters to.
 func (s *stand) rejected(graveyard, id string) amqp.Delivery {
 	s.Helper()
-	letters, err := s.Client.Take(s.Ctx, graveyard, 1)
-	s.Must(err)
-	l := letters[0]
+	l := s.Take(graveyard, 1)[0]
 	if l.MessageId != id || string(l.Body) != string(fixture.Message(id).Body) || l.Headers["x-first-death-reason"] != "rejected" {
 		s.Errorf("in the graveyard %q, body %q, headers %v; want %q whole, rejected", l.MessageId, l.Body, l.Headers, id)
 	}
@@ -50,19 +46,12 @@ func (s *stand) forgotten(id string) {
 	})
 }
 
-// waitWarning waits for a warning that holds the words.
-func (r *replica) waitWarning(words string) {
-	r.stand.Helper()
-	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool { return strings.Contains(l.Message(), words) })
-	r.stand.Must(err)
-}
-
 var rejecting = env{"DEADLETTER_MODE": "reject"}
 
 // Catches: a reject before the record, or a record deleted before the broker has the reject: the redelivery would be POSTed again.
 func TestKillBetweenRecordAndReject(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusBadRequest} })
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 	graveyard := s.withExchange()
 	l := s.NewProxies()
 	barrier := l.AMQP.Barrier(testkit.ToServer, testkit.BasicNack())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -17,9 +18,7 @@ import (
 func TestRollOut(t *testing.T) {
 	t.Parallel()
 	released, err := testkit.BuildCommit(t.Context(), testkit.ReleasedCommit)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = released.Remove() })
 	for name, test := range map[string]func(*testing.T){
 		"upgrade":           func(t *testing.T) { handOverVersions(t, released, shared.Binary) },
@@ -30,13 +29,6 @@ func TestRollOut(t *testing.T) {
 		"side by side":      func(t *testing.T) { killMixedVersions(t, released, shared.Binary) },
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
-	}
-}
-
-func TestBuildOfAMissingCommit(t *testing.T) {
-	t.Parallel()
-	if _, err := testkit.BuildCommit(t.Context(), strings.Repeat("1", 40)); err == nil || !strings.Contains(err.Error(), "--unshallow") {
-		t.Errorf("error %v does not say how to get the commit", err)
 	}
 }
 

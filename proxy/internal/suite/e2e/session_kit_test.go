@@ -13,21 +13,16 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // lost waits for an end of the consumer in the log, with these words in "ERROR why=REASON".
 func (r *replica) lost(words ...string) {
 	r.stand.Helper()
-	r.lostFrom(r.stand.Queue, words...)
-}
-
-func (r *replica) lostFrom(queue string, words ...string) {
-	r.stand.Helper()
-	_, err := r.Logs.Wait(r.stand.Ctx, func(l testkit.LogLine) bool {
-		return endsConsumer(l, queue) && holdsAll(fmt.Sprintf("%v why=%v", l.Fields["error"], l.Fields["why"]), words)
+	r.WaitLine(func(l testkit.LogLine) bool {
+		return endsConsumer(l, r.stand.Queue) && holdsAll(fmt.Sprintf("%v why=%v", l.Fields["error"], l.Fields["why"]), words)
 	})
-	r.stand.Must(err)
 }
 
 func endsConsumer(l testkit.LogLine, queue string) bool {
@@ -106,23 +101,10 @@ func (s *stand) channel() (*amqp.Channel, func()) {
 	return channel, end
 }
 
-// keep takes n messages of the queue and keeps them, as another replica would.
-func (s *stand) keep(n int, exclusive bool) *testkit.Holding {
-	s.Helper()
-	held, err := s.Client.Hold(s.Ctx, s.Queue, n, exclusive)
-	s.Must(err)
-	s.Cleanup(func() { s.Must(held.Release()) })
-	return held
-}
-
 // writeFile writes a file that NAME_FILE can point to. Its content changes at once, as in a mounted secret.
 func writeFile(t *testing.T, path, content string) {
 	t.Helper()
 	fresh := path + ".new"
-	if err := os.WriteFile(fresh, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(fresh, path); err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.WriteFile(fresh, []byte(content), 0o600))
+	must.Succeed(t, os.Rename(fresh, path))
 }

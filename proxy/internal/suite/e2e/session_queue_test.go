@@ -37,9 +37,10 @@ func TestQueueHeldByAnother(t *testing.T) {
 	t.Run("exclusive consumer", func(t *testing.T) {
 		t.Parallel()
 		s := newStand(t, nil)
-		s.Must(s.Client.Delete(s.Queue))
-		s.Must(s.Client.DeclareClassic(s.Queue, nil)) // RabbitMQ 3.10 ignores exclusive consumption on quorum queues
-		other := s.keep(0, true)
+		s.redeclare(s.Queue, s.Client.DeclareClassic, nil) // RabbitMQ 3.10 ignores exclusive consumption on quorum queues
+		other, err := s.Client.Hold(s.Ctx, s.Queue, 0, true)
+		s.Must(err)
+		t.Cleanup(func() { s.Must(other.Release()) })
 		s.leavesQueue(func() { s.Must(other.Release()) }, "ACCESS_REFUSED", "exclusive use", "the other consumer releases the queue")
 	})
 	t.Run("exclusive queue", func(t *testing.T) {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"testing"
 
+	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -11,7 +12,7 @@ import (
 func TestStoppedPastTheHeartbeat(t *testing.T) {
 	t.Parallel()
 	answer := make(chan struct{})
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Wait: answer} })
+	s := newStand(t, fixture.Always(testkit.Action{Wait: answer}))
 	single := env{"PREFETCH": "1", "FORWARD_CONCURRENCY": "1", "DEDUP_LEASE": "5m", "FORWARD_TIMEOUT": "3m", "RETRY_HOLD": "5m"}
 	stopped := s.start(single, s.disguised(tuning(defaultFrameMax, 60), tuning(defaultFrameMax, 4)))
 	s.Publish("a")

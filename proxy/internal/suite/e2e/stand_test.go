@@ -1,9 +1,12 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -50,4 +53,12 @@ func (s *stand) startBinary(binary *testkit.Binary, settings ...env) *replica {
 	s.Helper()
 	own := env{"LOG_LEVEL": "debug", "FORWARD_BRAKE_AFTER": "0"}
 	return &replica{s.Launch(binary, s.Settings(append([]env{own}, settings...)...)), s}
+}
+
+// brokerVersion is that of all brokers of this run: 403 for 4.3.
+func brokerVersion(t *testing.T) int {
+	t.Helper()
+	version, err := shared.Broker.Version()
+	must.Succeed(t, err)
+	return broker.VersionNumber(strings.TrimPrefix(version, "RabbitMQ "))
 }

@@ -20,16 +20,8 @@ func TestStoreDownUnderLoad(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() {
-				if err := redis.Close(); err != nil {
-					t.Error(err)
-				}
-			})
-			s := newStandOn(t, shared.Broker, redis, func(testkit.Received) testkit.Action { return testkit.Action{Delay: 30 * time.Millisecond} })
+			redis := fixture.New(t).StartRedis(testkit.RedisOptions{})
+			s := newStandOn(t, shared.Broker, redis, fixture.Always(testkit.Action{Delay: 30 * time.Millisecond}))
 			l, orders := s.NewProxies(), fixture.IDs("order", 150)
 			r := s.start(l.Env, env{"DEDUP_LEASE": "5m"})
 			s.Publish(orders[:100]...)
@@ -45,12 +37,4 @@ func TestStoreDownUnderLoad(t *testing.T) {
 			s.NoDeadLetters()
 		})
 	}
-}
-
-// left is how many messages the queue still has.
-func (s *stand) left() int {
-	s.Helper()
-	ready, unacknowledged, err := s.Counts()
-	s.Must(err)
-	return ready + unacknowledged
 }

@@ -53,12 +53,7 @@ func TestTraces(t *testing.T) {
 		}
 	}))
 	t.Cleanup(receiver.Close)
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if r.Key == "failing" {
-			return testkit.Action{Status: 500}
-		}
-		return testkit.Action{}
-	})
+	s := newStand(t, fixture.ForPrefix("failing", testkit.Action{Status: 500}))
 	r := s.start(env{
 		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": receiver.URL, "RETRY_HOLD": "500ms", "RETRY_BACKOFF": "1s", "RETRY_MAX_ATTEMPTS": "2",
 	})

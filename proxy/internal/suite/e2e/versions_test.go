@@ -1,11 +1,11 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // TestWhatABrokerCounts holds docs/rabbitmq.md, and what the program builds on, to the broker: how the ways in which a message comes back
@@ -13,17 +13,10 @@ import (
 func TestWhatABrokerCounts(t *testing.T) {
 	t.Parallel()
 	classic := []amqp.Table{{}, {}, {}, {}} // and the redelivered flag
-	version, err := shared.Broker.Version()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for kind, want := range map[string][]amqp.Table{amqp.QueueTypeQuorum: quorumCounts(t, version), amqp.QueueTypeClassic: classic} {
+	for kind, want := range map[string][]amqp.Table{amqp.QueueTypeQuorum: quorumCounts(brokerVersion(t)), amqp.QueueTypeClassic: classic} {
 		t.Run(kind, func(t *testing.T) {
 			s := newStand(t, nil)
-			s.Must(s.Client.Delete(s.Queue))
-			s.Must(map[string]func(string, amqp.Table) error{
-				amqp.QueueTypeQuorum: s.Client.DeclareQuorum, amqp.QueueTypeClassic: s.Client.DeclareClassic,
-			}[kind](s.Queue, nil))
+			s.redeclareAs(kind)
 			s.Publish("a")
 			connection, err := amqp.Dial(s.Broker.URL)
 			s.Must(err)
@@ -44,24 +37,17 @@ func TestWhatABrokerCounts(t *testing.T) {
 				got = append(got, counts(d.Headers))
 				s.Must(giveBack(channel, d))
 			}
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("%s: headers of the first delivery, after a nack, a reject and a lost channel (-want +got):\n%s", version, diff)
-			}
+			must.Equal(t, "headers of the first delivery, after a nack, a reject and a lost channel", want, got)
 		})
 	}
 }
 
-func quorumCounts(t *testing.T, version string) []amqp.Table {
-	t.Helper()
-	var major, minor int
-	if _, err := fmt.Sscanf(version, "RabbitMQ %d.%d", &major, &minor); err != nil {
-		t.Fatalf("version %q: %v", version, err)
-	}
+func quorumCounts(version int) []amqp.Table {
 	const delivery, acquired = "x-delivery-count", "x-acquired-count"
 	switch {
-	case major < 4:
+	case version < 400:
 		return []amqp.Table{{delivery: int64(0)}, {delivery: int64(1)}, {delivery: int64(2)}, {delivery: int64(3)}}
-	case major == 4 && minor < 3:
+	case version < 403:
 		return []amqp.Table{{}, {delivery: int64(1)}, {delivery: int64(2)}, {delivery: int64(3)}}
 	default: // a nack no longer counts as a delivery
 		return []amqp.Table{

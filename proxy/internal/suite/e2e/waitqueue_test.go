@@ -4,29 +4,23 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
 // Catches: priorities in a wait queue, where RabbitMQ 4.0 to 4.2 keep an expired message behind a younger one of a higher priority.
 func TestNoLossOfTimeBehindAPriorityInAWaitQueue(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, func(r testkit.Received) testkit.Action {
-		if r.Number == 1 {
-			return testkit.Action{Status: http.StatusInternalServerError}
-		}
-		return testkit.Action{}
-	})
+	s := newStand(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
 	replica := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "FORWARD_CONCURRENCY": "1"})
 	s.Publish("ordinary")
-	replica.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	replica.waitSettled("parked", 1)
 	s.Outage(3 * time.Second)
 	urgent := fixture.Message("urgent")
 	urgent.Priority = 9
@@ -56,7 +50,7 @@ func everyType() amqp.Table {
 func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
 	t.Parallel()
 	const attempts = 6
-	s := newStand(t, func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusInternalServerError} })
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
 	// The queue's own way out leads nowhere: what takes it is lost in silence.
 	s.move()
 	s.Must(s.Client.DeclareQuorum(s.Queue, amqp.Table{"x-dead-letter-exchange": s.Queue + ".missing"}))
@@ -90,17 +84,8 @@ func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
 	}
 	headers := everyType()
 	headers["x-death"] = m.Headers["x-death"] // what it brought, and no more
-	if diff := cmp.Diff(headers, l.Headers); diff != "" {
-		t.Errorf("headers of the letter (-message +letter):\n%s", diff)
-	}
-	got := amqp.Publishing{
-		ContentType: l.ContentType, DeliveryMode: l.DeliveryMode, Priority: l.Priority, CorrelationId: l.CorrelationId, ReplyTo: l.ReplyTo,
-		MessageId: l.MessageId, Timestamp: l.Timestamp, Type: l.Type, AppId: l.AppId, Body: l.Body, Expiration: l.Expiration, UserId: l.UserId,
-	}
-	m.Headers, m.Expiration, m.UserId = nil, "", ""
-	if diff := cmp.Diff(m, got); diff != "" {
-		t.Errorf("the letter (-message +letter):\n%s", diff)
-	}
+	m.Headers, m.Expiration, m.UserId = headers, "", ""
+	must.Equal(t, "the dead letter", m, fixture.PublishingOf(l))
 }
 
 // inTurn wants n attempts of an ID, numbered from 1, each with the exchange and routing key that the message was published with.
@@ -117,20 +102,14 @@ func (s *stand) inTurn(id string, n int) {
 // default, here five seconds).
 func TestWaitQueueKeepsAMessageWhileItsSourceQueueIsMissing(t *testing.T) {
 	t.Parallel()
-	var ready atomic.Bool
-	s := newStand(t, func(testkit.Received) testkit.Action {
-		if ready.Load() {
-			return testkit.Action{}
-		}
-		return testkit.Action{Status: http.StatusInternalServerError}
-	})
+	s := newStand(t, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
 	// The worker reads it when the wait queue is declared. What others declare meanwhile does no harm.
 	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 5000).")
 	r := s.start(env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"})
 	s.Publish("a")
-	r.WaitMetric(`rabbitonce_deliveries_total{outcome="parked",queue="{queue}"}`, 1)
+	r.waitSettled("parked", 1)
 	s.Must(s.Client.Delete(s.Queue))
-	ready.Store(true)
+	s.Service.Behave(nil)
 	s.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 180000).")
 	r.WaitMissing("queue")
 	s.Outage(6 * time.Second) // it is due, and has nowhere to go

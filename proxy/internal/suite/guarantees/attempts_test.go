@@ -11,7 +11,7 @@ import (
 // Catches: attempts counted in the process: a restart would reset them.
 func TestG5AttemptsSurviveARestart(t *testing.T) {
 	t.Parallel()
-	d := fixture.Deploy(t, shared, always(testkit.Action{Status: http.StatusInternalServerError}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
 	settings := fixture.Env{"RETRY_BACKOFF": "15s", "RETRY_HOLD": "5m", "RETRY_MAX_ATTEMPTS": "2"}
 	stopped := d.Start(settings)
 	d.Publish("a")
@@ -30,7 +30,7 @@ func TestG5AttemptsSurviveARestart(t *testing.T) {
 // Catches: a connection that breaks after the request was sent taken for a failure, for a success or for an unreachable service.
 func TestG4BrokenConnectionIsUnknown(t *testing.T) {
 	t.Parallel()
-	d := fixture.Deploy(t, shared, first(testkit.Action{Reset: true}))
+	d := fixture.Deploy(t, shared, fixture.First(testkit.Action{Reset: true}))
 	r := d.Start(takeover)
 	d.Publish("a")
 	d.Answered("a")

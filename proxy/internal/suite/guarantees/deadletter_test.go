@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fixture"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -32,10 +33,10 @@ func oddMessages(cc string) []amqp.Publishing {
 	return []amqp.Publishing{everything, plain, copied}
 }
 
-// Catches: a redrive that changes any part of a message. The second request and the second dead letter must equal the killed.
+// Catches: a redrive that changes any part of a message. The second request and the second dead letter must equal the first.
 func TestG8RedriveRoundTrip(t *testing.T) {
 	t.Parallel()
-	d := fixture.Deploy(t, shared, always(testkit.Action{Status: http.StatusBadRequest, Body: []byte("no")}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: http.StatusBadRequest, Body: []byte("no")}))
 	exchange, cc := d.Queue+".ex", d.Queue+".cc"
 	d.Declare(cc)
 	d.Must(d.Client.DeclareExchange(exchange, "topic"))
@@ -51,10 +52,7 @@ func TestG8RedriveRoundTrip(t *testing.T) {
 			t.Errorf("the dead letter of %s is %+v", m.MessageId, l)
 		}
 		letters[l.MessageId] = l
-		putBack = append(putBack, amqp.Publishing{
-			Headers: l.Headers, ContentType: l.ContentType, ContentEncoding: l.ContentEncoding, DeliveryMode: l.DeliveryMode, Priority: l.Priority,
-			CorrelationId: l.CorrelationId, ReplyTo: l.ReplyTo, MessageId: l.MessageId, Timestamp: l.Timestamp, Type: l.Type, AppId: l.AppId, Body: l.Body,
-		})
+		putBack = append(putBack, fixture.PublishingOf(l))
 	}
 	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, putBack...))
 	d.Launch(d.Binary, d.Settings(fixture.Env{"ADMIN_ADDR": "none"}), "redrive", d.Queue).Exits(0)
@@ -63,9 +61,7 @@ func TestG8RedriveRoundTrip(t *testing.T) {
 	})
 	here := cmpopts.IgnoreFields(amqp.Delivery{}, "Acknowledger", "DeliveryTag", "ConsumerTag", "Redelivered")
 	for _, l := range d.DeadLetters(3) {
-		if diff := cmp.Diff(letters[l.MessageId], l, died, here); diff != "" {
-			t.Errorf("the second dead letter of %s (-first +second):\n%s", l.MessageId, diff)
-		}
+		must.Equal(t, "the second dead letter of "+l.MessageId, letters[l.MessageId], l, died, here)
 		posts := d.Posts(l.MessageId, 2)
 		once, again := posts[0], posts[1]
 		for _, name := range []string{"Delivery-Deadline", "Rabbitmq-Redelivered"} {
@@ -80,8 +76,6 @@ func TestG8RedriveRoundTrip(t *testing.T) {
 			t.Errorf("the second POST of %s, body %s and %s (-first +second):\n%s", l.MessageId, once.BodySHA256, again.BodySHA256, diff)
 		}
 	}
-	if ready, _, err := d.Client.Depth(cc); err != nil || ready != 1 {
-		t.Errorf("the queue of CC has %d messages (%v), want the one that was published", ready, err)
-	}
+	d.WantReady(cc, 1) // the one that was published
 	d.Settled()
 }

@@ -13,14 +13,14 @@ import (
 func TestG2DuplicateOnAnotherReplicaAtTheSameTime(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
-	d := fixture.Deploy(t, shared, always(testkit.Action{Wait: release}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Wait: release}))
 	d.Start(single, fixture.Env{"DEDUP_LEASE": "10s"})
 	d.Publish("a", "a")
 	d.Begun("a", 1) // the first replica is full
 	second := d.Start(takeover)
 	second.WaitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, 1)
 	d.Outage(time.Second) // time for an ack that must not be sent
-	remain(d, 2)
+	d.Remain(2)
 	close(release)
 	d.Settled()
 	d.Once("a")

@@ -146,7 +146,7 @@ func TestG1KillWhileDeadLettering(t *testing.T) {
 	} {
 		t.Run(point.name, func(t *testing.T) {
 			t.Parallel()
-			d := fixture.Deploy(t, shared, always(testkit.Action{Status: 400}))
+			d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
 			l := d.NewProxies()
 			barrier := point.barrier(d, l)
 			// Under deadletter the first case ends as the others do, without a second POST: the 400 was never recorded.
@@ -174,7 +174,7 @@ func TestG1KillWhileDeadLettering(t *testing.T) {
 // comes back, and nothing says any more that it is dead.
 func TestG1AckOfADeadLetterLost(t *testing.T) {
 	t.Parallel()
-	d := fixture.Deploy(t, shared, always(testkit.Action{Status: 400}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
 	l := d.NewProxies()
 	ack := l.AMQP.Barrier(testkit.ToServer, testkit.BasicAck())
 	d.Start(l.Env)

@@ -35,26 +35,3 @@ var takeover = fixture.Env{"FORWARD_TIMEOUT": requestTimeout.String(), "DEDUP_LE
 
 // single lets a replica hold one delivery, so that the next one goes to another replica.
 var single = fixture.Env{"PREFETCH": "1", "FORWARD_CONCURRENCY": "1"}
-
-// always answers every request with the same action.
-func always(action testkit.Action) testkit.Behaviour {
-	return func(testkit.Received) testkit.Action { return action }
-}
-
-// first answers the first request for an ID with the action, and later ones with 200.
-func first(action testkit.Action) testkit.Behaviour {
-	return func(r testkit.Received) testkit.Action {
-		if r.Number == 1 {
-			return action
-		}
-		return testkit.Action{}
-	}
-}
-
-// remain wants so many messages in the queue, ready or unacknowledged.
-func remain(d *fixture.Deployment, n int) {
-	d.Helper()
-	if ready, unacknowledged, err := d.Counts(); err != nil || ready+unacknowledged != n {
-		d.Errorf("%d messages are ready and %d unacknowledged (%v), want %d in all", ready, unacknowledged, err, n)
-	}
-}

@@ -33,7 +33,7 @@ func TestG6ServiceDownWithABacklog(t *testing.T) {
 func TestG6ConnectionCutWhilePOSTsRun(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
-	d := fixture.Deploy(t, shared, always(testkit.Action{Wait: release}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Wait: release}))
 	l := d.NewProxies()
 	all := fixture.IDs("order", 12)
 	r := d.Start(l.Env)
@@ -56,7 +56,7 @@ func TestG6Shutdown(t *testing.T) {
 	t.Parallel()
 	const concurrency = 4
 	release := make(chan struct{})
-	d := fixture.Deploy(t, shared, always(testkit.Action{Wait: release}))
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Wait: release}))
 	orders := fixture.IDs("order", 40)
 	settings := fixture.Env{"RETRY_MAX_ATTEMPTS": "1", "FORWARD_CONCURRENCY": strconv.Itoa(concurrency)}
 	stopped := d.Start(settings)
@@ -87,7 +87,7 @@ func TestG7StoreDown(t *testing.T) {
 	r.WaitMissing("store")
 	d.Outage(3 * time.Second)
 	d.Posts("a", 0)
-	remain(d, 1)
+	d.Remain(1)
 	d.Must(l.Store.Reopen())
 	d.Answered("a")
 	d.Settled()
