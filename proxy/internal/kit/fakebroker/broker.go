@@ -127,7 +127,7 @@ func (b *Broker) Publish(queue, id string, body []byte, confirmed func()) bool {
 	if b.down {
 		return false
 	}
-	p := properties{messageID: id, deliveryMode: 2, flags: flagMessageID | flagDeliveryMode}
+	p := properties{MessageId: id, DeliveryMode: amqp.Persistent}
 	m := &message{key: queue, properties: p, body: body}
 	if q := b.queues[queue]; q != nil && !q.refuses(m) {
 		b.commitLocked(func() { q.push(m) }, confirmed)
@@ -194,7 +194,8 @@ type Message struct {
 }
 
 func (m *message) view() Message {
-	p := m.publishing()
+	p := amqp.Publishing(m.properties)
+	p.Headers, p.Body = maps.Clone(p.Headers), m.body
 	return Message{ID: p.MessageId, Headers: p.Headers, Body: p.Body, Exchange: m.exchange, Key: m.key, Publishing: p}
 }
 

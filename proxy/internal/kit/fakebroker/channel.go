@@ -141,8 +141,6 @@ func (ch *channel) handle(m method, d *decoder) error {
 		return ch.declareExchange(d)
 	case queueBind:
 		return ch.bind(d)
-	case queuePurge:
-		return ch.purge(d)
 	case queueDelete:
 		return ch.delete(d)
 	case txSelect:
@@ -175,21 +173,6 @@ func (ch *channel) declare(d *decoder) error {
 		e.long(uint32(q.readyCount()))
 		e.long(uint32(q.consumerCount()))
 	})
-	return nil
-}
-
-func (ch *channel) purge(d *decoder) error {
-	d.short()
-	name := d.shortstr()
-	q := ch.conn.broker.queues[name]
-	if q == nil {
-		return noQueue(name)
-	}
-	n := q.readyCount()
-	for q.head() != nil {
-		q.drop(q.pop(), "purged")
-	}
-	ch.send(queuePurgeOK, func(e *encoder) { e.long(uint32(n)) })
 	return nil
 }
 

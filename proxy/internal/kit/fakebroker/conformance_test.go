@@ -3,6 +3,7 @@ package fakebroker
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"go.uber.org/goleak"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -49,9 +51,7 @@ func TestTheFakeObeys(t *testing.T) {
 func serveFake(t *testing.T, b *Broker) string {
 	t.Cleanup(b.Close)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	served := make(chan struct{})
 	go func() { defer close(served); b.ServeListener(l) }()
 	t.Cleanup(func() { _ = l.Close(); <-served })
@@ -65,16 +65,8 @@ func TestTheRealOneObeys(t *testing.T) {
 	}
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{Logf: t.Logf})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	defer func() { _ = b.Close() }()
-	must := func(t *testing.T, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	conform(t, server{
 		url:      b.URL,
 		settling: 2 * time.Second,
@@ -84,11 +76,11 @@ func TestTheRealOneObeys(t *testing.T) {
 				mark = "0.00000001"
 			}
 			_, err := b.Ctl(context.Background(), "set_vm_memory_high_watermark", mark)
-			must(t, err)
+			must.Succeed(t, err)
 		},
-		stop:  func(t *testing.T) { must(t, b.Stop(t.Context())) },
-		kill:  func(t *testing.T) { must(t, b.Kill()) },
-		start: func(t *testing.T) { must(t, b.Start(t.Context())) },
+		stop:  func(t *testing.T) { must.Succeed(t, b.Stop(t.Context())) },
+		kill:  func(t *testing.T) { must.Succeed(t, b.Kill()) },
+		start: func(t *testing.T) { must.Succeed(t, b.Start(t.Context())) },
 	})
 }
 
@@ -149,9 +141,7 @@ func (c readerDecides) Write(p []byte) (int, error) {
 
 func (s *ruleTest) check(err error) {
 	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
+	must.Succeed(s, err)
 }
 
 func (s *ruleTest) channel() *amqp.Channel {
@@ -165,9 +155,7 @@ func (s *ruleTest) channel() *amqp.Channel {
 func (s *ruleTest) declare(queue string, arguments amqp.Table) {
 	s.Helper()
 	all := amqp.Table{"x-queue-type": s.kind}
-	for name, value := range arguments {
-		all[name] = value
-	}
+	maps.Copy(all, arguments)
 	_, err := s.channel().QueueDeclare(queue, true, false, false, false, all)
 	s.check(err)
 }
@@ -194,11 +182,8 @@ func (s *ruleTest) publishOne(queue string, p amqp.Publishing) (acked bool) {
 
 func (s *ruleTest) confirmed(confirm *amqp.DeferredConfirmation) bool {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	acked, err := confirm.WaitContext(ctx)
-	s.check(err)
-	return acked
+	receive(s, confirm.Done())
+	return confirm.Acked()
 }
 
 // consume begins to consume on a channel of its own.
@@ -214,16 +199,22 @@ func (s *ruleTest) consume(queue string, prefetch int) (*amqp.Channel, <-chan am
 // next is the next delivery, with this body.
 func (s *ruleTest) next(deliveries <-chan amqp.Delivery, body string) amqp.Delivery {
 	s.Helper()
-	select {
-	case d, ok := <-deliveries:
-		if !ok || string(d.Body) != body {
-			s.Fatalf("got %q (%t), want %q", d.Body, ok, body)
-		}
-		return d
-	case <-time.After(patience):
-		s.Fatalf("nothing came, want %q", body)
+	d, ok := receive(s, deliveries)
+	if !ok || string(d.Body) != body {
+		s.Fatalf("got %q (%t), want %q", d.Body, ok, body)
 	}
-	panic("unreachable")
+	return d
+}
+
+// receive waits for a value, or for the end of the channel.
+func receive[T any](s *ruleTest, from <-chan T) (value T, open bool) {
+	s.Helper()
+	select {
+	case value, open = <-from:
+	case <-time.After(patience):
+		s.Fatal("nothing came")
+	}
+	return value, open
 }
 
 // take takes the head of a queue, which must have this body, and keeps it unsettled.
@@ -257,13 +248,8 @@ func (s *ruleTest) empty(queue string) {
 // ends waits for the end of a channel or connection with this code and these words.
 func (s *ruleTest) ends(closed <-chan *amqp.Error, code int, words string) {
 	s.Helper()
-	select {
-	case err := <-closed:
-		if err == nil || err.Code != code || err.Reason != words {
-			s.Fatalf("ended with %v, want %d %q", err, code, words)
-		}
-	case <-time.After(patience):
-		s.Fatalf("does not end, want %d %q", code, words)
+	if err, _ := receive(s, closed); err == nil || err.Code != code || err.Reason != words {
+		s.Fatalf("ended with %v, want %d %q", err, code, words)
 	}
 }
 

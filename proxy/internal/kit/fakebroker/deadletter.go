@@ -14,7 +14,7 @@ type Drop struct {
 	Message
 	Queue string
 	// Cause is a policy key: message-ttl, expires, max-length, max-length-bytes or delivery-limit, also where an argument or a
-	// default sets the value. Or it is rejected, purged, deleted, auto-delete or transient.
+	// default sets the value. Or it is rejected, deleted, auto-delete or transient.
 	Cause string
 	At    time.Time
 }
@@ -91,15 +91,14 @@ func (q *queue) retryStuck(all bool) {
 // withDeath is what a dead letter's headers say of it (https://www.rabbitmq.com/docs/dlx#effects).
 func withDeath(m *message, queue, reason string) properties {
 	p := m.properties
-	deaths, _ := p.headers["x-death"].([]any)
+	deaths, _ := p.Headers["x-death"].([]any)
 	event := amqp.Table{
 		"queue": queue, "reason": reason, "count": int64(1), "exchange": m.exchange, "routing-keys": []any{m.key},
 		"time": time.Unix(time.Now().Unix(), 0),
 	}
-	if p.expiration != "" {
-		event["original-expiration"] = p.expiration
-		p.expiration = ""
-		p.flags &^= flagExpiration
+	if p.Expiration != "" {
+		event["original-expiration"] = p.Expiration
+		p.Expiration = ""
 	}
 	rest := []any{}
 	for _, d := range deaths {
@@ -112,7 +111,7 @@ func withDeath(m *message, queue, reason string) properties {
 	}
 	p = p.with("x-death", append([]any{event}, rest...))
 	for name, value := range map[string]string{"exchange": m.exchange, "queue": queue, "reason": reason} {
-		if _, ok := p.headers["x-first-death-"+name]; !ok {
+		if _, ok := p.Headers["x-first-death-"+name]; !ok {
 			p = p.with("x-first-death-"+name, value)
 		}
 		p = p.with("x-last-death-"+name, value)
@@ -122,7 +121,7 @@ func withDeath(m *message, queue, reason string) properties {
 
 // inCircle reports whether a message that was never rejected returns to a queue that it was dead-lettered from.
 func inCircle(m *message, from, to, reason string) bool {
-	deaths, _ := m.properties.headers["x-death"].([]any)
+	deaths, _ := m.properties.Headers["x-death"].([]any)
 	been := from == to
 	for _, d := range deaths {
 		death, _ := d.(amqp.Table)

@@ -1,84 +1,28 @@
 package fakebroker
 
 import (
-	"bufio"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // These are about the fake alone: time, and what only it can lose.
 
-// open connects to the fake over a pipe.
-func open(t *testing.T, b *Broker, config amqp.Config) *amqp.Connection {
+// open connects to the fake over a pipe, and returns a channel.
+func open(t *testing.T, b *Broker) *amqp.Channel {
 	t.Helper()
 	client, served := net.Pipe()
 	go b.Serve(served)
-	config.SASL = []amqp.Authentication{&amqp.PlainAuth{Username: "guest", Password: "guest"}}
-	conn, err := amqp.Open(client, config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return conn
-}
-
-func TestAnIdleConnectionLivesByItsHeartbeats(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := New(Options{})
-		defer b.Close()
-		conn := open(t, b, amqp.Config{Vhost: "/", Heartbeat: 10 * time.Second})
-		defer func() { _ = conn.Close() }()
-		time.Sleep(time.Hour)
-		if conn.IsClosed() {
-			t.Error("it is closed")
-		}
-	})
-}
-
-func TestASilentClientIsDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := New(Options{})
-		defer b.Close()
-		client, served := net.Pipe()
-		go b.Serve(served)
-		defer func() { _ = client.Close() }()
-		began := time.Now()
-		send := func(m method, fill func(e *encoder)) {
-			var arguments, e encoder
-			arguments.short(m.class)
-			arguments.short(m.number)
-			fill(&arguments)
-			e.frame(frameMethod, 0, arguments.data)
-			_, _ = client.Write(e.data)
-		}
-		_, _ = client.Write([]byte(protocolHeader))
-		r := bufio.NewReader(client)
-		_, _ = readFrame(r)
-		send(connectionStartOK, func(e *encoder) {
-			e.table(nil)
-			e.shortstr("PLAIN")
-			e.longstr("\x00guest\x00guest")
-			e.shortstr("en_US")
-		})
-		_, _ = readFrame(r)
-		send(connectionTuneOK, func(e *encoder) {
-			e.short(0)
-			e.long(0)
-			e.short(10)
-		})
-		send(connectionOpen, func(e *encoder) { e.shortstr("/") })
-		for {
-			if _, err := readFrame(r); err != nil {
-				break
-			}
-		}
-		if took := time.Since(began); took != 20*time.Second {
-			t.Errorf("dropped after %v, want two intervals", took)
-		}
-	})
+	conn, err := amqp.Open(client, amqp.Config{Vhost: "/", SASL: []amqp.Authentication{&amqp.PlainAuth{Username: user, Password: user}}})
+	must.Succeed(t, err)
+	ch, err := conn.Channel()
+	must.Succeed(t, err)
+	return ch
 }
 
 // TestAKilledNodeLosesWhatItHasNotConfirmed publishes to a broker that takes a second to write.
@@ -87,21 +31,13 @@ func TestAKilledNodeLosesWhatItHasNotConfirmed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := New(Options{CommitTime: func() time.Duration { return time.Second }})
 			defer b.Close()
-			if err := b.Declare("q", amqp.Table{"x-queue-type": quorum}); err != nil {
-				t.Fatal(err)
-			}
-			conn := open(t, b, amqp.Config{Vhost: "/"})
-			ch, err := conn.Channel()
-			if err != nil {
-				t.Fatal(err)
-			}
+			must.Succeed(t, b.Declare("q", amqp.Table{"x-queue-type": quorum}))
+			ch := open(t, b)
 			_ = ch.Confirm(false)
 			var confirms []*amqp.DeferredConfirmation
 			for _, id := range []string{"safe", "not yet"} {
 				confirm, err := ch.PublishWithDeferredConfirm("", "q", true, false, amqp.Publishing{MessageId: id, DeliveryMode: 2})
-				if err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, err)
 				confirms = append(confirms, confirm)
 				time.Sleep(900 * time.Millisecond)
 			}
@@ -128,10 +64,7 @@ func TestAClosedChannelLosesTheEndOfABurstOfAcks(t *testing.T) {
 			b := New(Options{SettleTime: time.Millisecond})
 			defer b.Close()
 			_ = b.Declare("q", amqp.Table{"x-queue-type": quorum})
-			ch, err := open(t, b, amqp.Config{Vhost: "/"}).Channel()
-			if err != nil {
-				t.Fatal(err)
-			}
+			ch := open(t, b)
 			for range 40 {
 				b.Publish("q", "", nil, func() {})
 				_, _, _ = ch.Get("q", false)
@@ -169,14 +102,8 @@ func TestAKilledNodeMayForgetAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Options{})
 		defer b.Close()
-		if err := b.Declare("q", nil); err != nil {
-			t.Fatal(err)
-		}
-		conn := open(t, b, amqp.Config{Vhost: "/"})
-		ch, err := conn.Channel()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, b.Declare("q", nil))
+		ch := open(t, b)
 		for _, id := range []string{"old", "late"} {
 			_ = ch.Publish("", "q", false, false, amqp.Publishing{MessageId: id, DeliveryMode: 2})
 			d, ok, err := ch.Get("q", false)

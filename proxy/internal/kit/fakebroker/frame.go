@@ -83,8 +83,6 @@ var (
 	queueBindOK    = method{50, 21}
 	queueDeclare   = method{50, 10}
 	queueDeclareOK = method{50, 11}
-	queuePurge     = method{50, 30}
-	queuePurgeOK   = method{50, 31}
 	queueDelete    = method{50, 40}
 	queueDeleteOK  = method{50, 41}
 

@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"maps"
+	"reflect"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -22,122 +23,73 @@ type message struct {
 	acquired    int64 // the same with the returns that do not count, as x-acquired-count says it
 }
 
-// properties are those of a content header.
-type properties struct {
-	contentType, contentEncoding   string
-	headers                        amqp.Table // nil: none
-	deliveryMode, priority         byte
-	correlationID, replyTo         string
-	expiration, messageID          string
-	timestamp                      uint64
-	kind, userID, appID, clusterID string
-	flags                          uint16
+// properties are those of a content header. Body is not used.
+type properties amqp.Publishing
+
+// fields are in their order on the wire. The first has the highest flag (section 4.2.6.1 of the specification).
+func (p *properties) fields() []any {
+	return []any{
+		&p.ContentType, &p.ContentEncoding, &p.Headers, &p.DeliveryMode, &p.Priority, &p.CorrelationId, &p.ReplyTo, &p.Expiration,
+		&p.MessageId, &p.Timestamp, &p.Type, &p.UserId, &p.AppId,
+	}
 }
 
-// The flags, one a property, in their order on the wire (section 4.2.6.1 of the specification).
-const (
-	flagContentType = 1 << (15 - iota)
-	flagContentEncoding
-	flagHeaders
-	flagDeliveryMode
-	flagPriority
-	flagCorrelationID
-	flagReplyTo
-	flagExpiration
-	flagMessageID
-	flagTimestamp
-	flagType
-	flagUserID
-	flagAppID
-	flagClusterID
-)
+const firstFlag = 1 << 15
 
 // contentHeader reads the payload of a header frame.
 func contentHeader(payload []byte) (size uint64, p properties, err error) {
 	d := decoder{data: payload}
 	d.take(4) // class and weight
-	size = d.llong()
-	p.flags = d.short()
-	text := func(flag uint16, to *string) {
-		if p.flags&flag != 0 {
+	size, flags := d.llong(), d.short()
+	for i, field := range p.fields() {
+		if flags&(firstFlag>>i) == 0 {
+			continue
+		}
+		switch to := field.(type) {
+		case *string:
 			*to = d.shortstr()
-		}
-	}
-	number := func(flag uint16, to *byte) {
-		if p.flags&flag != 0 {
+		case *byte:
 			*to = d.octet()
+		case *amqp.Table:
+			*to = d.table()
+		case *time.Time:
+			*to = time.Unix(int64(d.llong()), 0)
 		}
 	}
-	text(flagContentType, &p.contentType)
-	text(flagContentEncoding, &p.contentEncoding)
-	if p.flags&flagHeaders != 0 {
-		p.headers = d.table()
-	}
-	number(flagDeliveryMode, &p.deliveryMode)
-	number(flagPriority, &p.priority)
-	text(flagCorrelationID, &p.correlationID)
-	text(flagReplyTo, &p.replyTo)
-	text(flagExpiration, &p.expiration)
-	text(flagMessageID, &p.messageID)
-	if p.flags&flagTimestamp != 0 {
-		p.timestamp = d.llong()
-	}
-	text(flagType, &p.kind)
-	text(flagUserID, &p.userID)
-	text(flagAppID, &p.appID)
-	text(flagClusterID, &p.clusterID)
 	return size, p, d.err
 }
 
-// encode writes the payload of a header frame.
+// encode writes the payload of a header frame. Like the AMQP library, it leaves out what has the zero value.
 func (p *properties) encode(size int) []byte {
-	flags := p.flags &^ flagHeaders
-	if p.headers != nil {
-		flags |= flagHeaders
-	}
-	var e encoder
-	e.short(basicPublish.class)
-	e.short(0)
-	e.llong(uint64(size))
-	e.short(flags)
-	text := func(flag uint16, v string) {
-		if flags&flag != 0 {
-			e.shortstr(v)
+	var head, values encoder
+	var flags uint16
+	for i, field := range p.fields() {
+		if reflect.ValueOf(field).Elem().IsZero() {
+			continue
+		}
+		flags |= firstFlag >> i
+		switch v := field.(type) {
+		case *string:
+			values.shortstr(*v)
+		case *byte:
+			values.octet(*v)
+		case *amqp.Table:
+			values.table(*v)
+		case *time.Time:
+			values.llong(uint64(v.Unix()))
 		}
 	}
-	number := func(flag uint16, v byte) {
-		if flags&flag != 0 {
-			e.octet(v)
-		}
-	}
-	text(flagContentType, p.contentType)
-	text(flagContentEncoding, p.contentEncoding)
-	if p.headers != nil {
-		e.table(p.headers)
-	}
-	number(flagDeliveryMode, p.deliveryMode)
-	number(flagPriority, p.priority)
-	text(flagCorrelationID, p.correlationID)
-	text(flagReplyTo, p.replyTo)
-	text(flagExpiration, p.expiration)
-	text(flagMessageID, p.messageID)
-	if flags&flagTimestamp != 0 {
-		e.llong(p.timestamp)
-	}
-	text(flagType, p.kind)
-	text(flagUserID, p.userID)
-	text(flagAppID, p.appID)
-	text(flagClusterID, p.clusterID)
-	return e.data
+	head.short(basicPublish.class)
+	head.short(0)
+	head.llong(uint64(size))
+	head.short(flags)
+	return append(head.data, values.data...)
 }
 
 // with returns the properties with one more header.
 func (p properties) with(name string, value any) properties {
-	headers := maps.Clone(p.headers)
-	if headers == nil {
-		headers = amqp.Table{}
-	}
-	headers[name] = value
-	p.headers = headers
+	headers := amqp.Table{}
+	maps.Copy(headers, p.Headers)
+	headers[name], p.Headers = value, headers
 	return p
 }

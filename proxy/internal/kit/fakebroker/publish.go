@@ -53,8 +53,8 @@ func (ch *channel) publish(c *content) error {
 	if err := b.checkExchange(c.exchange); err != nil {
 		return err
 	}
-	if p.userID != "" && p.userID != user {
-		return soft(codePrecondition, "PRECONDITION_FAILED - user_id property set to '%s' but authenticated user was '%s'", p.userID, user)
+	if p.UserId != "" && p.UserId != user {
+		return soft(codePrecondition, "PRECONDITION_FAILED - user_id property set to '%s' but authenticated user was '%s'", p.UserId, user)
 	}
 	targets := b.route(c.exchange, append([]string{c.key}, carbonCopies(&p)...)...)
 	number := ch.published + 1
@@ -87,16 +87,16 @@ func (ch *channel) publish(c *content) error {
 func carbonCopies(p *properties) []string {
 	var keys []string
 	for _, name := range []string{"CC", "BCC"} {
-		list, _ := p.headers[name].([]any)
+		list, _ := p.Headers[name].([]any)
 		for _, key := range list {
 			if text, ok := key.(string); ok {
 				keys = append(keys, text)
 			}
 		}
 	}
-	if _, ok := p.headers["BCC"]; ok {
-		p.headers = maps.Clone(p.headers)
-		delete(p.headers, "BCC")
+	if _, ok := p.Headers["BCC"]; ok {
+		p.Headers = maps.Clone(p.Headers)
+		delete(p.Headers, "BCC")
 	}
 	return keys
 }

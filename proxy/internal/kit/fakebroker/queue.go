@@ -83,7 +83,7 @@ func (q *queue) push(m *message) {
 	if q.settings.ttl >= 0 {
 		m.due = time.Now().Add(q.settings.ttl)
 	}
-	if own, ok := parseMilliseconds(m.properties.expiration); ok {
+	if own, ok := parseMilliseconds(m.properties.Expiration); ok {
 		m.due = earliest(m.due, time.Now().Add(own))
 	}
 	q.ready = append(q.ready, m)
@@ -264,10 +264,10 @@ func (q *queue) recover(forgets func() bool) {
 	q.acked = nil
 	if q.kind == classic {
 		q.ready = slices.DeleteFunc(q.ready, func(m *message) bool {
-			if m.properties.deliveryMode != 2 {
+			if m.properties.DeliveryMode != 2 {
 				q.drop(m, "transient")
 			}
-			return m.properties.deliveryMode != 2
+			return m.properties.DeliveryMode != 2
 		})
 	}
 	if !q.durable {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/fixture"
 )
 
 var consumerRules = []rule{
@@ -157,13 +159,8 @@ var consumerRules = []rule{
 		cancelled := ch.NotifyCancel(make(chan string, 1))
 		_, err := s.channel().QueueDelete(s.queue, false, false, false)
 		s.check(err)
-		select {
-		case tag := <-cancelled:
-			if tag != "c" {
-				s.Errorf("cancelled %q", tag)
-			}
-		case <-time.After(patience):
-			s.Fatal("no notice")
+		if tag, _ := receive(s, cancelled); tag != "c" {
+			s.Errorf("cancelled %q", tag)
 		}
 		if _, open := <-deliveries; open {
 			s.Error("a delivery")
@@ -207,11 +204,7 @@ var consumerRules = []rule{
 		s.publishOne(s.queue, sent)
 		_, deliveries := s.consume(s.queue, 1)
 		d := s.next(deliveries, string(sent.Body))
-		sent.Body = nil // compared
-		got := amqp.Publishing{
-			Headers: d.Headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode, Priority: d.Priority,
-			CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, UserId: d.UserId, AppId: d.AppId,
-		}
+		got := fixture.PublishingOf(d)
 		if diff := cmp.Diff(sent, got); diff != "" || d.RoutingKey != s.queue || d.Exchange != "" {
 			s.Errorf("exchange %q, key %q (-sent +got):\n%s", d.Exchange, d.RoutingKey, diff)
 		}

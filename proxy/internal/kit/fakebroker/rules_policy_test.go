@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 )
 
@@ -37,9 +37,7 @@ func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{
 		Logf: t.Logf, Management: true, Config: []string{"management_agent.disable_metrics_collector = true"},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = b.Close() })
 	conformToPolicies(t, server{url: b.URL, api: b.ManagementURL, setPolicy: func(s *ruleTest, p Policy) {
 		body := object{"pattern": p.Pattern, "apply-to": "queues", "priority": p.Priority, "definition": p.Definition}
@@ -229,9 +227,7 @@ var policyRules = []rule{
 		if s.since("4.3") {
 			want = amqp.Table{"x-delivery-count": int64(1), "x-acquired-count": int64(2)}
 		}
-		if diff := cmp.Diff(want, s.next(deliveries, "a").Headers); diff != "" {
-			s.Errorf("headers (-want +got):\n%s", diff)
-		}
+		must.Equal(s, "headers", want, s.next(deliveries, "a").Headers)
 	}},
 	{"a declaration does not keep a quorum queue from expiring", []string{quorum}, func(s *ruleTest) {
 		s.policy(Policy{Definition: object{"expires": 500}})
@@ -286,13 +282,8 @@ var policyRules = []rule{
 			s.next(deliveries, "a")
 			return
 		}
-		select {
-		case d, open := <-deliveries:
-			if open {
-				s.Fatalf("got %q", d.Body)
-			}
-		case <-time.After(patience):
-			s.Fatal("the consumer is not cancelled")
+		if d, open := receive(s, deliveries); open {
+			s.Fatalf("got %q", d.Body)
 		}
 		s.take(ch, s.queue, "b")
 		s.check(d.Ack(false)) // too late, but no error
@@ -329,9 +320,7 @@ var policyRules = []rule{
 		var got object
 		s.request(http.MethodGet, "queues/%2F/"+s.queue+"?disable_stats=true", nil, &got)
 		for field := range want {
-			if diff := cmp.Diff(want[field], got[field]); diff != "" {
-				s.Errorf("%s of %v (-want +got):\n%s", field, got, diff)
-			}
+			must.Equal(s, field, want[field], got[field])
 		}
 		for path, want := range map[string]int{"queues/%2F/missing": 404, "policies/missing": 404, "exchanges/%2F/missing/bindings/source": 200} {
 			if got := s.request(http.MethodGet, path, nil, nil); got != want {
@@ -352,7 +341,5 @@ func (s *ruleTest) lists(path, field string, want object) {
 			got = entry
 		}
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		s.Errorf("%s (-want +got):\n%s", path, diff)
-	}
+	must.Equal(s, path, want, got)
 }
