@@ -102,9 +102,3 @@ func (j Job) WantReport(word string, want int) {
 	j.world.t.Helper()
 	j.world.Want("the answer to the report "+word+" of "+j.id, j.Report(word), want)
 }
-
-// AddService serves the same service at one more address, which can be down by itself. It returns the setting that leads there.
-func (w *World) AddService(address string) string {
-	w.Net.Serve(address, w.serveService)
-	return "FORWARD_URL=http://" + address + "/messages"
-}

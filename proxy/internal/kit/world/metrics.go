@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	dto "github.com/prometheus/client_model/go"
+
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 // Metric returns the sum of the series that a selector such as `rabbitonce_duplicates_total{kind="done"}` matches. A histogram has
@@ -13,9 +15,7 @@ import (
 func (r *Replica) Metric(selector string) float64 {
 	r.world.t.Helper()
 	families, err := r.Registry.Gather()
-	if err != nil {
-		r.world.t.Fatal(err)
-	}
+	must.Succeed(r.world.t, err)
 	name, labels, _ := strings.Cut(strings.TrimSuffix(selector, "}"), "{")
 	sum, found := 0.0, false
 	for _, family := range families {

@@ -71,6 +71,12 @@ func (r *Replica) Wait() time.Duration {
 	return r.ended.Sub(r.world.Began)
 }
 
+// Stop is Terminate and Wait.
+func (r *Replica) Stop() time.Duration {
+	r.Terminate()
+	return r.Wait()
+}
+
 // WantState wants the state in /status, and these parts among what is missing.
 func (r *Replica) WantState(state string, missing ...string) {
 	r.world.t.Helper()

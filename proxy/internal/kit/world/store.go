@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/internal/kit/must"
 )
 
 var errStoreDown = errors.New("simulated: the store does not answer")
@@ -17,10 +17,9 @@ type StoreState int
 
 // The states.
 const (
-	StoreUp           StoreState = iota
-	StoreDown                    // operations fail at once
-	StoreHangs                   // they wait until they time out, or the state changes
-	StoreLosesReplies            // they take effect, and fail
+	StoreUp    StoreState = iota
+	StoreDown             // operations fail at once
+	StoreHangs            // they wait until they time out, or the state changes
 )
 
 // SetStore sets the state of the store for these replicas, or for all.
@@ -46,31 +45,6 @@ func (w *World) SetStoreDown(down bool) {
 	w.SetStore(state)
 }
 
-// LoseStoreReply loses the reply to the next operation that writes this state to the record of an ID of the first queue.
-func (w *World) LoseStoreReply(id string, state dedup.State) {
-	w.locked(func() { w.repliesToLose = append(w.repliesToLose, write{w.Key(id), state}) })
-}
-
-type write struct {
-	key   string
-	state dedup.State
-}
-
-// written runs within a trip to the store.
-func (w *World) written(change dedup.Written) {
-	if w.options.Written != nil {
-		w.options.Written(change)
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if change.Record == nil {
-		return
-	}
-	if i := slices.Index(w.repliesToLose, write{change.Key, change.Record.State}); i >= 0 {
-		w.repliesToLose, w.replyLost = slices.Delete(w.repliesToLose, i, i+1), true
-	}
-}
-
 func (r *Replica) reachStore(ctx context.Context, trip func()) error {
 	w := r.world
 	w.mu.Lock()
@@ -91,12 +65,7 @@ func (r *Replica) reachStore(ctx context.Context, trip func()) error {
 			return context.Cause(ctx)
 		}
 	}
-	w.trip.Lock()
-	defer w.trip.Unlock()
-	w.replyLost = state == StoreLosesReplies
-	if trip(); w.replyLost {
-		return errStoreDown
-	}
+	trip()
 	return nil
 }
 
@@ -112,12 +81,8 @@ func (w *World) Record(id string) dedup.Record {
 	settings := w.config.Dedup
 	settings.Memory = func() *dedup.Memory { return w.Store }
 	store, err := dedup.New(settings)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	must.Succeed(w.t, err)
 	record, _, err := store.Inspect(context.Background(), w.Key(id))
-	if err = cmp.Or(err, store.Close()); err != nil {
-		w.t.Fatal(err)
-	}
+	must.Succeed(w.t, cmp.Or(err, store.Close()))
 	return record
 }

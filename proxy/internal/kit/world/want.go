@@ -153,6 +153,13 @@ func (w *World) WantSettled() {
 	w.wantNoDrops()
 }
 
+// WantFinished is WantDeadLetters and WantSettled.
+func (w *World) WantFinished(deadLetters ...string) {
+	w.t.Helper()
+	w.WantDeadLetters(deadLetters...)
+	w.WantSettled()
+}
+
 // WantRecord wants the state of an ID's record; 0 means that there is none.
 func (w *World) WantRecord(id string, state dedup.State) {
 	w.t.Helper()

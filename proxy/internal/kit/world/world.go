@@ -21,6 +21,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/simnet"
 	"rabbitonce/proxy/redrive"
 )
@@ -61,19 +62,15 @@ type World struct {
 	closing sync.Once
 	ended   chan struct{} // closed when the replicas have ended
 
-	trip      sync.Mutex // held during an operation of the store
-	replyLost bool       // of that operation
-
-	mu            sync.Mutex
-	replicas      []*Replica
-	lines         []Line
-	requests      []Request
-	seen          map[subject]int
-	scripts       map[subject][]Reply
-	handlers      map[string]func(Request) Reply // by method
-	storeStates   map[string]StoreState          // by replica; "" for the others
-	storeChanged  chan struct{}
-	repliesToLose []write
+	mu           sync.Mutex
+	replicas     []*Replica
+	lines        []Line
+	requests     []Request
+	seen         map[subject]int
+	scripts      map[subject][]Reply
+	handlers     map[string]func(Request) Reply // by method
+	storeStates  map[string]StoreState          // by replica; "" for the others
+	storeChanged chan struct{}
 }
 
 // Run runs a test in a bubble, in a world in which QUEUES are declared as quorum queues.
@@ -95,6 +92,12 @@ func Run(t *testing.T, options Options, test func(t *testing.T, w *World)) {
 	})
 }
 
+// RunCase is Run in a subtest.
+func RunCase(t *testing.T, name string, options Options, test func(t *testing.T, w *World)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { Run(t, options, test) })
+}
+
 // New returns a world without queues and replicas. It has to be called in a bubble.
 func New(t *testing.T, options Options) *World {
 	t.Helper()
@@ -106,7 +109,7 @@ func New(t *testing.T, options Options) *World {
 		t: t, options: options, ended: make(chan struct{}), storeChanged: make(chan struct{}), storeStates: map[string]StoreState{},
 		seen: map[subject]int{}, scripts: map[subject][]Reply{}, handlers: map[string]func(Request) Reply{},
 	}
-	w.Store, w.config = dedup.SharedMemory(w.written), w.parse(nil)
+	w.Store, w.config = dedup.SharedMemory(options.Written), w.parse(nil)
 	w.Net.Serve(BrokerAddress, w.Broker.Serve)
 	w.Net.Serve(ManagementAddress, serveHTTP(w.Broker.Management()))
 	w.Net.Serve(ServiceAddress, w.serveService)
@@ -182,9 +185,7 @@ func (w *World) Declare(queue string, arguments amqp.Table) {
 	w.t.Helper()
 	all := amqp.Table{"x-queue-type": "quorum"}
 	maps.Copy(all, arguments)
-	if err := w.Broker.Declare(queue, all); err != nil {
-		w.t.Fatal(err)
-	}
+	must.Succeed(w.t, w.Broker.Declare(queue, all))
 }
 
 // IDs returns n IDs: prefix-0, prefix-1 and so on.

@@ -49,18 +49,3 @@ func TestOutagesHoldMessagesBack(t *testing.T) {
 		})
 	}
 }
-
-func TestTheManagementAPIIsOnTheNetwork(t *testing.T) {
-	Run(t, Options{}, func(t *testing.T, w *World) {
-		client := http.Client{Transport: &http.Transport{DialContext: w.Config("client").Queues[0].Forward.Dial, DisableKeepAlives: true}}
-		const url = "http://guest:guest@" + ManagementAddress + "/api/policies/%2F"
-		response, err := client.Get(url)
-		if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {
-			t.Fatal(response, err)
-		}
-		w.Broker.Stop()
-		if response, err := client.Get(url); err == nil {
-			t.Error("a stopped broker answers", response.Body.Close())
-		}
-	})
-}

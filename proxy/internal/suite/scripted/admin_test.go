@@ -39,7 +39,6 @@ func TestTheAdminAPIRedrives(t *testing.T) {
 		r.WantAdmin(redrive, http.StatusOK, `"put_back":2`)
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 400", "a #1 200", "b #1 400", "b #1 200")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }

@@ -34,7 +34,7 @@ func TestTheBrakeKeepsAWrongSettingFromEmptyingTheQueue(t *testing.T) {
 		"no ID there":        {idFrom: "header:order-id", last: "missing-id", hint: "DEDUP_ID_FROM", reason: "missing-id"},
 		"one ID for all":     {idFrom: "header:tenant", last: "conflict", hint: "DEDUP_ID_FROM", reason: "conflict"},
 	} {
-		t.Run(name, func(t *testing.T) { world.Run(t, world.Options{}, c.test) })
+		world.RunCase(t, name, world.Options{}, c.test)
 	}
 }
 
@@ -68,8 +68,7 @@ func (c wrongSetting) test(t *testing.T, w *world.World) {
 	}
 
 	if w.Handle(nil); c.idFrom != "" {
-		r.Terminate()
-		r.Wait()
+		r.Stop()
 		r = w.Start("second")
 	}
 	time.Sleep(12 * time.Minute)

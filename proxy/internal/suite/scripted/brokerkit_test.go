@@ -11,13 +11,14 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
 const movedToWaitQueues = `rabbitonce_deliveries_total{outcome="parked"}`
 
 func deferredBy(seconds int) world.Reply {
-	return world.Reply{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {strconv.Itoa(seconds)}}}
+	return retryAfter(http.StatusServiceUnavailable, strconv.Itoa(seconds))
 }
 
 // confirmDelay is how long the broker takes to confirm what clients publish from now on.
@@ -49,20 +50,23 @@ func idsInQueue(w *world.World, queue string) (ids []string) {
 	return ids
 }
 
-// takeAsAnotherClient gets the first message of the queue on a connection of its own, which giveBack closes.
-func takeAsAnotherClient(t *testing.T, w *world.World) (id string, giveBack func()) {
+// dialAsAnotherClient opens a channel on a connection of its own, which hangUp closes.
+func dialAsAnotherClient(t *testing.T, w *world.World) (channel *amqp.Channel, hangUp func()) {
 	t.Helper()
 	dial := func(_, address string) (net.Conn, error) { return w.Net.Dial(t.Context(), "client", address) }
 	conn, err := amqp.DialConfig("amqp://"+world.BrokerAddress, amqp.Config{Dial: dial})
-	if err != nil {
-		t.Fatal(err)
-	}
-	giveBack = func() { _ = conn.Close() }
-	t.Cleanup(giveBack)
-	channel, err := conn.Channel()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, err)
+	hangUp = func() { _ = conn.Close() }
+	t.Cleanup(hangUp)
+	channel, err = conn.Channel()
+	must.Succeed(t, err)
+	return channel, hangUp
+}
+
+// takeAsAnotherClient gets the first message of the queue, and keeps it until giveBack is called.
+func takeAsAnotherClient(t *testing.T, w *world.World) (id string, giveBack func()) {
+	t.Helper()
+	channel, giveBack := dialAsAnotherClient(t, w)
 	d, found, err := channel.Get(world.Queue, false)
 	if !found {
 		t.Fatal("the queue has no message:", err)

@@ -23,23 +23,21 @@ func countClaimed(w *world.World, ids []string) (n int) {
 // Where unknown outcomes are dead-lettered, a kill would turn each claim made ahead into a dead letter.
 func TestClaimsMadeAheadWaitAndAreReleasedUnused(t *testing.T) {
 	for onUnknown, claimed := range map[string]int{"retry": 7, "deadletter": 4} {
-		t.Run(onUnknown, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-				ids := world.IDs("m", 8)
-				w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
-				w.Publish(ids...)
-				r := w.Start("first", "FORWARD_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=0", "FORWARD_ON_UNKNOWN="+onUnknown)
-				w.Until(time.Second)
-				w.Want("claims", countClaimed(w, ids), claimed)
-				r.WantMetric("rabbitonce_posts_in_flight", 4)
-				r.WantMetric("rabbitonce_waiting", 4)
-				r.Terminate()
-				w.Until(2 * time.Second)
-				w.Want("claims during the drain", countClaimed(w, ids), 4)
-				r.Wait()
-				w.Want("requests", len(w.Requests()), 4)
-				w.WantQueue(world.Queue, 4, 0)
-			})
+		world.RunCase(t, onUnknown, world.Options{}, func(_ *testing.T, w *world.World) {
+			ids := world.IDs("m", 8)
+			w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
+			w.Publish(ids...)
+			r := w.Start("first", "FORWARD_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=0", "FORWARD_ON_UNKNOWN="+onUnknown)
+			w.Until(time.Second)
+			w.Want("claims", countClaimed(w, ids), claimed)
+			r.WantMetric("rabbitonce_posts_in_flight", 4)
+			r.WantMetric("rabbitonce_waiting", 4)
+			r.Terminate()
+			w.Until(2 * time.Second)
+			w.Want("claims during the drain", countClaimed(w, ids), 4)
+			r.Wait()
+			w.Want("requests", len(w.Requests()), 4)
+			w.WantQueue(world.Queue, 4, 0)
 		})
 	}
 }

@@ -118,8 +118,7 @@ func TestAShovelledDeadLetterIsTriedAnew(t *testing.T) {
 		deliver(w, second.Publishing)
 		deliver(w, first.Publishing) // a duplicate by now
 		w.WantRequests("a #1 400", "a #1 422", "a #1 200")
-		w.WantDeadLetters("a rejected", "a rejected")
-		w.WantSettled()
+		w.WantFinished("a rejected", "a rejected")
 	})
 }
 

@@ -25,8 +25,7 @@ func withDeliveryLimit(t *testing.T, limit int, environ []string, test func(*tes
 				setPolicy(w, object{"delivery-limit": limit}) // which a client cannot see
 				w.Handle(world.Always(retryAfter(503, "1")))
 				test(t, w)
-				w.WantDeadLetters()
-				w.WantSettled()
+				w.WantFinished()
 			})
 		})
 	}
@@ -66,8 +65,7 @@ func TestRestartsStayWithinTheDeliveryLimit(t *testing.T) {
 				for _, name := range world.IDs("replica", 12) {
 					awaitHeld(w, r)
 					w.SetStore(store, r.Name)
-					r.Terminate()
-					r.Wait()
+					r.Stop()
 					r = w.Start(name)
 				}
 				finishDeferred(w, "a", "b", "c")
@@ -118,8 +116,7 @@ func TestCopiesOfAMessageInFlightStayWithinTheDeliveryLimit(t *testing.T) {
 		for _, name := range world.IDs("replica", 14) {
 			r := w.Start(name, "RETRY_HOLD=1m")
 			awaitHeld(w, r)
-			r.Terminate()
-			r.Wait()
+			r.Stop()
 		}
 		last := w.Start("last")
 		w.Until(10 * time.Minute)
@@ -138,8 +135,7 @@ func TestRequestsCutOffAtShutdownStayWithinTheDeliveryLimit(t *testing.T) {
 		for i, name := range world.IDs("replica", 5) {
 			r := w.Start(name)
 			w.Await("a request", func() bool { return len(w.Requests()) > i })
-			r.Terminate()
-			r.Wait()
+			r.Stop()
 		}
 		w.Handle(nil)
 		w.Start("last")
@@ -191,13 +187,11 @@ func TestCountsInAPublishersHeadersAreOnlyPassedOn(t *testing.T) {
 				}
 				for _, name := range world.IDs("replica", 3) {
 					awaitHeld(w, r)
-					r.Terminate()
-					r.Wait()
+					r.Stop()
 					r = w.Start(name)
 				}
 				finishDeferred(w, ids...)
-				w.WantDeadLetters()
-				w.WantSettled()
+				w.WantFinished()
 			})
 		})
 	}

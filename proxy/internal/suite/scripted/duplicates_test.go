@@ -76,25 +76,23 @@ func TestCopiesDoNotShortenTheBackoff(t *testing.T) {
 
 func TestEachQueueOfAFanOutProcessesAnIDOnce(t *testing.T) {
 	for name, replicas := range map[string][]string{"one process": {"orders,audit"}, "two processes": {"orders", "audit"}} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{Environ: []string{"QUEUES=orders,audit"}}, func(t *testing.T, w *world.World) {
-				w.Broker.DeclareExchange("created", "fanout")
-				w.Broker.Bind("created", "", "orders")
-				w.Broker.Bind("created", "", "audit")
-				for _, queues := range replicas {
-					w.Start(queues, "QUEUES="+queues)
-				}
-				for _, id := range []string{"a", "a", "b", "a"} {
-					w.Broker.Send("created", "", world.Message(id))
-					time.Sleep(time.Second)
-				}
-				got := map[string]int{}
-				for _, r := range w.Requests() {
-					got[fmt.Sprint(r.Header.Get("RabbitMQ-Queue"), " ", r)]++
-				}
-				w.Want("requests", got, map[string]int{"orders a #1 200": 1, "orders b #1 200": 1, "audit a #1 200": 1, "audit b #1 200": 1})
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{Environ: []string{"QUEUES=orders,audit"}}, func(t *testing.T, w *world.World) {
+			w.Broker.DeclareExchange("created", "fanout")
+			w.Broker.Bind("created", "", "orders")
+			w.Broker.Bind("created", "", "audit")
+			for _, queues := range replicas {
+				w.Start(queues, "QUEUES="+queues)
+			}
+			for _, id := range []string{"a", "a", "b", "a"} {
+				w.Broker.Send("created", "", world.Message(id))
+				time.Sleep(time.Second)
+			}
+			got := map[string]int{}
+			for _, r := range w.Requests() {
+				got[fmt.Sprint(r.Header.Get("RabbitMQ-Queue"), " ", r)]++
+			}
+			w.Want("requests", got, map[string]int{"orders a #1 200": 1, "orders b #1 200": 1, "audit a #1 200": 1, "audit b #1 200": 1})
+			w.WantSettled()
 		})
 	}
 }

@@ -55,26 +55,23 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 
 func TestOrderedWorkThatMayExpireLeavesADeadLetter(t *testing.T) {
 	for expiration, order := range map[string][]string{"2000": {"b", "a"}, "3600000": {"a", "b"}} {
-		t.Run(expiration, func(t *testing.T) {
-			world.Run(t, world.Options{Environ: []string{"ORDERING=queue", "RETRY_BACKOFF=10s"}}, func(t *testing.T, w *world.World) {
-				w.Script("a", world.Reply{Status: 500}, world.Reply{})
-				first := w.Start("first")
-				publishExpiring(w, "a", expiration)
-				w.Until(3 * time.Second)
-				first.Terminate()
-				first.Wait()
-				w.Publish("b")
-				w.Start("second")
-				w.Until(time.Minute)
-				wantPutBack(w, 1, redrive.Options{})
-				time.Sleep(time.Second)
-				var got []string
-				for _, r := range w.Requests()[1:] {
-					got = append(got, r.ID)
-				}
-				w.Want("requests after the first", got, order)
-				w.WantQueue(world.Queue, 0, 0)
-			})
+		world.RunCase(t, expiration, world.Options{Environ: []string{"ORDERING=queue", "RETRY_BACKOFF=10s"}}, func(t *testing.T, w *world.World) {
+			w.Script("a", world.Reply{Status: 500}, world.Reply{})
+			first := w.Start("first")
+			publishExpiring(w, "a", expiration)
+			w.Until(3 * time.Second)
+			first.Stop()
+			w.Publish("b")
+			w.Start("second")
+			w.Until(time.Minute)
+			wantPutBack(w, 1, redrive.Options{})
+			time.Sleep(time.Second)
+			var got []string
+			for _, r := range w.Requests()[1:] {
+				got = append(got, r.ID)
+			}
+			w.Want("requests after the first", got, order)
+			w.WantQueue(world.Queue, 0, 0)
 		})
 	}
 }

@@ -1,18 +1,20 @@
 package scripted
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/kit/world"
 )
 
 // runUnbraked starts a replica whose brake is off, so that messages may fail before any succeeds.
@@ -116,8 +118,7 @@ func TestWhichMessagesAreDuplicates(t *testing.T) {
 			runUnbraked(t, []string{"DEDUP_ID_FROM=" + c.from}, func(w *world.World, _ *world.Replica) {
 				deliver(w, append(c.messages, c.messages...)...)
 				wantKeys(w, c.keys...)
-				w.WantDeadLetters()
-				w.WantSettled()
+				w.WantFinished()
 			})
 		})
 	}
@@ -136,13 +137,28 @@ func TestAHashCoversRouteTypeAndBody(t *testing.T) {
 }
 
 func TestProcessesWithOneConsumerNameShareRecords(t *testing.T) {
-	runUnbraked(t, []string{"DEDUP_CONSUMER=bill:ing%"}, func(w *world.World, _ *world.Replica) {
+	runUnbraked(t, []string{"DEDUP_CONSUMER=bill:ing%"}, func(w *world.World, r *world.Replica) {
 		w.Declare("mirror", nil)
 		w.Start("second", "QUEUES=mirror")
 		w.PublishTo("mirror", world.Message("a"))
 		deliver(w, world.Message("a"))
+		r.WantAdmin("GET /queues/orders/messages/a", http.StatusOK, `"key": "rabbitonce:bill%3Aing%25:a"`)
 		w.WantOnce("a")
 		w.WantSettled()
+	})
+}
+
+func TestQueuesOfOneNameInTwoVirtualHostsKeepSeparateRecords(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		editFrames(w, func(f clientFrame) []byte { // connection.open: the broker has only the virtual host /
+			return bytes.Replace(f, []byte("\x00\x0a\x00\x28\x01b"), []byte("\x00\x0a\x00\x28\x01/"), 1)
+		})
+		for name, vhost := range map[string]string{"first": "", "second": "b"} {
+			r := w.Start(name, "RABBITMQ_URL=amqp://guest:guest@"+world.BrokerAddress+"/"+vhost)
+			deliver(w, world.Message("a"), world.Message("a"))
+			r.Stop()
+		}
+		w.WantOnce("a", "a")
 	})
 }
 
@@ -167,7 +183,6 @@ func TestAnotherBodyUnderOneIDIsAConflict(t *testing.T) {
 	runUnbraked(t, []string{"DEDUP_ON_CONFLICT=duplicate"}, func(w *world.World, _ *world.Replica) {
 		deliver(w, original, other)
 		w.WantOnce("a")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }

@@ -21,8 +21,7 @@ const (
 
 // wantJobsSettled wants all queues empty, these dead letters, and no job's secret in the log.
 func wantJobsSettled(w *world.World, deadLetters ...string) {
-	w.WantSettled()
-	w.WantDeadLetters(deadLetters...)
+	w.WantFinished(deadLetters...)
 	log := fmt.Sprint(w.Logs())
 	for _, r := range w.Requests() {
 		if url := r.Header.Get("Delivery-Report"); url != "" {
@@ -35,55 +34,53 @@ func wantJobsSettled(w *world.World, deadLetters ...string) {
 // in the first case.
 func TestJobReportsDecide(t *testing.T) {
 	for _, when := range []string{"in time", "before the answer", "after the silence"} {
-		t.Run(when, func(t *testing.T) {
-			world.Run(t, withJobs, func(t *testing.T, w *world.World) {
-				again := map[string]int{"working": 204, "done": 204, "reject": 204, "fail": 410, "defer": 410}
-				accept := world.Accept
-				if when == "before the answer" {
-					accept.Delay = 50 * time.Second // leases are renewed meanwhile
+		world.RunCase(t, when, withJobs, func(t *testing.T, w *world.World) {
+			again := map[string]int{"working": 204, "done": 204, "reject": 204, "fail": 410, "defer": 410}
+			accept := world.Accept
+			if when == "before the answer" {
+				accept.Delay = 50 * time.Second // leases are renewed meanwhile
+			}
+			r := w.Start("first")
+			for word := range again {
+				w.Script(word, accept, world.Reply{})
+				w.Publish(word)
+			}
+			w.Until(6 * time.Second)
+			switch when {
+			case "in time":
+				r.WantMetric(`rabbitonce_jobs`, 5)
+				w.WantQueue(workQueue, 0, 5)
+			case "after the silence":
+				r.SetPaused(true)
+				w.Until(silentAt + 10*time.Second)
+				r.WantMetric(`rabbitonce_job_seconds_count{outcome="silent"}`, 5)
+			}
+			for word, status := range again {
+				if w.Job(word, 1).WantReport(word, 204); when != "in time" {
+					w.Job(word, 1).WantReport(word, status)
 				}
-				r := w.Start("first")
-				for word := range again {
-					w.Script(word, accept, world.Reply{})
-					w.Publish(word)
-				}
-				w.Until(6 * time.Second)
-				switch when {
-				case "in time":
-					r.WantMetric(`rabbitonce_jobs`, 5)
-					w.WantQueue(workQueue, 0, 5)
-				case "after the silence":
-					r.SetPaused(true)
-					w.Until(silentAt + 10*time.Second)
-					r.WantMetric(`rabbitonce_job_seconds_count{outcome="silent"}`, 5)
-				}
-				for word, status := range again {
-					if w.Job(word, 1).WantReport(word, 204); when != "in time" {
-						w.Job(word, 1).WantReport(word, status)
-					}
-				}
-				w.Job("done", 1).WantReport("working", 409)
-				w.Job("working", 1).WantReport("done", 204)
-				if when == "before the answer" {
-					w.Until(49 * time.Second)
-					r.WantMetric(`rabbitonce_posts_in_flight`, 5)
-				}
-				r.SetPaused(false)
-				time.Sleep(5 * time.Second)
+			}
+			w.Job("done", 1).WantReport("working", 409)
+			w.Job("working", 1).WantReport("done", 204)
+			if when == "before the answer" {
+				w.Until(49 * time.Second)
+				r.WantMetric(`rabbitonce_posts_in_flight`, 5)
+			}
+			r.SetPaused(false)
+			time.Sleep(5 * time.Second)
 
-				w.WantRequests("working #1 202", "done #1 202", "reject #1 202", "fail #1 202", "fail #2 200", "defer #1 202", "defer #2 200")
-				r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 4)
-				r.WantMetric(`rabbitonce_reports_total{report="fail",status="204"}`, 1)
-				for _, zero := range []string{`rabbitonce_jobs`, `rabbitonce_lease_lost_total`, `rabbitonce_duplicates_total{kind="dead"}`} {
-					r.WantMetric(zero, 0)
-				}
-				wantJobsSettled(w, "reject rejected")
-				url := w.Job("reject", 1).URL
-				secret := path.Base(url)
-				for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
-					w.Want("the response", m.Headers["x-rabbitonce-response"], "note for "+strings.ReplaceAll(url, secret, strings.Repeat("*", len(secret))))
-				}
-			})
+			w.WantRequests("working #1 202", "done #1 202", "reject #1 202", "fail #1 202", "fail #2 200", "defer #1 202", "defer #2 200")
+			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 4)
+			r.WantMetric(`rabbitonce_reports_total{report="fail",status="204"}`, 1)
+			for _, zero := range []string{`rabbitonce_jobs`, `rabbitonce_lease_lost_total`, `rabbitonce_duplicates_total{kind="dead"}`} {
+				r.WantMetric(zero, 0)
+			}
+			wantJobsSettled(w, "reject rejected")
+			url := w.Job("reject", 1).URL
+			secret := path.Base(url)
+			for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
+				w.Want("the response", m.Headers["x-rabbitonce-response"], "note for "+strings.ReplaceAll(url, secret, strings.Repeat("*", len(secret))))
+			}
 		})
 	}
 }
@@ -135,25 +132,23 @@ func TestLateSuccessOfAJobSparesItsRedrive(t *testing.T) {
 		"too old":      {"FORWARD_WORK_MAX=5m", "RETRY_MAX_AGE=6m"},
 		"last attempt": {"RETRY_MAX_ATTEMPTS=1"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, withJobs, func(t *testing.T, w *world.World) {
-				w.Handle(world.Always(world.Accept))
-				r := w.Start("first", settings...)
-				w.Publish("a")
-				w.Until(silentAt - time.Second)
-				w.WantDeadLetters()
-				w.Until(silentAt + 5*time.Second)
-				w.WantDeadLetters("a unknown-outcome")
-				for _, word := range []string{"working", "fail", "reject", "defer"} {
-					w.Job("a", 1).WantReport(word, 410)
-				}
-				w.Job("a", 1).WantReport("done", 204)
-				wantPutBack(w, 1, redrive.Options{})
-				time.Sleep(time.Second)
-				r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
-				w.WantRequests("a #1 202")
-				wantJobsSettled(w)
-			})
+		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Accept))
+			r := w.Start("first", settings...)
+			w.Publish("a")
+			w.Until(silentAt - time.Second)
+			w.WantDeadLetters()
+			w.Until(silentAt + 5*time.Second)
+			w.WantDeadLetters("a unknown-outcome")
+			for _, word := range []string{"working", "fail", "reject", "defer"} {
+				w.Job("a", 1).WantReport(word, 410)
+			}
+			w.Job("a", 1).WantReport("done", 204)
+			wantPutBack(w, 1, redrive.Options{})
+			time.Sleep(time.Second)
+			r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
+			w.WantRequests("a #1 202")
+			wantJobsSettled(w)
 		})
 	}
 }

@@ -2,10 +2,14 @@ package scripted
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/republish"
 )
 
 func TestJobSurvivesARestart(t *testing.T) {
@@ -18,23 +22,21 @@ func TestJobSurvivesARestart(t *testing.T) {
 		"in the source queue": {world.Accept, time.Second, "202"},
 		"in the work queue":   {world.Accept, time.Minute, "202"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, withJobs, func(t *testing.T, w *world.World) {
-				w.Script("a", c.reply, world.Reply{})
-				killed := w.Start("killed")
-				w.Publish("a")
-				w.Until(c.at)
-				killed.Kill()
-				r := w.Start("second")
-				w.Until(6 * time.Minute)
-				w.Job("a", 1).Via(r).WantReport("working", 204)
-				r.WantMetric(`rabbitonce_jobs`, 1)
-				w.Until(10 * time.Minute)
-				w.Job("a", 1).Via(r).WantReport("fail", 204) // the retry shows that the message still exists
-				time.Sleep(2 * time.Second)
-				w.WantRequests("a #1 "+c.answer, "a #2 200 @10m0.8s..10m1s")
-				wantJobsSettled(w)
-			})
+		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+			w.Script("a", c.reply, world.Reply{})
+			killed := w.Start("killed")
+			w.Publish("a")
+			w.Until(c.at)
+			killed.Kill()
+			r := w.Start("second")
+			w.Until(6 * time.Minute)
+			w.Job("a", 1).Via(r).WantReport("working", 204)
+			r.WantMetric(`rabbitonce_jobs`, 1)
+			w.Until(10 * time.Minute)
+			w.Job("a", 1).Via(r).WantReport("fail", 204) // the retry shows that the message still exists
+			time.Sleep(2 * time.Second)
+			w.WantRequests("a #1 "+c.answer, "a #2 200 @10m0.8s..10m1s")
+			wantJobsSettled(w)
 		})
 	}
 }
@@ -100,25 +102,23 @@ func TestJobOfAStoppedServiceFreesItsSlotAndIsRepeatedAfterItsSilence(t *testing
 // A lookup must not wait for the slot of the job that it asks about, and the job keeps that slot while the service says 409.
 func TestSilentJobIsLookedUp(t *testing.T) {
 	for last, want := range map[int]string{200: "[a #1 202]", 404: "[a #1 202 a #2 200]", 409: "[a #1 202]"} {
-		t.Run(fmt.Sprint(last), func(t *testing.T) {
-			world.Run(t, withJobs, func(t *testing.T, w *world.World) {
-				w.Script("a", world.Accept, world.Reply{})
-				w.ScriptLookup("a", world.Reply{Status: 409})
-				w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_CONCURRENCY=1", "RETRY_BACKOFF=30s")
-				w.Publish("a")
-				w.Until(time.Second)
-				w.Publish("b")
-				w.Until(15 * time.Minute)
-				w.Want("lookups are repeated", len(w.Logged("looked up", "finding=working")) > 6, true)
-				w.Want("requests of b", len(w.Requests("b")), 0)
-				if w.ScriptLookup("a", world.Reply{Status: last}); last == 409 {
-					w.Job("a", 1).WantReport("working", 204)
-					w.Job("a", 1).WantReport("done", 204)
-				}
-				w.Until(17 * time.Minute)
-				w.Want("requests", fmt.Sprint(w.Requests("a"), w.Requests("b")), want+" [b #1 200]")
-				wantJobsSettled(w)
-			})
+		world.RunCase(t, fmt.Sprint(last), withJobs, func(t *testing.T, w *world.World) {
+			w.Script("a", world.Accept, world.Reply{})
+			w.ScriptLookup("a", world.Reply{Status: 409})
+			w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_CONCURRENCY=1", "RETRY_BACKOFF=30s")
+			w.Publish("a")
+			w.Until(time.Second)
+			w.Publish("b")
+			w.Until(15 * time.Minute)
+			w.Want("lookups are repeated", len(w.Logged("looked up", "finding=working")) > 6, true)
+			w.Want("requests of b", len(w.Requests("b")), 0)
+			if w.ScriptLookup("a", world.Reply{Status: last}); last == 409 {
+				w.Job("a", 1).WantReport("working", 204)
+				w.Job("a", 1).WantReport("done", 204)
+			}
+			w.Until(17 * time.Minute)
+			w.Want("requests", fmt.Sprint(w.Requests("a"), w.Requests("b")), want+" [b #1 200]")
+			wantJobsSettled(w)
 		})
 	}
 }
@@ -244,4 +244,67 @@ func TestJobsCountTowardsTheBrake(t *testing.T) {
 		w.Job(all[0], 1).WantReport("done", 204)
 		r.WantMetric(braked, 0)
 	})
+}
+
+var withOneJobSlot = world.Options{Environ: []string{world.LongWork, "FORWARD_WORK_CONCURRENCY=1", "FORWARD_SILENCE=1h"}}
+
+// putIntoWorkQueue publishes the copy of a message that follows the job of this attempt; 0 is a duplicate.
+func putIntoWorkQueue(w *world.World, id string, attempt int64) {
+	m := world.Message(id)
+	m.Headers = amqp.Table{republish.JobHeader: attempt}
+	w.PublishTo("orders.work", m)
+}
+
+func TestALongWaitForAJobSlotEndsInAnotherQueue(t *testing.T) {
+	world.Run(t, withOneJobSlot, func(_ *testing.T, w *world.World) {
+		w.Script("running", world.Accept)
+		r := w.Start("first")
+		w.Publish("running")
+		w.Until(time.Minute)
+		w.Publish("new")
+		putIntoWorkQueue(w, "copy", 0)
+		w.Until(11*time.Minute - time.Second)
+		before := r.Metric(movedToWaitQueues)
+		w.Until(11*time.Minute + 5*time.Second)
+		r.WantMetric(movedToWaitQueues, before+2)
+		w.Want("the wait queue", idsInQueue(w, "orders.wait.30s"), []string{"new"})
+		w.Want("the work queue", slices.Sorted(slices.Values(idsInQueue(w, "orders.work"))), []string{"copy", "running"})
+	})
+}
+
+func TestRetriesLeaveRoomInTheWorkQueue(t *testing.T) {
+	world.Run(t, withOneJobSlot, func(_ *testing.T, w *world.World) {
+		w.Script("a", deferredBy(3600))
+		w.Start("first")
+		w.Publish("a")
+		w.Until(10 * time.Second)
+		putIntoWorkQueue(w, "a", 0)
+		putIntoWorkQueue(w, "a", 0)
+		w.Until(time.Minute)
+		w.WantQueue("orders.work", 0, 1)
+		w.WantQueue("orders.wait.10m", 2, 0)
+	})
+}
+
+func TestAJobWithoutARecordHasAnUnknownOutcome(t *testing.T) {
+	for name, c := range map[string]struct {
+		onUnknown             string
+		attempt               int64
+		requests, deadLetters []string
+	}{
+		"retry":       {"retry", 3, []string{"a #2 flagged 200"}, nil},
+		"deadletter":  {"deadletter", 1, nil, []string{"a unknown-outcome"}},
+		"a duplicate": {"deadletter", 0, []string{"a #1 200"}, nil},
+	} {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+			w.Start("first", world.LongWork, "FORWARD_ON_UNKNOWN="+c.onUnknown)
+			w.Until(10 * time.Second)
+			putIntoWorkQueue(w, "a", c.attempt)
+			w.Until(10 * time.Minute)
+			w.WantRequests(c.requests...)
+			w.WantDeadLetters(c.deadLetters...)
+			w.Want("a record", w.Record("a").State != 0, true)
+			w.WantSettled()
+		})
+	}
 }

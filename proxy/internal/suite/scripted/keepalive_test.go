@@ -3,7 +3,6 @@ package scripted
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http/httptest"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/world"
 	"rabbitonce/proxy/page"
 )
@@ -31,20 +31,12 @@ func statusPageOf(r *world.Replica) string {
 // declareAutoDelete replaces queues by auto-delete ones.
 func declareAutoDelete(t *testing.T, w *world.World, arguments amqp.Table, queues ...string) {
 	t.Helper()
-	dial := func(_, address string) (net.Conn, error) { return w.Net.Dial(t.Context(), "operator", address) }
-	conn, err := amqp.DialConfig("amqp://guest:guest@"+world.BrokerAddress, amqp.Config{Dial: dial})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
+	channel, hangUp := dialAsAnotherClient(t, w)
+	defer hangUp()
 	for _, queue := range queues {
-		if w.Broker.Delete(queue); err == nil {
-			_, err = ch.QueueDeclare(queue, true, true, false, false, arguments)
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
+		w.Broker.Delete(queue)
+		_, err := channel.QueueDeclare(queue, true, true, false, false, arguments)
+		must.Succeed(t, err)
 	}
 }
 
@@ -59,26 +51,24 @@ func TestAutoDeleteQueueOutlivesAnOutageAndAPause(t *testing.T) {
 		"single active":                {"queue", singleActive, time.Minute},
 		"beyond the consumer timeouts": {"queue", nil, 35 * time.Minute},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, orderedBy(c.ordering, nil), func(t *testing.T, w *world.World) {
-				declareAutoDelete(t, w, c.arguments, world.Queue)
-				r := w.Start("first")
-				time.Sleep(time.Second)
-				wantRiskReported(w, r, "without auto-delete")
-				w.SetDown(world.ServiceAddress, true)
-				orders := world.IDs("order", 30)
-				w.Publish(orders...)
-				time.Sleep(time.Minute)
-				r.SetPaused(true)
-				time.Sleep(c.pause)
-				w.SetDown(world.ServiceAddress, false)
-				r.SetPaused(false)
-				time.Sleep(time.Minute)
-				if w.WantOnce(orders...); c.ordering == "queue" && c.pause == time.Minute {
-					wantInOrder(w, orders)
-				}
-				w.WantSettled()
-			})
+		world.RunCase(t, name, orderedBy(c.ordering, nil), func(t *testing.T, w *world.World) {
+			declareAutoDelete(t, w, c.arguments, world.Queue)
+			r := w.Start("first")
+			time.Sleep(time.Second)
+			wantRiskReported(w, r, "without auto-delete")
+			w.SetDown(world.ServiceAddress, true)
+			orders := world.IDs("order", 30)
+			w.Publish(orders...)
+			time.Sleep(time.Minute)
+			r.SetPaused(true)
+			time.Sleep(c.pause)
+			w.SetDown(world.ServiceAddress, false)
+			r.SetPaused(false)
+			time.Sleep(time.Minute)
+			if w.WantOnce(orders...); c.ordering == "queue" && c.pause == time.Minute {
+				wantInOrder(w, orders)
+			}
+			w.WantSettled()
 		})
 	}
 }

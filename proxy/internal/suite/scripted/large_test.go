@@ -79,21 +79,19 @@ func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
 
 func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 	for _, prefetch := range []string{"1", "16"} {
-		t.Run("prefetch "+prefetch, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				small := world.IDs("small", 40)
-				publishSized(w, world.Queue, 13*block, "huge")
-				w.Publish(small...)
-				r := startWithRoom(w, 12, "PREFETCH="+prefetch, "FORWARD_CONCURRENCY="+prefetch)
-				w.Until(10 * time.Second)
-				w.WantOnce(small...)
-				r.WantMetric(`rabbitonce_set_aside`, 1)
-				r.Terminate()
-				w.Start("larger")
-				w.Until(20 * time.Second)
-				wantWholeBodies(w, 13*block, "huge")
-				w.WantSettled()
-			})
+		world.RunCase(t, "prefetch "+prefetch, world.Options{}, func(t *testing.T, w *world.World) {
+			small := world.IDs("small", 40)
+			publishSized(w, world.Queue, 13*block, "huge")
+			w.Publish(small...)
+			r := startWithRoom(w, 12, "PREFETCH="+prefetch, "FORWARD_CONCURRENCY="+prefetch)
+			w.Until(10 * time.Second)
+			w.WantOnce(small...)
+			r.WantMetric(`rabbitonce_set_aside`, 1)
+			r.Terminate()
+			w.Start("larger")
+			w.Until(20 * time.Second)
+			wantWholeBodies(w, 13*block, "huge")
+			w.WantSettled()
 		})
 	}
 }
@@ -101,25 +99,22 @@ func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 // A session that is blocked by a body that never fits must not be taken for a consumer that the broker has forgotten.
 func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 	for name, arguments := range map[string]amqp.Table{"one consumer": nil, "single active": singleActive} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, orderedBy("queue", arguments), func(t *testing.T, w *world.World) {
-				w.Handle(steadyService)
-				all := world.IDs("m", 20)
-				for i, size := range []int{7 * block, 100, 7 * block, 100, 7 * block, 100, 13 * block} {
-					publishSized(w, world.Queue, size, all[i])
-				}
-				w.Publish(all[7:]...)
-				r := startWithRoom(w, 12)
-				w.Until(time.Minute)
-				w.WantDone(all[:6]...)
-				r.WantMetric(`rabbitonce_set_aside`, 1)
-				w.WantLogged(0, "waiting", "part=consumer")
-				r.Terminate()
-				r.Wait()
-				w.Start("larger")
-				time.Sleep(10 * time.Second)
-				wantInOrder(w, all)
-			})
+		world.RunCase(t, name, orderedBy("queue", arguments), func(t *testing.T, w *world.World) {
+			w.Handle(steadyService)
+			all := world.IDs("m", 20)
+			for i, size := range []int{7 * block, 100, 7 * block, 100, 7 * block, 100, 13 * block} {
+				publishSized(w, world.Queue, size, all[i])
+			}
+			w.Publish(all[7:]...)
+			r := startWithRoom(w, 12)
+			w.Until(time.Minute)
+			w.WantDone(all[:6]...)
+			r.WantMetric(`rabbitonce_set_aside`, 1)
+			w.WantLogged(0, "waiting", "part=consumer")
+			r.Stop()
+			w.Start("larger")
+			time.Sleep(10 * time.Second)
+			wantInOrder(w, all)
 		})
 	}
 }
@@ -127,24 +122,22 @@ func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 // Each body that does not fit yet is fetched again by a new session, which returns all messages.
 func TestOrderedLargeBodiesLoseNoMessageToNewSessions(t *testing.T) {
 	for _, danger := range []string{"auto-delete", "delivery limit"} {
-		t.Run(danger, func(t *testing.T) {
-			world.Run(t, orderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
-				if w.Handle(steadyService); danger == "auto-delete" {
-					declareAutoDelete(t, w, nil, world.Queue)
-				}
-				large := world.IDs("large", 8)
-				publishSized(w, world.Queue, 7*block, large...)
-				r := startWithRoom(w, 12)
-				if w.Until(time.Minute); danger == "delivery limit" {
-					r.WantState("waiting", "stopped before the delivery limit of 4")
-					r.Terminate()
-					w.Start("larger")
-					time.Sleep(10 * time.Second)
-					wantInOrder(w, large)
-				}
-				wantWholeBodies(w, 7*block, large...)
-				w.WantSettled()
-			})
+		world.RunCase(t, danger, orderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
+			if w.Handle(steadyService); danger == "auto-delete" {
+				declareAutoDelete(t, w, nil, world.Queue)
+			}
+			large := world.IDs("large", 8)
+			publishSized(w, world.Queue, 7*block, large...)
+			r := startWithRoom(w, 12)
+			if w.Until(time.Minute); danger == "delivery limit" {
+				r.WantState("waiting", "stopped before the delivery limit of 4")
+				r.Terminate()
+				w.Start("larger")
+				time.Sleep(10 * time.Second)
+				wantInOrder(w, large)
+			}
+			wantWholeBodies(w, 7*block, large...)
+			w.WantSettled()
 		})
 	}
 }
@@ -171,8 +164,7 @@ func finishCrowd(w *world.World, ordering string, held []string) {
 	if wantWholeBodies(w, 5*block/len(held), held...); ordering == "queue" {
 		wantInOrder(w, held)
 	}
-	w.WantDeadLetters()
-	w.WantSettled()
+	w.WantFinished()
 }
 
 func TestLargeMessagesThatWaitMakeRoom(t *testing.T) {
@@ -186,22 +178,20 @@ func TestLargeMessagesThatWaitMakeRoom(t *testing.T) {
 		"paused":                {"queue", 1, "4s..5s"},
 		"unordered":             {"none", 2, "4s..8s"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				held := world.IDs("held", c.messages)
-				r := crowdOut(w, c.ordering, held)
-				if name == "paused" {
-					r.WantAdmin("POST /queues/orders/pause", 200)
-				}
-				if w.Until(9 * time.Second); len(w.Requests("large")) == 0 {
-					t.Fatal("the other queue's message still waits")
-				}
-				w.WantDuration("the other queue's request", w.Requests("large")[0].At.Sub(w.Began), c.want)
-				r.SetPaused(false)
-				finishCrowd(w, c.ordering, held)
-				returns := r.Metric(`rabbitonce_deliveries_total{outcome="returned",queue="orders"}`)
-				w.Want(fmt.Sprint(returns, " returns are at most one each"), int(returns) <= c.messages, true)
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			held := world.IDs("held", c.messages)
+			r := crowdOut(w, c.ordering, held)
+			if name == "paused" {
+				r.WantAdmin("POST /queues/orders/pause", 200)
+			}
+			if w.Until(9 * time.Second); len(w.Requests("large")) == 0 {
+				t.Fatal("the other queue's message still waits")
+			}
+			w.WantDuration("the other queue's request", w.Requests("large")[0].At.Sub(w.Began), c.want)
+			r.SetPaused(false)
+			finishCrowd(w, c.ordering, held)
+			returns := r.Metric(`rabbitonce_deliveries_total{outcome="returned",queue="orders"}`)
+			w.Want(fmt.Sprint(returns, " returns are at most one each"), int(returns) <= c.messages, true)
 		})
 	}
 }

@@ -7,7 +7,11 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/republish"
 )
 
 var withLookup = []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}
@@ -66,8 +70,7 @@ func TestALookupThatCannotConnectIsRepeated(t *testing.T) {
 		w.SetDown(address, false)
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 unanswered", "a lookup 200")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
@@ -83,41 +86,36 @@ func TestALookupDecidesAfterAKill(t *testing.T) {
 		"in the lookup, done":     {inLookup, []world.Reply{{Hang: true}, {}}, []string{"a lookup unanswered", "a lookup 200 +61s..100s"}},
 		"in the lookup, not done": {inLookup, []world.Reply{{Hang: true}, {Status: 404}}, []string{"a lookup unanswered", "a lookup 404 +61s..100s", "a #3 200"}}, // the killed claim counts
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
-				w.Script("a", world.Reply{Hang: true}, world.Reply{})
-				w.ScriptLookup("a", c.lookups...)
-				first := w.Start("first")
-				w.Publish("a")
-				w.Until(c.killAt)
-				first.Kill()
-				w.Start("second")
-				time.Sleep(5 * time.Minute)
-				w.WantRequests(append([]string{"a #1 unanswered"}, c.want...)...)
-				w.WantDeadLetters()
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+			w.Script("a", world.Reply{Hang: true}, world.Reply{})
+			w.ScriptLookup("a", c.lookups...)
+			first := w.Start("first")
+			w.Publish("a")
+			w.Until(c.killAt)
+			first.Kill()
+			w.Start("second")
+			time.Sleep(5 * time.Minute)
+			w.WantRequests(append([]string{"a #1 unanswered"}, c.want...)...)
+			w.WantFinished()
 		})
 	}
 }
 
 func TestTheQueueWaitsUntilTheLookupOfAnUnknownIDAnswers404(t *testing.T) {
 	for _, status := range []int{200, 500} {
-		t.Run(strconv.Itoa(status), func(t *testing.T) {
-			world.Run(t, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
-				w.HandleGet(world.Always(world.Reply{Status: status}))
-				r := w.Start("first")
-				w.Publish("a")
-				time.Sleep(time.Minute)
-				r.WantState("waiting", "service of queue orders: FORWARD_LOOKUP_URL")
-				r.WantMetric(`rabbitonce_queue_paused{why="service"}`, 1)
-				w.WantRequests()
-				w.HandleGet(nil)
-				time.Sleep(10 * time.Second)
-				r.WantState("consuming")
-				w.WantOnce("a")
-				w.WantSettled()
-			})
+		world.RunCase(t, strconv.Itoa(status), world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+			w.HandleGet(world.Always(world.Reply{Status: status}))
+			r := w.Start("first")
+			w.Publish("a")
+			time.Sleep(time.Minute)
+			r.WantState("waiting", "service of queue orders: FORWARD_LOOKUP_URL")
+			r.WantMetric(`rabbitonce_queue_paused{why="service"}`, 1)
+			w.WantRequests()
+			w.HandleGet(nil)
+			time.Sleep(10 * time.Second)
+			r.WantState("consuming")
+			w.WantOnce("a")
+			w.WantSettled()
 		})
 	}
 }
@@ -142,7 +140,69 @@ func TestTwoReplicasTakeTurnsWithLookupsAndPOSTs(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		w.WantRequests(want...)
-		w.WantDeadLetters()
+		w.WantFinished()
+	})
+}
+
+func repliesWith(statuses ...int) (replies []world.Reply) {
+	for _, status := range statuses {
+		replies = append(replies, world.Reply{Status: status})
+	}
+	return replies
+}
+
+var askingTheService = world.Options{Environ: append([]string{"FORWARD_BRAKE_AFTER=0", "FORWARD_TIMEOUT=5s"}, withLookup...)}
+
+func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
+	const notDone = "a lookup 404"
+	runCourses(t, append([]string{"FORWARD_UNKNOWN_MAX=0"}, askingTheService.Environ...), map[string]course{
+		"done after the second": {
+			posts: repliesWith(502, 504), lookup: repliesWith(404, 204), requests: []string{"a #1 502", notDone, "a #2 504", "a lookup 204"},
+		},
+		"a failure needs none": {posts: repliesWith(502, 500, 200), requests: []string{"a #1 502", notDone, "a #2 500", "a #3 200"}},
+		"beyond FORWARD_UNKNOWN_MAX": {
+			posts:    repliesWith(502, 504, 502, 200),
+			requests: []string{"a #1 502", notDone, "a #2 504", notDone, "a #3 502", notDone, "a #4 200"},
+		},
+		"the count of lookups stays in the wait queue": {
+			settings: []string{"RETRY_BACKOFF=10s,1m"}, posts: repliesWith(502, 400), lookup: repliesWith(500, 500, 404),
+			requests: []string{"a #1 502", "a lookup 500", "a lookup 500 +10s..14s", "a lookup 404 +1m..74s", "a #2 400"},
+			reason:   "rejected", headers: amqp.Table{strings.TrimPrefix(republish.LookupsHeader, republish.HeaderPrefix): nil},
+		},
+	})
+}
+
+// A claim that was still renewed would keep the message busy for ever.
+func TestAStoreOutageDuringALookupLeavesNoClaimBehind(t *testing.T) {
+	world.Run(t, askingTheService, func(_ *testing.T, w *world.World) {
+		w.Script("a", repliesWith(502, 500, 200)...)
+		w.HandleGet(func(r world.Request) world.Reply {
+			if r.ID == "a" && r.Earlier == 0 {
+				w.SetStoreDown(true)
+				w.Publish("b")
+				time.Sleep(5 * time.Millisecond)
+				w.SetStoreDown(false)
+			}
+			return world.Reply{Status: 404}
+		})
+		w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
+		w.Publish("a")
+		time.Sleep(5 * time.Minute)
+		w.WantRequests("a #1 502", "a lookup 404", "a #1 flagged 500", "a lookup 404", "a #3 200", "b #1 flagged 200")
 		w.WantSettled()
+	})
+}
+
+func TestALookupThatAShutdownCutsOffIsNoAnswer(t *testing.T) {
+	world.Run(t, askingTheService, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Status: 502})
+		w.ScriptLookup("a", world.Reply{Hang: true})
+		r := w.Start("first", "RETRY_MAX_AGE=1s", "SHUTDOWN_GRACE=3s")
+		w.Publish("a")
+		w.Await("the lookup", func() bool { return len(w.Gets()) > 1 })
+		r.Stop()
+		w.WantRecord("a", dedup.StateWaiting)
+		w.Want("ever unknown", w.Record("a").EverUnknown, true)
+		w.WantQueue(world.Queue, 1, 0)
 	})
 }

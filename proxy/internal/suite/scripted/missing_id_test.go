@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/kit/world"
 )
 
 const idSources = "DEDUP_ID_FROM=message-id,header:x-id,json:/id"
@@ -43,8 +44,16 @@ func messagesWithoutID() []amqp.Publishing {
 }
 
 func TestMessagesWithoutAnIDBecomeDeadLetters(t *testing.T) {
-	runUnbraked(t, []string{idSources}, func(w *world.World, _ *world.Replica) {
+	var written []string
+	options := world.Options{Written: func(change dedup.Written) { written = append(written, change.Key) }}
+	world.Run(t, options, func(_ *testing.T, w *world.World) {
+		w.Start("first", idSources, "FORWARD_BRAKE_AFTER=0")
 		deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
+		w.Close()
+		isOwn := func(key string) bool {
+			return strings.Contains(key, "%from=probe:") || strings.Contains(key, ":%marker:")
+		}
+		w.Want("records of messages", slices.DeleteFunc(written, isOwn), []string{})
 		copies := map[string]int{}
 		for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
 			copies[string(m.Body)]++
@@ -72,8 +81,7 @@ func TestMessagesWithoutAnIDAreHashedOrForwardedOnRequest(t *testing.T) {
 				}
 				w.Want(policy+" of "+string(m.Body), got, want)
 			}
-			w.WantDeadLetters()
-			w.WantSettled()
+			w.WantFinished()
 		})
 	}
 }

@@ -11,8 +11,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/kit/fakebroker"
 	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/republish"
 )
 
 // orderedBy makes every retry wait longer than RETRY_HOLD: without an order it would go through a wait queue.
@@ -58,39 +60,36 @@ func cutFromBroker(w *world.World, replica string) {
 
 func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 	for _, kind := range []string{"quorum", "classic"} {
-		t.Run(kind, func(t *testing.T) {
-			world.Run(t, orderedBy("queue", amqp.Table{"x-queue-type": kind}), func(t *testing.T, w *world.World) {
-				w.Handle(troubledService)
-				orders := world.IDs("order", 60)
-				for i, id := range orders {
-					if w.Publish(id); i%15 == 0 {
-						w.Publish(id, orders[i/2]) // duplicates
-					} else if i == 11 {
-						w.Publish("")
-					}
+		world.RunCase(t, kind, orderedBy("queue", amqp.Table{"x-queue-type": kind}), func(t *testing.T, w *world.World) {
+			w.Handle(troubledService)
+			orders := world.IDs("order", 60)
+			for i, id := range orders {
+				if w.Publish(id); i%15 == 0 {
+					w.Publish(id, orders[i/2]) // duplicates
+				} else if i == 11 {
+					w.Publish("")
 				}
-				first := w.Start("first")
-				w.AwaitRequest("order-12", 1)
-				first.Terminate()
-				first.Wait()
-				second := w.Start("second")
-				w.AwaitRequest("order-25", 1)
-				second.Kill()
-				w.Start("third")
-				for _, id := range []string{"order-35", "order-43", "order-51"} {
-					w.AwaitRequest(id, 1)
-					if id == "order-43" {
-						time.Sleep(time.Second / 2) // it waits for its next attempt
-					}
-					cutFromBroker(w, "third")
+			}
+			first := w.Start("first")
+			w.AwaitRequest("order-12", 1)
+			first.Stop()
+			second := w.Start("second")
+			w.AwaitRequest("order-25", 1)
+			second.Kill()
+			w.Start("third")
+			for _, id := range []string{"order-35", "order-43", "order-51"} {
+				w.AwaitRequest(id, 1)
+				if id == "order-43" {
+					time.Sleep(time.Second / 2) // it waits for its next attempt
 				}
-				time.Sleep(time.Minute)
-				wantInOrder(w, orders)
-				w.Want("requests of a duplicate", len(w.Requests("order-15")), 1)
-				w.WantDeadLetters("order-10 rejected", "missing-id")
-				w.Want("the first dead letter", w.Broker.Messages(world.DeadLetterQueue)[0].ID, "order-10")
-				w.WantSettled()
-			})
+				cutFromBroker(w, "third")
+			}
+			time.Sleep(time.Minute)
+			wantInOrder(w, orders)
+			w.Want("requests of a duplicate", len(w.Requests("order-15")), 1)
+			w.WantDeadLetters("order-10 rejected", "missing-id")
+			w.Want("the first dead letter", w.Broker.Messages(world.DeadLetterQueue)[0].ID, "order-10")
+			w.WantSettled()
 		})
 	}
 }
@@ -98,32 +97,29 @@ func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 // A consumer that is cancelled before its messages are settled would let the broker send the next ones to a standby replica.
 func TestOrderSurvivesChangesOfTheActiveReplica(t *testing.T) {
 	for ordering, keys := range map[string][]string{"queue": {"order"}, "key:header:customer": {"order", "b", "c"}} {
-		t.Run(ordering, func(t *testing.T) {
-			world.Run(t, orderedBy(ordering, singleActive), func(t *testing.T, w *world.World) {
-				w.Handle(troubledService)
-				w.Script("order-8", world.Reply{Delay: 4 * time.Second})
-				w.Script("order-30", world.Reply{Delay: 4 * time.Second})
-				var replicas []*world.Replica
-				for _, name := range []string{"first", "second", "third", "fourth"} {
-					replicas = append(replicas, w.Start(name))
-					time.Sleep(time.Second)
-				}
-				publishKeyed(w, 40, keys)
-				w.AwaitRequest("order-8", 1)
-				replicas[0].Terminate()
-				w.AwaitRequest("order-20", 1)
-				replicas[1].Kill()
-				w.AwaitRequest("order-30", 1)
-				cutFromBroker(w, "third") // its request continues while the fourth has the message
-				time.Sleep(2 * time.Minute)
-				for _, key := range keys {
-					wantInOrder(w, world.IDs(key, 40))
-				}
-				w.Want("requests", fmt.Sprint(w.Requests("order-8", "order-30")), "[order-8 #1 200 order-30 #1 200]")
-				w.Want("the fourth found it busy", replicas[3].Metric(`rabbitonce_duplicates_total{kind="busy"}`) > 0, true)
-				w.WantDeadLetters("order-10 rejected")
-				w.WantSettled()
-			})
+		world.RunCase(t, ordering, orderedBy(ordering, singleActive), func(t *testing.T, w *world.World) {
+			w.Handle(troubledService)
+			w.Script("order-8", world.Reply{Delay: 4 * time.Second})
+			w.Script("order-30", world.Reply{Delay: 4 * time.Second})
+			var replicas []*world.Replica
+			for _, name := range []string{"first", "second", "third", "fourth"} {
+				replicas = append(replicas, w.Start(name))
+				time.Sleep(time.Second)
+			}
+			publishKeyed(w, 40, keys)
+			w.AwaitRequest("order-8", 1)
+			replicas[0].Terminate()
+			w.AwaitRequest("order-20", 1)
+			replicas[1].Kill()
+			w.AwaitRequest("order-30", 1)
+			cutFromBroker(w, "third") // its request continues while the fourth has the message
+			time.Sleep(2 * time.Minute)
+			for _, key := range keys {
+				wantInOrder(w, world.IDs(key, 40))
+			}
+			w.Want("requests", fmt.Sprint(w.Requests("order-8", "order-30")), "[order-8 #1 200 order-30 #1 200]")
+			w.Want("the fourth found it busy", replicas[3].Metric(`rabbitonce_duplicates_total{kind="busy"}`) > 0, true)
+			w.WantFinished("order-10 rejected")
 		})
 	}
 }
@@ -154,8 +150,7 @@ func TestBlockedKeyHoldsUpNoOther(t *testing.T) {
 			w.WantDuration("the start of "+customer, w.Requests(customer + "-0")[0].At.Sub(w.Began), "0s..100ms") // the very first goes alone
 			wantInOrder(w, world.IDs(customer, 10))
 		}
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
@@ -191,7 +186,8 @@ func TestOrderSurvivesAReplicaThatIsCutOffWithoutNotice(t *testing.T) {
 func TestOrderedQueueIsHandedOverWhenItsServiceStops(t *testing.T) {
 	world.Run(t, orderedBy("queue", singleActive), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: 100 * time.Millisecond, Header: map[string][]string{"Connection": {"close"}}}))
-		first := w.Start("first", w.AddService("other:8080"))
+		w.ServeServiceAt("other:8080")
+		first := w.Start("first", "FORWARD_URL=http://other:8080/messages")
 		time.Sleep(time.Second)
 		w.Start("second")
 		time.Sleep(5 * time.Second)
@@ -302,4 +298,60 @@ func TestOrderedQueueIsDeclaredWithASingleActiveConsumer(t *testing.T) {
 		w.Want("queues", w.Broker.Queues(), []string{world.Queue})
 		w.Declare(world.Queue, amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}) // refused if they differ
 	})
+}
+
+func TestWhichMessagesShareAnOrderingKey(t *testing.T) {
+	type message = amqp.Publishing
+	numbered := func(n any) message { return message{Headers: amqp.Table{"n": n}} }
+	elsewhere := func(body string) message {
+		return republish.DelayedCopy(&broker.Delivery{Exchange: "shop", RoutingKey: "created", Body: []byte(body)}, time.Unix(0, 0))
+	}
+	redriven := message{Body: []byte("x"), Headers: amqp.Table{
+		"x-rabbitonce-dead-id": "0011223344556677", "x-rabbitonce-queue": "orders", "x-rabbitonce-exchange": "shop", "x-rabbitonce-routing-key": "created",
+	}}
+	for name, c := range map[string]struct {
+		ordering      string
+		first, second message
+		same          bool
+	}{
+		"queue":                  {"queue", message{}, message{}, true},
+		"same key":               {"key:correlation-id", message{CorrelationId: "k"}, message{CorrelationId: "k"}, true},
+		"other key":              {"key:correlation-id", message{CorrelationId: "k"}, message{CorrelationId: "K"}, false},
+		"number or text":         {"key:header:n", numbered(int32(7)), numbered("7"), true},
+		"without a key":          {"key:header:n", numbered(" "), message{}, true},
+		"with and without a key": {"key:header:n", numbered("x"), message{}, false},
+		"pointer":                {"key:json:/c", message{Body: []byte(`{"c":"1","d":2}`)}, message{Body: []byte(`{"c":"1"}`)}, true},
+		"back from a wait queue and from the dead letters": {"key:hash", elsewhere("x"), redriven, true},
+		"another body":  {"key:hash", elsewhere("x"), elsewhere("y"), false},
+		"another route": {"key:hash", elsewhere("x"), message{Body: []byte("x")}, false},
+	} {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+			w.Script("a", world.Reply{Status: 500}, world.Reply{Delay: time.Second})
+			w.Start("first", "ORDERING="+c.ordering, "RETRY_BACKOFF=1m")
+			c.first.MessageId, c.second.MessageId = "a", "b"
+			w.PublishTo(world.Queue, c.first, c.second)
+			time.Sleep(2 * time.Minute)
+			w.WantRequests("a #1 500", "a #2 200", "b #1 200")
+			w.Want("b waited for the end of a", !w.Requests("b")[0].At.Before(w.Requests("a")[1].Ended), c.same)
+			w.WantSettled()
+		})
+	}
+}
+
+// Another queue's failure can close a shared connection, and an ordered queue has no remedy for what that costs.
+func TestOrderedQueuesShareNoConnection(t *testing.T) {
+	for ordering, shares := range map[string]bool{"none": true, "queue": false} {
+		world.Run(t, world.Options{Environ: []string{"QUEUES=a,b,c,d,e", "ORDERING=" + ordering}}, func(_ *testing.T, w *world.World) {
+			r := w.Start("first")
+			time.Sleep(time.Second)
+			most := 0
+			for _, leg := range w.Net.Legs(r.Name, world.BrokerAddress) {
+				before := len(w.Logged("waiting", "part=consumer"))
+				leg.Cut()
+				time.Sleep(10 * time.Millisecond)
+				most = max(most, len(w.Logged("waiting", "part=consumer"))-before)
+			}
+			w.Want("ORDERING="+ordering+": one cut ends several consumers", most > 1, shares)
+		})
+	}
 }

@@ -17,21 +17,19 @@ func TestAReplicaWaitsForWhatIsMissingAtItsStart(t *testing.T) {
 		"broker":  {"consumer", func(w *world.World, missing bool) { w.SetDown(world.BrokerAddress, missing) }},
 		"store":   {"store", (*world.World).SetStoreDown},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				backlog := world.IDs("order", 30)
-				w.Publish(backlog...)
-				c.set(w, true)
-				r := w.Start("first", "RETRY_MAX_ATTEMPTS=1")
-				time.Sleep(10 * time.Minute)
-				r.WantState("waiting", c.part)
-				w.WantQueue(world.Queue, 30, 0)
-				c.set(w, false)
-				time.Sleep(7 * time.Second)
-				r.WantState("consuming")
-				w.WantOnce(backlog...)
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			backlog := world.IDs("order", 30)
+			w.Publish(backlog...)
+			c.set(w, true)
+			r := w.Start("first", "RETRY_MAX_ATTEMPTS=1")
+			time.Sleep(10 * time.Minute)
+			r.WantState("waiting", c.part)
+			w.WantQueue(world.Queue, 30, 0)
+			c.set(w, false)
+			time.Sleep(7 * time.Second)
+			r.WantState("consuming")
+			w.WantOnce(backlog...)
+			w.WantSettled()
 		})
 	}
 }
@@ -90,34 +88,31 @@ func TestOnlyRequestsInFlightAreRepeatedWhenTheServiceCrashes(t *testing.T) {
 		w.SetDown(world.ServiceAddress, false)
 		time.Sleep(5 * time.Minute)
 		w.WantRequests("a #1 unanswered", "a #2 flagged 200", "b #1 unanswered", "b #2 flagged 200", "c #1 200", "d #1 200", "e #1 200")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
 // The outage is shorter than the lease.
 func TestNothingIsSentOrAckedWhileTheStoreIsDown(t *testing.T) {
 	for name, state := range map[string]world.StoreState{"refusing": world.StoreDown, "hanging": world.StoreHangs} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				w.Script("a", world.Reply{Delay: 2 * time.Second})
-				r := w.Start("first")
-				w.Publish("a")
-				time.Sleep(time.Second)
-				w.SetStore(state)
-				w.Publish("b")
-				time.Sleep(20 * time.Second)
-				w.WantOnce("a")
-				w.WantQueue(world.Queue, 0, 2)
-				r.WantState("waiting", "store")
-				r.WantMetric("rabbitonce_waiting", 1)
-				w.SetStore(world.StoreUp)
-				time.Sleep(10 * time.Second)
-				w.Publish("a", "b")
-				time.Sleep(time.Second)
-				w.WantOnce("a", "b")
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			w.Script("a", world.Reply{Delay: 2 * time.Second})
+			r := w.Start("first")
+			w.Publish("a")
+			time.Sleep(time.Second)
+			w.SetStore(state)
+			w.Publish("b")
+			time.Sleep(20 * time.Second)
+			w.WantOnce("a")
+			w.WantQueue(world.Queue, 0, 2)
+			r.WantState("waiting", "store")
+			r.WantMetric("rabbitonce_waiting", 1)
+			w.SetStore(world.StoreUp)
+			time.Sleep(10 * time.Second)
+			w.Publish("a", "b")
+			time.Sleep(time.Second)
+			w.WantOnce("a", "b")
+			w.WantSettled()
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/kit/fakebroker"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
@@ -78,31 +79,29 @@ func TestWhatFollowsAResponse(t *testing.T) {
 			rawReply("\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00\x08\x07\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01"), // GOAWAY of HTTP/2
 		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				w.Start("first", "FORWARD_ON_UNKNOWN=deadletter", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0")
-				var dead []string
-				for i, id := range world.IDs(name, len(c.replies)) {
-					w.Script(id, c.replies[i], c.replies[i], world.Reply{})
-					w.Publish(id)
-					time.Sleep(10 * time.Second)
-					w.Want("POSTs of "+id, len(w.Requests(id)), c.posts)
-					if c.reason != "" {
-						dead = append(dead, id+" "+c.reason)
-					}
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			w.Start("first", "FORWARD_ON_UNKNOWN=deadletter", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0")
+			var dead []string
+			for i, id := range world.IDs(name, len(c.replies)) {
+				w.Script(id, c.replies[i], c.replies[i], world.Reply{})
+				w.Publish(id)
+				time.Sleep(10 * time.Second)
+				w.Want("POSTs of "+id, len(w.Requests(id)), c.posts)
+				if c.reason != "" {
+					dead = append(dead, id+" "+c.reason)
 				}
-				w.WantDeadLetters(dead...)
-				for i, m := range w.Broker.Messages(world.DeadLetterQueue) {
-					wantResponseInDeadLetter(w, m.Headers, c.replies[i], c.posts)
-				}
-				w.Want("POSTs and GETs, of which none follows a redirect", len(w.Requests())+len(w.Gets()), c.posts*len(c.replies))
-				w.WantSettled()
-			})
+			}
+			w.WantDeadLetters(dead...)
+			for i, m := range w.Broker.Messages(world.DeadLetterQueue) {
+				wantResponseInDeadLetter(w, m, c.replies[i], c.posts)
+			}
+			w.Want("POSTs and GETs, of which none follows a redirect", len(w.Requests())+len(w.Gets()), c.posts*len(c.replies))
+			w.WantSettled()
 		})
 	}
 }
 
-func wantResponseInDeadLetter(w *world.World, headers amqp.Table, reply world.Reply, attempts int) {
+func wantResponseInDeadLetter(w *world.World, m fakebroker.Message, reply world.Reply, attempts int) {
 	var minor, raw int64
 	_, _ = fmt.Sscanf(reply.Raw, "HTTP/1.%d %d", &minor, &raw)
 	want := amqp.Table{"attempts": int64(attempts), "status": nil}
@@ -112,9 +111,7 @@ func wantResponseInDeadLetter(w *world.World, headers amqp.Table, reply world.Re
 	if reply.Body != "" {
 		want["response"] = reply.Body
 	}
-	for name, value := range want {
-		w.Want(fmt.Sprintf("%s after %d %.40q", name, reply.Status, reply.Raw), headers["x-rabbitonce-"+name], value)
-	}
+	wantAddedHeaders(w, m, want)
 }
 
 func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {
@@ -129,13 +126,11 @@ func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {
 		w.WantLogged(1, message)
 		w.WantText("the log", fmt.Sprint(w.Logged(message)), setting)
 		w.WantText("the status", first.Status().Queues[0].Hint, setting)
-		first.Terminate()
-		first.Wait()
+		first.Stop()
 		w.Start("second", setting)
 		w.Publish("a", "b")
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 409", "a #2 409", "a #3 409", "a #4 409", "b #1 409")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }

@@ -66,8 +66,7 @@ func TestAPauseEndsWithItsProcess(t *testing.T) {
 		first.WantAdmin(pauseAndWait, http.StatusOK)
 		w.Publish("a")
 		w.Until(2 * time.Second)
-		first.Terminate()
-		w.WantDuration("the end", first.Wait(), "2s")
+		w.WantDuration("the end", first.Stop(), "2s")
 		w.Start("second")
 		time.Sleep(time.Second)
 		w.WantRequests("a #1 200 @2s")
@@ -93,24 +92,22 @@ func TestAPauseKeepsTheAttemptsAndTheBackoff(t *testing.T) {
 
 func TestPausesKeepTheOrder(t *testing.T) {
 	for _, ordering := range []string{"queue", "key:header:customer"} {
-		t.Run(ordering, func(t *testing.T) {
-			world.Run(t, world.Options{Arguments: amqp.Table{"x-single-active-consumer": true}}, func(t *testing.T, w *world.World) {
-				w.Handle(world.Always(world.Reply{Delay: time.Second}))
-				r := w.Start("first", "ORDERING="+ordering)
-				orders := world.IDs("order", 30)
-				for _, id := range orders {
-					w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Headers: amqp.Table{"customer": "one"}})
-				}
-				for range 5 {
-					time.Sleep(3500 * time.Millisecond)
-					r.WantAdmin(pauseAndWait, http.StatusOK)
-					r.WantAdmin(resumeRequest, http.StatusOK)
-				}
-				time.Sleep(time.Minute)
-				w.WantDone(orders...)
-				w.WantOnce(orders...)
-				w.WantSettled()
-			})
+		world.RunCase(t, ordering, world.Options{Arguments: amqp.Table{"x-single-active-consumer": true}}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Delay: time.Second}))
+			r := w.Start("first", "ORDERING="+ordering)
+			orders := world.IDs("order", 30)
+			for _, id := range orders {
+				w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Headers: amqp.Table{"customer": "one"}})
+			}
+			for range 5 {
+				time.Sleep(3500 * time.Millisecond)
+				r.WantAdmin(pauseAndWait, http.StatusOK)
+				r.WantAdmin(resumeRequest, http.StatusOK)
+			}
+			time.Sleep(time.Minute)
+			w.WantDone(orders...)
+			w.WantOnce(orders...)
+			w.WantSettled()
 		})
 	}
 }

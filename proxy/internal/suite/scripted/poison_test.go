@@ -17,16 +17,13 @@ import (
 
 // wantPoisonDead wants one dead letter with these headers, and returns it. nil is a header that is absent.
 func wantPoisonDead(w *world.World, reason string, want map[string]any) amqp.Publishing {
-	w.WantDeadLetters("poison " + reason)
-	w.WantSettled()
-	m := w.Broker.Messages(world.DeadLetterQueue)[0].Publishing
-	for name, value := range want {
-		w.Want(name, m.Headers["x-rabbitonce-"+name], value)
-	}
+	w.WantFinished("poison " + reason)
+	m := w.Broker.Messages(world.DeadLetterQueue)[0]
+	wantAddedHeaders(w, m, want)
 	for _, name := range []string{"first-seen", "dead-at", "dead-id"} {
 		w.Want("the dead letter has "+name, m.Headers["x-rabbitonce-"+name] != nil, true)
 	}
-	return m
+	return m.Publishing
 }
 
 func TestALargeMessageThatAlwaysFailsHoldsUpNoOthersAndStaysWhole(t *testing.T) {

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/kit/fakebroker"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
@@ -61,15 +61,11 @@ func TestADelayedRetryStopsAnOrderedQueueUntilItIsCorrected(t *testing.T) {
 				r.SetPaused(false)
 				time.Sleep(time.Minute)
 				w.WantDone()
-				if missing := r.Status().Missing; !strings.Contains(strings.Join(missing, "\n"), "the policy p sets delayed-retry-type") {
-					t.Errorf("/status: %v", missing)
-				}
+				w.WantText("what is missing", fmt.Sprint(r.Status().Missing), "the policy p sets delayed-retry-type")
 				setPolicy(w, object{"delivery-limit": -1})
 				time.Sleep(61 * time.Second)
 				w.WantDone("a", "b", "c")
-				if missing := r.Status().Missing; len(missing) > 0 {
-					t.Errorf("/status: %v", missing)
-				}
+				w.Want("what is missing", r.Status().Missing, []string{})
 			})
 		})
 	}
@@ -98,9 +94,7 @@ func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.
 		w.Start("first")
 		w.Publish("")
 		time.Sleep(3 * time.Hour)
-		if letters := w.Broker.Messages(world.DeadLetterQueue); len(w.Requests()) != 6 || len(letters) != 1 {
-			t.Errorf("%d requests and %d dead letters, want 6 and 1", len(w.Requests()), len(letters))
-		}
+		w.Want("requests and dead letters", []int{len(w.Requests()), len(w.Broker.Messages(world.DeadLetterQueue))}, []int{6, 1})
 	})
 }
 
@@ -110,11 +104,9 @@ func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(20 * time.Minute)
-		if err := w.Broker.Declare("graveyard", amqp.Table{ // it moves the letter back, as a shovel would
+		must.Succeed(t, w.Broker.Declare("graveyard", amqp.Table{ // it moves the dead letter back, as a shovel would
 			"x-message-ttl": int64(3_600_000), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": world.Queue,
-		}); err != nil {
-			t.Fatal(err)
-		}
+		}))
 		setPolicy(w, object{"dead-letter-exchange": "", "dead-letter-routing-key": "graveyard"})
 		time.Sleep(30 * time.Minute)
 		w.Handle(nil)
@@ -171,9 +163,8 @@ func TestAnOrderedQueueIsHandedOverOnlyToAStandby(t *testing.T) {
 				}
 				w.Handle(nil)
 				time.Sleep(time.Minute)
-				if w.WantDone("a", "b", "c"); mostReturns(w) != c.want {
-					t.Errorf("%d hand-overs, want %d", mostReturns(w), c.want)
-				}
+				w.WantDone("a", "b", "c")
+				w.Want("hand-overs", mostReturns(w), c.want)
 			})
 		})
 	}

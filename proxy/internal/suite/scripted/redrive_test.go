@@ -35,13 +35,6 @@ func fillDeadLetterQueue(w *world.World, n int) []string {
 	return all
 }
 
-func queuedIDs(w *world.World, queue string) (ids []string) {
-	for _, m := range w.Broker.Messages(queue) {
-		ids = append(ids, m.ID)
-	}
-	return ids
-}
-
 func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_ON_UNKNOWN=deadletter", "FORWARD_BRAKE_AFTER=0"}
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
@@ -67,8 +60,7 @@ func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 		w.Until(4 * time.Minute)
 		w.WantRequests("rejected #1 400", "rejected #1 200", "exhausted #1 500", "exhausted #2 500", "exhausted #1 200",
 			"old #1 503", "old #2 503", "old #3 503", "old #1 200", "unknown #1 unanswered", "unknown #1 flagged 200")
-		w.WantDeadLetters("missing-id", "missing-id", "unknown conflict", "unknown conflict")
-		w.WantSettled()
+		w.WantFinished("missing-id", "missing-id", "unknown conflict", "unknown conflict")
 	})
 }
 
@@ -90,7 +82,7 @@ func TestRedriveRestoresWhatTheBrokerDeadLettered(t *testing.T) {
 		for name, want := range map[string]string{"Exchange": "shop", "Routing-Key": "new.eu", "Header-x-death": ""} {
 			w.Want(name, w.Requests()[0].Header.Get("RabbitMQ-"+name), want)
 		}
-		w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), []string{"b"})
+		w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), []string{"b"})
 	})
 }
 
@@ -100,14 +92,14 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 		all := fillDeadLetterQueue(w, 500)
 		w.WantText("the progress", redriveForAMinute(t, w, redrive.Options{Rate: 50, Limit: 101}), " put back, ")
 		w.WantDuration("the run", w.Elapsed(), "2s")
-		w.Want("the queue", queuedIDs(w, world.Queue), all[:101])
+		w.Want("the queue", idsInQueue(w, world.Queue), all[:101])
 
 		var both sync.WaitGroup
 		for range 2 {
 			both.Go(func() { report, _ := w.Redrive(redrive.Options{}); w.Want("the error", report.Error, "") })
 		}
 		both.Wait()
-		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(queuedIDs(w, world.Queue))), slices.Sorted(slices.Values(all)))
+		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(idsInQueue(w, world.Queue))), slices.Sorted(slices.Values(all)))
 		w.WantDeadLetters()
 	})
 }
@@ -121,20 +113,18 @@ func TestRedriveStopsAtTroubleAndLosesNothing(t *testing.T) {
 		"killed broker": {func(b *fakebroker.Broker) { b.Kill(fakebroker.Damage{}) }, []string{"stopped, nothing is lost, and it can be run again"}},
 		"alarm":         {func(b *fakebroker.Broker) { b.SetAlarm(true) }, []string{"waiting: the broker blocks publishers", "interrupted: nothing is lost"}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				w.Declare(world.DeadLetterQueue, nil)
-				all := fillDeadLetterQueue(w, 10)
-				time.AfterFunc(2500*time.Millisecond, func() { c.trouble(w.Broker) })
-				w.WantText("the output", redriveForAMinute(t, w, redrive.Options{Rate: 1}), c.words...)
-				w.Broker.Start()
-				time.Sleep(time.Second)
-				w.Want("dead letters", queuedIDs(w, world.DeadLetterQueue), all[3:])
-				w.Want("the queue exists", slices.Contains(w.Broker.Queues(), world.Queue), name != "deleted queue")
-				w.Declare(world.Queue, nil)
-				time.AfterFunc(time.Minute, func() { w.Broker.SetAlarm(false) })
-				wantPutBack(w, 7, redrive.Options{}) // it waits for the end of an alarm
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			w.Declare(world.DeadLetterQueue, nil)
+			all := fillDeadLetterQueue(w, 10)
+			time.AfterFunc(2500*time.Millisecond, func() { c.trouble(w.Broker) })
+			w.WantText("the output", redriveForAMinute(t, w, redrive.Options{Rate: 1}), c.words...)
+			w.Broker.Start()
+			time.Sleep(time.Second)
+			w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), all[3:])
+			w.Want("the queue exists", slices.Contains(w.Broker.Queues(), world.Queue), name != "deleted queue")
+			w.Declare(world.Queue, nil)
+			time.AfterFunc(time.Minute, func() { w.Broker.SetAlarm(false) })
+			wantPutBack(w, 7, redrive.Options{}) // it waits for the end of an alarm
 		})
 	}
 }
@@ -162,19 +152,17 @@ func TestRunsThatSkipDeadLettersLeaveThemInOrder(t *testing.T) {
 		"listings, classic":      {amqp.Table{"x-queue-type": "classic"}, redrive.Options{DryRun: true}, 300, 0},
 		"listings, auto-deleted": {nil, redrive.Options{DryRun: true}, 100, 0},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{Broker: fakebroker.Options{Version: "4.0.5"}}, func(t *testing.T, w *world.World) {
-				if w.Declare(world.DeadLetterQueue, c.arguments); c.arguments == nil {
-					declareAutoDelete(t, w, nil, world.DeadLetterQueue)
-				}
-				all := fillDeadLetterQueue(w, c.n)
-				for _, moved := range []int{0, 0, c.moved, 0} {
-					report, _ := w.Redrive(c.options)
-					w.Want("error, looked at and moved", []any{report.Error, report.LookedAt, report.MovedToEnd}, []any{"", c.n, moved})
-					w.Want("all are left in order", slices.Equal(queuedIDs(w, world.DeadLetterQueue), all), true)
-				}
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{Broker: fakebroker.Options{Version: "4.0.5"}}, func(t *testing.T, w *world.World) {
+			if w.Declare(world.DeadLetterQueue, c.arguments); c.arguments == nil {
+				declareAutoDelete(t, w, nil, world.DeadLetterQueue)
+			}
+			all := fillDeadLetterQueue(w, c.n)
+			for _, moved := range []int{0, 0, c.moved, 0} {
+				report, _ := w.Redrive(c.options)
+				w.Want("error, looked at and moved", []any{report.Error, report.LookedAt, report.MovedToEnd}, []any{"", c.n, moved})
+				w.Want("all are left in order", slices.Equal(idsInQueue(w, world.DeadLetterQueue), all), true)
+			}
+			w.WantSettled()
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
@@ -31,9 +32,7 @@ func TestForwardHeadersReachTheServiceAndNothingElse(t *testing.T) {
 	const token = "s3cret-t0ken"
 	headersFile := func(text string) string {
 		file := filepath.Join(t.TempDir(), "headers")
-		if err := os.WriteFile(file, []byte("Authorization: Bearer "+token+"\n"+text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(file, []byte("Authorization: Bearer "+token+"\n"+text), 0o600))
 		return "FORWARD_HEADERS_FILE=" + file
 	}
 	good, broken := headersFile("X-Tenant: {header:tenant}\r\nX-From: {queue}/{routing_key}\n"), headersFile("Bearer "+token+"\n")
@@ -57,9 +56,7 @@ func TestForwardHeadersReachTheServiceAndNothingElse(t *testing.T) {
 		w.WantText("the problems of a broken file", fmt.Sprint(problems), "FORWARD_HEADERS", "line 2")
 		status, _ := json.Marshal(r.Status())
 		metrics, _ := r.Registry.Gather()
-		if all := fmt.Sprint(problems, string(status), metrics, w.Logs(), w.Broker.Messages(world.DeadLetterQueue)); strings.Contains(all, token) {
-			t.Errorf("the token is shown: %s", all)
-		}
+		must.Omit(t, fmt.Sprint(problems, string(status), metrics, w.Logs(), w.Broker.Messages(world.DeadLetterQueue)), token)
 	})
 }
 
@@ -102,18 +99,16 @@ func TestAnEnvelopesValueIsSentByteForByte(t *testing.T) {
 		"one argument": {celery, "/0/0", "", `"order-1"`, plain},
 		"Celery":       {encoded, "/0", "", `["order-1", 9007199254740993]`, plain + "; charset=utf-8"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				w.Start("first", "FORWARD_BODY=json:"+c.pointer, "FORWARD_CONTENT_TYPE="+c.setting)
-				w.PublishTo(world.Queue, c.message, amqp.Publishing{MessageId: "without", Body: []byte(`{"other":1}`)})
-				time.Sleep(time.Minute)
-				w.WantOnce("a")
-				w.Want("the body", w.Requests()[0].Body, c.want)
-				wantRequestHeaders(w, "a", map[string]string{"Content-Type": c.wantType, "Content-Length": strconv.Itoa(len(c.want))})
-				w.WantDeadLetters("without rejected")
-				w.Want("the dead letter's body", string(w.Broker.Messages(world.DeadLetterQueue)[0].Body), `{"other":1}`)
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			w.Start("first", "FORWARD_BODY=json:"+c.pointer, "FORWARD_CONTENT_TYPE="+c.setting)
+			w.PublishTo(world.Queue, c.message, amqp.Publishing{MessageId: "without", Body: []byte(`{"other":1}`)})
+			time.Sleep(time.Minute)
+			w.WantOnce("a")
+			w.Want("the body", w.Requests()[0].Body, c.want)
+			wantRequestHeaders(w, "a", map[string]string{"Content-Type": c.wantType, "Content-Length": strconv.Itoa(len(c.want))})
+			w.WantDeadLetters("without rejected")
+			w.Want("the dead letter's body", string(w.Broker.Messages(world.DeadLetterQueue)[0].Body), `{"other":1}`)
+			w.WantSettled()
 		})
 	}
 }

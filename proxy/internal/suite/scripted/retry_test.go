@@ -23,28 +23,24 @@ type course struct {
 func runCourses(t *testing.T, environ []string, courses map[string]course) {
 	t.Helper()
 	for name, c := range courses {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{Environ: environ}, func(t *testing.T, w *world.World) {
-				w.Script("a", c.posts...)
-				w.ScriptLookup("a", c.lookup...)
-				w.Start("first", c.settings...)
-				w.Publish("a")
-				time.Sleep(5 * time.Minute)
-				w.WantRequests(c.requests...)
-				w.WantSettled()
-				if c.reason == "" {
-					w.WantDeadLetters()
-					w.WantRecord("a", dedup.StateDone)
-					return
-				}
-				w.WantDeadLetters("a " + c.reason)
-				for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
-					w.Want("body", m.Body, world.Message("a").Body)
-					for name, want := range c.headers {
-						w.Want(name, m.Headers["x-rabbitonce-"+name], want)
-					}
-				}
-			})
+		world.RunCase(t, name, world.Options{Environ: environ}, func(t *testing.T, w *world.World) {
+			w.Script("a", c.posts...)
+			w.ScriptLookup("a", c.lookup...)
+			w.Start("first", c.settings...)
+			w.Publish("a")
+			time.Sleep(5 * time.Minute)
+			w.WantRequests(c.requests...)
+			w.WantSettled()
+			if c.reason == "" {
+				w.WantDeadLetters()
+				w.WantRecord("a", dedup.StateDone)
+				return
+			}
+			w.WantDeadLetters("a " + c.reason)
+			for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
+				w.Want("body", m.Body, world.Message("a").Body)
+				wantAddedHeaders(w, m, c.headers)
+			}
 		})
 	}
 }
@@ -104,14 +100,12 @@ func TestAttemptsSurviveARestart(t *testing.T) {
 		first := w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Second)
-		first.Terminate()
-		first.Wait()
+		first.Stop()
 		w.Start("second")
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 500", "a #2 500 +4s..5.3s")
 		w.WantDeadLetters("a attempts-exhausted")
-		headers := w.Broker.Messages(world.DeadLetterQueue)[0].Headers
-		w.Want("attempts and status", []any{headers["x-rabbitonce-attempts"], headers["x-rabbitonce-status"]}, []any{int64(2), int64(500)})
+		wantAddedHeaders(w, w.Broker.Messages(world.DeadLetterQueue)[0], amqp.Table{"attempts": int64(2), "status": int64(500)})
 		w.WantSettled()
 	})
 }
@@ -127,7 +121,6 @@ func TestAConnectionThatBreaksInARequestIsAnUnknownOutcome(t *testing.T) {
 		w.SetDown(world.ServiceAddress, false)
 		time.Sleep(5 * time.Minute)
 		w.WantRequests("warm #1 200", "a #1 unanswered", "a #2 flagged unanswered +61s..62s", "a #3 flagged 200 +61s..66s")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }

@@ -90,27 +90,24 @@ func TestALostConnectionIsNoticedAndRepeatsNoRequest(t *testing.T) {
 		"silence towards the broker":  {func(_ *world.World, e *brokerEnd) { e.deaf.Store(true) }, "19s..20s"},
 		"silence both ways":           {func(w *world.World, _ *brokerEnd) { w.Net.Legs("", world.BrokerAddress)[0].Lose() }, silence},
 	} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-				end, ids := tapBroker(w), world.IDs("m", 24)
-				w.Handle(world.Always(world.Reply{Delay: 2 * time.Second}))
-				w.Script("m-1", world.Reply{Delay: 50 * time.Second})
-				w.Publish(ids...)
-				r := w.Start("first", "FORWARD_CONCURRENCY=4")
-				w.Until(time.Second)
-				c.spoil(w, end())
-				w.Until(3 * time.Minute)
-				lost := consumerEnds(w, "why=network")
-				if len(lost) != 1 {
-					t.Fatalf("the consumer ended with %v", consumerEnds(w))
-				}
-				w.WantDuration("noticed", lost[0].At.Sub(w.Began)-time.Second, c.noticed)
-				w.WantText("the log", lost[0].String(), "connection lost")
-				r.WantMetric(`rabbitonce_session_ends_total{why="network"}`, 1)
-				w.WantOnce(ids...)
-				w.WantDeadLetters()
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			end, ids := tapBroker(w), world.IDs("m", 24)
+			w.Handle(world.Always(world.Reply{Delay: 2 * time.Second}))
+			w.Script("m-1", world.Reply{Delay: 50 * time.Second})
+			w.Publish(ids...)
+			r := w.Start("first", "FORWARD_CONCURRENCY=4")
+			w.Until(time.Second)
+			c.spoil(w, end())
+			w.Until(3 * time.Minute)
+			lost := consumerEnds(w, "why=network")
+			if len(lost) != 1 {
+				t.Fatalf("the consumer ended with %v", consumerEnds(w))
+			}
+			w.WantDuration("noticed", lost[0].At.Sub(w.Began)-time.Second, c.noticed)
+			w.WantText("the log", lost[0].String(), "connection lost")
+			r.WantMetric(`rabbitonce_session_ends_total{why="network"}`, 1)
+			w.WantOnce(ids...)
+			w.WantFinished()
 		})
 	}
 }

@@ -84,60 +84,58 @@ func opensConsumerConnection(f clientFrame) bool {
 // The queue is resumed at 2 s. What happens then must not disturb its neighbour, which gets a message every 100 ms.
 func TestTroubleOfAQueueSparesItsNeighbour(t *testing.T) {
 	for _, trouble := range []string{"channel-closed", "undecodable", "pause during the start"} {
-		t.Run(trouble, func(t *testing.T) {
-			world.Run(t, withSharing, func(t *testing.T, w *world.World) {
-				var dials, starts atomic.Int64
-				editFrames(w, func(f clientFrame) []byte {
-					switch {
-					case opensConsumerConnection(f):
-						dials.Add(1)
-					case !f.consumes(world.Queue) || w.Elapsed() < time.Second:
-					case trouble == "channel-closed" && starts.Add(1) <= 4:
-						return append(f.method(80, 0, 0, 0, 0, 0, 0, 0, 9, 0), f...) // basic.ack of an unknown tag
-					case trouble == "pause during the start" && starts.Add(1) == 1:
-						w.Until(5 * time.Second)
-					}
-					return f
-				})
-				r := w.Start("first")
-				w.Until(time.Second)
-				r.Queues[0].Pause(status.PauseAdmin)
-				w.Until(2 * time.Second)
-				if trouble == "undecodable" {
-					poison := amqp.Publishing{MessageId: "poison", Body: make([]byte, 1<<20)}
-					for range 40 {
-						poison.Headers = amqp.Table{"t": poison.Headers}
-					}
-					w.PublishTo(world.Queue, poison)
+		world.RunCase(t, trouble, withSharing, func(t *testing.T, w *world.World) {
+			var dials, starts atomic.Int64
+			editFrames(w, func(f clientFrame) []byte {
+				switch {
+				case opensConsumerConnection(f):
+					dials.Add(1)
+				case !f.consumes(world.Queue) || w.Elapsed() < time.Second:
+				case trouble == "channel-closed" && starts.Add(1) <= 4:
+					return append(f.method(80, 0, 0, 0, 0, 0, 0, 0, 9, 0), f...) // basic.ack of an unknown tag
+				case trouble == "pause during the start" && starts.Add(1) == 1:
+					w.Until(5 * time.Second)
 				}
-				r.Queues[0].Resume(status.PauseAdmin)
-				done := world.IDs("busy", 100)
-				for i, id := range done {
-					w.PublishTo(neighbour, world.Message(id))
-					time.Sleep(100 * time.Millisecond)
-					if i == 5 && trouble == "pause during the start" {
-						r.Queues[0].Pause(status.PauseAdmin)
-						time.Sleep(time.Second)
-						w.WantLogged(2, "drained: no message") // without the broker's answer
-						r.Queues[0].Resume(status.PauseAdmin)
-					}
-				}
-				if trouble == "undecodable" {
-					r.WantMetric(sessionEnds(world.Queue, trouble), 2)
-					w.WantQueue(world.Queue, 1, 0)
-				} else {
-					w.Publish("after")
-					done = append(done, "after")
-					time.Sleep(time.Second)
-					w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
-				}
-				if trouble == "channel-closed" {
-					r.WantMetric(sessionEnds(world.Queue, trouble), 4)
-				}
-				w.WantOnce(done...)
-				w.WantLogged(0, "waiting", "part=consumer", "queue="+neighbour)
-				w.Want("connections for consumers", int(dials.Load()), broker.PoolSize)
+				return f
 			})
+			r := w.Start("first")
+			w.Until(time.Second)
+			r.Queues[0].Pause(status.PauseAdmin)
+			w.Until(2 * time.Second)
+			if trouble == "undecodable" {
+				poison := amqp.Publishing{MessageId: "poison", Body: make([]byte, 1<<20)}
+				for range 40 {
+					poison.Headers = amqp.Table{"t": poison.Headers}
+				}
+				w.PublishTo(world.Queue, poison)
+			}
+			r.Queues[0].Resume(status.PauseAdmin)
+			done := world.IDs("busy", 100)
+			for i, id := range done {
+				w.PublishTo(neighbour, world.Message(id))
+				time.Sleep(100 * time.Millisecond)
+				if i == 5 && trouble == "pause during the start" {
+					r.Queues[0].Pause(status.PauseAdmin)
+					time.Sleep(time.Second)
+					w.WantLogged(2, "drained: no message") // without the broker's answer
+					r.Queues[0].Resume(status.PauseAdmin)
+				}
+			}
+			if trouble == "undecodable" {
+				r.WantMetric(sessionEnds(world.Queue, trouble), 2)
+				w.WantQueue(world.Queue, 1, 0)
+			} else {
+				w.Publish("after")
+				done = append(done, "after")
+				time.Sleep(time.Second)
+				w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
+			}
+			if trouble == "channel-closed" {
+				r.WantMetric(sessionEnds(world.Queue, trouble), 4)
+			}
+			w.WantOnce(done...)
+			w.WantLogged(0, "waiting", "part=consumer", "queue="+neighbour)
+			w.Want("connections for consumers", int(dials.Load()), broker.PoolSize)
 		})
 	}
 }

@@ -52,25 +52,23 @@ func TestARefusedDeadLetterHoldsNoSlot(t *testing.T) {
 
 func TestAMessageThatTheBrakeHoldsTooLongMovesToAWaitQueue(t *testing.T) {
 	for name, canMove := range map[string]bool{"moves": true, "stays where it cannot": false} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-				if !canMove {
-					spoilWaitQueue(w, "orders.wait.30s")
-				}
-				w.Handle(world.Always(world.Reply{Status: 400}))
-				w.Publish(world.IDs("m", 20)...)
-				r := w.Start("first", "PREFETCH=20")
-				w.Until(10 * time.Minute)
-				r.WantMetric(movedToWaitQueues, 0)
-				w.Until(16 * time.Minute)
-				w.Want("moved", r.Metric(movedToWaitQueues) > 0, canMove)
-				r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
-				w.Want("wait queues besides the one for 30 seconds", w.Broker.Queues(), []string{"orders", "orders.dead", "orders.wait.30s"})
-				w.Handle(nil)
-				w.Until(time.Hour)
-				w.Want("requests", len(w.Requests()), 20)
-				w.WantSettled()
-			})
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+			if !canMove {
+				spoilWaitQueue(w, "orders.wait.30s")
+			}
+			w.Handle(world.Always(world.Reply{Status: 400}))
+			w.Publish(world.IDs("m", 20)...)
+			r := w.Start("first", "PREFETCH=20")
+			w.Until(10 * time.Minute)
+			r.WantMetric(movedToWaitQueues, 0)
+			w.Until(16 * time.Minute)
+			w.Want("moved", r.Metric(movedToWaitQueues) > 0, canMove)
+			r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
+			w.Want("wait queues besides the one for 30 seconds", w.Broker.Queues(), []string{"orders", "orders.dead", "orders.wait.30s"})
+			w.Handle(nil)
+			w.Until(time.Hour)
+			w.Want("requests", len(w.Requests()), 20)
+			w.WantSettled()
 		})
 	}
 }

@@ -155,8 +155,7 @@ func TestSpansOfARetryADuplicateAndADeadLetter(t *testing.T) {
 			w.PublishTo(world.Queue, republish.DelayedCopy(&d, time.Now()))
 			time.Sleep(3 * time.Second)
 		}
-		r.Terminate()
-		r.Wait()
+		r.Stop()
 		all := receiver.received()
 		w.Want("spans", shapesOf(all), []spanShape{
 			deliverySpan("publisher", "1", "a", "done", ""),
@@ -206,8 +205,7 @@ func TestABusyReceiverGetsSpansLaterAndHoldsUpNothing(t *testing.T) {
 			w.Until(time.Second)
 			w.WantSettled()
 			w.Until(7 * time.Second)
-			r.Terminate()
-			w.WantDuration("the end", r.Wait(), "7s..8s")
+			w.WantDuration("the end", r.Stop(), "7s..8s")
 			w.Want("spans", len(receiver.received()), want)
 		})
 	}

@@ -39,8 +39,7 @@ func TestTableSettlesUnknownOutcomes(t *testing.T) {
 		r.WantMetric(`rabbitonce_table_waiting`, 0)
 		table := r.Status().Queues[0].Table
 		w.Want("done and not done in the status", []uint64{table.Done, table.NotDone}, []uint64{3, 1})
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
@@ -56,8 +55,7 @@ func TestTableSettlesWhatAKilledReplicaLeft(t *testing.T) {
 		w.Table.Commit("done")
 		w.Until(5 * time.Minute)
 		w.WantRequests("done #1 unanswered", "not-done #1 unanswered", "not-done #2 flagged 200 +61s..62s")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
@@ -83,27 +81,24 @@ func TestTableIsReadForRedrivenMessages(t *testing.T) {
 // A late request stores the key after the look, and the service refuses the repeat.
 func TestTableIsReadBeforeADeadLetter(t *testing.T) {
 	for name, outage := range map[string]bool{"at once": false, "after an outage": true} {
-		t.Run(name, func(t *testing.T) {
-			world.Run(t, withTable, func(t *testing.T, w *world.World) {
-				w.Handle(func(r world.Request) world.Reply {
-					return world.Reply{Drop: r.Earlier == 0, Status: 422, Delay: 5 * time.Second}
-				})
-				r := w.Start("first")
-				w.Publish("late", "invalid")
-				w.Until(63 * time.Second)
-				w.Table.Commit("late")
-				w.SetDown(world.TableAddress, outage)
-				if w.Until(70 * time.Second); outage {
-					r.WantMetric(`rabbitonce_table_waiting{why="database"}`, 2)
-					w.WantDeadLetters()
-					w.SetDown(world.TableAddress, false)
-					time.Sleep(time.Minute)
-				}
-				w.WantRequests("late #1 unanswered", "late #2 flagged 422", "invalid #1 unanswered", "invalid #2 flagged 422")
-				r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 1)
-				w.WantDeadLetters("invalid rejected")
-				w.WantSettled()
+		world.RunCase(t, name, withTable, func(t *testing.T, w *world.World) {
+			w.Handle(func(r world.Request) world.Reply {
+				return world.Reply{Drop: r.Earlier == 0, Status: 422, Delay: 5 * time.Second}
 			})
+			r := w.Start("first")
+			w.Publish("late", "invalid")
+			w.Until(63 * time.Second)
+			w.Table.Commit("late")
+			w.SetDown(world.TableAddress, outage)
+			if w.Until(70 * time.Second); outage {
+				r.WantMetric(`rabbitonce_table_waiting{why="database"}`, 2)
+				w.WantDeadLetters()
+				w.SetDown(world.TableAddress, false)
+				time.Sleep(time.Minute)
+			}
+			w.WantRequests("late #1 unanswered", "late #2 flagged 422", "invalid #1 unanswered", "invalid #2 flagged 422")
+			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 1)
+			w.WantFinished("invalid rejected")
 		})
 	}
 }
@@ -123,8 +118,7 @@ func TestTableOutageHoldsOnlyUnknownOutcomes(t *testing.T) {
 		w.Until(15 * time.Minute)
 		w.WantRequests("a #1 unanswered", "a #2 flagged 200 @10m..10m45s", "other #1 200 @10m")
 		r.WantState("consuming")
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
@@ -200,34 +194,85 @@ func TestTableSettlesSilentJobs(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.WantRequests("silent #1 202", "open #1 202", "late #1 202", "late #2 flagged 202 @6m5s..6m6.2s")
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 3)
-		w.WantDeadLetters()
-		w.WantSettled()
+		w.WantFinished()
 	})
 }
 
 // Each claim of a redriven message restarts the age of its record, which must not restart the wait.
 func TestRedrivenMessageWithoutAnAnswerReachesMaxAge(t *testing.T) {
 	for _, policy := range []string{"lookup", "table"} {
-		t.Run(policy, func(t *testing.T) {
-			world.Run(t, withTable, func(t *testing.T, w *world.World) {
-				w.Script("a", world.Reply{Drop: true})
-				w.ScriptLookup("a", world.Reply{Status: 500})
-				w.Table.Begin("a")
-				first := w.Start("first", "FORWARD_ON_UNKNOWN=deadletter")
-				w.Publish("a")
-				w.Until(5 * time.Minute)
-				first.Kill()
-				wantPutBack(w, 1, redrive.Options{})
-				w.Start("second", "FORWARD_ON_UNKNOWN="+policy, "FORWARD_LOOKUP_URL="+world.LookupURL, "RETRY_MAX_AGE=5m", "RETRY_BACKOFF=30s")
-				w.Until(10 * time.Minute)
-				w.WantDeadLetters()
-				w.Until(11 * time.Minute)
-				w.WantDeadLetters("a unknown-outcome")
-				w.Want("requests", len(w.Requests()), 1)
-				if policy == "table" {
-					w.Want("one watch lasts until it is logged", len(w.Logged("an open transaction")) > 0, true)
-				}
-			})
+		world.RunCase(t, policy, withTable, func(t *testing.T, w *world.World) {
+			w.Script("a", world.Reply{Drop: true})
+			w.ScriptLookup("a", world.Reply{Status: 500})
+			w.Table.Begin("a")
+			first := w.Start("first", "FORWARD_ON_UNKNOWN=deadletter")
+			w.Publish("a")
+			w.Until(5 * time.Minute)
+			first.Kill()
+			wantPutBack(w, 1, redrive.Options{})
+			w.Start("second", "FORWARD_ON_UNKNOWN="+policy, "FORWARD_LOOKUP_URL="+world.LookupURL, "RETRY_MAX_AGE=5m", "RETRY_BACKOFF=30s")
+			w.Until(10 * time.Minute)
+			w.WantDeadLetters()
+			w.Until(11 * time.Minute)
+			w.WantDeadLetters("a unknown-outcome")
+			w.Want("requests", len(w.Requests()), 1)
+			if policy == "table" {
+				w.Want("one watch lasts until it is logged", len(w.Logged("an open transaction")) > 0, true)
+			}
 		})
 	}
+}
+
+var readingTheTable = world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=table", world.TableURL}}
+
+// A job that reports again may have begun another transaction. One that begins during a silence is not the job's.
+func TestEachSilenceOfAJobWaitsForTheTransactionsOpenThen(t *testing.T) {
+	world.Run(t, readingTheTable, func(_ *testing.T, w *world.World) {
+		w.Handle(world.AcceptFirst)
+		endFirst := w.Table.Begin("a")
+		w.Start("first", world.LongWork, "RETRY_BACKOFF=30s")
+		w.Publish("a")
+		w.Until(6*time.Minute + 20*time.Second) // between two looks
+		w.Job("a", 1).WantReport("working", 204)
+		endFirst(false)
+		endSecond := w.Table.Begin("a")
+		w.Until(15 * time.Minute)
+		w.Table.Begin("another")
+		endSecond(false)
+		w.Until(20 * time.Minute)
+		w.WantRequests("a #1 202", "a #2 flagged 200 @15m..15m50s")
+	})
+}
+
+func TestADeadLetterWaitsForTheTableUntilMaxAge(t *testing.T) {
+	world.Run(t, readingTheTable, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Status: 504}, world.Reply{Delay: 10 * time.Second, Status: 400})
+		w.Start("first", "RETRY_MAX_AGE=10m", "RETRY_BACKOFF=30s")
+		w.Publish("a")
+		w.Await("the repeat", func() bool { return len(w.Requests()) == 2 })
+		w.SetDown(world.TableAddress, true)
+		w.Until(10*time.Minute - time.Second)
+		w.WantDeadLetters()
+		w.Until(11 * time.Minute)
+		w.WantDeadLetters("a rejected")
+	})
+}
+
+func TestTheTableIsReadAfterADeadLetterWithoutAClaim(t *testing.T) {
+	world.Run(t, readingTheTable, func(t *testing.T, w *world.World) {
+		w.SetStoreDown(true)
+		w.Script("a", world.Reply{Status: 504})
+		w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
+		w.Publish("a")
+		w.Until(time.Minute)
+		w.WantDeadLetters("a unknown-outcome")
+		w.SetStoreDown(false)
+		w.Table.Commit("a")
+		w.Until(2 * time.Minute)
+		wantPutBack(w, 1, redrive.Options{})
+		w.Until(3 * time.Minute)
+		w.WantRequests("a #1 flagged 504")
+		w.WantLogged(1, "found to be done", "id=a", "by=table")
+		w.WantFinished()
+	})
 }

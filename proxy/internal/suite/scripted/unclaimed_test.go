@@ -52,8 +52,7 @@ func TestASuccessThatTheStoreNeverTookIsCountedAtTheEnd(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 flagged 500", "a #2 flagged 200")
 		w.WantSettled()
-		r.Terminate()
-		r.Wait()
+		r.Stop()
 		r.WantMetric("rabbitonce_unrecorded_total", 1)
 	})
 }

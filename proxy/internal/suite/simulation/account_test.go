@@ -132,7 +132,7 @@ func (p *play) refreshWouldCount(queue string) bool {
 // it returns at each shutdown and consumer timeout too.
 func (p *play) forcedReturns(until time.Time) (n int) {
 	if p.ordered {
-		n = int(until.Sub(p.began).Milliseconds()) / p.value("consumer-timeout", 1_800_000)
+		n = int(until.Sub(p.Began).Milliseconds()) / p.value("consumer-timeout", 1_800_000)
 	}
 	for _, a := range p.absences {
 		if !a.from.After(until) && (p.ordered || a.sudden) {

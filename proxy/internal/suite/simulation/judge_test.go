@@ -108,7 +108,7 @@ func (w *simulation) judge() simResult {
 		}
 	}
 	h.End = time.Now()
-	result := simResult{problems: w.problems, story: w.story, report: judge.Check(h), took: time.Since(w.began)}
+	result := simResult{problems: w.problems, story: w.story, report: judge.Check(h)}
 	for _, v := range result.report.Violations {
 		result.problems = append(result.problems, v.String())
 	}

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/kit/world"
 )
@@ -46,11 +47,8 @@ func TestNothingIsLostUnannounced(t *testing.T) {
 func defaultFlag(t *testing.T, name, value string) {
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
-	if given {
-		return
-	}
-	if err := flag.Set(name, value); err != nil {
-		t.Fatal(err)
+	if !given {
+		must.Succeed(t, flag.Set(name, value))
 	}
 }
 

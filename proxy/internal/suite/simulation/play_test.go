@@ -28,7 +28,6 @@ type play struct {
 	confirmed []string
 	over      atomic.Bool // the last step is over
 	absences  []absence
-	began     time.Time
 	problems  []string
 }
 
@@ -40,7 +39,7 @@ type absence struct {
 
 // playScenario has to be called in a bubble. It returns what was violated, and the log.
 func playScenario(t *testing.T, s *scenario) (problems []string, log []world.Line) {
-	p := &play{scenario: s, began: time.Now()}
+	p := &play{scenario: s}
 	p.World = world.New(t, world.Options{
 		Environ: s.environ(), Broker: fakebroker.Options{Version: s.version, SettleTime: time.Millisecond},
 	})

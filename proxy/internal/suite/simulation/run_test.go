@@ -26,7 +26,6 @@ type simulation struct {
 	*world.World
 	schedule  *schedule
 	loud      bool // the program's own log goes into the trace
-	began     time.Time
 	service   *simService
 	store     storeState
 	work      sync.WaitGroup // the publisher, faults, and what waits for the end of a replica
@@ -49,13 +48,12 @@ type simResult struct {
 	problems []string
 	story    []string
 	report   judge.Report
-	took     time.Duration // of simulated time
 }
 
 // simulate runs a schedule. It has to be called in a bubble.
 func simulate(t *testing.T, s *schedule, loud bool) simResult {
 	w := &simulation{
-		schedule: s, loud: loud, began: time.Now(), random: rand.New(rand.NewPCG(s.seed, 1)),
+		schedule: s, loud: loud, random: rand.New(rand.NewPCG(s.seed, 1)),
 		slots: make([]*replica, s.replicas), published: make(chan struct{}), store: storeState{away: map[string]int{}},
 	}
 	w.World = world.New(t, world.Options{
@@ -63,13 +61,7 @@ func simulate(t *testing.T, s *schedule, loud bool) simResult {
 		Latency: func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) },
 	})
 	w.service = newSimService(w)
-	kind := "classic"
-	if s.quorum {
-		kind = "quorum"
-	}
-	if err := w.Broker.Declare(world.Queue, amqp.Table{"x-queue-type": kind}); err != nil {
-		t.Fatal(err)
-	}
+	w.Declare(world.Queue, amqp.Table{"x-queue-type": map[bool]string{true: "quorum", false: "classic"}[s.quorum]})
 	w.Net.Serve(world.ServiceAddress, w.service.serve)
 	for slot := range w.slots {
 		w.start(slot, nil)
@@ -116,7 +108,7 @@ func (w *simulation) logf(format string, args ...any) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.story = append(w.story, fmt.Sprintf("%12v ", time.Since(w.began))+fmt.Sprintf(format, args...))
+	w.story = append(w.story, fmt.Sprintf("%12v ", w.Elapsed())+fmt.Sprintf(format, args...))
 }
 
 func (w *simulation) failf(format string, args ...any) {
@@ -128,11 +120,11 @@ func (w *simulation) failf(format string, args ...any) {
 
 // replica is one process.
 type replica struct {
-	slot    int
-	name    string
-	number  int // of its entry in the history
-	process *world.Replica
-	dead    bool // nothing of it reaches others; under the simulation's lock
+	generation int // in its slot, from 1
+	name       string
+	number     int // of its entry in the history
+	process    *world.Replica
+	dead       bool // nothing of it reaches others; under the simulation's lock
 }
 
 func (w *simulation) isDead(r *replica) bool {
@@ -152,11 +144,9 @@ func (w *simulation) start(slot int, before *replica) {
 	}
 	generation := 1
 	if before != nil {
-		_, after, _ := strings.Cut(before.name, ".")
-		_, _ = fmt.Sscan(after, &generation)
-		generation++
+		generation = before.generation + 1
 	}
-	r := &replica{slot: slot, name: fmt.Sprintf("r%d.%d", slot, generation), number: len(w.history.Processes)}
+	r := &replica{generation: generation, name: fmt.Sprintf("r%d.%d", slot, generation), number: len(w.history.Processes)}
 	w.history.Processes = append(w.history.Processes, judge.Process{Name: r.name, Life: judge.Span{From: time.Now()}})
 	w.mu.Unlock()
 
@@ -243,7 +233,7 @@ func (w *simulation) publish() {
 	}
 	slices.SortStableFunc(all, func(a, b publication) int { return int(a.at - b.at) })
 	for _, p := range all {
-		time.Sleep(time.Until(w.began.Add(p.at)))
+		w.Until(p.at)
 		body := "body of " + p.message.id
 		if p.conflict {
 			if !w.awaitTried(p.message.id) {

@@ -47,9 +47,7 @@ func (s *simService) crash() {
 	close(s.crashed)
 	s.crashed = make(chan struct{})
 	s.mu.Unlock()
-	for _, leg := range s.world.Net.Legs("", world.ServiceAddress) {
-		leg.Cut()
-	}
+	s.world.cut(s.world.Net.Legs("", world.ServiceAddress))
 }
 
 // sent notes a request that leaves a replica.

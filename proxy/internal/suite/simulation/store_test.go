@@ -29,68 +29,46 @@ type storeState struct {
 // wayOf leads a replica to the store: there and back take time, and faults hit either way.
 func (w *simulation) wayOf(r *replica) dedup.Way {
 	random := rand.New(rand.NewPCG(w.schedule.seed, uint64(r.number)+1))
-	travel := func(ctx context.Context) error {
+	travel := func(ctx context.Context, isReply bool) error {
 		w.mu.Lock()
 		d := simLatency(random)() + w.store.slow
 		w.mu.Unlock()
 		if err := backoff.Sleep(ctx, d); err != nil {
 			return err
 		}
-		return w.Net.Thaw(ctx, r.name)
-	}
-	return func(ctx context.Context, trip func()) error {
-		if err := travel(ctx); err != nil {
+		if err := w.Net.Thaw(ctx, r.name); err != nil {
 			return err
 		}
-		if err := w.reach(ctx, r); err != nil {
+		return w.passes(ctx, r, isReply)
+	}
+	return func(ctx context.Context, trip func()) error {
+		if err := travel(ctx, false); err != nil {
 			return err
 		}
 		trip()
 		w.happened(instantStored)
-		if err := travel(ctx); err != nil {
-			return err
-		}
-		return w.heardOf(ctx, r)
+		return travel(ctx, true)
 	}
 }
 
-// reach is whether an operation comes through to the store. One that was on its way when its process was killed may.
-func (w *simulation) reach(ctx context.Context, r *replica) error {
+// passes is whether an operation comes through to the store, or its reply back. An operation that was on its way when its process
+// was killed may.
+func (w *simulation) passes(ctx context.Context, r *replica, isReply bool) error {
 	w.mu.Lock()
-	dead := r.dead
-	away := w.store.away[""]+w.store.away[r.name] > 0
-	silent := w.store.silent
-	w.mu.Unlock()
-	switch {
-	case dead:
-		return errKilled
-	case away && silent:
-		<-ctx.Done()
-		return context.Cause(ctx)
-	case away:
-		return errStoreGone
-	}
-	return nil
-}
-
-// heardOf is whether the answer comes through.
-func (w *simulation) heardOf(ctx context.Context, r *replica) error {
-	w.mu.Lock()
-	dead := r.dead
-	away := w.store.away[""]+w.store.away[r.name] > 0
-	lost := w.store.lose > 0
-	if lost {
+	dead, silent := r.dead, w.store.silent
+	lost := w.store.away[""]+w.store.away[r.name] > 0
+	if isReply && w.store.lose > 0 {
 		w.store.lose--
+		lost = true
 	}
-	silent := w.store.silent
 	w.mu.Unlock()
 	switch {
 	case dead:
 		return errKilled
-	case (away || lost) && silent:
+	case lost && silent:
 		<-ctx.Done()
 		return context.Cause(ctx)
-	case away || lost:
+	case lost:
 		return errStoreGone
 	}
 	return nil
