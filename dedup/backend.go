@@ -4,9 +4,9 @@ import "context"
 
 // backend keeps the records: in Redis (redis.go) or in memory (memory.go). All methods are safe for concurrent use.
 //
-// A new store is a backend, with its name in Config.Validate, a case in [New] and a run of the conformance tests. Batching, leases
-// and metrics come with [Store], so the rest of the program does not change. memory.go is the model: it reads the record, lets
-// decide (protocol.go) apply the rules, and writes the result.
+// A new store is a backend, with its name in Config.Validate, a case in [New] and one in the tests' eachStore. Batching, leases and
+// metrics come with [Store]. memory.go is the model: it reads the record, lets decide (protocol.go) apply the rules, and writes the
+// result. The backend itself must hide and delete a record that has expired.
 type backend interface {
 	// run executes a batch and sets each request's reply or error. Requests fail independently. Each operation is atomic on its
 	// key, and timed by the store's clock.

@@ -20,8 +20,8 @@ const claimSlack = time.Second
 
 var errUnclaimed = errors.New("the store is down, and the queue continues without it")
 
-// Deadline is how long after a claim no other POST may begin, even if this process dies. With long work it includes the first
-// silence, because nothing is written when the service accepts.
+// Deadline is how long after a claim no other POST may begin, even if this process dies. With long work it includes
+// FORWARD_SILENCE, because nothing is written when the service accepts.
 func Deadline(cfg *config.Queue) time.Duration {
 	if cfg.Forward.LongWork() {
 		return claimSlack + cfg.Forward.Timeout + cfg.Forward.Silence
@@ -29,7 +29,7 @@ func Deadline(cfg *config.Queue) time.Duration {
 	return claimSlack + cfg.Forward.Timeout
 }
 
-// claimAndAct claims the message, and has the attempt's work act on the decision.
+// claimAndAct claims the message, and passes the decision to Act. With long work, that feature sees the decision first.
 func (a *Attempt) claimAndAct() message.Next {
 	d, m := a.d, a.Message
 	decision, err := a.claim()
@@ -55,11 +55,11 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	d, m, rec := a.d, a.Message, a.Claim.Record
 	switch decision.Step {
 	case StepPost:
-		return a.Record(a.Send(d.Service.Post))
+		return a.RecordAnswer(a.Send(d.Service.Post))
 	case StepLookup:
 		return a.lookUp()
 	case StepAck, StepRepublish:
-		return a.SettleByRecord(rec, false, nil)
+		return a.EndByRecord(rec, false, nil)
 	case StepConflict:
 		d.Limiter.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
 		a.releaseSlots()
@@ -75,8 +75,9 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	return retry.AsDuplicate(d.Cfg, m, a.Claim)
 }
 
-// SettleByRecord ends a delivery whose record is done or dead. It is a duplicate unless its own job has reported, with response.
-func (a *Attempt) SettleByRecord(rec dedup.Record, own bool, response []byte) message.Next {
+// EndByRecord ends a delivery whose record is done or dead. It counts as a duplicate, unless the record is the result of
+// its own job. response is the body of that report, for the dead letter.
+func (a *Attempt) EndByRecord(rec dedup.Record, own bool, response []byte) message.Next {
 	d, m := a.d, a.Message
 	a.releaseSlots()
 	if rec.State == dedup.StateDone {
@@ -180,7 +181,7 @@ func isFresh(l *dedup.Lease, req dedup.ClaimRequest) bool {
 	return l.Left() >= req.Lease/3 && l.DeadlineLeft() >= req.Deadline-claimSlack
 }
 
-// begunEarlier reports whether a claim found unfinished work. This delivery may be all that is left of it.
+// begunEarlier reports whether a claim found unfinished work. The delivery that began it may be gone, so this one must not expire.
 func begunEarlier(c dedup.Claim) bool {
 	if c.Verdict == dedup.Claimed {
 		return c.Record.Attempts > 1 || c.Record.EverUnknown

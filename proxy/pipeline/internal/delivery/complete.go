@@ -35,12 +35,12 @@ type Completer struct {
 	late atomic.Int64 // successes without a claim that are not recorded yet
 }
 
-// succeed writes `done` and only then acks, so that a crash in between causes a duplicate that is recognised, not executed.
+// recordAndAck writes `done` and only then acks, so that a crash in between causes a duplicate that is recognised, not executed.
 // It takes the attempt over and returns at once, which frees the handler for the next delivery.
-func (c *Completer) succeed(a *Attempt, status int) {
+func (c *Completer) recordAndAck(a *Attempt, status int) {
 	m := a.Message
 	if a.Claim.Lease == nil {
-		c.Succeeded(m.Key)
+		c.CountSuccess(m.Key)
 		c.recordLate(a.AbortCtx, m.Key, m.Fingerprint, status)
 		a.Close()
 		c.settle(m, message.Ack(message.Done))
@@ -82,7 +82,7 @@ func (c *Completer) finishSuccess(a *Attempt, status int, err error) {
 		}
 	}
 	if err == nil {
-		c.Succeeded(m.Key)
+		c.CountSuccess(m.Key)
 	}
 	a.Close()
 	c.settle(m, message.Ack(outcome))
@@ -123,8 +123,8 @@ func (c *Completer) writeDone(ctx context.Context, key string, fingerprint id.Fi
 	return c.Records.Store.Succeed(ctx, key, status, fingerprint, c.Cfg.Dedup.Retention)
 }
 
-// Succeeded tells the brake and the list of failures of a success.
-func (c *Completer) Succeeded(key string) {
+// CountSuccess releases the brake, and takes the message off the list of recent failures.
+func (c *Completer) CountSuccess(key string) {
 	c.Limiter.RecordSuccess()
 	c.Journal.Failures.Forget(key)
 }

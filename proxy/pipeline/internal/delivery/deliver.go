@@ -59,7 +59,7 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 		a := &Attempt{Message: m, AbortCtx: arrival.AbortCtx, DrainCtx: drainCtx, d: d}
 		a.work = plainWork{a}
 		if next = d.Handler.Handle(a); next.Kind == message.KindSucceed {
-			d.Completer.succeed(a, next.Status)
+			d.Completer.recordAndAck(a, next.Status)
 			return
 		}
 		a.Close()

@@ -23,8 +23,9 @@ var (
 	errTakenOver = errors.New("another holder has the record")
 )
 
-// Record decides what follows a POST, and writes that to the store.
-func (a *Attempt) Record(res forward.Result) message.Next {
+// RecordAnswer decides what follows a POST, and writes a retry or a dead letter to the store. Deliver passes the result on: a success
+// to Completer.recordAndAck, a wait to retry.Waits, and every settlement to Completer.settle.
+func (a *Attempt) RecordAnswer(res forward.Result) message.Next {
 	d, m, rec := a.d, a.Message, a.Claim.Record
 	decision := decideOutcome(res, rec, age(a.Claim), rulesOf(d.Cfg))
 	d.Journal.Posted(m, rec.Attempts, res, string(decision.Step))
@@ -103,6 +104,7 @@ func (r *Records) markDead(abortCtx context.Context, l *dedup.Lease, reason dedu
 	}))
 }
 
+// release restores the record to what the claim found.
 func (r *Records) release(abortCtx context.Context, l *dedup.Lease) {
 	if _, err := r.write(abortCtx, func(ctx context.Context) (dedup.Settlement, error) { return r.Store.Release(ctx, l) }); err != nil {
 		r.Log.Warn("a claim could not be released: the next attempt will be flagged as outcome unknown", "error", err.Error())

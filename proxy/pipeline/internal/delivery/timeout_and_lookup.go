@@ -18,8 +18,8 @@ import (
 // The service may have done the work, so the outcome is unknown, not failed. It is logged as a warning, recorded, and counted as an
 // attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
-//   - retry: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or RETRY_MAX_AGE the
-//     message is dead-lettered instead.
+//   - retry, the default: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or
+//     RETRY_MAX_AGE the message is dead-lettered instead.
 //   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
 //   - lookup, table: the next attempt asks the Resolver first (lookUp). A message without a claim is dead-lettered.
 //
@@ -154,7 +154,7 @@ func (a *Attempt) unlessDoneAfterAll(rec dedup.Record, publish func() message.Ne
 		err := d.Completer.writeDone(context.Background(), m.Key, m.Fingerprint, 0)
 		if err == nil {
 			d.logFoundDone(m)
-			d.Completer.Succeeded(m.Key)
+			d.Completer.CountSuccess(m.Key)
 			return message.Ack(message.Done)
 		}
 		d.Records.closeGateOn(err)

@@ -73,7 +73,7 @@ func (j *job) Act(d delivery.Decision) message.Next {
 	case d.Step == delivery.StepPost:
 		return j.start()
 	case d.Step == delivery.StepAck, d.Step == delivery.StepRepublish:
-		return j.settleByRecord(j.attempt, claim.Record)
+		return j.endByRecord(j.attempt, claim.Record)
 	case d.Step == delivery.StepWait && (m.Job.Following || claim.Verdict == dedup.Busy): // reports may extend that claim for hours
 		j.Journal.Busy(m, claim)
 		m.Job.Following = true
@@ -95,7 +95,7 @@ func (j *job) start() message.Next {
 	}
 	res := a.Send(j.post)
 	if res.Outcome != forward.Accepted && res.Outcome != forward.Unknown { // a lost answer may have been "accepted"
-		return a.Record(res)
+		return a.RecordAnswer(res)
 	}
 	m.Job.Following, m.Job.Attempt = true, a.Claim.Record.Attempts
 	j.Journal.Posted(m, m.Job.Attempt, res, "follow")
@@ -123,6 +123,6 @@ func (j *job) AskAgain(wait message.Next) message.Next {
 
 func (j *job) Release() { j.slot.Release() }
 
-func (h *Handler) settleByRecord(a *delivery.Attempt, rec dedup.Record) message.Next {
-	return a.SettleByRecord(rec, a.Message.Job.Attempt == rec.Attempts, h.Jobs.Note(rec.DeadID))
+func (h *Handler) endByRecord(a *delivery.Attempt, rec dedup.Record) message.Next {
+	return a.EndByRecord(rec, a.Message.Job.Attempt == rec.Attempts, h.Jobs.Note(rec.DeadID))
 }

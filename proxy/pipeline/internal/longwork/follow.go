@@ -29,7 +29,7 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 			case step == delivery.StepPost:
 				return message.Again()
 			case step != delivery.StepWait:
-				return h.settleByRecord(a, seen.Record)
+				return h.endByRecord(a, seen.Record)
 			case !f.mayStay(seen.Record.State):
 				return message.Wait(delay)
 			default:

@@ -89,7 +89,7 @@ func (h *Handler) noteJobEnded(e jobs.Ending) {
 	m, outcome := &message.Message{Key: e.Key, ID: id.ID{Value: e.ID}}, e.Result.Outcome
 	h.Journal.JobEnded(m, e.Attempt, outcome)
 	if outcome == forward.Done {
-		h.Completer.Succeeded(e.Key)
+		h.Completer.CountSuccess(e.Key)
 		return
 	}
 	if outcome != forward.Defer { // a service that stops defers all its jobs, as it would answer 503

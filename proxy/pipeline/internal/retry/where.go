@@ -31,7 +31,7 @@ const (
 //     message could expire. So does a message that the brake has held too long, or whose dead letter the broker refuses.
 //   - In the work queue, {queue}.work, while the service runs its job for longer than RETRY_HOLD.
 //
-// If a move fails, the message waits in this process.
+// If a move fails, or Move refuses it because of ORDERING, the message waits in this process.
 type Waits struct {
 	*Mover
 	memory  *broker.Memory
@@ -51,8 +51,8 @@ func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.
 		return w.waitHere(drainCtx, m, next.Delay, false)
 	}
 	hold, step := w.cfg.Retry.Hold, w.StepFor(next.Nominal)
-	mayMove := !w.cfg.Ordering.Enabled()
-	if mayMove && step == 0 && !m.Job.Following && w.memory.IsWanted(m.Body, hold) && w.TryMove(drainCtx, m, hold) {
+	mayMakeRoom := step == 0 && !m.Job.Following && !w.cfg.Ordering.Enabled() // an ordered message has offered its body instead
+	if mayMakeRoom && w.memory.IsWanted(m.Body, hold) && w.TryMove(drainCtx, m, hold) {
 		return message.Ack(message.Moved)
 	}
 	m.Job.Following = false  // no job is running, and the work queue would deliver a copy again at once

@@ -6,10 +6,13 @@ import (
 	"rabbitonce/forward"
 )
 
-// Transport carries requests to the service, and is safe for concurrent use. [forward.Client] is the one for HTTP, and documents
-// the contract: above all, the outcome is Unreachable only if no byte was sent. A new transport is a package with these methods, and
-// a case in openTransport (pipeline/wiring.go).
+// Transport carries requests to the service, and is safe for concurrent use. [forward.Client] is the one for HTTP.
+//
+// A new transport is a package with these methods. The scheme of FORWARD_URL selects it: admit that in forward/target.go, and add a
+// case to openTransport (pipeline/wiring.go).
 type Transport interface {
+	// Post never repeats a request. It calls r.Permit right before the first byte, and ends with ctx, r.Timeout or the loss of r.Lease.
+	// The outcome is Unreachable only if no byte was sent. After that, it is Unknown without a complete answer.
 	Post(ctx context.Context, r *forward.Request) forward.Result
 	Lookup(ctx context.Context, id string) (forward.Finding, error)
 	Probe(ctx context.Context) error
