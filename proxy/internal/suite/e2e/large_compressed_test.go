@@ -25,7 +25,7 @@ func (s *stand) publishNoise(size int, ids ...string) {
 	for _, id := range ids {
 		m := fixture.Message(id)
 		m.Body = noise(id, size)
-		s.publishOne(m)
+		s.Must(s.Client.PublishTo(s.Ctx, s.Queue, m))
 	}
 }
 

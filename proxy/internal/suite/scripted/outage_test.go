@@ -1,11 +1,13 @@
 package scripted
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/redrive"
 )
 
 func TestAReplicaWaitsForWhatIsMissingAtItsStart(t *testing.T) {
@@ -65,6 +67,8 @@ func TestAServiceThatStopsInGoodOrderCostsNoAttemptAndOneReturn(t *testing.T) {
 		w.Until(8100 * time.Millisecond) // RETRY_HOLD is over
 		w.WantQueue(world.Queue, 26, 0)
 		time.Sleep(10 * time.Minute)
+		tried := r.Metric(`rabbitonce_request_seconds_count{outcome="unreachable"}`)
+		w.Want("requests tried in vain, at most one a slot", 0 < tried && tried <= 4, true)
 		w.Net.Refuse(world.ServiceAddress, false)
 		time.Sleep(time.Minute)
 		w.WantOnce(backlog...)
@@ -135,4 +139,38 @@ func TestForwardingWithoutTheStoreIsFlaggedAndRecordedLater(t *testing.T) {
 		w.WantRequests("before #1 200", "during #1 flagged 200 @1s", "after #1 200")
 		w.WantSettled()
 	})
+}
+
+func TestOutagesHoldAnOrderedQueueBack(t *testing.T) {
+	for name, set := range map[string]func(w *world.World, r *world.Replica, on bool){
+		"pause":   func(_ *world.World, r *world.Replica, on bool) { r.SetPaused(on) },
+		"service": func(w *world.World, _ *world.Replica, on bool) { w.SetDown(world.ServiceAddress, on) },
+		"broker":  func(w *world.World, _ *world.Replica, on bool) { w.SetDown(world.BrokerAddress, on) },
+		"store":   func(w *world.World, _ *world.Replica, on bool) { w.SetStoreDown(on) },
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{"ORDERING=queue"}}, func(t *testing.T, w *world.World) {
+			w.Script("retried", world.Reply{Status: 500}, world.Reply{})
+			w.Script("rejected", world.Reply{Status: 400})
+			r := w.Start("first")
+			time.Sleep(time.Minute)
+			set(w, r, true)
+			time.Sleep(time.Second)
+			w.Publish("retried", "rejected")
+			time.Sleep(time.Minute)
+			w.WantRequests()
+			set(w, r, false)
+			time.Sleep(2 * time.Minute)
+			w.WantRequests("retried #1 500", "retried #2 200 +800ms..1s", "rejected #1 400")
+			w.WantDeadLetters("rejected rejected")
+			w.WantSettled()
+			w.WantRecord("retried", dedup.StateDone)
+			w.WantLogged(1, "", "level=WARN", "id=rejected")
+			r.WantState("consuming")
+			r.WantMetric(`rabbitonce_dead_letters_total{reason="rejected"}`, 1)
+			r.WantAdmin("GET /queues/orders/messages/retried", http.StatusOK, `"done"`)
+			if report, err := w.Redrive(redrive.Options{DryRun: true}); err != nil || report.LookedAt != 1 {
+				t.Errorf("listing: %+v, %v", report, err)
+			}
+		})
+	}
 }

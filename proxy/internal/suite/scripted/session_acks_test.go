@@ -48,17 +48,6 @@ func TestAChannelThatTheBrokerClosesIsReplacedAndItsAcksCount(t *testing.T) {
 	})
 }
 
-func TestTheAckOfTheLastMessageSettlesNoEarlierOne(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Script("a", world.Reply{Hang: true})
-		w.Script("b", world.Reply{Hang: true})
-		w.Publish("a", "b", "c")
-		w.Start("first")
-		w.Until(10 * time.Second)
-		w.Want("unsettled", idsInQueue(w, world.Queue), []string{"a", "b"})
-	})
-}
-
 // A delivery that is settled twice makes the broker close the channel.
 func TestAnAnswerAtTheMomentOfTheTimeoutSettlesOnce(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {

@@ -179,6 +179,24 @@ func TestSpansOfARetryADuplicateAndADeadLetter(t *testing.T) {
 	})
 }
 
+// The last spans leave only with the shutdown.
+func TestATraceContinuesThroughAWaitQueueIntoTheDeadLetter(t *testing.T) {
+	receiver := newSpanReceiver(t, 0)
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Status: 500})
+		r := w.Start("first", strings.Replace(receiver.setting, "OTLP_", "OTLP_TRACES_", 1)+"v1/traces", "RETRY_BACKOFF=32s", "RETRY_MAX_ATTEMPTS=2")
+		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Headers: amqp.Table{"traceparent": sampledParent}})
+		w.Await("the dead letter", func() bool { return len(w.Broker.Messages(world.DeadLetterQueue)) > 0 })
+		r.Stop()
+		var got []string
+		for _, s := range shapesOf(receiver.received()) {
+			got = append(got, fmt.Sprint(s.Name, " ", s.InPublishersTrace))
+		}
+		w.Want("spans in the trace", got, []string{"process orders true", "POST true", "process orders true", "POST true"})
+		w.WantText("the dead letter's trace", fmt.Sprint(w.Broker.Messages(world.DeadLetterQueue)[0].Headers["traceparent"]), publishersTrace)
+	})
+}
+
 func TestATraceThatIsNotRecordedIsPassedOn(t *testing.T) {
 	receiver := newSpanReceiver(t, 0)
 	for setting, parent := range map[string]string{receiver.setting: strings.TrimSuffix(sampledParent, "1") + "0", "OTEL_SDK_DISABLED=": sampledParent} {
