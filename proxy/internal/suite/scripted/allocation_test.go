@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/kit/testkit"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
@@ -32,7 +33,11 @@ func productAllocations() (total int64) {
 // Not parallel: the profile is that of the whole process.
 func TestAllocationsOfAMessage(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		const messages, most = 100, 72 // 59, and what the race detector adds
+		const messages = 100
+		most := int64(70)        // 65 are needed
+		if testkit.RaceEnabled { // it makes pools drop what they are given, at random
+			most = 90
+		}
 		r := w.Start("first", "FORWARD_CONCURRENCY=1")
 		w.Publish(world.IDs("warm", 10)...)
 		time.Sleep(time.Second)

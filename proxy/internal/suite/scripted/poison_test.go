@@ -12,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/kit/world"
 )
 
@@ -34,7 +35,10 @@ func TestALargeMessageThatAlwaysFailsHoldsUpNoOthersAndStaysWhole(t *testing.T) 
 		w.Publish(others...)
 		r := w.Start("first", "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=3", "PREFETCH=2", "FORWARD_CONCURRENCY=2")
 		w.Until(time.Second)
-		w.WantDone(others...)
+		w.Want("requests while it waits", len(w.Requests()), 1+len(others))
+		for _, id := range others {
+			w.WantRecord(id, dedup.StateDone)
+		}
 		w.Until(2 * time.Minute)
 		r.WantMetric(movedToWaitQueues, 2)
 		dead := wantPoisonDead(w, "attempts-exhausted", map[string]any{
