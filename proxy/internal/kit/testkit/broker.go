@@ -203,6 +203,12 @@ func (b *Broker) Pause() error { return b.process.signalAll(syscall.SIGSTOP) }
 // Resume undoes Pause.
 func (b *Broker) Resume() error { return b.process.signalAll(syscall.SIGCONT) }
 
+// SaveQueues lets all queues so far survive Kill. By itself, 3.10 notes a new quorum queue on disk only after half a second of idleness.
+func (b *Broker) SaveQueues(ctx context.Context) error {
+	_, err := b.Ctl(ctx, "eval", "[dets:sync(Table) || Table <- dets:all()].")
+	return err
+}
+
 // Ctl runs rabbitmqctl against this node and returns what it printed on stdout.
 func (b *Broker) Ctl(ctx context.Context, args ...string) (string, error) {
 	path, all := b.programs.command(b.programs.ctl, append([]string{"--quiet", "-n", b.node}, args...)...)

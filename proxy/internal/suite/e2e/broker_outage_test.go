@@ -27,7 +27,9 @@ func TestBrokerTrouble(t *testing.T) {
 		brokerOutage(t, broker, broker.Restart)
 	})
 	t.Run("kill", func(t *testing.T) {
-		brokerOutage(t, broker, func(ctx context.Context) error { return errors.Join(broker.Kill(), broker.Start(ctx)) })
+		brokerOutage(t, broker, func(ctx context.Context) error {
+			return errors.Join(broker.SaveQueues(ctx), broker.Kill(), broker.Start(ctx))
+		})
 	})
 }
 

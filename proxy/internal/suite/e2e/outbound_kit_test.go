@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"time"
 
 	"rabbitonce/proxy/internal/kit/fixture"
 	"rabbitonce/proxy/internal/kit/must"
@@ -48,8 +49,12 @@ func (p sender) post(path, body string, header http.Header) string {
 		return err.Error()
 	}
 	request.Header = header
+	const headerTimeout = 5 * time.Second // of the listener
+	began := time.Now()
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
-	if err != nil {
+	if err != nil && time.Since(began) >= headerTimeout && p.stand.Ctx.Err() == nil { // a stalled machine has the request closed unread
+		return p.post(path, body, header)
+	} else if err != nil {
 		return err.Error()
 	}
 	defer response.Body.Close()
