@@ -111,7 +111,7 @@ inline decide_claim() {
   fi
 }
 
-inline result_dropped() { /* notApplied */
+inline result_dropped() { /* notRecorded */
   if
   :: verdict == found_done -> printf("%d: its result is dropped, the record is done\n", me); my.token = 0; my.pc = acking
   :: verdict == not_ours -> printf("%d: its result is dropped, the record is not its own\n", me); claim_anew()
@@ -306,7 +306,7 @@ end:
        fi }
 #endif
 
-  :: atomic { my.pc == succeeding -> /* recordSuccess */
+  :: atomic { my.pc == succeeding -> /* recordAndAck */
        if
        :: store_succeed();
           printf("%d: records the success\n", me);
@@ -357,7 +357,7 @@ end:
        :: MAY_DELAY -> send_late(op_release, 0)
        fi }
 
-  :: atomic { my.pc == publishing -> /* publishLetter: repeated until confirmed, so that a lost confirm adds a second letter only */
+  :: atomic { my.pc == publishing -> /* deadletter.Publisher.Publish: repeated until confirmed, so that a lost confirm adds a second letter only */
        if
        :: printf("%d: the letter is confirmed\n", me);
           letter[my.dead_id] = 1; published[my.dead_id] = 1;
@@ -386,7 +386,7 @@ end:
        store_release(my.token); printf("%d: finds the memo of a dead letter, and releases\n", me);
        my.token = 0; my.dead_id = last_word; my.keep = 0; my.pc = publishing }
 #endif
-  :: atomic { my.pc == clearing -> /* clearDead: one try */
+  :: atomic { my.pc == clearing -> /* clearRecord: one try */
 #ifdef LAST_WORD
        last_word = my.dead_id; /* earlier in the code, which only lets a claim see it sooner */
 #endif
