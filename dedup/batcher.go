@@ -38,6 +38,9 @@ func failAll(batch []*request, err error) {
 // batcher lets concurrent operations share round trips (group commit). A request is sent at once if no batch is in flight.
 // Otherwise it waits until that batch returns, but at most slowAfter, so that one slow batch does not block the others.
 //
+// The auto-pipelining of go-redis is no substitute: it cannot send one WAIT for a batch, or withdraw a call that is not sent yet.
+// The cost of the batcher is a goroutine switch for an operation that comes alone.
+//
 // Workers are reused, because a new goroutine spends more on growing its stack than on a single operation.
 type batcher struct {
 	backend  backend

@@ -31,6 +31,9 @@ const (
 //
 // Each primary has a key with a counter, which every replica raises and remembers. A replica that finds the key gone or the counter
 // lower writes the loss into the key, where other and later processes read it. Claims never depend on a marker.
+//
+// A loss stops no work, because waiting would not bring the records back. A constant key would not do in place of the counter: a
+// snapshot restores that key, but not the records written after the snapshot. docs/stores.md has the limits.
 type Marker struct {
 	Since time.Time // when the youngest key was created; zero if there is none
 	Lost  time.Time // when the latest loss was noticed; zero if none was

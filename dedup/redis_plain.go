@@ -32,6 +32,7 @@ func splitPlain(batch []*request) (plain, scripted []*request) {
 
 // runPlain runs plain operations in one round trip. It returns the requests that the script still has to run:
 // claims that found a record, and claims written with a wrong estimate of the server's clock.
+// Until the script has repeated a claim with wrong times, a duplicate can take that claim over, and is then flagged needlessly.
 func (b *redisBackend) runPlain(ctx context.Context, server *redis.Client, batch []*request) (remaining []*request, healthy bool) {
 	reading, err := b.clocks.reading(ctx, server)
 	if err != nil {

@@ -52,6 +52,7 @@ func newConn(stream, socket net.Conn) *conn {
 // isStale reports whether the service closed the connection or sent unsolicited data. A service may close an idle connection at any
 // time, and a request written afterwards has an unknown outcome. Checking right before the first byte keeps that window small.
 // On a new TLS connection, pending data may be session tickets (RFC 8446, 4.6.1).
+// Unsolicited data would otherwise be read as the answer to the next request.
 func (c *conn) isStale() bool {
 	state := c.peek()
 	return state == socketClosed || (state == socketHasData && (!c.secure || c.used))

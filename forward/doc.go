@@ -8,7 +8,7 @@
 // # Guarantees
 //
 // One call of Post puts at most one POST on the wire. Post tries a second connection only if a pooled one accepted no byte.
-// The Transport of net/http retries in more cases, so only Probe and Lookup use it.
+// The Transport of net/http retries in more cases, so this package does not use it.
 //
 // A failed request is Unreachable only if no byte of it was handed to the operating system, or if the port provably refuses plain
 // HTTP (tlsport.go). Every other request without a complete answer is Unknown, because the service may have done the work.

@@ -1,4 +1,5 @@
 // Package proxy is the entry of the program.
 //
-// The work is done by the packages below it, which docs/architecture.md lists. To follow a message, start at pipeline/delivery.go.
+// The work is done by the packages below it, which docs/architecture.md lists. To follow a message, start at
+// pipeline/internal/delivery/doc.go.
 package proxy

@@ -45,6 +45,7 @@ spec:
     # A container with a lifecycle of its own keeps it.
     - name: drains
       expression: '!has(object.spec.containers[0].lifecycle)'
+  # JSON patches, because an ApplyConfiguration refuses envFrom.
   mutations:
     - patchType: JSONPatch
       jsonPatch:

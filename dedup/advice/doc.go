@@ -2,6 +2,8 @@
 //
 // A place is a property, header or JSON field that could hold an ID, written as in DEDUP_ID_FROM. The [Learner] counts how
 // the values of each place repeat. Wrong advice would make rabbitonce skip real work, so any doubt results in [Undecided].
+// Counters and ordinary body fields therefore stay undecided even where they are right. No confidence is shown, because users
+// would act on a percentage.
 //
 // Places are message_id, correlation_id, headers, and the fields of a JSON body up to 64 KiB, four levels deep, without lists.
 // A header or field that fewer than half of the messages have is not listed, because its name may be data. Redeliveries, retries

@@ -108,5 +108,5 @@ var keyEscaper = strings.NewReplacer("%", "%25", ":", "%3A")
 // It guards against mistakes, not against an attacker.
 type Fingerprint uint64
 
-// FingerprintOf returns the low 48 bits of the body's xxHash64.
+// FingerprintOf returns the low 48 bits of the body's xxHash64. That is enough to catch a reused ID, and keeps records small.
 func FingerprintOf(body []byte) Fingerprint { return Fingerprint(xxhash.Sum64(body)) & (1<<48 - 1) }

@@ -10,6 +10,7 @@ import (
 )
 
 // PoolSize is how many connections the consumers of a process share. Up to this many consumers have one each.
+// One for each of many queues would be costly for the broker. With a single one, every lost connection would hit all queues.
 const PoolSize = 4
 
 // Pool spreads consumers over a few connections. Its zero value is ready to use. One goroutine must create all its Brokers before

@@ -21,6 +21,8 @@ var (
 
 // Pause keeps a queue paused on request (operator, drain, preStop) while at least one reason remains. It is kept in memory, so a
 // restart resumes the queue. pipeline/pause.go lists the causes of a pause that are not requests.
+//
+// In the store, a pause that its operator has forgotten would survive every deployment.
 type Pause struct {
 	mu      sync.Mutex
 	reasons map[status.PauseReason]time.Time            // since when

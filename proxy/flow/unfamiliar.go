@@ -8,8 +8,11 @@ import (
 	"rabbitonce/forward"
 )
 
+// A shape (message.Shape) is equal for messages of one kind.
 // A broken service also fails messages like those that it used to accept. If it fails only a shape that has never succeeded, the
 // messages are the likelier cause, and the brake's pauses stay short. That is a guess, so it holds for a limited number of messages.
+// The brake itself stays on, because a response cannot tell bad messages from a bad release. Trying later messages first would
+// tell, but would reorder the queue.
 const (
 	shortPause     = time.Second
 	maxShortPauses = 200 // until the next success

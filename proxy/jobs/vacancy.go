@@ -24,6 +24,9 @@ const (
 // vacancy moves waiting messages to where they can start. The broker fills a prefetch whether or not a slot is free, so one replica
 // can hold them all. The replicas share one memo, in which one of them at a time says how many slots it has free. Free slots mean
 // that the queue is empty, so a message that is passed on loses no place in it. While all replicas are full, nothing moves.
+//
+// A full replica keeps consuming, because it must still settle duplicates. It passes messages on through the work queue, because a
+// requeue would count towards a delivery limit.
 type vacancy struct {
 	*Tracker
 	offered bool // the memo may be this process's

@@ -5,6 +5,9 @@
 // An idle channel closes after a minute or two, or as soon as another
 // needs its place within the broker's channel_max.
 //
+// Buffered messages would die with the pod. Shared channels cost the broker less, and the message's ID tells which publish a
+// basic.return belongs to. But a refusal closes the channel, and leaves the outcome of its other messages unknown.
+//
 // Any call to the AMQP library can hang in the socket, so callers of Publish make none. Each channel has one goroutine that opens
 // it and writes, one that reads returns, and one for each unconfirmed message. Run waits for all of them.
 //

@@ -26,6 +26,7 @@ func (p *Process) WaitDrained(ctx context.Context) error {
 
 // PreStop drains the queues before the service's container stops (HEALTH_DRAIN). If the pod ends, SIGTERM follows. If only that
 // container restarts, the queues resume when a service has gone and come back, or preStopTimeout after PreStop has returned.
+// They must resume by themselves, because Kubernetes never undoes a hook.
 func (p *Process) PreStop(ctx context.Context) error {
 	p.preStop.beginRequest()
 	defer p.preStop.endRequest()

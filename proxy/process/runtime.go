@@ -23,6 +23,7 @@ const (
 )
 
 // heapPacer adapts GOGC to the live heap: small heaps save CPU, large ones get Go's default. GOMEMLIMIT still applies.
+// A fixed high GOGC would inflate a large heap, and a built-in memory limit could not know the size of the bodies.
 type heapPacer struct {
 	percent int
 	samples []metrics.Sample
@@ -83,6 +84,7 @@ func bodyMemory(cfg *config.Config) *broker.Memory {
 
 // UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further
 // threads cost more CPU time in wake-ups than they add in speed. It also relaxes the timers, which only suits one core.
+// Adapting the number of threads to the load gains nothing. A replica that saturates its core needs GOMAXPROCS.
 func UseOneCore(gomaxprocs string) {
 	if gomaxprocs == "" {
 		runtime.GOMAXPROCS(1)

@@ -6,4 +6,5 @@
 // goes on after fastcgi_finish_request.
 //
 // Only the end record completes an answer. Hanging up earlier would end the script at its next output.
+// The library gofast is not used, because it ends an answer in the same way for the end record and for a broken connection.
 package fastcgi

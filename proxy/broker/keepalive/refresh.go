@@ -21,6 +21,8 @@ const (
 // refresher restarts the expiry time of each queue that can expire and has no consumer (https://www.rabbitmq.com/docs/ttl#queue-ttl).
 // A passive declaration does that for a classic queue. A quorum queue needs a consumer, and gets one only where that adds no
 // counted return to a message.
+// On RabbitMQ 4.0 to 4.2 with a delivery limit there is no such way, so a queue with messages is left to expire, with a warning.
+// That is the smaller risk: an expiry is rare, and a delivery limit is the default.
 type refresher struct {
 	keeper   *Keeper
 	last     time.Time

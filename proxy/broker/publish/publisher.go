@@ -19,6 +19,9 @@ const (
 
 // Publisher has one connection, with one channel for each message in flight. It is safe for concurrent use. Close waits for
 // its goroutines: one that reads the connection's notices, and two for each message, which may outlive a cancelled Publish.
+//
+// Messages do not share a channel, because the broker also confirms a message that it could not route. Only a basic.return tells
+// of that, and it does not say which publish it belongs to.
 type Publisher struct {
 	// Alarm is called when the broker blocks publishers, and with nil when that ends. Set it before the first Publish.
 	Alarm func(error)

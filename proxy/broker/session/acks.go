@@ -102,6 +102,9 @@ const (
 // burst counts recent settlements. While more than burstLimit commands wait for a quorum queue, RabbitMQ buffers further
 // ones in the channel, and drops them if the channel closes. A client cannot see this, because calls are still answered
 // (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_fifo_client.erl).
+//
+// An ordered session cannot end that backlog with a cancel, which would lose the order. So after a burst it waits up to half a
+// second before it closes. If an ack is dropped all the same, the record in the store covers the redelivery.
 type burst struct {
 	began time.Time
 	count int

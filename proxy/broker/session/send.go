@@ -39,6 +39,7 @@ const (
 
 // ackDelay is how long a finished delivery waits to share an ack with others. A quorum queue writes each ack to all its
 // replicas, which costs the broker as much as the delivery did.
+// The delay costs some redeliveries after a crash, which the records in the store cover.
 const ackDelay = 5 * time.Millisecond
 
 // drainBudget is the state of a session whose consumer was cancelled for a drain.

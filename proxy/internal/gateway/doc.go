@@ -2,6 +2,7 @@
 //
 // The probe is a GET of FORWARD_HEALTH_PATH. Without that setting it is the invented method PROBE on a missing neighbour of
 // FORWARD_URL's path: a proxy routes it like a message, and a handler that looks at the path or at the method does not run.
+// GET or OPTIONS on the path of FORWARD_URL would run a plain script.
 //
 // The package has no state. What a queue does with the findings is in pipeline/internal/outage.
 package gateway

@@ -12,7 +12,7 @@ const (
 
 	flagsAt = 12 // in a content header, after the size of the body
 
-	// What the AMQP library allocates for a header beyond its bytes on the wire. A table of many short fields grows tenfold and more.
+	// What the AMQP library allocates for a header beyond its bytes on the wire. A table of many short fields grows up to fortyfold.
 	fieldOverhead, tableOverhead = 96, 352
 )
 

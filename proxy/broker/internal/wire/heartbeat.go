@@ -18,6 +18,8 @@ const Heartbeat = 10 * time.Second
 func SilenceLimit(interval time.Duration) time.Duration { return max(3*interval, Heartbeat) }
 
 // HeartbeatConn detects a dead broker. The AMQP library has a deadline too, but cannot close a connection while a write is stalled.
+// Such a write can hang for minutes. TCP_USER_TIMEOUT would miss a frozen broker whose kernel still answers. Detection is not made
+// faster, because shorter heartbeats load the broker, and a connection that is given up returns all its deliveries.
 //
 // A missed deadline is followed by a grace period, so that a process that was suspended first reads what has arrived.
 type HeartbeatConn struct {

@@ -189,7 +189,7 @@ var outageRules = []rule{
 		s.publish(s.queue, "a")
 		_, deliveries := s.consume(s.queue, 1)
 		s.next(deliveries, "a")
-		time.Sleep(s.settling) // see "New queues settle" in docs/design.md
+		time.Sleep(s.settling) // see SettlingTime in proxy/broker/publish
 		s.kill(s.T)
 		s.start(s.T)
 		s.conn = s.dial()

@@ -33,7 +33,7 @@ type contender struct {
 const orders = "orders" // the exchange
 
 // waits are the wait queues that a sidecar would declare here. One that is declared just before a broker of version 3.10 is killed can be
-// without a leader for ever, see "New queues settle" in docs/design.md.
+// without a leader for ever, see SettlingTime in proxy/broker/publish.
 var waits = []time.Duration{5 * time.Second, 30 * time.Second}
 
 // declare makes a contender's queues.

@@ -100,7 +100,7 @@ func (s *stage) open(run programs, n int) error {
 }
 
 // declare recreates all queues. The wait queues are as the program would declare them: one that it declares just before the
-// broker is killed can be without a leader for ever, see "New queues settle" in docs/design.md.
+// broker is killed can be without a leader for ever, see SettlingTime in proxy/broker/publish.
 func (s *stage) declare() error {
 	client, err := testkit.Dial(s.servers.Broker.URL)
 	if err != nil {

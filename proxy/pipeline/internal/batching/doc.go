@@ -9,6 +9,7 @@
 // A message that has failed, was deferred twice or was ever unknown travels alone, so that it cannot spoil batch after batch. So does
 // every message while the service has to prove itself. A lone message takes the plain path, and only its request is a list
 // (transport.go). Batches shrink when they fail (size.go).
+// Claiming before the wait in the line would be no faster.
 //
 // A batch has one goroutine, which ends when its messages have their results.
 package batching

@@ -21,6 +21,8 @@ import (
 // evicts it or it has been here for retry.MaxLocalWait. It takes its verdict along, and returns only to be published.
 // If the wait queue refuses too, it stays in the prefetch. Taking more messages would expose them all to the consumer timeout, and
 // so to the delivery limit.
+//
+// Such messages move because they would otherwise fill the prefetch and stop the queue.
 type refusal struct {
 	*Publisher
 	m       *message.Message

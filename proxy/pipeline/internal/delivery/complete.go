@@ -20,6 +20,8 @@ const (
 	maxLateSuccesses = 10_000
 	// ClearDelay is the time between settling a dead message and deleting its record. A quorum queue may not have committed the ack
 	// yet. If the channel is lost then, the message is redelivered and must still find its record dead.
+	// Otherwise it would start again at attempt 1. The cost: a message that is put back within this time, without its dead-id, is
+	// dead-lettered again.
 	ClearDelay = time.Second
 )
 
@@ -39,6 +41,7 @@ type Completer struct {
 
 // recordAndAck writes `done` and only then acks, so that a crash in between causes a duplicate that is recognised, not executed.
 // It takes the attempt over and returns at once, which frees the handler for the next delivery.
+// The goroutine that reads the store's reply then acks its whole batch, which saves a wake-up for each message.
 func (c *Completer) recordAndAck(a *Attempt, status int) {
 	m := a.Message
 	if a.Claim.Lease == nil {

@@ -17,6 +17,8 @@ import (
 )
 
 const (
+	// maxRecentFailures is how many unfinished messages a replica remembers for each queue, until it restarts. They are kept in memory
+	// because reading the queue would count as deliveries, and scanning Redis would slow claims.
 	maxRecentFailures = 100
 	// OverdueAfter is how long past its due time a retry is still expected here. After that, another replica may have processed it.
 	OverdueAfter = 30 * time.Second

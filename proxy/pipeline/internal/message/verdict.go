@@ -31,6 +31,7 @@ func (l DeadLetter) Cause() string {
 
 // VerdictHeader holds the verdict of a message whose dead letter was refused. Being a header, it follows the message into every wait
 // queue. The message needs it: its record may be gone when it returns, and never has the service's response.
+// A conflict or a message without an ID has no dead record at all.
 const VerdictHeader = republish.HeaderPrefix + "parked-verdict"
 
 // verdict is a dead letter that has yet to be published. Its JSON is a stored format. Older replicas ignore it, and go by the record.

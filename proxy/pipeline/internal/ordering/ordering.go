@@ -2,6 +2,9 @@
 //
 // An ordered queue keeps its session and its deliveries through pauses and outages. It could return them only by closing the channel,
 // which a quorum queue counts towards the delivery limit of each.
+//
+// Two simpler ways do not serve: quorum queues have no exclusive consumers, and a prefetch of 1 costs a round trip for each
+// message.
 package ordering
 
 import (
