@@ -20,7 +20,7 @@ spec:
             - {name: HEALTH_DRAIN, value: "true"}  # for the hook below
             - {name: SHUTDOWN_GRACE, value: 65s}  # FORWARD_TIMEOUT (60s) and 5 s
             - {name: GOMEMLIMIT, value: 57MiB}  # nine tenths of the memory limit
-            # - {name: FORWARD_ON_UNKNOWN, value: deadletter}  # when doing it twice is worse than looking by hand
+            # - {name: FORWARD_ON_UNKNOWN, value: deadletter}  # an operator decides after a timeout or crash
           envFrom: [{secretRef: {name: orders-messaging}}]
           ports: [{name: health, containerPort: 8085}]
           startupProbe: {httpGet: {path: /startupz, port: health}, periodSeconds: 1, failureThreshold: 60}
