@@ -13,17 +13,30 @@ import (
 func OpenStore(c *Config, options ...dedup.Option) (*dedup.Store, error) {
 	cfg := c.Dedup
 	cfg.Credentials = func(context.Context) (string, string, error) {
-		now, err := c.Reload()
+		now, err := c.reloadStore()
 		if err != nil {
 			return "", "", fmt.Errorf("read credentials again: %w", err)
 		}
-		return now.Dedup.Login()
+		return now.Login()
 	}
 	store, err := dedup.New(cfg, options...)
 	if err != nil {
 		return nil, fmt.Errorf("open store: %w", err)
 	}
 	return store, nil
+}
+
+// reloadStore is like Reload for the store's settings alone: a problem with another setting does not prevent a connection.
+func (c *Config) reloadStore() (cfg dedup.Config, err error) {
+	if c.environ == nil {
+		return c.Dedup, nil
+	}
+	env := newEnvironment(c.environ())
+	env.decode(&cfg)
+	if env.report(cfg.Validate()...); len(env.problems) > 0 {
+		return dedup.Config{}, Error{Problems: env.problems}
+	}
+	return cfg, nil
 }
 
 // checkStoreURL notes the file of DEDUP_URL, and warns if nothing uses the URL.
