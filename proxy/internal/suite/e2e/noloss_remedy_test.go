@@ -47,6 +47,7 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
 	s.redeclare(s.Queue, s.Client.DeclareQuorum, nil)
+	s.redeclare(s.Dead, s.Client.DeclareQuorum, nil) // a classic queue ignores a policy with a delivery limit
 	graveyard := s.Queue + "-graveyard"
 	s.Declare(graveyard)
 	s.underPolicy("$", object{"dead-letter-exchange": "", "dead-letter-routing-key": graveyard})
