@@ -84,7 +84,7 @@ spec:
           has(object.spec.containers[0].lifecycle) ? [] : [JSONPatch{op: "add", path: "/spec/containers/0/lifecycle",
             value: Object.spec.containers.lifecycle{preStop: Object.spec.containers.lifecycle.preStop{
               httpGet: Object.spec.containers.lifecycle.preStop.httpGet{path: "/drain", port: 8085}}}}]
-    # SHUTDOWN_GRACE, the service's own stop (10 s), and 5 s.
+    # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s.
     - patchType: JSONPatch
       jsonPatch:
         expression: |

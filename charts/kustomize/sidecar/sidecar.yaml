@@ -5,7 +5,7 @@ metadata: {name: target}
 spec:
   template:
     spec:
-      terminationGracePeriodSeconds: 80 # SHUTDOWN_GRACE, the service's own stop (10 s), and 5 s
+      terminationGracePeriodSeconds: 80 # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s
       initContainers:
         - name: rabbitonce
           image: rabbitonce:0.1.0

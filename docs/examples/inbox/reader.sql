@@ -1,4 +1,4 @@
--- The user of table.env. This lets it read the keys. If it exists already, it keeps its password.
+-- Creates the database user for table.env, and lets it read the keys. An existing user keeps its password.
 DO $$ BEGIN
     CREATE USER rabbitonce PASSWORD 'change-me';
 EXCEPTION WHEN duplicate_object THEN NULL; -- all databases of a server share their users

@@ -9,7 +9,7 @@ spec:
   template:
     metadata: {labels: {app: orders}}
     spec:
-      terminationGracePeriodSeconds: 80  # SHUTDOWN_GRACE, the service's own stop (10 s), and 5 s
+      terminationGracePeriodSeconds: 80  # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s
       initContainers:
         - name: rabbitonce
           image: registry.example.com/rabbitonce:0.1.0

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-http_response_code(500); // until all is stored: PHP can answer 200 to what throws
+http_response_code(500); // otherwise PHP can answer 200 after an exception
 
 $db = new PDO('pgsql:'); // PGHOST, PGUSER, PGDATABASE and so on say where
 $db->beginTransaction();
