@@ -104,7 +104,7 @@ contract: $(GOTESTSUM) ## test what the built binary promises to services and op
 test-rest: $(GOTESTSUM) ## test the kit, tools and databases, and what make test leaves out of its packages
 	@.ci/install
 	@.ci/install databases
-	@.ci/install fpm
+	@.ci/install fpm php-mysql
 	@$(RACE_TEST) -p 2 $$(echo "$(REST)" | grep -v /dedup/advice$$)
 	@$(GO_TEST) ./dedup/advice # its full sample only computes, which the race detector makes ten times as slow
 
@@ -196,6 +196,7 @@ fuzz: ## run each fuzz test (FUZZTIME=10s)
 coverage: ## measure statement coverage of the product by test, test-rest, e2e and contract
 	@.ci/install
 	@.ci/install databases
+	@.ci/install fpm php-mysql
 	@.ci/coverage ./proxy/internal/suite/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
 
 bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)

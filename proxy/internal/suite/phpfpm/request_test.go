@@ -104,18 +104,22 @@ func TestUnreadBodies(t *testing.T) {
 func TestScriptRunsWithPartOfABody(t *testing.T) {
 	overBoth(t, "", func(p *pool) {
 		p.write("length.php", `<?php file_put_contents('whole', (int) (strlen(file_get_contents('php://input')) == $_SERVER['CONTENT_LENGTH']));`)
-		client := p.client("/length.php", func(c *forward.Config) {
-			c.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-				return &breakingConn{conn, 100 << 10}, err
-			}
-		})
+		client := p.client("/length.php", breakingAfter(100<<10))
 		request := &forward.Request{Body: randomBody(1 << 20)}
 		p.want("cut off", client.Post(p.Ctx, request), forward.Unknown, 0, "without an answer")
 		p.await("whole", "0")
 		p.want("whole", p.client("/length.php").Post(p.Ctx, request), forward.Done, 200, "")
 		must.Equal(p, "the body is whole", "1", p.read("whole"))
 	})
+}
+
+func breakingAfter(bytes int) func(*forward.Config) {
+	return func(c *forward.Config) {
+		c.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+			return &breakingConn{conn, bytes}, err
+		}
+	}
 }
 
 // breakingConn closes instead of writing more than it has left.
