@@ -31,9 +31,14 @@ type Client struct {
 	returns  chan amqp.Return
 }
 
+// Connect opens a connection that survives a stall of the test's process. With the library's default heartbeat, 15 seconds end it.
+func Connect(url string) (*amqp.Connection, error) {
+	return amqp.DialConfig(url, amqp.Config{Heartbeat: time.Minute})
+}
+
 // Dial connects with a channel in confirm mode.
 func Dial(url string) (*Client, error) {
-	connection, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(10 * time.Second)})
+	connection, err := Connect(url)
 	if err != nil {
 		return nil, fmt.Errorf("dial broker: %w", err)
 	}
@@ -149,7 +154,7 @@ func (c *Client) declare(queue, kind string, args amqp.Table) error {
 const declareTries = 10
 
 func declareOnce(url, queue string, args amqp.Table) error {
-	connection, err := amqp.DialConfig(url, amqp.Config{Dial: amqp.DefaultDial(10 * time.Second)})
+	connection, err := Connect(url)
 	if err != nil {
 		return err
 	}

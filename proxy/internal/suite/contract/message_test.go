@@ -140,7 +140,7 @@ func TestDeadLetterOutlastsManyLooks(t *testing.T) {
 // channel is for what the kit's client cannot do.
 func (b *queueTest) channel() *amqp.Channel {
 	b.Helper()
-	connection, err := amqp.Dial(shared.Broker.URL)
+	connection, err := testkit.Connect(shared.Broker.URL)
 	b.Must(err)
 	b.Cleanup(func() { _ = connection.Close() }) // a refusal may have closed it
 	ch, err := connection.Channel()

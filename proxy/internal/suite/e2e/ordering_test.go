@@ -19,7 +19,7 @@ import (
 func TestTheBrokerReturnsInOrder(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, nil)
-	connection, err := amqp.Dial(s.Broker.URL)
+	connection, err := testkit.Connect(s.Broker.URL)
 	s.Must(err)
 	s.CloseAtEnd(connection)
 	classic := s.Queue + ".classic"

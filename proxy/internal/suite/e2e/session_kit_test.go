@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -88,7 +87,7 @@ func (s *stand) ctl(args ...string) string {
 // channel opens a channel on a connection of its own, for what the test kit's client does not do. Both end with the test, or with the returned function.
 func (s *stand) channel() (*amqp.Channel, func()) {
 	s.Helper()
-	connection, err := amqp.DialConfig(s.Broker.URL, amqp.Config{Dial: amqp.DefaultDial(10 * time.Second)})
+	connection, err := testkit.Connect(s.Broker.URL)
 	s.Must(err)
 	end := func() {
 		if !connection.IsClosed() {
