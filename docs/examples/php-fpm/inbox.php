@@ -1,7 +1,7 @@
 <?php
 // Stores each order once, in MariaDB or MySQL. It needs the table processed_messages of docs/handlers.md, and:
 // CREATE TABLE orders (body text NOT NULL) ENGINE=InnoDB;
-http_response_code(500); // whatever ends the script early is retried
+http_response_code(500); // if the script ends early, the message is retried
 
 $body = file_get_contents('php://input');
 if (strlen($body) !== (int) $_SERVER['CONTENT_LENGTH']) {

@@ -1,5 +1,5 @@
 <?php
-http_response_code(500); // whatever ends the script early is retried
+http_response_code(500); // if the script ends early, the message is retried
 
 $body = file_get_contents('php://input');
 if (strlen($body) !== (int) $_SERVER['CONTENT_LENGTH']) {
