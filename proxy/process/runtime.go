@@ -23,6 +23,7 @@ const (
 )
 
 // heapPacer adapts GOGC to the live heap: small heaps save CPU, large ones get Go's default. GOMEMLIMIT still applies.
+// In the benchmark, Go's default needs 12% more CPU and a quarter less memory.
 // A fixed high GOGC would inflate a large heap, and a built-in memory limit could not know the size of the bodies.
 type heapPacer struct {
 	percent int

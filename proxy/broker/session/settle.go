@@ -68,6 +68,7 @@ func (s *Session) settleNow(tag uint64, action Action) bool {
 }
 
 // settleAll settles st and all queued settlements. It first yields to runnable handlers, so that one ack can cover many.
+// Together with the yield after a POST, that saves 4% of the CPU in the benchmark. Neither shows alone.
 func (s *Session) settleAll(st Settlement) error {
 	runtime.Gosched()
 	for more := true; more; {

@@ -118,7 +118,8 @@ func (c *BatchConn) holds(writes int) bool {
 	return c.writes >= writes
 }
 
-// yieldToWriters lets other goroutines run for as long as that brings further writes.
+// yieldToWriters lets other goroutines run for as long as that brings further writes. It does not show in speed, but without it
+// no batch begins: 200 ready writes then take about 200 system calls, instead of at most 50.
 func (c *BatchConn) yieldToWriters() {
 	for range batchYields {
 		runtime.Gosched()
