@@ -12,4 +12,5 @@
 // The console is used with the keyboard only, through another port than its own (operator_test.go), and judged likewise.
 //
 // Screenshots are saved in .cache/page. Those with "docs" in their names are the manual's, in docs/images.
+// To fill the charts, add -page.traffic=14m. optipng brings the files below the size that the manual allows.
 package browser
