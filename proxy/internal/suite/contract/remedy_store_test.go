@@ -53,6 +53,7 @@ func TestRemediesOfTheStore(t *testing.T) {
 
 	client := redis.NewClient(&redis.Options{Addr: server.Addr})
 	defer client.Close()
+	b.Must(client.Set(b.Ctx, "ballast", strings.Repeat("x", 1<<20), 0).Err()) // newer servers need less than 1 MB when empty
 	b.Must(client.ConfigSet(b.Ctx, "maxmemory", "1mb").Err())
 	b.followRemedy(fault{direct, nil, []string{"FAIL  store", "its memory is full"}, command})
 
