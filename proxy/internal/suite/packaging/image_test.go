@@ -21,8 +21,8 @@ const (
 	builtBinary = "/out/rabbitonce"
 	// version is what the build line is to write into the binary.
 	version = "0.0.0-packaging"
-	// sizeLimit is the image's: 20 MB, less the certificate authorities.
-	sizeLimit = 19_500_000
+	// sizeLimit is the image's: 20 MB, less the certificate authorities and the 350 kB that the image's newer Go adds.
+	sizeLimit = 19_400_000
 )
 
 // TestBuiltBinary runs the Dockerfile's build line on the files of the build context, then what
