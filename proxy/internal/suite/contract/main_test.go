@@ -53,9 +53,13 @@ func run(m *testing.M) (err error) {
 	defer release()
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	defer cancel()
-	store := testkit.RedisOptions{Args: []string{"--requirepass", password, "--appendfsync", "no"}}
+	store := testkit.RedisOptions{Args: []string{"--appendfsync", "no"}}
 	if err := shared.Start(ctx, testkit.ServersOptions{Race: testkit.RaceEnabled, Broker: options, Redis: store}); err != nil {
 		return err
+	}
+	open := redis.NewClient(&redis.Options{Addr: shared.Redis.Addr}) // Valkey 8.1 cannot parse this password as an argument
+	if err := errors.Join(open.ConfigSet(ctx, "requirepass", password).Err(), open.Close()); err != nil {
+		return errors.Join(err, shared.Close())
 	}
 	shared.store = redis.NewClient(&redis.Options{Addr: shared.Redis.Addr, Password: password, PoolSize: 4})
 	if shared.client, err = testkit.Dial(shared.Broker.URL); err == nil {
