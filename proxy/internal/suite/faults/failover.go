@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 type pair struct {
 	master, replica, next *testkit.Redis
 	between               *testkit.FaultProxy // from the replica to the master
+	behind                int                 // successes that the replica has to lack when it takes over
 }
 
 // newPair returns when the replica follows the master.
@@ -61,13 +63,26 @@ func startReplicaOf(ctx context.Context, addr string) (*testkit.Redis, error) {
 	}
 }
 
-// failOver loses the replica's last half second, kills the master and has the replica take over.
+// failOver loses at least the replica's last half second, kills the master and has the replica take over. It waits until work is
+// under way: at the very start of a round there is nothing to lose.
 func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 	if p.next != nil {
 		return nil // it happens once
 	}
+	ctx, cancel := within()
+	defer cancel()
+	if _, err := awaitSuccesses(ctx, p.replica, rate); err != nil {
+		return err
+	}
 	p.between.Stall()
 	time.Sleep(500 * time.Millisecond)
+	known, err := awaitSuccesses(ctx, p.replica, 0)
+	if err != nil {
+		return err
+	}
+	if _, err := awaitSuccesses(ctx, p.master, known+p.behind); err != nil {
+		return err
+	}
 	if err := p.master.Kill(); err != nil {
 		return err
 	}
@@ -78,11 +93,28 @@ func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 		r.store.Retarget(p.replica.Addr)
 		r.store.Cut()
 	}
-	ctx, cancel := within()
-	defer cancel()
-	var err error
 	p.next, err = startReplicaOf(ctx, p.replica.Addr)
 	return err
+}
+
+// awaitSuccesses returns how many records of a store say done, as soon as there are enough.
+func awaitSuccesses(ctx context.Context, store *testkit.Redis, least int) (int, error) {
+	const count = `EVAL "local n = 0 for _, key in ipairs(redis.call('KEYS', '*')) do ` +
+		`if redis.call('GETRANGE', key, 0, 0):lower() == 'd' then n = n + 1 end end return n" 0`
+	for {
+		answer, err := store.Ask(count)
+		if err != nil {
+			return 0, err
+		}
+		n, err := strconv.Atoi(strings.Trim(answer, ":\r\n"))
+		if err != nil || n >= least {
+			return n, err
+		}
+		if ctx.Err() != nil {
+			return n, fmt.Errorf("%d of %d successes are recorded: %w", n, least, context.Cause(ctx))
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 }
 
 func (p *pair) lanes() []lane {

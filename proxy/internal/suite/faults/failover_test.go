@@ -20,13 +20,18 @@ func TestFailOver(t *testing.T) {
 			p, err := newPair(ctx)
 			must.Succeed(t, err)
 			defer func() { must.Succeed(t, p.close()) }()
+			if waits == 0 {
+				p.behind = 20 // a fifth of them are published again, and so recorded again
+			}
 			servers := shared
 			servers.Redis = p.master
 			s, err := newStage(&servers, programs{binary: shared.Binary.Path, settings: map[string]string{"DEDUP_WAIT_REPLICAS": fmt.Sprint(waits)}}, 3, t.Logf)
 			must.Succeed(t, err)
 			defer func() { must.Succeed(t, s.close()) }()
 			s.log = newStoreLog(p.replica)
-			h, err := s.round(uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix()))), 20*time.Second, p.lanes())
+			seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
+			t.Logf("FAULTS_SEED=%d", seed)
+			h, err := s.round(seed, 20*time.Second, p.lanes())
 			must.Succeed(t, err)
 			broken := map[check.Rule]int{}
 			report := check.Check(h)
