@@ -278,7 +278,7 @@ func (b *Broker) Stop() {
 		c.forget()
 	}
 	for _, c := range b.connections {
-		c.fail(hard(codeForced, "CONNECTION_FORCED - broker forced connection closure with reason 'shutdown'"), method{})
+		c.dismiss()
 	}
 	for _, q := range b.queues {
 		q.recover(nil)

@@ -200,6 +200,16 @@ func (c *connection) cut() {
 	_ = c.conn.Close()
 }
 
+// dismiss ends the connection because the node stops. As in RabbitMQ's rabbit_reader, only an open connection is told why.
+func (c *connection) dismiss() {
+	if c.stage == isOpen {
+		c.fail(hard(codeForced, "CONNECTION_FORCED - broker forced connection closure with reason 'shutdown'"), method{})
+		return
+	}
+	c.end()
+	c.hangUp()
+}
+
 // end gives back what the connection's channels hold.
 func (c *connection) end() {
 	c.stage = isOver
@@ -247,6 +257,9 @@ func (c *connection) take(f frame) {
 }
 
 func (c *connection) start() {
+	if c.stage != awaitsHeader { // the node ended it meanwhile
+		return
+	}
 	c.stage = awaitsStartOK
 	c.send(0, connectionStart, func(e *encoder) {
 		e.octet(0)

@@ -1,6 +1,9 @@
 package fakebroker
 
 import (
+	"bufio"
+	"errors"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -52,6 +55,30 @@ func TestAKilledNodeLosesWhatItHasNotConfirmed(t *testing.T) {
 			}
 			if got := len(b.Messages("q")); got != want {
 				t.Errorf("%d messages are left, want %d", got, want)
+			}
+		})
+	}
+}
+
+// TestAStoppingNodeHangsUpOnAnUnfinishedHandshake stops the node before and after the client's first bytes.
+func TestAStoppingNodeHangsUpOnAnUnfinishedHandshake(t *testing.T) {
+	for _, greeted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(Options{})
+			defer b.Close()
+			client, served := net.Pipe()
+			go b.Serve(served)
+			answers := bufio.NewReader(client)
+			if greeted {
+				_, err := io.WriteString(client, protocolHeader)
+				must.Succeed(t, err)
+				_, err = readFrame(answers)
+				must.Succeed(t, err)
+			}
+			synctest.Wait()
+			b.Stop()
+			if f, err := readFrame(answers); !errors.Is(err, io.EOF) {
+				t.Errorf("greeted %t: got %q and %v, want the end of the connection", greeted, f.payload, err)
 			}
 		})
 	}
