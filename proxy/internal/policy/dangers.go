@@ -15,7 +15,8 @@ type finder struct {
 	limits  Limits
 	reading *Reading
 	vhost   string
-	guessed bool // it is not known whether the policies apply
+	guessed bool    // it is not known whether the policies apply
+	sources []rules // those that may be in force on the source queue
 	found   []Danger
 }
 
@@ -69,7 +70,7 @@ func (f *finder) destinations(ours string) {
 			if onward, ok := one.deadLetterRoute(); name == ours || name == f.Name || ok && onward != to {
 				continue
 			}
-			there := finder{rules: one, reading: f.reading, vhost: f.vhost, guessed: guessed}
+			there := finder{rules: one, reading: f.reading, vhost: f.vhost, guessed: guessed, sources: f.sources}
 			there.deletesLetters("")
 			if s, ok := one.lowest(keyExpires); ok {
 				there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
@@ -199,7 +200,7 @@ func (f *finder) addRefused(d Danger, use Use, meanwhile string) {
 
 // danger names the key, its value, the queue and the policy, and then their effect.
 func (f *finder) danger(s setting, effect, remedy string) Danger {
-	d := Danger{Queue: f.Name, Key: s.key, Remedy: remedy}
+	d := Danger{Queue: f.Name, Key: s.key, Remedy: f.narrow(s) + remedy}
 	value := strconv.FormatInt(s.number, 10)
 	if len(f.numbers(s.key)) == 0 && s.key != keyDeliveryLimit {
 		value = strconv.Quote(s.text)

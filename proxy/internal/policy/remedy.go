@@ -21,6 +21,18 @@ const Redeclare = "stop its publishers, let it run empty, delete it, and create 
 // oneAtATime is needed because each command repeats the other keys as they are now.
 const oneAtATime = ", for all its queues, and check again before you change another key: "
 
+// narrow starts the remedy for a queue that shares the source queue's policy, because any change of the key reaches the source
+// too. It has no command: only the user knows which other queues the pattern is for.
+func (f *finder) narrow(s setting) string {
+	for _, source := range f.sources {
+		if s.from != nil && source.Name != f.Name && (s.from == source.policy || s.from == source.operator) {
+			return fmt.Sprintf("to keep this key on %[1]s, narrow the policy's pattern so that it leaves out %[2]s (%[3]s matches only %[1]s), "+
+				"and check again. Otherwise ", source.Name, f.Name, broker.Pattern([]string{source.Name}))
+		}
+	}
+	return ""
+}
+
 // remove takes a key out of where it comes from.
 func (f *finder) remove(s setting) string {
 	if s.from == nil {

@@ -46,11 +46,17 @@ type Broker struct {
 // Judge applies a reading, which may be nil, to one source queue. Only policies that were read lead to a refusal.
 func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 	v := &Verdict{Limits: map[string]Limits{}}
+	declared := func(name string) Declared {
+		d := b.Queues[name]
+		d.Name = name
+		return d
+	}
+	sources, _ := r.rulesOf(declared(q.Name), b.Version)
 	judge := func(queue Declared, findDangers func(*finder)) {
 		possible, guessed := r.rulesOf(queue, b.Version)
 		v.Limits[queue.Name] = limitsOf(r, possible, guessed)
 		for _, one := range possible {
-			f := finder{rules: one, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed}
+			f := finder{rules: one, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed, sources: sources}
 			findDangers(&f)
 			for _, d := range f.found {
 				if !slices.Contains(v.Dangers, d) {
@@ -58,11 +64,6 @@ func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 				}
 			}
 		}
-	}
-	declared := func(name string) Declared {
-		d := b.Queues[name]
-		d.Name = name
-		return d
 	}
 	judge(declared(q.Name), func(f *finder) { f.source(q) })
 	v.Source = v.Limits[q.Name]

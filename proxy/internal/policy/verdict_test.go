@@ -215,3 +215,34 @@ func TestRemedies(t *testing.T) {
 		})
 	}
 }
+
+func TestASharedPolicyIsNarrowedFirst(t *testing.T) {
+	const parks = `{"dead-letter-exchange":"bound","message-ttl":9}`
+	for name, c := range map[string]struct {
+		situation
+		want []string // the queues to leave out
+	}{
+		"a prefix":                {under(`p ^orders 0 {"expires":9}`), []string{"orders.dead", "orders.wait.30s"}},
+		"an operator policy":      {under(`op . 0 {"message-ttl":9}`), []string{"orders.dead"}},
+		"the exchange's queue":    {under(`p ^(orders|parking)$ 0 ` + parks), []string{"parking"}},
+		"the source alone":        {under(`p ^orders$ 0 {"expires":9}`), nil},
+		"the dead letters alone":  {under(`p dead 0 {"message-ttl":9}`), nil},
+		"the source has its own":  {under(`p ^orders 0 {"message-ttl":9}`, `q ^orders$ 1 {"expires":9}`), nil},
+		"an argument, not shared": {under().declared("x-expires", int64(9)), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dangers := c.judge(t).Dangers
+			if len(dangers) == 0 {
+				t.Fatal("no danger")
+			}
+			var got []string
+			for _, d := range dangers {
+				if advice, _, found := strings.Cut(d.Remedy, "Otherwise"); found {
+					must.Contain(t, advice, d.Queue, "^orders$")
+					got = append(got, d.Queue)
+				}
+			}
+			must.Equal(t, "queues to leave out", c.want, got)
+		})
+	}
+}
