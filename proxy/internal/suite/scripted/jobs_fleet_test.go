@@ -46,10 +46,7 @@ type fleetJob struct {
 
 // The delivery limit leaves room for the returns that the restarts themselves cause.
 func TestThreeReplicasShareLongWork(t *testing.T) {
-	seeds := uint64(10)
-	if testing.Short() {
-		seeds = 2
-	}
+	const seeds = uint64(10)
 	options := world.Options{
 		Environ:   []string{world.LongWork, fmt.Sprint("FORWARD_WORK_CONCURRENCY=", fleetLimit)},
 		Arguments: amqp.Table{"x-delivery-limit": int64(3)},

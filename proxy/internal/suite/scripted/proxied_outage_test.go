@@ -121,10 +121,7 @@ func TestAPostponedMessageIsNotHeldUntilTheConsumerTimeout(t *testing.T) {
 
 // With the default settings. HAProxy's slow answer leaves time for a second trial to slip through.
 func TestTrialsDoubleAndLeaveTheServiceDown(t *testing.T) {
-	trials := 6
-	if testing.Short() {
-		trials = 3
-	}
+	const trials = 6
 	for name, kind := range map[string]frontKind{"nginx": likeNginx, "HAProxy": likeHAProxy} {
 		runBehind(t, name, kind, world.Options{Broker: fakebroker.Options{Version: "4.3.6"}}, func(w *world.World, f *front) {
 			setPolicy(w, object{"delivery-limit": 3})
