@@ -11,6 +11,7 @@ import (
 var released = []string{
 	"eff973af20e95028d880798abe3e51ec8cee14d0",
 	"8829d9d9f280aef161d26e78307912fabf7dde3c",
+	"da987b6e2b961e5404d3cdf4a83f5ce082ac2f19",
 }
 
 func TestReleasedAPIStillCompiles(t *testing.T) {
