@@ -40,6 +40,11 @@ type Broker struct {
 	alarm       bool
 	freed       chan struct{} // closed when no alarm is on
 	refusals    []string
+
+	exchangeArguments map[string]amqp.Table
+	exchangeBindings  []exchangeBinding
+	headerFilters     map[binding]amqp.Table // the arguments of bindings
+	unwritable        []string               // exchanges on which the user has no write permission
 }
 
 // New returns a broker without queues.
@@ -50,6 +55,8 @@ func New(options Options) *Broker {
 	b := &Broker{
 		options: options, queues: map[string]*queue{}, commits: map[*commit]struct{}{},
 		exchanges: map[string]string{}, freed: make(chan struct{}),
+		exchangeArguments: map[string]amqp.Table{},
+		headerFilters:     map[binding]amqp.Table{},
 	}
 	_, _ = fmt.Sscanf(options.Version, "%d.%d", &b.version[0], &b.version[1])
 	close(b.freed)

@@ -139,6 +139,8 @@ func (ch *channel) handle(m method, d *decoder) error {
 		return ch.declare(d)
 	case exchangeDeclare:
 		return ch.declareExchange(d)
+	case exchangeBind:
+		return ch.bindExchange(d)
 	case queueBind:
 		return ch.bind(d)
 	case queueDelete:

@@ -40,7 +40,7 @@ func (q *queue) deadLetter(m *message, cause string) {
 	var targets []*queue
 	key := cmp.Or(s.routingKey, m.key)
 	if s.deadLetters {
-		targets = q.broker.route(s.exchange, key)
+		targets = q.broker.route(s.exchange, m.properties.Headers, key)
 	}
 	targets = slices.DeleteFunc(targets, func(to *queue) bool { // a cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)
 		return to.refuses(m) || !s.atLeastOnce && inCircle(m, q.name, to.name, reason)

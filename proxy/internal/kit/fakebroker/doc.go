@@ -3,7 +3,8 @@
 // It speaks AMQP 0-9-1 over any net.Conn, so the AMQP library and rabbitonce run against it unchanged, also under
 // testing/synctest.
 //
-// It implements what rabbitonce uses: the default exchange, direct and fanout exchanges, classic and quorum queues, prefetch,
+// It implements what rabbitonce uses: the built-in exchange types, exchange bindings, alternate exchanges,
+// classic and quorum queues, prefetch,
 // confirms, transactions of acks, returns, TTL, expiry, dead-lettering, length and delivery limits, the consumer timeout, delayed retries, alarms,
 // policies, and the part of the management API that shows them. It closes a channel or connection where RabbitMQ does, with the
 // same error text. An unsupported method closes the connection with 540 NOT_IMPLEMENTED. [Broker.Drops] lists what it has deleted.

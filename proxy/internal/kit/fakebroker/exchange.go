@@ -1,15 +1,56 @@
 package fakebroker
 
-import "slices"
+import (
+	"slices"
 
-// binding leads from a direct or fanout exchange to a queue.
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// binding leads from an exchange to a queue.
 type binding struct{ exchange, key, queue string }
 
-// DeclareExchange makes sure that an exchange is there. Its kind is direct or fanout.
-func (b *Broker) DeclareExchange(name, kind string) {
+// exchangeBinding leads from an exchange to another.
+type exchangeBinding struct{ source, key, destination string }
+
+// DeclareExchange makes sure that an exchange is there. Its kind is direct, fanout, topic or headers.
+func (b *Broker) DeclareExchange(name, kind string) { b.DeclareExchangeWith(name, kind, nil) }
+
+// DeclareExchangeWith is DeclareExchange with arguments, such as alternate-exchange.
+func (b *Broker) DeclareExchangeWith(name, kind string, arguments amqp.Table) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.exchanges[name] = kind
+	b.exchangeArguments[name] = arguments
+}
+
+// ForbidWriting takes the write permission on an exchange from all clients.
+func (b *Broker) ForbidWriting(exchange string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unwritable = append(b.unwritable, exchange)
+}
+
+// BindExchange binds one exchange to another.
+func (b *Broker) BindExchange(source, key, destination string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.exchangeBindings = append(b.exchangeBindings, exchangeBinding{source, key, destination})
+}
+
+// BindHeaders binds a queue to a headers exchange, and replaces an earlier filter.
+func (b *Broker) BindHeaders(exchange, queue string, filter amqp.Table) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	to := binding{exchange: exchange, queue: queue}
+	b.bind(to)
+	b.headerFilters[to] = filter
+}
+
+// Unbind undoes Bind.
+func (b *Broker) Unbind(exchange, key, queue string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bindings = slices.DeleteFunc(b.bindings, func(to binding) bool { return to == binding{exchange, key, queue} })
 }
 
 // Bind binds a queue to an exchange, until the queue is deleted.
@@ -36,34 +77,16 @@ func (b *Broker) checkExchange(name string) error {
 	return nil
 }
 
-// route returns the queues that get a message with these routing keys.
-func (b *Broker) route(exchange string, keys ...string) (targets []*queue) {
-	names := keys
-	if exchange != "" {
-		names = nil
-		for _, to := range b.bindings {
-			if to.exchange == exchange && (b.exchanges[exchange] == "fanout" || slices.Contains(keys, to.key)) {
-				names = append(names, to.queue)
-			}
-		}
-	}
-	for _, name := range names {
-		if q := b.queues[name]; q != nil && !slices.Contains(targets, q) {
-			targets = append(targets, q)
-		}
-	}
-	return targets
-}
-
 func (ch *channel) declareExchange(d *decoder) error {
 	d.short()
 	b, name, kind, passive := ch.conn.broker, d.shortstr(), d.shortstr(), d.octet()&1 != 0
 	switch {
 	case passive:
-	case kind != "direct" && kind != "fanout":
+	case !slices.Contains([]string{"direct", "fanout", "topic", "headers"}, kind):
 		return hard(codeNotImplemented, "NOT_IMPLEMENTED - exchange type %s", kind)
 	default:
 		b.exchanges[name] = kind
+		b.exchangeArguments[name] = d.table()
 	}
 	if err := b.checkExchange(name); err != nil {
 		return err
@@ -82,6 +105,23 @@ func (ch *channel) bind(d *decoder) error {
 		return noQueue(to.queue)
 	}
 	b.bind(to)
+	d.octet() // no-wait
+	b.headerFilters[to] = d.table()
 	ch.send(queueBindOK, nil)
+	return nil
+}
+
+func (ch *channel) bindExchange(d *decoder) error {
+	d.short()
+	b := ch.conn.broker
+	to := exchangeBinding{destination: d.shortstr(), source: d.shortstr(), key: d.shortstr()}
+	for _, name := range []string{to.source, to.destination} {
+		if err := b.checkExchange(name); err != nil {
+			return err
+		}
+	}
+
+	b.exchangeBindings = append(b.exchangeBindings, to)
+	ch.send(exchangeBindOK, nil)
 	return nil
 }

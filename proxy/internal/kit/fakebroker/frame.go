@@ -78,6 +78,8 @@ var (
 
 	exchangeDeclare   = method{40, 10}
 	exchangeDeclareOK = method{40, 11}
+	exchangeBind      = method{40, 30}
+	exchangeBindOK    = method{40, 31}
 
 	queueBind      = method{50, 20}
 	queueBindOK    = method{50, 21}

@@ -1,6 +1,9 @@
 package fakebroker
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // content is a message of which not all frames have come.
 type content struct {
@@ -50,24 +53,21 @@ func (ch *channel) takeContent(f frame) error {
 func (ch *channel) publish(c *content) error {
 	b := ch.conn.broker
 	p := *c.properties
+	if slices.Contains(b.unwritable, c.exchange) {
+		return soft(codeAccessRefused, "ACCESS_REFUSED - access to exchange '%s' in vhost '/' refused for user '%s'", c.exchange, user)
+	}
 	if err := b.checkExchange(c.exchange); err != nil {
 		return err
 	}
 	if p.UserId != "" && p.UserId != user {
 		return soft(codePrecondition, "PRECONDITION_FAILED - user_id property set to '%s' but authenticated user was '%s'", p.UserId, user)
 	}
-	targets := b.route(c.exchange, append([]string{c.key}, carbonCopies(&p)...)...)
+	targets := b.route(c.exchange, p.Headers, append([]string{c.key}, carbonCopies(&p)...)...)
 	number := ch.published + 1
 	if ch.confirming {
 		ch.published = number
 	}
 	answer := func(m method) func() { return func() { ch.confirm(m, number) } }
-	for _, q := range targets {
-		if q.refuses(&message{body: c.body}) {
-			answer(basicNack)()
-			return nil
-		}
-	}
 	if len(targets) == 0 {
 		if c.mandatory {
 			ch.giveBack(c)
@@ -75,11 +75,24 @@ func (ch *channel) publish(c *content) error {
 		answer(basicAck)()
 		return nil
 	}
+
+	// One full queue causes a nack, but the others still get the message.
+	routed := len(targets)
+	targets = slices.DeleteFunc(targets, func(q *queue) bool { return q.refuses(&message{body: c.body}) })
+	if len(targets) == 0 {
+		answer(basicNack)()
+		return nil
+	}
+	result := basicAck
+	if len(targets) < routed {
+		result = basicNack
+	}
+
 	b.commitLocked(func() {
 		for _, q := range targets {
 			q.push(&message{exchange: c.exchange, key: c.key, properties: p, body: c.body})
 		}
-	}, answer(basicAck))
+	}, answer(result))
 	return nil
 }
 

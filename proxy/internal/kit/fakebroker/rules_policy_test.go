@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -48,7 +49,7 @@ func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
 }
 
 func conformToPolicies(t *testing.T, srv server) {
-	for i, r := range policyRules {
+	for i, r := range slices.Concat(policyRules, routingRules) {
 		for _, kind := range r.queueKinds() {
 			t.Run(r.name+"/"+kind, func(t *testing.T) {
 				t.Parallel()

@@ -13,7 +13,7 @@ func (b *Broker) Send(exchange, key string, m amqp.Publishing) bool {
 	defer b.mu.Unlock()
 	p := properties(m)
 	p.Headers, p.Body = maps.Clone(m.Headers), nil
-	targets := b.route(exchange, append([]string{key}, carbonCopies(&p)...)...)
+	targets := b.route(exchange, p.Headers, append([]string{key}, carbonCopies(&p)...)...)
 	taken := !b.down && len(targets) > 0
 	for _, q := range targets {
 		taken = taken && !q.refuses(&message{body: m.Body})
