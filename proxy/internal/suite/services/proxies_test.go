@@ -32,7 +32,7 @@ func runPlainScript(h *host) {
 
 // startManualsNginx runs the block of the manual.
 func startManualsNginx(h *host) {
-	_, block, _ := strings.Cut(doctest.Read(h.t, "docs/handlers.md"), "```nginx\n")
+	_, block, _ := strings.Cut(doctest.Section(h.t, "docs/proxies.md", "### nginx with php-fpm"), "```nginx\n")
 	block, _, _ = strings.Cut(block, "```")
 	runNginxSite(h, block)
 }
