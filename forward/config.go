@@ -55,8 +55,10 @@ type Config struct {
 	Concurrency int `env:"FORWARD_CONCURRENCY, default=4"`
 	// Batch is how many messages one POST may carry, as a JSON list. 0 sends each message as it is.
 	Batch int `env:"FORWARD_BATCH, default=0"`
-	// HealthPath must answer GET with 2xx when the service is ready. If it is empty, accepting a connection is enough.
+	// HealthPath must answer GET with HealthStatus when the service is ready. If it is empty, accepting a connection is enough.
 	HealthPath string `env:"FORWARD_HEALTH_PATH"`
+	// HealthStatus lists the statuses of HealthPath that mean the service is up. Empty is 200-299.
+	HealthStatus Statuses `env:"FORWARD_HEALTH_STATUS"`
 	// Rate is how many requests may start per second. 0 means no limit.
 	Rate float64 `env:"FORWARD_RATE, default=0"`
 	// Headers are added to each request: lines of "Name: value", with the placeholders of URL. "Connection: close" disables

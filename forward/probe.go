@@ -19,8 +19,8 @@ const HostHint = "If the service refuses the host name, as Django does outside A
 
 var errHealthPath = errors.New("FORWARD_HEALTH_PATH must be a path on the service that starts with /, such as /healthz, without # part")
 
-// Probe checks that the service accepts requests: it must answer 2xx at FORWARD_HEALTH_PATH or, without that setting, accept a
-// connection. The error names the address that was tried.
+// Probe checks that the service accepts requests: it must answer FORWARD_HEALTH_STATUS at FORWARD_HEALTH_PATH or, without a
+// health path, accept a connection. The error names the address that was tried.
 func (c *Client) Probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -49,16 +49,18 @@ func (c *Client) Probe(ctx context.Context) error {
 	}
 	c.noteHTTP()
 	_ = response.Body.Close()
+
+	unhealthy := c.config.CheckHealthStatus(response.StatusCode)
+	if unhealthy == nil {
+		return nil
+	}
 	if response.StatusCode == http.StatusBadRequest {
 		if err := c.checkPlainHTTP(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("get %s: status 400, want 2xx (FORWARD_HEALTH_PATH). %s", address, HostHint)
+		return fmt.Errorf("get %s: status 400, %w. %s", address, unhealthy, HostHint)
 	}
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("get %s: status %d, want 2xx (FORWARD_HEALTH_PATH)", address, response.StatusCode)
-	}
-	return nil
+	return fmt.Errorf("get %s: status %d, %w", address, response.StatusCode, unhealthy)
 }
 
 // MissingPath is a path that no service has.

@@ -52,6 +52,7 @@ type Server interface {
 // Probe is that of one queue. It is safe for concurrent use.
 type Probe struct {
 	server   Server
+	cfg      *forward.Config
 	origin   string
 	path     string // a health path may have a query
 	health   bool
@@ -64,7 +65,7 @@ func NewProbe(server Server, cfg *forward.Config) *Probe {
 	if !isHTTP {
 		return nil
 	}
-	p := &Probe{server: server, origin: origin, path: cfg.HealthPath, health: cfg.HealthPath != "", longWork: cfg.LongWork()}
+	p := &Probe{server: server, cfg: cfg, origin: origin, path: cfg.HealthPath, health: cfg.HealthPath != "", longWork: cfg.LongWork()}
 	if !p.health {
 		p.path = neighbour(path)
 	}
@@ -122,8 +123,8 @@ func (p *Probe) judge(request string, a answer) Finding {
 	switch {
 	case gaveUp:
 		f.Sight, f.Behind = Down, true
-	case p.health && a.status/100 != 2:
-		f.Sight, f.Text = Down, f.Text+", want 2xx (FORWARD_HEALTH_PATH)"
+	case p.health && p.cfg.CheckHealthStatus(a.status) != nil:
+		f.Sight, f.Text = Down, f.Text+", "+p.cfg.CheckHealthStatus(a.status).Error()
 	case IsGatewayError(a.status) && !p.longWork: // a service with long work answers 503 to whatever lacks Delivery-Report
 		f.Sight = Down
 	case own:
