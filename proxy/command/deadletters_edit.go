@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"rabbitonce/proxy/answer"
@@ -21,43 +22,48 @@ func editAction() Command {
 	return Command{
 		Name: "edit", Arguments: "QUEUE [NAME]", Short: "correct the body of a dead letter, and retry it",
 		Long: `Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. The message keeps its ID. After an unknown outcome
-it is refused. A conflict, or a message without an ID, is sent under a new ID, in the place that DEDUP_ID_FROM names.`,
+it is refused. A conflict, or a message without an ID, is sent under a new ID, in the place that DEDUP_ID_FROM names.
+Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.`,
 		setup: func(flags *flag.FlagSet) action {
 			file := flags.String("file", "", "take the new body from this `FILE`, - for standard input")
 			keep := flags.Bool("keep-body", false, "change nothing but the ID of a conflict or a message without one")
+			yes := flags.Bool("yes", false, "do not ask")
 			return withSelector(flags, func(ctx context.Context, c *letterCall) error {
 				if *keep && *file != "" {
 					return answer.Usagef("give either --file or --keep-body")
 				}
-				return editLetter(ctx, c, *file, *keep)
+				return editLetter(ctx, c, *file, *keep, *yes)
 			})
 		},
 	}
 }
 
-func editLetter(ctx context.Context, c *letterCall, file string, keep bool) error {
+func editLetter(ctx context.Context, c *letterCall, file string, keep, yes bool) error {
 	d, err := c.selectOne(ctx)
 	if err != nil {
 		return err
 	}
-	if d.Edit.Refusal == "" && d.Edit != (deadletters.EditRule{}) {
-		c.note(editRuleText(d.Edit))
+	if d.Edit.Refusal == "" {
+		for _, line := range editRuleLines(d.Edit) {
+			c.note(line)
+		}
 	}
+
 	switch {
 	case file != "": // not refused here: it may repeat an interrupted edit
 		body, err := readInput(file)
 		if err != nil {
 			return err
 		}
-		return sendEdited(ctx, c, d, body)
+		return sendEdited(ctx, c, d, body, yes)
 	case d.Edit.Refusal != "":
 		return answer.RefusedError{Text: fmt.Sprintf("the dead letter %s cannot be edited: %s", d.Name, d.Edit.Refusal)}
 	case keep:
-		return sendEdited(ctx, c, d, d.Body.Content)
+		return sendEdited(ctx, c, d, d.Body.Content, yes)
 	}
 	body, draft, err := c.runEditor(ctx, d)
 	if err == nil {
-		err = sendEdited(ctx, c, d, body)
+		err = sendEdited(ctx, c, d, body, yes)
 	}
 	if err != nil && body != nil && !bytes.Equal(body, d.Body.Content) {
 		return fmt.Errorf("%w\nYour version is kept. To send it: %s", err, c.suggest("edit", d.Name.String(), "--file", draft))
@@ -66,7 +72,7 @@ func editLetter(ctx context.Context, c *letterCall, file string, keep bool) erro
 	return err
 }
 
-func sendEdited(ctx context.Context, c *letterCall, d deadletters.Detail, body []byte) error {
+func sendEdited(ctx context.Context, c *letterCall, d deadletters.Detail, body []byte, yes bool) error {
 	switch isSame := bytes.Equal(body, d.Body.Content); {
 	case isSame && d.Edit.NewID == "" && d.ID != "":
 		return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + c.suggest("retry", d.Name.String()))
@@ -75,9 +81,29 @@ func sendEdited(ctx context.Context, c *letterCall, d deadletters.Detail, body [
 	case len(body) == 0:
 		return answer.Usagef("nothing was sent, because the new body is empty")
 	}
+
+	err := sendCorrection(ctx, c, d.Name, deadletters.Correction{Body: body, Confirmed: yes})
+	unconfirmed, ok := errors.AsType[deadletters.UnconfirmedError](err)
+	if !ok {
+		return err
+	}
+
+	for _, risk := range unconfirmed.Risks {
+		if !slices.Contains(d.Edit.Risks, risk) { // the body or the record has changed since editLetter showed them
+			c.note(answer.Sentence(risk))
+		}
+	}
+	if err := c.confirm("Process it as a new event, under a new ID?"); err != nil {
+		return err
+	}
+	return sendCorrection(ctx, c, d.Name, deadletters.Correction{Body: body, Confirmed: true})
+}
+
+func sendCorrection(ctx context.Context, c *letterCall, name deadletters.Name, correction deadletters.Correction) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	edited, err := c.queue.Edit(ctx, d.Name, body, c.watch)
+
+	edited, err := c.queue.Edit(ctx, name, correction, c.watch)
 	if edited.Changed == 0 {
 		return err
 	}

@@ -140,7 +140,7 @@ func detailText(d deadletters.Detail) string {
 	section("Headers", fieldLines(d.Headers))
 	section("Headers that did not fit into the dead letter", d.LeftOut)
 	section(bodyTitle(d.Body), cmp.Or(d.Body.Text, "(empty)"))
-	section("Editing", editRuleText(d.Edit))
+	section("Editing", strings.Join(editRuleLines(d.Edit), "\n"))
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
@@ -177,14 +177,21 @@ func bodyTitle(b deadletters.Body) string {
 	return title
 }
 
-func editRuleText(rule deadletters.EditRule) string {
-	switch {
-	case rule.Refusal != "":
-		return "Refused: " + rule.Refusal
-	case rule.NewID != "":
-		return fmt.Sprintf("It is sent under the new ID %s, in %s", rule.NewID, rule.Place)
+func editRuleLines(rule deadletters.EditRule) (lines []string) {
+	if rule.Refusal != "" {
+		return []string{"Refused: " + rule.Refusal}
 	}
-	return answer.Capitalize(rule.Caution)
+
+	for _, risk := range rule.Risks {
+		lines = append(lines, answer.Sentence(risk))
+	}
+	if rule.Caution != "" {
+		lines = append(lines, answer.Capitalize(rule.Caution))
+	}
+	if rule.NewID != "" {
+		lines = append(lines, fmt.Sprintf("An edit sends it under the new ID %s, in %s", rule.NewID, rule.Place))
+	}
+	return lines
 }
 
 // row joins the cells of a table.

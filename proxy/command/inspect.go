@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
@@ -126,7 +127,7 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 		event = "is being dead-lettered"
 	}
 	return "The record belongs to the message that came first. Another message, with the same ID and a different body, " + event +
-		" (conflict). To process that message, publish it with a new ID"
+		" (conflict). " + failure.ConflictAdvice
 }
 
 func failureText(f status.RecentFailure) string {

@@ -162,7 +162,7 @@ var reasonTexts = map[dedup.Reason]string{
 	dedup.ReasonMaxAge:            "too old to retry (RETRY_MAX_AGE)",
 	dedup.ReasonUnknownOutcome:    "may have been processed: ask the service first",
 	dedup.ReasonMissingID:         "DEDUP_ID_FROM finds no ID: a redrive alone does not help",
-	dedup.ReasonConflict:          "the ID of another message, with a different body: publish it under a new ID",
+	dedup.ReasonConflict:          "the ID of another message, with a different body: discard the same event, send another under a new ID",
 }
 
 func deadLetterTable(byReason map[string]uint64) g.Node {

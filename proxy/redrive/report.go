@@ -14,6 +14,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/republish"
 )
 
@@ -106,8 +107,8 @@ func (r *Report) writeText(w io.Writer) {
 	ifAny("unknown outcome", r.UnknownOutcome,
 		"; the service may have processed them. The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten")
 	ifAny("of these, older than DEDUP_RETENTION", r.RecordsExpired, "; the record has expired, so the next POST is not flagged")
-	ifAny("conflict", conflicts, "; another message used the ID first, so they are refused again "+
-		"(or dropped, with DEDUP_ON_CONFLICT=duplicate). Publish them with new IDs")
+	ifAny("conflict", conflicts, "; another message used the ID first, so they are refused again while the first record exists "+
+		"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. If one returns, compare it with the first. "+failure.ConflictAdvice)
 	ifAny("dead-lettered by the broker, without a dead-id", r.ByBroker,
 		"; a message whose record is dead is dead-lettered again until you run "+answer.Command("forget", []string{r.Queue, "ID"}))
 	ifAny("missing headers that did not fit into the dead letter", r.HeadersLeftOut, "; see "+republish.HeaderPrefix+"left-out")

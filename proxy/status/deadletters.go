@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/failure"
 )
 
 // ConditionDeadLetters names the condition of a queue whose dead letters need an operator.
@@ -30,11 +31,12 @@ func deadLetters(s Snapshot) *Notice {
 	case s.DeadLetterQueue == "":
 		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 			"If it could not route them to a queue, it has dropped them."
-		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. Check that a queue is bound to that exchange. " +
+		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. " +
+			"Check that this exchange routes the key QUEUE to a queue: a redriven message has that key. " +
 			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue. " +
 			"If a reason is unknown-outcome, first check whether the service did the work."
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
-		n.Remedy += " If it is conflict, correct it, which sends it under a new ID: a retry is refused again."
+		n.Remedy += " If it is conflict, compare the message with the first that had its ID. " + failure.ConflictAdvice + "."
 	}
 	return n
 }

@@ -89,13 +89,20 @@ func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
 	})
 }
 
-func TestAConflictIsSentUnderANewID(t *testing.T) {
+func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		bury(w, "conflict", "a")
 		w.Start("first")
 		v := visit(t, w)
-		page := v.open(v.open(ordersPage).link("a")).wants(200, "Send under a new ID")
-		v.settle(v.post(page.find(`action="(/edit[^"]+)"`), "body", "body of a", "shown", page.field("shown"))).wants(200, "Sent ")
+		page := v.open(v.open(ordersPage).link("a")).wants(200, "Send under a new ID", "may have succeeded", "the same event, discard")
+		address := page.find(`action="(/edit[^"]+)"`)
+		form := []string{"body", "body of a", "shown", page.field("shown")}
+
+		v.settle(v.post(address, form...)).wants(200, "needs your confirmation")
+		time.Sleep(time.Minute)
+		w.WantRequests()
+
+		v.settle(v.post(address, append(form, "confirmed", page.field("confirmed"))...)).wants(200, "Sent ")
 		time.Sleep(time.Minute)
 		w.WantRequests(page.find(`under the ID (\S+)`) + " #1 200")
 	})

@@ -96,7 +96,15 @@ func (p *letterPage) editForm(after *outcome) g.Node {
 			g.If(e.possible, h.Textarea(h.Name("body"), h.Aria("label", "Corrected body"), g.Attr("spellcheck", "false"),
 				h.Rows(strconv.Itoa(min(max(strings.Count(text, "\n")+2, 4), 24))), g.Text("\n"+text))), // HTML drops a first line break
 			note(rule.Caution),
+			g.If(len(rule.Risks) > 0, confirmRisks()),
 			h.P(h.Class("buttons"), h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Send")), h.Small(g.Text(effect)))))
+}
+
+// confirmRisks refers to the risks that the page shows above the editor.
+func confirmRisks() g.Node {
+	return h.P(h.Label(
+		h.Input(h.Type("checkbox"), h.Name("confirmed"), h.Value("1"), h.Required()),
+		g.Text(" I have read the warning above, and want this message processed as a new event")))
 }
 
 func (q *queue) editCommand(name deadletters.Name) string {
@@ -112,9 +120,14 @@ func (c *Console) edit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	body, draft := editedBody(r.PostForm), strings.ReplaceAll(r.PostForm.Get("body"), "\r\n", "\n")
+
+	correction := deadletters.Correction{
+		Body:      editedBody(r.PostForm),
+		Confirmed: r.PostForm.Has("confirmed"),
+	}
+	draft := strings.ReplaceAll(r.PostForm.Get("body"), "\r\n", "\n")
 	_, err = c.startAction(w, r, "Sending the corrected message", func(ctx context.Context, watch deadletters.Watch) *outcome {
-		edited, err := q.letters.Edit(ctx, name, body, watch)
+		edited, err := q.letters.Edit(ctx, name, correction, watch)
 		if edited.Changed == 0 {
 			return &outcome{title: "The dead letter was not replaced", err: err, next: q.about("/letter", name), draft: &draft}
 		}

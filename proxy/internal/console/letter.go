@@ -91,6 +91,7 @@ func (p *letterPage) bodyCard(after *outcome) g.Node {
 			h.Small(g.Text(facts+" · "), h.A(h.Href(p.queue.about("/body", p.Name)), g.Text("Download")))),
 		g.If(p.Body.Problem != "", h.P(h.Class("aside"), g.Text(answer.Sentence(p.Body.Problem)))),
 		preformatted("Body", p.Body.Text),
+		g.Map(p.Edit.Risks, note),
 		p.editForm(after))
 }
 

@@ -9,6 +9,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/internal/format"
 )
 
@@ -19,7 +20,7 @@ var reasonTexts = map[string]string{
 	"max-age":               "The message became too old to be retried automatically. Retry it when the service is ready.",
 	"unknown-outcome":       "The service may have done the work. Check there first, then mark the message as done or retry it.",
 	"missing-id":            "DEDUP_ID_FROM found no ID. Correct that setting and retry, or send the message under a new ID.",
-	"conflict":              "Another message had this ID, with a different body. Send this one under a new ID.",
+	"conflict":              "Another message had this ID, with a different body. " + failure.ConflictAdvice + ".",
 	"broker-rejected":       "A consumer rejected the message, and the broker dead-lettered it.",
 	"broker-expired":        "The message expired in the broker.",
 	"broker-maxlen":         "The message's queue was full.",

@@ -83,7 +83,7 @@ func TestEditIsRefusedWhenAConflictHasSucceeded(t *testing.T) {
 		w.Publish("a-0")
 		w.Until(time.Minute)
 		o := newOperator(t, w, "operator")
-		_, err := o.Edit(t.Context(), o.only(), nil, nil)
+		_, err := o.Edit(t.Context(), o.only(), deadletters.Correction{Confirmed: true}, nil)
 		wantError[answer.RefusedError](t, err, "has succeeded")
 		w.Until(2 * time.Minute)
 		w.WantOnce("a-0")
@@ -178,7 +178,7 @@ func TestEditSendsUnderANewIDOnce(t *testing.T) {
 			rule := o.show().Edit
 			_, _, err := o.Export(t.Context(), deadletters.Selector{}, saved, nil)
 			must.Succeed(t, err)
-			edited, err := o.Edit(t.Context(), o.only(), nil, nil)
+			edited, err := o.Edit(t.Context(), o.only(), deadletters.Correction{Confirmed: c.first != ""}, nil)
 			must.Succeed(t, err)
 			if c.first == "" {
 				_, err = o.Import(t.Context(), saved, nil)
@@ -187,7 +187,7 @@ func TestEditSendsUnderANewIDOnce(t *testing.T) {
 				w.PublishTo(world.Queue, message("", c.body)) // its publisher repeats it
 			}
 			w.Until(2 * time.Minute)
-			_, err = o.Edit(t.Context(), o.only(), nil, nil)
+			_, err = o.Edit(t.Context(), o.only(), deadletters.Correction{Confirmed: c.first != ""}, nil)
 			must.Succeed(t, err)
 			w.Until(3 * time.Minute)
 			w.Want("the place", rule.Place, c.place)

@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/republish"
 )
 
@@ -33,9 +34,10 @@ func (c *retryCautions) notes(queue string) (notes []string) {
 	}
 	note(c.unknown, "had an unknown outcome: the next request has Delivery-Outcome-Unknown: true, unless the record was forgotten")
 	note(c.expired, "had an unknown outcome and a record that has expired: the next request is not flagged")
-	note(c.conflicts, "had a conflict, and will have it again while the first record exists: edit sends such a message under a new ID")
+	note(c.conflicts, "had a conflict, and will have it again while the first record exists: compare such a message with the first. "+
+		failure.ConflictAdvice)
 	note(c.byBroker, "came from the broker, without a dead-id: one whose record is dead returns until you run "+
-		answer.Command("forget", []string{queue, "ID"}))
+		answer.Command("forget", []string{queue, "ID"})+", and a conflict returns while the first record exists")
 	return notes
 }
 

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/republish"
 )
 
@@ -40,7 +41,7 @@ func (q *Queue) refuseDone(l republish.DeadLetter, seen sighting) error {
 	case seen.err != nil:
 		return seen.err
 	case is(l, dedup.ReasonConflict):
-		return refusef("it is a conflict, which the service has never seen. Edit or discard it")
+		return refusef("it is a conflict: another message had its ID first. %s", failure.ConflictAdvice)
 	case ofAnother:
 		return refusef("the record of its ID belongs to a message with another body. Discard it if its work was done")
 	case !is(l, dedup.ReasonUnknownOutcome) && !seen.everUnknown() && !seen.in(dedup.StateDone):

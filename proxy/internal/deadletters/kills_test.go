@@ -26,7 +26,7 @@ type interruptible struct {
 
 func editAll(ctx context.Context, o operator, names deadletters.Names, _ *memoryBackup) (err error) {
 	for name := range names {
-		if _, editErr := o.Edit(ctx, name, []byte("new"), nil); editErr != nil {
+		if _, editErr := o.Edit(ctx, name, deadletters.Correction{Body: []byte("new"), Confirmed: true}, nil); editErr != nil {
 			err = editErr
 		}
 	}

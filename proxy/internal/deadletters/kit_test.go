@@ -81,7 +81,7 @@ func (o operator) show(options ...string) deadletters.Detail {
 
 func (o operator) edit(body string, options ...string) (deadletters.Edited, error) {
 	o.t.Helper()
-	return o.Edit(o.t.Context(), o.only(options...), []byte(body), nil)
+	return o.Edit(o.t.Context(), o.only(options...), deadletters.Correction{Body: []byte(body)}, nil)
 }
 
 // stored is a dead letter as a replica writes it, before the world began. Its time is made from n.

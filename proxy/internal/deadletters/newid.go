@@ -18,10 +18,11 @@ import (
 )
 
 // newID derives an ID from the name of l, so that a repeated edit is a duplicate. It is a UUID of version 8, which fits every column
-// for IDs. Conflicts with one ID and body are one message whenever they came, so their time is left out.
+// for IDs. Conflicts with one ID and body are one message whenever and why they were dead-lettered.
 func newID(l republish.DeadLetter) string {
 	if l.ID != "" {
 		l.DeadAt = time.Time{}
+		l.Reason = dedup.ReasonConflict.String()
 	}
 	sum := sha256.Sum256([]byte("dead letter " + letter.NameOf(l).String()))
 	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80
@@ -59,6 +60,33 @@ func withID(m broker.Delivery, place, value string) *broker.Delivery {
 		m.Body = setJSON(m.Body, name, []byte(`"`+value+`"`))
 	}
 	return &m
+}
+
+// valueAt returns the publisher's data that withID would overwrite, or "". A message-id is nothing but an ID, and does not count.
+func valueAt(m *broker.Delivery, place string) string {
+	var value string
+	switch kind, name, _ := strings.Cut(place, ":"); kind {
+	case "correlation-id":
+		value = m.CorrelationId
+	case "header":
+		value = fmt.Sprint(m.Headers[name])
+		if raw, ok := m.Headers[name].([]byte); ok {
+			value = string(raw)
+		}
+	case "json":
+		raw, _ := findJSON(m.Body, name)
+		value = string(raw)
+	}
+
+	if text := strings.Trim(value, `"`); id.IsBlank(text) || id.IsPlaceholder(text) {
+		return ""
+	}
+	return value
+}
+
+func explainOverwrite(place, old, value string) string {
+	return fmt.Sprintf("the new ID overwrites %s: the service receives %q instead of %s. If the service needs that value, "+
+		"correct DEDUP_ID_FROM so that it names one event, and retry the dead letter instead", place, value, republish.Shorten(old))
 }
 
 // setJSON returns body with value at the pointer, and changes no other byte. It adds missing members to an object.

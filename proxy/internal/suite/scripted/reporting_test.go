@@ -80,7 +80,7 @@ func TestAConflictStaysListedWhenTheOtherMessageSucceeds(t *testing.T) {
 		if list := r.Queues[0].RecentFailures(); len(list) != 1 || list[0].ID != "a" || list[0].Why != "dead letter: conflict" {
 			t.Errorf("recent failures: %+v", list)
 		}
-		w.WantText("the log", w.Logged("dead letter")[0].String(), "with a new ID")
+		w.WantText("the log", w.Logged("dead letter")[0].String(), "the same event, discard", "under a new ID")
 	})
 }
 

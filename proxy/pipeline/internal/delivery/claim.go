@@ -66,7 +66,7 @@ func (a *Attempt) Act(decision Decision) message.Next {
 		d.Journal.CountDuplicate(journal.DuplicateConflict)
 		return d.DeadLetters.Publish(a.DrainCtx, m, message.DeadLetter{
 			Reason: decision.Reason, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed,
-			Problem: "this message ID was already used with a different body. Publish the message again with a new ID",
+			Problem: "this message ID was already used with a different body. " + failure.ConflictAdvice,
 		})
 	case StepDeadLetter:
 		return a.bury(decision.Reason, nil)
