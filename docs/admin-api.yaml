@@ -236,6 +236,7 @@ components:
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
+        forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
         messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
@@ -303,6 +304,13 @@ components:
       properties:
         why: {type: string, description: "admin, drain or pre-stop"}
         since: {type: string, format: date-time}
+    WithoutID:
+      type: object
+      required: [deliveries, last, chosen]
+      properties:
+        deliveries: {type: integer, description: "since the start"}
+        last: {type: string, format: date-time}
+        chosen: {type: boolean, description: "by DEDUP_ON_MISSING_ID=forward; otherwise DEDUP_MODE=observe lets them through"}
     Brake:
       type: object
       required: [since, next, in_a_row, last, hint]

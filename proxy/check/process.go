@@ -26,7 +26,7 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (al
 		if state.DeadLettersWaiting != nil { // checkDeadLetterQueue reports them
 			state.Notices = slices.DeleteFunc(state.Notices, func(n status.Notice) bool { return n.Name == status.ConditionDeadLetters })
 		}
-		if len(state.Notices) == 0 {
+		if !slices.ContainsFunc(state.Notices, needsAttention) {
 			all = append(all, subject.ok("consumes the queue"))
 		}
 		for _, loss := range state.Losses {
@@ -36,11 +36,18 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (al
 			if n.Said != "" {
 				n.What += " (" + answer.OneLine(n.Said) + ")"
 			}
-			all = append(all, subject.warn(n.What, n.RemedyFor(name)))
+			if needsAttention(n) {
+				all = append(all, subject.warn(n.What, n.RemedyFor(name)))
+			} else {
+				all = append(all, subject.info("%s. %s", n.What, n.RemedyFor(name)))
+			}
 		}
 	}
 	return all
 }
+
+// needsAttention is false for a notice about what the user has chosen.
+func needsAttention(n status.Notice) bool { return n.Name != status.ConditionMissingIDChosen }
 
 // checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no consumer.
 func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {

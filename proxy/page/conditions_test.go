@@ -31,6 +31,9 @@ func TestConditions(t *testing.T) {
 	waiting := func(n int) func(snapshot) {
 		return func(s snapshot) { dead("orders.dead", nil)(s); s.DeadLettersWaiting = &n }
 	}
+	withoutID := func(d time.Duration, chosen bool) func(snapshot) {
+		return func(s snapshot) { s.WithoutID = &status.WithoutID{Deliveries: 20, Last: *ago(d), Chosen: chosen} }
+	}
 	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
@@ -83,6 +86,10 @@ func TestConditions(t *testing.T) {
 		"no work queue":     {func(s snapshot) { s.Jobs = &status.Jobs{Consumer: refused} }, "work-queue", consumed, []string{"work queue", "dial tcp: refused"}},
 		"too large":         {func(s snapshot) { s.SetAside = 1 }, "set-aside", consumed, []string{"too large", "max_message_size"}},
 		"no memory":         {func(s snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} }, "memory", slowed, []string{"memory", "GOMEMLIMIT", "mails holds 28.0 MiB"}},
+
+		"no ID":           {withoutID(23*time.Hour, false), "missing-id", consumed, []string{"without an ID", "DEDUP_ID_FROM", "20 since the start"}},
+		"no ID, chosen":   {withoutID(0, true), "missing-id-chosen", consumed, []string{"The queue is consumed", "without an ID"}},
+		"no ID yesterday": {withoutID(25*time.Hour, false), "", consumed, nil},
 
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},

@@ -25,6 +25,7 @@ func (q *Queue) Status() status.Queue {
 	if memory := source.Oversized.State.Status(); !memory.Up && len(s.Paused) == 0 {
 		s.Memory = &memory
 	}
+	s.WithoutID = source.Journal.WithoutID()
 	s.Retrying, s.Unclaimable = source.Journal.Failures.Due(time.Now())
 	for _, f := range *q.features {
 		f.AddStatus(&s)

@@ -97,6 +97,8 @@ func Conditions() []Condition {
 		{"hanging", SeverityWarning, hangingRequests},
 		{"waiting", SeverityWarning, onlyRetries},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
+		{"missing-id", SeverityWarning, missingIDObserved},
+		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},
 		{"hint", SeverityInfo, settingHint},
 	}
 }

@@ -56,6 +56,8 @@ type Queue struct {
 
 	DeadLettersWaiting *int `json:"dead_letters_waiting,omitempty"` // in DeadLetterQueue at the last reading; nil when unknown
 
+	WithoutID *WithoutID `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
+
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute
 	Reasons map[string]uint64  `json:"dead_letters_by_reason"` // since the start

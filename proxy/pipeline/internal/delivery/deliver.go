@@ -125,7 +125,7 @@ func (d *Deliverer) admit(drainCtx context.Context, m *message.Message) message.
 	case republish.IsCompressed(m.Delivery):
 		return d.DeadLetters.ReturnCompressed(drainCtx, m)
 	case m.Key == "":
-		d.Journal.CountMissingID()
+		d.Journal.MissingID(m)
 		d.hashMissingID(m)
 	}
 	return message.Again()

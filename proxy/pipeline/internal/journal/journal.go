@@ -29,6 +29,7 @@ type Journal struct {
 	metrics      *queueMetrics
 	nextAttempt  func(due time.Time) time.Time
 	retryLines   Throttle
+	missingIDs   missingIDs
 	placeholders sync.Map                                          // those that were logged; package id knows only a few
 	warnOf202    atomic.Bool                                       // set with long work, until the warning is logged
 	warnOfRebus  atomic.Bool                                       // set unless the ID tells deferrals apart, until the warning is logged
@@ -38,6 +39,7 @@ type Journal struct {
 // New registers the queue's counters. nextAttempt delays a due time by the brake's wait.
 func New(cfg *config.Queue, log *slog.Logger, r *Registry, nextAttempt func(due time.Time) time.Time) *Journal {
 	j := &Journal{log: log, metrics: r.queue(cfg.Name, cfg.Forward.LongWork()), nextAttempt: nextAttempt}
+	j.missingIDs.cfg = &cfg.Dedup
 	j.warnOf202.Store(cfg.Forward.LongWork())
 	j.warnOfRebus.Store(!strings.Contains(cfg.Dedup.IDFrom.String(), rebusDeferrals))
 	return j

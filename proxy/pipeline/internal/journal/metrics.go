@@ -151,9 +151,6 @@ func (j *Journal) DeadLetterCounts() map[string]uint64 {
 // CountDuplicate counts a duplicate.
 func (j *Journal) CountDuplicate(kind Duplicate) { j.metrics.duplicates[kind].Inc() }
 
-// CountMissingID counts a delivery without an ID.
-func (j *Journal) CountMissingID() { j.metrics.missingID.Inc() }
-
 // CountUnrecorded counts a success that was acked before it could be recorded.
 func (j *Journal) CountUnrecorded() { j.metrics.unrecorded.Inc() }
 

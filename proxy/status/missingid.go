@@ -1,0 +1,56 @@
+package status
+
+import (
+	"fmt"
+	"time"
+)
+
+// ConditionMissingIDChosen names the condition of a queue that forwards messages without an ID because it is set to.
+const ConditionMissingIDChosen = "missing-id-chosen"
+
+// missingIDShownFor covers the day of observing that docs/migration.md advises, so that one nightly message is noticed.
+const missingIDShownFor = 24 * time.Hour
+
+// WithoutID describes the messages that a queue has forwarded without an ID, and therefore without deduplication.
+type WithoutID struct {
+	Deliveries uint64    `json:"deliveries"` // since the start
+	Last       time.Time `json:"last"`
+	Chosen     bool      `json:"chosen"` // by DEDUP_ON_MISSING_ID=forward; otherwise DEDUP_MODE=observe lets them through
+}
+
+// Remedy names the settings to change.
+func (w *WithoutID) Remedy() string {
+	const giveID = "have the publisher set message_id, or set DEDUP_ID_FROM to the field that holds the ID."
+	if w.Chosen {
+		return "DEDUP_ON_MISSING_ID=forward allows this. To deduplicate them, " + giveID
+	}
+	return "Without DEDUP_MODE=observe, they will become dead letters. To deduplicate them, " + giveID +
+		" To accept their duplicates, set DEDUP_ON_MISSING_ID=forward."
+}
+
+func missingIDObserved(s Snapshot) *Notice {
+	if s.WithoutID == nil || s.WithoutID.Chosen {
+		return nil
+	}
+	return s.WithoutID.notice()
+}
+
+func missingIDChosen(s Snapshot) *Notice {
+	if s.WithoutID == nil || !s.WithoutID.Chosen {
+		return nil
+	}
+	return s.WithoutID.notice()
+}
+
+func (w *WithoutID) notice() *Notice {
+	if time.Since(w.Last) > missingIDShownFor {
+		return nil
+	}
+	return &Notice{
+		What: "messages without an ID are forwarded without deduplication",
+		Meanwhile: "Their requests have no Idempotency-Key. The service must process each one: " +
+			"if it takes the empty key for a duplicate, the message is lost.",
+		Remedy: w.Remedy(),
+		Said:   fmt.Sprintf("%d since the start, the last at %s", w.Deliveries, Clock(w.Last)),
+	}
+}
