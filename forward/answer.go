@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -21,8 +22,8 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	conn.readLimit = maxAnswerHeader
 	_, _ = conn.reader.Peek(1) // waits for data; after an error readFinalHeader fails
 	buffered, _ := conn.reader.Peek(conn.reader.Buffered())
-	if status, body, ok := parseSimpleAnswer(buffered); ok && status/100 != 3 && !p.request.Diagnose {
-		result = p.judge(Result{Outcome: p.client.outcomes.outcome(status), Status: status}, nil, body)
+	if status, body, ok := parseSimpleAnswer(buffered); ok && !p.needsHeader(status) {
+		result = p.judge(Result{Outcome: Done, Status: status}, nil, body)
 		_, _ = conn.reader.Discard(len(buffered))
 		return result, !conn.hasUnread()
 	}
@@ -45,6 +46,13 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	return p.conclude(status, response.Header, body), complete && !response.Close && !conn.hasUnread()
 }
 
+// needsHeader reports whether the result must describe the answer's headers. It need not for an ordinary success.
+func (p *post) needsHeader(status int) bool {
+	ordinary := status/100 == 2 && p.client.outcomes.outcome(status) == Done && p.request.Batch == 0
+
+	return !ordinary || p.request.Diagnose || !p.client.answered.Load()
+}
+
 // conclude returns the result of a complete answer, in any protocol.
 func (p *post) conclude(status int, header http.Header, body []byte) Result {
 	result := Result{Status: status}
@@ -55,9 +63,12 @@ func (p *post) conclude(status int, header http.Header, body []byte) Result {
 	if status/100 == 3 {
 		result.Location = p.client.redactLocation(header.Get("Location"))
 	}
-	if p.request.Diagnose {
+	if result.Outcome != Done || p.needsHeader(status) {
 		result.ContentType = header.Get("Content-Type")
+		result.Server = strings.Join(slices.Concat(header["Server"], header["Via"]), " ")
+		p.client.answered.Store(true)
 	}
+
 	return p.judge(result, header, body)
 }
 
@@ -117,7 +128,7 @@ func (p *post) readBody(response *http.Response) (body []byte, complete bool, er
 }
 
 // parseSimpleAnswer is the allocation-free path for the most common answer: exactly one complete, final HTTP/1.1 answer with a
-// Content-Length and no header that affects the outcome or the connection. ok is false for anything else, which net/http then parses.
+// known length and no header that affects the outcome or the connection. ok is false for anything else, which net/http then parses.
 func parseSimpleAnswer(text []byte) (status int, body []byte, ok bool) {
 	line, rest, ok := cutLine(text)
 	line, isHTTP := bytes.CutPrefix(line, []byte("HTTP/1.1 "))
@@ -125,13 +136,16 @@ func parseSimpleAnswer(text []byte) (status int, body []byte, ok bool) {
 		return 0, nil, false
 	}
 	status, ok = parseNumber(line[:3])
-	if !ok || status < http.StatusOK || status == http.StatusNoContent || status == http.StatusNotModified {
+	if !ok || status < http.StatusOK || status == http.StatusNotModified {
 		return 0, nil, false
 	}
 	length := -1
 	for {
 		if line, rest, ok = cutLine(rest); !ok {
 			return 0, nil, false
+		}
+		if len(line) == 0 && status == http.StatusNoContent {
+			return status, nil, len(rest) == 0 && length <= 0
 		}
 		if len(line) == 0 {
 			return status, rest, len(rest) == length

@@ -159,6 +159,8 @@ func FuzzSimpleAnswer(f *testing.F) {
 		"HTTP/1.1 200 OK\r\nContent-Length: +2\r\n\r\nok",
 		"HTTP/1.1 200 OK\r\nContent-Length : 2\r\n\r\nok",
 		"HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\nok",
+		"HTTP/1.1 204 No Content\r\n\r\n",
+		"HTTP/1.1 204 No Content\r\nContent-Length: 0\r\n\r\n",
 		"HTTP/1.1 304 Not Modified\r\nContent-Length: 2\r\n\r\nok",
 		"HTTP/1.1 100 Continue\r\nContent-Length: 0\r\n\r\n",
 		"HTTP/1.1 2000 OK\r\nContent-Length: 0\r\n\r\n",

@@ -50,6 +50,8 @@ const (
 	actionHeader = "Delivery-Action"
 	// maxRetryAfter keeps one wrong Retry-After from delaying a message for days.
 	maxRetryAfter = time.Hour
+	// statusClientClosed is a proxy's status for a request that it gave up, before or after passing it on.
+	statusClientClosed = 499
 )
 
 // Classify returns the outcome of an answer under the default settings and, for Defer, the delay that the service requested.
@@ -91,7 +93,7 @@ func defaultOutcome(status int) Outcome {
 	switch status {
 	case 409, 425, 429, 503:
 		return Defer
-	case 502, 504:
+	case statusClientClosed, 502, 504:
 		return Unknown
 	case 401, 403, 404, 405, 408, 421:
 		return Fail

@@ -21,7 +21,7 @@ func wantOutcome(status int) Outcome {
 		return Defer
 	case 401, 403, 404, 405, 408, 421:
 		return Fail
-	case 502, 504:
+	case 499, 502, 504:
 		return Unknown
 	}
 	if status < 500 {

@@ -70,8 +70,11 @@ type Result struct {
 	// Excerpt is the start of the answer's body, at most 1 KiB. If FORWARD_FAIL_TEXT comes late in the body, it starts there.
 	// With FastCGI, it also has PHP's errors unless the request succeeded.
 	Excerpt []byte
-	// ContentType is that of the answer. It is set only for Request.Diagnose.
+	// ContentType is that of the answer. It may be missing for the success of a single message, except with Request.Diagnose and in
+	// the client's first complete answer.
 	ContentType string
+	// Server holds the answer's Server and Via headers, joined by spaces. It is set whenever ContentType is.
+	Server string
 	// Location is where a redirect points, without credentials and query.
 	Location string
 	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the target without
@@ -109,6 +112,7 @@ type Client struct {
 	tlsPort     atomic.Bool // the port refused plain HTTP when it was last asked
 	wrongPort   atomic.Bool // the port proved to speak another protocol when it was last asked
 	spokeHTTP   atomic.Bool
+	answered    atomic.Bool // a POST has had a complete answer
 	pool        pool
 	dial        func(context.Context) (*conn, error)
 	posts       sync.Pool // of *post

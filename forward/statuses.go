@@ -96,6 +96,10 @@ func (c *Config) outcomes() statusTable {
 	for _, list := range c.statusLists() {
 		replaced[list.outcome] = len(list.statuses) > 0
 	}
+	if c.Batches() { // the list in the answer is the proof, and a 204 cannot carry one
+		replaced[Done] = false
+	}
+
 	for i := range table {
 		status := lowestStatus + i
 		table[i] = defaultOutcome(status)
@@ -117,9 +121,9 @@ func (c *Config) outcomes() statusTable {
 }
 
 // unlistedOutcome applies to a status that is in no list because its default list was replaced. After a 2xx the work was probably done,
-// and with 502 or 504 a gateway reports that it does not know. Any other status is retried and finally dead-lettered.
+// and with 499, 502 or 504 a gateway reports that it does not know. Any other status is retried and finally dead-lettered.
 func unlistedOutcome(status int) Outcome {
-	if status < 300 || status == http.StatusBadGateway || status == http.StatusGatewayTimeout {
+	if status < 300 || status == statusClientClosed || status == http.StatusBadGateway || status == http.StatusGatewayTimeout {
 		return Unknown
 	}
 	return Fail

@@ -76,7 +76,7 @@ func (c *Client) sharesPortWithHTTP(ctx context.Context) bool {
 	return bytes.HasPrefix(answer, []byte("HTTP/"))
 }
 
-// firstBytes returns the start of the answer to a request without Host. With an invented method, servers refuse it by themselves.
+// firstBytes returns the start of the answer to a request without Host, at which Redis would hang up. Only HTTP/1.0 allows that.
 // reached is false if the port neither answered nor closed the connection.
 func (c *Client) firstBytes(ctx context.Context, method string) (answer []byte, reached bool) {
 	socket, err := c.target.dial(ctx)
@@ -85,7 +85,7 @@ func (c *Client) firstBytes(ctx context.Context, method string) (answer []byte, 
 	}
 	defer func() { _ = socket.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(longAgo) })()
-	_, _ = fmt.Fprintf(socket, "%s %s HTTP/1.1\r\n\r\n", method, MissingPath)
+	_, _ = fmt.Fprintf(socket, "%s %s HTTP/1.0\r\n\r\n", method, MissingPath)
 	answer = make([]byte, 64)
 	n, err := socket.Read(answer)
 	return answer[:n], !errors.Is(err, os.ErrDeadlineExceeded)
