@@ -1,0 +1,71 @@
+package proxies
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Answer is an HTTP response. The start of its body is enough.
+type Answer struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// Server returns the values of Server and Via, joined by spaces.
+func (a Answer) Server() string {
+	return strings.Join(slices.Concat(a.Header.Values("Server"), a.Header.Values("Via")), " ")
+}
+
+// IsProxysOwn reports whether a proxy evidently answered without asking the service.
+func (a Answer) IsProxysOwn() bool {
+	server := a.Server()
+	return IsStockPage(a.Body) || slices.ContainsFunc(table, func(p proxy) bool {
+		return p.isOwn != nil && p.isNamedIn(server) && p.isOwn(a)
+	})
+}
+
+// IsCached reports whether the answer evidently comes from a cache (RFC 9111, 5.1).
+func (a Answer) IsCached() bool {
+	age, _ := strconv.Atoi(a.Header.Get("Age"))
+	return age > 0 || slices.ContainsFunc(table, func(p proxy) bool { return p.isCached != nil && p.isCached(a) })
+}
+
+// Name returns the proxy that wrote or passed on an answer, or "". server is as [Answer.Server] returns it.
+func Name(server string, body []byte) string {
+	for _, p := range table {
+		if p.isNamedIn(server) || matches(p.stockPage, body) {
+			return p.name
+		}
+	}
+	return ""
+}
+
+// IsStockPage reports whether a body is an error page that a proxy has built in.
+func IsStockPage(body []byte) bool { return Name("", body) != "" }
+
+// IsAmbiguous503 reports whether an answer is a 503 that a proxy sends both if the service is down and if it dies during the request.
+func IsAmbiguous503(status int, body []byte) bool {
+	return status == http.StatusServiceUnavailable && slices.ContainsFunc(table, func(p proxy) bool {
+		return matches(p.ambiguous503, body) && !matches(p.neverConnected, body)
+	})
+}
+
+// NeedsKnownMethod reports whether the proxy with this name keeps a request with an invented method from showing an outage.
+func NeedsKnownMethod(name string) bool {
+	return slices.ContainsFunc(table, func(p proxy) bool { return p.knownMethodsOnly && p.name == name })
+}
+
+// SendsEmpty200 reports whether server is just the name of a proxy that can answer an empty 200 without the service.
+func SendsEmpty200(server string) bool {
+	return slices.ContainsFunc(table, func(p proxy) bool { return p.sendsEmpty200 && p.name == server })
+}
+
+func (p proxy) isNamedIn(server string) bool {
+	return strings.Contains(strings.ToLower(server), strings.ToLower(p.name))
+}
+
+func matches(pattern *regexp.Regexp, body []byte) bool { return pattern != nil && pattern.Match(body) }
