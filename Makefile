@@ -135,7 +135,7 @@ model: ## check the claim protocol's model with spin
 services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
 	@.ci/install
 	@.ci/install services
-	go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
+	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
 
 examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
 	@.ci/install

@@ -1,8 +1,9 @@
 // Package services tests rabbitonce against common HTTP servers.
 //
 // They are PHP's built-in server, php-fpm, gunicorn, uWSGI, Node, the JDK's server, and nginx and Apache as reverse proxies.
-// Outages are also tested behind HAProxy and Caddy.
-// .ci/install installs them. Each runs in its own directory, is restarted if it exits, and stops with the test process.
+// Outages are also tested behind HAProxy, Caddy, Traefik and Varnish, with the configurations of docs/proxies.md (recipes).
+// .ci/install and .ci/traefik install them.
+// Each runs in its own directory, is restarted if it exits, and stops with the test process.
 //
 // # The test service
 //
@@ -13,6 +14,8 @@
 //	do: die-always   on every attempt, exit before the work
 //	sleep: N         work for N milliseconds
 //	answer: N        respond with N bytes
+//
+// Recipes need a service that answers 204: testdata/fragile.js, or testdata/shop on php-fpm. Both write the same journal.
 //
 // # Assertions
 //

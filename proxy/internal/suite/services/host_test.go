@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -103,8 +104,16 @@ func (h *host) keep(options testkit.ProgramOptions, addr string) *keeper {
 	return k
 }
 
-// answers asks a server that listens at an address whether it serves; or looks for a Unix socket by its path.
+// answers asks a server that listens at an address whether it serves; or looks for a Unix socket by its path. With the prefix
+// tcp://, it only connects.
 func answers(addr string) error {
+	if hostPort, found := strings.CutPrefix(addr, "tcp://"); found {
+		conn, err := net.Dial("tcp", hostPort)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
 	if strings.HasPrefix(addr, "/") {
 		_, err := os.Stat(addr)
 		return err
@@ -135,7 +144,7 @@ func (h *host) copy(name string) string {
 	h.t.Helper()
 	content, err := testdata.ReadFile("testdata/" + name)
 	must.Succeed(h.t, err)
-	return h.write(name, string(content))
+	return h.write(filepath.Base(name), string(content))
 }
 
 // settings is what configuration files are made with.

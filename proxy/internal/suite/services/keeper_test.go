@@ -94,7 +94,7 @@ func (k *keeper) stop() error {
 // restart is stop, then start.
 func (k *keeper) restart() error { return errors.Join(k.stop(), k.start()) }
 
-// close ends the program for good, and says what went wrong with it meanwhile.
+// close kills the program without a restart, and says what went wrong with it meanwhile.
 func (k *keeper) close() error {
 	k.mu.Lock()
 	program := k.program

@@ -3,9 +3,7 @@ package services
 import (
 	"os"
 	"path/filepath"
-	"strings"
 
-	"rabbitonce/proxy/internal/kit/doctest"
 	"rabbitonce/proxy/internal/kit/must"
 )
 
@@ -31,22 +29,13 @@ func runPlainScript(h *host) {
 }
 
 // startManualsNginx runs the block of the manual.
-func startManualsNginx(h *host) {
-	_, block, _ := strings.Cut(doctest.Section(h.t, "docs/proxies.md", "### nginx with php-fpm"), "```nginx\n")
-	block, _, _ = strings.Cut(block, "```")
-	runNginxSite(h, block)
-}
+func startManualsNginx(h *host) { runNginxSite(h, nginxFPMRecipe.files(h.t)[0]) }
 
 func startDebiansNginx(h *host) { runNginxSite(h, debianSite) }
 
 func runNginxSite(h *host, site string) {
 	runPlainScript(h)
-	for _, name := range []string{"fastcgi_params", "fastcgi.conf", "snippets"} {
-		must.Succeed(h.t, os.Symlink("/etc/nginx/"+name, filepath.Join(h.dir, name)))
-	}
-	ours := strings.NewReplacer("127.0.0.1:8080", h.addr, "/srv/shop", h.dir, "/run/php/php-fpm.sock", filepath.Join(h.dir, "fpm.sock"))
-	h.write("site.conf", ours.Replace(site))
-	h.run("nginx", nginxPath, filepath.Join(h.dir, "nginx.pid"), nil, "-e", "stderr", "-c", h.configure("nginx-site.conf"))
+	serveNginx(h, []string{h.localize(site, "")})
 }
 
 // startApacheFPM passes to php-fpm the scripts for which a condition holds.

@@ -1,0 +1,54 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+)
+
+// harm counts the messages that something bad has happened to.
+type harm struct {
+	Lost      int // neither done nor dead-lettered
+	Unflagged int // sent again without Delivery-Outcome-Unknown
+	Dead      int
+}
+
+const doneDeliveries = `rabbitonce_deliveries_total{outcome="done",queue=%q}`
+
+// harm waits until every message is acknowledged or dead-lettered, ends the replica, and reads the journal.
+func (s *serverTest) harm() harm {
+	s.Helper()
+	var found harm
+	s.Eventually("every message is settled", func() error {
+		dead, _, err := s.client.Depth(s.dead)
+		if err != nil {
+			return err
+		}
+
+		found.Dead = dead
+		done := int(s.metric(doneDeliveries))
+		if done+dead < len(s.published) {
+			return fmt.Errorf("%d done and %d dead of %d", done, dead, len(s.published))
+		}
+		return nil
+	})
+
+	letters := s.letters(found.Dead)
+	s.emptied()
+
+	stories, err := s.host.journal.stories()
+	s.Must(err)
+	for id := range s.published {
+		story := stories[id]
+		if len(story.works) == 0 && len(letters[id]) == 0 {
+			found.Lost++
+		}
+		if story.hasUnflaggedRepeat() {
+			found.Unflagged++
+		}
+	}
+	return found
+}
+
+func (s story) hasUnflaggedRepeat() bool {
+	return len(s.requests) > 1 && slices.ContainsFunc(s.requests[1:], func(request line) bool { return !request.Unknown })
+}
