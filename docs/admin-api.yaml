@@ -237,6 +237,16 @@ components:
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
+        unlisted_2xx:
+          type: object
+          description: "the latest 2xx that FORWARD_STATUS_DONE does not list and no outage explains; present for 15 minutes"
+          required: [status, done, since, last]
+          properties:
+            status: {type: integer}
+            content_type: {type: string}
+            done: {type: string, description: "FORWARD_STATUS_DONE"}
+            since: {type: string, format: date-time}
+            last: {type: string, format: date-time}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
         messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
@@ -296,7 +306,7 @@ components:
         up: {type: boolean}
         since: {type: string, format: date-time}
         problem: {type: string, description: "only while it is not up"}
-        why: {type: string, description: "for broker problems, one of docs/monitoring.md#reasons"}
+        why: {type: string, description: "for broker problems, one of docs/monitoring.md#reasons; for the service, behind-proxy, presumed or stranger"}
     Pause:
       description: "A reason why a queue is paused"
       type: object

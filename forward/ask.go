@@ -29,6 +29,8 @@ func (c *Client) Ask(ctx context.Context, method, path string) (status int, head
 
 // Refusal sends a line that is not HTTP, and returns the first KiB of what comes back before the connection or ctx ends. The first
 // server on the way refuses that line, so it reaches no handler.
+//
+// Deprecated: servers log the line as an attack or an error. Use [Client.Ask], and package proxies to name the server.
 func (c *Client) Refusal(ctx context.Context) ([]byte, error) {
 	conn, err := c.target.openConn(ctx)
 	if err != nil {

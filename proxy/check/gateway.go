@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"context"
 
 	"rabbitonce/proxy/internal/gateway"
@@ -10,19 +9,25 @@ import (
 // checkOutageProbe says whether an outage behind a proxy would be noticed. It says nothing if there is no sign of a proxy.
 // A probe that finds the service down is only a warning, because the proxy may route it differently from messages.
 func checkOutageProbe(ctx context.Context, subject about, probe *gateway.Probe) []finding {
-	if probe == nil {
+	if !probe.MayPassProxy() {
 		return nil
 	}
-	front, _ := probe.Front(ctx)
+
+	probe.FindProxy(ctx)
 	f := probe.Look(ctx)
-	switch proxy := cmp.Or(front, f.Proxy); {
+
+	switch {
 	case f.Sight == gateway.Down:
 		return []finding{subject.warn("the probe finds the service down ("+f.Text+")", gateway.DownRemedy)}
-	case proxy == "":
+	case f.Proxy == "":
 		return nil
 	case f.Sight == gateway.Up:
-		return []finding{subject.ok("the probe reaches the service through %s, so an outage will be noticed (%s)", proxy, f.Text)}
-	default:
-		return []finding{subject.warn("the probe gets no further than "+proxy+" ("+f.Text+"), so an outage behind it would go unnoticed", gateway.BlindRemedy)}
+		return []finding{subject.ok("the probe reaches the service through %s, so an outage will be noticed (%s)", f.Proxy, f.Text)}
 	}
+
+	problem := "the probe gets no further than " + f.Proxy + " (" + f.Text + "), so an outage behind it would go unnoticed"
+	if setting := probe.DeadLettersAtOnce(); setting != "" {
+		problem += ". With " + setting + ", it would dead-letter messages that never reached the service"
+	}
+	return []finding{subject.warn(problem, f.BlindRemedy())}
 }

@@ -20,6 +20,9 @@ const MissingIDRemedy = "set it to the field that holds the ID. If there is none
 const (
 	conflictHint = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
 		"Only if your service answers 409 solely for finished work, set FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
+	unlistedHint = "FORWARD_STATUS_DONE does not list this status: answer a listed one after the commit. " +
+		"In PHP, look for output before the status is set. If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"
+	pathHint        = "the service does not know the path or does not accept POST there: check FORWARD_URL"
 	csrfHint        = "CSRF protection refuses the POST: exempt the route from it"
 	rejectHint      = "the service rejects the messages: check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
 	laterRejectHint = "the service rejects these messages, although it accepted earlier ones: " +
@@ -93,6 +96,8 @@ func (f Failure) hint() string {
 		return forward.FastCGIHint(f.err)
 	case errors.Is(f.err, batch.ErrNotListed):
 		return batch.Remedy
+	case f.Outcome == forward.Unknown && f.Status/100 == 2 && f.err == nil:
+		return unlistedHint
 	case errors.Is(f.err, forward.ErrFailText):
 		return "the service's responses contain FORWARD_FAIL_TEXT: look at its log"
 	case errors.Is(f.err, forward.ErrAmbiguous503):
@@ -106,8 +111,10 @@ func (f Failure) hint() string {
 	switch f.Status {
 	case 0:
 		return "the service sends no complete response: check its log, and set FORWARD_TIMEOUT longer than the service's own timeout"
-	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusGone:
-		return "the service does not know the path or does not accept POST there: check FORWARD_URL"
+	case http.StatusNotFound:
+		return pathHint + ". Behind Traefik, a stopped service gets 404 too: set FORWARD_HEALTH_PATH"
+	case http.StatusMethodNotAllowed, http.StatusGone:
+		return pathHint
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return credentialsHint
 	case http.StatusForbidden:

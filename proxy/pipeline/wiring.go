@@ -8,8 +8,11 @@ import (
 	"math"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/advice"
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/keepalive"
@@ -53,7 +56,7 @@ type Shared struct {
 	Pool      broker.Pool
 	Policies  *policy.Reader // nil: unchecked
 
-	firstLooks wait.Semaphore // see outage.Watch
+	probeTests wait.Semaphore // see outage.Options
 }
 
 // NewQueue wires a queue and registers its metrics. It connects to nothing.
@@ -124,6 +127,7 @@ func (w wiring) addCore() {
 	w.deliverer = &delivery.Deliverer{
 		Cfg: cfg, Log: log, Tracer: w.Traces, Journal: notes, Guard: guard, Limiter: limiter, Records: records, Service: target,
 		Waits: waits, Publisher: publisher, Handler: delivery.Plain{}, Outages: delivery.Direct{},
+		Memos:     dedup.NewMemos(w.Store, id.MemoBase(cfg.Dedup.Prefix, cfg.Dedup.Consumer)),
 		Completer: &delivery.Completer{Cfg: cfg, Log: log, Journal: notes, Limiter: limiter, Records: records, Handlers: handlers},
 		DeadLetters: &deadletter.Publisher{
 			Cfg: cfg, Log: log, Broker: publisher, Journal: notes, Waits: waits, Oversized: large, Guard: guard, Keeper: keeper,
@@ -159,19 +163,30 @@ func (w wiring) unordered() *consumer.Unordered {
 	return &consumer.Unordered{Cfg: w.cfg, Loop: w.loop, Deliverer: w.deliverer}
 }
 
-// addOutageWatch does nothing unless a proxy can stand before the service.
+// addOutageWatch does nothing unless the transport can probe.
 func (w wiring) addOutageWatch() {
 	server, ok := w.transport.(gateway.Server)
 	if !ok {
 		return
 	}
-	if probe := gateway.NewProbe(server, &w.cfg.Forward); probe != nil {
-		if w.firstLooks == nil {
-			w.firstLooks = make(wait.Semaphore, 4)
-		}
-		watch := outage.NewWatch(probe, w.loop.Service, w.firstLooks, w.log)
-		w.deliverer.Outages, *w.features = watch, append(*w.features, watch)
+	if w.probeTests == nil {
+		w.probeTests = make(wait.Semaphore, 4)
 	}
+
+	watch := outage.NewWatch(outage.Options{
+		Cfg:   &w.cfg.Forward,
+		Probe: gateway.NewProbe(server, &w.cfg.Forward),
+		Gate:  w.loop.Service,
+		Log:   w.log,
+		Tests: w.probeTests,
+		Unlisted: w.metrics.Factory.NewCounter(prometheus.CounterOpts{
+			Name:        "rabbitonce_unlisted_2xx_total",
+			Help:        "2xx answers that confirm nothing: FORWARD_STATUS_DONE lacks the status, or a batch got no list.",
+			ConstLabels: prometheus.Labels{"queue": w.cfg.Name},
+		}),
+	})
+	w.deliverer.Outages = watch
+	*w.features = append(*w.features, watch)
 }
 
 func (w wiring) addOrdering() {

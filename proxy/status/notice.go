@@ -94,6 +94,7 @@ func Conditions() []Condition {
 		{"unrecorded", SeverityWarning, unrecordedResults},
 		{"unclaimable", SeverityWarning, unclaimableMessages},
 		{"set-aside", SeverityWarning, setAsideMessages},
+		{"unlisted-2xx", SeverityWarning, unlistedAnswers},
 		{"hanging", SeverityWarning, hangingRequests},
 		{"waiting", SeverityWarning, onlyRetries},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},

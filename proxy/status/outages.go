@@ -43,11 +43,24 @@ func forwardingWithoutStore(s Snapshot) *Notice {
 // WhyBehindProxy is the Why of a service whose proxy answers in its place.
 const WhyBehindProxy = "behind-proxy"
 
+// WhyPresumed is the Why of a service that is presumed down, because the probe does not get past its proxy.
+const WhyPresumed = "presumed"
+
 func serviceDown(s Snapshot) *Notice {
 	if s.Service.Pending() {
 		return s.Service.pendingNotice("the service", "FORWARD_URL")
 	}
-	if s.Service.Why == WhyBehindProxy {
+	switch s.Service.Why {
+	case WhyStranger:
+		return strangerAnswers(s)
+	case WhyPresumed:
+		return s.Service.ifDown(Notice{
+			What: "the service may be down behind its proxy",
+			Meanwhile: "Messages wait in the queue, because each would become a dead letter. One is sent as a trial after a minute, " +
+				"and then at most 5 minutes apart. The queue resumes when the service answers a trial.",
+			Remedy: "Start the service if it is down. To resume within seconds and without trials, " + gateway.HealthRemedy + ".",
+		})
+	case WhyBehindProxy:
 		return s.Service.ifDown(Notice{
 			What: "the service is down behind its proxy",
 			Meanwhile: "Messages wait in the queue. Without FORWARD_HEALTH_PATH, one is sent as a trial after 1, 2, 4 and more minutes, " +

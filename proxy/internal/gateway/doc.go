@@ -4,5 +4,7 @@
 // FORWARD_URL's path: a proxy routes it like a message, and a handler that looks at the path or at the method does not run.
 // GET or OPTIONS on the path of FORWARD_URL would run a plain script.
 //
-// The package has no state. What a queue does with the findings is in pipeline/internal/outage.
+// With FastCGI there is no proxy. The probe is the health path, if there is one, and a test that php-fpm finds the script.
+//
+// What a queue does with the findings is in pipeline/internal/outage.
 package gateway

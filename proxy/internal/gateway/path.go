@@ -6,8 +6,8 @@ import (
 	"rabbitonce/forward"
 )
 
-// splitTarget splits what [forward.Client.Target] returns.
-func splitTarget(target string) (origin, path string, isHTTP bool) {
+// splitTarget splits what [forward.Client.Target] returns. Both parts are empty for FastCGI.
+func splitTarget(target string) (origin, path string) {
 	scheme, rest, _ := strings.Cut(target, ":")
 	switch scheme {
 	case "unix":
@@ -17,9 +17,9 @@ func splitTarget(target string) (origin, path string, isHTTP bool) {
 			path = "/" + after
 		}
 	default:
-		return "", "", false
+		return "", ""
 	}
-	return strings.TrimSuffix(target, path), path, true
+	return strings.TrimSuffix(target, path), path
 }
 
 // neighbour returns a missing path beside the handler's, so that a proxy is likely to route both alike. It is never below the

@@ -8,22 +8,23 @@ import (
 	"testing"
 
 	"rabbitonce/forward"
+	"rabbitonce/forward/proxies"
 	"rabbitonce/proxy/internal/kit/must"
 )
 
 // fixedServer gives one answer, and notes what it was asked.
 type fixedServer struct {
 	target string
-	answer answer
+	answer proxies.Answer
 	asked  []string
 }
 
 func (s *fixedServer) Ask(_ context.Context, method, path string) (int, http.Header, []byte, error) {
 	s.asked = append(s.asked, method+" "+path)
-	return s.answer.status, s.answer.header, s.answer.body, nil
+	return s.answer.Status, s.answer.Header, s.answer.Body, nil
 }
-func (s *fixedServer) Refusal(context.Context) ([]byte, error) { return nil, nil }
-func (s *fixedServer) Target() string                          { return s.target }
+func (s *fixedServer) ProbeScript(context.Context) error { return nil }
+func (s *fixedServer) Target() string                    { return s.target }
 
 func TestTheProbeAsksForANeighbour(t *testing.T) {
 	for target, want := range map[string]string{
@@ -37,12 +38,14 @@ func TestTheProbeAsksForANeighbour(t *testing.T) {
 		"http://shop/api/hook.php/{id}":      "/api/rabbitonce-no-such-path.php",
 		"unix:/run/a.sock:/api/hook":         "/api/rabbitonce-no-such-path",
 	} {
-		s := &fixedServer{target: target, answer: answer{status: 404}}
+		s := &fixedServer{target: target, answer: proxies.Answer{Status: 404}}
 		NewProbe(s, &forward.Config{}).Look(t.Context())
 		must.Equal(t, target, "PROBE "+want, strings.Join(s.asked, ","))
 	}
 	for _, target := range []string{"fastcgi://127.0.0.1:9000/app/hook.php", "fastcgi+unix:/run/php.sock:/app/hook.php"} {
-		must.Equal(t, target+" has no probe", true, NewProbe(&fixedServer{target: target}, &forward.Config{}) == nil)
+		s := &fixedServer{target: target}
+		NewProbe(s, &forward.Config{URL: target}).Look(t.Context())
+		must.Equal(t, "requests that could run "+target, 0, len(s.asked))
 	}
 }
 
@@ -83,10 +86,10 @@ func TestWhoseAnswerItIs(t *testing.T) {
 		"Caddy without upstreams": {503, "Server=Caddy,Content-Length=0", Down, true},
 		"any 504":                 {504, "Server=other", Down, true},
 	} {
-		s := &fixedServer{target: "http://shop/hook", answer: answer{status: c.status, header: http.Header{}}}
+		s := &fixedServer{target: "http://shop/hook", answer: proxies.Answer{Status: c.status, Header: http.Header{}}}
 		for field := range strings.SplitSeq(c.header, ",") {
 			name, value, _ := strings.Cut(field, "=")
-			s.answer.header.Add(name, value)
+			s.answer.Header.Add(name, value)
 		}
 		f := NewProbe(s, &forward.Config{}).Look(t.Context())
 		if f.Sight != c.want || f.Behind != c.behind {

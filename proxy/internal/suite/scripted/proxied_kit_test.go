@@ -28,7 +28,6 @@ const (
 type frontKind struct {
 	server        string
 	down, crashed world.Reply // if the service refuses the connection, and if it closes it without an answer
-	page          func(status int) world.Reply
 }
 
 func nginxPage(status int) world.Reply {
@@ -52,6 +51,14 @@ func haproxyPage(status int) world.Reply {
 	return reply
 }
 
+func varnishPage() world.Reply {
+	return world.Reply{
+		Status: http.StatusServiceUnavailable,
+		Header: http.Header{"Retry-After": {"5"}},
+		Body:   "<h1>Error 503 Backend fetch failed</h1>\n    <p>Backend fetch failed</p>\n    <h3>Guru Meditation:</h3>\n",
+	}
+}
+
 func emptyPage(status int) world.Reply { return world.Reply{Status: status} }
 
 func envoyReset(reason string) world.Reply {
@@ -59,14 +66,16 @@ func envoyReset(reason string) world.Reply {
 }
 
 var (
-	likeNginx   = frontKind{"nginx", nginxPage(502), nginxPage(502), nginxPage}
-	likeApache  = frontKind{"Apache", apachePage(503), apachePage(503), apachePage}
-	likeHAProxy = frontKind{"", haproxyPage(503), haproxyPage(502), haproxyPage}
-	likeCaddy   = frontKind{"Caddy", emptyPage(502), emptyPage(502), emptyPage}
-	likeTraefik = frontKind{"", world.Reply{Status: 502, Body: "Bad Gateway"}, world.Reply{Status: 502, Body: "Bad Gateway"}, emptyPage}
-	likeEnvoy   = frontKind{"envoy", envoyReset("remote connection failure"), envoyReset("connection termination"), emptyPage}
+	likeNginx   = frontKind{"nginx", nginxPage(502), nginxPage(502)}
+	likeApache  = frontKind{"Apache", apachePage(503), apachePage(503)}
+	likeHAProxy = frontKind{"", haproxyPage(503), haproxyPage(502)}
+	likeCaddy   = frontKind{"Caddy", emptyPage(502), emptyPage(502)}
+	likeTraefik = frontKind{"", world.Reply{Status: 502, Body: "Bad Gateway"}, world.Reply{Status: 502, Body: "Bad Gateway"}}
+	likeEnvoy   = frontKind{"envoy", envoyReset("remote connection failure"), envoyReset("connection termination")}
+	likeVarnish = frontKind{"Varnish", varnishPage(), varnishPage()}
 	frontKinds  = map[string]frontKind{
 		"nginx": likeNginx, "Apache": likeApache, "HAProxy": likeHAProxy, "Caddy": likeCaddy, "Traefik": likeTraefik, "Envoy": likeEnvoy,
+		"Varnish": likeVarnish,
 	}
 )
 
@@ -132,7 +141,7 @@ func (f *front) serve(t *testing.T, conn net.Conn) {
 		request, err := http.ReadRequest(reader)
 		if err != nil {
 			if strings.HasPrefix(err.Error(), "malformed") {
-				f.write(conn, f.page(400))
+				t.Errorf("the proxy got a request that is not HTTP: %v", err)
 			}
 			return
 		}
@@ -163,6 +172,9 @@ func (f *front) answer(t *testing.T, request *http.Request) world.Reply {
 		return world.Reply{Status: 400, Body: "Bad Request"}
 	}
 	backend, err := f.w.Net.Dial(t.Context(), "proxy", world.ServiceAddress)
+	if err != nil && f.server == "Varnish" && request.Method == "PROBE" { // it pipes unknown methods
+		return world.Reply{Drop: true}
+	}
 	if err != nil {
 		return f.down
 	}
@@ -204,7 +216,7 @@ func wantEachDoneOnce(w *world.World, ids []string) {
 	for _, id := range ids {
 		successes := 0
 		for _, r := range w.Requests(id) {
-			if r.Status == http.StatusOK {
+			if r.Status == http.StatusOK || r.Status == http.StatusNoContent {
 				successes++
 			}
 		}

@@ -19,7 +19,7 @@ func TestAnOutageBehindAProxyCostsLittle(t *testing.T) {
 		deadletter = "FORWARD_ON_UNKNOWN=deadletter"
 	)
 	lookup := []string{shortAge, "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + frontAddress + "/lookup/{id}"}
-	maintenance := frontKind{"nginx", world.Reply{Status: 500, Body: "back soon"}, nginxPage(502), nginxPage}
+	maintenance := frontKind{"nginx", world.Reply{Status: 500, Body: "back soon"}, nginxPage(502)}
 	for name, c := range map[string]struct {
 		kind          frontKind
 		messages      int
@@ -36,6 +36,8 @@ func TestAnOutageBehindAProxyCostsLittle(t *testing.T) {
 		"HAProxy":                   {likeHAProxy, 97, []string{shortAge}, 0, 0},
 		"HAProxy, one message":      {likeHAProxy, 1, []string{shortAge}, 0, 0},
 		"Envoy":                     {likeEnvoy, 97, []string{shortAge}, 0, 0},
+		"Varnish":                   {likeVarnish, 97, []string{shortAge}, 0, 6},
+		"Varnish, 503 listed":       {likeVarnish, 3, []string{"FORWARD_STATUS_UNKNOWN=502-504"}, 0, 6},
 		"lookup":                    {likeNginx, 21, lookup, 0, 4},
 		"page with 500":             {maintenance, 3, []string{frontHealth}, 0, 0},
 		"deadletter":                {likeNginx, 97, []string{deadletter}, 10, 6},

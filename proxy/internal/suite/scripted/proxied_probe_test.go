@@ -95,12 +95,11 @@ func TestWhereApacheAnswersTheProbeOnlyTheAgeEndsRepeats(t *testing.T) {
 
 func TestAProbeThatLiesIsDroppedAfterOneTrial(t *testing.T) {
 	runBehind(t, "another backend", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
-		f.answerProbes(nginxPage(502))
 		w.Script("a", world.Reply{Status: 503}, world.Reply{Delay: 7 * time.Second}) // the trial outlasts its session
 		w.Script("b", world.Reply{Delay: 7 * time.Second})
 		w.Script("c", world.Reply{Status: 503}, world.Reply{})
 		r := startProven(w)
-		w.WantLogged(1, "the probe finds the service down", "level=WARN")
+		f.answerProbes(nginxPage(502)) // after it has passed once
 		w.Publish("a")
 		time.Sleep(10 * time.Second)
 		w.Publish("b")
@@ -122,7 +121,7 @@ func TestAProbeThatLiesIsDroppedAfterOneTrial(t *testing.T) {
 func TestAReplacedErrorPageIsFlaggedIfAListNames503(t *testing.T) {
 	replaced := world.Reply{Status: 503, Body: "back soon"}
 	options := withQuickRetries("FORWARD_STATUS_UNKNOWN=502-504")
-	runBehind(t, "error_page", frontKind{"nginx", replaced, replaced, nginxPage}, options, func(w *world.World, f *front) {
+	runBehind(t, "error_page", frontKind{"nginx", replaced, replaced}, options, func(w *world.World, f *front) {
 		w.Script("a", world.Reply{Drop: true}, world.Reply{})
 		startProven(w)
 		w.Publish("a")
@@ -214,7 +213,7 @@ func TestOnlyAGatewaysErrorIsFollowedByAProbe(t *testing.T) {
 }
 
 func TestTheStartLogSaysWhetherAnOutageCanBeSeen(t *testing.T) {
-	for _, name := range []string{"nginx", "Apache", "HAProxy", "Envoy"} {
+	for _, name := range []string{"nginx", "Apache", "Caddy", "Envoy", "Varnish"} {
 		runBehind(t, name, frontKinds[name], withQuickRetries(), func(w *world.World, _ *front) {
 			startProven(w)
 			w.WantLogged(1, probeSees, "level=INFO", "proxy="+name)

@@ -12,7 +12,6 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/batch"
-	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
@@ -112,7 +111,7 @@ func (b *departure) send(abortCtx context.Context, seats []*seat) {
 	b.slot.StartRequest()
 	began := time.Now()
 	whole, each := b.Service.PostTogether(abortCtx, passengers, b.transport.send)
-	cause := b.Outages.Explain(seats[0].attempt.DrainCtx, whole, began)
+	cause := b.Outages.Explain(seats[0].attempt.DrainCtx, unlessUnlisted(whole, each), began)
 	for i, s := range seats {
 		s.result, s.cause = each[i], cause
 	}
@@ -123,7 +122,7 @@ func (b *departure) send(abortCtx context.Context, seats []*seat) {
 	if !isDone(whole) {
 		b.proven.Store(false)
 	}
-	if cause != delivery.CauseOutage {
+	if !cause.IsOutage() {
 		if len(each) > 1 && mostlyFailed(each) && whole.Outcome != forward.Unreachable {
 			b.limit.halve(len(each))
 		}
@@ -143,6 +142,16 @@ func (b *departure) logRefusal(status, messages int) {
 		b.Log.Warn("the service refused a batch: its messages are sent again one by one", "status", status, "messages", messages,
 			"others_since_last_line", suppressed, "hint", hint)
 	}
+}
+
+// unlessUnlisted returns the result of the request. If its answer lists no outcome at all, it returns that of a message, which is unknown.
+func unlessUnlisted(whole forward.Result, each []forward.Result) forward.Result {
+	for _, res := range each {
+		if !errors.Is(res.Err, batch.ErrNotListed) {
+			return whole
+		}
+	}
+	return each[0]
 }
 
 func isDone(res forward.Result) bool { return res.Outcome == forward.Done }

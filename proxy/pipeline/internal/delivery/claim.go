@@ -140,7 +140,7 @@ func (a *Attempt) claim() (decision Decision, err error) {
 		if a.Claim.Lease == nil {
 			dropLease(held) // the record is no longer ours
 		}
-		decision = decideClaim(a.Claim, a.rules())
+		decision = a.decideAfterClaim()
 		if decision.Step == StepPost || decision.Step == StepLookup {
 			if err = a.slot.Admit(a.DrainCtx); err == nil && decision.Step == StepPost {
 				err = a.admitRequest(stakeOf(a.Claim.Record, age(a.Claim), a.rules()))
@@ -171,7 +171,8 @@ func (a *Attempt) claimRequest() dedup.ClaimRequest {
 func (a *Attempt) rules() rules {
 	r := rulesOf(a.d.Cfg)
 	r.redriven = a.d.Resolver.Provisional() && a.Message.RedrivenInDoubt() && a.d.Cfg.Dedup.Mode != dedup.ModeObserve
-	r.notDone, r.hidden = isSameClaim(a.notDone, &a.Claim.Record), a.cause == CauseHidden
+	r.notDone = isSameClaim(a.notDone, &a.Claim.Record)
+	r.cause = a.cause
 	return r
 }
 

@@ -57,12 +57,15 @@ type rules struct {
 	redriven bool // the message is a redriven dead letter, whose record of an unknown outcome may have expired
 	notDone  bool // the resolver has found the work not done
 
-	hidden bool // the answer has CauseHidden
+	cause Cause // of the answer
 }
 
-// spares reports whether an unknown outcome is exempt from FORWARD_UNKNOWN_MAX and RETRY_MAX_ATTEMPTS, so that an outage that no probe
-// sees makes no dead letter before RETRY_MAX_AGE. The first one always counts, because that count is what flags the repeats.
-func (r rules) spares(rec dedup.Record) bool { return r.hidden && rec.Unknown > 0 }
+// spares reports whether an unknown outcome is exempt from FORWARD_UNKNOWN_MAX and RETRY_MAX_ATTEMPTS, so that neither a stranger's page
+// nor an outage that no probe sees makes a dead letter before RETRY_MAX_AGE. The first one always counts, because that count is what
+// flags the repeats.
+func (r rules) spares(rec dedup.Record) bool {
+	return rec.Unknown > 0 && (r.cause == CauseHidden || r.cause == CauseStranger)
+}
 
 func rulesOf(cfg *config.Queue) rules {
 	return rules{retry: cfg.Retry, onUnknown: cfg.Forward.OnUnknown, unknownMax: cfg.Forward.UnknownMax, longWork: cfg.Forward.LongWork()}

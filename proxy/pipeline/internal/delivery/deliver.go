@@ -40,6 +40,7 @@ type Deliverer struct {
 	Guard       *policy.Guard
 	Limiter     *flow.Limiter
 	Records     *Records
+	Memos       dedup.Memos
 	Service     *service.Service
 	Waits       *retry.Waits
 	DeadLetters *deadletter.Publisher

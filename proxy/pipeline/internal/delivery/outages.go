@@ -38,12 +38,16 @@ type Cause uint8
 
 // The causes.
 const (
-	CauseRequest Cause = iota // nothing points to an outage
-	CauseOutage               // the service is down, so the brake ignores the answer
-	CauseHidden               // a 503 that stands for an outage or a crash, and no probe can tell which
+	CauseRequest  Cause = iota // nothing points to an outage
+	CauseOutage                // the service is down
+	CauseHidden                // a 503 that stands for an outage or a crash, and no probe can tell which
+	CauseStranger              // a 2xx that confirms nothing, while the health path fails
 )
 
-// Direct is the Outages of a service that no proxy can stand before.
+// IsOutage reports whether the queue is held, so that the brake ignores the answer.
+func (c Cause) IsOutage() bool { return c == CauseOutage || c == CauseStranger }
+
+// Direct is the Outages of a transport that has no probe.
 type Direct struct{}
 
 // Admits implements Outages.

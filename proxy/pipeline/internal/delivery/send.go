@@ -40,7 +40,8 @@ func (a *Attempt) send(post Post, attempt int, unknown bool) forward.Result {
 		a.slot.StartRequest()
 		res = post(a.AbortCtx, m, req)
 	}
-	if a.cause = d.Outages.Explain(a.DrainCtx, res, began); a.cause != CauseOutage {
+	a.setCause(d.Outages.Explain(a.DrainCtx, res, began))
+	if !a.cause.IsOutage() {
 		d.Limiter.RecordResponseTo(m.Shape, res, began)
 	}
 	a.releaseSlots()

@@ -19,6 +19,6 @@ func (a *Attempt) MaySend() bool {
 
 // RecordSharedAnswer is RecordAnswer for the message's part of an answer, which Outages has put down to cause.
 func (a *Attempt) RecordSharedAnswer(res forward.Result, cause Cause) message.Next {
-	a.cause = cause
+	a.setCause(cause)
 	return a.RecordAnswer(res)
 }

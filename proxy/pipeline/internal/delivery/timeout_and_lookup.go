@@ -30,7 +30,8 @@ func decideUnknown(rec dedup.Record, tooOld bool, r rules) Decision {
 	if r.spares(rec) && !tooOld {
 		return Decision{Step: StepRetry, Delay: retry.Delay{Class: dedup.WaitUnknown, Nominal: r.retry.Backoff.Step(rec.Deferred + 2)}, Spared: true}
 	}
-	exhausted := rec.Unknown+1 > r.unknownMax || countedAttempts(rec) >= r.retry.MaxAttempts || tooOld
+	lastAttempt := countedAttempts(rec) >= r.retry.MaxAttempts && r.cause != CauseStranger // see extra_attempt.go
+	exhausted := rec.Unknown+1 > r.unknownMax || lastAttempt || tooOld
 	if r.onUnknown == forward.UnknownDeadLetter || exhausted && !r.onUnknown.Asks() {
 		return Decision{Step: StepDeadLetter, Reason: dedup.ReasonUnknownOutcome}
 	}

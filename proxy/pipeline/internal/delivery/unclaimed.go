@@ -38,7 +38,7 @@ func (a *Attempt) sendUnclaimed() message.Next {
 	began := time.Now()
 	res := a.send(d.Service.Post, rec.Attempts, true)
 
-	rules.hidden = a.cause == CauseHidden
+	rules.cause = a.cause
 	decision := decideOutcome(res, *rec, time.Since(m.FirstSeen), rules)
 	switch {
 	case decision.Step == StepSucceed:

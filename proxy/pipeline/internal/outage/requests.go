@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/forward/proxies"
 	"rabbitonce/proxy/internal/gateway"
 	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/service"
 )
 
 // recently is how long an answer of the service saves the probe before a last chance.
@@ -16,7 +18,7 @@ const recently = time.Second
 // Admits implements delivery.Outages. During an outage it admits only the trial, and closes the gate behind it.
 func (w *Watch) Admits(ctx context.Context, stake delivery.Stake) bool {
 	if stake.LastChance && (!stake.First || w.probe.UsesHealthPath()) && w.isInDoubt() {
-		w.look(ctx)
+		w.look(ctx, anyDoubt)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -25,11 +27,11 @@ func (w *Watch) Admits(ctx context.Context, stake delivery.Stake) bool {
 		return true
 	}
 	trial := w.isTrialDueLocked()
-	if trial && stake.LastChance && !stake.First { // the gate stays open for a message with less to lose
+	if trial && stake.LastChance && !stake.First && !o.presumed { // the gate stays open for a message with less to lose
 		return false
 	}
-	for trial && o.nextTrial <= time.Since(o.since) {
-		o.nextTrial *= 2
+	if trial {
+		o.scheduleTrial()
 	}
 	w.gate.Close(o.problem)
 	return trial
@@ -38,53 +40,85 @@ func (w *Watch) Admits(ctx context.Context, stake delivery.Stake) bool {
 func (w *Watch) isInDoubt() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.dropped && w.outage == nil && time.Since(w.answered) >= recently
+	return w.trust != dropped && w.outage == nil && time.Since(w.answered) >= recently
 }
 
 // Explain implements delivery.Outages.
 func (w *Watch) Explain(ctx context.Context, res forward.Result, began time.Time) delivery.Cause {
+	if res.Server != "" || res.Outcome != forward.Done {
+		w.probe.Recognise(res.Server, res.Excerpt)
+	}
+
 	switch {
+	case isUnlisted2xx(res):
+		return w.explainUnlisted(ctx, res)
 	case w.isSuspect(res):
-		sight := w.examineInTurn(ctx)
-		if sight == gateway.Down {
-			return delivery.CauseOutage
-		}
-		if sight != gateway.Up && errors.Is(res.Err, forward.ErrAmbiguous503) {
-			return delivery.CauseHidden
-		}
+		return w.explainSuspect(ctx, res)
 	case isServicesAnswer(res):
-		w.noteAnswer(began)
+		w.noteAnswer(res, began)
 	}
 	return delivery.CauseRequest
 }
 
-// isSuspect reports whether an outage could be the reason for an answer. A maintenance page may have any status that fails.
+// isSuspect reports whether an outage that the probe can see could be the reason for an answer.
 func (w *Watch) isSuspect(res forward.Result) bool {
-	if res.Outcome == forward.Done || res.Outcome == forward.Accepted {
+	if res.Outcome == forward.Done || res.Outcome == forward.Accepted || errors.Is(res.Err, service.ErrLeaseLost) {
 		return false
 	}
-	return gateway.IsGatewayError(res.Status) && res.RetryAfter == 0 || res.Outcome == forward.Fail && w.probe.UsesHealthPath()
+
+	gatewayError := gateway.IsGatewayError(res.Status) && res.RetryAfter == 0
+	switch {
+	case w.probe.UsesHealthPath(): // a maintenance page may have any status, and a proxy may wait beyond FORWARD_TIMEOUT
+		return gatewayError || res.Outcome == forward.Fail || res.Outcome == forward.Unknown
+	case w.probe.MayPassProxy():
+		return gatewayError
+	}
+	return forward.FastCGIHint(res.Err) != ""
+}
+
+func (w *Watch) explainSuspect(ctx context.Context, res forward.Result) delivery.Cause {
+	after := anyDoubt
+	if res.Outcome == forward.Defer && !proxies.IsStockPage(res.Excerpt) {
+		after = plainDeferral
+	}
+
+	sight := w.examineInTurn(ctx, after)
+	ambiguous := res.Outcome == forward.Unknown && proxies.IsAmbiguous503(res.Status, res.Excerpt)
+
+	switch {
+	case sight == gateway.Down:
+		return delivery.CauseOutage
+	case sight == gateway.Up || !ambiguous:
+		return delivery.CauseRequest
+	case w.probe.DeadLettersAtOnce() != "" && ctx.Err() == nil:
+		w.presumeOutage()
+		return delivery.CauseOutage
+	}
+	return delivery.CauseHidden
 }
 
 // isServicesAnswer excludes what a proxy refuses by itself, such as a body that is too large.
 func isServicesAnswer(res forward.Result) bool {
-	return res.Outcome == forward.Done || res.Status != 0 && !gateway.IsGatewayError(res.Status) && !gateway.IsStockPage(res.Excerpt)
+	if res.Outcome == forward.Done {
+		return true
+	}
+	return res.Status != 0 && !gateway.IsGatewayError(res.Status) && !proxies.IsStockPage(res.Excerpt)
 }
 
 // IsDown implements delivery.Outages.
-func (w *Watch) IsDown(ctx context.Context) bool { return w.examine(ctx) == gateway.Down }
+func (w *Watch) IsDown(ctx context.Context) bool { return w.examine(ctx, anyDoubt) == gateway.Down }
 
 // examineInTurn does not probe after two answers in a row. A proxy that alternates between a working backend and a dead one would
 // otherwise send every probe to the first, and every message to the second.
-func (w *Watch) examineInTurn(ctx context.Context) gateway.Sight {
+func (w *Watch) examineInTurn(ctx context.Context, after occasion) gateway.Sight {
 	w.mu.Lock()
-	skip := w.cleared && w.outage == nil
+	skip := w.cleared && w.outage == nil && w.probe.MayPassProxy()
 	w.cleared = false
 	w.mu.Unlock()
 	if skip {
 		return gateway.Up
 	}
-	sight := w.examine(ctx)
+	sight := w.examine(ctx, after)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cleared = sight == gateway.Up
@@ -92,17 +126,15 @@ func (w *Watch) examineInTurn(ctx context.Context) gateway.Sight {
 }
 
 // examine probes, unless the result is known or worthless.
-func (w *Watch) examine(ctx context.Context) gateway.Sight {
-	w.mu.Lock()
-	dropped, down := w.dropped, w.outage != nil
-	w.mu.Unlock()
-	switch {
-	case dropped:
-		return gateway.Nothing
-	case down:
+func (w *Watch) examine(ctx context.Context, after occasion) gateway.Sight {
+	if _, problem := w.state(); problem != nil {
 		return gateway.Down
 	}
-	sight := w.look(ctx)
+	if w.trustInProbe() == dropped {
+		return gateway.Nothing
+	}
+
+	sight := w.look(ctx, after)
 	if _, problem := w.state(); problem != nil { // another request's probe may have found it, and this one was interrupted
 		return gateway.Down
 	}
@@ -111,11 +143,20 @@ func (w *Watch) examine(ctx context.Context) gateway.Sight {
 
 // noteAnswer notes whether an answer contradicts the probe. One to an earlier request does not: a service that stops in good
 // order refuses the probe while it finishes its requests.
-func (w *Watch) noteAnswer(began time.Time) {
+func (w *Watch) noteAnswer(res forward.Result, began time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.answered, w.cleared = time.Now(), false
-	if w.outage != nil && began.Sub(w.outage.since) >= firstTrial && !w.probe.UsesHealthPath() {
+
+	w.answered = time.Now()
+	w.cleared = false
+	w.considerTestLocked(res, began)
+
+	if w.outage == nil || began.Sub(w.outage.since) < firstTrial {
+		return
+	}
+	if w.outage.presumed {
+		w.outage = nil
+	} else if !w.probe.IsConclusive() {
 		w.outage.contradicted = true
 	}
 }
@@ -123,20 +164,19 @@ func (w *Watch) noteAnswer(began time.Time) {
 // recheck probes during an outage, and drops a probe that still fails after a trial was answered.
 func (w *Watch) recheck(ctx context.Context) {
 	w.mu.Lock()
-	down, contradicted := w.outage != nil, w.outage != nil && w.outage.contradicted
+	seen := w.outage != nil && !w.outage.presumed
+	contradicted := seen && w.outage.contradicted
 	w.mu.Unlock()
-	if down && w.look(ctx) == gateway.Down && contradicted {
-		w.drop()
-	}
-}
-
-func (w *Watch) drop() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.outage == nil {
+	if !seen {
 		return
 	}
-	w.log.Warn("the probe fails although the service answers messages: outages behind the proxy go unnoticed until a restart",
-		"error", w.outage.problem.Error(), "hint", gateway.HealthRemedy)
-	w.outage, w.dropped = nil, true
+
+	sight := w.look(ctx, anyDoubt)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if sight == gateway.Down && contradicted && w.outage != nil {
+		w.dropLocked(w.outage.problem)
+		w.requestTest()
+	}
 }

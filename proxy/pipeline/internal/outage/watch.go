@@ -7,35 +7,57 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/gateway"
 	"rabbitonce/proxy/internal/wait"
 	"rabbitonce/proxy/status"
 )
 
-// firstTrial is how long an outage lasts before the first trial. Each later one comes when it has lasted twice as long.
-const firstTrial = time.Minute
+const (
+	// firstTrial is how long an outage lasts before the first trial. Each later one comes when it has lasted twice as long.
+	firstTrial = time.Minute
+	// maxPresumedPause limits the time between two trials if nothing else can end the outage.
+	maxPresumedPause = 5 * time.Minute
+)
 
-// Watch is that of one queue. It is safe for concurrent use.
+// Options connect a Watch to its queue.
+type Options struct {
+	Cfg      *forward.Config
+	Probe    *gateway.Probe
+	Gate     *flow.Gate
+	Log      *slog.Logger
+	Tests    wait.Semaphore     // of the process, so that hundreds of queues do not test their probes at once
+	Unlisted prometheus.Counter // of unlisted 2xx answers
+}
+
+// Watch notices the outages of one queue's service. It is safe for concurrent use.
 type Watch struct {
-	probe *gateway.Probe
-	gate  *flow.Gate
-	reach func(context.Context) error // the gate's own probe
-	log   *slog.Logger
-
-	firstLooks wait.Semaphore // of the process, so that hundreds of queues do not connect to the service at once
+	cfg           *forward.Config
+	probe         *gateway.Probe
+	gate          *flow.Gate
+	reach         func(context.Context) error // the gate's own probe
+	log           *slog.Logger
+	tests         wait.Semaphore
+	testDue       chan struct{}
+	unlistedTotal prometheus.Counter
+	warnBlind     sync.Once
 
 	turn      wait.Semaphore // one probe at a time; guards the next two
 	lastBegan time.Time
-	last      gateway.Sight
-	warnBlind sync.Once
+	last      gateway.Finding
 
 	mu        sync.Mutex
-	outage    *outage   // nil unless the latest conclusive probe found the service down
+	outage    *outage   // nil while the service is believed to be up
 	answered  time.Time // when the service was last seen working
 	cleared   bool      // the probe after the latest answer passed
-	dropped   bool      // the probe has proved wrong
 	unreached string    // the latest error of reach
+	trust     trust
+	tested    bool // the first test of the probe has been requested
+	doubtedAt time.Time
+	unlisted  *status.Unlisted
 }
 
 type outage struct {
@@ -43,19 +65,48 @@ type outage struct {
 	since     time.Time
 	nextTrial time.Duration // after since
 
+	presumed     bool // no probe has seen it, so none can see its end
 	contradicted bool // the service has answered a trial
 }
 
-// behindProxy is the problem of a service that its proxy cannot reach.
-type behindProxy string
+func (o *outage) scheduleTrial() {
+	lasted := time.Since(o.since)
+	for o.nextTrial <= lasted {
+		o.nextTrial *= 2
+	}
+	if o.presumed {
+		o.nextTrial = min(o.nextTrial, lasted+maxPresumedPause)
+	}
+}
 
-func (b behindProxy) Error() string { return "the service is down behind its proxy: " + string(b) }
-func (behindProxy) Why() string     { return status.WhyBehindProxy }
+// explainedError is a problem for which the status page has its own notice.
+type explainedError struct {
+	text string
+	why  string
+}
+
+func (e explainedError) Error() string { return e.text }
+func (e explainedError) Why() string   { return e.why }
 
 // NewWatch takes over the probe of the service's gate, which must not run yet.
-func NewWatch(probe *gateway.Probe, gate *flow.Gate, firstLooks wait.Semaphore, log *slog.Logger) *Watch {
-	w := &Watch{probe: probe, gate: gate, reach: gate.Probe, log: log, firstLooks: firstLooks, turn: make(wait.Semaphore, 1)}
-	gate.Probe, gate.Timeout = w.probeGate, gate.Timeout+gateway.Timeout
+func NewWatch(opts Options) *Watch {
+	w := &Watch{
+		cfg:           opts.Cfg,
+		probe:         opts.Probe,
+		gate:          opts.Gate,
+		reach:         opts.Gate.Probe,
+		log:           opts.Log,
+		tests:         opts.Tests,
+		testDue:       make(chan struct{}, 1),
+		unlistedTotal: opts.Unlisted,
+		turn:          make(wait.Semaphore, 1),
+	}
+	if w.probe.IsConclusive() {
+		w.trust = trusted
+	}
+
+	w.gate.Probe = w.probeGate
+	w.gate.Timeout += gateway.Timeout
 	return w
 }
 
@@ -67,17 +118,22 @@ func (w *Watch) probeGate(ctx context.Context) error {
 	if problem != nil && !trialDue {
 		return problem
 	}
-	switch err := w.reach(ctx); {
+
+	err := w.reach(ctx)
+	switch {
 	case problem != nil && err == nil:
 		return flow.OnTrial(problem)
 	case problem != nil:
 		return problem
-	default:
-		return w.explain(ctx, err)
 	}
+
+	if err := w.explain(ctx, err); err != nil {
+		return err
+	}
+	return w.probe.CheckScript(ctx)
 }
 
-// explain finds out whether the health path fails because the service is down behind a proxy. It asks once for each error.
+// explain finds out whether the health path fails because a proxy or a page answers in the service's place. It asks once for each error.
 func (w *Watch) explain(ctx context.Context, err error) error {
 	text := ""
 	if err != nil {
@@ -90,26 +146,39 @@ func (w *Watch) explain(ctx context.Context, err error) error {
 	if err == nil || known || !w.probe.UsesHealthPath() {
 		return err
 	}
-	if f := w.probe.Look(ctx); f.Behind {
+	if f := w.probe.Look(ctx); f.Behind || f.Stranger {
 		w.note(f)
-		return behindProxy(f.Text)
+		return problemOf(f)
 	}
 	return err
 }
 
+// occasion is what a probe follows.
+type occasion uint8
+
+const (
+	anyDoubt      occasion = iota
+	plainDeferral          // a 503 that is no known page of a proxy
+)
+
 // look probes, unless a probe begins while it waits for its turn, and acts on the finding.
-func (w *Watch) look(ctx context.Context) gateway.Sight {
+func (w *Watch) look(ctx context.Context, after occasion) gateway.Sight {
 	asked := time.Now()
 	if w.turn.Take(ctx) != nil {
 		return gateway.Nothing
 	}
 	defer w.turn.Release()
-	if w.lastBegan.After(asked) && w.last != gateway.Nothing {
-		return w.last
+
+	if !w.lastBegan.After(asked) || w.last.Sight == gateway.Nothing {
+		w.lastBegan = time.Now()
+		w.last = w.probe.Look(ctx)
 	}
-	w.lastBegan = time.Now()
-	f := w.probe.Look(ctx)
-	if w.last = f.Sight; f.Sight == gateway.Blind {
+
+	f := w.last
+	if after == plainDeferral && w.isMisrouted(f) {
+		return gateway.Nothing
+	}
+	if f.Sight == gateway.Blind {
 		w.reportBlind(f)
 	}
 	w.note(f)
@@ -120,21 +189,50 @@ func (w *Watch) look(ctx context.Context) gateway.Sight {
 func (w *Watch) note(f gateway.Finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	presumed := w.outage != nil && w.outage.presumed
+	if f.Sight == gateway.Nothing || w.trust == dropped || presumed {
+		return
+	}
+
 	switch {
-	case f.Sight == gateway.Nothing, w.dropped:
 	case f.Sight != gateway.Down:
-		w.outage, w.answered = nil, time.Now()
+		w.outage = nil
+		w.answered = time.Now()
+		w.trust = trusted
 	case w.outage != nil:
 		w.outage.problem = problemOf(f)
 	default:
-		w.outage = &outage{problem: problemOf(f), since: time.Now(), nextTrial: firstTrial}
-		w.gate.Close(w.outage.problem)
+		w.beginOutageLocked(problemOf(f))
 	}
 }
 
+// presumeOutage holds the queue although the probe has seen nothing.
+func (w *Watch) presumeOutage() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.outage != nil {
+		return
+	}
+
+	w.beginOutageLocked(explainedError{
+		text: "the proxy answered a message with its own 503, and the probe does not reach the service",
+		why:  status.WhyPresumed,
+	})
+	w.outage.presumed = true
+}
+
+func (w *Watch) beginOutageLocked(problem error) {
+	w.outage = &outage{problem: problem, since: time.Now(), nextTrial: firstTrial}
+	w.gate.Close(problem)
+}
+
 func problemOf(f gateway.Finding) error {
-	if f.Behind {
-		return behindProxy(f.Text)
+	switch {
+	case f.Behind:
+		return explainedError{"the service is down behind its proxy: " + f.Text, status.WhyBehindProxy}
+	case f.Stranger:
+		return explainedError{"something other than your service answers: " + f.Text, status.WhyStranger}
 	}
 	return errors.New(f.Text)
 }
@@ -149,7 +247,11 @@ func (w *Watch) state() (trialDue bool, problem error) {
 	return w.isTrialDueLocked(), w.outage.problem
 }
 
-// isTrialDueLocked needs an outage. A health path is the user's word, and is never doubted.
+// isTrialDueLocked reports whether to send one message to test the service. A conclusive probe that has seen the outage replaces such
+// trials. w.outage must not be nil.
 func (w *Watch) isTrialDueLocked() bool {
-	return !w.probe.UsesHealthPath() && time.Since(w.outage.since) >= w.outage.nextTrial
+	if w.probe.IsConclusive() && !w.outage.presumed {
+		return false
+	}
+	return time.Since(w.outage.since) >= w.outage.nextTrial
 }
