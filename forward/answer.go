@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rabbitonce/forward/internal/suspicious"
 )
 
 const (
@@ -24,6 +26,7 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	buffered, _ := conn.reader.Peek(conn.reader.Buffered())
 	if status, body, ok := parseSimpleAnswer(buffered); ok && !p.needsHeader(status) {
 		result = p.judge(Result{Outcome: Done, Status: status}, nil, body)
+		p.review(&result, &suspicious.Answer{RawHeader: buffered[:len(buffered)-len(body)], Body: body})
 		_, _ = conn.reader.Discard(len(buffered))
 		return result, !conn.hasUnread()
 	}
@@ -43,7 +46,12 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 		err = p.wrapError(ctx, "while the answer was read", redactQuotes(err))
 		return Result{Outcome: Unknown, Status: status, Excerpt: p.excerpt(body), Err: err}, false
 	}
-	return p.conclude(status, response.Header, body), complete && !response.Close && !conn.hasUnread()
+
+	result = p.conclude(status, response.Header, body)
+	result.checkTrailer(response.Trailer)
+	p.review(&result, &suspicious.Answer{Header: response.Header, Body: body})
+
+	return result, complete && !response.Close && !conn.hasUnread()
 }
 
 // needsHeader reports whether the result must describe the answer's headers. It need not for an ordinary success.
@@ -67,6 +75,12 @@ func (p *post) conclude(status int, header http.Header, body []byte) Result {
 		result.ContentType = header.Get("Content-Type")
 		result.Server = strings.Join(slices.Concat(header["Server"], header["Via"]), " ")
 		p.client.answered.Store(true)
+	}
+
+	if parseAction(header).contradictory {
+		result.Err = errContradiction
+		result.Excerpt = p.excerpt(body)
+		return result
 	}
 
 	return p.judge(result, header, body)

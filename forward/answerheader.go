@@ -37,6 +37,8 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 		conn.copying = false
 		if malformed && !conn.timedOut && len(conn.header) > 0 {
 			response, err = readMalformedHeader(bufio.NewReader(io.MultiReader(bytes.NewReader(conn.header), conn)), needBody)
+		} else if err == nil {
+			tolerateTrailer(response, conn.reader)
 		}
 		switch {
 		case err != nil && conn.timedOut:
@@ -72,20 +74,31 @@ func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error
 	if !known && needBody && status/100 == 2 {
 		return nil, errors.New("cannot search the answer for FORWARD_FAIL_TEXT: its Content-Length is invalid")
 	}
+	if strings.Contains(strings.ToLower(strings.Join(header["Trailer"], ",")), strings.ToLower(actionHeader)) {
+		framing += "Trailer: " + actionHeader + "\r\n"
+	}
+
 	repaired := strings.NewReader(fmt.Sprintf("HTTP/1.1 %d\r\n%s\r\n", status, framing))
-	response, err := http.ReadResponse(bufio.NewReader(io.MultiReader(repaired, in)), postRequest)
+	in = bufio.NewReader(io.MultiReader(repaired, in))
+	response, err := http.ReadResponse(in, postRequest)
 	if err != nil {
 		return nil, err
 	}
 	response.Header, response.Close = header, true
+	tolerateTrailer(response, in)
+
 	return response, nil
 }
 
-var statusLine = regexp.MustCompile(`^HTTP/1\.[01] +([1-9][0-9]{2})\s`)
+var statusLine = regexp.MustCompile(`^(?i:HTTP)/[1-3](?:\.[0-9])? +([1-9][0-9]{2})\s`)
 
 // scanHeader reads a status line and its headers, and skips lines that are not headers.
 func scanHeader(in *bufio.Reader) (status int, header http.Header, err error) {
 	line, err := in.ReadString('\n')
+	for line == "\r\n" || line == "\n" {
+		line, err = in.ReadString('\n')
+	}
+
 	match := statusLine.FindStringSubmatch(line)
 	if match != nil {
 		status, _ = strconv.Atoi(match[1])

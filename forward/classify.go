@@ -46,8 +46,6 @@ func (o Outcome) String() string {
 }
 
 const (
-	// actionHeader lets the service choose the outcome, whatever the status.
-	actionHeader = "Delivery-Action"
 	// maxRetryAfter keeps one wrong Retry-After from delaying a message for days.
 	maxRetryAfter = time.Hour
 	// statusClientClosed is a proxy's status for a request that it gave up, before or after passing it on.
@@ -66,8 +64,8 @@ func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcom
 		return Unknown, 0
 	}
 	outcome := t.outcome(status)
-	if requested := requestedOutcome(h); requested != Unknown {
-		outcome = requested
+	if action := parseAction(h); action.outcome != Unknown || action.contradictory {
+		outcome = action.outcome
 	} else if status == http.StatusRequestEntityTooLarge && t.defer413 && h.Get("Retry-After") != "" {
 		outcome = Defer
 	}
@@ -75,17 +73,6 @@ func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcom
 		return outcome, 0
 	}
 	return outcome, ParseRetryAfter(h, now)
-}
-
-// requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
-func requestedOutcome(h http.Header) Outcome {
-	action := strings.ToLower(strings.TrimSpace(h.Get(actionHeader)))
-	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject, Accepted} {
-		if action == allowed.String() {
-			return allowed
-		}
-	}
-	return Unknown
 }
 
 // defaultOutcome returns the outcome of a status unless a FORWARD_STATUS_* setting changes it.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rabbitonce/forward/internal/suspicious"
 )
 
 // Request is one message to send.
@@ -78,7 +80,8 @@ type Result struct {
 	// Location is where a redirect points, without credentials and query.
 	Location string
 	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the target without
-	// credentials. With a complete answer it is nil, ErrFailText, ErrNotOffered, ErrAmbiguous503 or an error that FastCGIHint explains.
+	// credentials. With a complete answer it is nil, ErrFailText, ErrNotOffered, ErrAmbiguous503, an error that FastCGIHint explains,
+	// or says that Delivery-Action is contradictory.
 	Err error
 	// DroppedHeaders counts the message properties and headers that were too large to send.
 	DroppedHeaders int
@@ -109,6 +112,9 @@ type Client struct {
 	outcomes    statusTable
 	failText    []byte
 	notices     notices
+	detector    *suspicious.Detector
+	reporter    suspicious.Reporter
+	notFound    notFoundPages
 	tlsPort     atomic.Bool // the port refused plain HTTP when it was last asked
 	wrongPort   atomic.Bool // the port proved to speak another protocol when it was last asked
 	spokeHTTP   atomic.Bool
@@ -125,12 +131,14 @@ func New(cfg Config, queue string) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{config: cfg, queue: queue, outcomes: cfg.outcomes(), pool: pool{maxIdle: cfg.Concurrency}}
-	c.failText, c.notices.log = []byte(cfg.FailText), slog.New(slog.DiscardHandler)
+	c.failText = []byte(cfg.FailText)
+	c.SetLogger(slog.New(slog.DiscardHandler))
 	c.posts.New = func() any { return &post{client: c} }
 	if c.target, err = newTarget("FORWARD_URL", cfg.URL, queue); err != nil {
 		return nil, err
 	}
 	c.target.configureDialing(&cfg)
+	c.detector = c.newDetector()
 	c.dial, c.protocol = c.target.openConn, c.target.protocol()
 	if c.health, err = healthURL(*c.target.url, cfg.HealthPath); err != nil {
 		return nil, err
@@ -150,5 +158,11 @@ func New(cfg Config, queue string) (*Client, error) {
 // Target returns the URL that messages are sent to, without credentials and query.
 func (c *Client) Target() string { return c.target.String() }
 
-// Close closes idle connections. No Post, Probe or Lookup may be running.
-func (c *Client) Close() { c.pool.reset() }
+// OutcomeOf returns what a status means under the client's settings.
+func (c *Client) OutcomeOf(status int) Outcome { return c.outcomes.outcome(status) }
+
+// Close closes idle connections and logs pending warnings. No Post, Probe or Lookup may be running.
+func (c *Client) Close() {
+	c.pool.reset()
+	c.reporter.Flush()
+}

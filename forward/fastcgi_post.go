@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rabbitonce/forward/internal/fastcgi"
+	"rabbitonce/forward/internal/suspicious"
 )
 
 // maxFastCGISettings is what the settings may use of the 64 KiB that FastCGI has for path and headers. A message needs less than the rest.
@@ -46,10 +47,18 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 	} else {
 		result = p.conclude(answer.Status, answer.Header, answer.Body)
 		result.overrule(&answer)
+		p.review(&result, &suspicious.Answer{
+			Header: answer.Header,
+			Body:   answer.Body,
+			Stderr: answer.Stderr,
+			Fatal:  answer.Fatal != nil,
+		})
 	}
 	hasList := p.request.Batch > 0 && result.Outcome != Unknown && isJSONList(answer.Body) // the caller has yet to read it
 	if result.Outcome != Done && result.Outcome != Accepted && !hasList {
 		result.Excerpt = p.addPHPErrors(result.Excerpt, &answer)
+	} else {
+		p.logStderr(answer.Stderr)
 	}
 	return result, false
 }

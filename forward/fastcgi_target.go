@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path"
 	"strings"
 
 	"rabbitonce/forward/internal/fastcgi"
@@ -82,7 +81,7 @@ func (c *Client) ProbeScript(ctx context.Context) error {
 	if err := php.transport.Find(ctx, php.script); err != nil {
 		return fmt.Errorf("%s: %w", c.target, err)
 	}
-	if !php.script.Routed && path.Base(php.script.File) == "index.php" {
+	if php.script.LacksRoute() {
 		return ErrNoRequestPath
 	}
 	return nil

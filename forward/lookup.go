@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rabbitonce/forward/internal/fastcgi"
+	"rabbitonce/forward/proxies"
 )
 
 const lookupVariable = "FORWARD_LOOKUP_URL"
@@ -53,6 +54,10 @@ func (f Finding) String() string {
 // Lookup asks the service whether the work for an ID was done, with GET on FORWARD_LOOKUP_URL. {id} is the unquoted Idempotency-Key.
 // The error explains any finding other than FoundDone and NeverDone. Lookup is safe to repeat.
 func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
+	return c.lookUp(ctx, id, false)
+}
+
+func (c *Client) lookUp(ctx context.Context, id string, madeUp bool) (Finding, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, LookupTimeout, ErrTimeout)
 	defer cancel()
 	u, err := c.lookup.urlFor(&Request{IdempotencyKey: idempotencyKey(id)})
@@ -80,6 +85,10 @@ func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
 	case status >= 200 && status <= 299:
 		return FoundDone, nil
 	case status == http.StatusNotFound:
+		answer := proxies.Answer{Status: status, Header: response.Header, Body: body}
+		if err := c.checkNotFound(answer, madeUp); err != nil {
+			return NotKnown, fmt.Errorf("get %s: %w", c.lookup, err)
+		}
 		return NeverDone, nil
 	case status == http.StatusConflict && c.config.LongWork():
 		return StillWorking, fmt.Errorf("get %s: status 409 means that the work is in progress", c.lookup)
@@ -108,7 +117,7 @@ func (c *Client) ProbeLookup(ctx context.Context, id string) error {
 	if c.lookup == nil || c.config.OnUnknown != UnknownLookup {
 		return nil
 	}
-	finding, err := c.Lookup(ctx, id)
+	finding, err := c.lookUp(ctx, id, true)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", lookupVariable, err)

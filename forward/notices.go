@@ -17,8 +17,11 @@ type notices struct {
 	daprStatus, springBatch atomic.Bool
 }
 
-// SetLogger makes the client warn of likely mistakes in its settings. Call it before the first request.
-func (c *Client) SetLogger(log *slog.Logger) { c.notices.log = log }
+// SetLogger makes the client warn of likely mistakes in its settings, and of suspicious answers. Call it before the first request.
+func (c *Client) SetLogger(log *slog.Logger) {
+	c.notices.log = log
+	c.reporter.Log = log
+}
 
 // checkJSONType warns of a JSON body with another content type. Express, for one, passes an empty object to the handler then.
 func (n *notices) checkJSONType(typ string, body []byte) {

@@ -35,7 +35,7 @@ func TestErrorsHideWhatTheServiceEchoes(t *testing.T) {
 			_, lookup := client.Lookup(t.Context(), "k")
 			text := fmt.Sprint(result.Err, "\n", client.Probe(t.Context()), "\n", lookup)
 			want := Unknown
-			if name == "header" || name == "length" { // the status line decides
+			if name == "header" || name == "length" || name == "behind the chunks" { // the status line decides
 				want = Done
 			}
 			if strings.Contains(text, "hunter2") || strings.Count(text, "\n") != 2 || result.Outcome != want {
@@ -62,7 +62,7 @@ func TestErrorsQuoteNoPayload(t *testing.T) {
 				}
 			})
 			result := newTestClient(t, server.url()).Post(t.Context(), &Request{Body: []byte("PAYLOAD")})
-			if name == "header" || name == "first header" || name == "length" { // the status line decides
+			if name == "header" || name == "first header" || name == "length" || name == "behind the chunks" { // the status line decides
 				if result.Outcome != Done || result.Err != nil {
 					t.Errorf("%s: %v", result.Outcome, result.Err)
 				}

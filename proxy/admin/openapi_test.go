@@ -17,6 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"rabbitonce/dedup/advice"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/kit/doctest"
@@ -60,7 +61,8 @@ func apiSchemas() map[string]reflect.Type {
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
 		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
-		"Records": reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
+		"Suspicion": reflect.TypeFor[forward.Suspicion](),
+		"Records":   reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
 		"Batches": reflect.TypeFor[statuspkg.Batches](),
 		"Jobs":    reflect.TypeFor[statuspkg.Jobs](), "Job": reflect.TypeFor[statuspkg.Job](), "Table": reflect.TypeFor[statuspkg.Table](),
 		"Undone": reflect.TypeFor[FailuresAnswer](), "UndoneMessage": reflect.TypeFor[statuspkg.RecentFailure](), "SentRequest": reflect.TypeFor[statuspkg.InFlightRequest](), "Notice": reflect.TypeFor[statuspkg.Notice](),

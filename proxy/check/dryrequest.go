@@ -62,6 +62,10 @@ var (
 	webPage    = regexp.MustCompile(`(?i)<!doctype html|<html|type=.?password`)
 )
 
+var byteOrderMark = []byte("\ufeff")
+
+const markRemedy = "in PHP, save the script and its includes without a byte order mark, which sends the status 200 before the script can set another"
+
 // judgeSuccess warns of a response that counts as done but does not look like it.
 func judgeSuccess(subject about, message string, body []byte) finding {
 	switch text := bytes.TrimSpace(errorText.Find(body)); {
@@ -72,12 +76,23 @@ func judgeSuccess(subject about, message string, body []byte) finding {
 			"make the service answer 500 for errors, or set FORWARD_FAIL_TEXT to: "+string(text))
 	case webPage.Match(body):
 		return subject.warn(message+", but the response is a web page", "check that FORWARD_URL names the handler, not a login or default page")
+	case bytes.HasPrefix(body, byteOrderMark):
+		return subject.warn(message+", but the response starts with a byte order mark", markRemedy)
 	}
 	return subject.ok("%s", message)
 }
 
 // dryRemedy prefers the running process's hint where the response points to a particular cause.
 func dryRemedy(res forward.Result, general string) string {
+	unlisted := res.Outcome == forward.Unknown && res.Status/100 == 2 && res.Err == nil
+	if unlisted && bytes.HasPrefix(res.Excerpt, byteOrderMark) {
+		return markRemedy
+	}
+	if unlisted {
+		return "check that FORWARD_URL names the handler, and that it answers a status of FORWARD_STATUS_DONE. " +
+			"In PHP, look for output before the status is set"
+	}
+
 	if forward.FastCGIHint(res.Err) != "" || res.Outcome == forward.Unknown && res.Status == 0 && !errors.Is(res.Err, forward.ErrTimeout) {
 		return flow.ResponseHint(res)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
@@ -14,6 +15,8 @@ import (
 
 // DryHeader marks the dry request, so that a service can answer it without side effects.
 const DryHeader = "Rabbitonce-Dry-Run"
+
+const only204 = "let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 // checkService probes the service as the process does before it consumes, and sends the dry request if there is one.
 func checkService(ctx context.Context, q config.Queue, o Options) []finding {
@@ -48,10 +51,16 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 		return []finding{subject.failWith(err)}
 	} else if err != nil {
 		all = append(all, subject.info("not checked whether every path answers 2xx: %v", err))
-	} else if status/100 == 2 {
+	} else if client.OutcomeOf(status) == forward.Done && !q.Forward.Batches() {
 		all = append(all, catchAllWarning(subject, status, empty))
 	}
 	all = append(all, checkOutageProbe(ctx, subject, gateway.NewProbe(client, &q.Forward))...)
+	if what, remedy := client.LookupWarning(); what != "" {
+		all = append(all, subject.warn(what, remedy))
+	}
+	if client.OutcomeOf(http.StatusOK) == forward.Done && !q.Forward.Batches() {
+		all = append(all, subject.info("any 200 counts as success, even a login or error page: %s", only204))
+	}
 	if o.dryRequest {
 		all = append(all, sendDryRequest(ctx, subject, client, &q, o.dryBody))
 	}

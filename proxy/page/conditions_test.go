@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
@@ -94,6 +95,14 @@ func TestConditions(t *testing.T) {
 		"no ID":           {withoutID(23*time.Hour, false), "missing-id", consumed, []string{"without an ID", "DEDUP_ID_FROM", "20 since the start"}},
 		"no ID, chosen":   {withoutID(0, true), "missing-id-chosen", consumed, []string{"The queue is consumed", "without an ID"}},
 		"no ID yesterday": {withoutID(25*time.Hour, false), "", consumed, nil},
+
+		"suspicious": {
+			func(s snapshot) {
+				s.Suspicious = []forward.Suspicion{{Kind: "web-page", What: "a page counted", Remedy: "set 204", Count: 3}}
+			},
+			"suspicious-answers", consumed,
+			[]string{"page counted", "Set 204", "web-page: 3", "--done"},
+		},
 
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},

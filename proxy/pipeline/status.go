@@ -27,6 +27,7 @@ func (q *Queue) Status() status.Queue {
 	}
 	s.WithoutID = source.Journal.WithoutID()
 	s.Retrying, s.Unclaimable = source.Journal.Failures.Due(time.Now())
+	s.Suspicious = q.transport.Suspicions()
 	for _, f := range *q.features {
 		f.AddStatus(&s)
 	}

@@ -91,6 +91,7 @@ func Conditions() []Condition {
 		{"table-transaction", SeverityWarning, longTransaction},
 		{"without-store", SeverityWarning, forwardingWithoutStore},
 		{"store-loss", SeverityWarning, storeLostRecords},
+		{"suspicious-answers", SeverityWarning, suspiciousAnswers},
 		{"unrecorded", SeverityWarning, unrecordedResults},
 		{"unclaimable", SeverityWarning, unclaimableMessages},
 		{"set-aside", SeverityWarning, setAsideMessages},

@@ -35,7 +35,7 @@ func ReadAnswer(in io.Reader, limit int) (a Answer, err error) {
 		err = broken
 	}
 	a.Body, a.Stderr, a.Fatal = body.start, stderr.start, stderr.fatal
-	if a.Fatal == nil {
+	if a.Fatal == nil && body.ended {
 		a.Fatal = body.fatal
 	}
 	return a, err

@@ -74,7 +74,9 @@ func FuzzRecordsDoNotMatter(f *testing.F) {
 		noise := strings.Repeat("PHP message: PHP Warning:  x; ", int(seed))
 		f.Add(seed, "ok", noise)
 		f.Add(seed, "", noise+"PHP message: PHP Fatal error:  Uncaught"+noise)
-		f.Add(seed, strings.Repeat("x", int(seed*seed*50))+"<b>Parse error</b>:  y", "")
+		f.Add(seed, strings.Repeat("x", int(seed*seed*50))+"<b>Parse error</b>:  y in <b>/a.php</b> on line <b>3</b>", "")
+		f.Add(seed, " in a on line 1\nFatal error: "+noise, "")
+		f.Add(seed, "\nFatal error: "+strings.Repeat(noise, 9)+" in /a.php on line 3\n", "")
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, body, stderr string) {
 		const limit = 200
@@ -83,15 +85,15 @@ func FuzzRecordsDoNotMatter(f *testing.F) {
 			for i := range len(s) {
 				for _, mark := range marks {
 					if strings.HasPrefix(s[i:], mark) {
-						return start(s[i:])
+						return []byte(s[i:])
 					}
 				}
 			}
 			return nil
 		}
-		want := Answer{201, http.Header{"A": {"b"}}, start(body), start(stderr), fatal(stderr, loggedFatals)}
-		if want.Fatal == nil {
-			want.Fatal = fatal(body, displayedFatals)
+		want := Answer{201, http.Header{"A": {"b"}}, start(body), start(stderr), start(string(fatal(stderr, loggedFatals)))}
+		if displayed := fatal(body, displayedFatals); len(want.Fatal) == 0 && reportEnd.Match(displayed) {
+			want.Fatal = start(string(displayed))
 		}
 		draw := rand.New(rand.NewPCG(seed, 0))
 		wire := interleave(draw, "Status: 201 Created\r\nA: b\r\n\r\n"+body, stderr)

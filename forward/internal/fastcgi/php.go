@@ -3,6 +3,7 @@ package fastcgi
 import (
 	"bytes"
 	"net/http"
+	"regexp"
 	"slices"
 )
 
@@ -16,8 +17,20 @@ var (
 	}
 )
 
-// longestMark is more than the length of any of these texts.
-const longestMark = 40
+// reportEnd ends a displayed report, and tells it from a text that the script prints. A logged one may be cut off before it.
+var reportEnd = regexp.MustCompile(` in .+ on line (<b>)?[0-9]`)
+
+const (
+	longestMark = 40                 // more than the length of any of these texts
+	longestEnd  = 4096 + longestMark // with a path of PATH_MAX
+)
+
+// DisplaysFatal reports whether a body has PHP's report of a fatal error.
+func DisplaysFatal(body []byte) bool {
+	o := output{limit: longestMark, marks: displayedFatals}
+	_, _ = o.Write(body)
+	return o.ended
+}
 
 // output keeps the start of a stream of any length, and searches all of it for a fatal error.
 type output struct {
@@ -26,25 +39,40 @@ type output struct {
 
 	start  []byte
 	fatal  []byte // from the first mark on
-	window []byte // the latest bytes, in which a mark may have begun
+	ended  bool   // reportEnd has followed that mark
+	window []byte // the latest bytes, in which a mark or its end may have begun
 }
 
 func (o *output) Write(p []byte) (int, error) {
 	o.start = o.appendUpToLimit(o.start, p)
+	o.window = append(o.window, p...)
+
 	if o.fatal != nil {
 		o.fatal = o.appendUpToLimit(o.fatal, p)
-		return len(p), nil
+	} else if at := o.firstMark(); at < len(o.window) {
+		o.window = o.window[at:]
+		o.fatal = o.appendUpToLimit(nil, o.window)
 	}
-	o.window = append(o.window, p...)
+
+	keep := longestMark
+	if o.fatal != nil && !o.ended {
+		o.ended = reportEnd.Match(o.window)
+		keep = longestEnd
+	}
+	o.window = slices.Delete(o.window, 0, max(0, len(o.window)-keep))
+
+	return len(p), nil
+}
+
+// firstMark returns the length of the window if it has no mark.
+func (o *output) firstMark() int {
 	first := len(o.window)
 	for _, mark := range o.marks {
 		if at := bytes.Index(o.window, []byte(mark)); at >= 0 {
 			first = min(first, at)
 		}
 	}
-	o.fatal = o.appendUpToLimit(nil, o.window[first:])
-	o.window = slices.Delete(o.window, 0, max(0, len(o.window)-longestMark))
-	return len(p), nil
+	return first
 }
 
 func (o *output) appendUpToLimit(b, p []byte) []byte {

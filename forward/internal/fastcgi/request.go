@@ -1,7 +1,6 @@
 package fastcgi
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -28,7 +27,7 @@ type Field struct{ Name, Value string }
 // AppendHead appends the records that come before the body. The parameters must fit into one record: php-fpm parses each record by
 // itself, and drops the connection if a parameter is split.
 func (r *Request) AppendHead(b []byte) ([]byte, error) {
-	params := r.params()
+	params := r.appendDerived(r.params())
 	if len(params) > maxContent {
 		return b, fmt.Errorf("its path and headers would have %d bytes, and FastCGI carries %d", len(params), maxContent)
 	}
@@ -37,23 +36,21 @@ func (r *Request) AppendHead(b []byte) ([]byte, error) {
 	return appendHeader(b, typeParams, 0), nil
 }
 
-// Size returns the bytes of the parameters.
+// Size returns the bytes of the parameters, without those that appendDerived adds.
 func (r *Request) Size() int { return len(r.params()) }
 
 // params encodes the parameters. A header's name always gets a prefix, so that none can become PHP_VALUE, which changes the settings of
 // the worker for all later requests.
 func (r *Request) params() (b []byte) {
 	add := func(name, value string) { b = appendPair(b, name, value) }
-	secure := false
 	for _, f := range r.Header {
 		name := strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		secure = secure || name == "X_FORWARDED_PROTO" && strings.EqualFold(f.Value, "https")
 		if name != "CONTENT_TYPE" {
 			name = "HTTP_" + name
 		}
 		add(name, f.Value)
 	}
-	if secure { // frameworks ignore the header unless they are told to trust a proxy
+	if r.isSecure() { // frameworks ignore the header unless they are told to trust a proxy
 		add("HTTPS", "on")
 		add("SERVER_PORT", "443")
 	} else {
@@ -67,7 +64,7 @@ func (r *Request) params() (b []byte) {
 	add("REMOTE_ADDR", "127.0.0.1")
 	add("SCRIPT_FILENAME", r.Script.File)
 	add("DOCUMENT_ROOT", path.Dir(r.Script.File))
-	add("SCRIPT_NAME", cmp.Or(r.Script.name, "/"+path.Base(r.Script.File)))
+	add("SCRIPT_NAME", r.Script.scriptName())
 	add("REQUEST_URI", r.URI)
 	add("QUERY_STRING", query)
 	add("CONTENT_LENGTH", strconv.Itoa(r.ContentLength))
@@ -75,6 +72,42 @@ func (r *Request) params() (b []byte) {
 		add("REQUEST_METHOD", r.Method)
 	}
 	return b
+}
+
+// appendDerived appends the parameters that say nothing new, but that scripts expect from a web server.
+func (r *Request) appendDerived(b []byte) []byte {
+	scheme := "http"
+	if r.isSecure() {
+		scheme = "https"
+	}
+	b = appendPair(b, "REQUEST_SCHEME", scheme)
+	b = appendPair(b, "SERVER_SOFTWARE", "rabbitonce")
+	b = appendPair(b, "SERVER_ADDR", "127.0.0.1")
+	b = appendPair(b, "REMOTE_PORT", "0")
+
+	if !r.Script.Routed {
+		return appendPair(b, "DOCUMENT_URI", r.Script.scriptName())
+	}
+
+	route := r.pathInfo()
+	b = appendPair(b, "PATH_INFO", route)
+	return appendPair(b, "DOCUMENT_URI", "/"+path.Base(r.Script.File)+route)
+}
+
+// pathInfo returns the decoded request path (RFC 3875, 4.1.5). NUL stays encoded, because C code would end the route there.
+func (r *Request) pathInfo() string {
+	escaped, _, _ := strings.Cut(r.URI, "?")
+	decoded, err := url.PathUnescape(escaped)
+	if err != nil {
+		return escaped
+	}
+	return strings.ReplaceAll(decoded, "\x00", "%00")
+}
+
+func (r *Request) isSecure() bool {
+	return slices.ContainsFunc(r.Header, func(f Field) bool {
+		return strings.EqualFold(f.Name, "X-Forwarded-Proto") && strings.EqualFold(f.Value, "https")
+	})
 }
 
 // AppendBody appends the records of a body.

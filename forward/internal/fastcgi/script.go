@@ -1,6 +1,7 @@
 package fastcgi
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"path"
@@ -47,6 +48,12 @@ func SplitPath(escaped string) (s Script, requestPath string, err error) {
 	}
 	return s, "/" + url.PathEscape(path.Base(s.File)), nil
 }
+
+// LacksRoute reports whether the script is probably a router, which answers with its start page if it gets no route.
+func (s Script) LacksRoute() bool { return !s.Routed && path.Base(s.File) == "index.php" }
+
+// scriptName returns the value of SCRIPT_NAME.
+func (s Script) scriptName() string { return cmp.Or(s.name, "/"+path.Base(s.File)) }
 
 // Serving returns what runs for another request path, such as a health path. php-fpm compares SCRIPT_NAME with its ping.path. If that
 // differs, a router gets the request. Any other script would take it for a message, so the path names a file in its directory instead.

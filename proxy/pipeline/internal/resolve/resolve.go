@@ -3,6 +3,7 @@ package resolve
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -19,9 +20,24 @@ import (
 // Lookup asks FORWARD_LOOKUP_URL.
 type Lookup struct{ Transport service.Transport }
 
-// Resolve implements delivery.Resolver.
+// Resolve implements delivery.Resolver. A login page answers "done" for every ID, so that finding counts only between two lookups of
+// made-up IDs that get 404. One would not do: the page may come or go between two requests.
 func (l Lookup) Resolve(ctx, _ context.Context, q delivery.Question) (forward.Finding, error) {
-	return l.Transport.Lookup(ctx, q.Message.ID.Value)
+	doubt := l.Transport.ProbeLookup(ctx, service.UnknownID())
+
+	finding, err := l.Transport.Lookup(ctx, q.Message.ID.Value)
+	if finding != forward.FoundDone {
+		return finding, err
+	}
+
+	if doubt == nil {
+		doubt = l.Transport.ProbeLookup(ctx, service.UnknownID())
+	}
+	if doubt != nil {
+		return forward.NotKnown, fmt.Errorf("the lookup says done, but a made-up ID got no 404: %w", doubt)
+	}
+
+	return forward.FoundDone, nil
 }
 
 // Provisional implements delivery.Resolver. The service promises that no earlier request is still running.

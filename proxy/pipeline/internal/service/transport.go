@@ -17,6 +17,8 @@ type Transport interface {
 	Lookup(ctx context.Context, id string) (forward.Finding, error)
 	Probe(ctx context.Context) error
 	ProbeLookup(ctx context.Context, id string) error
+	// Suspicions describes the recent answers that may hide lost work.
+	Suspicions() []forward.Suspicion
 	// Target is the service's address for logs, without secrets.
 	Target() string
 	Close()

@@ -1,0 +1,73 @@
+package forward
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+)
+
+// actionHeader lets the service choose the outcome, whatever the status.
+const actionHeader = "Delivery-Action"
+
+var errContradiction = errors.New("the answer contradicts itself in Delivery-Action: send one value, in a header")
+
+// action is what the values of Delivery-Action say together. A proxy may have joined repeated headers with commas.
+type action struct {
+	outcome       Outcome // Unknown unless all words name the same one
+	unknownWord   bool
+	contradictory bool // a word names an outcome, and another word differs
+}
+
+func parseAction(header http.Header) action {
+	var a action
+	for _, value := range header[actionHeader] {
+		for word := range strings.SplitSeq(value, ",") {
+			a.add(strings.TrimSpace(word))
+		}
+	}
+
+	if a.unknownWord && a.outcome != Unknown {
+		a.contradictory = true
+	}
+	if a.contradictory {
+		a.outcome = Unknown
+	}
+
+	return a
+}
+
+func (a *action) add(word string) {
+	if word == "" {
+		return
+	}
+
+	switch named := outcomeNamed(word); {
+	case named == Unknown:
+		a.unknownWord = true
+	case a.outcome == Unknown:
+		a.outcome = named
+	case a.outcome != named:
+		a.contradictory = true
+	}
+}
+
+func outcomeNamed(word string) Outcome {
+	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject, Accepted} {
+		if strings.EqualFold(word, allowed.String()) {
+			return allowed
+		}
+	}
+	return Unknown
+}
+
+// requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
+func requestedOutcome(h http.Header) Outcome { return parseAction(h).outcome }
+
+// checkTrailer withdraws a success that a trailer contradicts. A trailer never chooses the outcome, because proxies drop trailers.
+func (r *Result) checkTrailer(trailer http.Header) {
+	succeeded := r.Outcome == Done || r.Outcome == Accepted
+	if succeeded && trailer.Get(actionHeader) != "" && requestedOutcome(trailer) != r.Outcome {
+		r.Outcome = Unknown
+		r.Err = errContradiction
+	}
+}

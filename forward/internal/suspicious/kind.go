@@ -1,0 +1,63 @@
+package suspicious
+
+// Kind is what is wrong with an answer.
+type Kind uint8
+
+// The kinds are listed in docs/monitoring.md.
+const (
+	None Kind = iota
+	sourceCode
+	fatalError
+	doneDespiteError
+	unknownAction
+	earlyOutput
+	webPage
+	proxyAnswer
+	statusChanged
+	kindCount
+)
+
+const only204 = "let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+
+var texts = [kindCount]struct{ name, what, remedy string }{
+	sourceCode: {
+		name:   "source-code",
+		what:   "PHP source code counted as success",
+		remedy: "make the web server run the script; " + only204,
+	},
+	fatalError: {
+		name:   "fatal-error",
+		what:   "a fatal error of PHP counted as success",
+		remedy: "look at PHP's log, and send no Delivery-Action: done; " + only204,
+	},
+	doneDespiteError: {
+		name:   "done-despite-error",
+		what:   "Delivery-Action: done turned an error or a redirect into a success",
+		remedy: "remove that header, which survives an exception or a failed commit; " + only204,
+	},
+	unknownAction: {
+		name:   "unknown-action",
+		what:   "Delivery-Action had an unknown word, so the status decided",
+		remedy: "send done, defer, fail, reject or accepted",
+	},
+	earlyOutput: {
+		name:   "early-output",
+		what:   "a script's output came first (headers already sent), so its status or Delivery-Action may be lost",
+		remedy: "remove any blank line or byte order mark before <?php, and turn on output_buffering",
+	},
+	webPage: {
+		name:   "web-page",
+		what:   "a web page counted as success",
+		remedy: "check whether a login, maintenance or start page answers at FORWARD_URL; " + only204,
+	},
+	proxyAnswer: {
+		name:   "proxy-answer",
+		what:   "an empty 200 that seems to be the proxy's own counted as success",
+		remedy: "check the proxy's time limit for request bodies; " + only204,
+	},
+	statusChanged: {
+		name:   "status-changed",
+		what:   "a 200 counted as success, although the handler used to answer 204",
+		remedy: "set FORWARD_STATUS_DONE=204, or FORWARD_STATUS_DONE=200-299 if the handler means both",
+	},
+}
