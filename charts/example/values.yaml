@@ -5,6 +5,7 @@ rabbitonce:
   image: {repository: registry.example.com/rabbitonce}
   queues: [orders]
   forwardUrl: http://127.0.0.1:8080/orders
+  forwardStatusDone: 204  # the handler must answer 204 after its commit
   secrets:
     RABBITMQ_URL: {name: orders-messaging}
     REDIS_URL: {name: orders-messaging}

@@ -28,6 +28,15 @@ managementUrl: ""
 # -- Time limit of one request (`FORWARD_TIMEOUT`). Keep it above the service's own limit. The pod's grace period is derived from it.
 forwardTimeoutSeconds: 60
 
+# -- Statuses that mean success (`FORWARD_STATUS_DONE`). Set `204` once the handler [answers 204 after its commit](../../docs/handlers.md#answer-204-after-the-commit). Empty: any 2xx, even that of a login page.
+forwardStatusDone: ""
+
+# -- The service's [health path](../../docs/handlers.md#the-health-path) (`FORWARD_HEALTH_PATH`), such as `/health`. The queues wait while it fails.
+forwardHealthPath: ""
+
+# -- Statuses of the health path that mean the service is up (`FORWARD_HEALTH_STATUS`). With `204`, a login or maintenance page holds the queues. Empty: any 2xx.
+forwardHealthStatus: ""
+
 # -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/batches.md). 0 is off.
 forwardBatch: 0
 

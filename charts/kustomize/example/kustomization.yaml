@@ -10,5 +10,6 @@ configMapGenerator:
     literals:
       - QUEUES=orders
       - FORWARD_URL=http://127.0.0.1:8080/orders
+      - FORWARD_STATUS_DONE=204 # the handler must answer 204 after its commit
 images:
   - {name: rabbitonce, newName: registry.example.com/rabbitonce, newTag: 0.1.0}

@@ -35,6 +35,15 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env "QUEUES" (join "," .) -}}
 {{- $_ := set $env "FORWARD_URL" (required "rabbitonce.forwardUrl is empty: say where the messages go, such as http://127.0.0.1:8080/orders" $sidecar.forwardUrl) -}}
 {{- end -}}
+{{- with $sidecar.forwardStatusDone -}}
+{{- $_ := set $env "FORWARD_STATUS_DONE" . -}}
+{{- end -}}
+{{- with $sidecar.forwardHealthPath -}}
+{{- $_ := set $env "FORWARD_HEALTH_PATH" . -}}
+{{- end -}}
+{{- with $sidecar.forwardHealthStatus -}}
+{{- $_ := set $env "FORWARD_HEALTH_STATUS" . -}}
+{{- end -}}
 {{- with $sidecar.forwardBatch -}}
 {{- $_ := set $env "FORWARD_BATCH" . -}}
 {{- end -}}
