@@ -237,16 +237,7 @@ components:
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
-        unlisted_2xx:
-          type: object
-          description: "the latest 2xx that FORWARD_STATUS_DONE does not list and no outage explains; present for 15 minutes"
-          required: [status, done, since, last]
-          properties:
-            status: {type: integer}
-            content_type: {type: string}
-            done: {type: string, description: "FORWARD_STATUS_DONE"}
-            since: {type: string, format: date-time}
-            last: {type: string, format: date-time}
+        unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
         messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
@@ -262,6 +253,16 @@ components:
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
         jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}
         table: {$ref: '#/components/schemas/Table', description: "only with FORWARD_ON_UNKNOWN=table"}
+    Unlisted:
+      description: "The latest 2xx that FORWARD_STATUS_DONE does not list, and that no outage explains"
+      type: object
+      required: [status, done, since, last]
+      properties:
+        status: {type: integer}
+        content_type: {type: string}
+        done: {type: string, description: "FORWARD_STATUS_DONE"}
+        since: {type: string, format: date-time, description: "the first of these answers"}
+        last: {type: string, format: date-time}
     Table:
       type: object
       required: [database, examined, done, not_done, waiting_for_database, waiting_for_transaction]
