@@ -79,7 +79,9 @@ services:
       REDIS_URL_FILE: /run/secrets/redis_url
       QUEUES: orders
       FORWARD_URL: http://127.0.0.1:8080/{queue}
+      FORWARD_STATUS_DONE: "204"
       FORWARD_HEALTH_PATH: /healthz
+      FORWARD_HEALTH_STATUS: "204"
     secrets:
       - rabbitmq_url
       - redis_url

@@ -6,23 +6,34 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Orders(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.answer(200 if self.path == "/healthz" else 404)
+    def do_GET(self) -> None:
+        self.answer(204 if self.path == "/healthz" else 405)
 
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+    def do_POST(self) -> None:
+        key = self.headers.get("Idempotency-Key", "no ID")
+        length = int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(length)
+        if len(body) < length:  # the request broke off
+            self.answer(500)
+            return
         if b"poison" in body:
-            print("refused", self.headers["Idempotency-Key"], flush=True)
+            print("refused", key, flush=True)
             self.answer(422)
             return
-        print("charged", self.headers["Idempotency-Key"], body.decode(errors="replace"), flush=True)
+
+        print("charged", key, body.decode(errors="replace"), flush=True)
         self.answer(204)
 
-    def answer(self, status):
+    def refuse_method(self) -> None:
+        self.answer(405)
+
+    do_HEAD = do_PUT = do_PATCH = do_DELETE = do_OPTIONS = refuse_method
+
+    def answer(self, status: int) -> None:
         self.send_response(status)
         self.end_headers()
 
-    def log_message(self, *_):
+    def log_message(self, *_: object) -> None:
         pass  # only charges are shown, not each health check
 
 

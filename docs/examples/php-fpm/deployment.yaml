@@ -17,6 +17,7 @@ spec:
           env:
             - {name: QUEUES, value: orders}
             - {name: FORWARD_URL, value: "fastcgi://127.0.0.1:9000/app/public/index.php/orders"}
+            - {name: FORWARD_STATUS_DONE, value: "204"}  # your handler answers 204 after its commit
             - {name: HEALTH_DRAIN, value: "true"}  # for the hook below
             - {name: SHUTDOWN_GRACE, value: 65s}  # FORWARD_TIMEOUT (60s) and 5 s
             - {name: GOMEMLIMIT, value: 57MiB}  # nine tenths of the memory limit

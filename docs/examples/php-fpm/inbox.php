@@ -1,11 +1,22 @@
 <?php
 // Stores each order once, in MariaDB or MySQL. It needs the table processed_messages of docs/handlers.md, and:
 // CREATE TABLE orders (body text NOT NULL) ENGINE=InnoDB;
+// Run rabbitonce with FORWARD_STATUS_DONE=204.
+ob_start(); // otherwise any output, even a warning, sends the status too early
 http_response_code(500); // if the script ends early, the message is retried
+
+if ($_SERVER['REQUEST_METHOD'] !== 'POST') {
+    header('Allow: POST', true, 405);
+    exit;
+}
+if (($_SERVER['HTTP_IDEMPOTENCY_KEY'] ?? '') === '') {
+    http_response_code(422);
+    exit('the message has no ID, which the inbox needs');
+}
 
 $body = file_get_contents('php://input');
 if (strlen($body) !== (int) $_SERVER['CONTENT_LENGTH']) {
-    exit('the request broke off');
+    exit('the request broke off, or its body is multipart and needs enable_post_data_reading = off');
 }
 
 $db = new PDO('mysql:host=127.0.0.1;dbname=shop;charset=utf8mb4', 'shop', 'secret', [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION]);
@@ -18,7 +29,7 @@ try {
         throw $error;
     }
     $db->rollBack(); // the key exists, so the work is done already
-    http_response_code(200);
+    http_response_code(204);
     exit;
 }
 
@@ -26,4 +37,4 @@ try {
 $db->prepare('INSERT INTO orders (body) VALUES (?)')->execute([$body]);
 
 $db->commit();
-http_response_code(200);
+http_response_code(204); // only after the commit

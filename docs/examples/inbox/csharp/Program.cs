@@ -7,11 +7,16 @@ var app = builder.Build();
 
 // An exception disposes of the transaction, which rolls it back, and answers 500.
 app.MapPost("/orders", async (
-    [FromHeader(Name = "Idempotency-Key")] string messageId,
+    [FromHeader(Name = "Idempotency-Key")] string? messageId,
     [FromHeader(Name = "RabbitMQ-Queue")] string consumerName,
     [FromBody] Order order,
     NpgsqlDataSource source) =>
 {
+    if (string.IsNullOrEmpty(messageId))
+    {
+        return Results.Text("the message has no ID, which the inbox needs", statusCode: 422);
+    }
+
     await using var db = await source.OpenConnectionAsync();
     await using var transaction = await db.BeginTransactionAsync();
 
@@ -30,7 +35,7 @@ app.MapPost("/orders", async (
     }
 
     await transaction.CommitAsync();
-    return Results.Ok();
+    return Results.NoContent(); // 204, only after the commit
 });
 
 app.Run();

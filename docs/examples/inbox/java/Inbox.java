@@ -20,12 +20,25 @@ public class Inbox {
 
     private static void serve(HttpExchange request) throws IOException {
         try (request) {
+            if (!request.getRequestMethod().equals("POST")) {
+                request.getResponseHeaders().set("Allow", "POST");
+                request.sendResponseHeaders(405, -1);
+                return;
+            }
+
+            String order = new String(request.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
+            String messageId = request.getRequestHeaders().getFirst("Idempotency-Key");
+            if (messageId == null || messageId.isEmpty()) {
+                byte[] reason = "the message has no ID, which the inbox needs".getBytes(StandardCharsets.UTF_8);
+                request.sendResponseHeaders(422, reason.length);
+                request.getResponseBody().write(reason);
+                return;
+            }
+
             int status = 500;
             try {
-                String order = new String(request.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
-                invoiceOnce(request.getRequestHeaders().getFirst("Idempotency-Key"),
-                    request.getRequestHeaders().getFirst("RabbitMQ-Queue"), order);
-                status = 200;
+                invoiceOnce(messageId, request.getRequestHeaders().getFirst("RabbitMQ-Queue"), order);
+                status = 204; // only after the commit
             } catch (SQLException e) {
                 e.printStackTrace();
             }

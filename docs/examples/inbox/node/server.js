@@ -31,9 +31,16 @@ async function invoiceOnce(messageId, consumerName, order) {
 }
 
 http.createServer(async (request, response) => {
+  if (request.method !== 'POST') {
+    return response.writeHead(405, { Allow: 'POST' }).end();
+  }
+  if (!request.headers['idempotency-key']) {
+    return response.writeHead(422).end('the message has no ID, which the inbox needs');
+  }
+
   try {
     await invoiceOnce(request.headers['idempotency-key'], request.headers['rabbitmq-queue'], await json(request));
-    response.writeHead(200).end();
+    response.writeHead(204).end(); // only after the commit
   } catch (error) {
     console.error(error);
     response.writeHead(500).end();

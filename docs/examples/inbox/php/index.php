@@ -1,7 +1,17 @@
 <?php
 declare(strict_types=1);
 
-http_response_code(500); // otherwise PHP can answer 200 after an exception
+ob_start(); // otherwise any output, even a warning, sends the status too early
+http_response_code(500); // if the script ends early, the message is retried
+
+if ($_SERVER['REQUEST_METHOD'] !== 'POST') {
+    header('Allow: POST', true, 405);
+    exit;
+}
+if (($_SERVER['HTTP_IDEMPOTENCY_KEY'] ?? '') === '') {
+    http_response_code(422);
+    exit('the message has no ID, which the inbox needs');
+}
 
 $db = new PDO('pgsql:'); // PGHOST, PGUSER, PGDATABASE and so on say where
 $db->beginTransaction();
@@ -17,4 +27,4 @@ if ($mark->fetch()) { // the first time: the work, in the same transaction
 }
 
 $db->commit();
-http_response_code(200);
+http_response_code(204); // only after the commit

@@ -46,6 +46,7 @@ async function runJob(headers, order) {
 }
 
 http.createServer(async (request, response) => {
+  if (request.method !== 'POST') return response.writeHead(405, { Allow: 'POST' }).end();
   if (!request.headers['delivery-report']) return response.writeHead(503).end();
   const order = await json(request).catch(() => null);
   if (!order) return response.writeHead(400).end();

@@ -1,6 +1,7 @@
 <?php
 // For php-fpm. A job occupies a worker: keep pm.max_children above FORWARD_WORK_CONCURRENCY.
 // Set error_log in php.ini, because the web server logs nothing after the answer.
+// Run rabbitonce with FORWARD_STATUS_DONE=204, so that a stray 200 does not count as a finished job.
 declare(strict_types=1);
 
 // Returns the status of the answer, or 503 if there is none.
@@ -25,15 +26,25 @@ function storeOnce(object $order): void
     )->execute([$_SERVER['HTTP_IDEMPOTENCY_KEY'], $_SERVER['HTTP_RABBITMQ_QUEUE'], $order->orderId, $order->amount]);
 }
 
+ob_start(); // otherwise any output, even a warning, sends the status too early
+http_response_code(500); // if the script ends early, the message is retried
+
+if ($_SERVER['REQUEST_METHOD'] !== 'POST') {
+    header('Allow: POST', true, 405);
+    exit;
+}
 if (!isset($_SERVER['HTTP_DELIVERY_REPORT'])) { // this replica has no FORWARD_WORK_MAX yet
     http_response_code(503);
     exit;
 }
-http_response_code(500); // until the job is accepted: PHP can answer 200 after an exception
+
 $order = json_decode(file_get_contents('php://input'), flags: JSON_THROW_ON_ERROR);
 set_time_limit(0);
 ignore_user_abort(true);
 
+if (headers_sent($file, $line)) {
+    throw new LogicException("cannot accept the job: $file:$line has sent output; set output_buffering = On");
+}
 header('Delivery-Action: accepted', response_code: 202);
 fastcgi_finish_request(); // sends the answer; the script continues
 try {

@@ -39,6 +39,7 @@ func openShop() (*shop, error) {
 		return nil, err
 	}
 	service.KeepBodies()
+	service.Other(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusMethodNotAllowed) })
 	s.Service = service
 	return s, nil
 }
@@ -57,7 +58,7 @@ func (s *shop) charge(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: http.StatusBadRequest, Body: []byte("the amount is not a number\n")}
 	}
 	s.charges = append(s.charges, o.MessageID)
-	action := testkit.Action{Delay: workTime}
+	action := testkit.Action{Delay: workTime, Status: http.StatusNoContent}
 	if h := s.holds[o.MessageID]; h != nil {
 		delete(s.holds, o.MessageID)
 		action.Wait = h.release

@@ -56,7 +56,7 @@ func newContender(t *testing.T, name string, service *service, redis *testkit.Re
 	t.Cleanup(func() { c.close(t) })
 	origin, url := service.urls(way.Addr)
 	c.env = map[string]string{
-		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": redis.URL, "QUEUES": name, "FORWARD_URL": url,
+		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": redis.URL, "QUEUES": name, "FORWARD_URL": url, "FORWARD_STATUS_DONE": "204",
 		// Short times make the takeover from a killed process quick. Kills never use up the attempts.
 		"FORWARD_TIMEOUT": "5s", "DEDUP_LEASE": "5s", "RETRY_BACKOFF": "200ms,1s",
 		"RETRY_MAX_ATTEMPTS": "1000", "FORWARD_UNKNOWN_MAX": "1000", "FORWARD_BRAKE_AFTER": "0",

@@ -1,9 +1,11 @@
-// Package examples tests the services in docs/examples/inbox and docs/examples/long-work.
+// Package examples tests the services in docs/examples.
 //
 // Run it with `make examples`. Each service runs as its README describes, with PostgreSQL. The C# example uses a
 // stand-in for its database driver.
 //
 // TestInboxKeys calls the services directly with the same key: twice, concurrently, from two queues, and after a failure.
+//
+// TestABatchCommitsExactlyWhatItListsAsDone and TestAFailedPHPScriptIsNeverASuccess add failing work to copies of the examples.
 //
 // TestSymfony runs a Symfony application behind php-fpm, without a web server.
 //

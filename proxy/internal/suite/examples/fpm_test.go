@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/kit/must"
@@ -11,7 +12,7 @@ import (
 
 const fpmConfig = `[global]
 error_log = /proc/self/fd/2
-[jobs]
+[www]
 listen = %s
 user = %d
 group = %d
@@ -40,11 +41,16 @@ http {
 
 func runFPM(t *testing.T, _, addr string) (string, []string) {
 	t.Helper()
+	return fpmCommand(t, addr, 2*jobsInAll, "")
+}
+
+func fpmCommand(t *testing.T, addr string, workers int, pool string) (string, []string) {
+	t.Helper()
 	found, _ := filepath.Glob("/usr/sbin/php-fpm*") // Debian names it by its version
 	if len(found) == 0 {
 		t.Fatal("php-fpm is missing: run .ci/install")
 	}
-	config := writeConfig(t, fmt.Sprintf(fpmConfig, addr, os.Getuid(), os.Getgid(), 2*jobsInAll))
+	config := writeConfig(t, fmt.Sprintf(fpmConfig, addr, os.Getuid(), os.Getgid(), workers)+pool)
 	return found[0], []string{"--allow-to-run-as-root", "--nodaemonize", "--fpm-config", config}
 }
 
@@ -61,4 +67,24 @@ func writeConfig(t *testing.T, text string) (path string) {
 	path = filepath.Join(t.TempDir(), "server.conf")
 	must.Succeed(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
+}
+
+var phpTransports = []string{"fastcgi", "nginx"}
+
+// startPHP serves a script as the official PHP image would: without a php.ini, and with fastcgi.logging off.
+// pool has further lines for the pool's configuration.
+func startPHP(t *testing.T, transport, pool, script string) *service {
+	t.Helper()
+	source := t.TempDir()
+	must.Succeed(t, os.WriteFile(filepath.Join(source, "index.php"), []byte(script), 0o600))
+
+	run := func(t *testing.T, _, addr string) (string, []string) {
+		path, args := fpmCommand(t, addr, 5, strings.ReplaceAll(pool, "127.0.0.1:9000", addr))
+		return path, append(args, "-n", "-d", "fastcgi.logging=Off")
+	}
+	fpm := startService(t, language{"php", run}, source, nil, "php-fpm")
+	if transport == "fastcgi" {
+		return fpm
+	}
+	return startService(t, nginxFor(fpm), source, nil, "nginx")
 }

@@ -33,6 +33,7 @@ func TestAJobRepeatsItsOutcomeAfterAnyServerError(t *testing.T) {
 			if l.name == "php" {
 				front = startService(t, nginxFor(front), source, postgres, name)
 			}
+			wantOnlyPOST(t, front)
 			request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+front.addr, strings.NewReader(`{"orderId":"A-1","amount":1,"pages":0}`))
 			must.Succeed(t, err)
 			request.Close, request.Header = true, http.Header{"Delivery-Report": {gateway.URL + "/job"}, "Idempotency-Key": {"a"}, "Rabbitmq-Queue": {name}}

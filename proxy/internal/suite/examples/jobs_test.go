@@ -71,13 +71,10 @@ func (s *stage) enterJobs(name string, l language) {
 	if name == "jobs-nginx" {
 		front = startService(s.t, nginxFor(worker), source, s.postgres, name)
 	}
-	sidecar, release, err := testkit.ReserveAddr()
-	must.Succeed(s.t, err)
-	s.t.Cleanup(release)
 	c := newContender(s.t, name, front, shared.Redis, "", nil)
 	c.service = worker
 	maps.Copy(c.env, map[string]string{
-		"FORWARD_WORK_MAX": "1h", "FORWARD_WORK_CONCURRENCY": strconv.Itoa(jobsInAll), "SIDECAR_ADDR": sidecar,
+		"FORWARD_WORK_MAX": "1h", "FORWARD_WORK_CONCURRENCY": strconv.Itoa(jobsInAll), "SIDECAR_ADDR": reserveAddr(s.t),
 		"FORWARD_TIMEOUT": "1s", "FORWARD_SILENCE": "4s", "RETRY_HOLD": "5s",
 	})
 	must.Succeed(s.t, c.restart())

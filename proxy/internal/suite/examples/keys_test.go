@@ -26,6 +26,7 @@ func TestInboxKeys(t *testing.T) {
 			t.Run("at-once", inbox.atOnce)
 			t.Run("after-a-failure", inbox.afterAFailure)
 			t.Run("without-a-key", inbox.withoutAKey)
+			t.Run("only-post", func(t *testing.T) { wantOnlyPOST(t, inbox.service) })
 			t.Run("lost-database", inbox.lostDatabase)
 		})
 	}
@@ -40,14 +41,14 @@ type inbox struct {
 
 func (i inbox) again(t *testing.T) {
 	for range 2 {
-		must.Equal(t, "status", http.StatusOK, i.post(t, "again", "orders", `{"orderId":"again","amount":12.5}`))
+		must.Equal(t, "status", http.StatusNoContent, i.post(t, "again", "orders", `{"orderId":"again","amount":12.5}`))
 	}
 	i.invoices(t, "again", 1)
 }
 
 func (i inbox) otherQueue(t *testing.T) {
 	for _, queue := range []string{"orders", "refunds", "orders"} {
-		must.Equal(t, "status", http.StatusOK, i.post(t, "pair", queue, `{"orderId":"pair","amount":1}`))
+		must.Equal(t, "status", http.StatusNoContent, i.post(t, "pair", queue, `{"orderId":"pair","amount":1}`))
 	}
 	i.invoices(t, "pair", 2)
 }
@@ -57,7 +58,7 @@ func (i inbox) atOnce(t *testing.T) {
 	var requests sync.WaitGroup
 	for range 8 {
 		requests.Go(func() {
-			must.Equal(t, "status", http.StatusOK, i.post(t, "at-once", "orders", `{"orderId":"at-once","amount":1}`))
+			must.Equal(t, "status", http.StatusNoContent, i.post(t, "at-once", "orders", `{"orderId":"at-once","amount":1}`))
 		})
 	}
 	requests.Wait()
@@ -67,14 +68,14 @@ func (i inbox) atOnce(t *testing.T) {
 // afterAFailure: the key of work that failed is not kept.
 func (i inbox) afterAFailure(t *testing.T) {
 	must.Equal(t, "status", http.StatusInternalServerError, i.post(t, "failure", "orders", `{"orderId":"failure","amount":null}`))
-	must.Equal(t, "status", http.StatusOK, i.post(t, "failure", "orders", `{"orderId":"failure","amount":1}`))
+	must.Equal(t, "status", http.StatusNoContent, i.post(t, "failure", "orders", `{"orderId":"failure","amount":1}`))
 	i.invoices(t, "failure", 1)
 }
 
 func (i inbox) withoutAKey(t *testing.T) {
-	if status := i.post(t, "", "orders", `{"orderId":"keyless","amount":1}`); status < 400 {
-		t.Errorf("answer %d to a request without a key", status)
-	}
+	got := i.service.ask(t, http.MethodPost, "/orders", nil, `{"orderId":"keyless","amount":1}`)
+	must.Equal(t, "status", http.StatusUnprocessableEntity, got.status)
+	must.Contain(t, got.body, "no ID")
 	i.invoices(t, "keyless", 0)
 }
 
@@ -93,7 +94,7 @@ func (i inbox) lostDatabase(t *testing.T) {
 	must.Succeed(t, i.postgres.Crash())
 	must.Equal(t, "status", http.StatusInternalServerError, <-answer)
 	must.Succeed(t, i.postgres.Start(t.Context()))
-	must.Equal(t, "status", http.StatusOK, i.post(t, "lost", "orders", body))
+	must.Equal(t, "status", http.StatusNoContent, i.post(t, "lost", "orders", body))
 	i.invoices(t, "lost", 1)
 }
 

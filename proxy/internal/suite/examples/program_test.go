@@ -42,6 +42,12 @@ func runPHP(_ *testing.T, source, addr string) (string, []string) {
 	return "php", []string{"-S", addr, "-t", source}
 }
 
+// runPHPDisplayingErrors treats output as PHP does without a php.ini.
+func runPHPDisplayingErrors(t *testing.T, source, addr string) (string, []string) {
+	path, args := runPHP(t, source, addr)
+	return path, append(args, "-d", "display_errors=1", "-d", "output_buffering=0")
+}
+
 func runPython(_ *testing.T, source, addr string) (string, []string) {
 	return gunicornPath, []string{"--chdir", source, "--bind", addr, "--threads", "4", "app:app"}
 }
@@ -82,10 +88,11 @@ type service struct {
 // startService runs an example on a database that has its tables. Without postgres it has none.
 func startService(t *testing.T, l language, source string, postgres *testkit.Postgres, database string) *service {
 	t.Helper()
-	addr, release, err := testkit.ReserveAddr()
-	must.Succeed(t, err)
-	t.Cleanup(release)
-	source, err = filepath.Abs(filepath.Join(folder, source))
+	addr := reserveAddr(t)
+	if !filepath.IsAbs(source) {
+		source = filepath.Join(folder, source)
+	}
+	source, err := filepath.Abs(source)
 	must.Succeed(t, err)
 	_, port, err := net.SplitHostPort(addr)
 	must.Succeed(t, err)
@@ -115,6 +122,14 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 		}
 	})
 	return s
+}
+
+func reserveAddr(t *testing.T) string {
+	t.Helper()
+	addr, release, err := testkit.ReserveAddr()
+	must.Succeed(t, err)
+	t.Cleanup(release)
+	return addr
 }
 
 // urls returns the start of the service's URLs if it is reached at addr, and the URL for orders.

@@ -53,8 +53,8 @@ func overBoth(t *testing.T, config string, test func(*pool)) {
 	}
 }
 
-// startPool replaces 127.0.0.1:9000 in config with the pool's address.
-func startPool(t *testing.T, network, config string) *pool {
+// startPool replaces 127.0.0.1:9000 in config with the pool's address. flags go to php-fpm.
+func startPool(t *testing.T, network, config string, flags ...string) *pool {
 	t.Helper()
 	programs, _ := filepath.Glob("/usr/sbin/php-fpm*") // Debian names it by its version
 	if len(programs) == 0 {
@@ -73,7 +73,7 @@ func startPool(t *testing.T, network, config string) *pool {
 	p.write("service.php", string(script))
 	p.write("pool.conf", fmt.Sprintf(poolConfig, p.dir, p.addr)+strings.ReplaceAll(config, "127.0.0.1:9000", p.addr))
 	p.Program, err = testkit.StartProgram(p.Ctx, testkit.ProgramOptions{
-		Name: "php-fpm", Path: programs[0], Args: []string{"-n", "--nodaemonize", "--fpm-config", p.dir + "/pool.conf"},
+		Name: "php-fpm", Path: programs[0], Args: append([]string{"-n", "--nodaemonize", "--fpm-config", p.dir + "/pool.conf"}, flags...),
 		Dir: p.dir, LogPath: p.dir + "/log", Leads: true,
 	}, p.has("log", "ready to handle connections"))
 	p.Must(err)

@@ -27,9 +27,9 @@ func (p *pool) postCutOff(path, key string) {
 func TestTheRecipeLogsOnlyWholeOrders(t *testing.T) {
 	t.Parallel()
 	p := startPool(t, "unix", production)
-	p.write("orders.php", strings.Replace(doctest.Read(t, "docs/examples/php-fpm/orders.php"), "/tmp/orders.log", "orders.log", 1))
+	client := p.writeOrders("")
 	p.postCutOff("/orders.php", "order-1")
-	p.want("whole", p.client("/orders.php").Post(p.Ctx, message("order-1")), forward.Done, 200, "")
+	p.want("whole", client.Post(p.Ctx, message("order-1")), forward.Done, 204, "")
 	must.Equal(t, "the log", "order-1: {}\n", p.read("orders.log"))
 }
 
@@ -57,8 +57,9 @@ func TestTheRecipesInboxStoresEachOrderOnce(t *testing.T) {
 	run("USE shop;" + createTable(script))
 	p.postCutOff("/inbox.php", "order-2")
 	for _, key := range []string{"order-1", "order-1", "order-2", "ORDER-2"} {
-		p.want(key, client.Post(p.Ctx, message(key)), forward.Done, 200, "")
+		p.want(key, client.Post(p.Ctx, message(key)), forward.Done, 204, "")
 	}
+	p.want("no key", client.Post(p.Ctx, message("")), forward.Reject, 422, "")
 	var orders string
 	p.Must(db.QueryRowContext(p.Ctx, "SELECT GROUP_CONCAT(body) FROM shop.orders").Scan(&orders))
 	must.Equal(t, "the orders", "{},{},{}", orders)
