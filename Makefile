@@ -140,6 +140,7 @@ services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
 examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
 	@.ci/install
 	@.ci/install examples
+	@.ci/install nginx
 	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
 
 outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB (TEST=regexp)
