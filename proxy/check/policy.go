@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,14 +30,44 @@ func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, fin
 	return reading, subject.ok("read from the management API")
 }
 
+// probeDeadLetterExchange finds out what AMQP shows of the source queue's dead-letter exchange, if policies are unchecked.
+// It notes a missing one for checkDangers, and otherwise names the binding that it cannot see.
+func (c *queueCheck) probeDeadLetterExchange() []finding {
+	name := c.queue.Name
+	source, exists := c.declared[name]
+	if c.reading != nil || !exists {
+		return nil
+	}
+
+	source.TargetMissing = policy.ProbeTarget(c.conn, source.Declaration) == policy.No
+	c.declared[name] = source
+	exchange, _ := source.Arguments["x-dead-letter-exchange"].(string)
+	if source.TargetMissing || exchange == "" {
+		return nil
+	}
+
+	needed := policy.UncheckedBinding(name, "the exchange "+exchange)
+	if key, replaced := source.Arguments["x-dead-letter-routing-key"].(string); replaced {
+		needed = fmt.Sprintf("they have the routing key %q", key)
+	}
+	return []finding{about("queue "+name).info("the broker's dead letters go to the exchange %s, and are dropped unless a queue is bound to it; %s. "+
+		"This shows the bindings: rabbitmqctl list_bindings -p %s source_name routing_key destination_name",
+		exchange, needed, answer.ShellQuote(c.cfg.Vhost()))}
+}
+
 // checkDangers reports what the process would warn of or refuse, given the queues that the other checks have found.
 func (c *queueCheck) checkDangers() (all []finding) {
+	if c.conn != nil {
+		all = c.probeDeadLetterExchange()
+	}
+
 	name := c.queue.Name
 	if _, exists := c.declared[name]; exists && c.reading != nil && !c.reading.Knows(name) {
 		all = append(all, about("queue "+name).warn("the management API does not show this queue, so its dead-letter exchange is unchecked",
 			"make sure that RABBITMQ_MANAGEMENT_URL names the same broker as RABBITMQ_URL, and that a proxy passes %2F on unchanged"))
 	}
-	known := policy.Broker{Vhost: c.cfg.Vhost(), Version: c.version, Queues: c.declared}
+
+	known := policy.Broker{Vhost: c.cfg.Vhost(), Version: c.version, Queues: c.declared, HasAPI: c.cfg.ManagementURL != ""}
 	for _, d := range policy.Judge(c.reading, &c.queue, known).Dangers {
 		subject := about("dead letters " + d.Queue)
 		if d.Queue == name {

@@ -117,7 +117,8 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	}
 	if q.DeadLetterMode == DeadLetterByReject && c.ManagementURL == "" { // AMQP shows neither policies nor bindings
 		c.warnf("DEADLETTER_MODE=reject: dead letters of queue %s go to the dead-letter exchange of that queue; "+
-			"without one, or when no queue is bound to it, the broker drops the message", q.Name)
+			"without one, or when no queue is bound to it, the broker drops the message. A message that has waited or was redriven "+
+			"has the queue's name as routing key, so bind a direct or topic exchange with the routing key %q too", q.Name, q.Name)
 	}
 	q.checkQueueNames(env)
 	if q.Forward.LongWork() {

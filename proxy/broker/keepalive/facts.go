@@ -12,6 +12,8 @@ type Facts struct {
 	Type               string // "" if unknown
 	Version            int    // the broker's VersionNumber
 	DeadLetterExchange bool   // the declaration names one, and it exists
+
+	targetMissing bool // the declaration names one, and the broker has said that it does not exist
 }
 
 // readFacts first asks whether the known declaration still holds, because the broker logs each refused probe as an error.
@@ -28,18 +30,11 @@ func readFacts(conn *broker.Connection, queue string, known *Facts) (f *Facts, e
 			return f, err
 		}
 	}
-	f.DeadLetterExchange = hasDeadLetterExchange(conn, f.Declaration)
-	return f, nil
-}
 
-// hasDeadLetterExchange cannot see bindings, except that the default exchange routes to the queue that the key names.
-func hasDeadLetterExchange(conn *broker.Connection, d broker.Declaration) bool {
-	exchange, named := d.Arguments["x-dead-letter-exchange"].(string)
-	if exchange != "" {
-		return broker.CheckExchange(conn, exchange) == nil
-	}
-	queue, _ := d.Arguments["x-dead-letter-routing-key"].(string)
-	return named && queue != "" && broker.CheckQueue(conn, queue, broker.AccessRead) == nil
+	exists := policy.ProbeTarget(conn, f.Declaration)
+	f.DeadLetterExchange = exists == policy.Yes
+	f.targetMissing = exists == policy.No
+	return f, nil
 }
 
 func (f *Facts) readable() bool     { return f.Arguments != nil }
@@ -49,7 +44,7 @@ func (f *Facts) singleActive() bool { return f.Arguments["x-single-active-consum
 func (f *Facts) ServesAllConsumers() bool { return f.readable() && !f.singleActive() }
 
 func (f *Facts) declared(queue string) policy.Declared {
-	return policy.Declared{Name: queue, Type: f.Type, Declaration: f.Declaration}
+	return policy.Declared{Name: queue, Type: f.Type, Declaration: f.Declaration, TargetMissing: f.targetMissing}
 }
 
 // Risk is a way in which the broker can delete messages.

@@ -15,6 +15,9 @@ import (
 	"rabbitonce/proxy/internal/wait"
 )
 
+// probeInterval spaces the probes for a missing dead-letter exchange, each of which the broker logs as an error.
+const probeInterval = time.Minute
+
 // Options connect a [Keeper] to its queue.
 type Options struct {
 	Queue *config.Queue
@@ -95,11 +98,24 @@ func (k *Keeper) Start(ctx context.Context) (stop func()) {
 		}
 		r.refreshIfDue(ctx)
 	})
+	backoff.Every(ctx, probeInterval, &running, func() { k.probeAgain(ctx) })
 	return func() {
 		cancel()
 		running.Wait()
 		k.standIn.Swap(nil).stop()
 	}
+}
+
+// probeAgain notices that a missing dead-letter exchange has been declared.
+func (k *Keeper) probeAgain(ctx context.Context) {
+	if !k.opts.Guard.Verdict().NeedsProbe() {
+		return
+	}
+
+	_ = k.withTurn(ctx, func() error { // the queue's consumer reports a lost connection
+		k.Invalidate()
+		return k.protect(ctx, false)
+	})
 }
 
 // Close is Broker.Close, also for the stand-in.

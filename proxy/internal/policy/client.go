@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,13 +20,12 @@ import (
 const (
 	requestTimeout = 10 * time.Second
 	maxAnswer      = 4 << 20 // some 20,000 policies
-	// maxDestinations is how many queues of a dead-letter exchange are examined. With more, most are those of other services.
-	maxDestinations = 5
 )
 
 var (
 	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, and that the user has a permission entry in the vhost")
 	errRefused  = errors.New("the login was refused: check the password, and give the user the tag management")
+	errTooLong  = errors.New("the answer is too long: check the port and path in RABBITMQ_MANAGEMENT_URL")
 	errNonsense = errors.New("the answer is not that of RabbitMQ's management API: check the port and path in RABBITMQ_MANAGEMENT_URL")
 )
 
@@ -104,58 +104,36 @@ func (c *client) queue(ctx context.Context, name string) (*queueAnswer, error) {
 	return q, c.get(ctx, "queues/"+c.vhost+"/"+url.PathEscape(name)+"?disable_stats=true", q, func() bool { return q.Type != "" })
 }
 
-// destination is where a route leads.
-type destination struct {
-	unrouted bool     // the broker drops what goes this way
-	queues   []string // those that are known to get it
+// exchanges returns all of the vhost, by name. Asking about a single one would need a permission on it.
+func (c *client) exchanges(ctx context.Context) (map[string]exchange, error) {
+	var list []exchange
+	path := "exchanges/" + c.vhost + "?disable_stats=true&columns=name,type,arguments"
+	if err := c.get(ctx, path, &list, func() bool { return list != nil }); err != nil {
+		return nil, err
+	}
+
+	byName := make(map[string]exchange, len(list))
+	for _, e := range list {
+		byName[e.Name] = e
+	}
+	return byName, nil
 }
 
-// follow does not compare routing keys with bindings.
-func (c *client) follow(ctx context.Context, to route) (d destination, err error) {
-	switch {
-	case to.exchange != "":
-		d, err = c.followExchange(ctx, to.exchange)
-	case to.key != "":
-		_, err = c.queue(ctx, to.key)
-		d.queues = []string{to.key}
-	} // otherwise each message's own routing key names the queue
-	switch {
-	case errors.Is(err, errNotFound):
-		return destination{unrouted: true}, nil
-	case errors.Is(err, errRefused):
-		return d, nil
-	}
-	return d, err
+// bindingsFrom returns an empty list for an exchange that does not exist.
+func (c *client) bindingsFrom(ctx context.Context, exchange string) ([]binding, error) {
+	return c.bindings(ctx, "exchanges/"+c.vhost+"/"+url.PathEscape(cmp.Or(exchange, "amq.default"))+"/bindings/source")
 }
 
-// followExchange also takes an exchange for bound that has an alternate exchange, or a policy that may set one.
-func (c *client) followExchange(ctx context.Context, name string) (d destination, err error) {
-	path := "exchanges/" + c.vhost + "/" + url.PathEscape(name)
-	var bindings []struct {
-		Destination string `json:"destination"`
-		Type        string `json:"destination_type"`
+func (c *client) bindingsTo(ctx context.Context, queue string) ([]binding, error) {
+	return c.bindings(ctx, "queues/"+c.vhost+"/"+url.PathEscape(queue)+"/bindings")
+}
+
+func (c *client) bindings(ctx context.Context, path string) ([]binding, error) {
+	var list []binding
+	if err := c.get(ctx, path, &list, func() bool { return list != nil }); err != nil {
+		return nil, err
 	}
-	switch err = c.get(ctx, path+"/bindings/source", &bindings, func() bool { return bindings != nil }); {
-	case errors.Is(err, errNotFound): // the broker lists even those of a missing exchange, so a proxy has changed the path
-		return d, nil
-	case err != nil:
-		return d, err
-	}
-	for _, b := range bindings {
-		if b.Type == "queue" && len(d.queues) < maxDestinations && !slices.Contains(d.queues, b.Destination) {
-			d.queues = append(d.queues, b.Destination)
-		}
-	}
-	if len(bindings) > 0 {
-		return d, nil
-	}
-	var exchange struct {
-		Policy    string         `json:"policy"`
-		Arguments map[string]any `json:"arguments"`
-	}
-	// This needs a permission on the exchange, and RabbitMQ 3.10 without statistics answers 500. The bindings then decide alone.
-	_ = c.get(ctx, path+"?disable_stats=true", &exchange, func() bool { return true })
-	return destination{unrouted: exchange.Policy == "" && exchange.Arguments["alternate-exchange"] == nil}, ctx.Err()
+	return list, nil
 }
 
 // get decodes an answer, which must be plausible. Its errors quote nothing of the body, which could come from any server.
@@ -170,7 +148,8 @@ func (c *client) get(ctx context.Context, path string, into any, plausible func(
 		return fmt.Errorf("%w; check RABBITMQ_MANAGEMENT_URL, and that the plugin rabbitmq_management is enabled", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	decoder := json.NewDecoder(io.LimitReader(response.Body, maxAnswer))
+	body := &io.LimitedReader{R: response.Body, N: maxAnswer}
+	decoder := json.NewDecoder(body)
 	decoder.UseNumber()
 	switch status := response.StatusCode; {
 	case status == http.StatusNotFound:
@@ -183,6 +162,9 @@ func (c *client) get(ctx context.Context, path string, into any, plausible func(
 		err = fmt.Errorf("%d: see the log of the broker, or of a proxy in front of it", status)
 	case decoder.Decode(into) != nil || !plausible():
 		err = errNonsense
+		if body.N == 0 {
+			err = errTooLong
+		}
 	default:
 		return nil
 	}

@@ -9,14 +9,28 @@ import (
 	"rabbitonce/proxy/config"
 )
 
+// role is what a queue is to the process.
+type role uint8
+
+const (
+	roleSource role = iota
+	roleWait
+	roleDeadLetters // DEADLETTER_QUEUE
+	roleDestination // a queue behind the source queue's dead-letter exchange
+)
+
+// overflowCaution follows the danger of a length limit, whose obvious cure loses messages in another way.
+const overflowCaution = ". Setting overflow to reject-publish helps only if every publisher uses confirms and resends, " +
+	"which a dead-letter exchange normally does not"
+
 // finder collects the dangers of one queue under one set of rules. The table in docs/policies.md lists them.
 type finder struct {
 	rules
+	role    role
 	limits  Limits
 	reading *Reading
 	vhost   string
-	guessed bool    // it is not known whether the policies apply
-	sources []rules // those that may be in force on the source queue
+	guessed bool // it is not known whether the policies apply
 	found   []Danger
 }
 
@@ -26,24 +40,7 @@ func (f *finder) source(q *config.Queue) {
 		f.warnOfDeclaration("single-active-consumer", "with x-single-active-consumer",
 			"the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order")
 	}
-	if f.reading.keepsDeadLetters(f.rules) {
-		if _, hasTTL := f.lowest(keyTTL); hasTTL || len(f.dropsOldest()) > 0 || q.DeadLetterMode == config.DeadLetterByReject {
-			f.destinations(q.DeadLetterQueue)
-		}
-	} else {
-		const orExchange = "give the queue a dead-letter exchange with a bound queue, or "
-		if s, ok := f.lowest(keyTTL); ok {
-			f.warn(s, fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun, "+
-				"and no dead-letter exchange keeps it", s.duration()), orExchange+f.remove(s))
-		}
-		for _, s := range f.dropsOldest() {
-			f.warn(s, "when the queue is full, the broker deletes its oldest message, and no dead-letter exchange keeps it",
-				orExchange+f.refuseWhenFull(s))
-		}
-		if q.DeadLetterMode == config.DeadLetterByReject && f.reading != nil {
-			f.noDeadLetterRoute()
-		}
-	}
+	f.deadLettering(q)
 	f.expiry("the queue, its bindings and its messages")
 	f.sourceDeliveryLimit(q.Ordering.Enabled())
 	if s, ok := f.word(keyDelayedRetry); ok && s.text != "disabled" && f.Type == broker.TypeQuorum && q.Ordering.Enabled() {
@@ -55,47 +52,6 @@ func (f *finder) source(q *config.Queue) {
 				"can exceed", s.duration()), f.remove(s))
 		}
 	}
-}
-
-// destinations looks into the queues that get what the broker dead-letters, except ours. It skips one that passes its own dead
-// letters on, as the queue of a retry loop does.
-func (f *finder) destinations(ours string) {
-	if f.reading == nil {
-		return
-	}
-	to, _ := f.deadLetterRoute()
-	for _, name := range f.reading.routes[to].queues {
-		possible, guessed := f.reading.rulesOf(Declared{Name: name}, f.version)
-		for _, one := range possible {
-			if onward, ok := one.deadLetterRoute(); name == ours || name == f.Name || ok && onward != to {
-				continue
-			}
-			there := finder{rules: one, reading: f.reading, vhost: f.vhost, guessed: guessed, sources: f.sources}
-			there.deletesLetters("")
-			if s, ok := one.lowest(keyExpires); ok {
-				there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
-			}
-			f.found = append(f.found, there.found...)
-		}
-	}
-}
-
-func (f *finder) noDeadLetterRoute() {
-	const dropped, meanwhile = "the broker would drop what DEADLETTER_MODE=reject rejects", "Dead letters wait"
-	if s, ok := f.word(keyExchange); ok {
-		f.refuse(Rejecting, s, "that leads to no queue, so "+dropped, meanwhile,
-			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
-		return
-	}
-	d := f.danger(setting{key: keyExchange, from: f.policy}, "",
-		"set DEADLETTER_MODE=queue, or add "+keyExchange+" to the queue's policy and bind a queue to that exchange")
-	if d.What = "the queue " + f.Name + " has no " + keyExchange; f.policy != nil {
-		d.What += " in " + f.policy.title()
-	}
-	if d.What += ", so " + dropped; f.Type == broker.TypeClassic {
-		d.Remedy += ". A classic queue skips a whole policy that has " + keyDeliveryLimit
-	}
-	f.addRefused(d, Rejecting, meanwhile)
 }
 
 func (f *finder) sourceDeliveryLimit(ordered bool) {
@@ -112,10 +68,11 @@ func (f *finder) sourceDeliveryLimit(ordered bool) {
 
 func (f *finder) deadLetterQueue() {
 	f.flags("the queue and its dead letters are deleted when its last consumer ends")
+	f.expiresDeadLetters()
 	if f.limits.Checked && !f.guessed {
-		f.deletesLetters(". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time")
+		f.displacesDeadLetters(". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time")
 	} else {
-		f.deletesLetters("")
+		f.displacesDeadLetters("")
 	}
 	f.expiry("the queue and its dead letters")
 	if s, ok := f.deliveryLimit(); ok && (f.limits.Checked || f.Arguments["x-"+keyDeliveryLimit] != nil) {
@@ -124,13 +81,15 @@ func (f *finder) deadLetterQueue() {
 	}
 }
 
-// deletesLetters warns of a TTL or a length limit on a queue of dead letters.
-func (f *finder) deletesLetters(whenFull string) {
+func (f *finder) expiresDeadLetters() {
 	if s, ok := f.lowest(keyTTL); ok {
 		f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), f.remove(s))
 	}
+}
+
+func (f *finder) displacesDeadLetters(whenFull string) {
 	for _, s := range f.dropsOldest() {
-		f.warn(s, "a dead letter that arrives in the full queue deletes the oldest"+whenFull, f.refuseWhenFull(s))
+		f.warn(s, "a dead letter that arrives in the full queue deletes the oldest"+whenFull+overflowCaution, f.remove(s))
 	}
 }
 
@@ -162,7 +121,7 @@ func (f *finder) flags(effect string) {
 }
 
 func (f *finder) warnOfDeclaration(key, how, what string) {
-	f.found = append(f.found, Danger{Queue: f.Name, Key: key, What: what, Remedy: Redeclare + how})
+	f.found = append(f.found, Danger{Queue: f.Name, Key: key, What: what, Remedy: f.redeclare() + how})
 }
 
 func (f *finder) expiry(contents string) {
@@ -192,7 +151,8 @@ func (f *finder) refuse(use Use, s setting, effect, meanwhile, remedy string) {
 
 // addRefused only warns if the rules in force are unchecked or guessed, because a refusal on a guess could stop a sound setup for good.
 func (f *finder) addRefused(d Danger, use Use, meanwhile string) {
-	if f.reading != nil && !f.guessed {
+	probed := use == Rejecting && f.TargetMissing
+	if (f.reading != nil || probed) && !f.guessed {
 		d.Refused, d.What = use, d.What+". "+meanwhile
 	}
 	f.found = append(f.found, d)
@@ -200,7 +160,7 @@ func (f *finder) addRefused(d Danger, use Use, meanwhile string) {
 
 // danger names the key, its value, the queue and the policy, and then their effect.
 func (f *finder) danger(s setting, effect, remedy string) Danger {
-	d := Danger{Queue: f.Name, Key: s.key, Remedy: f.narrow(s) + remedy}
+	d := Danger{Queue: f.Name, Key: s.key, Remedy: remedy}
 	value := strconv.FormatInt(s.number, 10)
 	if len(f.numbers(s.key)) == 0 && s.key != keyDeliveryLimit {
 		value = strconv.Quote(s.text)
@@ -211,6 +171,8 @@ func (f *finder) danger(s setting, effect, remedy string) Danger {
 		d.What = fmt.Sprintf("%s sets %s %s, and its pattern may match the queue %s", s.from.title(), s.key, value, f.Name)
 	case s.from != nil:
 		d.Policy, d.What = s.from.Name, fmt.Sprintf("%s sets %s %s on the queue %s", s.from.title(), s.key, value, f.Name)
+	case f.Arguments["x-"+s.key] == "":
+		d.What = fmt.Sprintf(`the queue %s was declared with x-%s ""`, f.Name, s.key)
 	case f.Arguments["x-"+s.key] != nil:
 		d.What = fmt.Sprintf("the queue %s was declared with x-%s %v", f.Name, s.key, f.Arguments["x-"+s.key])
 	case f.reading == nil:

@@ -21,7 +21,7 @@ type Limits struct {
 	MessageTTL, Expires, ConsumerTimeout time.Duration
 	Returns                              int64 // the delivery limit
 	MaxLength, MaxBytes                  int64 // above these, the queue drops its oldest message
-	DeadLetters                          bool  // the broker dead-letters what it drops
+	DeadLetters                          bool  // Verdict.KeepsExpired, for the queue's name as routing key
 }
 
 func limitsOf(r *Reading, possible []rules, guessed bool) Limits {
@@ -45,7 +45,7 @@ func limitsOf(r *Reading, possible []rules, guessed bool) Limits {
 				l.MaxBytes = min(l.MaxBytes, s.number)
 			}
 		}
-		l.DeadLetters = l.DeadLetters && r.keepsDeadLetters(one)
+		l.DeadLetters = l.DeadLetters && r.routeOf(one, one.Name).mayStay
 	}
 	return l
 }

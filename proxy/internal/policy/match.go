@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"sort"
+	"strings"
 
 	"rabbitonce/proxy/broker"
 )
@@ -22,14 +23,26 @@ type Policy struct {
 	matcher  *regexp.Regexp // nil if the pattern needs more of PCRE than Go has
 }
 
+// classicLeaderLocator is the version from which classic queues accept queue-leader-locator (rabbitmq-server, pull request 11565).
+const classicLeaderLocator = 400
+
 // foreignKeys make the broker skip a whole policy for a queue of that type: unsupported_policies in rabbit_classic_queue.erl and
-// rabbit_quorum_queue.erl. Keys that only some versions refuse are left out, because a policy that may apply must count.
-var foreignKeys = map[string][]string{
-	broker.TypeClassic: {"delivery-limit", "dead-letter-strategy", "max-age", "stream-max-segment-size-bytes", "initial-cluster-size"},
-	broker.TypeQuorum: {
-		"max-priority", "queue-mode", "queue-master-locator", "max-age", "stream-max-segment-size-bytes", "initial-cluster-size",
-		"ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-shutdown", "ha-promote-on-failure",
-	},
+// rabbit_quorum_queue.erl. Keys that this version may accept are left out, because a policy that may apply must count.
+func foreignKeys(kind string, version int) []string {
+	switch kind {
+	case broker.TypeClassic:
+		keys := []string{keyDeliveryLimit, keyStrategy, "max-age", "stream-max-segment-size-bytes", "initial-cluster-size"}
+		if version >= 300 && version < classicLeaderLocator {
+			keys = append(keys, "queue-leader-locator")
+		}
+		return keys
+	case broker.TypeQuorum:
+		return []string{
+			"max-priority", "queue-mode", "queue-master-locator", "max-age", "stream-max-segment-size-bytes", "initial-cluster-size",
+			"ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-shutdown", "ha-promote-on-failure",
+		}
+	}
+	return nil
 }
 
 // prepare sorts a list by falling priority, and compiles its patterns.
@@ -45,24 +58,35 @@ func prepare(list []Policy, operator bool) {
 }
 
 // reaches reports whether the policy is for queues of this type.
-func (p *Policy) reaches(kind string) bool {
-	return slices.Contains([]string{"", "all", "queues", kind + "_queues"}, p.ApplyTo) && !slices.ContainsFunc(foreignKeys[kind], p.has)
+func (p *Policy) reaches(kind string, version int) bool {
+	forKind := slices.Contains([]string{"", "all", "queues", kind + "_queues"}, p.ApplyTo)
+	return forKind && !slices.ContainsFunc(foreignKeys(kind, version), p.has)
+}
+
+func (p *Policy) reachesExchanges() bool {
+	return slices.Contains([]string{"", "all", "exchanges"}, p.ApplyTo)
+}
+
+// isOnlyFor reports whether the pattern is the queue's full name. A dot counts as one even if it is not escaped.
+func (p *Policy) isOnlyFor(queue string) bool {
+	unescape := strings.NewReplacer(`\.`, ".", `\-`, "-")
+	return unescape.Replace(p.Pattern) == unescape.Replace(broker.Pattern([]string{queue}))
 }
 
 func (p *Policy) has(key string) bool { return p != nil && p.Definition[key] != nil }
 
-// candidates returns the policies of a prepared list of which one applies to the queue; nil stands for none. There are several
+// candidates returns the policies of a prepared list of which one applies to the name; nil stands for none. There are several
 // if priorities are tied, or if a pattern cannot be evaluated here, which guessed reports.
-func candidates(list []Policy, queue, kind string) (all []*Policy, guessed bool) {
+func candidates(list []Policy, name string, reaches func(*Policy) bool) (all []*Policy, guessed bool) {
 	var matched *Policy
 	for i := range list {
 		switch p := &list[i]; {
 		case matched != nil && p.Priority < matched.Priority:
 			return all, guessed
-		case !p.reaches(kind):
+		case !reaches(p):
 		case p.matcher == nil:
 			all, guessed = append(all, p), true
-		case p.matcher.MatchString(queue):
+		case p.matcher.MatchString(name):
 			all, matched = append(all, p), p
 		}
 	}

@@ -59,6 +59,7 @@ func (r *Reader) Guard(q *config.Queue, vhost string, log *slog.Logger) *Guard {
 	if r != nil {
 		g.gauge, g.ready = r.dangers, r.ready
 		g.deadLetters = r.capacityOf(q.DeadLetterQueue)
+		g.update(func() { g.broker.HasAPI = r.ready != nil })
 		r.guards = append(r.guards, g)
 	}
 	return g
@@ -95,11 +96,13 @@ func (r *Reader) Run(ctx context.Context) {
 	defer started()
 	context.AfterFunc(starting, func() { close(r.ready) })
 	var latest *Reading
-	for round := 0; ctx.Err() == nil; _ = backoff.Sleep(ctx, readInterval) {
+	untilFirst := backoff.Backoff{First: startWait, Last: readInterval} // rejects may be waiting for it
+	for round := 0; ctx.Err() == nil; {
 		if round%roundsPerQueueRead == 0 {
 			latest = nil
 		}
-		reading, err := read(ctx, r.currentConfig(), latest)
+		cfg := r.currentConfig()
+		reading, err := read(ctx, cfg, cfg.Queues, latest)
 		if err == nil {
 			latest, round = reading, round+1
 			for _, g := range r.guards {
@@ -107,9 +110,18 @@ func (r *Reader) Run(ctx context.Context) {
 			}
 		}
 		if ctx.Err() == nil {
+			if round == 0 && r.problem.Load() == nil {
+				r.warnOfUncheckedRejects()
+			}
 			r.report(err)
 		}
 		started()
+
+		delay := readInterval
+		if round == 0 {
+			delay = untilFirst.Next()
+		}
+		_ = backoff.Sleep(ctx, delay)
 	}
 }
 
@@ -121,6 +133,16 @@ func (r *Reader) currentConfig() *config.Config {
 	}
 	cfg.SetBrokerDialer(r.cfg.BrokerDialer())
 	return cfg
+}
+
+// warnOfUncheckedRejects says at a start without a reading what the configuration says without RABBITMQ_MANAGEMENT_URL.
+func (r *Reader) warnOfUncheckedRejects() {
+	for _, g := range r.guards {
+		if g.queue.DeadLetterMode == config.DeadLetterByReject {
+			g.log.Warn("DEADLETTER_MODE=reject: the dead-letter exchange is unchecked until policies can be read",
+				"hint", UncheckedBinding(g.queue.Name, "the queue's dead-letter exchange"))
+		}
+	}
 }
 
 // report logs the beginning and the end of a failure.

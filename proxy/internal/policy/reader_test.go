@@ -211,16 +211,16 @@ func TestQueuesAreReadAgainAfterAChangeAndNowAndThen(t *testing.T) {
 }
 
 func TestRejectingNeedsARoute(t *testing.T) {
-	const bindings, exchange = "/api/exchanges/shop/dlx/bindings/source", "/api/exchanges/shop/dlx"
+	const bindings, exchange = "/api/exchanges/shop/dlx/bindings/source", "/api/exchanges/shop"
 	for name, c := range map[string]struct {
 		definition string
 		answers    map[string]string
 		refused    bool
 	}{
 		"bound":         {`"dlx"`, map[string]string{bindings: `[{"destination":"q"}]`}, false},
-		"unbound":       {`"dlx"`, map[string]string{bindings: `[]`, exchange: `{"arguments":{}}`}, true},
+		"unbound":       {`"dlx"`, map[string]string{bindings: `[]`, exchange: `[{"name":"dlx","arguments":{}}]`}, true},
 		"missing":       {`"dlx"`, map[string]string{bindings: `[]`}, true},
-		"alternate":     {`"dlx"`, map[string]string{bindings: `[]`, exchange: `{"arguments":{"alternate-exchange":"x"}}`}, false},
+		"alternate":     {`"dlx"`, map[string]string{bindings: `[]`, exchange: `[{"name":"dlx","arguments":{"alternate-exchange":"x"}}]`}, false},
 		"queue":         {`"","dead-letter-routing-key":"q"`, map[string]string{"/api/queues/shop/q": `{"type":"quorum"}`}, false},
 		"missing queue": {`"","dead-letter-routing-key":"q"`, nil, true},
 	} {

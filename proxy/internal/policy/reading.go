@@ -15,20 +15,31 @@ import (
 type Reading struct {
 	policies, operatorPolicies []Policy
 	queues                     map[string]*queueAnswer // nil for one that is missing
-	routes                     map[route]destination
+
+	exists       map[string]Answer    // of the queues that this reading has asked about itself
+	exchanges    map[string]exchange  // nil if unknown
+	bindingsFrom map[string][]binding // by exchange; nil for one whose bindings the API does not show
+	bindingsTo   map[string][]binding // by source queue
 }
 
 // Read asks the management API once about the policies of the configured queues.
-func Read(ctx context.Context, cfg *config.Config) (*Reading, error) { return read(ctx, cfg, nil) }
+func Read(ctx context.Context, cfg *config.Config) (*Reading, error) {
+	return read(ctx, cfg, cfg.Queues, nil)
+}
 
 // read takes the answers about single queues from earlier, if that is not nil and the policies have not changed since.
-func read(ctx context.Context, cfg *config.Config, earlier *Reading) (*Reading, error) {
+func read(ctx context.Context, cfg *config.Config, queues []config.Queue, earlier *Reading) (*Reading, error) {
 	api, err := newClient(cfg)
 	if err != nil {
 		return nil, err
 	}
 	defer api.http.CloseIdleConnections()
-	r := &Reading{queues: map[string]*queueAnswer{}, routes: map[route]destination{}}
+	r := &Reading{
+		queues:       map[string]*queueAnswer{},
+		exists:       map[string]Answer{},
+		bindingsFrom: map[string][]binding{},
+		bindingsTo:   map[string][]binding{},
+	}
 	if r.policies, err = api.policies(ctx, false); err != nil {
 		return nil, err
 	}
@@ -38,7 +49,7 @@ func read(ctx context.Context, cfg *config.Config, earlier *Reading) (*Reading, 
 	if earlier != nil && reflect.DeepEqual(r.policies, earlier.policies) && reflect.DeepEqual(r.operatorPolicies, earlier.operatorPolicies) {
 		r.queues = maps.Clone(earlier.queues)
 	}
-	for _, q := range cfg.Queues {
+	for _, q := range queues {
 		if err := r.readQueuesOf(ctx, api, &q); err != nil {
 			return nil, err
 		}
@@ -63,23 +74,14 @@ func (r *Reading) readQueuesOf(ctx context.Context, api *client, q *config.Queue
 	if err := r.readQueues(ctx, api, names); err != nil {
 		return err
 	}
-	all, _ := r.rulesOf(Declared{Name: q.Name}, 0)
-	for _, possible := range all {
-		to, ok := possible.deadLetterRoute()
-		if _, known := r.routes[to]; known || !ok {
-			continue
+
+	for _, version := range []int{classicLeaderLocator - 1, classicLeaderLocator} { // it is unknown here, and decides which policies apply
+		possible, _ := r.rulesOf(Declared{Name: q.Name}, version)
+		for _, source := range possible {
+			if err := r.readRoutes(ctx, api, source); err != nil {
+				return err
+			}
 		}
-		if to.exchange == "" && !r.Knows(q.Name) {
-			continue // an API that cannot show queues, as behind a proxy that decodes %2F, would miss the destination too
-		}
-		d, err := api.follow(ctx, to)
-		if err == nil {
-			err = r.readQueues(ctx, api, d.queues)
-		}
-		if err != nil {
-			return err
-		}
-		r.routes[to] = d
 	}
 	return nil
 }
@@ -90,14 +92,26 @@ func (r *Reading) readQueues(ctx context.Context, api *client, names []string) e
 		if _, asked := r.queues[name]; asked {
 			continue
 		}
-		switch answer, err := api.queue(ctx, name); {
-		case err == nil:
-			r.queues[name] = answer
-		case errors.Is(err, errNotFound), errors.Is(err, errRefused):
-			r.queues[name] = nil
-		default:
+		if err := r.readQueue(ctx, api, name); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func (r *Reading) readQueue(ctx context.Context, api *client, name string) error {
+	answer, err := api.queue(ctx, name)
+	r.queues[name] = nil
+	switch {
+	case err == nil:
+		r.queues[name] = answer
+		r.exists[name] = Yes
+	case errors.Is(err, errNotFound):
+		r.exists[name] = No
+	case errors.Is(err, errRefused):
+		r.exists[name] = Unknown
+	default:
+		return err
 	}
 	return nil
 }
@@ -123,18 +137,13 @@ func (r *Reading) rulesOf(q Declared, version int) (all []rules, guessed bool) {
 		}
 	}
 	q.Type = cmp.Or(q.Type, broker.TypeQuorum)
-	policies, guessed := candidates(r.policies, q.Name, q.Type)
-	operators, guessedOperator := candidates(r.operatorPolicies, q.Name, q.Type)
+	reaches := func(p *Policy) bool { return p.reaches(q.Type, version) }
+	policies, guessed := candidates(r.policies, q.Name, reaches)
+	operators, guessedOperator := candidates(r.operatorPolicies, q.Name, reaches)
 	for _, policy := range policies {
 		for _, operator := range operators {
 			all = append(all, rules{q, version, policy, operator})
 		}
 	}
 	return all, guessed || guessedOperator
-}
-
-// keepsDeadLetters reports whether the queue has a dead-letter exchange that is not known to drop them.
-func (r *Reading) keepsDeadLetters(of rules) bool {
-	to, ok := of.deadLetterRoute()
-	return ok && (r == nil || !r.routes[to].unrouted)
 }

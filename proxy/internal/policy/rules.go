@@ -18,9 +18,13 @@ const (
 	keyDeliveryLimit   = "delivery-limit"
 	keyExchange        = "dead-letter-exchange"
 	keyRoutingKey      = "dead-letter-routing-key"
+	keyStrategy        = "dead-letter-strategy"
 	keyDelayedRetry    = "delayed-retry-type"
 	keyConsumerTimeout = "consumer-timeout"
 )
+
+// keyAlternate is both a key of a policy and an argument of an exchange.
+const keyAlternate = "alternate-exchange"
 
 const (
 	// defaultDeliveryLimit applies to quorum queues since RabbitMQ 4.0.
@@ -36,6 +40,7 @@ type Declared struct {
 	Name               string
 	Type               string // "" if unknown
 	broker.Declaration        // without Arguments if unknown
+	TargetMissing      bool   // ProbeTarget has answered No
 }
 
 // rules are what is in force on a queue if one particular policy and operator policy apply to it.
@@ -122,9 +127,16 @@ func (r rules) deliveryLimit() (s setting, ok bool) {
 }
 
 // dropsOldest returns the length limits at which the queue deletes its oldest message.
-func (r rules) dropsOldest() (limits []setting) {
+func (r rules) dropsOldest() []setting {
+	if r.refusesWhenFull() {
+		return nil
+	}
+	return r.lengthLimits()
+}
+
+func (r rules) lengthLimits() (limits []setting) {
 	for _, key := range []string{keyMaxLength, keyMaxBytes} {
-		if s, ok := r.lowest(key); ok && !r.refusesWhenFull() {
+		if s, ok := r.lowest(key); ok {
 			limits = append(limits, s)
 		}
 	}
@@ -137,17 +149,30 @@ func (r rules) refusesWhenFull() bool {
 	return overflow.text == "reject-publish" || overflow.text == "reject-publish-dlx" && r.Type != broker.TypeQuorum
 }
 
-// route is where a queue sends its dead letters.
-type route struct{ exchange, key string }
+// deadLettersAtLeastOnce reports whether the queue keeps a dead letter until its destination has confirmed it.
+func (r rules) deadLettersAtLeastOnce() bool {
+	strategy, _ := r.word(keyStrategy)
+	return r.Type == broker.TypeQuorum && strategy.text == "at-least-once" && r.refusesWhenFull()
+}
 
-// deadLetterRoute has a key only for the default exchange, where that names a queue.
-func (r rules) deadLetterRoute() (to route, ok bool) {
-	exchange, ok := r.word(keyExchange)
-	if to.exchange = exchange.text; to.exchange == "" {
-		key, _ := r.word(keyRoutingKey)
-		to.key = key.text
+// Target is where a queue sends its dead letters.
+type Target struct {
+	Exchange string
+	Key      string // replaces a message's routing key, if HasKey
+	HasKey   bool
+}
+
+func (t Target) keyFor(delivered string) string {
+	if t.HasKey {
+		return t.Key
 	}
-	return to, ok
+	return delivered
+}
+
+func (r rules) deadLetterTarget() (Target, bool) {
+	exchange, ok := r.word(keyExchange)
+	key, hasKey := r.word(keyRoutingKey)
+	return Target{Exchange: exchange.text, Key: key.text, HasKey: hasKey}, ok
 }
 
 // duration reads a number of milliseconds.

@@ -25,6 +25,8 @@ type Danger struct {
 	Refused Use    // 0: only a warning
 
 	What, Remedy string
+
+	someKeys bool // Rejecting is refused only for some routing keys
 }
 
 func (d Danger) Error() string { return d.What + ": " + d.Remedy }
@@ -34,6 +36,10 @@ type Verdict struct {
 	Source  Limits
 	Limits  map[string]Limits // of all these queues
 	Dangers []Danger
+
+	reading       *Reading
+	sources       []rules // those that may be in force on the source queue
+	awaitsReading bool    // only the first reading can show a dead-letter exchange
 }
 
 // Broker is what AMQP has shown of a source queue and its dead-letter queue.
@@ -41,22 +47,24 @@ type Broker struct {
 	Vhost   string
 	Version int                 // the VersionNumber; 0 if unknown
 	Queues  map[string]Declared // by name; may lack any
+
+	HasAPI bool // RABBITMQ_MANAGEMENT_URL is set, so a reading is expected
 }
 
-// Judge applies a reading, which may be nil, to one source queue. Only policies that were read lead to a refusal.
+// Judge applies a reading, which may be nil, to one source queue.
 func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
-	v := &Verdict{Limits: map[string]Limits{}}
+	v := &Verdict{Limits: map[string]Limits{}, reading: r}
 	declared := func(name string) Declared {
 		d := b.Queues[name]
 		d.Name = name
 		return d
 	}
-	sources, _ := r.rulesOf(declared(q.Name), b.Version)
-	judge := func(queue Declared, findDangers func(*finder)) {
+	v.sources, _ = r.rulesOf(declared(q.Name), b.Version)
+	judge := func(queue Declared, as role, findDangers func(*finder)) {
 		possible, guessed := r.rulesOf(queue, b.Version)
 		v.Limits[queue.Name] = limitsOf(r, possible, guessed)
 		for _, one := range possible {
-			f := finder{rules: one, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed, sources: sources}
+			f := finder{rules: one, role: as, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed}
 			findDangers(&f)
 			for _, d := range f.found {
 				if !slices.Contains(v.Dangers, d) {
@@ -65,26 +73,33 @@ func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 			}
 		}
 	}
-	judge(declared(q.Name), func(f *finder) { f.source(q) })
+	judge(declared(q.Name), roleSource, func(f *finder) { f.source(q) })
 	v.Source = v.Limits[q.Name]
+
+	_, named := v.DeadLetterTarget()
+	v.awaitsReading = b.HasAPI && r == nil && !named
+	if _, seen := b.Queues[q.Name]; seen && v.awaitsReading && q.DeadLetterMode == config.DeadLetterByReject {
+		v.Dangers = append(v.Dangers, unreadExchange(q.Name))
+	}
+
 	if q.DeadLetterQueue != "" {
 		dead := declared(q.DeadLetterQueue)
 		if dead.Type == "" && !r.Knows(dead.Name) && b.Version >= 400 { // as the process will declare it
 			dead.Declaration = broker.Declaration{Durable: true, Arguments: broker.Table{"x-" + keyDeliveryLimit: int64(-1)}}
 		}
-		judge(dead, (*finder).deadLetterQueue)
+		judge(dead, roleDeadLetters, (*finder).deadLetterQueue)
 	}
 	for _, wait := range broker.WaitQueues(q) {
 		ours := broker.Declaration{Durable: true, Arguments: wait.Arguments}
-		judge(Declared{Name: wait.Queue, Type: broker.TypeQuorum, Declaration: ours}, func(f *finder) { f.waitQueue(q.Retry.MaxAge) })
+		judge(Declared{Name: wait.Queue, Type: broker.TypeQuorum, Declaration: ours}, roleWait, func(f *finder) { f.waitQueue(q.Retry.MaxAge) })
 	}
 	return v
 }
 
-// Refusal returns the danger that forbids this use of a queue, or nil.
+// Refusal returns the danger that forbids this use of a queue for every message, or nil. See also [Verdict.RejectRefusal].
 func (v *Verdict) Refusal(use Use, queue string) error {
 	for i := range v.Dangers {
-		if d := &v.Dangers[i]; d.Refused == use && d.Queue == queue {
+		if d := &v.Dangers[i]; d.Refused == use && d.Queue == queue && !d.someKeys {
 			return *d
 		}
 	}

@@ -27,7 +27,10 @@ type situation struct {
 
 func (s situation) judge(t *testing.T) *Verdict {
 	t.Helper()
-	r := &Reading{routes: map[route]destination{{exchange: s.unbound}: {unrouted: true}, {exchange: "bound"}: {queues: []string{"parking"}}}}
+	r := &Reading{
+		exchanges:    map[string]exchange{"bound": {Type: typeFanout}},
+		bindingsFrom: map[string][]binding{s.unbound: {}, "bound": {{Destination: "parking"}}},
+	}
 	for _, text := range s.policies {
 		words := append(strings.Fields(text), "queues")
 		p := Policy{Name: words[0], Pattern: words[1], ApplyTo: words[4]}
@@ -78,7 +81,8 @@ func TestDangers(t *testing.T) {
 		"TTL":                 {under(source + `{"message-ttl":0}`), "warn orders p message-ttl"},
 		"TTL, bound exchange": {under(source + `{"message-ttl":9,"dead-letter-exchange":"x"}`), ""},
 		"TTL, unbound exchange": {
-			under(source + `{"message-ttl":9,"dead-letter-exchange":"x"}`).with(func(s *situation) { s.unbound = "x" }), "warn orders p message-ttl",
+			under(source + `{"message-ttl":9,"dead-letter-exchange":"x"}`).with(func(s *situation) { s.unbound = "x" }),
+			"warn orders p message-ttl, warn orders p dead-letter-exchange",
 		},
 		"lower TTL declared":     {under(source+`{"message-ttl":9}`).declared("x-message-ttl", int64(5)), "warn orders  message-ttl"},
 		"length":                 {under(source + `{"max-length":9}`), "warn orders p max-length"},
@@ -190,9 +194,9 @@ func TestRemedies(t *testing.T) {
 		},
 		"the only key":          {under(`op ^orders$ 0 {"expires":9}`), `rabbitmqctl clear_operator_policy -p shop op`},
 		"it would uncover more": {under(`p ^orders$ 1 {"expires":9}`, `q ^orders$ 0 {"message-ttl":1}`), ""},
-		"one key more": {
-			under(`-p ^orders$ 0 {"max-length":9}`),
-			`rabbitmqctl set_policy -p shop --priority 0 --apply-to queues -- -p '^orders$' '{"max-length":9,"overflow":"reject-publish"}'`,
+		"a limit is removed, because publishers may not notice a refusal": {
+			under(`-p ^orders$ 0 {"max-length":9,"overflow":"drop-head"}`),
+			`rabbitmqctl set_policy -p shop --priority 0 --apply-to queues -- -p '^orders$' '{"overflow":"drop-head"}'`,
 		},
 		"a limit for this queue alone": {
 			under(`p ^orders$ 0 {"dead-letter-exchange":"x"}`).set(ordered),
@@ -200,8 +204,8 @@ func TestRemedies(t *testing.T) {
 		},
 		"classic queues would lose the policy": {under(`p s$ 0 {"dead-letter-exchange":"x"}`).set(ordered), ""},
 		"no -1 before 4.0": {
-			under(`p s$ 0 {"delivery-limit":5}`).set(ordered).on(310),
-			`rabbitmqctl set_policy -p shop --priority 0 --apply-to queues p 's$' '{"delivery-limit":1000000}'`,
+			under(`p ^orders$ 0 {"delivery-limit":5}`).set(ordered).on(310),
+			`rabbitmqctl set_policy -p shop --priority 0 --apply-to queues p '^orders$' '{"delivery-limit":1000000}'`,
 		},
 		"no policy to replace": {
 			under().set(ordered), `rabbitmqctl set_policy -p shop --priority -1 --apply-to queues no-delivery-limit-orders '^orders$' '{"delivery-limit":-1}'`,
@@ -216,33 +220,29 @@ func TestRemedies(t *testing.T) {
 	}
 }
 
-func TestASharedPolicyIsNarrowedFirst(t *testing.T) {
+func TestNoRemedyChangesAPolicyForOtherQueues(t *testing.T) {
 	const parks = `{"dead-letter-exchange":"bound","message-ttl":9}`
 	for name, c := range map[string]struct {
 		situation
-		want []string // the queues to leave out
+		want []string // a part of each remedy
 	}{
-		"a prefix":                {under(`p ^orders 0 {"expires":9}`), []string{"orders.dead", "orders.wait.30s"}},
-		"an operator policy":      {under(`op . 0 {"message-ttl":9}`), []string{"orders.dead"}},
-		"the exchange's queue":    {under(`p ^(orders|parking)$ 0 ` + parks), []string{"parking"}},
-		"the source alone":        {under(`p ^orders$ 0 {"expires":9}`), nil},
-		"the dead letters alone":  {under(`p dead 0 {"message-ttl":9}`), nil},
-		"the source has its own":  {under(`p ^orders 0 {"message-ttl":9}`, `q ^orders$ 1 {"expires":9}`), nil},
-		"an argument, not shared": {under().declared("x-expires", int64(9)), nil},
+		"a prefix":             {under(`p ^orders 0 {"expires":9}`), []string{"leaves out orders and", "leaves out orders.dead", "leaves out orders.wait.30s"}},
+		"an operator policy":   {under(`op . 0 {"message-ttl":9}`), []string{"leaves out orders and", "leaves out orders.dead"}},
+		"the exchange's queue": {under(`p ^(orders|parking)$ 0 ` + parks), []string{"^parking$, a higher priority and no message-ttl"}},
+		"all dead letters":     {under(`p dead 0 {"message-ttl":9}`), []string{"leaves out orders.dead"}},
+		"a length limit":       {under(`p ^orders 0 {"dead-letter-exchange":"bound","max-length":5}`), []string{"leaves out orders.dead"}},
+		"an overflow":          {under(`p ^orders 0 {"overflow":"drop-head"}`), []string{"leaves out orders.wait.30s"}},
+		"a delivery limit":     {under(`p s$ 0 {"delivery-limit":1}`), []string{"^orders$, a higher priority and delivery-limit 20"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dangers := c.judge(t).Dangers
-			if len(dangers) == 0 {
-				t.Fatal("no danger")
+			if len(dangers) != len(c.want) {
+				t.Fatalf("dangers: %v", dangers)
 			}
-			var got []string
-			for _, d := range dangers {
-				if advice, _, found := strings.Cut(d.Remedy, "Otherwise"); found {
-					must.Contain(t, advice, d.Queue, "^orders$")
-					got = append(got, d.Queue)
-				}
+			for i, d := range dangers {
+				must.Contain(t, d.Remedy, c.want[i])
+				must.Omit(t, d.Remedy, "rabbitmqctl", "reject-publish")
 			}
-			must.Equal(t, "queues to leave out", c.want, got)
 		})
 	}
 }

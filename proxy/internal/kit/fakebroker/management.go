@@ -3,16 +3,18 @@ package fakebroker
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 type object = map[string]any
 
-// Management returns the reading part of the management API that is about policies, for the user guest. It answers as a node
+// Management returns the reading part of the management API that is about policies and routes, for the user guest. It answers as a node
 // without statistics does: before 4.0, a queue does not show its policy. While the node is down, requests get no answer.
 func (b *Broker) Management() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -24,7 +26,7 @@ func (b *Broker) Management() http.Handler {
 }
 
 // apiPath has the vhost %2F, which no wildcard of http.ServeMux matches.
-var apiPath = regexp.MustCompile(`^/api/([a-z-]+)/%2[Ff](?:/([^/]+))?(/bindings/source)?$`)
+var apiPath = regexp.MustCompile(`^/api/([a-z-]+)/%2[Ff](?:/([^/]+))?(/bindings|/bindings/source)?$`)
 
 func (b *Broker) answer(r *http.Request) (status int, body any) {
 	b.mu.Lock()
@@ -43,7 +45,11 @@ func (b *Broker) answer(r *http.Request) (status int, body any) {
 		case resource == "queues":
 			body = b.describeQueue(name)
 		case resource == "exchanges/bindings/source":
-			body = b.listBindings(name)
+			body = b.listBindings(func(o object) bool { return cmp.Or(o["source"].(string), "amq.default") == name })
+		case resource == "queues/bindings" && b.queues[name] != nil:
+			body = b.listBindings(func(o object) bool { return o["destination"] == name && o["destination_type"] == "queue" })
+		case name == "" && resource == "exchanges":
+			body = b.listExchanges()
 		}
 	}
 	if body == nil {
@@ -91,23 +97,42 @@ func (b *Broker) describeQueue(name string) any {
 	return o
 }
 
-// listBindings is empty for an exchange that does not exist.
-func (b *Broker) listBindings(exchange string) []object {
-	bindings := b.bindings
-	if exchange == "amq.default" {
-		exchange, bindings = "", nil
-		for _, q := range b.sortedQueues() {
-			bindings = append(bindings, binding{"", q.name, q.name})
+func (b *Broker) listExchanges() []object {
+	list := []object{{"name": "", "type": "direct", "arguments": object{}}}
+	for _, name := range slices.Sorted(maps.Keys(b.exchanges)) {
+		arguments := object{}
+		maps.Copy(arguments, b.exchangeArguments[name])
+		list = append(list, object{"name": name, "type": b.exchanges[name], "arguments": arguments})
+	}
+	return list
+}
+
+// listBindings includes those of the default exchange.
+func (b *Broker) listBindings(wanted func(object) bool) []object {
+	list := []object{}
+	add := func(source, key, destination, kind string) {
+		o := object{
+			"source":           source,
+			"vhost":            "/",
+			"destination":      destination,
+			"destination_type": kind,
+			"routing_key":      key,
+			"arguments":        object{},
+			"properties_key":   cmp.Or(key, "~"),
+		}
+		if wanted(o) {
+			list = append(list, o)
 		}
 	}
-	list := []object{}
-	for _, to := range bindings {
-		if to.exchange == exchange {
-			list = append(list, object{
-				"source": exchange, "vhost": "/", "destination": to.queue, "destination_type": "queue", "routing_key": to.key,
-				"arguments": object{}, "properties_key": cmp.Or(to.key, "~"),
-			})
-		}
+
+	for _, q := range b.sortedQueues() {
+		add("", q.name, q.name, "queue")
+	}
+	for _, to := range b.bindings {
+		add(to.exchange, to.key, to.queue, "queue")
+	}
+	for _, to := range b.exchangeBindings {
+		add(to.source, to.key, to.destination, "exchange")
 	}
 	return list
 }
