@@ -45,7 +45,7 @@ func (f *finder) sourceLimits() {
 	keepOr := f.addExchange() + ". Or "
 	switch r := f.reading.routeOf(f.rules, keys[lost]); {
 	case r.returns:
-		unkept += ": the exchange leads back to " + f.Name + ", and the broker drops such a message as a cycle"
+		unkept += ": " + f.cycle()
 		keepOr = ""
 	case r.gap != nil:
 		unkept += fmt.Sprintf(" if its routing key is %q", keys[lost])
@@ -62,6 +62,18 @@ func (f *finder) sourceLimits() {
 	for _, s := range f.dropsOldest() {
 		f.warn(s, "when the queue is full, the broker deletes its oldest message"+unkept+overflowCaution, keepOr+f.remove(s))
 	}
+}
+
+// dropsAsCycle reports whether some dead letters reach no queue but the source. Only rejected ones survive that.
+func (f *finder) dropsAsCycle() bool {
+	return slices.ContainsFunc(f.reading.certainKeys(f.Name), func(key string) bool {
+		r := f.reading.routeOf(f.rules, key)
+		return r.returns && !r.mayStay
+	})
+}
+
+func (f *finder) cycle() string {
+	return "the exchange leads back to " + f.Name + ", and the broker drops such a message as a cycle"
 }
 
 // unroutable reports each exchange that drops dead letters with one of these routing keys.
