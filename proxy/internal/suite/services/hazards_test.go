@@ -63,6 +63,7 @@ func emptyBodyReplayed(remedy string) hazard {
 	}
 }
 
+// brokenAnswerCompleted needs Caddy 2.6, which Debian has, or Traefik with fastProxy.
 func brokenAnswerCompleted(edits ...edit) hazard {
 	return hazard{
 		name:           "broken-200-completed",
@@ -154,7 +155,7 @@ func traefikHazards() []hazard {
 		{
 			name:           "router-vanished",
 			event:          removeRouterForAWhile,
-			unsafeSettings: env{"FORWARD_HEALTH_PATH": "", "FORWARD_HEALTH_STATUS": ""},
+			unsafeSettings: noHealthPath,
 			harm:           harm{Dead: 1},
 		},
 	}

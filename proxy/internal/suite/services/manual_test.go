@@ -15,7 +15,7 @@ func TestServersAsTheManualConfiguresThem(t *testing.T) {
 	for _, r := range recipes() {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			t.Run("recipe-killed-and-away", r.testKilledAndAway)
+			t.Run("recipe-killed-and-away", func(t *testing.T) { r.testKilledAndAway(t, nil) })
 			if !r.php {
 				t.Run("recipe-broken-answers", r.testBrokenAnswers)
 			}
@@ -29,9 +29,9 @@ func TestServersAsTheManualConfiguresThem(t *testing.T) {
 const pausedForService = `rabbitonce_queue_paused{queue=%q,why="service"}`
 
 // testKilledAndAway: the service is killed between its work and its answer, and stays away for longer than all retries take.
-func (r recipe) testKilledAndAway(t *testing.T) {
+func (r recipe) testKilledAndAway(t *testing.T, settings env) {
 	t.Parallel()
-	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String(), "FORWARD_BRAKE_AFTER": ""})
+	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String(), "FORWARD_BRAKE_AFTER": ""}, settings)
 	s.publish(s.batch("before", 2*workers, nil)...)
 	s.finished(2 * workers)
 

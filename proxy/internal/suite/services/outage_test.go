@@ -21,7 +21,7 @@ const longOutage = 70 * time.Second
 // proxied is a proxy with a service behind it, which is the first program of its host.
 type proxied struct {
 	start  func(*host)
-	proxy  string // as check names it
+	proxy  string // as check names it; empty if only its error pages show it
 	blind  bool   // the proxy answers the probe itself
 	health string
 	crash  string // the status after a worker was killed
@@ -50,7 +50,7 @@ func TestServersBehindProxies(t *testing.T) {
 			proxied{start: startApacheFPM("-f %{REQUEST_FILENAME}"), proxy: "Apache", blind: true},
 			proxiedScenarios{"outage-unseen": testUnseenOutage},
 		},
-		"haproxy": {proxied{start: startHAProxy, proxy: "HAProxy", crash: "502"}, usual},
+		"haproxy": {proxied{start: startHAProxy, crash: "502"}, usual},
 		"caddy":   {proxied{start: startCaddy, proxy: "Caddy", crash: "502"}, usual},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -69,7 +69,7 @@ func TestServersBehindProxies(t *testing.T) {
 	}
 }
 
-// newProxiedTest has the default concurrency and brake. It wants check and the start log to be right about the probe, and returns
+// newProxiedTest has the default concurrency and brake. It wants check and the log to be right about the probe, and returns
 // after a first success.
 func newProxiedTest(t *testing.T, p proxied, h *host, maxAge time.Duration) *serverTest {
 	t.Helper()
@@ -77,6 +77,14 @@ func newProxiedTest(t *testing.T, p proxied, h *host, maxAge time.Duration) *ser
 		"FORWARD_URL": h.url + "/hook.php", "FORWARD_HEALTH_PATH": p.health, "FORWARD_BRAKE_AFTER": "20", "FORWARD_TIMEOUT": timeLimit.String(),
 		"RETRY_MAX_AGE": maxAge.String(), "ADMIN_ADDR": h.reserve(),
 	})
+	s.publish(s.batch("before", 2*workers, nil)...)
+	s.finished(2 * workers)
+
+	if p.proxy == "" {
+		must.Equal(t, "check mentions the probe", false, strings.Contains(s.command("check"), "the probe"))
+		return s
+	}
+
 	logged, checked := "the probe reaches the service", "the probe reaches the service through "+p.proxy
 	if p.blind {
 		logged, checked = "the probe gets no further", "the probe gets no further than "+p.proxy
@@ -84,12 +92,9 @@ func newProxiedTest(t *testing.T, p proxied, h *host, maxAge time.Duration) *ser
 	if out := s.command("check"); !strings.Contains(out, checked) || strings.Contains(out, "set FORWARD_HEALTH_PATH") != p.blind {
 		t.Errorf("check does not say %q, or is wrong about a health path:\n%s", checked, out)
 	}
-	if p.proxy != "Caddy" { // it cannot be told from a service in Go without a request
-		_, err := s.replica.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool { return strings.HasPrefix(l.Message(), logged) })
-		s.Must(err)
-	}
-	s.publish(s.batch("before", 2*workers, nil)...)
-	s.finished(2 * workers)
+
+	_, err := s.replica.Logs.Wait(s.Ctx, func(l testkit.LogLine) bool { return strings.HasPrefix(l.Message(), logged) })
+	s.Must(err)
 	return s
 }
 

@@ -15,7 +15,7 @@ const seen = new Set();
 
 function serve(request, response) {
   if (request.method !== 'POST') {
-    response.writeHead({ '/ready': 200, '/health': 204 }[request.url] ?? 404).end();
+    response.writeHead({ '/ready': 200, '/health': 204 }[request.url] ?? 404, { 'Cache-Control': 'no-store' }).end();
     return;
   }
 
