@@ -39,8 +39,12 @@ func (q *queue) deadLetter(m *message, cause string) {
 	s, reason := &q.settings, deathReason(cause)
 	var targets []*queue
 	key := cmp.Or(s.routingKey, m.key)
+	keys := []string{key}
+	if s.routingKey == "" {
+		keys = append(keys, carbonCopies(&m.properties)...)
+	}
 	if s.deadLetters {
-		targets = q.broker.route(s.exchange, m.properties.Headers, key)
+		targets = q.broker.route(s.exchange, m.properties.Headers, keys...)
 	}
 	targets = slices.DeleteFunc(targets, func(to *queue) bool { // a cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)
 		return to.refuses(m) || !s.atLeastOnce && inCircle(m, q.name, to.name, reason)

@@ -107,5 +107,9 @@ var routingRules = []rule{
 		}
 		s.take(s.channel(), s.queue+"-dead", "bound")
 		s.empty(s.queue + "-dead")
+
+		s.publishes(in, "with CC", amqp.Table{"CC": []any{"bound"}}, "routed")
+		s.check(s.take(s.channel(), s.queue, "with CC").Reject(false))
+		s.take(s.channel(), s.queue+"-dead", "with CC")
 	}},
 }
