@@ -135,6 +135,7 @@ func (w wiring) addCore() {
 			State: flow.NewQuietDependency("dead letters", log, w.gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.")),
 		},
 	}
+	w.deliverer.DeadLetters.Exchanges, _ = w.Publisher.(deadletter.ExchangePublisher) // Publisher is released without that method
 	w.source = &consumer.Source{
 		Cfg: cfg, Log: log, Loop: w.loop, Keeper: keeper, Journal: notes, Waits: waits, Oversized: large, Observer: large.Attach(keeper.Broker),
 		Handlers: handlers, Order: w.unordered(), Intake: consumer.NewIntake(func(a message.Arrival) { w.source.Order.Deliver(a) }, handlers.Start, waits.Add),

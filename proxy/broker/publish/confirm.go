@@ -20,13 +20,14 @@ var (
 
 	errUnroutable   = errors.New("the broker returned the message as unroutable: was the queue deleted?")
 	errInequivalent = errors.New("the queue exists with other arguments: " +
-		"delete it when it is empty, and rabbitonce declares it again; until then messages wait where they are")
+		"delete it when it is empty by `rabbitmqctl list_queues name messages`, " +
+		"and rabbitonce declares it again; until then messages wait where they are")
 )
 
 // channel has one message or batch in flight at a time, so a return, nack or close always refers to that.
 type channel interface {
 	// send publishes the messages and waits for their confirms until giveUp is closed.
-	send(queue string, giveUp <-chan struct{}, batch ...broker.Publishing) error
+	send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) error
 	reusable() bool
 	close()
 }
@@ -46,10 +47,10 @@ func openConfirmChannel(conn *publishing.Conn, inFlight int) (channel, error) {
 	return &confirmChannel{ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, inFlight))}, nil
 }
 
-func (c *confirmChannel) send(queue string, giveUp <-chan struct{}, batch ...broker.Publishing) (err error) {
+func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) (err error) {
 	confirms := make([]publishing.Confirm, len(batch))
 	for i, m := range batch {
-		if confirms[i], err = c.ch.Send("", queue, m); err != nil && c.ch.IsClosed() {
+		if confirms[i], err = c.ch.Send(exchange, key, m); err != nil && c.ch.IsClosed() {
 			return c.endCause()
 		} else if err != nil {
 			return broker.Explain(err)

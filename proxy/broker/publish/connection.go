@@ -115,13 +115,18 @@ func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giv
 			return ErrNoConfirm
 		}
 	}
+	return c.send("", to.Queue, m, giveUp)
+}
+
+// send publishes one message on a channel of its own.
+func (c *connection) send(exchange, key string, m broker.Publishing, giveUp <-chan struct{}) error {
 	return c.withRoom(giveUp, func() error {
 		ch, err := c.acquireChannel()
 		if err != nil {
 			return err
 		}
 		defer c.releaseChannel(ch)
-		return ch.send(to.Queue, giveUp, m)
+		return ch.send(exchange, key, giveUp, m)
 	})
 }
 
@@ -133,7 +138,7 @@ func (c *connection) publishAll(queue string, batch []broker.Publishing, giveUp 
 			return err
 		}
 		defer ch.close()
-		return ch.send(queue, giveUp, batch...)
+		return ch.send("", queue, giveUp, batch...)
 	})
 }
 

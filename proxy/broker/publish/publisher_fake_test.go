@@ -92,7 +92,7 @@ type fakeChannel struct {
 	shut   bool
 }
 
-func (l *fakeChannel) send(queue string, giveUp <-chan struct{}, _ ...broker.Publishing) error {
+func (l *fakeChannel) send(_, queue string, giveUp <-chan struct{}, _ ...broker.Publishing) error {
 	l.broker.enter(queue, 1)
 	defer l.broker.enter(queue, -1)
 	l.broker.mu.Lock()

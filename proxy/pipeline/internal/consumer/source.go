@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -55,6 +56,8 @@ type Source struct {
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 
 	head undecodable // owned by the loop
+
+	firstReturn sync.Once // of a message from a wait queue or a redrive
 }
 
 // Open implements Queue.
@@ -81,9 +84,13 @@ func (q *Source) Limits() *policy.Limits { return &q.Loop.Guard.Verdict().Source
 // Receive implements Queue.
 func (q *Source) Receive(a message.Arrival) {
 	a.Expiry = message.ExpiryOf(a.Delivery, q.Limits().MessageTTL)
+	a.Delivered = message.RoutingKeysOf(a.Delivery)
 	var seenBefore bool
 	if a.FirstSeen, seenBefore = message.Restore(q.Cfg.Name, a.Delivery); !seenBefore {
 		q.Advisor.learn(a.Delivery)
+	}
+	if a.Delivered.Key != a.Delivery.RoutingKey {
+		q.firstReturn.Do(func() { q.Log.Info(policy.ChangesOnReturn) })
 	}
 	a.Position = q.Order.Join(a.DrainCtx, a.Delivery)
 	q.Intake.Add(a)

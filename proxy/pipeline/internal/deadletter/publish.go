@@ -34,6 +34,7 @@ type Publisher struct {
 	Cfg       *config.Queue
 	Log       *slog.Logger
 	Broker    retry.Publisher
+	Exchanges ExchangePublisher // nil if Broker can only publish to queues
 	State     *flow.Dependency
 	Journal   *journal.Journal
 	Waits     *retry.Waits
@@ -48,9 +49,9 @@ type Publisher struct {
 }
 
 // Publish retries until the broker confirms the dead letter, or the message's copy in a wait queue (refused.go). If drainCtx ends
-// first, the delivery is returned and its next consumer publishes it. With DEADLETTER_MODE=reject nothing is published.
+// first, the delivery is returned and its next consumer publishes it. For DEADLETTER_MODE=reject, see reject.go.
 func (p *Publisher) Publish(drainCtx context.Context, m *message.Message, l message.DeadLetter) message.Next {
-	if p.byReject() && p.rejectRefusal() == nil {
+	if p.byReject() && p.canRejectAtOnce(m) {
 		p.State.Up()
 		return settle(message.KindReject, l)
 	}
@@ -65,8 +66,15 @@ func (p *Publisher) Publish(drainCtx context.Context, m *message.Message, l mess
 	}
 	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
 	defer p.Oversized.Trying.CompareAndSwap(m, nil)
+
+	try := func() (message.Next, error) { return p.try(drainCtx, m, l) }
+	if p.byReject() {
+		rejection := p.newRejection(m)
+		try = func() (message.Next, error) { return rejection.try(drainCtx, l) }
+	}
+
 	for drainCtx.Err() == nil {
-		next, err := p.try(drainCtx, m, l)
+		next, err := try()
 		if err == nil {
 			p.State.Up()
 			return next
@@ -87,11 +95,8 @@ func settle(kind message.Kind, l message.DeadLetter) message.Next {
 	return message.Next{Kind: kind, Outcome: message.DeadLettered, Dead: &l}
 }
 
-// try makes one try, and returns the settlement that follows if there is no error.
+// try makes one try with DEADLETTER_QUEUE, and returns the settlement that follows if there is no error.
 func (p *Publisher) try(drainCtx context.Context, m *message.Message, l message.DeadLetter) (message.Next, error) {
-	if p.byReject() {
-		return settle(message.KindReject, l), p.rejectRefusal()
-	}
 	if err := p.publishToFit(drainCtx, m, l); err != nil {
 		return message.Requeue(), err
 	}
@@ -104,15 +109,9 @@ func (p *Publisher) try(drainCtx context.Context, m *message.Message, l message.
 
 func (p *Publisher) byReject() bool { return p.Cfg.DeadLetterMode == config.DeadLetterByReject }
 
-// rejectRefusal returns why the broker would drop a rejected message, if that is known.
-func (p *Publisher) rejectRefusal() error {
-	return p.Guard.Verdict().Refusal(policy.Rejecting, p.Cfg.Name)
-}
-
-// publishOnce publishes to DEADLETTER_QUEUE. It outlasts drainCtx by confirmGrace, unless the session is lost and cannot ack anyway.
-func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, l message.DeadLetter) error {
+// confirmContext outlasts drainCtx by confirmGrace, unless the session is lost and cannot ack anyway.
+func confirmContext(drainCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(drainCtx))
-	defer cancel(nil)
 	stop := context.AfterFunc(drainCtx, func() {
 		if cause := context.Cause(drainCtx); errors.Is(cause, session.ErrEnded) {
 			cancel(cause)
@@ -120,7 +119,16 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, l 
 			time.AfterFunc(confirmGrace, func() { cancel(cause) })
 		}
 	})
-	defer stop()
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// publishOnce publishes to DEADLETTER_QUEUE.
+func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, l message.DeadLetter) error {
+	ctx, cancel := confirmContext(drainCtx)
+	defer cancel()
 	frameSize, err := p.Broker.FrameSize(ctx)
 	if err != nil {
 		return err
@@ -133,21 +141,4 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, l 
 			"id", m.LogID(), "left_out", len(leftOut))
 	}
 	return err
-}
-
-// KeepCopy publishes a dead letter for a message that can expire and that no wait queue protects, as under ORDERING. The record is
-// left alone, and the message still returns: if it has not expired, it is processed.
-func (p *Publisher) KeepCopy(ctx context.Context, m *message.Message) bool {
-	if p.byReject() {
-		return p.rejectRefusal() == nil // the broker sends an expired message to the queue's dead-letter exchange
-	}
-	l := message.DeadLetter{
-		Reason: dedup.ReasonMaxAge, Attempts: m.Request.Attempt, FirstSeen: m.FirstSeen,
-		Problem: "the message returned to its queue unfinished, and its expiration may be over. Redrive this copy: it is skipped if it was done",
-	}
-	if ctx.Err() != nil || p.publishOnce(ctx, m, l) != nil {
-		return false
-	}
-	p.Journal.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
-	return true
 }

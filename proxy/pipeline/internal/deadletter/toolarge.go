@@ -44,7 +44,12 @@ func (p *Publisher) publishToFit(drainCtx context.Context, m *message.Message, l
 
 // tooLarge decides what follows when even compression does not help. Again means that the dead letter is tried again.
 func (p *Publisher) tooLarge(m *message.Message, l message.DeadLetter, err error) message.Next {
-	if p.Keeper.Facts().DeadLetterExchange && p.Guard.Verdict().Source.DeadLetters { // the limit does not apply to what the broker dead-letters itself
+	// The limit does not apply to what the broker dead-letters itself. It does apply to a copy with the original key.
+	verdict := p.Guard.Verdict()
+	if p.Keeper.Facts().DeadLetterExchange && rejectRefusal(verdict, m.Delivered) == nil {
+		if needsCopy(verdict, m) {
+			p.logUncheckedReject(verdict, m, err)
+		}
 		l.Problem, l.KeepRecord = err.Error(), true // in case the exchange routes it back
 		return settle(message.KindReject, l)
 	}

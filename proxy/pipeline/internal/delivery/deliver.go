@@ -82,7 +82,7 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 
 // identify reads the ID by DEDUP_ID_FROM. The message's key stays empty if there is none.
 func (d *Deliverer) identify(a *message.Arrival) *message.Message {
-	m := message.New(a, d.Cfg.Forward.LongWork())
+	m := message.New(a, d.Cfg)
 	if d.Tracer != nil {
 		m.Span = d.Tracer.StartDelivery(d.Cfg.Name, m.Delivery, m.Session.Consumer.Address(), m.Received)
 	}

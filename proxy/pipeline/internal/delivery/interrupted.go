@@ -40,7 +40,16 @@ func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) messa
 	switch {
 	case m.Expiry == message.ExpiryBegun: // even without a session: the broker may have deleted the original
 		moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
-		if (!moved || d.copiesExpire() && !stillConsuming) && !d.DeadLetters.KeepCopy(ctx, m) {
+		needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
+		if moved {
+			needsBackup = d.DeadLetters.MoveNeedsBackup() && !stillConsuming
+		}
+		if !needsBackup {
+			break
+		}
+
+		safe := d.DeadLetters.BackUp(ctx, m)
+		if !safe {
 			d.Log.Warn("a message with an expiration returns to its queue unfinished: the broker deletes it if it has expired", "id", m.LogID())
 		}
 	case errors.Is(context.Cause(drainCtx), session.ErrEnded): // the broker has taken it back
@@ -65,14 +74,7 @@ func (d *Deliverer) prepareRescue(abortCtx context.Context, m *message.Message) 
 	if !d.Cfg.Ordering.Enabled() {
 		d.Publisher.Prepare(abortCtx, broker.WaitQueue(d.Cfg.Name, d.Waits.ShortestStep()))
 	}
-	if (d.Cfg.Ordering.Enabled() || d.copiesExpire()) && d.Cfg.DeadLetterMode != config.DeadLetterByReject {
+	if (d.Cfg.Ordering.Enabled() || d.DeadLetters.MoveNeedsBackup()) && d.Cfg.DeadLetterMode != config.DeadLetterByReject {
 		d.Publisher.Prepare(abortCtx, broker.DeadLetterQueue(d.Cfg.DeadLetterQueue))
 	}
-}
-
-// copiesExpire reports whether a copy that returns from a wait queue can be deleted without a trace, because the source queue's TTL
-// starts again and no replica may be consuming. A TTL that outlasts all retries is not worth a dead letter at every deploy.
-func (d *Deliverer) copiesExpire() bool {
-	limits := &d.Guard.Verdict().Source
-	return limits.MessageTTL < d.Cfg.Retry.MaxAge && !limits.DeadLetters
 }

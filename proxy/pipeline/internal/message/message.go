@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/republish"
 )
 
@@ -21,6 +22,7 @@ type Arrival struct {
 	AbortCtx, DrainCtx  context.Context //nolint:containedctx // passed on to the handler's goroutine
 	Session             *session.Session
 	Delivery            *broker.Delivery
+	Delivered           RoutingKeys // see Message
 	Received, FirstSeen time.Time
 	Position            Position
 	Expiry              Expiry
@@ -34,6 +36,9 @@ type Message struct {
 	Session  *session.Session
 	Position Position
 	Span     trace.Span // nil without tracing
+
+	// Delivered are the keys that the source queue has for the message. Delivery has those that it was published with.
+	Delivered RoutingKeys
 
 	ID          id.ID
 	Key         string // of its record; "" without an ID
@@ -70,10 +75,14 @@ type Job struct {
 }
 
 // New returns the message of an arrival, with the state that it had before a wait queue. It has no ID yet.
-func New(a *Arrival, longWork bool) *Message {
+func New(a *Arrival, queue *config.Queue) *Message {
 	m := &Message{Delivery: a.Delivery, Session: a.Session, Position: a.Position, Received: a.Received, FirstSeen: a.FirstSeen}
 	m.Expiry, m.Polls, m.Job.InWorkQueue, m.onEntered = a.Expiry, StoreBackoff(), a.InWorkQueue, a.OnEntered
-	m.takeState(longWork)
+	m.Delivered = a.Delivered
+	if a.InWorkQueue { // a reject takes it to the source queue first
+		m.Delivered = RoutingKeys{Key: queue.Name}
+	}
+	m.takeState(queue.Forward.LongWork())
 	return m
 }
 

@@ -1,0 +1,27 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"rabbitonce/proxy/broker"
+)
+
+// ErrNoBinding means that an exchange routed the message to no queue.
+var ErrNoBinding = errors.New("the broker returned the message, because no binding matches")
+
+// PublishToExchange sends m to an existing exchange. Nil means that at least one queue has the message. After ErrNacked, the
+// queues that did not refuse it have it.
+func (p *Publisher) PublishToExchange(ctx context.Context, exchange, key string, m broker.Publishing) error {
+	err := p.publish(ctx, "exchange "+exchange, func(c *connection, giveUp <-chan struct{}) error {
+		return c.send(exchange, key, m, giveUp)
+	})
+	if errors.Is(err, errUnroutable) {
+		err = ErrNoBinding
+	}
+	if err != nil {
+		return fmt.Errorf("publish to exchange %q with key %q: %w", exchange, key, publishError(err, len(m.Body)))
+	}
+	return nil
+}

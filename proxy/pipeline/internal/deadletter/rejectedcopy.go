@@ -1,0 +1,69 @@
+package deadletter
+
+import (
+	"time"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/republish"
+)
+
+// rejectedCopy returns the restored message d as the broker would dead-letter it from queue after a reject
+// (https://www.rabbitmq.com/docs/dlx#effects). fixedKey says that the queue has a dead-letter-routing-key, which replaces CC too.
+//
+// The copy gets no dead-id. With one, a retry loop behind the exchange would reopen the record of an unknown outcome.
+func rejectedCopy(queue string, d *broker.Delivery, fixedKey bool) broker.Publishing {
+	const prefix = republish.HeaderPrefix
+	msg := republish.Copy(d, prefix)
+	headers := msg.Headers
+
+	delete(headers, message.VerdictHeader)
+	if _, movedBack := headers[prefix+"queue"]; !movedBack { // a dead letter of ours is restored from these, any other from x-death
+		delete(headers, prefix+"exchange")
+		delete(headers, prefix+"routing-key")
+		delete(headers, prefix+"expiration")
+	}
+	if cc, ok := d.Headers["CC"]; ok && !fixedKey {
+		headers["CC"] = cc
+		delete(headers, prefix+"cc")
+	}
+
+	headers["x-death"] = deathsAfterReject(queue, d)
+	for name, value := range map[string]string{"exchange": d.Exchange, "queue": queue, "reason": "rejected"} {
+		headers["x-last-death-"+name] = value
+		if headers["x-first-death-"+name] == nil {
+			headers["x-first-death-"+name] = value
+		}
+	}
+	return msg
+}
+
+// deathsAfterReject returns x-death with this reject first. Earlier rejects from the same queue add to its count.
+func deathsAfterReject(queue string, d *broker.Delivery) []any {
+	var keys []any
+	for _, key := range message.RoutingKeysOf(d).All() {
+		keys = append(keys, key)
+	}
+	latest := broker.Table{
+		"count":        int64(1),
+		"reason":       "rejected",
+		"queue":        queue,
+		"time":         time.Now(),
+		"exchange":     d.Exchange,
+		"routing-keys": keys,
+	}
+	republish.SetOrClear(latest, "original-expiration", d.Expiration)
+
+	deaths := []any{latest}
+	earlier, _ := d.Headers["x-death"].([]any)
+	for _, entry := range earlier {
+		death, _ := entry.(broker.Table)
+		if death["queue"] == queue && death["reason"] == "rejected" {
+			count, _ := death["count"].(int64)
+			latest["count"] = count + 1
+			continue
+		}
+		deaths = append(deaths, entry)
+	}
+	return deaths
+}
