@@ -57,10 +57,6 @@ func (c *queueCheck) probeDeadLetterExchange() []finding {
 
 // checkDangers reports what the process would warn of or refuse, given the queues that the other checks have found.
 func (c *queueCheck) checkDangers() (all []finding) {
-	if c.conn != nil {
-		all = c.probeDeadLetterExchange()
-	}
-
 	name := c.queue.Name
 	if _, exists := c.declared[name]; exists && c.reading != nil && !c.reading.Knows(name) {
 		all = append(all, about("queue "+name).warn("the management API does not show this queue, so its dead-letter exchange is unchecked",

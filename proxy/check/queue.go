@@ -37,6 +37,7 @@ func (c *queueCheck) run() []finding {
 		}
 		all = append(all, f)
 	}
+	all = append(all, c.probeDeadLetterExchange()...)
 	return append(all, c.checkDangers()...)
 }
 
@@ -59,17 +60,38 @@ func (c *queueCheck) checkSource() []finding {
 	case kind != broker.TypeClassic && kind != broker.TypeQuorum:
 		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
 	}
+
+	advice := adviseOtherConsumers(subject, consumers)
 	d, err := c.readDeclaration(name, kind)
 	if err != nil {
 		unread := subject.info("could not read the queue's arguments: %v", err)
 		if broker.EndReasonOf(err) == broker.EndPermission {
-			unread = subject.info("cannot read the queue's arguments without the configure permission (optional): "+
-				"rabbitmqctl list_queues -p %s name arguments auto_delete", answer.ShellQuote(c.cfg.Vhost()))
+			unread = c.unreadableArguments(subject)
 		}
-		return []finding{found, unread}
+		return append([]finding{found, unread}, advice...)
 	}
 	found.Message += ", " + d.String()
-	return append([]finding{found}, c.checkSettings(subject, d)...)
+	return slices.Concat([]finding{found}, c.checkSettings(subject, d), advice)
+}
+
+// adviseOtherConsumers is only information, because AMQP does not tell replicas from a team's own consumers.
+func adviseOtherConsumers(subject about, consumers int) []finding {
+	if consumers == 0 {
+		return nil
+	}
+	return []finding{subject.info("%s", policy.ChangesOnReturn)}
+}
+
+// unreadableArguments says what the configure permission on the source queue protects. It is no warning: most queues have no TTL.
+func (c *queueCheck) unreadableArguments(subject about) finding {
+	const cause = "cannot read the queue's arguments without the configure permission"
+	if c.reading.Knows(c.queue.Name) {
+		return subject.info(cause + ", but the management API shows its TTL and its limits")
+	}
+	return subject.info(cause+". If the queue has x-message-ttl, a restart or a pause can then lose messages whose work has begun: "+
+		"add %s to the user's configure pattern, or set RABBITMQ_MANAGEMENT_URL. "+
+		"This shows the arguments: rabbitmqctl list_queues -p %s name arguments auto_delete",
+		broker.Pattern([]string{c.queue.Name}), answer.ShellQuote(c.cfg.Vhost()))
 }
 
 // readDeclaration also notes the result for checkDangers.
@@ -101,9 +123,7 @@ func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding
 // checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue.
 func (c *queueCheck) checkSettings(subject about, d broker.Declaration) (all []finding) {
 	if c.queue.DeadLetterMode == config.DeadLetterByReject && c.reading == nil { // otherwise checkDangers knows more
-		if exchange, _ := d.Arguments["x-dead-letter-exchange"].(string); exchange != "" {
-			all = append(all, c.checkDeadLetterExchange(subject, exchange))
-		} else if !d.Has("x-dead-letter-exchange") {
+		if !d.Has("x-dead-letter-exchange") {
 			all = append(all, subject.warn("DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. "+
 				"Unless a policy sets one, the broker drops dead letters",
 				"set DEADLETTER_MODE=queue, or add dead-letter-exchange to the queue's policy; a second policy would replace the first"))
@@ -113,16 +133,6 @@ func (c *queueCheck) checkSettings(subject about, d broker.Declaration) (all []f
 		all = append(all, adviseOrdering(subject, d)...)
 	}
 	return all
-}
-
-// checkDeadLetterExchange is needed because the broker lets a queue name an exchange that does not exist.
-func (c *queueCheck) checkDeadLetterExchange(subject about, exchange string) finding {
-	if broker.HasCode(broker.CheckExchange(c.conn, exchange), broker.NotFound) {
-		return subject.fail("its dead-letter exchange "+exchange+" does not exist, so the broker drops dead letters (DEADLETTER_MODE=reject)",
-			"declare the exchange and bind a queue to it, or set DEADLETTER_MODE=queue")
-	}
-	return subject.info("dead letters go to the exchange %s, and are dropped unless a queue is bound to it: "+
-		"rabbitmqctl list_bindings -p %s source_name routing_key destination_name", exchange, answer.ShellQuote(c.cfg.Vhost()))
 }
 
 // checkDeadLetterQueue only warns about the declaration, because the process uses an existing queue as it is.
@@ -157,6 +167,9 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 // checkWaitQueues requires each existing wait queue to match what the process would declare.
 func (c *queueCheck) checkWaitQueues() (all []finding) {
 	subject := about("wait queues of " + c.queue.Name)
+	// AMQP does not count the messages that are due, but that the source queue has not taken back yet.
+	fullCount := "`rabbitmqctl list_queues -p " + answer.ShellQuote(c.cfg.Vhost()) + " name messages`"
+	anyExists := false
 	var usable []string
 	var refused broker.Refusals
 	for _, wait := range broker.WaitQueues(&c.queue) {
@@ -164,6 +177,7 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 		err := broker.WouldDeclare(c.conn, name, wait.Arguments)
 		switch _, differs := broker.ParseDifference(err); {
 		case err == nil:
+			anyExists = true
 			if n, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {
 				name += fmt.Sprintf(" (%d message(s) waiting)", n)
 			}
@@ -171,7 +185,8 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 		case errors.Is(err, broker.ErrNotDeclared):
 			usable = append(usable, name+" (when first needed)")
 		case differs:
-			all = append(all, subject.fail(name+" was declared differently: "+err.Error(), "delete it when it is empty; it will be recreated"))
+			all = append(all, subject.fail(name+" was declared differently: "+err.Error(),
+				"delete it when it is empty by "+fullCount+"; it will be recreated"))
 		case !refused.Add(err):
 			all = append(all, subject.failWith(fmt.Errorf("%s: %w", name, err)))
 		}
@@ -180,6 +195,9 @@ func (c *queueCheck) checkWaitQueues() (all []finding) {
 		f := subject.fail(fmt.Sprintf("the user %s may not use %s", r.User, strings.Join(r.Names, ", ")), r.Remedy())
 		f.refusedUser = r.User
 		all = append(all, f)
+	}
+	if anyExists {
+		all = append(all, subject.info("messages on their way back are not counted here: delete a wait queue only when it is empty by %s", fullCount))
 	}
 	if len(usable) > 0 {
 		all = slices.Insert(all, 0, subject.ok("%s", strings.Join(usable, ", ")))
