@@ -3,4 +3,5 @@
 // TestSimulation runs several replicas under random faults and checks the guarantees: see `make simulate`.
 // TestBatchSimulation does so with FORWARD_BATCH.
 // TestNothingIsLostUnannounced runs one replica under random policies, pauses, outages and listings, and accounts for every message.
+// TestRetriedMessageSurvivesATeamsDeadLetterExchange tries every kind of dead-letter exchange, and follows the remedies for each.
 package simulation
