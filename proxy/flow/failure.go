@@ -31,7 +31,8 @@ const (
 	gatewayHint     = "a proxy in front of the service gets no response from it: check the service and the proxy's timeout. " +
 		"If the service is down, the probe has missed that: " + gateway.HealthRemedy
 
-	statusPageExpired = 419 // Laravel's status for a missing CSRF token
+	statusPageExpired  = 419 // Laravel's status for a missing CSRF token
+	statusClientClosed = 499 // Traefik's status when its own read timeout ends a request
 )
 
 // Failure describes why a message did not succeed.
@@ -141,7 +142,7 @@ func (f Failure) hint() string {
 			"a login page answers 200, and messages would be lost"
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusTooEarly:
 		return "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
-	case http.StatusBadGateway, http.StatusGatewayTimeout:
+	case statusClientClosed, http.StatusBadGateway, http.StatusGatewayTimeout:
 		return gatewayHint
 	}
 	if f.Outcome == forward.Reject {
