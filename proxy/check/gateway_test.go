@@ -2,6 +2,7 @@ package check
 
 import (
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -37,5 +38,36 @@ func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {
 		}
 		client.Close()
 		server.Close()
+	}
+}
+
+func TestCheckSaysWhyAnOutageWouldGoUnnoticed(t *testing.T) {
+	for name, c := range map[string]struct {
+		header http.Header
+		policy forward.UnknownPolicy
+		want   string
+	}{
+		"a cache": {
+			header: http.Header{"Via": {"1.1 varnish"}, "Age": {"0"}, "X-Varnish": {"32779 3"}},
+			policy: forward.UnknownRetry,
+			want:   "Cache-Control: no-store",
+		},
+		"a file, and dead letters": {
+			header: http.Header{"Server": {"Apache"}, "Etag": {`"2-5f3a"`}},
+			policy: forward.UnknownDeadLetter,
+			want:   "With FORWARD_ON_UNKNOWN=deadletter, it would dead-letter messages",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { maps.Copy(w.Header(), c.header) }))
+			defer server.Close()
+			cfg := forward.Config{URL: server.URL, HealthPath: "/health", Timeout: time.Minute, Concurrency: 1, OnUnknown: c.policy, UnknownMax: 3}
+			client, err := forward.New(cfg, "orders")
+			must.Succeed(t, err)
+			defer client.Close()
+
+			report := newReport(checkOutageProbe(t.Context(), "service", gateway.NewProbe(client, &cfg))).String()
+			must.Contain(t, strings.Join(strings.Fields(report), " "), "warn", c.want)
+		})
 	}
 }
