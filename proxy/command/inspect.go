@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 )
