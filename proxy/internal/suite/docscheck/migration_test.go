@@ -21,8 +21,9 @@ import (
 // copiesWithin is how many messages later the last copy of a message comes: less than a stage has.
 const copiesWithin, stage = 40, 100
 
-// testMigration follows docs/migration.md and rolls back, while messages and duplicates arrive. Every message must be processed
-// once, by either consumer. Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
+// testMigration switches with the settings of docs/migration.md and rolls back, as a team that removes its duplicate check in between.
+// Every message must be processed once, by either consumer. Package e2e runs the page's commands and PHP.
+// Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
 func testMigration(t *testing.T, s *manualSetup, page []block) {
 	observe := migrationSettings(t, page)
 	enforce := maps.Clone(observe)
@@ -34,13 +35,13 @@ func testMigration(t *testing.T, s *manualSetup, page []block) {
 	old := startOldConsumer(t, s, orders.queue, shop)
 	orders.publish(t)
 
-	sidecar := s.startSidecar(t, observe) // 2. a share, and no decision
+	sidecar := s.startSidecar(t, observe) // 3. a share, and no decision
 	orders.publish(t)
-	old.stop(t) // 3.
+	old.stop(t) // 4.
 	orders.publish(t)
 	sidecar.stop(t)
-	sidecar = s.startSidecar(t, enforce) // 4.
-	shop.stopWriting()                   // 5. what the old consumer did is known; what came since is not
+	sidecar = s.startSidecar(t, enforce) // 5.
+	shop.stopWriting()                   // what the old consumer did is known; what came since is not
 	orders.publish(t)
 	orders.publish(t)
 
@@ -49,11 +50,11 @@ func testMigration(t *testing.T, s *manualSetup, page []block) {
 	orders.publish(t)
 	orders.caughtUp(t)
 	sidecar.stop(t)
-	sidecar = s.startSidecar(t, observe) // 2.
+	sidecar = s.startSidecar(t, observe)
 	orders.publish(t)
-	old = startOldConsumer(t, s, orders.queue, shop) // 3.
+	old = startOldConsumer(t, s, orders.queue, shop) // 2.
 	orders.publish(t)
-	sidecar.stop(t) // 4.
+	sidecar.stop(t)
 	orders.publish(t)
 	orders.end(t)
 	old.stop(t)
@@ -176,6 +177,7 @@ func startMigratingShop(t *testing.T, forwardURL string) *migratingShop {
 			return
 		}
 		shop.work(r.Header.Get("Idempotency-Key"), byRequest)
+		w.WriteHeader(http.StatusNoContent)
 	})}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) })
