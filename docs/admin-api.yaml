@@ -502,6 +502,7 @@ components:
         headers_left_out: {type: integer}
         ids_not_found: {type: array, items: {type: string}}
         held: {type: boolean, description: "another reader holds dead letters, which are left out"}
+        warning: {type: string, description: "why the broker may drop a message that is dead-lettered again"}
         error: {type: string}
     Level:
       type: object

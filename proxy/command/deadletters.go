@@ -123,6 +123,13 @@ func (c *letterCall) watch(p deadletters.Progress) {
 
 func (c *letterCall) note(text string) { _, _ = fmt.Fprintln(c.stderr, answer.Escape(text)) }
 
+// warnOfReturn precedes an action that sends messages back to their queue.
+func (c *letterCall) warnOfReturn(ctx context.Context) {
+	if warning := c.queue.ReturnWarning(ctx); warning != "" {
+		c.note("warning: " + warning)
+	}
+}
+
 // suggest returns the command for another action on the same dead letters. The first option may be an argument.
 func (c *letterCall) suggest(action string, options ...string) string {
 	arguments := []string{c.queue.Name()}

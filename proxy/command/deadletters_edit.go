@@ -44,6 +44,7 @@ func editLetter(ctx context.Context, c *letterCall, file string, keep, yes bool)
 		return err
 	}
 	if d.Edit.Refusal == "" {
+		c.warnOfReturn(ctx)
 		for _, line := range editRuleLines(d.Edit) {
 			c.note(line)
 		}

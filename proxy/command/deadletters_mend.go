@@ -84,6 +84,7 @@ func retryAction() Command {
 		setup: func(flags *flag.FlagSet) action {
 			rate := flags.Float64("rate", deadletters.DefaultRate, rateUsage)
 			m := mending{past: "retried", run: func(ctx context.Context, c *letterCall, names deadletters.Names) (deadletters.Result, error) {
+				c.warnOfReturn(ctx)
 				return c.queue.Retry(ctx, names, *rate, c.watch)
 			}}
 			return m.declare(flags)

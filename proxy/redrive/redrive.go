@@ -9,6 +9,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/republish"
 )
 
@@ -42,6 +43,11 @@ func newRun(q config.Queue, o Options, syntax answer.Syntax) *Redrive {
 // Run redrives over its own connections and completes r.Report. When ctx ends, publishes in flight get a short time to finish.
 func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) error {
 	r.out = out
+	if !r.options.Delete {
+		r.Report.Warning = policy.ReturnWarning(ctx, cfg, &r.queue)
+		out.printWarning(r.Report.Warning)
+	}
+
 	var err error
 	if r.options.Delete && !r.options.DryRun {
 		err = r.survey(ctx, cfg)

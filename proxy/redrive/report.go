@@ -43,7 +43,8 @@ type Report struct {
 	ByBroker        int            `json:"by_broker"`
 	HeadersLeftOut  int            `json:"headers_left_out"`
 	IDsNotFound     []string       `json:"ids_not_found"`
-	Held            bool           `json:"held,omitempty"` // another reader holds dead letters, which are left out
+	Held            bool           `json:"held,omitempty"`    // another reader holds dead letters, which are left out
+	Warning         string         `json:"warning,omitempty"` // why the broker may drop a message that is dead-lettered again
 	Error           string         `json:"error,omitempty"`
 
 	pendingIDs []string // those of Options.IDs that were not counted yet; never nil, so that JSON shows a list
@@ -135,7 +136,7 @@ func (r *Report) formatReasons() string {
 // Output is where a redrive reports.
 type Output struct {
 	Out   io.Writer // the list of a dry run, and the summary
-	Notes io.Writer // progress and alarms
+	Notes io.Writer // warnings, progress and alarms
 	JSON  bool      // Out gets one object per line
 
 	notesMu   sync.Mutex // alarms come from the publisher's goroutine
@@ -195,6 +196,12 @@ func (o *Output) printProgress(r *Report, elapsed time.Duration) {
 	}
 	o.notef("%s: %d of %d looked at, %d put back, %d left, %.0f a second",
 		r.Queue, r.LookedAt, r.Letters, r.PutBack, r.Letters-r.LookedAt, float64(r.PutBack)/elapsed.Seconds())
+}
+
+func (o *Output) printWarning(text string) {
+	if text != "" {
+		o.notef("warning: %s", answer.Escape(text))
+	}
 }
 
 // printAlarm reports that the broker blocks publishers or, for nil, that the block has ended.

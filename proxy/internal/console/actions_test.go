@@ -108,6 +108,18 @@ func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 	})
 }
 
+func TestAMissingBindingIsNamedBeforeSendingBack(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"DEADLETTER_MODE=reject"}}, func(t *testing.T, w *world.World) {
+		const remedy = `with the routing key "orders"`
+		bury(w, "rejected", "a")
+		v := visitFrom(t, w, world.DeadLetterQueue)
+
+		page := v.open(v.open(ordersPage).link("a")).wants(200, remedy)
+		v.open(page.link("Retry")).wants(200, remedy)
+		must.Omit(t, v.open(page.link("Discard")).wants(200).text, remedy)
+	})
+}
+
 func TestBadRequestsChangeNothing(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		bury(w, "rejected", "a")

@@ -77,6 +77,7 @@ type confirmation struct {
 	seen     int // how many the page before had; 0 if it does not say
 	reading  deadletters.Reading
 	overview deadletters.Overview // zero if the queue is too long for a second pass
+	warning  string               // of a retry: see Queue.ReturnWarning
 }
 
 func (c *Console) showConfirmation(w http.ResponseWriter, r *http.Request) error {
@@ -98,6 +99,9 @@ func (c *Console) showConfirmation(w http.ResponseWriter, r *http.Request) error
 		page := &confirmation{plan: p.id, verb: p.verb, queue: s.queue, count: len(names), seen: max(seen, len(s.Names)), reading: reading}
 		if len(names) > 0 && reading.Read <= fewEnough {
 			page.overview, err = s.letters.Groups(ctx, deadletters.Selector{Names: names}, watch)
+		}
+		if p.verb == retry {
+			page.warning = s.letters.ReturnWarning(ctx)
 		}
 		c.plans.add(p)
 		return page.screen, err
@@ -123,6 +127,7 @@ func (c *confirmation) screen(*outcome) screen {
 		g.If(c.seen > 0 && c.seen != c.count, note(fmt.Sprintf("the number has changed: the list that you saw had %s", format.Number(c.seen)))),
 		readingNotes(deadletters.Reading{Held: c.reading.Held}),
 		g.If(c.verb == retry, note(c.unknownOutcomes())),
+		note(c.warning),
 		g.If(c.overview.Total > 0, groupList(c.overview, nil)),
 		h.Form(h.Class("card"), h.Method("post"), h.Action("/act"), hidden("plan", c.plan),
 			g.If(c.verb == retry, rateField()),

@@ -95,6 +95,7 @@ func (p *letterPage) editForm(after *outcome) g.Node {
 		h.Form(h.Method("post"), h.Action(p.queue.about("/edit", p.Name)), hidden("layout", e.layout, "shown", digest(e.text)),
 			g.If(e.possible, h.Textarea(h.Name("body"), h.Aria("label", "Corrected body"), g.Attr("spellcheck", "false"),
 				h.Rows(strconv.Itoa(min(max(strings.Count(text, "\n")+2, 4), 24))), g.Text("\n"+text))), // HTML drops a first line break
+			note(p.warning),
 			note(rule.Caution),
 			g.If(len(rule.Risks) > 0, confirmRisks()),
 			h.P(h.Class("buttons"), h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Send")), h.Small(g.Text(effect)))))

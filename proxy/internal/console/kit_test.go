@@ -24,12 +24,15 @@ type visitor struct {
 	handler http.Handler
 }
 
-func visit(t *testing.T, w *world.World) visitor {
+func visit(t *testing.T, w *world.World) visitor { return visitFrom(t, w, "") }
+
+// visitFrom is visit with the option --from.
+func visitFrom(t *testing.T, w *world.World, from string) visitor {
 	cfg := w.Config("operator")
 	cfg.Dedup.Memory = func() *dedup.Memory { return w.Store }
 	store, err := dedup.New(cfg.Dedup)
 	must.Succeed(t, err)
-	c := New(cfg, Options{Queues: cfg.Queues, Store: store})
+	c := New(cfg, Options{Queues: cfg.Queues, Store: store, From: from})
 	t.Cleanup(func() { c.tasks.close(); _ = store.Close() })
 	return visitor{c, t, c.routes()}
 }

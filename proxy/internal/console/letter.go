@@ -38,6 +38,9 @@ func (c *Console) showLetter(w http.ResponseWriter, r *http.Request) error {
 		d, err := q.letters.Show(ctx, name, watch)
 		p := &letterPage{queue: q, Detail: d, editor: editorFor(d.Body)}
 		p.Body.Content = nil // the page may be kept
+		if err == nil && d.Edit.Refusal == "" {
+			p.warning = q.letters.ReturnWarning(ctx)
+		}
 		return p.screen, err
 	})
 }
@@ -46,7 +49,8 @@ func (c *Console) showLetter(w http.ResponseWriter, r *http.Request) error {
 type letterPage struct {
 	queue *queue
 	deadletters.Detail
-	editor editor
+	editor  editor
+	warning string // for the editor: see Queue.ReturnWarning
 }
 
 func (p *letterPage) screen(after *outcome) screen {

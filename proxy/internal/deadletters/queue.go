@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/internal/wait"
 )
 
@@ -57,6 +58,11 @@ func (q *Queue) Name() string { return q.queue.Name }
 
 // DeadLetterQueue returns the name of the queue that is read.
 func (q *Queue) DeadLetterQueue() string { return q.queue.DeadLetterQueue }
+
+// ReturnWarning says why the broker may drop a message that fails again after Retry or Edit, or returns "". Show it beforehand.
+func (q *Queue) ReturnWarning(ctx context.Context) string {
+	return policy.ReturnWarning(ctx, q.cfg, &q.queue)
+}
 
 // Progress is the state of a call.
 type Progress struct {
