@@ -191,6 +191,7 @@ func serviceKinds() []kind {
 			s.service.hang(between(draw, timeout/4, 2*timeout))
 			return nil
 		}},
+		{name: strangerFault, part: check.PartService, hit: strangerAnswers},
 		{name: "service slow", part: check.PartService, hit: func(s *stage, _ *replica, draw *rand.Rand) error {
 			s.service.slow(between(draw, timeout/4, timeout), between(draw, time.Second, 2*timeout))
 			return nil

@@ -43,6 +43,15 @@ func mutations() []mutation {
 			kinds: []string{service}, rules: []check.Rule{check.Lost},
 		},
 		{
+			name: "any 2xx accepted",
+			edits: []edit{{
+				"forward/statuses.go", "func unlistedOutcome(status int) Outcome {\n",
+				"func unlistedOutcome(status int) Outcome {\n\tif status/100 == 2 {\n\t\treturn Done\n\t}\n",
+			}},
+			kinds: []string{strangerFault},
+			rules: []check.Rule{check.Lost},
+		},
+		{
 			name: "release without owner check",
 			edits: []edit{{
 				"dedup/scripts/protocol.lua", "if token_found ~= token or not found then",

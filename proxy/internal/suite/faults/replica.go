@@ -41,6 +41,9 @@ func (r *replica) start() error {
 	if r.sidecarAddr != "" {
 		maps.Copy(env, jobEnvironment(r.service.Addr, r.sidecarAddr))
 	}
+	if r.name == "r2" { // it holds its queues while a stranger answers; the others go on sending
+		maps.Copy(env, healthEnvironment(strings.Split(env["QUEUES"], ",")))
+	}
 	maps.Copy(env, r.settings)
 	if r.clock != "" {
 		env[clockVariable] = r.clock

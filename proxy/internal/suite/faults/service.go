@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/internal/kit/testkit"
@@ -77,7 +78,7 @@ const echo = `{"refused":"` + bodyMark + `"}`
 func (m manner) action(id check.ID, number int) testkit.Action {
 	draw := chance(id.Value, "times")
 	quick := time.Duration(draw.IntN(60)) * time.Millisecond
-	done := testkit.Action{Delay: quick, Works: true}
+	done := testkit.Action{Delay: quick, Works: true, Status: http.StatusNoContent}
 	first := number == 1
 	switch {
 	case m == slow:
@@ -108,7 +109,8 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 // service is the one that all processes call.
 type service struct {
 	*testkit.Service
-	jobs *jobRunner
+	jobs   *jobRunner
+	hidden atomic.Bool // a stranger answers in its place
 
 	mu   sync.Mutex
 	hung chan struct{} // closed when the service works again; nil: it works
@@ -120,12 +122,16 @@ func startService() (*service, error) {
 	var err error
 	s.Service, err = testkit.StartService(s.behave)
 	if err == nil {
-		s.Other(s.lookup)
+		s.Other(s.get)
 	}
 	return s, err
 }
 
 func (s *service) behave(r testkit.Received) testkit.Action {
+	if s.hidden.Load() {
+		return strangersAction()
+	}
+
 	id := check.ID{Queue: r.Queue, Value: r.Key}
 	action := mannerOf(id).action(id, r.Number)
 	if isJob(id) {
@@ -140,6 +146,18 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 	}
 	action.Delay += s.more
 	return action
+}
+
+// get answers every request that is no POST.
+func (s *service) get(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case s.hidden.Load():
+		serveLoginPage(w)
+	case r.URL.Path == healthPath:
+		w.WriteHeader(http.StatusNoContent)
+	default:
+		s.lookup(w, r)
+	}
 }
 
 // lookup reports an ID's outcome: 200 if its work succeeded, 404 if it never started or failed, otherwise 409.

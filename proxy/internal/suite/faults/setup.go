@@ -63,7 +63,8 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 		"FORWARD_TIMEOUT": timeout.String(), "FORWARD_CONCURRENCY": "12", "PREFETCH": "40",
 		"FORWARD_UNKNOWN_MAX": fmt.Sprint(unlimited), "DEDUP_LEASE": lease.String(), "DEDUP_RETENTION": retention.String(),
 		"RETRY_BACKOFF": ladder, "RETRY_HOLD": hold.String(), "RETRY_MAX_ATTEMPTS": fmt.Sprint(unlimited), "SHUTDOWN_GRACE": grace.String(),
-		"LOG_LEVEL": logLevel(name),
+		"FORWARD_STATUS_DONE": "204",
+		"LOG_LEVEL":           logLevel(name),
 		// Under faults many messages fail in a row. The brake would pause for minutes here, and has its own tests.
 		"FORWARD_BRAKE_AFTER": "0",
 	}
@@ -91,6 +92,24 @@ func jobEnvironment(serviceAddr, sidecarAddr string) map[string]string {
 		if policy == check.Lookup {
 			env[prefix+"LOOKUP_URL"] = "http://" + serviceAddr + "/done/{id}"
 		}
+	}
+	return env
+}
+
+const healthPath = "/health"
+
+// healthEnvironment adds a health path to environment. The queue whose messages always fail gets none: an outage grants further
+// attempts, and the checker wants the exact number.
+func healthEnvironment(queues []string) map[string]string {
+	env := map[string]string{}
+	for _, queue := range queues {
+		if queue == exhaustQueue {
+			continue
+		}
+
+		prefix := "QUEUE_" + strings.ToUpper(queue) + "_FORWARD_"
+		env[prefix+"HEALTH_PATH"] = healthPath
+		env[prefix+"HEALTH_STATUS"] = "204"
 	}
 	return env
 }
