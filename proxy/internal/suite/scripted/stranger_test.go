@@ -137,6 +137,28 @@ func TestTheAttemptAfterAStrangersPageOutlastsARestartAndIsTheLast(t *testing.T)
 	})
 }
 
+func TestTheAttemptAfterAStrangersPageOutlastsAStoreOutage(t *testing.T) {
+	runWith204(t, "the store fails with the answer", []string{"RETRY_MAX_ATTEMPTS=1"}, func(w *world.World, f *front) {
+		startProven(w)
+		f.intercept(func(r *http.Request) *world.Reply {
+			if r.Method != http.MethodPost {
+				return nil
+			}
+			w.SetStore(world.StoreDown)
+			f.showPage()
+			return &signInPage
+		})
+		w.Publish("a")
+		time.Sleep(10 * time.Second)
+
+		w.SetStore(world.StoreUp)
+		f.intercept(nil)
+		time.Sleep(5 * time.Minute)
+		w.WantRequests("before #1 204", "a #2 flagged 204")
+		w.WantFinished()
+	})
+}
+
 func TestAStrangersPageStaysAnUnknownOutcome(t *testing.T) {
 	for setting, posts := range map[string]int{"FORWARD_ON_UNKNOWN=deadletter": 1, "FORWARD_UNKNOWN_MAX=0": 1, "RETRY_MAX_AGE=100s": 3} {
 		runWith204(t, setting, []string{setting, "RETRY_BACKOFF=1s"}, func(w *world.World, f *front) {

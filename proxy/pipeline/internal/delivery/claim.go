@@ -111,7 +111,7 @@ func (a *Attempt) claim() (decision Decision, err error) {
 		return decision, errUnclaimed
 	}
 	for tries := 1; ; tries++ {
-		a.Claim, err = r.Store.Claim(a.AbortCtx, req)
+		decision, err = a.claimOnce(req)
 		held = cmp.Or(a.Claim.Lease, held)
 		if err == nil && begunEarlier(a.Claim) {
 			m.MarkBegun()
@@ -140,7 +140,6 @@ func (a *Attempt) claim() (decision Decision, err error) {
 		if a.Claim.Lease == nil {
 			dropLease(held) // the record is no longer ours
 		}
-		decision = a.decideAfterClaim()
 		if decision.Step == StepPost || decision.Step == StepLookup {
 			if err = a.slot.Admit(a.DrainCtx); err == nil && decision.Step == StepPost {
 				err = a.admitRequest(stakeOf(a.Claim.Record, age(a.Claim), a.rules()))

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 
@@ -23,31 +24,40 @@ func (a *Attempt) setCause(cause Cause) {
 		return
 	}
 
-	ctx, cancel := message.RecordContext()
-	defer cancel()
-	err := a.d.Memos.Put(ctx, a.extraAttemptMemo(), attemptName(rec, countedAttempts(rec)+1), cfg.Dedup.Retention)
-	a.d.Records.closeGateOn(err)
+	granted := attemptName(rec, countedAttempts(rec)+1)
+	_, err := a.d.Records.write(a.AbortCtx, func(ctx context.Context) (dedup.Settlement, error) {
+		return dedup.Applied, a.d.Memos.Put(ctx, a.extraAttemptMemo(), granted, cfg.Dedup.Retention)
+	})
+	if err != nil {
+		a.d.Log.Debug("an extra attempt could not be recorded", "id", a.Message.LogID(), "error", err.Error())
+	}
 }
 
-// decideAfterClaim is decideClaim with regard to an extra attempt.
-func (a *Attempt) decideAfterClaim() Decision {
-	r := a.rules()
-	decision := decideClaim(a.Claim, r)
+// claimOnce sets a.Claim, and decides what follows with regard to an extra attempt. After an error, the claim may still be granted.
+func (a *Attempt) claimOnce(req dedup.ClaimRequest) (decision Decision, err error) {
+	a.Claim, err = a.d.Records.Store.Claim(a.AbortCtx, req)
+	if err != nil {
+		return Decision{}, err
+	}
 
+	r := a.rules()
+	decision = decideClaim(a.Claim, r)
 	attempts := countedAttempts(a.Claim.Record)
 	if decision.Step != StepDeadLetter || attempts <= r.retry.MaxAttempts {
-		return decision
+		return decision, nil
 	}
 
 	ctx, cancel := message.RecordContext()
 	defer cancel()
 	granted, err := a.d.Memos.Read(ctx, a.extraAttemptMemo())
-	if err != nil || granted[0] != attemptName(a.Claim.Record, attempts) {
-		return decision
+	if err != nil {
+		return Decision{}, err
 	}
 
-	r.retry.MaxAttempts = attempts
-	return decideClaim(a.Claim, r)
+	if granted[0] == attemptName(a.Claim.Record, attempts) {
+		r.retry.MaxAttempts = attempts
+	}
+	return decideClaim(a.Claim, r), nil
 }
 
 func (a *Attempt) extraAttemptMemo() string {
