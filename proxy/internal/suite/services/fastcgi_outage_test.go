@@ -15,6 +15,9 @@ import (
 
 // breakableApp is a front controller that fails while the file "broken" exists.
 const breakableApp = `<?php
+if (function_exists('opcache_invalidate')) {
+    opcache_invalidate(__FILE__, true); // a cached script would outlast its file
+}
 if (file_exists(__DIR__ . '/broken')) {
     http_response_code(500);
 } elseif ($_SERVER['REQUEST_METHOD'] === 'POST') {
@@ -67,6 +70,8 @@ func removeApp(s *serverTest) (repair func()) {
 func testBrokenApp(health string, damage func(*serverTest) (repair func())) func(*testing.T) {
 	return func(t *testing.T) {
 		s := startBreakableApp(t, health)
+		s.awaitMetric(serviceUp, 1) // or the first probe would find the damage
+
 		repair := damage(s)
 		orders := s.batch("meanwhile", 3, nil)
 		s.publish(orders...)
