@@ -55,9 +55,15 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 		t.Fatalf("without knowing the policy in force, check advises: %s", command)
 	}
 
-	s.underPolicy(`(\.dead)?$`, object{
+	definition := object{
 		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "delivery-limit": 50, "expires": 3_600_000, "max-length": 100,
-	})
+	}
+	s.underPolicy(`(\.dead)?$`, definition)
+	if command := s.advisedPolicyCommand(s.withPolicies()); command != "" {
+		t.Fatalf("for a policy of several queues, check advises: %s", command)
+	}
+
+	s.underPolicy("$", definition)
 	s.manage(http.MethodPut, "operator-policies/%2F/"+s.Queue,
 		object{"pattern": "^" + s.Dead + "$", "definition": object{"message-ttl": 3_600_000, "max-length": 200}, "priority": -3}, nil)
 	settings := env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": s.Broker.ManagementURL}
@@ -72,7 +78,7 @@ func TestNoLossByFollowingThePolicyRemedies(t *testing.T) {
 	var policy struct{ Definition object }
 	s.manage(http.MethodGet, "policies/%2F/"+s.Queue, nil, &policy)
 	want := object{
-		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "max-length": 100.0, "overflow": "reject-publish",
+		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "max-length": 100.0,
 		"delivery-limit": map[bool]float64{true: -1, false: 1_000_000}[s.hasDefaultLimit()],
 	}
 	must.Equal(t, fmt.Sprintf("the policy after %q", followed), want, policy.Definition)
