@@ -85,9 +85,19 @@ func (f *finder) deadLetterQueue() {
 }
 
 func (f *finder) expiresDeadLetters() {
-	if s, ok := f.lowest(keyTTL); ok {
-		f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), f.remove(s))
+	s, ok := f.lowest(keyTTL)
+	if !ok {
+		return
 	}
+
+	remedy := f.remove(s)
+	if _, passesOn := f.deadLetterTarget(); passesOn && f.role == roleDeadLetters { // where to is not read
+		if s.from != nil && s.from.isOnlyFor(f.Name) {
+			remedy = "remove the key from the policy"
+		}
+		remedy = "keep the TTL if the queue is meant to pass them on to its own dead-letter exchange. Otherwise " + remedy
+	}
+	f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), remedy)
 }
 
 func (f *finder) displacesDeadLetters(whenFull string) {

@@ -26,8 +26,10 @@ func (f *finder) deadLettering(q *config.Queue) {
 		f.retryLoop()
 	}
 
-	if _, hasTTL := f.lowest(keyTTL); hasTTL || len(f.dropsOldest()) > 0 || rejects {
-		for _, d := range f.reading.traceAll(f.rules).destinations {
+	_, hasTTL := f.lowest(keyTTL)
+	reliedOn := hasTTL || len(f.dropsOldest()) > 0 || rejects
+	for _, d := range f.reading.traceAll(f.rules).destinations {
+		if reliedOn || d.onward.gap != nil {
 			f.destination(d, d.Name == q.DeadLetterQueue)
 		}
 	}
@@ -120,7 +122,6 @@ func (f *finder) reportGap(g gap, keys []string, rejects bool) {
 	}
 
 	d := f.danger(s, cause+", so "+wouldDrop, remedy)
-	d.someKeys = !everyKey
 	f.addRefused(d, Rejecting, "Dead letters that cannot be routed wait")
 }
 
@@ -141,7 +142,6 @@ func (f *finder) noRoute(r route, rejects bool) {
 	case !named:
 		d = f.noExchange()
 	}
-	d.someKeys = named
 	f.addRefused(d, Rejecting, rejectsWait)
 }
 
@@ -243,12 +243,16 @@ func (f *finder) closeGap(g gap, keys []string) string {
 		return "set " + keyRoutingKey + " in the queue's policy to the name of a queue for dead letters"
 	case g.exchange == "":
 		return "create the queue " + quoteAll(keys, " and ") + ", or correct " + keyRoutingKey
-	case g.missing && target.HasKey:
-		return "declare the exchange and bind a queue to it " + withKeys
-	case g.missing:
-		return "declare the exchange and bind a queue to it " + withKeys + ", and with every other key that publishers use"
 	}
-	return fmt.Sprintf("bind %s to the exchange %s %s, and keep its other bindings", f.usualDestination(g.exchange), g.exchange, withKeys)
+
+	remedy := "declare the exchange and bind a queue to it " + withKeys
+	if !g.missing {
+		remedy = fmt.Sprintf("bind %s to the exchange %s %s, and keep its other bindings", f.usualDestination(g.exchange), g.exchange, withKeys)
+	}
+	if (g.missing || g.unbound) && !target.HasKey {
+		remedy += ". Bind the queue with every other key that publishers use, too"
+	}
+	return remedy
 }
 
 // usualDestination names where an exchange sends the source queue's other dead letters.

@@ -25,8 +25,6 @@ type Danger struct {
 	Refused Use    // 0: only a warning
 
 	What, Remedy string
-
-	someKeys bool // Rejecting is refused only for some routing keys
 }
 
 func (d Danger) Error() string { return d.What + ": " + d.Remedy }
@@ -96,10 +94,10 @@ func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
 	return v
 }
 
-// Refusal returns the danger that forbids this use of a queue for every message, or nil. See also [Verdict.RejectRefusal].
+// Refusal returns the danger that forbids this use of a queue, or nil. For a single reject, ask [Verdict.RejectRefusal].
 func (v *Verdict) Refusal(use Use, queue string) error {
 	for i := range v.Dangers {
-		if d := &v.Dangers[i]; d.Refused == use && d.Queue == queue && !d.someKeys {
+		if d := &v.Dangers[i]; d.Refused == use && d.Queue == queue {
 			return *d
 		}
 	}

@@ -131,6 +131,8 @@ func TestDangers(t *testing.T) {
 		"tie":                   {under(source+`{"expires":9}`, `a ^orders$ 0 {"delivery-limit":9}`), "warn orders p expires"},
 		"foreign key":           {under(source + `{"expires":9,"ha-mode":"all"}`), ""},
 		"foreign to classic":    {under(`q ^orders$ 1 {"delivery-limit":9}`, source+`{"expires":9}`).asClassic(), "warn orders p expires"},
+		"foreign until 4.0":     {under(source + `{"expires":9,"queue-leader-locator":"balanced"}`).asClassic().on(310), ""},
+		"accepted since 4.0":    {under(source + `{"expires":9,"queue-leader-locator":"balanced"}`).asClassic().on(400), "warn orders p expires"},
 		"for exchanges":         {under(source + `{"expires":9} exchanges`), ""},
 		"unknown pattern":       {under(`p wait(?!x) 0 {"overflow":"drop-head"}`), "warn orders.wait.30s p overflow"},
 		"below an unknown one":  {under(`q ^(?!x) 1 {"delivery-limit":-1}`, source+`{"expires":9}`), "warn orders p expires"},
@@ -202,6 +204,7 @@ func TestRemedies(t *testing.T) {
 			under(`p ^orders$ 0 {"dead-letter-exchange":"x"}`).set(ordered),
 			`rabbitmqctl set_policy -p shop --priority 0 --apply-to queues p '^orders$' '{"dead-letter-exchange":"x","delivery-limit":-1}'`,
 		},
+		"a TTL that passes dead letters on":    {under(`p ^orders.dead$ 0 {"message-ttl":9,"dead-letter-exchange":"x"}`), ""},
 		"classic queues would lose the policy": {under(`p s$ 0 {"dead-letter-exchange":"x"}`).set(ordered), ""},
 		"no -1 before 4.0": {
 			under(`p ^orders$ 0 {"delivery-limit":5}`).set(ordered).on(310),

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,6 +22,11 @@ type routing struct{ *stand }
 func newRouting(t *testing.T) routing {
 	r := routing{newStand(t, fixture.Always(testkit.Action{Status: http.StatusUnprocessableEntity}))}
 	r.Must(r.Client.Delete(r.Dead))
+	r.Must(r.Client.Delete(r.Queue))
+
+	// With a long name, the broker cuts off the error text from which a queue's arguments are read.
+	r.Queue = "routing" + path.Ext(r.Queue) + "q"
+	r.Dead = r.Queue + ".dead"
 	r.addExchange("orders-work", "direct")
 	r.addQueue("orders-failed", nil)
 	return r
