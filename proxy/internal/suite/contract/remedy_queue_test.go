@@ -35,7 +35,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 		"limit":           {"", declaration{quorum, amqp.Table{"x-delivery-limit": 1}}, nil, []string{"warn  queue ", "without x-delivery-limit"}, &declaration{quorum, nil}},
 		"ordered":         {"", declaration{classic, nil}, inOrder, []string{"warn  queue ", "with x-single-active-consumer"}, &declaration{classic, amqp.Table{"x-single-active-consumer": true}}},
 		"ordered limit":   {"", declaration{quorum, amqp.Table{"x-delivery-limit": 50, "x-single-active-consumer": true}}, inOrder, []string{"warn  queue ", "without x-delivery-limit"}, &declaration{classic, amqp.Table{"x-single-active-consumer": true}}},
-		"dead, length":    {".dead", declaration{classic, amqp.Table{"x-max-length": 10}}, nil, []string{"warn  dead letters ", "with x-overflow reject-publish"}, &declaration{classic, amqp.Table{"x-max-length": 10, "x-overflow": "reject-publish"}}},
+		"dead, length":    {".dead", declaration{classic, amqp.Table{"x-max-length": 10}}, nil, []string{"warn  dead letters ", "without x-max-length"}, &declaration{classic, nil}},
 		"dead, TTL":       {".dead", declaration{classic, amqp.Table{"x-message-ttl": 60000}}, nil, []string{"warn  dead letters ", "without x-message-ttl"}, &declaration{classic, nil}},
 		"dead, transient": {".dead", declaration{transient(false, false), nil}, nil, []string{"warn  dead letters ", "as durable"}, &declaration{classic, nil}},
 		"wait queue":      {".wait.30s", declaration{quorum, amqp.Table{"x-message-ttl": 31000}}, nil, []string{"FAIL  wait queues of ", "delete it when it is empty"}, nil},
