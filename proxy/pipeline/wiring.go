@@ -208,7 +208,7 @@ func (w wiring) addLongWork() {
 	w.longWork = longwork.New(longwork.Options{
 		Cfg: w.cfg, Log: w.log, Store: w.Store, Service: d.Service, Journal: d.Journal, Limiter: d.Limiter, Waits: d.Waits, Completer: d.Completer, Queue: queue,
 		Source: w.source, Holder: w.Holder,
-	}, w.transport, w.metrics.Factory)
+	}, w.metrics.Factory)
 	d.Completer.BeforeClear = w.longWork.LeaveLastWord
 	d.Handler, *w.features = w.longWork, append(*w.features, w.longWork)
 }
@@ -224,7 +224,7 @@ func (w wiring) addBatches() {
 // addResolver chooses what is asked after an unknown outcome, if FORWARD_ON_UNKNOWN asks at all.
 func (w wiring) addResolver() error {
 	if w.cfg.Forward.OnUnknown != forward.UnknownTable {
-		w.deliverer.Resolver = resolve.Lookup{Transport: w.transport}
+		w.deliverer.Resolver = resolve.Lookup{Service: w.deliverer.Service}
 		return nil
 	}
 	t, err := resolve.NewTable(w.cfg, w.Tables, w.log, w.metrics.Factory)

@@ -87,3 +87,41 @@ func TestALookupWhose404IsAlwaysAStockPageWorksWithAWarning(t *testing.T) {
 		w.WantFinished()
 	})
 }
+
+// Traefik answers like any Go program while it has no route to a stopped container.
+func TestA404IsInconclusiveWhileTheHealthPathFails(t *testing.T) {
+	options := withQuickRetries(frontHealth, "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://"+frontAddress+"/lookup/{id}")
+	runBehind(t, "no route", likeTraefik, options, func(w *world.World, f *front) {
+		w.Script("a", world.Reply{Drop: true}, world.Reply{})
+		w.ScriptLookup("a", world.Reply{Status: 200})
+		startProven(w)
+		w.Publish("a")
+		time.Sleep(time.Second)
+
+		f.intercept(func(*http.Request) *world.Reply { return &world.Reply{Status: 404, Body: "404 page not found\n"} })
+		time.Sleep(time.Minute)
+		f.intercept(nil)
+		time.Sleep(time.Minute)
+
+		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200")
+		w.WantFinished()
+	})
+}
+
+func TestAPageThatAnswersLookupsEndsNoJob(t *testing.T) {
+	world.Run(t, withJobs, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Accept)
+		w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_CONCURRENCY=1", "RETRY_BACKOFF=30s")
+		w.Publish("a")
+		w.Until(time.Second)
+		w.Publish("b")
+
+		w.HandleGet(world.Always(signInPage))
+		w.Until(15 * time.Minute)
+		w.Want("requests beyond the job limit", len(w.Requests("b")), 0)
+
+		w.Job("a", 1).WantReport("done", http.StatusNoContent)
+		w.Until(17 * time.Minute)
+		wantJobsSettled(w)
+	})
+}

@@ -57,7 +57,7 @@ type Handler struct {
 }
 
 // New registers the metrics of jobs.
-func New(opts Options, transport service.Transport, metrics promauto.Factory) *Handler {
+func New(opts Options, metrics promauto.Factory) *Handler {
 	h := &Handler{Options: opts, memos: dedup.NewMemos(opts.Store, id.MemoBase(opts.Cfg.Dedup.Prefix, opts.Cfg.Dedup.Consumer))}
 	tracker := jobs.Options{
 		Queue: h.Cfg, Store: h.Store, Service: h.Service.Gate, Metrics: metrics, Log: h.Log, Holder: h.Holder, CanStart: h.canStart,
@@ -67,7 +67,7 @@ func New(opts Options, transport service.Transport, metrics promauto.Factory) *H
 		},
 	}
 	if h.Cfg.Forward.OnUnknown == forward.UnknownLookup {
-		tracker.Lookup = transport.Lookup
+		tracker.Lookup = h.Service.Lookup
 	}
 	h.Jobs = jobs.New(tracker)
 	return h

@@ -3,7 +3,6 @@ package resolve
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -18,26 +17,11 @@ import (
 )
 
 // Lookup asks FORWARD_LOOKUP_URL.
-type Lookup struct{ Transport service.Transport }
+type Lookup struct{ Service *service.Service }
 
-// Resolve implements delivery.Resolver. A login page answers "done" for every ID, so that finding counts only between two lookups of
-// made-up IDs that get 404. One would not do: the page may come or go between two requests.
+// Resolve implements delivery.Resolver.
 func (l Lookup) Resolve(ctx, _ context.Context, q delivery.Question) (forward.Finding, error) {
-	doubt := l.Transport.ProbeLookup(ctx, service.UnknownID())
-
-	finding, err := l.Transport.Lookup(ctx, q.Message.ID.Value)
-	if finding != forward.FoundDone {
-		return finding, err
-	}
-
-	if doubt == nil {
-		doubt = l.Transport.ProbeLookup(ctx, service.UnknownID())
-	}
-	if doubt != nil {
-		return forward.NotKnown, fmt.Errorf("the lookup says done, but a made-up ID got no 404: %w", doubt)
-	}
-
-	return forward.FoundDone, nil
+	return l.Service.Lookup(ctx, q.Message.ID.Value)
 }
 
 // Provisional implements delivery.Resolver. The service promises that no earlier request is still running.
