@@ -90,8 +90,18 @@ func (r *Request) appendDerived(b []byte) []byte {
 	}
 
 	route := r.pathInfo()
-	b = appendPair(b, "PATH_INFO", route)
+	b = appendPair(b, r.pathInfoName(route), route)
 	return appendPair(b, "DOCUMENT_URI", "/"+path.Base(r.Script.File)+route)
+}
+
+// pathInfoName hides a route from php-fpm if it is the usual ping.path or pm.status_path. With cgi.fix_pathinfo=0, php-fpm compares
+// those with PATH_INFO, and would itself answer the message with 200. In $_SERVER, PHP turns the dot into an underscore.
+func (r *Request) pathInfoName(route string) string {
+	isHealthCheck := r.Script.name != ""
+	if !isHealthCheck && (route == "/ping" || route == "/status") {
+		return "PATH.INFO"
+	}
+	return "PATH_INFO"
 }
 
 // pathInfo returns the decoded request path (RFC 3875, 4.1.5). NUL stays encoded, because C code would end the route there.

@@ -50,3 +50,14 @@ func TestAScriptGetsTheParametersThatNginxSends(t *testing.T) {
 		})
 	})
 }
+
+func TestThePoolsOwnPagesAnswerNoMessage(t *testing.T) {
+	overBoth(t, "ping.path = /ping\npm.status_path = /status\nphp_admin_value[cgi.fix_pathinfo] = 0\n", func(p *pool) {
+		p.write("index.php", `<?php http_response_code($_SERVER['PATH_INFO'] === $_SERVER['REQUEST_URI'] ? 204 : 500);`)
+		client := p.client("/index.php/{type}")
+
+		for _, route := range []string{"ping", "status"} {
+			p.want(route, client.Post(p.Ctx, &forward.Request{Type: route}), forward.Done, 204, "")
+		}
+	})
+}
