@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"encoding/base64"
 	"net/url"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 			continue
 		}
 		for _, part := range h.value {
-			secrets = append(secrets, strings.TrimSpace(part.literal))
+			secrets = append(secrets, strings.TrimSpace(part.literal), basicPassword(part.literal))
 			secrets = append(secrets, strings.Fields(part.literal)...) // the token after Bearer or Basic
 		}
 	}
@@ -33,13 +34,25 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 }
 
 func urlSecrets(u *url.URL, auth string) []string {
-	secrets := []string{auth, strings.TrimPrefix(auth, "Basic "), u.RawQuery}
+	secrets := []string{auth, strings.TrimPrefix(auth, "Basic "), basicPassword(auth), u.RawQuery}
 	for _, values := range u.Query() {
 		for _, value := range values {
 			secrets = append(secrets, value, url.QueryEscape(value))
 		}
 	}
 	return secrets
+}
+
+// basicPassword returns the password in a value of Authorization, or "". PHP decodes it into $_SERVER, which scripts like to log.
+func basicPassword(auth string) string {
+	encoded, isBasic := strings.CutPrefix(auth, "Basic ")
+	if !isBasic {
+		return ""
+	}
+
+	login, _ := base64.StdEncoding.DecodeString(encoded)
+	_, password, _ := strings.Cut(string(login), ":")
+	return password
 }
 
 // redact removes the secrets from an error's text.

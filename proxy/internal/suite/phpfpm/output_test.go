@@ -88,3 +88,18 @@ func TestCheckFindsAByteOrderMark(t *testing.T) {
 		p.wantCheck([]string{url, "FORWARD_STATUS_DONE=204"}, "{}", "ok", "answered 204")
 	})
 }
+
+func TestStderrIsLoggedWithoutThePasswordThatPHPDecodes(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, "tcp", production)
+	client := p.client(doing("log=PHP_AUTH_PW"), func(c *forward.Config) {
+		c.URL = strings.Replace(c.URL, "://", "://shop:login-secret@", 1)
+	})
+	var log strings.Builder
+	client.SetLogger(slog.New(slog.NewTextHandler(&log, nil)))
+
+	p.want("message", client.Post(p.Ctx, message("a")), forward.Done, 200, "")
+
+	must.Contain(p, log.String(), "PHP message: ***")
+	must.Omit(p, log.String(), "secret")
+}
