@@ -34,6 +34,7 @@ type phpSetup struct {
 	script   string
 	pool     string
 	settings fixture.Env
+	good     []string // the messages that succeed
 }
 
 func TestAFailedPHPScriptIsNeverASuccess(t *testing.T) {
@@ -44,10 +45,12 @@ func TestAFailedPHPScriptIsNeverASuccess(t *testing.T) {
 			script:   "<?php" + failingWork + "http_response_code(204);",
 			pool:     "php_admin_flag[display_errors] = off\n",
 			settings: fixture.Env{"FORWARD_STATUS_DONE": "204"},
+			good:     []string{"quiet"},
 		},
 		"shipped": {
 			script: replaced(t, orders, "// Replace this with your work.", failingWork),
 			pool:   doctest.Read(t, "docs/examples/php-fpm/pool.conf"),
+			good:   []string{"quiet", "output"},
 		},
 	}
 
@@ -59,7 +62,7 @@ func TestAFailedPHPScriptIsNeverASuccess(t *testing.T) {
 					setup := setup
 					setup.pool = replaced(t, setup.pool, "[display_errors] = off", "[display_errors] = "+display)
 					failing := []string{"throw", "output-throw", "output-flush-throw", "exit", "memory", "output-memory", "spin", "output-spin"}
-					setup.deliver(t, transport, failing, []string{"good"})
+					setup.deliver(t, transport, failing, setup.good)
 
 					setup.pool += "request_terminate_timeout = 1s\n"
 					setup.deliver(t, transport, []string{"hang", "output-flush-hang"}, nil)
