@@ -138,10 +138,28 @@ func (s *stage) loseAnswers() {
 	}
 	must.Succeed(s.t, publish(s.ctx, 1, 1))
 	for i, c := range s.contenders {
-		must.Succeed(s.t, answers[i].Wait(s.ctx))
+		s.await("the first answer of "+c.name, func() bool { return s.isAnswerLost(c, answers[i]) })
 		must.Succeed(s.t, c.restart())
 		answers[i].Drop()
 	}
+}
+
+// isAnswerLost reports whether the answer is held, or the sidecar has settled the order without it. A service's first request
+// can outlast FORWARD_TIMEOUT, and then no answer reaches the barrier.
+func (s *stage) isAnswerLost(c *contender, answer *testkit.Barrier) bool {
+	select {
+	case <-answer.Reached():
+		return true
+	default:
+	}
+
+	metrics, _ := c.replica.Metrics(s.ctx) // the caller asks again
+	for series, count := range metrics {
+		if strings.HasPrefix(series, "rabbitonce_deliveries_total{") && count > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // underKills does something while everything is killed at random, in an order that EXAMPLES_SEED repeats.
