@@ -24,10 +24,11 @@ type proxy struct {
 // table lists first the proxies that may stand before another one.
 var table = []proxy{
 	{
-		name:         "Varnish",
-		stockPage:    regexp.MustCompile(`<h3>Guru Meditation:</h3>`),
-		isCached:     hasTwoTransactions,
-		ambiguous503: regexp.MustCompile(`<h1>Error 503 Backend fetch failed</h1>`),
+		name:      "Varnish",
+		stockPage: regexp.MustCompile(`<h3>Guru Meditation:</h3>`),
+		isCached:  hasTwoTransactions,
+		// The second page comes from vcl_synth, when a streamed body breaks before Varnish has passed the headers on.
+		ambiguous503: regexp.MustCompile(`<h1>Error 503 Backend fetch failed</h1>|<p>Service Unavailable</p>\s*<h3>Guru Meditation:`),
 		// builtin.vcl pipes other methods, and a pipe to a stopped backend closes without an answer.
 		knownMethodsOnly: true,
 	},
