@@ -29,6 +29,12 @@ type binding struct {
 
 func (b binding) leadsToExchange() bool { return b.DestinationType == "exchange" }
 
+func (b binding) leadsToQueue(name string) bool { return !b.leadsToExchange() && b.Destination == name }
+
+func (b binding) hasSameDestination(other binding) bool {
+	return b.Destination == other.Destination && b.DestinationType == other.DestinationType
+}
+
 func (e exchange) routesByKey() bool {
 	return e.Type == typeDirect || e.Type == typeTopic || e.Type == typeFanout
 }

@@ -16,8 +16,8 @@ import (
 // queue does on its TTL. No remedy makes a queue refuse messages that others publish to it.
 
 // Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue. Deleting a queue deletes its
-// bindings too, and the broker drops what is published until they are back.
-const Redeclare = "stop its publishers, let it run empty, " + recreate
+// bindings too, and the broker drops what is published or due for a retry until they are back.
+const Redeclare = "stop its publishers, let it and every delay queue that feeds it run empty, " + recreate
 
 // recreate includes consumers, because the broker refuses a declaration with the old arguments.
 const recreate = "change any consumer or publisher that declares it, delete it, and create it and its bindings again, "

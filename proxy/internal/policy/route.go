@@ -190,9 +190,7 @@ func (t *tracer) byBindings(sender rules, name, key string) route {
 func (t *tracer) byUnknownRule(sender rules, name, key string) route {
 	bindings := t.reading.bindingsFrom[name]
 	first := bindings[0]
-	several := slices.ContainsFunc(bindings, func(b binding) bool {
-		return b.Destination != first.Destination || b.DestinationType != first.DestinationType
-	})
+	several := slices.ContainsFunc(bindings, func(b binding) bool { return !b.hasSameDestination(first) })
 	alternate, certain := t.reading.alternateOf(name)
 	if several || alternate != "" || !certain {
 		return unknownRoute()

@@ -22,6 +22,7 @@ func (f *finder) deadLettering(q *config.Queue) {
 	rejects := q.DeadLetterMode == config.DeadLetterByReject
 	f.sourceLimits()
 	f.unroutable(f.reading.certainKeys(f.Name), rejects)
+	f.catchAll()
 	if rejects {
 		f.retryLoop()
 	}
@@ -205,6 +206,9 @@ func (f *finder) destination(d destination, ours bool) {
 			there.warn(s, "the broker drops a dead letter that the full queue refuses", there.remove(s))
 		}
 	}
+	if s, ok := d.lowest(keyExpires); ok && !ours {
+		there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
+	}
 	if ours || passesOn {
 		return
 	}
@@ -217,9 +221,6 @@ func (f *finder) destination(d destination, ours bool) {
 		there.expiresDeadLetters()
 	}
 	there.displacesDeadLetters("")
-	if s, ok := d.lowest(keyExpires); ok {
-		there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
-	}
 }
 
 func (g gap) describe(keys []string) string {
@@ -240,7 +241,7 @@ func (f *finder) closeGap(g gap, keys []string) string {
 	target, _ := f.deadLetterTarget()
 	switch {
 	case target == Target{}:
-		return "set " + keyRoutingKey + " in the queue's policy to the name of a queue for dead letters"
+		return "set " + keyRoutingKey + " to the name of a queue for dead letters, " + f.inOwnPolicy()
 	case g.exchange == "":
 		return "create the queue " + quoteAll(keys, " and ") + ", or correct " + keyRoutingKey
 	}
@@ -257,17 +258,33 @@ func (f *finder) closeGap(g gap, keys []string) string {
 
 // usualDestination names where an exchange sends the source queue's other dead letters.
 func (f *finder) usualDestination(exchange string) string {
-	target, _ := f.deadLetterTarget()
-
-	var names []string
-	for _, b := range f.reading.traceAll(f.rules).followed {
-		straightBack := exchange == target.Exchange && b.Destination == f.Name
-		if b.Source == exchange && !straightBack {
-			names = appendNew(names, "the "+b.DestinationType+" "+b.Destination)
-		}
-	}
-	if len(names) == 0 {
+	followed := leaving(exchange, f.reading.traceAll(f.rules).followed)
+	followed = slices.DeleteFunc(followed, f.leadsStraightBack)
+	if len(followed) == 0 {
 		return "the queue for these dead letters"
+	}
+	return f.nameDestinations(followed)
+}
+
+func (f *finder) leadsStraightBack(b binding) bool {
+	target, _ := f.deadLetterTarget()
+	return b.Source == target.Exchange && b.leadsToQueue(f.Name)
+}
+
+// leaving returns those of the bindings that start at the exchange.
+func leaving(exchange string, bindings []binding) []binding {
+	return slices.DeleteFunc(slices.Clone(bindings), func(b binding) bool { return b.Source != exchange })
+}
+
+// nameDestinations names only the source queue if it is among them: a retry belongs there, and not with other subscribers.
+func (f *finder) nameDestinations(bindings []binding) string {
+	var names []string
+	for _, b := range bindings {
+		name := "the " + b.DestinationType + " " + b.Destination
+		if b.leadsToQueue(f.Name) {
+			return name
+		}
+		names = appendNew(names, name)
 	}
 	return strings.Join(names, " or ")
 }
@@ -275,8 +292,12 @@ func (f *finder) usualDestination(exchange string) string {
 // addExchange is the remedy for a queue without a dead-letter exchange.
 func (f *finder) addExchange() string {
 	return fmt.Sprintf("give the queue a dead-letter exchange whose bound queue gets the publishers' routing keys and the routing key %q, "+
-		"as with a fanout exchange. Set it in a policy for %s that keeps the keys of the queue's present policy",
-		f.Name, broker.Pattern([]string{f.Name}))
+		"as with a fanout exchange. Set it %s", f.Name, f.inOwnPolicy())
+}
+
+// inOwnPolicy says where a new key goes. In a shared policy, it would redirect the dead letters of other queues.
+func (f *finder) inOwnPolicy() string {
+	return "in a policy for " + broker.Pattern([]string{f.Name}) + " that keeps the keys of the queue's present policy and has a higher priority"
 }
 
 func quoteAll(keys []string, separator string) string {

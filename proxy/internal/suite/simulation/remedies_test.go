@@ -43,7 +43,7 @@ var remedySteps = []struct {
 			team.Declare(queue, nil)
 		}
 	}},
-	{`^set dead-letter-routing-key in the queue's policy`, func(team *team, _ []string) {
+	{`^set dead-letter-routing-key to .* in a policy for \^orders\$`, func(team *team, _ []string) {
 		team.addToSourcePolicy("dead-letter-routing-key", failedQueue)
 	}},
 	{`^set (DEADLETTER_MODE=queue)`, func(team *team, parts []string) {

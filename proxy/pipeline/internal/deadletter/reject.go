@@ -110,6 +110,8 @@ func (p *Publisher) publishRejected(drainCtx context.Context, verdict *policy.Ve
 	switch {
 	case !known || p.Exchanges == nil:
 		return fmt.Errorf("%w: no dead-letter exchange is known", errNoCopy)
+	case target.Exchange == m.Exchange && !target.HasKey: // an unread policy may set the key
+		return fmt.Errorf("%w: it came from that exchange, so every subscriber would get it again", errNoCopy)
 	case rejectRefusal(verdict, message.RoutingKeysOf(m.Delivery)) != nil: // a delay queue could confirm the copy and drop it later
 		return fmt.Errorf("%w: it would be dropped", errNoCopy)
 	case m.Headers["x-delay"] != nil && verdict.Routes(m.RoutingKey) != policy.Yes:
