@@ -60,7 +60,7 @@ func (f *finder) sourceDeliveryLimit(ordered bool) {
 	case ordered: // it cannot escape the limit through a wait queue, and a closed channel counts in every version
 		f.warn(s, "with ORDERING, each restart, crash, lost connection and lack of memory for a body returns all held messages, "+
 			"until the broker drops or dead-letters them", f.liftDeliveryLimit(s))
-	case len(f.numbers(keyDeliveryLimit)) > 0 && f.dropsAsCycle(): // whoever sets a limit counts on the dead-letter exchange
+	case f.dropsAsCycle():
 		f.warn(s, fmt.Sprintf("no dead-letter exchange keeps a message that is returned more than %d time(s): %s", s.number, f.cycle()),
 			f.liftDeliveryLimit(s))
 	case s.number < broker.ArrivalLimit:

@@ -25,6 +25,7 @@ type binding struct {
 	Key             string `json:"routing_key"`
 	Destination     string `json:"destination"`
 	DestinationType string `json:"destination_type"`
+	Arguments       any    `json:"arguments"`
 }
 
 func (b binding) leadsToExchange() bool { return b.DestinationType == "exchange" }

@@ -23,6 +23,7 @@ func (f *finder) deadLettering(q *config.Queue) {
 	f.sourceLimits()
 	f.unroutable(f.reading.certainKeys(f.Name), rejects)
 	f.catchAll()
+	f.firstDeath(q)
 	if rejects {
 		f.retryLoop()
 	}

@@ -163,7 +163,7 @@ func TestNoLossByFollowingRouteAdvice(t *testing.T) {
 			},
 			rejects: true,
 			says:    []string{"export them first", "warn dead letters orders-failed", "without x-message-ttl"},
-			omits:   []string{"orders-another", "let it run empty"},
+			omits:   []string{"orders-another", "run empty"},
 			follow: func(r routing, _ string) {
 				r.addQueue("orders-failed", nil)
 				r.addDeadLetterExchange("direct", "created", "orders")
@@ -243,7 +243,7 @@ func TestNoLossByARejectIntoADeadEnd(t *testing.T) {
 		},
 		"the default exchange without a key": {
 			build:  func(r routing) { r.addSource(object{dlxKey: ""}) },
-			says:   "set dead-letter-routing-key in the queue's policy to the name of a queue",
+			says:   "set dead-letter-routing-key to the name of a queue",
 			follow: func(r routing, _ string) { r.setPolicy("orders", "^orders$", 0, object{dlxRouteKey: "orders-failed"}) },
 		},
 		"a missing exchange, no API": {

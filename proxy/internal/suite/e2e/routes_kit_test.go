@@ -20,7 +20,11 @@ import (
 type routing struct{ *stand }
 
 func newRouting(t *testing.T) routing {
-	r := routing{newStand(t, fixture.Always(testkit.Action{Status: http.StatusUnprocessableEntity}))}
+	return newRoutingTo(t, testkit.Action{Status: http.StatusUnprocessableEntity})
+}
+
+func newRoutingTo(t *testing.T, answer testkit.Action) routing {
+	r := routing{newStand(t, fixture.Always(answer))}
 	r.Must(r.Client.Delete(r.Dead))
 	r.Must(r.Client.Delete(r.Queue))
 

@@ -127,3 +127,17 @@ func TestDeadLetterIsNeverPublishedAsANewEvent(t *testing.T) {
 		wantFailedWithKey(w, "dead")
 	})
 }
+
+func TestDefaultDeliveryLimitInARetryLoopIsADanger(t *testing.T) {
+	for version, dangers := range map[string]int{"3.10.8": 0, "4.3.6": 1} {
+		t.Run(version, func(t *testing.T) {
+			runDeferring(t, version, amqp.Table{"x-dead-letter-exchange": "dlx"}, nil, func(_ *testing.T, w *world.World) {
+				w.Broker.DeclareExchange("dlx", "topic")
+				w.Broker.DeclareExchange("shop", "topic")
+				w.Broker.Bind("shop", "#", world.Queue)
+				addRetryLoop(w)
+				wantDangers(w, "first", dangers, "default delivery-limit of 20", "cycle", `"delivery-limit":-1`)
+			})
+		})
+	}
+}
