@@ -120,6 +120,10 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 			"without one, or when no queue is bound to it, the broker drops the message. A message that has waited or was redriven "+
 			"has the queue's name as routing key, so bind a direct or topic exchange with the routing key %q too", q.Name, q.Name)
 	}
+	if len(q.Forward.HealthStatus) > 0 && q.Forward.HealthPath == "" {
+		c.warnf("FORWARD_HEALTH_STATUS of queue %s has no effect, so a login or maintenance page does not hold the queue: "+
+			"set FORWARD_HEALTH_PATH too", q.Name)
+	}
 	q.checkQueueNames(env)
 	if q.Forward.LongWork() {
 		q.Forward.WorkConcurrency = cmp.Or(q.Forward.WorkConcurrency, q.Forward.Concurrency)

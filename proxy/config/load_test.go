@@ -99,6 +99,18 @@ func TestDefaultsAreNotWarnedOf(t *testing.T) {
 	}
 }
 
+func TestAHealthStatusWithoutAHealthPathIsWarnedOf(t *testing.T) {
+	alone := configtest.Load(t, configtest.Env("FORWARD_HEALTH_STATUS=204"))
+	if len(alone.Warnings) != 1 || !strings.Contains(alone.Warnings[0], "set FORWARD_HEALTH_PATH") {
+		t.Errorf("without a path: warnings %q", alone.Warnings)
+	}
+
+	both := configtest.Load(t, configtest.Env("FORWARD_HEALTH_STATUS=204", "FORWARD_HEALTH_PATH=/health"))
+	if len(both.Warnings) != 0 {
+		t.Errorf("with a path: warnings %q", both.Warnings)
+	}
+}
+
 // TestPasswordsMayHaveQuotes, where they stand alone.
 func TestPasswordsMayHaveQuotes(t *testing.T) {
 	if cfg := configtest.Load(t, configtest.Env(`RABBITMQ_PASSWORD='secret'`)); cfg.RabbitMQPassword.Reveal() != "'secret'" {
