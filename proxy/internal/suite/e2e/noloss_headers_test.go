@@ -13,17 +13,25 @@ import (
 // Catches: silence about a headers exchange that is bound by x-first-death-*, which a wait queue sets first.
 func TestNoLossByAnExchangeBoundByTheFirstDeath(t *testing.T) {
 	t.Parallel()
-	for header, value := range map[string]string{"x-first-death-queue": "orders", "x-first-death-reason": "rejected"} {
-		t.Run(header, func(t *testing.T) {
+	for name, c := range map[string]struct{ header, value, target string }{
+		"queue":                   {"x-first-death-queue", "orders", "orders-dlx"},
+		"reason":                  {"x-first-death-reason", "rejected", "orders-dlx"},
+		"exchange":                {"x-first-death-exchange", "orders-work", "orders-dlx"},
+		"last exchange":           {"x-last-death-exchange", "orders-work", "orders-dlx"},
+		"behind another exchange": {"x-first-death-queue", "orders", "orders-front"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRoutingTo(t, testkit.Action{Status: http.StatusInternalServerError})
 			bind := func(header, value string) {
 				arguments := object{"x-match": "all-with-x", header: r.full(value)}
 				r.manage(http.MethodPost, r.full("bindings/%2F/e/orders-dlx/q/orders-failed"), object{"routing_key": "", "arguments": arguments}, nil)
 			}
-			r.addSource(object{dlxKey: "orders-dlx"})
+			r.addSource(object{dlxKey: c.target})
 			r.addExchange("orders-dlx", "headers")
-			bind(header, value)
+			r.addExchange("orders-front", "fanout")
+			r.addExchangeBinding("orders-front", "orders-dlx")
+			bind(c.header, c.value)
 			settings := r.asReader()
 			maps.Copy(settings, rejectingAfterAWait)
 
