@@ -168,6 +168,7 @@ func printQueue(c *invocation, a admin.FailuresAnswer, now time.Time) {
 		other = "other "
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", a.Nameless)
 		c.printf("List the dead letters: %s\n", answer.Command("redrive", []string{a.Queue}, "--dry-run"))
+		c.printf("With DEADLETTER_MODE=reject, add --from and the name of the queue behind the dead-letter exchange.\n")
 	}
 	if len(a.Messages) == 0 {
 		if len(a.Notices) > 0 || a.Waiting > 0 { // these may be about messages that were never tried

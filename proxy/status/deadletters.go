@@ -31,8 +31,9 @@ func deadLetters(s Snapshot) *Notice {
 	case s.DeadLetterQueue == "":
 		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 			"If it could not route them to a queue, it has dropped them."
-		n.Remedy = "rabbitonce inspect QUEUE lists them with their reasons. " +
-			"Check that this exchange routes the key QUEUE to a queue: a redriven message has that key. " +
+		n.Remedy = "rabbitonce inspect QUEUE shows the reasons of this replica's dead letters that have an ID. " +
+			"Check that this exchange routes the key QUEUE to a queue: a retried or redriven message has that key. " +
+			"With RABBITMQ_MANAGEMENT_URL, rabbitonce check names a missing binding. " +
 			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue. " +
 			"If a reason is unknown-outcome, first check whether the service did the work."
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:

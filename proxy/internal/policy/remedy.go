@@ -25,8 +25,6 @@ const recreate = "change any consumer or publisher that declares it, delete it, 
 // oneAtATime is needed because each command repeats the other keys as they are now.
 const oneAtATime = ", and check again before you change another key: "
 
-const keepShared = "keep the policy's keys, on which other queues may depend, and "
-
 func (f *finder) redeclare() string {
 	if f.role == roleDeadLetters || f.role == roleDestination {
 		return "deleting the queue deletes its dead letters, so stop what sends them and export them first. Then " + recreate
@@ -40,12 +38,13 @@ func (f *finder) separate(s setting, difference string) string {
 	if ours && s.from.has(s.key) { // it needs no policy
 		return f.narrow()
 	}
-	return fmt.Sprintf("%sadd a copy of %s with the pattern %s, a higher priority and %s",
-		keepShared, s.from.title(), broker.Pattern([]string{f.Name}), difference)
+	return fmt.Sprintf("leave the shared policy as it is, and add a copy of %s with the pattern %s, a higher priority and %s",
+		s.from.title(), broker.Pattern([]string{f.Name}), difference)
 }
 
 func (f *finder) narrow() string {
-	return keepShared + "narrow its pattern so that it leaves out " + f.Name + " and still matches the others. Then check again"
+	return "keep the policy's keys, on which other queues may depend, and " +
+		"narrow its pattern so that it leaves out " + f.Name + " and still matches the others. Then check again"
 }
 
 // remove takes a key out of where it comes from.

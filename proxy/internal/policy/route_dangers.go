@@ -124,7 +124,7 @@ func (f *finder) reportGap(g gap, keys []string, rejects bool) {
 	}
 
 	d := f.danger(s, cause+", so "+wouldDrop, remedy)
-	f.addRefused(d, Rejecting, "Dead letters that cannot be routed wait")
+	f.addRefused(d, Rejecting, "Such dead letters wait, unless rabbitonce can publish them with their original key")
 }
 
 // noRoute reports a route that lacks no binding, and still reaches no other queue.
