@@ -6,16 +6,19 @@ import (
 	"rabbitonce/proxy/internal/gateway"
 )
 
-// checkOutageProbe says whether an outage behind a proxy would be noticed. It says nothing if there is no sign of a proxy.
-// A probe that finds the service down is only a warning, because the proxy may route it differently from messages.
-func checkOutageProbe(ctx context.Context, subject about, probe *gateway.Probe) []finding {
+// sendOutageProbe finds nothing if no proxy can stand before the service.
+func sendOutageProbe(ctx context.Context, probe *gateway.Probe) gateway.Finding {
 	if !probe.MayPassProxy() {
-		return nil
+		return gateway.Finding{}
 	}
 
 	probe.FindProxy(ctx)
-	f := probe.Look(ctx)
+	return probe.Look(ctx)
+}
 
+// judgeOutageProbe says whether an outage behind a proxy would be noticed. It says nothing if there is no sign of a proxy.
+// A probe that finds the service down is only a warning, because the proxy may route it differently from messages.
+func judgeOutageProbe(subject about, probe *gateway.Probe, f gateway.Finding) []finding {
 	switch {
 	case f.Sight == gateway.Down:
 		return []finding{subject.warn("the probe finds the service down ("+f.Text+")", gateway.DownRemedy)}

@@ -32,7 +32,8 @@ func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {
 		cfg := forward.Config{URL: server.URL + "/hook?token=secret", Timeout: time.Minute, Concurrency: 1, OnUnknown: forward.UnknownRetry}
 		client, err := forward.New(cfg, "orders")
 		must.Succeed(t, err)
-		got := newReport(checkOutageProbe(t.Context(), "service", gateway.NewProbe(client, &cfg))).String()
+		probe := gateway.NewProbe(client, &cfg)
+		got := newReport(judgeOutageProbe("service", probe, sendOutageProbe(t.Context(), probe))).String()
 		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "secret") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
@@ -66,7 +67,8 @@ func TestCheckSaysWhyAnOutageWouldGoUnnoticed(t *testing.T) {
 			must.Succeed(t, err)
 			defer client.Close()
 
-			report := newReport(checkOutageProbe(t.Context(), "service", gateway.NewProbe(client, &cfg))).String()
+			probe := gateway.NewProbe(client, &cfg)
+			report := newReport(judgeOutageProbe("service", probe, sendOutageProbe(t.Context(), probe))).String()
 			must.Contain(t, strings.Join(strings.Fields(report), " "), "warn", c.want)
 		})
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
@@ -15,8 +13,6 @@ import (
 
 // DryHeader marks the dry request, so that a service can answer it without side effects.
 const DryHeader = "Rabbitonce-Dry-Run"
-
-const only204 = "let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 // checkService probes the service as the process does before it consumes, and sends the dry request if there is one.
 func checkService(ctx context.Context, q config.Queue, o Options) []finding {
@@ -31,7 +27,7 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 	}
 	defer client.Close()
 	if err := client.Probe(ctx); err != nil {
-		return []finding{subject.fail(err.Error(), "start the service, or correct FORWARD_URL and FORWARD_HEALTH_PATH")}
+		return []finding{subject.fail(err.Error(), unreadyRemedy(&q.Forward))}
 	}
 	if err := client.ProbeLookup(ctx, pipeline.UnknownID()); err != nil {
 		return []finding{subject.fail(err.Error(), cmp.Or(forward.FastCGIHint(err), "the queue is not consumed until the service answers 404 for an unknown ID"))}
@@ -45,40 +41,49 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 		all = append(all, subject.info("long work: %d job(s) at once, each for up to %s. The service must reach SIDECAR_URL and report %s",
 			f.WorkConcurrency, config.ShortDuration(f.WorkMax), whenToReport(f)))
 	}
+
+	var catchAll string      // a request that should have failed, and its answer
 	if q.Forward.FastCGI() { // no web server can answer in the script's place
 		all = append(all, checkScript(ctx, subject, client))
 	} else if status, empty, err := client.ProbeMissingPath(ctx); isWrongPort(err, &q.Forward) {
 		return []finding{subject.failWith(err)}
 	} else if err != nil {
 		all = append(all, subject.info("not checked whether every path answers 2xx: %v", err))
-	} else if client.OutcomeOf(status) == forward.Done && !q.Forward.Batches() {
-		all = append(all, catchAllWarning(subject, status, empty))
+	} else if confirmsWork(client, &q.Forward, status) {
+		catchAll = describeMissingPath(status, empty)
 	}
-	all = append(all, checkOutageProbe(ctx, subject, gateway.NewProbe(client, &q.Forward))...)
+
+	probe := gateway.NewProbe(client, &q.Forward)
+	probed := sendOutageProbe(ctx, probe)
+	if catchAll == "" && confirmsWork(client, &q.Forward, probed.MadeUpStatus) { // a page may cover only the handler's folder, or *.php
+		catchAll = probed.Text
+	}
+	if catchAll != "" {
+		all = append(all, catchAllWarning(subject, catchAll))
+	}
+	all = append(all, judgeOutageProbe(subject, probe, probed)...)
+
 	if what, remedy := client.LookupWarning(); what != "" {
 		all = append(all, subject.warn(what, remedy))
 	}
-	if client.OutcomeOf(http.StatusOK) == forward.Done && !q.Forward.Batches() {
-		all = append(all, subject.info("any 200 counts as success, even a login or error page: %s", only204))
-	}
+	all = append(all, suggest204(subject, client, &q.Forward)...)
 	if o.dryRequest {
 		all = append(all, sendDryRequest(ctx, subject, client, &q, o.dryBody))
 	}
 	return all
 }
 
+func unreadyRemedy(f *forward.Config) string {
+	remedy := "start the service, or correct FORWARD_URL and FORWARD_HEALTH_PATH"
+	if len(f.HealthStatus) > 0 {
+		remedy += ". If the status is another 2xx, look for a login or maintenance page, or correct FORWARD_HEALTH_STATUS"
+	}
+	return remedy
+}
+
 // isWrongPort trusts a health path that has answered.
 func isWrongPort(err error, f *forward.Config) bool {
 	return errors.Is(err, forward.ErrTLSPort) || errors.Is(err, forward.ErrNotHTTP) && f.HealthPath == ""
-}
-
-func catchAllWarning(subject about, status int, empty bool) finding {
-	message := fmt.Sprintf("a path that cannot exist (%s) is answered %d", forward.MissingPath, status)
-	if empty {
-		message += " with an empty body"
-	}
-	return subject.warn(message+", so messages could count as done without reaching the service",
-		"confirm in the service's log that a request arrives; a web server in front may need Host in FORWARD_HEADERS")
 }
 
 func whenToReport(f *forward.Config) string {

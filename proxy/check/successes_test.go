@@ -74,3 +74,46 @@ func TestALookupThatTheWebServerAnswersIsDoubted(t *testing.T) {
 	must.Contain(t, checkAnswering(t, 404, stock, settings, Options{}).String(), "the lookup's 404")
 	must.Omit(t, checkAnswering(t, 404, "no such order", settings, Options{}).String(), "the lookup's 404")
 }
+
+func TestAPageThatCoversOnlyTheHandlersNeighboursIsFound(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasSuffix(r.URL.Path, ".php") {
+			http.NotFound(w, r)
+		}
+	}))
+	defer server.Close()
+
+	for done, warnings := range map[string]int{"200-299": 1, "204": 0} {
+		cfg := configtest.Load(t, configtest.Env("FORWARD_URL="+server.URL+"/orders.php", "FORWARD_STATUS_DONE="+done))
+		report := newReport(checkService(t.Context(), cfg.Queues[0], Options{})).String()
+
+		must.Equal(t, "warnings with "+done, warnings, strings.Count(report, "could count as done"))
+	}
+
+	everywhere := checkAnswering(t, 200, "", "", Options{}).String()
+	must.Equal(t, "warnings of a page on every path", 1, strings.Count(everywhere, "could count as done"))
+}
+
+func TestAHealthStatusIsSuggestedOnceA200IsNoSuccess(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"":                        false,
+		"FORWARD_BATCH=100":       true,
+		"FORWARD_STATUS_DONE=204": true,
+		"FORWARD_STATUS_DONE=204 FORWARD_HEALTH_PATH=/health":                           true,
+		"FORWARD_STATUS_DONE=204 FORWARD_HEALTH_PATH=/health FORWARD_HEALTH_STATUS=204": false,
+	} {
+		report := checkAnswering(t, 204, "", settings, Options{}).String()
+
+		must.Equal(t, "suggested with "+settings, want, strings.Contains(report, "FORWARD_HEALTH_STATUS=204"))
+	}
+}
+
+func TestAPageInTheServicesPlaceIsNamedAsACause(t *testing.T) {
+	const page = "<html>Please log in</html>"
+
+	health := checkAnswering(t, 200, page, "FORWARD_HEALTH_PATH=/health FORWARD_HEALTH_STATUS=204", Options{})
+	must.Contain(t, health.String(), "look for a login or maintenance page")
+
+	batch := checkAnswering(t, 200, page, "FORWARD_BATCH=100", Options{dryRequest: true})
+	must.Contain(t, batch.String(), "If a login or maintenance page answers")
+}

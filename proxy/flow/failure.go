@@ -19,7 +19,8 @@ const MissingIDRemedy = "set it to the field that holds the ID. If there is none
 
 const (
 	conflictHint = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
-		"Only if your service answers 409 solely for finished work, set FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
+		"Only if your service answers 409 solely for finished work, add 409 to your successes, " +
+		"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 	unlistedHint = "FORWARD_STATUS_DONE does not list this status: answer a listed one after the commit. " +
 		"In PHP, look for output before the status is set. If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"
 	pathHint        = "the service does not know the path or does not accept POST there: check FORWARD_URL"

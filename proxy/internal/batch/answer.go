@@ -26,7 +26,9 @@ var (
 
 // Remedy says what to do about ErrNotListed.
 const Remedy = `with FORWARD_BATCH, the service gets a JSON list, and must answer [{"key":"...","outcome":"done"}] ` +
-	"with each key and nothing else in the body, not even a warning of PHP's display_errors. If it expects single messages, unset FORWARD_BATCH"
+	"with each key and nothing else in the body, not even a warning of PHP's display_errors. " +
+	"If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS. " +
+	"If the handler expects single messages, unset FORWARD_BATCH"
 
 // OrUnset precedes the remedy for a failure of a service that has not listed a success yet.
 const OrUnset = "if the service expects single messages, unset FORWARD_BATCH. Otherwise: "

@@ -18,6 +18,8 @@ import (
 // Timeout limits a probe. HAProxy needs three seconds to give up on a backend.
 const Timeout = 5 * time.Second
 
+const madeUpMethod = "PROBE"
+
 const (
 	// DownRemedy is the advice for a probe that finds the service [Down].
 	DownRemedy = "start the service. If it is running, " + HealthRemedy
@@ -41,6 +43,9 @@ type Finding struct {
 	Sight Sight
 	Proxy string // the name of the web server, if any answer has shown it
 	Text  string // the request and its answer, without secrets
+
+	// MadeUpStatus is the answer to a made-up method and path, or 0. OPTIONS does not count: sound servers accept it on any path.
+	MadeUpStatus int
 
 	Behind   bool // of Down: a proxy reports it. Otherwise the service may have answered itself, or nothing has
 	Stranger bool // of Down: the health path got a 2xx that FORWARD_HEALTH_STATUS does not list
@@ -154,7 +159,7 @@ func (p *Probe) method() string {
 	case proxies.NeedsKnownMethod(p.Proxy()):
 		return http.MethodOptions
 	}
-	return "PROBE"
+	return madeUpMethod
 }
 
 func (p *Probe) request(ctx context.Context) Finding {
@@ -172,7 +177,11 @@ func (p *Probe) request(ctx context.Context) Finding {
 	request := method + " " + p.origin + path
 	switch {
 	case err == nil:
-		return p.judge(request, a)
+		f := p.judge(request, a)
+		if method == madeUpMethod {
+			f.MadeUpStatus = a.Status
+		}
+		return f
 	case ctx.Err() != nil:
 		return Finding{Text: request + " was interrupted"}
 	case errors.Is(limited.Err(), context.DeadlineExceeded):
