@@ -217,7 +217,11 @@ func (f *finder) destination(d destination, ours bool) {
 	ttl, expires := d.lowest(keyTTL)
 	if g := d.onward.gap; expires && g != nil { // without its TTL, a delay queue would keep every retry for good
 		keys := []string{g.key}
-		there.warn(ttl, fmt.Sprintf("dead letters are dropped after %v, because %s", ttl.duration(), g.describe(keys)), f.closeGap(*g, keys))
+		remedy := f.closeGap(*g, keys)
+		alreadyNamed := slices.ContainsFunc(f.found, func(earlier Danger) bool { return earlier.Remedy == remedy })
+		if !alreadyNamed {
+			there.warn(ttl, fmt.Sprintf("dead letters are dropped after %v, because %s", ttl.duration(), g.describe(keys)), remedy)
+		}
 	} else {
 		there.expiresDeadLetters()
 	}
