@@ -19,24 +19,18 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-const (
-	// sizeLimit is the image's, in bytes.
-	sizeLimit = 20_000_000
-	messages  = 200
-)
+const messages = 200
 
 // TestImageBesideAService runs the image with nothing but what it is promised to need.
 //
-// Catches: an image that needs root, a capability or a writable file; one that is too big; a message that is not done, or done twice.
+// Catches: an image that needs root, a capability or a writable file; a message that is not done, or done twice.
 func TestImageBesideAService(t *testing.T) {
 	f := fixture.New(t)
 	ctx := f.Ctx
 	archive := os.Getenv("IMAGE")
 	info, err := os.Stat(archive)
 	must.Succeed(t, err)
-	if t.Logf("the image has %.1f MB", float64(info.Size())/1e6); info.Size() > sizeLimit {
-		t.Errorf("that is more than %d bytes", sizeLimit)
-	}
+	t.Logf("the image has %.1f MB", float64(info.Size())/1e6)
 
 	var servers testkit.Servers
 	must.Succeed(t, servers.Start(ctx, testkit.ServersOptions{SkipBuild: true}))

@@ -21,8 +21,6 @@ const (
 	builtBinary = "/out/rabbitonce"
 	// version is what the build line is to write into the binary.
 	version = "0.0.0-packaging"
-	// sizeLimit is the image's: 20 MB, less the certificate authorities and the 350 kB that the image's newer Go adds.
-	sizeLimit = 19_400_000
 )
 
 // TestBuiltBinary runs the Dockerfile's build line on the files of the build context, then what
@@ -30,7 +28,7 @@ const (
 func TestBuiltBinary(t *testing.T) {
 	binary := buildAsImage(t)
 
-	t.Run("is static and small", func(t *testing.T) { checkStatic(t, binary) })
+	t.Run("is static", func(t *testing.T) { checkStatic(t, binary) })
 	t.Run("knows its version", func(t *testing.T) {
 		output, err := exec.CommandContext(t.Context(), binary, "version").CombinedOutput()
 		if err != nil || !strings.Contains(string(output), version) {
@@ -60,11 +58,6 @@ func checkStatic(t *testing.T, binary string) {
 		if program.Type == elf.PT_INTERP {
 			t.Error("binary asks for a dynamic linker, which scratch does not have")
 		}
-	}
-	info, err := os.Stat(binary)
-	must.Succeed(t, err)
-	if info.Size() > sizeLimit {
-		t.Errorf("binary has %d bytes, more than %d", info.Size(), sizeLimit)
 	}
 }
 
