@@ -40,6 +40,11 @@ func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) messa
 	switch {
 	case m.Expiry == message.ExpiryBegun: // even without a session: the broker may have deleted the original
 		moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
+		if !moved && ctx.Err() == nil && errors.Is(context.Cause(drainCtx), session.ErrEnded) {
+			// The publishing connection may have broken together with the session's. A second try connects again.
+			moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
+		}
+
 		needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
 		if moved {
 			needsBackup = d.DeadLetters.MoveNeedsBackup() && !stillConsuming
