@@ -75,8 +75,10 @@ func brokenAnswerCompleted(edits ...edit) hazard {
 }
 
 func haproxyHazards() []hazard {
+	// If a request began on a reused connection to the service, HAProxy hangs up instead of answering 503, which is an unknown outcome
+	// under any setting. http-server-close turns that reuse off, so that the answer does not depend on timing.
 	retryOn := func(errors string) edit {
-		return edit{"listen shop", "defaults\n    mode http\n    retry-on " + errors + "\nlisten shop"}
+		return edit{"listen shop", "defaults\n    mode http\n    option http-server-close\n    retry-on " + errors + "\nlisten shop"}
 	}
 	retryPosts := edit{"http-request disable-l7-retry if METH_POST", ""}
 
