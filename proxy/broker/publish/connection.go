@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
 	"time"
 
@@ -78,6 +79,14 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn.Connection, to) }
 	c.isClosed, c.disconnect = conn.IsClosed, conn.Disconnect
 	return c, nil
+}
+
+// closeIfBroken closes the connection after a failed write, so that the next publish connects again. The AMQP library does that too,
+// but in the background, and after a failed flush only when its reader fails as well.
+func (c *connection) closeIfBroken(err error) {
+	if _, broken := errors.AsType[net.Error](err); broken {
+		c.disconnect()
+	}
 }
 
 // publish sends m and waits for the confirm until giveUp is closed.

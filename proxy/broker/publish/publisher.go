@@ -85,7 +85,11 @@ func (p *Publisher) publish(ctx context.Context, queue string, send func(c *conn
 	started := p.goUnlessClosed(func() {
 		defer slots.Release()
 		p.work.Go(func() { conn.alarm.TimeOut(confirmTimeout, done, timedOut) })
-		result <- send(conn, timedOut)
+
+		err := send(conn, timedOut)
+		conn.closeIfBroken(err)
+
+		result <- err
 		close(done)
 	})
 	if !started {

@@ -23,8 +23,6 @@ import (
 const (
 	// finalMoveTimeout is for a move at the end of a session.
 	finalMoveTimeout = publish.SettlingTime + 2*time.Second
-	// closeNoticeDelay lets the AMQP library mark a connection as closed, which it does in the background after a failed write.
-	closeNoticeDelay = 50 * time.Millisecond
 	// prepareInterval spaces the calls of Publisher.Prepare, which must be repeated after a lost connection.
 	prepareInterval = 10 * time.Second
 )
@@ -44,7 +42,6 @@ func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) messa
 		moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
 		if !moved && ctx.Err() == nil && errors.Is(context.Cause(drainCtx), session.ErrEnded) {
 			// The publishing connection may have broken together with the session's. A second try connects again.
-			time.Sleep(closeNoticeDelay)
 			moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
 		}
 
