@@ -156,3 +156,16 @@ func TestPHPErrorsJoinEveryAnswerToABatchButAList(t *testing.T) {
 		wantEqual(t, "excerpt", want, string(result.Excerpt))
 	}
 }
+
+func TestFastCGIProbeNamesTheScriptThatItRuns(t *testing.T) {
+	for raw, want := range map[string]string{
+		"fastcgi://php/a%20b/orders.php":           "fastcgi://php/a%20b/health.php",
+		"fastcgi://php/app/index.php/orders":       "fastcgi://php/app/index.php/health.php",
+		"fastcgi+unix:/run/p.sock:/app/orders.php": "fastcgi+unix:/run/p.sock:/app/health.php",
+	} {
+		target, err := newTarget("FORWARD_URL", raw, "q")
+		must(t, err)
+
+		wantEqual(t, raw, want, target.locate("/health.php"))
+	}
+}

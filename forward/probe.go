@@ -42,7 +42,7 @@ func (c *Client) Probe(ctx context.Context) error {
 		_ = conn.Close()
 		return nil
 	}
-	address := c.target.origin() + c.health.EscapedPath()
+	address := c.target.locate(c.health.EscapedPath())
 	response, err := c.target.transport.RoundTrip(c.newGet(ctx, c.health))
 	if err != nil {
 		return cmp.Or(c.wrongPortError(ctx, err), c.redact(fmt.Errorf("get %s: %w", address, err)))
@@ -83,7 +83,7 @@ func (c *Client) ProbeMissingPath(ctx context.Context) (status int, empty bool, 
 		case errors.Is(err, ErrNotHTTP):
 			err = errUnknownProtocol
 		}
-		return 0, false, c.redact(fmt.Errorf("get %s: %w", c.target.origin()+MissingPath, err))
+		return 0, false, c.redact(fmt.Errorf("get %s: %w", c.target.locate(MissingPath), err))
 	}
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxExcerpt))
 	_ = response.Body.Close()

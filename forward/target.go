@@ -177,6 +177,15 @@ func (t *target) String() string {
 	return t.origin() + t.path.String()
 }
 
+// locate names another path on the target's server in errors. Without a front controller, that is a script beside the handler.
+func (t *target) locate(escapedPath string) string {
+	origin := t.origin()
+	if t.php != nil && !t.php.script.Routed {
+		origin = origin[:strings.LastIndexByte(origin, '/')]
+	}
+	return origin + escapedPath
+}
+
 func (t *target) origin() string {
 	if t.php != nil {
 		return t.php.origin
