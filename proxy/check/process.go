@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"rabbitonce/proxy/admin"
@@ -33,17 +34,25 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (al
 			all = append(all, subject.warn(loss, ""))
 		}
 		for _, n := range state.Notices {
-			if n.Said != "" {
-				n.What += " (" + answer.OneLine(n.Said) + ")"
-			}
 			if needsAttention(n) {
-				all = append(all, subject.warn(n.What, n.RemedyFor(name)))
+				all = append(all, subject.warn(describeNotice(n), n.RemedyFor(name)))
 			} else {
-				all = append(all, subject.info("%s. %s", n.What, n.RemedyFor(name)))
+				all = append(all, subject.info("%s. %s", describeNotice(n), n.RemedyFor(name)))
 			}
 		}
 	}
 	return all
+}
+
+// describeNotice returns a notice's headline and its error in one line. Some errors begin with the headline, which is not repeated.
+func describeNotice(n status.Notice) string {
+	if n.Said == "" {
+		return n.What
+	}
+
+	problem := strings.TrimPrefix(n.What, "waiting: ")
+	detail := strings.TrimPrefix(n.Said, problem+": ")
+	return n.What + " (" + answer.OneLine(detail) + ")"
 }
 
 // needsAttention is false for a notice about what the user has chosen.
