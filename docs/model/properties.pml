@@ -12,6 +12,7 @@
  *   letter_final     no POST between a letter and the ack of its delivery, unless the letter was put back
  *   not_blamed       a lost reply alone makes no outcome unknown
  *   settles          once faults end every delivery is settled, and the work is done or its letter is there
+ *   outlasts_page    the claim after a stranger's page makes no dead letter without a POST, unless the memo could not be written
  *   after_report     long work: a redriven dead letter is not POSTed if its job has reported done
  *   late_done        long work: after a done that came while the retry waited, every POST is flagged
  *   stays_dead       long work: no copy of a message is POSTed after its dead letter
@@ -20,7 +21,7 @@
  *   enough_dead_ids  of the model itself: its bound was not met
  */
 mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, flagged, second_unknown, once_only, letter_final, not_blamed,
-          settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained };
+          settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained, outlasts_page };
 
 #ifndef ONLY
 #define ONLY everything

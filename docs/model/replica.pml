@@ -25,6 +25,9 @@ inline new_dead_id(where) {
 inline forget_all() {
   my.pc = idle; my.mine = 0; my.session = 0; my.token = 0; my.fresh = 0; my.flag = 0; my.attempts = 0; my.unknowns = 0;
   my.class = nothing; my.uncertain = 0; my.known = 0; my.dead_id = 0; my.keep = 0; my.paid = 0; my.early = 0;
+#ifdef PAGES
+  my.paged = 0;
+#endif
 #ifdef LETTER_FIRST
   my.unburied = 0
 #else
@@ -75,10 +78,17 @@ inline decide_granted() {
   if
   :: (my.unknowns > 0 && NEVER_REPEAT_UNKNOWN) || my.unknowns > UNKNOWN_MAX || (TOO_OLD && previous.state == processing) ->
      HOLDS(not_blamed, posted || !FAULTLESS);
+#ifdef PAGES
+     HOLDS(outlasts_page, !my.paged);
+#endif
      must_die(0, 0)
   :: else ->
      if
+#ifdef PAGES
+     :: my.attempts > MAX_ATTEMPTS -> my.pc = reading_memo
+#else
      :: my.attempts > MAX_ATTEMPTS -> must_die(0, 0)
+#endif
      :: else -> my.pc = about_to_post
      fi
   fi
@@ -96,6 +106,9 @@ inline decide_claim() {
   :: verdict == claimed ->
      my.fresh = 1; my.flag = rec.ever; my.attempts = rec.attempts; my.unknowns = rec.unknowns; my.early = !recorded;
      printf("%d: claims: attempt %d, unknown before %d\n", me, my.attempts, my.flag);
+#ifdef PAGES
+     my.paged = previous.paged;
+#endif
 #if defined(LAST_WORD) && !defined(NO_LAST_WORD)
      if
      :: last_word != 0 -> my.pc = withdrawing
@@ -195,6 +208,19 @@ inline hand_over() {
 #define ENDS_UNKNOWN true
 #else
 #define ENDS_UNKNOWN OLD
+#endif
+
+#if defined(EXEMPTS_FIRST)
+#define PAGE_IS_EXEMPT true
+#elif defined(EXEMPTS_NONE)
+#define PAGE_IS_EXEMPT false
+#else
+#define PAGE_IS_EXEMPT (my.unknowns > 0)
+#endif
+#ifdef NO_EXTRA_ATTEMPT
+#define NEEDS_MEMO false
+#else
+#define NEEDS_MEMO (my.attempts >= MAX_ATTEMPTS)
 #endif
 
 proctype replica(byte me) {
@@ -303,6 +329,28 @@ end:
        if
        :: NEVER_REPEAT_UNKNOWN || my.unknowns + 1 > UNKNOWN_MAX || my.attempts >= MAX_ATTEMPTS -> must_die(1, 0)
        :: else -> my.class = unknown; my.pc = retrying
+       fi }
+#endif
+
+#ifdef PAGES
+  :: atomic { my.pc == posting && pages > 0 -> /* a page may hide a proxy's timeout: the service may go on */
+       pages--;
+       printf("%d: a stranger's page answers\n", me);
+       if
+       :: PAGE_IS_EXEMPT -> my.class = exempt_page; my.pc = retrying
+       :: !PAGE_IS_EXEMPT && NEEDS_MEMO -> my.class = counted_page; my.pc = writing_memo
+       :: else -> my.class = counted_page; my.pc = retrying
+       fi }
+  :: atomic { my.pc == writing_memo -> /* no token is checked: the claim may be another's by now */
+       if
+       :: extra_attempt = my.attempts + 1; printf("%d: allows attempt %d by a memo\n", me, extra_attempt)
+       :: lost > 0 -> lost--; memo_failed = 1; printf("%d: cannot write the memo\n", me)
+       fi;
+       my.pc = retrying }
+  :: atomic { my.pc == reading_memo ->
+       if
+       :: extra_attempt == my.attempts -> printf("%d: finds the memo of an extra attempt\n", me); my.pc = about_to_post
+       :: else -> HOLDS(outlasts_page, !my.paged || memo_failed); must_die(0, 0)
        fi }
 #endif
 

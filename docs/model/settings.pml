@@ -51,6 +51,8 @@
 #define REDRIVES 0 /* a dead letter is redriven, with its dead-id or by a tool that drops the headers */
 #endif
 
+/* PAGES=n: so many requests get a stranger's page. Only for FORWARD_ON_UNKNOWN=retry, and without LONG or REDRIVES. */
+
 /*
  * LONG turns on long work. With it:
  *   MIXED      replica 1 is an older version without long work
@@ -105,6 +107,12 @@
  *   A service that only knows finished work answers "not done" while it works. LOOKUP_BLIND alone is harmless.
  * CLEAR_ANYWAY (once_only): "not done" is written without checking the token.
  *   A stopped replica writes its old "not done" over a newer unknown outcome. The next claim POSTs without a lookup.
+ *
+ * Variants of PAGES:
+ *
+ * EXEMPTS_FIRST (flagged): a page never counts as an unknown outcome. The record looks deferred, so the repeat is not flagged.
+ * EXEMPTS_NONE (outlasts_page): every page counts. The second one exceeds FORWARD_UNKNOWN_MAX.
+ * NO_EXTRA_ATTEMPT (outlasts_page): no memo is written. Attempt 1 fails, and a page uses up the last one.
  *
  * Variants of BATCH, which selects batch.pml:
  *

@@ -9,6 +9,11 @@ mtype = { nothing, op_claim, op_wait, op_bury, op_release, op_clear, op_report }
 mtype = { idle, claiming, about_to_post, posting, succeeding, retrying, burying, publishing, /* where a replica is */
           acking, acking_letter, clearing, releasing, looking, clearing_flag, withdrawing };
 
+#ifdef PAGES
+mtype = { counted_page, exempt_page }; /* why a message waits */
+mtype = { writing_memo, reading_memo }; /* where a replica is */
+#endif
+
 /* The record. Time is a flag: over says that nothing more has to be waited for, the lease and the deadline of a
  * processing record, the not-before of a waiting one. */
 typedef Record {
@@ -23,6 +28,9 @@ typedef Record {
   bit first;     /* the deadline of the claim covers the request and the first silence */
   bit heard;     /* a report gave the lease: it covers the next silence */
   byte proof;    /* dead: the token that the dead-id is derived from */
+#endif
+#ifdef PAGES
+  bit paged;     /* waiting: ghost, a stranger's page led here */
 #endif
   mtype undo
 }
@@ -52,6 +60,9 @@ typedef Replica {
   bit paid;      /* the delivery was acked before the success was recorded */
 #ifdef LETTER_FIRST
   bit unburied;  /* the letter goes first, "dead" is still to be written */
+#endif
+#ifdef PAGES
+  bit paged;     /* ghost: the claim follows a stranger's page */
 #endif
   bit early      /* ghost: no success was recorded when the claim was granted */
 }
@@ -86,6 +97,11 @@ byte silences = SILENCES, expires = EXPIRES, forgets = FORGETS;
 #endif
 #ifdef LAST_WORD
 byte last_word; /* the memo of a dead record that is deleted: its dead-id */
+#endif
+#ifdef PAGES
+byte pages = PAGES;
+byte extra_attempt; /* the memo: the number of the attempt that it allows */
+bit memo_failed;    /* ghost: the memo could not be written */
 #endif
 bit aged; /* RETRY_MAX_AGE has passed since the first claim */
 #ifdef HANGS

@@ -6,12 +6,18 @@ inline copy_record(to, from) {
 #ifdef LONG
   to.first = from.first; to.heard = from.heard; to.proof = from.proof;
 #endif
+#ifdef PAGES
+  to.paged = from.paged;
+#endif
   to.attempts = from.attempts; to.unknowns = from.unknowns; to.dead_id = from.dead_id; to.undo = from.undo
 }
 
 inline clear_record(x) {
 #ifdef LONG
   x.first = 0; x.heard = 0; x.proof = 0;
+#endif
+#ifdef PAGES
+  x.paged = 0;
 #endif
   x.state = absent; x.token = 0; x.over = 0; x.ever = 0; x.attempts = 0; x.unknowns = 0; x.dead_id = 0; x.undo = undo_none
 }
@@ -24,6 +30,9 @@ inline clear_record(x) {
 inline claim_as(whose, back) {
 #ifdef LONG
   rec.first = COVERS_SILENCE; rec.heard = 0; rec.proof = 0;
+#endif
+#ifdef PAGES
+  rec.paged = 0;
 #endif
   rec.state = processing; rec.token = whose; rec.over = 0; rec.dead_id = 0; rec.undo = back; verdict = claimed
 }
@@ -137,6 +146,10 @@ inline store_wait(whose, why) {
      forget_undo();
      if
      :: why == unknown -> rec.unknowns++; rec.ever = 1
+#ifdef PAGES
+     :: why == counted_page -> rec.unknowns++; rec.ever = 1; rec.paged = 1
+     :: why == exempt_page -> rec.attempts--; rec.paged = 1 /* stored as a deferral, although its outcome is unknown */
+#endif
      :: why == deferred -> rec.attempts--; forget_unknown(); outcome_known()
      :: else -> forget_unknown(); outcome_known()
      fi
