@@ -75,6 +75,26 @@ func TestPublishAfterAFailedWriteConnectsAgain(t *testing.T) {
 	}
 }
 
+func TestPublishAvoidsABrokenConnectionThatIsStillClosing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, network := breakablePublisher(t)
+		to := broker.DeadLetterQueue("known")
+		must.Succeed(t, p.Publish(t.Context(), to, broker.Publishing{}))
+
+		disconnect := p.conn.disconnect
+		p.conn.disconnect = func() {
+			time.Sleep(time.Millisecond)
+			disconnect()
+		}
+
+		network.conns[0].broken.Store(true)
+		go func() { _ = p.Publish(t.Context(), to, broker.Publishing{}) }()
+		synctest.Wait()
+
+		must.Succeed(t, p.Publish(t.Context(), to, broker.Publishing{}))
+	})
+}
+
 func TestRefusedPublishKeepsTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, network := breakablePublisher(t)

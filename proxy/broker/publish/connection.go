@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -32,6 +33,7 @@ type connection struct {
 	version   int // the broker's VersionNumber
 	alarm     *publishing.Alarm
 	ended     chan struct{} // closed after the last notice of the connection was handled
+	broken    atomic.Bool   // a write has failed
 
 	// Channels in use and idle ones together stay within the broker's channel_max.
 	inUse   chan struct{} // one token for each operation that has a channel
@@ -85,6 +87,7 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 // but in the background, and after a failed flush only when its reader fails as well.
 func (c *connection) closeIfBroken(err error) {
 	if _, broken := errors.AsType[net.Error](err); broken {
+		c.broken.Store(true) // disconnect returns early while another publish is closing the connection
 		c.disconnect()
 	}
 }

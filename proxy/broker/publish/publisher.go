@@ -171,7 +171,7 @@ func (p *Publisher) goUnlessClosed(f func()) (started bool) {
 func (p *Publisher) latestConn() (conn *connection, open bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.conn, p.conn != nil && !p.conn.isClosed()
+	return p.conn, p.conn != nil && !p.conn.broken.Load() && !p.conn.isClosed()
 }
 
 // connect returns the open connection, and dials if there is none.
