@@ -21,7 +21,7 @@ import (
 //   - Every other wait ends, and the delivery is requeued, unless giveBack finds that unsafe. Under ORDERING a pause holds it instead.
 
 const (
-	// finalMoveTimeout is for a move at the end of a session.
+	// finalMoveTimeout is for one try of a move or a backup at the end of a session. On a new connection, each queue settles again.
 	finalMoveTimeout = publish.SettlingTime + 2*time.Second
 	// prepareInterval spaces the calls of Publisher.Prepare, which must be repeated after a lost connection.
 	prepareInterval = 10 * time.Second
@@ -33,17 +33,12 @@ func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) messa
 	if m.Position.MayLackBody() {
 		return message.Requeue()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), finalMoveTimeout) // also after a POST was cut off
-	defer cancel()
+
 	stillConsuming := errors.Is(context.Cause(drainCtx), message.ErrConsumerTimeout)
 	moved := false
 	switch {
 	case m.Expiry == message.ExpiryBegun: // even without a session: the broker may have deleted the original
-		moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
-		if !moved && ctx.Err() == nil && errors.Is(context.Cause(drainCtx), session.ErrEnded) {
-			// The publishing connection may have broken together with the session's. A second try connects again.
-			moved = d.Waits.Move(ctx, m, d.Waits.ShortestStep())
-		}
+		moved = rescue(func(ctx context.Context) bool { return d.Waits.Move(ctx, m, d.Waits.ShortestStep()) })
 
 		needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
 		if moved {
@@ -53,18 +48,41 @@ func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) messa
 			break
 		}
 
-		safe := d.DeadLetters.BackUp(ctx, m)
+		safe := rescue(func(ctx context.Context) bool { return d.DeadLetters.BackUp(ctx, m) })
 		if !safe {
 			d.Log.Warn("a message with an expiration returns to its queue unfinished: the broker deletes it if it has expired", "id", m.LogID())
 		}
 	case errors.Is(context.Cause(drainCtx), session.ErrEnded): // the broker has taken it back
 	case stillConsuming, broker.DeliveryCount(m.Delivery) >= d.Guard.Verdict().Source.ReturnsLimit(), m.Job.Following && !m.Job.InWorkQueue:
+		ctx, cancel := finalContext()
+		defer cancel()
 		moved = d.Waits.Move(ctx, m, config.ReturnStep)
 	}
 	if moved {
 		return message.Ack(message.Moved)
 	}
 	return message.Requeue()
+}
+
+// finalContext is for one publish of giveBack. No interruption ends it, so that it also serves after a POST was cut off.
+func finalContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), finalMoveTimeout)
+}
+
+// rescue publishes what may be a message's only copy. It tries again after a failure other than a timeout: the publishing
+// connection may have broken unnoticed, and the second try connects again.
+func rescue(publishCopy func(context.Context) bool) bool {
+	for range 2 {
+		ctx, cancel := finalContext()
+		safe := publishCopy(ctx)
+		timedOut := ctx.Err() != nil
+		cancel()
+
+		if safe || timedOut {
+			return safe
+		}
+	}
+	return false
 }
 
 // prepareRescue declares the queues that giveBack may need. A shutdown that cuts off a request has less than
