@@ -19,10 +19,22 @@ func TestNoLossInSendingDeadLettersBackWithoutABinding(t *testing.T) {
 	settings := s.withPolicies()
 	settings["DEADLETTER_MODE"] = "reject"
 	r := s.start(settings)
-	for _, id := range []string{"a", "b", "c"} {
+	ids := []string{"a", "b", "c"}
+
+	// A message that is sent back while its dead record exists is dead-lettered again, without a request.
+	awaitRejections := func(each int) {
+		r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="rejected"}`, float64(each*len(ids)))
+		s.holdsReady(topology.failed, len(ids))
+		for _, id := range ids {
+			s.forgotten(id)
+			s.Posts(id, each)
+		}
+	}
+
+	for _, id := range ids {
 		s.Must(s.Client.Publish(s.Ctx, topology.event(fixture.Message(id))))
 	}
-	s.holdsReady(topology.failed, 3)
+	awaitRejections(1)
 
 	from := " " + s.Queue + " --from " + topology.failed
 	remedy := fmt.Sprintf("to the exchange %s with the routing key %q", topology.deadLetterExchange, s.Queue)
@@ -35,13 +47,12 @@ func TestNoLossInSendingDeadLettersBackWithoutABinding(t *testing.T) {
 		before, _, _ := strings.Cut(s.paste(settings, c.command+from, c.result), c.result)
 		must.Contain(t, before, remedy)
 	}
-	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="rejected"}`, 6)
-	s.holdsReady(topology.failed, 3)
+	awaitRejections(2)
 	s.paste(settings, "rabbitonce redrive --dry-run --json"+from, `"warning":"`)
 	must.Omit(t, s.paste(settings, "rabbitonce redrive --dry-run --delete --id a"+from, "would be deleted"), "warning")
 
 	s.Must(s.Client.Bind(topology.failed, s.Queue, topology.deadLetterExchange))
 	s.Service.Behave(nil)
 	must.Omit(t, s.paste(settings, "rabbitonce redrive"+from, "put back to "+s.Queue+": 3"), "warning")
-	s.Answered("a", "b", "c")
+	s.Answered(ids...)
 }
