@@ -76,6 +76,7 @@ func testBrokenApp(health string, damage func(*serverTest) (repair func())) func
 		orders := s.batch("meanwhile", 3, nil)
 		s.publish(orders...)
 
+		s.awaitMetric(pausedForService, 1) // at the start, the broker and the store are "missing" too
 		s.awaitServiceProblem(s.replica, `"missing"`)
 		testkit.Sleep(s.Ctx, beyondAllAttempts)
 		must.Equal(t, "service_up", 0.0, s.metric(serviceUp))
