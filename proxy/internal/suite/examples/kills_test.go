@@ -130,6 +130,8 @@ func (s *stage) loseAnswers() {
 	s.t.Helper()
 	var answers []*testkit.Barrier
 	for _, c := range s.contenders {
+		s.awaitMetric(c, "rabbitonce_service_up{queue=%q}", 1) // or the barrier could catch the answer to a probe
+
 		answer := "HTTP/1."
 		if c.service.root != "" {
 			answer = "Content-" // PHP writes "type" and scripts "Type"
@@ -144,22 +146,32 @@ func (s *stage) loseAnswers() {
 	}
 }
 
-// isAnswerLost reports whether the answer is held, or the sidecar has settled the order without it. A service's first request
-// can outlast FORWARD_TIMEOUT, and then no answer reaches the barrier.
+// isAnswerLost reports whether the invoice exists, and its answer is held or has come too late. A service's first request can
+// outlast FORWARD_TIMEOUT, and then no answer reaches the barrier. It ends the test if the answer has reached the sidecar.
 func (s *stage) isAnswerLost(c *contender, answer *testkit.Barrier) bool {
+	s.t.Helper()
+	if s.ask(c, "select count(*) from invoices") == "0" {
+		return false
+	}
+
+	metrics, err := c.replica.Metrics(s.ctx)
+	must.Succeed(s.t, err)
+	requests := func(outcome string) float64 {
+		return metrics[fmt.Sprintf("rabbitonce_request_seconds_count{outcome=%q,queue=%q}", outcome, c.name)]
+	}
+	if requests("unknown") > 0 {
+		return true
+	}
+	if requests("done") > 0 {
+		s.t.Fatalf("%s: the first answer has passed the barrier", c.name)
+	}
+
 	select {
 	case <-answer.Reached():
 		return true
 	default:
+		return false
 	}
-
-	metrics, _ := c.replica.Metrics(s.ctx) // the caller asks again
-	for series, count := range metrics {
-		if strings.HasPrefix(series, "rabbitonce_deliveries_total{") && count > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // underKills does something while everything is killed at random, in an order that EXAMPLES_SEED repeats.
