@@ -27,9 +27,9 @@ GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 
 # Every package is in exactly one of QUICK, the suites with a target of their own, and REST. make test passes -short, so REST
 # also has the quick packages in which that leaves something out.
-TOOLING := /proxy/internal/(kit|suite|cmd)/
-QUICK_TOOLING := /proxy/internal/(kit/(fakebroker|simnet|world)|suite/(guarantees|scripted|simulation))(/|$$)
-OWN_TARGET := /proxy/internal/suite/(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
+TOOLING := /proxy/internal/dev/
+QUICK_TOOLING := /proxy/internal/dev/(kit/(fakebroker|simnet|world)|suite/(guarantees|scripted|simulation))(/|$$)
+OWN_TARGET := /proxy/internal/dev/suite/(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
 PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
 QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
 SHORTENED = $$(grep -rlF --include='*_test.go' --exclude-dir='.?*' 'testing.Short()' . | xargs dirname | xargs go list)
@@ -51,7 +51,7 @@ CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
 
 check: lint $(GOTESTSUM) ## run lint and the quick tests of every product package
 	@.ci/install redis
-	@$(GO_TEST) -short -p 3 ./proxy/internal/suite/scripted/... $(PRODUCT)
+	@$(GO_TEST) -short -p 3 ./proxy/internal/dev/suite/scripted/... $(PRODUCT)
 
 test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (SHUFFLE=on)
 	@.ci/install rabbitmq redis compiler
@@ -68,12 +68,12 @@ demo: ## show a plain consumer and rabbitonce under failures (RABBITMQ_URL, REDI
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@echo "==> building" >&2
-	@go build -o .cache/bin/demo ./proxy/internal/cmd/demo
+	@go build -o .cache/bin/demo ./proxy/internal/dev/cmd/demo
 	@exec .cache/bin/demo
 
 servers: ## run RabbitMQ (5672, management 15672) and Redis (6379) until Ctrl-C
 	@.ci/install rabbitmq redis
-	@go build -o .cache/bin/servers ./proxy/internal/cmd/servers
+	@go build -o .cache/bin/servers ./proxy/internal/dev/cmd/servers
 	@exec .cache/bin/servers
 
 # To keep the image small, gomponents and protobuf are not inlined, and functions are aligned to 16 bytes. The Dockerfile has the same flags.
@@ -94,12 +94,12 @@ lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck
 e2e: $(GOTESTSUM) ## test the built binary through crashes and outages (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/suite/e2e
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/e2e
 
 contract: $(GOTESTSUM) ## test what the built binary promises to services and operators (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/suite/contract
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/contract
 
 test-rest: $(GOTESTSUM) ## test the kit, tools and databases, and what make test leaves out of its packages
 	@.ci/install
@@ -113,21 +113,21 @@ no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; ne
 	@.ci/install databases
 	@.ci/servers sid
 	RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
-		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/suite/e2e ./proxy/internal/kit/fakebroker
+		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/dev/suite/e2e ./proxy/internal/dev/kit/fakebroker
 
 faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED, FAULTS_STORE=postgres, FAULTS_BATCH=100)
 	@.ci/install
 	@.ci/install postgres
 	@[[ "$${FAULTS_STORE:-redis}" == redis ]] || .ci/install databases
 	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -skip Mutations \
-		$(if $(filter-out redis,$(FAULTS_STORE)),-run '^Test(Faults|StoreLog)') ./proxy/internal/suite/faults
+		$(if $(filter-out redis,$(FAULTS_STORE)),-run '^Test(Faults|StoreLog)') ./proxy/internal/dev/suite/faults
 
 mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
 	@.ci/install
-	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/suite/faults
+	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/dev/suite/faults
 
 simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000)
-	go test -count=1 -timeout 5h ./proxy/internal/suite/simulation -simulation.schedules=$(SCHEDULES)
+	go test -count=1 -timeout 5h ./proxy/internal/dev/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
@@ -135,24 +135,24 @@ model: ## check the claim protocol's model with spin
 services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
 	@.ci/install
 	@.ci/install services
-	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/suite/services
+	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/dev/suite/services
 
 examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
 	@.ci/install
 	@.ci/install examples
 	@.ci/install nginx
-	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/suite/examples
+	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -timeout 30m -v ./proxy/internal/dev/suite/examples
 
 outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
 	@.ci/install php-pgsql psycopg
-	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/suite/outbox
+	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/dev/suite/outbox
 
 page: ## test the status page in a browser; screenshots go to .cache/page
 	@.ci/install
 	@.ci/install browser
-	go test -count=1 -timeout 10m ./proxy/internal/suite/browser
+	go test -count=1 -timeout 10m ./proxy/internal/dev/suite/browser
 
 alerts: ## test the alert rules and dashboard queries
 	@.ci/install promtool
@@ -165,11 +165,11 @@ docs-check: ## run the manual's commands, check its links and tables; needs root
 	@.ci/install rabbitmq redis php node curl clients
 	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
 	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
-	go test -count=1 -timeout 10m -v ./proxy/internal/suite/docscheck
+	go test -count=1 -timeout 10m -v ./proxy/internal/dev/suite/docscheck
 
 install-check: ## test go install and the packages; needs root
 	@.ci/install rabbitmq redis packages
-	go test -count=1 -timeout 20m ./proxy/internal/suite/install
+	go test -count=1 -timeout 20m ./proxy/internal/dev/suite/install
 
 ##@ Longer tests and measurements
 
@@ -181,7 +181,7 @@ kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
 
 image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
-	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/suite/image
+	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/dev/suite/image
 
 records: ## compare all stores on random histories (SEQUENCES=10000)
 	@.ci/install redis
@@ -198,7 +198,7 @@ coverage: ## measure statement coverage of the product by test, test-rest, e2e a
 	@.ci/install
 	@.ci/install databases
 	@.ci/install fpm php-mysql
-	@.ci/coverage ./proxy/internal/suite/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
+	@.ci/coverage ./proxy/internal/dev/suite/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
 
 bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
@@ -207,13 +207,13 @@ bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=bina
 	@[[ ! outbox =~ ^($(SCENARIO))$$ ]] || .ci/install postgres
 	@[[ ! stores =~ ^($(SCENARIO))$$ && ! cleaning =~ ^($(SCENARIO))$$ ]] || .ci/install databases
 	@[[ ! batch-php =~ ^($(SCENARIO))$$ ]] || .ci/install fpm
-	@go build -o .cache/bin/bench ./proxy/internal/cmd/bench
+	@go build -o .cache/bin/bench ./proxy/internal/dev/cmd/bench
 	@exec .cache/bin/bench -rounds $(ROUNDS) $(if $(filter file,$(origin SCENARIO)),,-scenario '$(SCENARIO)') \
 		$(if $(AGAINST),-against '$(abspath $(AGAINST))') $(if $(filter 1,$(BENCH_RECORD)),-record) $(if $(filter 1,$(BENCH_STRICT)),-strict)
 
 compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPARE_RECORD=1)
 	@.ci/install rabbitmq redis postgres
-	@go build -o .cache/bin/compare ./proxy/internal/cmd/compare
+	@go build -o .cache/bin/compare ./proxy/internal/dev/cmd/compare
 	@exec .cache/bin/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
 
 ##@ Maintenance

@@ -25,7 +25,7 @@ type databases struct {
 }
 
 func startDatabases() (*databases, error) {
-	d := &databases{program: exec.Command("go", "run", "rabbitonce/proxy/internal/cmd/databases")}
+	d := &databases{program: exec.Command("go", "run", "rabbitonce/proxy/internal/dev/cmd/databases")}
 	d.program.Stderr = os.Stderr
 	input, inErr := d.program.StdinPipe()
 	output, outErr := d.program.StdoutPipe()

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
 )
 
 // TestLongWorkPageQuotesItsExamples: the page shows the code that `make examples` runs.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/doctest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // pages are README.md and every page under docs, by their paths from the root.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // documentedPackages reads the order of the table of packages.
@@ -92,8 +92,8 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 	}
 }
 
-// notProduct are the folders of test helpers, test suites and tools.
-var notProduct = []string{"proxy/internal/kit", "proxy/internal/suite", "proxy/internal/cmd"}
+// notProduct is the folder of test helpers, test suites and tools.
+const notProduct = "proxy/internal/dev"
 
 // productFiles parses the Go files of the product, without tests and test programs. Keys are paths from the root.
 func productFiles(t *testing.T) map[string]*ast.File {
@@ -102,7 +102,7 @@ func productFiles(t *testing.T) map[string]*ast.File {
 	for _, tree := range []string{"proxy", "dedup", "forward"} {
 		err := filepath.WalkDir("../"+tree, func(file string, _ fs.DirEntry, err error) error {
 			name := strings.TrimPrefix(filepath.ToSlash(file), "../")
-			if slices.Contains(notProduct, name) {
+			if name == notProduct {
 				return filepath.SkipDir
 			}
 			if err == nil && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {

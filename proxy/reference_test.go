@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/doctest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -20,9 +20,9 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
-	"rabbitonce/proxy/internal/kit/doctest"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/processtest"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/processtest"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
 )

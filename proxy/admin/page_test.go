@@ -11,8 +11,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/processtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/processtest"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"

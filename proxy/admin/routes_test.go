@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/processtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/status"

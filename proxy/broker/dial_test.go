@@ -17,8 +17,8 @@ import (
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 func TestHostsAreTriedAtRandomAndThoseThatFailedLast(t *testing.T) {

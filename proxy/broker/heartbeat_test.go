@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // A broker's side of a connection, as far as these tests go: it opens connections and channels, sends heartbeats, and stops

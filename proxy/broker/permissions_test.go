@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/doctest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func loaded(t *testing.T, settings ...string) *config.Config {

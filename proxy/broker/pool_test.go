@@ -15,9 +15,9 @@ import (
 
 	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/fakebroker"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func pooledBrokers(t *testing.T, queues int, dial config.Dialer) (all []*Broker) {

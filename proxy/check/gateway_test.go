@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/gateway"
-	"rabbitonce/proxy/internal/kit/must"
 )
 
 func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )

@@ -3,7 +3,7 @@ package check
 import (
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/status"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/policy"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestFindingsAreLines(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestReportIntervalFitsTheLongestJob(t *testing.T) {

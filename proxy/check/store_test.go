@@ -9,8 +9,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/status"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // checkAnswering checks a service that gives one answer to everything. SERVER in the settings stands for its URL.

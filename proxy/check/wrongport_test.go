@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // serveLines answers the first line of each connection, and closes it.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/doctest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // Every command documents its purpose and exit codes, and reports failures as JSON on request.

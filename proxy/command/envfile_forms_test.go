@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // unreachable keeps commands from finding anything at a default address.

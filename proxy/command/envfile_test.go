@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func writeFile(t *testing.T, path, text string) string {

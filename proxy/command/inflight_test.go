@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rabbitonce/proxy/admin"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/processtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/processtest"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 )

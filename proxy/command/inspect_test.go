@@ -8,7 +8,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/admin"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 )

@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestDefaultConsumersAreDistinct(t *testing.T) {

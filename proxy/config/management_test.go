@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestAnUnusableManagementURLOnlyWarns(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
 // FuzzQueueNames checks that the broker and a metric's label can carry every name that is accepted.

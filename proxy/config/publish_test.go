@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestPublishRefusals(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestParseOrdering(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 // TestTheStoreRereadsOnlyItsOwnSecrets: a secret file can be missing for a moment while it is replaced.

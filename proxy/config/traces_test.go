@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
 func TestTracesConfiguration(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
 func TestLongWorkRefusals(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
 func TestLocationFollowsTheSettings(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
 const testDeadline = 6 * time.Minute

@@ -7,8 +7,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/internal/kit/must"
 	"rabbitonce/proxy/status"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestFormatRate(t *testing.T) {

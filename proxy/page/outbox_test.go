@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/status"
 )
 

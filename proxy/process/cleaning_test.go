@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestOnlyLastingFailuresOfCleaningAreLogged(t *testing.T) {

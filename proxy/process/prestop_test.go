@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/status"
 )
 

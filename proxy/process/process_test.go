@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/fakebroker"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/pipeline"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 func TestGCPercent(t *testing.T) {

@@ -3,7 +3,7 @@ package redrive
 import (
 	"testing"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestListFlag(t *testing.T) {

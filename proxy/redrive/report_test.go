@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/republish"
 
 	amqp "github.com/rabbitmq/amqp091-go"

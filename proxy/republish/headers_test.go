@@ -9,7 +9,7 @@ import (
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestFitHeaders(t *testing.T) {

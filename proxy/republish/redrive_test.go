@@ -5,7 +5,7 @@ import (
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestTheBrokersDeadLetterDoesNotVouchForOutcomes(t *testing.T) {

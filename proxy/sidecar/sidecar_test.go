@@ -9,7 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/jobs"
 )
 

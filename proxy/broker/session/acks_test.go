@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // TestAckBatcher settles deliveries in any order and plays the broker: an ack with `multiple` settles every outstanding

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func messagesOf(keys ...string) (all []*forward.Request) {

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestEntries(t *testing.T) {

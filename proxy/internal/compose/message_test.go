@@ -10,7 +10,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/outbound"
 )
 

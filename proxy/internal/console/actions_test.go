@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
 func TestDiscardWaitsForTheExportAndSparesLaterArrivals(t *testing.T) {

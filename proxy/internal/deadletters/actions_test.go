@@ -14,8 +14,8 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
 var deadAtUnknown = world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=deadletter"}}

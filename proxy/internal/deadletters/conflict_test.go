@@ -9,8 +9,8 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
 // publishInTurn lets each message settle before the next.

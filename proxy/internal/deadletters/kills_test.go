@@ -13,8 +13,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
 // interruptible is an action on three dead letters, and what holds once it has run to its end.

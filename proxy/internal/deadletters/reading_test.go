@@ -13,9 +13,9 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/kit/fakebroker"
-	"rabbitonce/proxy/internal/kit/must"
-	"rabbitonce/proxy/internal/kit/world"
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/redrive"
 )
 

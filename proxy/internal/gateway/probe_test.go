@@ -9,7 +9,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/forward/proxies"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // fixedServer gives one answer, and notes what it was asked.

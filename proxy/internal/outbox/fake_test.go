@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/status"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/database"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/status"
 )

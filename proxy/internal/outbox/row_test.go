@@ -7,7 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 var generating = &config.Publish{To: config.PublishTargets{{Exchange: "shop", Key: "#"}}, MaxBody: 10, OnMissingKey: "generate"}

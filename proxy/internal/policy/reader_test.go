@@ -22,8 +22,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/configtest"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 const (

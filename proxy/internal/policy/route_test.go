@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 const (

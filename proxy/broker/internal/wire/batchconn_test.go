@@ -16,7 +16,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // batchPipe returns a BatchConn and its other end, where each Read gets at most one write to the socket.

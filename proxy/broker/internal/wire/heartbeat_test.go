@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // watchedPipe is a watched connection after its handshake, and the broker's end of it.

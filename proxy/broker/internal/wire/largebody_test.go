@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/proxy/broker/internal/bodies"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func headerFrame(size int) []byte {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 var testEnviron = []string{"HOST=db", "USER=root", "EMPTY="}

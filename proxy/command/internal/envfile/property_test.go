@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func joined(parts ...*rapid.Generator[string]) *rapid.Generator[string] {

@@ -16,7 +16,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/republish"
 )
 

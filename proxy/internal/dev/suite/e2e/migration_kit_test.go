@@ -1,0 +1,275 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+const (
+	migrationPage = "docs/migration.md"
+	orderCreated  = "order.created"
+)
+
+// shopTopology is what a team has before it adopts rabbitonce. Both exchanges are bound by the publisher's key alone.
+type shopTopology struct{ exchange, deadLetterExchange, failed string }
+
+func (s *stand) declareShopTopology() shopTopology {
+	s.Helper()
+	shop := shopTopology{
+		exchange:           s.Queue + ".events",
+		deadLetterExchange: s.Queue + ".dlx",
+		failed:             s.Queue + ".failed",
+	}
+
+	s.Queue += ".orders"
+	s.Dead = s.Queue + ".dead"
+	s.Must(s.Client.DeclareSource(s.Queue, amqp.Table{"x-dead-letter-exchange": shop.deadLetterExchange}))
+	s.Must(s.Client.DeclareClassic(shop.failed, nil))
+
+	for queue, exchange := range map[string]string{s.Queue: shop.exchange, shop.failed: shop.deadLetterExchange} {
+		s.Must(s.Client.DeclareExchange(exchange, amqp.ExchangeDirect))
+		s.Must(s.Client.Bind(queue, orderCreated, exchange))
+	}
+	return shop
+}
+
+func (shop shopTopology) event(m amqp.Publishing) testkit.Message {
+	return testkit.Message{Exchange: shop.exchange, RoutingKey: orderCreated, Publishing: m}
+}
+
+// migrationGuide hands out the blocks of the page in their order, with the test's names and addresses.
+type migrationGuide struct {
+	stand    *stand
+	blocks   []guideBlock // those not used yet
+	names    *strings.Replacer
+	path     string
+	settings env
+}
+
+type guideBlock struct{ language, text string }
+
+func (s *stand) openMigrationGuide(topology shopTopology, shopURL string) *migrationGuide {
+	bin := s.TempDir()
+	s.Must(os.WriteFile(filepath.Join(bin, "rabbitmqctl"), []byte(s.Broker.CtlScript()), 0o700))
+	s.Must(os.Symlink(s.Binary.Path, filepath.Join(bin, "rabbitonce")))
+
+	g := &migrationGuide{
+		stand:    s,
+		path:     bin + ":" + os.Getenv("PATH"),
+		settings: env{"RETRY_HOLD": "1s", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"}, // every retry takes a short wait queue
+		names: strings.NewReplacer(
+			"http://rabbitmq:15672", s.Broker.ManagementURL,
+			"http://127.0.0.1:8080/orders.php", shopURL+"/orders.php",
+			"USER:PASSWORD", "guest:guest",
+			"orders", s.Queue,
+			"dlx", topology.deadLetterExchange,
+			"failed", topology.failed,
+		),
+	}
+
+	fenced := regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+	for _, match := range fenced.FindAllStringSubmatch(doctest.Read(s, migrationPage), -1) {
+		g.blocks = append(g.blocks, guideBlock{language: match[1], text: match[2]})
+	}
+	return g
+}
+
+func (g *migrationGuide) next(language string) string {
+	g.stand.Helper()
+	if len(g.blocks) == 0 || g.blocks[0].language != language {
+		g.stand.Fatalf("the next block of %s is not in the language %q: %v", migrationPage, language, g.blocks)
+	}
+
+	text := g.blocks[0].text
+	g.blocks = g.blocks[1:]
+	return text
+}
+
+// configure adds the next block to the settings.
+func (g *migrationGuide) configure() {
+	g.stand.Helper()
+	for line := range strings.FieldsSeq(g.names.Replace(g.next(""))) {
+		name, value, _ := strings.Cut(line, "=")
+		g.settings[name] = value
+	}
+}
+
+// run types commands, and wants each to succeed. sidecar is nil while none runs.
+func (g *migrationGuide) run(commands string, sidecar *replica) string {
+	s := g.stand
+	s.Helper()
+	settings := s.Settings(g.settings, env{"PATH": g.path, "ADMIN_ADDR": "none"})
+	if sidecar != nil {
+		settings["ADMIN_ADDR"] = sidecar.adminAddr()
+		settings["HEALTH_ADDR"] = strings.TrimPrefix(sidecar.HealthURL, "http://")
+	}
+
+	out, err := s.process(settings, "sh", "-ec", g.names.Replace(commands)).CombinedOutput()
+	if err != nil {
+		s.Fatalf("%s: %v\n%s", commands, err, out)
+	}
+	return string(out)
+}
+
+// shopCode is what the page calls "your existing code". PHP's own server runs one request at a time, so files serve as its database.
+const shopCode = `<?php
+class InvalidOrder extends Exception {}
+
+function transaction(callable $work): void
+{
+    $GLOBALS['writes'] = [];
+    $work();
+    foreach ($GLOBALS['writes'] as $table => $row) {
+        file_put_contents($table, "$row\n", FILE_APPEND);
+    }
+}
+
+function rememberId(string $id): bool
+{
+    $GLOBALS['writes']['ids'] = $id;
+    return !in_array($id, file('ids', FILE_IGNORE_NEW_LINES), true);
+}
+
+function placeOrder(string $body): void
+{
+    echo "stray output\n";
+    $isBroken = str_contains(file_get_contents('broken'), basename($_SERVER['SCRIPT_NAME']));
+    if ($isBroken && str_starts_with($body, 'failing')) {
+        throw new RuntimeException();
+    }
+    if ($isBroken && str_starts_with($body, 'invalid')) {
+        throw new InvalidOrder();
+    }
+    $GLOBALS['writes']['placed'] = $body;
+}
+`
+
+// workerCode lets the plain consumer call the page's function.
+const workerCode = `<?php
+ob_start();
+http_response_code(500);
+require 'process.php';
+process($_GET['id'], $_GET['body']);
+http_response_code(200);
+`
+
+// phpShop serves the page's PHP.
+type phpShop struct {
+	stand       *stand
+	folder, url string
+}
+
+func (s *stand) startPHPShop() *phpShop {
+	s.Helper()
+	php, err := exec.LookPath("php")
+	s.Must(err)
+	addr, release, err := testkit.ReserveAddr()
+	s.Must(err)
+	s.Cleanup(release)
+
+	shop := &phpShop{stand: s, folder: s.TempDir(), url: "http://" + addr}
+	for name, text := range map[string]string{"shop.php": shopCode, "worker.php": workerCode, "ids": "", "placed": "", "broken": ""} {
+		shop.write(name, text)
+	}
+
+	server, err := testkit.StartProgram(s.Ctx, testkit.ProgramOptions{
+		Name:    "php",
+		Path:    php,
+		Args:    []string{"-n", "-d", "display_errors=1", "-d", "auto_prepend_file=shop.php", "-S", addr},
+		Dir:     shop.folder,
+		LogPath: filepath.Join(shop.folder, "log"),
+	}, func() error {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	s.Must(err)
+	s.Cleanup(func() { s.Must(server.Kill()) })
+	return shop
+}
+
+func (p *phpShop) write(name, text string) {
+	p.stand.Must(os.WriteFile(filepath.Join(p.folder, name), []byte(text), 0o600))
+}
+
+// breakScripts makes these scripts, and no others, fail for orders that begin with "failing" or "invalid".
+func (p *phpShop) breakScripts(names ...string) { p.write("broken", fmt.Sprint(names)) }
+
+// placed counts how often the work was done, by body.
+func (p *phpShop) placed() map[string]int {
+	text, err := os.ReadFile(filepath.Join(p.folder, "placed"))
+	p.stand.Must(err)
+
+	counts := map[string]int{}
+	for body := range strings.FieldsSeq(string(text)) {
+		counts[body]++
+	}
+	return counts
+}
+
+func (p *phpShop) get(path string) (status int) {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get(p.url + path)
+	if err != nil {
+		p.stand.Errorf("GET %s: %v", path, err)
+		return 0
+	}
+	defer response.Body.Close()
+	return response.StatusCode
+}
+
+// startConsumer starts what rabbitonce replaces. stop is graceful, and returns the deliveries that the consumer has rejected.
+func (p *phpShop) startConsumer() (stop func() []amqp.Delivery) {
+	const tag = "worker"
+	s := p.stand
+	connection, err := testkit.Connect(s.Broker.URL)
+	s.Must(err)
+	channel, err := connection.Channel()
+	s.Must(err)
+	s.Must(channel.Qos(10, 0, false))
+	deliveries, err := channel.Consume(s.Queue, tag, false, false, false, false, nil)
+	s.Must(err)
+
+	var rejected []amqp.Delivery
+	handle := func(d amqp.Delivery) error {
+		query := url.Values{"id": {d.MessageId}, "body": {string(d.Body)}}
+		if p.get("/worker.php?"+query.Encode()) == http.StatusOK {
+			return d.Ack(false)
+		}
+		rejected = append(rejected, d)
+		return d.Reject(false)
+	}
+
+	var working sync.WaitGroup
+	working.Go(func() {
+		for d := range deliveries {
+			if err := handle(d); err != nil {
+				s.Errorf("the plain consumer: %v", err)
+			}
+		}
+	})
+
+	stop = sync.OnceValue(func() []amqp.Delivery {
+		s.Must(channel.Cancel(tag, false))
+		working.Wait()
+		s.Must(connection.Close())
+		return rejected
+	})
+	s.Cleanup(func() { stop() })
+	return stop
+}

@@ -1,0 +1,129 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+// publishingClient runs code of one language.
+type publishingClient struct {
+	command []string
+	prelude string // sets the variables of the manual's example
+	id      string // that the example then sends
+	plain   string // posts the key müller to a URL, in the client's own encoding
+}
+
+var publishingClients = map[string]publishingClient{
+	"sh": {[]string{"sh", "-c"}, "", "order-17-created", `curl -sSf --noproxy '*' -d '' -H 'Idempotency-Key: müller' %s`},
+	"php": {
+		[]string{"php", "-r"},
+		`$id = 'müller 5% €'; $order = ['order' => 17];`, "order-m%C3%BCller 5%25 %E2%82%AC-created",
+		`file_get_contents('%s', false, stream_context_create(['http' => ['method' => 'POST', 'header' => 'Idempotency-Key: müller']]));`,
+	},
+	"python": {
+		[]string{"python3", "-c"},
+		`order_id, order = "müller 5% €", {"order": 17}`, "order-m%C3%BCller 5%25 %E2%82%AC-created",
+		`import urllib.request as r; r.build_opener(r.ProxyHandler({})).open(r.Request("%s", b"", {"Idempotency-Key": "müller"}))`,
+	},
+	"js": {
+		[]string{"node", "--input-type=module", "-e"},
+		`const id = 'müller 5% €', order = {order: 17};`, "order-m%C3%BCller 5%25 %E2%82%AC-created",
+		`await (await fetch('%s', {method: 'POST', headers: {'Idempotency-Key': 'müller'}})).text()`,
+	},
+}
+
+// process has a proxy in its environment that answers everything with 200.
+func (c publishingClient) process(s *stand, code string) *exec.Cmd {
+	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { s.Error("the client used the proxy") }))
+	s.Cleanup(proxy.Close)
+	process := exec.CommandContext(s.Ctx, c.command[0], append(c.command[1:], code)...)
+	process.Env = append(process.Environ(), "LC_ALL=C.UTF-8", "http_proxy="+proxy.URL, "HTTP_PROXY="+proxy.URL, "no_proxy=", "NO_PROXY=")
+	return process
+}
+
+// publishingExample returns the manual's example, for the stand's exchange at this address.
+func (s *stand) publishingExample(language, address string) *exec.Cmd {
+	_, code, _ := strings.Cut(doctest.Read(s.T, "docs/publishing.md"), "```"+language+"\n")
+	code, _, _ = strings.Cut(code, "```")
+	if !holdsAll(code, []string{"127.0.0.1:8087", "/publish/shop/"}) {
+		s.Fatal("the example has another URL")
+	}
+	client := publishingClients[language]
+	return client.process(s, client.prelude+"\n"+strings.NewReplacer("127.0.0.1:8087", address, "/shop/", "/"+s.Queue+"/").Replace(code))
+}
+
+// Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.
+func TestOutboundExamples(t *testing.T) {
+	t.Parallel()
+	for language, client := range publishingClients {
+		t.Run(language, func(t *testing.T) {
+			s := newStand(t, nil)
+			l := s.NewProxies()
+			p := s.startSender(l.Env)
+			s.Must(s.Client.Bind(s.Queue, "orders.created", s.Queue))
+			example := s.publishingExample(language, p.host())
+			example.Stderr = t.Output()
+			confirm := holdConfirm(l)
+			running, ended := context.WithCancel(s.Ctx)
+			result := make(chan error, 1)
+			go func() { defer ended(); result <- example.Run() }()
+			s.Must(confirm.Wait(running))
+			confirm.Drop()
+			s.Must(<-result)
+			p.waitSettled("duplicate", 1)
+			s.Once(client.id)
+			s.Must(s.Client.Unbind(s.Queue, "orders.created", s.Queue))
+			out, err := s.publishingExample(language, p.host()).CombinedOutput()
+			if err == nil || !holdsAll(string(out), []string{"no queue took the message", "orders.created"}) {
+				t.Errorf("an unrouted message gave %q (%v)", out, err)
+			}
+			p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="unrouted"}`: 1})
+		})
+	}
+}
+
+func TestOutboundExamplesBelieveOnlyRouted(t *testing.T) {
+	t.Parallel()
+	for language := range publishingClients {
+		t.Run(language, func(t *testing.T) {
+			s := newStand(t, nil)
+			var requests atomic.Int32
+			closesOnce := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if _, _ = io.Copy(io.Discard, r.Body); requests.Add(1) == 1 {
+					panic(http.ErrAbortHandler)
+				}
+				_, _ = io.WriteString(w, `{"message_id":"a","routed":true}`)
+			}))
+			defer closesOnce.Close()
+			if out, err := s.publishingExample(language, closesOnce.Listener.Addr().String()).CombinedOutput(); err != nil || requests.Load() < 2 {
+				t.Errorf("a closed connection gave %d requests and %q (%v)", requests.Load(), out, err)
+			}
+			if out, err := s.publishingExample(language, s.Service.Addr).CombinedOutput(); err == nil {
+				t.Errorf("another program's 200 passed for success: %q", out)
+			}
+		})
+	}
+}
+
+// Python and Node send headers as Latin-1, curl and PHP as they are.
+func TestOutboundIDIsTheSameFromEveryClient(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, nil)
+	p := s.startSender(publishOnly)
+	for language, client := range publishingClients {
+		if out, err := client.process(s, fmt.Sprintf(client.plain, p.base+s.Queue+"/bound")).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", language, err, out)
+		}
+		must.Equal(t, "the ID from "+language, "müller", s.Take(s.Queue, 1)[0].MessageId)
+	}
+}

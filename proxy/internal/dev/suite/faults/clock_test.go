@@ -1,0 +1,32 @@
+package faults
+
+import (
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// TestClockJumps: what a process writes into its log has the time of its own clock.
+func TestClockJumps(t *testing.T) {
+	binary, err := buildJumping(t.Context())
+	must.Succeed(t, err)
+	defer func() { _ = binary.Remove() }()
+	r := &replica{clock: t.TempDir() + "/clock"}
+	for _, seconds := range []int{0, -7200, 7200} {
+		must.Succeed(t, r.setClock(seconds))
+		env := environment("x", "amqp://127.0.0.1:1/", "redis://127.0.0.1:1/", "127.0.0.1:1")
+		env[clockVariable], env["LOG_LEVEL"] = r.clock, "info"
+		p, err := testkit.StartReplica(binary.Path, env)
+		must.Succeed(t, err)
+		line, err := p.Logs.Wait(t.Context(), func(testkit.LogLine) bool { return true })
+		must.Succeed(t, err)
+		must.Succeed(t, p.Close())
+		text, _ := line.Fields["time"].(string)
+		at, err := time.Parse(time.RFC3339Nano, text)
+		if wrong := time.Until(at).Round(time.Minute); err != nil || wrong != time.Duration(seconds)*time.Second {
+			t.Errorf("its clock is wrong by %v, want %d s (%v): %s", wrong, seconds, err, line.Text)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/suite/faults/check"
+)
+
+// TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (the
+// time). FAULTS_ORDERING=1, FAULTS_AUTO_DELETE=1 and FAULTS_JOBS=0 change the mix of queues. FAULTS_DELIVERY_LIMIT (none) puts
+// them under a policy, and FAULTS_BATCH (none) sets FORWARD_BATCH where it is allowed. FAULTS_STORE is redis, postgres or mariadb.
+// Everything has to settle after each round of FAULTS_ROUND_SECONDS (180).
+//
+// Use a delivery limit of 5: with 2, a single crash can exceed it.
+func TestFaults(t *testing.T) {
+	left := time.Duration(setting(t, "FAULTS_SECONDS", 60)) * time.Second
+	roundLength := time.Duration(max(1, setting(t, "FAULTS_ROUND_SECONDS", 180))) * time.Second
+	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
+	jumping, err := buildJumping(t.Context())
+	must.Succeed(t, err)
+	defer func() { _ = jumping.Remove() }()
+	queues := mix{
+		ordering: setting(t, "FAULTS_ORDERING", 0) > 0, autoDelete: setting(t, "FAULTS_AUTO_DELETE", 0) > 0, jobs: setting(t, "FAULTS_JOBS", 1) > 0,
+		listings: true, batch: setting(t, "FAULTS_BATCH", 0), deliveryLimit: setting(t, "FAULTS_DELIVERY_LIMIT", 0),
+	}
+	if queues.deliveryLimit == 1 {
+		t.Fatal("FAULTS_DELIVERY_LIMIT is 1: the program supports 2 or more")
+	}
+	run := programs{binary: shared.Binary.Path, jumping: jumping.Path, settings: queues.settings(), mix: queues, store: os.Getenv("FAULTS_STORE")}
+	s := newTestStage(t, run, setting(t, "FAULTS_REPLICAS", 3))
+	t.Logf("FAULTS_SEED=%d", seed)
+	sum := summary{mix: queues}
+	for ; left > 0; left -= roundLength {
+		d := min(left, roundLength)
+		h, err := s.round(seed, d, queues.lanes())
+		if err != nil {
+			t.Fatalf("round with FAULTS_SEED=%d: %v", seed, err)
+		}
+		report := check.Check(h)
+		sum.add(seed, h, report, d, s.parked)
+		t.Logf("seed %d: %s", seed, roundLine(h, report))
+		if len(report.Violations) > 0 {
+			t.Errorf("round with FAULTS_SEED=%d broke promises:\n%s", seed, explain(h, report))
+		}
+		seed++
+	}
+	fmt.Print(sum.text())
+	if err := errors.Join(sum.conclusive(), sum.verdict()); err != nil {
+		t.Error(err)
+	}
+}
+
+func newTestStage(t *testing.T, run programs, replicas int) *stage {
+	t.Helper()
+	s, err := newStage(&shared, run, replicas, t.Logf)
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, s.close()) })
+	return s
+}
+
+// setting reads a whole number from the environment.
+func setting(t *testing.T, name string, otherwise int) int {
+	t.Helper()
+	text := os.Getenv(name)
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		t.Fatalf("%s is %q: it must be a whole number", name, text)
+	}
+	return n
+}

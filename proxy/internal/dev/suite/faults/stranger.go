@@ -1,0 +1,36 @@
+package faults
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// strangerFault puts a login page before the service. It answers every POST, lookup and health probe with 200, and does no work.
+// Requests and jobs that are already running continue.
+const strangerFault = "a stranger answers 200"
+
+const loginPage = "<!DOCTYPE html><html><h1>Please log in</h1></html>"
+
+func strangerAnswers(s *stage, _ *replica, draw *rand.Rand) error {
+	s.service.hidden.Store(true)
+	time.Sleep(between(draw, timeout/2, 2*timeout))
+	s.service.hidden.Store(false)
+	return nil
+}
+
+// strangersAction answers a POST, or a whole batch. The journal records raw bytes as no answer of the service, so the checker
+// demands all that it does after an unknown outcome.
+func strangersAction() testkit.Action {
+	const head = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\nContent-Length: %d\r\n\r\n"
+	return testkit.Action{Raw: fmt.Appendf(nil, head+loginPage, len(loginPage))}
+}
+
+func serveLoginPage(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/html")
+	_, _ = io.WriteString(w, loginPage)
+}

@@ -1,0 +1,78 @@
+package guarantees
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// Catches: claims that are local to a process; busy taken for done, which would lose the message with its holder.
+func TestG2DuplicateOnAnotherReplicaAtTheSameTime(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Wait: release}))
+	d.Start(single, fixture.Env{"DEDUP_LEASE": "10s"})
+	d.Publish("a", "a")
+	d.Begun("a", 1) // the first replica is full
+	second := d.Start(takeover)
+	second.WaitMetric(`rabbitonce_duplicates_total{kind="busy",queue="{queue}"}`, 1)
+	d.Outage(time.Second) // time for an ack that must not be sent
+	d.Remain(2)
+	close(release)
+	d.Settled()
+	d.Once("a")
+}
+
+// Catches: a claim's reply that is good however late it is read: neither given up after a while nor judged by a lease that counts from when the
+// claim was sent. A process that was stopped between claim and POST would POST what another has done meanwhile.
+func TestG2StoppedBetweenClaimAndPOST(t *testing.T) {
+	t.Parallel()
+	d := fixture.Deploy(t, shared, nil)
+	l := d.NewProxies()
+	barrier := l.Store.Barrier(testkit.ToClient, d.OnRecord("claim", "a"))
+	stopped := d.Start(l.Env, takeover, single)
+	d.Publish("a")
+	d.Must(barrier.Wait(d.Ctx))
+	stopped.Freeze()
+	barrier.Release()
+	d.Start(takeover)
+	d.Publish("a") // the stopped one's prefetch is full
+	d.Answered("a")
+	d.Must(stopped.Resume())
+	d.Settled()
+	d.Flagged(d.Posts("a", 1)[0], 2)
+	d.NoDeadLetters()
+}
+
+// Catches: a result written without proof of the claim: the failure of the stopped one would undo the other's success, and the third copy
+// would be POSTed.
+func TestG2StoppedDuringThePOST(t *testing.T) {
+	t.Parallel()
+	answer := make(chan struct{})
+	d := fixture.Deploy(t, shared, func(r testkit.Received) testkit.Action {
+		if r.Key == "a" && r.Number == 1 {
+			return testkit.Action{Wait: answer, Status: http.StatusInternalServerError}
+		}
+		return testkit.Action{}
+	})
+	stopped := d.Start(takeover, single)
+	d.Publish("a")
+	d.Begun("a", 1)
+	stopped.Freeze()
+	close(answer) // the 500 waits in the stopped one's socket
+	d.AnsweredBy("a", 1)
+	d.Start(takeover)
+	d.Publish("a")
+	d.Answered("a")
+	d.Must(stopped.Resume())
+	d.Emptied()
+	d.Publish("a", "b")
+	d.Answered("b")
+	d.Settled()
+	posts := d.Posts("a", 2)
+	d.Repeated(posts[0], posts[1])
+	d.NoDeadLetters()
+}

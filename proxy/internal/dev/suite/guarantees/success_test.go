@@ -1,0 +1,61 @@
+package guarantees
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// Catches: anything that lets one message in thousands through twice or not at all: a claim in two steps, an ack of the wrong delivery, a
+// `multiple` ack that covers an open one.
+func TestG3ManyMessagesOnTwoReplicas(t *testing.T) {
+	t.Parallel()
+	d := fixture.Deploy(t, shared, nil)
+	orders := fixture.IDs("order", 5000)
+	stream := append([]string{}, orders...)
+	for _, i := range rand.Perm(len(orders))[:len(orders)/5] {
+		stream = append(stream, orders[i])
+	}
+	rand.Shuffle(len(stream), func(i, j int) { stream[i], stream[j] = stream[j], stream[i] })
+	settings := fixture.Env{"FORWARD_CONCURRENCY": "8", "PREFETCH": "64", "LOG_LEVEL": "info"}
+	d.Start(settings).WaitConsuming()
+	d.Start(settings).WaitConsuming()
+	d.Publish(stream...)
+	d.Answered(orders...)
+	d.Settled()
+	d.Once(orders...)
+	d.NoDeadLetters()
+}
+
+// Catches: records that do not outlive the process that wrote them.
+func TestG3DuplicateOnAnotherReplicaLater(t *testing.T) {
+	t.Parallel()
+	d := fixture.Deploy(t, shared, nil)
+	killed := d.Start()
+	d.Publish("a")
+	d.Answered("a")
+	d.Emptied()
+	killed.MustKill()
+	d.Start()
+	d.Publish("a", "b")
+	d.Answered("b")
+	d.Settled()
+	d.Once("a", "b")
+}
+
+// Catches: an ack that did not reach the broker followed by a second POST.
+func TestG3LostAck(t *testing.T) {
+	t.Parallel()
+	d := fixture.Deploy(t, shared, nil)
+	l := d.NewProxies()
+	lost := l.AMQP.Barrier(testkit.ToServer, testkit.BasicAck())
+	r := d.Start(l.Env)
+	d.Publish("a")
+	d.Must(lost.Wait(d.Ctx))
+	lost.Drop()
+	r.WaitMetric(`rabbitonce_duplicates_total{kind="done",queue="{queue}"}`, 1)
+	d.Settled()
+	d.Once("a")
+}

@@ -1,0 +1,84 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/command"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// emptySystem makes a root with a shell, and a systemctl that only notes its arguments.
+const emptySystem = `chmod 755 .; mkdir -p bin run/systemd/system var/lib/dpkg; cp /bin/busybox bin/sh
+	printf '#!/bin/sh\necho "$@" >>/systemctl.log\n' >bin/systemctl; chmod +x bin/systemctl`
+
+func TestPackages(t *testing.T) {
+	dist := t.TempDir()
+	shell(t, dist, `for v in 1.0.0 1.0.1; do "$REPOSITORY"/.ci/package/build "$PROGRAM" $v `+runtime.GOARCH+` .; done`)
+
+	t.Run("archive", func(t *testing.T) {
+		dir := t.TempDir()
+		expect(t, dir, `tar xf `+dist+`/*1.0.0*.tar.gz; echo "<" * ">"`, "< rabbitonce-1.0.0-linux-"+runtime.GOARCH+" >")
+		expect(t, dir, `cd *; test -s rabbitonce.service; ./rabbitonce config --env-file environment`, "127.0.0.1:8080/orders")
+	})
+	for format, manager := range map[string]struct{ install, remove string }{
+		"deb": {`dpkg --root=$PWD --log=/dev/null --path-include='*' --install `, `dpkg --root=$PWD --log=/dev/null --remove rabbitonce`},
+		"rpm": {`rpm --root=$PWD --nodeps --upgrade `, `rpm --root=$PWD --erase rabbitonce`},
+	} {
+		t.Run(format, func(t *testing.T) {
+			root := t.TempDir()
+			shell(t, root, emptySystem)
+			expect(t, root, manager.install+dist+"/*1.0.0*."+format, "Edit /etc/rabbitonce/environment")
+			expect(t, root, `cat usr/lib/systemd/system/rabbitonce.service`, "\nEnvironmentFile=/etc/rabbitonce/environment\n")
+			for _, c := range command.Commands() {
+				expect(t, root, `zcat usr/share/man/man1/rabbitonce.1.gz`, ".TP\n.B "+c.Name)
+			}
+			useInstalled(t, root, format)
+
+			shell(t, root, `rm systemctl.log; `+manager.install+dist+"/*1.0.1*."+format)
+			expect(t, root, `cat etc/rabbitonce/environment`, "QUEUES="+format)
+			expect(t, root, `echo $(cat systemctl.log) .`, "daemon-reload try-restart rabbitonce.service .")
+			expect(t, root, manager.remove+`; test ! -e usr/bin/rabbitonce; cat systemctl.log`, "disable --now rabbitonce.service")
+		})
+	}
+}
+
+// useInstalled edits the packaged settings, deduplicates a queue, and runs the commands with an empty environment.
+func useInstalled(t *testing.T, root, queue string) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	service, err := testkit.StartService(func(testkit.Received) testkit.Action { return testkit.Action{} })
+	must.Succeed(t, err)
+	defer service.Close()
+	client, err := testkit.Dial(servers.BrokerURL)
+	must.Succeed(t, err)
+	defer client.Close()
+	must.Succeed(t, client.DeclareQuorum(queue, nil))
+	must.Succeed(t, client.DeclareQuorum(queue+".dead", nil))
+	must.Succeed(t, client.PublishTo(ctx, queue, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "2"}))
+	shell(t, root, fmt.Sprintf(`printf '%%s\n' RABBITMQ_URL=%q REDIS_URL=%q QUEUES=%s FORWARD_URL=%s ORDERING=queue \
+		HEALTH_ADDR=127.0.0.1:0 ADMIN_ADDR=none >>etc/rabbitonce/environment`, servers.BrokerURL, servers.RedisURL, queue, service.URL))
+
+	const rabbitonce = `env -i /usr/sbin/chroot . /usr/bin/rabbitonce `
+	expect(t, root, `! `+rabbitonce+`run`, "QUEUES: is required")
+	expect(t, root, `! chroot --userspec=65534:65534 . rabbitonce forget q 1`, "/etc/rabbitonce/environment: permission denied")
+	expect(t, root, rabbitonce+`check`, queue)
+
+	sidecar := exec.CommandContext(ctx, "chroot", root, "rabbitonce", "--env-file", "/etc/rabbitonce/environment")
+	must.Succeed(t, sidecar.Start())
+	defer func() { cancel(); _ = sidecar.Wait() }()
+	must.Succeed(t, service.Journal.WaitBegun(ctx, "2", 1)) // in order, so both copies of the first are settled
+	if n := len(service.Journal.ByKey("1")); n != 1 {
+		t.Errorf("the duplicate was POSTed %d times", n)
+	}
+	expect(t, root, rabbitonce+`inspect `+queue+` 1`, "done")
+	expect(t, root, rabbitonce+`forget --done `+queue+` 1`, "forgotten")
+	shell(t, root, rabbitonce+`redrive `+queue)
+}

@@ -1,0 +1,144 @@
+package kube
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// confined is what the restricted level demands of the service's container.
+const confined = `securityContext: {runAsNonRoot: true, runAsUser: 1000, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault}}`
+
+// TestPolicyInjects lets the API server put the sidecar into pods, and looks at what it makes of each.
+//
+// Catches: an expression that the server refuses; a pod that is changed without the label, or twice; a service that loses its own lifecycle or
+// grace period; a sidecar that is silently missing.
+func TestPolicyInjects(t *testing.T) {
+	s := policyStand(t)
+	tests := []struct {
+		name, labels, annotations, spec string
+		want                            string // the names of the init containers
+		check                           func(p pod) bool
+	}{
+		{"label", "rabbitonce/inject: 'true'", "rabbitonce/queues: 'orders,refunds', rabbitonce/port: '3000', rabbitonce/path: /in", "", "rabbitonce", func(p pod) bool {
+			env := variables(p.Spec.InitContainers[0])
+			return env["QUEUES"] == "orders,refunds" && env["FORWARD_URL"] == "http://127.0.0.1:3000/in" && env["HEALTH_DRAIN"] == "true" &&
+				p.Spec.TerminationGracePeriodSeconds == 80 && fmt.Sprint(p.Spec.Containers[0].Lifecycle) == "map[preStop:map[httpGet:map[path:/drain port:8085 scheme:HTTP]]]"
+		}},
+		{"defaults", "rabbitonce/inject: 'true'", "", "", "rabbitonce", func(p pod) bool {
+			env := variables(p.Spec.InitContainers[0])
+			return env["QUEUES"] == s.name && env["FORWARD_URL"] == "http://127.0.0.1:8080/orders"
+		}},
+		{"no-label", "app: orders", "rabbitonce/queues: orders", "", "", func(p pod) bool { return p.Spec.Containers[0].Lifecycle == nil }},
+		{"other-label", "rabbitonce/inject: 'false'", "", "", "", func(p pod) bool { return p.Spec.Containers[0].Lifecycle == nil }},
+		{
+			"own-lifecycle", "rabbitonce/inject: 'true'", "", "terminationGracePeriodSeconds: 300, containers: [{name: service, image: i, lifecycle: {preStop: {sleep: {seconds: 3}}}, " + confined + "}]",
+			"rabbitonce", func(p pod) bool {
+				return variables(p.Spec.InitContainers[0])["HEALTH_DRAIN"] == "false" && p.Spec.TerminationGracePeriodSeconds == 300 &&
+					fmt.Sprint(p.Spec.Containers[0].Lifecycle) == "map[preStop:map[sleep:map[seconds:3]]]"
+			},
+		},
+		{
+			"before-others", "rabbitonce/inject: 'true'", "", "initContainers: [{name: migrate, image: i, " + confined + "}], containers: [{name: service, image: i, " + confined + "}]",
+			"rabbitonce migrate", nil,
+		},
+		{
+			"has-one", "rabbitonce/inject: 'true'", "", "initContainers: [{name: rabbitonce, image: own, restartPolicy: Always, " + confined + "}], containers: [{name: service, image: i, " + confined + "}]",
+			"rabbitonce", func(p pod) bool { return len(p.Spec.InitContainers[0].Env) == 0 },
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			spec := test.spec
+			if spec == "" {
+				spec = "containers: [{name: service, image: i, " + confined + "}]"
+			}
+			manifest := fmt.Sprintf("{apiVersion: v1, kind: Pod, metadata: {name: %s, labels: {%s}, annotations: {%s}}, spec: {%s}}", test.name, test.labels, test.annotations, spec)
+			text, err := run(s.Ctx, manifest, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
+			must.Succeed(t, err)
+			var made pod
+			must.Succeed(t, json.Unmarshal([]byte(text), &made))
+			var names []string
+			for _, c := range made.Spec.InitContainers {
+				names = append(names, c.Name)
+			}
+			if got := strings.Join(names, " "); got != test.want {
+				t.Fatalf("init containers are %q, want %q", got, test.want)
+			}
+			if test.check != nil && !test.check(made) {
+				t.Errorf("the pod is %+v", made.Spec)
+			}
+		})
+	}
+	t.Run("elsewhere", func(t *testing.T) {
+		namespace(t, "no-config")
+		manifest := "{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {rabbitonce/inject: 'true'}}, spec: {containers: [{name: service, image: i, " + confined + "}]}}"
+		_, err := run(s.Ctx, manifest, "kubectl", "create", "--namespace", "no-config", "-f", "-")
+		if err == nil || !strings.Contains(err.Error(), "rabbitonce") {
+			t.Errorf("a labelled pod where the ConfigMap is missing: %v, want a refusal that names the policy", err)
+		}
+	})
+}
+
+// TestPolicyDeploymentWorks has an ordinary Deployment consume a queue for no more than a label.
+func TestPolicyDeploymentWorks(t *testing.T) {
+	s := policyStand(t)
+	way, err := startRelay(s.service.Addr)
+	s.Must(err)
+	t.Cleanup(func() { _ = way.Close() })
+	s.apply(fmt.Sprintf(`
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: orders}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: orders}}
+  template:
+    metadata: {labels: {app: orders, rabbitonce/inject: "true"}}
+    spec:
+      containers:
+        - name: service
+          image: localhost/service:dev
+          imagePullPolicy: Never
+          args: [serve]
+          env: [{name: COLLECTOR, value: "http://%s"}]
+          %s
+`, way.Addr, confined))
+	l := s.startLoad()
+	s.kubectl("rollout", "restart", "deployment")
+	s.rolledOut()
+	l.finish()
+	l.eachOnce()
+}
+
+// policyStand has the policy, and a namespace with its ConfigMap.
+func policyStand(t *testing.T) *namespaceTest {
+	t.Helper()
+	s := newNamespaceTest(t, brief)
+	// It stays for later tests: with client-side fields on it, the dry run in TestServerTakesEverythingRendered would meet a conflict.
+	_, err := run(s.Ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
+	s.Must(err)
+	s.kubectl("create", "configmap", "rabbitonce", "--from-literal", "image=localhost/rabbitonce:dev",
+		"--from-literal", "queues="+s.name, "--from-literal", "path=/orders", "--from-literal", "secret=orders-messaging")
+	probe := "{apiVersion: v1, kind: Pod, metadata: {name: probe, labels: {rabbitonce/inject: 'true'}}, spec: {containers: [{name: service, image: i, " + confined + "}]}}"
+	s.Eventually("the policy is in force", func() error { // the server reads it some moments later
+		text, err := run(s.Ctx, probe, "kubectl", "create", "--dry-run=server", "--output", "json", "--namespace", s.name, "-f", "-")
+		if err == nil && !strings.Contains(text, "startupz") {
+			err = fmt.Errorf("there is no sidecar: %s", text)
+		}
+		return err
+	})
+	return s
+}
+
+func variables(c container) map[string]string {
+	all := map[string]string{}
+	for _, variable := range c.Env {
+		all[variable.Name] = variable.Value
+	}
+	return all
+}

@@ -1,0 +1,152 @@
+package scripted
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const (
+	brakeOn     = "too many messages failed in a row: processing one at a time until one succeeds"
+	brakeOff    = "a message succeeded: back to normal speed"
+	brakeMetric = `rabbitonce_queue_paused{why="brake"}`
+)
+
+// wrongSetting lets no message of a backlog through.
+type wrongSetting struct {
+	status     int    // of the service, until it is repaired
+	idFrom     string // DEDUP_ID_FROM, until a restart
+	last, hint string
+	reason     string // if each failure is a dead letter
+}
+
+func TestTheBrakeKeepsAWrongSettingFromEmptyingTheQueue(t *testing.T) {
+	for name, c := range map[string]wrongSetting{
+		"wrong path":         {status: 404, last: "fail (status 404)", hint: "FORWARD_URL"},
+		"rejects everything": {status: 400, last: "reject (status 400)", hint: "the service rejects the messages", reason: "rejected"},
+		"no ID there":        {idFrom: "header:order-id", last: "missing-id", hint: "DEDUP_ID_FROM", reason: "missing-id"},
+		"one ID for all":     {idFrom: "header:tenant", last: "conflict", hint: "DEDUP_ID_FROM", reason: "conflict"},
+	} {
+		world.RunCase(t, name, world.Options{}, c.test)
+	}
+}
+
+func (c wrongSetting) test(t *testing.T, w *world.World) {
+	backlog := world.IDs("order", 100)
+	for _, id := range backlog {
+		m := world.Message(id)
+		m.Headers = amqp.Table{"tenant": "shop"}
+		w.PublishTo(world.Queue, m)
+	}
+	w.Handle(world.Always(world.Reply{Status: c.status}))
+	r := w.Start("first", "DEDUP_ID_FROM="+c.idFrom)
+	time.Sleep(5 * time.Second)
+	b := r.Status().Queues[0].Brake
+	if b == nil || b.InARow > 6 || b.Last != c.last || !strings.Contains(b.Hint, c.hint) { // three, and those in flight with the third
+		t.Fatalf("brake: %+v", b)
+	}
+	r.WantState("waiting", c.last, c.hint)
+	r.WantMetric(brakeMetric, 1)
+	w.WantLogged(1, brakeOn, "level=WARN", "last="+c.last, "hint="+b.Hint)
+
+	failures, previous := b.InARow, b.Since
+	for _, pause := range []string{"12s..18s", "24s..36s", "48s..72s", "96s..144s", "192s..288s", "4m..6m", "4m..6m"} {
+		w.WantDuration("the pause", b.Next.Sub(previous), pause)
+		previous = b.Next
+		time.Sleep(time.Until(b.Next) - time.Millisecond)
+		w.Want("failures before its end", r.Status().Queues[0].Brake.InARow, failures)
+		time.Sleep(time.Second)
+		b, failures = r.Status().Queues[0].Brake, failures+1
+		w.Want("failures after it", b.InARow, failures)
+	}
+
+	if w.Handle(nil); c.idFrom != "" {
+		r.Stop()
+		r = w.Start("second")
+	}
+	time.Sleep(12 * time.Minute)
+	if c.idFrom == "" {
+		w.WantLogged(1, brakeOff)
+	}
+	r.WantState("consuming")
+	r.WantMetric(brakeMetric, 0)
+	w.WantSettled()
+	var ended []string
+	for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
+		w.Want("the reason", m.Headers["x-rabbitonce-reason"], c.reason)
+		ended = append(ended, m.ID)
+	}
+	if c.reason != "" {
+		w.Want("dead letters", len(ended), failures)
+	}
+	for _, request := range w.Requests() {
+		if request.Status == http.StatusOK {
+			ended = append(ended, request.Header.Get("RabbitMQ-Message-Id"))
+		}
+	}
+	w.Want("successes and dead letters", slices.Sorted(slices.Values(ended)), slices.Sorted(slices.Values(backlog)))
+}
+
+// startBraked returns a replica whose brake has been on for a second, and whose service is repaired. The message "d" waits.
+func startBraked(w *world.World) *world.Replica {
+	w.Handle(world.Always(world.Reply{Status: http.StatusNotFound}))
+	r := w.Start("first", "FORWARD_CONCURRENCY=1", "PREFETCH=10", "RETRY_BACKOFF=1h")
+	w.Publish("a", "b", "c")
+	time.Sleep(time.Second / 2)
+	w.Publish("d")
+	time.Sleep(time.Second / 2)
+	r.WantMetric(brakeMetric, 1)
+	w.Handle(nil)
+	return r
+}
+
+func TestAResumeEndsTheBrakesPause(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		r := startBraked(w)
+		r.WantAdmin(resumeRequest, http.StatusOK)
+		time.Sleep(time.Second)
+		w.WantRequests("a #1 404", "b #1 404", "c #1 404", "d #1 200 @1s")
+		w.WantLogged(1, brakeOff)
+	})
+}
+
+func TestAPauseNeitherWaitsForTheBrakeNorReleasesIt(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		r := startBraked(w)
+		wantAnsweredAt(w, r.Admin(pauseAndWait), "1s")
+		w.Until(time.Minute)
+		w.Want("consumers", w.Broker.Consumers(world.Queue), 0)
+		r.WantMetric(brakeMetric, 1)
+		r.WantAdmin(resumeRequest, http.StatusOK)
+		time.Sleep(time.Second)
+		w.WantRequests("a #1 404", "b #1 404", "c #1 404", "d #1 200 @1m")
+		w.WantDeadLetters()
+	})
+}
+
+func TestMalformedMessagesPassTheBrakeWithShortPauses(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Start("first", "FORWARD_BRAKE_AFTER=3", "FORWARD_CONCURRENCY=1", "PREFETCH=1")
+		var requests, dead []string
+		for i, id := range world.IDs("m", 10) {
+			body, status := `{"customer":1}`, http.StatusOK
+			if 0 < i && i < 9 {
+				body, status, dead = `{"customer":null}`, http.StatusUnprocessableEntity, append(dead, id+" rejected")
+			}
+			w.Script(id, world.Reply{Status: status})
+			w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, ContentType: "application/json", Body: []byte(body)})
+			requests = append(requests, fmt.Sprint(id, " #1 ", status))
+		}
+		time.Sleep(time.Minute) // growing pauses would take ten
+		w.WantRequests(requests...)
+		w.WantDeadLetters(dead...)
+		w.WantLogged(1, brakeOn)
+	})
+}

@@ -1,0 +1,34 @@
+package scripted
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+func TestOnlyForwardingWithoutAnIDIsLoggedOnceAnHour(t *testing.T) {
+	const line = "messages without an ID are forwarded without deduplication"
+	for settings, linesAnHour := range map[string]int{
+		"DEDUP_MODE=observe":                          1,
+		"DEDUP_ON_MISSING_ID=forward":                 1,
+		"DEDUP_MODE=observe DEDUP_ON_MISSING_ID=hash": 0,
+		"DEDUP_MODE=enforce":                          0,
+	} {
+		world.RunCase(t, settings, world.Options{Environ: strings.Fields(settings)}, func(_ *testing.T, w *world.World) {
+			w.Start("first")
+			w.Publish("a", "a")
+			w.Until(time.Minute)
+			w.WantLogged(0, line)
+
+			w.Publish("", "", "")
+			w.Until(62 * time.Minute)
+			w.WantLogged(linesAnHour, line)
+
+			w.Publish("", "")
+			w.Until(63 * time.Minute)
+			w.WantLogged(2*linesAnHour, line)
+		})
+	}
+}

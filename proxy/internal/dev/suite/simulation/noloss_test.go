@@ -1,0 +1,61 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+// TestNothingIsLostUnannounced holds the whole program to this: for any queue type, policy and sequence of pauses, outages,
+// listings and idle hours, listings add no copy, and each message is done, waiting or a dead letter, unless a warning named that
+// queue and that policy key beforehand.
+//
+// It runs a fixed sample. For more, add -rapid.checks=5000 -rapid.seed=0, where 0 picks a random seed.
+func TestNothingIsLostUnannounced(t *testing.T) {
+	checks := "80"
+	if testkit.RaceEnabled { // the detector makes a scenario about ten times as costly
+		checks = "10"
+	}
+	defaultFlag(t, "rapid.checks", checks)
+	defaultFlag(t, "rapid.seed", "1")
+	defaultFlag(t, "rapid.nofailfile", "true")
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a second core only adds wake-ups
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	rapid.Check(t, func(rt *rapid.T) {
+		s := drawScenario(rt)
+		var problems []string
+		var log []world.Line
+		synctest.Test(t, func(t *testing.T) { problems, log = playScenario(t, s) })
+		if len(problems) > 0 {
+			rt.Logf("%v%s\n%s", s, strings.Join(problems, "\n"), lastLines(log))
+			rt.Fatal("the property is violated") // rapid shrinks only while the message stays the same
+		}
+	})
+}
+
+// defaultFlag sets a flag that the command line has not set.
+func defaultFlag(t *testing.T, name, value string) {
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	if !given {
+		must.Succeed(t, flag.Set(name, value))
+	}
+}
+
+func lastLines(log []world.Line) string {
+	var text strings.Builder
+	for _, l := range log[max(0, len(log)-60):] {
+		fmt.Fprintln(&text, l)
+	}
+	return text.String()
+}

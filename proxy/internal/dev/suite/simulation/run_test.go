@@ -1,0 +1,285 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
+)
+
+// simulation is one run of a schedule: it lives in one bubble of synctest.
+type simulation struct {
+	*world.World
+	schedule  *schedule
+	loud      bool // the program's own log goes into the trace
+	service   *simService
+	store     storeState
+	work      sync.WaitGroup // the publisher, faults, and what waits for the end of a replica
+	published chan struct{}  // closed when all messages are
+
+	starting   sync.Mutex // held while a replica starts
+	mu         sync.Mutex
+	random     *rand.Rand
+	story      []string
+	problems   []string
+	history    judge.History
+	slots      []*replica // the latest of each
+	awaited    []*awaited
+	faultsOver int
+	stopping   bool // nothing is started any more
+}
+
+// simResult is what became of a run.
+type simResult struct {
+	problems []string
+	story    []string
+	report   judge.Report
+}
+
+// simulate runs a schedule. It has to be called in a bubble.
+func simulate(t *testing.T, s *schedule, loud bool) simResult {
+	w := &simulation{
+		schedule: s, loud: loud, random: rand.New(rand.NewPCG(s.seed, 1)),
+		slots: make([]*replica, s.replicas), published: make(chan struct{}), store: storeState{away: map[string]int{}},
+	}
+	w.World = world.New(t, world.Options{
+		Environ: s.environ, Broker: fakebroker.Options{CommitTime: w.commitTime}, Written: w.written, Log: w.logOf,
+		Latency: func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) },
+	})
+	w.service = newSimService(w)
+	w.Declare(world.Queue, amqp.Table{"x-queue-type": map[bool]string{true: "quorum", false: "classic"}[s.quorum]})
+	w.Net.Serve(world.ServiceAddress, w.service.serve)
+	for slot := range w.slots {
+		w.start(slot, nil)
+	}
+	w.work.Go(func() { defer close(w.published); w.publish() })
+	w.plant()
+	w.settle()
+	w.end()
+	return w.judge()
+}
+
+// simLatency is that of a network nearby, with a hiccup now and then.
+func simLatency(r *rand.Rand) func() time.Duration {
+	return func() time.Duration {
+		if r.IntN(60) == 0 {
+			return between(r, time.Millisecond, 20*time.Millisecond)
+		}
+		return between(r, 20*time.Microsecond, 400*time.Microsecond)
+	}
+}
+
+// commitTime is how long the broker takes to have a message safe.
+func (w *simulation) commitTime() time.Duration {
+	w.happened(instantPublished)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.schedule.slowCommit {
+		return between(w.random, 0, 10*time.Microsecond)
+	}
+	return between(w.random, 10*time.Microsecond, pick(w.random, time.Millisecond, 20*time.Millisecond))
+}
+
+// chance is true once in n times.
+func (w *simulation) chance(n int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.random.IntN(n) == 0
+}
+
+// logf adds a line to the trace, which only a replay prints.
+func (w *simulation) logf(format string, args ...any) {
+	if !w.loud {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.story = append(w.story, fmt.Sprintf("%12v ", w.Elapsed())+fmt.Sprintf(format, args...))
+}
+
+func (w *simulation) failf(format string, args ...any) {
+	w.logf("PROBLEM "+format, args...)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.problems = append(w.problems, fmt.Sprintf(format, args...))
+}
+
+// replica is one process.
+type replica struct {
+	generation int // in its slot, from 1
+	name       string
+	number     int // of its entry in the history
+	process    *world.Replica
+	dead       bool // nothing of it reaches others; under the simulation's lock
+}
+
+func (w *simulation) isDead(r *replica) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return r.dead
+}
+
+// start runs a replica in a slot, after the one before has ended, unless another was started there.
+func (w *simulation) start(slot int, before *replica) {
+	w.starting.Lock()
+	defer w.starting.Unlock()
+	w.mu.Lock()
+	if w.stopping || w.slots[slot] != before {
+		w.mu.Unlock()
+		return
+	}
+	generation := 1
+	if before != nil {
+		generation = before.generation + 1
+	}
+	r := &replica{generation: generation, name: fmt.Sprintf("r%d.%d", slot, generation), number: len(w.history.Processes)}
+	w.history.Processes = append(w.history.Processes, judge.Process{Name: r.name, Life: judge.Span{From: time.Now()}})
+	w.mu.Unlock()
+
+	w.logf("%s starts", r.name)
+	r.process = w.StartAdjusted(r.name, func(cfg *config.Config) {
+		cfg.Dedup.Memory = func() *dedup.Memory { return w.Store.By(w.wayOf(r)) }
+		dial := cfg.Queues[0].Forward.Dial
+		cfg.Queues[0].Forward.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return &sendingConn{Conn: conn, sent: func(data []byte) {
+				if !w.isDead(r) {
+					w.service.sent(r.name, data)
+				}
+			}}, nil
+		}
+	})
+	w.mu.Lock()
+	w.slots[slot] = r
+	w.mu.Unlock()
+	w.work.Go(func() {
+		r.process.Wait()
+		w.bury(r, false)
+		w.logf("%s has ended", r.name)
+	})
+}
+
+// kill ends a replica at once.
+func (w *simulation) kill(r *replica) {
+	w.bury(r, true)
+	r.process.Kill()
+}
+
+// bury notes that a replica's process has ended.
+func (w *simulation) bury(r *replica, killed bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := &w.history.Processes[r.number]
+	if !r.dead {
+		r.dead, p.Killed, p.Life.To = true, killed, time.Now()
+	}
+}
+
+func (w *simulation) logOf(replica string) *slog.Logger {
+	if !w.loud {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.New(slog.NewTextHandler(storyWriter{w, replica}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}}))
+}
+
+type storyWriter struct {
+	world *simulation
+	name  string
+}
+
+func (s storyWriter) Write(line []byte) (int, error) {
+	s.world.logf("%s: %s", s.name, strings.TrimSpace(string(line)))
+	return len(line), nil
+}
+
+// publish sends all messages at their times.
+func (w *simulation) publish() {
+	type publication struct {
+		at       time.Duration
+		message  *simMessage
+		conflict bool
+	}
+	var all []publication
+	for i := range w.schedule.messages {
+		m := &w.schedule.messages[i]
+		for _, at := range m.at {
+			all = append(all, publication{at, m, false})
+		}
+		if m.conflict > 0 {
+			all = append(all, publication{m.conflict, m, true})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b publication) int { return int(a.at - b.at) })
+	for _, p := range all {
+		w.Until(p.at)
+		body := "body of " + p.message.id
+		if p.conflict {
+			if !w.awaitTried(p.message.id) {
+				continue
+			}
+			body = "another body of " + p.message.id
+		}
+		w.publishOne(p.message, body, p.conflict)
+	}
+}
+
+// awaitTried waits before a copy with another body is published, which could be the first else. False: it could for ever, as
+// when a success was acknowledged without a record.
+func (w *simulation) awaitTried(id string) bool {
+	for range 100 {
+		if w.isTried(id) {
+			return true
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return false
+}
+
+// isTried reports whether a claim of an ID has led somewhere: it will not be forgotten.
+func (w *simulation) isTried(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.history.Writes, func(write judge.Write) bool {
+		return write.ID.Value == id && write.State != judge.Processing && write.State != judge.Absent
+	})
+}
+
+func (w *simulation) publishOne(m *simMessage, body string, conflict bool) {
+	w.mu.Lock()
+	at := len(w.history.Publications)
+	w.history.Publications = append(w.history.Publications, judge.Publication{
+		ID: judge.ID{Queue: world.Queue, Value: m.id}, At: time.Now(), Payload: judge.Payload{Body: body}, Destiny: m.destiny, Conflict: conflict,
+	})
+	w.mu.Unlock()
+	confirmed := func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.history.Publications[at].Confirmed = true
+	}
+	for !w.Broker.Publish(world.Queue, m.id, []byte(body), confirmed) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	w.logf("published %s: %s", m.id, body)
+}
