@@ -6,21 +6,21 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 )
 
 // postDryBatch sends a list of one message, and reports whether the service has answered with a list.
 func postDryBatch(ctx context.Context, subject about, client *forward.Client, r *forward.Request) (finding, forward.Result) {
-	sender := batch.Sender{Poster: client}
+	sender := batchcodec.Sender{Poster: client}
 	whole, each := sender.Send(ctx, []*forward.Request{r})
 	res := each[0]
 	switch f := judgeDryRequest(subject, res); {
-	case errors.Is(res.Err, batch.ErrNotListed):
-		return subject.fail("the handler does not understand batches: "+answer.ErrText(res.Err), batch.Remedy), whole
+	case errors.Is(res.Err, batchcodec.ErrNotListed):
+		return subject.fail("the handler does not understand batches: "+answer.ErrText(res.Err), batchcodec.Remedy), whole
 	case whole.Outcome != forward.Done:
 		f.Message = "not known whether the handler understands batches: " + f.Message
 		if whole.Outcome == forward.Fail || whole.Outcome == forward.Reject {
-			f.Remedy = batch.OrUnset + f.Remedy
+			f.Remedy = batchcodec.OrUnset + f.Remedy
 		}
 		return f, whole
 	case res.Outcome == forward.Done:

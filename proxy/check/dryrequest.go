@@ -15,7 +15,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 )
 
 // sendDryRequest POSTs body and reports what the response would mean for a real message.
@@ -39,7 +39,7 @@ func sendDryRequest(ctx context.Context, subject about, client *forward.Client, 
 
 func postDryRequest(ctx context.Context, subject about, client *forward.Client, r *forward.Request) (finding, forward.Result) {
 	res := client.Post(ctx, r)
-	if res.Outcome == forward.Done && batch.ListsOutcomes(res.Excerpt) {
+	if res.Outcome == forward.Done && batchcodec.ListsOutcomes(res.Excerpt) {
 		return subject.fail("the handler answers with a list of outcomes, but batches are off: a message would count as done whatever it lists",
 			"set FORWARD_BATCH=100, and let the handler answer 503 to a request without the header Delivery-Batch"), res
 	}

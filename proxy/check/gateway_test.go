@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 )
 
 func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {
@@ -32,7 +32,7 @@ func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {
 		cfg := forward.Config{URL: server.URL + "/hook?token=secret", Timeout: time.Minute, Concurrency: 1, OnUnknown: forward.UnknownRetry}
 		client, err := forward.New(cfg, "orders")
 		must.Succeed(t, err)
-		probe := gateway.NewProbe(client, &cfg)
+		probe := proxyprobe.NewProbe(client, &cfg)
 		got := newReport(judgeOutageProbe("service", probe, sendOutageProbe(t.Context(), probe))).String()
 		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "secret") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -67,7 +67,7 @@ func TestCheckSaysWhyAnOutageWouldGoUnnoticed(t *testing.T) {
 			must.Succeed(t, err)
 			defer client.Close()
 
-			probe := gateway.NewProbe(client, &cfg)
+			probe := proxyprobe.NewProbe(client, &cfg)
 			report := newReport(judgeOutageProbe("service", probe, sendOutageProbe(t.Context(), probe))).String()
 			must.Contain(t, strings.Join(strings.Fields(report), " "), "warn", c.want)
 		})

@@ -7,7 +7,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/pipeline"
 )
 
@@ -53,7 +53,7 @@ func checkService(ctx context.Context, q config.Queue, o Options) []finding {
 		catchAll = describeMissingPath(status, empty)
 	}
 
-	probe := gateway.NewProbe(client, &q.Forward)
+	probe := proxyprobe.NewProbe(client, &q.Forward)
 	probed := sendOutageProbe(ctx, probe)
 	if catchAll == "" && confirmsWork(client, &q.Forward, probed.MadeUpStatus) { // a page may cover only the handler's folder, or *.php
 		catchAll = probed.Text

@@ -8,9 +8,9 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 )
 
 // MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.
@@ -30,7 +30,7 @@ const (
 		"its response shows whether the messages or a change of the service are the cause"
 	credentialsHint = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
 	gatewayHint     = "a proxy in front of the service gets no response from it: check the service and the proxy's timeout. " +
-		"If the service is down, the probe has missed that: " + gateway.HealthRemedy
+		"If the service is down, the probe has missed that: " + proxyprobe.HealthRemedy
 
 	statusPageExpired  = 419 // Laravel's status for a missing CSRF token
 	statusClientClosed = 499 // Traefik's status when its own read timeout ends a request
@@ -96,8 +96,8 @@ func (f Failure) hint() string {
 			"and see x-rabbitonce-error in the dead letters"
 	case forward.FastCGIHint(f.err) != "":
 		return forward.FastCGIHint(f.err)
-	case errors.Is(f.err, batch.ErrNotListed):
-		return batch.Remedy
+	case errors.Is(f.err, batchcodec.ErrNotListed):
+		return batchcodec.Remedy
 	case f.Outcome == forward.Unknown && f.Status/100 == 2 && f.err == nil:
 		return unlistedHint
 	case errors.Is(f.err, forward.ErrFailText):

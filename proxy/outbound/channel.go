@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 )
 
 const (
@@ -36,7 +36,7 @@ type channel struct {
 	confirmed chan struct{} // signals that the channel may have become idle
 	idleTicks <-chan time.Time
 
-	amqp        publishing.Channel
+	amqp        publishconn.Channel
 	closed      chan struct{}     // closed with the AMQP channel
 	notice      *broker.AMQPError // why; set before closed is closed
 	slots       chan struct{}     // one token for each unconfirmed message

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 	"rabbitonce/proxy/republish"
 )
 
@@ -19,7 +19,7 @@ type route struct{ exchange, queue string }
 
 // connection is one AMQP connection with its channels. It is never reopened.
 type connection struct {
-	amqp    *publishing.Conn
+	amqp    *publishconn.Conn
 	timeout time.Duration // PUBLISH_TIMEOUT
 	places  places
 	work    sync.WaitGroup

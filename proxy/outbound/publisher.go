@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 	"rabbitonce/proxy/status"
 )
 
@@ -66,7 +66,7 @@ func (p *Publisher) Run(ctx context.Context) {
 	defer p.requesters.broker.Close()
 	pause := backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
 	for ctx.Err() == nil {
-		if conn, err := publishing.Dial(ctx, p.broker, broker.ForService); err == nil {
+		if conn, err := publishconn.Dial(ctx, p.broker, broker.ForService); err == nil {
 			p.serve(ctx, conn)
 			pause.Reset()
 		} else if ctx.Err() == nil {
@@ -77,7 +77,7 @@ func (p *Publisher) Run(ctx context.Context) {
 }
 
 // serve offers a connection until it ends. A blocked connection stays open: closing it would lose what the broker has not read.
-func (p *Publisher) serve(ctx context.Context, conn *publishing.Conn) {
+func (p *Publisher) serve(ctx context.Context, conn *publishconn.Conn) {
 	closed := conn.NotifyClose(make(chan *broker.AMQPError, 1))
 	c := &connection{amqp: conn, timeout: p.timeout, places: newPlaces(int(conn.Config.ChannelMax)), channels: map[route]*channel{}}
 	defer c.wait()

@@ -5,19 +5,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // Metrics registers the metrics of all queues.
 type Metrics struct {
 	StoreUp  prometheus.Gauge
-	registry *journal.Registry
+	registry *telemetry.Registry
 }
 
 // NewMetrics registers the metrics that belong to no queue.
 func NewMetrics(r prometheus.Registerer, version string) *Metrics {
-	registry := journal.NewRegistry(r)
+	registry := telemetry.NewRegistry(r)
 	registry.Gauge("build_info", "Always 1; the label is the program's version.", prometheus.Labels{"version": version}).Set(1)
 	return &Metrics{StoreUp: registry.Gauge("store_up", "1 while the store answers.", nil), registry: registry}
 }
@@ -32,7 +32,7 @@ func (m *Metrics) Forecast(queue string, bytes func() float64) {
 func Dispositions() []message.Outcome { return message.Outcomes() }
 
 // Duplicates lists the values of the label kind of duplicates_total.
-func Duplicates() []journal.Duplicate { return journal.Duplicates() }
+func Duplicates() []telemetry.Duplicate { return telemetry.Duplicates() }
 
 func (w wiring) gauge(name, help string) prometheus.Gauge {
 	return w.metrics.Gauge(name, help, prometheus.Labels{"queue": w.cfg.Name})
@@ -48,7 +48,7 @@ func (w wiring) addMetrics() {
 	add("waiting", "Deliveries held without a request in flight.", func() int { return int(s.Waits.Count()) })
 	add("set_aside", "Messages that are too large for the memory limit or for a dead letter.", s.Oversized.Count)
 	add("unclaimable", "Messages whose keys in the store hold another program's data.", func() int {
-		_, unclaimable := s.Journal.Failures.Due(time.Now())
+		_, unclaimable := s.Telemetry.Failures.Due(time.Now())
 		return unclaimable
 	})
 	w.addPauseCauses()

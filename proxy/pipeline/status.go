@@ -16,7 +16,7 @@ func (q *Queue) Status() status.Queue {
 		Consumer: d.Consumer.Status(), Service: d.Service.Status(), DeadLetters: d.DeadLetters.Status(), WaitQueues: d.WaitQueues.Status(),
 		Paused: loop.Pause.Status(), Brake: loop.Limiter.Brake(), Hint: loop.Limiter.Hint(), GoesOnWithoutStore: q.deliverer.Records.Optional,
 		InFlight: int64(len(requests)), Waiting: source.Waits.Count(), Advice: source.Advisor.Advice(),
-		Counts: q.Counts().ByName(), Reasons: source.Journal.DeadLetterCounts(), Warnings: source.Keeper.Warnings(),
+		Counts: q.Counts().ByName(), Reasons: source.Telemetry.DeadLetterCounts(), Warnings: source.Keeper.Warnings(),
 		Refused: answer.ErrText(loop.Guard.OrderingRefusal()), SetAside: source.Oversized.Count(),
 	}
 	if len(requests) > 0 {
@@ -25,8 +25,8 @@ func (q *Queue) Status() status.Queue {
 	if memory := source.Oversized.State.Status(); !memory.Up && len(s.Paused) == 0 {
 		s.Memory = &memory
 	}
-	s.WithoutID = source.Journal.WithoutID()
-	s.Retrying, s.Unclaimable = source.Journal.Failures.Due(time.Now())
+	s.WithoutID = source.Telemetry.WithoutID()
+	s.Retrying, s.Unclaimable = source.Telemetry.Failures.Due(time.Now())
 	s.Suspicious = q.transport.Suspicions()
 	for _, f := range *q.features {
 		f.AddStatus(&s)
@@ -46,17 +46,17 @@ func (q *Queue) Dependencies() Dependencies {
 func (q *Queue) Losses() []string { return q.source.Keeper.Losses() }
 
 // Counts returns the totals since the start.
-func (q *Queue) Counts() status.Counts { return q.source.Journal.Counts() }
+func (q *Queue) Counts() status.Counts { return q.source.Telemetry.Counts() }
 
 // Requests returns the POSTs in flight.
 func (q *Queue) Requests() *Requests { return &q.deliverer.Service.InFlight }
 
 // MissingIDDeadLetters counts the dead letters that [Queue.RecentFailures] cannot list, because they have no ID.
-func (q *Queue) MissingIDDeadLetters() int64 { return q.source.Journal.Failures.Unlisted() }
+func (q *Queue) MissingIDDeadLetters() int64 { return q.source.Telemetry.Failures.Unlisted() }
 
 // RecentFailures lists the messages whose last attempt in this process did not succeed, newest first.
 func (q *Queue) RecentFailures() []status.RecentFailure {
-	all := q.source.Journal.Failures.List()
+	all := q.source.Telemetry.Failures.List()
 	for i, f := range all {
 		if f.Next != nil {
 			all[i].Next = new(q.loop.Limiter.NextAttempt(*f.Next))

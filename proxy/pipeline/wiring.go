@@ -18,14 +18,13 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/gateway"
 	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/internal/wait"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
 	"rabbitonce/proxy/pipeline/internal/delivery"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/longwork"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/ordering"
@@ -34,6 +33,7 @@ import (
 	"rabbitonce/proxy/pipeline/internal/resolve"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/table"
 	"rabbitonce/proxy/tracing"
@@ -99,7 +99,7 @@ func openTransport(cfg *config.Queue, log *slog.Logger) (service.Transport, erro
 type wiring struct {
 	*Queue
 	*Shared
-	metrics *journal.Registry
+	metrics *telemetry.Registry
 }
 
 // addCore wires the parts that every queue has.
@@ -111,7 +111,7 @@ func (w wiring) addCore() {
 		Store: w.Store, Holder: w.Holder, Gate: w.StoreGate, Optional: observing || w.Cfg.Dedup.OnStoreDown == dedup.StoreDownForward, Log: log,
 	}
 	var limiter *flow.Limiter
-	notes := journal.New(cfg, log, w.metrics, func(due time.Time) time.Time { return limiter.NextAttempt(due) })
+	notes := telemetry.New(cfg, log, w.metrics, func(due time.Time) time.Time { return limiter.NextAttempt(due) })
 	target := service.New(cfg, log, w.transport, notes, w.gauge("service_up", "1 while the queue's service answers."), w.Traces)
 	waits := retry.NewWaits(cfg, publisher, flow.NewQuietDependency("wait queues", log,
 		w.gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.")), memory)
@@ -125,19 +125,19 @@ func (w wiring) addCore() {
 		State: flow.NewQuietDependency("memory", log, w.gauge("memory_up", "0 while a large message waits for memory.")),
 	}
 	w.deliverer = &delivery.Deliverer{
-		Cfg: cfg, Log: log, Tracer: w.Traces, Journal: notes, Guard: guard, Limiter: limiter, Records: records, Service: target,
+		Cfg: cfg, Log: log, Tracer: w.Traces, Telemetry: notes, Guard: guard, Limiter: limiter, Records: records, Service: target,
 		Waits: waits, Publisher: publisher, Handler: delivery.Plain{}, Outages: delivery.Direct{},
 		Memos:     dedup.NewMemos(w.Store, id.MemoBase(cfg.Dedup.Prefix, cfg.Dedup.Consumer)),
-		Completer: &delivery.Completer{Cfg: cfg, Log: log, Journal: notes, Limiter: limiter, Records: records, Handlers: handlers},
+		Completer: &delivery.Completer{Cfg: cfg, Log: log, Telemetry: notes, Limiter: limiter, Records: records, Handlers: handlers},
 		DeadLetters: &deadletter.Publisher{
-			Cfg: cfg, Log: log, Broker: publisher, Journal: notes, Waits: waits, Oversized: large, Guard: guard, Keeper: keeper,
+			Cfg: cfg, Log: log, Broker: publisher, Telemetry: notes, Waits: waits, Oversized: large, Guard: guard, Keeper: keeper,
 			Store: w.Store, StoreGate: w.StoreGate,
 			State: flow.NewQuietDependency("dead letters", log, w.gauge("dead_letter_publishing_up", "0 while a dead letter cannot be published.")),
 		},
 	}
 	w.deliverer.DeadLetters.Exchanges, _ = w.Publisher.(deadletter.ExchangePublisher) // Publisher is released without that method
 	w.source = &consumer.Source{
-		Cfg: cfg, Log: log, Loop: w.loop, Keeper: keeper, Journal: notes, Waits: waits, Oversized: large, Observer: large.Attach(keeper.Broker),
+		Cfg: cfg, Log: log, Loop: w.loop, Keeper: keeper, Telemetry: notes, Waits: waits, Oversized: large, Observer: large.Attach(keeper.Broker),
 		Handlers: handlers, Order: w.unordered(), Intake: consumer.NewIntake(func(a message.Arrival) { w.source.Order.Deliver(a) }, handlers.Start, waits.Add),
 		State: flow.NewDependency("consumer", log, w.gauge("session_up", "1 while the queue is being consumed.")),
 	}
@@ -166,7 +166,7 @@ func (w wiring) unordered() *consumer.Unordered {
 
 // addOutageWatch does nothing unless the transport can probe.
 func (w wiring) addOutageWatch() {
-	server, ok := w.transport.(gateway.Server)
+	server, ok := w.transport.(proxyprobe.Server)
 	if !ok {
 		return
 	}
@@ -176,7 +176,7 @@ func (w wiring) addOutageWatch() {
 
 	watch := outage.NewWatch(outage.Options{
 		Cfg:   &w.cfg.Forward,
-		Probe: gateway.NewProbe(server, &w.cfg.Forward),
+		Probe: proxyprobe.NewProbe(server, &w.cfg.Forward),
 		Gate:  w.loop.Service,
 		Log:   w.log,
 		Tests: w.probeTests,
@@ -193,7 +193,7 @@ func (w wiring) addOutageWatch() {
 func (w wiring) addOrdering() {
 	s := w.source
 	s.Order = &ordering.Order{
-		Cfg: w.cfg, Source: s, Loop: w.loop, Deliverer: w.deliverer, Handlers: s.Handlers, Journal: s.Journal, Waits: s.Waits, Keeper: s.Keeper,
+		Cfg: w.cfg, Source: s, Loop: w.loop, Deliverer: w.deliverer, Handlers: s.Handlers, Telemetry: s.Telemetry, Waits: s.Waits, Keeper: s.Keeper,
 		Memory: s.Oversized.Memory, Store: w.Store,
 	}
 	w.addPauseCause("policy", func() bool { return w.loop.Guard.OrderingRefusal() != nil })
@@ -206,7 +206,7 @@ func (w wiring) addLongWork() {
 		State: flow.NewDependency("work queue", w.log, w.gauge("work_session_up", "1 while the queue's work queue is being consumed.")),
 	}
 	w.longWork = longwork.New(longwork.Options{
-		Cfg: w.cfg, Log: w.log, Store: w.Store, Service: d.Service, Journal: d.Journal, Limiter: d.Limiter, Waits: d.Waits, Completer: d.Completer, Queue: queue,
+		Cfg: w.cfg, Log: w.log, Store: w.Store, Service: d.Service, Telemetry: d.Telemetry, Limiter: d.Limiter, Waits: d.Waits, Completer: d.Completer, Queue: queue,
 		Source: w.source, Holder: w.Holder,
 	}, w.metrics.Factory)
 	d.Completer.BeforeClear = w.longWork.LeaveLastWord

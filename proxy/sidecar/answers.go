@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"strconv"
 
-	"rabbitonce/proxy/internal/compose"
+	"rabbitonce/proxy/internal/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -33,24 +33,24 @@ var answers = map[outbound.Reason]struct {
 	code    int
 	outcome outcome
 }{
-	compose.MissingKey:       {http.StatusBadRequest, refused},
-	outbound.Invalid:         {http.StatusBadRequest, refused},
-	badToken:                 {http.StatusUnauthorized, refused},
-	webPage:                  {http.StatusForbidden, refused},
-	compose.NotAllowed:       {http.StatusForbidden, refused},
-	outbound.AccessRefused:   {http.StatusForbidden, refused},
-	outbound.NoExchange:      {http.StatusNotFound, refused},
-	wrongMethod:              {http.StatusMethodNotAllowed, refused},
-	outbound.TooLarge:        {http.StatusRequestEntityTooLarge, refused},
-	outbound.Unrouted:        {http.StatusUnprocessableEntity, unrouted},
-	outbound.UnroutedCopy:    {http.StatusUnprocessableEntity, unknown},
-	outbound.UnroutedDelayed: {http.StatusUnprocessableEntity, unknown},
-	slowBody:                 {http.StatusServiceUnavailable, unsent},
-	outbound.BrokerAway:      {http.StatusServiceUnavailable, unsent},
-	outbound.BrokerBlocked:   {http.StatusServiceUnavailable, unsent},
-	outbound.NoRoom:          {http.StatusServiceUnavailable, unsent},
-	outbound.Nacked:          {http.StatusServiceUnavailable, unknown},
-	outbound.NoConfirm:       {http.StatusGatewayTimeout, unknown},
+	publishrequest.MissingKey: {http.StatusBadRequest, refused},
+	outbound.Invalid:          {http.StatusBadRequest, refused},
+	badToken:                  {http.StatusUnauthorized, refused},
+	webPage:                   {http.StatusForbidden, refused},
+	publishrequest.NotAllowed: {http.StatusForbidden, refused},
+	outbound.AccessRefused:    {http.StatusForbidden, refused},
+	outbound.NoExchange:       {http.StatusNotFound, refused},
+	wrongMethod:               {http.StatusMethodNotAllowed, refused},
+	outbound.TooLarge:         {http.StatusRequestEntityTooLarge, refused},
+	outbound.Unrouted:         {http.StatusUnprocessableEntity, unrouted},
+	outbound.UnroutedCopy:     {http.StatusUnprocessableEntity, unknown},
+	outbound.UnroutedDelayed:  {http.StatusUnprocessableEntity, unknown},
+	slowBody:                  {http.StatusServiceUnavailable, unsent},
+	outbound.BrokerAway:       {http.StatusServiceUnavailable, unsent},
+	outbound.BrokerBlocked:    {http.StatusServiceUnavailable, unsent},
+	outbound.NoRoom:           {http.StatusServiceUnavailable, unsent},
+	outbound.Nacked:           {http.StatusServiceUnavailable, unknown},
+	outbound.NoConfirm:        {http.StatusGatewayTimeout, unknown},
 }
 
 type success struct {

@@ -8,14 +8,14 @@ import (
 	"os"
 	"time"
 
-	"rabbitonce/proxy/internal/compose"
+	"rabbitonce/proxy/internal/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 
 // readBody waits for memory and reads the body. After a success the caller must release len(body) bytes.
 func (p *Publishing) readBody(r *http.Request) (body []byte, waited time.Duration, failure *outbound.Failure) {
 	reserved := r.ContentLength
-	if failure = compose.CheckSize(&p.cfg, reserved); failure != nil {
+	if failure = publishrequest.CheckSize(&p.cfg, reserved); failure != nil {
 		return nil, 0, failure
 	}
 	if reserved < 0 { // chunked
@@ -49,7 +49,7 @@ func (p *Publishing) readReserved(r *http.Request) (body []byte, _ *outbound.Fai
 	case err != nil:
 		return nil, outbound.Failf(outbound.Invalid, "the body is incomplete: %v", err)
 	}
-	if failure := compose.CheckSize(&p.cfg, int64(len(body))); failure != nil {
+	if failure := publishrequest.CheckSize(&p.cfg, int64(len(body))); failure != nil {
 		return nil, failure
 	}
 	return body, nil

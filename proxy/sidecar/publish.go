@@ -13,7 +13,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/guard"
-	"rabbitonce/proxy/internal/compose"
+	"rabbitonce/proxy/internal/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -46,7 +46,7 @@ func (p *Publishing) ShareMemory(memory *semaphore.Weighted) { p.memory = memory
 // serve serves the path EXCHANGE/KEY. p is nil without PUBLISH_TO.
 func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) {
 	if p == nil {
-		writeFailure(w, "", outbound.Failf(compose.NotAllowed, "publishing is off: set PUBLISH_TO"))
+		writeFailure(w, "", outbound.Failf(publishrequest.NotAllowed, "publishing is off: set PUBLISH_TO"))
 		return
 	}
 	began := p.journal.begin()
@@ -84,7 +84,7 @@ func (p *Publishing) readHead(w http.ResponseWriter, r *http.Request, path strin
 	case r.URL.RawQuery != "" && r.URL.RawQuery != unroutedOK:
 		return m, outbound.Failf(outbound.Invalid, "the only option is ?%s", unroutedOK)
 	}
-	return compose.Message(&p.cfg, exchange, key, r.Header, nil)
+	return publishrequest.Message(&p.cfg, exchange, key, r.Header, nil)
 }
 
 // publish reads the body into m, and sends it.

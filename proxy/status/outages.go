@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 )
 
 // The conditions in this file are dependencies that are down.
@@ -58,7 +58,7 @@ func serviceDown(s Snapshot) *Notice {
 			What: "the service may be down behind its proxy",
 			Meanwhile: "Messages wait in the queue, because each would become a dead letter. One is sent as a trial after a minute, " +
 				"and then at most 5 minutes apart. The queue resumes when the service answers a trial.",
-			Remedy: "Start the service if it is down. To resume within seconds and without trials, " + gateway.HealthRemedy + ".",
+			Remedy: "Start the service if it is down. To resume within seconds and without trials, " + proxyprobe.HealthRemedy + ".",
 		})
 	case WhyBehindProxy:
 		return s.Service.ifDown(Notice{
@@ -66,7 +66,7 @@ func serviceDown(s Snapshot) *Notice {
 			Meanwhile: "Messages wait in the queue. Without FORWARD_HEALTH_PATH, one is sent as a trial after 1, 2, 4 and more minutes, " +
 				"and uses an attempt.",
 			Remedy: "Start the service, and the queue resumes within seconds. If it is running, read the proxy's log. " +
-				"If you have no health path, " + gateway.HealthRemedy + ".",
+				"If you have no health path, " + proxyprobe.HealthRemedy + ".",
 		})
 	}
 	return s.Service.ifDown(Notice{

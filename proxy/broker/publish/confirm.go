@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 )
 
 // Why a publish failed. The caller must not ack the original message after any of these.
@@ -34,12 +34,12 @@ type channel interface {
 
 // confirmChannel is the channel of a real connection.
 type confirmChannel struct {
-	ch             publishing.Channel
+	ch             publishconn.Channel
 	returns        <-chan broker.Returned
 	confirmPending bool // a publish was given up, and its confirm may still arrive
 }
 
-func openConfirmChannel(conn *publishing.Conn, inFlight int) (channel, error) {
+func openConfirmChannel(conn *publishconn.Conn, inFlight int) (channel, error) {
 	ch, err := conn.OpenChannel()
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func openConfirmChannel(conn *publishing.Conn, inFlight int) (channel, error) {
 }
 
 func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) (err error) {
-	confirms := make([]publishing.Confirm, len(batch))
+	confirms := make([]publishconn.Confirm, len(batch))
 	for i, m := range batch {
 		if confirms[i], err = c.ch.Send(exchange, key, m); err != nil && c.ch.IsClosed() {
 			return c.endCause()
@@ -64,7 +64,7 @@ func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batc
 	return nil
 }
 
-func (c *confirmChannel) await(confirm publishing.Confirm, giveUp <-chan struct{}) error {
+func (c *confirmChannel) await(confirm publishconn.Confirm, giveUp <-chan struct{}) error {
 	select {
 	case <-confirm.Done():
 	case <-giveUp:

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 )
 
 // SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ 3.10
@@ -31,7 +31,7 @@ type connection struct {
 
 	frameSize int
 	version   int // the broker's VersionNumber
-	alarm     *publishing.Alarm
+	alarm     *publishconn.Alarm
 	ended     chan struct{} // closed after the last notice of the connection was handled
 	broken    atomic.Bool   // a write has failed
 
@@ -51,7 +51,7 @@ type knownQueue struct {
 	since time.Time // zero: not seen yet, or deleted
 }
 
-func newConnection(alarm *publishing.Alarm, channelMax int) *connection {
+func newConnection(alarm *publishconn.Alarm, channelMax int) *connection {
 	maxIdle := min(maxIdleChannels, channelMax/4)
 	return &connection{
 		alarm: alarm, ended: make(chan struct{}), queues: map[string]*knownQueue{},
@@ -71,7 +71,7 @@ func (c *connection) withRoom(giveUp <-chan struct{}, operation func() error) er
 }
 
 func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
-	conn, err := publishing.Dial(ctx, p.broker, broker.ForPublishing)
+	conn, err := publishconn.Dial(ctx, p.broker, broker.ForPublishing)
 	if err != nil {
 		return nil, err
 	}

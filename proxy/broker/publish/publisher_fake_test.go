@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 )
 
 // fakeBroker makes conns whose queues answer as a test says. Its methods are for the test's goroutine and the
@@ -42,7 +42,7 @@ func newFakeBroker(t *testing.T) (*fakeBroker, *Publisher) {
 
 func (b *fakeBroker) dial(context.Context) (*connection, error) {
 	f := &fakeConn{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
-	l := newConnection(publishing.NewAlarm(f.notices), 2047)
+	l := newConnection(publishconn.NewAlarm(f.notices), 2047)
 	l.openChannel = func(int) (channel, error) {
 		b.mu.Lock()
 		defer b.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/publishing"
+	"rabbitonce/proxy/internal/publishconn"
 )
 
 var errConnLost = errors.New("connection lost")
@@ -253,7 +253,7 @@ func TestAQueueIsDeclaredOnce(t *testing.T) {
 
 // TestAChannelThatIsOwedAConfirmIsNotUsedAgain holds what the broker's channel says of itself.
 func TestAChannelThatIsOwedAConfirmIsNotUsedAgain(t *testing.T) {
-	open := publishing.Channel{Channel: &broker.Channel{}}
+	open := publishconn.Channel{Channel: &broker.Channel{}}
 	if c := (&confirmChannel{ch: open}); !c.reusable() {
 		t.Error("an open channel is not used again")
 	}

@@ -10,7 +10,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/compose"
+	"rabbitonce/proxy/internal/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -55,7 +55,7 @@ func (r *row) checkSize(cfg *config.Publish) *outbound.Failure {
 	if r.headersSize > maxHeaders {
 		return outbound.Failf(outbound.Invalid, "the column headers has more than %d bytes: move data into the payload", maxHeaders)
 	}
-	return compose.CheckSize(cfg, r.payloadSize)
+	return publishrequest.CheckSize(cfg, r.payloadSize)
 }
 
 // message reads the row as a POST /publish.
@@ -65,13 +65,13 @@ func (r *row) message(cfg *config.Publish) (*outbound.Message, *outbound.Failure
 		return nil, failure
 	}
 	if r.id == "" { // a generated ID would differ for each copy
-		return nil, &outbound.Failure{Reason: compose.MissingKey}
+		return nil, &outbound.Failure{Reason: publishrequest.MissingKey}
 	}
 	if len(r.id) > maxID {
 		return nil, outbound.Failf(outbound.Invalid, "the column id has more than %d bytes: shorten it", maxID)
 	}
 	header.Set("Idempotency-Key", url.PathEscape(r.id))
-	return compose.Message(cfg, r.exchange, r.key, header, []byte(r.payload))
+	return publishrequest.Message(cfg, r.exchange, r.key, header, []byte(r.payload))
 }
 
 // parseHeaders reads a JSON object. A value that is no string stands for its JSON text, so RabbitMQ-Headers can be an object.
@@ -103,7 +103,7 @@ func parseHeaders(text string) (http.Header, *outbound.Failure) {
 func explain(f *outbound.Failure) string {
 	detail := f.Detail
 	switch f.Reason {
-	case compose.MissingKey:
+	case publishrequest.MissingKey:
 		detail = "the column id is blank or stands for an unset value, like undefined or null: set one that names the event"
 	case outbound.Unrouted, outbound.UnroutedCopy:
 		detail = "no queue took the message: create or bind one, or delete the row"

@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
@@ -128,7 +128,7 @@ func (b *departure) send(abortCtx context.Context, seats []*seat) {
 		}
 		b.Limiter.RecordResponseTo(passengers[best].Message.Shape, whole, began)
 	}
-	if errors.Is(each[0].Err, batch.ErrRefused) {
+	if errors.Is(each[0].Err, batchcodec.ErrRefused) {
 		b.logRefusal(whole.Status, len(seats))
 	}
 }
@@ -147,7 +147,7 @@ func (b *departure) logRefusal(status, messages int) {
 // unlessUnlisted returns the result of the request. If its answer lists no outcome at all, it returns that of a message, which is unknown.
 func unlessUnlisted(whole forward.Result, each []forward.Result) forward.Result {
 	for _, res := range each {
-		if !errors.Is(res.Err, batch.ErrNotListed) {
+		if !errors.Is(res.Err, batchcodec.ErrNotListed) {
 			return whole
 		}
 	}

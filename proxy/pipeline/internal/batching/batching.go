@@ -13,12 +13,12 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/delivery"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/status"
 )
@@ -58,7 +58,7 @@ type Handler struct {
 	proven     atomic.Bool
 	understood atomic.Bool // the service has listed a success since the start
 	limit      sizeLimit
-	refusal    journal.Throttle
+	refusal    telemetry.Throttle
 }
 
 // New takes over the transport of the service, and registers the metrics of batches.
@@ -87,7 +87,7 @@ func entrySize(m *message.Message) int {
 	const memberNames = 150
 	properties := len(m.ID.Value) + len(m.Exchange) + len(m.RoutingKey) + len(m.MessageId) + len(m.CorrelationId) + len(m.Type) +
 		len(m.AppId) + len(m.ReplyTo) + len(m.ContentType) + len(m.ContentEncoding)
-	return memberNames + properties + republish.TableSize(m.Headers) + batch.BodySize(m.Body)
+	return memberNames + properties + republish.TableSize(m.Headers) + batchcodec.BodySize(m.Body)
 }
 
 // lead waits for a slot as the first of a line, and leaves the line. It returns the slot, unless that has passed to a batch.
@@ -147,9 +147,9 @@ func (h *Handler) AddStatus(s *status.Queue) {
 	if limit := h.limit.get(); limit < s.Batches.Limit {
 		s.Batches.LoweredTo = limit
 	}
-	if s.Brake != nil && !h.understood.Load() && s.Brake.Hint != batch.Remedy {
+	if s.Brake != nil && !h.understood.Load() && s.Brake.Hint != batchcodec.Remedy {
 		brake := *s.Brake
-		brake.Hint = batch.OrUnset + brake.Hint
+		brake.Hint = batchcodec.OrUnset + brake.Hint
 		s.Brake = &brake
 	}
 }

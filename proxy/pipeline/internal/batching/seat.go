@@ -8,7 +8,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
@@ -84,7 +84,7 @@ func (s *seat) stayBehind() message.Next {
 }
 
 func (s *seat) recordAnswer() message.Next {
-	res, refused := s.result, errors.Is(s.result.Err, batch.ErrRefused)
+	res, refused := s.result, errors.Is(s.result.Err, batchcodec.ErrRefused)
 	s.attempt.Message.Alone = refused || res.Outcome == forward.Fail || res.Outcome == forward.Unknown
 	next := s.attempt.RecordSharedAnswer(res, s.cause)
 	if refused && next.Kind == message.KindWait { // its record shows a deferral, so after a wait queue it would join a batch again

@@ -9,14 +9,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
 // transport sends every POST as a list, and counts the messages in them.
 type transport struct {
 	service.Transport
-	sender batch.Sender
+	sender batchcodec.Sender
 	note   func(each []forward.Result, took time.Duration) // is told of each request
 
 	requests, messages atomic.Uint64
@@ -24,7 +24,7 @@ type transport struct {
 }
 
 func newTransport(plain service.Transport, queue string, note func([]forward.Result, time.Duration), metrics promauto.Factory) *transport {
-	t := &transport{Transport: plain, sender: batch.Sender{Poster: plain}, note: note, byOutcome: map[forward.Outcome]prometheus.Counter{}}
+	t := &transport{Transport: plain, sender: batchcodec.Sender{Poster: plain}, note: note, byOutcome: map[forward.Outcome]prometheus.Counter{}}
 	counters := metrics.NewCounterVec(prometheus.CounterOpts{
 		Name: "rabbitonce_batch_messages_total", Help: "Messages in the requests of a queue with FORWARD_BATCH, by their own outcome.",
 		ConstLabels: prometheus.Labels{"queue": queue},

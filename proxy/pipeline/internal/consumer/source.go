@@ -16,10 +16,10 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/pipeline/internal/delivery"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 const (
@@ -46,7 +46,7 @@ type Source struct {
 	Loop      *Loop
 	Keeper    *keepalive.Keeper
 	State     *flow.Dependency // up while there is a consumer
-	Journal   *journal.Journal
+	Telemetry *telemetry.Telemetry
 	Waits     *retry.Waits
 	Oversized *oversized.Tracker
 	Observer  session.Observer
@@ -105,7 +105,7 @@ func (q *Source) Ended(err error, handled bool, delays *backoff.Backoff) time.Du
 		}
 		return 0
 	}
-	q.Journal.CountSessionEnd(broker.EndReasonOf(err))
+	q.Telemetry.CountSessionEnd(broker.EndReasonOf(err))
 	q.State.Down(err)
 	q.Keeper.Invalidate()
 	switch delay := q.head.sessionEnded(err, handled); {
@@ -126,7 +126,7 @@ func (q *Source) AwaitResume(drainCtx context.Context) {
 // ReportPause shows a pause in the status until it or ctx ends, and marks the queue as drained when its last POST has finished.
 func (q *Source) ReportPause(ctx context.Context) {
 	if q.State.Status().Why != flow.ErrPaused.Why() { // an ordered session may have reported this pause already
-		q.Journal.CountSessionEnd(broker.EndPausedByOperator)
+		q.Telemetry.CountSessionEnd(broker.EndPausedByOperator)
 	}
 	q.State.Suspend()
 	for q.Loop.Pause.IsPaused() && ctx.Err() == nil {

@@ -50,6 +50,6 @@ func (p *Publisher) BackUp(ctx context.Context, m *message.Message) bool {
 	if ctx.Err() != nil || p.publishOnce(ctx, m, l) != nil {
 		return false
 	}
-	p.Journal.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
+	p.Telemetry.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
 	return true
 }

@@ -20,10 +20,10 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/internal/policy"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // confirmGrace is how long a drain still waits for a confirm. Without one, the next consumer publishes the dead letter again.
@@ -36,7 +36,7 @@ type Publisher struct {
 	Broker    retry.Publisher
 	Exchanges ExchangePublisher // nil if Broker can only publish to queues
 	State     *flow.Dependency
-	Journal   *journal.Journal
+	Telemetry *telemetry.Telemetry
 	Waits     *retry.Waits
 	Oversized *oversized.Tracker
 	Guard     *policy.Guard
@@ -59,7 +59,7 @@ func (p *Publisher) Publish(drainCtx context.Context, m *message.Message, l mess
 	refusal := refusal{Publisher: p, m: m}
 	defer refusal.end()
 	if m.Key != "" { // messages without an ID are only counted, after the confirm
-		p.Journal.Failures.AddDeadLetter(m, l, failure.UnpublishedDeadLetter)
+		p.Telemetry.Failures.AddDeadLetter(m, l, failure.UnpublishedDeadLetter)
 	}
 	if l.FirstSeen.IsZero() {
 		l.FirstSeen = m.FirstSeen
@@ -103,7 +103,7 @@ func (p *Publisher) try(drainCtx context.Context, m *message.Message, l message.
 	if p.Oversized.Trying.Load() == m { // the broker's limit has been raised
 		m.Session.Recall()
 	}
-	p.Journal.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
+	p.Telemetry.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
 	return settle(message.KindAck, l), nil
 }
 

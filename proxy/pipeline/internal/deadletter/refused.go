@@ -10,9 +10,9 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // refusal is the wait of a message whose dead letter the broker does not accept, whatever the cause.
@@ -146,7 +146,7 @@ func (r *refusals) expectBackIn(step time.Duration, gone func()) {
 	if r.overdue != nil {
 		r.overdue.Stop()
 	}
-	r.overdue = time.AfterFunc(time.Until(r.expected)+journal.OverdueAfter, func() {
+	r.overdue = time.AfterFunc(time.Until(r.expected)+telemetry.OverdueAfter, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.held == 0 {

@@ -67,7 +67,7 @@ func (r *rejection) try(drainCtx context.Context, l message.DeadLetter) (message
 	err := p.publishRejected(drainCtx, verdict, r.m)
 	switch {
 	case err == nil:
-		p.Journal.DeadLettered(r.m, l, "")
+		p.Telemetry.DeadLettered(r.m, l, "")
 		return settle(message.KindAck, l), nil
 	case errors.Is(err, publish.ErrNacked):
 		r.nack = err

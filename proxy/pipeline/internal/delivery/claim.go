@@ -10,9 +10,9 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // claimSlack is the time allowed between a claim and its POST.
@@ -38,7 +38,7 @@ func (a *Attempt) claimAndAct() message.Next {
 		return a.sendUnclaimed()
 	case errors.Is(err, dedup.ErrForeignRecord):
 		d.Log.Warn("a message cannot be claimed", "id", m.LogID(), "error", err.Error())
-		d.Journal.Failures.Add(m, 0, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
+		d.Telemetry.Failures.Add(m, 0, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
 		return message.Wait(retry.ForeignKeyDelay)
 	case err != nil:
 		return a.withoutRequest(err)
@@ -63,7 +63,7 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	case StepConflict:
 		a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
 		a.releaseSlots()
-		d.Journal.CountDuplicate(journal.DuplicateConflict)
+		d.Telemetry.CountDuplicate(telemetry.DuplicateConflict)
 		return d.DeadLetters.Publish(a.DrainCtx, m, message.DeadLetter{
 			Reason: decision.Reason, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed,
 			Problem: "this message ID was already used with a different body. " + failure.ConflictAdvice,
@@ -71,7 +71,7 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	case StepDeadLetter:
 		return a.bury(decision.Reason, nil)
 	}
-	d.Journal.Busy(m, a.Claim)
+	d.Telemetry.Busy(m, a.Claim)
 	return retry.AsDuplicate(d.Cfg, m, a.Claim)
 }
 
@@ -81,17 +81,17 @@ func (a *Attempt) EndByRecord(rec dedup.Record, own bool, response []byte) messa
 	d, m := a.d, a.Message
 	a.releaseSlots()
 	if rec.State == dedup.StateDone {
-		d.Journal.Failures.Forget(m.Key)
+		d.Telemetry.Failures.Forget(m.Key)
 		if own {
 			m.Received = m.FirstSeen // end_to_end_seconds includes the job
 			return message.Ack(message.Done)
 		}
-		d.Journal.CountDuplicate(journal.DuplicateDone)
+		d.Telemetry.CountDuplicate(telemetry.DuplicateDone)
 		return message.Ack(message.Duplicate)
 	}
 	return a.unlessDoneAfterAll(rec, func() message.Next {
 		if !own {
-			d.Journal.CountDuplicate(journal.DuplicateDead)
+			d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
 		}
 		return d.DeadLetters.Publish(a.DrainCtx, m, message.DeadLetter{
 			Reason: rec.Reason, DeadID: rec.DeadID, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed, KeepRecord: rec.EverUnknown, Response: response,

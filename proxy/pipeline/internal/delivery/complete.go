@@ -11,8 +11,8 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 const (
@@ -27,12 +27,12 @@ const (
 
 // Completer ends the deliveries of one queue: it records successes, and every delivery leaves through settle.
 type Completer struct {
-	Cfg      *config.Queue
-	Log      *slog.Logger
-	Journal  *journal.Journal
-	Limiter  *flow.Limiter
-	Records  *Records
-	Handlers *Handlers
+	Cfg       *config.Queue
+	Log       *slog.Logger
+	Telemetry *telemetry.Telemetry
+	Limiter   *flow.Limiter
+	Records   *Records
+	Handlers  *Handlers
 	// BeforeClear, if not nil, is called ClearDelay before a dead record is deleted. After an error the record stays.
 	BeforeClear func(ctx context.Context, key string, fingerprint id.Fingerprint, l *message.DeadLetter) error
 
@@ -72,7 +72,7 @@ func (c *Completer) finishSuccess(a *Attempt, status int, err error) {
 		giveUp := !c.Records.closeGateOn(err) || backoff.Sleep(a.AbortCtx, delays.Next()) != nil
 		if outcome == message.Done && (giveUp || a.Claim.Lease.Left() <= 0) {
 			outcome = message.Unrecorded
-			c.Journal.CountUnrecorded()
+			c.Telemetry.CountUnrecorded()
 			c.Log.Error("the success of a message could not be recorded: acking it and retrying. Until then a duplicate would be processed again",
 				"id", m.LogID(), "error", err.Error())
 			m.Session.Settle(m.DeliveryTag, session.Ack)
@@ -101,7 +101,7 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 	}
 	if c.late.Add(1) > maxLateSuccesses {
 		c.late.Add(-1)
-		c.Journal.CountUnrecorded()
+		c.Telemetry.CountUnrecorded()
 		return
 	}
 	c.Handlers.Go(func() {
@@ -113,7 +113,7 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 			}
 			c.Records.closeGateOn(err)
 			if backoff.Sleep(abortCtx, delays.Next()) != nil {
-				c.Journal.CountUnrecorded()
+				c.Telemetry.CountUnrecorded()
 				c.Log.Error("the success of a message stays unrecorded: a duplicate would be processed again", "key", key)
 				return
 			}
@@ -131,7 +131,7 @@ func (c *Completer) writeDone(ctx context.Context, key string, fingerprint id.Fi
 // CountSuccess releases the brake, and takes the message off the list of recent failures.
 func (c *Completer) CountSuccess(key string) {
 	c.Limiter.RecordSuccess()
-	c.Journal.Failures.Forget(key)
+	c.Telemetry.Failures.Forget(key)
 }
 
 // settle acks, rejects or returns the delivery on the session that brought it, and lets its successor in order start.
@@ -139,12 +139,12 @@ func (c *Completer) settle(m *message.Message, next message.Next) {
 	m.Body = nil // the settlement brings the next delivery, which needs the memory
 	if next.Kind == message.KindReject {
 		if m.Session.RejectNow(m.DeliveryTag) {
-			c.Journal.DeadLettered(m, *next.Dead, "")
+			c.Telemetry.DeadLettered(m, *next.Dead, "")
 		} else {
 			next = message.Requeue() // the session has ended: the message is redelivered and finds its record dead
 		}
 	}
-	c.Journal.Settled(m, next.Outcome)
+	c.Telemetry.Settled(m, next.Outcome)
 	switch {
 	case next.Dead != nil && next.Dead.DeadID != "" && !next.Dead.KeepRecord:
 		if next.Kind == message.KindReject || m.Session.AckNow(m.DeliveryTag) {

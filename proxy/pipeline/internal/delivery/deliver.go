@@ -14,10 +14,10 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/tracing"
 )
@@ -36,7 +36,7 @@ type Deliverer struct {
 	Cfg         *config.Queue
 	Log         *slog.Logger
 	Tracer      *tracing.Tracer // nil without tracing
-	Journal     *journal.Journal
+	Telemetry   *telemetry.Telemetry
 	Guard       *policy.Guard
 	Limiter     *flow.Limiter
 	Records     *Records
@@ -87,7 +87,7 @@ func (d *Deliverer) identify(a *message.Arrival) *message.Message {
 		m.Span = d.Tracer.StartDelivery(d.Cfg.Name, m.Delivery, m.Session.Consumer.Address(), m.Received)
 	}
 	found, placeholder, ok := d.Cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
-	d.Journal.Placeholder("DEDUP_ID_FROM", placeholder)
+	d.Telemetry.Placeholder("DEDUP_ID_FROM", placeholder)
 	if ok {
 		d.setID(m, found)
 	}
@@ -126,7 +126,7 @@ func (d *Deliverer) admit(drainCtx context.Context, m *message.Message) message.
 	case republish.IsCompressed(m.Delivery):
 		return d.DeadLetters.ReturnCompressed(drainCtx, m)
 	case m.Key == "":
-		d.Journal.MissingID(m)
+		d.Telemetry.MissingID(m)
 		d.hashMissingID(m)
 	}
 	return message.Again()

@@ -12,9 +12,9 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // Why a write under a lease had no effect, although the store answered.
@@ -28,7 +28,7 @@ var (
 func (a *Attempt) RecordAnswer(res forward.Result) message.Next {
 	d, m, rec := a.d, a.Message, a.Claim.Record
 	decision := decideOutcome(res, rec, age(a.Claim), a.rules())
-	d.Journal.Posted(m, rec.Attempts, res, string(decision.Step))
+	d.Telemetry.Posted(m, rec.Attempts, res, string(decision.Step))
 	switch decision.Step {
 	case StepSucceed:
 		return message.Succeed(res.Status)
@@ -39,9 +39,9 @@ func (a *Attempt) RecordAnswer(res forward.Result) message.Next {
 		return a.buryUnlessDone(decision.Reason, res)
 	}
 	wait, why := decision.Delay.AfterAttempt(a.Claim.Lease), failure.Failure{Kind: failure.Request, Outcome: res.Outcome, Status: res.Status}
-	d.Journal.Failures.Add(m, rec.Attempts, why, res.Excerpt, wait.Delay)
+	d.Telemetry.Failures.Add(m, rec.Attempts, why, res.Excerpt, wait.Delay)
 	if res.Outcome != forward.Unknown { // Posted has logged that
-		d.Journal.Retrying(m, rec.Attempts, why, wait.Delay)
+		d.Telemetry.Retrying(m, rec.Attempts, why, wait.Delay)
 	}
 	if err := d.Records.markWaiting(a.AbortCtx, a.Claim.Lease, wait.Delay, decision.recordedClass()); err != nil {
 		return a.notRecorded(err)
@@ -77,7 +77,7 @@ func (a *Attempt) notRecorded(err error) message.Next {
 	case errors.Is(err, dedup.ErrForeignRecord):
 		return message.Wait(retry.ForeignKeyDelay)
 	case errors.Is(err, errFoundDone):
-		a.d.Journal.CountDuplicate(journal.DuplicateDone)
+		a.d.Telemetry.CountDuplicate(telemetry.DuplicateDone)
 		return message.Ack(message.Duplicate)
 	case errors.Is(err, errTakenOver): // claim again, as a duplicate
 		return message.Again()

@@ -23,7 +23,7 @@ import (
 //   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
 //   - lookup, table: the next attempt asks the Resolver first (lookUp). A message without a claim is dead-lettered.
 //
-// The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request (retry/howlong.go).
+// The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request (retry/delay.go).
 // After a crash the next claim finds the expired lease, and decideGranted applies the same policy. With long work every unknown
 // outcome takes that way, after FORWARD_SILENCE.
 func decideUnknown(rec dedup.Record, tooOld bool, r rules) Decision {

@@ -8,9 +8,9 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // sendUnclaimed makes an attempt without a claim: for DEDUP_ON_MISSING_ID=forward, for DEDUP_ON_STORE_DOWN=forward, and in
@@ -61,7 +61,7 @@ func (a *Attempt) sendUnclaimed() message.Next {
 	}
 	wait := decision.Delay.AfterUnclaimed(began.Add(d.Cfg.Forward.Timeout))
 	m.DueAt = time.Now().Add(wait.Delay)
-	d.Journal.Retrying(m, rec.Attempts, failure.Failure{Kind: failure.Request, Outcome: res.Outcome, Status: res.Status}, wait.Delay)
+	d.Telemetry.Retrying(m, rec.Attempts, failure.Failure{Kind: failure.Request, Outcome: res.Outcome, Status: res.Status}, wait.Delay)
 	return wait
 }
 
@@ -70,11 +70,11 @@ func (a *Attempt) observe() message.Next {
 	if a.Claim.Lease != nil {
 		a.d.Records.release(a.AbortCtx, a.Claim.Lease)
 	}
-	kinds := map[dedup.Verdict]journal.Duplicate{
-		dedup.Done: journal.DuplicateDone, dedup.Busy: journal.DuplicateBusy, dedup.Waiting: journal.DuplicateWaiting,
-		dedup.Dead: journal.DuplicateDead, dedup.Conflict: journal.DuplicateConflict,
+	kinds := map[dedup.Verdict]telemetry.Duplicate{
+		dedup.Done: telemetry.DuplicateDone, dedup.Busy: telemetry.DuplicateBusy, dedup.Waiting: telemetry.DuplicateWaiting,
+		dedup.Dead: telemetry.DuplicateDead, dedup.Conflict: telemetry.DuplicateConflict,
 	}
-	if kind, ok := kinds[a.Claim.Verdict]; ok && a.d.Journal.CountDuplicateOnce(a.Message, kind) {
+	if kind, ok := kinds[a.Claim.Verdict]; ok && a.d.Telemetry.CountDuplicateOnce(a.Message, kind) {
 		a.d.Log.Debug("observed a duplicate", "id", a.Message.LogID(), "kind", kind.String())
 	}
 	return a.sendUnclaimed()

@@ -101,7 +101,7 @@ func (j *job) Act(d delivery.Decision) message.Next {
 	case d.Step == delivery.StepAck, d.Step == delivery.StepRepublish:
 		return j.endByRecord(j.attempt, claim.Record)
 	case d.Step == delivery.StepWait && (m.Job.Following || claim.Verdict == dedup.Busy): // reports may extend that claim for hours
-		j.Journal.Busy(m, claim)
+		j.Telemetry.Busy(m, claim)
 		m.Job.Following = true
 		return message.WaitHere(m.Polls.Next())
 	}
@@ -124,8 +124,8 @@ func (j *job) start() message.Next {
 		return a.RecordAnswer(res)
 	}
 	m.Job.Following, m.Job.Attempt = true, a.Claim.Record.Attempts
-	j.Journal.Posted(m, m.Job.Attempt, res, "follow")
-	j.Journal.Failures.Forget(m.Key)
+	j.Telemetry.Posted(m, m.Job.Attempt, res, "follow")
+	j.Telemetry.Failures.Forget(m.Key)
 	return message.Again()
 }
 

@@ -25,10 +25,10 @@ import (
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/status"
 )
 
@@ -38,7 +38,7 @@ type Options struct {
 	Log       *slog.Logger
 	Store     *dedup.Store
 	Service   *service.Service
-	Journal   *journal.Journal
+	Telemetry *telemetry.Telemetry
 	Limiter   *flow.Limiter
 	Waits     *retry.Waits
 	Completer *delivery.Completer
@@ -63,7 +63,7 @@ func New(opts Options, metrics promauto.Factory) *Handler {
 		Queue: h.Cfg, Store: h.Store, Service: h.Service.Gate, Metrics: metrics, Log: h.Log, Holder: h.Holder, CanStart: h.canStart,
 		Deadline: delivery.Deadline(h.Cfg), Decide: h.decideReport, Ended: h.noteJobEnded,
 		Silent: func(j status.Job) {
-			h.Journal.JobEnded(&message.Message{ID: id.ID{Value: j.ID}}, j.Attempt, forward.Unknown)
+			h.Telemetry.JobEnded(&message.Message{ID: id.ID{Value: j.ID}}, j.Attempt, forward.Unknown)
 		},
 	}
 	if h.Cfg.Forward.OnUnknown == forward.UnknownLookup {
@@ -102,11 +102,11 @@ func (h *Handler) canStart() bool {
 func (h *Handler) noteJobEnded(e jobs.Ending) {
 	m, outcome := &message.Message{Key: e.Key, ID: id.ID{Value: e.ID}}, e.Result.Outcome
 	if !e.Inferred {
-		h.Journal.JobEnded(m, e.Attempt, outcome)
+		h.Telemetry.JobEnded(m, e.Attempt, outcome)
 	}
 	switch {
 	case e.Foreign && outcome == forward.Done:
-		h.Journal.Failures.Forget(e.Key)
+		h.Telemetry.Failures.Forget(e.Key)
 	case outcome == forward.Done:
 		h.Completer.CountSuccess(e.Key)
 	case !e.Foreign && outcome != forward.Defer: // a service that stops defers all its jobs, as it would answer 503
@@ -114,7 +114,7 @@ func (h *Handler) noteJobEnded(e jobs.Ending) {
 	}
 	if e.RetryIn > 0 {
 		why := failure.Failure{Kind: failure.Job, Outcome: outcome}
-		h.Journal.Failures.Add(m, e.Attempt, why, e.Result.Excerpt, e.RetryIn)
-		h.Journal.Retrying(m, e.Attempt, why, e.RetryIn)
+		h.Telemetry.Failures.Add(m, e.Attempt, why, e.Result.Excerpt, e.RetryIn)
+		h.Telemetry.Retrying(m, e.Attempt, why, e.RetryIn)
 	}
 }

@@ -20,9 +20,9 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
 )
 
@@ -33,7 +33,7 @@ type Order struct {
 	Loop      *consumer.Loop
 	Deliverer *delivery.Deliverer
 	Handlers  *delivery.Handlers
-	Journal   *journal.Journal
+	Telemetry *telemetry.Telemetry
 	Waits     *retry.Waits
 	Keeper    *keepalive.Keeper
 	Memory    *broker.Memory
@@ -48,7 +48,7 @@ func (o *Order) Join(drainCtx context.Context, d *broker.Delivery) message.Posit
 	var key string
 	if !o.Cfg.Ordering.Strict() {
 		found, placeholder, _ := o.Cfg.Ordering.Keys.Search(republish.Envelope(d))
-		o.Journal.Placeholder("ORDERING", placeholder)
+		o.Telemetry.Placeholder("ORDERING", placeholder)
 		key = found.Value
 	}
 	return &position{ticket: o.lines.join(key, broker.DeliveryCount(d) >= broker.ReturnsLimit), order: o, sessionErr: drainCtx.Err}

@@ -7,7 +7,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/forward/proxies"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
@@ -66,7 +66,7 @@ func (w *Watch) isSuspect(res forward.Result) bool {
 		return false
 	}
 
-	gatewayError := gateway.IsGatewayError(res.Status) && res.RetryAfter == 0
+	gatewayError := proxyprobe.IsGatewayError(res.Status) && res.RetryAfter == 0
 	switch {
 	case w.probe.UsesHealthPath(): // a maintenance page may have any status, and a proxy may wait beyond FORWARD_TIMEOUT
 		return gatewayError || res.Outcome == forward.Fail || res.Outcome == forward.Unknown
@@ -86,9 +86,9 @@ func (w *Watch) explainSuspect(ctx context.Context, res forward.Result) delivery
 	ambiguous := res.Outcome == forward.Unknown && proxies.IsAmbiguous503(res.Status, res.Excerpt)
 
 	switch {
-	case sight == gateway.Down:
+	case sight == proxyprobe.Down:
 		return delivery.CauseOutage
-	case sight == gateway.Up || !ambiguous:
+	case sight == proxyprobe.Up || !ambiguous:
 		return delivery.CauseRequest
 	case w.probe.DeadLettersAtOnce() != "" && ctx.Err() == nil:
 		w.presumeOutage()
@@ -102,41 +102,41 @@ func isServicesAnswer(res forward.Result) bool {
 	if res.Outcome == forward.Done {
 		return true
 	}
-	return res.Status != 0 && !gateway.IsGatewayError(res.Status) && !proxies.IsStockPage(res.Excerpt)
+	return res.Status != 0 && !proxyprobe.IsGatewayError(res.Status) && !proxies.IsStockPage(res.Excerpt)
 }
 
 // IsDown implements delivery.Outages.
-func (w *Watch) IsDown(ctx context.Context) bool { return w.examine(ctx, anyDoubt) == gateway.Down }
+func (w *Watch) IsDown(ctx context.Context) bool { return w.examine(ctx, anyDoubt) == proxyprobe.Down }
 
 // examineInTurn does not probe after two answers in a row. A proxy that alternates between a working backend and a dead one would
 // otherwise send every probe to the first, and every message to the second.
-func (w *Watch) examineInTurn(ctx context.Context, after occasion) gateway.Sight {
+func (w *Watch) examineInTurn(ctx context.Context, after occasion) proxyprobe.Sight {
 	w.mu.Lock()
 	skip := w.cleared && w.outage == nil && w.probe.MayPassProxy()
 	w.cleared = false
 	w.mu.Unlock()
 	if skip {
-		return gateway.Up
+		return proxyprobe.Up
 	}
 	sight := w.examine(ctx, after)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.cleared = sight == gateway.Up
+	w.cleared = sight == proxyprobe.Up
 	return sight
 }
 
 // examine probes, unless the result is known or worthless.
-func (w *Watch) examine(ctx context.Context, after occasion) gateway.Sight {
+func (w *Watch) examine(ctx context.Context, after occasion) proxyprobe.Sight {
 	if _, problem := w.state(); problem != nil {
-		return gateway.Down
+		return proxyprobe.Down
 	}
 	if w.trustInProbe() == dropped {
-		return gateway.Nothing
+		return proxyprobe.Nothing
 	}
 
 	sight := w.look(ctx, after)
 	if _, problem := w.state(); problem != nil { // another request's probe may have found it, and this one was interrupted
-		return gateway.Down
+		return proxyprobe.Down
 	}
 	return sight
 }
@@ -175,7 +175,7 @@ func (w *Watch) recheck(ctx context.Context) {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if sight == gateway.Down && contradicted && w.outage != nil {
+	if sight == proxyprobe.Down && contradicted && w.outage != nil {
 		w.dropLocked(w.outage.problem)
 		w.requestTest()
 	}

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/internal/wait"
 )
 
@@ -84,12 +84,12 @@ func (w *Watch) testProbe(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch f.Sight {
-	case gateway.Up:
+	case proxyprobe.Up:
 		if f.Proxy != "" || w.trust == dropped {
 			w.log.Info("the probe reaches the service through its proxy: an outage will be noticed", "proxy", f.Proxy, "probe", f.Text)
 		}
 		w.trust = trusted
-	case gateway.Down:
+	case proxyprobe.Down:
 		w.doubtLocked(f)
 	default:
 		w.reportBlind(f)
@@ -97,10 +97,10 @@ func (w *Watch) testProbe(ctx context.Context) {
 }
 
 // doubtLocked follows a failed test. One is not enough to drop the probe, because the service may have stopped just then.
-func (w *Watch) doubtLocked(f gateway.Finding) {
+func (w *Watch) doubtLocked(f proxyprobe.Finding) {
 	switch w.trust {
 	case untested:
-		w.log.Warn("the probe finds the service down behind its proxy", "proxy", f.Proxy, "probe", f.Text, "hint", gateway.DownRemedy)
+		w.log.Warn("the probe finds the service down behind its proxy", "proxy", f.Proxy, "probe", f.Text, "hint", proxyprobe.DownRemedy)
 		w.trust = doubted
 		w.doubtedAt = time.Now()
 	case doubted:
@@ -110,24 +110,24 @@ func (w *Watch) doubtLocked(f gateway.Finding) {
 
 func (w *Watch) dropLocked(problem error) {
 	w.log.Warn("the probe fails although the service answers messages: outages behind the proxy go unnoticed until it passes",
-		"error", problem.Error(), "hint", gateway.HealthRemedy)
+		"error", problem.Error(), "hint", proxyprobe.HealthRemedy)
 	w.outage = nil
 	w.trust = dropped
 }
 
 // isMisrouted reports whether a failed probe is better explained by its route than by an outage, given that the service itself
 // seems to have just deferred a message.
-func (w *Watch) isMisrouted(f gateway.Finding) bool {
+func (w *Watch) isMisrouted(f proxyprobe.Finding) bool {
 	switch w.trustInProbe() {
 	case untested:
 		return f.Behind
 	case doubted:
-		return f.Sight == gateway.Down
+		return f.Sight == proxyprobe.Down
 	}
 	return false
 }
 
-func (w *Watch) reportBlind(f gateway.Finding) {
+func (w *Watch) reportBlind(f proxyprobe.Finding) {
 	w.warnBlind.Do(func() {
 		w.log.Warn("the probe gets no further than the web server: an outage behind it would go unnoticed",
 			"proxy", f.Proxy, "probe", f.Text, "hint", f.BlindRemedy())

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/batch"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/batchcodec"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/status"
 )
@@ -21,7 +21,7 @@ func isUnlisted2xx(res forward.Result) bool {
 	if res.Outcome != forward.Unknown || res.Status/100 != 2 {
 		return false
 	}
-	return res.Err == nil || errors.Is(res.Err, batch.ErrNotListed)
+	return res.Err == nil || errors.Is(res.Err, batchcodec.ErrNotListed)
 }
 
 // explainUnlisted asks the health path whether the answer is the handler's.
@@ -42,7 +42,7 @@ func (w *Watch) noteUnlisted(res forward.Result) {
 	now := time.Now().UTC()
 	latest := &status.Unlisted{
 		Status:      res.Status,
-		ContentType: gateway.MediaType(res.ContentType),
+		ContentType: proxyprobe.MediaType(res.ContentType),
 		Done:        w.cfg.StatusDone.String(),
 		Since:       now,
 		Last:        now,

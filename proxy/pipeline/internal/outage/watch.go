@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/gateway"
+	"rabbitonce/proxy/internal/proxyprobe"
 	"rabbitonce/proxy/internal/wait"
 	"rabbitonce/proxy/status"
 )
@@ -26,7 +26,7 @@ const (
 // Options connect a Watch to its queue.
 type Options struct {
 	Cfg      *forward.Config
-	Probe    *gateway.Probe
+	Probe    *proxyprobe.Probe
 	Gate     *flow.Gate
 	Log      *slog.Logger
 	Tests    wait.Semaphore     // of the process, so that hundreds of queues do not test their probes at once
@@ -36,7 +36,7 @@ type Options struct {
 // Watch notices the outages of one queue's service. It is safe for concurrent use.
 type Watch struct {
 	cfg           *forward.Config
-	probe         *gateway.Probe
+	probe         *proxyprobe.Probe
 	gate          *flow.Gate
 	reach         func(context.Context) error // the gate's own probe
 	log           *slog.Logger
@@ -47,7 +47,7 @@ type Watch struct {
 
 	turn      wait.Semaphore // one probe at a time; guards the next two
 	lastBegan time.Time
-	last      gateway.Finding
+	last      proxyprobe.Finding
 
 	mu        sync.Mutex
 	outage    *outage   // nil while the service is believed to be up
@@ -106,7 +106,7 @@ func NewWatch(opts Options) *Watch {
 	}
 
 	w.gate.Probe = w.probeGate
-	w.gate.Timeout += gateway.Timeout
+	w.gate.Timeout += proxyprobe.Timeout
 	return w
 }
 
@@ -162,23 +162,23 @@ const (
 )
 
 // look probes, unless a probe begins while it waits for its turn, and acts on the finding.
-func (w *Watch) look(ctx context.Context, after occasion) gateway.Sight {
+func (w *Watch) look(ctx context.Context, after occasion) proxyprobe.Sight {
 	asked := time.Now()
 	if w.turn.Take(ctx) != nil {
-		return gateway.Nothing
+		return proxyprobe.Nothing
 	}
 	defer w.turn.Release()
 
-	if !w.lastBegan.After(asked) || w.last.Sight == gateway.Nothing {
+	if !w.lastBegan.After(asked) || w.last.Sight == proxyprobe.Nothing {
 		w.lastBegan = time.Now()
 		w.last = w.probe.Look(ctx)
 	}
 
 	f := w.last
 	if after == plainDeferral && w.isMisrouted(f) {
-		return gateway.Nothing
+		return proxyprobe.Nothing
 	}
-	if f.Sight == gateway.Blind {
+	if f.Sight == proxyprobe.Blind {
 		w.reportBlind(f)
 	}
 	w.note(f)
@@ -186,17 +186,17 @@ func (w *Watch) look(ctx context.Context, after occasion) gateway.Sight {
 }
 
 // note begins or ends an outage. The gate opens by its own next probe.
-func (w *Watch) note(f gateway.Finding) {
+func (w *Watch) note(f proxyprobe.Finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	presumed := w.outage != nil && w.outage.presumed
-	if f.Sight == gateway.Nothing || w.trust == dropped || presumed {
+	if f.Sight == proxyprobe.Nothing || w.trust == dropped || presumed {
 		return
 	}
 
 	switch {
-	case f.Sight != gateway.Down:
+	case f.Sight != proxyprobe.Down:
 		w.outage = nil
 		w.answered = time.Now()
 		w.trust = trusted
@@ -227,7 +227,7 @@ func (w *Watch) beginOutageLocked(problem error) {
 	w.gate.Close(problem)
 }
 
-func problemOf(f gateway.Finding) error {
+func problemOf(f proxyprobe.Finding) error {
 	switch {
 	case f.Behind:
 		return explainedError{"the service is down behind its proxy: " + f.Text, status.WhyBehindProxy}

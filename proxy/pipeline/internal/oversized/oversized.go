@@ -13,8 +13,8 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // bridgeTimeout bounds the wait for a stand-in, which a shutdown cannot interrupt.
@@ -32,7 +32,7 @@ type Tracker struct {
 	aside          atomic.Int64
 	lastingWaits   atomic.Int64
 	skippedReturns atomic.Int64 // the delivery count that the last skipped body will have when it is back
-	skipLines      journal.Throttle
+	skipLines      telemetry.Throttle
 }
 
 // Attach makes a broker's consumers keep to the memory limit, and returns the observer of their sessions.

@@ -14,8 +14,8 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/pipeline/internal/journal"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/tracing"
 )
@@ -27,13 +27,13 @@ type Service struct {
 	InFlight  message.Requests
 
 	cfg        *config.Queue
-	journal    *journal.Journal
+	journal    *telemetry.Telemetry
 	tracer     *tracing.Tracer // nil without tracing
 	spanTarget []attribute.KeyValue
 }
 
 // New returns a service whose gate is closed until it runs.
-func New(cfg *config.Queue, log *slog.Logger, t Transport, j *journal.Journal, up prometheus.Gauge, tracer *tracing.Tracer) *Service {
+func New(cfg *config.Queue, log *slog.Logger, t Transport, j *telemetry.Telemetry, up prometheus.Gauge, tracer *tracing.Tracer) *Service {
 	s := &Service{cfg: cfg, Transport: t, journal: j, tracer: tracer, spanTarget: tracing.SpanTarget(cfg.Forward.URL, t.Target())}
 	s.Gate = flow.NewGate(flow.NewDependency("service", log.With("url", t.Target()), up), s.probe)
 	s.Gate.Timeout += forward.LookupTimeout

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/batch"
+	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
@@ -40,7 +40,7 @@ func TestBatches(t *testing.T) {
 		for query, want := range map[string]forward.Outcome{
 			"": forward.Reject, "?refuse": forward.Defer, "?throw": forward.Unknown, "?contradict": forward.Unknown,
 		} {
-			sender := batch.Sender{Poster: p.client("/batch.php" + query)}
+			sender := batchcodec.Sender{Poster: p.client("/batch.php" + query)}
 			_, each := sender.Send(p.Ctx, messages)
 			for i, res := range each {
 				must.Equal(p, query+" "+messages[i].IdempotencyKey, want, res.Outcome)

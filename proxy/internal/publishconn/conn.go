@@ -1,0 +1,61 @@
+package publishconn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"rabbitonce/proxy/broker"
+)
+
+// Conn is one AMQP connection. It is never reopened, and is safe for concurrent use. Its owner must run Alarm.Watch.
+type Conn struct {
+	*broker.Connection
+	Alarm     *Alarm
+	FrameSize int // the limit for a message's properties and headers together
+}
+
+// Dial connects for broker.ForPublishing or broker.ForService.
+func Dial(ctx context.Context, b *broker.Broker, purpose broker.Purpose) (*Conn, error) {
+	conn, err := b.Dial(ctx, purpose)
+	if err != nil {
+		return nil, err
+	}
+	return &Conn{conn, NewAlarm(conn.NotifyBlocked(make(chan broker.Blocking, 1))), cmp.Or(conn.Config.FrameSize, broker.DefaultFrameSize)}, nil
+}
+
+// Disconnect closes the connection, which fails every call that waits on it.
+func (c *Conn) Disconnect() { broker.Disconnect(c.Connection) }
+
+// Channel is an AMQP channel in confirm mode.
+type Channel struct {
+	*broker.Channel
+	Notice <-chan *broker.AMQPError // why the channel was closed
+}
+
+// OpenChannel opens a channel.
+func (c *Conn) OpenChannel() (Channel, error) {
+	ch, err := c.Channel()
+	if err != nil {
+		return Channel{}, fmt.Errorf("open channel: %w", broker.Explain(err))
+	}
+	notice := ch.NotifyClose(make(chan *broker.AMQPError, 1))
+	if err := ch.Confirm(false); err != nil {
+		_ = ch.Close()
+		return Channel{}, fmt.Errorf("enable confirms: %w", broker.Explain(err))
+	}
+	return Channel{ch, notice}, nil
+}
+
+// Confirm is the broker's pending answer to a message. The library also reports a closed channel as a nack.
+type Confirm interface {
+	Done() <-chan struct{}
+	Acked() bool
+}
+
+// Send writes a message. It sets mandatory, because the broker also confirms an unroutable message. The return always precedes the
+// confirm (https://www.rabbitmq.com/docs/confirms#when-publishes-are-confirmed). The confirm is a deferred one, because NotifyPublish
+// keeps the order: one slow queue would delay all.
+func (c Channel) Send(exchange, key string, m broker.Publishing) (Confirm, error) {
+	return c.PublishWithDeferredConfirm(exchange, key, true, false, m)
+}
