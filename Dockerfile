@@ -14,7 +14,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -gcflags "maragu.dev/...=-l" -gcflags "google.golang.org/protobuf/...=-l" -ldflags "-s -w -funcalign=16 -X main.version=$VERSION" -o /out/rabbitonce .
+RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/rabbitonce .
 
 FROM scratch
 ARG VERSION=dev

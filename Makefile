@@ -76,9 +76,9 @@ servers: ## run RabbitMQ (5672, management 15672) and Redis (6379) until Ctrl-C
 	@go build -o .cache/bin/servers ./proxy/internal/dev/cmd/servers
 	@exec .cache/bin/servers
 
-# To keep the image small, gomponents and protobuf are not inlined, and functions are aligned to 16 bytes. The Dockerfile has the same flags.
+# The Dockerfile has the same flags.
 build: ## build the static binary ./rabbitonce
-	CGO_ENABLED=0 go build -trimpath -gcflags "maragu.dev/...=-l" -gcflags "google.golang.org/protobuf/...=-l" -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION)" -o rabbitonce .
+	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

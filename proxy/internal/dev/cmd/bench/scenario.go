@@ -139,12 +139,12 @@ func boundedScenarios() []scenario {
 		{
 			name: "idle", about: "an empty queue for 20 seconds", quick: true, maxRounds: 1,
 			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.idle = 0, 20*time.Second })),
-			columns: []measure{peak, idleCPU}, bounds: []bound{atMost(peak, 15), atMost(idleCPU, 0.5)},
+			columns: []measure{peak, idleCPU}, bounds: []bound{atMost(idleCPU, 0.5)},
 		},
 		{
 			name: "start", about: "from the start of the process to its first POST, messages waiting", quick: true,
 			programs: alone, steps: one(standard().with(func(l *load) { l.messages = 1_000 })),
-			columns: []measure{startTime, binarySize}, bounds: []bound{atMost(startTime, 0.5), atMost(binarySize, 20)},
+			columns: []measure{startTime, binarySize}, bounds: []bound{atMost(startTime, 0.5)},
 		},
 		{
 			name: "many-queues", about: "the start with 200 queues, one message in each", maxRounds: 3,

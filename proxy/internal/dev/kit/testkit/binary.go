@@ -35,8 +35,7 @@ func Build(ctx context.Context, race bool, args ...string) (*Binary, error) {
 
 // buildRelease compiles the program as make build does.
 func buildRelease(ctx context.Context) (*Binary, error) {
-	return build(ctx, []string{"CGO_ENABLED=0"}, "-trimpath", "-gcflags", "maragu.dev/...=-l", "-gcflags", "google.golang.org/protobuf/...=-l",
-		"-ldflags", "-s -w -funcalign=16")
+	return build(ctx, []string{"CGO_ENABLED=0"}, "-trimpath", "-ldflags", "-s -w")
 }
 
 func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
