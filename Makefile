@@ -25,15 +25,13 @@ GOTESTSUM := $(TOOLS)/$(GOTESTSUM_VERSION)/gotestsum
 
 GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 
-# Every package is in exactly one of QUICK, the suites with a target of their own, and REST. make test passes -short, so REST
-# also has the quick packages in which that leaves something out.
+# Every package is in exactly one of QUICK, the suites with a target of their own, and REST.
 TOOLING := /proxy/internal/dev/
 QUICK_TOOLING := /proxy/internal/dev/(kit/(fakebroker|simnet|world)|suite/(guarantees|scripted|simulation))(/|$$)
 OWN_TARGET := /proxy/internal/dev/suite/(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
 PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
 QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
-SHORTENED = $$(grep -rlF --include='*_test.go' --exclude-dir='.?*' 'testing.Short()' . | xargs dirname | xargs go list)
-REST = $$({ echo "$(SHORTENED)"; go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)'; } | grep -vE '$(OWN_TARGET)' | sort -u)
+REST = $$(go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)' | grep -vE '$(OWN_TARGET)')
 
 # gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
 # detector sleeps for a second before a program exits.
@@ -43,9 +41,9 @@ RACE_TEST = $(GO_TEST) -race -count=1 -timeout 30m
 CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
 
 .PHONY: check test test-all format demo servers build help \
-	lint e2e contract test-rest no-loss faults mutations simulate model services examples outbox page alerts charts docs-check install-check \
+	lint e2e contract test-rest no-loss faults mutations simulate model services examples outbox page alerts charts docs-commands install-check \
 	matrix kube image records fuzz coverage bench compare \
-	reference packages clean
+	docs-check reference packages clean
 
 ##@ Every day
 
@@ -53,12 +51,13 @@ check: lint $(GOTESTSUM) ## run lint and the quick tests of every product packag
 	@.ci/install redis
 	@$(GO_TEST) -short -p 3 ./proxy/internal/dev/suite/scripted/... $(PRODUCT)
 
-test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (SHUFFLE=on)
+test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (FULL=1, SHUFFLE=on)
 	@.ci/install rabbitmq redis compiler
+	@[[ "$(FULL)" != 1 ]] || .ci/install databases
 	@echo "==> building and testing; the first build takes a few minutes" >&2
-	@$(RACE_TEST) -short -p 3 $(QUICK)
+	@$(RACE_TEST) $(if $(filter 1,$(FULL)),,-short) -p 3 $(QUICK)
 
-test-all: $(GOTESTSUM) ## run everything else that CI runs; needs root (LANES=2)
+test-all: $(GOTESTSUM) ## run what CI runs besides make test FULL=1; needs root (LANES=2)
 	@.ci/test-all
 
 format: $(GOFUMPT) ## format the Go files
@@ -101,12 +100,11 @@ contract: $(GOTESTSUM) ## test what the built binary promises to services and op
 	@.ci/install databases
 	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/contract
 
-test-rest: $(GOTESTSUM) ## test the kit, tools and databases, and what make test leaves out of its packages
+test-rest: $(GOTESTSUM) ## test the kit, the tools, and the suites without a target of their own
 	@.ci/install
 	@.ci/install databases
 	@.ci/install fpm php-mysql
-	@$(RACE_TEST) -p 2 $$(echo "$(REST)" | grep -v /dedup/advice$$)
-	@$(GO_TEST) ./dedup/advice # its full sample only computes, which the race detector makes ten times as slow
+	@$(RACE_TEST) -p 2 $(REST)
 
 no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; needs root
 	@.ci/install
@@ -126,8 +124,8 @@ mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
 	@.ci/install
 	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/dev/suite/faults
 
-simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000)
-	go test -count=1 -timeout 5h ./proxy/internal/dev/suite/simulation -simulation.schedules=$(SCHEDULES)
+simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, TEST=regexp)
+	go test -count=1 -timeout 5h $(CHOSEN) ./proxy/internal/dev/suite/simulation -simulation.schedules=$(SCHEDULES)
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
@@ -161,10 +159,9 @@ alerts: ## test the alert rules and dashboard queries
 charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
 
-docs-check: ## run the manual's commands, check its links and tables; needs root
+docs-commands: ## run the manual's commands; needs root
 	@.ci/install rabbitmq redis php node curl clients
 	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
-	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
 	go test -count=1 -timeout 10m -v ./proxy/internal/dev/suite/docscheck
 
 install-check: ## test go install and the packages; needs root
@@ -217,6 +214,9 @@ compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPAR
 	@exec .cache/bin/compare -trouble '$(TROUBLE)' $(if $(filter 1,$(COMPARE_RECORD)),-record)
 
 ##@ Maintenance
+
+docs-check: docs-commands ## run the manual's commands, and the part of make test that checks its links and tables
+	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
 
 reference: ## update docs/configuration.md from the settings
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write

@@ -18,10 +18,10 @@ var (
 	sharedTrio    = lazy[*trio]{start: func() (*trio, error) { return startTrio(os.TempDir()) }}
 )
 
-// needsSeveralServers leaves a test to make test-all: a cluster, sentinels or databases take seconds to start.
+// needsSeveralServers leaves a test to make test FULL=1: a cluster, sentinels or databases take seconds to start.
 func needsSeveralServers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("make test-all runs it")
+		t.Skip("make test FULL=1 runs it")
 	}
 }
 

@@ -121,7 +121,7 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 			continue
 		}
 		tried[fmt.Sprint(m.envelope)] = true
-		if testing.Short() && len(tried)%16 != 1 { // make test-all runs all publishers
+		if testing.Short() && len(tried)%16 != 1 { // make test FULL=1 runs all publishers
 			continue
 		}
 		if m.envelope.Body == nil { // nothing but an ID

@@ -11,7 +11,7 @@ import (
 // The test needs a process whose timers no other test has relaxed, built without cgo like a release.
 func TestOnlyOneCoreRelaxesTimers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds the program once more: make test-all runs it")
+		t.Skip("it builds the program once more: make test FULL=1 runs it")
 	}
 	const alone = "RABBITONCE_TEST_ALONE"
 	if os.Getenv(alone) == "" {

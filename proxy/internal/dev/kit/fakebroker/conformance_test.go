@@ -61,7 +61,7 @@ func serveFake(t *testing.T, b *Broker) string {
 // TestTheRealOneObeys runs the same rules on RabbitMQ: what the fake is held to is so.
 func TestTheRealOneObeys(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it starts a broker: make test-all runs it")
+		t.Skip("it starts a broker: make test FULL=1 runs it")
 	}
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{Logf: t.Logf})

@@ -32,7 +32,7 @@ func TestTheFakeObeysPolicies(t *testing.T) {
 // TestNoLossRulesHoldOnTheRealOne runs the same rules on RabbitMQ.
 func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it starts a broker: make test-all runs it")
+		t.Skip("it starts a broker: make test FULL=1 runs it")
 	}
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{
