@@ -14,13 +14,20 @@ import (
 var version = "dev"
 
 func main() {
-	os.Exit(proxy.Execute(context.Background(), programVersion(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+	exitCode := proxy.Execute(context.Background(), programVersion(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
+	os.Exit(exitCode)
 }
 
-// programVersion falls back on what `go install` records: the tag, or the time and hash of the commit.
+// programVersion returns the version that the build has set. Without one, it falls back on what `go install` records:
+// the tag, or the time and hash of the commit.
 func programVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
-		return info.Main.Version[1:]
+	if version != "dev" {
+		return version
+	}
+
+	info, ok := debug.ReadBuildInfo()
+	if ok && strings.HasPrefix(info.Main.Version, "v") {
+		return strings.TrimPrefix(info.Main.Version, "v")
 	}
 	return version
 }

@@ -3,7 +3,7 @@ package docs
 
 import _ "embed"
 
-// Configuration is configuration.md: what the command config says of each variable.
+// Configuration is the text of configuration.md, from which `rabbitonce config` describes each variable.
 //
 //go:embed configuration.md
 var Configuration string

@@ -76,7 +76,7 @@ func New(cfg *Config, log *slog.Logger) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Proxy{p, admin.NewServer(p)}, nil
+	return &Proxy{process: p, server: admin.NewServer(p)}, nil
 }
 
 // Run serves until ctx ends, then drains.

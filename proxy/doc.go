@@ -1,4 +1,4 @@
-// Package proxy is the entry of the program.
+// Package proxy is the entry point of the program.
 //
 // The work is done by the packages below it, which docs/architecture.md lists. To follow a message, start at
 // pipeline/internal/delivery/doc.go.

@@ -1,2 +1,3 @@
-// Package answer defines how commands and the admin API answer: errors with an exit code and an HTTP status, JSON, quoting.
+// Package answer defines how commands and the admin API answer: errors with an exit code and an HTTP status, JSON,
+// quoting.
 package answer

@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
-// Command returns a rabbitonce command that can be pasted into a shell. If an argument looks like a flag, the arguments follow "--".
+// Command returns a rabbitonce command that can be pasted into a shell. If an argument looks like a flag, the options
+// come first and the arguments follow "--".
 func Command(name string, arguments []string, options ...string) string {
+	looksLikeFlag := func(argument string) bool { return strings.HasPrefix(argument, "-") }
 	words := slices.Concat(arguments, options)
-	if slices.ContainsFunc(arguments, func(a string) bool { return strings.HasPrefix(a, "-") }) {
+	if slices.ContainsFunc(arguments, looksLikeFlag) {
 		words = slices.Concat(options, []string{"--"}, arguments)
 	}
+
 	line := "rabbitonce " + name
 	for _, word := range words {
 		line += " " + ShellQuote(word)
@@ -22,7 +25,8 @@ func Command(name string, arguments []string, options ...string) string {
 
 var shellSafe = regexp.MustCompile(`^[a-zA-Z0-9_./@:-]+$`)
 
-// ShellQuote quotes word for a POSIX shell, if necessary. A word with invisible characters is written as $'...' with octal escapes.
+// ShellQuote quotes word for a POSIX shell, if necessary. A word with invisible characters is written as $'...' with
+// octal escapes.
 func ShellQuote(word string) string {
 	if shellSafe.MatchString(word) {
 		return word
@@ -30,13 +34,15 @@ func ShellQuote(word string) string {
 	if !strings.ContainsFunc(word, isHidden) {
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	var b strings.Builder
+
+	var escaped strings.Builder
 	for _, c := range []byte(word) {
-		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
-			fmt.Fprintf(&b, `\%03o`, c)
+		printableASCII := c >= ' ' && c <= '~'
+		if !printableASCII || c == '\'' || c == '\\' {
+			fmt.Fprintf(&escaped, `\%03o`, c)
 		} else {
-			b.WriteByte(c)
+			escaped.WriteByte(c)
 		}
 	}
-	return "$'" + b.String() + "'"
+	return "$'" + escaped.String() + "'"
 }

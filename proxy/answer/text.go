@@ -27,11 +27,43 @@ func OneLine(text string) string {
 
 // Printable quotes an ID or a key unless it is plain ASCII, so that look-alike characters can be told apart.
 func Printable(text string) string {
-	if quoted := strconv.QuoteToASCII(text); quoted != `"`+text+`"` {
+	quoted := strconv.QuoteToASCII(text)
+	hasEscapes := quoted != `"`+text+`"`
+	if hasEscapes {
 		return quoted
 	}
 	return text
 }
+
+// FirstLine returns the first line of a service's response, shortened but not escaped. Indented JSON counts as one
+// line, and a web page is represented by its title.
+func FirstLine(response string) string {
+	const (
+		maxLength     = 200
+		byteOrderMark = "\ufeff"
+	)
+
+	response = strings.TrimSpace(strings.TrimPrefix(response, byteOrderMark))
+	text := response
+	if summary := summarizePage(response); summary != "" {
+		text = summary
+	}
+
+	line, _, _ := strings.Cut(text, "\n")
+	line = strings.TrimSpace(line)
+	isIndentedJSON := line == "{" || line == "["
+	if isIndentedJSON {
+		line = collapseSpace(response)
+	}
+
+	if len(line) > maxLength {
+		line = line[:maxLength] + "..."
+	}
+	return strings.ToValidUTF8(line, "?")
+}
+
+// collapseSpace trims text and replaces each run of white space with one blank.
+func collapseSpace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // DisplayID quotes a message ID unless it is a single printable word.
 func DisplayID(id string) string {

@@ -7,24 +7,34 @@ import (
 )
 
 var (
-	pageStart = regexp.MustCompile(`(?is)^(<\?xml[^>]*>\s*)?<(!doctype\s+html|!--|(html|head|meta|title|body|h1|div|br|b|pre)\b)`)
+	pageStart = regexp.MustCompile(
+		`(?is)^(<\?xml[^>]*>\s*)?<(!doctype\s+html|!--|(html|head|meta|title|body|h1|div|br|b|pre)\b)`)
 	pageTitle = regexp.MustCompile(`(?is)<title\b[^>]*>([^<]*)`)
-	// markup may lack its end, because only the start of a response is kept.
-	markup = regexp.MustCompile(`(?is)<!--.*?(-->|$)|<style\b.*?(</style>|$)|<script\b.*?(</script>|$)|<title\b.*?(</title>|$)|<[^>]*(>|$)`)
+
+	// markup matches everything but a page's visible text. An element may lack its end, because only the start of a
+	// response is kept.
+	markup = regexp.MustCompile(`(?is)<!--.*?(-->|$)|<style\b.*?(</style>|$)|<script\b.*?(</script>|$)|` +
+		`<title\b.*?(</title>|$)|<[^>]*(>|$)`)
 )
 
-// summarizePage returns the title of a web page, or its text if the title says nothing. It returns "" for anything but a page.
+// summarizePage returns the title of a web page. If the title is missing or generic, it adds the page's text.
+// It returns "" if response is not a web page.
 func summarizePage(response string) string {
+	const genericTitle = "Error" // of every error page of Express
+
 	if !pageStart.MatchString(response) {
 		return ""
 	}
-	plain := func(text string) string { return strings.Join(strings.Fields(html.UnescapeString(text)), " ") }
+
 	title := ""
 	if match := pageTitle.FindStringSubmatch(response); match != nil {
-		title = plain(match[1])
+		title = collapseSpace(html.UnescapeString(match[1]))
 	}
-	if title != "" && title != "Error" { // the title of every error page of Express
+	if title != "" && title != genericTitle {
 		return title
 	}
-	return strings.TrimSpace(title + " " + plain(markup.ReplaceAllString(response, " ")))
+
+	text := markup.ReplaceAllString(response, " ")
+	text = collapseSpace(html.UnescapeString(text))
+	return strings.TrimSpace(title + " " + text)
 }
