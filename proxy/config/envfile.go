@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// The syntax of EnvironmentFile= in systemd.exec(5). Libraries for .env files read another: they expand $NAME and cut a value at #,
-// which changes passwords.
+// These patterns follow the syntax of EnvironmentFile= in systemd.exec(5). Libraries for .env files do not fit: they
+// expand $NAME and cut a value at #, which changes passwords.
 var (
 	assignment   = regexp.MustCompile(`(?s)^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*`)
 	quotedValue  = regexp.MustCompile(`(?s)^(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*`)
@@ -17,56 +17,84 @@ var (
 	plainEscape  = regexp.MustCompile(`\\(?:[\r\n]|(.))`)
 )
 
-// ParseEnvFile returns the variables of a systemd environment file as NAME=value. Like systemd it skips lines that it does not
-// understand. Warnings name lines by number only, since they may hold secrets.
+// ParseEnvFile returns the variables of a systemd environment file as NAME=value. Like systemd it skips lines that it
+// does not understand. Warnings name lines by number only, since they may hold secrets.
 func ParseEnvFile(text string) (environ, warnings []string) {
-	for line := 1; text != ""; {
+	line := 1
+	for text != "" {
 		rest := text
-		if m := assignment.FindStringSubmatch(text); m != nil {
-			value, after, closed := cutEnvValue(text[len(m[0]):])
+		if match := assignment.FindStringSubmatch(text); match != nil {
+			name := match[1]
+			value, afterValue, closed := cutEnvValue(strings.TrimPrefix(text, match[0]))
 			if !closed {
-				return environ, append(warnings, fmt.Sprintf("line %d: the quote in the value of %s is never closed", line, m[1]))
+				warning := fmt.Sprintf("line %d: the quote in the value of %s is never closed", line, name)
+				return environ, append(warnings, warning)
 			}
-			environ, rest = append(environ, m[1]+"="+value), after
+			environ = append(environ, name+"="+value)
+			rest = afterValue
 		}
+
 		skipped, rest, _ := strings.Cut(rest, "\n")
-		if skipped = strings.TrimSpace(skipped); skipped != "" && skipped[0] != '#' && skipped[0] != ';' {
-			warnings = append(warnings, fmt.Sprintf("line %d is ignored: write NAME=value, without `export` or a byte order mark", line))
+		if !isBlankOrComment(skipped) {
+			warning := fmt.Sprintf("line %d is ignored: write NAME=value, without `export` or a byte order mark", line)
+			warnings = append(warnings, warning)
 		}
-		line += strings.Count(text[:len(text)-len(rest)], "\n")
+
+		consumed := text[:len(text)-len(rest)]
+		line += strings.Count(consumed, "\n") // a value can span several lines
 		text = rest
 	}
 	return environ, warnings
 }
 
-// cutEnvValue reads any number of quoted parts, then unquoted text in which quotes mean nothing.
-func cutEnvValue(text string) (value, rest string, closed bool) {
-	var b strings.Builder
-	for strings.HasPrefix(text, `"`) || strings.HasPrefix(text, `'`) {
-		m := quotedValue.FindStringSubmatch(text)
-		if m == nil {
-			return "", "", false
-		}
-		b.WriteString(m[1] + quotedEscape.ReplaceAllString(m[2], "$1"))
-		text = text[len(m[0]):]
-	}
-	plain := plainValue.FindString(text)
-	return b.String() + plainEscape.ReplaceAllString(plain, "$1"), text[len(plain):], true
+func isBlankOrComment(line string) bool {
+	line = strings.TrimSpace(line)
+	return line == "" || line[0] == '#' || line[0] == ';'
 }
 
-// WithDefaults adds the defaults whose setting environ lacks in each of its forms: NAME, NAME_FILE and RABBITONCE_NAME. Of two
-// defaults with one name the later counts.
-func WithDefaults(environ, defaults []string) []string {
-	setting := func(name string) string { return strings.TrimSuffix(strings.TrimPrefix(name, "RABBITONCE_"), "_FILE") }
-	given, added := map[string]bool{}, map[string]bool{}
-	for name := range newEnvironment(environ).vars {
-		given[setting(name)] = true
-	}
-	merged := slices.Clone(environ)
-	for _, variable := range slices.Backward(defaults) {
-		if name, _, _ := strings.Cut(variable, "="); !given[setting(name)] && !added[name] {
-			merged, added[name] = append(merged, variable), true
+// cutEnvValue returns the unescaped value at the start of text, and the text after it. A value is any number of quoted
+// parts, followed by unquoted text in which quotes are ordinary characters. closed is false if a quote is never closed.
+func cutEnvValue(text string) (value, rest string, closed bool) {
+	var parts strings.Builder
+	for strings.HasPrefix(text, `"`) || strings.HasPrefix(text, `'`) {
+		match := quotedValue.FindStringSubmatch(text)
+		if match == nil {
+			return "", "", false
 		}
+
+		singleQuoted := match[1]
+		doubleQuoted := quotedEscape.ReplaceAllString(match[2], "$1")
+		parts.WriteString(singleQuoted + doubleQuoted) // one of the two is empty
+		text = text[len(match[0]):]
+	}
+
+	unquoted := plainValue.FindString(text)
+	parts.WriteString(plainEscape.ReplaceAllString(unquoted, "$1"))
+	return parts.String(), text[len(unquoted):], true
+}
+
+// WithDefaults returns environ plus the defaults for settings that it lacks. A setting counts as given in any of its
+// forms: NAME, NAME_FILE or RABBITONCE_NAME. If two defaults have the same name, the later one wins.
+func WithDefaults(environ, defaults []string) []string {
+	given := map[string]bool{}
+	for name := range newEnvironment(environ).vars {
+		given[settingOf(name)] = true
+	}
+
+	merged := slices.Clone(environ)
+	added := map[string]bool{}
+	for _, variable := range slices.Backward(defaults) {
+		name, _, _ := strings.Cut(variable, "=")
+		if given[settingOf(name)] || added[name] {
+			continue
+		}
+		merged = append(merged, variable)
+		added[name] = true
 	}
 	return merged
+}
+
+// settingOf returns a variable's name without the optional RABBITONCE_ and _FILE.
+func settingOf(variable string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(variable, "RABBITONCE_"), "_FILE")
 }

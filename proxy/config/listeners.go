@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -28,7 +27,8 @@ const (
 func LoadAdmin(environ []string) (cfg AdminConfig, err error) {
 	env := newEnvironment(environ)
 	env.decode(&cfg)
-	if env.report(cfg.Validate()...); len(env.problems) > 0 {
+	env.report(cfg.Validate()...)
+	if len(env.problems) > 0 {
 		return cfg, Error{Problems: env.problems}
 	}
 	return cfg, nil
@@ -43,39 +43,57 @@ func HealthAddr(environ []string) string {
 
 // Validate returns every problem.
 func (c *AdminConfig) Validate() []error {
+	const maxPort = 65535
+
 	problems := validateToken("ADMIN_TOKEN", c.AdminToken)
 	if c.AdminAddr == AdminOff {
 		return problems
 	}
+
 	host, port, err := net.SplitHostPort(c.AdminAddr)
 	if err != nil {
-		return append(problems, fmt.Errorf("ADMIN_ADDR: %q is not an address: write host:port, like 127.0.0.1:8086, or none", c.AdminAddr))
+		problems.addf("ADMIN_ADDR: %q is not an address: write host:port, like 127.0.0.1:8086, or none", c.AdminAddr)
+		return problems
 	}
-	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
+
+	portNumber, err := strconv.Atoi(port)
+	if err != nil || portNumber < 0 || portNumber > maxPort {
 		problems.addf("ADMIN_ADDR: %q is not a port: use a number up to 65535", port)
 	}
 	if c.AdminToken == "" && !IsLoopback(host) {
-		problems.addf("ADMIN_ADDR: %s can be reached from other machines: set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), "+
-			"or use a loopback address such as 127.0.0.1:8086", c.AdminAddr)
+		problems.addf("ADMIN_ADDR: %s can be reached from other machines: "+
+			"set ADMIN_TOKEN (or ADMIN_TOKEN_FILE), or use a loopback address such as 127.0.0.1:8086", c.AdminAddr)
 	}
 	return problems
 }
 
+// validateToken checks that a bearer token can be sent in an HTTP header.
 func validateToken(variable string, token secure.Secret) (problems errorList) {
-	const maxToken = 4096 // fits into the request headers that proxies accept
-	if len(token) > maxToken {
-		problems.addf("%s: has %d bytes; use at most %d", variable, len(token), maxToken)
+	const maxLength = 4096 // fits into the request headers that proxies accept
+
+	if len(token) > maxLength {
+		problems.addf("%s: has %d bytes; use at most %d", variable, len(token), maxLength)
 	}
-	if strings.ContainsFunc(token.Reveal(), func(r rune) bool { return r <= ' ' || r > '~' }) {
-		problems.addf("%s: has characters that no HTTP header can carry: use letters, digits and punctuation, "+
-			"without blanks or a line end, such as the output of `openssl rand -hex 32`", variable)
+	if !isVisibleASCII(token.Reveal()) {
+		problems.addf("%s: has characters that no HTTP header can carry: "+
+			"use letters, digits and punctuation, without blanks or a line end, "+
+			"such as the output of `openssl rand -hex 32`", variable)
 	}
 	return problems
 }
 
+// isVisibleASCII reports whether text has only ASCII letters, digits and punctuation.
+func isVisibleASCII(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// tokenWarnings returns a warning if a token is short enough to guess.
 func tokenWarnings(variable string, token secure.Secret) []string {
-	if token != "" && len(token) < 16 {
-		return []string{variable + " is shorter than 16 characters and could be guessed: generate one with `openssl rand -hex 32`"}
+	const minLength = 16
+
+	if token != "" && len(token) < minLength {
+		return []string{variable + " is shorter than 16 characters and could be guessed: " +
+			"generate one with `openssl rand -hex 32`"}
 	}
 	return nil
 }
@@ -85,8 +103,8 @@ func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
-// ReadyParts lists the dependencies that must be up for /readyz. It is empty by default: a sidecar's readiness is its pod's, and a
-// broker outage must not stop the service's other traffic.
+// ReadyParts lists the dependencies that must be up for /readyz. It is empty by default: a sidecar's readiness is its
+// pod's, and a broker outage must not stop the service's other traffic.
 type ReadyParts []string
 
 // The values of READY_REQUIRES.
@@ -96,20 +114,19 @@ const (
 	ReadyService = "service" // the service of every queue answers
 )
 
-// EnvDecode implements envconfig's decoder.
+// EnvDecode parses "none" or a comma-separated list of dependencies. It implements envconfig's decoder.
 func (r *ReadyParts) EnvDecode(value string) error {
 	*r = nil
 	if strings.TrimSpace(value) == "none" {
 		return nil
 	}
+
 	for part := range strings.SplitSeq(value, ",") {
 		part = strings.TrimSpace(part)
-		if !slices.Contains([]string{ReadyBroker, ReadyStore, ReadyService}, part) {
+		if part != ReadyBroker && part != ReadyStore && part != ReadyService {
 			return fmt.Errorf("%q is not one of broker, store, service; or none alone", part)
 		}
-		if !slices.Contains(*r, part) {
-			*r = append(*r, part)
-		}
+		*r = appendOnce(*r, part)
 	}
 	return nil
 }

@@ -31,99 +31,127 @@ type SetValue struct {
 
 var (
 	// SettingRow matches a row of docs/configuration.md: name, default, meaning, per queue.
-	SettingRow   = regexp.MustCompile("(?m)^\\| `([A-Z][A-Z0-9_]+)` \\| (.*) \\| (.*) \\| (yes|no) \\|$")
-	markdownLink = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
-	plainText    = strings.NewReplacer("`", "", "**", "")
+	SettingRow       = regexp.MustCompile("(?m)^\\| `([A-Z][A-Z0-9_]+)` \\| (.*) \\| (.*) \\| (yes|no) \\|$")
+	markdownLink     = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
+	markdownEmphasis = strings.NewReplacer("`", "", "**", "")
 )
 
-// ListSettings returns the settings with the order and descriptions of docs/configuration.md.
+// ListSettings returns the settings in the order and with the descriptions of docs/configuration.md, and with their
+// values in environ. With onlySet, it leaves out the settings that have no value there.
 func ListSettings(environ []string, onlySet bool) []Setting {
-	env, cfg := newEnvironment(environ), &Config{}
-	env.decode(cfg)
+	env := newEnvironment(environ)
+	var cfg Config
+	env.decode(&cfg) // only for the queue names
 	types := typesByName(ProcessVariables(), QueueVariables())
-	plain := func(cell string) string { return plainText.Replace(markdownLink.ReplaceAllString(cell, "$1")) }
-	all := []Setting{}
+
+	settings := []Setting{} // not nil, so that JSON shows an empty list
 	for _, row := range SettingRow.FindAllStringSubmatch(docs.Configuration, -1) {
-		s := Setting{Name: row[1], Default: plain(row[2]), Meaning: plain(row[3]), PerQueue: row[4] == "yes"}
-		s.Set = env.setValue(s.Name, "", types[s.Name])
-		for _, name := range cfg.QueueNames {
-			if v := env.setValue(s.Name, name, types[s.Name]); s.PerQueue && v != nil {
-				s.Queues = append(s.Queues, *v)
+		name := row[1]
+		setting := Setting{
+			Name:     name,
+			Default:  stripMarkdown(row[2]),
+			Meaning:  stripMarkdown(row[3]),
+			PerQueue: row[4] == "yes",
+			Set:      env.describeValue(name, "", types[name]),
+		}
+
+		for _, queue := range cfg.QueueNames {
+			override := env.describeValue(name, queue, types[name])
+			if setting.PerQueue && override != nil {
+				setting.Queues = append(setting.Queues, *override)
 			}
 		}
-		if !onlySet || s.Set != nil || len(s.Queues) > 0 {
-			all = append(all, s)
+
+		isSet := setting.Set != nil || len(setting.Queues) > 0
+		if isSet || !onlySet {
+			settings = append(settings, setting)
 		}
 	}
-	return all
+	return settings
 }
 
-// setValue returns a variable's value for one queue, or for all if queue is empty. It returns nil if the variable is unset.
-func (e *environment) setValue(name, queue string, kind reflect.Type) *SetValue {
-	full := name
+// stripMarkdown replaces links with their text, and removes the marks for code and bold text.
+func stripMarkdown(text string) string {
+	return markdownEmphasis.Replace(markdownLink.ReplaceAllString(text, "$1"))
+}
+
+// describeValue returns the value of a setting for one queue, or the common value if queue is empty. Secrets and the
+// content of files are redacted. It returns nil if the variable is unset.
+func (e *environment) describeValue(name, queue string, fieldType reflect.Type) *SetValue {
+	fullName := name
 	if queue != "" {
-		full = queuePrefix(queue) + name
+		fullName = queuePrefix(queue) + name
 	}
-	for _, by := range []string{"RABBITONCE_" + full, full} {
-		if file, fromFile := e.vars[by+"_FILE"]; fromFile && e.vars[by] == "" {
-			if content, err := readValue(by, file); err == nil && content == "" {
+
+	for _, variable := range []string{"RABBITONCE_" + fullName, fullName} {
+		if value, set := e.vars[variable]; set {
+			return &SetValue{Queue: queue, By: variable, Value: withoutSecrets(name, value, fieldType)}
+		}
+
+		if file, set := e.vars[variable+"_FILE"]; set {
+			content, err := readValueFile(variable, file)
+			if err == nil && content == "" {
 				continue // an empty file counts as unset
 			}
-			return &SetValue{Queue: queue, By: by + "_FILE", Value: hidden}
-		}
-		if value, set := e.vars[by]; set {
-			return &SetValue{Queue: queue, By: by, Value: withoutSecrets(name, value, kind)}
+			return &SetValue{Queue: queue, By: variable + "_FILE", Value: redacted}
 		}
 	}
 	return nil
 }
 
-const hidden = "***"
+const redacted = "***"
 
 // withoutSecrets hides secrets, and the credentials that headers and URLs can contain.
 func withoutSecrets(name, value string, kind reflect.Type) string {
 	switch {
 	case kind == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
-		return hidden
+		return redacted
 	case strings.HasSuffix(name, "_URL"), strings.HasSuffix(name, "_ENDPOINT"):
 		return urlWithoutSecrets(value)
 	case strings.HasSuffix(name, "_TABLE") && strings.ContainsAny(value, ":@="): // the database's URL, by mistake
-		return hidden
+		return redacted
 	}
 	return value
 }
 
-// urlWithoutSecrets hides the user info and the query.
+// urlWithoutSecrets redacts the user info and the query of a URL. It redacts everything if it cannot locate them.
 func urlWithoutSecrets(text string) string {
 	u, err := url.Parse(text)
-	if err != nil || strings.Contains(text, "@") && u.User == nil { // a password may have been parsed as another part
-		return hidden
+	if err != nil {
+		return redacted
 	}
+	if strings.Contains(text, "@") && u.User == nil {
+		return redacted // a password may have been parsed as another part
+	}
+
 	shown, query, _ := strings.Cut(text, "?")
 	if u.User != nil {
-		_, after, _ := strings.Cut(shown, "://")
-		authority, path, _ := strings.Cut(after, "/")
-		shown = u.Scheme + "://" + hidden + authority[strings.LastIndex(authority, "@"):] + "/" + path
+		_, afterScheme, _ := strings.Cut(shown, "://")
+		authority, path, _ := strings.Cut(afterScheme, "/")
+		userInfoEnd := strings.LastIndex(authority, "@")
+		shown = u.Scheme + "://" + redacted + authority[userInfoEnd:] + "/" + path
 	}
 	if query != "" {
-		shown += "?" + hidden
+		shown += "?" + redacted
 	}
 	return shown
 }
 
 // Print writes the setting as text.
 func (s Setting) Print(out io.Writer) {
-	line := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
+	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
+
 	scope := ""
 	if s.PerQueue {
 		scope = ", also for one queue"
 	}
-	line("%s (default: %s%s)", s.Name, s.Default, scope)
+	printLine("%s (default: %s%s)", s.Name, s.Default, scope)
+
 	if s.Set != nil {
-		line("  set to %s by %s", s.Set.Value, s.Set.By)
+		printLine("  set to %s by %s", s.Set.Value, s.Set.By)
 	}
-	for _, v := range s.Queues {
-		line("  for queue %s set to %s by %s", v.Queue, v.Value, v.By)
+	for _, override := range s.Queues {
+		printLine("  for queue %s set to %s by %s", override.Queue, override.Value, override.By)
 	}
-	line("  %s\n", s.Meaning)
+	printLine("  %s\n", s.Meaning)
 }

@@ -6,23 +6,37 @@ import (
 	"rabbitonce/proxy/internal/management"
 )
 
-// checkManagement drops an unusable RABBITMQ_MANAGEMENT_URL with a warning. Messages do not depend on it, and other programs in the
-// pod use that name too.
+// checkManagement clears an unusable RABBITMQ_MANAGEMENT_URL. That is only a warning, because messages are processed
+// without the management API, and other programs in the pod use the same variable.
 func (c *Config) checkManagement(env *environment) {
 	endpoints, err := ParseBrokerURL(c.RabbitMQURL.Reveal())
-	if c.ManagementURL == "" || err != nil {
+	if c.ManagementURL == "" || err != nil { // BrokerConfig.Validate reports err
 		return
 	}
-	address, err := management.ParseURL(c.ManagementURL.Reveal(), endpoints[0].Vhost)
-	switch login, _ := c.Login(endpoints[0]); {
-	case err != nil, address.Username != "":
-	case login.External:
-		err = errors.New("needs its own login, like https://user:password@rabbitmq:15671, because that of the broker is a certificate")
-	case endpoints[0].TLS && !address.TLS:
-		err = errors.New("would send the broker's password without TLS: write https://, or give it its own login")
-	}
-	if err != nil {
+
+	if err := c.validateManagementURL(endpoints[0]); err != nil {
 		env.warn("RABBITMQ_MANAGEMENT_URL", "%v. Until then, policies are unchecked", err)
 		c.ManagementURL = ""
 	}
+}
+
+// validateManagementURL requires a valid URL that either has its own login or can safely use the broker's.
+func (c *Config) validateManagementURL(broker Endpoint) error {
+	address, err := management.ParseURL(c.ManagementURL.Reveal(), broker.Vhost)
+	if err != nil {
+		return err
+	}
+	if address.Username != "" {
+		return nil
+	}
+
+	login, _ := c.Login(broker) // BrokerConfig.Validate reports the error
+	if login.External {
+		return errors.New("needs its own login, like https://user:password@rabbitmq:15671, " +
+			"because that of the broker is a certificate")
+	}
+	if broker.TLS && !address.TLS {
+		return errors.New("would send the broker's password without TLS: write https://, or give it its own login")
+	}
+	return nil
 }

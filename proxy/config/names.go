@@ -11,7 +11,7 @@ import (
 // Names is a comma-separated list of distinct queue names.
 type Names []string
 
-// List joins the names for a message.
+// List returns the names, comma-separated, or "not set" if there are none.
 func (n Names) List() string { return cmp.Or(strings.Join(n, ", "), "not set") }
 
 // EnvDecode implements envconfig's decoder.
@@ -36,34 +36,42 @@ func (n *Names) EnvDecode(value string) error {
 	return nil
 }
 
-// hasLineBreak reports whether RabbitMQ would change the name: it drops line breaks when it declares a queue.
+// hasLineBreak reports whether name contains a line break, which RabbitMQ would drop when it declares the queue.
 func hasLineBreak(name string) bool { return strings.ContainsAny(name, "\r\n") }
 
-// likelyMeant returns the list of queues that a name was probably meant to be. It differs from a name with a blank, ; or #, which
-// is legal, but more often a comment or a list with the wrong separator.
+// likelyMeant returns the value of QUEUES that a name was probably meant to be: "a; b # note" becomes "a,b". Blanks,
+// ; and # are legal in a queue name, but more often come from a comment or a wrong separator.
 func likelyMeant(name string) string {
-	text, _, _ := strings.Cut(name, "#")
-	return strings.Join(strings.Fields(strings.ReplaceAll(text, ";", " ")), ",")
+	withoutComment, _, _ := strings.Cut(name, "#")
+	names := strings.Fields(strings.ReplaceAll(withoutComment, ";", " "))
+	return strings.Join(names, ",")
 }
 
-func (c *Config) doubts(name string) bool { return !c.QueuesVerbatim && likelyMeant(name) != name }
+// isSuspiciousName reports whether a queue name looks like a mistake and QUEUES_VERBATIM does not confirm it.
+func (c *Config) isSuspiciousName(name string) bool {
+	return !c.QueuesVerbatim && likelyMeant(name) != name
+}
 
-// Declares reports whether a source queue is declared if it is missing. A name that may be a mistake needs QUEUES_VERBATIM.
-func (c *Config) Declares(queue string) bool { return c.RabbitMQDeclare && !c.doubts(queue) }
+// Declares reports whether a source queue is declared if it is missing. A name that may be a mistake needs
+// QUEUES_VERBATIM.
+func (c *Config) Declares(queue string) bool { return c.RabbitMQDeclare && !c.isSuspiciousName(queue) }
 
-// checkSourceNames warns of names that may be mistakes.
+// checkSourceNames warns of names in QUEUES that may be mistakes.
 func (c *Config) checkSourceNames(env *environment) {
-	wayOut := "If the queue really has this name, set QUEUES_VERBATIM=true"
+	remedy := "If the queue really has this name, set QUEUES_VERBATIM=true"
 	if c.RabbitMQDeclare {
-		wayOut += "; until then it is consumed if it exists, but not declared"
+		remedy += "; until then it is consumed if it exists, but not declared"
 	}
+
 	for _, name := range c.QueueNames {
-		switch {
-		case !c.doubts(name):
-		case strings.Contains(name, "#"):
-			env.warn("QUEUES", "%q seems to include a comment: did you mean %q? %s", name, likelyMeant(name), wayOut)
-		default:
-			env.warn("QUEUES", "%q is one queue, because only commas separate queues: did you mean %q? %s", name, likelyMeant(name), wayOut)
+		if !c.isSuspiciousName(name) {
+			continue
+		}
+		if strings.Contains(name, "#") {
+			env.warn("QUEUES", "%q seems to include a comment: did you mean %q? %s", name, likelyMeant(name), remedy)
+		} else {
+			env.warn("QUEUES", "%q is one queue, because only commas separate queues: did you mean %q? %s",
+				name, likelyMeant(name), remedy)
 		}
 	}
 }
@@ -77,6 +85,7 @@ func (q *Queue) checkQueueNames(env *environment) {
 		env.problem("DEADLETTER_QUEUE", "%q is longer than the %d bytes that a queue name may have: set a shorter one",
 			q.DeadLetterQueue, maxQueueName)
 	}
+
 	for _, step := range WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
 		if len(WaitQueueName(q.Name, step)) > maxQueueName {
 			env.problem("QUEUES", "%q is too long: its wait queue %s would have more than %d bytes",
@@ -84,6 +93,7 @@ func (q *Queue) checkQueueNames(env *environment) {
 			break
 		}
 	}
+
 	if q.DeadLetterQueue == q.Name {
 		env.problem("DEADLETTER_QUEUE", "is the source queue %q itself: a dead letter would be consumed again", q.Name)
 	}

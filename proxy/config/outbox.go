@@ -41,32 +41,42 @@ func (o Outbox) Names() (schema, name string) {
 	return "", ""
 }
 
-// Validate returns every problem. Each starts with the name of its variable and never quotes the URL, nor Table, which may be the URL by mistake.
+// Validate returns every problem. Each begins with the name of its variable. None quotes URL or Table, which may hold
+// the URL by mistake.
 func (o Outbox) Validate() []error {
+	const maxPoll = 30 * time.Second // a longer pause would look like lag
+
 	var problems errorList
 	if _, err := o.Database().Locate(); err != nil {
 		problems = append(problems, err)
 	}
 	if _, name := o.Names(); name == "" {
-		problems.addf("PUBLISH_TABLE: the value is not a table: write its name without quotes, like outbox or shop.outbox; a URL belongs in PUBLISH_TABLE_URL")
+		problems.addf("PUBLISH_TABLE: the value is not a table: " +
+			"write its name without quotes, like outbox or shop.outbox; a URL belongs in PUBLISH_TABLE_URL")
 	}
-	if o.Poll < time.Millisecond || o.Poll > 30*time.Second { // a longer pause would look like lag
+	if o.Poll < time.Millisecond || o.Poll > maxPoll {
 		problems.addf("PUBLISH_TABLE_POLL: %v is out of range: 1ms to 30s", o.Poll)
 	}
 	return problems
 }
 
+// checkOutbox validates the outbox's settings and remembers the file that its URL came from, if any.
+// It warns of a table that is named without a URL.
 func (c *Config) checkOutbox(env *environment) {
-	if _, set := env.Lookup("PUBLISH_TABLE_URL"); set {
-		c.Publish.Outbox.URLFile = env.vars[env.last+"_FILE"]
+	if file, set := env.lookupFile("PUBLISH_TABLE_URL"); set {
+		c.Publish.Outbox.URLFile = file
 		env.report(c.Publish.Outbox.Validate()...)
-	} else if _, set := env.Lookup("PUBLISH_TABLE"); set {
+		return
+	}
+
+	if _, set := env.Lookup("PUBLISH_TABLE"); set {
 		c.warnf("PUBLISH_TABLE is set, but PUBLISH_TABLE_URL is not: no row is published")
 	}
 }
 
-// requirePublishTo keeps the outbox from being dropped with the PUBLISH_ variables of other programs.
-func (e *environment) requirePublishTo() {
+// refuseOutboxWithoutTargets reports a problem if an outbox is configured. Call it when PUBLISH_TO is unset:
+// dropPublishVariables would otherwise turn the outbox off silently.
+func (e *environment) refuseOutboxWithoutTargets() {
 	if _, set := e.Lookup("PUBLISH_TABLE_URL"); set {
 		e.problem("PUBLISH_TO", "is required with PUBLISH_TABLE_URL: list what the rows may publish, like shop/orders.*")
 	}

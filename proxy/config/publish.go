@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"net"
 	"strings"
 	"time"
@@ -36,55 +35,68 @@ func (p *Publish) Enabled() bool { return len(p.To) > 0 }
 // GeneratesKeys reports whether a request may omit its Idempotency-Key.
 func (p *Publish) GeneratesKeys() bool { return p.OnMissingKey == "generate" }
 
-// BodyMemory is how many bytes the bodies of all requests may have together.
-func (p *Publish) BodyMemory() int64 { return 16 * p.MaxBody }
+// BodyMemory returns how many bytes the bodies of all requests may have together.
+func (p *Publish) BodyMemory() int64 {
+	const largestBodiesAtOnce = 16
+	return largestBodiesAtOnce * p.MaxBody
+}
 
 // PublishesOnly reports whether the process consumes no queue, and so needs neither a store nor a service.
 func (c *Config) PublishesOnly() bool { return c.Publish.Enabled() && len(c.QueueNames) == 0 }
 
-// enablePublishing reports whether PUBLISH_TO is set. If not, it drops the other PUBLISH_ variables, which may be another program's.
-func (e *environment) enablePublishing() bool {
-	_, set := e.Lookup("PUBLISH_TO")
-	if !set {
-		e.requirePublishTo()
-		maps.DeleteFunc(e.vars, func(name, _ string) bool {
-			return strings.HasPrefix(name, "PUBLISH_") && levenshtein.ComputeDistance(name, "PUBLISH_TO") > 1 // a typo stays, to be reported
-		})
+// dropPublishVariables removes the PUBLISH_ variables, which may be another program's if PUBLISH_TO is unset.
+// A misspelling of PUBLISH_TO stays, so that it is reported as an unknown variable.
+func (e *environment) dropPublishVariables() {
+	const maxTypoDistance = 1
+
+	for name := range e.vars {
+		if strings.HasPrefix(name, "PUBLISH_") && levenshtein.ComputeDistance(name, "PUBLISH_TO") > maxTypoDistance {
+			delete(e.vars, name)
+		}
 	}
-	return set
 }
 
+// checkPublish validates the PUBLISH_ settings. A process without queues needs no store, so its store settings are
+// replaced with a memory store, which stays empty.
 func (c *Config) checkPublish(env *environment) {
 	env.report(c.validatePublish()...)
 	c.checkOutbox(env)
 	c.Warnings = append(c.Warnings, tokenWarnings("PUBLISH_TOKEN", c.Publish.Token)...)
+
 	if len(c.QueueNames) == 0 {
-		c.Dedup = dedup.Config{Store: dedup.StoreMemory} // stays empty
+		c.Dedup = dedup.Config{Store: dedup.StoreMemory}
 		if env.isSet("FORWARD_URL") {
 			c.warnf("FORWARD_URL is set, but QUEUES is not: this process only publishes")
 		}
 	}
 }
 
+// validatePublish returns the problems of the settings for POST /publish.
 func (c *Config) validatePublish() errorList {
 	const largestMessage = 512 << 20 // the upper limit of RabbitMQ's max_message_size
-	p := &c.Publish
-	problems := validateToken("PUBLISH_TOKEN", p.Token)
-	if p.Timeout < 10*time.Millisecond || p.Timeout > 10*time.Minute {
-		problems.addf("PUBLISH_TIMEOUT: %v is out of range: 10ms to 10m", p.Timeout)
+
+	publish := &c.Publish
+	problems := validateToken("PUBLISH_TOKEN", publish.Token)
+
+	if publish.Timeout < 10*time.Millisecond || publish.Timeout > 10*time.Minute {
+		problems.addf("PUBLISH_TIMEOUT: %v is out of range: 10ms to 10m", publish.Timeout)
 	}
-	if p.MaxBody < 1 || p.MaxBody > largestMessage {
-		problems.addf("PUBLISH_MAX_BODY: %d is out of range: 1 to %d bytes", p.MaxBody, largestMessage)
+	if publish.MaxBody < 1 || publish.MaxBody > largestMessage {
+		problems.addf("PUBLISH_MAX_BODY: %d is out of range: 1 to %d bytes", publish.MaxBody, largestMessage)
 	}
-	if p.OnMissingKey != "refuse" && !p.GeneratesKeys() {
-		problems.addf("PUBLISH_ON_MISSING_KEY: %q is not one of refuse, generate", p.OnMissingKey)
+	if publish.OnMissingKey != "refuse" && !publish.GeneratesKeys() {
+		problems.addf("PUBLISH_ON_MISSING_KEY: %q is not one of refuse, generate", publish.OnMissingKey)
 	}
-	if p.Linger < 0 || p.Linger >= c.ShutdownGrace {
-		problems.addf("PUBLISH_LINGER: %v is out of range: at least 0s, and shorter than SHUTDOWN_GRACE = %v", p.Linger, c.ShutdownGrace)
+	if publish.Linger < 0 || publish.Linger >= c.ShutdownGrace {
+		problems.addf("PUBLISH_LINGER: %v is out of range: at least 0s, and shorter than SHUTDOWN_GRACE = %v",
+			publish.Linger, c.ShutdownGrace)
 	}
-	if host, _, err := net.SplitHostPort(c.SidecarAddr); err == nil && p.Token == "" && !IsLoopback(host) {
-		problems.addf("PUBLISH_TOKEN: is required, because other machines can reach SIDECAR_ADDR=%s: set it, or use a loopback address",
-			c.SidecarAddr)
+
+	host, _, err := net.SplitHostPort(c.SidecarAddr)
+	exposed := err == nil && !IsLoopback(host)
+	if exposed && publish.Token == "" {
+		problems.addf("PUBLISH_TOKEN: is required, because other machines can reach SIDECAR_ADDR=%s: "+
+			"set it, or use a loopback address", c.SidecarAddr)
 	}
 	return problems
 }

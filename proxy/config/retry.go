@@ -20,34 +20,69 @@ type Retry struct {
 	Hold time.Duration `env:"RETRY_HOLD, default=5s"`
 }
 
+func (r *Retry) validate() (problems errorList) {
+	const attemptsLimit = 60000
+
+	if r.MaxAttempts < 1 || r.MaxAttempts > attemptsLimit {
+		problems.addf("RETRY_MAX_ATTEMPTS: %d is out of range: 1 to 60000", r.MaxAttempts)
+	}
+	if r.MaxAge <= 0 {
+		problems.addf("RETRY_MAX_AGE: %v must be longer than 0", r.MaxAge)
+	}
+
+	if r.Hold <= 0 || r.Hold > LongestHold {
+		problems.addf("RETRY_HOLD: %v is out of range: longer than 0, at most %v, "+
+			"or the broker requeues waiting deliveries", r.Hold, LongestHold)
+	}
+	if longest := r.Backoff.longestStep(); longest > maxRetryStep {
+		problems.addf("RETRY_BACKOFF: %v is longer than %v", longest, maxRetryStep)
+	}
+	return problems
+}
+
 // Ladder lists the pauses between the attempts of a message; the last one repeats.
 type Ladder []time.Duration
 
-// EnvDecode implements envconfig's decoder: durations, comma-separated.
+// EnvDecode parses comma-separated durations. It implements envconfig's decoder.
 func (l *Ladder) EnvDecode(value string) error {
 	*l = nil
 	for part := range strings.SplitSeq(value, ",") {
-		d, err := time.ParseDuration(daysToHours(part))
+		step, err := time.ParseDuration(daysToHours(part))
 		if err != nil {
 			return err
 		}
-		if d <= 0 {
-			return fmt.Errorf("%v: a step must be longer than 0", d)
+		if step <= 0 {
+			return fmt.Errorf("%v: a step must be longer than 0", step)
 		}
-		*l = append(*l, d)
+		*l = append(*l, step)
 	}
 	return nil
 }
 
-// Step returns the pause after attempt n, counted from 1.
-func (l Ladder) Step(n int) time.Duration { return l[min(max(n, 1), len(l))-1] }
+// Step returns the pause after an attempt, counted from 1. Attempts beyond the list get the last pause.
+func (l Ladder) Step(attempt int) time.Duration {
+	attempt = max(attempt, 1)
+	if attempt > len(l) {
+		return l[len(l)-1]
+	}
+	return l[attempt-1]
+}
 
-// ReturnStep delays a message that cannot be requeued because the broker counts redeliveries. Every queue has this wait queue,
-// which also serves Retry-After when the ladder has few or long steps.
+// longestStep returns the longest pause, or 0 for an empty list.
+func (l Ladder) longestStep() time.Duration {
+	var longest time.Duration
+	for _, step := range l {
+		longest = max(longest, step)
+	}
+	return longest
+}
+
+// ReturnStep delays a message that cannot be requeued because the broker counts redeliveries. Every queue has this
+// wait queue, which also serves Retry-After when the ladder has few or long steps.
 const ReturnStep = 30 * time.Second
 
-// WaitSteps returns the sorted delays of the wait queues: the steps longer than hold, ReturnStep, and hold itself, which is for
-// deliveries that must free their prefetch slot.
+// WaitSteps returns the delays that need a wait queue, sorted and without repeats. They are ReturnStep, every step of
+// ladder that is longer than hold, and hold itself, which serves deliveries that must free their prefetch slot.
 func WaitSteps(ladder Ladder, hold time.Duration) []time.Duration {
 	steps := []time.Duration{ReturnStep, hold}
 	for _, step := range ladder {

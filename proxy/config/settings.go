@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"rabbitonce/dedup"
@@ -15,23 +14,24 @@ import (
 
 // To add a setting:
 //
-//  1. Add a field with an `env` tag and a comment to one of these structs, and check its value in the struct's validate or
-//     Validate method. Each error begins with the variable's name.
+//  1. Add a field with an `env` tag and a comment to one of these structs, and check its value in the struct's
+//     validate or Validate method. Each error begins with the variable's name.
 //
 //     for the process                           for each queue
 //     Config (below)                            Queue (below)
 //     RABBITMQ_*  BrokerConfig (broker.go)      RETRY_*    Retry (retry.go)
 //     ADMIN_*     AdminConfig (listeners.go)    DEDUP_*    dedup.QueueConfig (dedup/queue_config.go)
 //     REDIS_*     dedup.Config (dedup/)         FORWARD_*  forward.Config (forward/config.go)
-//     SIDECAR_*   SidecarConfig (work.go)       FORWARD_TABLE*  table.Config (proxy/table/config.go)
+//     SIDECAR_*   SidecarConfig (sidecar.go)    FORWARD_TABLE*  table.Config (proxy/table/config.go)
 //     PUBLISH_*   Publish (publish.go), Outbox (outbox.go)
 //     OTEL_*      Traces (traces.go)
 //
-//     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret has the type
-//     secure.Secret; a value with its own syntax has an EnvDecode method (values.go). Rules that span queues are in load.go.
+//     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret
+//     has the type secure.Secret; a value with its own syntax has an EnvDecode method (values.go). Derived values of
+//     a queue are set in queue.go, and rules that span queues are in load.go.
 //  2. Run `make reference`. It adds a row to docs/configuration.md, which is also what `rabbitonce config` prints.
-//  3. The chart passes any setting through its `env` map. For a value of its own, edit values.yaml, values.schema.json and
-//     templates/_env.tpl in charts/rabbitonce-library.
+//  3. The chart passes any setting through its `env` map. For a value of its own, edit values.yaml,
+//     values.schema.json and templates/_env.tpl in charts/rabbitonce-library.
 
 // Config holds the settings of one process. It has many fields because most of them are one variable each.
 type Config struct {
@@ -87,9 +87,12 @@ func (c *Config) QueueNamed(name string) (Queue, error) {
 			return q, nil
 		}
 	}
+
+	// The operator may have named a dead-letter queue in place of its source.
 	for _, q := range c.Queues {
 		if q.DeadLetterQueue == name {
-			return Queue{}, answer.Usagef("%q is not in QUEUES (%s): name its source queue, %q", name, c.QueueNames.List(), q.Name)
+			return Queue{}, answer.Usagef("%q is not in QUEUES (%s): name its source queue, %q",
+				name, c.QueueNames.List(), q.Name)
 		}
 	}
 	return Queue{}, answer.Usagef("%q is not in QUEUES (%s)", name, c.QueueNames.List())
@@ -120,37 +123,29 @@ type Queue struct {
 const (
 	maxQueueName = 255                // bytes: an AMQP short string
 	maxPrefetch  = 65535              // a 16-bit field of basic.qos
-	maxStep      = 7 * 24 * time.Hour // the broker limits a message TTL to some weeks
+	maxRetryStep = 7 * 24 * time.Hour // the broker limits a message TTL to some weeks
 )
 
+// validate returns the problems of the queue's own fields and of its retry settings.
 func (q *Queue) validate() (problems errorList) {
 	if q.Prefetch < 0 || q.Prefetch > maxPrefetch {
-		problems.addf("PREFETCH: %d is out of range: 1 to %d, or unset for 4 x FORWARD_CONCURRENCY", q.Prefetch, maxPrefetch)
+		problems.addf("PREFETCH: %d is out of range: 1 to %d, or unset for 4 x FORWARD_CONCURRENCY",
+			q.Prefetch, maxPrefetch)
 	}
 	if q.BrakeAfter < 0 {
 		problems.addf("FORWARD_BRAKE_AFTER: %d must be 0 (off) or more", q.BrakeAfter)
 	}
-	if q.Retry.MaxAttempts < 1 || q.Retry.MaxAttempts > 60000 {
-		problems.addf("RETRY_MAX_ATTEMPTS: %d is out of range: 1 to 60000", q.Retry.MaxAttempts)
-	}
-	if q.Retry.MaxAge <= 0 {
-		problems.addf("RETRY_MAX_AGE: %v must be longer than 0", q.Retry.MaxAge)
-	}
-	if q.Retry.Hold <= 0 || q.Retry.Hold > LongestHold {
-		problems.addf("RETRY_HOLD: %v is out of range: longer than 0, at most %v, or the broker requeues waiting deliveries",
-			q.Retry.Hold, LongestHold)
-	}
-	longest := slices.Max(append([]time.Duration{0}, q.Retry.Backoff...))
-	if longest > maxStep {
-		problems.addf("RETRY_BACKOFF: %v is longer than %v", longest, maxStep)
-	}
-	if need := q.Retry.MaxAge + longest + q.Dedup.Lease; q.Dedup.Retention <= need {
-		problems.addf("DEDUP_RETENTION: %v must be longer than RETRY_MAX_AGE + the longest step of RETRY_BACKOFF + DEDUP_LEASE = %v: "+
-			"a record must outlive the last retry", q.Dedup.Retention, need)
+	problems = append(problems, q.Retry.validate()...)
+
+	lastRetryEnd := q.Retry.MaxAge + q.Retry.Backoff.longestStep() + q.Dedup.Lease
+	if q.Dedup.Retention <= lastRetryEnd {
+		problems.addf("DEDUP_RETENTION: %v must be longer than RETRY_MAX_AGE + the longest step of RETRY_BACKOFF + "+
+			"DEDUP_LEASE = %v: a record must outlive the last retry", q.Dedup.Retention, lastRetryEnd)
 	}
 	return problems
 }
 
+// errorList collects the problems that a validation finds.
 type errorList []error
 
 func (l *errorList) addf(format string, args ...any) { *l = append(*l, fmt.Errorf(format, args...)) }

@@ -13,28 +13,32 @@ import (
 // DefaultExchange is how settings, URLs and permissions name the exchange whose name is empty.
 const DefaultExchange = "amq.default"
 
-// BrokerNamedPrefix starts the names that only the broker can give to a queue: amq.gen-..., and the addresses of direct reply-to.
+// BrokerNamedPrefix starts the names that only the broker can give to a queue: amq.gen-..., and the addresses of
+// direct reply-to.
 const BrokerNamedPrefix = "amq."
 
-// allBrokerNamed is the only pattern of DefaultExchange.
+// allBrokerNamed covers every queue that the broker names. It is the only pattern allowed for DefaultExchange.
 const allBrokerNamed = BrokerNamedPrefix + "*"
 
 // PublishTargets is the value of PUBLISH_TO.
 type PublishTargets []PublishTarget
 
-// EnvDecode implements envconfig's decoder.
+// EnvDecode parses comma-separated EXCHANGE/KEY entries. It implements envconfig's decoder.
 func (all *PublishTargets) EnvDecode(value string) error {
 	*all = nil
 	for entry := range strings.SplitSeq(value, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
+
 		target, err := parseTarget(entry)
 		if err != nil {
 			return fmt.Errorf("%q %s", entry, err.Error()) // not wrapped: decodeProblem shows only the innermost error
 		}
 		*all = append(*all, target)
 	}
+
 	if value != "" && len(*all) == 0 {
 		return errors.New("has no entry: write EXCHANGE/KEY, like shop/orders.*")
 	}
@@ -52,38 +56,60 @@ type PublishTarget struct {
 	Key      string // a topic pattern; a queue's name or amq.* for DefaultExchange
 }
 
+// parseTarget parses one EXCHANGE/KEY entry, whose two parts may be percent-encoded.
 func parseTarget(entry string) (PublishTarget, error) {
 	rawExchange, rawKey, found := strings.Cut(entry, "/")
+	if !found || rawExchange == "" {
+		return PublishTarget{}, errors.New("is not EXCHANGE/KEY: write shop/orders.*, shop/# for all keys, " +
+			"or amq.default/QUEUE")
+	}
+
 	exchange, exchangeErr := url.PathUnescape(rawExchange)
 	key, keyErr := url.PathUnescape(rawKey)
-	partlyWild := func(word string) bool { return len(word) > 1 && strings.ContainsAny(word, "*#") }
-	var problem string
-	switch {
-	case !found || rawExchange == "":
-		problem = "is not EXCHANGE/KEY: write shop/orders.*, shop/# for all keys, or amq.default/QUEUE"
-	case exchangeErr != nil || keyErr != nil || strings.ContainsFunc(entry, unicode.IsSpace) || strings.Contains(entry, ";"):
-		problem = "has a blank, ; or stray %: separate entries with commas, and percent-encode these characters in a name"
-	case max(len(exchange), len(key)) > maxQueueName || !utf8.ValidString(exchange) || !utf8.ValidString(key):
-		problem = "has an exchange or key that is not UTF-8 of at most 255 bytes"
-	case strings.ContainsAny(rawExchange, "*#"):
-		problem = "has a wildcard in the exchange: list each exchange by name"
-	case exchange == DefaultExchange && rawKey != allBrokerNamed && (key == "" || strings.ContainsAny(rawKey, "*#")):
-		problem = "needs an exact queue name, because the default exchange reaches every queue; only amq.default/amq.* allows all reply queues that the broker names"
-	case slices.ContainsFunc(topicWords(rawKey), partlyWild):
-		problem = "has a wildcard inside a word: * and # stand between dots, as in orders.*"
-	default:
-		return PublishTarget{Exchange: exchange, Key: key}, nil
+	hasWrongSeparator := strings.ContainsFunc(entry, unicode.IsSpace) || strings.Contains(entry, ";")
+	if exchangeErr != nil || keyErr != nil || hasWrongSeparator {
+		return PublishTarget{}, errors.New("has a blank, ; or stray %: separate entries with commas, " +
+			"and percent-encode these characters in a name")
 	}
-	return PublishTarget{}, errors.New(problem)
+	if !isShortString(exchange) || !isShortString(key) {
+		return PublishTarget{}, errors.New("has an exchange or key that is not UTF-8 of at most 255 bytes")
+	}
+
+	if hasWildcard(rawExchange) {
+		return PublishTarget{}, errors.New("has a wildcard in the exchange: list each exchange by name")
+	}
+
+	isExactKey := key != "" && !hasWildcard(rawKey)
+	if exchange == DefaultExchange && !isExactKey && rawKey != allBrokerNamed {
+		return PublishTarget{}, errors.New("needs an exact queue name, because the default exchange reaches every " +
+			"queue; only amq.default/amq.* allows all reply queues that the broker names")
+	}
+
+	for _, word := range topicWords(rawKey) {
+		if len(word) > 1 && hasWildcard(word) {
+			return PublishTarget{}, errors.New("has a wildcard inside a word: " +
+				"* and # stand between dots, as in orders.*")
+		}
+	}
+	return PublishTarget{Exchange: exchange, Key: key}, nil
 }
+
+// isShortString reports whether text is valid as an AMQP short string.
+func isShortString(text string) bool { return len(text) <= maxQueueName && utf8.ValidString(text) }
+
+func hasWildcard(text string) bool { return strings.ContainsAny(text, "*#") }
 
 func (t PublishTarget) String() string { return t.Exchange + "/" + t.Key }
 
 // IsPattern reports whether the entry may cover keys other than Key itself.
 func (t PublishTarget) IsPattern() bool {
-	return t.Key == allBrokerNamed || t.Exchange != DefaultExchange && strings.ContainsAny(t.Key, "*#")
+	if t.Exchange == DefaultExchange {
+		return t.Key == allBrokerNamed
+	}
+	return hasWildcard(t.Key)
 }
 
+// covers reports whether the entry allows a routing key on its exchange.
 func (t PublishTarget) covers(key string) bool {
 	switch {
 	case !t.IsPattern():
@@ -102,22 +128,38 @@ func topicWords(key string) []string {
 	return strings.Split(key, ".")
 }
 
-// matchTopic matches * to one word and # to any number. Only the latest # is ever extended, so the time is at most quadratic.
+// matchTopic reports whether the words of a routing key match a topic pattern, in which * stands for one word and #
+// for any number of words. A # first takes no word, and one more after each mismatch. Only the latest # is ever
+// extended, so the time is at most quadratic.
 func matchTopic(pattern, words []string) bool {
-	p, afterHash, resume := 0, -1, 0
-	for w := 0; w < len(words); {
+	type position struct{ pattern, word int }
+	var (
+		at        position
+		afterHash position // where matching continues after the latest # and the words that it has taken
+		sawHash   bool
+	)
+
+	for at.word < len(words) {
+		patternLeft := at.pattern < len(pattern)
 		switch {
-		case p < len(pattern) && pattern[p] == "#":
-			p++
-			afterHash, resume = p, w
-		case p < len(pattern) && (pattern[p] == "*" || pattern[p] == words[w]):
-			p, w = p+1, w+1
-		case afterHash >= 0:
-			resume++
-			p, w = afterHash, resume
+		case patternLeft && pattern[at.pattern] == "#":
+			at.pattern++
+			afterHash = at
+			sawHash = true
+		case patternLeft && matchWord(pattern[at.pattern], words[at.word]):
+			at.pattern++
+			at.word++
+		case sawHash:
+			afterHash.word++
+			at = afterHash
 		default:
 			return false
 		}
 	}
-	return !slices.ContainsFunc(pattern[p:], func(word string) bool { return word != "#" })
+
+	// No word is left, so the rest of the pattern may consist only of #.
+	needsWord := func(part string) bool { return part != "#" }
+	return !slices.ContainsFunc(pattern[at.pattern:], needsWord)
 }
+
+func matchWord(pattern, word string) bool { return pattern == "*" || pattern == word }

@@ -11,39 +11,49 @@ import (
 
 const byteOrderMark = '\ufeff'
 
-// value reads one variable by its exact name, or the file that NAME_FILE points at.
-func (e *environment) value(name string) (string, bool) {
+// readVariable returns the value of the variable with exactly this name, or the content of the file that NAME_FILE
+// names. It records any mistake in how the value is written. An empty or unreadable file counts as not found.
+func (e *environment) readVariable(name string) (value string, found bool) {
 	value, set := e.vars[name]
 	file, fileSet := e.vars[name+"_FILE"]
+
 	switch {
 	case set && fileSet:
 		e.problem(name, "is set, and so is %s_FILE: keep one of the two", name)
 	case set && inQuotes(value) && !isCredential(name):
-		e.problem(name, "the value is in quotes: remove them (unlike a shell, `docker run --env-file` and `env $(cat FILE)` keep them)")
+		e.problem(name, "the value is in quotes: remove them (unlike a shell, "+
+			"`docker run --env-file` and `env $(cat FILE)` keep them)")
 		value = value[1 : len(value)-1]
 	case fileSet:
 		var err error
-		if value, err = readValue(name, file); err != nil {
+		value, err = readValueFile(name, file)
+		if err != nil {
 			e.problem(name+"_FILE", "read file: %v", err)
 		} else if value == "" {
 			e.emptyFiles[name] = fmt.Sprintf("%s_FILE names %s, which is empty and counts as unset", name, file)
 		}
 	}
+
 	e.warnOfStrayText(name, value)
 	return value, set || value != ""
 }
 
-func readValue(name, file string) (string, error) {
+// readValueFile reads the value of the named variable from file, without trailing line ends.
+func readValueFile(name, file string) (string, error) {
 	content, err := os.ReadFile(file)
 	text := string(content)
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
+
+	isUTF16 := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
+	if isUTF16 {
 		return "", fmt.Errorf("%s is UTF-16: save it as UTF-8", file)
 	}
-	return trimValue(name, strings.TrimRight(text, "\r\n")), err
+
+	text = strings.TrimRight(text, "\r\n")
+	return trimValue(name, text), err
 }
 
-// emptyFileOf returns an addition to a setting's problem if its file is empty.
-func (e *environment) emptyFileOf(setting string) string {
+// emptyFileNote returns a remark to append to a setting's problem if the setting's file is empty, and "" otherwise.
+func (e *environment) emptyFileNote(setting string) string {
 	for _, name := range e.candidates(setting) {
 		if text, ok := e.emptyFiles[name]; ok {
 			return " (" + text + ")"
@@ -52,6 +62,7 @@ func (e *environment) emptyFileOf(setting string) string {
 	return ""
 }
 
+// trimValue trims the value of the named variable. Credentials and parts of store keys are taken verbatim.
 func trimValue(name, value string) string {
 	if isCredential(name) || isKeyPart(name) {
 		return value
@@ -59,32 +70,46 @@ func trimValue(name, value string) string {
 	return trim(value)
 }
 
+// trim removes white space and byte order marks from both ends of value.
 func trim(value string) string {
 	return strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == byteOrderMark })
 }
 
-// warnOfStrayText never shows the value, which may be a secret.
+// warnOfStrayText warns of padding or a comment that has become part of a value. The warning never shows the value,
+// which may be a secret.
 func (e *environment) warnOfStrayText(name, value string) {
-	const padded = "begins or ends with a blank, line end or byte order mark, which counts as part of "
+	const paddingWarning = "begins or ends with a blank, line end or byte order mark, which counts as part of "
+
+	padded := value != trim(value)
+	hasComment := strings.Contains(value, " # ")
 	switch {
-	case isCredential(name) && value != trim(value):
-		e.warn(name, padded+"it: if the login is refused, remove that (echo adds a line end, printf does not)")
-	case isKeyPart(name) && value != trim(value):
-		e.warn(name, padded+"every key: without it, the records written so far would not be found")
-	case !isCredential(name) && strings.Contains(value, " # ") && !strings.HasSuffix(name, "QUEUES"): // see checkSourceNames
+	case padded && isCredential(name):
+		e.warn(name, paddingWarning+"it: if the login is refused, remove that (echo adds a line end, printf does not)")
+	case padded && isKeyPart(name):
+		e.warn(name, paddingWarning+"every key: without it, the records written so far would not be found")
+	case hasComment && !isCredential(name) && !strings.HasSuffix(name, "QUEUES"): // checkSourceNames covers QUEUES
 		e.warn(name, "the text after # is part of the value: put a comment on a line of its own")
 	}
 }
 
+// inQuotes reports whether value is enclosed in a pair of single or double quotes.
 func inQuotes(value string) bool {
-	return len(value) > 1 && value[0] == value[len(value)-1] && (value[0] == '"' || value[0] == '\'')
+	if len(value) <= 1 {
+		return false
+	}
+
+	opensQuote := value[0] == '"' || value[0] == '\''
+	return opensQuote && value[len(value)-1] == value[0]
 }
 
 func isCredential(name string) bool {
-	return strings.HasSuffix(name, "_USERNAME") || strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_TOKEN")
+	return strings.HasSuffix(name, "_USERNAME") ||
+		strings.HasSuffix(name, "_PASSWORD") ||
+		strings.HasSuffix(name, "_TOKEN")
 }
 
-// isKeyPart reports whether the value is part of the keys in the store. Trimming it would hide existing records.
+// isKeyPart reports whether the named variable becomes part of the keys in the store. Trimming its value would hide
+// existing records.
 func isKeyPart(name string) bool {
 	return strings.HasSuffix(name, "DEDUP_PREFIX") || strings.HasSuffix(name, "DEDUP_CONSUMER")
 }

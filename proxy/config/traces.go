@@ -10,15 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/dedup/secure"
-
 	"go.opentelemetry.io/otel/attribute"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
+
+	"rabbitonce/dedup/secure"
 )
 
-// Traces configures the export of spans (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). The containers of a pod often
-// share these variables, so a wrong value is only a warning: it is ignored, or turns tracing off if no export could work.
-// It has many fields because OpenTelemetry defines most variables twice; the one with TRACES overrides the other.
+// Traces configures the export of spans (https://opentelemetry.io/docs/specs/otel/protocol/exporter/). The containers
+// of a pod often share these variables, so a wrong value is only a warning: it is ignored, or turns tracing off if no
+// export could work. It has many fields because OpenTelemetry defines most variables twice; the one with TRACES
+// overrides the other.
 type Traces struct {
 	// Disabled turns traces off, whatever else is set.
 	Disabled bool `env:"OTEL_SDK_DISABLED, default=false"`
@@ -65,29 +66,46 @@ type TraceSettings struct {
 	ignored    []string // a warning for each value that was replaced by its default
 }
 
+// ignore records a warning that an invalid value was replaced by its default.
 func (s *TraceSettings) ignore(format string, args ...any) {
 	s.ignored = append(s.ignored, fmt.Sprintf(format, args...)+"; the value is ignored")
 }
 
-// isShared reports whether a variable is OpenTelemetry's.
-func isShared(name string) bool {
+// checkTraces adds a warning for each invalid OTEL_ value.
+func (c *Config) checkTraces() {
+	settings, err := c.Traces.Settings()
+	if err != nil {
+		c.warnf("%v; there are no traces", err)
+		return
+	}
+	if settings != nil {
+		c.Warnings = append(c.Warnings, settings.ignored...)
+	}
+}
+
+// isOTelVariable reports whether a variable is OpenTelemetry's.
+func isOTelVariable(name string) bool {
 	return strings.HasPrefix(strings.TrimPrefix(name, "RABBITONCE_"), "OTEL_")
 }
 
-// normalizeShared applies OpenTelemetry's rules for values, and leaves other settings alone
-// (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/).
-func normalizeShared(name, value string) (string, error) {
-	if !isShared(name) {
+// normalizeOTelValue applies OpenTelemetry's rules to the value of an OTEL_ variable: booleans and keywords ignore
+// case, and timeouts are milliseconds. The values of other variables are returned unchanged.
+// See https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/.
+func normalizeOTelValue(name, value string) (string, error) {
+	if !isOTelVariable(name) {
 		return value, nil
 	}
-	switch lower := strings.ToLower(value); name[strings.LastIndex(name, "_")+1:] {
+
+	lower := strings.ToLower(value)
+	lastWord := name[strings.LastIndex(name, "_")+1:]
+	switch lastWord {
 	case "DISABLED":
 		if lower != "true" && lower != "false" {
 			return "", fmt.Errorf("%q is neither true nor false", value)
 		}
 		return lower, nil
 	case "TIMEOUT":
-		if _, err := strconv.ParseUint(value, 10, 31); err != nil {
+		if _, err := strconv.ParseUint(value, 10, 31); err != nil { // must fit a signed 32-bit integer
 			return "", fmt.Errorf("%q is not a number of milliseconds, like 10000", value)
 		}
 	case "EXPORTER", "PROTOCOL", "COMPRESSION", "SAMPLER":
@@ -96,44 +114,39 @@ func normalizeShared(name, value string) (string, error) {
 	return value, nil
 }
 
-// Settings returns nil if tracing is off, with an error if an unsupported value is the cause.
+// Settings parses the OTEL_ variables. It returns nil, nil if tracing is off, and an error if a value makes any export
+// impossible. Other invalid values are replaced by their defaults.
 func (c *Traces) Settings() (*TraceSettings, error) {
-	if c.Disabled || c.Exporter == "none" || c.Endpoint == "" && c.TracesEndpoint == "" {
+	hasEndpoint := c.Endpoint != "" || c.TracesEndpoint != ""
+	if c.Disabled || c.Exporter == "none" || !hasEndpoint {
 		return nil, nil
 	}
+
 	if c.Exporter != "" && c.Exporter != "otlp" {
 		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER: %q is not supported: only otlp", c.Exporter)
 	}
-	if name, protocol := otlpVariable("PROTOCOL", c.Protocol, c.TracesProtocol); protocol != "" && protocol != "http/protobuf" {
-		return nil, fmt.Errorf("%s: %q is not supported: only http/protobuf, which receivers take on port 4318", name, protocol)
+	protocolVariable, protocol := otlpVariable("PROTOCOL", c.Protocol, c.TracesProtocol)
+	if protocol != "" && protocol != "http/protobuf" {
+		return nil, fmt.Errorf("%s: %q is not supported: only http/protobuf, which receivers take on port 4318",
+			protocolVariable, protocol)
 	}
-	s := &TraceSettings{Timeout: 10 * time.Second}
-	var err error
-	if s.Endpoint, err = c.url(); err != nil {
+
+	endpoint, err := c.endpointURL()
+	if err != nil {
 		return nil, err
 	}
-	name, headers := otlpVariable("HEADERS", c.Headers, c.TracesHeaders)
-	if s.Headers, err = keyValues(headers.Reveal()); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	if _, ms := otlpVariable("TIMEOUT", c.Timeout, c.TracesTimeout); ms > 0 {
-		s.Timeout = time.Duration(ms) * time.Millisecond
-	}
-	name, compression := otlpVariable("COMPRESSION", c.Compression, c.TracesCompression)
-	if s.Gzip = compression == "gzip"; !s.Gzip && compression != "" && compression != "none" {
-		s.ignore("%s: %q is neither none nor gzip", name, compression)
-	}
-	_, s.CAFile = otlpVariable("CERTIFICATE", c.Certificate, c.TracesCertificate)
-	attributes, err := keyValues(c.ResourceAttributes)
+
+	headersVariable, headerList := otlpVariable("HEADERS", c.Headers, c.TracesHeaders)
+	headers, err := parseKeyValues(headerList.Reveal())
 	if err != nil {
-		s.ignore("OTEL_RESOURCE_ATTRIBUTES: %v", err)
+		return nil, fmt.Errorf("%s: %w", headersVariable, err)
 	}
-	s.Attributes = append([]attribute.KeyValue{attribute.String("service.name", "rabbitonce")}, attributes...) // the last one counts
-	if c.ServiceName != "" {
-		s.Attributes = append(s.Attributes, attribute.String("service.name", c.ServiceName))
-	}
-	s.Sampler = c.sampler(s.ignore)
-	return s, nil
+
+	settings := &TraceSettings{Endpoint: endpoint, Headers: headers}
+	settings.setTransport(c)
+	settings.setAttributes(c)
+	settings.setSampler(c)
+	return settings, nil
 }
 
 // otlpVariable returns the name and value of the variable for traces if it is set, otherwise of the general one.
@@ -145,57 +158,95 @@ func otlpVariable[T comparable](what string, general, traces T) (name string, va
 	return "OTEL_EXPORTER_OTLP_" + what, general
 }
 
-func (c *Traces) url() (string, error) {
-	name, text := otlpVariable("ENDPOINT", c.Endpoint, c.TracesEndpoint)
+// endpointURL returns the URL that receives spans: TracesEndpoint as it is, or else Endpoint plus /v1/traces.
+func (c *Traces) endpointURL() (string, error) {
+	variable, text := otlpVariable("ENDPOINT", c.Endpoint, c.TracesEndpoint)
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", fmt.Errorf("%s: is not a URL like http://127.0.0.1:4318", name)
+	if err != nil || u.Host == "" || !isHTTPScheme(u.Scheme) {
+		return "", fmt.Errorf("%s: is not a URL like http://127.0.0.1:4318", variable)
 	}
+
 	if c.TracesEndpoint == "" {
 		u.Path = path.Join("/", u.Path, "v1/traces")
 	}
 	return u.String(), nil
 }
 
-// keyValues parses name=value,name=value (W3C Baggage). The error omits the text, which may contain a secret.
-func keyValues(text string) ([]attribute.KeyValue, error) {
-	var all []attribute.KeyValue
+// parseKeyValues parses name=value,name=value (W3C Baggage). The error omits the text, which may contain a secret.
+func parseKeyValues(text string) ([]attribute.KeyValue, error) {
+	var pairs []attribute.KeyValue
 	for member := range strings.SplitSeq(text, ",") {
-		name, value, found := strings.Cut(member, "=")
-		if name = strings.TrimSpace(name); name == "" && !found {
+		if strings.TrimSpace(member) == "" {
 			continue
 		}
-		decoded, err := url.PathUnescape(strings.TrimSpace(value))
+
+		name, encoded, found := strings.Cut(member, "=")
+		name = strings.TrimSpace(name)
+		value, err := url.PathUnescape(strings.TrimSpace(encoded))
 		if !found || name == "" || err != nil {
 			return nil, errors.New("is not a list of name=value, comma-separated, with percent-encoded values")
 		}
-		all = append(all, attribute.String(name, decoded))
+		pairs = append(pairs, attribute.String(name, value))
 	}
-	return all, nil
+	return pairs, nil
 }
 
-func (c *Traces) sampler(ignore func(format string, args ...any)) sdk.Sampler {
-	name, byParent := strings.CutPrefix(c.Sampler, "parentbased_")
-	var s sdk.Sampler
+// setTransport sets the timeout, compression and CA file of the export.
+func (s *TraceSettings) setTransport(cfg *Traces) {
+	const defaultTimeout = 10 * time.Second
+
+	s.Timeout = defaultTimeout
+	if _, milliseconds := otlpVariable("TIMEOUT", cfg.Timeout, cfg.TracesTimeout); milliseconds > 0 {
+		s.Timeout = time.Duration(milliseconds) * time.Millisecond
+	}
+
+	variable, compression := otlpVariable("COMPRESSION", cfg.Compression, cfg.TracesCompression)
+	s.Gzip = compression == "gzip"
+	if !s.Gzip && compression != "" && compression != "none" {
+		s.ignore("%s: %q is neither none nor gzip", variable, compression)
+	}
+
+	_, s.CAFile = otlpVariable("CERTIFICATE", cfg.Certificate, cfg.TracesCertificate)
+}
+
+// setAttributes sets the resource attributes. If service.name occurs more than once among them, the last one counts.
+func (s *TraceSettings) setAttributes(cfg *Traces) {
+	configured, err := parseKeyValues(cfg.ResourceAttributes)
+	if err != nil {
+		s.ignore("OTEL_RESOURCE_ATTRIBUTES: %v", err)
+	}
+
+	s.Attributes = []attribute.KeyValue{attribute.String("service.name", "rabbitonce")}
+	s.Attributes = append(s.Attributes, configured...)
+	if cfg.ServiceName != "" {
+		s.Attributes = append(s.Attributes, attribute.String("service.name", cfg.ServiceName))
+	}
+}
+
+// setSampler sets the sampler that OTEL_TRACES_SAMPLER names. An unknown name gives parentbased_always_on.
+func (s *TraceSettings) setSampler(cfg *Traces) {
+	name, parentBased := strings.CutPrefix(cfg.Sampler, "parentbased_")
 	switch name {
 	case "always_on":
-		s = sdk.AlwaysSample()
+		s.Sampler = sdk.AlwaysSample()
 	case "always_off":
-		s = sdk.NeverSample()
+		s.Sampler = sdk.NeverSample()
 	case "traceidratio":
-		share, err := strconv.ParseFloat(cmp.Or(c.SamplerArg, "1"), 64)
-		if err != nil || !(share >= 0 && share <= 1) {
-			ignore("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", c.SamplerArg)
-			share = 1
+		ratio, err := strconv.ParseFloat(cmp.Or(cfg.SamplerArg, "1"), 64)
+		inRange := ratio >= 0 && ratio <= 1 // false for NaN
+		if err != nil || !inRange {
+			s.ignore("OTEL_TRACES_SAMPLER_ARG: %q is not a number from 0 to 1", cfg.SamplerArg)
+			ratio = 1
 		}
-		s = sdk.TraceIDRatioBased(share)
+		s.Sampler = sdk.TraceIDRatioBased(ratio)
 	default:
-		ignore("OTEL_TRACES_SAMPLER: %q is not supported: always_on, always_off, traceidratio, "+
-			"or one of these with parentbased_ before it", c.Sampler)
-		s, byParent = sdk.AlwaysSample(), true
+		s.ignore("OTEL_TRACES_SAMPLER: %q is not supported: "+
+			"always_on, always_off, traceidratio, or one of these with parentbased_ before it", cfg.Sampler)
+		s.Sampler = sdk.AlwaysSample()
+		parentBased = true
 	}
-	if byParent {
-		s = sdk.ParentBased(s)
+
+	if parentBased {
+		s.Sampler = sdk.ParentBased(s.Sampler)
 	}
-	return s
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"strings"
 
 	"rabbitonce/dedup/id"
@@ -25,33 +23,39 @@ const (
 
 // EnvDecode implements envconfig's decoder.
 func (m *DeadLetterMode) EnvDecode(value string) error {
-	if mode := DeadLetterMode(value); mode == DeadLetterToQueue || mode == DeadLetterByReject {
-		*m = mode
-		return nil
+	mode := DeadLetterMode(value)
+	if mode != DeadLetterToQueue && mode != DeadLetterByReject {
+		return fmt.Errorf("%q is not one of queue, reject", value)
 	}
-	return fmt.Errorf("%q is not one of queue, reject", value)
+	*m = mode
+	return nil
 }
 
-// Ordering says which messages of a queue wait for each other. A message keeps its position during retries, so ordered messages
-// wait in the process and never in a wait queue. The zero value is none.
+// Ordering says which messages of a queue wait for each other. A message keeps its position during retries, so
+// ordered messages wait in the process and never in a wait queue. The zero value is none.
 type Ordering struct {
-	text string
-	Keys id.Sources // where key:SOURCE looks
+	text string     // the value of ORDERING; "" for none
+	Keys id.Sources // the SOURCE of key:SOURCE, which yields a message's ordering key
 }
 
 // ParseOrdering parses none, queue, or key:SOURCE with a source as in DEDUP_ID_FROM.
 func ParseOrdering(text string) (Ordering, error) {
-	source, keyed := strings.CutPrefix(text, "key:")
-	switch {
-	case text == "none":
+	switch text {
+	case "none":
 		return Ordering{}, nil
-	case text == "queue":
+	case "queue":
 		return Ordering{text: text}, nil
-	case !keyed:
-		return Ordering{}, fmt.Errorf("%q is not an ordering: none, queue, or key:SOURCE, like key:header:customer", text)
-	case strings.Contains(source, ","):
+	}
+
+	source, keyed := strings.CutPrefix(text, "key:")
+	if !keyed {
+		return Ordering{}, fmt.Errorf("%q is not an ordering: none, queue, or key:SOURCE, like key:header:customer",
+			text)
+	}
+	if strings.Contains(source, ",") {
 		return Ordering{}, errors.New("a key has exactly one source: write it without a comma")
 	}
+
 	keys := id.ParseSources(source)
 	if problems := keys.Problems(); len(problems) > 0 {
 		return Ordering{}, errors.New(problems[0])
@@ -76,20 +80,22 @@ func (o Ordering) Strict() bool { return o.text == "queue" }
 
 // BodySource selects the request body: the whole message, or one value of its JSON.
 type BodySource struct {
-	text string
-	part *id.Part // nil: all
+	text string   // the value of FORWARD_BODY
+	part *id.Part // nil for the whole message
 }
 
-// EnvDecode implements envconfig's decoder.
+// EnvDecode parses raw or json:/POINTER. It implements envconfig's decoder.
 func (b *BodySource) EnvDecode(text string) error {
 	*b = BodySource{text: text}
 	if text == "" || text == "raw" {
 		return nil
 	}
+
 	pointer, ok := strings.CutPrefix(text, "json:")
 	if !ok {
 		return fmt.Errorf("%q is neither raw nor json:/POINTER, like json:/message", text)
 	}
+
 	part, err := id.ParsePart(pointer)
 	if err != nil {
 		return fmt.Errorf("%q: %w", text, err)
@@ -103,74 +109,24 @@ func (b BodySource) String() string { return b.text }
 
 var errNoPart = errors.New("the message has no JSON body with the value that FORWARD_BODY names")
 
-// Extract returns the body and content type to send. The content type of an envelope does not describe a value inside it, so an
-// extracted value is JSON unless setting (FORWARD_CONTENT_TYPE) names another type.
-func (b BodySource) Extract(body []byte, contentType, setting string) (sent []byte, typ string, err error) {
+// Extract returns the body and content type to send for a message. A whole message keeps its content type. A value
+// taken out of a message is sent as JSON, unless configuredType (FORWARD_CONTENT_TYPE) names another type: the content
+// type of an envelope does not describe a value inside it.
+func (b BodySource) Extract(body []byte, contentType, configuredType string) (sent []byte, sentType string, err error) {
 	if b.part == nil {
 		return body, contentType, nil
 	}
-	sent, ok := b.part.Of(body)
-	if !ok {
+
+	sent, found := b.part.Of(body)
+	if !found {
 		if cause := b.part.Explain(body); cause != "" {
 			return nil, "", fmt.Errorf("%w (%s): %s", errNoPart, b.text, cause)
 		}
 		return nil, "", fmt.Errorf("%w (%s)", errNoPart, b.text)
 	}
-	if setting != "" && setting != forward.AutoType {
-		return sent, setting, nil
+
+	if configuredType != "" && configuredType != forward.AutoType {
+		return sent, configuredType, nil
 	}
 	return sent, "application/json", nil
-}
-
-// LogLevel is debug, info, warn or error.
-type LogLevel slog.Level
-
-// EnvDecode implements envconfig's decoder.
-func (l *LogLevel) EnvDecode(value string) error {
-	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
-	level, ok := levels[strings.ToLower(value)]
-	if !ok {
-		return fmt.Errorf("%q is not a log level: debug, info, warn or error", value)
-	}
-	*l = LogLevel(level)
-	return nil
-}
-
-// String returns the value of LOG_LEVEL.
-func (l LogLevel) String() string { return strings.ToLower(slog.Level(l).String()) }
-
-// LogLevelNow returns the current level.
-func (c *Config) LogLevelNow() LogLevel { return LogLevel(c.level.Level()) }
-
-// SetLogLevel changes the level of all handlers from LogHandler.
-func (c *Config) SetLogLevel(l LogLevel) { c.level.Set(slog.Level(l)) }
-
-// LogFormat is json or text.
-type LogFormat string
-
-// EnvDecode implements envconfig's decoder.
-func (f *LogFormat) EnvDecode(value string) error {
-	if value != "json" && value != "text" {
-		return fmt.Errorf("%q is not a log format: json or text", value)
-	}
-	*f = LogFormat(value)
-	return nil
-}
-
-// LogHandler returns a handler that writes to w in LOG_FORMAT, at the current level.
-func (c *Config) LogHandler(w io.Writer) slog.Handler {
-	options := &slog.HandlerOptions{Level: c.level}
-	if c.LogFormat == "text" {
-		return slog.NewTextHandler(w, options)
-	}
-	return slog.NewJSONHandler(w, options)
-}
-
-// RequestedLogHandler returns a handler for the LOG_FORMAT of environ, whatever else is wrong there, or nil if it names no format.
-func RequestedLogHandler(environ []string, w io.Writer) slog.Handler {
-	cfg := Config{level: new(slog.LevelVar)}
-	if format, _ := newEnvironment(environ).Lookup("LOG_FORMAT"); cfg.LogFormat.EnvDecode(format) != nil {
-		return nil
-	}
-	return cfg.LogHandler(w)
 }

@@ -1,0 +1,70 @@
+package config
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+)
+
+// LogLevel is debug, info, warn or error.
+type LogLevel slog.Level
+
+// EnvDecode implements envconfig's decoder.
+func (l *LogLevel) EnvDecode(value string) error {
+	levels := map[string]slog.Level{
+		"debug": slog.LevelDebug,
+		"info":  slog.LevelInfo,
+		"warn":  slog.LevelWarn,
+		"error": slog.LevelError,
+	}
+
+	level, ok := levels[strings.ToLower(value)]
+	if !ok {
+		return fmt.Errorf("%q is not a log level: debug, info, warn or error", value)
+	}
+	*l = LogLevel(level)
+	return nil
+}
+
+// String returns the value of LOG_LEVEL.
+func (l LogLevel) String() string { return strings.ToLower(slog.Level(l).String()) }
+
+// LogLevelNow returns the current level.
+func (c *Config) LogLevelNow() LogLevel { return LogLevel(c.level.Level()) }
+
+// SetLogLevel changes the level of all handlers from LogHandler.
+func (c *Config) SetLogLevel(l LogLevel) { c.level.Set(slog.Level(l)) }
+
+// LogFormat is json or text.
+type LogFormat string
+
+// EnvDecode implements envconfig's decoder.
+func (f *LogFormat) EnvDecode(value string) error {
+	if value != "json" && value != "text" {
+		return fmt.Errorf("%q is not a log format: json or text", value)
+	}
+	*f = LogFormat(value)
+	return nil
+}
+
+// LogHandler returns a handler that writes to w in LOG_FORMAT, at the current level.
+func (c *Config) LogHandler(w io.Writer) slog.Handler {
+	options := &slog.HandlerOptions{Level: c.level}
+	if c.LogFormat == "text" {
+		return slog.NewTextHandler(w, options)
+	}
+	return slog.NewJSONHandler(w, options)
+}
+
+// RequestedLogHandler returns a handler for the LOG_FORMAT in environ, even if other settings are invalid.
+// It returns nil if LOG_FORMAT is unset or invalid.
+func RequestedLogHandler(environ []string, w io.Writer) slog.Handler {
+	format, _ := newEnvironment(environ).Lookup("LOG_FORMAT")
+
+	cfg := Config{level: new(slog.LevelVar)}
+	if err := cfg.LogFormat.EnvDecode(format); err != nil {
+		return nil
+	}
+	return cfg.LogHandler(w)
+}

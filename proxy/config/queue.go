@@ -1,0 +1,124 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+
+	"rabbitonce/forward"
+)
+
+// loadQueue reads and validates the settings of one queue, and fills in the derived ones. Variables that begin with
+// prefix override the common ones.
+func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
+	env.prefix = prefix
+	defer func() { env.prefix = "" }()
+
+	q := decodeQueue(env, name)
+	if q.Dedup.Consumer == "" {
+		q.Dedup.Consumer = defaultConsumer(c.Vhost(), name)
+	}
+
+	q.DeadLetterQueue = strings.ReplaceAll(q.DeadLetterQueue, "{queue}", name)
+	if q.DeadLetterMode == DeadLetterByReject {
+		q.DeadLetterQueue = ""
+		c.warnOfUncheckedReject(&q)
+	}
+	c.warnOfUnusedHealthStatus(&q)
+	q.checkQueueNames(env)
+
+	if q.Forward.LongWork() {
+		if q.Forward.WorkConcurrency == 0 {
+			q.Forward.WorkConcurrency = q.Forward.Concurrency
+		}
+		env.report(q.validateWork(c.QueueNames)...)
+		c.warnOfUnclaimedWork(&q)
+	}
+
+	if q.Forward.Batches() {
+		env.report(q.validateBatch()...)
+		c.checkBatchPrefetch(&q)
+	}
+
+	if q.Ordering.Enabled() {
+		c.explainOrdering(&q)
+	}
+	if q.Ordering.Strict() && q.Forward.Concurrency > 1 {
+		q.Forward.Concurrency = 1
+	}
+
+	c.fitPrefetch(&q)
+	return q
+}
+
+// decodeQueue reads the variables of one queue and reports invalid values to env.
+func decodeQueue(env *environment, name string) Queue {
+	q := Queue{Name: name}
+	env.decode(&q)
+
+	q.Forward.HeadersFile, _ = env.lookupFile("FORWARD_HEADERS")
+	env.report(q.Dedup.Validate()...)
+	env.report(validateForward(q.Forward, name)...)
+	env.report(q.validate()...)
+
+	q.Table.URLFile, _ = env.lookupFile("FORWARD_TABLE_URL")
+	if q.Forward.OnUnknown == forward.UnknownTable {
+		env.report(q.Table.Validate()...)
+	}
+	return q
+}
+
+// validateForward returns the problems of the FORWARD_ settings. It also builds a client, because some problems appear
+// only once the queue's name is filled into FORWARD_URL.
+func validateForward(cfg forward.Config, queue string) []error {
+	if problems := cfg.Validate(); len(problems) > 0 {
+		return problems
+	}
+
+	client, err := forward.New(cfg, queue)
+	if err != nil {
+		return []error{err}
+	}
+	client.Close()
+	return nil
+}
+
+// defaultConsumer returns {vhost}/{queue}. The queue's name is escaped, so that queue eu/orders of vhost shop differs
+// from queue orders of vhost shop/eu.
+func defaultConsumer(vhost, queue string) string {
+	return vhost + "/" + strings.NewReplacer("%", "%25", "/", "%2F").Replace(queue)
+}
+
+// warnOfUncheckedReject explains how DEADLETTER_MODE=reject can lose messages. It does so only without the management
+// API, because AMQP alone shows neither policies nor bindings.
+func (c *Config) warnOfUncheckedReject(q *Queue) {
+	if c.ManagementURL == "" {
+		c.warnf("DEADLETTER_MODE=reject: dead letters of queue %s go to the dead-letter exchange of that queue; "+
+			"without one, or when no queue is bound to it, the broker drops the message. "+
+			"A message that has waited or was redriven has the queue's name as routing key, "+
+			"so bind a direct or topic exchange with the routing key %q too", q.Name, q.Name)
+	}
+}
+
+func (c *Config) warnOfUnusedHealthStatus(q *Queue) {
+	if len(q.Forward.HealthStatus) > 0 && q.Forward.HealthPath == "" {
+		c.warnf("FORWARD_HEALTH_STATUS of queue %s has no effect, "+
+			"so a login or maintenance page does not hold the queue: set FORWARD_HEALTH_PATH too", q.Name)
+	}
+}
+
+// explainOrdering tells the operator what ORDERING requires of the queue. With the management API a note is enough,
+// because the queue's limits are then checked. Otherwise it adds a warning.
+func (c *Config) explainOrdering(q *Queue) {
+	if c.ManagementURL != "" {
+		note := fmt.Sprintf("ORDERING=%s of queue %s holds with one replica, or with x-single-active-consumer",
+			q.Ordering, q.Name)
+		c.Notes = append(c.Notes, note)
+		return
+	}
+
+	c.warnf("ORDERING=%s of queue %s holds with one replica, "+
+		"or when the queue was declared with x-single-active-consumer. "+
+		"Messages stay unacknowledged while earlier ones are retried: "+
+		"give the queue no delivery limit (RabbitMQ 4.0 and later have one by default) and the broker a "+
+		"consumer_timeout longer than the retries", q.Ordering, q.Name)
+}
