@@ -9,23 +9,34 @@ import (
 	"rabbitonce/proxy/internal/batchcodec"
 )
 
-// postDryBatch sends a list of one message, and reports whether the service has answered with a list.
-func postDryBatch(ctx context.Context, subject about, client *forward.Client, r *forward.Request) (finding, forward.Result) {
+// postDryBatch sends the dry request as a batch of one message, and judges whether the handler understands batches:
+// it must answer with a list of outcomes. The returned result is that of the whole request.
+func postDryBatch(
+	ctx context.Context, subject findingSubject, client *forward.Client, request *forward.Request,
+) (finding, forward.Result) {
 	sender := batchcodec.Sender{Poster: client}
-	whole, each := sender.Send(ctx, []*forward.Request{r})
-	res := each[0]
-	switch f := judgeDryRequest(subject, res); {
-	case errors.Is(res.Err, batchcodec.ErrNotListed):
-		return subject.fail("the handler does not understand batches: "+answer.ErrText(res.Err), batchcodec.Remedy), whole
-	case whole.Outcome != forward.Done:
-		f.Message = "not known whether the handler understands batches: " + f.Message
-		if whole.Outcome == forward.Fail || whole.Outcome == forward.Reject {
-			f.Remedy = batchcodec.OrUnset + f.Remedy
-		}
-		return f, whole
-	case res.Outcome == forward.Done:
-		return subject.ok("the handler understands batches: it listed the dry request's message as done"), whole
+	batch, entries := sender.Send(ctx, []*forward.Request{request})
+	return judgeDryBatch(subject, batch, entries[0]), batch
+}
+
+// judgeDryBatch turns the results of the dry batch and of its only entry into a finding.
+func judgeDryBatch(subject findingSubject, batch, entry forward.Result) finding {
+	if errors.Is(entry.Err, batchcodec.ErrNotListed) {
+		return subject.fail("the handler does not understand batches: "+answer.ErrText(entry.Err), batchcodec.Remedy)
 	}
-	return subject.warn("the handler understands batches, but listed the dry request's message as "+res.Outcome.String(),
-		"send a body that the service accepts, or look at its log"), whole
+
+	if batch.Outcome != forward.Done {
+		verdict := judgeDryRequest(subject, entry)
+		verdict.Message = "not known whether the handler understands batches: " + verdict.Message
+		if batch.Outcome == forward.Fail || batch.Outcome == forward.Reject {
+			verdict.Remedy = batchcodec.OrUnset + verdict.Remedy
+		}
+		return verdict
+	}
+
+	if entry.Outcome != forward.Done {
+		message := "the handler understands batches, but listed the dry request's message as " + entry.Outcome.String()
+		return subject.warn(message, "send a body that the service accepts, or look at its log")
+	}
+	return subject.ok("the handler understands batches: it listed the dry request's message as done")
 }

@@ -2,8 +2,6 @@ package check
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -11,93 +9,108 @@ import (
 
 const forChecking broker.Purpose = "check"
 
-// checkBroker checks each host, publishing, and the queues.
+// checkBroker checks each host, the queues and the entries of PUBLISH_TO. If a permission is missing, the last finding
+// says how to grant all that are required.
 func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	if len(cfg.BrokerConfig.Validate()) > 0 {
-		return []finding{about("broker").info(invalidConfig)}
+		return []finding{findingSubject("broker").info(invalidConfig)}
 	}
-	b := broker.New(cfg)
+	client := broker.New(cfg)
 	endpoints, _ := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal()) // validated above
-	var checks []func() []finding
-	for _, e := range endpoints {
-		checks = append(checks, func() []finding { return []finding{checkHost(ctx, cfg, b, e)} })
+
+	var checks []checkFunc
+	for _, endpoint := range endpoints {
+		checks = append(checks, func() []finding { return []finding{checkHost(ctx, cfg, client, endpoint)} })
 	}
 	if !cfg.PublishesOnly() {
-		checks = append(checks, func() []finding { return checkQueues(ctx, cfg, b) })
+		checks = append(checks, func() []finding { return checkQueues(ctx, cfg, client) })
 	}
 	if cfg.Publish.Enabled() {
-		checks = append(checks, func() []finding { return checkTargets(ctx, cfg.Publish.To, b) })
+		checks = append(checks, func() []finding { return checkTargets(ctx, cfg.Publish.To, client) })
 	}
-	all := inParallel(checks)
-	if i := slices.IndexFunc(all, func(f finding) bool { return f.refusedUser != "" }); i >= 0 {
-		grant := broker.NeededGrants(cfg).Remedy(cfg.Vhost(), all[i].refusedUser)
-		all = append(all, about("permissions").info("to grant all required permissions %s", grant))
+	findings := inParallel(checks)
+
+	for _, f := range findings {
+		if f.refusedUser != "" {
+			grant := broker.NeededGrants(cfg).Remedy(cfg.Vhost(), f.refusedUser)
+			return append(findings, findingSubject("permissions").info("to grant all required permissions %s", grant))
+		}
 	}
-	return all
+	return findings
 }
 
-// checkHost checks TCP, TLS, login and vhost.
-func checkHost(ctx context.Context, cfg *config.Config, b *broker.Broker, e config.Endpoint) finding {
-	subject := about("broker " + e.Address())
-	conn, err := b.DialHost(ctx, &cfg.BrokerConfig, e, forChecking, broker.FailoverTimeout)
+// checkHost connects to one host of the broker, which tests TCP, TLS, the login and the vhost.
+func checkHost(ctx context.Context, cfg *config.Config, client *broker.Broker, endpoint config.Endpoint) finding {
+	subject := findingSubject("broker " + endpoint.Address())
+
+	conn, err := client.DialHost(ctx, &cfg.BrokerConfig, endpoint, forChecking, broker.FailoverTimeout)
 	if err != nil {
 		return subject.failWith(err)
 	}
 	defer broker.Disconnect(conn)
+
 	transport := "without TLS"
-	if e.TLS {
+	if endpoint.TLS {
 		transport = "with TLS"
 	}
-	login, _ := cfg.Login(e) // validated by checkBroker
+
+	login, _ := cfg.Login(endpoint) // validated by checkBroker
 	user := "as " + login.Username
 	if login.External {
 		user = "by certificate"
 	}
+
 	product, _ := conn.Properties["product"].(string)
-	return subject.ok("%s %s, reached %s, logged in %s, vhost %s", product, broker.ServerVersion(conn), transport, user, e.Vhost)
+	return subject.ok("%s %s, reached %s, logged in %s, vhost %s",
+		product, broker.ServerVersion(conn), transport, user, endpoint.Vhost)
 }
 
-func checkQueues(ctx context.Context, cfg *config.Config, b *broker.Broker) []finding {
-	conn, disconnect, err := dial(ctx, b)
+// checkQueues checks every consumed queue with its policies, and that retries and dead letters can be published.
+func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker) []finding {
+	const subject = findingSubject("queues")
+
+	conn, disconnect, err := dial(ctx, client)
 	if err != nil {
-		return []finding{about("queues").info("not checked: no host of RABBITMQ_URL is usable")}
+		return []finding{subject.info("not checked: no host of RABBITMQ_URL is usable")}
 	}
 	defer disconnect()
-	reading, policies := readPolicies(ctx, cfg)
-	checks := []func() []finding{func() []finding { return []finding{checkPublishing(ctx, b)} }}
+
+	policies, policiesFinding := readPolicies(ctx, cfg)
 	version := broker.VersionNumber(broker.ServerVersion(conn))
-	for _, q := range cfg.Queues {
-		checks = append(checks, (&queueCheck{cfg: cfg, queue: q, conn: conn, version: version, reading: reading}).run)
+
+	checks := []checkFunc{
+		func() []finding { return []finding{checkPublishing(ctx, client)} },
 	}
-	all := inParallel(checks)
+	for _, queue := range cfg.Queues {
+		check := &queueCheck{
+			cfg:      cfg,
+			queue:    queue,
+			conn:     conn,
+			version:  version,
+			policies: policies,
+		}
+		checks = append(checks, check.run)
+	}
+
+	findings := inParallel(checks)
 	if ctx.Err() != nil {
-		all = append(all, about("queues").failWith(context.Cause(ctx)))
+		findings = append(findings, subject.failWith(context.Cause(ctx)))
 	}
-	return append(all, policies)
+	return append(findings, policiesFinding)
 }
 
-// checkPublishing uses its own connection, because the broker may block it (https://www.rabbitmq.com/docs/connection-blocked).
-func checkPublishing(ctx context.Context, b *broker.Broker) finding {
-	const subject = about("publishing")
-	conn, disconnect, err := dial(ctx, b)
-	if err == nil {
-		defer disconnect()
-		err = tryPublishing(ctx, conn)
-	}
-	switch {
-	case errors.Is(err, errPublishersBlocked):
-		return subject.fail(err.Error(), "free memory or disk on the broker; until then, messages cannot be dead-lettered or delayed")
-	case err != nil:
-		return subject.failWith(err)
-	}
-	return subject.ok("allowed for dead-lettering and retries (the broker returned an unroutable test message)")
-}
-
-// dial returns a connection that also closes when ctx ends, which aborts a probe that the broker does not answer.
-func dial(ctx context.Context, b *broker.Broker) (conn *broker.Connection, disconnect func(), err error) {
-	if conn, err = b.Dial(ctx, forChecking); err != nil {
+// dial connects to the broker. The caller must call disconnect. The connection also closes when ctx ends, which aborts
+// a probe that the broker does not answer.
+func dial(ctx context.Context, client *broker.Broker) (conn *broker.Connection, disconnect func(), err error) {
+	conn, err = client.Dial(ctx, forChecking)
+	if err != nil {
 		return nil, nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
-	return conn, func() { stop(); broker.Disconnect(conn) }, nil
+
+	stopWatching := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	disconnect = func() {
+		stopWatching()
+		broker.Disconnect(conn)
+	}
+	return conn, disconnect, nil
 }

@@ -23,8 +23,10 @@ type Options struct {
 
 	// EnvFileErr is why the packaged settings could not be read, or nil.
 	EnvFileErr error
-	// EnvFileMistakes make the configuration invalid, and EnvFileWarnings do not. Each names its file and line.
-	EnvFileMistakes, EnvFileWarnings []string
+	// EnvFileMistakes make the configuration invalid. Each names its file and line.
+	EnvFileMistakes []string
+	// EnvFileWarnings are like EnvFileMistakes, but leave the configuration valid.
+	EnvFileWarnings []string
 
 	dryRequest bool // off by default, because no request is harmless to every service
 	dryBody    []byte
@@ -32,7 +34,8 @@ type Options struct {
 
 // SetDryRequest makes the check POST body to each service. "@FILE" reads the body from a file.
 func (o *Options) SetDryRequest(body string) (err error) {
-	o.dryRequest, o.dryBody = true, []byte(body)
+	o.dryRequest = true
+	o.dryBody = []byte(body)
 	if file, ok := strings.CutPrefix(body, "@"); ok {
 		o.dryBody, err = os.ReadFile(file)
 	}
@@ -41,27 +44,34 @@ func (o *Options) SetDryRequest(body string) (err error) {
 
 // Run runs all checks and always returns a full report. The error is a UsageError if the configuration is invalid,
 // and another error if any other check failed.
-func Run(ctx context.Context, environ []string, version string, o Options) (Report, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("timed out after %v (--timeout)", o.Timeout))
+func Run(ctx context.Context, environ []string, version string, options Options) (Report, error) {
+	errTimeout := fmt.Errorf("timed out after %v (--timeout)", options.Timeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, options.Timeout, errTimeout)
 	defer cancel()
+
 	cfg, problems := config.Parse(environ)
 	cfg.Version = version
-	problems, cfg.Warnings = slices.Concat(o.EnvFileMistakes, problems), slices.Concat(o.EnvFileWarnings, cfg.Warnings)
-	checks := []func() []finding{
-		func() []finding { return checkConfig(cfg, blameEnvFile(problems, o.EnvFileErr)) },
-		func() []finding { return checkBroker(ctx, cfg) },
-		func() []finding { return checkStore(ctx, cfg, o.Rate) },
-		func() []finding { return checkOutbox(ctx, cfg.Publish.Outbox) },
-	}
+	cfg.Warnings = slices.Concat(options.EnvFileWarnings, cfg.Warnings)
+	problems = slices.Concat(options.EnvFileMistakes, problems)
+
 	tables := table.NewPool()
 	defer tables.Close()
-	for _, q := range cfg.Queues {
-		checks = append(checks, func() []finding { return checkService(ctx, q, o) })
-		checks = append(checks, func() []finding { return checkTable(ctx, tables, q) })
+
+	checks := []checkFunc{
+		func() []finding { return checkConfig(cfg, blameEnvFile(problems, options.EnvFileErr)) },
+		func() []finding { return checkBroker(ctx, cfg) },
+		func() []finding { return checkStore(ctx, cfg, options.Rate) },
+		func() []finding { return checkOutbox(ctx, cfg.Publish.Outbox) },
+	}
+	for _, queue := range cfg.Queues {
+		checks = append(checks, func() []finding { return checkService(ctx, queue, options) })
+		checks = append(checks, func() []finding { return checkTable(ctx, tables, queue) })
 	}
 	checks = append(checks, func() []finding { return checkProcess(ctx, environ, cfg) })
 	checks = append(checks, func() []finding { return checkConsumers(ctx, environ, cfg) })
-	report := newReport(inParallel(checks))
+
+	findings := inParallel(checks)
+	report := newReport(findings)
 	switch {
 	case len(problems) > 0:
 		return report, answer.Usagef("check: the configuration is invalid")
@@ -71,43 +81,58 @@ func Run(ctx context.Context, environ []string, version string, o Options) (Repo
 	return report, nil
 }
 
+// checkFunc runs one check that is independent of the others.
+type checkFunc func() []finding
+
 // inParallel runs checks concurrently and returns their findings in order.
-func inParallel(checks []func() []finding) []finding {
-	found := make([][]finding, len(checks))
+func inParallel(checks []checkFunc) []finding {
+	results := make([][]finding, len(checks))
+
 	var wg sync.WaitGroup
 	for i, check := range checks {
-		wg.Go(func() { found[i] = check() })
+		wg.Go(func() { results[i] = check() })
 	}
 	wg.Wait()
-	return slices.Concat(found...)
+
+	return slices.Concat(results...)
 }
 
 const invalidConfig = "not checked: the configuration is invalid"
 
-// blameEnvFile reports an unreadable file in place of the missing settings, which it probably holds.
-func blameEnvFile(problems []string, unreadable error) []string {
-	if unreadable == nil {
+// blameEnvFile replaces the problems about missing settings with readErr, the reason why the settings file could not be
+// read: that file probably holds them. If readErr is nil, it returns problems unchanged.
+func blameEnvFile(problems []string, readErr error) []string {
+	if readErr == nil {
 		return problems
 	}
-	others := slices.DeleteFunc(slices.Clone(problems), func(p string) bool {
-		return strings.Contains(p, "is required") || strings.Contains(p, "is missing")
-	})
-	return append([]string{unreadable.Error() + ": use sudo or --env-file"}, others...)
+
+	remaining := []string{readErr.Error() + ": use sudo or --env-file"}
+	for _, problem := range problems {
+		isMissingSetting := strings.Contains(problem, "is required") || strings.Contains(problem, "is missing")
+		if !isMissingSetting {
+			remaining = append(remaining, problem)
+		}
+	}
+	return remaining
 }
 
-func checkConfig(cfg *config.Config, problems []string) (all []finding) {
-	const subject = about("configuration")
+// checkConfig turns the problems, notes and warnings of the configuration into findings.
+func checkConfig(cfg *config.Config, problems []string) (findings []finding) {
+	const subject = findingSubject("configuration")
+
 	if len(problems) == 0 {
-		all = append(all, subject.ok("%d queue(s): %s", len(cfg.Queues), cmp.Or(strings.Join(cfg.QueueNames, ", "), "only publishing")))
+		queues := cmp.Or(strings.Join(cfg.QueueNames, ", "), "only publishing")
+		findings = append(findings, subject.ok("%d queue(s): %s", len(cfg.Queues), queues))
 	}
-	for _, p := range problems {
-		all = append(all, subject.fail(p, ""))
+
+	for _, problem := range problems {
+		findings = append(findings, subject.fail(problem, ""))
 	}
-	for _, n := range cfg.Notes {
-		all = append(all, subject.info("%s", n))
+	for _, note := range cfg.Notes {
+		findings = append(findings, subject.info("%s", note))
 	}
-	for _, w := range cfg.Warnings {
-		all = append(all, subject.warn(w, ""))
+	for _, warning := range cfg.Warnings {
+		findings = append(findings, subject.warn(warning, ""))
 	}
-	return all
+	return findings
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"slices"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
@@ -19,42 +18,64 @@ import (
 )
 
 // sendDryRequest POSTs body and reports what the response would mean for a real message.
-func sendDryRequest(ctx context.Context, subject about, client *forward.Client, q *config.Queue, body []byte) finding {
+func sendDryRequest(
+	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte,
+) finding {
+	request := &forward.Request{
+		Queue:          queue.Name,
+		RoutingKey:     queue.Name,
+		Attempt:        1,
+		Body:           body,
+		Diagnose:       true,
+		MessageID:      "rabbitonce-check",
+		IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(), // random
+	}
+
 	post := postDryRequest
-	if q.Forward.Batches() {
+	if queue.Forward.Batches() {
 		post = postDryBatch
 	}
-	f, res := post(ctx, subject, client, &forward.Request{
-		Queue: q.Name, RoutingKey: q.Name, Attempt: 1, Body: body, Diagnose: true,
-		MessageID: "rabbitonce-check", IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(),
-	})
-	if q.Forward.LongWork() && res.Status == http.StatusServiceUnavailable {
-		f = subject.info("the dry request was answered 503, as a service with long work should: it has no Delivery-Report")
+	verdict, result := post(ctx, subject, client, request)
+
+	if queue.Forward.LongWork() && result.Status == http.StatusServiceUnavailable {
+		verdict = subject.info("the dry request was answered 503, as a service with long work should: " +
+			"it has no Delivery-Report")
 	}
-	if res.Status != 0 {
-		f.Message += " (" + describeBody(res.ContentType, string(res.Excerpt), client.Redact) + ")"
+	if result.Status != 0 {
+		verdict.Message += " (" + describeBody(result.ContentType, string(result.Excerpt), client.Redact) + ")"
 	}
-	return f
+	return verdict
 }
 
-func postDryRequest(ctx context.Context, subject about, client *forward.Client, r *forward.Request) (finding, forward.Result) {
-	res := client.Post(ctx, r)
-	if res.Outcome == forward.Done && batchcodec.ListsOutcomes(res.Excerpt) {
-		return subject.fail("the handler answers with a list of outcomes, but batches are off: a message would count as done whatever it lists",
-			"set FORWARD_BATCH=100, and let the handler answer 503 to a request without the header Delivery-Batch"), res
+// postDryRequest sends the dry request as a single message. It returns the finding and the result behind it.
+func postDryRequest(
+	ctx context.Context, subject findingSubject, client *forward.Client, request *forward.Request,
+) (finding, forward.Result) {
+	result := client.Post(ctx, request)
+
+	if result.Outcome == forward.Done && batchcodec.ListsOutcomes(result.Excerpt) {
+		const message = "the handler answers with a list of outcomes, but batches are off: " +
+			"a message would count as done whatever it lists"
+		const remedy = "set FORWARD_BATCH=100, and let the handler answer 503 to a request without the header " +
+			"Delivery-Batch"
+		return subject.fail(message, remedy), result
 	}
-	return judgeDryRequest(subject, res), res
+	return judgeDryRequest(subject, result), result
 }
 
-// describeBody returns the content type and the first line of a response. It redacts twice, because a page's title is unescaped.
+// describeBody returns the content type and the first line of a response, shortened and without secrets.
 func describeBody(contentType, body string, redact func(string) string) string {
-	line := redact(answer.FirstLine(redact(body)))
+	line := answer.FirstLine(redact(body))
+	line = redact(line) // again, because FirstLine unescapes a page's title, which can reveal a secret
 	if line == "" {
 		return "empty body"
 	}
-	return answer.OneLine(fmt.Sprintf("%.80s: %.120s", cmp.Or(contentType, "no content type"), line))
+
+	contentType = cmp.Or(contentType, "no content type")
+	return answer.OneLine(fmt.Sprintf("%.80s: %.120s", contentType, line))
 }
 
+// These patterns match responses that probably do not come from a handler that has done its work.
 var (
 	errorText = regexp.MustCompile(`Fatal error|Parse error|Uncaught |Traceback \(most recent call last\)|Stack trace|` +
 		`[Uu]nhandled exception|Internal Server Error|Whitelabel Error Page`)
@@ -64,70 +85,96 @@ var (
 
 var byteOrderMark = []byte("\ufeff")
 
-const markRemedy = "in PHP, save the script and its includes without a byte order mark, which sends the status 200 before the script can set another"
+const byteOrderMarkRemedy = "in PHP, save the script and its includes without a byte order mark, " +
+	"which sends the status 200 before the script can set another"
 
-// judgeSuccess warns of a response that counts as done but does not look like it.
-func judgeSuccess(subject about, message string, body []byte) finding {
-	switch text := bytes.TrimSpace(errorText.Find(body)); {
+// judgeSuccess returns the finding for a response whose status counts as success. The finding is a warning if the body
+// suggests that the handler did not do its work.
+func judgeSuccess(subject findingSubject, message string, body []byte) finding {
+	errorPhrase := bytes.TrimSpace(errorText.Find(body))
+
+	switch {
 	case sourceCode.Match(body):
 		return subject.warn(message+", but the response looks like source code", "make the web server run the script")
-	case len(text) > 0:
+	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",
-			"make the service answer 500 for errors, or set FORWARD_FAIL_TEXT to: "+string(text))
+			"make the service answer 500 for errors, or set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
 	case webPage.Match(body):
-		return subject.warn(message+", but the response is a web page", "check that FORWARD_URL names the handler, not a login or default page")
+		return subject.warn(message+", but the response is a web page",
+			"check that FORWARD_URL names the handler, not a login or default page")
 	case bytes.HasPrefix(body, byteOrderMark):
-		return subject.warn(message+", but the response starts with a byte order mark", markRemedy)
+		return subject.warn(message+", but the response starts with a byte order mark", byteOrderMarkRemedy)
 	}
 	return subject.ok("%s", message)
 }
 
-// dryRemedy prefers the running process's hint where the response points to a particular cause.
-func dryRemedy(res forward.Result, general string) string {
-	unlisted := res.Outcome == forward.Unknown && res.Status/100 == 2 && res.Err == nil
-	if unlisted && bytes.HasPrefix(res.Excerpt, byteOrderMark) {
-		return markRemedy
-	}
-	if unlisted {
+// dryRemedy returns the advice for a dry request that did not succeed. If the result points to a particular cause,
+// advice for that cause replaces or extends the general one.
+func dryRemedy(result forward.Result, general string) string {
+	is2xx := result.Status/100 == 2
+	unlistedSuccess := is2xx && result.Outcome == forward.Unknown && result.Err == nil // not in FORWARD_STATUS_DONE
+
+	switch {
+	case unlistedSuccess && bytes.HasPrefix(result.Excerpt, byteOrderMark):
+		return byteOrderMarkRemedy
+	case unlistedSuccess:
 		return "check that FORWARD_URL names the handler, and that it answers a status of FORWARD_STATUS_DONE. " +
 			"In PHP, look for output before the status is set"
-	}
-
-	if forward.FastCGIHint(res.Err) != "" || res.Outcome == forward.Unknown && res.Status == 0 && !errors.Is(res.Err, forward.ErrTimeout) {
-		return flow.ResponseHint(res)
-	}
-	if res.Status/100 == 3 || slices.Contains([]int{403, 409, 413, 415, 419, 421}, res.Status) ||
-		errors.Is(res.Err, forward.ErrFailText) || errors.Is(res.Err, forward.ErrNotHTTP) || errors.Is(res.Err, forward.ErrNotOffered) {
-		return flow.ResponseHint(res)
-	}
-	if res.Status == http.StatusBadRequest {
+	case hasSpecificHint(result):
+		return flow.ResponseHint(result)
+	case result.Status == http.StatusBadRequest:
 		return general + ". " + forward.HostHint
-	}
-	if res.Status == http.StatusUnprocessableEntity {
+	case result.Status == http.StatusUnprocessableEntity:
 		return general + ". In Rails, 422 may come from CSRF protection: exempt the route from it"
 	}
 	return general
 }
 
-func judgeDryRequest(subject about, res forward.Result) finding {
-	result := fmt.Sprintf("the dry request was answered %d", res.Status)
-	if res.Status == 0 {
-		result = "the dry request got no answer: " + answer.ErrText(res.Err)
+// hasSpecificHint reports whether flow.ResponseHint, which the running process shows, names a particular cause for
+// this result.
+func hasSpecificHint(result forward.Result) bool {
+	const statusPageExpired = 419 // Laravel's answer to a missing CSRF token
+
+	switch result.Status {
+	case http.StatusForbidden, http.StatusConflict, http.StatusRequestEntityTooLarge,
+		http.StatusUnsupportedMediaType, statusPageExpired, http.StatusMisdirectedRequest:
+		return true
 	}
+
+	isRedirect := result.Status/100 == 3
+	unanswered := result.Outcome == forward.Unknown && result.Status == 0
+	connectionBroke := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
+	isKnownError := forward.FastCGIHint(result.Err) != "" ||
+		errors.Is(result.Err, forward.ErrFailText) ||
+		errors.Is(result.Err, forward.ErrNotHTTP) ||
+		errors.Is(result.Err, forward.ErrNotOffered)
+	return isRedirect || connectionBroke || isKnownError
+}
+
+// judgeDryRequest returns a finding that says what would happen to a real message with this result.
+func judgeDryRequest(subject findingSubject, result forward.Result) finding {
 	const orRemap = ", or change the meaning of this status with FORWARD_STATUS_*"
-	switch res.Outcome {
-	case forward.Done:
-		return judgeSuccess(subject, result+": a message would succeed", res.Excerpt)
-	case forward.Defer:
-		return subject.warn(result+": a message would be retried later", dryRemedy(res, "wait until the service is ready"+orRemap))
-	case forward.Fail:
-		return subject.fail(result+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS",
-			dryRemedy(res, "check the path of FORWARD_URL and the credentials"+orRemap))
-	case forward.Reject:
-		return subject.fail(result+": a message would be dead-lettered at once", dryRemedy(res, "send a body that the service accepts"+orRemap))
-	case forward.Unknown:
-		return subject.fail(result+": the outcome of a message would be unknown",
-			dryRemedy(res, "check that the service answers within FORWARD_TIMEOUT"))
+
+	summary := fmt.Sprintf("the dry request was answered %d", result.Status)
+	if result.Status == 0 {
+		summary = "the dry request got no answer: " + answer.ErrText(result.Err)
 	}
-	return subject.fail(result, "start the service, or correct FORWARD_URL")
+
+	switch result.Outcome {
+	case forward.Done:
+		return judgeSuccess(subject, summary+": a message would succeed", result.Excerpt)
+	case forward.Defer:
+		remedy := dryRemedy(result, "wait until the service is ready"+orRemap)
+		return subject.warn(summary+": a message would be retried later", remedy)
+	case forward.Fail:
+		remedy := dryRemedy(result, "check the path of FORWARD_URL and the credentials"+orRemap)
+		return subject.fail(summary+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS", remedy)
+	case forward.Reject:
+		remedy := dryRemedy(result, "send a body that the service accepts"+orRemap)
+		return subject.fail(summary+": a message would be dead-lettered at once", remedy)
+	case forward.Unknown:
+		remedy := dryRemedy(result, "check that the service answers within FORWARD_TIMEOUT")
+		return subject.fail(summary+": the outcome of a message would be unknown", remedy)
+	}
+	return subject.fail(summary, "start the service, or correct FORWARD_URL")
 }

@@ -8,22 +8,25 @@ import (
 	"rabbitonce/proxy/internal/outbox"
 )
 
-// checkOutbox examines the table as the relay does for each connection.
+// checkOutbox examines the outbox table in the same way as the running process does on each new connection.
 func checkOutbox(ctx context.Context, cfg config.Outbox) []finding {
-	const subject = about("outbox")
+	const subject = findingSubject("outbox")
+
 	if !cfg.Enabled() {
 		return nil
 	}
 	if len(cfg.Validate()) > 0 {
 		return []finding{subject.info(invalidConfig)}
 	}
+
 	warnings, err := outbox.Examine(ctx, cfg)
 	if problem, failed := errors.AsType[outbox.Problem](err); failed {
 		return []finding{subject.fail(problem.Cause, problem.Remedy)}
 	}
-	all := []finding{subject.ok("%s is on a primary, and its rows can be taken and deleted", cfg.Table)}
-	for _, w := range warnings {
-		all = append(all, subject.warn(w.Cause, w.Remedy))
+
+	findings := []finding{subject.ok("%s is on a primary, and its rows can be taken and deleted", cfg.Table)}
+	for _, warning := range warnings {
+		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}
-	return all
+	return findings
 }

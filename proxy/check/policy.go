@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"rabbitonce/proxy/answer"
@@ -12,70 +11,102 @@ import (
 	"rabbitonce/proxy/internal/policy"
 )
 
-// readPolicies returns a nil reading if policies stay unchecked. That is no failure, because the process works without them.
+// readPolicies reads the broker's policies from the management API, and returns a finding that says whether it could.
+// If not, the policies are nil. The finding is never a failure, because the process works without the API.
 func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, finding) {
-	const subject = about("policies")
+	const subject = findingSubject("policies")
+
 	if cfg.ManagementURL == "" {
-		return nil, subject.info("%s, or look at them: rabbitmqctl list_policies -p %s", policy.Unchecked, answer.ShellQuote(cfg.Vhost()))
+		return nil, subject.info("%s, or look at them: rabbitmqctl list_policies -p %s",
+			policy.Unchecked, answer.ShellQuote(cfg.Vhost()))
 	}
-	if deadline, ok := ctx.Deadline(); ok { // leave time for the queues
+
+	// Leave half of the remaining time for the checks of the queues.
+	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	reading, err := policy.Read(ctx, cfg)
+
+	policies, err := policy.Read(ctx, cfg)
 	if err != nil {
 		return nil, subject.warn("could not be read, so they are unchecked: "+err.Error(), "")
 	}
-	return reading, subject.ok("read from the management API")
+	return policies, subject.ok("read from the management API")
 }
 
-// probeDeadLetterExchange finds out what AMQP shows of the source queue's dead-letter exchange, if policies are unchecked.
-// It notes a missing one for checkDangers, and otherwise names the binding that it cannot see.
+// probeDeadLetterExchange checks the source queue's dead-letter exchange over AMQP, if the management API was not read.
+// It records a missing exchange in c.declared, for checkDangers to report. AMQP does not show bindings, so for an
+// existing exchange the finding tells the operator which binding to look for.
 func (c *queueCheck) probeDeadLetterExchange() []finding {
 	name := c.queue.Name
 	source, exists := c.declared[name]
-	if c.reading != nil || !exists {
+	if c.policies != nil || !exists {
 		return nil
 	}
 
-	source.TargetMissing = policy.ProbeTarget(c.conn, source.Declaration) == policy.No
+	targetExists := policy.ProbeTarget(c.conn, source.Declaration)
+	source.TargetMissing = targetExists == policy.No
 	c.declared[name] = source
+
 	exchange, _ := source.Arguments["x-dead-letter-exchange"].(string)
 	if source.TargetMissing || exchange == "" {
 		return nil
 	}
 
-	needed := policy.UncheckedBinding(name, "the exchange "+exchange)
-	if key, replaced := source.Arguments["x-dead-letter-routing-key"].(string); replaced {
-		needed = fmt.Sprintf("they have the routing key %q", key)
+	bindingHint := policy.UncheckedBinding(name, "the exchange "+exchange)
+	if key, ok := source.Arguments["x-dead-letter-routing-key"].(string); ok {
+		bindingHint = fmt.Sprintf("they have the routing key %q", key)
 	}
-	return []finding{about("queue "+name).info("the broker's dead letters go to the exchange %s, and are dropped unless a queue is bound to it; %s. "+
-		"This shows the bindings: rabbitmqctl list_bindings -p %s source_name routing_key destination_name",
-		exchange, needed, answer.ShellQuote(c.cfg.Vhost()))}
+
+	subject := findingSubject("queue " + name)
+	return []finding{subject.info("the broker's dead letters go to the exchange %s, "+
+		"and are dropped unless a queue is bound to it; %s. This shows the bindings: "+
+		"rabbitmqctl list_bindings -p %s source_name routing_key destination_name",
+		exchange, bindingHint, answer.ShellQuote(c.cfg.Vhost()))}
 }
 
-// checkDangers reports what the process would warn of or refuse, given the queues that the other checks have found.
-func (c *queueCheck) checkDangers() (all []finding) {
+// checkDangers reports the policies and queue arguments that the running process would warn of or refuse. It must run
+// after the other checks, which fill c.declared.
+func (c *queueCheck) checkDangers() (findings []finding) {
 	name := c.queue.Name
-	if _, exists := c.declared[name]; exists && c.reading != nil && !c.reading.Knows(name) {
-		all = append(all, about("queue "+name).warn("the management API does not show this queue, so its dead-letter exchange is unchecked",
-			"make sure that RABBITMQ_MANAGEMENT_URL names the same broker as RABBITMQ_URL, and that a proxy passes %2F on unchanged"))
+	_, exists := c.declared[name]
+	if exists && c.policies != nil && !c.policies.Knows(name) {
+		const message = "the management API does not show this queue, so its dead-letter exchange is unchecked"
+		const remedy = "make sure that RABBITMQ_MANAGEMENT_URL names the same broker as RABBITMQ_URL, " +
+			"and that a proxy passes %2F on unchanged"
+		findings = append(findings, c.subjectOf(name).warn(message, remedy))
 	}
 
-	known := policy.Broker{Vhost: c.cfg.Vhost(), Version: c.version, Queues: c.declared, HasAPI: c.cfg.ManagementURL != ""}
-	for _, d := range policy.Judge(c.reading, &c.queue, known).Dangers {
-		subject := about("dead letters " + d.Queue)
-		if d.Queue == name {
-			subject = about("queue " + name)
-		} else if slices.ContainsFunc(broker.WaitQueues(&c.queue), func(wait broker.Destination) bool { return wait.Queue == d.Queue }) {
-			subject = about("wait queues of " + name)
-		}
-		if d.Refused != 0 {
-			all = append(all, subject.fail(d.What, d.Remedy))
+	known := policy.Broker{
+		Vhost:   c.cfg.Vhost(),
+		Version: c.version,
+		Queues:  c.declared,
+		HasAPI:  c.cfg.ManagementURL != "",
+	}
+	verdict := policy.Judge(c.policies, &c.queue, known)
+
+	for _, danger := range verdict.Dangers {
+		subject := c.subjectOf(danger.Queue)
+		if danger.Refused != 0 {
+			findings = append(findings, subject.fail(danger.What, danger.Remedy))
 		} else {
-			all = append(all, subject.warn(d.What, d.Remedy))
+			findings = append(findings, subject.warn(danger.What, danger.Remedy))
 		}
 	}
-	return all
+	return findings
+}
+
+// subjectOf returns the subject for findings about the source queue, one of its wait queues, or its dead-letter queue.
+func (c *queueCheck) subjectOf(queue string) findingSubject {
+	if queue == c.queue.Name {
+		return findingSubject("queue " + queue)
+	}
+
+	for _, wait := range broker.WaitQueues(&c.queue) {
+		if wait.Queue == queue {
+			return findingSubject("wait queues of " + c.queue.Name)
+		}
+	}
+	return findingSubject("dead letters " + queue)
 }

@@ -15,36 +15,49 @@ import (
 )
 
 // checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
-func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // short, because the process need not be running
+func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (findings []finding) {
+	const timeout = 2 * time.Second // short, because the process need not be running
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for _, name := range cfg.QueueNames {
-		state, err := askProcess(ctx, environ, name)
+
+	for _, queue := range cfg.QueueNames {
+		state, err := fetchQueueState(ctx, environ, queue)
 		if err != nil {
-			return append(all, about("process").info("not checked: %v", err))
+			return append(findings, findingSubject("process").info("not checked: %v", err))
 		}
-		subject := about("process of " + name)
-		if state.DeadLettersWaiting != nil { // checkDeadLetterQueue reports them
-			state.Notices = slices.DeleteFunc(state.Notices, func(n status.Notice) bool { return n.Name == status.ConditionDeadLetters })
-		}
-		if !slices.ContainsFunc(state.Notices, needsAttention) {
-			all = append(all, subject.ok("consumes the queue"))
-		}
-		for _, loss := range state.Losses {
-			all = append(all, subject.warn(loss, ""))
-		}
-		for _, n := range state.Notices {
-			if needsAttention(n) {
-				all = append(all, subject.warn(describeNotice(n), n.RemedyFor(name)))
-			} else {
-				all = append(all, subject.info("%s. %s", describeNotice(n), n.RemedyFor(name)))
-			}
-		}
+		findings = append(findings, judgeQueueState(queue, state)...)
 	}
-	return all
+	return findings
 }
 
-// describeNotice returns a notice's headline and its error in one line. Some errors begin with the headline, which is not repeated.
+// judgeQueueState turns the losses and notices that the running process reports for a queue into findings.
+func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []finding) {
+	subject := findingSubject("process of " + queue)
+
+	notices := state.Notices
+	if state.DeadLettersWaiting != nil { // checkDeadLetterQueue already reports waiting dead letters
+		isAboutDeadLetters := func(n status.Notice) bool { return n.Name == status.ConditionDeadLetters }
+		notices = slices.DeleteFunc(notices, isAboutDeadLetters)
+	}
+	if !slices.ContainsFunc(notices, needsAttention) {
+		findings = append(findings, subject.ok("consumes the queue"))
+	}
+
+	for _, loss := range state.Losses {
+		findings = append(findings, subject.warn(loss, ""))
+	}
+	for _, notice := range notices {
+		if needsAttention(notice) {
+			findings = append(findings, subject.warn(describeNotice(notice), notice.RemedyFor(queue)))
+		} else {
+			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.RemedyFor(queue)))
+		}
+	}
+	return findings
+}
+
+// describeNotice returns a notice's headline and its error in one line. Some errors begin with the headline, which is
+// not repeated.
 func describeNotice(n status.Notice) string {
 	if n.Said == "" {
 		return n.What
@@ -55,39 +68,63 @@ func describeNotice(n status.Notice) string {
 	return n.What + " (" + answer.OneLine(detail) + ")"
 }
 
-// needsAttention is false for a notice about what the user has chosen.
+// needsAttention reports whether a notice describes a problem, rather than the effect of a deliberate setting.
 func needsAttention(n status.Notice) bool { return n.Name != status.ConditionMissingIDChosen }
 
-// checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no consumer.
-func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (all []finding) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+// checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no
+// consumer.
+func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (findings []finding) {
+	const timeout = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	consuming := func(queue string) bool {
-		state, err := askProcess(ctx, environ, queue)
-		return err == nil && state.Consuming
-	}
-	if !slices.ContainsFunc(cfg.QueueNames, consuming) {
+
+	if !processConsumesAny(ctx, environ, cfg.QueueNames...) {
 		return nil
 	}
+
 	conn, disconnect, err := dial(ctx, broker.New(cfg))
 	if err != nil {
-		return nil // checkBroker reports that
+		return nil // checkBroker reports this error
 	}
 	defer disconnect()
-	unconsumed := func(queue string) bool {
-		_, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
-		return err == nil && consumers == 0
-	}
+
 	for _, queue := range cfg.QueueNames {
-		if unconsumed(queue) && consuming(queue) && unconsumed(queue) { // twice, because a session may just be starting or ending
-			all = append(all, about("process of "+queue).fail("the process reports a consumer, but the broker has none on this queue",
-				"the process starts a new one within 30 seconds once messages wait. If this persists, check the broker's nodes and restart it"))
+		if isConsumerLost(ctx, environ, conn, queue) {
+			const message = "the process reports a consumer, but the broker has none on this queue"
+			const remedy = "the process starts a new one within 30 seconds once messages wait. " +
+				"If this persists, check the broker's nodes and restart it"
+			findings = append(findings, findingSubject("process of "+queue).fail(message, remedy))
 		}
 	}
-	return all
+	return findings
 }
 
-func askProcess(ctx context.Context, environ []string, queue string) (state admin.FailuresAnswer, err error) {
-	err = admin.Call(ctx, environ, 0, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
+// isConsumerLost reports whether the running process claims to consume a queue on which the broker has no consumer.
+// It asks the broker both before and after the process, because a session may just be starting or ending.
+func isConsumerLost(ctx context.Context, environ []string, conn *broker.Connection, queue string) bool {
+	return hasNoConsumer(conn, queue) && processConsumesAny(ctx, environ, queue) && hasNoConsumer(conn, queue)
+}
+
+// hasNoConsumer reports whether the broker counts no consumer on a queue. It is false if the count fails.
+func hasNoConsumer(conn *broker.Connection, queue string) bool {
+	_, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
+	return err == nil && consumers == 0
+}
+
+// processConsumesAny reports whether a running process says that it consumes at least one of queues.
+func processConsumesAny(ctx context.Context, environ []string, queues ...string) bool {
+	for _, queue := range queues {
+		state, err := fetchQueueState(ctx, environ, queue)
+		if err == nil && state.Consuming {
+			return true
+		}
+	}
+	return false
+}
+
+// fetchQueueState asks the admin API of the running process for the state of a queue.
+func fetchQueueState(ctx context.Context, environ []string, queue string) (state admin.FailuresAnswer, err error) {
+	const noTimeout = 0 // ctx has a deadline
+	err = admin.Call(ctx, environ, noTimeout, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
 	return state, err
 }

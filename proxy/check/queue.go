@@ -3,9 +3,7 @@ package check
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
@@ -21,195 +19,207 @@ type queueCheck struct {
 	conn  *broker.Connection
 
 	version  int                        // the broker's VersionNumber
-	reading  *policy.Reading            // nil: policies are unchecked
-	declared map[string]policy.Declared // what the checks have found so far
+	policies *policy.Reading            // nil if the management API was not read
+	declared map[string]policy.Declared // the queues that the checks have found so far, by name
 }
 
+// run performs all checks of the queue, one after another.
 func (c *queueCheck) run() []finding {
 	c.declared = map[string]policy.Declared{}
-	all := c.checkSource()
+
+	findings := c.checkSource()
 	if c.queue.DeadLetterMode != config.DeadLetterByReject {
-		all = append(all, c.checkDeadLetterQueue()...)
+		findings = append(findings, c.checkDeadLetterQueue()...)
 	}
+
 	for _, f := range c.checkWaitQueues() {
-		if c.queue.Ordering.Enabled() && f.Level == levelFail { // it needs one only for dead letters that the broker refuses
-			f.Level, f.Message = levelWarn, f.Message+", so dead letters that the broker refuses can fill the prefetch"
+		// An ordered queue needs a wait queue only for dead letters that the broker refuses.
+		if c.queue.Ordering.Enabled() && f.Level == levelFail {
+			f.Level = levelWarn
+			f.Message += ", so dead letters that the broker refuses can fill the prefetch"
 		}
-		all = append(all, f)
+		findings = append(findings, f)
 	}
-	all = append(all, c.probeDeadLetterExchange()...)
-	return append(all, c.checkDangers()...)
+
+	findings = append(findings, c.probeDeadLetterExchange()...)
+	return append(findings, c.checkDangers()...)
 }
 
+// checkSource checks that the source queue can be consumed, and that its type and arguments suit the settings.
 func (c *queueCheck) checkSource() []finding {
 	name := c.queue.Name
-	subject := about("queue " + name)
+	subject := findingSubject("queue " + name)
+
 	messages, consumers, err := broker.CountQueue(c.conn, name, broker.AccessRead)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
 		return c.checkMissingSource(subject, err)
-	} else if err != nil {
-		return []finding{subject.failWith(err)}
 	}
-	kind, err := broker.QueueType(c.conn, name)
-	found := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)", cmp.Or(kind, "unknown type"), messages, consumers)
-	switch {
-	case err != nil:
+	if err != nil {
 		return []finding{subject.failWith(err)}
-	case kind == broker.TypeStream:
-		return []finding{subject.failWith(broker.ErrStream)}
-	case kind != broker.TypeClassic && kind != broker.TypeQuorum:
-		return []finding{found, subject.info("cannot read the arguments of a queue of unknown type")}
 	}
 
-	advice := adviseOtherConsumers(subject, consumers)
-	d, err := c.readDeclaration(name, kind)
+	queueType, err := broker.QueueType(c.conn, name)
 	if err != nil {
-		unread := subject.info("could not read the queue's arguments: %v", err)
-		if broker.EndReasonOf(err) == broker.EndPermission {
-			unread = c.unreadableArguments(subject)
-		}
-		return append([]finding{found, unread}, advice...)
+		return []finding{subject.failWith(err)}
 	}
-	found.Message += ", " + d.String()
-	return slices.Concat([]finding{found}, c.checkSettings(subject, d), advice)
+	if queueType == broker.TypeStream {
+		return []finding{subject.failWith(broker.ErrStream)}
+	}
+
+	summary := subject.ok("may be consumed; %s, %d message(s) ready, %d consumer(s)",
+		cmp.Or(queueType, "unknown type"), messages, consumers)
+	if queueType != broker.TypeClassic && queueType != broker.TypeQuorum {
+		return []finding{summary, subject.info("cannot read the arguments of a queue of unknown type")}
+	}
+
+	var details []finding
+	declaration, err := c.readDeclaration(name, queueType)
+	if err != nil {
+		details = []finding{c.explainUnreadArguments(subject, err)}
+	} else {
+		summary.Message += ", " + declaration.String()
+		details = c.checkSettings(subject, declaration)
+	}
+	return slices.Concat([]finding{summary}, details, adviseOtherConsumers(subject, consumers))
 }
 
-// adviseOtherConsumers is only information, because AMQP does not tell replicas from a team's own consumers.
-func adviseOtherConsumers(subject about, consumers int) []finding {
+// adviseOtherConsumers explains how returned messages differ, if the queue has consumers. It is not a warning, because
+// AMQP does not show whether they are replicas of this program or a team's own consumers.
+func adviseOtherConsumers(subject findingSubject, consumers int) []finding {
 	if consumers == 0 {
 		return nil
 	}
 	return []finding{subject.info("%s", policy.ChangesOnReturn)}
 }
 
-// unreadableArguments says what the configure permission on the source queue protects. It is no warning: most queues have no TTL.
-func (c *queueCheck) unreadableArguments(subject about) finding {
+// explainUnreadArguments says why the source queue's arguments could not be read. If the configure permission is
+// missing, it explains the risk of an unnoticed TTL. That is not a warning, because most queues have no TTL.
+func (c *queueCheck) explainUnreadArguments(subject findingSubject, err error) finding {
+	if broker.EndReasonOf(err) != broker.EndPermission {
+		return subject.info("could not read the queue's arguments: %v", err)
+	}
+
 	const cause = "cannot read the queue's arguments without the configure permission"
-	if c.reading.Knows(c.queue.Name) {
+	if c.policies.Knows(c.queue.Name) {
 		return subject.info(cause + ", but the management API shows its TTL and its limits")
 	}
-	return subject.info(cause+". If the queue has x-message-ttl, a restart or a pause can then lose messages whose work has begun: "+
-		"add %s to the user's configure pattern, or set RABBITMQ_MANAGEMENT_URL. "+
-		"This shows the arguments: rabbitmqctl list_queues -p %s name arguments auto_delete",
-		broker.Pattern([]string{c.queue.Name}), answer.ShellQuote(c.cfg.Vhost()))
+
+	const risk = ". If the queue has x-message-ttl, a restart or a pause can then lose messages whose work has begun: " +
+		"add %s to the user's configure pattern, or set RABBITMQ_MANAGEMENT_URL. This shows the arguments: " +
+		"rabbitmqctl list_queues -p %s name arguments auto_delete"
+	return subject.info(cause+risk, broker.Pattern([]string{c.queue.Name}), answer.ShellQuote(c.cfg.Vhost()))
 }
 
-// readDeclaration also notes the result for checkDangers.
-func (c *queueCheck) readDeclaration(queue, kind string) (broker.Declaration, error) {
-	d, err := broker.ReadDeclaration(c.conn, queue, kind)
+// readDeclaration reads how an existing queue was declared, and records the queue in c.declared for checkDangers.
+// After an error the queue is still recorded, with an empty declaration.
+func (c *queueCheck) readDeclaration(queue, queueType string) (broker.Declaration, error) {
+	declaration, err := broker.ReadDeclaration(c.conn, queue, queueType)
 	if err != nil {
-		d = broker.Declaration{}
+		declaration = broker.Declaration{}
 	}
-	c.declared[queue] = policy.Declared{Name: queue, Type: kind, Declaration: d}
-	return d, err
+
+	c.declared[queue] = policy.Declared{Name: queue, Type: queueType, Declaration: declaration}
+	return declaration, err
 }
 
-// checkMissingSource reports notFound, unless the process is configured and allowed to declare the queue.
-func (c *queueCheck) checkMissingSource(subject about, notFound error) []finding {
-	found := subject.failWith(notFound)
-	if c.cfg.Declares(c.queue.Name) {
-		found = subject.ok("does not exist yet; it will be declared as a quorum queue (RABBITMQ_DECLARE)")
-		if err := broker.WouldDeclare(c.conn, c.queue.Name, broker.SourceArguments(c.cfg, c.queue)); err != nil && !errors.Is(err, broker.ErrNotDeclared) {
-			found = subject.failWith(err)
-		}
+// checkMissingSource checks a source queue that does not exist. It fails with notFound, unless the process is
+// configured and allowed to declare the queue.
+func (c *queueCheck) checkMissingSource(subject findingSubject, notFound error) (findings []finding) {
+	name := c.queue.Name
+
+	problem := notFound
+	if c.cfg.Declares(name) {
+		problem = c.probeDeclare(name, broker.SourceArguments(c.cfg, c.queue))
 	}
-	// The broker checks the read permission before it looks for the queue.
-	if _, err := broker.QueueType(c.conn, c.queue.Name); broker.EndReasonOf(err) == broker.EndPermission {
-		return []finding{found, subject.failWith(err)}
+	if problem != nil {
+		findings = append(findings, subject.failWith(problem))
+	} else {
+		findings = append(findings, subject.ok(
+			"does not exist yet; it will be declared as a quorum queue (RABBITMQ_DECLARE)"))
 	}
-	return []finding{found}
+
+	// The read permission can be tested even now, because the broker checks it before it looks for the queue.
+	_, err := broker.QueueType(c.conn, name)
+	if broker.EndReasonOf(err) == broker.EndPermission {
+		findings = append(findings, subject.failWith(err))
+	}
+	return findings
+}
+
+// probeDeclare returns the error that declaring a queue would cause, or nil. It does not create the queue.
+func (c *queueCheck) probeDeclare(queue string, arguments broker.Table) error {
+	err := broker.WouldDeclare(c.conn, queue, arguments)
+	if errors.Is(err, broker.ErrNotDeclared) {
+		return nil // the queue would be created
+	}
+	return err
 }
 
 // checkSettings checks what DEADLETTER_MODE=reject and ORDERING require of the queue.
-func (c *queueCheck) checkSettings(subject about, d broker.Declaration) (all []finding) {
-	if c.queue.DeadLetterMode == config.DeadLetterByReject && c.reading == nil { // otherwise checkDangers knows more
-		if !d.Has("x-dead-letter-exchange") {
-			all = append(all, subject.warn("DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. "+
-				"Unless a policy sets one, the broker drops dead letters",
-				"set DEADLETTER_MODE=queue, or add dead-letter-exchange to the queue's policy; a second policy would replace the first"))
-		}
+func (c *queueCheck) checkSettings(subject findingSubject, declaration broker.Declaration) (findings []finding) {
+	// If the policies were read, checkDangers judges the dead-letter exchange instead.
+	rejects := c.queue.DeadLetterMode == config.DeadLetterByReject
+	if rejects && c.policies == nil && !declaration.Has("x-dead-letter-exchange") {
+		const message = "DEADLETTER_MODE=reject, but the queue was declared without a dead-letter exchange. " +
+			"Unless a policy sets one, the broker drops dead letters"
+		const remedy = "set DEADLETTER_MODE=queue, or add dead-letter-exchange to the queue's policy; " +
+			"a second policy would replace the first"
+		findings = append(findings, subject.warn(message, remedy))
 	}
+
 	if c.queue.Ordering.Enabled() {
-		all = append(all, adviseOrdering(subject, d)...)
+		findings = append(findings, adviseOrdering(subject, declaration)...)
 	}
-	return all
+	return findings
 }
 
-// checkDeadLetterQueue only warns about the declaration, because the process uses an existing queue as it is.
+// checkDeadLetterQueue checks that the dead-letter queue exists or may be declared, and warns if it holds messages.
+// It accepts any declaration, because the process uses an existing queue as it is.
 func (c *queueCheck) checkDeadLetterQueue() []finding {
 	name := c.queue.DeadLetterQueue
-	subject := about("dead letters " + name)
+	subject := findingSubject("dead letters " + name)
+
 	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
-	if broker.EndReasonOf(err) == broker.EndQueueMissing {
-		if err = broker.WouldDeclare(c.conn, name, broker.Table{"x-queue-type": broker.TypeQuorum}); err == nil || errors.Is(err, broker.ErrNotDeclared) {
-			return []finding{subject.ok("will be declared when first needed")}
-		}
+	missing := broker.EndReasonOf(err) == broker.EndQueueMissing
+	if missing {
+		err = c.probeDeclare(name, broker.Table{"x-queue-type": broker.TypeQuorum})
 	}
 	if err != nil {
 		return []finding{subject.failWith(err)}
 	}
-	// The remaining probes need permissions that dead-lettering does not, so their errors are not failures.
-	all := []finding{subject.ok("exists, %d message(s) ready", messages)}
+	if missing {
+		return []finding{subject.ok("will be declared when first needed")}
+	}
+
+	findings := []finding{subject.ok("exists, %d message(s) ready", messages)}
 	if messages > 0 {
-		all = append(all, subject.warn("dead letters are waiting", status.Notice{Remedy: status.DeadLetterRemedy}.RemedyFor(c.queue.Name)))
+		notice := status.Notice{Remedy: status.DeadLetterRemedy}
+		findings = append(findings, subject.warn("dead letters are waiting", notice.RemedyFor(c.queue.Name)))
 	}
-	kind, err := broker.QueueType(c.conn, name)
-	if e, ok := errors.AsType[*broker.Error](err); ok && e.Refused != nil {
-		return append(all, subject.info("the user %s may not read it, which `rabbitonce redrive` requires. To allow that too %s",
-			e.Refused.User, broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), e.Refused.User)))
+
+	// The remaining probes need permissions that dead-lettering does not, so their errors are not failures.
+	queueType, err := broker.QueueType(c.conn, name)
+	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
+		user := brokerErr.Refused.User
+		grant := broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), user)
+		return append(findings, subject.info(
+			"the user %s may not read it, which `rabbitonce redrive` requires. To allow that too %s", user, grant))
 	}
-	if kind == broker.TypeClassic || kind == broker.TypeQuorum {
-		_, _ = c.readDeclaration(name, kind)
+	if queueType == broker.TypeClassic || queueType == broker.TypeQuorum {
+		_, _ = c.readDeclaration(name, queueType) // records the queue for checkDangers
 	}
-	return all
+	return findings
 }
 
-// checkWaitQueues requires each existing wait queue to match what the process would declare.
-func (c *queueCheck) checkWaitQueues() (all []finding) {
-	subject := about("wait queues of " + c.queue.Name)
-	// AMQP does not count the messages that are due, but that the source queue has not taken back yet.
-	fullCount := "`rabbitmqctl list_queues -p " + answer.ShellQuote(c.cfg.Vhost()) + " name messages`"
-	anyExists := false
-	var usable []string
-	var refused broker.Refusals
-	for _, wait := range broker.WaitQueues(&c.queue) {
-		name := wait.Queue
-		err := broker.WouldDeclare(c.conn, name, wait.Arguments)
-		switch _, differs := broker.ParseDifference(err); {
-		case err == nil:
-			anyExists = true
-			if n, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure); err == nil && n > 0 {
-				name += fmt.Sprintf(" (%d message(s) waiting)", n)
-			}
-			usable = append(usable, name)
-		case errors.Is(err, broker.ErrNotDeclared):
-			usable = append(usable, name+" (when first needed)")
-		case differs:
-			all = append(all, subject.fail(name+" was declared differently: "+err.Error(),
-				"delete it when it is empty by "+fullCount+"; it will be recreated"))
-		case !refused.Add(err):
-			all = append(all, subject.failWith(fmt.Errorf("%s: %w", name, err)))
-		}
+// adviseOrdering says what ORDERING needs of the broker: a single active consumer and a long consumer timeout.
+func adviseOrdering(subject findingSubject, declaration broker.Declaration) (findings []finding) {
+	singleActive, _ := declaration.Arguments["x-single-active-consumer"].(bool)
+	if !singleActive {
+		const message = "ORDERING holds with one replica only, because the queue has no single active consumer"
+		remedy := "run one replica, or " + policy.Redeclare + "with x-single-active-consumer"
+		findings = append(findings, subject.warn(message, remedy))
 	}
-	for _, r := range refused {
-		f := subject.fail(fmt.Sprintf("the user %s may not use %s", r.User, strings.Join(r.Names, ", ")), r.Remedy())
-		f.refusedUser = r.User
-		all = append(all, f)
-	}
-	if anyExists {
-		all = append(all, subject.info("messages on their way back are not counted here: delete a wait queue only when it is empty by %s", fullCount))
-	}
-	if len(usable) > 0 {
-		all = slices.Insert(all, 0, subject.ok("%s", strings.Join(usable, ", ")))
-	}
-	return all
-}
 
-func adviseOrdering(subject about, d broker.Declaration) (all []finding) {
-	if active, _ := d.Arguments["x-single-active-consumer"].(bool); !active {
-		all = append(all, subject.warn("ORDERING holds with one replica only, because the queue has no single active consumer",
-			"run one replica, or "+policy.Redeclare+"with x-single-active-consumer"))
-	}
-	return append(all, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
+	return append(findings, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
 		"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"))
 }

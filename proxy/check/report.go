@@ -22,24 +22,34 @@ func newReport(findings []finding) Report {
 	return r
 }
 
-// String formats each finding as one line.
+// String formats each finding as one line, with the levels, subjects and messages aligned in columns.
 func (r Report) String() string {
-	width := 0
+	subjectWidth := 0
 	for _, f := range r.Findings {
-		width = max(width, len(f.Subject))
+		subjectWidth = max(subjectWidth, len(f.Subject))
 	}
-	var b strings.Builder
+
+	var out strings.Builder
 	oneLine := strings.NewReplacer("\r", " ", "\n", " ")
 	for _, f := range r.Findings {
+		text := f.Message
 		if f.Remedy != "" {
-			f.Message += ": " + f.Remedy
+			text += ": " + f.Remedy
 		}
-		fmt.Fprintf(&b, "%-4s  %-*s  %s\n", f.Level, width, f.Subject, oneLine.Replace(f.Message))
+		fmt.Fprintf(&out, "%-4s  %-*s  %s\n", f.Level, subjectWidth, f.Subject, oneLine.Replace(text))
 	}
-	return b.String()
+	return out.String()
 }
 
+// level is the severity of a finding. A higher level is worse.
 type level uint8
+
+var levelNames = [...]string{
+	levelOK:   "ok",
+	levelInfo: "info",
+	levelWarn: "warn",
+	levelFail: "FAIL",
+}
 
 const (
 	levelOK level = iota
@@ -48,13 +58,12 @@ const (
 	levelFail // does not work
 )
 
-func (l level) String() string {
-	return [...]string{levelOK: "ok", levelInfo: "info", levelWarn: "warn", levelFail: "FAIL"}[l]
-}
+func (l level) String() string { return levelNames[l] }
 
 // MarshalText returns the level in lower case.
 func (l level) MarshalText() ([]byte, error) { return []byte(strings.ToLower(l.String())), nil }
 
+// finding is one line of the report.
 type finding struct {
 	Level   level  `json:"level"`
 	Subject string `json:"subject"` // such as "queue orders"
@@ -64,30 +73,40 @@ type finding struct {
 	refusedUser string // the broker user that lacks a permission, if that is the finding
 }
 
-// about creates the findings of one subject.
-type about string
+// findingSubject names what a finding is about, such as "queue orders". Its methods create a finding of each level.
+type findingSubject string
 
-func (a about) ok(format string, args ...any) finding {
-	return finding{Level: levelOK, Subject: string(a), Message: fmt.Sprintf(format, args...)}
+func (s findingSubject) ok(format string, args ...any) finding {
+	return s.newFinding(levelOK, fmt.Sprintf(format, args...), "")
 }
 
-func (a about) info(format string, args ...any) finding {
-	return finding{Level: levelInfo, Subject: string(a), Message: fmt.Sprintf(format, args...)}
+func (s findingSubject) info(format string, args ...any) finding {
+	return s.newFinding(levelInfo, fmt.Sprintf(format, args...), "")
 }
 
-func (a about) warn(message, remedy string) finding {
-	return finding{Level: levelWarn, Subject: string(a), Message: message, Remedy: remedy}
+func (s findingSubject) warn(message, remedy string) finding {
+	return s.newFinding(levelWarn, message, remedy)
 }
 
-func (a about) fail(message, remedy string) finding {
-	return finding{Level: levelFail, Subject: string(a), Message: message, Remedy: remedy}
+func (s findingSubject) fail(message, remedy string) finding {
+	return s.newFinding(levelFail, message, remedy)
 }
 
-// failWith reports an error whose text includes the remedy.
-func (a about) failWith(err error) finding {
-	f := a.fail(err.Error(), "")
-	if e, ok := errors.AsType[*broker.Error](err); ok && e.Refused != nil {
-		f.refusedUser = e.Refused.User
+// failWith returns a failure for an error whose text includes the remedy. If the broker has refused access, the finding
+// also carries the user's name, so that checkBroker can print the command that grants the permissions.
+func (s findingSubject) failWith(err error) finding {
+	failure := s.fail(err.Error(), "")
+	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
+		failure.refusedUser = brokerErr.Refused.User
 	}
-	return f
+	return failure
+}
+
+func (s findingSubject) newFinding(severity level, message, remedy string) finding {
+	return finding{
+		Level:   severity,
+		Subject: string(s),
+		Message: message,
+		Remedy:  remedy,
+	}
 }

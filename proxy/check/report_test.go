@@ -8,7 +8,7 @@ import (
 )
 
 func TestFindingsAreLines(t *testing.T) {
-	all := []finding{about("a").ok("fine"), about("longer").warn("what\nhappened", "do it"), about("b").failWith(errors.New("broken"))}
+	all := []finding{findingSubject("a").ok("fine"), findingSubject("longer").warn("what\nhappened", "do it"), findingSubject("b").failWith(errors.New("broken"))}
 	report := newReport(all)
 	want := "ok    a       fine\nwarn  longer  what happened: do it\nFAIL  b       broken\n"
 	must.Equal(t, "result", want, report.String())

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -15,80 +14,133 @@ import (
 const DryHeader = "Rabbitonce-Dry-Run"
 
 // checkService probes the service as the process does before it consumes, and sends the dry request if there is one.
-func checkService(ctx context.Context, q config.Queue, o Options) []finding {
-	subject := about("service of " + q.Name)
-	if o.dryRequest {
-		q.Forward.Headers += "\n" + DryHeader + ": true"
-		q.Forward.HeadersFile = "" // reading it again would drop that header
+func checkService(ctx context.Context, queue config.Queue, options Options) []finding {
+	subject := findingSubject("service of " + queue.Name)
+	cfg := &queue.Forward
+	if options.dryRequest {
+		cfg.Headers += "\n" + DryHeader + ": true"
+		cfg.HeadersFile = "" // reading the file again would drop that header
 	}
-	client, err := forward.New(q.Forward, q.Name)
+
+	client, err := forward.New(*cfg, queue.Name)
 	if err != nil {
 		return []finding{subject.info(invalidConfig)}
 	}
 	defer client.Close()
-	if err := client.Probe(ctx); err != nil {
-		return []finding{subject.fail(err.Error(), unreadyRemedy(&q.Forward))}
+
+	ready := checkReady(ctx, subject, client, cfg)
+	findings := []finding{ready}
+	if ready.Level == levelFail {
+		return findings
 	}
-	if err := client.ProbeLookup(ctx, pipeline.UnknownID()); err != nil {
-		return []finding{subject.fail(err.Error(), cmp.Or(forward.FastCGIHint(err), "the queue is not consumed until the service answers 404 for an unknown ID"))}
-	}
-	ready := subject.ok("%s accepts connections (--dry-request tests the path, FORWARD_HEALTH_PATH tests readiness)", client.Target())
-	if q.Forward.HealthPath != "" {
-		ready = subject.ok("%s answers at %s", client.Target(), q.Forward.HealthPath)
-	}
-	all := []finding{ready}
-	if f := &q.Forward; f.LongWork() {
-		all = append(all, subject.info("long work: %d job(s) at once, each for up to %s. The service must reach SIDECAR_URL and report %s",
-			f.WorkConcurrency, config.ShortDuration(f.WorkMax), whenToReport(f)))
+	if cfg.LongWork() {
+		findings = append(findings, describeLongWork(subject, cfg))
 	}
 
-	var catchAll string      // a request that should have failed, and its answer
-	if q.Forward.FastCGI() { // no web server can answer in the script's place
-		all = append(all, checkScript(ctx, subject, client))
-	} else if status, empty, err := client.ProbeMissingPath(ctx); isWrongPort(err, &q.Forward) {
+	routeFindings, err := checkRoute(ctx, subject, client, cfg)
+	if err != nil {
 		return []finding{subject.failWith(err)}
-	} else if err != nil {
-		all = append(all, subject.info("not checked whether every path answers 2xx: %v", err))
-	} else if confirmsWork(client, &q.Forward, status) {
-		catchAll = describeMissingPath(status, empty)
 	}
+	findings = append(findings, routeFindings...)
 
-	probe := proxyprobe.NewProbe(client, &q.Forward)
-	probed := sendOutageProbe(ctx, probe)
-	if catchAll == "" && confirmsWork(client, &q.Forward, probed.MadeUpStatus) { // a page may cover only the handler's folder, or *.php
-		catchAll = probed.Text
+	if warning, remedy := client.LookupWarning(); warning != "" {
+		findings = append(findings, subject.warn(warning, remedy))
 	}
-	if catchAll != "" {
-		all = append(all, catchAllWarning(subject, catchAll))
-	}
-	all = append(all, judgeOutageProbe(subject, probe, probed)...)
+	findings = append(findings, suggest204(subject, client, cfg)...)
 
-	if what, remedy := client.LookupWarning(); what != "" {
-		all = append(all, subject.warn(what, remedy))
+	if options.dryRequest {
+		verdict := sendDryRequest(ctx, subject, client, &queue, options.dryBody)
+		findings = append(findings, verdict)
 	}
-	all = append(all, suggest204(subject, client, &q.Forward)...)
-	if o.dryRequest {
-		all = append(all, sendDryRequest(ctx, subject, client, &q, o.dryBody))
-	}
-	return all
+	return findings
 }
 
-func unreadyRemedy(f *forward.Config) string {
+// checkReady checks that the service is up and, if lookups are configured, answers 404 for an unknown ID.
+func checkReady(ctx context.Context, subject findingSubject, client *forward.Client, cfg *forward.Config) finding {
+	if err := client.Probe(ctx); err != nil {
+		return subject.fail(err.Error(), unreadyRemedy(cfg))
+	}
+
+	if err := client.ProbeLookup(ctx, pipeline.UnknownID()); err != nil {
+		remedy := forward.FastCGIHint(err)
+		if remedy == "" {
+			remedy = "the queue is not consumed until the service answers 404 for an unknown ID"
+		}
+		return subject.fail(err.Error(), remedy)
+	}
+
+	if cfg.HealthPath != "" {
+		return subject.ok("%s answers at %s", client.Target(), cfg.HealthPath)
+	}
+	return subject.ok("%s accepts connections (--dry-request tests the path, FORWARD_HEALTH_PATH tests readiness)",
+		client.Target())
+}
+
+// checkRoute checks whether requests get through to the handler, or whether a web server or proxy may answer in its
+// place. It returns an error only if FORWARD_URL seems to name the wrong port.
+func checkRoute(
+	ctx context.Context, subject findingSubject, client *forward.Client, cfg *forward.Config,
+) ([]finding, error) {
+	var findings []finding
+	var falseSuccess string // describes a request that succeeded although it should have failed
+
+	if cfg.FastCGI() { // no web server can answer in the script's place
+		findings = append(findings, checkScript(ctx, subject, client))
+	} else {
+		status, emptyBody, err := client.ProbeMissingPath(ctx)
+		switch {
+		case isWrongPort(err, cfg):
+			return nil, err
+		case err != nil:
+			findings = append(findings, subject.info("not checked whether every path answers 2xx: %v", err))
+		case countsAsSuccess(client, cfg, status):
+			falseSuccess = describeMissingPath(status, emptyBody)
+		}
+	}
+
+	// The outage probe can reveal a catch-all page that covers only the handler's folder, or only *.php.
+	probe := proxyprobe.NewProbe(client, cfg)
+	result := sendOutageProbe(ctx, probe)
+	if falseSuccess == "" && countsAsSuccess(client, cfg, result.MadeUpStatus) {
+		falseSuccess = result.Text
+	}
+
+	if falseSuccess != "" {
+		findings = append(findings, catchAllWarning(subject, falseSuccess))
+	}
+	return append(findings, judgeOutageProbe(subject, probe, result)...), nil
+}
+
+// unreadyRemedy returns the advice for a service that fails its readiness probe.
+func unreadyRemedy(cfg *forward.Config) string {
 	remedy := "start the service, or correct FORWARD_URL and FORWARD_HEALTH_PATH"
-	if len(f.HealthStatus) > 0 {
-		remedy += ". If the status is another 2xx, look for a login or maintenance page, or correct FORWARD_HEALTH_STATUS"
+	if len(cfg.HealthStatus) > 0 {
+		remedy += ". If the status is another 2xx, look for a login or maintenance page, " +
+			"or correct FORWARD_HEALTH_STATUS"
 	}
 	return remedy
 }
 
-// isWrongPort trusts a health path that has answered.
-func isWrongPort(err error, f *forward.Config) bool {
-	return errors.Is(err, forward.ErrTLSPort) || errors.Is(err, forward.ErrNotHTTP) && f.HealthPath == ""
+// isWrongPort reports whether a probe's error shows that the port expects TLS or does not speak HTTP.
+func isWrongPort(err error, cfg *forward.Config) bool {
+	// A configured health path has answered by now, which proves that the port speaks HTTP.
+	notHTTP := errors.Is(err, forward.ErrNotHTTP) && cfg.HealthPath == ""
+	return notHTTP || errors.Is(err, forward.ErrTLSPort)
 }
 
-func whenToReport(f *forward.Config) string {
-	if f.WorkMax <= f.Silence/2 {
+// describeLongWork summarizes the limits of jobs, and what they require of the service.
+func describeLongWork(subject findingSubject, cfg *forward.Config) finding {
+	return subject.info("long work: %d job(s) at once, each for up to %s. "+
+		"The service must reach SIDECAR_URL and report %s",
+		cfg.WorkConcurrency, config.ShortDuration(cfg.WorkMax), whenToReport(cfg))
+}
+
+// whenToReport completes the sentence "The service must report ...". A job that ends within one reporting interval
+// needs to report only its outcome.
+func whenToReport(cfg *forward.Config) string {
+	interval := cfg.Silence / 2
+	if cfg.WorkMax <= interval {
 		return "the outcome within that time"
 	}
-	return "at least every " + config.ShortDuration(f.Silence/2)
+	return "at least every " + config.ShortDuration(interval)
 }

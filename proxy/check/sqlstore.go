@@ -10,26 +10,37 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// checkSQLStore is checkStore for DEDUP_STORE=sql.
+// checkSQLStore is checkStore for DEDUP_STORE=sql. If the table is not set up, the remedy includes the SQL for that.
 func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) []finding {
-	const subject = about("store")
-	table := dedup.TableOf(store)
-	var report claimtable.Report
-	err := store.Probe(ctx, config.ProbeKey(cfg))
-	if err == nil {
-		report, err = table.Examine(ctx)
+	report, err := probeSQLStore(ctx, cfg, store)
+	if dbErr, ok := errors.AsType[*database.Error](err); ok && claimtable.NeedsSetup(dbErr) {
+		const remedy = "check the database's name, then run rabbitonce create-store, " +
+			"or have an administrator run this in the database of DEDUP_URL: "
+		setupSQL := dedup.TableOf(store).Setup(ctx)
+		return []finding{storeSubject.fail(dbErr.Cause, remedy+setupSQL)}
 	}
-	if e, ok := errors.AsType[*database.Error](err); ok && claimtable.NeedsSetup(e) {
-		return []finding{subject.fail(e.Cause,
-			"check the database's name, then run rabbitonce create-store, or have an administrator run this in the database of DEDUP_URL: "+table.Setup(ctx))}
-	} else if err != nil {
-		return []finding{subject.failWith(err)}
+	if err != nil {
+		return []finding{storeSubject.failWith(err)}
 	}
-	server, timing := about("store "+report.Hosts), dedup.Server{RoundTrip: report.RoundTrip, Ahead: report.Ahead}
-	all := []finding{subject.ok(acceptsClaims), server.ok("%s %s, primary, %s", report.Product, report.Version, describeServer(timing))}
-	all = append(all, adviseTiming(server, timing, "four")...)
-	for _, w := range report.Warnings {
-		all = append(all, server.warn(w.Cause, w.Remedy))
+
+	subject := findingSubject("store " + report.Hosts)
+	server := dedup.Server{RoundTrip: report.RoundTrip, Ahead: report.Ahead}
+	findings := []finding{
+		storeSubject.ok(acceptsClaims),
+		subject.ok("%s %s, primary, %s", report.Product, report.Version, describeTiming(server)),
 	}
-	return append(all, forecastMemory(cfg, []dedup.Server{timing}, rate)...)
+
+	findings = append(findings, adviseTiming(subject, server, "four")...)
+	for _, warning := range report.Warnings {
+		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
+	}
+	return append(findings, forecastMemory(cfg, []dedup.Server{server}, rate)...)
+}
+
+// probeSQLStore tests that the store accepts claims, and then examines its database.
+func probeSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store) (claimtable.Report, error) {
+	if err := store.Probe(ctx, config.ProbeKey(cfg)); err != nil {
+		return claimtable.Report{}, err
+	}
+	return dedup.TableOf(store).Examine(ctx)
 }

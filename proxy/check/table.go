@@ -9,29 +9,34 @@ import (
 	"rabbitonce/proxy/table"
 )
 
-// checkTable examines the service's table as the process does before it consumes.
-func checkTable(ctx context.Context, pool *table.Pool, q config.Queue) []finding {
-	if q.Forward.OnUnknown != forward.UnknownTable {
+// checkTable examines the service's table of keys, as the process does before it consumes. It returns nil for a queue
+// that does not use the table.
+func checkTable(ctx context.Context, pool *table.Pool, queue config.Queue) []finding {
+	if queue.Forward.OnUnknown != forward.UnknownTable {
 		return nil
 	}
-	subject := about("table of " + q.Name)
-	t, err := table.New(pool, q.Table, forward.SentQueue(q.Name))
-	if err != nil || len(q.Table.Validate()) > 0 {
+	subject := findingSubject("table of " + queue.Name)
+
+	keyTable, err := table.New(pool, queue.Table, forward.SentQueue(queue.Name))
+	if err != nil || len(queue.Table.Validate()) > 0 {
 		return []finding{subject.info(invalidConfig)}
 	}
-	warnings, err := t.Examine(ctx)
+
+	warnings, err := keyTable.Examine(ctx)
 	if problem, failed := errors.AsType[table.Problem](err); failed {
 		return []finding{subject.fail(problem.Cause, problem.Remedy)}
 	}
-	readable := subject.ok("%s is readable on a primary and has a unique index", q.Table.Layout)
-	if filter := t.QueueFilter(); filter != "" {
+
+	readable := subject.ok("%s is readable on a primary and has a unique index", queue.Table.Layout)
+	if filter := keyTable.QueueFilter(); filter != "" {
 		readable.Message += "; only rows with " + filter + " count"
 	} else {
 		readable.Message += "; every row counts, so no other consumer may store keys in it"
 	}
-	all := []finding{readable}
-	for _, w := range warnings {
-		all = append(all, subject.warn(w.Cause, w.Remedy))
+
+	findings := []finding{readable}
+	for _, warning := range warnings {
+		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}
-	return all
+	return findings
 }

@@ -10,71 +10,98 @@ import (
 	"rabbitonce/proxy/outbound"
 )
 
-// checkTargets checks each entry of PUBLISH_TO. It uses its own connection, because the broker may block it.
-func checkTargets(ctx context.Context, targets config.PublishTargets, b *broker.Broker) (all []finding) {
-	conn, disconnect, err := dial(ctx, b)
+// checkTargets checks each entry of PUBLISH_TO. It uses a connection of its own, because the broker may block a
+// connection that publishes.
+func checkTargets(ctx context.Context, targets config.PublishTargets, client *broker.Broker) (findings []finding) {
+	const setting = findingSubject("PUBLISH_TO")
+
+	conn, disconnect, err := dial(ctx, client)
 	if err != nil {
-		return []finding{about("PUBLISH_TO").info("not checked: no host of RABBITMQ_URL is usable")}
+		return []finding{setting.info("not checked: no host of RABBITMQ_URL is usable")}
 	}
 	defer disconnect()
+
 	if !broker.IsRabbitMQ(conn) {
-		return []finding{about("PUBLISH_TO").info("not checked: the broker is not RabbitMQ, and might deliver the test message")}
+		return []finding{setting.info("not checked: the broker is not RabbitMQ, and might deliver the test message")}
 	}
-	blocked := conn.NotifyBlocked(make(chan broker.Blocking, 4))
+
+	blocked := conn.NotifyBlocked(make(chan broker.Blocking, blockedBuffer))
 	for _, target := range targets {
-		subject := about("publish to " + target.String())
-		notice, err := probeTarget(conn, target, blocked)
+		subject := findingSubject("publish to " + target.String())
+		refusal, err := probeTarget(conn, target, blocked)
 		if err != nil {
-			return append(all, subject.failWith(err))
+			return append(findings, subject.failWith(err))
 		}
-		found := judgeTarget(subject, target, notice)
-		if found.Level == levelOK && target.Exchange == config.DefaultExchange && !target.IsPattern() && isMissing(conn, target.Key) {
-			found = subject.warn("the queue does not exist, so publishing to it gets 422", "declare it, or correct PUBLISH_TO")
+
+		verdict := judgeTarget(subject, target, refusal)
+		namesOneQueue := target.Exchange == config.DefaultExchange && !target.IsPattern()
+		if verdict.Level == levelOK && namesOneQueue && isQueueMissing(conn, target.Key) {
+			verdict = subject.warn("the queue does not exist, so publishing to it gets 422",
+				"declare it, or correct PUBLISH_TO")
 		}
-		all = append(all, found)
+		findings = append(findings, verdict)
 	}
-	return all
+	return findings
 }
 
-// isMissing is false if the user may not look at the queue, which publishing does not require.
-func isMissing(conn *broker.Connection, queue string) bool {
-	return broker.EndReasonOf(broker.CheckQueue(conn, queue, broker.AccessWrite)) == broker.EndQueueMissing
+// isQueueMissing reports whether the broker says that a queue does not exist. It is false if the user may not look at
+// the queue, a permission that publishing does not require.
+func isQueueMissing(conn *broker.Connection, queue string) bool {
+	err := broker.CheckQueue(conn, queue, broker.AccessWrite)
+	return broker.EndReasonOf(err) == broker.EndQueueMissing
 }
 
-// probeTarget publishes with an invalid expiration and returns the broker's refusal. The broker checks the expiration after the
-// permission and the exchange, and routes nothing. A passive declare would need the configure permission on RabbitMQ 4.3.
-func probeTarget(conn *broker.Connection, target config.PublishTarget, blocked <-chan broker.Blocking) (*broker.AMQPError, error) {
-	ch, err := conn.Channel()
+// probeTarget tests a target without delivering anything: it publishes a message with an invalid expiration, and
+// returns the error with which the broker closes the channel. The broker checks the permission and the exchange before
+// the expiration, so that refusal shows whether both are in order. err is set if the broker sent no refusal.
+//
+// A passive declare is no alternative, because it needs the configure permission on RabbitMQ 4.3.
+func probeTarget(
+	conn *broker.Connection, target config.PublishTarget, blocked <-chan broker.Blocking,
+) (refusal *broker.AMQPError, err error) {
+	const (
+		mandatory = false
+		immediate = false
+	)
+
+	channel, err := conn.Channel()
 	if err != nil {
 		return nil, fmt.Errorf("open channel: %w", broker.Explain(err))
 	}
-	closed := ch.NotifyClose(make(chan *broker.AMQPError, 1))
-	probe := broker.Publishing{Expiration: "none", Body: []byte("check")} // during an alarm the broker does not read the body
-	if _, err := ch.PublishWithDeferredConfirm(outbound.WireName(target.Exchange), target.Key, false, false, probe); err != nil {
+	closed := channel.NotifyClose(make(chan *broker.AMQPError, 1))
+
+	// A body makes an alarm visible: during one, the broker does not read the body.
+	probe := broker.Publishing{Expiration: "none", Body: []byte("check")}
+	exchange := outbound.WireName(target.Exchange)
+	if _, err := channel.PublishWithDeferredConfirm(exchange, target.Key, mandatory, immediate, probe); err != nil {
 		return nil, broker.Explain(err)
 	}
-	var notice *broker.AMQPError
+
 	select {
-	case notice = <-closed:
+	case refusal = <-closed:
 	case alarm := <-blocked:
 		if alarm.Active {
 			return nil, fmt.Errorf("%w (%s): free memory or disk on the broker", errPublishersBlocked, alarm.Reason)
 		}
 	}
-	if notice == nil || !notice.Server {
-		return nil, fmt.Errorf("the broker did not answer a test message: %w", broker.ChannelEnd(notice))
+
+	if refusal == nil || !refusal.Server {
+		return nil, fmt.Errorf("the broker did not answer a test message: %w", broker.ChannelEnd(refusal))
 	}
-	return notice, nil
+	return refusal, nil
 }
 
-func judgeTarget(subject about, target config.PublishTarget, notice *broker.AMQPError) finding {
+// judgeTarget interprets the broker's refusal of the message from probeTarget. A complaint about the invalid expiration
+// means success, because the broker checks the permission and the exchange first.
+func judgeTarget(subject findingSubject, target config.PublishTarget, refusal *broker.AMQPError) finding {
 	switch {
-	case notice.Code == broker.PreconditionFailed && strings.Contains(notice.Reason, "expiration"):
+	case refusal.Code == broker.PreconditionFailed && strings.Contains(refusal.Reason, "expiration"):
 		return subject.ok("the exchange exists and the user may write to it")
-	case notice.Code == broker.NotFound:
+	case refusal.Code == broker.NotFound:
 		return subject.fail("the exchange does not exist", "declare it, or correct PUBLISH_TO")
-	case outbound.RefusesKey(notice) && target.IsPattern():
-		return subject.warn("a topic permission refuses some of these keys", "compare PUBLISH_TO with rabbitmqctl list_topic_permissions")
+	case outbound.RefusesKey(refusal) && target.IsPattern():
+		return subject.warn("a topic permission refuses some of these keys",
+			"compare PUBLISH_TO with rabbitmqctl list_topic_permissions")
 	}
-	return subject.failWith(broker.ExplainOn(broker.AccessWrite, notice))
+	return subject.failWith(broker.ExplainOn(broker.AccessWrite, refusal))
 }

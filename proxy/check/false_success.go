@@ -1,0 +1,46 @@
+package check
+
+import (
+	"fmt"
+	"net/http"
+
+	"rabbitonce/forward"
+)
+
+// countsAsSuccess reports whether a response with this status is enough to acknowledge a message. With batches it
+// never is, because the response must also list the message.
+func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bool {
+	return client.OutcomeOf(status) == forward.Done && !cfg.Batches()
+}
+
+// suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
+// It advises this for messages first, and for the health path once messages are protected.
+func suggest204(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
+	if countsAsSuccess(client, cfg, http.StatusOK) {
+		return []finding{subject.info("any 200 counts as success, even a login or error page: " +
+			"let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204")}
+	}
+
+	pagePassesForHealthy := cfg.CheckHealthStatus(http.StatusOK) == nil
+	if pagePassesForHealthy {
+		return []finding{subject.info("a login or maintenance page would cause dead letters. " +
+			"To hold the queue instead, let FORWARD_HEALTH_PATH answer 204, and then set FORWARD_HEALTH_STATUS=204")}
+	}
+	return nil
+}
+
+// describeMissingPath describes the response to the request for forward.MissingPath.
+func describeMissingPath(status int, empty bool) string {
+	text := fmt.Sprintf("a path that cannot exist (%s) is answered %d", forward.MissingPath, status)
+	if empty {
+		text += " with an empty body"
+	}
+	return text
+}
+
+// catchAllWarning warns that the server reports success for any request. evidence describes a request that should have
+// failed, and its response.
+func catchAllWarning(subject findingSubject, evidence string) finding {
+	return subject.warn(evidence+", so messages could count as done without reaching the service",
+		"confirm in the service's log that a request arrives; a web server in front may need Host in FORWARD_HEADERS")
+}

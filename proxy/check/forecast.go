@@ -1,0 +1,77 @@
+package check
+
+import (
+	"fmt"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/status"
+)
+
+// forecastMemory estimates the space that records need at rate messages a second, and warns if that exceeds the
+// servers' maxmemory. If rate is 0, it reports the rate that fits, or without a limit the need at one message a second.
+func forecastMemory(cfg *config.Config, servers []dedup.Server, rate float64) []finding {
+	retention := longestRetention(cfg.Queues)
+	nothingKnown := len(servers) == 0 && rate == 0
+	if retention == 0 || nothingKnown {
+		return nil
+	}
+
+	subject := findingSubject("store memory")
+	if cfg.Dedup.Store == dedup.StoreSQL {
+		subject = "store disk"
+	}
+
+	limit := totalMemoryLimit(servers)
+	bytesAtRateOne := retention.Seconds() * status.RecordBytes
+	factors := fmt.Sprintf("DEDUP_RETENTION %s x %d bytes a record", config.ShortDuration(retention), status.RecordBytes)
+
+	if rate == 0 && limit == 0 {
+		return []finding{subject.info("1 message a second x %s = %s; use --rate for your own forecast",
+			factors, megabytes(int64(bytesAtRateOne)))}
+	}
+	if rate == 0 {
+		maxRate := float64(limit) / bytesAtRateOne
+		return []finding{subject.info("maxmemory %s is enough for %.3g message(s) a second (%s); use --rate to compare",
+			megabytes(limit), maxRate, factors)}
+	}
+
+	needed := int64(rate * bytesAtRateOne)
+	message := fmt.Sprintf("%g a second x %s = %s", rate, factors, megabytes(needed))
+	if limit > 0 && needed > limit {
+		message += ", but maxmemory is " + megabytes(limit) + "; a full server refuses claims"
+		perServer := needed / int64(len(servers))
+		return []finding{subject.warn(message, "shorten DEDUP_RETENTION, or "+memoryRemedy(servers[0], perServer))}
+	}
+	return []finding{subject.info("%s", message)}
+}
+
+func longestRetention(queues []config.Queue) time.Duration {
+	var longest time.Duration
+	for _, queue := range queues {
+		longest = max(longest, queue.Dedup.Retention)
+	}
+	return longest
+}
+
+// totalMemoryLimit returns the sum of the servers' maxmemory, or 0 if any server has no limit.
+func totalMemoryLimit(servers []dedup.Server) int64 {
+	var total int64
+	for _, server := range servers {
+		if server.MaxMemory == 0 {
+			return 0
+		}
+		total += server.MaxMemory
+	}
+	return total
+}
+
+// megabytes formats a size in bytes as MB, with one decimal place below 10 MB.
+func megabytes(n int64) string {
+	const mb = 1_000_000
+	if n < 10*mb {
+		return fmt.Sprintf("%.1f MB", float64(n)/mb)
+	}
+	return fmt.Sprintf("%d MB", n/mb)
+}

@@ -1,0 +1,39 @@
+package check
+
+import (
+	"context"
+
+	"rabbitonce/proxy/internal/proxyprobe"
+)
+
+// sendOutageProbe sends the probe with which the process detects an outage behind a proxy. It returns an empty result
+// if no proxy can be in front of the service.
+func sendOutageProbe(ctx context.Context, probe *proxyprobe.Probe) proxyprobe.Finding {
+	if !probe.MayPassProxy() {
+		return proxyprobe.Finding{}
+	}
+
+	probe.FindProxy(ctx)
+	return probe.Look(ctx)
+}
+
+// judgeOutageProbe says whether an outage behind a proxy would be noticed. It returns nil if there is no sign of a
+// proxy. A service that seems down is only a warning, because the proxy may route the probe differently from messages.
+func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result proxyprobe.Finding) []finding {
+	switch {
+	case result.Sight == proxyprobe.Down:
+		return []finding{subject.warn("the probe finds the service down ("+result.Text+")", proxyprobe.DownRemedy)}
+	case result.Proxy == "":
+		return nil
+	case result.Sight == proxyprobe.Up:
+		return []finding{subject.ok("the probe reaches the service through %s, so an outage will be noticed (%s)",
+			result.Proxy, result.Text)}
+	}
+
+	problem := "the probe gets no further than " + result.Proxy + " (" + result.Text +
+		"), so an outage behind it would go unnoticed"
+	if setting := probe.DeadLettersAtOnce(); setting != "" {
+		problem += ". With " + setting + ", it would dead-letter messages that never reached the service"
+	}
+	return []finding{subject.warn(problem, result.BlindRemedy())}
+}

@@ -1,0 +1,138 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+// checkRedisStore is checkStore for Redis and Valkey. It examines the servers even if the probe fails.
+func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) (findings []finding) {
+	probeErr := store.Probe(ctx, config.ProbeKey(cfg))
+	if probeErr != nil {
+		findings = append(findings, storeSubject.failWith(probeErr))
+	} else {
+		findings = append(findings, storeSubject.ok(acceptsClaims))
+	}
+
+	servers, err := store.Examine(ctx)
+	if err != nil && probeErr == nil { // report only the first failure
+		findings = append(findings, storeSubject.failWith(err))
+	}
+
+	for _, server := range servers {
+		answered := server.RoundTrip > 0
+		if answered {
+			subject := findingSubject("store " + server.Address)
+			findings = append(findings, adviseServer(subject, server, cfg.Dedup)...)
+		}
+	}
+	return append(findings, forecastMemory(cfg, servers, rate)...)
+}
+
+// adviseServer describes one Redis server, and reports whatever could make it refuse claims or lose records.
+func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config) []finding {
+	findings := []finding{subject.ok("%s", describeServer(server))}
+	findings = append(findings, adviseTiming(subject, server, "two")...)
+	if !server.Told { // the server did not answer INFO
+		return append(findings, subject.info(
+			"cannot read version, role, persistence and memory without the +info permission (optional)"))
+	}
+
+	version := broker.VersionNumber(server.Version) // 0 if unknown
+	if version != 0 && version < minStoreVersion {
+		findings = append(findings, subject.fail("the server is too old", "use Redis 6.2 or Valkey 8, or later"))
+	}
+	if server.Role != "master" {
+		findings = append(findings, subject.fail("the server is a replica",
+			"point REDIS_URL at the primary, or at the sentinels with REDIS_SENTINEL_MASTER"))
+	}
+
+	findings = append(findings, adviseMemory(subject, server)...)
+	return append(findings, adviseDurability(subject, server, cfg.WaitReplicas)...)
+}
+
+// adviseMemory reports a Redis server that may evict records, or that uses more than 90% of its memory.
+func adviseMemory(subject findingSubject, server dedup.Server) (findings []finding) {
+	evicts := server.Eviction != "noeviction"
+	if evicts {
+		message := "maxmemory-policy " + server.Eviction +
+			": a full server evicts records, and duplicates of their messages are processed again"
+		findings = append(findings, subject.warn(message, configRemedy(server, "maxmemory-policy", "noeviction")))
+	}
+
+	almostFull := server.MaxMemory > 0 && server.UsedMemory > server.MaxMemory/10*9
+	if !almostFull {
+		return findings
+	}
+
+	doubled := 2 * max(server.UsedMemory, server.MaxMemory)
+	remedy := memoryRemedy(server, doubled)
+	if !evicts && server.UsedMemory >= server.MaxMemory {
+		return append(findings, subject.fail("its memory is full, so it refuses claims", remedy))
+	}
+	return append(findings, subject.warn("its memory is almost full", remedy))
+}
+
+// adviseDurability reports a Redis server that does not persist records, or that has fewer than waitReplicas replicas.
+func adviseDurability(subject findingSubject, server dedup.Server, waitReplicas int) (findings []finding) {
+	if !server.AppendOnly {
+		const message = "a server crash loses records, and duplicates of their messages are processed again"
+		findings = append(findings, subject.warn(message, configRemedy(server, "appendonly", "yes")))
+	}
+	if server.SavingFailed {
+		findings = append(findings, subject.warn("its last attempt to save failed", "see the server's log"))
+	}
+
+	if server.Replicas < waitReplicas {
+		message := fmt.Sprintf("no success can be recorded with %d replica(s) connected and DEDUP_WAIT_REPLICAS=%d",
+			server.Replicas, waitReplicas)
+		findings = append(findings, subject.fail(message, "add replicas or lower it"))
+	}
+	return findings
+}
+
+// describeServer summarizes a Redis server in one line. If the server did not answer INFO, only its timing is known.
+func describeServer(server dedup.Server) string {
+	timing := describeTiming(server)
+	if !server.Told {
+		return timing
+	}
+
+	memory := megabytes(server.UsedMemory)
+	if server.MaxMemory > 0 {
+		memory += " of " + megabytes(server.MaxMemory)
+	} else {
+		memory += ", no limit"
+	}
+	return fmt.Sprintf("%s %s, %s, %d replica(s), %s, memory %s",
+		server.Product, server.Version, server.Role, server.Replicas, timing, memory)
+}
+
+// configRemedy explains how to change a server setting, both permanently and at once.
+func configRemedy(server dedup.Server, name, value string) string {
+	cli := "redis-cli"
+	if server.Product == "Valkey" {
+		cli = "valkey-cli"
+	}
+	if host, port, err := net.SplitHostPort(server.Address); err == nil {
+		cli += " -h " + answer.ShellQuote(host) + " -p " + port
+	}
+
+	return fmt.Sprintf("set %s %s in its configuration, and apply it now with %s config set %s %s",
+		name, value, cli, name, value)
+}
+
+// memoryRemedy recommends a maxmemory of neededBytes plus a quarter.
+func memoryRemedy(server dedup.Server, neededBytes int64) string {
+	const mebibyte = 1 << 20 // what Redis means by "mb"
+
+	withHeadroom := neededBytes * 5 / 4
+	roundedUp := (withHeadroom + mebibyte - 1) / mebibyte
+	return configRemedy(server, "maxmemory", fmt.Sprintf("%dmb", roundedUp))
+}
