@@ -11,27 +11,37 @@ const byteOrderMark = "\ufeff"
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// decode returns a file's text with plain line ends. Windows PowerShell and Notepad write UTF-16.
+// decode returns a file's text with \n as its line end. It accepts UTF-16, which Windows PowerShell and Notepad write.
 func decode(content []byte) (string, error) {
 	text := string(content)
 	if order := utf16Order(content); order != nil {
 		if len(content)%2 != 0 {
-			return "", errors.New("the file is damaged UTF-16, as after appending to it in another encoding: save it as UTF-8")
+			return "", errors.New("the file is damaged UTF-16, as after appending to it in another encoding: " +
+				"save it as UTF-8")
 		}
-		units := make([]uint16, len(content)/2)
-		for i := range units {
-			units[i] = order.Uint16(content[2*i:])
-		}
-		text = string(utf16.Decode(units))
+		text = decodeUTF16(content, order)
 	}
-	text = lineEnds.Replace(strings.TrimSuffix(text, "\x1a")) // copy a+b ends a file with Ctrl-Z
-	if before, _, found := strings.Cut(text, "\x00"); found {
-		return "", errors.New(atLine(1+strings.Count(before, "\n"), "the text is not UTF-8 or UTF-16, or mixes both: save the file as UTF-8"))
+
+	text = strings.TrimSuffix(text, "\x1a") // on Windows, `copy a+b` ends a file with Ctrl-Z
+	text = lineEnds.Replace(text)
+
+	if before, _, hasNUL := strings.Cut(text, "\x00"); hasNUL {
+		line := 1 + strings.Count(before, "\n")
+		return "", errors.New(atLine(line, "the text is not UTF-8 or UTF-16, or mixes both: save the file as UTF-8"))
 	}
 	return text, nil
 }
 
-// utf16Order returns nil for other encodings. Without a byte order mark, the first character shows the order: it is ASCII.
+func decodeUTF16(content []byte, order binary.ByteOrder) string {
+	units := make([]uint16, len(content)/2)
+	for i := range units {
+		units[i] = order.Uint16(content[2*i:])
+	}
+	return string(utf16.Decode(units))
+}
+
+// utf16Order returns the byte order of UTF-16 content, or nil for any other encoding. Without a byte order mark, it
+// relies on the first character being ASCII, whose high byte is zero.
 func utf16Order(content []byte) binary.ByteOrder {
 	switch {
 	case len(content) < 2:

@@ -12,36 +12,45 @@ import (
 type kind uint8
 
 const (
-	foreign  kind = iota // no setting: another program's variable, or one that settings refer to
-	typed                // a number, keyword or address, which never contains " #"
-	freeText             // a name, path or password
-	keyPart              // free text that is part of the keys in the store: another value hides the existing records
+	notASetting kind = iota // another program's variable, or one that settings refer to
+	fixedSyntax             // a number, keyword or address, which never contains " #"
+	freeText                // a name, path or password
+	keyPart                 // free text that is part of the store's keys: another value hides existing records
 )
 
 var (
 	settings = slices.Concat(config.ProcessVariables(), config.QueueVariables())
 
-	prefixes     = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?$`)
-	keyPartName  = regexp.MustCompile(`DEDUP_(PREFIX|CONSUMER)$`)
-	freeTextName = regexp.MustCompile(`(_(USERNAME|PASSWORD|TOKEN|FILE|CERTIFICATE|NAME|MASTER|QUEUE|TEXT|HEADERS|ATTRIBUTES|TYPE)|` +
-		`QUEUES|ORDERING|DEDUP_ID_FROM|FORWARD_BODY|FORWARD_TABLE|PUBLISH_TO)$`)
+	settingPrefix = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?$`)
+	keyPartName   = regexp.MustCompile(`DEDUP_(PREFIX|CONSUMER)$`)
+	freeTextName  = regexp.MustCompile(
+		`(_(USERNAME|PASSWORD|TOKEN|FILE|CERTIFICATE|NAME|MASTER|QUEUE|TEXT|HEADERS|ATTRIBUTES|TYPE)|` +
+			`QUEUES|ORDERING|DEDUP_ID_FROM|FORWARD_BODY|FORWARD_TABLE|PUBLISH_TO)$`)
 )
 
+// kindOf classifies a variable by its name.
 func kindOf(name string) kind {
-	isSetting := slices.ContainsFunc(settings, func(v config.Variable) bool {
-		prefix, found := strings.CutSuffix(name, v.Name)
-		if !found {
-			prefix, found = strings.CutSuffix(name, v.Name+"_FILE")
-		}
-		return found && prefixes.MatchString(prefix)
-	})
 	switch {
-	case !isSetting:
-		return foreign
+	case !isSetting(name):
+		return notASetting
 	case keyPartName.MatchString(name):
 		return keyPart
 	case freeTextName.MatchString(name):
 		return freeText
 	}
-	return typed
+	return fixedSyntax
+}
+
+// isSetting reports whether name is a setting of this program, with or without RABBITONCE_, a queue's prefix and _FILE.
+func isSetting(name string) bool {
+	for _, setting := range settings {
+		prefix, found := strings.CutSuffix(name, setting.Name)
+		if !found {
+			prefix, found = strings.CutSuffix(name, setting.Name+"_FILE")
+		}
+		if found && settingPrefix.MatchString(prefix) {
+			return true
+		}
+	}
+	return false
 }

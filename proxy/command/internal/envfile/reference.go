@@ -1,82 +1,133 @@
 package envfile
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
 
 const (
-	orQuote   = ", or put the value in single quotes if it is meant literally"
-	notRun    = "commands and other shell syntax are not evaluated: write the result" + orQuote
-	notSet    = "the value refers to a variable that is not set: set it on an earlier line" + orQuote
-	dependsOn = "the value depends on "
+	orQuote             = ", or put the value in single quotes if it is meant literally"
+	problemNotEvaluated = "commands and other shell syntax are not evaluated: write the result" +
+		orQuote
+	problemUnsetReference = "the value refers to a variable that is not set: set it on an earlier line" + orQuote
+	dependsOnPrefix       = "the value depends on "
 
-	maxValue = 128 << 10 // as in Linux; references could otherwise double a value on every line
+	literalDollarWarning = "$ is part of the value, as for systemd and Docker: " +
+		"write ${NAME} for a variable, or put the value in single quotes"
+
+	maxValueLength = 128 << 10 // as in Linux; references could otherwise double a value on every line
 )
 
 var (
-	// reference matches ${NAME}, ${NAME:-default}, ${NAME:?message}, the same without a colon, and $NAME.
-	reference   = regexp.MustCompile(`^\$(?:\{([A-Za-z_]\w*)(?:(:?[-?])([^}\n$"'\\]*))?\}|([A-Za-z_]\w*))`)
-	shellSyntax = regexp.MustCompile(`^\$[({$'0-9@*#?!-]`)
+	// referencePattern matches ${NAME}, ${NAME:-default}, ${NAME:?message}, the same without a colon, and $NAME.
+	referencePattern = regexp.MustCompile(`^\$(?:\{([A-Za-z_]\w*)(?:(:?[-?])([^}\n$"'\\]*))?\}|([A-Za-z_]\w*))`)
+	// shellExpansion matches what else a shell would expand, such as $(command), $1 and $$.
+	shellExpansion = regexp.MustCompile(`^\$[({$'0-9@*#?!-]`)
 )
 
-// scanDollar reads a dollar sign outside single quotes. Passwords often contain one, so it is an ordinary character unless there is
-// a reason to think otherwise.
-func (v *value) scanDollar() error {
-	m := reference.FindStringSubmatch(v.rest)
-	if m == nil {
-		switch nested := strings.HasPrefix(v.rest, "$(") || strings.HasPrefix(v.rest, "${"); {
-		case v.shell && nested, v.exported && shellSyntax.MatchString(v.rest):
-			v.refuse(notRun)
-		case nested:
-			v.doubt(literalDollar)
-		}
-		v.text.WriteString(v.advance(1))
+// reference is the use of a variable within a value.
+type reference struct {
+	source   string // as the file spells it
+	name     string
+	braced   bool   // written as ${NAME}, not $NAME
+	operator string // "-", "?", either of them after a colon, or ""
+	fallback string // the text after the operator
+}
+
+// parseReference parses the reference that text begins with, if any.
+func parseReference(text string) (ref reference, ok bool) {
+	match := referencePattern.FindStringSubmatch(text)
+	if match == nil {
+		return reference{}, false
+	}
+
+	bracedName := match[1]
+	plainName := match[4]
+	return reference{
+		source:   match[0],
+		name:     cmp.Or(bracedName, plainName),
+		braced:   bracedName != "",
+		operator: match[2],
+		fallback: match[3],
+	}, true
+}
+
+// scanDollar reads a dollar sign outside single quotes. Passwords often contain one, so it is an ordinary character
+// unless there is evidence of a reference to a variable. In the shell's syntax, a reference is expanded. In systemd's,
+// a clear reference within a setting causes errNotSystemd, and a possible one causes a warning.
+func (v *valueScanner) scanDollar() error {
+	ref, ok := parseReference(v.input.rest)
+	if !ok {
+		v.checkUnsupportedExpansion()
+		v.copyByte()
 		return nil
 	}
-	name, operator, fallback := m[1]+m[4], m[2], m[3]
-	_, inFile := v.assigned[name]
-	_, inEnvironment := v.environ[name]
-	usualName := len(name) > 1 && bareName.MatchString(name)
-	switch {
-	case v.shell && (v.exported || inFile || inEnvironment || usualName || operator != ""):
-		v.advance(len(m[0]))
-		v.insert(name, operator, fallback)
+
+	_, setInFile := v.reader.assigned[ref.name]
+	_, setInEnvironment := v.reader.environ[ref.name]
+	upperCaseName := len(ref.name) > 1 && bareName.MatchString(ref.name)
+
+	likelyReference := v.exported || setInFile || setInEnvironment || upperCaseName || ref.operator != ""
+	if v.reader.syntax == shellSyntax && likelyReference {
+		v.input.advance(len(ref.source))
+		v.expand(ref)
 		return nil
-	case v.kind != foreign && (inFile || usualName && m[1] != ""):
+	}
+
+	conventional := upperCaseName && ref.braced
+	clearReference := setInFile || conventional
+	if clearReference && v.kind != notASetting {
 		return errNotSystemd
-	case inEnvironment || usualName && v.text.Len() == 0:
-		v.doubt(literalDollar)
 	}
-	v.text.WriteString(v.advance(1))
+
+	startsWithName := upperCaseName && v.text.Len() == 0
+	if setInEnvironment || startsWithName {
+		v.warn(literalDollarWarning)
+	}
+	v.copyByte()
 	return nil
 }
 
-const literalDollar = "$ is part of the value, as for systemd and Docker: write ${NAME} for a variable, or put the value in single quotes"
+// checkUnsupportedExpansion examines a dollar sign that begins no reference, as in $(command) or $1. It refuses the
+// value if its author probably expects a shell to expand that. In systemd's syntax it only warns.
+func (v *valueScanner) checkUnsupportedExpansion() {
+	opensBracket := v.input.startsWith("$(") || v.input.startsWith("${")
 
-// insert adds the value of a variable. As in a shell, the file's own assignment comes before the environment.
-func (v *value) insert(name, operator, fallback string) {
-	text, set := v.lookUp(name)
-	if strings.HasPrefix(operator, ":") && text == "" {
-		set = false
-	}
 	switch {
-	case v.unreadable[name] != "":
-		v.refuse(dependsOn + strings.TrimPrefix(v.unreadable[name], dependsOn))
-	case v.text.Len()+len(text) > maxValue:
-		v.refuse("the value is longer than 128 KiB: look for a variable that refers to itself")
-	case set:
-		v.text.WriteString(text)
-	case strings.HasSuffix(operator, "-"):
-		v.text.WriteString(fallback)
-	default:
-		v.refuse(notSet)
+	case opensBracket && v.reader.syntax == shellSyntax:
+		v.refuse(problemNotEvaluated)
+	case v.exported && shellExpansion.MatchString(v.input.rest):
+		v.refuse(problemNotEvaluated)
+	case opensBracket:
+		v.warn(literalDollarWarning)
 	}
 }
 
-func (r *reader) lookUp(name string) (text string, set bool) {
-	if text, set = r.assigned[name]; !set {
-		text, set = r.environ[name]
+// expand appends the value of the referenced variable, or the reference's default. Without either, it refuses the
+// value.
+func (v *valueScanner) expand(ref reference) {
+	if problem := v.reader.unreadable[ref.name]; problem != "" {
+		rootCause := strings.TrimPrefix(problem, dependsOnPrefix)
+		v.refuse(dependsOnPrefix + rootCause)
+		return
 	}
-	return text, set
+
+	text, set := v.reader.lookUp(ref.name)
+	emptyMeansUnset := strings.HasPrefix(ref.operator, ":")
+	if emptyMeansUnset && text == "" {
+		set = false
+	}
+
+	hasDefault := strings.HasSuffix(ref.operator, "-")
+	switch {
+	case v.text.Len()+len(text) > maxValueLength:
+		v.refuse("the value is longer than 128 KiB: look for a variable that refers to itself")
+	case set:
+		v.text.WriteString(text)
+	case hasDefault:
+		v.text.WriteString(ref.fallback)
+	default:
+		v.refuse(problemUnsetReference)
+	}
 }

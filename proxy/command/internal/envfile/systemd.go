@@ -16,26 +16,42 @@ func AsSystemd(content []byte) []string {
 	return variables
 }
 
-// SystemdDifferences says, by line, which settings a unit would not get as f has them. content is what f was read from.
+// SystemdDifferences returns a message for each setting that a systemd unit would ignore or read differently from f,
+// in the order of their lines. content is the text that f was read from.
 func (f File) SystemdDifferences(content []byte) (differences []string) {
 	if utf16Order(content) != nil {
 		return []string{"systemd cannot read UTF-16: save the file as UTF-8 without a byte order mark"}
 	}
-	meant, got := byName(f.Variables), byName(AsSystemd(content))
-	byLine := func(a, b string) int { return cmp.Or(f.lines[a]-f.lines[b], strings.Compare(a, b)) }
-	for _, name := range slices.SortedFunc(maps.Keys(meant), byLine) {
-		var text string
-		switch value, set := got[name]; {
+
+	intended := byName(f.Variables)
+	fromSystemd := byName(AsSystemd(content))
+	byLineThenName := func(a, b string) int {
+		return cmp.Or(cmp.Compare(f.lines[a], f.lines[b]), strings.Compare(a, b))
+	}
+
+	for _, name := range slices.SortedFunc(maps.Keys(intended), byLineThenName) {
+		value, set := fromSystemd[name]
+
+		var message string
+		switch {
 		case !utf8.ValidString(value):
-			text = "systemd refuses a file with a value that is not UTF-8: save it as UTF-8"
-		case kindOf(name) == foreign || value == meant[name]:
+			message = "systemd refuses a file with a value that is not UTF-8: save it as UTF-8"
+		case kindOf(name) == notASetting || value == intended[name]:
 			continue
 		case set:
-			text = "systemd reads another value for " + name + ": write " + name + "='value', without export, comment or variables"
+			message = "systemd reads another value for " + name +
+				": write " + name + "='value', without export, comment or variables"
 		default:
-			text = "systemd ignores " + name + ": write " + name + "='value', without export or a byte order mark before it"
+			message = "systemd ignores " + name +
+				": write " + name + "='value', without export or a byte order mark before it"
 		}
-		differences = append(differences, atLine(f.lines[name], text))
+		differences = append(differences, atLine(f.lines[name], message))
 	}
 	return differences
+}
+
+// matchesSystemd reports whether systemd would read the same value from source, the text after NAME=.
+func (v *valueScanner) matchesSystemd(source string) bool {
+	fromSystemd, _ := config.ParseEnvFile(v.name + "=" + source)
+	return slices.Equal(fromSystemd, []string{v.name + "=" + v.text.String()})
 }

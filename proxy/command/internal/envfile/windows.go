@@ -1,6 +1,7 @@
 package envfile
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 )
@@ -15,69 +16,101 @@ var (
 	powerShellReference = regexp.MustCompile("\\$(?i:env):(\\w+)|\\$\\{(?i:env):(\\w+)\\}|[$`]")
 )
 
-// isWindows reports whether a line is an assignment of cmd.exe or PowerShell.
-func isWindows(line string) bool { return cmdSet.MatchString(line) || powerShellSet.MatchString(line) }
-
-func (r *reader) readWindows(line string) *value {
-	v := &value{reader: r, start: r.line}
-	if m := cmdSet.FindStringSubmatch(line); m != nil {
-		v.name = m[1] + m[3]
-		v.readCmd(m[2], m[4])
-	} else {
-		m = powerShellSet.FindStringSubmatch(line)
-		v.name = m[1]
-		v.readPowerShell(m[2])
-	}
-	v.kind = kindOf(v.name)
-	return v
+// isWindowsAssignment reports whether a line is an assignment of cmd.exe or PowerShell.
+func isWindowsAssignment(line string) bool {
+	return cmdSet.MatchString(line) || powerShellSet.MatchString(line)
 }
 
-// readCmd takes the value of set "NAME=quoted" or of set NAME=plain.
-func (v *value) readCmd(quoted, plain string) {
-	if len(plain) > 1 && plain[0] == '"' && plain[len(plain)-1] == '"' {
-		quoted, plain = plain[1:len(plain)-1], "" // cmd.exe keeps these quotes, which no author wants
+// readWindows reads the name and value of a line for which isWindowsAssignment is true.
+func (r *reader) readWindows(line string) *valueScanner {
+	if match := cmdSet.FindStringSubmatch(line); match != nil {
+		// Groups 1 and 2 are those of set "NAME=value", groups 3 and 4 those of set NAME=value.
+		name := cmp.Or(match[1], match[3])
+		value := r.newValueScanner(name)
+		value.readCmd(match[2], match[4])
+		return value
 	}
-	if strings.Contains(plain, "^") {
+
+	match := powerShellSet.FindStringSubmatch(line)
+	name := match[1]
+	value := r.newValueScanner(name)
+	value.readPowerShell(match[2])
+	return value
+}
+
+// readCmd reads the value of cmd.exe's set "NAME=quoted" or set NAME=plain. One of the two arguments is empty.
+func (v *valueScanner) readCmd(quoted, plain string) {
+	text := cmp.Or(quoted, plain)
+
+	valueInQuotes := len(plain) > 1 && plain[0] == '"' && plain[len(plain)-1] == '"'
+	if valueInQuotes {
+		text = plain[1 : len(plain)-1] // cmd.exe keeps the quotes of set NAME="value", which no author wants
+	} else if strings.Contains(plain, "^") {
 		v.refuse(`^ may be an escape or a character: write set "NAME=value", without escapes`)
 	}
-	v.replace(quoted+plain, cmdReference, func(m []string) {
-		switch _, set := v.lookUp(m[1]); {
-		case m[0] == "%%":
-			v.text.WriteByte('%')
-		case !set && percentEscape.MatchString(m[1]): // such as %C3%BC in a URL
-			v.text.WriteString(m[0])
-		default:
-			v.insert(m[1], "", "")
-		}
-	})
+
+	v.appendExpanded(text, cmdReference, v.expandCmdReference)
 }
 
-func (v *value) readPowerShell(text string) {
-	m := powerShellValue.FindStringSubmatch(text)
-	if m == nil {
-		v.refuse(notRun)
+// expandCmdReference appends what a match of cmdReference, %NAME% or %%, stands for.
+func (v *valueScanner) expandCmdReference(match []string) {
+	source := match[0]
+	name := match[1]
+	_, set := v.reader.lookUp(name)
+
+	switch {
+	case source == "%%":
+		v.text.WriteByte('%')
+	case !set && percentEscape.MatchString(name): // not a reference, but part of a URL, such as %C3%BC
+		v.text.WriteString(source)
+	default:
+		v.expand(reference{name: name})
+	}
+}
+
+// readPowerShell reads the right side of $env:NAME = text. It refuses anything but a quoted string or a number.
+func (v *valueScanner) readPowerShell(text string) {
+	match := powerShellValue.FindStringSubmatch(text)
+	if match == nil {
+		v.refuse(problemNotEvaluated)
 		return
 	}
-	v.text.WriteString(strings.ReplaceAll(m[1], "''", "'") + m[3])
-	v.replace(m[2], powerShellReference, func(m []string) {
-		if name := m[1] + m[2]; name != "" {
-			v.insert(name, "", "")
-		} else {
-			v.refuse(notRun)
-		}
-	})
+
+	// At most one of the three has any text.
+	singleQuoted := match[1]
+	doubleQuoted := match[2]
+	number := match[3]
+
+	v.text.WriteString(strings.ReplaceAll(singleQuoted, "''", "'"))
+	v.text.WriteString(number)
+	v.appendExpanded(doubleQuoted, powerShellReference, v.expandPowerShellReference)
 }
 
-// replace adds text to the value, and leaves each match of pattern to add.
-func (v *value) replace(text string, pattern *regexp.Regexp, add func(match []string)) {
+// expandPowerShellReference appends the value of $env:NAME or ${env:NAME}. It refuses the other matches of
+// powerShellReference: any other dollar sign, and a backtick.
+func (v *valueScanner) expandPowerShellReference(match []string) {
+	name := cmp.Or(match[1], match[2])
+	if name == "" {
+		v.refuse(problemNotEvaluated)
+		return
+	}
+	v.expand(reference{name: name})
+}
+
+// appendExpanded appends text to the value. In place of each match of pattern it calls expand with the submatches, and
+// expand appends the replacement.
+func (v *valueScanner) appendExpanded(text string, pattern *regexp.Regexp, expand func(match []string)) {
 	for {
-		at := pattern.FindStringIndex(text)
-		if at == nil {
+		location := pattern.FindStringIndex(text)
+		if location == nil {
 			v.text.WriteString(text)
 			return
 		}
-		v.text.WriteString(text[:at[0]])
-		add(pattern.FindStringSubmatch(text[at[0]:at[1]]))
-		text = text[at[1]:]
+		start := location[0]
+		end := location[1]
+
+		v.text.WriteString(text[:start])
+		expand(pattern.FindStringSubmatch(text[start:end]))
+		text = text[end:]
 	}
 }
