@@ -21,74 +21,102 @@ import (
 
 const (
 	defaultConsolePort = 8088
-	// consoleGCPercent keeps the heap small. An inherited GOMEMLIMIT is the sidecar's, and does not leave room for two processes.
+	// consoleGCPercent keeps the heap small. An inherited GOMEMLIMIT is the sidecar's, and does not leave room for two
+	// processes.
 	consoleGCPercent = 50
 )
 
 func consoleCommand() Command {
 	return Command{
-		Name: "console", Arguments: "[QUEUE]", Short: "see, correct, retry and discard dead letters in a browser",
+		Name:      "console",
+		Arguments: "[QUEUE]",
+		Short:     "see, correct, retry and discard dead letters in a browser",
 		Long: `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
 Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
 Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.
 Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {
 			port := flags.Int("port", defaultConsolePort, "listen on this `port`; 0 takes a free one")
-			from := flags.String("from", "", "read the dead letters from this `queue` instead of DEADLETTER_QUEUE")
-			return func(ctx context.Context, c *invocation) error { return serveConsole(ctx, c, *port, *from) }
+			from := flags.String("from", "", fromUsage)
+
+			return func(ctx context.Context, c *invocation) error { return runConsole(ctx, c, *port, *from) }
 		},
 	}
 }
 
-func serveConsole(ctx context.Context, c *invocation, port int, from string) error {
-	if port < 0 || port > 65535 {
+// runConsole opens the store and a loopback listener, and serves the console on it. from is the value of --from.
+func runConsole(ctx context.Context, c *invocation, port int, from string) error {
+	const maxPort = 65535
+	if port < 0 || port > maxPort {
 		return answer.Usagef("--port: %d is not a port: use 1 to 65535, or 0 for a free one", port)
 	}
-	cfg, o, err := c.loadConsole(from)
+
+	cfg, queues, err := c.loadConsoleQueues()
 	if err != nil {
 		return err
 	}
-	if cfg.Dedup.Store != dedup.StoreMemory {
-		if o.Store, err = config.OpenStore(cfg); err != nil {
+	options := console.Options{
+		Queues: queues,
+		From:   from,
+		Log:    slog.New(slog.NewTextHandler(c.stderr, nil)),
+	}
+
+	if cfg.Dedup.Store != dedup.StoreMemory { // a memory store exists only inside the running process
+		options.Store, err = config.OpenStore(cfg)
+		if err != nil {
 			return err
 		}
-		defer func() { _ = o.Store.Close() }()
+		defer func() { _ = options.Store.Close() }()
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+
+	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("%w: choose another port with --port, or a free one with --port 0", err)
 	}
+	return serveConsole(ctx, c, cfg, options, listener)
+}
+
+// serveConsole prints the console's URL, and serves until a signal arrives or the console stops itself.
+// Stopping for lack of use is not a failure.
+func serveConsole(
+	ctx context.Context, c *invocation, cfg *config.Config, options console.Options, listener net.Listener,
+) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	context.AfterFunc(ctx, stop)   // a second signal ends the process at once
-	signal.Ignore(syscall.SIGPIPE) // an action must end in good order when the terminal is gone
+	signal.Ignore(syscall.SIGPIPE) // an action must end cleanly even if the terminal is gone
+
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(consoleGCPercent)
 	}
-	server := console.New(cfg, o)
+
+	server := console.New(cfg, options)
 	url := server.URL(listener.Addr())
-	_ = c.printResult(map[string]string{"url": url}, "Open this in a browser. Ctrl-C ends the console.\n\n  "+url+"\n\n")
-	if err = server.Serve(ctx, listener); errors.Is(err, console.ErrIdle) {
+	text := "Open this in a browser. Ctrl-C ends the console.\n\n  " + url + "\n\n"
+	_ = c.printResult(map[string]string{"url": url}, text)
+
+	err := server.Serve(ctx, listener)
+	if errors.Is(err, console.ErrIdle) {
 		_, _ = fmt.Fprintln(c.stderr, err)
 		return nil
 	}
 	return err
 }
 
-func (c *invocation) loadConsole(from string) (*config.Config, console.Options, error) {
-	o := console.Options{From: from, Log: slog.New(slog.NewTextHandler(c.stderr, nil))}
+// loadConsoleQueues loads the configuration and the queues to show: the one that the argument names, or else all.
+func (c *invocation) loadConsoleQueues() (*config.Config, []config.Queue, error) {
 	if len(c.args) == 1 {
 		cfg, queue, err := c.loadQueue()
-		o.Queues = []config.Queue{queue}
-		return cfg, o, err
+		return cfg, []config.Queue{queue}, err
 	}
+
 	cfg, err := config.Load(c.environ, c.version)
-	switch {
-	case err != nil:
-		return nil, o, err
-	case len(cfg.Queues) == 0:
-		return nil, o, answer.Usagef("QUEUES is not set, so there are no dead letters to show")
+	if err != nil {
+		return nil, nil, err
 	}
-	o.Queues = cfg.Queues
-	return cfg, o, nil
+	if len(cfg.Queues) == 0 {
+		return nil, nil, answer.Usagef("QUEUES is not set, so there are no dead letters to show")
+	}
+	return cfg, cfg.Queues, nil
 }

@@ -17,38 +17,63 @@ import (
 // packagedEnvFile is where the packages and the systemd unit keep the settings.
 const packagedEnvFile = "/etc/rabbitonce/environment"
 
-// addSettingsFromFile adds the variables of --env-file to the environment, or else those of the packaged file. The sidecar itself
-// never reads the packaged file unasked, so that a second one cannot start on the first one's queues by accident.
-func (c *invocation) addSettingsFromFile(command, packaged string) error {
+// addSettingsFromFile adds the variables of --env-file to c.environ. Without that flag, it falls back on the file that
+// the system packages install at packagedPath. Variables that are already set keep their values.
+func (c *invocation) addSettingsFromFile(command, packagedPath string) error {
 	defer c.printEnvFileNotes(command)
+
 	if c.envFile != "" {
-		if err := c.readNamedFile(packaged); err != nil {
+		if err := c.readNamedFile(packagedPath); err != nil {
 			return answer.Usagef("--env-file: %v", err)
 		}
 		return nil
 	}
-	if _, err := os.Stat(packaged); command == "run" || command == "version" || errors.Is(err, fs.ErrNotExist) {
+
+	if !c.needsPackagedFile(command, packagedPath) {
 		return nil
 	}
-	if _, err := config.Load(c.environ, c.version); err == nil {
-		return nil // a complete environment describes another sidecar, whose DEDUP_PREFIX must not come from this file
-	}
-	if err := c.readPackagedFile(packaged); err != nil { // no error, since the defaults may do for this command
+	if err := c.readPackagedFile(packagedPath); err != nil {
 		c.envFileErr = err
-		_, _ = fmt.Fprintf(c.stderr, "cannot read the settings: %v. Use sudo, or name another file with --env-file\n", err)
-		return nil
+		_, _ = fmt.Fprintf(c.stderr, "cannot read the settings: %v. Use sudo, or name another file with --env-file\n",
+			err)
+		return nil // the defaults may be enough for this command
 	}
-	for _, credential := range []string{"rabbitmq_url", "redis_url", "dedup_url"} { // a unit may pass these with LoadCredential=
-		file := filepath.Join(filepath.Dir(packaged), credential)
-		if _, err := os.Stat(file); err == nil {
-			c.environ = config.WithDefaults(c.environ, []string{strings.ToUpper(credential) + "_FILE=" + file})
-		}
-	}
+
+	c.addCredentialFiles(filepath.Dir(packagedPath))
 	return nil
 }
 
-// readNamedFile reads the file of --env-file. One beside the packaged file probably belongs to a unit, too.
-func (c *invocation) readNamedFile(packaged string) error {
+// needsPackagedFile reports whether a command without --env-file should read the packaged settings file at path.
+func (c *invocation) needsPackagedFile(command, path string) bool {
+	// run never reads the file unasked, so that a second sidecar cannot start on the first one's queues by accident.
+	if command == "run" || command == "version" {
+		return false
+	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+
+	// A complete environment describes another sidecar, whose DEDUP_PREFIX must not come from this file.
+	_, err := config.Load(c.environ, c.version)
+	return err != nil
+}
+
+// addCredentialFiles takes unset URL settings from their files in dir, if those exist. A systemd unit may pass these
+// files to the sidecar with LoadCredential=.
+func (c *invocation) addCredentialFiles(dir string) {
+	for _, credential := range []string{"rabbitmq_url", "redis_url", "dedup_url"} {
+		path := filepath.Join(dir, credential)
+		if _, err := os.Stat(path); err != nil {
+			continue
+		}
+
+		variable := strings.ToUpper(credential) + "_FILE=" + path
+		c.environ = config.WithDefaults(c.environ, []string{variable})
+	}
+}
+
+// readNamedFile adds the variables of --env-file to c.environ, and records the file's warnings.
+func (c *invocation) readNamedFile(packagedPath string) error {
 	content, err := os.ReadFile(c.envFile)
 	if err != nil {
 		return err
@@ -57,39 +82,50 @@ func (c *invocation) readNamedFile(packaged string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.envFile, err)
 	}
-	if path, _ := filepath.Abs(c.envFile); filepath.Dir(path) == filepath.Dir(packaged) {
+
+	// A file in the same folder as the packaged one is probably read by a systemd unit, too.
+	absolutePath, _ := filepath.Abs(c.envFile)
+	if filepath.Dir(absolutePath) == filepath.Dir(packagedPath) {
 		file.Warnings = append(file.Warnings, file.SystemdDifferences(content)...)
 	}
-	c.envFileWarnings = inFile(c.envFile, file.Warnings)
+
+	c.envFileWarnings = prefixWithPath(c.envFile, file.Warnings)
 	c.environ = config.WithDefaults(c.environ, file.Variables)
 	return nil
 }
 
-// readPackagedFile gives the values that the unit has. It fails only if there is no content: a mistake in it fails check, but must not
-// keep an operator from pausing or inspecting a unit that runs in spite of it.
+// readPackagedFile adds the file's variables to c.environ, exactly as systemd passes them to the unit. It fails only if
+// the file cannot be read. Mistakes in the file are recorded for the check command, but must not keep an operator from
+// pausing or inspecting a unit that runs in spite of them.
 func (c *invocation) readPackagedFile(path string) error {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
+
+	var mistakes []string
 	file, err := envfile.Read(content, c.environ)
-	mistakes := file.SystemdDifferences(content)
 	if err != nil {
 		mistakes = []string{err.Error()}
+	} else {
+		mistakes = file.SystemdDifferences(content)
 	}
-	c.envFileMistakes, c.envFileWarnings = inFile(path, mistakes), inFile(path, file.Warnings)
+
+	c.envFileMistakes = prefixWithPath(path, mistakes)
+	c.envFileWarnings = prefixWithPath(path, file.Warnings)
 	c.environ = config.WithDefaults(c.environ, envfile.AsSystemd(content))
 	return nil
 }
 
-func inFile(path string, notes []string) (located []string) {
+func prefixWithPath(path string, notes []string) (located []string) {
 	for _, note := range notes {
 		located = append(located, path+": "+note)
 	}
 	return located
 }
 
-// printEnvFileNotes leaves them to check, whose report has them.
+// printEnvFileNotes prints the mistakes and warnings of the settings file on stderr. It prints nothing for the check
+// command, whose report includes them.
 func (c *invocation) printEnvFileNotes(command string) {
 	if command == "check" {
 		return

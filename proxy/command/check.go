@@ -1,0 +1,50 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/check"
+)
+
+const defaultCheckTimeout = 10 * time.Second
+
+func checkCommand() Command {
+	return Command{
+		Name:  "check",
+		Short: "check configuration, broker, queues, permissions, store and service",
+		Long: `Needs the environment of the rabbitonce process, and also queries that process if it is running. Consumes no message and
+changes nothing except a temporary key in the store. Without --dry-request, the service gets only GET requests.
+All checks run, even after a failure. Levels: ok, info, warn (works, but is risky), FAIL (does not work).
+Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is invalid.`,
+		setup: func(flags *flag.FlagSet) action {
+			var options check.Options
+			flags.DurationVar(&options.Timeout, "timeout", defaultCheckTimeout, "time limit for all checks")
+			flags.Float64Var(&options.Rate, "rate", 0,
+				"messages per second over all queues, to forecast the store's size")
+			flags.Func("dry-request",
+				"POST this body (or @FILE) to each service, with the header "+check.DryHeader+": true",
+				options.SetDryRequest)
+
+			return func(ctx context.Context, c *invocation) error { return runChecks(ctx, c, options) }
+		},
+	}
+}
+
+// runChecks runs all checks and prints the report, even if some of them have failed.
+func runChecks(ctx context.Context, c *invocation, options check.Options) error {
+	if options.Timeout <= 0 || options.Rate < 0 {
+		return answer.Usagef("--timeout must be longer than 0, and --rate must not be negative")
+	}
+
+	options.EnvFileErr = c.envFileErr
+	options.EnvFileMistakes = c.envFileMistakes
+	options.EnvFileWarnings = c.envFileWarnings
+
+	report, checkErr := check.Run(ctx, c.environ, c.version, options)
+	printErr := c.printResult(report, report.String())
+	return cmp.Or(printErr, checkErr)
+}

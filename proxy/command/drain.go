@@ -1,0 +1,32 @@
+package command
+
+import (
+	"context"
+	"flag"
+	"net/http"
+
+	"rabbitonce/proxy/admin"
+)
+
+func drainCommand() Command {
+	return Command{
+		Name:  "drain",
+		Short: "stop consuming all queues and wait until no request is in flight",
+		Long: `Calls the process at ADMIN_ADDR and returns when every request and every accepted job is finished and recorded. The process keeps
+running, with /readyz at 503, until SIGTERM, "rabbitonce drain --undo", or "rabbitonce resume QUEUE" for each queue. A restart resumes.
+Exit code 0 once drained; 1 if the process is unreachable, a queue was resumed meanwhile, or --timeout expired (the queues stay
+paused); 2 for invalid arguments or configuration.`,
+		setup: func(flags *flag.FlagSet) action {
+			timeout := flags.Duration("timeout", 0, "maximum time to wait, 0 for no limit")
+			undo := flags.Bool("undo", false, "resume the queues, except those that were paused individually")
+
+			return func(ctx context.Context, c *invocation) error {
+				printText := func(response admin.QueuesAnswer) { printPauses(c, response.Queues...) }
+				if *undo {
+					return callAdmin(ctx, c, admin.CallTimeout, http.MethodDelete, "/drain", nil, printText)
+				}
+				return callAdmin(ctx, c, *timeout, http.MethodPost, "/drain", nil, printText)
+			}
+		},
+	}
+}

@@ -1,0 +1,143 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/status"
+)
+
+// inspectQueue implements inspect without an ID: it prints what the running process knows of a queue.
+func inspectQueue(ctx context.Context, c *invocation) error {
+	path := admin.QueuePath(c.args[0]) + "/messages"
+	printText := func(state admin.FailuresAnswer) { printQueue(c, state, time.Now()) }
+	return callAdmin(ctx, c, admin.CallTimeout, http.MethodGet, path, nil, printText)
+}
+
+// printQueue prints a queue's notices, requests in flight, running jobs and recent failures.
+func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
+	c.printf("queue %s: %d request(s) in flight, %d message(s) waiting in this replica\n",
+		answer.Printable(state.Queue), state.InFlight, state.Waiting)
+	for _, notice := range state.Notices {
+		printNotice(c, state.Queue, notice)
+	}
+
+	if len(state.Requests) > 0 {
+		printRequests(c, state.Requests, now)
+	}
+	if len(state.Jobs) > 0 {
+		printJobs(c, state.Jobs, now)
+	}
+	if state.Nameless > 0 {
+		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", state.Nameless)
+		c.printf("List the dead letters: %s\n", answer.Command("redrive", []string{state.Queue}, "--dry-run"))
+		c.printf("With DEADLETTER_MODE=reject, add --from and the name of the queue behind the dead-letter exchange.\n")
+	}
+
+	if len(state.Messages) == 0 {
+		printNoFailures(c, state)
+		return
+	}
+	printFailures(c, state.Messages, now)
+	example := answer.Command("inspect", []string{state.Queue, exampleID(state.Messages)})
+	c.printf("\nDetails of one message: %s\n", example)
+}
+
+// printNotice prints a problem of the queue, its effect, its remedy and the error behind it, if any.
+func printNotice(c *invocation, queue string, notice status.Notice) {
+	headline := answer.Escape(answer.Sentence(notice.What))
+	remedy := answer.Escape(notice.RemedyFor(queue))
+	c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n", headline, notice.Meanwhile, remedy)
+
+	if notice.Said != "" {
+		c.printf("  details    %s\n", answer.OneLine(notice.Said))
+	}
+}
+
+func printRequests(c *invocation, requests []status.InFlightRequest, now time.Time) {
+	c.printf("\nRequests in flight, oldest first:\n")
+
+	rows := []string{"message ID\tsent\tattempt"}
+	for _, request := range requests {
+		ids := answer.Printable(request.ID)
+		if request.Others > 0 { // a batch
+			ids += fmt.Sprintf(" and %d more", request.Others)
+		}
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d", ids, answer.RelativeTime(request.Since, now), request.Attempt))
+	}
+	_ = c.printTable(rows)
+}
+
+func printJobs(c *invocation, jobs []status.Job, now time.Time) {
+	c.printf("\nRunning jobs, oldest first:\n")
+
+	rows := []string{"message ID\tstarted\tattempt\tlast report"}
+	for _, job := range jobs {
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s",
+			answer.Printable(job.ID), answer.RelativeTime(job.Since, now), job.Attempt, lastReportText(job, now)))
+	}
+	_ = c.printTable(rows)
+}
+
+// lastReportText says how long ago the service last reported on a job.
+func lastReportText(j status.Job, now time.Time) string {
+	if j.LastReport.IsZero() {
+		return "none"
+	}
+	return answer.RelativeTime(j.LastReport, now)
+}
+
+// printNoFailures says that this replica has no failed messages to list, and where else to look for messages.
+func printNoFailures(c *invocation, state admin.FailuresAnswer) {
+	qualifier := ""
+	someListed := len(state.Requests) > 0 || len(state.Jobs) > 0 || state.Nameless > 0
+	if someListed {
+		qualifier = "other "
+	}
+
+	mayHaveUntriedMessages := len(state.Notices) > 0 || state.Waiting > 0
+	if mayHaveUntriedMessages {
+		c.printf("\nThis replica has no %smessage IDs to list.\n", qualifier)
+	} else {
+		c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", qualifier)
+	}
+
+	c.printf("Count the queued, delayed and dead-lettered messages: rabbitonce check\n")
+	c.printf("Other replicas or consumers may also hold messages: rabbitmqctl list_consumers\n")
+}
+
+// printFailures prints a table of the messages whose last attempt failed, with the time of their next attempt.
+func printFailures(c *invocation, failures []status.RecentFailure, now time.Time) {
+	c.printf("\n%d message(s) did not succeed when this replica last tried them, latest first:\n", len(failures))
+
+	rows := []string{"message ID\ttried\tattempts\tnext\twhy"}
+	for _, failed := range failures {
+		next := "due"
+		if failed.Next == nil {
+			next = "never"
+		} else if failed.Next.After(now) {
+			next = answer.RelativeTime(*failed.Next, now)
+		}
+
+		tried := answer.RelativeTime(failed.At, now)
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s\t%s",
+			answer.Printable(failed.ID), tried, failed.Attempts, next, failureText(failed)))
+	}
+	_ = c.printTable(rows)
+}
+
+// exampleID returns the ID for an example command: normally the placeholder "ID". If a listed ID looks like a flag,
+// it returns that ID, so that the example shows how to pass it.
+func exampleID(failures []status.RecentFailure) string {
+	for _, f := range failures {
+		if strings.HasPrefix(f.ID, "-") {
+			return f.ID
+		}
+	}
+	return "ID"
+}

@@ -1,0 +1,88 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
+)
+
+// invocation is the input and output of one run of a command. Writing to it prints the command's result.
+type invocation struct {
+	environ []string
+	version string
+	args    []string // the positional arguments
+	json    bool     // --json
+	envFile string   // --env-file
+
+	stdout  io.Writer
+	stderr  io.Writer // progress, logs and errors
+	written bool      // a result was printed
+
+	envFileErr      error    // why the packaged settings file could not be read
+	envFileMistakes []string // in the packaged settings file; they fail only the check command
+	envFileWarnings []string
+}
+
+// Write prints to stdout, and remembers that the command has printed a result.
+func (c *invocation) Write(b []byte) (int, error) {
+	c.written = true
+	return c.stdout.Write(b)
+}
+
+func (c *invocation) printf(format string, args ...any) { _, _ = fmt.Fprintf(c, format, args...) }
+
+// printResult prints value with --json, and text without.
+func (c *invocation) printResult(value any, text string) (err error) {
+	if c.json {
+		return answer.PrintJSON(c, value)
+	}
+	_, err = io.WriteString(c, text)
+	return err
+}
+
+// printError prints err on stderr. With --json, it also prints err on stdout if the command has printed no result.
+func (c *invocation) printError(err error) {
+	if c.json && !c.written {
+		_ = answer.PrintJSON(c, answer.Error{Error: err.Error()})
+	}
+	_, _ = fmt.Fprintln(c.stderr, err)
+}
+
+// reportFailure prints the error that ended a command, unless it was logged already, and returns its exit code.
+func (c *invocation) reportFailure(err error) int {
+	if !errors.Is(err, errLogged) {
+		c.printError(err)
+	}
+
+	_, invalidArguments := errors.AsType[answer.UsageError](err)
+	_, invalidConfig := errors.AsType[config.Error](err)
+	if invalidArguments || invalidConfig {
+		return ExitUsage
+	}
+	return ExitFailed
+}
+
+// printTable prints an empty line, then rows of tab-separated cells in aligned columns.
+func (c *invocation) printTable(rows []string) error {
+	const padding = 2
+
+	table := tabwriter.NewWriter(c, 0, 0, padding, ' ', 0)
+	_, writeErr := fmt.Fprintf(table, "\n%s\n", strings.Join(rows, "\n"))
+	flushErr := table.Flush()
+	return errors.Join(writeErr, flushErr)
+}
+
+// loadQueue loads the configuration, and the settings of the queue that the first argument names.
+func (c *invocation) loadQueue() (*config.Config, config.Queue, error) {
+	cfg, err := config.Load(c.environ, c.version)
+	if err != nil {
+		return nil, config.Queue{}, err
+	}
+	queue, err := cfg.QueueNamed(c.args[0])
+	return cfg, queue, err
+}

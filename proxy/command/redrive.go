@@ -1,0 +1,72 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"os/signal"
+	"syscall"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/redrive"
+)
+
+func redriveCommand() Command {
+	return Command{
+		Name:      "redrive",
+		Arguments: "QUEUE",
+		Short:     "put the dead letters of a queue back into the queue",
+		Long: `Publishes each dead letter of QUEUE to QUEUE, oldest first, and acknowledges it once the broker has confirmed the copy.
+Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or belong to other queues, stay.
+Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
+at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
+The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
+--id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
+Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid or ambiguous arguments.`,
+		setup: func(flags *flag.FlagSet) action {
+			options := declareRedriveFlags(flags)
+			return func(ctx context.Context, c *invocation) error { return redriveQueue(ctx, c, options) }
+		},
+	}
+}
+
+// declareRedriveFlags declares the flags of redrive, and returns the options that parsing them fills in.
+func declareRedriveFlags(flags *flag.FlagSet) *redrive.Options {
+	options := new(redrive.Options)
+
+	flags.StringVar(&options.From, "from", "", fromUsage)
+	declareSelector(flags, &options.Selector, map[string]flag.Value{"reason": &options.Reasons, "id": &options.IDs})
+	flags.StringVar(&options.Body, "body", "", "select only bodies whose SHA-256 begins with these 12 `digits`")
+	flags.IntVar(&options.Limit, "limit", 0, "at most `N` dead letters, 0 for all")
+
+	flags.Float64Var(&options.Rate, "rate", redrive.DefaultRate, rateUsage)
+	flags.BoolVar(&options.DryRun, "dry-run", false, "only list the selected dead letters")
+	flags.BoolVar(&options.Delete, "delete", false,
+		"delete the selected dead letters permanently instead; requires --id")
+	return options
+}
+
+// redriveQueue redrives the selected dead letters. It prints a summary even if the run fails or is interrupted.
+func redriveQueue(ctx context.Context, c *invocation, options *redrive.Options) error {
+	if err := options.Validate(answer.OnCommandLine); err != nil {
+		return err
+	}
+
+	cfg, queue, err := c.loadQueue()
+	if err != nil {
+		return err
+	}
+	redriver, err := redrive.Prepare(queue, options, answer.OnCommandLine)
+	if err != nil {
+		return err
+	}
+
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+	signal.Ignore(syscall.SIGPIPE) // the run must end cleanly even if its output is closed, as by "| head"
+
+	output := &redrive.Output{Out: c, Notes: c.stderr, JSON: c.json}
+	runErr := redriver.Run(ctx, cfg, output)
+	printErr := output.Summary(&redriver.Report)
+	return errors.Join(runErr, printErr)
+}
