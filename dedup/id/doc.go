@@ -1,4 +1,8 @@
 // Package id finds the ID of a message and derives the key and the fingerprint of its record.
 //
-// All three end up in stored records. Changing how one is derived hides duplicates of messages that an older version processed.
+// DEDUP_ID_FROM lists sources. A source is one place, such as a property, a header or a JSON field, or several places
+// joined by +.
+//
+// ID, key and fingerprint end up in stored records. Changing how any of them is derived hides duplicates of messages
+// that an older version processed.
 package id

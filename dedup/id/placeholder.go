@@ -14,8 +14,8 @@ var placeholders = [...]string{
 	"AAAAAAAAAAAAAAAAAAAAAA==",                                             // base64
 }
 
-// IsPlaceholder reports whether value stands for an unset ID, like "undefined" or the all-zero UUID, in any letter case.
-// As an ID it would turn different messages into duplicates.
+// IsPlaceholder reports whether value stands for an unset ID, like "undefined" or the all-zero UUID, in any letter
+// case. As an ID it would turn different messages into duplicates.
 func IsPlaceholder(value string) bool {
 	value = trimValue(value)
 	for _, p := range &placeholders {

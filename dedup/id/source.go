@@ -1,7 +1,6 @@
 package id
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,9 +11,13 @@ const SourceHash = "hash"
 
 // Envelope holds the parts of a message that an ID can be read from.
 type Envelope struct {
-	MessageID, CorrelationID, Type, Exchange, RoutingKey string
-	Headers                                              map[string]any
-	Body                                                 []byte
+	MessageID     string
+	CorrelationID string
+	Type          string
+	Exchange      string
+	RoutingKey    string
+	Headers       map[string]any
+	Body          []byte
 }
 
 // Sources is the parsed DEDUP_ID_FROM: where to look for an ID, in order. The zero value finds none.
@@ -24,25 +27,37 @@ type Sources struct {
 	problems []string
 }
 
-// finder reads one source. For the number 0 it returns the text and false.
+// finder reads the value of one source from a message. A value that is found may still be blank or a placeholder.
+// The number 0 does not count as found, but its text is returned.
 type finder func(*Envelope) (value string, found bool)
 
 // ParseSources parses DEDUP_ID_FROM. It skips invalid entries and reports them in Problems.
 func ParseSources(text string) (s Sources) {
 	for name := range strings.SplitSeq(text, ",") {
-		name = strings.TrimSpace(name)
-		switch find, err := parseSource(name); {
-		case err != nil:
+		if err := s.add(strings.TrimSpace(name)); err != nil {
 			s.problems = append(s.problems, err.Error())
-		case slices.Contains(s.names, name):
-			s.problems = append(s.problems, fmt.Sprintf("%q is listed twice", name))
-		case slices.Contains(s.names, SourceHash):
-			s.problems = append(s.problems, fmt.Sprintf("%q comes after hash, which always finds an ID; put hash last", name))
-		default:
-			s.names, s.finders = append(s.names, name), append(s.finders, find)
 		}
 	}
 	return s
+}
+
+// add appends one entry of DEDUP_ID_FROM, unless it is invalid or could never be used.
+func (s *Sources) add(name string) error {
+	find, err := parseSource(name)
+	if err != nil {
+		return err
+	}
+
+	if slices.Contains(s.names, name) {
+		return fmt.Errorf("%q is listed twice", name)
+	}
+	if slices.Contains(s.names, SourceHash) {
+		return fmt.Errorf("%q comes after hash, which always finds an ID; put hash last", name)
+	}
+
+	s.names = append(s.names, name)
+	s.finders = append(s.finders, find)
+	return nil
 }
 
 // EnvDecode implements the decoder of go-envconfig.
@@ -57,7 +72,12 @@ func (s Sources) Problems() []string { return s.problems }
 func (s Sources) String() string { return strings.Join(s.names, ",") }
 
 // First returns the first source, or "" if the list is empty.
-func (s Sources) First() string { return cmp.Or(s.names...) }
+func (s Sources) First() string {
+	if len(s.names) == 0 {
+		return ""
+	}
+	return s.names[0]
+}
 
 // Identify returns the first ID that is present, not blank and not a placeholder.
 func (s Sources) Identify(e Envelope) (ID, bool) {
@@ -65,20 +85,27 @@ func (s Sources) Identify(e Envelope) (ID, bool) {
 	return found, ok
 }
 
-// Search is like Identify, and also returns the first placeholder that it skipped, or "".
+// Search returns the first usable ID, like Identify. It also returns the first placeholder that it skipped, such as
+// "undefined", or "" if there was none.
 func (s Sources) Search(e Envelope) (found ID, placeholder string, ok bool) {
 	for i, find := range s.finders {
-		switch value, ok := find(&e); {
-		case IsPlaceholder(value):
-			placeholder = cmp.Or(placeholder, trimValue(value))
-		case ok && !IsBlank(value):
+		value, present := find(&e)
+		if IsPlaceholder(value) {
+			if placeholder == "" {
+				placeholder = trimValue(value)
+			}
+			continue
+		}
+
+		if present && !IsBlank(value) {
 			return s.FoundAt(s.names[i], value), placeholder, true
 		}
 	}
+
 	return ID{}, placeholder, false
 }
 
-// FoundAt returns the ID of a value that was found at source.
+// FoundAt returns the ID of a value that was found at source. Only IDs from fallback sources carry the source's name.
 func (s Sources) FoundAt(source, value string) ID {
 	if source == s.First() {
 		return ID{Value: value}
@@ -100,27 +127,35 @@ func CheckSource(name string) error {
 	return err
 }
 
-func parsePlace(name string) (finder, error) {
-	if err := checkTypos(name); err != nil {
+// parsePlace returns the finder for a single place, such as message-id, header:NAME or json:/POINTER.
+func parsePlace(place string) (finder, error) {
+	if err := checkTypos(place); err != nil {
 		return nil, err
 	}
-	switch kind, rest, _ := strings.Cut(name, ":"); {
-	case name == "message-id":
+
+	switch place {
+	case "message-id":
 		return func(e *Envelope) (string, bool) { return e.MessageID, true }, nil
-	case name == "correlation-id":
+	case "correlation-id":
 		return func(e *Envelope) (string, bool) { return e.CorrelationID, true }, nil
-	case name == SourceHash:
+	case SourceHash:
 		return func(e *Envelope) (string, bool) { return Hash(*e).Value, true }, nil
-	case kind == "header" && rest != "":
-		return func(e *Envelope) (string, bool) { return HeaderText(e.Headers[rest]) }, nil
-	case kind == "json" && rest != "":
-		part, err := ParsePart(rest)
+	}
+
+	kind, name, _ := strings.Cut(place, ":")
+	switch {
+	case kind == "header" && name != "":
+		return func(e *Envelope) (string, bool) { return HeaderText(e.Headers[name]) }, nil
+	case kind == "json" && name != "":
+		part, err := ParsePart(name)
 		if err != nil {
-			return nil, fmt.Errorf("%q: %w", name, err)
+			return nil, fmt.Errorf("%q: %w", place, err)
 		}
 		return func(e *Envelope) (string, bool) { return part.find(e.Body) }, nil
 	}
-	return nil, fmt.Errorf("%q is not an ID source; use message-id, correlation-id, header:NAME, json:/POINTER or hash", name)
+
+	return nil, fmt.Errorf(
+		"%q is not an ID source; use message-id, correlation-id, header:NAME, json:/POINTER or hash", place)
 }
 
 // HeaderText returns a header value as an ID. Only strings and integers have a text that all publishers agree on.

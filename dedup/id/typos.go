@@ -5,21 +5,41 @@ import (
 	"regexp"
 )
 
-// typos would otherwise become part of a header's or a JSON member's name, and the source would never match.
+// typos are likely mistakes in DEDUP_ID_FROM. Unnoticed, they would become part of the name of a header or a JSON
+// member, and the source would never match.
 var typos = []struct {
-	pattern          *regexp.Regexp
-	correction, what string
+	pattern    *regexp.Regexp
+	correction string
+	problem    string
 }{
-	{regexp.MustCompile(`\s+#\s.*`), "", "includes a comment"},
-	{regexp.MustCompile(`^(header|json):\s+`), "$1:", "has a blank after the colon"},
-	{regexp.MustCompile(`([^+;\s])[;\s]+(message-id|correlation-id|header:|json:/)`), "$1,$2", "lacks a comma"},
-	{regexp.MustCompile(`\s*;\s*hash$`), ",hash", "lacks a comma"},
+	{
+		pattern:    regexp.MustCompile(`\s+#\s.*`),
+		correction: "",
+		problem:    "includes a comment",
+	},
+	{
+		pattern:    regexp.MustCompile(`^(header|json):\s+`),
+		correction: "$1:",
+		problem:    "has a blank after the colon",
+	},
+	{
+		pattern:    regexp.MustCompile(`([^+;\s])[;\s]+(message-id|correlation-id|header:|json:/)`),
+		correction: "$1,$2",
+		problem:    "lacks a comma",
+	},
+	{
+		pattern:    regexp.MustCompile(`\s*;\s*hash$`),
+		correction: ",hash",
+		problem:    "lacks a comma",
+	},
 }
 
+// checkTypos returns an error that suggests a correction if source has a known typo.
 func checkTypos(source string) error {
 	for _, typo := range typos {
-		if likely := typo.pattern.ReplaceAllString(source, typo.correction); likely != source {
-			return fmt.Errorf("%q %s: did you mean %q?", source, typo.what, likely)
+		corrected := typo.pattern.ReplaceAllString(source, typo.correction)
+		if corrected != source {
+			return fmt.Errorf("%q %s: did you mean %q?", source, typo.problem, corrected)
 		}
 	}
 	return nil
