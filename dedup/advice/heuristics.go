@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// minUniqueLength is how many characters, not counting words, a globally unique ID has: a UUID has 32, a Snowflake ID 19.
-// A shorter value is an entity's number or a counter, which can restart or collide with another publisher's.
+// minUniqueLength is how many characters, not counting words, a globally unique ID has: a UUID has 32, a Snowflake ID
+// 19. A shorter value is an entity's number or a counter, which can restart or collide with another publisher's.
 const minUniqueLength = 19
 
 var (
@@ -16,13 +16,14 @@ var (
 		`[a-z0-9](?:Id|ID|Uuid|UUID|Guid|GUID|Ulid|ULID|Key|Ref|Reference|Number|No|Nr)$|[A-Z](?:UUID|GUID|ULID)$`)
 	// transportName matches IDs of a trace, a connection or a sender.
 	transportName = regexp.MustCompile(`(?i)trace|span|parent|session|delivery|consumer`)
-	// messageName matches message IDs. It excludes job and task, which can have one message for the start and one for the end.
+	// messageName matches message IDs. It excludes job and task, which can have one message for the start and one for
+	// the end.
 	messageName = regexp.MustCompile(`(?i)^(?:x-)?(?:[a-z]+\.)?(?:cap-)?` +
 		`(?:(?:message|msg|event|command|cloudEvents)[-_:.]?(?:id|uuid|guid|ulid)|(?:dedup|deduplication)[-_.]?(?:id|key))$`)
 	// causeName matches IDs of an event or a command, which may cause several messages.
 	causeName = regexp.MustCompile(`(?i)(?:event|command)[-_.]?(?:id|uuid|guid|ulid)$`)
-	// conversationName matches references to the first message of a conversation, which in that message equal its own ID.
-	// NServiceBus and CAP call this the correlation ID; elsewhere a correlation ID can belong to a web request.
+	// conversationName matches references to the first message of a conversation, which in that message equal its own
+	// ID. NServiceBus and CAP call this the correlation ID; elsewhere a correlation ID can belong to a web request.
 	conversationName = regexp.MustCompile(`(?i)convers|related|root|caus|initiat|repl|^NServiceBus\.|^cap-`)
 	// timestamp matches values that are long enough for an ID but that two messages can share.
 	timestamp = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]`)
@@ -37,67 +38,106 @@ func baseName(place string) string {
 	return name
 }
 
-// hasIDName reports whether a place is named like an ID. Unique values are not enough: timestamps and checksums have them too.
+// hasIDName reports whether a place is named like an ID. Unique values are not enough: timestamps and checksums have
+// them too.
 func hasIDName(place string) bool {
+	if place == "message-id" || place == "correlation-id" {
+		return true
+	}
+
 	name := baseName(place)
-	return place == "message-id" || place == "correlation-id" ||
-		!transportName.MatchString(name) && (idName.MatchString(name) || idName.MatchString(strings.ToLower(name)))
+	if transportName.MatchString(name) {
+		return false
+	}
+	return idName.MatchString(name) || idName.MatchString(strings.ToLower(name))
 }
 
-// hasMessageIDName reports whether a place is meant for the ID of the message itself. known comes from frameworkIDs.
-func hasMessageIDName(place string, known []string) bool {
+// hasMessageIDName reports whether a place is meant for the ID of the message itself.
+// frameworkPlaces are the places where the publisher's framework is known to put that ID.
+func hasMessageIDName(place string, frameworkPlaces []string) bool {
+	if place == "message-id" || slices.Contains(frameworkPlaces, place) {
+		return true
+	}
+
 	nested := strings.HasPrefix(place, "json:") && strings.Count(place, "/") > 1
-	return place == "message-id" || slices.Contains(known, place) || !nested && messageName.MatchString(baseName(place))
+	return !nested && messageName.MatchString(baseName(place))
 }
 
-// hasAmbiguousName reports whether an apparent message ID may identify something else, like a chat message or a calendar event.
+// hasAmbiguousName reports whether an apparent message ID may identify something else, like a chat message or a
+// calendar event.
 func hasAmbiguousName(place string) bool {
-	return strings.HasPrefix(place, "json:") && place != "json:/id" || causeName.MatchString(place)
+	isOrdinaryBodyField := strings.HasPrefix(place, "json:") && place != "json:/id"
+	return isOrdinaryBodyField || causeName.MatchString(place)
 }
 
-// hasEntityName reports whether a place describes what the message is about, as opposed to a message.
-func hasEntityName(place string, known []string) bool {
+// hasEntityName reports whether a place describes what the message is about, such as an order. That is any place that
+// names neither a message nor a conversation.
+func hasEntityName(place string, frameworkPlaces []string) bool {
+	if place == "message-id" || slices.Contains(frameworkPlaces, place) {
+		return false
+	}
+
 	name := baseName(place)
-	return place != "message-id" && !slices.Contains(known, place) && !messageName.MatchString(name) && !conversationName.MatchString(name)
+	return !messageName.MatchString(name) && !conversationName.MatchString(name)
 }
 
-// isOwnID reports whether a value is long enough to be unique without the parts that also describe an entity, such as the
-// customer, elsewhere in the message. overlaps is the place of such a part.
-func isOwnID(f field, fields []field, known []string) (own bool, overlaps string) {
+// isOwnID reports whether the candidate's value is long enough to identify the message, and is no timestamp. Parts of
+// the value that also occur in a field about an entity, such as a customer number, do not count towards the length.
+// overlaps is the place of such a field, or "".
+func isOwnID(candidate field, fields []field, frameworkPlaces []string) (own bool, overlaps string) {
 	if valueAt(fields, "header:NServiceBus.CorrelationId") != "" {
-		known = append(known, "correlation-id") // a copy of that header
+		frameworkPlaces = append(frameworkPlaces, "correlation-id") // a copy of that header, so not about an entity
 	}
-	length := 0
-	for _, number := range f.numbers {
-		i := slices.IndexFunc(fields, func(other field) bool {
-			return slices.Contains(other.numbers, number) && hasEntityName(other.place, known)
+
+	uniqueLength := 0
+	for _, number := range candidate.numbers {
+		entityIndex := slices.IndexFunc(fields, func(other field) bool {
+			return slices.Contains(other.numbers, number) && hasEntityName(other.place, frameworkPlaces)
 		})
-		if i < 0 {
-			length += len(number)
-		} else {
-			overlaps = fields[i].place
+		if entityIndex >= 0 {
+			overlaps = fields[entityIndex].place
+			continue
 		}
+		uniqueLength += len(number)
 	}
-	return length >= minUniqueLength && !timestamp.MatchString(f.value), overlaps
+
+	own = uniqueLength >= minUniqueLength && !timestamp.MatchString(candidate.value)
+	return own, overlaps
 }
 
-// frameworkIDs returns the places where CloudEvents, Celery or Laravel put the message ID, if the message has such a format.
-// In other messages "id" may identify a customer, and the correlation ID a conversation.
-func frameworkIDs(fields []field) []string {
-	if valueAt(fields, "json:/specversion") != "" {
+// jobFormats says where job frameworks put a job's name and ID. They repeat the ID as the correlation ID.
+var jobFormats = []struct {
+	namePlace string
+	idPlace   string
+}{
+	{namePlace: "header:task", idPlace: "header:id"}, // Celery
+	{namePlace: "json:/task", idPlace: "json:/id"},   // Celery
+	{namePlace: "json:/job", idPlace: "json:/id"},    // Laravel
+}
+
+// frameworkIDPlaces returns the places where CloudEvents, Celery or Laravel put the message ID, or nil if the message
+// has none of these formats. In other messages "id" may identify a customer, and the correlation ID a conversation.
+func frameworkIDPlaces(fields []field) []string {
+	isCloudEvent := valueAt(fields, "json:/specversion") != ""
+	if isCloudEvent {
 		return []string{"json:/id"}
 	}
-	for _, job := range []struct{ name, id string }{{"header:task", "header:id"}, {"json:/task", "json:/id"}, {"json:/job", "json:/id"}} {
-		if valueAt(fields, job.name) != "" && valueAt(fields, job.id) == valueAt(fields, "correlation-id") {
-			return []string{job.id, "correlation-id"}
+
+	for _, format := range jobFormats {
+		hasJobName := valueAt(fields, format.namePlace) != ""
+		if hasJobName && valueAt(fields, format.idPlace) == valueAt(fields, "correlation-id") {
+			return []string{format.idPlace, "correlation-id"}
 		}
 	}
 	return nil
 }
 
+// valueAt returns the value of a place, or "" if the message has none.
 func valueAt(fields []field, place string) string {
-	if i := slices.IndexFunc(fields, func(f field) bool { return f.place == place }); i >= 0 {
-		return fields[i].value
+	for _, f := range fields {
+		if f.place == place {
+			return f.value
+		}
 	}
 	return ""
 }

@@ -1,9 +1,6 @@
 package advice
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // Verdict is the conclusion for a queue.
 type Verdict uint8
@@ -56,13 +53,15 @@ func (v *PlaceVerdict) UnmarshalText(text []byte) error {
 	return parseVerdict(v, PlaceVerdicts(), text)
 }
 
-func parseVerdict[T fmt.Stringer](v *T, all []T, text []byte) error {
-	i := slices.IndexFunc(all, func(one T) bool { return one.String() == string(text) })
-	if i < 0 {
-		return fmt.Errorf("unknown verdict %q", text)
+// parseVerdict sets *target to the verdict in all whose name is text.
+func parseVerdict[T fmt.Stringer](target *T, all []T, text []byte) error {
+	for _, verdict := range all {
+		if verdict.String() == string(text) {
+			*target = verdict
+			return nil
+		}
 	}
-	*v = all[i]
-	return nil
+	return fmt.Errorf("unknown verdict %q", text)
 }
 
 // PlaceFacts are the statistics of one place.
@@ -73,14 +72,15 @@ type PlaceFacts struct {
 	Conflicts uint64       `json:"conflicts"` // messages with the value of an earlier one but different content
 	Verdict   PlaceVerdict `json:"verdict"`
 
-	ownID     bool    // isOwnID was true for every message
-	overlaps  string  // see placeStats
-	recurring bool    // see placeStats
-	late      uint64  // see placeStats
-	matches   matches // repeats and conflicts
+	ownID       bool    // isOwnID was true for every message
+	overlaps    string  // another place that held a part of the value
+	recurring   bool    // a value occurred more than maxOccurrences times
+	lateRepeats uint64  // repeats after lateMinutes or more
+	matches     matches // repeats and conflicts
 }
 
-func (f *PlaceFacts) judge(messages uint64) PlaceVerdict {
+// classify returns the worst verdict that applies to the place. messages is the number of all messages.
+func (f *PlaceFacts) classify(messages uint64) PlaceVerdict {
 	switch {
 	case f.Carried < messages:
 		return PlaceMissing
@@ -92,4 +92,14 @@ func (f *PlaceFacts) judge(messages uint64) PlaceVerdict {
 		return PlaceOther
 	}
 	return PlaceFits
+}
+
+// looksLikeMessageID reports whether every message has an ID of its own in this place, apart from rare conflicts.
+func (f *PlaceFacts) looksLikeMessageID(messages uint64) bool {
+	if !f.ownID {
+		return false
+	}
+
+	rarelyShared := f.Verdict == PlaceShared && isRare(f.Conflicts, messages)
+	return f.Verdict == PlaceFits || rarelyShared
 }

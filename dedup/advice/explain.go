@@ -1,0 +1,108 @@
+package advice
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The objections to a candidate. The first argument of each is the place.
+const (
+	conflictsText = "%s is meant for a message ID, but %d messages reuse an earlier value with different content. " +
+		"If any of them must be processed, no setting is safe: have the publisher send a unique message_id. " +
+		"Only if all are duplicates with a changed detail, such as a timestamp, " +
+		"use %[1]s with DEDUP_ON_CONFLICT=duplicate. Inspect some of them"
+
+	missedRepeatsText = "%s has an ID for each message, " +
+		"but %d messages repeat earlier content or another ID, and only %d repeat this ID. " +
+		"If they are duplicates, the publisher creates a new ID when it resends, and they would not be detected. " +
+		"If each must be processed, use %[1]s. Inspect some of them"
+
+	recurringText = "%s has an ID for each message, " +
+		"but %d messages repeat an earlier ID and content, some of them many times or much later. " +
+		"If they are duplicates, use %[1]s. " +
+		"If they are recurring jobs, all but the first would be skipped. Inspect some of them"
+)
+
+// explainLate returns a warning to append to the advice if IDs come back at long intervals, and otherwise "".
+// It applies to every verdict, because a queue of scheduled jobs may never have enough messages for advice.
+func explainLate(facts []PlaceFacts, configuredPlace string) string {
+	const warning = ". In %s, an ID came back after %d minutes or more, %d time(s). " +
+		"If a schedule sends the same ID for each run, " +
+		"later runs would be skipped: give each run its own ID, or set DEDUP_RETENTION below the interval"
+
+	for _, place := range facts {
+		holdsIDs := place.ownID || place.Place == configuredPlace
+		if holdsIDs && place.lateRepeats > 0 {
+			return fmt.Sprintf(warning, place.Place, lateMinutes, place.lateRepeats)
+		}
+	}
+	return ""
+}
+
+// explainUse returns the text that recommends a place.
+func explainUse(messages uint64, facts PlaceFacts) string {
+	text := fmt.Sprintf(
+		"use DEDUP_ID_FROM=%s: all %d messages have an ID there, and no two different messages share one",
+		facts.Place, messages)
+
+	if facts.Repeats > 0 {
+		return text + fmt.Sprintf(
+			". %d repeated an earlier ID and content, and would be skipped: make sure that they are duplicates",
+			facts.Repeats)
+	}
+	return text +
+		". No ID was repeated, so it is not proven that a duplicate keeps its ID: send one message twice by hand"
+}
+
+// explainDoubtful describes a place whose values are unique so far but may not identify the message.
+func explainDoubtful(facts PlaceFacts, repeated uint64) string {
+	const mayBeEntity = "may identify an entity, such as an order: " +
+		"it is safe only if this queue never gets two messages for one entity"
+
+	text := facts.Place + " differs whenever the content differs, but "
+	switch {
+	case facts.Place == "correlation-id":
+		text += "the messages of a conversation share it: " +
+			"it is safe only if each message gets a new one and this queue gets no replies"
+	case facts.overlaps != "":
+		text += "overlaps with " + facts.overlaps + " and " + mayBeEntity
+	case !facts.ownID && hasMessageIDName(facts.Place, nil):
+		text += "is short enough to collide if a counter restarts, two publishers count, or it is a customer number: " +
+			"it is safe only if none of that can happen"
+	default:
+		text += mayBeEntity
+	}
+
+	if repeated > 0 {
+		text += fmt.Sprintf(", and if the %d messages that repeat earlier content are duplicates", repeated)
+	}
+	return text + ". It is better to have the publisher send a unique message_id"
+}
+
+// explainNone lists what is wrong with up to four places that are named like an ID.
+func explainNone(messages uint64, facts []PlaceFacts) string {
+	const maxReasons = 4
+
+	var reasons []string
+	for _, place := range facts {
+		if !hasIDName(place.Place) || len(reasons) == maxReasons {
+			continue
+		}
+
+		switch place.Verdict {
+		case PlaceMissing:
+			reasons = append(reasons, fmt.Sprintf("%s is missing in %d", place.Place, messages-place.Carried))
+		case PlaceShared:
+			reasons = append(reasons,
+				fmt.Sprintf("%s is reused with different content in %d", place.Place, place.Conflicts))
+		case PlaceConstant:
+			reasons = append(reasons, fmt.Sprintf("%s is repeated in %d", place.Place, place.Repeats))
+		}
+	}
+
+	text := fmt.Sprintf("no place has a unique ID for each of %d messages", messages)
+	if len(reasons) > 0 {
+		text += ": " + strings.Join(reasons, "; ")
+	}
+	return text + ". Have the publisher send a message_id"
+}
