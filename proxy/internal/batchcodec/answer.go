@@ -2,7 +2,6 @@ package batchcodec
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,7 +10,7 @@ import (
 	"rabbitonce/forward"
 )
 
-// Each is the Result.Err of a message, or is wrapped by it.
+// The Result.Err of a message in a batch may be one of these errors, or wrap it.
 var (
 	// ErrNotListed comes with Unknown, after an answer that would mean done without batches.
 	ErrNotListed = errors.New("the answer lists no outcome for the message")
@@ -33,58 +32,107 @@ const Remedy = `with FORWARD_BATCH, the service gets a JSON list, and must answe
 // OrUnset precedes the remedy for a failure of a service that has not listed a success yet.
 const OrUnset = "if the service expects single messages, unset FORWARD_BATCH. Otherwise: "
 
-// maxExcerpt is that of package forward.
+// maxExcerpt matches the limit that package forward sets on the excerpt for a single message.
 const maxExcerpt = 1 << 10
 
+// excerpt returns a copy of the start of text.
 func excerpt(text []byte) []byte { return bytes.Clone(text[:min(len(text), maxExcerpt)]) }
 
-// split returns the result of each message. whole has all of the answer's body.
+// split derives the result of each message from the result of the whole batch, whose Excerpt must be the entire body.
 func split(whole forward.Result, messages []*forward.Request) []forward.Result {
-	body, shared := whole.Excerpt, withoutList(whole, len(messages))
-	each := make([]forward.Result, len(messages))
-	for i := range each {
-		each[i] = shared
+	unlisted := unlistedResult(whole, len(messages))
+	results := make([]forward.Result, len(messages))
+	for i := range results {
+		results[i] = unlisted
 	}
-	if whole.Outcome != forward.Done && (shared.Outcome == forward.Unknown || shared.Outcome == forward.Unreachable) {
-		return each
-	}
-	listed, err := readList(body)
-	sent := make(map[string]int, len(messages))
-	for i, m := range messages {
-		key := forward.SentKey(m.IdempotencyKey)
-		res, l := &each[i], listed.find(key)
-		switch {
-		case whole.Outcome != forward.Done: // the status or Delivery-Action says that nothing was done
-			if l.done {
-				res.Outcome, res.RetryAfter, res.Err = forward.Unknown, 0, errContradiction
-			}
-		case err != nil:
-			res.Err = fmt.Errorf("%w: %w", ErrNotListed, err)
-		default:
-			listed.apply(l, res)
-		}
-		if other, twice := sent[key]; twice && whole.Outcome == forward.Done { // IDs from two sources of DEDUP_ID_FROM
-			res.Outcome, res.Err = forward.Unknown, errSharedKey
-			each[other] = *res
-		}
-		sent[key] = i
-	}
-	return each
-}
 
-// withoutList returns the result of a message that the answer does not list.
-func withoutList(whole forward.Result, messages int) forward.Result {
-	res := whole
-	res.Excerpt = excerpt(whole.Excerpt)
-	unbuilt := whole.Outcome == forward.Reject && whole.Status == 0
 	switch {
 	case whole.Outcome == forward.Done:
-		res.Outcome, res.Err = forward.Unknown, ErrNotListed
-	case whole.Outcome == forward.Unknown, whole.Outcome == forward.Unreachable, messages == 1, whole.Requested == forward.Defer:
-	case whole.Requested != forward.Unknown, whole.Status == http.StatusRequestEntityTooLarge, unbuilt:
-		res.Outcome, res.RetryAfter, res.Err = forward.Defer, time.Millisecond, ErrRefused
-	default:
-		res.Outcome, res.RetryAfter, res.Err = forward.Unknown, 0, cmp.Or(whole.Err, ErrHalfway)
+		applyList(whole.Excerpt, messages, results)
+	case unlisted.Outcome != forward.Unknown && unlisted.Outcome != forward.Unreachable:
+		// The status or Delivery-Action says that nothing was done, but the body may disagree.
+		markContradictions(whole.Excerpt, messages, results)
 	}
-	return res
+
+	return results
+}
+
+// applyList updates the result of each message from the list in the body of a successful answer.
+func applyList(body []byte, messages []*forward.Request, results []forward.Result) {
+	list, listErr := readList(body)
+	indexByKey := make(map[string]int, len(messages))
+
+	for i, message := range messages {
+		key := forward.SentKey(message.IdempotencyKey)
+		result := &results[i]
+
+		if listErr != nil {
+			result.Err = fmt.Errorf("%w: %w", ErrNotListed, listErr)
+		} else {
+			list.apply(key, result)
+		}
+
+		// IDs from two sources of DEDUP_ID_FROM can give the same key, and the list cannot tell such messages apart.
+		if earlier, shared := indexByKey[key]; shared {
+			result.Outcome = forward.Unknown
+			result.Err = errSharedKey
+			results[earlier] = *result
+		}
+		indexByKey[key] = i
+	}
+}
+
+// markContradictions sets the outcome to Unknown for each message that the body of an unsuccessful answer lists as
+// done.
+func markContradictions(body []byte, messages []*forward.Request, results []forward.Result) {
+	list, _ := readList(body) // a body without a list contradicts nothing
+
+	for i, message := range messages {
+		key := forward.SentKey(message.IdempotencyKey)
+		if list.byKey[key].anyDone {
+			results[i].Outcome = forward.Unknown
+			results[i].RetryAfter = 0
+			results[i].Err = errContradiction
+		}
+	}
+}
+
+// unlistedResult returns the result of a message that the answer does not list, given the result of the whole batch.
+func unlistedResult(whole forward.Result, batchSize int) forward.Result {
+	result := whole
+	result.Excerpt = excerpt(whole.Excerpt)
+
+	if whole.Outcome == forward.Done { // only the list says that a message is done
+		result.Outcome = forward.Unknown
+		result.Err = ErrNotListed
+		return result
+	}
+
+	inconclusive := whole.Outcome == forward.Unknown || whole.Outcome == forward.Unreachable
+	appliesToEachMessage := inconclusive || batchSize == 1 || whole.Requested == forward.Defer
+	if appliesToEachMessage {
+		return result
+	}
+
+	if isRefusal(&whole) { // send the message again at once, alone
+		result.Outcome = forward.Defer
+		result.RetryAfter = time.Millisecond
+		result.Err = ErrRefused
+		return result
+	}
+
+	// The handler may have stopped halfway.
+	result.Outcome = forward.Unknown
+	result.RetryAfter = 0
+	if result.Err == nil {
+		result.Err = ErrHalfway
+	}
+	return result
+}
+
+// isRefusal reports whether the result of a failed batch shows that none of its messages was done.
+func isRefusal(whole *forward.Result) bool {
+	hasDeliveryAction := whole.Requested != forward.Unknown
+	requestNotBuilt := whole.Outcome == forward.Reject && whole.Status == 0
+	return hasDeliveryAction || requestNotBuilt || whole.Status == http.StatusRequestEntityTooLarge
 }

@@ -10,112 +10,153 @@ import (
 	"rabbitonce/forward"
 )
 
-// Neither quotes the answer, which may contain payloads.
+const byteOrderMark = "\xef\xbb\xbf"
+
+// These errors do not quote the answer, which may contain payloads.
 var (
-	errNoList   = errors.New("it is not a JSON list of objects")
-	errTooLarge = fmt.Errorf("it has more than %d bytes", forward.MaxBatchAnswer)
-	errNoWord   = fmt.Errorf("%w: its outcome is not done, defer, fail or reject", ErrNotListed)
+	errNoList         = errors.New("it is not a JSON list of objects")
+	errTooLarge       = fmt.Errorf("it has more than %d bytes", forward.MaxBatchAnswer)
+	errInvalidOutcome = fmt.Errorf("%w: its outcome is not done, defer, fail or reject", ErrNotListed)
 )
 
-// list is what an answer says of each key. The zero value lists nothing.
-type list struct {
-	text    []byte
-	byKey   map[string]listing
-	entries []json.RawMessage // parsed when the first excerpt is needed
+// outcomeList is the parsed answer to a batch. The zero value lists nothing.
+type outcomeList struct {
+	text       []byte
+	byKey      map[string]listedOutcome
+	rawEntries []json.RawMessage // parsed when the first excerpt is needed
 }
 
-// listing is what the entries of one key say.
-type listing struct {
-	found   bool
-	place   int             // of its first entry
-	outcome forward.Outcome // of that entry
-	differs bool            // a later entry has another
-	done    bool            // any entry says so
+// listedOutcome sums up the entries that have the same key.
+type listedOutcome struct {
+	index         int             // the position of the first entry
+	outcome       forward.Outcome // the outcome in the first entry
+	contradictory bool            // a later entry has another outcome
+	anyDone       bool            // at least one entry says done
 }
 
-func readList(text []byte) (*list, error) {
-	l := &list{text: bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))} // a PHP file saved with a byte order mark prints it
+// readList parses the body of the answer to a batch. With an error, the list is empty but not nil.
+func readList(body []byte) (*outcomeList, error) {
+	// A PHP file that was saved with a byte order mark prints that mark.
+	list := &outcomeList{text: bytes.TrimPrefix(body, []byte(byteOrderMark))}
+
 	var entries []struct {
-		Key     key
-		Outcome outcome
+		Key     entryKey
+		Outcome entryOutcome
 	}
-	if err := json.Unmarshal(l.text, &entries); err != nil || entries == nil {
-		if len(text) >= forward.MaxBatchAnswer {
-			return l, errTooLarge
+	err := json.Unmarshal(list.text, &entries)
+	if err != nil || entries == nil {
+		if len(body) >= forward.MaxBatchAnswer {
+			return list, errTooLarge
 		}
-		return l, errNoList
+		return list, errNoList
 	}
-	l.byKey = make(map[string]listing, len(entries))
-	for i, e := range entries {
-		o, known := forward.Outcome(e.Outcome), l.byKey[string(e.Key)]
-		if !known.found {
-			known = listing{found: true, place: i, outcome: o}
-		}
-		known.differs, known.done = known.differs || o != known.outcome, known.done || o == forward.Done
-		l.byKey[string(e.Key)] = known
+
+	list.byKey = make(map[string]listedOutcome, len(entries))
+	for i, entry := range entries {
+		list.add(i, string(entry.Key), forward.Outcome(entry.Outcome))
 	}
-	return l, nil
+	return list, nil
 }
 
-// ListsOutcomes reports whether an answer is that of a handler for batches.
+// add merges the entry at index with any earlier entries for its key.
+func (l *outcomeList) add(index int, key string, outcome forward.Outcome) {
+	listed, found := l.byKey[key]
+	if !found {
+		listed = listedOutcome{index: index, outcome: outcome}
+	}
+
+	if outcome != listed.outcome {
+		listed.contradictory = true
+	}
+	if outcome == forward.Done {
+		listed.anyDone = true
+	}
+	l.byKey[key] = listed
+}
+
+// ListsOutcomes reports whether an answer lists a valid outcome for any key, as a handler for batches does.
 func ListsOutcomes(answer []byte) bool {
-	l, _ := readList(answer)
-	for _, found := range l.byKey {
-		if found.outcome != forward.Unknown {
+	list, _ := readList(answer)
+	for _, listed := range list.byKey {
+		if listed.outcome != forward.Unknown {
 			return true
 		}
 	}
 	return false
 }
 
-func (l *list) find(key string) listing { return l.byKey[key] }
+// apply writes what the list says about key into result. The outcome of result must be Unknown, and stays so unless the
+// list gives one valid outcome.
+func (l *outcomeList) apply(key string, result *forward.Result) {
+	listed, found := l.byKey[key]
+	if !found {
+		return
+	}
+	if listed.contradictory {
+		result.Err = errContradiction
+		return
+	}
 
-// apply changes the result of a message that is not listed into that of a listing.
-func (l *list) apply(found listing, res *forward.Result) {
-	switch {
-	case !found.found:
-		return
-	case found.differs:
-		res.Err = errContradiction
-		return
-	case found.outcome == forward.Done:
-		res.Outcome, res.Err, res.Excerpt = forward.Done, nil, nil
-		return
-	case found.outcome == forward.Unknown:
-		res.Err = errNoWord
+	switch listed.outcome {
+	case forward.Done:
+		result.Outcome = forward.Done
+		result.Err = nil
+		result.Excerpt = nil
+	case forward.Unknown:
+		result.Err = errInvalidOutcome
+		result.Excerpt = l.entryExcerpt(listed.index)
 	default:
-		res.Outcome, res.Err = found.outcome, nil
+		result.Outcome = listed.outcome
+		result.Err = nil
+		result.Excerpt = l.entryExcerpt(listed.index)
 	}
-	if l.entries == nil {
-		_ = json.Unmarshal(l.text, &l.entries) // readList has parsed it
-	}
-	res.Excerpt = excerpt(l.entries[found.place])
 }
 
-// key is "" for null. A number stands for its digits, because PHP turns such a string into an integer when it indexes an array.
-type key string
+// entryExcerpt returns the start of the JSON text of one entry.
+func (l *outcomeList) entryExcerpt(index int) []byte {
+	if l.rawEntries == nil {
+		_ = json.Unmarshal(l.text, &l.rawEntries) // cannot fail: readList has parsed the same text
+	}
+	return excerpt(l.rawEntries[index])
+}
 
-func (k *key) UnmarshalJSON(text []byte) error {
-	switch {
-	case text[0] != '"' && text[0] != 'n' && strings.Trim(string(text), "-0123456789") != "":
+// entryKey is the key in an entry of the answer.
+type entryKey string
+
+// UnmarshalJSON accepts a string, null (the empty key) or an integer. An integer stands for its digits, because PHP
+// turns a string of digits into an integer when it uses the string as an array index.
+func (k *entryKey) UnmarshalJSON(text []byte) error {
+	isString := text[0] == '"'
+	isNull := text[0] == 'n'
+	if !isString && !isNull && !isInteger(text) {
 		return errNoList
-	case text[0] == 'n' || bytes.IndexByte(text, '\\') >= 0:
+	}
+
+	hasEscapes := bytes.IndexByte(text, '\\') >= 0
+	if isNull || hasEscapes {
 		return json.Unmarshal(text, (*string)(k))
 	}
-	*k = key(bytes.Trim(text, `"`))
+
+	*k = entryKey(bytes.Trim(text, `"`))
 	return nil
 }
 
-// outcome is Unknown for any value but the four words.
-type outcome forward.Outcome
+// isInteger reports whether a valid JSON value is a number without fraction and exponent.
+func isInteger(value []byte) bool { return strings.Trim(string(value), "-0123456789") == "" }
 
-func (o *outcome) UnmarshalJSON(text []byte) error {
-	*o = outcome(forward.Unknown)
-	for _, word := range [...]forward.Outcome{forward.Done, forward.Defer, forward.Fail, forward.Reject} {
-		if strings.EqualFold(string(bytes.Trim(text, `"`)), word.String()) {
-			*o = outcome(word)
-			break
+// entryOutcome is the outcome in an entry of the answer.
+type entryOutcome forward.Outcome
+
+// UnmarshalJSON accepts done, defer, fail and reject in any letter case. Any other value is Unknown, and no error.
+func (o *entryOutcome) UnmarshalJSON(text []byte) error {
+	word := string(bytes.Trim(text, `"`))
+	for _, allowed := range [...]forward.Outcome{forward.Done, forward.Defer, forward.Fail, forward.Reject} {
+		if strings.EqualFold(word, allowed.String()) {
+			*o = entryOutcome(allowed)
+			return nil
 		}
 	}
+
+	*o = entryOutcome(forward.Unknown)
 	return nil
 }

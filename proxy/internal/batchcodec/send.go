@@ -7,62 +7,85 @@ import (
 	"rabbitonce/forward"
 )
 
-// maxKeptBuffer keeps the copy of a very large message out of the pool.
-const maxKeptBuffer = 1 << 20
+// maxPooledBuffer keeps the copy of a very large message out of the pool.
+const maxPooledBuffer = 1 << 20
 
 // Poster sends one request, as [forward.Client] does.
 type Poster interface {
 	Post(ctx context.Context, r *forward.Request) forward.Result
 }
 
-// Sender is safe for concurrent use.
+// Sender sends batches through a Poster. It is safe for concurrent use.
 type Sender struct {
 	Poster  Poster
 	buffers sync.Pool // of *[]byte
 }
 
-// Send POSTs one or more messages. It returns what the answer would mean for a request without a list, and the result of each message.
-// The request needs the permit of every message, and ends with the shortest timeout or the loss of any lease.
+// Send POSTs one or more messages as a batch. whole is the result of the request, regardless of the list in its answer,
+// and each has the result of every message, in order.
 func (s *Sender) Send(ctx context.Context, messages []*forward.Request) (whole forward.Result, each []forward.Result) {
 	buffer, _ := s.buffers.Get().(*[]byte)
 	if buffer == nil {
 		buffer = new([]byte)
 	}
 	*buffer = appendList((*buffer)[:0], messages)
-	request := &forward.Request{
-		Batch: len(messages), Body: *buffer, ContentType: "application/json", Diagnose: messages[0].Diagnose,
-		Timeout: messages[0].Timeout, Lease: claims(messages), Permit: claims(messages).permit,
-	}
-	for _, m := range messages {
-		request.Timeout = min(request.Timeout, m.Timeout)
-	}
-	whole = s.Poster.Post(ctx, request)
-	if cap(*buffer) <= maxKeptBuffer {
+
+	whole = s.Poster.Post(ctx, newBatchRequest(messages, *buffer))
+	if cap(*buffer) <= maxPooledBuffer {
 		s.buffers.Put(buffer)
 	}
+
 	each = split(whole, messages)
-	whole.Excerpt = excerpt(whole.Excerpt)
+	whole.Excerpt = excerpt(whole.Excerpt) // only split needs the entire body
 	return whole, each
 }
 
-// claims are those of the messages of one request.
-type claims []*forward.Request
-
-// AfterLost implements forward.Lease. f runs once for each lease that is lost.
-func (c claims) AfterLost(f func()) (held bool) {
-	held = true
-	for _, m := range c {
-		held = (m.Lease == nil || m.Lease.AfterLost(f)) && held
+// newBatchRequest returns the request that carries messages, which are encoded in body. It needs the permit of every
+// message, and ends with the shortest timeout or the loss of any lease.
+func newBatchRequest(messages []*forward.Request, body []byte) *forward.Request {
+	timeout := messages[0].Timeout
+	for _, message := range messages {
+		timeout = min(timeout, message.Timeout)
 	}
-	return held
+
+	claims := batchClaims(messages)
+	return &forward.Request{
+		Batch:       len(messages),
+		Body:        body,
+		ContentType: "application/json",
+		Diagnose:    messages[0].Diagnose,
+		Timeout:     timeout,
+		Lease:       claims,
+		Permit:      claims.permit,
+	}
 }
 
-func (c claims) permit() error {
-	for _, m := range c {
-		if m.Permit == nil {
+// batchClaims combines the leases and permits of all messages in a batch.
+type batchClaims []*forward.Request
+
+// AfterLost implements forward.Lease. It registers f with every lease, so f runs once for each lease that is lost.
+func (c batchClaims) AfterLost(f func()) (allHeld bool) {
+	allHeld = true
+	for _, message := range c {
+		if message.Lease == nil {
 			continue
 		}
-		if err := m.Permit(); err != nil {
+
+		held := message.Lease.AfterLost(f)
+		if !held {
+			allHeld = false
+		}
+	}
+	return allHeld
+}
+
+// permit calls the Permit of each message, and returns the first error.
+func (c batchClaims) permit() error {
+	for _, message := range c {
+		if message.Permit == nil {
+			continue
+		}
+		if err := message.Permit(); err != nil {
 			return err
 		}
 	}
