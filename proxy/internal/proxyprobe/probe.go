@@ -1,7 +1,6 @@
 package proxyprobe
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,47 +19,7 @@ const Timeout = 5 * time.Second
 
 const madeUpMethod = "PROBE"
 
-const (
-	// DownRemedy is the advice for a probe that finds the service [Down].
-	DownRemedy = "start the service. If it is running, " + HealthRemedy
-	// HealthRemedy is what helps wherever the probe does not reach the service.
-	HealthRemedy = "set FORWARD_HEALTH_PATH to a path that only the service can answer, such as an empty /health.php (not the handler)"
-)
-
-// Sight is what a probe has seen.
-type Sight uint8
-
-// The sights.
-const (
-	Nothing Sight = iota // it was interrupted, or the connection failed
-	Up                   // something other than a known page of a web server answered
-	Blind                // the web server in front answered by itself
-	Down
-)
-
-// Finding is the result of a probe.
-type Finding struct {
-	Sight Sight
-	Proxy string // the name of the web server, if any answer has shown it
-	Text  string // the request and its answer, without secrets
-
-	// MadeUpStatus is the answer to a made-up method and path, or 0. OPTIONS does not count: sound servers accept it on any path.
-	MadeUpStatus int
-
-	Behind   bool // of Down: a proxy reports it. Otherwise the service may have answered itself, or nothing has
-	Stranger bool // of Down: the health path got a 2xx that FORWARD_HEALTH_STATUS does not list
-	Cached   bool // of Blind: a cache answered
-}
-
-// BlindRemedy is the advice for a probe that does not reach the service.
-func (f Finding) BlindRemedy() string {
-	if f.Cached {
-		return "answer the health path with Cache-Control: no-store, and empty the cache"
-	}
-	return "if a service runs behind it, " + HealthRemedy
-}
-
-// Server is the server of FORWARD_URL. [forward.Client] is one.
+// Server sends requests to the server of FORWARD_URL. [forward.Client] implements it.
 type Server interface {
 	Ask(ctx context.Context, method, path string) (status int, header http.Header, body []byte, err error)
 	ProbeScript(ctx context.Context) error
@@ -77,27 +36,34 @@ type Probe struct {
 	proxy atomic.Pointer[string] // as earlier answers have named it
 }
 
-// NewProbe returns the probe that the settings call for.
+// NewProbe returns a probe of FORWARD_HEALTH_PATH or, without that setting, of a nonexistent path beside the handler's.
 func NewProbe(server Server, cfg *forward.Config) *Probe {
-	origin, path := splitTarget(server.Target())
+	origin, handlerPath := splitTarget(server.Target())
+
+	path := cfg.HealthPath
+	if path == "" {
+		path = missingSibling(handlerPath)
+	}
+
 	return &Probe{
 		server: server,
 		cfg:    cfg,
 		origin: origin,
-		path:   cmp.Or(cfg.HealthPath, neighbour(path)),
+		path:   path,
 	}
 }
 
-// UsesHealthPath reports whether the user has chosen what is asked.
+// UsesHealthPath reports whether the probe requests FORWARD_HEALTH_PATH.
 func (p *Probe) UsesHealthPath() bool { return p.cfg.HealthPath != "" }
 
-// MayPassProxy reports whether a proxy can stand before the service.
+// MayPassProxy reports whether there can be a proxy in front of the service.
 func (p *Probe) MayPassProxy() bool { return !p.cfg.FastCGI() }
 
 // IsConclusive reports whether [Down] is beyond doubt. Otherwise a proxy may route the probe differently from messages.
 func (p *Probe) IsConclusive() bool { return p.UsesHealthPath() || !p.MayPassProxy() }
 
-// DeadLettersAtOnce returns the setting under which an unnoticed outage dead-letters each message at its first request, or "".
+// DeadLettersAtOnce returns the setting under which an unnoticed outage dead-letters each message at its first request,
+// or "".
 func (p *Probe) DeadLettersAtOnce() string {
 	switch {
 	case p.cfg.OnUnknown == forward.UnknownDeadLetter:
@@ -108,7 +74,8 @@ func (p *Probe) DeadLettersAtOnce() string {
 	return ""
 }
 
-// Recognise learns the proxy from any answer of the server.
+// Recognise remembers the proxy that an answer names. server holds the answer's Server and Via headers.
+// The first name is kept, unless a later proxy needs a different probe method.
 func (p *Probe) Recognise(server string, body []byte) {
 	name := proxies.Name(server, body)
 	switch {
@@ -138,20 +105,21 @@ func (p *Probe) FindProxy(ctx context.Context) {
 	_, _ = p.ask(ctx, http.MethodGet, forward.MissingPath)
 }
 
-// Look sends the probe.
+// Look probes the service once and returns the result.
 func (p *Probe) Look(ctx context.Context) Finding {
 	if !p.MayPassProxy() {
-		return p.lookAtPool(ctx)
+		return p.probeFastCGI(ctx)
 	}
 
-	f := p.request(ctx)
-	f.Proxy = p.Proxy()
-	if f.Cached && f.Proxy == "" {
-		f.Proxy = "a cache"
+	result := p.probePath(ctx)
+	result.Proxy = p.Proxy()
+	if result.Cached && result.Proxy == "" {
+		result.Proxy = "a cache"
 	}
-	return f
+	return result
 }
 
+// method returns the HTTP method of the probe. It can change once the proxy is known.
 func (p *Probe) method() string {
 	switch {
 	case p.UsesHealthPath():
@@ -162,91 +130,109 @@ func (p *Probe) method() string {
 	return madeUpMethod
 }
 
-func (p *Probe) request(ctx context.Context) Finding {
-	limited, cancel := context.WithTimeout(ctx, Timeout)
+// probePath requests the probe's path within Timeout, and classifies the answer or the failure.
+func (p *Probe) probePath(ctx context.Context) Finding {
+	requestCtx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 
 	method := p.method()
-	a, err := p.ask(limited, method, p.path)
-	if p.method() != method { // the answer has named the proxy
+	answer, err := p.ask(requestCtx, method, p.path)
+	if p.method() != method { // the answer has revealed a proxy that needs another method
 		method = p.method()
-		a, err = p.ask(limited, method, p.path)
+		answer, err = p.ask(requestCtx, method, p.path)
 	}
 
 	path, _, _ := strings.Cut(p.path, "?")
 	request := method + " " + p.origin + path
-	switch {
-	case err == nil:
-		f := p.judge(request, a)
-		if method == madeUpMethod {
-			f.MadeUpStatus = a.Status
+
+	if err != nil {
+		switch {
+		case ctx.Err() != nil:
+			return Finding{Sight: Nothing, Text: request + " was interrupted"}
+		case errors.Is(requestCtx.Err(), context.DeadlineExceeded):
+			return Finding{Sight: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
+		case p.UsesHealthPath():
+			return Finding{Sight: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
+		default: // hardened servers hang up on unknown methods
+			return Finding{Sight: Nothing, Text: fmt.Sprintf("%s failed: %v", request, err)}
 		}
-		return f
-	case ctx.Err() != nil:
-		return Finding{Text: request + " was interrupted"}
-	case errors.Is(limited.Err(), context.DeadlineExceeded):
-		return Finding{Sight: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
-	case p.UsesHealthPath():
-		return Finding{Sight: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
 	}
-	return Finding{Text: fmt.Sprintf("%s failed: %v", request, err)} // hardened servers hang up on unknown methods
+
+	result := p.classify(request, answer)
+	if method == madeUpMethod {
+		result.MadeUpStatus = answer.Status
+	}
+	return result
 }
 
-func (p *Probe) ask(ctx context.Context, method, path string) (a proxies.Answer, err error) {
-	a.Status, a.Header, a.Body, err = p.server.Ask(ctx, method, path)
-	p.Recognise(a.Server(), a.Body)
-	return a, err
+// ask sends one request, and remembers any proxy that the answer names.
+func (p *Probe) ask(ctx context.Context, method, path string) (proxies.Answer, error) {
+	status, header, body, err := p.server.Ask(ctx, method, path)
+
+	answer := proxies.Answer{Status: status, Header: header, Body: body}
+	p.Recognise(answer.Server(), body)
+	return answer, err
 }
 
-func (p *Probe) judge(request string, a proxies.Answer) Finding {
-	text := fmt.Sprintf("%s is answered %d", request, a.Status)
-	own := a.IsProxysOwn()
+// classify returns what the answer to a probe says about the service. request names the probe in the result's text.
+func (p *Probe) classify(request string, answer proxies.Answer) Finding {
+	text := fmt.Sprintf("%s is answered %d", request, answer.Status)
+	fromProxy := answer.IsProxysOwn()
 
-	services503 := a.Status == http.StatusServiceUnavailable && !own
-	if IsGatewayError(a.Status) && !services503 {
+	serviceSent503 := answer.Status == http.StatusServiceUnavailable && !fromProxy
+	if IsGatewayError(answer.Status) && !serviceSent503 {
 		return Finding{Sight: Down, Text: text, Behind: true}
 	}
 
 	if p.UsesHealthPath() {
-		if err := p.cfg.CheckHealthStatus(a.Status); err != nil {
-			return unhealthy(text, a, err)
+		if err := p.cfg.CheckHealthStatus(answer.Status); err != nil {
+			return unhealthyResult(text, answer, err)
 		}
-		if a.IsCached() {
+		if answer.IsCached() {
 			return Finding{Sight: Blind, Text: text + " from a cache", Cached: true}
 		}
-	} else if services503 && !p.handlerRefusesProbe() {
+	} else if serviceSent503 && !p.handlerRefusesProbe() {
 		return Finding{Sight: Down, Text: text}
 	}
 
-	if own {
+	if fromProxy {
 		return Finding{Sight: Blind, Text: text}
 	}
 	return Finding{Sight: Up, Text: text}
 }
 
-// handlerRefusesProbe reports whether a healthy handler may answer 503 to a request without Delivery-Report or Delivery-Batch.
+// handlerRefusesProbe reports whether a healthy handler may answer 503 to a request without Delivery-Report or
+// Delivery-Batch.
 func (p *Probe) handlerRefusesProbe() bool { return p.cfg.LongWork() || p.cfg.Batches() }
 
-func unhealthy(text string, a proxies.Answer, wanted error) Finding {
-	stranger := a.Status/100 == 2
-	if mediaType := MediaType(a.Header.Get("Content-Type")); stranger && mediaType != "" {
+// unhealthyResult returns the result for a health path that answered with the wrong status. It extends text with
+// details of the answer and with statusErr, which names the expected statuses.
+func unhealthyResult(text string, answer proxies.Answer, statusErr error) Finding {
+	is2xx := answer.Status/100 == 2
+	mediaType := MediaType(answer.Header.Get("Content-Type"))
+	if is2xx && mediaType != "" {
 		text += " (" + mediaType + ")"
 	}
-	if a.IsCached() {
+	if answer.IsCached() {
 		text += " from a cache"
 	}
-	return Finding{Sight: Down, Text: text + ", " + wanted.Error(), Stranger: stranger}
+
+	return Finding{
+		Sight:    Down,
+		Text:     text + ", " + statusErr.Error(),
+		Stranger: is2xx,
+	}
 }
 
 // MediaType returns a Content-Type in a form that is safe to show: without parameters, and "" if it is invalid.
 func MediaType(contentType string) string {
-	const longest = 100
+	const maxLength = 100
 
 	mediaType, _, _ := mime.ParseMediaType(contentType)
-	return mediaType[:min(len(mediaType), longest)]
+	return mediaType[:min(len(mediaType), maxLength)]
 }
 
-// IsGatewayError reports whether a proxy may use a status for a service that is down.
+// IsGatewayError reports whether status is 502, 503 or 504, by which a proxy may say that the service is down.
 func IsGatewayError(status int) bool {
 	return http.StatusBadGateway <= status && status <= http.StatusGatewayTimeout
 }

@@ -26,7 +26,7 @@ func (s *fixedServer) Ask(_ context.Context, method, path string) (int, http.Hea
 func (s *fixedServer) ProbeScript(context.Context) error { return nil }
 func (s *fixedServer) Target() string                    { return s.target }
 
-func TestTheProbeAsksForANeighbour(t *testing.T) {
+func TestTheProbeAsksForASibling(t *testing.T) {
 	for target, want := range map[string]string{
 		"http://shop":                        "/rabbitonce-no-such-path",
 		"http://shop/":                       "/rabbitonce-no-such-path",
@@ -49,14 +49,14 @@ func TestTheProbeAsksForANeighbour(t *testing.T) {
 	}
 }
 
-func TestANeighbourIsNeverBelowAScriptOrAPlaceholder(t *testing.T) {
+func TestASiblingIsNeverBelowAScriptOrAPlaceholder(t *testing.T) {
 	random, parts := rand.New(rand.NewPCG(1, 2)), []string{"/", "/", "a", ".php", "{id}", "%2F", "."}
 	for range 5000 {
 		path := "/"
 		for range random.IntN(9) {
 			path += parts[random.IntN(len(parts))]
 		}
-		got := neighbour(path)
+		got := missingSibling(path)
 		folder, missing := strings.CutSuffix(strings.TrimSuffix(got, ".php"), forward.MissingPath)
 		if !missing || !strings.HasPrefix(path, folder+"/") || strings.Contains(got, ".php/") || strings.Contains(got, "{") {
 			t.Fatalf("the neighbour of %s is %s", path, got)

@@ -7,8 +7,8 @@ import (
 	"rabbitonce/forward"
 )
 
-// CheckScript returns an error, with its remedy, if a FastCGI URL evidently leads to no script. The script does not run. A pool that is
-// busy or unreachable proves nothing about the script.
+// CheckScript returns an error, with its remedy, if a FastCGI URL evidently leads to no script. The script does not
+// run. A pool that is busy or unreachable proves nothing about the script.
 func (p *Probe) CheckScript(ctx context.Context) error {
 	if !p.cfg.FastCGI() {
 		return nil
@@ -22,20 +22,21 @@ func (p *Probe) CheckScript(ctx context.Context) error {
 	return fmt.Errorf("%s: %s", p.server.Target(), hint)
 }
 
-// lookAtPool is Look for FastCGI. php-fpm answers its ping.path even if the script is gone, so both are tested.
-func (p *Probe) lookAtPool(ctx context.Context) Finding {
+// probeFastCGI tests the health path, if there is one, and then the script. Both are needed, because php-fpm answers
+// its ping.path even if the script is gone.
+func (p *Probe) probeFastCGI(ctx context.Context) Finding {
 	if p.UsesHealthPath() {
-		f := p.request(ctx)
-		f.Behind = false
-		if f.Sight == Down {
-			return f
+		result := p.probePath(ctx)
+		if result.Sight == Down {
+			result.Behind = false // with FastCGI there is no proxy
+			return result
 		}
 	}
 
 	err := p.CheckScript(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return Finding{Text: "the probe was interrupted"}
+		return Finding{Sight: Nothing, Text: "the probe was interrupted"}
 	case err != nil:
 		return Finding{Sight: Down, Text: err.Error()}
 	}

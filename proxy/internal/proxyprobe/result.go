@@ -1,0 +1,46 @@
+package proxyprobe
+
+const (
+	// DownRemedy is the advice for a probe that finds the service [Down].
+	DownRemedy = "start the service. If it is running, " + HealthRemedy
+	// HealthRemedy is the advice for any probe that does not reach the service.
+	HealthRemedy = "set FORWARD_HEALTH_PATH to a path that only the service can answer, " +
+		"such as an empty /health.php (not the handler)"
+)
+
+// Sight is the state of the service, as far as a probe shows it.
+type Sight uint8
+
+// The states that a probe can report.
+const (
+	Nothing Sight = iota // the probe was interrupted, or the connection failed
+	Up                   // something other than a known page of a web server answered
+	Blind                // the proxy answered without asking the service
+	Down                 // the service is unavailable or unhealthy
+)
+
+// Finding is the result of a probe.
+type Finding struct {
+	Sight Sight
+	Proxy string // the name of the web server, if any answer has shown it
+	Text  string // the request and its answer, without secrets
+
+	// MadeUpStatus is the status of the answer to a made-up method and path, or 0. OPTIONS does not count, because
+	// correct servers accept it on any path.
+	MadeUpStatus int
+
+	// Behind says that a proxy reports the service as Down. Otherwise the service may have answered, or nothing did.
+	Behind bool
+	// Stranger says that the state is Down because the health path got a 2xx that FORWARD_HEALTH_STATUS does not list.
+	Stranger bool
+	// Cached says that the state is Blind because a cache answered.
+	Cached bool
+}
+
+// BlindRemedy returns the advice for a probe that only reached a proxy or a cache.
+func (f Finding) BlindRemedy() string {
+	if f.Cached {
+		return "answer the health path with Cache-Control: no-store, and empty the cache"
+	}
+	return "if a service runs behind it, " + HealthRemedy
+}
