@@ -22,21 +22,29 @@ func (a Answer) Server() string {
 
 // IsProxysOwn reports whether a proxy evidently answered without asking the service.
 func (a Answer) IsProxysOwn() bool {
+	if IsStockPage(a.Body) {
+		return true
+	}
+
 	server := a.Server()
-	return IsStockPage(a.Body) || slices.ContainsFunc(table, func(p proxy) bool {
-		return p.isOwn != nil && p.isNamedIn(server) && p.isOwn(a)
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool {
+		return p.isOwnAnswer != nil && p.isNamedIn(server) && p.isOwnAnswer(a)
 	})
 }
 
 // IsCached reports whether the answer evidently comes from a cache (RFC 9111, 5.1).
 func (a Answer) IsCached() bool {
 	age, _ := strconv.Atoi(a.Header.Get("Age"))
-	return age > 0 || slices.ContainsFunc(table, func(p proxy) bool { return p.isCached != nil && p.isCached(a) })
+	if age > 0 {
+		return true
+	}
+
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool { return p.isCached != nil && p.isCached(a) })
 }
 
 // Name returns the proxy that wrote or passed on an answer, or "". server is as [Answer.Server] returns it.
 func Name(server string, body []byte) string {
-	for _, p := range table {
+	for _, p := range knownProxies {
 		if p.isNamedIn(server) || matches(p.stockPage, body) {
 			return p.name
 		}
@@ -47,21 +55,27 @@ func Name(server string, body []byte) string {
 // IsStockPage reports whether a body is an error page that a proxy has built in.
 func IsStockPage(body []byte) bool { return Name("", body) != "" }
 
-// IsAmbiguous503 reports whether an answer is a 503 that a proxy sends both if the service is down and if it dies during the request.
+// IsAmbiguous503 reports whether an answer is a 503 that a proxy sends both if the service is down and if it dies
+// during the request.
 func IsAmbiguous503(status int, body []byte) bool {
-	return status == http.StatusServiceUnavailable && slices.ContainsFunc(table, func(p proxy) bool {
+	if status != http.StatusServiceUnavailable {
+		return false
+	}
+
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool {
 		return matches(p.ambiguous503, body) && !matches(p.neverConnected, body)
 	})
 }
 
-// NeedsKnownMethod reports whether the proxy with this name keeps a request with an invented method from showing an outage.
+// NeedsKnownMethod reports whether a probe through the named proxy must use a standard HTTP method. Such a proxy does
+// not treat an invented method like a POST, so its answer would not show an outage.
 func NeedsKnownMethod(name string) bool {
-	return slices.ContainsFunc(table, func(p proxy) bool { return p.knownMethodsOnly && p.name == name })
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool { return p.knownMethodsOnly && p.name == name })
 }
 
 // SendsEmpty200 reports whether server is just the name of a proxy that can answer an empty 200 without the service.
 func SendsEmpty200(server string) bool {
-	return slices.ContainsFunc(table, func(p proxy) bool { return p.sendsEmpty200 && p.name == server })
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool { return p.sendsEmpty200 && p.name == server })
 }
 
 func (p proxy) isNamedIn(server string) bool {

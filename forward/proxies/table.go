@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// proxy is one row of the table. Every field but name is optional.
+// proxy describes how to recognise one proxy or web server. Every field but name is optional.
 type proxy struct {
 	name string // also searched for in Server and Via
 
-	stockPage *regexp.Regexp    // the error pages that it has built in
-	isOwn     func(Answer) bool // its other answers that did not come from the service
-	isCached  func(Answer) bool // its cache hits, even within their first second, when Age is 0
+	stockPage   *regexp.Regexp    // the error pages that it has built in
+	isOwnAnswer func(Answer) bool // its other answers that did not come from the service
+	isCached    func(Answer) bool // its cache hits, even within their first second, when Age is 0
 
 	ambiguous503   *regexp.Regexp // a 503 that it also sends after it has passed the request on
 	neverConnected *regexp.Regexp // the exceptions to ambiguous503
@@ -21,24 +21,26 @@ type proxy struct {
 	sendsEmpty200    bool // it can answer an empty 200 without the service
 }
 
-// table lists first the proxies that may stand before another one.
-var table = []proxy{
+// knownProxies is searched in order. Proxies that may be placed in front of another proxy come first.
+var knownProxies = []proxy{
 	{
 		name:      "Varnish",
 		stockPage: regexp.MustCompile(`<h3>Guru Meditation:</h3>`),
 		isCached:  hasTwoTransactions,
 		// The second page comes from vcl_synth, when a streamed body breaks before Varnish has passed the headers on.
-		ambiguous503: regexp.MustCompile(`<h1>Error 503 Backend fetch failed</h1>|<p>Service Unavailable</p>\s*<h3>Guru Meditation:`),
+		ambiguous503: regexp.MustCompile(
+			`<h1>Error 503 Backend fetch failed</h1>|<p>Service Unavailable</p>\s*<h3>Guru Meditation:`),
 		// builtin.vcl pipes other methods, and a pipe to a stopped backend closes without an answer.
 		knownMethodsOnly: true,
 	},
 	{
 		name:         "Envoy",
 		stockPage:    regexp.MustCompile(`^(no healthy upstream|upstream connect error|upstream request timeout)`),
-		isOwn:        isEnvoysOwn,
+		isOwnAnswer:  isFromEnvoy,
 		ambiguous503: regexp.MustCompile(`^upstream connect error or disconnect/reset before headers`),
 		// After Envoy's own retries the text differs, because an earlier try may have arrived.
-		neverConnected: regexp.MustCompile(`before headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow)`),
+		neverConnected: regexp.MustCompile(
+			`before headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow)`),
 		// https://github.com/envoyproxy/envoy/issues/18819
 		knownMethodsOnly: true,
 	},
@@ -53,20 +55,21 @@ var table = []proxy{
 	},
 	{
 		name:          "Caddy",
-		isOwn:         isCaddysOwn,
+		isOwnAnswer:   isFromCaddy,
 		sendsEmpty200: true,
 	},
 	{
-		name:      "nginx",
-		stockPage: regexp.MustCompile(`</h1></center>\r\n(<center>.*</center>\r\n)?<hr><center>`),
-		isOwn:     isStaticFile,
+		name:        "nginx",
+		stockPage:   regexp.MustCompile(`</h1></center>\r\n(<center>.*</center>\r\n)?<hr><center>`),
+		isOwnAnswer: isStaticFile,
 	},
 	{
-		name:      "Apache",
-		stockPage: regexp.MustCompile(`<html><head>\n<title>\d{3} [^<]*</title>\n</head><body>\n<h1>`),
-		isOwn:     isApachesOwn,
+		name:        "Apache",
+		stockPage:   regexp.MustCompile(`<html><head>\n<title>\d{3} [^<]*</title>\n</head><body>\n<h1>`),
+		isOwnAnswer: isFromApache,
 		// Sent when a php-fpm worker dies or exceeds request_terminate_timeout, as well as when php-fpm is stopped.
-		ambiguous503: regexp.MustCompile(`<p>The server is temporarily unable to service your\s+request due to maintenance downtime`),
+		ambiguous503: regexp.MustCompile(
+			`<p>The server is temporarily unable to service your\s+request due to maintenance downtime`),
 	},
 }
 
@@ -77,22 +80,26 @@ var (
 	twoTransactions = regexp.MustCompile(`^\d+ \d+$`)
 )
 
+// hasTwoTransactions recognises a cache hit of Varnish.
 func hasTwoTransactions(a Answer) bool {
 	return slices.ContainsFunc(a.Header.Values("X-Varnish"), twoTransactions.MatchString)
 }
 
 func isStaticFile(a Answer) bool { return fileTag.MatchString(a.Header.Get("ETag")) }
 
-// isApachesOwn includes the 501 by which Apache refuses an unknown method on a file, whatever its ErrorDocument says.
-func isApachesOwn(a Answer) bool { return isStaticFile(a) || a.Status == http.StatusNotImplemented }
+// isFromApache recognises answers that Apache gave without the service: a static file, or the 501 by which it refuses
+// an unknown method on a file, whatever its ErrorDocument says.
+func isFromApache(a Answer) bool { return isStaticFile(a) || a.Status == http.StatusNotImplemented }
 
-// isCaddysOwn leaves out statuses up to 400: Node refuses an invented method with an empty 400, and many health paths answer an empty 200.
-func isCaddysOwn(a Answer) bool {
+// isFromCaddy recognises the empty error answers that Caddy gives without the service. Statuses up to 400 do not count:
+// Node refuses an invented method with an empty 400, and many health paths answer an empty 200.
+func isFromCaddy(a Answer) bool {
 	passedOn := a.Header.Get("Via") != "" || !slices.Equal(a.Header.Values("Server"), []string{"Caddy"})
 	return isEmpty(a) && a.Status > http.StatusBadRequest && !passedOn
 }
 
-func isEnvoysOwn(a Answer) bool {
+// isFromEnvoy recognises the empty 404 that Envoy gives without the service.
+func isFromEnvoy(a Answer) bool {
 	passedOn := a.Header.Get("X-Envoy-Upstream-Service-Time") != ""
 	return isEmpty(a) && a.Status == http.StatusNotFound && !passedOn
 }

@@ -16,29 +16,39 @@ const maxHeader = 1 << 20
 type Answer struct {
 	Status int // 0 until the headers are complete
 	Header http.Header
-	Body   []byte // its start
-	Stderr []byte // its start
+	Body   []byte // cut at the limit of ReadAnswer
+	Stderr []byte // cut at the limit of ReadAnswer
 	Fatal  []byte // PHP's report of a fatal error, from stderr or anywhere in the body; nil without one
 }
 
-// ReadAnswer reads up to the end record, and keeps at most limit bytes of each text. With an error, which wraps a Problem, it returns
-// what had arrived.
-func ReadAnswer(in io.Reader, limit int) (a Answer, err error) {
-	body, stderr := output{limit: limit, marks: displayedFatals}, output{limit: limit, marks: loggedFatals}
+// ReadAnswer reads up to the end record, and keeps at most limit bytes each of the body, stderr and a fatal error.
+// An error wraps a Problem, and comes with the part of the answer that had arrived.
+func ReadAnswer(in io.Reader, limit int) (Answer, error) {
+	body := fatalScanner{limit: limit, markers: displayedFatals}
+	stderr := fatalScanner{limit: limit, markers: loggedFatals}
 	stdout := &stdoutReader{in: in, stderr: &stderr}
-	limited := &io.LimitedReader{R: stdout, N: maxHeader}
-	lines := bufio.NewReader(limited)
-	a.Status, a.Header, err = readHeader(lines)
-	buffered, _ := lines.Peek(lines.Buffered())
-	_, _ = body.Write(buffered)
-	if _, broken := io.Copy(&body, stdout); broken != nil { // also after a malformed header, so that the script can finish
-		err = broken
+
+	headerReader := bufio.NewReader(io.LimitReader(stdout, maxHeader))
+	status, header, err := readHeader(headerReader)
+
+	// Read the body even after a malformed header, so that the script can finish.
+	bodyStart, _ := headerReader.Peek(headerReader.Buffered())
+	_, _ = body.Write(bodyStart)
+	if _, copyErr := io.Copy(&body, stdout); copyErr != nil {
+		err = copyErr
 	}
-	a.Body, a.Stderr, a.Fatal = body.start, stderr.start, stderr.fatal
-	if a.Fatal == nil && body.ended {
-		a.Fatal = body.fatal
+
+	answer := Answer{
+		Status: status,
+		Header: header,
+		Body:   body.start,
+		Stderr: stderr.start,
+		Fatal:  stderr.fatal,
 	}
-	return a, err
+	if answer.Fatal == nil && body.reportComplete {
+		answer.Fatal = body.fatal
+	}
+	return answer, err
 }
 
 var statusValue = regexp.MustCompile(`^([2-9][0-9]{2})(\s|$)`)
@@ -54,18 +64,22 @@ func readHeader(in *bufio.Reader) (status int, header http.Header, err error) {
 		if line == "\r\n" || line == "\n" {
 			break
 		}
+
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 		}
 	}
-	stated := slices.Compact(header["Status"])
-	if len(stated) == 0 {
+
+	statuses := slices.Compact(header["Status"]) // the same status may be repeated
+	if len(statuses) == 0 {
 		return http.StatusOK, header, nil
 	}
-	match := statusValue.FindStringSubmatch(stated[0])
-	if match == nil || len(stated) > 1 {
+
+	match := statusValue.FindStringSubmatch(statuses[0])
+	if match == nil || len(statuses) > 1 {
 		return 0, nil, ErrMalformed.because(errStatus)
 	}
+
 	status, _ = strconv.Atoi(match[1])
 	header.Del("Status")
 	return status, header, nil

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// How php_error_cb (main/main.c) starts the report of an error that ends the script. The status is then still 200 if display_errors is
-// on or output had begun. Without a php.ini, the report is displayed and not logged.
+// How php_error_cb (main/main.c) starts the report of an error that ends the script. The status is then still 200 if
+// display_errors is on or output had begun. Without a php.ini, the report is displayed and not logged.
 var (
 	loggedFatals    = []string{"PHP Fatal error:  ", "PHP Parse error:  ", "PHP Recoverable fatal error:  "}
 	displayedFatals = []string{
@@ -17,78 +17,102 @@ var (
 	}
 )
 
-// reportEnd ends a displayed report, and tells it from a text that the script prints. A logged one may be cut off before it.
+// reportEnd matches the end of a displayed report, which tells the report from similar text that a script prints.
+// It is not required on stderr, where a report may be cut off.
 var reportEnd = regexp.MustCompile(` in .+ on line (<b>)?[0-9]`)
 
 const (
-	longestMark = 40                 // more than the length of any of these texts
-	longestEnd  = 4096 + longestMark // with a path of PATH_MAX
+	maxMarkerLength    = 40                     // more than the length of any text in loggedFatals and displayedFatals
+	maxReportEndLength = 4096 + maxMarkerLength // with a path of PATH_MAX
 )
 
 // DisplaysFatal reports whether a body has PHP's report of a fatal error.
 func DisplaysFatal(body []byte) bool {
-	o := output{limit: longestMark, marks: displayedFatals}
-	_, _ = o.Write(body)
-	return o.ended
+	scanner := fatalScanner{limit: maxMarkerLength, markers: displayedFatals}
+	_, _ = scanner.Write(body)
+	return scanner.reportComplete
 }
 
-// output keeps the start of a stream of any length, and searches all of it for a fatal error.
-type output struct {
-	limit int
-	marks []string
+// fatalScanner is a writer that keeps the start of a stream of any length, and searches all of it for PHP's report of a
+// fatal error.
+type fatalScanner struct {
+	limit   int      // the most bytes that start and fatal each hold
+	markers []string // the texts that begin a report
 
-	start  []byte
-	fatal  []byte // from the first mark on
-	ended  bool   // reportEnd has followed that mark
-	window []byte // the latest bytes, in which a mark or its end may have begun
+	start          []byte
+	fatal          []byte // the stream from the first marker on; nil without a marker
+	reportComplete bool   // reportEnd has followed that marker
+	window         []byte // the latest bytes, in which a marker or reportEnd may have begun
 }
 
-func (o *output) Write(p []byte) (int, error) {
-	o.start = o.appendUpToLimit(o.start, p)
-	o.window = append(o.window, p...)
+// Write searches the next part of the stream, first for a marker that begins a report and then for the report's end.
+// It never fails.
+func (s *fatalScanner) Write(p []byte) (int, error) {
+	s.start = s.appendUpToLimit(s.start, p)
+	s.window = append(s.window, p...)
 
-	if o.fatal != nil {
-		o.fatal = o.appendUpToLimit(o.fatal, p)
-	} else if at := o.firstMark(); at < len(o.window) {
-		o.window = o.window[at:]
-		o.fatal = o.appendUpToLimit(nil, o.window)
+	if s.fatal != nil {
+		s.fatal = s.appendUpToLimit(s.fatal, p)
+	} else if position, found := s.firstMarker(); found {
+		s.window = s.window[position:]
+		s.fatal = s.appendUpToLimit(nil, s.window)
 	}
 
-	keep := longestMark
-	if o.fatal != nil && !o.ended {
-		o.ended = reportEnd.Match(o.window)
-		keep = longestEnd
+	overlap := maxMarkerLength
+	if s.fatal != nil && !s.reportComplete {
+		s.reportComplete = reportEnd.Match(s.window)
+		overlap = maxReportEndLength
 	}
-	o.window = slices.Delete(o.window, 0, max(0, len(o.window)-keep))
 
+	// Keep only enough to find a match that continues in the next write.
+	if excess := len(s.window) - overlap; excess > 0 {
+		s.window = slices.Delete(s.window, 0, excess)
+	}
 	return len(p), nil
 }
 
-// firstMark returns the length of the window if it has no mark.
-func (o *output) firstMark() int {
-	first := len(o.window)
-	for _, mark := range o.marks {
-		if at := bytes.Index(o.window, []byte(mark)); at >= 0 {
-			first = min(first, at)
+// firstMarker returns the position of the earliest marker in the window.
+func (s *fatalScanner) firstMarker() (position int, found bool) {
+	position = len(s.window)
+	for _, marker := range s.markers {
+		if i := bytes.Index(s.window, []byte(marker)); i >= 0 {
+			position = min(position, i)
+			found = true
 		}
 	}
-	return first
+	return position, found
 }
 
-func (o *output) appendUpToLimit(b, p []byte) []byte {
-	return append(b, p[:min(len(p), o.limit-len(b))]...)
+func (s *fatalScanner) appendUpToLimit(kept, more []byte) []byte {
+	n := min(len(more), s.limit-len(kept))
+	return append(kept, more[:n]...)
 }
 
-// Problem returns ErrScript or ErrFatal if a complete answer is not the one that the script meant to give, and otherwise nil.
+// Problem returns ErrScript or ErrFatal if a complete answer is not the one that the script meant to give, and
+// otherwise nil.
 func (a *Answer) Problem() error {
-	// These are the answers of main in sapi/fpm/fpm/fpm_main.c. With fastcgi.logging off, nothing is on stderr.
-	switch body := string(a.Body); {
-	case a.Status == http.StatusNotFound && (body == "File not found.\n" || body == "No input file specified.\n"),
-		a.Status == http.StatusNotFound && bytes.Contains(a.Stderr, []byte("Primary script unknown")),
-		a.Status == http.StatusForbidden && body == "Access denied.\n" && bytes.Contains(a.Stderr, []byte(" script")):
+	if a.isScriptUnavailable() {
 		return ErrScript
-	case a.Fatal != nil:
+	}
+	if a.Fatal != nil {
 		return ErrFatal
 	}
 	return nil
+}
+
+// isScriptUnavailable recognises the answers by which php-fpm says that it cannot find or read the script.
+// They come from main in sapi/fpm/fpm/fpm_main.c.
+func (a *Answer) isScriptUnavailable() bool {
+	body := string(a.Body)
+
+	switch a.Status {
+	case http.StatusNotFound: // with fastcgi.logging off, nothing is on stderr
+		return body == "File not found.\n" ||
+			body == "No input file specified.\n" ||
+			bytes.Contains(a.Stderr, []byte("Primary script unknown"))
+	case http.StatusForbidden:
+		return body == "Access denied.\n" && bytes.Contains(a.Stderr, []byte(" script"))
+	default:
+		return false
+	}
 }

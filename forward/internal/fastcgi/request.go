@@ -22,56 +22,75 @@ type Request struct {
 }
 
 // Field is an HTTP header.
-type Field struct{ Name, Value string }
+type Field struct {
+	Name  string
+	Value string
+}
 
-// AppendHead appends the records that come before the body. The parameters must fit into one record: php-fpm parses each record by
-// itself, and drops the connection if a parameter is split.
+// AppendHead appends the records that come before the body. The parameters must fit into one record: php-fpm parses
+// each record by itself, and drops the connection if a parameter is split.
 func (r *Request) AppendHead(b []byte) ([]byte, error) {
 	params := r.appendDerived(r.params())
 	if len(params) > maxContent {
 		return b, fmt.Errorf("its path and headers would have %d bytes, and FastCGI carries %d", len(params), maxContent)
 	}
-	b = append(appendHeader(b, typeBegin, 8), 0, 1, 0, 0, 0, 0, 0, 0) // the role is responder, and the connection is not kept
-	b = append(appendHeader(b, typeParams, len(params)), params...)
-	return appendHeader(b, typeParams, 0), nil
+
+	b = appendBeginRecord(b)
+	b = appendHeader(b, typeParams, len(params))
+	b = append(b, params...)
+	b = appendHeader(b, typeParams, 0) // an empty record ends the parameters
+	return b, nil
 }
 
 // Size returns the bytes of the parameters, without those that appendDerived adds.
 func (r *Request) Size() int { return len(r.params()) }
 
-// params encodes the parameters. A header's name always gets a prefix, so that none can become PHP_VALUE, which changes the settings of
-// the worker for all later requests.
-func (r *Request) params() (b []byte) {
-	add := func(name, value string) { b = appendPair(b, name, value) }
-	for _, f := range r.Header {
-		name := strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		if name != "CONTENT_TYPE" {
-			name = "HTTP_" + name
-		}
-		add(name, f.Value)
+// params encodes the CGI parameters that describe the request.
+func (r *Request) params() []byte {
+	var encoded []byte
+	add := func(name, value string) { encoded = appendPair(encoded, name, value) }
+
+	for _, field := range r.Header {
+		add(paramName(field.Name), field.Value)
 	}
-	if r.isSecure() { // frameworks ignore the header unless they are told to trust a proxy
+
+	if r.isSecure() { // frameworks ignore X-Forwarded-Proto unless they are told to trust a proxy
 		add("HTTPS", "on")
 		add("SERVER_PORT", "443")
 	} else {
 		add("SERVER_PORT", "80")
 	}
-	_, query, _ := strings.Cut(r.URI, "?")
+
+	server := url.URL{Host: r.Host}
 	add("HTTP_HOST", r.Host)
-	add("SERVER_NAME", (&url.URL{Host: r.Host}).Hostname())
+	add("SERVER_NAME", server.Hostname())
 	add("SERVER_PROTOCOL", "HTTP/1.1")
 	add("GATEWAY_INTERFACE", "CGI/1.1")
 	add("REMOTE_ADDR", "127.0.0.1")
+
 	add("SCRIPT_FILENAME", r.Script.File)
 	add("DOCUMENT_ROOT", path.Dir(r.Script.File))
 	add("SCRIPT_NAME", r.Script.scriptName())
+
+	_, query, _ := strings.Cut(r.URI, "?")
 	add("REQUEST_URI", r.URI)
 	add("QUERY_STRING", query)
 	add("CONTENT_LENGTH", strconv.Itoa(r.ContentLength))
-	if r.Method != "" {
+	if r.Method != "" { // Transport.Find sends none
 		add("REQUEST_METHOD", r.Method)
 	}
-	return b
+
+	return encoded
+}
+
+// paramName returns the CGI name of an HTTP header. Its prefix keeps any header from becoming PHP_VALUE, which changes
+// the settings of the worker for all later requests.
+func paramName(header string) string {
+	name := strings.ToUpper(strings.ReplaceAll(header, "-", "_"))
+	if name == "CONTENT_TYPE" {
+		return name
+	}
+	return "HTTP_" + name
 }
 
 // appendDerived appends the parameters that say nothing new, but that scripts expect from a web server.
@@ -94,8 +113,11 @@ func (r *Request) appendDerived(b []byte) []byte {
 	return appendPair(b, "DOCUMENT_URI", "/"+path.Base(r.Script.File)+route)
 }
 
-// pathInfoName hides a route from php-fpm if it is the usual ping.path or pm.status_path. With cgi.fix_pathinfo=0, php-fpm compares
-// those with PATH_INFO, and would itself answer the message with 200. In $_SERVER, PHP turns the dot into an underscore.
+// pathInfoName returns the name of the parameter that carries route, normally PATH_INFO.
+//
+// With cgi.fix_pathinfo=0, php-fpm compares PATH_INFO with its ping.path and pm.status_path, and on a match would
+// itself answer a message with 200. The usual values of these settings therefore travel as PATH.INFO. php-fpm ignores
+// that name, and PHP turns it into PATH_INFO in $_SERVER.
 func (r *Request) pathInfoName(route string) string {
 	isHealthCheck := r.Script.name != ""
 	if !isHealthCheck && (route == "/ping" || route == "/status") {
@@ -104,7 +126,8 @@ func (r *Request) pathInfoName(route string) string {
 	return "PATH_INFO"
 }
 
-// pathInfo returns the decoded request path (RFC 3875, 4.1.5). NUL stays encoded, because C code would end the route there.
+// pathInfo returns the decoded request path (RFC 3875, 4.1.5). NUL stays encoded, because C code would end the route
+// there.
 func (r *Request) pathInfo() string {
 	escaped, _, _ := strings.Cut(r.URI, "?")
 	decoded, err := url.PathUnescape(escaped)
@@ -114,6 +137,7 @@ func (r *Request) pathInfo() string {
 	return strings.ReplaceAll(decoded, "\x00", "%00")
 }
 
+// isSecure reports whether the request has X-Forwarded-Proto: https.
 func (r *Request) isSecure() bool {
 	return slices.ContainsFunc(r.Header, func(f Field) bool {
 		return strings.EqualFold(f.Name, "X-Forwarded-Proto") && strings.EqualFold(f.Value, "https")
@@ -135,6 +159,7 @@ func WriteBody(w io.Writer, body []byte) error {
 	return err
 }
 
+// bodyRecords splits a body into stdin records without copying it. An empty record ends the body.
 func bodyRecords(body []byte) (records net.Buffers) {
 	for content := range slices.Chunk(body, maxContent) {
 		records = append(records, appendHeader(nil, typeStdin, len(content)), content)

@@ -17,54 +17,75 @@ type Transport struct {
 	MaxBody   int
 }
 
-// RoundTrip implements http.RoundTripper. An answer with a Problem is an error, because its status is not the script's word.
-func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	r := Request{Script: t.ScriptFor(request.URL.Path), Method: request.Method, URI: request.URL.RequestURI(), Host: request.Host}
-	for name := range request.Header {
-		r.Header = append(r.Header, Field{name, request.Header.Get(name)})
+// RoundTrip implements http.RoundTripper. An answer with a Problem is an error, because the script did not choose its
+// status.
+func (t *Transport) RoundTrip(httpRequest *http.Request) (*http.Response, error) {
+	request := Request{
+		Script: t.ScriptFor(httpRequest.URL.Path),
+		Method: httpRequest.Method,
+		URI:    httpRequest.URL.RequestURI(),
+		Host:   httpRequest.Host,
 	}
-	a, err := t.exchange(request.Context(), &r)
-	if err == nil {
-		err = a.Problem()
+	for name := range httpRequest.Header {
+		request.Header = append(request.Header, Field{Name: name, Value: httpRequest.Header.Get(name)})
 	}
+
+	answer, err := t.send(httpRequest.Context(), &request)
 	if err != nil {
 		return nil, err
 	}
-	return &http.Response{StatusCode: a.Status, Header: a.Header, Body: io.NopCloser(bytes.NewReader(a.Body)), Request: request}, nil
+	if err := answer.Problem(); err != nil {
+		return nil, err
+	}
+
+	return &http.Response{
+		StatusCode: answer.Status,
+		Header:     answer.Header,
+		Body:       io.NopCloser(bytes.NewReader(answer.Body)),
+		Request:    httpRequest,
+	}, nil
 }
 
-// Find checks that php-fpm answers and has the script, without running it. To a request without a method, php-fpm only answers whether
-// the file exists. Another server might run the file, so it is first asked for one that cannot exist, and must answer like php-fpm.
-// With errors.ErrUnsupported, it did not.
-func (t *Transport) Find(ctx context.Context, s Script) error {
-	a, err := t.exchange(ctx, &Request{Script: Script{File: "/rabbitonce-no-such-path.php"}, URI: "/"})
+// Find checks that php-fpm has the script, without running it: to a request without a method, php-fpm only answers
+// whether the file exists. The error is ErrScript for a missing script, and errors.ErrUnsupported for another server.
+func (t *Transport) Find(ctx context.Context, script Script) error {
+	// Another server might run the file, so first ask for a file that cannot exist and expect php-fpm's answer.
+	missing := Script{File: "/rabbitonce-no-such-path.php"}
+	answer, err := t.send(ctx, &Request{Script: missing, URI: "/"})
 	if err != nil {
 		return err
 	}
-	if a.Status != http.StatusNotFound || len(a.Body) > 0 {
+	if answer.Status != http.StatusNotFound || len(answer.Body) > 0 {
 		return errors.ErrUnsupported
 	}
-	if a, err = t.exchange(ctx, &Request{Script: s, URI: "/"}); err == nil && a.Status == http.StatusNotFound {
+
+	answer, err = t.send(ctx, &Request{Script: script, URI: "/"})
+	if err == nil && answer.Status == http.StatusNotFound {
 		return ErrScript
 	}
 	return err
 }
 
-func (t *Transport) exchange(ctx context.Context, r *Request) (Answer, error) {
-	head, err := r.AppendHead(nil)
+// send makes a request without a body on a new connection, and reads the answer.
+func (t *Transport) send(ctx context.Context, request *Request) (Answer, error) {
+	head, err := request.AppendHead(nil)
 	if err != nil {
 		return Answer{}, err
 	}
+
 	conn, err := t.Dial(ctx)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer func() { _ = conn.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_, _ = conn.Write(AppendBody(head, nil)) // after an error the read fails too, and says more
-	a, err := ReadAnswer(bufio.NewReader(conn), t.MaxBody)
+
+	stopWatching := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopWatching()
+
+	_, _ = conn.Write(AppendBody(head, nil)) // if this fails, the read fails too, with a better error
+	answer, err := ReadAnswer(bufio.NewReader(conn), t.MaxBody)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return a, err
+	return answer, err
 }

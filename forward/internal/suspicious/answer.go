@@ -10,6 +10,9 @@ import (
 	"rabbitonce/forward/proxies"
 )
 
+// maxPageStart is how much of a body is searched for the start of a web page.
+const maxPageStart = 1 << 10
+
 // Answer is a complete answer to a POST.
 type Answer struct {
 	Status    int
@@ -26,26 +29,29 @@ type Answer struct {
 }
 
 var (
-	pageStart     = regexp.MustCompile(`(?is)^(<\?xml[^>]*>\s*|<!--.*?-->\s*)*<(!doctype\s+html|html|head|body|meta|title|h1|form)[\s>]`)
+	// pageStart matches a typical first tag of a web page, after any XML declaration and comments.
+	pageStart = regexp.MustCompile(
+		`(?is)^(<\?xml[^>]*>\s*|<!--.*?-->\s*)*<(!doctype\s+html|html|head|body|meta|title|h1|form)[\s>]`)
 	passwordField = regexp.MustCompile(`type=["']?password`)
 	// fileTag is the ETag that web servers make of a file's size and time.
 	fileTag = regexp.MustCompile(`^"[0-9a-f]+(-[0-9a-f]+){1,2}"$`)
 )
 
-// text returns the body from its first visible character on.
+// text returns the body without a byte order mark and surrounding white space.
 func (a *Answer) text() []byte {
 	return bytes.TrimSpace(bytes.TrimPrefix(a.Body, []byte("\ufeff")))
 }
 
-// field returns the first value of a header.
-func (a *Answer) field(name string) []byte {
+// headerValue returns the first value of a header, from RawHeader if that is set. It is empty for a missing header.
+func (a *Answer) headerValue(name string) []byte {
 	if a.RawHeader == nil {
 		return []byte(a.Header.Get(name))
 	}
 
+	colon := len(name) // its position in a line with this name
 	for line := range bytes.Lines(a.RawHeader) {
-		if len(line) > len(name) && line[len(name)] == ':' && bytes.EqualFold(line[:len(name)], []byte(name)) {
-			return bytes.TrimSpace(line[len(name)+1:])
+		if len(line) > colon && line[colon] == ':' && bytes.EqualFold(line[:colon], []byte(name)) {
+			return bytes.TrimSpace(line[colon+1:])
 		}
 	}
 	return nil
@@ -53,32 +59,42 @@ func (a *Answer) field(name string) []byte {
 
 func (a *Answer) isSourceCode() bool { return bytes.HasPrefix(a.text(), []byte("<?php")) }
 
-// isWebPage ignores the content type, because PHP and Express call any text HTML.
+// isWebPage reports whether the body starts like an HTML page. It ignores the content type, because PHP and Express
+// label any text as HTML.
 func (a *Answer) isWebPage() bool {
 	text := a.text()
-	return bytes.HasPrefix(text, []byte("<")) && pageStart.Match(text[:min(len(text), 1<<10)])
+	return bytes.HasPrefix(text, []byte("<")) && pageStart.Match(text[:min(len(text), maxPageStart)])
 }
 
-// isLoginOrFile reports whether a web page is of a sort that no handler answers.
+// isLoginOrFile reports whether a web page is a static file or has a password field. No handler answers with either.
 func (a *Answer) isLoginOrFile() bool {
-	isFile := string(a.field("Accept-Ranges")) == "bytes" && len(a.field("Last-Modified")) > 0
-	return isFile || fileTag.Match(a.field("Etag")) || passwordField.Match(a.Body)
+	isFile := string(a.headerValue("Accept-Ranges")) == "bytes" && len(a.headerValue("Last-Modified")) > 0
+	return isFile || fileTag.Match(a.headerValue("Etag")) || passwordField.Match(a.Body)
 }
 
-func (a *Answer) isProxysEmpty200() bool {
-	if a.Status != http.StatusOK || len(a.Body) > 0 || !proxies.SendsEmpty200(string(a.field("Server"))) {
+// isEmpty200FromProxy reports whether the answer is an empty 200 that a proxy seems to have sent without the service.
+func (a *Answer) isEmpty200FromProxy() bool {
+	isEmpty200 := a.Status == http.StatusOK && len(a.Body) == 0
+	if !isEmpty200 || !proxies.SendsEmpty200(string(a.headerValue("Server"))) {
 		return false
 	}
-	return len(a.Header["Server"]) <= 1 && len(a.field("Via")) == 0 && len(a.field("Content-Type")) == 0
+
+	passedOn := len(a.Header["Server"]) > 1 || len(a.headerValue("Via")) > 0
+	return !passedOn && len(a.headerValue("Content-Type")) == 0
 }
 
-// displaysPHPError reports whether the body may have a report of PHP. Valid JSON can only quote one.
+// displaysPHPError reports whether the body may contain an error message that PHP printed. Valid JSON does not count,
+// because it can only quote such a message.
 func (a *Answer) displaysPHPError() bool {
 	return bytes.Contains(a.Body, []byte(" on line ")) && !json.Valid(a.Body)
 }
 
+// hasFatalError reports whether PHP reported a fatal error, over FastCGI or in the body.
 func (a *Answer) hasFatalError() bool {
-	return a.Fatal || a.displaysPHPError() && fastcgi.DisplaysFatal(a.Body)
+	if a.Fatal {
+		return true
+	}
+	return a.displaysPHPError() && fastcgi.DisplaysFatal(a.Body)
 }
 
 // hasEarlyOutput reports whether PHP may have sent its default status before the script could set another.

@@ -6,19 +6,19 @@ import (
 	"sync/atomic"
 )
 
-// usualAfter is how many successes in a row show what the handler's answers look like.
-const usualAfter = 20
+// baselineSize is how many successes in a row show what the handler's answers look like.
+const baselineSize = 20
 
 // Detector examines the answers of one queue.
 type Detector struct {
-	FailText     []byte
-	ListsDone    bool // the user has said which statuses are successes
-	MissingRoute bool // the URL names a front controller without a route
+	FailText     []byte // FORWARD_FAIL_TEXT
+	ListsDone    bool   // FORWARD_STATUS_DONE is set
+	MissingRoute bool   // the URL names a front controller without a route
 
-	pages        baseline
-	proxyAnswers baseline
-	noContent    atomic.Int32 // successes with 204, up to usualAfter
-	mixed        atomic.Bool  // another status came among those
+	pages          baseline     // learns that successes are not web pages
+	proxyAnswers   baseline     // learns that successes do not look like a proxy's empty 200
+	noContentCount atomic.Int32 // successes with 204, up to baselineSize
+	mixedStatuses  atomic.Bool  // another status came before that count was reached
 }
 
 // Detect returns the most telling thing that is wrong with an answer, or None.
@@ -39,25 +39,26 @@ func (d *Detector) Detect(a *Answer) Kind {
 	case a.Status/100 != 2: // a success by the user's choice, such as 409 with the framework's error page
 		return None
 	}
-	return d.compare(a)
+	return d.compareWithBaseline(a)
 }
 
+// isError reports whether an answer is a redirect or a server error, or contains FORWARD_FAIL_TEXT.
 func (d *Detector) isError(a *Answer) bool {
 	hasFailText := len(d.FailText) > 0 && bytes.Contains(a.Body, d.FailText)
 	return hasFailText || a.Status/100 == 3 || a.Status/100 == 5
 }
 
-// compare learns from a success, and returns how it differs from the usual ones.
-func (d *Detector) compare(a *Answer) Kind {
+// compareWithBaseline learns from a success, and returns how it differs from the usual successes, or None.
+func (d *Detector) compareWithBaseline(a *Answer) Kind {
 	isPage := a.isWebPage()
 	becamePage := d.pages.observe(isPage)
-	becameProxys := d.proxyAnswers.observe(a.isProxysEmpty200())
+	becameProxyAnswer := d.proxyAnswers.observe(a.isEmpty200FromProxy())
 	became200 := d.observeStatus(a.Status)
 
 	switch {
 	case isPage && (becamePage || d.MissingRoute || a.isLoginOrFile()):
 		return webPage
-	case becameProxys:
+	case becameProxyAnswer:
 		return proxyAnswer
 	case became200:
 		return statusChanged
@@ -65,33 +66,40 @@ func (d *Detector) compare(a *Answer) Kind {
 	return None
 }
 
-// observeStatus reports a 200 from a service whose first successes were all 204. A later run of 204 proves nothing: a handler may
-// answer that for duplicates.
+// observeStatus learns from the status of a success. It returns true for a 200 from a service whose first successes
+// were all 204. A later run of 204s proves nothing, because a handler may answer 204 for duplicates.
 func (d *Detector) observeStatus(status int) (unusual bool) {
-	switch {
-	case d.ListsDone || d.mixed.Load():
+	if d.ListsDone || d.mixedStatuses.Load() {
 		return false
-	case d.noContent.Load() >= usualAfter:
+	}
+	if d.noContentCount.Load() >= baselineSize {
 		return status == http.StatusOK
-	case status == http.StatusNoContent:
-		d.noContent.Add(1)
-	default:
-		d.mixed.Store(true)
+	}
+
+	if status == http.StatusNoContent {
+		d.noContentCount.Add(1)
+	} else {
+		d.mixedStatuses.Store(true)
 	}
 	return false
 }
 
-// baseline learns that the handler's successes lack a trait. It never unlearns that, because a page can stay for hours.
-type baseline struct{ without atomic.Int32 }
+// baseline learns that the handler's successes lack a trait, such as being a web page. It never unlearns that, because
+// a wrong page can be served for hours.
+type baseline struct {
+	streak atomic.Int32 // successes in a row without the trait, up to baselineSize
+}
 
+// observe counts a success. Once baselineSize successes in a row have lacked the trait, any that has it is unusual.
 func (b *baseline) observe(hasTrait bool) (unusual bool) {
-	switch {
-	case b.without.Load() >= usualAfter:
+	if b.streak.Load() >= baselineSize {
 		return hasTrait
-	case hasTrait:
-		b.without.Store(0)
-	default:
-		b.without.Add(1)
+	}
+
+	if hasTrait {
+		b.streak.Store(0)
+	} else {
+		b.streak.Add(1)
 	}
 	return false
 }

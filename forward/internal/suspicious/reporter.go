@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	logEvery = time.Minute
-	shownFor = time.Hour
+	logInterval = time.Minute
+	shownFor    = time.Hour
 
-	maxIDs    = 100 // in one line of the log
-	maxID     = 200 // bytes, as elsewhere in the log
-	maxStderr = 1 << 10
+	maxIDs      = 100 // in one line of the log
+	maxIDLength = 200 // bytes, as elsewhere in the log
+	maxStderr   = 1 << 10
 )
 
-// Summary describes the answers of one kind since the last hour without any.
+// Summary describes the suspicious answers of one kind. It starts anew after an hour without such an answer.
 type Summary struct {
 	Kind   string
 	What   string
@@ -35,33 +35,39 @@ type Reporter struct {
 	stderrLogged time.Time
 }
 
+// tally counts the suspicious answers of one kind.
 type tally struct {
 	summary  Summary
-	logged   time.Time
-	unlogged int
-	ids      []string    // of the first unlogged answers
+	loggedAt time.Time
+	unlogged int         // answers since loggedAt
+	ids      []string    // the message IDs of the first unlogged answers
 	timer    *time.Timer // set while answers are unlogged
 }
 
-// Report notes a suspicious answer to the message with this ID.
+// Report counts a suspicious answer to the message with this ID. It logs the answer now or, if this kind was logged
+// within logInterval, at the end of that interval.
 func (r *Reporter) Report(kind Kind, id string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	t := r.tallies[kind]
-	if !t.isRecent() {
-		t = newTally(kind)
-		r.tallies[kind] = t
+	tally := r.tallies[kind]
+	if !tally.isRecent() {
+		tally = newTally(kind)
+		r.tallies[kind] = tally
 	}
-	t.add(id)
+	tally.add(id)
 
-	if elapsed := time.Since(t.logged); elapsed >= logEvery {
-		r.logLocked(t)
-	} else if t.timer == nil {
-		t.timer = time.AfterFunc(logEvery-elapsed, func() {
+	elapsed := time.Since(tally.loggedAt)
+	if elapsed >= logInterval {
+		r.logLocked(tally)
+		return
+	}
+
+	if tally.timer == nil {
+		tally.timer = time.AfterFunc(logInterval-elapsed, func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.logLocked(t)
+			r.logLocked(tally)
 		})
 	}
 }
@@ -80,7 +86,7 @@ func (r *Reporter) Recent() []Summary {
 	return all
 }
 
-// Flush logs the answers that wait for their minute, and stops their timers.
+// Flush logs all answers that have not been logged yet, and stops their timers.
 func (r *Reporter) Flush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -92,32 +98,42 @@ func (r *Reporter) Flush() {
 	}
 }
 
-// LogStderr logs a sample a minute. It is no warning, because sound scripts log too.
-func (r *Reporter) LogStderr(id string, redacted func() string) {
+// LogStderr logs a script's stderr at most once a minute, and calls redactedText only then.
+// The level is Info, because correct scripts write to stderr too.
+func (r *Reporter) LogStderr(id string, redactedText func() string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if time.Since(r.stderrLogged) < logEvery {
+	if time.Since(r.stderrLogged) < logInterval {
 		return
 	}
 	r.stderrLogged = time.Now()
 
-	r.Log.Info("a successful script wrote to stderr", "id", shorten(id, maxID), "stderr", shorten(redacted(), maxStderr))
+	r.Log.Info("a successful script wrote to stderr",
+		"id", shorten(id, maxIDLength),
+		"stderr", shorten(redactedText(), maxStderr))
 }
 
+// logLocked writes one warning for the unlogged answers of t, and then resets everything in t but its summary.
 func (r *Reporter) logLocked(t *tally) {
 	if t.unlogged == 0 {
 		return
 	}
 
-	s := t.summary
+	summary := t.summary
 	r.Log.Warn("suspicious answers: messages may have been acknowledged without their work",
-		"kind", s.Kind, "problem", s.What, "count", t.unlogged, "ids", t.ids, "since", s.Since, "last", s.Last, "hint", s.Remedy)
+		"kind", summary.Kind,
+		"problem", summary.What,
+		"count", t.unlogged,
+		"ids", t.ids,
+		"since", summary.Since,
+		"last", summary.Last,
+		"hint", summary.Remedy)
 
 	if t.timer != nil {
 		t.timer.Stop()
 	}
-	*t = tally{summary: s, logged: time.Now()}
+	*t = tally{summary: summary, loggedAt: time.Now()}
 }
 
 func newTally(kind Kind) *tally {
@@ -135,12 +151,14 @@ func (t *tally) add(id string) {
 
 	t.unlogged++
 	if id != "" && len(t.ids) < maxIDs {
-		t.ids = append(t.ids, shorten(id, maxID))
+		t.ids = append(t.ids, shorten(id, maxIDLength))
 	}
 }
 
+// isRecent reports whether the latest answer came within shownFor. t may be nil.
 func (t *tally) isRecent() bool { return t != nil && time.Since(t.summary.Last) < shownFor }
 
+// shorten cuts text after limit bytes, and replaces invalid UTF-8.
 func shorten(text string, limit int) string {
 	if len(text) > limit {
 		text = text[:limit] + "..."
