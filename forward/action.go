@@ -18,6 +18,7 @@ type action struct {
 	contradictory bool // a word names an outcome, and another word differs
 }
 
+// parseAction combines all values of Delivery-Action. If they contradict each other, the outcome is Unknown.
 func parseAction(header http.Header) action {
 	var a action
 	for _, value := range header[actionHeader] {
@@ -36,12 +37,14 @@ func parseAction(header http.Header) action {
 	return a
 }
 
+// add merges one word of Delivery-Action into a.
 func (a *action) add(word string) {
 	if word == "" {
 		return
 	}
 
-	switch named := outcomeNamed(word); {
+	named := outcomeNamed(word)
+	switch {
 	case named == Unknown:
 		a.unknownWord = true
 	case a.outcome == Unknown:
@@ -51,6 +54,7 @@ func (a *action) add(word string) {
 	}
 }
 
+// outcomeNamed returns the outcome that a word of Delivery-Action stands for, or Unknown for any other word.
 func outcomeNamed(word string) Outcome {
 	for _, allowed := range [...]Outcome{Done, Defer, Fail, Reject, Accepted} {
 		if strings.EqualFold(word, allowed.String()) {
@@ -63,7 +67,8 @@ func outcomeNamed(word string) Outcome {
 // requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
 func requestedOutcome(h http.Header) Outcome { return parseAction(h).outcome }
 
-// checkTrailer withdraws a success that a trailer contradicts. A trailer never chooses the outcome, because proxies drop trailers.
+// checkTrailer turns a success into Unknown if a Delivery-Action trailer contradicts it. A trailer never chooses the
+// outcome, because proxies drop trailers.
 func (r *Result) checkTrailer(trailer http.Header) {
 	succeeded := r.Outcome == Done || r.Outcome == Accepted
 	if succeeded && trailer.Get(actionHeader) != "" && requestedOutcome(trailer) != r.Outcome {

@@ -87,7 +87,7 @@ func TestAnswers(t *testing.T) {
 					}
 				})
 				client := newTestClient(t, server.url())
-				client.noteHTTP() // as after an earlier answer
+				client.rememberHTTP() // as after an earlier answer
 				result := client.Post(t.Context(), &Request{Body: []byte("x")})
 				checkOutcome(t, result, c.want)
 				if result.Status != c.status || (result.Err == nil) != (c.want != Unknown) {
@@ -120,7 +120,7 @@ func TestCutOffAtAnyMoment(t *testing.T) {
 					defer timer.Stop()
 				}
 				key := fmt.Sprintf("%d-%d", w, i)
-				result := client.Post(ctx, &Request{IdempotencyKey: key, Body: make([]byte, (i%3)*smallBody)})
+				result := client.Post(ctx, &Request{IdempotencyKey: key, Body: make([]byte, (i%3)*maxSmallBody)})
 				cancel(nil)
 				if result.Outcome != Done && (!cut || !errors.Is(result.Err, cause)) {
 					t.Errorf("%s: %v, %v", key, result.Outcome, result.Err)

@@ -22,34 +22,57 @@ const (
 // postRequest tells the parser of net/http which method an answer belongs to.
 var postRequest = &http.Request{Method: http.MethodPost}
 
-// readFinalHeader skips interim answers. The caller must not close the body, because closing reads it to the end.
-// needBody says that the outcome depends on the body.
+// readFinalHeader reads the status line and headers of the final answer, skipping interim (1xx) answers. needBody says
+// that the outcome depends on the body. The caller must not close the body, because closing reads it to the end.
 func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 	_, _ = conn.reader.Peek(1) // waits for data; an error comes again below
+
 	for {
 		buffered, _ := conn.reader.Peek(conn.reader.Buffered())
 		if isTLSAlert(buffered) {
 			return nil, errTLSAlert
 		}
-		conn.header, conn.copying = append(conn.header[:0], buffered...), true
-		response, err := http.ReadResponse(conn.reader, postRequest)
-		malformed := err != nil || claimsChunks(response.StatusCode, response.TransferEncoding) && lacksChunks(conn.reader)
-		conn.copying = false
-		if malformed && !conn.timedOut && len(conn.header) > 0 {
-			response, err = readMalformedHeader(bufio.NewReader(io.MultiReader(bytes.NewReader(conn.header), conn)), needBody)
-		} else if err == nil {
-			tolerateTrailer(response, conn.reader)
-		}
-		switch {
-		case err != nil && conn.timedOut:
-			return nil, os.ErrDeadlineExceeded
-		case err != nil:
+
+		response, err := readNextHeader(conn, buffered, needBody)
+		if err != nil {
+			if conn.timedOut {
+				return nil, os.ErrDeadlineExceeded
+			}
 			return nil, err
-		case isFinal(response.StatusCode):
-			response.Close = response.Close || len(conn.header) > largeAnswerHeader
-			return response, nil
 		}
+		if !isFinal(response.StatusCode) {
+			continue
+		}
+
+		if len(conn.header) > largeAnswerHeader {
+			response.Close = true
+		}
+		return response, nil
 	}
+}
+
+// readNextHeader parses a status line and its headers with net/http. It keeps a copy of the bytes, starting with those
+// already buffered, so that it can parse a malformed answer again with a more tolerant parser.
+func readNextHeader(conn *conn, buffered []byte, needBody bool) (*http.Response, error) {
+	conn.header = append(conn.header[:0], buffered...)
+	conn.copying = true
+	response, err := http.ReadResponse(conn.reader, postRequest)
+	malformed := err != nil
+	if !malformed && claimsChunks(response.StatusCode, response.TransferEncoding) {
+		malformed = lacksChunks(conn.reader)
+	}
+	conn.copying = false
+
+	if malformed && !conn.timedOut && len(conn.header) > 0 {
+		fromStart := io.MultiReader(bytes.NewReader(conn.header), conn)
+		return readMalformedHeader(bufio.NewReader(fromStart), needBody)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	tolerateTrailer(response, conn.reader)
+	return response, nil
 }
 
 // isFinal reports whether no other answer follows. After a 101 the connection no longer carries HTTP.
@@ -57,8 +80,9 @@ func isFinal(status int) bool {
 	return status >= lowestStatus || status == http.StatusSwitchingProtocols
 }
 
-// readMalformedHeader reads an answer that net/http refuses. The service has stated its result, and ignoring it would repeat the work.
-// The headers must still be complete, because Delivery-Action may be the last one. The connection cannot be reused.
+// readMalformedHeader reads an answer that net/http refuses. The service has stated its result, and ignoring it would
+// repeat the work. The headers must still be complete, because Delivery-Action may be the last one. The connection
+// cannot be reused.
 func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error) {
 	status, header, err := scanHeader(in)
 	for err == nil && !isFinal(status) {
@@ -67,26 +91,26 @@ func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error
 	if err != nil {
 		return nil, err
 	}
-	framing, known := "Transfer-Encoding: chunked\r\n", true
-	if !claimsChunks(status, header["Transfer-Encoding"]) || lacksChunks(in) {
-		framing, known = bodyFraming(header)
-	}
-	if !known && needBody && status/100 == 2 {
+
+	framing, endKnown := bodyFraming(status, header, in)
+	if !endKnown && needBody && is2xx(status) {
 		return nil, errors.New("cannot search the answer for FORWARD_FAIL_TEXT: its Content-Length is invalid")
 	}
-	if strings.Contains(strings.ToLower(strings.Join(header["Trailer"], ",")), strings.ToLower(actionHeader)) {
+	if mentions(header["Trailer"], actionHeader) {
 		framing += "Trailer: " + actionHeader + "\r\n"
 	}
 
+	// Put a minimal valid header before the body, so that net/http can read the body.
 	repaired := strings.NewReader(fmt.Sprintf("HTTP/1.1 %d\r\n%s\r\n", status, framing))
 	in = bufio.NewReader(io.MultiReader(repaired, in))
 	response, err := http.ReadResponse(in, postRequest)
 	if err != nil {
 		return nil, err
 	}
-	response.Header, response.Close = header, true
-	tolerateTrailer(response, in)
 
+	response.Header = header
+	response.Close = true
+	tolerateTrailer(response, in)
 	return response, nil
 }
 
@@ -94,39 +118,61 @@ var statusLine = regexp.MustCompile(`^(?i:HTTP)/[1-3](?:\.[0-9])? +([1-9][0-9]{2
 
 // scanHeader reads a status line and its headers, and skips lines that are not headers.
 func scanHeader(in *bufio.Reader) (status int, header http.Header, err error) {
-	line, err := in.ReadString('\n')
-	for line == "\r\n" || line == "\n" {
-		line, err = in.ReadString('\n')
-	}
+	status, err = scanStatusLine(in)
 
-	match := statusLine.FindStringSubmatch(line)
-	if match != nil {
-		status, _ = strconv.Atoi(match[1])
-	} else if err == nil || !strings.HasPrefix("HTTP/", line[:min(len(line), 5)]) {
-		return 0, nil, ErrNotHTTP
-	}
 	header = http.Header{}
 	for err == nil {
-		if line, err = in.ReadString('\n'); line == "\r\n" || line == "\n" {
+		var line string
+		line, err = in.ReadString('\n')
+		if isBlankLine(line) {
 			return status, header, nil
 		}
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 		}
 	}
+
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
 	return 0, nil, err
 }
 
-// bodyFraming returns the header line that says where a body without chunks ends. A body whose end is not known counts as empty.
-func bodyFraming(header http.Header) (line string, known bool) {
+// scanStatusLine reads the status from the first line that is not blank. It returns the read error for a status line
+// that breaks off, and ErrNotHTTP for any other text.
+func scanStatusLine(in *bufio.Reader) (int, error) {
+	line, readErr := in.ReadString('\n')
+	for isBlankLine(line) {
+		line, readErr = in.ReadString('\n')
+	}
+
+	if match := statusLine.FindStringSubmatch(line); match != nil {
+		status, _ := strconv.Atoi(match[1])
+		return status, readErr
+	}
+
+	const prefix = "HTTP/"
+	startsLikeHTTP := strings.HasPrefix(line, prefix) || strings.HasPrefix(prefix, line)
+	if readErr != nil && startsLikeHTTP {
+		return 0, readErr
+	}
+	return 0, ErrNotHTTP
+}
+
+// bodyFraming returns a valid header line that says where the body of a malformed answer ends.
+// If the Content-Length is invalid or contradictory, endKnown is false and the body counts as empty.
+func bodyFraming(status int, header http.Header, body *bufio.Reader) (line string, endKnown bool) {
+	if claimsChunks(status, header["Transfer-Encoding"]) && !lacksChunks(body) {
+		return "Transfer-Encoding: chunked\r\n", true
+	}
+
 	lengths := slices.Compact(header["Content-Length"])
 	if len(lengths) == 0 {
-		return "", true // it ends with the connection
+		return "", true // the body ends with the connection
 	}
-	if _, err := strconv.ParseUint(lengths[0], 10, 63); err != nil || len(lengths) > 1 {
+
+	_, err := strconv.ParseUint(lengths[0], 10, 63) // must fit into an int64
+	if err != nil || len(lengths) > 1 {
 		return "Content-Length: 0\r\n", false
 	}
 	return "Content-Length: " + lengths[0] + "\r\n", true

@@ -7,28 +7,30 @@ import (
 	"net/http"
 )
 
-// Ask sends a request without a body to the server of FORWARD_URL, for a path with an optional query. It returns the status, the
-// headers and, unless the status is 2xx, the first KiB of the body.
+// Ask sends a request without a body to the server of FORWARD_URL, for a path with an optional query. It returns the
+// status, the headers and, unless the status is 2xx, the first KiB of the body.
 func (c *Client) Ask(ctx context.Context, method, path string) (status int, header http.Header, body []byte, err error) {
-	u, err := healthURL(*c.target.url, path)
+	requestURL, err := healthURL(*c.target.url, path)
 	if err != nil {
 		return 0, nil, nil, err
 	}
-	request := c.newGet(ctx, u)
+
+	request := c.newGet(ctx, requestURL)
 	request.Method = method
 	response, err := c.target.transport.RoundTrip(request)
 	if err != nil {
 		return 0, nil, nil, c.redact(err)
 	}
 	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
+
+	if !is2xx(response.StatusCode) {
 		body, _ = io.ReadAll(io.LimitReader(response.Body, maxExcerpt))
 	}
 	return response.StatusCode, response.Header, body, nil
 }
 
-// Refusal sends a line that is not HTTP, and returns the first KiB of what comes back before the connection or ctx ends. The first
-// server on the way refuses that line, so it reaches no handler.
+// Refusal sends a line that is not HTTP, and returns the first KiB of what comes back before the connection or ctx
+// ends. The first server on the way refuses that line, so it reaches no handler.
 //
 // Deprecated: servers log the line as an attack or an error. Use [Client.Ask], and package proxies to name the server.
 func (c *Client) Refusal(ctx context.Context) ([]byte, error) {
@@ -37,10 +39,14 @@ func (c *Client) Refusal(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("connect to service: %w", err)
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(longAgo) })()
+
+	stopWatching := interruptWhenDone(ctx, conn)
+	defer stopWatching()
+
 	if _, err := io.WriteString(conn, "PROBE\r\n\r\n"); err != nil {
 		return nil, fmt.Errorf("write to service: %w", err)
 	}
+
 	conn.readLimit = maxExcerpt
 	text, _ := io.ReadAll(conn)
 	return text, nil

@@ -16,24 +16,34 @@ const (
 // Batches reports whether a POST carries a list of messages. The caller encodes it, and sets Request.Batch.
 func (c *Config) Batches() bool { return c.Batch > 0 }
 
+// checkBatch validates FORWARD_BATCH, and refuses the settings that need one message per request.
 func (c *Config) checkBatch() (problems []error) {
 	if c.Batch < 0 || c.Batch > maxBatch {
-		return []error{fmt.Errorf("FORWARD_BATCH is %d: set 1 to %d, such as 100, or leave it unset", c.Batch, maxBatch)}
+		err := fmt.Errorf("FORWARD_BATCH is %d: set 1 to %d, such as 100, or leave it unset", c.Batch, maxBatch)
+		return []error{err}
 	}
 	if !c.Batches() {
 		return nil
 	}
+
 	if c.LongWork() {
-		problems = append(problems, errors.New("FORWARD_BATCH cannot be combined with FORWARD_WORK_MAX, because a job is one message: unset one of them"))
+		problems = append(problems, errors.New(
+			"FORWARD_BATCH cannot be combined with FORWARD_WORK_MAX, because a job is one message: unset one of them"))
 	}
-	const remedy = ", but one request carries several messages with FORWARD_BATCH: use no placeholder but {queue}, and read the value from each entry"
-	if t, err := newTarget("FORWARD_URL", c.URL, "queue"); err == nil && len(t.placeholders()) > 0 {
+
+	const remedy = ", but one request carries several messages with FORWARD_BATCH: " +
+		"use no placeholder but {queue}, and read the value from each entry"
+
+	target, err := newTarget("FORWARD_URL", c.URL, sampleQueue)
+	if err == nil && len(target.placeholders()) > 0 {
 		problems = append(problems, errors.New("FORWARD_URL has a placeholder for a value of the message"+remedy))
 	}
-	custom, _ := parseCustomHeaders(c.Headers, "queue")
-	if slices.ContainsFunc(custom, func(h customHeader) bool { return len(h.value.placeholders()) > 0 }) {
+
+	headers, _ := parseCustomHeaders(c.Headers, sampleQueue) // Validate reports the error
+	if slices.ContainsFunc(headers, customHeader.hasPlaceholder) {
 		problems = append(problems, errors.New("FORWARD_HEADERS has a placeholder for a value of the message"+remedy))
 	}
+
 	return problems
 }
 

@@ -34,7 +34,13 @@ func Outcomes() []Outcome {
 }
 
 var outcomeNames = [...]string{
-	Unknown: "unknown", Done: "done", Defer: "defer", Fail: "fail", Reject: "reject", Unreachable: "unreachable", Accepted: "accepted",
+	Unknown:     "unknown",
+	Done:        "done",
+	Defer:       "defer",
+	Fail:        "fail",
+	Reject:      "reject",
+	Unreachable: "unreachable",
+	Accepted:    "accepted",
 }
 
 // String returns the outcome's name, or "unknown" for an undefined value.
@@ -52,66 +58,87 @@ const (
 	statusClientClosed = 499
 )
 
-// Classify returns the outcome of an answer under the default settings and, for Defer, the delay that the service requested.
-// now is used only for a date in Retry-After.
+// Classify returns the outcome of an answer under the default settings and, for Defer, the delay that the service
+// requested. now is used only for a date in Retry-After.
 func Classify(status int, h http.Header, now time.Time) (Outcome, time.Duration) {
 	table := (&Config{}).outcomes()
 	return table.classify(status, h, now)
 }
 
-func (t *statusTable) classify(status int, h http.Header, now time.Time) (Outcome, time.Duration) {
+// classify returns the outcome of an answer and, for Defer, the delay that the service requested.
+// Delivery-Action takes precedence over the status.
+func (t *statusTable) classify(status int, header http.Header, now time.Time) (Outcome, time.Duration) {
 	if status < lowestStatus { // not a final answer, so its headers do not count
 		return Unknown, 0
 	}
+
 	outcome := t.outcome(status)
-	if action := parseAction(h); action.outcome != Unknown || action.contradictory {
+	action := parseAction(header)
+	switch {
+	case action.contradictory:
+		outcome = Unknown
+	case action.outcome != Unknown:
 		outcome = action.outcome
-	} else if status == http.StatusRequestEntityTooLarge && t.defer413 && h.Get("Retry-After") != "" {
+	case status == http.StatusRequestEntityTooLarge && t.defer413 && header.Get("Retry-After") != "":
 		outcome = Defer
 	}
+
 	if outcome != Defer {
 		return outcome, 0
 	}
-	return outcome, ParseRetryAfter(h, now)
+	return Defer, ParseRetryAfter(header, now)
 }
 
 // defaultOutcome returns the outcome of a status unless a FORWARD_STATUS_* setting changes it.
 func defaultOutcome(status int) Outcome {
 	switch status {
-	case 409, 425, 429, 503:
+	case http.StatusConflict, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		return Defer
-	case statusClientClosed, 502, 504:
+	case statusClientClosed, http.StatusBadGateway, http.StatusGatewayTimeout:
 		return Unknown
-	case 401, 403, 404, 405, 408, 421:
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
+		http.StatusMethodNotAllowed, http.StatusRequestTimeout, http.StatusMisdirectedRequest:
 		return Fail
 	}
-	switch status / 100 {
-	case 2:
+
+	switch {
+	case is2xx(status):
 		return Done
-	case 3, 5:
+	case is3xx(status), is5xx(status):
 		return Fail
-	case 4:
+	case is4xx(status):
 		return Reject
 	}
 	return Unknown
 }
 
-// ParseRetryAfter parses Retry-After as seconds or a date (RFC 9110, 10.2.3), up to maxRetryAfter. An invalid value counts as 0.
+func is2xx(status int) bool { return status/100 == 2 }
+
+func is3xx(status int) bool { return status/100 == 3 }
+
+func is4xx(status int) bool { return status/100 == 4 }
+
+func is5xx(status int) bool { return status/100 == 5 }
+
+// ParseRetryAfter parses Retry-After as seconds or a date (RFC 9110, 10.2.3), up to maxRetryAfter. An invalid value
+// counts as 0.
 func ParseRetryAfter(h http.Header, now time.Time) time.Duration {
 	value := strings.TrimSpace(h.Get("Retry-After"))
 	if value == "" {
 		return 0
 	}
-	if strings.Trim(value, "0123456789") == "" {
+
+	if isAllDigits(value) {
 		seconds, err := strconv.ParseUint(value, 10, 32)
-		if err != nil { // digits only, so the number is too large
+		if err != nil { // the number is too large
 			return maxRetryAfter
 		}
 		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 	}
+
 	date, err := http.ParseTime(value)
-	if err != nil {
+	if err != nil || date.Before(now) {
 		return 0
 	}
-	return min(max(date.Sub(now), 0), maxRetryAfter)
+	return min(date.Sub(now), maxRetryAfter)
 }

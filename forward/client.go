@@ -18,7 +18,9 @@ import (
 // It has many fields because it carries every AMQP property that becomes an HTTP header.
 type Request struct {
 	// Queue, Exchange and RoutingKey say where the message came from.
-	Queue, Exchange, RoutingKey string
+	Queue      string
+	Exchange   string
+	RoutingKey string
 	// IdempotencyKey identifies the message to the service. If it is empty, the header is omitted.
 	IdempotencyKey string
 	// Attempt counts the requests for this message, from 1.
@@ -27,8 +29,9 @@ type Request struct {
 	OutcomeUnknown bool
 	// Timeout limits this request. Config.Timeout applies if it is shorter, or if Timeout is 0.
 	Timeout time.Duration
-	// Permit, if set, is called right before the first byte is written, and must not block. An error stops the request: the outcome is
-	// Unreachable and Result.Err wraps the error. Permit is called again after a failure, because its error explains an aborted request.
+	// Permit, if set, is called right before the first byte is written, and must not block. An error stops the request:
+	// the outcome is Unreachable and Result.Err wraps the error. Permit is called again after a failure, because its
+	// error explains an aborted request.
 	Permit func() error
 	// Lease, if set, aborts the request when it is lost, like the end of the context.
 	Lease Lease
@@ -36,18 +39,23 @@ type Request struct {
 	ReportURL string
 	// Diagnose asks for Result.ContentType, and for all of the body that was read as Result.Excerpt.
 	Diagnose bool
-	// Batch, if not 0, says that Body lists so many messages. It is sent as Delivery-Batch, in place of Delivery-Attempt, and asks for
-	// up to MaxBatchAnswer of the answer's body as Result.Excerpt.
+	// Batch, if not 0, says that Body lists so many messages. It is sent as Delivery-Batch, in place of
+	// Delivery-Attempt, and asks for up to MaxBatchAnswer of the answer's body as Result.Excerpt.
 	Batch int
 
 	// The message's properties. Empty ones are not sent.
-	MessageID, CorrelationID, Type, AppID, ReplyTo string
-	ContentType, ContentEncoding                   string
-	Timestamp                                      time.Time
-	Priority                                       uint8
-	Redelivered                                    bool
-	// Headers are the AMQP headers. Values are nil, bool, integers, floats, string, []byte, time.Time, fmt.Stringer, []any,
-	// map[string]any, or named types of these.
+	MessageID       string
+	CorrelationID   string
+	Type            string
+	AppID           string
+	ReplyTo         string
+	ContentType     string
+	ContentEncoding string
+	Timestamp       time.Time
+	Priority        uint8
+	Redelivered     bool
+	// Headers are the AMQP headers. Values are nil, bool, integers, floats, string, []byte, time.Time, fmt.Stringer,
+	// []any, map[string]any, or named types of these.
 	Headers map[string]any
 	// Body is sent unchanged.
 	Body []byte
@@ -55,8 +63,8 @@ type Request struct {
 
 // Lease is the right to keep a request running.
 type Lease interface {
-	// AfterLost arranges to call f in its own goroutine when the lease is lost, and reports whether the lease is still held.
-	// f replaces the previous function. nil removes it, unless the lease is already lost.
+	// AfterLost arranges to call f in its own goroutine when the lease is lost, and reports whether the lease is still
+	// held. f replaces the previous function. nil removes it, unless the lease is already lost.
 	AfterLost(f func()) (held bool)
 }
 
@@ -69,19 +77,19 @@ type Result struct {
 	Status int
 	// RetryAfter is the delay that the service requested for a deferred message: 0 for none, at most an hour.
 	RetryAfter time.Duration
-	// Excerpt is the start of the answer's body, at most 1 KiB. If FORWARD_FAIL_TEXT comes late in the body, it starts there.
-	// With FastCGI, it also has PHP's errors unless the request succeeded.
+	// Excerpt is the start of the answer's body, at most 1 KiB. If FORWARD_FAIL_TEXT comes late in the body, it starts
+	// there. With FastCGI, it also has PHP's errors unless the request succeeded.
 	Excerpt []byte
-	// ContentType is that of the answer. It may be missing for the success of a single message, except with Request.Diagnose and in
-	// the client's first complete answer.
+	// ContentType is that of the answer. It may be missing for the success of a single message, except with
+	// Request.Diagnose and in the client's first complete answer.
 	ContentType string
 	// Server holds the answer's Server and Via headers, joined by spaces. It is set whenever ContentType is.
 	Server string
 	// Location is where a redirect points, without credentials and query.
 	Location string
-	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the target without
-	// credentials. With a complete answer it is nil, ErrFailText, ErrNotOffered, ErrAmbiguous503, an error that FastCGIHint explains,
-	// or says that Delivery-Action is contradictory.
+	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the
+	// target without credentials. With a complete answer it is nil, ErrFailText, ErrNotOffered, ErrAmbiguous503, an
+	// error that FastCGIHint explains, or says that Delivery-Action is contradictory.
 	Err error
 	// DroppedHeaders counts the message properties and headers that were too large to send.
 	DroppedHeaders int
@@ -111,17 +119,21 @@ type Client struct {
 	headersFile headersFile
 	outcomes    statusTable
 	failText    []byte
-	notices     notices
-	detector    *suspicious.Detector
-	reporter    suspicious.Reporter
-	notFound    notFoundPages
-	tlsPort     atomic.Bool // the port refused plain HTTP when it was last asked
-	wrongPort   atomic.Bool // the port proved to speak another protocol when it was last asked
-	spokeHTTP   atomic.Bool
-	answered    atomic.Bool // a POST has had a complete answer
-	pool        pool
-	dial        func(context.Context) (*conn, error)
-	posts       sync.Pool // of *post
+
+	warnings warnings
+	detector *suspicious.Detector
+	reporter suspicious.Reporter
+
+	// What the server's answers have shown so far.
+	notFound  notFoundPages
+	tlsPort   atomic.Bool // the port refused plain HTTP when it was last probed
+	wrongPort atomic.Bool // the port proved to speak another protocol when it was last probed
+	spokeHTTP atomic.Bool // the port has answered in HTTP at least once
+	answered  atomic.Bool // a POST has had a complete answer
+
+	pool  pool
+	dial  func(context.Context) (*conn, error)
+	posts sync.Pool // of *post
 }
 
 // New returns a client for a queue. It does not connect.
@@ -130,26 +142,40 @@ func New(cfg Config, queue string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: cfg, queue: queue, outcomes: cfg.outcomes(), pool: pool{maxIdle: cfg.Concurrency}}
-	c.failText = []byte(cfg.FailText)
+
+	c := &Client{
+		config:   cfg,
+		queue:    queue,
+		outcomes: cfg.outcomes(),
+		failText: []byte(cfg.FailText),
+		pool:     pool{maxIdle: cfg.Concurrency},
+	}
 	c.SetLogger(slog.New(slog.DiscardHandler))
 	c.posts.New = func() any { return &post{client: c} }
-	if c.target, err = newTarget("FORWARD_URL", cfg.URL, queue); err != nil {
+
+	c.target, err = newTarget("FORWARD_URL", cfg.URL, queue)
+	if err != nil {
 		return nil, err
 	}
 	c.target.configureDialing(&cfg)
+	c.dial = c.target.openConn
+	c.protocol = c.target.protocol()
 	c.detector = c.newDetector()
-	c.dial, c.protocol = c.target.openConn, c.target.protocol()
-	if c.health, err = healthURL(*c.target.url, cfg.HealthPath); err != nil {
+
+	c.health, err = healthURL(*c.target.url, cfg.HealthPath)
+	if err != nil {
 		return nil, err
 	}
+
 	if cfg.LookupURL != "" {
-		if c.lookup, err = newTarget(lookupVariable, cfg.LookupURL, queue); err != nil {
+		c.lookup, err = newTarget(lookupVariable, cfg.LookupURL, queue)
+		if err != nil {
 			return nil, err
 		}
 		c.lookup.configureDialing(&cfg)
 	}
-	if err = c.setHeaders(cfg.Headers); err != nil {
+
+	if err := c.setHeaders(cfg.Headers); err != nil {
 		return nil, err
 	}
 	return c, nil

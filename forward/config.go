@@ -24,7 +24,7 @@ const (
 	UnknownTable UnknownPolicy = "table"
 )
 
-// Asks reports whether the policy finds out what became of a request.
+// Asks reports whether the policy resolves an unknown outcome by asking the service or its table.
 func (p UnknownPolicy) Asks() bool { return p == UnknownLookup || p == UnknownTable }
 
 // KeyFormat is the format of the Idempotency-Key header.
@@ -40,6 +40,9 @@ const (
 
 // minRate is one request in 500 seconds, the longest that an unacknowledged message may wait for its turn.
 const minRate = 0.002
+
+// sampleQueue fills {queue} during validation. New checks the settings again with the real name.
+const sampleQueue = "queue"
 
 // Config says how the messages of one queue are sent to the service.
 //
@@ -100,45 +103,88 @@ type Config struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 }
 
-// Validate returns every problem. Each starts with the name of its variable and never quotes a URL, which may contain credentials.
+// Validate returns every problem. Each starts with the name of its variable and never quotes a URL, which may contain
+// credentials.
 func (c *Config) Validate() []error {
-	var problems []error
-	report := func(err error) {
-		if err != nil {
-			problems = append(problems, err)
-		}
+	return slices.Concat(
+		c.checkURLs(),
+		c.checkLimits(),
+		c.checkHeaders(),
+		c.checkCAFile(),
+		c.checkStatuses(),
+		c.checkUnknownPolicy(),
+		c.checkLongWork(),
+		c.checkBatch(),
+	)
+}
+
+func (c *Config) checkURLs() (problems []error) {
+	if _, err := newTarget("FORWARD_URL", c.URL, sampleQueue); err != nil {
+		problems = append(problems, err)
 	}
-	// New checks the URL again with the real queue name.
-	_, err := newTarget("FORWARD_URL", c.URL, "queue")
-	report(err)
-	_, err = healthURL(url.URL{}, c.HealthPath)
-	report(err)
+	if _, err := healthURL(url.URL{}, c.HealthPath); err != nil {
+		problems = append(problems, err)
+	}
+	return problems
+}
+
+func (c *Config) checkLimits() (problems []error) {
 	if c.Timeout <= 0 {
-		report(fmt.Errorf("FORWARD_TIMEOUT is %s: set a positive duration with a unit, such as 60s", c.Timeout))
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_TIMEOUT is %s: set a positive duration with a unit, such as 60s", c.Timeout))
 	}
 	if c.Concurrency < 1 {
-		report(fmt.Errorf("FORWARD_CONCURRENCY is %d: set it to 1 or more", c.Concurrency))
+		problems = append(problems, fmt.Errorf("FORWARD_CONCURRENCY is %d: set it to 1 or more", c.Concurrency))
 	}
-	if c.Rate != 0 && !(c.Rate >= minRate) || math.IsInf(c.Rate, 0) {
-		report(fmt.Errorf("FORWARD_RATE is %v: set requests per second (at least %v), or leave it unset for no limit", c.Rate, minRate))
+
+	validRate := c.Rate >= minRate && !math.IsInf(c.Rate, 0) // false for NaN, too
+	if c.Rate != 0 && !validRate {
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_RATE is %v: set requests per second (at least %v), or leave it unset for no limit",
+			c.Rate, minRate))
 	}
-	_, err = parseCustomHeaders(c.Headers, "queue")
-	report(err)
+
+	return problems
+}
+
+func (c *Config) checkHeaders() (problems []error) {
+	if _, err := parseCustomHeaders(c.Headers, sampleQueue); err != nil {
+		problems = append(problems, err)
+	}
+
 	if !slices.Contains([]KeyFormat{KeyPlain, KeyQuoted, ""}, c.IdempotencyKey) {
-		report(fmt.Errorf("FORWARD_IDEMPOTENCY_KEY is %q: set plain or quoted", c.IdempotencyKey))
+		problems = append(problems, fmt.Errorf("FORWARD_IDEMPOTENCY_KEY is %q: set plain or quoted", c.IdempotencyKey))
 	}
+
 	if c.ContentType != "" && c.ContentType != AutoType && !isMediaType(c.ContentType) {
-		report(fmt.Errorf("FORWARD_CONTENT_TYPE is %q: set auto or a media type such as application/json", c.ContentType))
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_CONTENT_TYPE is %q: set auto or a media type such as application/json", c.ContentType))
 	}
-	_, err = readCAFile(c.CAFile)
-	report(err)
-	problems = append(problems, c.checkStatuses()...)
-	if !slices.Contains([]UnknownPolicy{UnknownRetry, UnknownDeadLetter, UnknownLookup, UnknownTable}, c.OnUnknown) {
-		report(fmt.Errorf("FORWARD_ON_UNKNOWN is %q: set retry, deadletter, lookup or table", c.OnUnknown))
+
+	return problems
+}
+
+func (c *Config) checkCAFile() []error {
+	if _, err := readCAFile(c.CAFile); err != nil {
+		return []error{err}
 	}
-	report(c.checkLookup())
+	return nil
+}
+
+// checkUnknownPolicy validates the settings that say what follows an unknown outcome.
+func (c *Config) checkUnknownPolicy() (problems []error) {
+	policies := []UnknownPolicy{UnknownRetry, UnknownDeadLetter, UnknownLookup, UnknownTable}
+	if !slices.Contains(policies, c.OnUnknown) {
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_ON_UNKNOWN is %q: set retry, deadletter, lookup or table", c.OnUnknown))
+	}
+
+	if err := c.checkLookup(); err != nil {
+		problems = append(problems, err)
+	}
 	if c.UnknownMax < 0 {
-		report(fmt.Errorf("FORWARD_UNKNOWN_MAX is %d: set it to 0 or more", c.UnknownMax))
+		problems = append(problems, fmt.Errorf("FORWARD_UNKNOWN_MAX is %d: set it to 0 or more", c.UnknownMax))
 	}
-	return slices.Concat(problems, c.checkWork(), c.checkBatch())
+
+	return problems
 }

@@ -14,11 +14,12 @@ var (
 	errStale      = errors.New("connection closed by the service")
 	errHeaderSize = errors.New("status line and headers of the answer are longer than 1 MiB")
 
-	// longAgo is a deadline that has passed. Setting it wakes blocked reads or writes.
-	longAgo = time.Unix(1, 0)
+	// expiredDeadline is a deadline that has passed. Setting it wakes blocked reads or writes.
+	expiredDeadline = time.Unix(1, 0)
 )
 
-// conn is a connection to the service that carries one request at a time. Only interrupt may be called by other goroutines.
+// conn is a connection to the service that carries one request at a time. Only interrupt may be called by other
+// goroutines.
 type conn struct {
 	net.Conn
 	socket    net.Conn
@@ -27,7 +28,7 @@ type conn struct {
 	reader    *bufio.Reader
 	readLimit int  // bytes that may still be read
 	used      bool // a request was written
-	timedOut  bool // in the last read; the HTTP parser may report a malformed answer instead
+	timedOut  bool // the last read timed out; the HTTP parser may report a malformed answer instead
 
 	header  []byte // copy of the latest header, to parse it again if net/http refuses it
 	copying bool   // Read appends to header
@@ -37,63 +38,84 @@ type conn struct {
 
 	interrupt func()          // fails current and future reads and writes
 	watched   <-chan struct{} // Done of the context that calls interrupt
-	unwatch   func() bool     // false if that context has already ended
+	unwatch   func() bool     // stops the watch; returns false if that context has already ended
 }
 
 // newConn wraps stream, which is either socket itself or TLS over it.
 func newConn(stream, socket net.Conn) *conn {
-	c := &conn{Conn: stream, socket: socket, secure: stream != socket, peek: newPeek(socket)}
+	c := &conn{
+		Conn:    stream,
+		socket:  socket,
+		secure:  stream != socket,
+		peek:    newPeek(socket),
+		unwatch: func() bool { return true }, // no context is watched yet
+	}
 	c.reader = bufio.NewReader(c)
-	c.interrupt = func() { _ = c.SetDeadline(longAgo) }
-	c.unwatch = func() bool { return true }
+	c.interrupt = func() { _ = c.SetDeadline(expiredDeadline) }
+
 	return c
 }
 
-// isStale reports whether the service closed the connection or sent unsolicited data. A service may close an idle connection at any
-// time, and a request written afterwards has an unknown outcome. Checking right before the first byte keeps that window small.
-// On a new TLS connection, pending data may be session tickets (RFC 8446, 4.6.1).
-// Unsolicited data would otherwise be read as the answer to the next request.
+// isStale reports whether the service closed the connection or sent unsolicited data, which would be read as the answer
+// to the next request. A service may close an idle connection at any time, and a request written afterwards has an
+// unknown outcome. Checking right before the first byte keeps that window small.
 func (c *conn) isStale() bool {
 	state := c.peek()
-	return state == socketClosed || (state == socketHasData && (!c.secure || c.used))
+	if state == socketHasData {
+		mayBeSessionTickets := c.secure && !c.used // they follow a TLS handshake (RFC 8446, 4.6.1)
+		return !mayBeSessionTickets
+	}
+	return state == socketClosed
 }
 
-// hasUnread reports whether data is buffered above the socket, where peek cannot see it. It overwrites the read deadline.
+// hasUnread reports whether the reader or the TLS layer has buffered data, which peek cannot see.
+// It overwrites the read deadline.
 func (c *conn) hasUnread() bool {
-	if buffered := c.reader.Buffered() > 0; buffered || !c.secure {
-		return buffered
+	if c.reader.Buffered() > 0 {
+		return true
 	}
-	_ = c.SetReadDeadline(longAgo) // TLS still returns what it has buffered
-	var one [1]byte
-	n, err := c.Conn.Read(one[:])
+	if !c.secure {
+		return false
+	}
+
+	// After the deadline a read does not block, but TLS still returns what it has buffered.
+	_ = c.SetReadDeadline(expiredDeadline)
+	var buffer [1]byte
+	n, err := c.Conn.Read(buffer[:])
 	return n > 0 || !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// watch interrupts the connection when ctx ends. The watch outlasts the request, because most requests share one context.
-// If the previously watched context has ended, watch closes the connection and returns false.
-func (c *conn) watch(ctx context.Context) bool {
+// watch arranges to interrupt the connection when ctx ends. The watch outlasts the request, because most requests share
+// one context. If a previously watched context has ended, watch closes the connection and returns false.
+func (c *conn) watch(ctx context.Context) (usable bool) {
 	if c.watched == ctx.Done() {
 		return true
 	}
-	if !c.unwatch() {
+
+	stoppedInTime := c.unwatch()
+	if !stoppedInTime {
 		c.abort()
 		return false
 	}
-	c.watched, c.unwatch = ctx.Done(), context.AfterFunc(ctx, c.interrupt)
+
+	c.watched = ctx.Done()
+	c.unwatch = context.AfterFunc(ctx, c.interrupt)
 	return true
 }
 
-// Read reads within readLimit.
+// Read implements io.Reader. It enforces readLimit, copies a header that is being parsed, and remembers a timeout.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.readLimit <= 0 {
 		return 0, errHeaderSize
 	}
+
 	n, err := c.Conn.Read(p[:min(len(p), c.readLimit)])
 	c.readLimit -= n
+	c.timedOut = errors.Is(err, os.ErrDeadlineExceeded)
+
 	if c.copying {
 		c.header = append(c.header, p[:n]...)
 	}
-	c.timedOut = errors.Is(err, os.ErrDeadlineExceeded)
 	return n, err
 }
 
@@ -103,10 +125,16 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// abort closes the socket without the TLS close alert, which blocks for up to five seconds if the service does not read.
+// abort closes the socket without the TLS close alert, which blocks for up to five seconds if the service does not
+// read.
 func (c *conn) abort() {
 	c.unwatch()
 	_ = c.socket.Close()
+}
+
+// interruptWhenDone makes reads and writes on socket fail once ctx ends, unless stop is called first.
+func interruptWhenDone(ctx context.Context, socket net.Conn) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { _ = socket.SetDeadline(expiredDeadline) })
 }
 
 type socketState uint8
@@ -117,17 +145,23 @@ const (
 	socketClosed // closed or reset
 )
 
-// newPeek returns a function that reports the state of a socket without allocating. A connection without a file descriptor always
-// counts as idle.
+// newPeek returns a function that reports the state of a socket without allocating. A connection without a file
+// descriptor always counts as idle.
 func newPeek(socket net.Conn) func() socketState {
 	var raw syscall.RawConn
-	if s, ok := socket.(syscall.Conn); ok {
-		raw, _ = s.SyscallConn()
+	if withDescriptor, ok := socket.(syscall.Conn); ok {
+		raw, _ = withDescriptor.SyscallConn()
 	}
-	state := socketIdle
-	inspect := func(fd uintptr) { state = peekSocket(fd) }
+
+	// All calls share these two, so that no call allocates.
+	var state socketState
+	updateState := func(fd uintptr) { state = peekSocket(fd) }
+
 	return func() socketState {
-		if raw != nil && raw.Control(inspect) != nil {
+		if raw == nil {
+			return socketIdle
+		}
+		if err := raw.Control(updateState); err != nil {
 			return socketClosed
 		}
 		return state

@@ -12,71 +12,96 @@ const AutoType = "auto"
 
 // isMediaType reports whether s is a legal type/subtype, with optional parameters.
 func isMediaType(s string) bool {
-	typ, _, err := mime.ParseMediaType(s)
-	return err == nil && strings.Contains(typ, "/") && isLegalValue(s)
+	mediaType, _, err := mime.ParseMediaType(s)
+	return err == nil && strings.Contains(mediaType, "/") && isLegalValue(s)
 }
 
-// hasTypeAndSubtype is a check that does not allocate. It refuses values such as "json" or "utf-8".
+// hasTypeAndSubtype reports whether s looks like type/subtype, unlike "json" or "utf-8".
+// It checks less than isMediaType, but does not allocate.
 func hasTypeAndSubtype(s string) bool {
-	essence, _, _ := strings.Cut(s, ";")
-	typ, subtype, _ := strings.Cut(essence, "/")
-	return isPlainName(typ) && subtype != "" && isLegalValue(s)
+	mediaType, _, _ := strings.Cut(s, ";")
+	mainType, subtype, _ := strings.Cut(mediaType, "/")
+	return isPlainName(mainType) && subtype != "" && isLegalValue(s)
 }
 
-// contentHeaders returns the Content-Type and the Content-Encoding ("" for none) of a message. fallback is FORWARD_CONTENT_TYPE.
-func contentHeaders(contentType, contentEncoding string, body []byte, fallback string) (typ, encoding string) {
-	typ = strings.Trim(contentType, " ")
-	if !hasTypeAndSubtype(typ) {
-		if typ = fallback; fallback == "" || fallback == AutoType {
-			typ = guessType(body)
+// contentHeaders derives Content-Type and Content-Encoding ("" for none) from the AMQP properties of a message.
+// fallback is FORWARD_CONTENT_TYPE, which applies if the message has no valid type.
+func contentHeaders(amqpType, amqpEncoding string, body []byte, fallback string) (contentType, encoding string) {
+	contentType = strings.Trim(amqpType, " ")
+	if !hasTypeAndSubtype(contentType) {
+		contentType = fallback
+		if fallback == "" || fallback == AutoType {
+			contentType = guessType(body)
 		}
 	}
+
 	var charset string
-	if contentEncoding != "" {
-		encoding, charset = parseContentEncoding(contentEncoding)
+	if amqpEncoding != "" {
+		encoding, charset = parseContentEncoding(amqpEncoding)
 	}
-	return withCharset(typ, charset), encoding
+
+	return withCharset(contentType, charset), encoding
 }
 
-// withCharset adds a character set to a type that has none, and spells UTF-8 as servers expect it. All else stays as it is.
-func withCharset(typ, charset string) string {
-	if start, end := findCharset(typ); start < end {
-		if own := strings.Trim(typ[start:end], `"`); !strings.EqualFold(own, "utf-8") && meansUTF8(typ, own) {
-			return typ[:start] + "utf-8" + typ[end:]
+// withCharset adds charset to a content type that declares none. In both cases, other names for UTF-8 become "utf-8",
+// which is what servers expect.
+func withCharset(contentType, charset string) string {
+	start, end := findCharset(contentType)
+	if start < end {
+		declared := strings.Trim(contentType[start:end], `"`)
+		if !strings.EqualFold(declared, "utf-8") && meansUTF8(contentType, declared) {
+			return contentType[:start] + "utf-8" + contentType[end:]
 		}
-		return typ
+		return contentType
 	}
+
 	if charset == "" {
-		return typ
+		return contentType
 	}
-	if meansUTF8(typ, charset) {
+	if meansUTF8(contentType, charset) {
 		charset = "utf-8"
 	}
-	return strings.TrimRight(typ, "; ") + "; charset=" + charset
+	return strings.TrimRight(contentType, "; ") + "; charset=" + charset
 }
 
-// meansUTF8 includes ASCII, a subset, for JSON and forms: Express refuses these with charset=us-ascii.
-func meansUTF8(typ, charset string) bool {
-	is := func(name string) bool { return strings.EqualFold(name, charset) }
-	if !is("us-ascii") && !is("ascii") {
-		return slices.ContainsFunc([]string{"utf-8", "utf8", "utf_8", "utf8mb4", "utf-8-sig", "cp65001"}, is)
+// meansUTF8 reports whether charset should be sent as "utf-8". For JSON and forms that includes ASCII, a subset of
+// UTF-8, because Express refuses these types with charset=us-ascii.
+func meansUTF8(contentType, charset string) bool {
+	charsetIs := func(name string) bool { return strings.EqualFold(name, charset) }
+	if charsetIs("us-ascii") || charsetIs("ascii") {
+		return isJSONOrFormType(contentType)
 	}
-	essence, _, _ := strings.Cut(typ, ";")
-	essence = strings.TrimSpace(essence)
-	return strings.EqualFold(essence[max(len(essence)-len("json"), 0):], "json") ||
-		strings.EqualFold(essence, "application/x-www-form-urlencoded")
+	return slices.ContainsFunc([]string{"utf-8", "utf8", "utf_8", "utf8mb4", "utf-8-sig", "cp65001"}, charsetIs)
 }
 
-// findCharset returns the place of the charset parameter's value, including any quotes. Unlike mime.ParseMediaType it does not allocate.
-func findCharset(typ string) (start, end int) {
-	for end = strings.IndexByte(typ, ';'); 0 <= end && end < len(typ); {
-		start = end + 1
-		end = start + parameterLength(typ[start:])
-		if name, value, _ := strings.Cut(typ[start:end], "="); strings.EqualFold(strings.TrimSpace(name), "charset") {
-			start = end - len(strings.TrimLeft(value, " \t"))
-			return start, start + len(strings.Trim(value, " \t"))
+func isJSONOrFormType(contentType string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	mediaType = strings.TrimSpace(mediaType)
+
+	suffixStart := len(mediaType) - len("json")
+	endsInJSON := suffixStart >= 0 && strings.EqualFold(mediaType[suffixStart:], "json")
+	return endsInJSON || strings.EqualFold(mediaType, "application/x-www-form-urlencoded")
+}
+
+// findCharset returns the bounds of the charset parameter's value, including any quotes, or 0, 0 without that
+// parameter. Unlike mime.ParseMediaType it does not allocate.
+func findCharset(contentType string) (start, end int) {
+	semicolon := strings.IndexByte(contentType, ';')
+	for 0 <= semicolon && semicolon < len(contentType) {
+		parameterStart := semicolon + 1
+		parameterEnd := parameterStart + parameterLength(contentType[parameterStart:])
+
+		name, value, _ := strings.Cut(contentType[parameterStart:parameterEnd], "=")
+		if strings.EqualFold(strings.TrimSpace(name), "charset") {
+			value = strings.TrimLeft(value, " \t")
+			start = parameterEnd - len(value)
+			end = start + len(strings.TrimRight(value, " \t"))
+			return start, end
 		}
+
+		semicolon = parameterEnd
 	}
+
 	return 0, 0
 }
 
@@ -88,22 +113,28 @@ func parameterLength(text string) int {
 		case c == '"':
 			quoted = !quoted
 		case c == '\\' && quoted:
-			i++
+			i++ // skip the escaped character
 		case c == ';' && !quoted:
 			return i
 		}
 	}
+
 	return len(text)
 }
 
-// parseContentEncoding reads the AMQP property. Publishers put a compression there, a character set, or both (Spring: "gzip, UTF-8").
+// parseContentEncoding splits the AMQP property content_encoding. Publishers put a compression there, a character set,
+// or both (Spring: "gzip, UTF-8"). A result is "" if the property does not name it.
 func parseContentEncoding(property string) (encoding, charset string) {
 	name := strings.ToLower(strings.TrimSpace(property))
-	if i := strings.IndexAny(name, ",:"); i >= 0 {
-		if name, charset = name[:i], webCharset(strings.TrimSpace(name[i+1:])); charset == "" {
+
+	if separator := strings.IndexAny(name, ",:"); separator >= 0 {
+		charset = webCharset(strings.TrimSpace(name[separator+1:]))
+		if charset == "" {
 			return "", ""
 		}
+		name = name[:separator]
 	}
+
 	switch name {
 	case "gzip", "deflate", "br", "zstd", "identity":
 		return name, charset
@@ -111,13 +142,21 @@ func parseContentEncoding(property string) (encoding, charset string) {
 	return "", webCharset(name)
 }
 
-// celeryEncoding returns the Content-Encoding for Celery's compression header, or "". Celery labels zlib data, which HTTP calls
-// deflate, as application/x-gzip, so the first bytes decide (RFC 1950 and 1952).
+// The first bytes of compressed data.
+var (
+	gzipMagic = []byte{0x1f, 0x8b}
+	zlibMagic = []byte{0x78}
+)
+
+// celeryEncoding returns the Content-Encoding for Celery's compression header, or "". Celery labels zlib data, which
+// HTTP calls deflate, as application/x-gzip, so the first bytes decide (RFC 1950 and 1952).
 func celeryEncoding(r *Request) string {
-	switch compression, _ := r.Headers["compression"].(string); {
-	case compression == "application/x-gzip" && bytes.HasPrefix(r.Body, []byte{0x1f, 0x8b}):
+	compression, _ := r.Headers["compression"].(string)
+
+	switch {
+	case compression == "application/x-gzip" && bytes.HasPrefix(r.Body, gzipMagic):
 		return "gzip"
-	case compression == "application/x-gzip" && bytes.HasPrefix(r.Body, []byte{0x78}):
+	case compression == "application/x-gzip" && bytes.HasPrefix(r.Body, zlibMagic):
 		return "deflate"
 	case compression == "application/x-brotli":
 		return "br"
@@ -139,26 +178,40 @@ func guessType(body []byte) string {
 
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
+// startsLikeJSON reports whether the first visible character of body opens a JSON object or array.
 func startsLikeJSON(body []byte) bool {
-	body = bytes.TrimLeft(bytes.TrimPrefix(body, byteOrderMark), " \t\r\n")
-	return len(body) > 0 && (body[0] == '{' || body[0] == '[')
+	body = bytes.TrimPrefix(body, byteOrderMark)
+	body = bytes.TrimLeft(body, " \t\r\n")
+	if len(body) == 0 {
+		return false
+	}
+
+	return body[0] == '{' || body[0] == '['
 }
 
-// isForm reports whether a body is name=value pairs as a URL encoder writes them. Base64 with its padding is not.
+// isForm reports whether a body consists of name=value pairs as a URL encoder writes them.
 func isForm(body []byte) bool {
 	for pair := range bytes.SplitSeq(body, []byte("&")) {
 		name, value, ok := bytes.Cut(pair, []byte("="))
-		if !ok || len(name) == 0 || len(name)+1 == len(body) || !isFormText(name, "[]") || !isFormText(value, "!'(),/:@") {
+		mayBeBase64 := len(name)+len("=") == len(body) // the only "=" ends the body, like padding
+		if !ok || len(name) == 0 || mayBeBase64 {
+			return false
+		}
+
+		if !isFormText(name, "[]") || !isFormText(value, "!'(),/:@") {
 			return false
 		}
 	}
 	return true
 }
 
+// isFormText reports whether text has only the characters that a URL encoder writes, and those in alsoAllowed.
 func isFormText(text []byte, alsoAllowed string) bool {
 	for _, c := range text {
-		alphanumeric := 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9'
-		if !alphanumeric && strings.IndexByte("%+-._~*", c) < 0 && strings.IndexByte(alsoAllowed, c) < 0 {
+		if isLetter(c) || isDigit(c) {
+			continue
+		}
+		if strings.IndexByte("%+-._~*", c) < 0 && strings.IndexByte(alsoAllowed, c) < 0 {
 			return false
 		}
 	}

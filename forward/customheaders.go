@@ -23,7 +23,10 @@ type queueHeaders struct {
 	closeConn   bool // each request gets a new connection
 }
 
-type staticHeader struct{ name, value string }
+type staticHeader struct {
+	name  string
+	value string
+}
 
 // customHeader is one line of FORWARD_HEADERS.
 type customHeader struct {
@@ -31,45 +34,70 @@ type customHeader struct {
 	value template
 }
 
-// newQueueHeaders merges the built-in headers with the custom ones. A custom header replaces a built-in one of the same name.
-func newQueueHeaders(queue string, t *target, custom []customHeader) (queueHeaders, error) {
-	q := queueHeaders{host: t.url.Host, static: []staticHeader{{"User-Agent", "rabbitonce"}, {queueHeader, encodeValue(queue)}}}
-	if t.auth != "" {
-		q.static = append(q.static, staticHeader{"Authorization", t.auth})
+// hasPlaceholder reports whether the header's value depends on the message.
+func (h customHeader) hasPlaceholder() bool { return len(h.value.placeholders()) > 0 }
+
+// newQueueHeaders merges the built-in headers with the custom ones. A custom header replaces a built-in one of the same
+// name.
+func newQueueHeaders(queue string, target *target, custom []customHeader) (queueHeaders, error) {
+	headers := queueHeaders{host: target.url.Host}
+	headers.addStatic("User-Agent", "rabbitonce")
+	headers.addStatic(queueHeader, encodeValue(queue))
+	if target.auth != "" {
+		headers.addStatic("Authorization", target.auth)
 	}
-	for _, h := range custom {
-		q.static = slices.DeleteFunc(q.static, func(s staticHeader) bool { return s.name == h.name })
-		switch value := h.value.String(); {
-		case h.name == "Content-Type":
-			q.contentType = h.value
-		case len(h.value.placeholders()) > 0:
-			q.dynamic = append(q.dynamic, h)
-		case h.name == "Host":
-			q.host = value
-		case isConnectionClose(h.name, value):
-			q.closeConn = true
-		case value != "":
-			q.static = append(q.static, staticHeader{h.name, value})
-		}
+
+	for _, header := range custom {
+		headers.setCustom(header)
 	}
+
 	var err error
-	if q.encodedHost, err = encodeHost(t.url, q.host); err != nil {
-		return q, fmt.Errorf("FORWARD_URL has an invalid host: %w", err)
+	headers.encodedHost, err = encodeHost(target.url, headers.host)
+	if err != nil {
+		return headers, fmt.Errorf("FORWARD_URL has an invalid host: %w", err)
 	}
-	return q, nil
+	return headers, nil
 }
 
-// encodeHost returns the Host header as net/http sends it: international names in Punycode, IPv6 addresses without their zone.
+func (q *queueHeaders) addStatic(name, value string) {
+	q.static = append(q.static, staticHeader{name: name, value: value})
+}
+
+// setCustom applies one line of FORWARD_HEADERS, in place of any built-in header of that name.
+// An empty value only removes the built-in header.
+func (q *queueHeaders) setCustom(header customHeader) {
+	q.static = slices.DeleteFunc(q.static, func(builtIn staticHeader) bool { return builtIn.name == header.name })
+
+	value := header.value.String()
+	switch {
+	case header.name == "Content-Type":
+		q.contentType = header.value
+	case header.hasPlaceholder():
+		q.dynamic = append(q.dynamic, header)
+	case header.name == "Host":
+		q.host = value
+	case isConnectionClose(header.name, value):
+		q.closeConn = true
+	case value != "":
+		q.addStatic(header.name, value)
+	}
+}
+
+// encodeHost returns the Host header as net/http sends it: international names in Punycode, IPv6 addresses without
+// their zone.
 func encodeHost(u *url.URL, host string) (string, error) {
+	// net/http does not export this encoding, so write a request and read it back.
 	var wire bytes.Buffer
-	if err := (&http.Request{Method: http.MethodPost, URL: u, Host: host}).Write(&wire); err != nil {
+	sent := &http.Request{Method: http.MethodPost, URL: u, Host: host}
+	if err := sent.Write(&wire); err != nil {
 		return "", err
 	}
-	request, err := http.ReadRequest(bufio.NewReader(&wire))
+
+	received, err := http.ReadRequest(bufio.NewReader(&wire))
 	if err != nil {
 		return "", err
 	}
-	return request.Host, nil
+	return received.Host, nil
 }
 
 var (
@@ -77,47 +105,78 @@ var (
 	fieldValue = regexp.MustCompile(`^[\t -~]*$`)
 )
 
-// parseCustomHeaders parses FORWARD_HEADERS. Errors name the header or the line number, but never a value, which may be a secret.
+// parseCustomHeaders parses FORWARD_HEADERS. Errors name the header or the line number, but never a value, which may be
+// a secret.
 func parseCustomHeaders(text, queue string) ([]customHeader, error) {
 	var headers []customHeader
 	for i, line := range strings.Split(text, "\n") {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
+
 		name, value, ok := strings.Cut(line, ":")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		name = strings.TrimSpace(name)
+		value = strings.TrimSpace(value)
 		if !ok || !fieldName.MatchString(name) {
 			return nil, fmt.Errorf(`FORWARD_HEADERS has an invalid line %d: write one "Name: value" per line`, i+1)
 		}
-		if why := whyReserved(strings.ToLower(name)); why != "" && !isConnectionClose(name, value) {
-			return nil, fmt.Errorf("FORWARD_HEADERS sets %s, which %s", name, why)
+
+		reason := whyReserved(strings.ToLower(name))
+		if reason != "" && !isConnectionClose(name, value) {
+			return nil, fmt.Errorf("FORWARD_HEADERS sets %s, which %s", name, reason)
 		}
-		name, spelling := http.CanonicalHeaderKey(name), name
-		parsed, unknown := parseTemplate(value, queue, encodeValue)
-		switch {
-		case slices.ContainsFunc(headers, func(h customHeader) bool { return h.name == name }):
-			return nil, fmt.Errorf("FORWARD_HEADERS sets %s twice: keep one line", spelling)
-		case slices.ContainsFunc(unknown, placeholderName.MatchString):
-			return nil, fmt.Errorf("FORWARD_HEADERS: %s %w", spelling, errPlaceholder)
-		case !fieldValue.MatchString(parsed.sample()):
-			return nil, fmt.Errorf("FORWARD_HEADERS sets %s to a value with characters that HTTP cannot carry: percent-encode them", spelling)
-		case name == "Content-Type" && len(parsed.placeholders()) == 0 && !isMediaType(parsed.String()):
-			return nil, errors.New("FORWARD_HEADERS sets Content-Type to an invalid value: use a media type such as application/json")
-		case name == "Host" && (len(parsed.placeholders()) > 0 || !isHost(parsed.String())):
-			return nil, errors.New("FORWARD_HEADERS sets Host to an invalid value: use a host name with an optional port, the same for all messages")
+
+		sameName := func(earlier customHeader) bool { return earlier.name == http.CanonicalHeaderKey(name) }
+		if slices.ContainsFunc(headers, sameName) {
+			return nil, fmt.Errorf("FORWARD_HEADERS sets %s twice: keep one line", name)
 		}
-		headers = append(headers, customHeader{name, parsed})
+
+		header, err := newCustomHeader(name, value, queue)
+		if err != nil {
+			return nil, err
+		}
+		headers = append(headers, header)
 	}
+
 	return headers, nil
 }
 
+// newCustomHeader parses and validates the value of one header in FORWARD_HEADERS.
+func newCustomHeader(name, value, queue string) (customHeader, error) {
+	parsed, unknownNames := parseTemplate(value, queue, encodeValue)
+	if slices.ContainsFunc(unknownNames, placeholderName.MatchString) {
+		return customHeader{}, fmt.Errorf("FORWARD_HEADERS: %s %w", name, errPlaceholder)
+	}
+	if !fieldValue.MatchString(parsed.sample()) {
+		return customHeader{}, fmt.Errorf(
+			"FORWARD_HEADERS sets %s to a value with characters that HTTP cannot carry: percent-encode them", name)
+	}
+
+	header := customHeader{name: http.CanonicalHeaderKey(name), value: parsed}
+	switch header.name {
+	case "Content-Type":
+		if !header.hasPlaceholder() && !isMediaType(parsed.String()) {
+			return customHeader{}, errors.New(
+				"FORWARD_HEADERS sets Content-Type to an invalid value: use a media type such as application/json")
+		}
+	case "Host":
+		if header.hasPlaceholder() || !isHost(parsed.String()) {
+			return customHeader{}, errors.New("FORWARD_HEADERS sets Host to an invalid value: " +
+				"use a host name with an optional port, the same for all messages")
+		}
+	}
+
+	return header, nil
+}
+
+// isHost reports whether s is a host with an optional port, and nothing else.
 func isHost(s string) bool {
 	u, err := url.Parse("http://" + s + "/")
 	return err == nil && s != "" && u.Host == s
 }
 
-// isConnectionClose matches the only connection header that the operator may set. Many services close connections right after an answer
-// while they reload, and a request sent at that moment has an unknown outcome.
+// isConnectionClose matches the only connection header that the operator may set. Many services close connections right
+// after an answer while they reload, and a request sent at that moment has an unknown outcome.
 func isConnectionClose(name, value string) bool {
 	return strings.EqualFold(name, "Connection") && strings.EqualFold(value, "close")
 }
@@ -125,13 +184,15 @@ func isConnectionClose(name, value string) bool {
 // whyReserved returns why the operator cannot set a header, or "". The name is in lower case.
 func whyReserved(name string) string {
 	switch name {
-	case "content-length", "transfer-encoding", "connection", "keep-alive", "te", "trailer", "upgrade", "expect", "proxy-connection":
+	case "content-length", "transfer-encoding", "connection", "keep-alive",
+		"te", "trailer", "upgrade", "expect", "proxy-connection":
 		return "belongs to the connection and not to the message"
 	case "content-encoding", "traceparent", "tracestate", "baggage":
 		return "is taken from the message"
 	case "idempotency-key":
 		return "is the message's ID: see DEDUP_ID_FROM"
 	}
+
 	if strings.HasPrefix(name, "delivery-") || strings.HasPrefix(name, "rabbitmq-") {
 		return "has a prefix that is reserved for rabbitonce"
 	}

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,61 +19,80 @@ const (
 	handshakeTimeout = 5 * time.Second
 )
 
-// configureDialing prepares the target for connections.
+var defaultPorts = map[string]string{
+	"http":        "80",
+	"https":       "443",
+	fastCGIScheme: "9000",
+}
+
+// configureDialing sets how the target opens connections, and its transport for probes and lookups.
 func (t *target) configureDialing(cfg *Config) {
-	t.caFile, t.dialAddress = cfg.CAFile, cfg.Dial
+	t.caFile = cfg.CAFile
+	t.dialAddress = cfg.Dial
 	if t.dialAddress == nil {
-		t.dialAddress = (&net.Dialer{Timeout: dialTimeout}).DialContext
+		dialer := &net.Dialer{Timeout: dialTimeout}
+		t.dialAddress = dialer.DialContext
 	}
-	t.transport = oneShot{target: t, needBody: t.variable == lookupVariable && cfg.FailText != ""}
+
 	if t.php != nil {
 		t.transport = t.php.transport
+		return
 	}
+
+	searchesFailText := t.variable == lookupVariable && cfg.FailText != ""
+	t.transport = oneShot{target: t, needBody: searchesFailText}
 }
 
 // openConn opens a connection, with TLS for an https URL.
 func (t *target) openConn(ctx context.Context) (*conn, error) {
-	if t.url.Scheme != "https" {
-		socket, err := t.dial(ctx)
+	if t.url.Scheme == "https" {
+		tlsConn, err := t.dialTLS(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return newConn(socket, socket), nil
+		return newConn(tlsConn, tlsConn.NetConn()), nil
 	}
-	secure, err := t.dialTLS(ctx)
+
+	socket, err := t.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return newConn(secure, secure.NetConn()), nil
+	return newConn(socket, socket), nil
 }
 
-// dial connects to the first address that accepts.
+// dial connects to the first address that accepts. If none does, the error wraps the failure of each.
 func (t *target) dial(ctx context.Context) (net.Conn, error) {
-	var failed error
+	var failures error
 	for _, address := range t.addresses {
 		conn, err := t.dialAddress(ctx, t.network, address)
 		if err == nil {
 			return conn, nil
 		}
-		if failed != nil {
-			err = fmt.Errorf("%w; %w", failed, err)
+
+		if failures == nil {
+			failures = err
+		} else {
+			failures = fmt.Errorf("%w; %w", failures, err)
 		}
-		failed = err
 	}
-	return nil, failed
+	return nil, failures
 }
 
+// dialTLS connects and completes the TLS handshake. It reads the CA file anew for each connection.
 func (t *target) dialTLS(ctx context.Context) (*tls.Conn, error) {
 	roots, err := readCAFile(t.caFile)
 	if err != nil {
 		return nil, err
 	}
+
 	socket, err := t.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
+
 	conn := tls.Client(socket, &tls.Config{
 		ServerName: t.url.Hostname(),
 		RootCAs:    roots,
@@ -85,6 +103,7 @@ func (t *target) dialTLS(ctx context.Context) (*tls.Conn, error) {
 		_ = socket.Close()
 		return nil, fmt.Errorf("handshake with %s: %w", socket.RemoteAddr(), err)
 	}
+
 	return conn, nil
 }
 
@@ -93,24 +112,31 @@ func readCAFile(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
+
 	pem, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("FORWARD_TLS_CA_FILE: read file: %w", err)
 	}
+
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
+	found := roots.AppendCertsFromPEM(pem)
+	if !found {
 		return nil, fmt.Errorf("FORWARD_TLS_CA_FILE: %s contains no PEM certificate", file)
 	}
 	return roots, nil
 }
 
-// tcpAddresses returns the addresses to try. "localhost" needs no resolver (RFC 6761, 6.3), and a service may listen on IPv4 or IPv6.
-// IPv4 is tried first.
+// tcpAddresses returns the addresses to try. "localhost" needs no resolver (RFC 6761, 6.3), and a service may listen on
+// IPv4 or IPv6. IPv4 is tried first.
 func tcpAddresses(u *url.URL) ([]string, error) {
-	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443", fastCGIScheme: "9000"}[u.Scheme])
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+	port := u.Port()
+	if port == "" {
+		port = defaultPorts[u.Scheme]
+	}
+	if number, err := strconv.ParseUint(port, 10, 16); err != nil || number == 0 {
 		return nil, errURLPort
 	}
+
 	host := u.Hostname()
 	if strings.EqualFold(host, "localhost") {
 		return []string{net.JoinHostPort("127.0.0.1", port), net.JoinHostPort("::1", port)}, nil

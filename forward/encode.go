@@ -13,7 +13,8 @@ import (
 
 const upperHex = "0123456789ABCDEF"
 
-// encodeValue turns any bytes into a legal header value. It percent-encodes control and non-ASCII bytes, a space at either end, and %.
+// encodeValue turns any bytes into a legal header value. It percent-encodes control and non-ASCII bytes, a space at
+// either end, and %.
 func encodeValue(s string) string {
 	escapes := 0
 	for i := range len(s) {
@@ -24,26 +25,33 @@ func encodeValue(s string) string {
 	if escapes == 0 {
 		return s
 	}
-	var b strings.Builder
-	b.Grow(len(s) + 2*escapes)
+
+	var encoded strings.Builder
+	encoded.Grow(len(s) + 2*escapes) // an escape adds two hex digits
 	for i := range len(s) {
 		if mustEscape(s, i) {
-			b.WriteByte('%')
-			b.WriteByte(upperHex[s[i]>>4])
-			b.WriteByte(upperHex[s[i]&15])
+			encoded.WriteByte('%')
+			encoded.WriteByte(upperHex[s[i]>>4])
+			encoded.WriteByte(upperHex[s[i]&0x0f])
 		} else {
-			b.WriteByte(s[i])
+			encoded.WriteByte(s[i])
 		}
 	}
-	return b.String()
+
+	return encoded.String()
 }
 
+// mustEscape reports whether byte i of a header value must be percent-encoded.
 func mustEscape(s string, i int) bool {
 	c := s[i]
-	return c < ' ' || c == '%' || c >= 0x7f || (c == ' ' && (i == 0 || i == len(s)-1))
+	if c == ' ' {
+		return i == 0 || i == len(s)-1
+	}
+	return c < ' ' || c > '~' || c == '%'
 }
 
-// isLegalValue reports whether s can be sent unchanged: it is printable ASCII, not empty, and has no space at either end.
+// isLegalValue reports whether s can be sent unchanged: it is printable ASCII, not empty, and has no space at either
+// end.
 func isLegalValue(s string) bool {
 	for i := range len(s) {
 		if s[i] != '%' && mustEscape(s, i) {
@@ -53,7 +61,8 @@ func isLegalValue(s string) bool {
 	return s != ""
 }
 
-// valueText formats an AMQP header value: scalars as plain text, everything else as JSON. The result is not percent-encoded.
+// valueText formats an AMQP header value: scalars as plain text, everything else as JSON. The result is not
+// percent-encoded.
 func valueText(v any) string {
 	switch converted := jsonValue(v).(type) {
 	case string:
@@ -69,17 +78,19 @@ func valueText(v any) string {
 
 // jsonText formats a result of jsonValue as one line of JSON.
 func jsonText(v any) string {
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
+
 	if err := encoder.Encode(v); err != nil {
 		// Only a type that AMQP does not have gets here.
 		return strconv.Quote(fmt.Sprint(v))
 	}
-	return strings.TrimSuffix(b.String(), "\n")
+	return strings.TrimSuffix(text.String(), "\n")
 }
 
-// jsonValue converts an AMQP value so that encoding/json writes it without loss. Times become RFC 3339, NaN and infinities strings.
+// jsonValue converts an AMQP value so that encoding/json writes it without loss. Times become RFC 3339, NaN and
+// infinities strings.
 func jsonValue(v any) any {
 	switch v := v.(type) {
 	case nil, bool, string, []byte:
@@ -102,8 +113,10 @@ func jsonValue(v any) any {
 }
 
 // rescaleTimestamp corrects an AMQP timestamp that was published in milli-, micro- or nanoseconds instead of seconds.
+// It assumes the largest unit that gives a date before the year 10000.
 func rescaleTimestamp(t time.Time) time.Time {
 	const year10000 = 253402300800 // in seconds; RFC 3339 ends here
+
 	switch n := t.Unix(); {
 	case n < year10000:
 		return t
@@ -116,6 +129,7 @@ func rescaleTimestamp(t time.Time) time.Time {
 	}
 }
 
+// jsonFloat returns f as a JSON number. NaN and the infinities, which JSON lacks, become strings.
 func jsonFloat(f float64, bits int) any {
 	text := strconv.FormatFloat(f, 'g', -1, bits)
 	if math.IsNaN(f) || math.IsInf(f, 0) {
@@ -141,8 +155,10 @@ func jsonObject(table map[string]any) map[string]any {
 }
 
 // jsonByKind converts integers, and the named types that AMQP libraries use for tables, lists and scalars.
+// It returns any other value unchanged.
 func jsonByKind(v any) any {
 	value := reflect.ValueOf(v)
+
 	switch value.Kind() {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		return json.Number(strconv.FormatInt(value.Int(), 10))
@@ -152,6 +168,7 @@ func jsonByKind(v any) any {
 		return value.String()
 	case reflect.Bool:
 		return value.Bool()
+
 	case reflect.Map:
 		if table := reflect.TypeFor[map[string]any](); value.CanConvert(table) {
 			return jsonObject(value.Convert(table).Interface().(map[string]any))

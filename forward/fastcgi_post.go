@@ -13,53 +13,74 @@ import (
 	"rabbitonce/forward/internal/suspicious"
 )
 
-// maxFastCGISettings is what the settings may use of the 64 KiB that FastCGI has for path and headers. A message needs less than the rest.
+// maxFastCGISettings is how much the settings may use of the 64 KiB that FastCGI has for path and headers.
+// The remainder is enough for what any message adds.
 const maxFastCGISettings = 32 << 10
 
 // fastCGI is the protocol of a fastcgi:// or fastcgi+unix: URL.
 type fastCGI struct{ script fastcgi.Script }
 
+// encode sets p.head to the FastCGI records of the request, including a small body.
+// dropped counts the headers that were too large to send.
 func (f fastCGI) encode(p *post, uri string) (dropped int, err error) {
-	r, headers, w := p.request, p.client.headers.Load(), headerWriter{p.head[:0]}
-	dropped = p.client.writeHeaders(&w, headers, r, p.deadline)
-	request := fastcgi.Request{Script: f.script, Method: http.MethodPost, URI: uri, Host: headers.encodedHost, ContentLength: len(r.Body)}
-	for line := range strings.Lines(string(w.text)) {
+	// Write the same header lines as for HTTP, and convert them.
+	headers := p.client.headers.Load()
+	lines := headerWriter{text: p.head[:0]}
+	dropped = p.client.writeHeaders(&lines, headers, p.request, p.deadline)
+
+	request := fastcgi.Request{
+		Script:        f.script,
+		Method:        http.MethodPost,
+		URI:           uri,
+		Host:          headers.encodedHost,
+		ContentLength: len(p.request.Body),
+	}
+	for line := range strings.Lines(string(lines.text)) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\r\n"), ": ")
 		request.Header = append(request.Header, fastcgi.Field{Name: name, Value: value})
 	}
-	if p.head, err = request.AppendHead(w.text[:0]); err != nil {
+
+	p.head, err = request.AppendHead(lines.text[:0]) // the lines were copied, so their buffer is free
+	if err != nil {
 		return 0, fmt.Errorf("cannot build the request for this message: %w", err)
 	}
+
 	if len(p.largeBody) == 0 {
-		p.head = fastcgi.AppendBody(p.head, r.Body)
+		p.head = fastcgi.AppendBody(p.head, p.request.Body)
 	}
 	return dropped, nil
 }
 
 func (fastCGI) writeBody(conn *conn, body []byte) error { return fastcgi.WriteBody(conn.socket, body) }
 
+// readAnswer reads and classifies the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
+// into the log. A FastCGI connection is never reusable.
 func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = math.MaxInt
 	answer, err := fastcgi.ReadAnswer(conn.reader, p.request.answerLimit())
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)
-		result = Result{Outcome: Unknown, Status: answer.Status, Excerpt: p.excerpt(answer.Body), Err: err}
+		result = p.incompleteResult(answer.Status, answer.Body, err)
 	} else {
-		result = p.conclude(answer.Status, answer.Header, answer.Body)
-		result.overrule(&answer)
-		p.review(&result, &suspicious.Answer{
+		result = p.classifyAnswer(answer.Status, answer.Header, answer.Body)
+		result.applyPHPProblem(&answer)
+		p.reportIfSuspicious(&result, &suspicious.Answer{
 			Header: answer.Header,
 			Body:   answer.Body,
 			Stderr: answer.Stderr,
 			Fatal:  answer.Fatal != nil,
 		})
 	}
-	hasList := p.request.Batch > 0 && result.Outcome != Unknown && isJSONList(answer.Body) // the caller has yet to read it
-	if result.Outcome != Done && result.Outcome != Accepted && !hasList {
-		result.Excerpt = p.addPHPErrors(result.Excerpt, &answer)
-	} else {
+
+	succeeded := result.Outcome == Done || result.Outcome == Accepted
+	// The caller parses a batch's list from the excerpt, so the excerpt must stay as it is.
+	hasBatchList := p.request.Batch > 0 && result.Outcome != Unknown && isJSONList(answer.Body)
+	if succeeded || hasBatchList {
 		p.logStderr(answer.Stderr)
+	} else {
+		result.Excerpt = p.addPHPErrors(result.Excerpt, &answer)
 	}
+
 	return result, false
 }
 
@@ -67,49 +88,81 @@ func isJSONList(body []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) && json.Valid(body)
 }
 
-// overrule corrects the result of a complete answer whose status was not chosen by the script. Warnings change nothing.
-func (r *Result) overrule(answer *fastcgi.Answer) {
-	switch problem := answer.Problem(); {
-	case requestedOutcome(answer.Header) != Unknown:
+// applyPHPProblem corrects the result of a complete answer whose status was not chosen by the script: the script is
+// missing, or ended with a fatal error. PHP's warnings change nothing.
+func (r *Result) applyPHPProblem(answer *fastcgi.Answer) {
+	if requestedOutcome(answer.Header) != Unknown { // Delivery-Action takes precedence
+		return
+	}
+
+	problem := answer.Problem()
+	switch {
 	case problem == fastcgi.ErrScript:
-		r.Outcome, r.Err = Fail, problem
-	case problem == fastcgi.ErrFatal && answer.Status/100 == 2:
-		r.Outcome, r.RetryAfter, r.Err = Unknown, 0, problem
+		r.Outcome = Fail
+		r.Err = problem
+	case problem == fastcgi.ErrFatal && is2xx(answer.Status):
+		r.override(Unknown, problem)
 	}
 }
 
-// addPHPErrors returns the fatal error alone, or else the excerpt followed by stderr. Each of those two gets at least half of the room.
+// addPHPErrors returns the excerpt for a failed request: PHP's fatal error if there is one, and otherwise the given
+// excerpt followed by stderr. If these two do not fit into maxExcerpt, each may use at least half of it.
 func (p *post) addPHPErrors(excerpt []byte, answer *fastcgi.Answer) []byte {
-	redacted := func(text []byte) []byte { return p.excerpt([]byte(p.client.Redact(string(bytes.TrimSpace(text))))) }
 	if answer.Fatal != nil {
-		return redacted(answer.Fatal)
+		return p.redactedExcerpt(answer.Fatal)
 	}
-	stderr := redacted(answer.Stderr)
+
+	stderr := p.redactedExcerpt(answer.Stderr)
 	if len(stderr) == 0 {
 		return excerpt
 	}
-	excerpt = bytes.TrimSpace(excerpt[:min(len(excerpt), max(maxExcerpt/2, maxExcerpt-len(stderr)-1))])
-	return p.excerpt(bytes.TrimSpace(append(append(excerpt, '\n'), stderr...)))
+
+	spaceLeft := maxExcerpt - len(stderr) - len("\n")
+	limit := max(spaceLeft, maxExcerpt/2)
+	if len(excerpt) > limit {
+		excerpt = excerpt[:limit]
+	}
+
+	combined := append(bytes.TrimSpace(excerpt), '\n')
+	combined = append(combined, stderr...)
+	return p.excerpt(bytes.TrimSpace(combined))
+}
+
+// redactedExcerpt returns an excerpt of text without the configured secrets and surrounding white space.
+func (p *post) redactedExcerpt(text []byte) []byte {
+	redacted := p.client.Redact(string(bytes.TrimSpace(text)))
+	return p.excerpt([]byte(redacted))
 }
 
 // checkFastCGIHeaders refuses FORWARD_HEADERS that a FastCGI target cannot carry.
-func checkFastCGIHeaders(t *target, custom []customHeader) error {
-	if t.php == nil {
+func checkFastCGIHeaders(target *target, custom []customHeader) error {
+	if target.php == nil {
 		return nil
 	}
-	largest := fastcgi.Request{Script: t.php.script, URI: t.url.RequestURI(), Header: []fastcgi.Field{{Name: "Authorization", Value: t.auth}}}
-	for _, h := range custom {
-		if !isPlainName(h.name) { // PHP would take Idempotency_Key for Idempotency-Key
-			return fmt.Errorf("FORWARD_HEADERS sets %s: with FastCGI, write names with letters, digits and hyphens only", h.name)
+
+	// Build the largest request that the settings can produce.
+	largest := fastcgi.Request{
+		Script: target.php.script,
+		URI:    target.url.RequestURI(),
+		Header: []fastcgi.Field{{Name: "Authorization", Value: target.auth}},
+	}
+	for _, header := range custom {
+		if !isPlainName(header.name) { // PHP would take Idempotency_Key for Idempotency-Key
+			return fmt.Errorf(
+				"FORWARD_HEADERS sets %s: with FastCGI, write names with letters, digits and hyphens only", header.name)
 		}
-		value := h.value.String()
-		if len(h.value.placeholders()) > 0 {
+
+		value := header.value.String()
+		if header.hasPlaceholder() {
 			value = strings.Repeat("x", maxCustomValue)
 		}
-		largest.Header = append(largest.Header, fastcgi.Field{Name: h.name, Value: value})
+		largest.Header = append(largest.Header, fastcgi.Field{Name: header.name, Value: value})
 	}
+
 	if size := largest.Size(); size > maxFastCGISettings {
-		return fmt.Errorf("FORWARD_HEADERS and FORWARD_URL can have %d bytes together, and FastCGI has room for %d: shorten them", size, maxFastCGISettings)
+		return fmt.Errorf(
+			"FORWARD_HEADERS and FORWARD_URL can have %d bytes together, and FastCGI has room for %d: shorten them",
+			size, maxFastCGISettings)
 	}
 	return nil
 }

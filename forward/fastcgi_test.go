@@ -166,6 +166,6 @@ func TestFastCGIProbeNamesTheScriptThatItRuns(t *testing.T) {
 		target, err := newTarget("FORWARD_URL", raw, "q")
 		must(t, err)
 
-		wantEqual(t, raw, want, target.locate("/health.php"))
+		wantEqual(t, raw, want, target.describePath("/health.php"))
 	}
 }

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strconv"
@@ -24,27 +23,54 @@ const (
 func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time) (head []byte, dropped int) {
 	b = append(b, "POST "...)
 	b = append(b, uri...)
-	w := headerWriter{append(b, " HTTP/1.1\r\n"...)}
+	b = append(b, " HTTP/1.1\r\n"...)
+
 	headers := c.headers.Load()
+	w := headerWriter{text: b}
 	w.add("Host", headers.encodedHost)
 	dropped = c.writeHeaders(&w, headers, r, deadline)
 	if headers.closeConn {
 		w.add("Connection", "close")
 	}
 	w.addInt("Content-Length", len(r.Body))
+
 	return append(w.text, "\r\n"...), dropped
 }
 
 // writeHeaders writes the headers that describe the message, and those of FORWARD_HEADERS.
+// It returns how many were too large to send.
 func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request, deadline time.Time) (dropped int) {
-	otherQueue := r.Queue != "" && r.Queue != c.queue
-	for _, h := range headers.static {
-		if otherQueue && h.name == queueHeader {
-			h.value = encodeValue(r.Queue)
+	fromOtherQueue := r.Queue != "" && r.Queue != c.queue
+	for _, header := range headers.static {
+		if fromOtherQueue && header.name == queueHeader {
+			header.value = encodeValue(r.Queue)
 		}
-		w.add(h.name, h.value)
+		w.add(header.name, header.value)
 	}
-	w.addNonEmpty("Idempotency-Key", c.config.IdempotencyKey.format(idempotencyKey(r.IdempotencyKey)))
+
+	c.writeAttemptHeaders(w, r, deadline)
+	writeEnvelopeHeaders(w, r)
+	c.writeContentHeaders(w, headers.contentType, r)
+
+	for _, header := range headers.dynamic {
+		c.warnings.checkHeaderCase(header.value, r)
+		value := header.value.fill(r, encodeValue)
+		if len(value) > maxCustomValue {
+			dropped++
+			continue
+		}
+		w.addNonEmpty(header.name, value)
+	}
+
+	dropped += writeMessageHeaders(w, r)
+	return dropped
+}
+
+// writeAttemptHeaders writes Idempotency-Key and the Delivery-* headers.
+func (c *Client) writeAttemptHeaders(w *headerWriter, r *Request, deadline time.Time) {
+	key := idempotencyKey(r.IdempotencyKey)
+	w.addNonEmpty("Idempotency-Key", c.config.IdempotencyKey.format(key))
+
 	if r.Batch > 0 {
 		w.addInt("Delivery-Batch", r.Batch)
 	} else {
@@ -53,10 +79,16 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 	if r.OutcomeUnknown {
 		w.add("Delivery-Outcome-Unknown", "true")
 	}
+
 	w.addTime("Delivery-Deadline", deadline, deadlineFormat)
 	w.addNonEmpty("Delivery-Report", r.ReportURL)
+}
+
+// writeEnvelopeHeaders writes the RabbitMQ-* headers that say how the message was published and delivered.
+func writeEnvelopeHeaders(w *headerWriter, r *Request) {
 	w.addNonEmpty("RabbitMQ-Exchange", encodeValue(r.Exchange))
 	w.addNonEmpty("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
+
 	if !r.Timestamp.IsZero() {
 		w.addTime("RabbitMQ-Timestamp", rescaleTimestamp(r.Timestamp), time.RFC3339Nano)
 	}
@@ -66,24 +98,26 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 	if r.Redelivered {
 		w.add("RabbitMQ-Redelivered", "true")
 	}
-	typ, encoding := contentHeaders(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
-	if override := headers.contentType.fill(r, encodeValue); hasTypeAndSubtype(override) && len(override) <= maxCustomValue {
-		typ = override
+}
+
+// writeContentHeaders writes Content-Type and Content-Encoding, and warns of bodies that the service may misread.
+// customType comes from FORWARD_HEADERS, and replaces the message's type if it yields a valid one.
+func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Request) {
+	contentType, encoding := contentHeaders(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
+	if encoding == "" {
+		encoding = celeryEncoding(r)
+	}
+
+	override := customType.fill(r, encodeValue)
+	if hasTypeAndSubtype(override) && len(override) <= maxCustomValue {
+		contentType = override
 	} else {
-		c.notices.checkJSONType(typ, r.Body)
+		c.warnings.checkJSONType(contentType, r.Body)
 	}
-	c.notices.checkSpringBatch(r)
-	w.add("Content-Type", typ)
-	w.addNonEmpty("Content-Encoding", cmp.Or(encoding, celeryEncoding(r)))
-	for _, h := range headers.dynamic {
-		c.notices.checkHeaderCase(h.value, r)
-		if value := h.value.fill(r, encodeValue); len(value) > maxCustomValue {
-			dropped++
-		} else {
-			w.addNonEmpty(h.name, value)
-		}
-	}
-	return dropped + writeMessageHeaders(w, r)
+	c.warnings.checkSpringBatch(r)
+
+	w.add("Content-Type", contentType)
+	w.addNonEmpty("Content-Encoding", encoding)
 }
 
 // SentKey returns the unquoted Idempotency-Key that the service receives for a message ID.
@@ -92,7 +126,8 @@ func SentKey(id string) string { return idempotencyKey(id) }
 // SentQueue returns the RabbitMQ-Queue that the service receives for a queue.
 func SentQueue(name string) string { return encodeValue(name) }
 
-// SentContent returns the Content-Type and Content-Encoding that the service receives for these properties, without guessing from the body.
+// SentContent returns the Content-Type and Content-Encoding that the service receives for these properties, without
+// guessing from the body.
 func SentContent(contentType, contentEncoding string) (typ, encoding string) {
 	return contentHeaders(contentType, contentEncoding, nil, AutoType)
 }
@@ -110,7 +145,7 @@ func idempotencyKey(id string) string {
 	return digestPrefix + hex.EncodeToString(sum[:])
 }
 
-// format returns the header value for a result of idempotencyKey.
+// format quotes a result of idempotencyKey if f is KeyQuoted. An empty key stays empty.
 func (f KeyFormat) format(key string) string {
 	if f != KeyQuoted || key == "" {
 		return key
@@ -122,7 +157,9 @@ func (f KeyFormat) format(key string) string {
 type headerWriter struct{ text []byte }
 
 func (w *headerWriter) add(name, value string) {
-	w.endLine(append(w.startLine(name), value...))
+	text := w.startLine(name)
+	text = append(text, value...)
+	w.endLine(text)
 }
 
 func (w *headerWriter) addNonEmpty(name, value string) {
@@ -132,12 +169,22 @@ func (w *headerWriter) addNonEmpty(name, value string) {
 }
 
 func (w *headerWriter) addInt(name string, value int) {
-	w.endLine(strconv.AppendInt(w.startLine(name), int64(value), 10))
+	text := w.startLine(name)
+	text = strconv.AppendInt(text, int64(value), 10)
+	w.endLine(text)
 }
 
 func (w *headerWriter) addTime(name string, value time.Time, layout string) {
-	w.endLine(value.UTC().AppendFormat(w.startLine(name), layout))
+	text := w.startLine(name)
+	text = value.UTC().AppendFormat(text, layout)
+	w.endLine(text)
 }
 
-func (w *headerWriter) startLine(name string) []byte { return append(append(w.text, name...), ": "...) }
-func (w *headerWriter) endLine(text []byte)          { w.text = append(text, "\r\n"...) }
+// startLine returns the text so far followed by "name: ". The caller appends the value and calls endLine.
+func (w *headerWriter) startLine(name string) []byte {
+	text := append(w.text, name...)
+	return append(text, ": "...)
+}
+
+// endLine ends the line that startLine began, and stores the text.
+func (w *headerWriter) endLine(text []byte) { w.text = append(text, "\r\n"...) }

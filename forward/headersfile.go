@@ -24,46 +24,60 @@ func (c *Client) setHeaders(text string) error {
 	if err != nil {
 		return err
 	}
-	if err = checkFastCGIHeaders(c.target, custom); err != nil {
+	if err := checkFastCGIHeaders(c.target, custom); err != nil {
 		return err
 	}
+
 	headers, err := newQueueHeaders(c.queue, c.target, custom)
 	if err != nil {
 		return err
 	}
 	headers.secrets = c.findSecrets(custom)
+
 	c.headers.Store(&headers)
 	return nil
 }
 
-// refreshHeaders picks up a changed FORWARD_HEADERS_FILE, such as a rotated token. An unusable file leaves the headers unchanged.
+// refreshHeaders picks up a changed FORWARD_HEADERS_FILE, such as a rotated token. An unusable file leaves the headers
+// unchanged.
 func (c *Client) refreshHeaders() {
 	if c.config.HeadersFile == "" {
 		return
 	}
-	f := &c.headersFile
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if time.Since(f.readAt) < rereadInterval {
+
+	file := &c.headersFile
+	file.mu.Lock()
+	defer file.mu.Unlock()
+
+	if time.Since(file.readAt) < rereadInterval {
 		return
 	}
-	err := c.readHeadersFile()
-	if err != nil && !f.failing {
-		c.notices.log.Warn("FORWARD_HEADERS_FILE cannot be used: keeping the previous headers", "error", err.Error())
+
+	err := c.loadHeadersFile()
+	if err != nil && !file.failing {
+		c.warnings.log.Warn("FORWARD_HEADERS_FILE cannot be used: keeping the previous headers", "error", err.Error())
 	}
-	f.readAt, f.failing = time.Now(), err != nil
+	file.readAt = time.Now()
+	file.failing = err != nil
 }
 
-func (c *Client) readHeadersFile() error {
-	if info, err := os.Stat(c.config.HeadersFile); err != nil || !info.Mode().IsRegular() {
-		return err // a pipe can be read only once, and opening it again would block
+// loadHeadersFile replaces the headers with those in FORWARD_HEADERS_FILE, if that is a regular file.
+func (c *Client) loadHeadersFile() error {
+	info, err := os.Stat(c.config.HeadersFile)
+	if err != nil {
+		return err
 	}
+	if !info.Mode().IsRegular() {
+		return nil // a pipe can be read only once, and opening it again would block
+	}
+
 	text, err := os.ReadFile(c.config.HeadersFile)
 	if err != nil {
 		return err
 	}
-	if len(bytes.TrimSpace(text)) == 0 { // as it is for a moment while it is rewritten
+	if len(bytes.TrimSpace(text)) == 0 { // a file that is being rewritten is empty for a moment
 		return errors.New("the file is empty")
 	}
+
 	return c.setHeaders(string(text))
 }

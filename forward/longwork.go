@@ -8,38 +8,47 @@ import (
 	"time"
 )
 
+// minSilence is the lowest valid FORWARD_SILENCE.
+const minSilence = 100 * time.Millisecond
+
 // ErrNotOffered is Result.Err when the service accepts a job that it has no URL to report on. The outcome is Unknown.
-var ErrNotOffered = errors.New("the service answered accepted to a request without Delivery-Report, which requires FORWARD_WORK_MAX")
+var ErrNotOffered = errors.New(
+	"the service answered accepted to a request without Delivery-Report, which requires FORWARD_WORK_MAX")
 
 // LongWork reports whether the service may accept a message as a job and report its outcome later.
 func (c *Config) LongWork() bool { return c.WorkMax > 0 }
 
-func (c *Config) checkWork() (problems []error) {
+func (c *Config) checkLongWork() (problems []error) {
 	if c.WorkMax < 0 {
-		problems = append(problems, fmt.Errorf("FORWARD_WORK_MAX is %s: set a positive duration such as 12h, or leave it unset", c.WorkMax))
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_WORK_MAX is %s: set a positive duration such as 12h, or leave it unset", c.WorkMax))
 	}
 	if c.WorkMax == 0 && len(c.StatusAccepted) > 0 {
-		problems = append(problems, errors.New("FORWARD_STATUS_ACCEPTED is set, but long work is off: set FORWARD_WORK_MAX, such as 12h"))
+		problems = append(problems, errors.New(
+			"FORWARD_STATUS_ACCEPTED is set, but long work is off: set FORWARD_WORK_MAX, such as 12h"))
 	}
+
 	if c.LongWork() && c.Silence < minSilence {
-		problems = append(problems, fmt.Errorf("FORWARD_SILENCE is %s: set at least %s, such as 5m", c.Silence, minSilence))
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_SILENCE is %s: set at least %s, such as 5m", c.Silence, minSilence))
 	}
 	if c.WorkConcurrency < 0 {
-		problems = append(problems, fmt.Errorf("FORWARD_WORK_CONCURRENCY is %d: set it to 1 or more, or leave it unset", c.WorkConcurrency))
+		problems = append(problems, fmt.Errorf(
+			"FORWARD_WORK_CONCURRENCY is %d: set it to 1 or more, or leave it unset", c.WorkConcurrency))
 	}
+
 	return problems
 }
 
-const minSilence = 100 * time.Millisecond
-
-// checkOffer allows Accepted only if the request had a report URL.
+// checkOffer turns Accepted into Unknown if the request offered no URL for reporting on a job.
 func (r *Result) checkOffer(reportURL string) {
 	if reportURL == "" && r.Outcome == Accepted {
-		r.Outcome, r.Err = Unknown, ErrNotOffered
+		r.Outcome = Unknown
+		r.Err = ErrNotOffered
 	}
 }
 
-// redactReportURL removes the URL's secret from an answer that echoes it.
+// redactReportURL removes the URL's secret, its last path segment, from an answer that echoes it.
 func redactReportURL(body []byte, reportURL string) []byte {
 	if reportURL == "" {
 		return body

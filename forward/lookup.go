@@ -39,7 +39,11 @@ const (
 )
 
 var findingNames = [...]string{
-	NotKnown: "not-known", FoundDone: "done", NeverDone: "not-done", NoAnswer: "no-answer", NoService: "no-service",
+	NotKnown:     "not-known",
+	FoundDone:    "done",
+	NeverDone:    "not-done",
+	NoAnswer:     "no-answer",
+	NoService:    "no-service",
 	StillWorking: "working",
 }
 
@@ -51,42 +55,73 @@ func (f Finding) String() string {
 	return findingNames[f]
 }
 
-// Lookup asks the service whether the work for an ID was done, with GET on FORWARD_LOOKUP_URL. {id} is the unquoted Idempotency-Key.
-// The error explains any finding other than FoundDone and NeverDone. Lookup is safe to repeat.
+// idKind tells the lookup of a message from the lookup that ProbeLookup makes.
+type idKind uint8
+
+const (
+	realID idKind = iota
+	madeUpID
+)
+
+// Lookup asks the service whether the work for an ID was done, with GET on FORWARD_LOOKUP_URL. {id} is the unquoted
+// Idempotency-Key. The error explains any finding other than FoundDone and NeverDone. Lookup is safe to repeat.
 func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
-	return c.lookUp(ctx, id, false)
+	return c.sendLookup(ctx, id, realID)
 }
 
-func (c *Client) lookUp(ctx context.Context, id string, madeUp bool) (Finding, error) {
+// sendLookup sends one GET to FORWARD_LOOKUP_URL. The error explains any finding other than FoundDone and NeverDone.
+func (c *Client) sendLookup(ctx context.Context, id string, kind idKind) (Finding, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, LookupTimeout, ErrTimeout)
 	defer cancel()
-	u, err := c.lookup.urlFor(&Request{IdempotencyKey: idempotencyKey(id)})
+
+	lookupURL, err := c.lookup.urlFor(&Request{IdempotencyKey: idempotencyKey(id)})
 	if err != nil {
 		return NotKnown, fmt.Errorf("look up message: %w", err)
 	}
-	response, err := c.lookup.transport.RoundTrip(c.newLookupRequest(ctx, u))
+
+	response, err := c.lookup.transport.RoundTrip(c.newLookupRequest(ctx, lookupURL))
 	if err != nil {
-		finding := NoAnswer
-		if opErr, ok := errors.AsType[*net.OpError](err); ok && opErr.Op == "dial" && ctx.Err() == nil && c.lookup.sameServer(c.target) {
-			finding = NoService
-		} else if errors.Is(err, fastcgi.ErrScript) || errors.Is(err, fastcgi.ErrFatal) {
-			finding = NotKnown
-		}
-		return finding, c.redact(fmt.Errorf("get %s: %w", c.lookup, err))
+		return c.classifyLookupError(ctx, err), c.redact(fmt.Errorf("get %s: %w", c.lookup, err))
 	}
+
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBody))
 	_ = response.Body.Close()
 	if err != nil { // an incomplete answer does not count
 		return NoAnswer, c.redact(fmt.Errorf("get %s: while the answer was read: %w", c.lookup, err))
 	}
-	switch status := response.StatusCode; {
-	case c.findFailText(status, body) >= 0:
+
+	answer := proxies.Answer{Status: response.StatusCode, Header: response.Header, Body: body}
+	return c.classifyLookupAnswer(answer, kind)
+}
+
+// classifyLookupError returns the finding of a lookup whose request failed with err.
+func (c *Client) classifyLookupError(ctx context.Context, err error) Finding {
+	opErr, isOpErr := errors.AsType[*net.OpError](err)
+	dialFailed := isOpErr && opErr.Op == "dial" && ctx.Err() == nil
+
+	switch {
+	case dialFailed && c.lookup.sameServer(c.target):
+		return NoService
+	case errors.Is(err, fastcgi.ErrScript), errors.Is(err, fastcgi.ErrFatal):
+		return NotKnown
+	default:
+		return NoAnswer
+	}
+}
+
+// classifyLookupAnswer returns the finding of a complete answer.
+// The error explains any finding other than FoundDone and NeverDone.
+func (c *Client) classifyLookupAnswer(answer proxies.Answer, kind idKind) (Finding, error) {
+	status := answer.Status
+	if c.findFailText(status, answer.Body) >= 0 {
 		return NotKnown, fmt.Errorf("get %s: %w", c.lookup, ErrFailText)
-	case status >= 200 && status <= 299:
+	}
+
+	switch {
+	case is2xx(status):
 		return FoundDone, nil
 	case status == http.StatusNotFound:
-		answer := proxies.Answer{Status: status, Header: response.Header, Body: body}
-		if err := c.checkNotFound(answer, madeUp); err != nil {
+		if err := c.checkNotFound(answer, kind); err != nil {
 			return NotKnown, fmt.Errorf("get %s: %w", c.lookup, err)
 		}
 		return NeverDone, nil
@@ -97,32 +132,38 @@ func (c *Client) lookUp(ctx context.Context, id string, madeUp bool) (Finding, e
 	}
 }
 
-// newLookupRequest builds the GET request. Another server gets neither the service's Host header nor the credentials of FORWARD_URL.
-func (c *Client) newLookupRequest(ctx context.Context, u *url.URL) *http.Request {
-	request := c.newGet(ctx, u)
+// newLookupRequest builds the GET request of a lookup. If it goes to another server than the messages, it carries
+// neither the service's Host header nor the credentials of FORWARD_URL.
+func (c *Client) newLookupRequest(ctx context.Context, lookupURL *url.URL) *http.Request {
+	request := c.newGet(ctx, lookupURL)
+
 	if !c.lookup.sameServer(c.target) {
-		request.Host = u.Host
+		request.Host = lookupURL.Host
 		if request.Header.Get("Authorization") == c.target.auth {
 			request.Header.Del("Authorization")
 		}
 	}
+
 	if c.lookup.auth != "" {
 		request.Header.Set("Authorization", c.lookup.auth)
 	}
 	return request
 }
 
-// ProbeLookup looks up an ID that no message has and expects 404. A service that reports it as done would cause lost messages.
+// ProbeLookup looks up an ID that no message has and expects 404. A service that reports it as done would cause lost
+// messages.
 func (c *Client) ProbeLookup(ctx context.Context, id string) error {
 	if c.lookup == nil || c.config.OnUnknown != UnknownLookup {
 		return nil
 	}
-	finding, err := c.lookUp(ctx, id, true)
-	switch {
-	case err != nil:
+
+	finding, err := c.sendLookup(ctx, id, madeUpID)
+	if err != nil {
 		return fmt.Errorf("%s: %w", lookupVariable, err)
-	case finding != NeverDone:
-		return fmt.Errorf("%s: get %s reports a nonexistent ID as done: the service must answer 404", lookupVariable, c.lookup)
+	}
+	if finding != NeverDone {
+		return fmt.Errorf("%s: get %s reports a nonexistent ID as done: the service must answer 404",
+			lookupVariable, c.lookup)
 	}
 	return nil
 }
@@ -131,25 +172,36 @@ func (c *Client) ProbeLookup(ctx context.Context, id string) error {
 func (c *Config) checkLookup() error {
 	if c.OnUnknown.Asks() && c.IdempotencyKey == KeyQuoted {
 		return errors.New("FORWARD_IDEMPOTENCY_KEY is quoted, and FORWARD_ON_UNKNOWN is " + string(c.OnUnknown) + ": " +
-			"the service may store the key with or without quotes, so a lookup could miss it; set FORWARD_IDEMPOTENCY_KEY=plain")
+			"the service may store the key with or without quotes, so a lookup could miss it; " +
+			"set FORWARD_IDEMPOTENCY_KEY=plain")
 	}
+
 	if c.LookupURL == "" {
 		if c.OnUnknown == UnknownLookup {
-			return errors.New(lookupVariable + " is missing: FORWARD_ON_UNKNOWN=lookup needs it, like http://localhost:8080/payments/{id}")
+			return errors.New(lookupVariable +
+				" is missing: FORWARD_ON_UNKNOWN=lookup needs it, like http://localhost:8080/payments/{id}")
 		}
 		return nil
 	}
-	t, err := newTarget(lookupVariable, c.LookupURL, "queue")
+
+	target, err := newTarget(lookupVariable, c.LookupURL, sampleQueue)
 	if err != nil {
 		return err
 	}
-	names := t.placeholders()
+	return checkLookupPlaceholders(target.placeholders())
+}
+
+// checkLookupPlaceholders requires {id} and refuses all others. names never has {queue}, which is already filled in.
+func checkLookupPlaceholders(names []string) error {
 	if !slices.Contains(names, "id") {
-		return errors.New(lookupVariable + " has no {id}: it must identify one message, like http://localhost:8080/payments/{id}")
+		return errors.New(lookupVariable +
+			" has no {id}: it must identify one message, like http://localhost:8080/payments/{id}")
 	}
+
 	for _, name := range names {
 		if name != "id" {
-			return fmt.Errorf("%s has the placeholder {%s}: only {id} and {queue} are available in a lookup", lookupVariable, name)
+			return fmt.Errorf("%s has the placeholder {%s}: only {id} and {queue} are available in a lookup",
+				lookupVariable, name)
 		}
 	}
 	return nil

@@ -8,89 +8,101 @@ import (
 )
 
 const (
-	// maxMessageHeaderBytes limits what a publisher can add to a request. Some servers refuse more than 8 KiB of headers in total,
-	// and then no attempt could succeed.
+	// maxMessageHeaderBytes limits what a publisher can add to a request. Some servers refuse more than 8 KiB of
+	// headers in total, and then no attempt could succeed.
 	maxMessageHeaderBytes = 6 << 10
-	// maxSeparateHeaders limits the AMQP headers that become separate HTTP headers, because Apache and gunicorn refuse more than 100
-	// in total. The rest go into jsonHeader.
+	// maxSeparateHeaders limits the AMQP headers that become separate HTTP headers, because Apache and gunicorn refuse
+	// more than 100 in total. The rest go into jsonHeader.
 	maxSeparateHeaders = 48
 
 	headerPrefix = "RabbitMQ-Header-"
 	jsonHeader   = "RabbitMQ-Headers"
 )
 
-// messageHeader is an encoded message property or AMQP header: either an HTTP header or a member of the object in jsonHeader.
+// messageHeader is an encoded message property or AMQP header: either an HTTP header or a member of the object in
+// jsonHeader.
 type messageHeader struct {
 	name  string // of the HTTP header; "" for a member
 	value string // of the HTTP header; `"name":value` for a member
 }
 
+func (h *messageHeader) isJSONMember() bool { return h.name == "" }
+
 // size returns the bytes that h adds to the request, including separators.
 func (h *messageHeader) size() int {
-	if h.name == "" {
-		return len(h.value) + 1
+	if h.isJSONMember() {
+		return len(h.value) + len(",")
 	}
-	return len(h.name) + len(h.value) + 4
+	return len(h.name) + len(": ") + len(h.value) + len("\r\n")
 }
 
 // writeMessageHeaders writes the properties and headers that the publisher set, and returns how many did not fit.
 func writeMessageHeaders(w *headerWriter, r *Request) (dropped int) {
-	var onStack [8]messageHeader // room for the properties and two AMQP headers
+	var onStack [8]messageHeader // enough for the properties and two AMQP headers
 	headers := onStack[:0]
-	property := func(name, value string) {
+
+	addProperty := func(name, value string) {
 		if value != "" {
 			headers = append(headers, messageHeader{name: name, value: encodeValue(value)})
 		}
 	}
-	property("RabbitMQ-Message-Id", r.MessageID)
-	property("RabbitMQ-Correlation-Id", r.CorrelationID)
-	property("RabbitMQ-Type", r.Type)
-	property("RabbitMQ-App-Id", r.AppID)
-	property("RabbitMQ-Reply-To", r.ReplyTo)
-	property("RabbitMQ-Content-Encoding", r.ContentEncoding)
+	addProperty("RabbitMQ-Message-Id", r.MessageID)
+	addProperty("RabbitMQ-Correlation-Id", r.CorrelationID)
+	addProperty("RabbitMQ-Type", r.Type)
+	addProperty("RabbitMQ-App-Id", r.AppID)
+	addProperty("RabbitMQ-Reply-To", r.ReplyTo)
+	addProperty("RabbitMQ-Content-Encoding", r.ContentEncoding)
+
 	headers = appendAMQPHeaders(headers, r.Headers)
 	headers, dropped = dropLargest(headers)
 
-	var members []string
+	var jsonMembers []string
 	for i := range headers {
-		if h := &headers[i]; h.name != "" {
-			w.add(h.name, h.value)
+		header := &headers[i]
+		if header.isJSONMember() {
+			jsonMembers = append(jsonMembers, header.value)
 		} else {
-			members = append(members, h.value)
+			w.add(header.name, header.value)
 		}
 	}
-	if len(members) > 0 {
-		w.add(jsonHeader, "{"+strings.Join(members, ",")+"}")
+	if len(jsonMembers) > 0 {
+		w.add(jsonHeader, "{"+strings.Join(jsonMembers, ",")+"}")
 	}
+
 	return dropped
 }
 
-// appendAMQPHeaders appends the encoded AMQP headers, sorted by name.
+// appendAMQPHeaders appends the encoded AMQP headers, sorted by name. Trace headers keep their names. Any other header
+// becomes a separate HTTP header with headerPrefix if it can, and otherwise a member of the object in jsonHeader.
 func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageHeader {
 	if len(table) == 0 {
 		return headers
 	}
+
+	// HTTP header names ignore case, so AMQP names that differ only in case cannot become separate headers.
 	names := slices.Sorted(maps.Keys(table))
 	spellings := make(map[string]int, len(names))
 	for _, name := range names {
 		spellings[strings.ToLower(name)]++
 	}
-	separate := 0
+
+	separateCount := 0
 	for _, name := range names {
 		value := table[name]
-		if text, ok := value.(string); ok && isTraceHeader(name) && isLegalValue(text) {
+		text, isText := value.(string)
+
+		switch {
+		case isText && isTraceHeader(name) && isLegalValue(text):
 			headers = append(headers, messageHeader{name: name, value: text})
-			continue
-		}
-		// HTTP header names ignore case. AMQP names that differ only in case would collide, so they go into the JSON object.
-		if separate < maxSeparateHeaders && isPlainName(name) && spellings[strings.ToLower(name)] == 1 {
-			separate++
+		case separateCount < maxSeparateHeaders && isPlainName(name) && spellings[strings.ToLower(name)] == 1:
+			separateCount++
 			headers = append(headers, messageHeader{name: headerPrefix + name, value: encodeValue(valueText(value))})
-			continue
+		default:
+			member := jsonText(name) + ":" + jsonText(jsonValue(value))
+			headers = append(headers, messageHeader{value: encodeValue(member)})
 		}
-		member := jsonText(name) + ":" + jsonText(jsonValue(value))
-		headers = append(headers, messageHeader{value: encodeValue(member)})
 	}
+
 	return headers
 }
 
@@ -103,20 +115,26 @@ func dropLargest(headers []messageHeader) (kept []messageHeader, dropped int) {
 	if total <= maxMessageHeaderBytes {
 		return headers, 0
 	}
-	order := make([]int, len(headers))
-	for i := range order {
-		order[i] = i
+
+	largestFirst := make([]int, len(headers)) // indexes into headers
+	for i := range largestFirst {
+		largestFirst[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int {
+	slices.SortStableFunc(largestFirst, func(a, b int) int {
 		return cmp.Compare(headers[b].size(), headers[a].size())
 	})
+
+	// Clear headers first and delete them afterwards, so that the indexes stay valid.
+	var cleared messageHeader
 	for total > maxMessageHeaderBytes {
-		largest := &headers[order[dropped]]
-		total -= largest.size()
-		*largest = messageHeader{}
+		i := largestFirst[dropped]
+		total -= headers[i].size()
+		headers[i] = cleared
 		dropped++
 	}
-	return slices.DeleteFunc(headers, func(h messageHeader) bool { return h == messageHeader{} }), dropped
+
+	kept = slices.DeleteFunc(headers, func(h messageHeader) bool { return h == cleared })
+	return kept, dropped
 }
 
 // isTraceHeader matches the headers of W3C Trace Context and Baggage, which keep their names.
@@ -124,11 +142,12 @@ func isTraceHeader(name string) bool {
 	return name == "traceparent" || name == "tracestate" || name == "baggage"
 }
 
-// isPlainName reports whether a header name has only letters, digits and hyphens. nginx and others drop names with an underscore.
+// isPlainName reports whether a header name has only letters, digits and hyphens. nginx and others drop names with an
+// underscore.
 func isPlainName(name string) bool {
 	for i := range len(name) {
-		c := name[i] | 0x20
-		if (c < 'a' || c > 'z') && (name[i] < '0' || name[i] > '9') && name[i] != '-' {
+		c := name[i]
+		if !isLetter(c) && !isDigit(c) && c != '-' {
 			return false
 		}
 	}

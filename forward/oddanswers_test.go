@@ -23,7 +23,7 @@ func postFor(t *testing.T, answer string) (result Result, kept bool) {
 	defer server.close()
 
 	client := newTestClient(t, server.url())
-	client.noteHTTP()
+	client.rememberHTTP()
 	result = client.Post(t.Context(), &Request{})
 
 	return result, len(client.pool.idle) > 0

@@ -8,8 +8,8 @@ import (
 	"net/http"
 )
 
-// oneShot makes the requests that carry no message: probes and lookups. Each has a connection of its own, so that a health check shows
-// that the service accepts new ones. The answers are parsed like those to messages.
+// oneShot makes the requests that carry no message: probes and lookups. Each has a connection of its own, so that a
+// health check shows that the service accepts new ones. The answers are parsed like those to messages.
 type oneShot struct {
 	target   *target
 	needBody bool // the result depends on the body
@@ -20,35 +20,53 @@ func (o oneShot) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx := request.Context()
 	conn, err := o.target.openConn(ctx)
 	if err != nil {
-		return nil, cmp.Or(context.Cause(ctx), err)
+		return nil, preferContextCause(ctx, err)
 	}
 	conn.watch(ctx)
+
+	// Read even after a failed write: the server may have answered before it closed.
 	request.Close = true
-	writeErr := request.Write(conn) // a server may have answered before it closed
+	writeErr := request.Write(conn)
+
 	conn.readLimit = maxAnswerHeader
 	response, err := readFinalHeader(conn, o.needBody)
 	if err != nil {
 		conn.abort()
-		if err != ErrNotHTTP && err != errTLSAlert {
-			err = cmp.Or(context.Cause(ctx), writeErr, redactQuotes(err))
+		if err == ErrNotHTTP || err == errTLSAlert {
+			return nil, err
 		}
-		return nil, err
+		firstErr := cmp.Or(writeErr, redactQuotes(err))
+		return nil, preferContextCause(ctx, firstErr)
 	}
+
 	conn.readLimit = math.MaxInt
-	response.Body = &oneShotBody{response.Body, conn, func() error { return context.Cause(ctx) }}
+	response.Body = &oneShotBody{
+		body:    response.Body,
+		conn:    conn,
+		explain: func(err error) error { return preferContextCause(ctx, redactQuotes(err)) },
+	}
 	return response, nil
 }
 
+// preferContextCause returns why ctx has ended, or err if it has not ended.
+func preferContextCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); cause != nil {
+		return cause
+	}
+	return err
+}
+
+// oneShotBody is an answer's body that owns its connection.
 type oneShotBody struct {
 	body    io.Reader
 	conn    *conn
-	aborted func() error // why the request was ended early, or nil
+	explain func(error) error // turns a read error into the error to report
 }
 
 func (b *oneShotBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
 	if err != nil && err != io.EOF {
-		err = cmp.Or(b.aborted(), redactQuotes(err))
+		err = b.explain(err)
 	}
 	return n, err
 }

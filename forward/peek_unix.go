@@ -4,11 +4,12 @@ package forward
 
 import "syscall"
 
-// peekSocket reports the state of a socket without consuming data. It never waits, because Go keeps sockets non-blocking.
+// peekSocket reports the state of a socket without consuming data. It never waits, because Go keeps sockets
+// non-blocking.
 func peekSocket(fd uintptr) socketState {
-	var one [1]byte
+	var buffer [1]byte
 	for {
-		n, _, err := syscall.Recvfrom(int(fd), one[:], syscall.MSG_PEEK)
+		n, _, err := syscall.Recvfrom(int(fd), buffer[:], syscall.MSG_PEEK)
 		switch {
 		case err == nil && n > 0:
 			return socketHasData

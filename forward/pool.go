@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// idleTimeout is how long an unused connection is kept. It must be shorter than the service's idle timeout: if the service closes just
-// as a request is sent, the outcome is unknown. Common defaults are 2 s (gunicorn) and 5 s (Node, Apache, uvicorn), and a service set
-// to 1 s starts counting slightly before the client does. A new local connection costs only about 50 µs.
+// idleTimeout is how long an unused connection is kept. It must be shorter than the service's idle timeout: if the
+// service closes just as a request is sent, the outcome is unknown. Common defaults are 2 s (gunicorn) and 5 s (Node,
+// Apache, uvicorn), and a service set to 1 s starts counting slightly before the client does. A new local connection
+// costs only about 50 µs.
 const idleTimeout = 900 * time.Millisecond
 
-// Some servers (uWSGI) close the connection after each answer without announcing it, and a request sent in between has an unknown
-// outcome. That gap is short, but CPU throttling stretches it to about 100 ms. So until the service has proved that it keeps
-// connections alive, a connection is reused only after a quarantine.
+// Some servers (uWSGI) close the connection after each answer without announcing it, and a request sent in between has
+// an unknown outcome. That gap is short, but CPU throttling stretches it to about 100 ms. So until the service has
+// proved that it keeps connections alive, a connection is reused only after a quarantine.
 const (
 	quarantine       = 500 * time.Millisecond
 	quarantineActive = 50 * time.Millisecond // the quarantine also ends when the service was active for this long
@@ -33,58 +34,78 @@ type pool struct {
 	timer      *time.Timer   // calls closeExpired; nil if no call is pending
 }
 
-// get returns a connection, or nil. It picks the newest, so that surplus ones expire, or the oldest while the quarantine applies.
+// get takes an idle connection from the pool, or returns nil if none may be used. It picks the newest, so that surplus
+// connections expire. Until the service has proved that it keeps connections alive, it picks the oldest instead, and
+// only after that connection's quarantine.
 func (p *pool) get() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if len(p.idle) == 0 {
 		return nil
 	}
+
 	i := len(p.idle) - 1
 	if !p.keepsAlive {
 		i = 0
 	}
-	c := p.idle[i]
-	age := time.Since(c.idleSince)
-	if !p.keepsAlive && age < quarantine && p.active-c.activeAtPut < quarantineActive {
+	conn := p.idle[i]
+
+	idleFor := time.Since(conn.idleSince)
+	serviceActiveFor := p.active - conn.activeAtPut
+	inQuarantine := !p.keepsAlive && idleFor < quarantine && serviceActiveFor < quarantineActive
+	if inQuarantine {
 		return nil
 	}
+
 	p.idle = slices.Delete(p.idle, i, i+1)
-	if age > idleTimeout {
-		_ = c.Close()
+	if idleFor > idleTimeout {
+		_ = conn.Close()
 		return nil
 	}
-	return c
+	return conn
 }
 
 // put keeps a connection after an answer, or closes it if the pool is full.
-func (p *pool) put(c *conn) {
+func (p *pool) put(conn *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A connection pooled before the last reset proves nothing: a reloading service closes its connections one by one.
-	p.keepsAlive = p.keepsAlive || c.idleSince.After(p.lastReset)
+
+	// An answer on a reused connection proves that the service keeps connections alive. A connection pooled before the
+	// last reset proves nothing: a reloading service closes its connections one by one.
+	if !p.keepsAlive && conn.idleSince.After(p.lastReset) {
+		p.keepsAlive = true
+	}
+
+	// Each answer shows that the service was running for a moment, which shortens the quarantine of idle connections.
 	now := time.Now()
 	p.active += min(now.Sub(p.lastAnswer), activePerAnswer)
 	p.lastAnswer = now
+
 	if len(p.idle) >= p.maxIdle {
-		_ = c.Close()
+		_ = conn.Close()
 		return
 	}
-	c.idleSince, c.activeAtPut = now, p.active
-	p.idle = append(p.idle, c)
+
+	conn.idleSince = now
+	conn.activeAtPut = p.active
+	p.idle = append(p.idle, conn)
 	if p.timer == nil {
 		p.timer = time.AfterFunc(idleTimeout, p.closeExpired)
 	}
 }
 
+// closeExpired closes the connections that were idle for idleTimeout, and sets the timer for the next to expire.
 func (p *pool) closeExpired() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	expired := 0
 	for expired < len(p.idle) && time.Since(p.idle[expired].idleSince) >= idleTimeout {
 		expired++
 	}
 	p.closeOldestLocked(expired)
+
 	if len(p.idle) == 0 {
 		p.timer = nil
 		return
@@ -92,13 +113,20 @@ func (p *pool) closeExpired() {
 	p.timer.Reset(idleTimeout - time.Since(p.idle[0].idleSince))
 }
 
-// reset closes all idle connections and brings the quarantine back.
+// reset closes all idle connections, and forgets that the service keeps connections alive.
 func (p *pool) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.keepsAlive, p.lastReset = false, time.Now()
+
+	p.keepsAlive = false
+	p.lastReset = time.Now()
 	p.closeOldestLocked(len(p.idle))
-	if p.timer != nil && p.timer.Stop() {
+
+	if p.timer == nil {
+		return
+	}
+	stopped := p.timer.Stop()
+	if stopped { // otherwise closeExpired is about to run, and needs the timer
 		p.timer = nil
 	}
 }

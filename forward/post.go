@@ -10,121 +10,163 @@ import (
 	"time"
 )
 
-// smallBody is the largest body that is written together with the headers. It fits into the buffer of an idle socket, so that write
-// never waits for the service.
-const smallBody = 16 << 10
+// maxSmallBody is the largest body that is written together with the headers. It fits into the buffer of an idle
+// socket, so that write never waits for the service.
+const maxSmallBody = 16 << 10
 
 // post is the state of one call of Post. It is pooled to reuse its buffers.
 type post struct {
-	client    *Client
-	request   *Request
-	deadline  time.Time
-	head      []byte // request line, headers and a small body
-	largeBody []byte
-	scratch   []byte // for reading the answer's body
-	refused   bool   // by Request.Permit
+	client        *Client
+	request       *Request
+	deadline      time.Time
+	head          []byte // request line, headers and a small body
+	largeBody     []byte // a body above maxSmallBody, which is written separately
+	answerBuffer  []byte // for reading the answer's body
+	permitRefused bool   // the latest call of Request.Permit returned an error
 }
 
-// Post sends a message at most once and returns the result. If ctx ends or the lease is lost, the outcome is Unreachable before the
-// first byte was sent and Unknown afterwards. Post reads r.Body and r.Headers until it returns.
+// Post sends a message at most once and returns the result. If ctx ends or the lease is lost, the outcome is
+// Unreachable before the first byte was sent and Unknown afterwards. Post reads r.Body and r.Headers until it returns.
 func (c *Client) Post(ctx context.Context, r *Request) Result {
 	timeout := c.config.Timeout
 	if r.Timeout > 0 {
 		timeout = min(timeout, r.Timeout)
 	}
+
 	uri, err := c.target.requestURI(r)
 	if err != nil { // a retry would fail in the same way
 		return Result{Outcome: Reject, Err: err}
 	}
 	c.refreshHeaders()
-	c.notices.checkHeaderCase(c.target.query, r)
-	p := c.posts.Get().(*post)
+	c.warnings.checkHeaderCase(c.target.query, r)
+
+	p := c.acquirePost(r, timeout)
 	defer p.release()
-	p.request, p.deadline = r, time.Now().Add(timeout)
-	if len(r.Body) > smallBody {
-		p.largeBody = r.Body
-	}
+
 	dropped, err := c.protocol.encode(p, uri)
 	if err != nil {
 		return Result{Outcome: Reject, Err: err}
 	}
 
 	result, retry := p.send(ctx)
-	if retry {
+	if retry { // a pooled connection was dead, and nothing was sent
 		result, _ = p.send(ctx)
 	}
-	if result.suggestsTLSPort() {
-		if err := c.checkPlainHTTP(ctx); err != nil {
-			result = Result{Outcome: Unreachable, Err: err}
-		}
-	}
-	if result.Status != 0 {
-		c.noteHTTP()
-	} else if result.Outcome == Unknown {
-		if err := c.wrongPortError(ctx, result.Err); err != nil {
-			result = Result{Outcome: Unreachable, Err: err}
-		}
+
+	if err := c.detectWrongPort(ctx, &result); err != nil {
+		result = Result{Outcome: Unreachable, Err: err}
 	}
 	result.checkOffer(r.ReportURL)
 	result.DroppedHeaders = dropped
 	return result
 }
 
+// acquirePost returns a pooled post for a request that starts now. The caller must release it.
+func (c *Client) acquirePost(r *Request, timeout time.Duration) *post {
+	p := c.posts.Get().(*post)
+	p.request = r
+	p.deadline = time.Now().Add(timeout)
+	if len(r.Body) > maxSmallBody {
+		p.largeBody = r.Body
+	}
+	return p
+}
+
+// release clears p, except for its buffers, and returns it to the client for reuse.
 func (p *post) release() {
-	*p = post{client: p.client, head: p.head, scratch: p.scratch}
+	*p = post{
+		client:       p.client,
+		head:         p.head,
+		answerBuffer: p.answerBuffer,
+	}
 	p.client.posts.Put(p)
 }
 
-// send makes the request on a pooled or new connection. retry reports that a pooled connection was dead and no byte was sent.
+// send makes the request on a pooled or new connection. retry reports that a pooled connection was dead and no byte was
+// sent.
 func (p *post) send(ctx context.Context) (result Result, retry bool) {
-	pool := &p.client.pool
-	conn := pool.get()
-	if conn == nil || !conn.watch(ctx) {
-		var err error
-		if conn, err = p.connect(ctx); err != nil {
-			return p.unreachable(ctx, err), false
-		}
+	conn, err := p.acquireConn(ctx)
+	if err != nil {
+		return p.unreachable(ctx, err), false
 	}
 	reused := conn.used
+
 	_ = conn.SetDeadline(p.deadline) // on a broken connection the write fails, too
-	p.afterLeaseLost(conn.interrupt)
+	p.watchLease(conn.interrupt)
 	result, began, reusable := p.roundTrip(ctx, conn)
-	switch held := p.afterLeaseLost(nil); {
-	case !held || ctx.Err() != nil || !reusable: // an interrupt may still be pending
+	leaseHeld := p.unwatchLease()
+
+	interruptMayBePending := !leaseHeld || ctx.Err() != nil
+	if interruptMayBePending || !reusable {
 		conn.abort()
-	case p.client.headers.Load().closeConn, result.Status == http.StatusMisdirectedRequest: // RFC 9110, 15.5.20
-		_ = conn.Close()
-	case result.Outcome == Accepted: // the thread that serves this connection may be the one that runs the job
-		_ = conn.Close()
-	default:
-		pool.put(conn)
+	} else {
+		p.releaseConn(conn, &result)
 	}
-	if reused && result.Status == 0 && !conn.timedOut { // the service closed this connection, and probably the idle ones
-		pool.reset()
+
+	closedByService := reused && result.Status == 0 && !conn.timedOut
+	if closedByService { // the service has probably closed the idle connections, too
+		p.client.pool.reset()
 	}
-	return result, !began && reused && ctx.Err() == nil && !p.refused
+
+	retry = !began && reused && ctx.Err() == nil && !p.permitRefused
+	return result, retry
 }
 
+// acquireConn returns a pooled or new connection that is interrupted when ctx ends.
+func (p *post) acquireConn(ctx context.Context) (*conn, error) {
+	conn := p.client.pool.get()
+	if conn != nil {
+		usable := conn.watch(ctx)
+		if usable {
+			return conn, nil
+		}
+	}
+
+	return p.connect(ctx)
+}
+
+// releaseConn pools an intact connection, or closes it if the settings or the answer forbid its reuse.
+func (p *post) releaseConn(conn *conn, result *Result) {
+	switch {
+	case p.client.headers.Load().closeConn,
+		result.Status == http.StatusMisdirectedRequest, // RFC 9110, 15.5.20
+		result.Outcome == Accepted:                     // the thread that serves this connection may run the job
+		_ = conn.Close()
+	default:
+		p.client.pool.put(conn)
+	}
+}
+
+// connect opens a new connection that is interrupted when ctx ends.
+// It gives up at the request's deadline, or when the lease is lost.
 func (p *post) connect(ctx context.Context) (*conn, error) {
 	dialCtx, cancel := context.WithDeadlineCause(ctx, p.deadline, ErrTimeout)
 	defer cancel()
-	p.afterLeaseLost(cancel)
-	defer p.afterLeaseLost(nil)
+
+	p.watchLease(cancel)
+	defer p.unwatchLease()
+
 	conn, err := p.client.dial(dialCtx)
-	switch {
-	case err != nil && errors.Is(context.Cause(dialCtx), ErrTimeout):
-		return nil, ErrTimeout
-	case err != nil:
+	if err != nil {
+		if errors.Is(context.Cause(dialCtx), ErrTimeout) {
+			return nil, ErrTimeout
+		}
 		return nil, err
-	case conn.hasUnread() || !conn.watch(ctx):
+	}
+
+	usable := !conn.hasUnread() // unsolicited data would be read as the answer
+	if usable {
+		usable = conn.watch(ctx)
+	}
+	if !usable {
 		conn.abort()
 		return nil, errStale
 	}
 	return conn, nil
 }
 
-// roundTrip writes the request and reads the answer. began reports that a byte may have been sent. From then on a failed write does
-// not decide the outcome, because the service may have answered before it closed, for example with 413.
+// roundTrip writes the request and reads the answer. began reports that a byte may have been sent, and reusable that
+// the connection can carry another request.
 func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began, reusable bool) {
 	if conn.isStale() {
 		return p.unreachable(ctx, errStale), false, false
@@ -132,51 +174,83 @@ func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began,
 	if err := p.checkAllowed(ctx); err != nil {
 		return p.unreachable(ctx, err), false, false
 	}
+
 	conn.used = true
-	n, err := conn.Write(p.head)
-	if err != nil && n == 0 && !conn.secure { // TLS may have sent bytes although it reports none
-		return p.unreachable(ctx, err), false, false
+	written, writeErr := conn.Write(p.head)
+	nothingSent := writeErr != nil && written == 0 && !conn.secure // TLS may have sent bytes although it reports none
+	if nothingSent {
+		return p.unreachable(ctx, writeErr), false, false
 	}
-	if err != nil || len(p.largeBody) == 0 {
-		runtime.Gosched() // the answer cannot be there yet: after other requests had their turn, one read usually does instead of two
-		result, reusable = p.client.protocol.readAnswer(ctx, p, conn)
-		return result, true, reusable && err == nil
+
+	if writeErr == nil && len(p.largeBody) > 0 {
+		result, reusable = p.writeBodyAndReadAnswer(ctx, conn)
+		return result, true, reusable
 	}
-	// Read while writing: the service may answer early and stop reading the body.
-	written := make(chan error, 1)
-	go func() { written <- p.client.protocol.writeBody(conn, p.largeBody) }()
+
+	// The answer cannot be there yet. Letting other requests run first usually saves one of two reads.
+	runtime.Gosched()
+
+	// Read even after a failed write: the service may have answered before it closed, for example with 413.
 	result, reusable = p.client.protocol.readAnswer(ctx, p, conn)
-	_ = conn.SetWriteDeadline(longAgo)
-	return result, true, <-written == nil && reusable
+	return result, true, reusable && writeErr == nil
 }
 
-// checkAllowed returns why the request must not start or continue. It reads the clock last, because the process may have been
-// suspended since the connection's deadline was set.
+// writeBodyAndReadAnswer writes the large body while it reads the answer, because the service may answer early and
+// stop reading. A failed write does not decide the outcome, but the connection is then not reusable.
+func (p *post) writeBodyAndReadAnswer(ctx context.Context, conn *conn) (result Result, reusable bool) {
+	writeDone := make(chan error, 1)
+	go func() { writeDone <- p.client.protocol.writeBody(conn, p.largeBody) }()
+
+	result, reusable = p.client.protocol.readAnswer(ctx, p, conn)
+
+	_ = conn.SetWriteDeadline(expiredDeadline) // ends a write that is still blocked
+	writeErr := <-writeDone
+	return result, reusable && writeErr == nil
+}
+
+// checkAllowed returns why the request must not start or continue. It reads the clock last, because the process may
+// have been suspended since the connection's deadline was set.
 func (p *post) checkAllowed(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	if p.request.Permit != nil {
 		err := p.request.Permit()
-		if p.refused = err != nil; p.refused {
+		p.permitRefused = err != nil
+		if err != nil {
 			return err
 		}
 	}
+
 	if !time.Now().Before(p.deadline) {
 		return ErrTimeout
 	}
 	return nil
 }
 
-func (p *post) afterLeaseLost(f func()) (held bool) {
-	return p.request.Lease == nil || p.request.Lease.AfterLost(f)
+// watchLease arranges to call onLost when the request's lease is lost.
+func (p *post) watchLease(onLost func()) {
+	if p.request.Lease != nil {
+		p.request.Lease.AfterLost(onLost)
+	}
 }
 
+// unwatchLease undoes watchLease, and reports whether the lease is still held. Without a lease it returns true.
+func (p *post) unwatchLease() (held bool) {
+	if p.request.Lease == nil {
+		return true
+	}
+	return p.request.Lease.AfterLost(nil)
+}
+
+// unreachable returns the result of a request that failed before its first byte was sent.
 func (p *post) unreachable(ctx context.Context, err error) Result {
 	return Result{Outcome: Unreachable, Err: p.wrapError(ctx, "before the request was sent", err)}
 }
 
-// wrapError adds the target and the phase. If the request was aborted, the reason replaces the connection error that it caused.
+// wrapError adds the target and the phase to err, and removes secrets. If the request was aborted or timed out, that
+// reason replaces the connection error that it caused.
 func (p *post) wrapError(ctx context.Context, phase string, err error) error {
 	if reason := p.checkAllowed(ctx); reason != nil {
 		err = reason

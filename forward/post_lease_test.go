@@ -50,7 +50,7 @@ func (l *fakeLease) permit() error {
 
 // A request is cut off when its lease is lost, and says so; its connection carries no other.
 func TestALostLeaseCutsTheRequestOff(t *testing.T) {
-	for name, body := range map[string]string{"small": "body", "large": strings.Repeat("body", smallBody)} {
+	for name, body := range map[string]string{"small": "body", "large": strings.Repeat("body", maxSmallBody)} {
 		t.Run(name, func(t *testing.T) {
 			asked := make(chan struct{})
 			server := newHTTPServer(t, func(_ http.ResponseWriter, r *http.Request) {

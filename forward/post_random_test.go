@@ -88,7 +88,7 @@ func TestEachRequestHasItsOwnAnswer(t *testing.T) {
 				workers.Go(func() {
 					for i := range 500 {
 						key := fmt.Sprintf("%s-%d-%d", network, w, i)
-						body := make([]byte, []int{0, 10, smallBody, 20 * smallBody}[rand.IntN(4)])
+						body := make([]byte, []int{0, 10, maxSmallBody, 20 * maxSmallBody}[rand.IntN(4)])
 						result := client.Post(t.Context(), &Request{IdempotencyKey: key, Body: body})
 						mu.Lock()
 						came := came[key]

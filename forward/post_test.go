@@ -78,7 +78,7 @@ func TestPostAnswers(t *testing.T) {
 				conn.send(c.answer)
 			})
 			client := newTestClient(t, server.url())
-			client.noteHTTP() // as after an earlier answer
+			client.rememberHTTP() // as after an earlier answer
 			result := client.Post(t.Context(), &Request{IdempotencyKey: "k", Body: []byte("x")})
 			checkOutcome(t, result, c.want)
 			if result.Status != c.status || string(result.Excerpt) != c.excerpt || result.RetryAfter != c.wait {

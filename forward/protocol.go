@@ -2,10 +2,11 @@ package forward
 
 import "context"
 
-// protocol is how a POST and its answer look on a connection. Everything else is shared: the headers, connecting, the permit, the lease,
-// the deadline, and what an answer means.
+// protocol is how a POST and its answer look on a connection. Everything else is shared: the headers, connecting, the
+// permit, the lease, the deadline, and what an answer means.
 type protocol interface {
-	// encode sets p.head to the request. That includes the body, unless there is a p.largeBody. dropped counts headers that are too large.
+	// encode sets p.head to the request. That includes the body, unless there is a p.largeBody. dropped counts headers
+	// that are too large.
 	encode(p *post, uri string) (dropped int, err error)
 	writeBody(conn *conn, body []byte) error
 	// readAnswer reads and classifies the answer. reusable reports that the connection can carry another request.
@@ -22,6 +23,7 @@ func (t *target) protocol() protocol {
 // http1 is the protocol of an http://, https:// or unix: URL.
 type http1 struct{}
 
+// encode sets p.head to the HTTP request, including a small body. dropped counts the headers that were too large.
 func (http1) encode(p *post, uri string) (dropped int, err error) {
 	p.head, dropped = p.client.appendHead(p.head[:0], uri, p.request, p.deadline)
 	if len(p.largeBody) == 0 {

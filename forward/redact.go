@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/url"
 	"slices"
@@ -10,8 +11,11 @@ import (
 // minSecret is the length of the shortest text that is redacted. Shorter ones would match parts of ordinary words.
 const minSecret = 5
 
-// findSecrets lists the configured texts that errors must not show. A service may echo them in a malformed answer, which net/http
-// then quotes.
+// publicHeaders are the headers of FORWARD_HEADERS whose values are not treated as secrets.
+var publicHeaders = []string{"Host", "Connection", "Content-Type", "Accept", "X-Forwarded-Proto"}
+
+// findSecrets lists the configured texts that errors must not show, longest first. A service may echo them in a
+// malformed answer, which net/http then quotes.
 func (c *Client) findSecrets(custom []customHeader) []string {
 	secrets := urlSecrets(c.target.url, c.target.auth)
 	if c.lookup != nil {
@@ -20,19 +24,23 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 	if c.health != nil {
 		secrets = append(secrets, urlSecrets(c.health, "")...)
 	}
-	for _, h := range custom {
-		if slices.Contains([]string{"Host", "Connection", "Content-Type", "Accept", "X-Forwarded-Proto"}, h.name) {
+
+	for _, header := range custom {
+		if slices.Contains(publicHeaders, header.name) {
 			continue
 		}
-		for _, part := range h.value {
+		for _, part := range header.value {
 			secrets = append(secrets, strings.TrimSpace(part.literal), basicPassword(part.literal))
 			secrets = append(secrets, strings.Fields(part.literal)...) // the token after Bearer or Basic
 		}
 	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
-	return slices.DeleteFunc(secrets, func(s string) bool { return len(s) < minSecret })
+
+	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
+	return slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < minSecret })
 }
 
+// urlSecrets lists the credentials and query values of a URL, both encoded and decoded.
+// auth is the URL's Authorization header, or "".
 func urlSecrets(u *url.URL, auth string) []string {
 	secrets := []string{auth, strings.TrimPrefix(auth, "Basic "), basicPassword(auth), u.RawQuery}
 	for _, values := range u.Query() {
@@ -43,7 +51,8 @@ func urlSecrets(u *url.URL, auth string) []string {
 	return secrets
 }
 
-// basicPassword returns the password in a value of Authorization, or "". PHP decodes it into $_SERVER, which scripts like to log.
+// basicPassword returns the password in a value of Authorization, or "". PHP decodes it into $_SERVER, which scripts
+// like to log.
 func basicPassword(auth string) string {
 	encoded, isBasic := strings.CutPrefix(auth, "Basic ")
 	if !isBasic {
@@ -56,7 +65,9 @@ func basicPassword(auth string) string {
 }
 
 // redact removes the secrets from an error's text.
-func (c *Client) redact(err error) error { return &redactedError{c.Redact(err.Error()), err} }
+func (c *Client) redact(err error) error {
+	return &redactedError{text: c.Redact(err.Error()), err: err}
+}
 
 // Redact removes the configured secrets from a text, such as an answer that echoes the request.
 func (c *Client) Redact(text string) string {
@@ -66,22 +77,27 @@ func (c *Client) Redact(text string) string {
 	return text
 }
 
-// redactLocation makes a Location header fit for the log. Its query and path parameters (;jsessionid=) may contain tokens.
+// redactLocation shortens a Location header for the log, or returns "" if it is invalid. It drops credentials, query
+// and path parameters (;jsessionid=), which may contain tokens.
 func (c *Client) redactLocation(location string) string {
-	u, err := url.Parse(location)
+	const maxLength = 200
+
+	parsed, err := url.Parse(location)
 	if err != nil {
 		return ""
 	}
-	path, _, _ := strings.Cut(u.Path, ";")
-	text := c.Redact((&url.URL{Scheme: u.Scheme, Host: u.Host, Path: path}).String())
-	return text[:min(len(text), 200)]
+
+	path, _, _ := strings.Cut(parsed.Path, ";")
+	public := url.URL{Scheme: parsed.Scheme, Host: parsed.Host, Path: path}
+	text := c.Redact(public.String())
+	return text[:min(len(text), maxLength)]
 }
 
-// redactQuotes cuts an error's text at the first quote. A crashing service may print the message instead of an answer, net/http quotes
-// malformed answers, and logs must not contain payloads.
+// redactQuotes cuts an error's text at the first quote. A crashing service may print the message instead of an answer,
+// net/http quotes malformed answers, and logs must not contain payloads.
 func redactQuotes(err error) error {
 	if before, _, found := strings.Cut(err.Error(), `"`); found {
-		return &redactedError{before + "...", err}
+		return &redactedError{text: before + "...", err: err}
 	}
 	return err
 }
@@ -93,4 +109,5 @@ type redactedError struct {
 }
 
 func (e *redactedError) Error() string { return e.text }
+
 func (e *redactedError) Unwrap() error { return e.err }

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -12,7 +11,11 @@ import (
 // Statuses is a list of HTTP statuses and ranges, such as 200-299,409.
 type Statuses []statusRange
 
-type statusRange struct{ low, high int }
+// statusRange includes both of its ends.
+type statusRange struct {
+	low  int
+	high int
+}
 
 const (
 	lowestStatus  = 200 // lower ones are interim answers (RFC 9110, 15.2)
@@ -26,31 +29,59 @@ func (s *Statuses) EnvDecode(text string) error {
 	if text == "" { // not set
 		return nil
 	}
+
 	for part := range strings.SplitSeq(text, ",") {
-		r, err := parseStatusRange(strings.TrimSpace(part))
+		parsed, err := parseStatusRange(strings.TrimSpace(part))
 		if err != nil {
 			return err
 		}
-		*s = append(*s, r)
+		*s = append(*s, parsed)
 	}
 	return nil
 }
 
+// parseStatusRange parses a range like 200-299, or a single status.
 func parseStatusRange(text string) (statusRange, error) {
-	low, high, isRange := strings.Cut(text, "-")
+	lowText, highText, isRange := strings.Cut(text, "-")
 	if !isRange {
-		high = low
+		highText = lowText
 	}
-	first, err1 := strconv.Atoi(strings.TrimSpace(low))
-	last, err2 := strconv.Atoi(strings.TrimSpace(high))
-	if errors.Join(err1, err2) != nil || first < lowestStatus || last > highestStatus || first > last {
-		return statusRange{}, fmt.Errorf("%q is not a status or range from %d to %d, like 200-299,409", text, lowestStatus, highestStatus)
+
+	low, lowErr := strconv.Atoi(strings.TrimSpace(lowText))
+	high, highErr := strconv.Atoi(strings.TrimSpace(highText))
+	inBounds := lowestStatus <= low && low <= high && high <= highestStatus
+	if lowErr != nil || highErr != nil || !inBounds {
+		return statusRange{}, fmt.Errorf("%q is not a status or range from %d to %d, like 200-299,409",
+			text, lowestStatus, highestStatus)
 	}
-	return statusRange{first, last}, nil
+
+	return statusRange{low: low, high: high}, nil
+}
+
+// String returns the list as it is written in a setting.
+func (s Statuses) String() string {
+	parts := make([]string, len(s))
+	for i, r := range s {
+		parts[i] = strconv.Itoa(r.low)
+		if r.high != r.low {
+			parts[i] += "-" + strconv.Itoa(r.high)
+		}
+	}
+	return strings.Join(parts, ",")
 }
 
 func (s Statuses) contains(status int) bool {
 	return slices.ContainsFunc(s, func(r statusRange) bool { return r.low <= status && status <= r.high })
+}
+
+// firstShared returns the lowest status that both lists contain.
+func (s Statuses) firstShared(other Statuses) (int, bool) {
+	for status := lowestStatus; status <= highestStatus; status++ {
+		if s.contains(status) && other.contains(status) {
+			return status, true
+		}
+	}
+	return 0, false
 }
 
 func (c *Config) statusLists() []statusList {
@@ -72,68 +103,76 @@ type statusList struct {
 }
 
 // checkStatuses reports each pair of lists that overlap.
-func (c *Config) checkStatuses() []error {
-	var problems []error
+func (c *Config) checkStatuses() (problems []error) {
 	lists := c.statusLists()
 	for i, list := range lists {
 		for _, other := range lists[i+1:] {
-			for status := lowestStatus; status <= highestStatus; status++ {
-				if list.statuses.contains(status) && other.statuses.contains(status) {
-					err := fmt.Errorf("%s contains %d, and so does %s: remove it from one of them", list.variable, status, other.variable)
-					problems = append(problems, err)
-					break
-				}
+			if status, found := list.statuses.firstShared(other.statuses); found {
+				problems = append(problems, fmt.Errorf("%s contains %d, and so does %s: remove it from one of them",
+					list.variable, status, other.variable))
 			}
 		}
 	}
 	return problems
 }
 
-// outcomes builds the status table. A configured list replaces the default list of its outcome and overrides the other defaults.
+// outcomes builds the status table. A configured list replaces the default list of its outcome and overrides the other
+// defaults.
 func (c *Config) outcomes() statusTable {
-	var table [statusCount]Outcome
-	replaced := map[Outcome]bool{}
+	defaultsReplaced := map[Outcome]bool{}
 	for _, list := range c.statusLists() {
-		replaced[list.outcome] = len(list.statuses) > 0
+		defaultsReplaced[list.outcome] = len(list.statuses) > 0
 	}
-	if c.Batches() { // the list in the answer is the proof, and a 204 cannot carry one
-		replaced[Done] = false
+	if c.Batches() { // the list in the answer proves success, and a configured 204 could not carry that list
+		defaultsReplaced[Done] = false
 	}
 
-	for i := range table {
-		status := lowestStatus + i
-		table[i] = defaultOutcome(status)
-		if replaced[table[i]] {
-			table[i] = unlistedOutcome(status)
-		}
-		for _, list := range c.statusLists() {
-			if list.statuses.contains(status) {
-				table[i] = list.outcome
+	var table statusTable
+	for status := lowestStatus; status <= highestStatus; status++ {
+		outcome, listed := c.listedOutcome(status)
+		if !listed {
+			outcome = defaultOutcome(status)
+			if defaultsReplaced[outcome] {
+				outcome = unlistedOutcome(status)
 			}
 		}
+		table.byStatus[status-lowestStatus] = outcome
 	}
-	listed := func(status int) bool {
-		return slices.ContainsFunc(c.statusLists(), func(l statusList) bool { return l.statuses.contains(status) })
-	}
-	return statusTable{
-		byStatus: table, defer413: !listed(http.StatusRequestEntityTooLarge) && !replaced[Defer], lists503: listed(http.StatusServiceUnavailable),
-	}
+
+	_, lists413 := c.listedOutcome(http.StatusRequestEntityTooLarge)
+	table.defer413 = !lists413 && !defaultsReplaced[Defer]
+	_, table.lists503 = c.listedOutcome(http.StatusServiceUnavailable)
+	return table
 }
 
-// unlistedOutcome applies to a status that is in no list because its default list was replaced. After a 2xx the work was probably done,
-// and with 499, 502 or 504 a gateway reports that it does not know. Any other status is retried and finally dead-lettered.
-func unlistedOutcome(status int) Outcome {
-	if status < 300 || status == statusClientClosed || status == http.StatusBadGateway || status == http.StatusGatewayTimeout {
-		return Unknown
+// listedOutcome returns the outcome that a FORWARD_STATUS_* setting gives to status, if any setting lists it.
+func (c *Config) listedOutcome(status int) (outcome Outcome, listed bool) {
+	for _, list := range c.statusLists() {
+		if list.statuses.contains(status) {
+			outcome = list.outcome
+			listed = true
+		}
 	}
-	return Fail
+	return outcome, listed
+}
+
+// unlistedOutcome returns the outcome of a status that is in no list because a setting replaced its default list.
+func unlistedOutcome(status int) Outcome {
+	switch {
+	case is2xx(status):
+		return Unknown // the work was probably done
+	case status == statusClientClosed, status == http.StatusBadGateway, status == http.StatusGatewayTimeout:
+		return Unknown // a gateway reports that it does not know
+	default:
+		return Fail // retried, and finally dead-lettered
+	}
 }
 
 // statusTable holds the outcome of each status from lowestStatus to highestStatus.
 type statusTable struct {
 	byStatus [statusCount]Outcome
 	defer413 bool // Retry-After marks a 413 as temporary (RFC 9110, 15.5.14), unless the settings say otherwise
-	lists503 bool // a list that the user has set names it
+	lists503 bool // a FORWARD_STATUS_* setting lists 503
 }
 
 func (t *statusTable) outcome(status int) Outcome {

@@ -34,8 +34,9 @@ func (c *Client) newDetector() *suspicious.Detector {
 	}
 }
 
-// review reports a complete answer that looks wrong. The success of a batch is not doubted, because only its list confirms messages.
-func (p *post) review(result *Result, answer *suspicious.Answer) {
+// reportIfSuspicious fills in the rest of a complete answer, and reports it if the detector finds fault with it.
+// The success of a batch is not examined, because only the list in its body confirms messages.
+func (p *post) reportIfSuspicious(result *Result, answer *suspicious.Answer) {
 	action := parseAction(answer.Header)
 
 	answer.Status = result.Status
@@ -44,18 +45,20 @@ func (p *post) review(result *Result, answer *suspicious.Answer) {
 	answer.UnknownAction = action.unknownWord && !action.contradictory
 	answer.JobOffered = p.request.ReportURL != ""
 
-	if kind := p.client.detector.Detect(answer); kind != suspicious.None {
+	kind := p.client.detector.Detect(answer)
+	if kind != suspicious.None {
 		p.client.reporter.Report(kind, p.request.IdempotencyKey)
 	}
 }
 
-// logStderr logs what a successful script wrote, which php-fpm by default leaves to the web server.
+// logStderr logs what a successful script wrote to stderr. By default, php-fpm leaves that task to the web server.
 func (p *post) logStderr(stderr []byte) {
 	if len(stderr) == 0 {
 		return
 	}
 
 	p.client.reporter.LogStderr(p.request.IdempotencyKey, func() string {
-		return p.client.Redact(string(redactReportURL(bytes.TrimSpace(stderr), p.request.ReportURL)))
+		text := redactReportURL(bytes.TrimSpace(stderr), p.request.ReportURL)
+		return p.client.Redact(string(text))
 	})
 }

@@ -61,7 +61,7 @@ func TestNewTargetRefuses(t *testing.T) {
 		{"http://app:0/", "q", errURLPort},
 		{"http://app:99999/", "q", errURLPort},
 		{"http://app/#x", "q", errURLFragment},
-		{"http://{queue}/", "q", errURLPlace},
+		{"http://{queue}/", "q", errURLMisplacedPlaceholder},
 		{"http://app/{queue", "q", errURLBraces},
 		{"http://app/queue}", "q", errURLBraces},
 		{"http://app/{queue}", ".", errURLDots},
@@ -70,7 +70,7 @@ func TestNewTargetRefuses(t *testing.T) {
 		{"http://app/a/%2e%2e/b", "q", errURLDots},
 		{"unix:run/a.sock:/x", "q", errURLSocket},
 		{"unix:/" + strings.Repeat("a", 107), "q", errURLSocket},
-		{"unix:/run/{queue}.sock:/x", "q", errURLPlace},
+		{"unix:/run/{queue}.sock:/x", "q", errURLMisplacedPlaceholder},
 		{"unix:/run/a.sock:x", "q", errURLSyntax},
 	}
 	for _, c := range cases {

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -13,36 +12,56 @@ import (
 type template []templatePart
 
 // templatePart is literal text followed by a placeholder. The last part of a template has no placeholder.
-type templatePart struct{ literal, placeholder string }
+type templatePart struct {
+	literal     string
+	placeholder string // without braces
+}
 
 var (
 	textInBraces = regexp.MustCompile(`\{[^{}]*\}`)
 	// placeholderName tells a misspelled placeholder from other text in braces, such as JSON in a header value.
 	placeholderName = regexp.MustCompile(`^[A-Za-z_-]+$|^header:`)
 
-	errPlaceholder = errors.New("has a placeholder that does not exist: use {queue}, {routing_key}, {type}, {id} or {header:NAME}")
-	errNoURL       = errors.New("cannot build the URL for this message")
+	errPlaceholder = errors.New(
+		"has a placeholder that does not exist: use {queue}, {routing_key}, {type}, {id} or {header:NAME}")
+	errNoURL = errors.New("cannot build the URL for this message")
 )
 
-// parseTemplate parses a text and fills in {queue}, which is the same for all messages. Text in braces that is not a placeholder stays
-// literal and is listed in unknown.
-func parseTemplate(text, queue string, escape func(string) string) (t template, unknown []string) {
-	literal, end := "", 0
+// parseTemplate parses a text and fills in {queue}, which is the same for all messages. Text in braces that is not a
+// placeholder stays literal and is listed in unknown.
+func parseTemplate(text, queue string, escape func(string) string) (parsed template, unknown []string) {
+	literal := "" // the text since the last placeholder
+	position := 0
+
 	for _, match := range textInBraces.FindAllStringIndex(text, -1) {
-		literal += text[end:match[0]]
-		end = match[1]
-		switch name := text[match[0]+1 : end-1]; {
+		start := match[0]
+		end := match[1]
+		literal += text[position:start]
+		position = end
+
+		name := text[start+1 : end-1] // without the braces
+		switch {
 		case name == "queue":
 			literal += escape(queue)
-		case name == "routing_key", name == "type", name == "id", strings.HasPrefix(name, "header:") && name != "header:":
-			t = append(t, templatePart{literal, name})
+		case isMessagePlaceholder(name):
+			parsed = append(parsed, templatePart{literal: literal, placeholder: name})
 			literal = ""
 		default:
 			unknown = append(unknown, name)
 			literal += "{" + name + "}"
 		}
 	}
-	return append(t, templatePart{literal: literal + text[end:]}), unknown
+
+	parsed = append(parsed, templatePart{literal: literal + text[position:]})
+	return parsed, unknown
+}
+
+// isMessagePlaceholder reports whether {name} stands for a value of the message.
+func isMessagePlaceholder(name string) bool {
+	if header, ok := strings.CutPrefix(name, "header:"); ok {
+		return header != ""
+	}
+	return name == "routing_key" || name == "type" || name == "id"
 }
 
 // expand replaces each placeholder with the result of value.
@@ -62,18 +81,24 @@ func (t template) fill(r *Request, escape func(string) string) string {
 	return t.expand(func(name string) string { return escape(r.placeholderValue(name)) })
 }
 
-// fillPath inserts each value of a message as one path segment.
-func (t template) fillPath(r *Request) (path string, err error) {
-	path = t.expand(func(name string) string {
+// fillPath inserts each value of a message as one path segment. The error describes the first unusable value.
+func (t template) fillPath(r *Request) (string, error) {
+	var firstErr error
+	path := t.expand(func(name string) string {
 		value := r.placeholderValue(name)
-		invalid := checkSegment(name, value)
-		if hint := r.caseHint(name); hint != "" {
-			invalid = fmt.Errorf("%w; %s", invalid, hint)
+
+		err := checkSegment(name, value)
+		if hint := r.caseHint(name); hint != "" { // only an empty value has a hint, so err is set
+			err = fmt.Errorf("%w; %s", err, hint)
 		}
-		err = cmp.Or(err, invalid)
+		if firstErr == nil {
+			firstErr = err
+		}
+
 		return url.PathEscape(value)
 	})
-	return path, err
+
+	return path, firstErr
 }
 
 // sample inserts a harmless letter for each placeholder, so that the literal text can be validated.
@@ -95,7 +120,7 @@ func (t template) placeholders() (names []string) {
 	return names
 }
 
-// placeholderValue returns "" if the message has no such value.
+// placeholderValue returns the message's value for {name}, or "" if it has none.
 func (r *Request) placeholderValue(name string) string {
 	switch name {
 	case "routing_key":
@@ -111,24 +136,31 @@ func (r *Request) placeholderValue(name string) string {
 	return ""
 }
 
-// caseHint names the header that an empty {header:NAME} would match if case were ignored. Otherwise it returns "".
+// caseHint returns a hint for the operator if {header:NAME} is empty, but the message has that header in another letter
+// case. Otherwise it returns "".
 func (r *Request) caseHint(placeholder string) string {
-	if name, ok := strings.CutPrefix(placeholder, "header:"); ok && r.Headers[name] == nil {
-		for other := range r.Headers {
-			if other != name && strings.EqualFold(other, name) {
-				return "there is " + other + ": case counts"
-			}
+	name, isHeader := strings.CutPrefix(placeholder, "header:")
+	if !isHeader || r.Headers[name] != nil {
+		return ""
+	}
+
+	for other := range r.Headers {
+		if other != name && strings.EqualFold(other, name) {
+			return "there is " + other + ": case counts"
 		}
 	}
 	return ""
 }
 
-// checkSegment refuses a value that would not stay one path segment. Some servers resolve . and .. after they decode slashes.
+// checkSegment refuses a value that would not stay one path segment. Some servers resolve . and .. after they decode
+// slashes.
 func checkSegment(name, value string) error {
 	if value == "" {
 		return fmt.Errorf("%w: it has no value for {%s}", errNoURL, name)
 	}
-	for part := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == '/' || r == '\\' }) {
+
+	isSlash := func(r rune) bool { return r == '/' || r == '\\' }
+	for part := range strings.FieldsFuncSeq(value, isSlash) {
 		if part == "." || part == ".." {
 			return fmt.Errorf("%w: {%s} contains the path segment %q", errNoURL, name, part)
 		}

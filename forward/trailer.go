@@ -11,16 +11,17 @@ import (
 
 var errActionCutOff = errors.New("the answer ends before the trailer Delivery-Action that it announced")
 
-// chunkedBody is complete with its last chunk (RFC 9112, 8). The body of net/http would fail on an odd trailer, and the work would be
-// repeated.
+// chunkedBody reads a chunked body, which is complete with its last chunk (RFC 9112, 8). The reader of net/http would
+// fail on a malformed trailer, and the work would be repeated.
 type chunkedBody struct {
 	response *http.Response
 	in       *bufio.Reader
 	chunks   io.Reader
-	err      error // of every further Read
+	err      error // returned by every further Read
 }
 
-// tolerateTrailer replaces the unread body of a chunked response that was parsed from in.
+// tolerateTrailer gives a chunked response a body that does not fail on a malformed trailer.
+// The response must have been parsed from in, and its body must be unread.
 func tolerateTrailer(response *http.Response, in *bufio.Reader) {
 	if !claimsChunks(response.StatusCode, response.TransferEncoding) {
 		return
@@ -33,6 +34,8 @@ func tolerateTrailer(response *http.Response, in *bufio.Reader) {
 	}
 }
 
+// Read reads the chunks, and after the last chunk the trailer. An incomplete trailer is an error only if
+// Delivery-Action was announced for it and has not arrived.
 func (b *chunkedBody) Read(p []byte) (n int, err error) {
 	if b.err != nil {
 		return 0, b.err
@@ -56,7 +59,8 @@ func (b *chunkedBody) Read(p []byte) (n int, err error) {
 
 func (*chunkedBody) Close() error { return nil }
 
-// readTrailer reports whether the final blank line has arrived.
+// readTrailer reads the fields after the last chunk, and reports whether the final blank line has arrived.
+// Of a line that is longer than the read buffer, only the first part is parsed.
 func (b *chunkedBody) readTrailer() (ended bool) {
 	startsLine := true
 	for size := 0; size < maxAnswerHeader; {
@@ -64,7 +68,7 @@ func (b *chunkedBody) readTrailer() (ended bool) {
 		size += len(part)
 
 		if startsLine {
-			if string(part) == "\r\n" || string(part) == "\n" {
+			if isBlankLine(string(part)) {
 				return true
 			}
 			b.addField(part)
@@ -79,7 +83,8 @@ func (b *chunkedBody) readTrailer() (ended bool) {
 	return false
 }
 
-// addField keeps only Delivery-Action. After a line that is no field, the connection is not used again.
+// addField adds a line to the response's trailer if it is Delivery-Action, and ignores other fields.
+// A malformed line keeps the connection from being reused.
 func (b *chunkedBody) addField(line []byte) {
 	name, value, isField := bytes.Cut(line, []byte(":"))
 	if !isField {

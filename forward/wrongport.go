@@ -12,21 +12,70 @@ import (
 	"syscall"
 )
 
-// otherProtocols matches how servers begin that cannot have passed a request to a handler: RabbitMQ, Redis, SSH, mail and FTP, MySQL,
-// and HTTP/2 without TLS, as for gRPC.
-var otherProtocols = regexp.MustCompile(`(?s)^(AMQP\x00|-(ERR|NOAUTH|DENIED) |SSH-\d|220[ -]|.\x00\x00\x00\x0a\d|\x00\x00.\x04\x00{5})`)
+// otherProtocols matches the first bytes from servers that cannot have passed a request to a handler.
+var otherProtocols = regexp.MustCompile(`(?s)^(` +
+	`AMQP\x00|` + // RabbitMQ
+	`-(ERR|NOAUTH|DENIED) |` + // Redis
+	`SSH-\d|` + // SSH
+	`220[ -]|` + // mail and FTP
+	`.\x00\x00\x00\x0a\d|` + // MySQL
+	`\x00\x00.\x04\x00{5}` + // HTTP/2 without TLS, as for gRPC
+	`)`)
+
+// maxFirstBytes is how much of an answer is read to recognise its protocol.
+const maxFirstBytes = 64
 
 const correctPort = "correct the port in FORWARD_URL"
 
 var (
-	errOtherProtocol   = &redactedError{"the port speaks another protocol, not HTTP: " + correctPort, ErrNotHTTP}
-	errUnknownProtocol = &redactedError{"the answer is not HTTP: " + correctPort, ErrNotHTTP}
+	errOtherProtocol   = notHTTPError("the port speaks another protocol, not HTTP: " + correctPort)
+	errUnknownProtocol = notHTTPError("the answer is not HTTP: " + correctPort)
 	// errNoAnswers is no proof of a wrong port: a service that crashes on every request looks the same.
-	errNoAnswers = &redactedError{
-		"the port closes every connection without an answer: look at the service's log, use fastcgi:// if it is php-fpm's, or " + correctPort,
-		ErrNotHTTP,
-	}
+	errNoAnswers = notHTTPError("the port closes every connection without an answer: " +
+		"look at the service's log, use fastcgi:// if it is php-fpm's, or " + correctPort)
 )
+
+// notHTTPError returns an error that has exactly this text and wraps ErrNotHTTP.
+func notHTTPError(text string) error {
+	return &redactedError{text: text, err: ErrNotHTTP}
+}
+
+// detectWrongPort probes the port if the result of a POST suggests that it does not speak plain HTTP. An error proves
+// that the request reached no service. If the result has an HTTP status, the client remembers that the port is right.
+func (c *Client) detectWrongPort(ctx context.Context, result *Result) error {
+	if result.suggestsTLSPort() {
+		if err := c.checkPlainHTTP(ctx); err != nil {
+			return err
+		}
+	}
+
+	if result.Status != 0 {
+		c.rememberHTTP()
+		return nil
+	}
+
+	if result.Outcome == Unknown {
+		return c.wrongPortError(ctx, result.Err)
+	}
+	return nil
+}
+
+// recheckWrongPort probes a port that last spoke TLS or another protocol, and returns an error if it still does.
+func (c *Client) recheckWrongPort(ctx context.Context) error {
+	if c.tlsPort.Load() {
+		if err := c.checkPlainHTTP(ctx); err != nil {
+			return err
+		}
+	}
+
+	if c.wrongPort.Load() {
+		proven, err := c.checkProtocol(ctx)
+		if proven {
+			return err
+		}
+	}
+	return nil
+}
 
 // lacksHTTP reports whether a request ended without even the start of an HTTP answer, other than by a timeout.
 func lacksHTTP(err error) bool {
@@ -34,49 +83,67 @@ func lacksHTTP(err error) bool {
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// noteHTTP records that the port has answered in HTTP. From then on, a broken answer may follow work that was done.
-func (c *Client) noteHTTP() {
+// rememberHTTP records that the port has answered in HTTP. From then on, a broken answer may follow work that was done.
+func (c *Client) rememberHTTP() {
 	if !c.spokeHTTP.Load() {
 		c.spokeHTTP.Store(true)
 	}
 }
 
-// checkProtocol asks the port of an http:// URL that has never answered in HTTP. proven says that the port speaks TLS or another
-// protocol, so that no request can have reached a service. Probe then fails until that has changed.
+// checkProtocol probes the port of an http:// URL that has never answered in HTTP. err says what seems wrong with it.
+// proven says that the port certainly speaks TLS or another protocol, so that no request can have reached a service.
+// Probe then fails until that has changed.
 func (c *Client) checkProtocol(ctx context.Context) (proven bool, err error) {
 	if c.target.url.Scheme != "http" || c.spokeHTTP.Load() {
 		return false, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	switch answer, reached := c.firstBytes(ctx, "PROBE"); {
-	case !reached:
+
+	answer, reached := c.firstBytes(ctx, "PROBE")
+	if !reached {
 		return false, nil
-	case otherProtocols.Match(answer):
-		proven, err = true, errOtherProtocol
-	case bytes.HasPrefix(answer, []byte("HTTP/")):
-		c.noteHTTP()
-	case len(answer) > 0:
-	case c.speaksTLS(ctx): // Node closes the connection without an alert
-		proven, err = true, c.tlsPortError()
-	default:
-		err = errNoAnswers
 	}
+
+	proven, err = c.identifyProtocol(ctx, answer)
 	if proven && c.sharesPortWithHTTP(ctx) {
-		c.noteHTTP()
-		proven, err = false, nil
+		c.rememberHTTP()
+		proven = false
+		err = nil
 	}
+
 	c.wrongPort.Store(proven)
 	return proven, err
 }
 
-// sharesPortWithHTTP finds a server that passes the known methods to HTTP, and all else to gRPC or TLS, as cmux does.
+// identifyProtocol examines the first bytes from a port, and tries a TLS handshake if there were none.
+// err says what seems wrong with the port, and proven that it certainly speaks TLS or another protocol.
+func (c *Client) identifyProtocol(ctx context.Context, answer []byte) (proven bool, err error) {
+	if len(answer) == 0 {
+		if c.speaksTLS(ctx) { // Node's TLS server closes the connection without an alert
+			return true, c.tlsPortError()
+		}
+		return false, errNoAnswers
+	}
+
+	if otherProtocols.Match(answer) {
+		return true, errOtherProtocol
+	}
+	if bytes.HasPrefix(answer, []byte("HTTP/")) {
+		c.rememberHTTP()
+	}
+	return false, nil
+}
+
+// sharesPortWithHTTP reports whether the port answers a GET in HTTP. Servers like cmux pass the known methods to HTTP,
+// and everything else to gRPC or TLS.
 func (c *Client) sharesPortWithHTTP(ctx context.Context) bool {
 	answer, _ := c.firstBytes(ctx, http.MethodGet)
 	return bytes.HasPrefix(answer, []byte("HTTP/"))
 }
 
-// firstBytes returns the start of the answer to a request without Host, at which Redis would hang up. Only HTTP/1.0 allows that.
+// firstBytes sends a minimal request and returns the start of the answer.
 // reached is false if the port neither answered nor closed the connection.
 func (c *Client) firstBytes(ctx context.Context, method string) (answer []byte, reached bool) {
 	socket, err := c.target.dial(ctx)
@@ -84,9 +151,14 @@ func (c *Client) firstBytes(ctx context.Context, method string) (answer []byte, 
 		return nil, false
 	}
 	defer func() { _ = socket.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(longAgo) })()
+
+	stopWatching := interruptWhenDone(ctx, socket)
+	defer stopWatching()
+
+	// Redis hangs up when it sees a Host header, and only HTTP/1.0 allows a request without one.
 	_, _ = fmt.Fprintf(socket, "%s %s HTTP/1.0\r\n\r\n", method, MissingPath)
-	answer = make([]byte, 64)
+
+	answer = make([]byte, maxFirstBytes)
 	n, err := socket.Read(answer)
 	return answer[:n], !errors.Is(err, os.ErrDeadlineExceeded)
 }
@@ -96,8 +168,10 @@ func (c *Client) wrongPortError(ctx context.Context, failure error) error {
 	if !lacksHTTP(failure) {
 		return nil
 	}
-	if proven, err := c.checkProtocol(ctx); proven {
-		return err
+
+	proven, err := c.checkProtocol(ctx)
+	if !proven {
+		return nil
 	}
-	return nil
+	return err
 }

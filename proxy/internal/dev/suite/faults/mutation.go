@@ -37,8 +37,8 @@ func mutations() []mutation {
 		{
 			name: "done on timeout",
 			edits: []edit{{
-				"forward/answer.go", `return Result{Outcome: Unknown, Err: p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))}, false`,
-				`return Result{Outcome: Done, Err: p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))}, false`,
+				"forward/answer.go", `return Result{Outcome: Unknown, Err: err}, false`,
+				`return Result{Outcome: Done, Err: err}, false`,
 			}},
 			kinds: []string{service}, rules: []check.Rule{check.Lost},
 		},
@@ -77,7 +77,7 @@ func mutations() []mutation {
 		{
 			name: "replay allowed",
 			edits: []edit{{
-				"forward/post.go", "return result, !began && reused &&", "return result, (!began || result.Outcome == Unknown) && reused &&",
+				"forward/post.go", "retry = !began && reused &&", "retry = (!began || result.Outcome == Unknown) && reused &&",
 			}},
 			kinds: []string{service, "service network replies lost"}, rules: []check.Rule{check.AttemptRepeated},
 		},
