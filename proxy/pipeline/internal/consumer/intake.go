@@ -7,78 +7,98 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// A handler is "entering" while it waits for its first worker slot. One that waits for anything else has called
+// A handler is "entering" while it waits for its first worker slot. Before a handler waits for anything else, it calls
 // message.MarkEntered, so that it does not hold up the backlog.
 const (
-	minEntering = 8  // below this, new goroutines are started for the backlog
-	maxEntering = 64 // below this, finished handlers take from the backlog: enough that a free slot never waits for a handler
+	// minEntering is the number of entering handlers below which new goroutines are started for the backlog.
+	minEntering = 8
+	// maxEntering is the number of entering handlers below which a finished handler takes the next delivery. It is high
+	// enough that a free slot never waits for a handler.
+	maxEntering = 64
 )
 
-// Intake starts handlers in order of arrival. Most of a prefetch only waits for a worker slot, and does so in the backlog: a
-// goroutine for each delivery would have a stack to grow, and to scan in every garbage collection.
+// Intake starts handlers for deliveries in order of arrival. Most prefetched deliveries only wait for a worker slot,
+// and do so in a backlog without a goroutine. Each goroutine would have a stack to grow, and to scan in every garbage
+// collection.
 type Intake struct {
-	handle     func(message.Arrival)
-	start      func(func()) // starts a goroutine
-	addWaiting func(int64)
-	onEntered  func()
+	handle         func(message.Arrival)
+	startGoroutine func(func())
+	addWaiting     func(int64)
+	onEntered      func() // handlerEntered, bound once for all deliveries
 
 	mu       sync.Mutex
-	backlog  []message.Arrival // begins at next
-	next     int
-	entering int
+	backlog  []message.Arrival
+	head     int // index of the first delivery in backlog that no handler has taken
+	entering int // handlers that wait for their first worker slot
 }
 
-// NewIntake returns an empty intake.
-func NewIntake(handle func(message.Arrival), start func(func()), addWaiting func(int64)) *Intake {
-	i := &Intake{handle: handle, start: start, addWaiting: addWaiting}
-	i.onEntered = func() {
-		i.mu.Lock()
-		defer i.mu.Unlock()
-		i.entering--
-		i.startHandlersLocked()
+// NewIntake returns an empty intake that calls handle for each delivery. It reports every change in the length of its
+// backlog to addWaiting.
+func NewIntake(handle func(message.Arrival), startGoroutine func(func()), addWaiting func(int64)) *Intake {
+	in := &Intake{handle: handle, startGoroutine: startGoroutine, addWaiting: addWaiting}
+	in.onEntered = in.handlerEntered
+	return in
+}
+
+// Add appends a delivery to the backlog, and starts a handler if one is needed. It does not block.
+func (in *Intake) Add(arrival message.Arrival) {
+	arrival.OnEntered = in.onEntered
+
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	if in.head > len(in.backlog)/2 { // most entries have been taken: reuse their space
+		in.backlog = slices.Delete(in.backlog, 0, in.head)
+		in.head = 0
 	}
-	return i
+
+	in.backlog = append(in.backlog, arrival)
+	in.addWaiting(1)
+	in.startHandlersLocked()
 }
 
-// Add appends to the backlog.
-func (i *Intake) Add(a message.Arrival) {
-	a.OnEntered = i.onEntered
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.next > len(i.backlog)/2 {
-		i.backlog, i.next = slices.Delete(i.backlog, 0, i.next), 0
-	}
-	i.backlog = append(i.backlog, a)
-	i.addWaiting(1)
-	i.startHandlersLocked()
+// handlerEntered notes that a handler no longer waits for its first worker slot, so that another may start.
+func (in *Intake) handlerEntered() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	in.entering--
+	in.startHandlersLocked()
 }
 
-// startHandlersLocked keeps the backlog moving, also after its session has ended: that ends every wait of an entering handler.
-func (i *Intake) startHandlersLocked() {
-	for i.entering < minEntering && i.next < len(i.backlog) {
-		a := i.popLocked()
-		i.start(func() {
-			for ok := true; ok; a, ok = i.pop() {
-				i.handle(a)
+// startHandlersLocked starts handlers for the backlog until minEntering of them wait for their first worker slot. This
+// also empties the backlog of a session that has ended, because the end of a session ends those waits.
+func (in *Intake) startHandlersLocked() {
+	for in.entering < minEntering && in.head < len(in.backlog) {
+		arrival := in.popLocked()
+		in.startGoroutine(func() {
+			for more := true; more; {
+				in.handle(arrival)
+				arrival, more = in.pop()
 			}
 		})
 	}
 }
 
-func (i *Intake) pop() (message.Arrival, bool) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.entering >= maxEntering || i.next == len(i.backlog) {
+// pop returns the next delivery for a handler that has finished. It returns false if the handler should exit, because
+// the backlog is empty or enough handlers already wait for a worker slot.
+func (in *Intake) pop() (message.Arrival, bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	if in.entering >= maxEntering || in.head == len(in.backlog) {
 		return message.Arrival{}, false
 	}
-	return i.popLocked(), true
+	return in.popLocked(), true
 }
 
-func (i *Intake) popLocked() message.Arrival {
-	a := i.backlog[i.next]
-	i.backlog[i.next] = message.Arrival{} // do not keep the message alive
-	i.next++
-	i.entering++
-	i.addWaiting(-1)
-	return a
+// popLocked takes the oldest delivery from the backlog, which must not be empty, and counts its handler as entering.
+func (in *Intake) popLocked() message.Arrival {
+	arrival := in.backlog[in.head]
+	in.backlog[in.head] = message.Arrival{} // lets the garbage collector free the message
+	in.head++
+
+	in.entering++
+	in.addWaiting(-1)
+	return arrival
 }

@@ -52,8 +52,8 @@ func TestIntake(t *testing.T) {
 	})
 }
 
-// The line takes up no more memory than what waits in it at a time.
-func TestIntakeLineStaysShort(t *testing.T) {
+// The backlog takes up no more memory than what waits in it at a time.
+func TestIntakeBacklogStaysShort(t *testing.T) {
 	enter := make(chan struct{})
 	var handlers sync.WaitGroup
 	i := NewIntake(func(a message.Arrival) { <-enter; a.OnEntered() }, handlers.Go, func(int64) {})

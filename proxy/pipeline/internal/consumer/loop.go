@@ -18,32 +18,42 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
+// The delay after a failed session doubles from firstReconnectDelay to maxReconnectDelay.
+const (
+	firstReconnectDelay = 200 * time.Millisecond
+	maxReconnectDelay   = 5 * time.Second
+)
+
 // Queue is what a Loop consumes: a source queue or its work queue.
 type Queue interface {
 	// Open starts a consumer.
 	Open(ctx context.Context) (*session.Session, error)
-	// Watch starts what may end a session. It all ends with ctx, and the session waits for what was started with [Session.Go].
+	// Watch starts the background checks that may end a session. They must stop when ctx ends. The session waits for
+	// those that were started with [Session.Go].
 	Watch(ctx context.Context, s *Session)
 	// Receive takes a delivery. It runs in the session's goroutine, so it must not block.
-	Receive(a message.Arrival)
-	// Ended reports why a session ended or could not start, and returns the wait before the next. handled says whether the session
-	// settled any delivery other than by returning it.
+	Receive(arrival message.Arrival)
+	// Ended reports why a session ended or could not start, and returns the wait before the next session. handled says
+	// whether the session settled any delivery other than by requeueing it.
 	Ended(err error, handled bool, delays *backoff.Backoff) time.Duration
-	// AwaitResume returns when a pause or drainCtx has ended.
+	// AwaitResume returns when the queue is resumed or drainCtx ends.
 	AwaitResume(drainCtx context.Context)
 }
 
-// Session is a running session.
+// Session is a running session, as [Queue.Watch] sees it.
 type Session struct {
-	sync.WaitGroup // its watches
-	Consumer       *broker.Consumer
-	Drain          context.CancelCauseFunc // ends the session once its deliveries are settled
-	Deliveries     atomic.Uint64           // so far
+	sync.WaitGroup // counts the session's background checks
+
+	Consumer   *broker.Consumer
+	Drain      context.CancelCauseFunc // ends the session once its deliveries are settled
+	Deliveries atomic.Uint64           // how many the session has received
 }
 
 // Blocker is a feature that has to be ready before a queue is consumed.
 type Blocker interface {
+	// Blocks reports whether the feature is not ready.
 	Blocks() bool
+	// Wait returns nil when the feature is ready, or an error if ctx ends first.
 	Wait(ctx context.Context) error
 }
 
@@ -56,71 +66,108 @@ type Loop struct {
 	Blockers []Blocker
 }
 
-// Run consumes q until drainCtx ends and the last session has settled its deliveries.
-func (l *Loop) Run(abortCtx, drainCtx context.Context, q Queue) {
-	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 5 * time.Second}
+// Run consumes queue until drainCtx ends and the last session has settled its deliveries.
+func (l *Loop) Run(abortCtx, drainCtx context.Context, queue Queue) {
+	delays := backoff.Backoff{First: firstReconnectDelay, Last: maxReconnectDelay}
 	for drainCtx.Err() == nil {
-		l.runUntilPaused(abortCtx, drainCtx, q, &delays)
+		l.runUntilPaused(abortCtx, drainCtx, queue, &delays)
+
 		if drainCtx.Err() == nil && l.Pause.IsPaused() {
-			q.AwaitResume(drainCtx)
+			queue.AwaitResume(drainCtx)
 			delays.Reset() // an operator who resumes the queue expects a fresh try at once
 		}
 	}
 }
 
-func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, q Queue, delays *backoff.Backoff) {
+// runUntilPaused runs one session after another, with a delay between them, until the queue is paused or drainCtx ends.
+func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, queue Queue, delays *backoff.Backoff) {
 	untilPause, cancel := l.Pause.During(drainCtx)
 	defer cancel()
-	for l.waitReady(untilPause) == nil {
-		s, err := q.Open(untilPause)
-		ctx, began, handled := untilPause, time.Now(), false
-		if err == nil {
-			if s.Ordered { // it outlasts pauses
-				ctx = drainCtx
-			}
-			err = serve(abortCtx, ctx, q, s)
-			handled = s.Handled
-		}
-		if ctx.Err() != nil || errors.Is(err, flow.ErrPaused) {
+
+	for {
+		if err := l.waitReady(untilPause); err != nil {
 			return
 		}
-		if time.Since(began) > delays.Last || errors.Is(err, message.ErrServiceDown) {
+
+		sessionCtx := untilPause
+		handled := false
+		opened, err := queue.Open(untilPause)
+		began := time.Now()
+		if err == nil {
+			if opened.Ordered {
+				sessionCtx = drainCtx // an ordered session outlasts pauses
+			}
+			err = runSession(abortCtx, sessionCtx, queue, opened)
+			handled = opened.Handled
+		}
+
+		// err now says why the session could not start or has ended.
+		if sessionCtx.Err() != nil || errors.Is(err, flow.ErrPaused) {
+			return
+		}
+
+		wasStable := time.Since(began) > delays.Last
+		if wasStable || errors.Is(err, message.ErrServiceDown) {
 			delays.Reset()
 		}
-		_ = backoff.Sleep(untilPause, q.Ended(err, handled, delays))
+		delay := queue.Ended(err, handled, delays)
+		_ = backoff.Sleep(untilPause, delay)
 	}
 }
 
-// serve runs one session to its end, and returns the cause.
-func serve(abortCtx, drainCtx context.Context, q Queue, s *session.Session) error {
+// runSession passes the deliveries of a session to queue until the session ends. It returns the cause, never nil.
+func runSession(abortCtx, drainCtx context.Context, queue Queue, s *session.Session) error {
 	s.HurryOn(abortCtx.Done())
+
 	drainCtx, drain := context.WithCancelCause(drainCtx)
 	running := &Session{Consumer: s.Consumer, Drain: drain}
-	defer running.Wait()
-	defer drain(session.ErrEnded)
-	q.Watch(drainCtx, running)
+	defer func() {
+		drain(session.ErrEnded)
+		running.Wait() // for the checks that Watch starts
+	}()
+	queue.Watch(drainCtx, running)
+
 	err := s.Run(drainCtx, func(drainCtx context.Context, d *broker.Delivery) {
 		running.Deliveries.Add(1)
-		q.Receive(message.Arrival{AbortCtx: abortCtx, DrainCtx: drainCtx, Session: s, Delivery: d, Received: time.Now(), Position: message.Anywhere})
+		queue.Receive(message.Arrival{
+			AbortCtx: abortCtx,
+			DrainCtx: drainCtx,
+			Session:  s,
+			Delivery: d,
+			Received: time.Now(),
+			Position: message.Anywhere,
+		})
 	})
-	return cmp.Or(context.Cause(drainCtx), err, session.ErrEnded)
+
+	if cause := context.Cause(drainCtx); cause != nil {
+		return cause
+	}
+	return cmp.Or(err, session.ErrEnded)
 }
 
-// waitReady waits until a session may begin.
+// waitReady waits until a session may begin: the broker's policies allow it, and the features, the service and the
+// store are ready. It fails only if ctx ends.
 func (l *Loop) waitReady(ctx context.Context) error {
-	if err := cmp.Or(l.Guard.AwaitReading(ctx), l.Guard.AwaitOrdering(ctx)); err != nil {
+	readingErr := l.Guard.AwaitReading(ctx)
+	orderingErr := l.Guard.AwaitOrdering(ctx)
+	if err := cmp.Or(readingErr, orderingErr); err != nil {
 		return err
 	}
-	for _, b := range l.Blockers {
-		if err := b.Wait(ctx); err != nil {
+
+	for _, blocker := range l.Blockers {
+		if err := blocker.Wait(ctx); err != nil {
 			return err
 		}
 	}
+
 	return l.Limiter.WaitGates(ctx)
 }
 
 // Idle reports whether the queue can start no work at present.
 func (l *Loop) Idle() bool {
-	return l.Pause.IsPaused() || !l.Service.IsOpen() || l.Limiter.BlockedByStore() || l.Guard.OrderingRefusal() != nil ||
+	return l.Pause.IsPaused() ||
+		!l.Service.IsOpen() ||
+		l.Limiter.BlockedByStore() ||
+		l.Guard.OrderingRefusal() != nil ||
 		slices.ContainsFunc(l.Blockers, Blocker.Blocks)
 }

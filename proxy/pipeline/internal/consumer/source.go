@@ -33,13 +33,13 @@ const (
 type Order interface {
 	// Join gives a delivery its position. It is called in the order of delivery, with the context of the session.
 	Join(drainCtx context.Context, d *broker.Delivery) message.Position
-	// Deliver runs in a handler.
-	Deliver(a message.Arrival)
-	// Watch is that of Queue.
+	// Deliver processes a delivery. It runs in a handler's goroutine, so it may block.
+	Deliver(arrival message.Arrival)
+	// Watch starts the background checks that may end a session, like [Queue.Watch].
 	Watch(ctx context.Context, s *Session)
 }
 
-// Source is the Queue that QUEUES names.
+// Source implements Queue for a source queue, which is one of the queues in QUEUES.
 type Source struct {
 	Cfg       *config.Queue
 	Log       *slog.Logger
@@ -55,80 +55,106 @@ type Source struct {
 	Order     Order
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 
-	head undecodable // owned by the loop
-
-	firstReturn sync.Once // of a message from a wait queue or a redrive
+	undecodable    undecodable // owned by the goroutine of Loop.Run
+	logFirstReturn sync.Once   // for the first message that returns from a wait queue or a redrive
 }
 
-// Open implements Queue.
+// Open implements Queue. It starts a consumer on the source queue, and returns its session.
 func (q *Source) Open(ctx context.Context) (*session.Session, error) {
-	c, err := q.Keeper.Consume(ctx, q.Cfg.Name, q.head.prefetch(q.Cfg.Prefetch))
+	prefetch := q.undecodable.prefetch(q.Cfg.Prefetch)
+	consumer, err := q.Keeper.Consume(ctx, q.Cfg.Name, prefetch)
 	if err != nil {
 		return nil, err
 	}
+
 	q.State.Up()
-	if c.Declared {
-		q.Log.Warn("the queue was missing and was declared as a quorum queue", "arguments", q.Keeper.DeclaredArguments(c),
-			"hint", "it has no bindings. A publisher that declares it too must pass durable and these arguments, or gets 406 PRECONDITION_FAILED. "+
+	if consumer.Declared {
+		q.Log.Warn("the queue was missing and was declared as a quorum queue",
+			"arguments", q.Keeper.DeclaredArguments(consumer),
+			"hint", "it has no bindings. "+
+				"A publisher that declares it too must pass durable and these arguments, or gets 406 PRECONDITION_FAILED. "+
 				"If this queue should already exist, check its name in QUEUES")
 	}
-	s := session.New(c, q.Cfg.Prefetch)
+
+	messagesPerSlot := max(q.Cfg.Forward.Batch, 1)
+
+	s := session.New(consumer, q.Cfg.Prefetch)
 	s.Observe(q.Observer)
-	s.Slots, s.Ordered, s.Limits = flow.WorkerSlots(q.Cfg.Forward)*max(q.Cfg.Forward.Batch, 1), q.Cfg.Ordering.Enabled(), q.Limits
+	s.Slots = flow.WorkerSlots(q.Cfg.Forward) * messagesPerSlot
+	s.Ordered = q.Cfg.Ordering.Enabled()
+	s.Limits = q.Limits
 	return s, nil
 }
 
-// Limits are those in force on the queue.
+// Limits returns the limits that the broker currently applies to the queue.
 func (q *Source) Limits() *policy.Limits { return &q.Loop.Guard.Verdict().Source }
 
-// Receive implements Queue.
-func (q *Source) Receive(a message.Arrival) {
-	a.Expiry = message.ExpiryOf(a.Delivery, q.Limits().MessageTTL)
-	a.Delivered = message.RoutingKeysOf(a.Delivery)
-	var seenBefore bool
-	if a.FirstSeen, seenBefore = message.Restore(q.Cfg.Name, a.Delivery); !seenBefore {
-		q.Advisor.learn(a.Delivery)
+// Receive implements Queue. It restores a message that returns from a wait queue or a redrive, gives the delivery its
+// position in the order, and queues it for a handler.
+func (q *Source) Receive(arrival message.Arrival) {
+	// Note the expiry and the routing keys as the broker sees them, before Restore puts the original ones back.
+	arrival.Expiry = message.ExpiryOf(arrival.Delivery, q.Limits().MessageTTL)
+	arrival.Delivered = message.RoutingKeysOf(arrival.Delivery)
+
+	firstSeen, seenBefore := message.Restore(q.Cfg.Name, arrival.Delivery)
+	arrival.FirstSeen = firstSeen
+	if !seenBefore {
+		q.Advisor.learn(arrival.Delivery)
 	}
-	if a.Delivered.Key != a.Delivery.RoutingKey {
-		q.firstReturn.Do(func() { q.Log.Info(policy.ChangesOnReturn) })
+
+	keyWasRestored := arrival.Delivered.Key != arrival.Delivery.RoutingKey
+	if keyWasRestored {
+		q.logFirstReturn.Do(func() { q.Log.Info(policy.ChangesOnReturn) })
 	}
-	a.Position = q.Order.Join(a.DrainCtx, a.Delivery)
-	q.Intake.Add(a)
+
+	arrival.Position = q.Order.Join(arrival.DrainCtx, arrival.Delivery)
+	q.Intake.Add(arrival)
 }
 
-// Ended implements Queue.
+// Ended implements Queue. It reports that a session ended with err, and returns the wait before the next session.
 func (q *Source) Ended(err error, handled bool, delays *backoff.Backoff) time.Duration {
 	if errors.Is(err, session.ErrRenew) {
+		// The session ended on purpose. The next one starts at once, unless the delivery limit is near.
 		if err := q.Oversized.CheckReturns(q.Limits().Returns); err != nil {
 			q.State.Down(err)
 			return untilResumed
 		}
 		return 0
 	}
+
 	q.Telemetry.CountSessionEnd(broker.EndReasonOf(err))
 	q.State.Down(err)
 	q.Keeper.Invalidate()
-	switch delay := q.head.sessionEnded(err, handled); {
-	case errors.Is(err, broker.ErrUndecodable), errors.Is(err, message.ErrServiceDown):
-		return delay
+	isolationDelay := q.undecodable.sessionEnded(err, handled)
+
+	switch {
+	case errors.Is(err, broker.ErrUndecodable):
+		return isolationDelay
+	case errors.Is(err, message.ErrServiceDown):
+		return 0 // the loop waits for the service anyway
 	case errors.Is(err, broker.ErrStream):
 		return streamDelay
+	default:
+		return delays.Next()
 	}
-	return delays.Next()
 }
 
-// AwaitResume implements Queue.
+// AwaitResume implements Queue. A queue that an undecodable message has stopped starts afresh after the pause.
 func (q *Source) AwaitResume(drainCtx context.Context) {
 	q.ReportPause(drainCtx)
-	q.head = undecodable{}
+	q.undecodable.reset()
 }
 
-// ReportPause shows a pause in the status until it or ctx ends, and marks the queue as drained when its last POST has finished.
+// ReportPause shows the queue as paused, and blocks until it is resumed or ctx ends. Meanwhile it marks the queue as
+// drained when its last request has finished.
 func (q *Source) ReportPause(ctx context.Context) {
-	if q.State.Status().Why != flow.ErrPaused.Why() { // an ordered session may have reported this pause already
+	alreadyReported := q.State.Status().Why == flow.ErrPaused.Why() // by an ordered session
+	if !alreadyReported {
 		q.Telemetry.CountSessionEnd(broker.EndPausedByOperator)
 	}
 	q.State.Suspend()
+
+	// The loop repeats if the queue is paused again right after a resume.
 	for q.Loop.Pause.IsPaused() && ctx.Err() == nil {
 		resumed := q.Loop.Pause.Resumed()
 		select {
@@ -138,6 +164,7 @@ func (q *Source) ReportPause(ctx context.Context) {
 		case <-resumed:
 		case <-ctx.Done():
 		}
+
 		select {
 		case <-resumed:
 		case <-ctx.Done():

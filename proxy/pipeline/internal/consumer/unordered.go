@@ -9,8 +9,8 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// Unordered is the Order of a queue without ORDERING, and of every work queue. A pause or an outage of the service ends its session,
-// so that other replicas get its deliveries.
+// Unordered is the Order of a queue without ORDERING, and of every work queue. A pause or an outage of the service ends
+// its session, so that other replicas get its deliveries.
 type Unordered struct {
 	Cfg       *config.Queue
 	Loop      *Loop
@@ -20,20 +20,25 @@ type Unordered struct {
 // Join implements Order.
 func (*Unordered) Join(context.Context, *broker.Delivery) message.Position { return message.Anywhere }
 
-// Deliver implements Order. The usual waits fit the broker's default consumer timeout. Under a short one, the delivery is interrupted
-// in time to leave through a wait queue.
-func (u *Unordered) Deliver(a message.Arrival) {
-	drainCtx, verdict := a.DrainCtx, u.Loop.Guard.Verdict()
+// Deliver implements Order. The usual waits fit the broker's default consumer timeout. Under a shorter timeout, the
+// delivery is interrupted after half of it, in time to leave through a wait queue.
+func (u *Unordered) Deliver(arrival message.Arrival) {
+	verdict := u.Loop.Guard.Verdict()
 	timeout := verdict.Source.ConsumerTimeout
-	if a.InWorkQueue {
+	if arrival.InWorkQueue {
 		timeout = verdict.Limits[config.WorkQueueName(u.Cfg.Name)].ConsumerTimeout
 	}
+
+	drainCtx := arrival.DrainCtx
 	if timeout < 2*config.LongestHold {
+		deadline := arrival.Received.Add(timeout / 2)
+
 		var cancel context.CancelFunc
-		drainCtx, cancel = context.WithDeadlineCause(drainCtx, a.Received.Add(timeout/2), message.ErrConsumerTimeout)
+		drainCtx, cancel = context.WithDeadlineCause(drainCtx, deadline, message.ErrConsumerTimeout)
 		defer cancel()
 	}
-	u.Deliverer.Deliver(drainCtx, a)
+
+	u.Deliverer.Deliver(drainCtx, arrival)
 }
 
 // Watch implements Order. It ends the session when the service has been down for RETRY_HOLD.

@@ -11,66 +11,117 @@ import (
 )
 
 const (
-	// idleInterval is how long a session may go without a delivery before it looks at its queue.
-	idleInterval = 10 * time.Second
-	// existenceInterval is how often an idle queue is looked for.
+	// consumerCheckInterval is how long a session may go without a delivery before it checks its queue.
+	consumerCheckInterval = 10 * time.Second
+	// recheckDelay separates two such checks, because a delivery may be on its way during the first.
+	recheckDelay = 2 * time.Second
+	// existenceInterval is how often the broker is asked whether an idle queue exists.
 	existenceInterval = 5 * time.Second
-	// confirmDelay separates two looks, because a delivery may be on its way during the first.
-	confirmDelay = 2 * time.Second
 )
 
-// Watch implements Queue. It ends the session if the broker has lost its consumer without a basic.cancel.
+// Watch implements Queue. It ends the session if two checks in a row suggest that the broker has lost the consumer
+// without sending basic.cancel.
 func (q *Source) Watch(ctx context.Context, s *Session) {
-	var seen uint64
-	backoff.Every(ctx, idleInterval, &s.WaitGroup, func() {
-		if q.seemsForgotten(ctx, s, &seen) && backoff.Sleep(ctx, confirmDelay) == nil && q.seemsForgotten(ctx, s, &seen) {
+	var deliveries uint64 // as of the latest check
+	check := func() (lost bool) {
+		previous := deliveries
+		deliveries = s.Deliveries.Load()
+		return deliveries == previous && q.consumerSeemsLost(ctx, s, deliveries)
+	}
+
+	backoff.Every(ctx, consumerCheckInterval, &s.WaitGroup, func() {
+		lost := check()
+		if !lost {
+			return
+		}
+		if err := backoff.Sleep(ctx, recheckDelay); err != nil {
+			return
+		}
+
+		stillLost := check()
+		if stillLost {
 			s.Drain(broker.ErrConsumerLost)
 		}
 	})
+
 	q.Order.Watch(ctx, s)
 }
 
-// seemsForgotten needs ready messages as evidence: a quorum queue without a leader reports neither messages nor consumers.
-// seen counts the deliveries up to the last look.
-func (q *Source) seemsForgotten(ctx context.Context, s *Session, seen *uint64) bool {
-	before := *seen
-	if *seen = s.Deliveries.Load(); *seen != before || q.Waits.Count() > 0 || q.Handlers.InFlight.Busy() {
+// consumerSeemsLost asks the broker about the queue of a session that gets no deliveries. It reports whether the queue
+// is missing, or has messages that the session should have got. deliveries is the session's count before the call.
+func (q *Source) consumerSeemsLost(ctx context.Context, s *Session, deliveries uint64) bool {
+	if q.Waits.Count() > 0 || q.Handlers.InFlight.Busy() {
 		return false
 	}
-	if q.Oversized.Memory.IsShort() { // the session may have cancelled its consumer until there is room
+	if q.Oversized.Memory.IsShort() { // the session may have cancelled its consumer until memory is free
 		return false
 	}
+
 	ready, consumers, err := s.Consumer.Count(ctx)
 	if err != nil {
 		return broker.EndReasonOf(err) == broker.EndQueueMissing
 	}
-	expectsDelivery := q.Keeper.Facts().ServesAllConsumers() && q.Oversized.Count() == 0 // set-aside deliveries can use up the prefetch
-	return ready > 0 && s.Deliveries.Load() == before && (consumers < q.Keeper.OwnConsumers() || expectsDelivery)
+
+	// Deliveries that are set aside can use up the prefetch.
+	expectsDelivery := q.Keeper.Facts().ServesAllConsumers() && q.Oversized.Count() == 0
+	// Only ready messages are evidence: a quorum queue without a leader reports neither messages nor consumers.
+	hasUndelivered := ready > 0 && s.Deliveries.Load() == deliveries
+	if !hasUndelivered {
+		return false
+	}
+	return consumers < q.Keeper.OwnConsumers() || expectsDelivery
 }
 
-// WatchWhileIdle reports that the queue is deleted, or is back, while it is idle and no session would notice.
+// WatchWhileIdle checks regularly, until stop is called, whether the queue has been deleted or is back. It checks only
+// while the queue is idle, when no session would notice.
 func (q *Source) WatchWhileIdle(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // its end can close the connection, so it follows the last session
+	// Cancelling a check can close the connection, so only stop does that, after the last session.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+
 	var running sync.WaitGroup
-	backoff.Every(ctx, existenceInterval, &running, func() {
-		var refusal error
-		look := func(conn *broker.Connection) { refusal = broker.CheckQueue(conn, q.Cfg.Name, broker.AccessRead) }
-		if q.Loop.Idle() && q.Keeper.WithConnection(ctx, look) == nil && q.Loop.Idle() {
-			q.noteExistence(refusal)
-		}
-	})
-	return func() { cancel(); running.Wait() }
+	backoff.Every(ctx, existenceInterval, &running, func() { q.checkExistence(ctx) })
+
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
-func (q *Source) noteExistence(refusal error) {
-	switch reported := q.State.Status().Why == broker.EndQueueMissing.String(); {
-	case broker.EndReasonOf(refusal) == broker.EndQueueMissing:
+// checkExistence asks the broker whether an idle queue exists, and updates the queue's status.
+func (q *Source) checkExistence(ctx context.Context) {
+	if !q.Loop.Idle() {
+		return
+	}
+
+	var queueErr error
+	connectErr := q.Keeper.WithConnection(ctx, func(conn *broker.Connection) {
+		queueErr = broker.CheckQueue(conn, q.Cfg.Name, broker.AccessRead)
+	})
+	if connectErr != nil || !q.Loop.Idle() { // a session may have begun meanwhile
+		return
+	}
+
+	q.reportExistence(queueErr)
+}
+
+// reportExistence shows in the status that an idle queue is missing, or is back. queueErr is nil if the queue exists.
+func (q *Source) reportExistence(queueErr error) {
+	if broker.EndReasonOf(queueErr) == broker.EndQueueMissing {
 		q.Keeper.Invalidate()
-		q.State.Down(refusal)
-	case refusal != nil, !reported:
-	case q.Loop.Pause.IsPaused():
+		q.State.Down(queueErr)
+		return
+	}
+
+	wasMissing := q.State.Status().Why == broker.EndQueueMissing.String()
+	isBack := wasMissing && queueErr == nil
+	if !isBack {
+		return
+	}
+
+	// The queue is still idle, so the status returns to the cause of that.
+	if q.Loop.Pause.IsPaused() {
 		q.State.Suspend()
-	default:
+	} else {
 		q.State.Down(message.ErrServiceDown)
 	}
 }
