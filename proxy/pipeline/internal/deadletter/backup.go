@@ -9,8 +9,9 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// A backup is a dead letter for an interrupted message that may expire before another consumer gets it. The record is left alone,
-// and the message still returns. So most backups are of work that gets done, and redriving one can repeat that work.
+// A backup is a dead letter for an interrupted message that may expire before another consumer gets it. The record is
+// not changed, and the message still returns to its queue. So the work of most backups gets done anyway, and a redrive
+// of a backup can repeat that work.
 
 // shortTTL is the queue TTL below which an ordinary restart or pause can outlast a message.
 const shortTTL = time.Hour
@@ -18,38 +19,45 @@ const shortTTL = time.Hour
 const backupProblem = "this is a backup: the message returned to its queue unfinished, and may have expired there. " +
 	"If the service has done the work, discard this copy. Otherwise redrive it"
 
-// MoveNeedsBackup reports whether a message that returns from a wait queue is likely to expire without a trace. The source queue's
-// TTL starts again then, and no replica may be consuming. For a longer TTL, the guard's warning has to do.
+// MoveNeedsBackup reports whether a message that returns from a wait queue is likely to expire without a trace. The
+// source queue's TTL starts again on its return, when perhaps no replica is consuming. A long TTL gets no backup, only
+// the warning of the policy guard.
 func (p *Publisher) MoveNeedsBackup() bool {
 	limits := &p.Guard.Verdict().Source
-	return limits.MessageTTL < min(shortTTL, p.Cfg.Retry.MaxAge) && !limits.DeadLetters
+	expiresSoon := limits.MessageTTL < min(shortTTL, p.Cfg.Retry.MaxAge)
+	return expiresSoon && !limits.DeadLetters
 }
 
-// RequeueNeedsBackup reports whether a requeue could lose the message. It keeps its age, so it can expire at once under any TTL.
-// Only a dead-letter exchange whose bindings were read replaces the backup.
+// RequeueNeedsBackup reports whether a requeue could lose the message. A requeued message keeps its age, so it can
+// expire at once under any TTL. It is safe only if the bindings of the dead-letter exchange are known to keep it.
 func (p *Publisher) RequeueNeedsBackup(m *message.Message) bool {
 	verdict := p.Guard.Verdict()
-	kept := verdict.Routes(m.Delivered.Key) == policy.Yes && verdict.KeepsExpired(m.Delivered.Key)
-	return !kept
+	keptAfterExpiry := verdict.Routes(m.Delivered.Key) == policy.Yes && verdict.KeepsExpired(m.Delivered.Key)
+	return !keptAfterExpiry
 }
 
-// BackUp publishes a backup, and reports whether the message is safe. With DEADLETTER_MODE=reject there is no queue for backups.
-// The user has vouched for the dead-letter exchange then, which counts until the broker shows otherwise.
+// BackUp publishes a dead letter as the backup of a message that may expire, and reports whether the message is safe.
 func (p *Publisher) BackUp(ctx context.Context, m *message.Message) bool {
-	if p.byReject() {
+	if p.inRejectMode() {
+		// This mode has no queue for backups. The operator has vouched for the queue's dead-letter exchange, which is
+		// trusted until the broker shows otherwise.
 		verdict := p.Guard.Verdict()
-		return !verdict.Source.Checked && rejectRefusal(verdict, m.Delivered) == nil
+		return !verdict.Source.Checked && checkReject(verdict, m.Delivered) == nil
+	}
+	if ctx.Err() != nil {
+		return false
 	}
 
-	l := message.DeadLetter{
+	backup := message.DeadLetter{
 		Reason:    dedup.ReasonMaxAge,
 		Attempts:  m.Request.Attempt,
 		FirstSeen: m.FirstSeen,
 		Problem:   backupProblem,
 	}
-	if ctx.Err() != nil || p.publishOnce(ctx, m, l) != nil {
+	if err := p.publishOnce(ctx, m, backup); err != nil {
 		return false
 	}
-	p.Telemetry.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
+
+	p.Telemetry.DeadLettered(m, backup, p.Cfg.DeadLetterQueue)
 	return true
 }

@@ -9,31 +9,43 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Compose returns the original message with info in its headers, and the names of headers that did not fit.
-func Compose(queue string, d *broker.Delivery, info message.DeadLetter, frameSize int) (msg broker.Publishing, leftOut []string) {
+// Compose returns the dead letter of a delivery: the original message, with info in its headers. leftOut names the
+// original headers that did not fit into a frame of frameSize bytes.
+func Compose(
+	queue string, d *broker.Delivery, info message.DeadLetter, frameSize int,
+) (msg broker.Publishing, leftOut []string) {
 	const prefix = republish.HeaderPrefix
+
 	now := time.Now()
 	if info.FirstSeen.After(now) { // the store's clock may be ahead
 		info.FirstSeen = now
 	}
+
 	msg = republish.Copy(d, prefix)
-	h := msg.Headers
-	h[prefix+"reason"] = info.Reason.String()
-	h[prefix+"attempts"] = int64(info.Attempts)
-	h[prefix+"queue"] = queue
-	h[prefix+"first-seen"] = republish.FormatTime(info.FirstSeen)
-	h[prefix+"dead-at"] = republish.FormatTime(now)
-	republish.SetOrClear(h, prefix+"dead-id", info.DeadID)
-	republish.SetOrClear(h, prefix+"error", republish.Shorten(info.Problem))
-	republish.SetOrClear(h, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
-	if delete(h, message.KnownHeader); info.OutcomesKnown {
-		republish.SetOrClear(h, message.KnownHeader, info.DeadID)
+	headers := msg.Headers
+
+	// These may be left from an earlier dead letter or a wait queue.
+	delete(headers, message.KnownHeader)
+	delete(headers, message.VerdictHeader)
+	delete(headers, prefix+"left-out")
+	delete(headers, prefix+"status")
+
+	headers[prefix+"reason"] = info.Reason.String()
+	headers[prefix+"attempts"] = int64(info.Attempts)
+	headers[prefix+"queue"] = queue
+	headers[prefix+"first-seen"] = republish.FormatTime(info.FirstSeen)
+	headers[prefix+"dead-at"] = republish.FormatTime(now)
+
+	republish.SetOrClear(headers, prefix+"dead-id", info.DeadID)
+	republish.SetOrClear(headers, prefix+"error", republish.Shorten(info.Problem))
+	republish.SetOrClear(headers, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
+	if info.OutcomesKnown {
+		republish.SetOrClear(headers, message.KnownHeader, info.DeadID)
 	}
-	delete(h, message.VerdictHeader)
-	delete(h, prefix+"left-out")
-	delete(h, prefix+"status")
 	if info.Status != 0 {
-		h[prefix+"status"] = int64(info.Status)
+		headers[prefix+"status"] = int64(info.Status)
 	}
-	return msg, republish.FitHeaders(h, republish.HeaderRoom(msg, frameSize))
+
+	leftOut = republish.FitHeaders(headers, republish.HeaderRoom(msg, frameSize))
+	return msg, leftOut
 }

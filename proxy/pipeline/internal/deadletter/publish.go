@@ -1,5 +1,3 @@
-// Package deadletter composes and publishes dead letters.
-// It is the middle of this order, whose rest is in package delivery: record `dead`, publish, confirm, ack, delete the record.
 package deadletter
 
 import (
@@ -26,8 +24,15 @@ import (
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// confirmGrace is how long a drain still waits for a confirm. Without one, the next consumer publishes the dead letter again.
-const confirmGrace = 2 * time.Second
+const (
+	// confirmGrace is how long a drain still waits for a confirm. If no confirm arrives, the next consumer publishes
+	// the dead letter again.
+	confirmGrace = 2 * time.Second
+
+	// The delay after a failed publish doubles from firstPublishDelay to maxPublishDelay.
+	firstPublishDelay = 200 * time.Millisecond
+	maxPublishDelay   = 10 * time.Second
+)
 
 // Publisher publishes the dead letters of one queue. It is safe for concurrent use.
 type Publisher struct {
@@ -35,7 +40,7 @@ type Publisher struct {
 	Log       *slog.Logger
 	Broker    retry.Publisher
 	Exchanges ExchangePublisher // nil if Broker can only publish to queues
-	State     *flow.Dependency
+	State     *flow.Dependency  // down while a dead letter cannot be published
 	Telemetry *telemetry.Telemetry
 	Waits     *retry.Waits
 	Oversized *oversized.Tracker
@@ -44,101 +49,149 @@ type Publisher struct {
 	Store     *dedup.Store
 	StoreGate *flow.Gate
 
-	refusals    refusals
+	refusals    refusalTracker
 	compressing sync.Mutex // held while a compressed copy is in memory
 }
 
-// Publish retries until the broker confirms the dead letter, or the message's copy in a wait queue (refused.go). If drainCtx ends
-// first, the delivery is returned and its next consumer publishes it. For DEADLETTER_MODE=reject, see reject.go.
-func (p *Publisher) Publish(drainCtx context.Context, m *message.Message, l message.DeadLetter) message.Next {
-	if p.byReject() && p.canRejectAtOnce(m) {
+// Publish dead-letters a message, and returns how to settle its delivery.
+//
+// It retries until the broker confirms the dead letter, or a copy of the message in a wait queue (refused.go). If
+// drainCtx ends first, the delivery is requeued, and its next consumer publishes the dead letter. For
+// DEADLETTER_MODE=reject, see reject.go.
+func (p *Publisher) Publish(drainCtx context.Context, m *message.Message, dead message.DeadLetter) message.Next {
+	if p.inRejectMode() && p.canRejectAtOnce(m) {
 		p.State.Up()
-		return settle(message.KindReject, l)
+		return settlement(message.KindReject, dead)
 	}
-	defer p.Waits.Begin(m)()
-	refusal := refusal{Publisher: p, m: m}
-	defer refusal.end()
-	if m.Key != "" { // messages without an ID are only counted, after the confirm
-		p.Telemetry.Failures.AddDeadLetter(m, l, failure.UnpublishedDeadLetter)
-	}
-	if l.FirstSeen.IsZero() {
-		l.FirstSeen = m.FirstSeen
-	}
-	delays := backoff.Backoff{First: 200 * time.Millisecond, Last: 10 * time.Second}
-	defer p.Oversized.Trying.CompareAndSwap(m, nil)
 
-	try := func() (message.Next, error) { return p.try(drainCtx, m, l) }
-	if p.byReject() {
+	endWait := p.Waits.Begin(m)
+	defer endWait()
+
+	if m.Key != "" { // a message without an ID cannot be listed, and is only counted after the confirm
+		p.Telemetry.Failures.AddDeadLetter(m, dead, failure.UnpublishedDeadLetter)
+	}
+	if dead.FirstSeen.IsZero() {
+		dead.FirstSeen = m.FirstSeen
+	}
+
+	return p.publishWithRetries(drainCtx, m, dead)
+}
+
+// publishWithRetries tries to dead-letter the message until its delivery can be settled, and returns that settlement.
+// It returns a requeue if drainCtx ends first.
+func (p *Publisher) publishWithRetries(
+	drainCtx context.Context, m *message.Message, dead message.DeadLetter,
+) message.Next {
+	refused := refusedMessage{publisher: p, message: m}
+	defer refused.endWait()
+	defer p.Oversized.EndProbe(m) // handleTooLarge may begin a probe
+
+	try := func() (message.Next, error) { return p.tryDeadLetterQueue(drainCtx, m, dead) }
+	if p.inRejectMode() {
 		rejection := p.newRejection(m)
-		try = func() (message.Next, error) { return rejection.try(drainCtx, l) }
+		try = func() (message.Next, error) { return rejection.try(drainCtx, dead) }
 	}
 
+	delays := backoff.Backoff{First: firstPublishDelay, Last: maxPublishDelay}
 	for drainCtx.Err() == nil {
 		next, err := try()
 		if err == nil {
 			p.State.Up()
 			return next
 		}
+
 		if errors.Is(err, publish.ErrTooLarge) {
-			if next := p.tooLarge(m, l, err); next.Kind != message.KindAgain {
+			next = p.handleTooLarge(m, dead, err)
+			if next.Kind != message.KindAgain {
 				return next
 			}
 		}
-		if drainCtx.Err() == nil && refusal.wait(drainCtx, l, err, delays.Next()) {
+		if drainCtx.Err() != nil {
+			break
+		}
+
+		delay := delays.Next()
+		moved := refused.wait(drainCtx, dead, err, delay)
+		if moved {
 			return message.Ack(message.Moved)
 		}
 	}
+
 	return message.Requeue()
 }
 
-func settle(kind message.Kind, l message.DeadLetter) message.Next {
-	return message.Next{Kind: kind, Outcome: message.DeadLettered, Dead: &l}
-}
-
-// try makes one try with DEADLETTER_QUEUE, and returns the settlement that follows if there is no error.
-func (p *Publisher) try(drainCtx context.Context, m *message.Message, l message.DeadLetter) (message.Next, error) {
-	if err := p.publishToFit(drainCtx, m, l); err != nil {
+// tryDeadLetterQueue makes one try to publish the dead letter to DEADLETTER_QUEUE. The settlement that it returns
+// applies only if the error is nil.
+func (p *Publisher) tryDeadLetterQueue(
+	drainCtx context.Context, m *message.Message, dead message.DeadLetter,
+) (message.Next, error) {
+	if err := p.publishOrCompress(drainCtx, m, dead); err != nil {
 		return message.Requeue(), err
 	}
-	if p.Oversized.Trying.Load() == m { // the broker's limit has been raised
+
+	if p.Oversized.IsProbe(m) {
+		// This message was too large before, so the broker's limit has been raised. Requeue those that were set aside.
 		m.Session.Recall()
 	}
-	p.Telemetry.DeadLettered(m, l, p.Cfg.DeadLetterQueue)
-	return settle(message.KindAck, l), nil
+
+	p.Telemetry.DeadLettered(m, dead, p.Cfg.DeadLetterQueue)
+	return settlement(message.KindAck, dead), nil
 }
 
-func (p *Publisher) byReject() bool { return p.Cfg.DeadLetterMode == config.DeadLetterByReject }
-
-// confirmContext outlasts drainCtx by confirmGrace, unless the session is lost and cannot ack anyway.
-func confirmContext(drainCtx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(drainCtx))
-	stop := context.AfterFunc(drainCtx, func() {
-		if cause := context.Cause(drainCtx); errors.Is(cause, session.ErrEnded) {
-			cancel(cause)
-		} else {
-			time.AfterFunc(confirmGrace, func() { cancel(cause) })
-		}
-	})
-	return ctx, func() {
-		stop()
-		cancel(nil)
-	}
-}
-
-// publishOnce publishes to DEADLETTER_QUEUE.
-func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, l message.DeadLetter) error {
+// publishOnce composes the dead letter, publishes it to DEADLETTER_QUEUE and waits for the broker's confirm.
+func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, dead message.DeadLetter) error {
 	ctx, cancel := confirmContext(drainCtx)
 	defer cancel()
+
 	frameSize, err := p.Broker.FrameSize(ctx)
 	if err != nil {
 		return err
 	}
-	l.OutcomesKnown = p.Cfg.Forward.OnUnknown == forward.UnknownTable && !l.KeepRecord && m.Unclaimed.Unknown == 0 && !m.RedrivenInDoubt()
-	msg, leftOut := Compose(p.Cfg.Name, m.Delivery, l, frameSize)
-	err = p.Broker.Publish(ctx, broker.DeadLetterQueue(p.Cfg.DeadLetterQueue), msg)
-	if err == nil && len(leftOut) > 0 {
+
+	dead.OutcomesKnown = p.Cfg.Forward.OnUnknown == forward.UnknownTable && !mayHaveUnknownOutcome(m, dead)
+	msg, leftOut := Compose(p.Cfg.Name, m.Delivery, dead, frameSize)
+	if err := p.Broker.Publish(ctx, broker.DeadLetterQueue(p.Cfg.DeadLetterQueue), msg); err != nil {
+		return err
+	}
+
+	if len(leftOut) > 0 {
 		p.Log.Warn("headers of the message did not fit into its dead letter and were left out, the largest first",
 			"id", m.LogID(), "left_out", len(leftOut))
 	}
-	return err
+	return nil
+}
+
+func (p *Publisher) inRejectMode() bool {
+	return p.Cfg.DeadLetterMode == config.DeadLetterByReject
+}
+
+// mayHaveUnknownOutcome reports whether any request for the message may have had an unknown outcome: under a claim,
+// without a claim, or before a redrive.
+func mayHaveUnknownOutcome(m *message.Message, dead message.DeadLetter) bool {
+	return dead.KeepRecord || m.Unclaimed.Unknown != 0 || m.RedrivenInDoubt()
+}
+
+// settlement returns the ack or reject that ends a dead-lettered delivery.
+func settlement(kind message.Kind, dead message.DeadLetter) message.Next {
+	return message.Next{Kind: kind, Outcome: message.DeadLettered, Dead: &dead}
+}
+
+// confirmContext returns the context in which to wait for a confirm. It ends confirmGrace after drainCtx. If the
+// session is lost, it ends at once, because the delivery can no longer be acked anyway.
+func confirmContext(drainCtx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(drainCtx))
+
+	stopWatching := context.AfterFunc(drainCtx, func() {
+		cause := context.Cause(drainCtx)
+		if errors.Is(cause, session.ErrEnded) {
+			cancel(cause)
+			return
+		}
+		time.AfterFunc(confirmGrace, func() { cancel(cause) })
+	})
+
+	return ctx, func() {
+		stopWatching()
+		cancel(nil)
+	}
 }

@@ -1,7 +1,6 @@
 package deadletter
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -15,57 +14,76 @@ import (
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// refusal is the wait of a message whose dead letter the broker does not accept, whatever the cause.
+// refusedMessage is a message that waits because the broker does not accept its dead letter, whatever the cause.
 //
-// For RETRY_HOLD it counts as a hiccup. Then the message waits like a retry: in the pool, and in a wait queue once the pool
-// evicts it or it has been here for retry.MaxLocalWait. It takes its verdict along, and returns only to be published.
-// If the wait queue refuses too, it stays in the prefetch. Taking more messages would expose them all to the consumer timeout, and
-// so to the delivery limit.
+// For RETRY_HOLD, the refusal counts as temporary. After that, the message waits like a retry, so that such messages
+// do not fill the prefetch and stop the queue: first in the pool of waiting deliveries, and in a wait queue once the
+// pool evicts it or it has been here for retry.MaxLocalWait. It carries its verdict in a header, and returns only to be
+// dead-lettered.
 //
-// Such messages move because they would otherwise fill the prefetch and stop the queue.
-type refusal struct {
-	*Publisher
-	m       *message.Message
-	counted bool          // in refusals
-	waiter  *retry.Waiter // nil until the refusal has lasted for RETRY_HOLD
-	due     bool          // for a wait queue
+// If the wait queue refuses too, the message stays in the prefetch. Taking more messages would expose them all to the
+// consumer timeout, and so to the delivery limit.
+type refusedMessage struct {
+	publisher  *Publisher
+	message    *message.Message
+	counted    bool          // publisher.refusals counts the message as held
+	waiter     *retry.Waiter // its place in the pool; nil until the refusal has lasted for RETRY_HOLD
+	shouldMove bool          // the message is due for a wait queue
 }
 
-// wait spends the delay after a publish has failed with err. It reports whether the message moved to a wait queue instead.
-func (r *refusal) wait(drainCtx context.Context, l message.DeadLetter, err error, delay time.Duration) (moved bool) {
-	m := r.m
-	if !r.counted {
-		r.counted = true
-		r.refusals.add(1)
-	}
-	r.State.Down(err)
-	r.keepDead(l.DeadID)
-	if errors.Is(err, publish.ErrTooLarge) { // a wait queue has the same limit: see toolarge.go
+// wait sleeps for delay after a publish has failed with err. Once the refusal has lasted for RETRY_HOLD, the message
+// may move to a wait queue instead. wait reports whether it has moved.
+func (r *refusedMessage) wait(
+	drainCtx context.Context, dead message.DeadLetter, err error, delay time.Duration,
+) (moved bool) {
+	r.reportRefusal(err)
+	r.extendDeadRecord(dead.DeadID)
+
+	if errors.Is(err, publish.ErrTooLarge) { // a wait queue has the same size limit
 		_ = backoff.Sleep(drainCtx, delay)
 		return false
 	}
-	m.MarkBegun()           // it is owed a dead letter, and must not expire
-	m.Job.Following = false // the work queue would deliver a copy again at once
-	age := time.Since(m.SetVerdict(l))
-	if max(age, time.Since(r.State.Status().Since)) < r.Cfg.Retry.Hold {
+
+	m := r.message
+	m.MarkBegun()           // the message must not expire before it is dead-lettered
+	m.Job.Following = false // avoids the work queue, which would deliver a copy again at once
+	firstRefused := m.SetVerdict(dead)
+
+	refusedFor := time.Since(firstRefused)
+	publishingDownFor := time.Since(r.publisher.State.Status().Since)
+	if max(refusedFor, publishingDownFor) < r.publisher.Cfg.Retry.Hold {
 		_ = backoff.Sleep(drainCtx, delay)
 		return false
 	}
-	if m.Unclaimed.Attempts == 0 { // it is never sent again, so its successors need not wait
+
+	if m.Unclaimed.Attempts == 0 { // the message is never sent again, so its successors need not wait
 		m.Position.Leave()
 	}
 	if r.waiter == nil {
-		r.waiter = r.Waits.JoinPool(m)
+		r.waiter = r.publisher.Waits.JoinPool(m)
 	}
-	return r.moveOrSleep(drainCtx, r.step(age), delay)
+	return r.moveOrSleep(drainCtx, r.waitQueueTTL(refusedFor), delay)
 }
 
-func (r *refusal) moveOrSleep(drainCtx context.Context, step, delay time.Duration) (moved bool) {
+// reportRefusal counts the message as held, once, and shows err in the queue's status.
+func (r *refusedMessage) reportRefusal(err error) {
+	if !r.counted {
+		r.counted = true
+		r.publisher.refusals.addHeld(1)
+	}
+	r.publisher.State.Down(err)
+}
+
+// moveOrSleep moves the message to the wait queue with this TTL, if it must leave this process or the pool evicts it
+// within delay. Otherwise, or if the move fails, it returns false when delay is over or drainCtx ends.
+func (r *refusedMessage) moveOrSleep(drainCtx context.Context, ttl, delay time.Duration) (moved bool) {
 	elapsed := time.After(delay)
-	if r.due = r.due || r.mustLeave(); !r.due {
+
+	r.shouldMove = r.shouldMove || r.mustLeave()
+	if !r.shouldMove {
 		select {
 		case <-r.waiter.Evicted:
-			r.due = true
+			r.shouldMove = true
 			r.waiter.Leave()
 		case <-elapsed:
 			return false
@@ -73,10 +91,13 @@ func (r *refusal) moveOrSleep(drainCtx context.Context, step, delay time.Duratio
 			return false
 		}
 	}
-	if r.Waits.TryMove(drainCtx, r.m, step) {
-		r.refusals.expectBackIn(step, r.State.Up)
+
+	moved = r.publisher.Waits.TryMove(drainCtx, r.message, ttl)
+	if moved {
+		r.publisher.refusals.expectBackIn(ttl, r.publisher.State.Up)
 		return true
 	}
+
 	select {
 	case <-elapsed:
 	case <-drainCtx.Done():
@@ -84,73 +105,99 @@ func (r *refusal) moveOrSleep(drainCtx context.Context, step, delay time.Duratio
 	return false
 }
 
-// mustLeave reports whether the message is in the way or in danger here, however few others wait.
-func (r *refusal) mustLeave() bool {
-	m := r.m
-	return time.Since(m.Received) > retry.MaxLocalWait || // the consumer timeout would count towards the delivery limit
-		m.ExpiresInACrash() ||
-		m.Job.InWorkQueue || // the pool does not know that prefetch
-		r.Cfg.Ordering.Enabled() && m.Unclaimed.Attempts > 0 // it blocks its successors
+// mustLeave reports whether the message must move to a wait queue even though the pool has room for it.
+func (r *refusedMessage) mustLeave() bool {
+	m := r.message
+
+	// A consumer timeout would count towards the delivery limit.
+	risksConsumerTimeout := time.Since(m.Received) > retry.MaxLocalWait
+	// The pool only protects the prefetch of the source queue.
+	blocksWorkQueue := m.Job.InWorkQueue
+	blocksSuccessors := r.publisher.Cfg.Ordering.Enabled() && m.Unclaimed.Attempts > 0
+
+	return risksConsumerTimeout || m.ExpiresInACrash() || blocksWorkQueue || blocksSuccessors
 }
 
-// step grows with the age of the refusal, so that many refused messages do not keep the queue busy.
-func (r *refusal) step(age time.Duration) time.Duration {
-	if r.Cfg.Ordering.Enabled() {
+// waitQueueTTL chooses the wait queue for the message. The TTL grows with the time for which the dead letter has been
+// refused, so that many refused messages do not keep the queue busy.
+func (r *refusedMessage) waitQueueTTL(refusedFor time.Duration) time.Duration {
+	cfg := r.publisher.Cfg
+	if cfg.Ordering.Enabled() {
+		return config.ReturnStep // the only wait queue of an ordered queue
+	}
+
+	shortest := min(cfg.Retry.Backoff.Step(1), config.ReturnStep)
+	delay := max(refusedFor, shortest)
+	delay = min(delay, config.LongestHold)
+
+	ttl := r.publisher.Waits.StepFor(delay)
+	if ttl == 0 { // no wait queue suits the delay
 		return config.ReturnStep
 	}
-	least := min(r.Cfg.Retry.Backoff.Step(1), config.ReturnStep)
-	return cmp.Or(r.Waits.StepFor(min(max(age, least), config.LongestHold)), config.ReturnStep)
+	return ttl
 }
 
-// keepDead keeps a dead record from expiring before its dead letter is published. A redelivery has no verdict, and would be sent
-// again. The next refusal repeats the write, so a failure is ignored.
-func (r *refusal) keepDead(deadID string) {
-	if r.m.Key != "" && deadID != "" && r.StoreGate.IsOpen() {
-		ctx, cancel := message.RecordContext()
-		defer cancel()
-		_ = r.Store.KeepDead(ctx, r.m.Key, deadID, r.Cfg.Dedup.Retention)
+// extendDeadRecord keeps the message's dead record from expiring before the dead letter is published. Without the
+// record, a redelivery would be sent to the service again, because it lacks the verdict header.
+func (r *refusedMessage) extendDeadRecord(deadID string) {
+	hasDeadRecord := r.message.Key != "" && deadID != ""
+	if !hasDeadRecord || !r.publisher.StoreGate.IsOpen() {
+		return
 	}
+
+	ctx, cancel := message.RecordContext()
+	defer cancel()
+
+	// A failure is ignored, because the next refusal repeats the write.
+	_ = r.publisher.Store.KeepDead(ctx, r.message.Key, deadID, r.publisher.Cfg.Dedup.Retention)
 }
 
-func (r *refusal) end() {
+// endWait removes the message from the pool and from the count of held messages.
+func (r *refusedMessage) endWait() {
 	if r.waiter != nil {
 		r.waiter.Leave()
 	}
 	if r.counted {
-		r.refusals.add(-1)
+		r.publisher.refusals.addHeld(-1)
 	}
 }
 
-// refusals ends the report of a refusal when this process has no message left to try with: those in wait queues may all return to
-// other replicas.
-type refusals struct {
-	mu       sync.Mutex
-	held     int
-	expected time.Time // when the last message should be back
-	overdue  *time.Timer
+// refusalTracker notices when this process has no refused message left, because those in wait queues have all returned
+// to other replicas. No successful publish would then clear the refusal from the queue's status.
+type refusalTracker struct {
+	mu         sync.Mutex
+	held       int       // refused messages in this process
+	lastReturn time.Time // when the last moved message should be back from its wait queue
+	overdue    *time.Timer
 }
 
-func (r *refusals) add(delta int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.held += delta
+func (t *refusalTracker) addHeld(delta int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.held += delta
 }
 
-// expectBackIn calls gone if no refused message is held some time after all should have returned.
-func (r *refusals) expectBackIn(step time.Duration, gone func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if back := time.Now().Add(step); back.After(r.expected) {
-		r.expected = back
+// expectBackIn notes that a refused message has moved to a wait queue with this TTL. When all moved messages are
+// overdue and this process holds none, onNoneLeft is called.
+func (t *refusalTracker) expectBackIn(ttl time.Duration, onNoneLeft func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	returnsAt := time.Now().Add(ttl)
+	if returnsAt.After(t.lastReturn) {
+		t.lastReturn = returnsAt
 	}
-	if r.overdue != nil {
-		r.overdue.Stop()
+
+	if t.overdue != nil {
+		t.overdue.Stop()
 	}
-	r.overdue = time.AfterFunc(time.Until(r.expected)+telemetry.OverdueAfter, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.held == 0 {
-			gone()
+	t.overdue = time.AfterFunc(time.Until(t.lastReturn)+telemetry.OverdueAfter, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+
+		if t.held == 0 {
+			onNoneLeft()
 		}
 	})
 }

@@ -9,27 +9,35 @@ import (
 )
 
 // rejectedCopy returns the restored message d as the broker would dead-letter it from queue after a reject
-// (https://www.rabbitmq.com/docs/dlx#effects). fixedKey says that the queue has a dead-letter-routing-key, which replaces CC too.
+// (https://www.rabbitmq.com/docs/dlx#effects). fixedKey says that the queue has a dead-letter-routing-key, which
+// replaces CC too.
 //
-// The copy gets no dead-id. With one, a retry loop behind the exchange would reopen the record of an unknown outcome.
+// The copy gets no dead-id. With a dead-id, a retry loop behind the exchange would reopen the record of an unknown
+// outcome.
 func rejectedCopy(queue string, d *broker.Delivery, fixedKey bool) broker.Publishing {
 	const prefix = republish.HeaderPrefix
 	msg := republish.Copy(d, prefix)
 	headers := msg.Headers
 
 	delete(headers, message.VerdictHeader)
-	if _, movedBack := headers[prefix+"queue"]; !movedBack { // a dead letter of ours is restored from these, any other from x-death
+
+	// A redrive restores the route from x-death. Only a former dead letter of rabbitonce is restored from these headers.
+	_, wasOurDeadLetter := headers[prefix+"queue"]
+	if !wasOurDeadLetter {
 		delete(headers, prefix+"exchange")
 		delete(headers, prefix+"routing-key")
 		delete(headers, prefix+"expiration")
 	}
-	if cc, ok := d.Headers["CC"]; ok && !fixedKey {
+
+	cc, hasCC := d.Headers["CC"]
+	if hasCC && !fixedKey { // Copy has renamed CC, but the broker would route by it
 		headers["CC"] = cc
 		delete(headers, prefix+"cc")
 	}
 
 	headers["x-death"] = deathsAfterReject(queue, d)
-	for name, value := range map[string]string{"exchange": d.Exchange, "queue": queue, "reason": "rejected"} {
+	death := map[string]string{"exchange": d.Exchange, "queue": queue, "reason": "rejected"}
+	for name, value := range death {
 		headers["x-last-death-"+name] = value
 		if headers["x-first-death-"+name] == nil {
 			headers["x-first-death-"+name] = value
@@ -44,6 +52,7 @@ func deathsAfterReject(queue string, d *broker.Delivery) []any {
 	for _, key := range message.RoutingKeysOf(d).All() {
 		keys = append(keys, key)
 	}
+
 	latest := broker.Table{
 		"count":        int64(1),
 		"reason":       "rejected",

@@ -13,67 +13,97 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// maxTrying ends the tries of a dead letter in time for its session to requeue the delivery.
-const maxTrying = session.AsideTime - time.Minute
+// maxProbeTime ends the tries of an oversized dead letter in time for its session to requeue the delivery.
+const maxProbeTime = session.AsideTime - time.Minute
 
-// publishToFit publishes a dead letter, compressed if the broker refuses its size. If that does not help, it returns the first refusal.
-func (p *Publisher) publishToFit(drainCtx context.Context, m *message.Message, l message.DeadLetter) error {
-	refusal := p.publishOnce(drainCtx, m, l)
-	if !errors.Is(refusal, publish.ErrTooLarge) || p.Oversized.Trying.Load() == m { // compression has been tried
-		return refusal
+// publishOrCompress publishes a dead letter. If the broker refuses its size, it publishes a compressed copy instead.
+// If compression does not help, it returns the broker's first refusal.
+func (p *Publisher) publishOrCompress(drainCtx context.Context, m *message.Message, dead message.DeadLetter) error {
+	firstErr := p.publishOnce(drainCtx, m, dead)
+	if !errors.Is(firstErr, publish.ErrTooLarge) {
+		return firstErr
 	}
+	if p.Oversized.IsProbe(m) { // compression has failed for this message before
+		return firstErr
+	}
+
 	p.compressing.Lock()
 	defer p.compressing.Unlock()
 	if drainCtx.Err() != nil {
 		return context.Cause(drainCtx)
 	}
-	compressed := republish.Compress(m.Delivery, int(min(p.Oversized.Memory.LargestBody()/4, int64(len(m.Body)))))
+
+	memoryForCopy := p.Oversized.Memory.LargestBody() / 4
+	sizeLimit := min(memoryForCopy, int64(len(m.Body)))
+	compressed := republish.Compress(m.Delivery, int(sizeLimit))
 	if compressed == nil {
-		return refusal
+		return firstErr
 	}
-	err := p.publishOnce(drainCtx, &message.Message{Delivery: compressed, ID: m.ID}, l)
+
+	err := p.publishOnce(drainCtx, &message.Message{Delivery: compressed, ID: m.ID}, dead)
 	if errors.Is(err, publish.ErrTooLarge) {
-		return refusal
+		return firstErr
 	}
-	if err == nil {
-		p.Log.Warn("a dead letter was too large for the broker and was compressed: raise max_message_size before you redrive it",
-			"id", m.LogID(), "bytes", len(m.Body))
+	if err != nil {
+		return err
 	}
-	return err
+
+	p.Log.Warn("a dead letter was too large for the broker and was compressed: raise max_message_size before you redrive it",
+		"id", m.LogID(), "bytes", len(m.Body))
+	return nil
 }
 
-// tooLarge decides what follows when even compression does not help. Again means that the dead letter is tried again.
-func (p *Publisher) tooLarge(m *message.Message, l message.DeadLetter, err error) message.Next {
-	// The limit does not apply to what the broker dead-letters itself. It does apply to a copy with the original key.
+// handleTooLarge returns what follows for a dead letter that is too large for the broker even when compressed.
+//
+// If the queue has a usable dead-letter exchange, the message is rejected, because the size limit does not apply to
+// what the broker dead-letters itself. Otherwise the message is set aside or tried again.
+func (p *Publisher) handleTooLarge(m *message.Message, dead message.DeadLetter, err error) message.Next {
 	verdict := p.Guard.Verdict()
-	if p.Keeper.Facts().DeadLetterExchange && rejectRefusal(verdict, m.Delivered) == nil {
-		if needsCopy(verdict, m) {
-			p.logUncheckedReject(verdict, m, err)
-		}
-		l.Problem, l.KeepRecord = err.Error(), true // in case the exchange routes it back
-		return settle(message.KindReject, l)
+	canReject := p.Keeper.Facts().DeadLetterExchange && checkReject(verdict, m.Delivered) == nil
+	if !canReject {
+		return p.probeOrSetAside(m, err)
 	}
+
+	if needsCopy(verdict, m) { // a copy with the original routing key would be too large as well
+		p.logUncheckedReject(verdict, m, err)
+	}
+
+	dead.Problem = err.Error()
+	dead.KeepRecord = true // in case the exchange routes the message back
+	return settlement(message.KindReject, dead)
+}
+
+// probeOrSetAside sets aside a message whose dead letter is too large. One such message of the queue is kept as a
+// probe instead: it gets Again, so that its next publishes show when the broker's limit has been raised.
+func (p *Publisher) probeOrSetAside(m *message.Message, err error) message.Next {
 	setAside := message.Next{Kind: message.KindSetAside, Outcome: message.Returned}
-	if trying := &p.Oversized.Trying; trying.Load() != m {
+
+	if !p.Oversized.IsProbe(m) {
 		p.Log.Error("a dead letter is too large for the broker, and its message was set aside",
 			"id", m.LogID(), "returns", broker.DeliveryCount(m.Delivery), "error", err.Error())
-		if !trying.CompareAndSwap(nil, m) {
+
+		becameProbe := p.Oversized.BeginProbe(m)
+		if !becameProbe {
 			return setAside
 		}
-		m.Session.Vacate(m.DeliveryTag)
-		m.Position.Leave() // it is dead, so its successors need not wait
+		m.Session.Vacate(m.DeliveryTag) // frees its place in the prefetch
+		m.Position.Leave()              // the message is dead, so its successors need not wait
 	}
-	if p.Oversized.Memory.IsShort() || time.Since(m.Received) > maxTrying {
+
+	if p.Oversized.Memory.IsShort() || time.Since(m.Received) > maxProbeTime {
 		return setAside
 	}
 	return message.Again()
 }
 
-// ReturnCompressed sends back a compressed dead letter that another tool has moved to the source queue. Its ID and fingerprint
-// could differ from the original's, so it gets no claim. It keeps the token that reopens its record.
+// ReturnCompressed sends a compressed dead letter back to the dead-letter queue, after another tool has moved it to the
+// source queue. The message gets no claim, because its ID and fingerprint could differ from the original's. It keeps
+// the dead-id, with which a redrive reopens its record.
 func (p *Publisher) ReturnCompressed(drainCtx context.Context, m *message.Message) message.Next {
 	return p.Publish(drainCtx, m, message.DeadLetter{
-		Reason: dedup.ReasonRejected, DeadID: m.DeadID(), KeepRecord: true,
-		Problem: "this dead letter was moved back with its body still compressed: put it back with rabbitonce redrive",
+		Reason:     dedup.ReasonRejected,
+		DeadID:     m.DeadID(),
+		KeepRecord: true,
+		Problem:    "this dead letter was moved back with its body still compressed: put it back with rabbitonce redrive",
 	})
 }

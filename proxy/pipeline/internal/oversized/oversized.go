@@ -1,5 +1,6 @@
-// Package oversized tracks messages that are too large for this process's memory, or for the broker to accept as a dead letter.
-// They are set aside: the session keeps the delivery without its body, outside the prefetch, and requeues it now and then.
+// Package oversized tracks messages that are too large for this process's memory, or for the broker to accept as a dead
+// letter. They are set aside: the session keeps the delivery without its body, outside the prefetch, and requeues it
+// now and then.
 package oversized
 
 import (
@@ -17,82 +18,130 @@ import (
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// bridgeTimeout bounds the wait for a stand-in, which a shutdown cannot interrupt.
-const bridgeTimeout = 5 * time.Second
+const (
+	// bridgeTimeout bounds the wait for a keepalive consumer, which a shutdown cannot interrupt.
+	bridgeTimeout = 5 * time.Second
+	// minSpareReturns is the part of a delivery limit that is kept for a standby replica and a restart.
+	minSpareReturns = 2
+)
 
 // Tracker knows the oversized messages of one queue. It is safe for concurrent use.
 type Tracker struct {
 	Memory *broker.Memory
 	State  *flow.Dependency // down while a body waits for memory
-	// Trying keeps its body and publishes its dead letter again and again, to notice when the broker's limit is raised.
-	Trying atomic.Pointer[message.Message]
 	Log    *slog.Logger
 	Keeper *keepalive.Keeper
 
-	aside          atomic.Int64
-	lastingWaits   atomic.Int64
-	skippedReturns atomic.Int64 // the delivery count that the last skipped body will have when it is back
-	skipLines      telemetry.Throttle
+	probe          atomic.Pointer[message.Message] // see BeginProbe; nil if there is none
+	setAside       atomic.Int64                    // deliveries that all sessions have set aside
+	memoryWaits    atomic.Int64                    // lasting waits for memory that have not ended yet
+	skippedReturns atomic.Int64                    // the delivery count that the last skipped body will return with
+	skipLog        telemetry.Throttle
 }
 
 // Attach makes a broker's consumers keep to the memory limit, and returns the observer of their sessions.
 func (t *Tracker) Attach(b *broker.Broker) session.Observer {
 	b.UseMemory(t.Memory)
-	b.ReportWaits(func(cause error) {
-		if cause != nil {
-			t.lastingWaits.Add(1)
-			t.State.Down(cause)
-		} else if t.lastingWaits.Add(-1) == 0 {
-			t.State.Up()
-		}
-	})
-	return &observer{Tracker: t}
+	b.ReportWaits(t.noteMemoryWait)
+	return &observer{tracker: t}
 }
 
-// Count returns how many messages are set aside.
-func (t *Tracker) Count() int {
-	n := int(t.aside.Load())
-	if t.Trying.Load() != nil {
-		n++
+// noteMemoryWait keeps State down while any body waits for memory. It is called with a cause when a wait has lasted,
+// and with nil when that wait ends.
+func (t *Tracker) noteMemoryWait(cause error) {
+	if cause != nil {
+		t.memoryWaits.Add(1)
+		t.State.Down(cause)
+		return
 	}
-	return n
+
+	remaining := t.memoryWaits.Add(-1)
+	if remaining == 0 {
+		t.State.Up()
+	}
 }
 
-// CheckReturns fails if an ordered queue must stop, after it has returned all its messages to fetch a body again. No message behind
-// that body has been returned more often. A lower prefetch would save returns, but at the risk of the order.
+// BeginProbe makes m the queue's probe, or returns false if the queue already has one. The probe is the one oversized
+// message that keeps its body and retries its dead letter, to notice when the broker's size limit is raised.
+func (t *Tracker) BeginProbe(m *message.Message) bool {
+	return t.probe.CompareAndSwap(nil, m)
+}
+
+// IsProbe reports whether m is the message that probes the broker's size limit.
+func (t *Tracker) IsProbe(m *message.Message) bool {
+	return t.probe.Load() == m
+}
+
+// EndProbe lets another message become the probe. It does nothing unless m is the probe.
+func (t *Tracker) EndProbe(m *message.Message) {
+	t.probe.CompareAndSwap(m, nil)
+}
+
+// Count returns how many messages are set aside, including the probe.
+func (t *Tracker) Count() int {
+	count := int(t.setAside.Load())
+	if t.probe.Load() != nil {
+		count++
+	}
+	return count
+}
+
+// CheckReturns returns an error if an ordered queue must stop, because its messages are close to the delivery limit.
+// Call it after the queue has returned all its messages to fetch a skipped body again.
+//
+// It goes by the skipped message, since no message behind it has been returned more often. A lower prefetch would save
+// returns, but would put the order at risk.
 func (t *Tracker) CheckReturns(limit int64) error {
-	const spare = 2 // for a standby replica and a restart
 	returns := t.skippedReturns.Swap(0)
-	if returns < max(1, limit-max(spare, limit/5)) || returns-1 > limit { // above it, an unchecked policy has lifted the limit
+
+	spare := max(minSpareReturns, limit/5)
+	stopAt := max(1, limit-spare)
+	limitIsLifted := returns-1 > limit // the message outlived the limit, so an unchecked policy has lifted it
+	if returns < stopAt || limitIsLifted {
 		return nil
 	}
-	return fmt.Errorf("stopped before the delivery limit of %d: the bodies of this ordered queue do not fit in memory, and were returned "+
+
+	return fmt.Errorf("stopped before the delivery limit of %d: "+
+		"the bodies of this ordered queue do not fit in memory, and were returned "+
 		"%d times. Raise the memory limit and GOMEMLIMIT to 2 x PREFETCH x the body size, then restart", limit, returns)
 }
 
 // observer implements session.Observer for one session after another.
 type observer struct {
-	*Tracker
-	own int // its part of aside
+	tracker  *Tracker
+	setAside int // this observer's share of tracker.setAside
 }
 
+// BodySkipped logs that a body was not read for lack of memory, and notes its delivery count for CheckReturns.
 func (o *observer) BodySkipped(d *broker.Delivery, size int64, fit broker.Fit) {
-	o.skippedReturns.Store(broker.DeliveryCount(d) + 1)
+	t := o.tracker
+	t.skippedReturns.Store(broker.DeliveryCount(d) + 1)
+
 	if fit == broker.FitsNever {
-		o.Log.Error("a message is too large for the memory limit and was set aside: raise the limit and GOMEMLIMIT",
-			"message_id", message.ShortID(d.MessageId), "bytes", size, "largest", o.Memory.LargestBody(), "returns", broker.DeliveryCount(d))
-	} else if _, ok := o.skipLines.Admit(time.Now()); ok {
-		o.Log.Info("no memory for a body now: it is fetched again when there is room", "bytes", size)
+		t.Log.Error("a message is too large for the memory limit and was set aside: raise the limit and GOMEMLIMIT",
+			"message_id", message.ShortID(d.MessageId),
+			"bytes", size,
+			"largest", t.Memory.LargestBody(),
+			"returns", broker.DeliveryCount(d))
+		return
+	}
+
+	_, mayLog := t.skipLog.Admit(time.Now())
+	if mayLog {
+		t.Log.Info("no memory for a body now: it is fetched again when there is room", "bytes", size)
 	}
 }
 
-func (o *observer) CountSetAside(n int) {
-	o.aside.Add(int64(n - o.own))
-	o.own = n
+// CountSetAside updates the queue's total with the number of deliveries that this session has set aside now.
+func (o *observer) CountSetAside(count int) {
+	o.tracker.setAside.Add(int64(count - o.setAside))
+	o.setAside = count
 }
 
+// Renewing starts a keepalive consumer, so that an auto-delete queue survives until the next session.
 func (o *observer) Renewing(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, bridgeTimeout)
 	defer cancel()
-	o.Keeper.Bridge(ctx)
+
+	o.tracker.Keeper.Bridge(ctx)
 }
