@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,96 +16,122 @@ import (
 )
 
 const (
-	// maxRecentFailures is how many unfinished messages a replica remembers for each queue, until it restarts. They are kept in memory
-	// because reading the queue would count as deliveries, and scanning Redis would slow claims.
+	// maxRecentFailures is how many unfinished messages a replica remembers for each queue, until it restarts. They are
+	// kept in memory because reading the queue would count as deliveries, and scanning Redis would slow claims.
 	maxRecentFailures = 100
-	// OverdueAfter is how long past its due time a retry is still expected here. After that, another replica may have processed it.
+	// OverdueAfter is how long past its due time a retry is still expected in this process. After that, another replica
+	// may have processed it.
 	OverdueAfter = 30 * time.Second
 )
 
-// Failures keeps the latest failure of each record key.
+// Failures keeps the latest failure of each record key. It is safe for concurrent use.
 type Failures struct {
-	unlisted atomic.Int64
-	nonEmpty atomic.Bool // lets successes skip the lock
-	mu       sync.Mutex
-	all      map[string]status.RecentFailure
+	unlisted atomic.Int64 // failures of messages without an ID
+	nonEmpty atomic.Bool  // lets Forget skip the lock, since every success calls it
+
+	mu    sync.Mutex
+	byKey map[string]status.RecentFailure
 }
 
-// Add lists a message that is retried after delay.
-func (r *Failures) Add(m *message.Message, attempts int, why failure.Failure, response []byte, delay time.Duration) {
+// Add lists a failed message. delay is the time until its retry, or 0 if there is none. A message without an ID is
+// only counted.
+func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, response []byte, delay time.Duration) {
 	key := m.Key
 	if key == "" {
-		r.unlisted.Add(1)
+		f.unlisted.Add(1)
 		return
 	}
 	if why.Reason == dedup.ReasonConflict {
 		key += " conflict" // the success of the other message with this ID must not remove the entry
 	}
-	f := status.RecentFailure{ID: m.LogID(), At: time.Now().UTC(), Attempts: attempts, Why: why.String(), Failure: why}
-	f.Response = answer.FirstLine(string(response))
+
+	entry := status.RecentFailure{
+		ID:       m.LogID(),
+		At:       time.Now().UTC(),
+		Attempts: attempts,
+		Why:      why.String(),
+		Failure:  why,
+		Response: answer.FirstLine(string(response)),
+	}
 	if delay > 0 {
-		f.Next = new(f.At.Add(delay))
+		entry.Next = new(entry.At.Add(delay))
 	}
-	r.put(key, f)
+	f.put(key, entry)
 }
 
-// AddDeadLetter lists a message that is not retried.
-func (r *Failures) AddDeadLetter(m *message.Message, l message.DeadLetter, kind failure.Kind) {
-	r.Add(m, l.Attempts, failure.Failure{Kind: kind, Reason: l.Reason, Status: l.Status}, l.Response, 0)
+// AddDeadLetter lists a message that is not retried. kind says whether its dead letter has been published yet.
+func (f *Failures) AddDeadLetter(m *message.Message, dead message.DeadLetter, kind failure.Kind) {
+	why := failure.Failure{Kind: kind, Reason: dead.Reason, Status: dead.Status}
+	f.Add(m, dead.Attempts, why, dead.Response, 0)
 }
 
-// Unlisted counts the dead letters that cannot be listed, because they have no ID.
-func (r *Failures) Unlisted() int64 { return r.unlisted.Load() }
+// Unlisted returns the number of dead letters that cannot be listed, because they have no ID.
+func (f *Failures) Unlisted() int64 { return f.unlisted.Load() }
 
-func (r *Failures) put(key string, f status.RecentFailure) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.all == nil {
-		r.all = map[string]status.RecentFailure{}
+// put stores the entry of a key. If the list is full, a new key evicts the oldest entry.
+func (f *Failures) put(key string, entry status.RecentFailure) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if f.byKey == nil {
+		f.byKey = map[string]status.RecentFailure{}
 	}
-	if _, known := r.all[key]; !known && len(r.all) >= maxRecentFailures {
-		var oldest string
-		for k, other := range r.all {
-			if oldest == "" || other.At.Before(r.all[oldest].At) {
-				oldest = k
-			}
+
+	_, listed := f.byKey[key]
+	if !listed && len(f.byKey) >= maxRecentFailures {
+		delete(f.byKey, f.oldestKeyLocked())
+	}
+
+	f.byKey[key] = entry
+	f.nonEmpty.Store(true)
+}
+
+func (f *Failures) oldestKeyLocked() string {
+	var oldest string
+	for key, entry := range f.byKey {
+		if oldest == "" || entry.At.Before(f.byKey[oldest].At) {
+			oldest = key
 		}
-		delete(r.all, oldest)
 	}
-	r.all[key] = f
-	r.nonEmpty.Store(true)
+	return oldest
 }
 
-// Forget removes the entry of a key.
-func (r *Failures) Forget(key string) {
-	if !r.nonEmpty.Load() {
+// Forget removes the entry of a key, if there is one.
+func (f *Failures) Forget(key string) {
+	if !f.nonEmpty.Load() {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.all, key)
-	r.nonEmpty.Store(len(r.all) > 0)
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	delete(f.byKey, key)
+	f.nonEmpty.Store(len(f.byKey) > 0)
 }
 
-// List returns all, newest first.
-func (r *Failures) List() []status.RecentFailure {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := slices.AppendSeq([]status.RecentFailure{}, maps.Values(r.all)) // never null in JSON
-	sort.Slice(all, func(i, j int) bool {
-		return cmp.Or(all[j].At.Compare(all[i].At), cmp.Compare(all[i].ID, all[j].ID)) < 0
+// List returns all entries, newest first. The result is never nil, which would be null in JSON.
+func (f *Failures) List() []status.RecentFailure {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	entries := slices.AppendSeq([]status.RecentFailure{}, maps.Values(f.byKey))
+	slices.SortFunc(entries, func(a, b status.RecentFailure) int {
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID))
 	})
-	return all
+	return entries
 }
 
-// Due counts the messages whose retry is expected here.
-func (r *Failures) Due(now time.Time) (retrying, unclaimable int) {
-	for _, f := range r.List() {
-		switch {
-		case f.Next == nil || now.After(f.Next.Add(OverdueAfter)):
-		case f.Failure.Kind == failure.ForeignKey:
+// Due counts the messages whose retry is still expected in this process. Those whose key in the store holds another
+// program's data count as unclaimable, and all others as retrying.
+func (f *Failures) Due(now time.Time) (retrying, unclaimable int) {
+	for _, entry := range f.List() {
+		if entry.Next == nil || now.After(entry.Next.Add(OverdueAfter)) {
+			continue
+		}
+
+		if entry.Failure.Kind == failure.ForeignKey {
 			unclaimable++
-		default:
+		} else {
 			retrying++
 		}
 	}

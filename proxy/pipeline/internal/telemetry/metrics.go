@@ -2,11 +2,10 @@ package telemetry
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-	dto "github.com/prometheus/client_model/go"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
@@ -34,26 +33,7 @@ func Duplicates() []Duplicate {
 
 func (k Duplicate) String() string { return string(k) }
 
-const namespace = "rabbitonce"
-
-// Registry registers the metrics of all queues. A message ID is never a label.
-type Registry struct {
-	Factory promauto.Factory
-
-	registerer     prometheus.Registerer // may be nil
-	families       map[string]*family
-	labelPairs     map[[2]string]*dto.LabelPair // by name and value
-	emptyHistogram *dto.Histogram
-}
-
-// NewRegistry returns a registry without metrics.
-func NewRegistry(r prometheus.Registerer) *Registry {
-	return &Registry{
-		Factory: promauto.With(r), registerer: r, emptyHistogram: readBuckets(newBuckets()),
-		families: map[string]*family{}, labelPairs: map[[2]string]*dto.LabelPair{},
-	}
-}
-
+// queueMetrics holds the series of one queue.
 type queueMetrics struct {
 	deliveries  map[message.Outcome]*counter
 	duplicates  map[Duplicate]*counter
@@ -65,124 +45,133 @@ type queueMetrics struct {
 	endToEnd    *histogram
 }
 
-func (m *Registry) queue(name string, longWork bool) *queueMetrics {
-	outcomes := slices.DeleteFunc(forward.Outcomes(), func(o forward.Outcome) bool { return o == forward.Accepted && !longWork })
-	queue := prometheus.Labels{"queue": name}
+// newQueueMetrics registers the series of a queue. Only a queue with long work has the request outcome "accepted".
+func newQueueMetrics(r *Registry, queue string, longWork bool) *queueMetrics {
+	requestOutcomes := forward.Outcomes()
+	if !longWork {
+		requestOutcomes = slices.DeleteFunc(requestOutcomes, func(o forward.Outcome) bool { return o == forward.Accepted })
+	}
+
+	labels := prometheus.Labels{"queue": queue}
 	return &queueMetrics{
-		deliveries: byLabel(name, "outcome", message.Outcomes(), m.counter, "deliveries_total", "Settled deliveries, by outcome."),
-		duplicates: byLabel(name, "kind", Duplicates(), m.counter, "duplicates_total", "Duplicates, by the state of their record."),
-		deadLetters: byLabel(name, "reason", dedup.Reasons(), m.counter, "dead_letters_total",
-			"Dead letters that the broker confirmed, by reason."),
-		sessionEnds: byLabel(name, "why", broker.EndReasons(), m.counter, "session_ends_total",
-			"Times consuming ended or could not start, by reason."),
-		requests:   byLabel(name, "outcome", outcomes, m.histogram, "request_seconds", "Duration of requests to the service, by outcome."),
-		missingID:  m.counter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", queue),
-		unrecorded: m.counter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", queue),
-		endToEnd:   m.histogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", queue),
+		deliveries: seriesByLabel(queue, "outcome", message.Outcomes(), r.newCounter,
+			"deliveries_total", "Settled deliveries, by outcome."),
+		duplicates: seriesByLabel(queue, "kind", Duplicates(), r.newCounter,
+			"duplicates_total", "Duplicates, by the state of their record."),
+		deadLetters: seriesByLabel(queue, "reason", dedup.Reasons(), r.newCounter,
+			"dead_letters_total", "Dead letters that the broker confirmed, by reason."),
+		sessionEnds: seriesByLabel(queue, "why", broker.EndReasons(), r.newCounter,
+			"session_ends_total", "Times consuming ended or could not start, by reason."),
+		requests: seriesByLabel(queue, "outcome", requestOutcomes, r.newHistogram,
+			"request_seconds", "Duration of requests to the service, by outcome."),
+
+		missingID:  r.newCounter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", labels),
+		unrecorded: r.newCounter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", labels),
+		endToEnd:   r.newHistogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", labels),
 	}
 }
 
+// labelValue is an enum whose names are the values of a label.
 type labelValue interface {
 	comparable
 	String() string
 }
 
-// byLabel creates every series at the start, so that a rate includes the first event.
-func byLabel[V labelValue, S any](
-	queue, label string, values []V, add func(name, help string, labels prometheus.Labels) S, name, help string,
-) map[V]S {
-	all := make(map[V]S, len(values))
-	for _, v := range values {
-		all[v] = add(name, help, prometheus.Labels{"queue": queue, label: v.String()})
+// seriesByLabel creates one series of a queue's metric for each value of a label. All series exist from the start, so
+// that a rate includes the first event.
+func seriesByLabel[Value labelValue, Series any](
+	queue, label string,
+	values []Value,
+	newSeries func(name, help string, labels prometheus.Labels) Series,
+	name, help string,
+) map[Value]Series {
+	byValue := make(map[Value]Series, len(values))
+	for _, value := range values {
+		byValue[value] = newSeries(name, help, prometheus.Labels{"queue": queue, label: value.String()})
 	}
-	return all
+	return byValue
 }
 
-// Gauge registers a gauge.
-func (m *Registry) Gauge(name, help string, labels prometheus.Labels) prometheus.Gauge {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{})
-	m.addSeries(name, help, labels, gauge{g})
-	return g
-}
-
-// GaugeFunc registers a gauge that is computed for each scrape.
-func (m *Registry) GaugeFunc(name, help string, labels prometheus.Labels, value func() float64) {
-	m.addSeries(name, help, labels, computedGauge(value))
-}
-
-func (m *Registry) counter(name, help string, labels prometheus.Labels) *counter {
-	c := &counter{created: m.emptyHistogram.GetCreatedTimestamp()}
-	m.addSeries(name, help, labels, c)
-	return c
-}
-
-func (m *Registry) histogram(name, help string, labels prometheus.Labels) *histogram {
-	h := &histogram{empty: m.emptyHistogram}
-	m.addSeries(name, help, labels, h)
-	return h
-}
-
-// Counts returns the totals since the start.
-func (j *Telemetry) Counts() status.Counts {
-	m := j.metrics
+// Counts returns the queue's totals since the process started.
+func (t *Telemetry) Counts() status.Counts {
+	m := t.metrics
 	counts := status.Counts{
 		status.TallyDone:       m.deliveries[message.Done].Load(),
 		status.TallyDuplicates: m.deliveries[message.Duplicate].Load(),
-		status.TallyDeferred:   m.requests[forward.Defer].count.Load() + j.others.deferred.Load(),
-		status.TallyFailed:     m.requests[forward.Fail].count.Load() + j.others.failed.Load(),
-		status.TallyUnknown:    m.requests[forward.Unknown].count.Load() + j.others.unknown.Load(),
+		status.TallyDeferred:   m.requests[forward.Defer].count.Load() + t.extraOutcomes.deferred.Load(),
+		status.TallyFailed:     m.requests[forward.Fail].count.Load() + t.extraOutcomes.failed.Load(),
+		status.TallyUnknown:    m.requests[forward.Unknown].count.Load() + t.extraOutcomes.unknown.Load(),
 		status.TallyUnrecorded: m.unrecorded.Load(),
 	}
+
 	for _, counter := range m.deadLetters {
 		counts[status.TallyDeadLetters] += counter.Load()
 	}
 	return counts
 }
 
-// DeadLetterCounts returns the totals by reason.
-func (j *Telemetry) DeadLetterCounts() map[string]uint64 {
+// DeadLetterCounts returns the number of dead letters since the process started, by reason.
+func (t *Telemetry) DeadLetterCounts() map[string]uint64 {
 	counts := map[string]uint64{}
-	for reason, counter := range j.metrics.deadLetters {
+	for reason, counter := range t.metrics.deadLetters {
 		counts[reason.String()] = counter.Load()
 	}
 	return counts
 }
 
 // CountDuplicate counts a duplicate.
-func (j *Telemetry) CountDuplicate(kind Duplicate) { j.metrics.duplicates[kind].Inc() }
+func (t *Telemetry) CountDuplicate(kind Duplicate) { t.metrics.duplicates[kind].Inc() }
 
 // CountUnrecorded counts a success that was acked before it could be recorded.
-func (j *Telemetry) CountUnrecorded() { j.metrics.unrecorded.Inc() }
+func (t *Telemetry) CountUnrecorded() { t.metrics.unrecorded.Inc() }
 
 // CountSessionEnd counts a session that ended or could not start.
-func (j *Telemetry) CountSessionEnd(why broker.EndReason) { j.metrics.sessionEnds[why].Inc() }
+func (t *Telemetry) CountSessionEnd(why broker.EndReason) { t.metrics.sessionEnds[why].Inc() }
 
-// CountRequest counts a POST.
-func (j *Telemetry) CountRequest(o forward.Outcome, took time.Duration) {
-	j.metrics.requests[o].Observe(took.Seconds())
+// CountRequest records the outcome and duration of a request to the service.
+func (t *Telemetry) CountRequest(outcome forward.Outcome, took time.Duration) {
+	t.metrics.requests[outcome].Observe(took.Seconds())
 }
 
-// CountSharedRequest counts a POST by the worst outcome of its messages, so that an alert sees a single unknown one.
-func (j *Telemetry) CountSharedRequest(each []forward.Result, took time.Duration) {
-	bestFirst := []forward.Outcome{forward.Done, forward.Defer, forward.Reject, forward.Fail, forward.Unknown, forward.Unreachable}
-	worst := each[0].Outcome
-	for _, res := range each[1:] {
-		other := res.Outcome
-		if slices.Index(bestFirst, other) > slices.Index(bestFirst, worst) {
-			worst, other = other, worst
+// CountSharedRequest records the request of a batch under the worst outcome of its messages, so that even a single
+// unknown outcome triggers an alert. The outcomes of the other messages only add to the totals of Counts.
+func (t *Telemetry) CountSharedRequest(results []forward.Result, took time.Duration) {
+	worst := results[0].Outcome
+	for _, res := range results[1:] {
+		if severity(res.Outcome) > severity(worst) {
+			t.extraOutcomes.count(worst)
+			worst = res.Outcome
+		} else {
+			t.extraOutcomes.count(res.Outcome)
 		}
-		j.countOther(other)
 	}
-	j.CountRequest(worst, took)
+
+	t.CountRequest(worst, took)
 }
 
-func (j *Telemetry) countOther(o forward.Outcome) {
-	switch o {
+// severity ranks an outcome. A higher number is worse.
+func severity(outcome forward.Outcome) int {
+	bestFirst := []forward.Outcome{
+		forward.Done, forward.Defer, forward.Reject, forward.Fail, forward.Unknown, forward.Unreachable,
+	}
+	return slices.Index(bestFirst, outcome)
+}
+
+// extraOutcomes counts the outcomes that the request histogram lacks: those of jobs, and all but the worst of a batch.
+type extraOutcomes struct {
+	failed   atomic.Uint64
+	deferred atomic.Uint64
+	unknown  atomic.Uint64
+}
+
+// count adds an outcome to its total. It ignores the outcomes that have no total here.
+func (e *extraOutcomes) count(outcome forward.Outcome) {
+	switch outcome {
 	case forward.Fail:
-		j.others.failed.Add(1)
+		e.failed.Add(1)
 	case forward.Defer:
-		j.others.deferred.Add(1)
+		e.deferred.Add(1)
 	case forward.Unknown:
-		j.others.unknown.Add(1)
+		e.unknown.Add(1)
 	}
 }

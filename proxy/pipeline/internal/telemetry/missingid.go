@@ -25,35 +25,36 @@ type missingIDs struct {
 	loggedAt time.Time
 }
 
-// MissingID reports a delivery in which DEDUP_ID_FROM found no ID.
-func (j *Telemetry) MissingID(m *message.Message) {
-	j.metrics.missingID.Inc()
-	if !j.missingIDs.areForwarded() {
+// MissingID counts a delivery in which DEDUP_ID_FROM found no ID. If such messages are forwarded without
+// deduplication, it also logs that once an hour.
+func (t *Telemetry) MissingID(m *message.Message) {
+	t.metrics.missingID.Inc()
+	if !t.missingIDs.areForwarded() {
 		return
 	}
 
-	isLineDue := j.missingIDs.add(time.Now())
-	if !isLineDue {
+	shouldLog := t.missingIDs.add(time.Now())
+	if !shouldLog {
 		return
 	}
 
-	state := j.WithoutID()
+	state := t.WithoutID()
 	level := slog.LevelWarn
-	if state.Chosen {
+	if state.Chosen { // the operator has asked for this
 		level = slog.LevelInfo
 	}
 
-	from := j.missingIDs.cfg.IDFrom
+	from := t.missingIDs.cfg.IDFrom
 	fields := []any{"deliveries", state.Deliveries, "id_from", from.String(), "hint", state.Remedy()}
 	if cause := from.Explain(republish.Envelope(m.Delivery)); cause != "" {
 		fields = append(fields, "cause", cause)
 	}
-	j.log.Log(context.Background(), level, "messages without an ID are forwarded without deduplication", fields...)
+	t.log.Log(context.Background(), level, "messages without an ID are forwarded without deduplication", fields...)
 }
 
 // WithoutID describes the deliveries that were forwarded without an ID. It returns nil if there were none.
-func (j *Telemetry) WithoutID() *status.WithoutID {
-	ids := &j.missingIDs
+func (t *Telemetry) WithoutID() *status.WithoutID {
+	ids := &t.missingIDs
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
 
@@ -67,7 +68,7 @@ func (j *Telemetry) WithoutID() *status.WithoutID {
 	}
 }
 
-// areForwarded reports whether such messages are neither hashed nor dead-lettered.
+// areForwarded reports whether messages without an ID go to the service as they are, neither hashed nor dead-lettered.
 func (ids *missingIDs) areForwarded() bool {
 	if ids.cfg.OnMissingID == dedup.MissingDeadletter {
 		return ids.cfg.Mode == dedup.ModeObserve
@@ -75,7 +76,8 @@ func (ids *missingIDs) areForwarded() bool {
 	return ids.cfg.OnMissingID == dedup.MissingForward
 }
 
-func (ids *missingIDs) add(now time.Time) (isLineDue bool) {
+// add counts a delivery, and reports whether the next log line is due.
+func (ids *missingIDs) add(now time.Time) (shouldLog bool) {
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
 

@@ -1,7 +1,6 @@
 package telemetry
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// A queue has about 60 series, most of which stay at zero. As the library's vectors they would be half of an idle queue's memory,
-// so they share their descriptions and labels, and a histogram is allocated on first use.
+// A queue has about 60 series, most of which stay at zero. As vectors of the Prometheus library, they would be half of
+// an idle queue's memory, so they share their descriptions and labels, and a histogram is allocated on first use.
 
 // family collects the series of one name, over all queues. All are added before the first scrape.
 type family struct {
@@ -30,13 +29,18 @@ func (f *family) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
+// series is one time series of a family.
 type series struct {
 	desc   *prometheus.Desc
 	labels [2]*dto.LabelPair // sorted by name; the unused ones are nil
 	value  seriesValue
 }
 
-type seriesValue interface{ write(*dto.Metric) }
+// seriesValue is the counter, gauge or histogram behind a series.
+type seriesValue interface {
+	// write puts the current value into out.
+	write(out *dto.Metric)
+}
 
 // Desc implements prometheus.Metric.
 func (s *series) Desc() *prometheus.Desc { return s.desc }
@@ -44,31 +48,12 @@ func (s *series) Desc() *prometheus.Desc { return s.desc }
 // Write implements prometheus.Metric.
 func (s *series) Write(out *dto.Metric) error {
 	s.value.write(out)
+
 	out.Label = s.labels[:]
-	if unused := slices.Index(out.Label, nil); unused >= 0 {
-		out.Label = out.Label[:unused:unused]
+	if firstUnused := slices.Index(out.Label, nil); firstUnused >= 0 {
+		out.Label = slices.Clip(out.Label[:firstUnused])
 	}
 	return nil
-}
-
-func (m *Registry) addSeries(name, help string, labels prometheus.Labels, value seriesValue) {
-	names := slices.Sorted(maps.Keys(labels))
-	f := m.families[name]
-	if f == nil {
-		f = &family{desc: prometheus.NewDesc(namespace+"_"+name, help, names, nil)}
-		if m.families[name] = f; m.registerer != nil {
-			m.registerer.MustRegister(f)
-		}
-	}
-	s := series{desc: f.desc, value: value}
-	for i, label := range names {
-		key := [2]string{label, labels[label]}
-		if m.labelPairs[key] == nil {
-			m.labelPairs[key] = &dto.LabelPair{Name: new(label), Value: new(labels[label])}
-		}
-		s.labels[i] = m.labelPairs[key]
-	}
-	f.series = append(f.series, s)
 }
 
 type counter struct {
@@ -83,11 +68,12 @@ func (c *counter) write(out *dto.Metric) {
 	out.Counter = &dto.Counter{Value: new(float64(c.Load())), CreatedTimestamp: c.created}
 }
 
-// gauge is the library's, without a description of its own.
+// gauge holds its value in a gauge of the Prometheus library. The name and labels come from the series.
 type gauge struct{ prometheus.Gauge }
 
 func (g gauge) write(out *dto.Metric) { _ = g.Write(out) } // never fails
 
+// computedGauge is a gauge whose value is computed for each scrape.
 type computedGauge func() float64
 
 func (g computedGauge) write(out *dto.Metric) { out.Gauge = &dto.Gauge{Value: new(g())} }
@@ -105,20 +91,25 @@ func newBuckets() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{Name: "seconds", Buckets: seconds})
 }
 
-// Observe adds a duration.
+// Observe adds a duration. The first call allocates the buckets.
 func (h *histogram) Observe(seconds float64) {
 	h.allocate.Do(func() { h.buckets = newBuckets() })
 	h.buckets.Observe(seconds)
 	h.count.Add(1)
 }
 
+// write puts the current buckets into out. The creation time stays the same when the buckets are allocated.
 func (h *histogram) write(out *dto.Metric) {
-	if out.Histogram = h.empty; h.count.Load() > 0 {
-		out.Histogram = readBuckets(h.buckets)
-		out.Histogram.CreatedTimestamp = h.empty.GetCreatedTimestamp()
+	if h.count.Load() == 0 {
+		out.Histogram = h.empty
+		return
 	}
+
+	out.Histogram = readBuckets(h.buckets)
+	out.Histogram.CreatedTimestamp = h.empty.GetCreatedTimestamp()
 }
 
+// readBuckets returns a snapshot of a histogram.
 func readBuckets(h prometheus.Histogram) *dto.Histogram {
 	var out dto.Metric
 	_ = h.Write(&out) // never fails
