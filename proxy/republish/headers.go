@@ -1,102 +1,133 @@
 package republish
 
 import (
-	"math/big"
 	"strings"
 	"time"
 
 	"rabbitonce/proxy/broker"
 )
 
+// Sizes in bytes.
 const (
-	// frameOverhead is the framing, the class, weight, body size and flags, and the three numeric properties of a content header.
+	// frameOverhead is the fixed part of a content header: its framing (8), its class, weight, body size and flags (14),
+	// and the three numeric properties (10).
 	frameOverhead = 8 + 14 + 10
-	// deliveryReserve is for headers added later: the counters of a queue, a broker's timestamp, the priority of a moved dead letter.
+	// deliveryReserve is for headers that are added later: the counters of a queue, a broker's timestamp, and the
+	// priority of a moved dead letter.
 	deliveryReserve = 192
 	// maxOwnHeader bounds the headers that describe a dead letter, which hold an AMQP short string at most.
 	maxOwnHeader   = 300
 	maxLeftOutList = 448
+	maxErrorText   = 512
+
+	shortLengthSize = 1 // precedes a header's name or a text property
+	longLengthSize  = 4 // precedes a string value, an array or a table
+	typeTagSize     = 1 // precedes every value
+)
+
+// Numbers of headers.
+const (
 	// decodableHeaders is the most entries that the AMQP library reads in one table.
 	decodableHeaders = 8192
-	// maxHeaders is the most that a new copy may have. It leaves room for the deathHeaders and for what deliveryReserve covers.
+	// maxHeaders is the most that a new copy may have. It leaves room for the deathHeaders and for the headers that
+	// deliveryReserve covers.
 	maxHeaders = decodableHeaders - 16
 )
 
-// HeaderRoom is how many bytes the headers of p may have. They share one frame with its other properties.
+// HeaderRoom returns how many bytes the headers of p may have. They share one frame with its other properties.
 func HeaderRoom(p broker.Publishing, frameSize int) int {
+	textProperties := []string{
+		p.ContentType, p.ContentEncoding, p.CorrelationId, p.ReplyTo, p.Expiration, p.MessageId, p.Type, p.UserId, p.AppId,
+	}
+
 	room := frameSize - frameOverhead - deliveryReserve
-	for _, s := range []string{p.ContentType, p.ContentEncoding, p.CorrelationId, p.ReplyTo, p.Expiration, p.MessageId, p.Type, p.UserId, p.AppId} {
-		room -= 1 + len(s)
+	for _, property := range textProperties {
+		room -= shortLengthSize + len(property)
 	}
 	return room
 }
 
+// fits reports whether the headers of a new copy are few enough, and take at most room bytes.
 func fits(headers broker.Table, room int) bool {
 	return len(headers) <= maxHeaders && TableSize(headers) <= room
 }
 
+// staysDecodable reports whether the AMQP library can read a message with this many headers, after a queue has added
+// its counters.
+func staysDecodable(headerCount int) bool {
+	return headerCount+len(countHeaders) <= decodableHeaders
+}
+
 // FitsFrame reports whether the headers of p can be published and read again.
 func FitsFrame(p broker.Publishing, frameSize int) bool {
-	return len(p.Headers)+len(countHeaders) <= decodableHeaders && TableSize(p.Headers) <= HeaderRoom(p, frameSize)+deliveryReserve
+	room := HeaderRoom(p, frameSize) + deliveryReserve // p may use the reserve
+	return staysDecodable(len(p.Headers)) && TableSize(p.Headers) <= room
 }
 
-// FitsWaitQueue reports whether p can still be decoded on its way back, with the deathHeaders, which name the queue four times.
+// FitsWaitQueue reports whether p can still be decoded when it returns from a wait queue. By then the broker has added
+// the deathHeaders, which name the queue four times.
 func FitsWaitQueue(p broker.Publishing, queue string, frameSize int) bool {
 	const deathOverhead = 320
-	return fits(p.Headers, HeaderRoom(p, frameSize)-deathOverhead-4*len(queue))
+	deathHeadersSize := deathOverhead + 4*len(queue)
+	return fits(p.Headers, HeaderRoom(p, frameSize)-deathHeadersSize)
 }
 
-// TableSize is the encoded size of a table in bytes (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3).
+// TableSize returns the encoded size of a table in bytes (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3).
 func TableSize(t broker.Table) int {
-	size := 4
+	size := longLengthSize
 	for name, value := range t {
-		size += 1 + len(name) + fieldSize(value)
+		size += shortLengthSize + len(name) + fieldSize(value)
 	}
 	return size
 }
 
-// fieldSize includes the type byte.
+// fieldSize returns the encoded size of an AMQP value in bytes, including its type tag.
 func fieldSize(value any) int {
-	switch v := value.(type) {
+	switch value := value.(type) {
 	case string:
-		return 5 + len(v)
+		return typeTagSize + longLengthSize + len(value)
 	case []byte:
-		return 5 + len(v)
+		return typeTagSize + longLengthSize + len(value)
 	case broker.Table:
-		return 1 + TableSize(v)
+		return typeTagSize + TableSize(value)
 	case []any:
-		size := 5
-		for _, e := range v {
-			size += fieldSize(e)
+		size := typeTagSize + longLengthSize
+		for _, element := range value {
+			size += fieldSize(element)
 		}
 		return size
+
 	case nil:
-		return 1
+		return typeTagSize
 	case bool, int8, uint8:
-		return 2
+		return typeTagSize + 1
 	case int16, uint16:
-		return 3
+		return typeTagSize + 2
 	case int32, uint32, float32, int:
-		return 5
+		return typeTagSize + 4
+	default: // 64-bit numbers and timestamps, and decimals, which need only 5
+		return typeTagSize + 8
 	}
-	return 9 // 64-bit numbers and timestamps; a decimal has only 6
 }
 
-// FitHeaders drops headers until the table fits into room and has few enough entries: the response, then the error, then the
-// message's original headers, largest first. It returns the names of the dropped original headers and lists them in
-// x-rabbitonce-left-out.
+// FitHeaders drops headers until the table fits into room bytes and has few enough entries: the response, then the
+// error, then the message's original headers, largest first. It returns the names of the dropped original headers, and
+// lists them in x-rabbitonce-left-out.
 func FitHeaders(headers broker.Table, room int) (leftOut []string) {
+	// The round with the empty name tests whether the table fits as it is.
 	for _, name := range []string{"", "response", "error"} {
 		delete(headers, HeaderPrefix+name)
 		if fits(headers, room) {
 			return nil
 		}
 	}
+
 	for !fits(headers, room) {
-		name := largestOriginal(headers)
+		name := largestOriginalHeader(headers)
 		if name == "" {
 			break
 		}
+
 		delete(headers, name)
 		leftOut = append(leftOut, name)
 		headers[HeaderPrefix+"left-out"] = shortenTo(strings.Join(leftOut, ","), maxLeftOutList)
@@ -104,54 +135,43 @@ func FitHeaders(headers broker.Table, room int) (leftOut []string) {
 	return leftOut
 }
 
-// largestOriginal names the largest header that came with the message. That includes stashed ones, such as CC.
-func largestOriginal(headers broker.Table) string {
-	largest, most := "", 0
+// largestOriginalHeader returns the name of the largest header that came with the message, or "" if none is left. Of
+// equally large headers, it returns the first by name.
+func largestOriginalHeader(headers broker.Table) string {
+	largestName := ""
+	largestSize := 0
 	for name, value := range headers {
 		size := len(name) + fieldSize(value)
-		short, prefixed := strings.CutPrefix(name, HeaderPrefix)
-		ours := prefixed && (size <= maxOwnHeader || short == "left-out")
-		if !ours && (size > most || size == most && name < largest) {
-			largest, most = name, size
+		if describesDeadLetter(name, size) {
+			continue
+		}
+
+		winsTie := size == largestSize && name < largestName
+		if size > largestSize || winsTie {
+			largestName = name
+			largestSize = size
 		}
 	}
-	return largest
+	return largestName
+}
+
+// describesDeadLetter reports whether a header is rabbitonce's own. The prefix alone does not show that, because a
+// stashed original header, such as CC, has it too. So apart from left-out, a large header counts as an original.
+func describesDeadLetter(name string, size int) bool {
+	if name == HeaderPrefix+"left-out" {
+		return true
+	}
+	return strings.HasPrefix(name, HeaderPrefix) && size <= maxOwnHeader
 }
 
 // FormatTime formats a time for a header.
 func FormatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
 // Shorten cuts an error text to a length that suits a header.
-func Shorten(s string) string { return shortenTo(s, 512) }
+func Shorten(s string) string { return shortenTo(s, maxErrorText) }
 
-func shortenTo(s string, limit int) string { return strings.ToValidUTF8(s[:min(len(s), limit)], "?") }
-
-// PlainHeaders turns AMQP header values into plain Go values: nested tables become maps, decimals their text.
-func PlainHeaders(t broker.Table) map[string]any {
-	m := make(map[string]any, len(t))
-	for k, v := range t {
-		m[k] = plainValue(v)
-	}
-	return m
-}
-
-func plainValue(v any) any {
-	switch v := v.(type) {
-	case broker.Table:
-		return PlainHeaders(v)
-	case []any:
-		list := make([]any, len(v))
-		for i, e := range v {
-			list[i] = plainValue(e)
-		}
-		return list
-	case broker.Decimal:
-		return decimalText(v)
-	}
-	return v
-}
-
-func decimalText(d broker.Decimal) string {
-	divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.Scale)), nil)
-	return new(big.Rat).SetFrac(big.NewInt(int64(d.Value)), divisor).FloatString(int(d.Scale))
+// shortenTo cuts text to at most limit bytes of valid UTF-8.
+func shortenTo(text string, limit int) string {
+	length := min(len(text), limit)
+	return strings.ToValidUTF8(text[:length], "?")
 }
