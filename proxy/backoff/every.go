@@ -6,23 +6,30 @@ import (
 	"time"
 )
 
-// Every calls f after each pause until ctx ends. Unlike a loop it keeps no goroutine, and so no stack, during the pauses.
-// running counts it until ctx has ended and f has returned.
+// Every calls f repeatedly, with a pause before each call, until ctx ends. It returns at once. Unlike a loop, it keeps
+// no goroutine, and so no stack, during the pauses.
+//
+// running.Wait blocks until ctx has ended and the last call of f has returned.
 func Every(ctx context.Context, pause time.Duration, running *sync.WaitGroup, f func()) {
-	next := make(chan *time.Timer, 1) // empty while f runs
-	next <- time.AfterFunc(pause, func() {
-		timer := <-next
+	// The channel is the timer's lock: a goroutine takes the timer out to use it, and then puts it back.
+	idleTimer := make(chan *time.Timer, 1)
+
+	tick := func() {
+		timer := <-idleTimer
 		if ctx.Err() == nil {
 			f()
 			timer.Reset(pause)
 		}
-		next <- timer
-	})
+		idleTimer <- timer
+	}
+	idleTimer <- time.AfterFunc(pause, tick)
+
 	running.Add(1)
 	context.AfterFunc(ctx, func() {
 		defer running.Done()
-		timer := <-next
+
+		timer := <-idleTimer // waits for a running call of f
 		timer.Stop()
-		next <- timer
+		idleTimer <- timer
 	})
 }

@@ -10,228 +10,341 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-// The brake keeps a wrong setting from emptying a queue into the dead letters. After FORWARD_BRAKE_AFTER failures in a row the queue
-// processes one message at a time, with growing waits, until one succeeds. For a run of bad messages the waits stay short
-// (unfamiliar.go), or an operator ends them (release.go).
+// The brake keeps a wrong setting from emptying a queue into the dead letters. After FORWARD_BRAKE_AFTER failures in a
+// row, the queue processes one message at a time, with growing waits, until a message succeeds. For a run of bad
+// messages the waits stay short (shapes.go), or an operator ends them (brake_release.go).
 const (
-	// brakeEarly failures in a row are enough before the first success, or if none of them led to a request: a wrong setting is
-	// then more likely than that many bad messages.
+	// brakeEarly failures in a row are enough before the first success, or if none of them led to a request. A wrong
+	// setting is then more likely than that many bad messages.
 	brakeEarly = 3
-	brakeFirst = 15 * time.Second
-	brakeLast  = 5 * time.Minute
 
-	conflictsForHint = 3 // 409 responses in a row
+	// The wait between two messages doubles from firstBrakeWait to maxBrakeWait.
+	firstBrakeWait = 15 * time.Second
+	maxBrakeWait   = 5 * time.Minute
+
+	// conflictsForHint is the number of 409 responses in a row after which the operator gets conflictHint.
+	conflictsForHint = 3
 )
 
-// run is the state of the failures in a row. A success ends it.
-type run struct {
-	streak   int       // how many there are
-	unsent   int       // how many of the latest ones had no request
-	cutOffAt time.Time // when a streak last began with a request that got no response
+// failureStreak describes the failures since the last success, or since an operator released the brake.
+type failureStreak struct {
+	length   int
+	unsent   int       // how many of the latest failures had no request
+	cutOffAt time.Time // when the streak began, if its first request got no response
 	evidence evidence
-	brake    *brake   // nil while off
-	released *release // nil unless an operator has released the brake
 }
 
+// add extends the streak by f, and reports whether bad messages are a likelier cause of f than the service.
+func (s *failureStreak) add(f Failure, now time.Time) (badMessages bool) {
+	if s.length == 0 && f.wasCutOff() {
+		s.cutOffAt = now
+	}
+	s.length++
+
+	if f.wasSent() {
+		s.unsent = 0
+	} else {
+		s.unsent++
+	}
+
+	return s.evidence.add(f)
+}
+
+// brake is the state of the brake while it is on.
 type brake struct {
-	since, until time.Time // no slot is granted before until
+	since        time.Time
+	until        time.Time // the end of the current wait, before which no slot is granted
 	last         Failure
-	proven       bool // a message had succeeded before
+	hadSucceeded bool // a message had succeeded before the brake came on
 	waits        backoff.Backoff
 }
 
-// hint does not blame a setting for rejections if the same settings have worked.
+// isWaiting reports whether the wait between two messages is still running.
+func (b *brake) isWaiting(now time.Time) bool { return now.Before(b.until) }
+
+// hint returns advice about the last failure. It does not blame the settings for rejections if they have worked before.
 func (b *brake) hint() string {
 	hint := b.last.hint()
-	if b.proven && strings.HasPrefix(hint, rejectHint) {
+	if b.hadSucceeded && strings.HasPrefix(hint, rejectHint) {
 		return laterRejectHint
 	}
 	return hint
 }
 
-// RecordSuccess releases the brake and advances the ramp.
+// RecordSuccess notes that a message has succeeded, which releases the brake and advances the ramp.
 func (l *Limiter) RecordSuccess() {
 	l.conflicts.Store(0)
-	l.hinting.Store(false)
-	if l.throttle.recordSuccess() {
+	l.showConflictHint.Store(false)
+
+	brakeReleased := l.throttle.recordSuccess()
+	if brakeReleased {
 		l.opts.Log.Info("a message succeeded: back to normal speed")
 	}
 }
 
-// RecordResponse counts a failed request towards the brake. Call it before releasing the slot, so that the brake applies to the next
-// message. An unreachable service does not count, because its gate pauses the queue. Neither does a service that asks to slow down.
+// RecordResponse counts a failed request towards the brake. Call it before releasing the slot, so that the brake
+// applies to the next message. An unreachable service does not count, because its gate pauses the queue. Neither does a
+// service that asks to slow down.
 func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
 	l.RecordResponseTo(nil, res, began)
 }
 
-// RecordResponseTo is [Limiter.RecordResponse] for a message whose shape can be asked for. Messages of one kind have the same shape.
+// RecordResponseTo is like [Limiter.RecordResponse], but also learns which kinds of messages succeed and which fail.
+// shape computes a value that is equal for messages of one kind. It may be nil.
 func (l *Limiter) RecordResponseTo(shape func() uint64, res forward.Result, began time.Time) {
-	shaped := shape != nil && l.throttle.brakeAfter > 0
-	if shaped && res.Outcome == forward.Done {
-		l.good.learn(began, shape)
-	}
-	if res.Outcome == forward.Accepted {
+	useShapes := shape != nil && l.throttle.brakeAfter > 0
+
+	switch res.Outcome {
+	case forward.Done:
+		if useShapes {
+			l.goodShapes.learn(began, shape)
+		}
+		return
+	case forward.Accepted:
 		l.throttle.recordAccepted()
 		return
-	}
-	if res.Outcome == forward.Done || res.Outcome == forward.Unreachable {
+	case forward.Unreachable:
 		return
 	}
-	deferred := res.Outcome == forward.Defer
-	slowDown := res.RetryAfter > 0 || res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
-	if !deferred || !slowDown {
-		f := failureOf(res, began)
-		if shaped && blamesMessage(res) {
-			f.shape = shape()
-			f.unfamiliar = l.good.lacks(f.shape)
+
+	if !asksToSlowDown(res) {
+		failure := failureOf(res, began)
+		if useShapes && contentCanCause(res) {
+			failure.shape = shape()
+			failure.unfamiliar = l.goodShapes.isUnfamiliar(failure.shape)
 		}
-		l.RecordFailure(f)
+		l.RecordFailure(failure)
 	}
-	if !deferred || res.Status != http.StatusConflict {
-		l.conflicts.Store(0)
-	} else if l.conflicts.Add(1) == conflictsForHint {
-		l.hinting.Store(true)
-		l.opts.Log.Warn("the service has answered 409 several times in a row", "in_a_row", conflictsForHint, "hint", conflictHint)
-	}
+
+	l.countConflicts(res)
 }
 
-// RecordFailure counts a failure towards the brake.
-func (l *Limiter) RecordFailure(f Failure) {
-	if !l.throttle.recordFailure(f) {
+// asksToSlowDown reports whether the service deferred a message with Retry-After, 429 or 503.
+func asksToSlowDown(res forward.Result) bool {
+	if res.Outcome != forward.Defer {
+		return false
+	}
+	return res.RetryAfter > 0 || res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
+}
+
+// countConflicts counts the 409 responses in a row that deferred a message. After a few it warns the operator, because
+// the service may mean by 409 that the work is done.
+func (l *Limiter) countConflicts(res forward.Result) {
+	isConflict := res.Outcome == forward.Defer && res.Status == http.StatusConflict
+	if !isConflict {
+		l.conflicts.Store(0)
 		return
 	}
-	if b := l.Brake(); b != nil { // unless a success has released it already
-		l.opts.Log.Warn("too many messages failed in a row: processing one at a time until one succeeds",
-			"in_a_row", b.InARow, "last", b.Last, "hint", b.Hint, "service", l.opts.Target)
+
+	inARow := l.conflicts.Add(1)
+	if inARow == conflictsForHint {
+		l.showConflictHint.Store(true)
+		l.opts.Log.Warn("the service has answered 409 several times in a row",
+			"in_a_row", conflictsForHint, "hint", conflictHint)
 	}
 }
 
-// SkipBrakeWait lets the next message be tried now. The brake stays on until one succeeds.
+// RecordFailure counts a failure towards the brake, and logs a warning if that turns the brake on.
+func (l *Limiter) RecordFailure(f Failure) {
+	brakeEngaged := l.throttle.recordFailure(f)
+	if !brakeEngaged {
+		return
+	}
+
+	state := l.Brake()
+	if state == nil { // a success has released the brake meanwhile
+		return
+	}
+	l.opts.Log.Warn("too many messages failed in a row: processing one at a time until one succeeds",
+		"in_a_row", state.InARow, "last", state.Last, "hint", state.Hint, "service", l.opts.Target)
+}
+
+// SkipBrakeWait lets the next message be tried now. The brake stays on until a message succeeds.
 func (l *Limiter) SkipBrakeWait() {
-	if l.throttle.skipBrakeWait() {
+	skipped := l.throttle.skipBrakeWait()
+	if skipped {
 		l.opts.Log.Info("the brake's pause was ended on request: the next message is tried now")
 	}
 }
 
 // Brake returns the state of the brake, or nil while it is off.
 func (l *Limiter) Brake() *status.Brake {
-	b, streak := l.throttle.brakeState()
-	if b == nil {
+	state, inARow := l.throttle.brakeState()
+	if state == nil {
 		return nil
 	}
-	return &status.Brake{Since: b.since.UTC(), Next: b.until.UTC(), InARow: streak, Last: b.last.String(), Hint: b.hint(), Failure: b.last.described()}
+
+	return &status.Brake{
+		Since:   state.since.UTC(),
+		Next:    state.until.UTC(),
+		InARow:  inARow,
+		Last:    state.last.String(),
+		Hint:    state.hint(),
+		Failure: state.last.description(),
+	}
 }
 
 // NextAttempt returns due, or the end of the brake's wait if that is later.
 func (l *Limiter) NextAttempt(due time.Time) time.Time {
-	if b, _ := l.throttle.brakeState(); b != nil && b.until.After(due) {
-		return b.until.UTC()
+	state, _ := l.throttle.brakeState()
+	if state != nil && state.until.After(due) {
+		return state.until.UTC()
 	}
 	return due
 }
 
 // Hint returns advice after repeated 409 responses, otherwise "".
 func (l *Limiter) Hint() string {
-	if l.hinting.Load() {
+	if l.showConflictHint.Load() {
 		return conflictHint
 	}
 	return ""
 }
 
+// recordSuccess ends the streak of failures and advances the ramp. It reports whether it turned the brake off, in which
+// case the ramp starts again.
 func (t *throttle) recordSuccess() (brakeReleased bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	isFirstSuccess := !t.hasSucceeded
+	t.hasSucceeded = true
+
 	brakeReleased = t.brake != nil
-	t.run = run{}
+	t.resetBrakeLocked()
+
 	if brakeReleased {
 		t.restartRampLocked()
 	} else if t.ramping {
 		t.rampSuccesses++
 	}
-	if !t.proven || t.ramping || brakeReleased {
-		t.proven = true
+
+	limitMayHaveRisen := isFirstSuccess || t.ramping || brakeReleased
+	if limitMayHaveRisen {
 		t.grantLocked()
 	}
 	return brakeReleased
 }
 
-// recordAccepted advances the ramp. The job's outcome counts only when it is reported, so under the brake the next wait begins now:
-// otherwise a service that accepts every message and fails it later would not be slowed down.
+// resetBrakeLocked turns the brake off and forgets all failures.
+func (t *throttle) resetBrakeLocked() {
+	t.streak = failureStreak{}
+	t.brake = nil
+	t.exemption = nil
+}
+
+// recordAccepted advances the ramp after the service has accepted a job.
+//
+// The job's outcome counts only when it is reported, so under the brake the next wait begins now. Otherwise a service
+// that accepts every message and fails it later would not be slowed down.
 func (t *throttle) recordAccepted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.rampSuccesses++
-	if now := time.Now(); t.brake != nil && !now.Before(t.brake.until) {
+
+	now := time.Now()
+	if t.brake != nil && !t.brake.isWaiting(now) {
 		t.brake.until = now.Add(t.brake.waits.Next())
 	}
 	t.grantLocked()
 }
 
+// recordFailure adds f to the streak of failures, and reports whether that turned the brake on. While the brake is on,
+// a failure begins its next wait.
 func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	now := time.Now()
-	switch {
-	case t.released != nil && t.released.covers(f):
+	if t.ignoresLocked(f) {
 		return false
-	case !f.cutOff():
-	case t.streak == 0:
-		t.cutOffAt = now
-	case t.proven && f.Began.Before(t.cutOffAt):
-		return false // the restart of a working service counts once, however many requests it cuts off
 	}
-	t.streak++
-	t.unsent++
-	if f.sent() {
-		t.unsent = 0
-	}
-	badMessages := t.evidence.add(f)
+	badMessages := t.streak.add(f, now)
+
 	if t.brake == nil {
-		tooMany := t.streak >= t.brakeAfter || t.unsent >= brakeEarly || !t.proven && t.streak >= brakeEarly
-		if t.brakeAfter == 0 || !tooMany {
+		if !t.shouldBrakeLocked() {
 			return false
 		}
-		t.brake, brakeEngaged = &brake{since: now, proven: t.proven, waits: backoff.Backoff{First: brakeFirst, Last: brakeLast}}, true
+		t.brake = &brake{
+			since:        now,
+			hadSucceeded: t.hasSucceeded,
+			waits:        backoff.Backoff{First: firstBrakeWait, Last: maxBrakeWait},
+		}
+		brakeEngaged = true
 	}
+
 	t.brake.last = f
-	switch {
-	case now.Before(t.brake.until): // the request was already in flight when the wait began
+	if t.brake.isWaiting(now) { // the request was already in flight when the wait began
 		return brakeEngaged
-	case badMessages:
-		t.evidence.shortPauses++
+	}
+
+	if badMessages {
+		t.streak.evidence.shortPauses++
 		t.brake.until = now.Add(shortPause)
-	default:
+	} else {
 		t.brake.until = now.Add(t.brake.waits.Next())
 	}
 	t.grantLocked()
 	return brakeEngaged
 }
 
-// holdsBack reports whether the brake forbids the holder of a slot to start its request.
+// ignoresLocked reports whether f does not count towards the brake.
+func (t *throttle) ignoresLocked(f Failure) bool {
+	if t.exemption != nil && t.exemption.covers(f) {
+		return true
+	}
+
+	// The restart of a working service counts once, however many requests it cuts off.
+	cutOffWithFirst := f.wasCutOff() && t.streak.length > 0 && f.Began.Before(t.streak.cutOffAt)
+	return t.hasSucceeded && cutOffWithFirst
+}
+
+// shouldBrakeLocked reports whether the streak of failures is long enough to turn the brake on.
+func (t *throttle) shouldBrakeLocked() bool {
+	if t.brakeAfter == 0 { // the brake is disabled
+		return false
+	}
+
+	failsFromTheStart := !t.hasSucceeded && t.streak.length >= brakeEarly
+	failsWithoutRequests := t.streak.unsent >= brakeEarly
+	return t.streak.length >= t.brakeAfter || failsFromTheStart || failsWithoutRequests
+}
+
+// holdsBack reports whether the brake forbids the holder of a slot to start its request. The brake allows a request
+// only after its wait, and only while no other slot is in use.
 func (t *throttle) holdsBack() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.brake != nil && (t.inUse > 1 || time.Now().Before(t.brake.until))
+
+	if t.brake == nil {
+		return false
+	}
+	return t.inUse > 1 || t.brake.isWaiting(time.Now())
 }
 
+// skipBrakeWait ends the brake's current wait. It returns false if no wait is running.
 func (t *throttle) skipBrakeWait() (skipped bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	now := time.Now()
-	if t.brake == nil || !now.Before(t.brake.until) {
+	if t.brake == nil || !t.brake.isWaiting(now) {
 		return false
 	}
+
 	t.brake.until = now
 	t.grantLocked()
 	return true
 }
 
-// brakeState returns a copy of the brake, nil while it is off.
-func (t *throttle) brakeState() (b *brake, streak int) {
+// brakeState returns a copy of the brake, which is nil while the brake is off, and the number of failures in a row.
+func (t *throttle) brakeState() (state *brake, inARow int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if t.brake != nil {
-		b = new(*t.brake)
+		state = new(*t.brake)
 	}
-	return b, t.streak
+	return state, t.streak.length
 }

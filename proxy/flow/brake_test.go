@@ -24,7 +24,7 @@ func TestBrakeOfManyAtOnce(t *testing.T) {
 			th.release()
 		}
 		brake, streak := th.brakeState()
-		if pause := time.Until(brake.until); pause > 2*brakeFirst || streak != 50 {
+		if pause := time.Until(brake.until); pause > 2*firstBrakeWait || streak != 50 {
 			t.Errorf("a pause of %v after %d failures", pause, streak)
 		}
 	})
@@ -95,8 +95,8 @@ func TestRequestsCutOffTogetherCountOnce(t *testing.T) {
 			t.Error("no brake for a service that answers nothing")
 		}
 		th.recordSuccess()
-		if th.recordFailure(Failure{Outcome: forward.Unknown, Began: time.Now()}); th.streak != 1 {
-			t.Errorf("%d in a row after a success", th.streak)
+		if th.recordFailure(Failure{Outcome: forward.Unknown, Began: time.Now()}); th.streak.length != 1 {
+			t.Errorf("%d in a row after a success", th.streak.length)
 		}
 	})
 }

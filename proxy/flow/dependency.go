@@ -40,10 +40,10 @@ type Dependency struct {
 	log   *slog.Logger
 	gauge prometheus.Gauge // 1 while up
 
-	mu       sync.Mutex
-	state    status.Dependency
-	loggedAt time.Time
-	logged   []string // the kinds of problem that were logged in this outage
+	mu          sync.Mutex
+	state       status.Dependency
+	loggedAt    time.Time
+	loggedKinds []string // the kinds of problem that were logged in this outage
 }
 
 // reasonError is an error whose reason comes from a closed set.
@@ -54,23 +54,37 @@ type reasonError interface {
 
 // NewDependency returns a dependency that starts down.
 func NewDependency(name string, log *slog.Logger, gauge prometheus.Gauge) *Dependency {
-	return &Dependency{name: name, log: log, gauge: gauge, state: status.Dependency{Problem: status.NotReachedYet, Since: time.Now()}}
+	return &Dependency{
+		name:  name,
+		log:   log,
+		gauge: gauge,
+		state: status.Dependency{Problem: status.NotReachedYet, Since: time.Now()},
+	}
 }
 
 // NewQuietDependency returns a dependency that starts up, and so logs nothing until it fails.
 func NewQuietDependency(name string, log *slog.Logger, gauge prometheus.Gauge) *Dependency {
 	gauge.Set(1)
-	return &Dependency{name: name, log: log, gauge: gauge, state: status.Dependency{Up: true, Since: time.Now()}}
+	return &Dependency{
+		name:  name,
+		log:   log,
+		gauge: gauge,
+		state: status.Dependency{Up: true, Since: time.Now()},
+	}
 }
 
-// Up marks the dependency as working.
+// Up marks the dependency as working. If it was down, Up logs for how long.
 func (d *Dependency) Up() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.state.Up {
 		return
 	}
-	d.log.Info("up", "part", d.name, "after", time.Since(d.state.Since).Round(time.Millisecond).String())
+
+	downFor := time.Since(d.state.Since).Round(time.Millisecond)
+	d.log.Info("up", "part", d.name, "after", downFor.String())
+
 	d.state = status.Dependency{Up: true, Since: time.Now()}
 	d.gauge.Set(1)
 }
@@ -79,37 +93,59 @@ func (d *Dependency) Up() {
 func (d *Dependency) Down(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	problem, why := err.Error(), ""
+
+	problem := err.Error()
+	why := ""
 	if reason, ok := errors.AsType[reasonError](err); ok {
 		why = reason.Why()
 	}
-	if d.state.Up || len(d.logged) > maxLoggedKinds {
-		d.logged = nil
-	}
-	if kind := why + problemKind(problem); d.state.Up || !slices.Contains(d.logged, kind) && time.Since(d.loggedAt) > problemLogInterval {
-		d.loggedAt, d.logged = time.Now(), append(d.logged, kind)
-		attributes := []any{"part", d.name, "error", problem}
-		if why != "" {
-			attributes = append(attributes, "why", why)
-		}
-		d.log.Warn("waiting", attributes...)
-	}
+
+	d.logProblemLocked(problem, why)
 	d.setDownLocked(problem, why)
 }
 
-// Suspend marks the dependency as down because of a [Pause]. That is intended, so nothing is logged.
+// logProblemLocked logs the first problem of an outage. It logs a later problem only if it is of a new kind, and
+// problemLogInterval has passed since the last line.
+func (d *Dependency) logProblemLocked(problem, why string) {
+	outageBegins := d.state.Up
+	if outageBegins || len(d.loggedKinds) > maxLoggedKinds {
+		d.loggedKinds = nil
+	}
+
+	kind := why + problemKind(problem)
+	newKindIsDue := !slices.Contains(d.loggedKinds, kind) && time.Since(d.loggedAt) > problemLogInterval
+	if !outageBegins && !newKindIsDue {
+		return
+	}
+
+	d.loggedAt = time.Now()
+	d.loggedKinds = append(d.loggedKinds, kind)
+
+	attributes := []any{"part", d.name, "error", problem}
+	if why != "" {
+		attributes = append(attributes, "why", why)
+	}
+	d.log.Warn("waiting", attributes...)
+}
+
+// Suspend marks the dependency as down because of a [Pause]. A pause is intended, so nothing is logged.
 func (d *Dependency) Suspend() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.logged = nil
+
+	d.loggedKinds = nil
 	d.setDownLocked(ErrPaused.Error(), ErrPaused.Why())
 }
 
+// setDownLocked records the current problem. Since stays at the beginning of the outage.
 func (d *Dependency) setDownLocked(problem, why string) {
 	if d.state.Up {
 		d.state.Since = time.Now()
 	}
-	d.state.Up, d.state.Problem, d.state.Why = false, problem, why
+
+	d.state.Up = false
+	d.state.Problem = problem
+	d.state.Why = why
 	d.gauge.Set(0)
 }
 
@@ -117,6 +153,7 @@ func (d *Dependency) setDownLocked(problem, why string) {
 func (d *Dependency) Status() status.Dependency {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	state := d.state
 	state.Since = state.Since.UTC()
 	return state

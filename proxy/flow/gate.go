@@ -15,17 +15,25 @@ import (
 const (
 	// ProbeTimeout is the default of [Gate.Timeout].
 	ProbeTimeout = 3 * time.Second
-	// stableAfter is how long a gate must stay open before its probe backoff is reset. Without it, a service that accepts
-	// connections but no requests would be tried in a tight loop.
+
+	// The delay between probes doubles from firstProbeDelay to maxProbeDelay.
+	firstProbeDelay = 100 * time.Millisecond
+	maxProbeDelay   = 2 * time.Second
+
+	// stableAfter is how long a gate must stay open before its probe backoff is reset. Without it, a service that
+	// accepts connections but no requests would be tried in a tight loop.
 	stableAfter = 10 * time.Second
-	// watchInterval plus the timeouts of a ping and a probe is how long an outage can go unnoticed.
+
+	// watchInterval is the time between the pings of Watch. An outage can go unnoticed for that long, plus the timeouts
+	// of a ping and a probe.
 	watchInterval = 5 * time.Second
 
-	// restartProbeInterval is shorter than the restart of a container.
+	// restartProbeInterval is the time between the probes of WaitRestart. It is shorter than a container's restart.
 	restartProbeInterval = 250 * time.Millisecond
 )
 
-// Gate holds work back while a dependency is down, and probes until it is up again. It starts closed, and needs [Gate.Run].
+// Gate holds work back while a dependency is down, and probes until the dependency is up again. A gate starts closed,
+// and needs [Gate.Run].
 type Gate struct {
 	Dependency *Dependency
 	Probe      func(context.Context) error
@@ -36,7 +44,7 @@ type Gate struct {
 	isOpen     atomic.Bool   // written under mu
 
 	mu         sync.Mutex
-	opened     chan struct{}   // closed while the gate is open
+	opened     chan struct{}   // a signal: receiving succeeds while the gate is open
 	closed     context.Context //nolint:containedctx // a signal: it has ended while the gate is closed
 	markClosed context.CancelFunc
 	openedAt   time.Time
@@ -45,107 +53,144 @@ type Gate struct {
 
 // NewGate returns a closed gate.
 func NewGate(d *Dependency, probe func(context.Context) error) *Gate {
-	g := &Gate{Dependency: d, Probe: probe, Timeout: ProbeTimeout, probed: make(chan struct{}), opened: make(chan struct{})}
+	g := &Gate{
+		Dependency: d,
+		Probe:      probe,
+		Timeout:    ProbeTimeout,
+		probed:     make(chan struct{}),
+		opened:     make(chan struct{}),
+	}
+
 	g.closed, g.markClosed = context.WithCancel(context.Background())
 	g.markClosed()
 	return g
 }
 
-// OnTrial is the result of a probe that fails but is in doubt. The gate opens, so that work can show whether the probe is right. The
-// dependency stays down, and is probed as if the gate were closed.
+// OnTrial wraps the error of a probe that may be wrong. The gate then opens, so that real work can show whether the
+// probe is right. The dependency stays down, and is probed as if the gate were closed.
 func OnTrial(problem error) error { return trialError{problem} }
 
 type trialError struct{ error }
 
 func (e trialError) Unwrap() error { return e.error }
 
-// Run probes whenever the dependency is down, until ctx ends.
+// Run probes the dependency whenever it is down, and opens the gate when it is up again, until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
-	delays := backoff.Backoff{First: 100 * time.Millisecond, Last: 2 * time.Second}
+	delays := backoff.Backoff{First: firstProbeDelay, Last: maxProbeDelay}
 	for ctx.Err() == nil {
 		began := time.Now()
-		err := g.probe(ctx)
-		if _, onTrial := errors.AsType[trialError](err); err == nil || onTrial {
-			g.open(err)
-		} else if ctx.Err() == nil {
-			g.Close(err)
-		}
-		closeOnce(g.probed)
-		if err == nil {
-			closed, _ := g.signals()
-			if wait.For(ctx, closed) == nil && g.wasStable.Load() {
+		probeErr := g.probe(ctx)
+		g.applyProbeResult(ctx, probeErr)
+
+		if probeErr == nil { // no probe is needed until the next outage
+			if err := g.waitClosed(ctx); err != nil {
+				return
+			}
+			if g.wasStable.Load() {
 				delays.Reset()
 			}
 		}
-		pause := delays.Next()
-		if time.Since(began) > delays.Last && isBehindProxy(err) { // HAProxy takes three seconds to give up, and work must resume within five
-			pause /= 2
+
+		delay := delays.Next()
+		if isDownBehindProxy(probeErr) && time.Since(began) > maxProbeDelay {
+			// The probe was slow: HAProxy takes three seconds to give up. Work must still resume within five.
+			delay /= 2
 		}
-		_ = backoff.Sleep(ctx, pause)
+		_ = backoff.Sleep(ctx, delay)
 	}
 }
 
-func isBehindProxy(err error) bool {
+// applyProbeResult opens or closes the gate after a probe. It ignores a failure if ctx has ended.
+func (g *Gate) applyProbeResult(ctx context.Context, probeErr error) {
+	_, onTrial := errors.AsType[trialError](probeErr)
+	if probeErr == nil || onTrial {
+		g.open(probeErr)
+	} else if ctx.Err() == nil {
+		g.Close(probeErr)
+	}
+
+	closeOnce(g.probed)
+}
+
+// isDownBehindProxy reports whether a probe reached a proxy, but not the service behind it.
+func isDownBehindProxy(err error) bool {
 	var cause interface{ Why() string }
 	return errors.As(err, &cause) && cause.Why() == status.WhyBehindProxy
 }
 
-// Watch notices an outage while there is no work that would, until ctx ends. ping is cheaper than the probe. A failed ping
-// closes the gate only if the probe fails too, because the probe would otherwise reopen it at once.
+// Watch pings the dependency while the gate is open, until ctx ends. It notices an outage when there is no work that
+// would. ping should be cheaper than the probe.
 func (g *Gate) Watch(ctx context.Context, ping func(context.Context) error) {
-	for g.Wait(ctx) == nil && backoff.Sleep(ctx, watchInterval) == nil {
+	for g.Wait(ctx) == nil {
+		if err := backoff.Sleep(ctx, watchInterval); err != nil {
+			return
+		}
+
 		pingCtx, cancel := context.WithTimeout(ctx, g.Timeout)
-		err := ping(pingCtx)
+		pingErr := ping(pingCtx)
 		cancel()
-		if err == nil || !g.IsOpen() {
+		if pingErr == nil || !g.IsOpen() {
 			continue
 		}
-		if err := g.probe(ctx); err != nil && ctx.Err() == nil {
-			g.Close(err)
+
+		// Close the gate only if the probe fails too. Otherwise Run would reopen it at once.
+		probeErr := g.probe(ctx)
+		if probeErr != nil && ctx.Err() == nil {
+			g.Close(probeErr)
 		}
 	}
 }
 
+// probe calls Probe with the gate's timeout.
 func (g *Gate) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, g.Timeout)
 	defer cancel()
+
 	return g.Probe(ctx)
 }
 
-// Close closes the gate because of err.
+// Close closes the gate, and marks the dependency as down because of err.
 func (g *Gate) Close(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	g.Dependency.Down(err) // under the lock, so that gate and dependency never disagree
-	if g.IsOpen() {
-		g.wasStable.Store(time.Since(g.openedAt) > stableAfter)
-		g.opened = make(chan struct{})
-		g.isOpen.Store(false)
-		g.markClosed()
+	if !g.IsOpen() {
+		return
 	}
+
+	g.wasStable.Store(time.Since(g.openedAt) > stableAfter)
+	g.opened = make(chan struct{})
+	g.isOpen.Store(false)
+	g.markClosed()
 }
 
-// Open opens the gate.
+// Open opens the gate, and marks the dependency as up.
 func (g *Gate) Open() { g.open(nil) }
 
-// open takes a problem if it opens the gate for a trial.
-func (g *Gate) open(problem error) {
+// open opens the gate and wakes its waiters. With a trialErr, the gate opens only to test the dependency, which stays
+// marked as down: see OnTrial.
+func (g *Gate) open(trialErr error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if problem == nil {
+
+	if trialErr == nil {
 		g.Dependency.Up()
 	} else {
-		g.Dependency.Down(problem)
+		g.Dependency.Down(trialErr)
 	}
-	if !g.IsOpen() {
-		if g.beforeOpen != nil {
-			g.beforeOpen()
-		}
-		g.closed, g.markClosed = context.WithCancel(context.Background())
-		g.openedAt = time.Now()
-		g.isOpen.Store(true)
-		close(g.opened)
+	if g.IsOpen() {
+		return
 	}
+
+	if g.beforeOpen != nil {
+		g.beforeOpen()
+	}
+
+	g.closed, g.markClosed = context.WithCancel(context.Background()) // the signal for the next outage
+	g.openedAt = time.Now()
+	g.isOpen.Store(true)
+	close(g.opened)
 }
 
 // IsOpen reports whether the dependency is believed to be up, or is on trial.
@@ -153,14 +198,21 @@ func (g *Gate) IsOpen() bool { return g.isOpen.Load() }
 
 // Wait waits until the gate is open. If ctx has ended it fails, even at an open gate.
 func (g *Gate) Wait(ctx context.Context) error {
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
-	case g.IsOpen():
+	}
+	if g.IsOpen() {
 		return nil
 	}
+
 	_, opened := g.signals()
 	return wait.For(ctx, opened)
+}
+
+// waitClosed waits until the gate is closed.
+func (g *Gate) waitClosed(ctx context.Context) error {
+	closed, _ := g.signals()
+	return wait.For(ctx, closed)
 }
 
 // WaitProbed waits for the result of the first probe.
@@ -169,13 +221,13 @@ func (g *Gate) WaitProbed(ctx context.Context) error { return wait.For(ctx, g.pr
 // WaitOutage waits until the gate has been closed for d without interruption.
 func (g *Gate) WaitOutage(ctx context.Context, d time.Duration) error {
 	for {
-		closed, _ := g.signals()
-		if err := wait.For(ctx, closed); err != nil {
+		if err := g.waitClosed(ctx); err != nil {
 			return err
 		}
+
 		_, opened := g.signals()
 		select {
-		case <-opened:
+		case <-opened: // this outage was too short: wait for the next
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(d):
@@ -184,58 +236,43 @@ func (g *Gate) WaitOutage(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// AfterOutage calls f once WaitOutage succeeds. It needs no goroutine before the gate first closes, which saves a stack for each queue.
+// AfterOutage calls f once the gate has been closed for d, unless ctx ends first. It does not block, and starts no
+// goroutine before the gate closes, which saves a stack for each queue.
 func (g *Gate) AfterOutage(ctx context.Context, d time.Duration, f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	stop := context.AfterFunc(g.closed, func() {
-		if g.WaitOutage(ctx, d) == nil {
+
+	unregister := context.AfterFunc(g.closed, func() {
+		if err := g.WaitOutage(ctx, d); err == nil {
 			f()
 		}
 	})
-	context.AfterFunc(ctx, func() { stop() })
+	context.AfterFunc(ctx, func() { unregister() })
 }
 
-// WaitRestart waits until the dependency has gone down and come back. It probes the open gate, because a paused queue sends no
-// request that would notice the outage.
+// WaitRestart waits until the dependency has gone down and come back.
 func (g *Gate) WaitRestart(ctx context.Context) error {
+	// Probe until the dependency is down, because a paused queue sends no request that would notice the outage.
 	for g.IsOpen() && ctx.Err() == nil {
-		if err := g.probe(ctx); err != nil && ctx.Err() == nil {
+		err := g.probe(ctx)
+		if err != nil && ctx.Err() == nil {
 			g.Close(err)
 			break
 		}
 		_ = backoff.Sleep(ctx, restartProbeInterval)
 	}
-	for g.Wait(ctx) == nil && !g.Dependency.Status().Up { // on trial
+
+	// Wait until the dependency is up. An open gate is not enough, because it also opens for a trial.
+	for g.Wait(ctx) == nil && !g.Dependency.Status().Up {
 		_ = backoff.Sleep(ctx, restartProbeInterval)
 	}
 	return g.Wait(ctx)
 }
 
+// signals returns the channels on which to wait for the gate to be closed or open.
 func (g *Gate) signals() (closed, opened <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	return g.closed.Done(), g.opened
-}
-
-func closedSignal() chan struct{} {
-	signal := make(chan struct{})
-	close(signal)
-	return signal
-}
-
-func isClosed(signal <-chan struct{}) bool {
-	select {
-	case <-signal:
-		return true
-	default:
-		return false
-	}
-}
-
-// closeOnce must not be called concurrently for one channel.
-func closeOnce(signal chan struct{}) {
-	if !isClosed(signal) {
-		close(signal)
-	}
 }

@@ -8,34 +8,45 @@ import (
 	"rabbitonce/forward"
 )
 
-// A shape (message.Shape) is equal for messages of one kind.
-// A broken service also fails messages like those that it used to accept. If it fails only a shape that has never succeeded, the
-// messages are the likelier cause, and the brake's pauses stay short. That is a guess, so it holds for a limited number of messages.
-// The brake itself stays on, because a response cannot tell bad messages from a bad release. Trying later messages first would
-// tell, but would reorder the queue.
+// A shape (message.Shape) is a number that is equal for messages of one kind.
+//
+// A broken service also fails messages like those that it used to accept. If the service fails only a shape that has
+// never succeeded, the messages are the likelier cause, and the brake's pauses stay short. That is a guess, so it holds
+// for a limited number of messages.
+//
+// The brake itself stays on, because a response cannot tell bad messages from a bad release. Trying later messages
+// first would tell, but would reorder the queue.
 const (
 	shortPause     = time.Second
 	maxShortPauses = 200 // until the next success
 
 	maxShapes = 1024
-	// A shape costs a parse of the body, so only one success in each sampleInterval is looked at, after a burst of sampleBurst.
+
+	// Computing a shape parses the body. So after a burst of sampleBurst successes, only one success in each
+	// sampleInterval is sampled.
 	sampleInterval = 100 * time.Millisecond
 	sampleBurst    = 100
 )
 
-// shapeSet is a set of at most maxShapes shapes.
+// shapeSet is a set of at most maxShapes shapes. The zero value is empty.
 type shapeSet map[uint64]struct{}
 
-// add reports whether the set had the shape already.
-func (s *shapeSet) add(shape uint64) (had bool) {
+// add inserts a shape, unless the set is full.
+func (s *shapeSet) add(shape uint64) {
 	if *s == nil {
 		*s = shapeSet{}
 	}
-	if _, had = (*s)[shape]; len(*s) < maxShapes {
+	if !s.isFull() {
 		(*s)[shape] = struct{}{}
 	}
-	return had
 }
+
+func (s *shapeSet) contains(shape uint64) bool {
+	_, found := (*s)[shape]
+	return found
+}
+
+func (s *shapeSet) isFull() bool { return len(*s) >= maxShapes }
 
 // goodShapes remembers the shapes of messages that succeeded.
 type goodShapes struct {
@@ -44,49 +55,74 @@ type goodShapes struct {
 	nextSample time.Time
 }
 
-func (g *goodShapes) learn(now time.Time, shape func() uint64) {
-	g.mu.Lock()
-	due := !now.Before(g.nextSample) && len(g.known) < maxShapes
-	if due {
-		if earliest := now.Add(-sampleBurst * sampleInterval); g.nextSample.Before(earliest) {
-			g.nextSample = earliest
-		}
-		g.nextSample = g.nextSample.Add(sampleInterval)
+// learn remembers the shape of a message that succeeded, if a sample is due.
+func (g *goodShapes) learn(now time.Time, computeShape func() uint64) {
+	reserved := g.reserveSample(now)
+	if !reserved {
+		return
 	}
-	g.mu.Unlock()
-	if due {
-		found := shape()
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.known.add(found)
-	}
-}
 
-// lacks is false while no shape is known, and when there are too many to tell.
-func (g *goodShapes) lacks(shape uint64) bool {
+	shape := computeShape() // outside the lock, because it parses the body
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, known := g.known[shape]
-	return !known && len(g.known) > 0 && len(g.known) < maxShapes
+	g.known.add(shape)
 }
 
-// blamesMessage reports whether the content of a message can cause res. A wrong path or login, or a timeout, says nothing about it.
-func blamesMessage(res forward.Result) bool {
-	return res.Outcome == forward.Reject && res.Status != 0 || res.Outcome == forward.Fail && res.Status >= http.StatusInternalServerError
-}
+// reserveSample reports whether a shape may be computed now, and if so counts it against the sampling rate.
+func (g *goodShapes) reserveSample(now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 
-// evidence is what the failures in a row say about their cause.
-type evidence struct {
-	unfamiliar  shapeSet
-	others      int // failures that point to the service or a setting
-	shortPauses int
-}
-
-// add reports whether f points to bad messages. The first of a shape does not: in some queues every message has its own.
-func (e *evidence) add(f Failure) (badMessages bool) {
-	if !f.unfamiliar {
-		e.others++
+	if now.Before(g.nextSample) || g.known.isFull() {
 		return false
 	}
-	return e.unfamiliar.add(f.shape) && e.others < brakeEarly && e.shortPauses < maxShortPauses
+
+	// Idle time saves up at most sampleBurst samples.
+	earliest := now.Add(-sampleBurst * sampleInterval)
+	if g.nextSample.Before(earliest) {
+		g.nextSample = earliest
+	}
+
+	g.nextSample = g.nextSample.Add(sampleInterval)
+	return true
+}
+
+// isUnfamiliar reports whether only messages of other shapes have succeeded. It returns false if no shape is known yet,
+// or if there are too many to remember.
+func (g *goodShapes) isUnfamiliar(shape uint64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	canTell := len(g.known) > 0 && !g.known.isFull()
+	return canTell && !g.known.contains(shape)
+}
+
+// contentCanCause reports whether the content of a message can be the cause of res. A wrong path, wrong credentials or
+// a timeout say nothing about the content.
+func contentCanCause(res forward.Result) bool {
+	rejectedByService := res.Outcome == forward.Reject && res.Status != 0
+	serverError := res.Outcome == forward.Fail && res.Status >= http.StatusInternalServerError
+	return rejectedByService || serverError
+}
+
+// evidence collects what a streak of failures says about its cause.
+type evidence struct {
+	unfamiliarShapes shapeSet // shapes that have failed, and have never succeeded
+	serviceFailures  int      // failures that point to the service or a setting
+	shortPauses      int      // how many the brake has made
+}
+
+// add records a failure, and reports whether it points to bad messages, so that the brake's next pause may be short.
+func (e *evidence) add(f Failure) (badMessages bool) {
+	if !f.unfamiliar {
+		e.serviceFailures++
+		return false
+	}
+
+	// The first failure of a shape proves nothing, because in some queues every message has a shape of its own.
+	failedBefore := e.unfamiliarShapes.contains(f.shape)
+	e.unfamiliarShapes.add(f.shape)
+
+	return failedBefore && e.serviceFailures < brakeEarly && e.shortPauses < maxShortPauses
 }

@@ -81,7 +81,7 @@ func TestThrottleHurries(t *testing.T) {
 		}
 		th.recordFailure(Failure{Outcome: forward.Fail, Status: 404})
 		th.release()
-		if brake, _ := th.brakeState(); brake == nil || time.Until(brake.until) <= brakeFirst {
+		if brake, _ := th.brakeState(); brake == nil || time.Until(brake.until) <= firstBrakeWait {
 			t.Errorf("after another failure: %+v", brake)
 		}
 	})

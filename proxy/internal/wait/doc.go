@@ -1,2 +1,2 @@
-// Package wait waits on a channel until a context ends, and then returns the cause.
+// Package wait has waits that a context can interrupt. An interrupted wait returns the context's cause.
 package wait

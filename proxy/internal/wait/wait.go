@@ -2,7 +2,7 @@ package wait
 
 import "context"
 
-// For waits until signal is closed.
+// For waits until signal is closed. If ctx ends first, it returns the cause.
 func For(ctx context.Context, signal <-chan struct{}) error {
 	select {
 	case <-signal:
@@ -12,10 +12,10 @@ func For(ctx context.Context, signal <-chan struct{}) error {
 	}
 }
 
-// Semaphore is a lock whose waiters can give up. It has as many holders as its capacity.
+// Semaphore is a counting semaphore whose waiters can give up. The channel's capacity is the number of tokens.
 type Semaphore chan struct{}
 
-// Take waits for a free place. Unless it fails, Release must follow.
+// Take waits for a token, which the caller must release. If ctx ends first, it returns the cause.
 func (s Semaphore) Take(ctx context.Context) error {
 	select {
 	case s <- struct{}{}:
@@ -25,5 +25,5 @@ func (s Semaphore) Take(ctx context.Context) error {
 	}
 }
 
-// Release frees a place.
+// Release returns a token.
 func (s Semaphore) Release() { <-s }

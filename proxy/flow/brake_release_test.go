@@ -19,7 +19,7 @@ func TestAReleaseLetsOneRunPass(t *testing.T) {
 		"the run":            {0, slices.Concat(times(500, 1, rejected), times(500, 1, badRequest)), 1000},
 		"another failure":    {0, times(100, 1, notFound), 20},
 		"a run after a good": {0, slices.Concat(times(50, 1, rejected), times(1, 1, succeeded), times(100, 1, rejected)), 71},
-		"much later":         {releaseTime, times(100, 1, rejected), 20},
+		"much later":         {exemptionTime, times(100, 1, rejected), 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -1,0 +1,62 @@
+package flow
+
+import "context"
+
+// Slot is a worker slot: the right to work on one message. The zero value is a released slot.
+type Slot struct {
+	limiter  *Limiter
+	hasTurn  bool // holds the pacer's turn
+	admitted bool // holds a token of Limiter.requests
+}
+
+// Admit waits until fewer than FORWARD_CONCURRENCY requests are in flight. It fails with [ErrHeldBack] if the brake has
+// come on or the service has gone down since the slot was acquired.
+func (s *Slot) Admit(ctx context.Context) error {
+	if s.admitted {
+		return nil
+	}
+
+	limiter := s.limiter
+	select {
+	case limiter.requests <- struct{}{}: // a token was free, so the delivery does not count as waiting
+	default:
+		limiter.opts.AddWaiting(1)
+		defer limiter.opts.AddWaiting(-1)
+
+		if err := limiter.requests.Take(ctx); err != nil {
+			return err
+		}
+	}
+	s.admitted = true
+
+	if limiter.throttle.holdsBack() || !limiter.opts.Service.IsOpen() {
+		return ErrHeldBack
+	}
+	return nil
+}
+
+// StartRequest counts a request against FORWARD_RATE, at most once per slot.
+func (s *Slot) StartRequest() {
+	if s.hasTurn {
+		s.hasTurn = false
+		s.limiter.pacer.useTurn()
+	}
+}
+
+// RecordFailure counts a message that fails without a request towards the brake. The slot must be held.
+func (s *Slot) RecordFailure(f Failure) { s.limiter.RecordFailure(f) }
+
+// Release frees the slot, with the pacer's turn and the request token if it holds them. Further calls do nothing.
+func (s *Slot) Release() {
+	if s.hasTurn {
+		s.limiter.pacer.passTurn()
+	}
+	if s.admitted {
+		s.limiter.requests.Release()
+	}
+	if s.limiter != nil {
+		s.limiter.throttle.release()
+	}
+
+	*s = Slot{}
+}
