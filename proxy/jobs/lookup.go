@@ -9,30 +9,36 @@ import (
 	"rabbitonce/proxy/backoff"
 )
 
-// asker looks up each silent job once per FORWARD_SILENCE. The answer only decides about its slot. The lookup that decides
-// about its message is made under a claim, by whichever replica holds the message: during a drain, perhaps by none.
-type asker struct{ *Tracker }
-
-func (t asker) run(ctx context.Context) {
+// lookUpSilentJobs asks the service about each silent job once per FORWARD_SILENCE, until ctx ends.
+//
+// The answer only decides about the job's slot. The lookup that decides about the message is made under a claim, by the
+// replica that holds the message. During a drain, there may be no such replica.
+func (t *Tracker) lookUpSilentJobs(ctx context.Context) {
 	for backoff.Sleep(ctx, t.pollInterval()) == nil {
-		for attempt, j := range t.accepted() {
-			if !j.askAt.IsZero() && time.Now().After(j.askAt) {
-				t.ask(ctx, attempt, &j)
+		for attempt, job := range t.runningJobs() {
+			isDue := !job.lookupAt.IsZero() && time.Now().After(job.lookupAt)
+			if isDue {
+				t.lookUp(ctx, attempt, &job)
 			}
 		}
 	}
 }
 
-func (t asker) ask(ctx context.Context, attempt dedup.Attempt, j *job) {
+// lookUp asks the service about a silent job. It ends the job, or schedules another lookup if it may still be running.
+func (t *Tracker) lookUp(ctx context.Context, attempt dedup.Attempt, silent *trackedJob) {
 	cfg := &t.opts.Queue.Forward
-	switch finding, _ := t.opts.Lookup(ctx, j.ID); {
+
+	finding, _ := t.opts.Lookup(ctx, silent.ID)
+	outOfTime := finding != forward.StillWorking && time.Since(silent.Since) > cfg.WorkMax
+
+	switch {
 	case finding == forward.FoundDone:
 		t.endUnreported(attempt, outcomeDone)
 	case finding == forward.NoService:
 		t.endUnreported(attempt, outcomeLost)
-	case finding == forward.NeverDone, finding != forward.StillWorking && time.Since(j.Since) > cfg.WorkMax:
+	case finding == forward.NeverDone || outOfTime:
 		t.endUnreported(attempt, outcomeSilent)
 	default:
-		t.update(attempt, func(j *job) { j.askAt = time.Now().Add(cfg.Silence) })
+		t.update(attempt, func(job *trackedJob) { job.lookupAt = time.Now().Add(cfg.Silence) })
 	}
 }

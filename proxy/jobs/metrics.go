@@ -13,21 +13,31 @@ type metrics struct {
 	reports *prometheus.CounterVec
 }
 
-// newMetrics creates every series, so that a rate includes the first event.
-func newMetrics(f promauto.Factory, queue string) *metrics {
+// newMetrics registers the job metrics of a queue.
+func newMetrics(factory promauto.Factory, queue string) *metrics {
 	labels := prometheus.Labels{"queue": queue}
 	m := &metrics{
-		running: f.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_jobs", Help: "Accepted jobs that are running.", ConstLabels: labels}),
-		seconds: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "rabbitonce_job_seconds", Help: "Duration of jobs, by outcome.", ConstLabels: labels,
-			Buckets: []float64{1, 5, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 14400, 43200, 86400},
+		running: factory.NewGauge(prometheus.GaugeOpts{
+			Name:        "rabbitonce_jobs",
+			Help:        "Accepted jobs that are running.",
+			ConstLabels: labels,
+		}),
+		seconds: factory.NewHistogramVec(prometheus.HistogramOpts{
+			Name:        "rabbitonce_job_seconds",
+			Help:        "Duration of jobs, by outcome.",
+			ConstLabels: labels,
+			Buckets:     []float64{1, 5, 15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 14400, 43200, 86400},
 		}, []string{"outcome"}),
-		reports: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "rabbitonce_reports_total", Help: "Reports about jobs, by word and by the status of the answer.", ConstLabels: labels,
+		reports: factory.NewCounterVec(prometheus.CounterOpts{
+			Name:        "rabbitonce_reports_total",
+			Help:        "Reports about jobs, by word and by the status of the answer.",
+			ConstLabels: labels,
 		}, []string{"report", "status"}),
 	}
-	for _, o := range []outcome{outcomeDone, outcomeFail, outcomeDefer, outcomeReject, outcomeSilent, outcomeLost} {
-		m.seconds.WithLabelValues(string(o))
+
+	// Create every series now, so that a rate includes the first event.
+	for _, result := range []outcome{outcomeDone, outcomeFail, outcomeDefer, outcomeReject, outcomeSilent, outcomeLost} {
+		m.seconds.WithLabelValues(string(result))
 	}
 	for _, word := range Words() {
 		for _, code := range []string{"204", "409", "410", "503"} {
@@ -37,6 +47,7 @@ func newMetrics(f promauto.Factory, queue string) *metrics {
 	return m
 }
 
-func (m *metrics) measure(j *job, o outcome) {
-	m.seconds.WithLabelValues(string(o)).Observe(time.Since(j.Since).Seconds())
+// observeDuration records how long a job ran that has just ended.
+func (m *metrics) observeDuration(job *trackedJob, result outcome) {
+	m.seconds.WithLabelValues(string(result)).Observe(time.Since(job.Since).Seconds())
 }

@@ -8,9 +8,10 @@ import (
 // MaxNote is how many bytes of a report's body are kept for the dead letter.
 const MaxNote = 1 << 10
 
+// maxNotes is how many notes a queue keeps.
 const maxNotes = 1024
 
-// notes keeps the bodies of the latest reports that made their message dead.
+// notes keeps the bodies of the latest reports that led to a dead letter.
 type notes struct {
 	mu  sync.Mutex
 	all []*note // oldest first
@@ -21,30 +22,40 @@ type note struct {
 	text   []byte
 }
 
-func (n *notes) add(deadID string, text []byte) (withdraw func()) {
+// add keeps the body of a report unless it is empty, and drops the oldest note if there are too many. It returns a
+// function that removes the new note again.
+func (n *notes) add(deadID string, text []byte) (remove func()) {
 	if len(text) == 0 {
 		return func() {}
 	}
-	added := &note{deadID, text}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.all = append(n.all, added); len(n.all) > maxNotes {
+
+	added := &note{deadID: deadID, text: text}
+	n.all = append(n.all, added)
+	if len(n.all) > maxNotes {
 		n.all = slices.Delete(n.all, 0, 1)
 	}
-	return func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.all = slices.DeleteFunc(n.all, func(other *note) bool { return other == added })
-	}
+
+	return func() { n.remove(added) }
 }
 
-// Note returns the body of the report that led to a dead record, if this process received it.
+func (n *notes) remove(target *note) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	n.all = slices.DeleteFunc(n.all, func(other *note) bool { return other == target })
+}
+
+// Note returns the body of the report that led to a dead record, or nil if this process does not have it.
 func (t *Tracker) Note(deadID string) []byte {
 	t.notes.mu.Lock()
 	defer t.notes.mu.Unlock()
-	for _, n := range t.notes.all {
-		if n.deadID == deadID {
-			return n.text
+
+	for _, note := range t.notes.all {
+		if note.deadID == deadID {
+			return note.text
 		}
 	}
 	return nil

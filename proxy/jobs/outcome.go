@@ -1,14 +1,13 @@
 package jobs
 
 import (
-	"cmp"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 )
 
-// outcome is how a job ended: a label of job_seconds.
+// outcome is how a job ended. It is a label of job_seconds.
 type outcome string
 
 const (
@@ -16,81 +15,116 @@ const (
 	outcomeFail           = outcome(Fail)
 	outcomeDefer          = outcome(Defer)
 	outcomeReject         = outcome(Reject)
-	outcomeSilent outcome = "silent"
-	outcomeLost   outcome = "lost" // the service was unreachable, or the record is gone
+	outcomeSilent outcome = "silent" // the job stopped reporting
+	outcomeLost   outcome = "lost"   // the service was unreachable, or the record is gone
 )
 
-// inferOutcome tells how a job ended that no longer holds its record, as when it reported to another replica.
+// inferOutcome returns how a job ended that no longer holds its record, for example because it reported to another
+// replica. It compares the record at the job's claim with the record as it is seen now.
 func inferOutcome(claimed dedup.Record, seen dedup.Sighting) outcome {
-	switch rec := seen.Record; {
+	current := seen.Record
+
+	switch {
 	case !seen.Found:
 		return outcomeLost
-	case rec.Unknown > claimed.Unknown && rec.State != dedup.StateDone:
-		return outcomeSilent
-	case rec.State == dedup.StateDone:
+	case current.State == dedup.StateDone:
 		return outcomeDone
-	case rec.Reason == dedup.ReasonRejected:
+	case current.Unknown > claimed.Unknown:
+		return outcomeSilent
+	case current.Reason == dedup.ReasonRejected:
 		return outcomeReject
-	case rec.Deferred > claimed.Deferred:
+	case current.Deferred > claimed.Deferred:
 		return outcomeDefer
-	}
-	return outcomeFail
-}
-
-// judge ends a job if its record shows that the attempt is over. With lookups, silence alone does not show that.
-func (t *Tracker) judge(attempt dedup.Attempt, claimed dedup.Record, seen dedup.Sighting) {
-	held, taken := seen.HeldBy(attempt.Token), seen.TakenFrom(attempt.Token)
-	switch {
-	case held && seen.Live():
-		t.update(attempt, func(j *job) { j.askAt = time.Time{} })
-	case t.opts.Lookup != nil && (held || taken && seen.Record.EverUnknown):
-		t.update(attempt, func(j *job) { j.askAt = cmp.Or(j.askAt, time.Now()) })
-	case held || taken:
-		t.endUnreported(attempt, outcomeSilent)
 	default:
+		return outcomeFail
+	}
+}
+
+// reconcile updates a job from a fresh reading of its record, and ends the job if its attempt is over. If the queue
+// uses lookups, a silent job is looked up before it is ended.
+func (t *Tracker) reconcile(attempt dedup.Attempt, claimed dedup.Record, seen dedup.Sighting) {
+	holdsRecord := seen.HeldBy(attempt.Token)
+	if holdsRecord && seen.Live() { // the job is running, and needs no lookup
+		t.update(attempt, func(job *trackedJob) { job.lookupAt = time.Time{} })
+		return
+	}
+
+	// The job is silent if its claim has expired, or another claim has taken it over.
+	isSilent := holdsRecord || seen.TakenFrom(attempt.Token)
+	if !isSilent {
 		t.endUnreported(attempt, inferOutcome(claimed, seen))
+		return
 	}
-}
 
-// update calls change under the lock, if the job is tracked.
-func (t *Tracker) update(attempt dedup.Attempt, change func(*job)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if j := t.jobs[attempt]; j != nil {
-		change(j)
+	mayStillRun := holdsRecord || seen.Record.EverUnknown
+	if t.opts.Lookup == nil || !mayStillRun {
+		t.endUnreported(attempt, outcomeSilent)
+		return
 	}
-}
 
-// endUnreported ends a job whose outcome was not reported to this process. Its silence is no news if its request was unanswered,
-// and says nothing about the service if it may have died with the previous process.
-func (t *Tracker) endUnreported(attempt dedup.Attempt, o outcome) (tracked bool) {
-	return t.end(attempt, o, func(j *job) {
-		if o != outcomeLost && (o != outcomeSilent || !j.unanswered && !j.inherited) {
-			t.opts.Ended(Ending{Job: j.Job, Key: attempt.Key, Result: forward.Result{Outcome: Word(o).outcome()}, Inferred: true})
+	t.update(attempt, func(job *trackedJob) {
+		if job.lookupAt.IsZero() {
+			job.lookupAt = time.Now()
 		}
 	})
 }
 
-// end measures a job and frees its slot, once. It first calls tell, if that is not nil, so that the brake applies to the message that
-// gets the slot.
-func (t *Tracker) end(attempt dedup.Attempt, o outcome, tell func(*job)) (tracked bool) {
-	var ended *job
-	t.update(attempt, func(j *job) {
-		if tracked = true; !j.ending {
-			j.ending, ended = true, new(*j)
+// endUnreported ends a job whose outcome was not reported to this process, and passes the inferred outcome to
+// Options.Ended if it says something new about the service. It reports whether this process tracked the job.
+func (t *Tracker) endUnreported(attempt dedup.Attempt, result outcome) (tracked bool) {
+	notify := func(job *trackedJob) {
+		// An unanswered request has been counted already. An inherited job may have died with the previous process.
+		silenceIsExpected := job.unanswered || job.inherited
+		if result == outcomeSilent && silenceIsExpected {
+			return
 		}
-	})
-	if ended == nil {
+		if result == outcomeLost {
+			return
+		}
+
+		t.opts.Ended(Ending{
+			Job:      job.Job,
+			Key:      attempt.Key,
+			Result:   forward.Result{Outcome: Word(result).outcome()},
+			Inferred: true,
+		})
+	}
+
+	return t.end(attempt, result, notify)
+}
+
+// end frees a job's slot and records its duration, at most once. It reports whether this process tracked the job.
+//
+// notify may be nil. It is called before the slot is freed, so that the brake applies to the message that gets the slot.
+func (t *Tracker) end(attempt dedup.Attempt, result outcome, notify func(*trackedJob)) (tracked bool) {
+	job, tracked := t.markEnding(attempt)
+	if job == nil { // not tracked, or another goroutine is ending it
 		return tracked
 	}
-	if tell != nil {
-		tell(ended)
+
+	if notify != nil {
+		notify(job)
 	}
-	t.update(attempt, func(*job) { t.removeLocked(attempt) })
-	if o == outcomeSilent || o == outcomeLost {
-		t.announce(attempt, ended, o)
+	t.update(attempt, func(*trackedJob) { t.removeLocked(attempt) })
+
+	if result == outcomeSilent || result == outcomeLost {
+		t.announceOnce(attempt, job, result)
 	} else {
-		t.metrics.measure(ended, o)
+		t.metrics.observeDuration(job, result)
 	}
 	return true
+}
+
+// markEnding chooses the one goroutine that ends a job. The first caller gets a copy of the job, and all others get nil.
+func (t *Tracker) markEnding(attempt dedup.Attempt) (snapshot *trackedJob, tracked bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	job, tracked := t.jobs[attempt]
+	if !tracked || job.ending {
+		return nil, tracked
+	}
+
+	job.ending = true
+	return new(*job), true
 }

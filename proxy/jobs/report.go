@@ -19,10 +19,10 @@ const ReportPath = "/reports/"
 // reportTimeout is how long a report waits for the store.
 const reportTimeout = 2 * time.Second
 
-// Word is the last segment of a report's URL.
+// Word is what a report says about its job. It is the last segment of a report's URL.
 type Word string
 
-// The words.
+// The words that a service can report. All but Working end the job.
 const (
 	Working Word = "working"
 	Done    Word = "done"
@@ -36,7 +36,18 @@ func Words() []Word { return []Word{Working, Done, Fail, Reject, Defer} }
 
 // outcome returns the outcome of the same name, or Unknown.
 func (w Word) outcome() forward.Outcome {
-	return map[Word]forward.Outcome{Done: forward.Done, Fail: forward.Fail, Reject: forward.Reject, Defer: forward.Defer}[w]
+	switch w {
+	case Done:
+		return forward.Done
+	case Fail:
+		return forward.Fail
+	case Reject:
+		return forward.Reject
+	case Defer:
+		return forward.Defer
+	default:
+		return forward.Unknown
+	}
 }
 
 // Report is what the service says about a job.
@@ -47,87 +58,137 @@ type Report struct {
 	Note       []byte        // for the dead letter
 }
 
+// result converts the report to the result of a request with the same outcome.
 func (r *Report) result() forward.Result {
 	return forward.Result{Outcome: r.Word.outcome(), RetryAfter: r.RetryAfter, Excerpt: r.Note}
 }
 
-// Report records a report and returns the HTTP status of its answer. ours is false if the record is not one of this queue.
-func (t *Tracker) Report(ctx context.Context, r *Report) (code int, ours bool) {
-	messageID, ours := id.InKey(r.Attempt.Key, t.opts.Queue.Dedup.Prefix, t.opts.Queue.Dedup.Consumer)
+// Report records a report in the store, updates its job, and returns the HTTP status with which to answer the service.
+// ours is false if the report is about another queue's record.
+func (t *Tracker) Report(ctx context.Context, report *Report) (code int, ours bool) {
+	messageID, ours := id.InKey(report.Attempt.Key, t.opts.Queue.Dedup.Prefix, t.opts.Queue.Dedup.Consumer)
 	if !ours {
 		return 0, false
 	}
-	deadID := r.Attempt.Token.DeadID()
-	withdraw := t.notes.add(deadID, r.Note) // first: the dead letter may be published before the store's reply arrives here
-	receipt, err := t.record(ctx, r)
-	code = statusOf(receipt.Verdict, err)
-	if code != http.StatusNoContent || receipt.Record.DeadID != deadID {
-		withdraw()
+
+	// Keep the note first, because the dead letter may be published before the store's reply arrives here.
+	deadID := report.Attempt.Token.DeadID()
+	removeNote := t.notes.add(deadID, report.Note)
+
+	receipt, err := t.storeReport(ctx, report)
+	code = httpStatusOf(receipt.Verdict, err)
+	accepted := code == http.StatusNoContent
+
+	leadsToDeadLetter := accepted && receipt.Record.DeadID == deadID
+	if !leadsToDeadLetter {
+		removeNote()
 	}
 	if receipt.Verdict == dedup.ReportRecorded {
-		t.apply(ctx, r, messageID, receipt)
+		t.applyReport(ctx, report, messageID, receipt)
 	}
-	if r.Word != Working || code != http.StatusNoContent {
-		t.Refresh(r.Attempt.Key)
+
+	jobContinues := accepted && report.Word == Working
+	if !jobContinues {
+		t.Refresh(report.Attempt.Key) // tells the deliveries that watch the record
 	}
-	t.metrics.reports.WithLabelValues(string(r.Word), strconv.Itoa(code)).Inc()
+
+	t.metrics.reports.WithLabelValues(string(report.Word), strconv.Itoa(code)).Inc()
 	return code, true
 }
 
-// record continues when the service hangs up, because the store may have the report already.
-func (t *Tracker) record(ctx context.Context, r *Report) (dedup.Receipt, error) {
+// storeReport writes a report to its job's record. It continues when the service hangs up, because the store may have
+// the report already.
+func (t *Tracker) storeReport(ctx context.Context, report *Report) (dedup.Receipt, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
-	cfg, store := t.opts.Queue, t.opts.Store
-	j := dedup.Job{
-		Attempt: r.Attempt, Silence: cfg.Forward.Silence, WorkMax: cfg.Forward.WorkMax, Retention: cfg.Dedup.Retention, Lookup: t.opts.Lookup != nil,
+
+	cfg := t.opts.Queue
+	job := dedup.Job{
+		Attempt:   report.Attempt,
+		Silence:   cfg.Forward.Silence,
+		WorkMax:   cfg.Forward.WorkMax,
+		Retention: cfg.Dedup.Retention,
+		Lookup:    t.opts.Lookup != nil,
 	}
-	switch r.Word {
+
+	switch report.Word {
 	case Working:
-		return store.ReportWorking(ctx, j)
+		return t.opts.Store.ReportWorking(ctx, job)
 	case Done:
-		return store.ReportDone(ctx, j)
+		return t.opts.Store.ReportDone(ctx, job)
 	case Reject:
-		return store.ReportReject(ctx, j)
+		return t.opts.Store.ReportReject(ctx, job)
+	default: // Fail or Defer
+		return t.opts.Store.ReportRetry(ctx, job, func(record dedup.Record, now time.Time) dedup.Retry {
+			return t.opts.Decide(report.result(), record, now)
+		})
 	}
-	return store.ReportRetry(ctx, j, func(rec dedup.Record, now time.Time) dedup.Retry { return t.opts.Decide(r.result(), rec, now) })
 }
 
-func statusOf(v dedup.ReportVerdict, err error) int {
+// httpStatusOf maps the store's verdict on a report to the status of the answer to the service.
+func httpStatusOf(verdict dedup.ReportVerdict, err error) int {
 	switch {
-	case v == dedup.ReportRecorded, v == dedup.ReportRepeated:
+	case verdict == dedup.ReportRecorded, verdict == dedup.ReportRepeated:
 		return http.StatusNoContent
-	case v == dedup.ReportSuperseded:
+	case verdict == dedup.ReportSuperseded:
 		return http.StatusConflict
-	case v == dedup.ReportExpired, errors.Is(err, dedup.ErrForeignRecord):
+	case verdict == dedup.ReportExpired, errors.Is(err, dedup.ErrForeignRecord):
 		return http.StatusGone
+	default:
+		return http.StatusServiceUnavailable
 	}
-	return http.StatusServiceUnavailable
 }
 
-// apply updates the jobs after a report was recorded.
-func (t *Tracker) apply(ctx context.Context, r *Report, messageID string, receipt dedup.Receipt) {
-	rec, now := receipt.Record, time.Now().UTC()
+// applyReport updates the jobs in memory after the store has recorded a report. Every report but Working ends its job.
+func (t *Tracker) applyReport(ctx context.Context, report *Report, messageID string, receipt dedup.Receipt) {
+	now := time.Now().UTC()
+
 	t.mu.Lock()
 	t.lastReport = now
-	tracked := t.jobs[r.Attempt] != nil
+	tracked := t.jobs[report.Attempt] != nil
 	t.mu.Unlock()
-	if r.Word != Working {
-		e := Ending{Job: status.Job{ID: messageID, Attempt: rec.Attempts, LastReport: now}, Key: r.Attempt.Key, Result: r.result()}
-		e.Foreign = !tracked && r.Attempt.Owner() != t.opts.Holder
-		if rec.State == dedup.StateWaiting {
-			e.RetryIn = rec.NotBefore.Sub(receipt.Now)
+
+	if report.Word == Working {
+		if tracked {
+			t.noteWorking(report.Attempt, receipt, now)
+		} else {
+			t.noteUntrackedWorking(ctx, report.Attempt, receipt, now)
 		}
-		t.opts.Ended(e) // first, so that the brake applies to the message that gets the slot
-		t.end(r.Attempt, outcome(r.Word), nil)
 		return
 	}
+
+	ending := Ending{
+		Job:     status.Job{ID: messageID, Attempt: receipt.Record.Attempts, LastReport: now},
+		Key:     report.Attempt.Key,
+		Result:  report.result(),
+		Foreign: !tracked && report.Attempt.Owner() != t.opts.Holder,
+	}
+	if receipt.Record.State == dedup.StateWaiting {
+		ending.RetryIn = receipt.Record.NotBefore.Sub(receipt.Now)
+	}
+
+	t.opts.Ended(ending) // before the slot is freed, so that the brake applies to the message that gets it
+	t.end(report.Attempt, outcome(report.Word), nil)
+}
+
+// noteUntrackedWorking starts to count an unknown job that has reported Working, if this replica owns or adopts it.
+func (t *Tracker) noteUntrackedWorking(ctx context.Context, attempt dedup.Attempt, receipt dedup.Receipt, now time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	if tracked || t.presence.answersFor(ctx, r.Attempt.Owner()) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		j := t.countLocked(r.Attempt, t.jobOf(r.Attempt, rec, receipt.Now))
-		j.LastReport, j.inherited = now, false
+
+	responsible := t.liveness.ownOrAdopt(ctx, attempt.Owner())
+	if responsible {
+		t.noteWorking(attempt, receipt, now)
 	}
+}
+
+// noteWorking counts a job as running, and notes that it has just reported.
+func (t *Tracker) noteWorking(attempt dedup.Attempt, receipt dedup.Receipt, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	reported := t.jobFromRecord(attempt, receipt.Record, receipt.Now)
+	job := t.markRunningLocked(attempt, reported)
+	job.LastReport = now
+	job.inherited = false
 }

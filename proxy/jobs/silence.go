@@ -7,31 +7,42 @@ import (
 	"rabbitonce/dedup"
 )
 
-// remarkTimeout is for calls of the store that only serve the log and the metrics. It is short, because a message is waiting.
-const remarkTimeout = 200 * time.Millisecond
+// telemetryTimeout limits the store calls that only serve the log and the metrics. It is short, because a message is
+// waiting.
+const telemetryTimeout = 200 * time.Millisecond
 
-// TookOver ends and announces the job that a claim has taken over, if any. Its owner may have died with it.
+// TookOver ends and announces the silent job that a claim has taken over, if there is one. It announces the job of
+// another replica too, because that replica may have died together with the job.
 func (t *Tracker) TookOver(claim dedup.Claim) {
-	attempt, rec := claim.Lease.TakenOver()
+	attempt, record := claim.Lease.TakenOver()
 	if attempt.Key == "" {
 		return
 	}
-	if !t.endUnreported(attempt, outcomeSilent) {
-		t.announce(attempt, t.jobOf(attempt, rec, claim.Now), outcomeSilent)
+
+	tracked := t.endUnreported(attempt, outcomeSilent)
+	if !tracked {
+		job := t.jobFromRecord(attempt, record, claim.Now)
+		t.announceOnce(attempt, job, outcomeSilent)
 	}
 }
 
-// announce measures a job that ended without an outcome, and logs its silence. The owner and the replica that takes over both find
-// out, in any order, so a memo lets the first say it.
-func (t *Tracker) announce(attempt dedup.Attempt, j *job, o outcome) {
-	ctx, cancel := context.WithTimeout(context.Background(), remarkTimeout)
+// announceOnce records the duration of a silent or lost job, and passes a silent job to Options.Silent.
+//
+// The job's owner and the replica that takes its record over both call this, in any order. They race to create a memo
+// in the store, and only the winner announces the job. If the store fails, the job is announced anyway.
+func (t *Tracker) announceOnce(attempt dedup.Attempt, job *trackedJob, result outcome) {
+	ctx, cancel := context.WithTimeout(context.Background(), telemetryTimeout)
 	defer cancel()
-	first, err := t.memos.Replace(ctx, "silent:"+attempt.Token.DeadID(), "", dedup.NewDeadID(), t.opts.Queue.Dedup.Retention)
-	if err == nil && !first {
+
+	memoName := "silent:" + attempt.Token.DeadID()
+	uniqueText := dedup.NewDeadID()
+	won, err := t.memos.Replace(ctx, memoName, noMemo, uniqueText, t.opts.Queue.Dedup.Retention)
+	if err == nil && !won {
 		return
 	}
-	t.metrics.measure(j, o)
-	if o == outcomeSilent && !j.unanswered && t.opts.Silent != nil {
-		t.opts.Silent(j.Job)
+
+	t.metrics.observeDuration(job, result)
+	if result == outcomeSilent && !job.unanswered && t.opts.Silent != nil {
+		t.opts.Silent(job.Job)
 	}
 }

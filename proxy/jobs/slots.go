@@ -16,124 +16,165 @@ import (
 type Slot struct {
 	tracker *Tracker
 	attempt dedup.Attempt
-	claimed dedup.Record
-	spent   bool // released, or passed on to a job
+	claimed dedup.Record // the record as the attempt's claim returned it
+	spent   bool         // the slot was released, or belongs to a job now
 }
 
+// waiter is a message that waits for a job slot.
 type waiter struct {
-	since  time.Time // of its message
-	began  time.Time
-	ended  chan struct{}
-	passed bool // it ended without a slot
+	firstSeen    time.Time // when the message first arrived
+	waitingSince time.Time
+	done         chan struct{} // closed when the waiter gets a slot or is passed on
+	passedOn     bool          // the message is to go to another replica, and got no slot
 }
 
-// TryReserve returns a slot, or nil if FORWARD_WORK_CONCURRENCY leaves none.
+// TryReserve returns a job slot, or nil if FORWARD_WORK_CONCURRENCY leaves none.
 func (t *Tracker) TryReserve() *Slot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.roomLocked() <= 0 {
+
+	if t.freeSlotsLocked() <= 0 {
 		return nil
 	}
+
 	t.reserved++
 	return &Slot{tracker: t}
 }
 
-// Reserve waits for a slot. The message that was first seen earliest gets the next one, so retries precede new messages.
-// The error is ErrRoomElsewhere or the cause of ctx's end.
+// Reserve waits for a job slot. The message that was first seen earliest gets the next slot, so retries precede new
+// messages. The error is ErrRoomElsewhere or the cause of ctx's end.
 func (t *Tracker) Reserve(ctx context.Context, firstSeen time.Time) (*Slot, error) {
-	w := &waiter{since: firstSeen, began: time.Now(), ended: make(chan struct{})}
-	t.mu.Lock()
-	at := sort.Search(len(t.waiters), func(i int) bool { return t.waiters[i].since.After(firstSeen) })
-	t.waiters = slices.Insert(t.waiters, at, w)
-	t.grantLocked()
-	t.mu.Unlock()
+	w := &waiter{firstSeen: firstSeen, waitingSince: time.Now(), done: make(chan struct{})}
+	t.enqueue(w)
+
 	select {
-	case <-w.ended:
+	case <-w.done:
 	case <-ctx.Done():
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	// Both may have happened, so the list decides: a waiter that is still in it has got nothing.
 	if i := slices.Index(t.waiters, w); i >= 0 {
 		t.waiters = slices.Delete(t.waiters, i, i+1)
 		return nil, context.Cause(ctx)
 	}
-	if w.passed {
+	if w.passedOn {
 		return nil, ErrRoomElsewhere
 	}
 	return &Slot{tracker: t}, nil
 }
 
-// roomLocked returns the number of free slots. It is negative if more jobs than the limit were found running.
-func (t *Tracker) roomLocked() int {
-	if !t.roster.isLoaded {
+// enqueue inserts a waiter by the age of its message, and hands out any free slots.
+func (t *Tracker) enqueue(w *waiter) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	firstYounger := sort.Search(len(t.waiters), func(i int) bool { return t.waiters[i].firstSeen.After(w.firstSeen) })
+	t.waiters = slices.Insert(t.waiters, firstYounger, w)
+	t.grantLocked()
+}
+
+// freeSlotsLocked returns the number of free job slots. It is negative if more jobs than the limit were found running.
+func (t *Tracker) freeSlotsLocked() int {
+	if !t.index.isLoaded { // the jobs of the previous process may fill all slots
 		return 0
 	}
 	return t.opts.Queue.Forward.WorkConcurrency - t.reserved - len(t.jobs)
 }
 
+// grantLocked gives the free slots to the first waiters.
 func (t *Tracker) grantLocked() {
-	for len(t.waiters) > 0 && t.roomLocked() > 0 {
+	for len(t.waiters) > 0 && t.freeSlotsLocked() > 0 {
 		t.reserved++
-		close(t.waiters[0].ended)
+		close(t.waiters[0].done)
 		t.waiters = slices.Delete(t.waiters, 0, 1)
 	}
 }
 
-// Begin passes the slot on to the request of a granted claim, and lists it in the roster. Answered must follow.
+// Begin turns the reserved slot into a job for the request of a granted claim, and writes the job to the job index.
+// Call it before the request, and Answered after it.
 func (s *Slot) Begin(messageID string, claim dedup.Claim) {
+	s.attempt = claim.Lease.Attempt()
+	s.claimed = claim.Record
+	s.spent = true
+
 	t := s.tracker
-	s.attempt, s.claimed, s.spent = claim.Lease.Attempt(), claim.Record, true
 	t.mu.Lock()
 	t.reserved--
-	t.jobs[s.attempt] = &job{Job: status.Job{ID: messageID, Since: time.Now().UTC(), Attempt: claim.Record.Attempts}, claimed: claim.Record, row: noRow}
+	t.jobs[s.attempt] = &trackedJob{
+		Job:     status.Job{ID: messageID, Since: time.Now().UTC(), Attempt: claim.Record.Attempts},
+		claimed: claim.Record,
+		row:     noRow,
+	}
 	t.mu.Unlock()
+
 	ctx, cancel := BeforeRequest(t.opts.Queue, claim)
 	defer cancel()
-	t.roster.list(ctx, s.attempt)
+	t.index.writeRow(ctx, s.attempt)
 }
 
-// BeforeRequest is for calls of the store between a claim and its request. It ends when the claim's deadline has no more time to spare.
+// BeforeRequest returns the context for store calls between a claim and its request. It ends when the claim's deadline
+// leaves just enough time for the request and one period of silence.
 func BeforeRequest(cfg *config.Queue, claim dedup.Claim) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), claim.Lease.DeadlineLeft()-cfg.Forward.Timeout-cfg.Forward.Silence)
+	spareTime := claim.Lease.DeadlineLeft() - cfg.Forward.Timeout - cfg.Forward.Silence
+	return context.WithTimeout(context.Background(), spareTime)
 }
 
-// Contradicts returns the outcome that was reported for the slot's request, to any replica, if the answer has another.
+// Contradicts checks whether the service has reported one outcome for the slot's job, to any replica, and then answered
+// the request with another. If so, it returns the reported outcome and true.
 func (s *Slot) Contradicts(answer forward.Outcome) (reported Word, ok bool) {
 	if answer == forward.Accepted || answer == forward.Unknown || answer == forward.Unreachable {
-		return "", false
+		return "", false // these answers say nothing about how the work ended
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), remarkTimeout)
+
+	ctx, cancel := context.WithTimeout(context.Background(), telemetryTimeout)
 	defer cancel()
-	seen, errs := s.tracker.opts.Store.LookAll(ctx, []string{s.attempt.Key})
-	if errs[0] != nil || seen[0].HeldBy(s.attempt.Token) || seen[0].Record.Unknown > s.claimed.Unknown {
+
+	records, errs := s.tracker.opts.Store.LookAll(ctx, []string{s.attempt.Key})
+	if errs[0] != nil {
 		return "", false
 	}
-	reported = Word(inferOutcome(s.claimed, seen[0]))
-	return reported, seen[0].Found && reported.outcome() != answer
+
+	seen := records[0]
+	stillClaimed := seen.HeldBy(s.attempt.Token)
+	fellSilent := seen.Record.Unknown > s.claimed.Unknown
+	if stillClaimed || fellSilent { // no outcome was reported
+		return "", false
+	}
+
+	reported = Word(inferOutcome(s.claimed, seen))
+	return reported, seen.Found && reported.outcome() != answer
 }
 
-// Answered keeps the slot for an accepted job, and after a lost answer, which may have been "accepted". Otherwise it frees it.
-// It does nothing if the job's outcome was reported before the answer.
-func (s *Slot) Answered(o forward.Outcome) {
-	s.tracker.update(s.attempt, func(j *job) {
-		if o == forward.Accepted || o == forward.Unknown {
-			j.unanswered = o == forward.Unknown
-			s.tracker.countLocked(s.attempt, j)
-		} else {
+// Answered records the outcome of the slot's request. The job keeps the slot if the service accepted it, or if the
+// answer was lost and may have been "accepted". Otherwise the slot is freed.
+//
+// Answered does nothing if a report has ended the job before the answer.
+func (s *Slot) Answered(answer forward.Outcome) {
+	s.tracker.update(s.attempt, func(job *trackedJob) {
+		mayBeRunning := answer == forward.Accepted || answer == forward.Unknown
+		if !mayBeRunning {
 			s.tracker.removeLocked(s.attempt)
+			return
 		}
+
+		job.unanswered = answer == forward.Unknown
+		s.tracker.markRunningLocked(s.attempt, job)
 	})
 }
 
-// Release frees a slot under which no request began. s may be nil or spent.
+// Release frees a slot that was not used. It does nothing if s is nil, or after Begin or an earlier Release.
 func (s *Slot) Release() {
 	if s == nil || s.spent {
 		return
 	}
-	t := s.tracker
-	t.mu.Lock()
-	defer t.mu.Unlock()
+
+	s.tracker.mu.Lock()
+	defer s.tracker.mu.Unlock()
+
 	s.spent = true
-	t.reserved--
-	t.grantLocked()
+	s.tracker.reserved--
+	s.tracker.grantLocked()
 }

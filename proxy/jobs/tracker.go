@@ -1,10 +1,9 @@
 package jobs
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
-	"sort"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +17,9 @@ import (
 	"rabbitonce/proxy/status"
 )
 
+// noMemo is the text of a memo that does not exist.
+const noMemo = ""
+
 // Options connect a [Tracker] to its queue.
 type Options struct {
 	Queue   *config.Queue
@@ -25,10 +27,12 @@ type Options struct {
 	Service *flow.Gate
 	Metrics promauto.Factory
 	Log     *slog.Logger
-	// Holder begins the tokens of this replica's claims.
+
+	// Holder is this replica's name, with which the tokens of its claims begin.
 	Holder dedup.Holder
-	// Deadline is that of the queue's claims.
+	// Deadline is the time from a claim of this queue to its deadline.
 	Deadline time.Duration
+
 	// Decide says what follows a reported failure or deferral.
 	Decide func(res forward.Result, rec dedup.Record, now time.Time) dedup.Retry
 	// Lookup asks the service about a message. It is nil unless FORWARD_ON_UNKNOWN is lookup.
@@ -37,168 +41,246 @@ type Options struct {
 	Ended func(Ending)
 	// Silent is called for a job that fell silent, in one replica only. It may be nil.
 	Silent func(status.Job)
-	// CanStart reports whether a message would be sent now if it had a slot. Nil: no other replica passes messages to this one.
+	// CanStart reports whether a message would be sent now if it had a slot. If CanStart is nil, this replica offers no
+	// slots to other replicas.
 	CanStart func() bool
 }
 
 // Ending describes how a job ended.
 type Ending struct {
 	status.Job
+
 	Key      string
 	Result   forward.Result // the outcome is Unknown after silence
 	RetryIn  time.Duration  // 0 unless the report led to a retry
 	Foreign  bool           // the job of another replica was reported here
-	Inferred bool           // from the record: there was no report, or another replica got it
+	Inferred bool           // the outcome comes from the record: there was no report, or another replica got it
 }
 
 // Tracker holds the jobs of one queue in this process. It is safe for concurrent use.
 type Tracker struct {
-	opts     Options
-	metrics  *metrics
-	notes    notes
-	memos    dedup.Memos
-	process  string // tells this process from others with its Holder
-	roster   *roster
-	presence presence
-	running  flow.InFlight // the accepted jobs
-	wake     chan struct{} // stale is not empty
+	opts      Options
+	metrics   *metrics
+	notes     notes
+	memos     dedup.Memos
+	processID string // tells this process from others with the same Holder
+	index     *jobIndex
+	liveness  *liveness
+	running   flow.InFlight // counts the running jobs
+	hasStale  chan struct{} // tells poll that stale is not empty
 
 	mu         sync.Mutex
-	jobs       map[dedup.Attempt]*job
+	jobs       map[dedup.Attempt]*trackedJob
 	reserved   int       // slots that have no job yet
 	waiters    []*waiter // in the order in which they get a slot
 	watches    map[*Watch]bool
-	stale      map[string]bool // keys to read at once
-	drains     int             // that wait for the jobs
+	stale      map[string]bool // keys of the records to read at once
+	drains     int             // how many drains wait for the jobs
 	lastReport time.Time
 }
 
-// job exists from the start of its request, because a report may arrive before the answer.
-type job struct {
+// trackedJob is a job that holds a slot. It exists from the start of its request, because a report may arrive before
+// the answer.
+type trackedJob struct {
 	status.Job
-	claimed    dedup.Record
-	accepted   bool
-	unanswered bool      // its request has been counted as an unknown outcome
-	askAt      time.Time // when to look it up; zero unless it is silent
-	inherited  bool      // from the previous process, and not heard from since
-	ending     bool      // one goroutine has begun to end it
-	row        int       // in the roster
-	listed     bool      // that row is written
+
+	claimed    dedup.Record // the record when the job was claimed or found
+	running    bool         // the service has accepted the job, or may have
+	unanswered bool         // its request has been counted as an unknown outcome
+	inherited  bool         // it comes from the previous process, and has not reported since
+	ending     bool         // one goroutine has begun to end it
+	lookupAt   time.Time    // when to ask the service about it; zero unless it is silent
+	row        int          // its row in the job index, or noRow
+	rowWritten bool         // the store has that row
 }
 
 // New returns a tracker without jobs, and registers its metrics.
 func New(opts Options) *Tracker {
-	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
-	t := &Tracker{
-		memos: dedup.NewMemos(opts.Store, id.MemoBase(opts.Queue.Dedup.Prefix, opts.Queue.Dedup.Consumer)), process: dedup.NewDeadID(),
-		opts: opts, metrics: newMetrics(opts.Metrics, opts.Queue.Name), wake: make(chan struct{}, 1),
-		jobs: map[dedup.Attempt]*job{}, watches: map[*Watch]bool{}, stale: map[string]bool{},
+	if opts.Log == nil {
+		opts.Log = slog.New(slog.DiscardHandler)
 	}
-	t.roster, t.presence = &roster{Tracker: t, loaded: make(chan struct{})}, presence{t}
+
+	memoBase := id.MemoBase(opts.Queue.Dedup.Prefix, opts.Queue.Dedup.Consumer)
+	t := &Tracker{
+		opts:      opts,
+		metrics:   newMetrics(opts.Metrics, opts.Queue.Name),
+		memos:     dedup.NewMemos(opts.Store, memoBase),
+		processID: dedup.NewDeadID(), // any random text will do
+		hasStale:  make(chan struct{}, 1),
+		jobs:      map[dedup.Attempt]*trackedJob{},
+		watches:   map[*Watch]bool{},
+		stale:     map[string]bool{},
+	}
+
+	t.index = &jobIndex{tracker: t, loaded: make(chan struct{})}
+	t.liveness = &liveness{
+		tracker:   t,
+		memos:     t.memos,
+		log:       opts.Log,
+		self:      opts.Holder,
+		processID: t.processID,
+	}
 	return t
 }
 
-// Run follows the records of jobs and watches until ctx ends.
+// Run follows the records of jobs and watches, and coordinates with the other replicas, until ctx ends.
 func (t *Tracker) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	running.Go(func() { t.roster.run(ctx) })
-	running.Go(func() { t.presence.run(ctx) })
-	running.Go(func() { (&vacancy{Tracker: t}).run(ctx) })
-	running.Go(func() { t.endOnOutages(ctx) })
+	var background sync.WaitGroup
+	defer background.Wait()
+
+	capacity := &spareCapacity{tracker: t}
+	background.Go(func() { t.index.run(ctx) })
+	background.Go(func() { t.liveness.run(ctx) })
+	background.Go(func() { capacity.run(ctx) })
+	background.Go(func() { t.endJobsOnOutages(ctx) })
 	if t.opts.Lookup != nil {
-		running.Go(func() { asker{t}.run(ctx) })
+		background.Go(func() { t.lookUpSilentJobs(ctx) })
 	}
+
 	t.poll(ctx)
 }
 
-// Hurry has the end of jobs noticed sooner, until stop is called.
+// Hurry makes the tracker poll more often until stop is called, so that a drain notices the end of jobs sooner.
 func (t *Tracker) Hurry() (stop func()) {
-	add := func(n int) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.drains += n
-	}
-	add(1)
-	return func() { add(-1) }
+	t.addDrains(1)
+	return func() { t.addDrains(-1) }
+}
+
+func (t *Tracker) addDrains(delta int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.drains += delta
 }
 
 // Idle returns a channel that is closed once no job is running.
 func (t *Tracker) Idle() <-chan struct{} { return t.running.Empty() }
 
 // List returns the running jobs, oldest first.
-func (t *Tracker) List() (all []status.Job) {
-	for _, j := range t.accepted() {
-		all = append(all, j.Job)
+func (t *Tracker) List() []status.Job {
+	var jobs []status.Job
+	for _, job := range t.runningJobs() {
+		jobs = append(jobs, job.Job)
 	}
-	sort.Slice(all, func(i, j int) bool { return all[i].Since.Before(all[j].Since) })
-	return all
+
+	slices.SortFunc(jobs, func(a, b status.Job) int { return a.Since.Compare(b.Since) })
+	return jobs
 }
 
-// Status summarises the jobs.
+// Status summarises the running jobs for /status.
 func (t *Tracker) Status() *status.Jobs {
-	all := t.List()
-	s := &status.Jobs{Running: len(all), Limit: t.opts.Queue.Forward.WorkConcurrency}
-	if len(all) > 0 {
-		s.Oldest = &all[0].Since
+	jobs := t.List()
+	summary := &status.Jobs{Running: len(jobs), Limit: t.opts.Queue.Forward.WorkConcurrency}
+	if len(jobs) > 0 {
+		summary.Oldest = &jobs[0].Since
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if !t.lastReport.IsZero() {
-		s.LastReport = new(t.lastReport)
+		summary.LastReport = new(t.lastReport)
 	}
-	return s
+	return summary
 }
 
-// endOnOutages frees the slots whenever the service is unreachable, since its jobs have probably stopped with it.
-func (t *Tracker) endOnOutages(ctx context.Context) {
-	for t.opts.Service.Wait(ctx) == nil && t.opts.Service.WaitOutage(ctx, 0) == nil {
-		for attempt := range t.accepted() {
+// endJobsOnOutages ends all running jobs as lost whenever the service becomes unreachable, since they have probably
+// stopped with it. It returns when ctx ends.
+func (t *Tracker) endJobsOnOutages(ctx context.Context) {
+	for {
+		// Wait for the service to be up, and then to go down.
+		if err := t.opts.Service.Wait(ctx); err != nil {
+			return
+		}
+		if err := t.opts.Service.WaitOutage(ctx, 0); err != nil {
+			return
+		}
+
+		for attempt := range t.runningJobs() {
 			t.end(attempt, outcomeLost, nil)
 		}
 	}
 }
 
-// accepted returns copies of the running jobs.
-func (t *Tracker) accepted() map[dedup.Attempt]job {
+// runningJobs returns copies of the running jobs, which the caller can read without the lock.
+func (t *Tracker) runningJobs() map[dedup.Attempt]trackedJob {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make(map[dedup.Attempt]job, len(t.jobs))
-	for attempt, j := range t.jobs {
-		if j.accepted {
-			all[attempt] = *j
+
+	copies := make(map[dedup.Attempt]trackedJob, len(t.jobs))
+	for attempt, job := range t.jobs {
+		if job.running {
+			copies[attempt] = *job
 		}
 	}
-	return all
+	return copies
 }
 
-// jobOf describes a job that this process has not started, by its record at a time of the store's clock.
-func (t *Tracker) jobOf(attempt dedup.Attempt, rec dedup.Record, now time.Time) *job {
+// jobFromRecord describes a job that this process has not started. storeNow is the store's time when it read the record.
+func (t *Tracker) jobFromRecord(attempt dedup.Attempt, record dedup.Record, storeNow time.Time) *trackedJob {
 	messageID, _ := id.InKey(attempt.Key, t.opts.Queue.Dedup.Prefix, t.opts.Queue.Dedup.Consumer)
-	since := time.Now().UTC().Add(rec.Deadline.Sub(now) - t.opts.Deadline)
-	return &job{Job: status.Job{ID: messageID, Since: since, Attempt: rec.Attempts}, claimed: rec, row: noRow}
+
+	// The job's age is the part of its claim's deadline that has been used up.
+	deadlineLeft := record.Deadline.Sub(storeNow)
+	age := t.opts.Deadline - deadlineLeft
+
+	return &trackedJob{
+		Job:     status.Job{ID: messageID, Since: time.Now().UTC().Add(-age), Attempt: record.Attempts},
+		claimed: record,
+		row:     noRow,
+	}
 }
 
-// countLocked notes that a job is running. One that is not tracked yet takes a slot even if none is free.
-func (t *Tracker) countLocked(attempt dedup.Attempt, found *job) *job {
-	j := cmp.Or(t.jobs[attempt], found)
-	t.jobs[attempt] = j
-	if !j.accepted {
-		j.accepted = true
+// update calls change with the job of an attempt, under the lock. It does nothing if the job is not tracked.
+func (t *Tracker) update(attempt dedup.Attempt, change func(*trackedJob)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if job := t.jobs[attempt]; job != nil {
+		change(job)
+	}
+}
+
+// markRunningLocked counts the job of an attempt as running, and returns it. If the attempt is not tracked yet, newJob
+// becomes its job, and takes a slot even if none is free.
+func (t *Tracker) markRunningLocked(attempt dedup.Attempt, newJob *trackedJob) *trackedJob {
+	job := t.jobs[attempt]
+	if job == nil {
+		job = newJob
+		t.jobs[attempt] = job
+	}
+
+	if !job.running {
+		job.running = true
 		t.running.Enter()
 		t.metrics.running.Inc()
 	}
-	return j
+	return job
 }
 
+// removeJobsOf stops tracking the jobs of an owner, without recording an outcome for them.
+func (t *Tracker) removeJobsOf(owner dedup.Holder) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for attempt := range t.jobs {
+		if attempt.Owner() == owner {
+			t.removeLocked(attempt)
+		}
+	}
+}
+
+// removeLocked forgets a tracked job, frees its row in the job index, and gives its slot to the next waiter.
 func (t *Tracker) removeLocked(attempt dedup.Attempt) {
-	if t.jobs[attempt].accepted {
+	job := t.jobs[attempt]
+	if job.running {
 		t.metrics.running.Dec()
 		t.running.Leave()
 	}
-	if row := t.jobs[attempt].row; row != noRow {
-		t.roster.taken[row] = false
+	if job.row != noRow {
+		t.index.rowInUse[job.row] = false
 	}
+
 	delete(t.jobs, attempt)
 	t.grantLocked()
 }

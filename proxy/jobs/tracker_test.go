@@ -25,7 +25,7 @@ func runTracker(t *testing.T, lookup func(context.Context, string) (forward.Find
 	gate := flow.NewGate(flow.NewDependency("service", slog.New(slog.DiscardHandler), prometheus.NewGauge(prometheus.GaugeOpts{})), nil)
 	tr := New(Options{Queue: &cfg.Queues[0], Store: dedup.NewMemory(), Service: gate, Lookup: lookup, Ended: func(Ending) {}})
 	go tr.Run(t.Context())
-	synctest.Wait() // for its roster
+	synctest.Wait() // for its job index
 	t.Cleanup(func() { _ = tr.opts.Store.Close() })
 	return tr
 }

@@ -1,0 +1,99 @@
+package jobs
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/backoff"
+)
+
+const (
+	// livenessTTL is how long an owner has to restart before another replica adopts its jobs.
+	livenessTTL = 3 * maxPollInterval
+	// ownerPrefix begins the memo that an owner writes about itself. A replica that adopts the owner's jobs writes its
+	// own name instead.
+	ownerPrefix = "owner "
+)
+
+// liveness renews a memo in the store for each owner whose jobs this process counts: the replica itself, and the absent
+// owners whose jobs it has adopted. Jobs can go on while their owner never returns, as when its container is created
+// anew. A replica of a version without these memos counts as absent too.
+type liveness struct {
+	tracker   *Tracker
+	memos     dedup.Memos
+	log       *slog.Logger
+	self      dedup.Holder
+	processID string
+}
+
+func livenessMemoName(owner dedup.Holder) string { return "replica:" + owner.String() }
+
+// run renews this replica's memo and those of the adopted owners, until ctx ends. It warns once if another running
+// replica has the same name.
+func (l *liveness) run(ctx context.Context) {
+	written := false // until then, the memo may be left from the previous process
+	warned := false
+
+	var delay time.Duration // the first round starts at once
+	for backoff.Sleep(ctx, delay) == nil {
+		delay = maxPollInterval
+		roundCtx, cancel := context.WithTimeout(ctx, storeTimeout)
+
+		if written && !warned && l.isNameShared(roundCtx) {
+			warned = true
+			l.log.Warn("another replica has the same host name and SIDECAR_ADDR: each may count the other's jobs",
+				"hint", "give each its own host name")
+		}
+
+		err := l.memos.Put(roundCtx, livenessMemoName(l.self), ownerPrefix+l.processID, livenessTTL)
+		if err == nil {
+			written = true
+		}
+
+		l.renewAdoptions(roundCtx)
+		cancel()
+	}
+}
+
+// isNameShared reads this replica's memo, and reports whether another process has written it under the same name.
+func (l *liveness) isNameShared(ctx context.Context) bool {
+	texts, _ := l.memos.Read(ctx, livenessMemoName(l.self))
+	processID, writtenByOwner := strings.CutPrefix(texts[0], ownerPrefix)
+	return writtenByOwner && processID != l.processID
+}
+
+// ownOrAdopt reports whether this replica is to count an owner's jobs: it is that owner, or succeeds in adopting them.
+func (l *liveness) ownOrAdopt(ctx context.Context, owner dedup.Holder) bool {
+	if owner == l.self {
+		return true
+	}
+
+	adopted, _ := l.adopt(ctx, owner)
+	return adopted
+}
+
+// adopt makes or keeps this replica responsible for the jobs of an absent owner. It returns false if the owner is
+// running, or another replica has adopted its jobs.
+func (l *liveness) adopt(ctx context.Context, owner dedup.Holder) (adopted bool, err error) {
+	return l.memos.Replace(ctx, livenessMemoName(owner), noMemo, l.self.String(), livenessTTL)
+}
+
+// renewAdoptions renews the memos of the owners whose jobs this replica has adopted. If an owner has returned, this
+// replica stops counting its jobs.
+func (l *liveness) renewAdoptions(ctx context.Context) {
+	owners := map[dedup.Holder]bool{}
+	for attempt := range l.tracker.runningJobs() {
+		owners[attempt.Owner()] = true
+	}
+	delete(owners, l.self)
+
+	for owner := range owners {
+		adopted, err := l.adopt(ctx, owner)
+		if err == nil && !adopted {
+			l.tracker.removeJobsOf(owner)
+		}
+	}
+}
