@@ -2,15 +2,23 @@ package process
 
 import "log/slog"
 
-// logCleaning returns what hears of each cleaning of the store's table. It logs the third failure in a row, and then every sixtieth:
-// fewer are a short outage, which the gate reports.
+// logCleaning returns the function that receives the result of each cleaning of the store's table. It logs the third
+// failure in a row, and then every sixtieth. Fewer failures are a short outage, which the store's gate reports.
 func logCleaning(log *slog.Logger) func(error) {
-	const first, every = 3, 60
-	failures := 0
+	const (
+		firstLogged = 3
+		logEvery    = 60
+	)
+
+	failuresInARow := 0
 	return func(err error) {
 		if err == nil {
-			failures = 0
-		} else if failures++; failures%every == first {
+			failuresInARow = 0
+			return
+		}
+
+		failuresInARow++
+		if failuresInARow%logEvery == firstLogged {
 			log.Warn("expired records cannot be removed, so the store's table grows", "error", err)
 		}
 	}

@@ -22,41 +22,68 @@ type component struct {
 
 // listComponents returns the components in the order in which they start and report.
 func (p *Process) listComponents(shared *pipeline.Shared, publisher *publish.Publisher) []component {
-	all := []component{
+	components := []component{
 		{untilExit: func(ctx context.Context) { _ = p.Store.Run(ctx) }},
 		{start: shared.Traces.Start, close: shared.Traces.Close},
 		{close: func(context.Context) { publisher.Close() }},
 		{close: func(context.Context) { shared.Tables.Close() }},
 		{untilDrain: p.preStop.run},
 	}
+
 	if !p.Cfg.PublishesOnly() {
-		losses := newLossWatch(p.Store.Mark, p.Cfg.Queues, p.Log)
-		p.Registry.MustRegister(losses.gauge())
-		all = append(all,
-			component{untilExit: p.StoreGate.Run, report: p.reportStore},
-			component{untilDrain: func(ctx context.Context) { p.StoreGate.Watch(ctx, p.Store.Ping) }},
-			component{untilExit: p.logStoreAdvice},
-			component{untilDrain: func(ctx context.Context) { losses.run(ctx, p.StoreGate) }, report: losses.report},
-			component{untilDrain: shared.Policies.Run, report: func(s *status.Status) { s.Warnings = append(s.Warnings, shared.Policies.Warnings()...) }},
-			component{untilDrain: p.depths.run},
-			component{untilDrain: p.dead.run},
-		)
+		components = append(components, p.monitoringComponents(shared)...)
 	}
+
 	if p.Outbound != nil {
-		all = append(all, component{report: p.reportPublishing}) // package admin runs it, as long as its listener
+		// Package admin runs p.Outbound, for as long as its listener.
+		components = append(components, component{report: p.reportPublishing})
+		if p.Cfg.Publish.Outbox.Enabled() {
+			components = append(components, p.outboxComponent())
+		}
 	}
-	if p.Outbound != nil && p.Cfg.Publish.Outbox.Enabled() {
-		relay := outbox.New(&p.Cfg.Publish, p.Outbound, p.PublishMemory, p.Registry, p.Log)
-		all = append(all, component{untilExit: relay.Run, finish: relay.Finish, report: func(s *status.Status) {
-			s.Outbox = relay.Status()
-			need(s, "outbox", s.Outbox.Database)
-		}})
-	}
-	for i, q := range p.Queues {
-		all = append(all, component{
-			work: q.Run, untilDrain: q.ServiceGate().Run, close: func(context.Context) { q.Close() },
-			report: func(s *status.Status) { p.reportQueue(s, i) },
+
+	for i, queue := range p.Queues {
+		components = append(components, component{
+			work:       queue.Run,
+			untilDrain: queue.ServiceGate().Run,
+			close:      func(context.Context) { queue.Close() },
+			report:     func(s *status.Status) { p.reportQueue(s, i) },
 		})
 	}
-	return all
+	return components
+}
+
+// monitoringComponents returns the components that watch the store, the broker's policies and the depths of the queues.
+// It also registers the gauge of lost records.
+func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
+	losses := newLossWatch(p.Store.Mark, p.Cfg.Queues, p.Log)
+	p.Registry.MustRegister(losses.gauge())
+
+	pingStore := func(ctx context.Context) { p.StoreGate.Watch(ctx, p.Store.Ping) }
+	watchLosses := func(ctx context.Context) { losses.run(ctx, p.StoreGate) }
+	reportPolicies := func(s *status.Status) { s.Warnings = append(s.Warnings, shared.Policies.Warnings()...) }
+
+	return []component{
+		{untilExit: p.StoreGate.Run, report: p.reportStore},
+		{untilDrain: pingStore},
+		{untilExit: p.logStoreAdvice},
+		{untilDrain: watchLosses, report: losses.report},
+		{untilDrain: shared.Policies.Run, report: reportPolicies},
+		{untilDrain: p.depths.run},
+		{untilDrain: p.deadLetters.run},
+	}
+}
+
+// outboxComponent returns the component that publishes the rows of the service's outbox table.
+func (p *Process) outboxComponent() component {
+	relay := outbox.New(&p.Cfg.Publish, p.Outbound, p.PublishMemory, p.Registry, p.Log)
+
+	return component{
+		untilExit: relay.Run,
+		finish:    relay.Finish,
+		report: func(s *status.Status) {
+			s.Outbox = relay.Status()
+			reportIfDown(s, "outbox", s.Outbox.Database)
+		},
+	}
 }

@@ -12,116 +12,165 @@ import (
 )
 
 const (
-	deadLetterTick     = 10 * time.Second // how often readings that are due are made
+	deadLetterTick     = 10 * time.Second // how often the readings that are due are made
 	deadLetterInterval = time.Minute      // between readings of a dead-letter queue
 	deadLetterTimeout  = 30 * time.Second // of one reading
-	// absentInterval applies to a queue that is missing or refused, because the broker logs each such reading as an error.
-	// A dead-letter queue is missing until its first dead letter.
-	absentInterval = 15 * time.Minute
+
+	// The interval of a queue that is missing or refused doubles up to maxAbsentInterval, because the broker logs each
+	// such reading as an error. A dead-letter queue is missing until its first dead letter.
+	maxAbsentInterval  = 15 * time.Minute
+	maxAbsentDoublings = 4
+)
+
+// readTrigger says why dead-letter queues are read.
+type readTrigger int
+
+const (
+	onSchedule readTrigger = iota
+	onDemand               // an operator is looking
 )
 
 // deadLetterWatch knows how many dead letters wait in each dead-letter queue. It is safe for concurrent use.
 type deadLetterWatch struct {
-	read func(ctx context.Context, queues []string) map[string]int // see broker.QueueDepths
+	readDepths depthReader
 
 	mu     sync.Mutex
 	queues map[string]*watchedQueue // by the name of the dead-letter queue, which source queues can share
 }
 
+// watchedQueue is what is known about one dead-letter queue.
 type watchedQueue struct {
-	published []func() uint64 // count this replica's dead letters, one for each source queue
-	seen      uint64          // their sum before the last reading
-	tried     time.Time
-	waiting   *int // nil: unknown
-	misses    int  // readings in a row that the broker refused
+	publishCounters []func() uint64 // count this replica's dead letters, one for each source queue
+	lastPublished   uint64          // their sum before the last reading
+	lastTried       time.Time
+	depth           *int // nil if unknown
+	refusals        int  // readings in a row that the broker refused
 }
 
-func newDeadLetterWatch(read func(context.Context, []string) map[string]int) *deadLetterWatch {
-	return &deadLetterWatch{read: read, queues: map[string]*watchedQueue{}}
+func newDeadLetterWatch(readDepths depthReader) *deadLetterWatch {
+	return &deadLetterWatch{readDepths: readDepths, queues: map[string]*watchedQueue{}}
 }
 
-// add watches the dead-letter queue of a source queue. Call it before run.
-func (w *deadLetterWatch) add(source, queue string, published func() uint64, r prometheus.Registerer) {
-	if w.queues[queue] == nil {
-		w.queues[queue] = &watchedQueue{}
+// add watches the dead-letter queue of a source queue, and registers a gauge of its depth. published returns how many
+// dead letters this replica has published for the source queue. Call add before run.
+func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() uint64, registerer prometheus.Registerer) {
+	queue := w.queues[deadLetterQueue]
+	if queue == nil {
+		queue = &watchedQueue{}
+		w.queues[deadLetterQueue] = queue
 	}
-	w.queues[queue].published = append(w.queues[queue].published, published)
-	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "rabbitonce", Name: "dead_letters_waiting", ConstLabels: prometheus.Labels{"queue": source},
-		Help: "Messages in the queue's dead-letter queue at the last reading; 0 if it is missing or was never read.",
-	}, func() float64 {
-		if n := w.waiting(queue); n != nil {
-			return float64(*n)
+	queue.publishCounters = append(queue.publishCounters, published)
+
+	opts := prometheus.GaugeOpts{
+		Namespace:   "rabbitonce",
+		Name:        "dead_letters_waiting",
+		Help:        "Messages in the queue's dead-letter queue at the last reading; 0 if it is missing or was never read.",
+		ConstLabels: prometheus.Labels{"queue": source},
+	}
+	registerer.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
+		if depth := w.depth(deadLetterQueue); depth != nil {
+			return float64(*depth)
 		}
 		return 0
 	}))
 }
 
-// run makes the readings that are due until ctx ends.
+// run reads the depth of each dead-letter queue whenever that is due, until ctx ends.
 func (w *deadLetterWatch) run(ctx context.Context) {
 	for backoff.Sleep(ctx, deadLetterTick) == nil {
-		if due := w.takeDue(false); len(due) > 0 {
-			readCtx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
-			w.readAndNote(readCtx, nil, due)
-			cancel()
+		due := w.takeDue(onSchedule)
+		if len(due) == 0 {
+			continue
 		}
+
+		readCtx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+		depths := w.readDepths(readCtx, due)
+		w.recordDepths(readCtx, due, depths)
+		cancel()
 	}
 }
 
-// readWith reads other queues for an operator who is looking, and the dead-letter queues on the same connection.
-func (w *deadLetterWatch) readWith(ctx context.Context, others []string) map[string]int {
-	return w.readAndNote(ctx, others, w.takeDue(true))
+// readOnDemand returns the depths of the source queues for an operator. It refreshes the dead-letter queues on the same
+// connection.
+func (w *deadLetterWatch) readOnDemand(ctx context.Context, sourceQueues []string) map[string]int {
+	due := w.takeDue(onDemand)
+	depths := w.readDepths(ctx, slices.Concat(sourceQueues, due))
+	w.recordDepths(ctx, due, depths)
+	return depths
 }
 
-// takeDue returns the queues to read in a random order, so that one that hangs does not always hide the same others.
-func (w *deadLetterWatch) takeDue(asked bool) (due []string) {
+// takeDue returns the dead-letter queues to read now, and marks them as tried. Their order is random, so that a queue
+// whose reading hangs does not always hide the same others.
+func (w *deadLetterWatch) takeDue(trigger readTrigger) (due []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for name, q := range w.queues {
-		var published uint64
-		for _, count := range q.published {
-			published += count()
-		}
-		seemsEmpty := q.waiting == nil || *q.waiting == 0
-		if time.Since(q.tried) >= q.pause(asked) || seemsEmpty && published != q.seen {
-			due, q.tried, q.seen = append(due, name), time.Now(), published
+
+	for name, queue := range w.queues {
+		published := queue.published()
+		seemedEmpty := queue.depth == nil || *queue.depth == 0
+		gotFirstDeadLetter := seemedEmpty && published != queue.lastPublished
+		intervalIsOver := time.Since(queue.lastTried) >= queue.interval(trigger)
+
+		if intervalIsOver || gotFirstDeadLetter {
+			due = append(due, name)
+			queue.lastTried = time.Now()
+			queue.lastPublished = published
 		}
 	}
 	return due
 }
 
-func (q *watchedQueue) pause(asked bool) time.Duration {
-	switch {
-	case asked && q.misses == 0:
-		return 0
-	case asked || q.misses == 0:
-		return deadLetterInterval
-	}
-	return min(deadLetterInterval<<min(q.misses, 4), absentInterval)
-}
-
-// readAndNote keeps the last count if the broker gives no answer, because an outage removes no dead letter.
-func (w *deadLetterWatch) readAndNote(ctx context.Context, others, due []string) map[string]int {
-	depths := w.read(ctx, slices.Concat(others, due))
+// recordDepths stores the result of reading the named queues. A queue that the broker's answer lacks counts as refused.
+// If the broker gave no answer, the last depth is kept, because an outage removes no dead letter.
+func (w *deadLetterWatch) recordDepths(ctx context.Context, names []string, depths map[string]int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, name := range due {
-		q := w.queues[name]
-		if n, ok := depths[name]; ok {
-			q.waiting, q.misses = &n, 0
-		} else if depths != nil && ctx.Err() == nil {
-			q.waiting, q.misses = nil, q.misses+1
+
+	for _, name := range names {
+		queue := w.queues[name]
+		depth, found := depths[name]
+		brokerAnswered := depths != nil && ctx.Err() == nil
+
+		if found {
+			queue.depth = &depth
+			queue.refusals = 0
+		} else if brokerAnswered {
+			queue.depth = nil
+			queue.refusals++
 		}
 	}
-	return depths
 }
 
-// waiting returns the number of dead letters in a dead-letter queue, or nil if it is unknown.
-func (w *deadLetterWatch) waiting(queue string) *int {
+// depth returns the number of dead letters in a dead-letter queue, or nil if it is unknown.
+func (w *deadLetterWatch) depth(name string) *int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if q := w.queues[queue]; q != nil {
-		return q.waiting
+
+	if queue := w.queues[name]; queue != nil {
+		return queue.depth
 	}
 	return nil
+}
+
+// published returns how many dead letters this replica has published to the queue.
+func (q *watchedQueue) published() uint64 {
+	var total uint64
+	for _, count := range q.publishCounters {
+		total += count()
+	}
+	return total
+}
+
+// interval returns the least time between two readings of the queue. It is longer after the broker has refused a
+// reading, because the broker logs each refusal as an error.
+func (q *watchedQueue) interval(trigger readTrigger) time.Duration {
+	if trigger == onDemand {
+		if q.refusals == 0 {
+			return 0
+		}
+		return deadLetterInterval
+	}
+
+	doublings := min(q.refusals, maxAbsentDoublings)
+	return min(deadLetterInterval<<doublings, maxAbsentInterval)
 }

@@ -15,15 +15,19 @@ const (
 	depthMaxAge   = 15 * time.Second       // longer than the page's reload interval, so a slow reading shows next time
 )
 
-// PageSnapshots is Snapshots with fresh queue depths. Only the page and inspect call it, so polling /status costs the broker nothing.
+// PageSnapshots is like Snapshots, but first asks the broker for the depths of the queues. Only the page and inspect
+// call it, so polling /status costs the broker nothing.
 func (p *Process) PageSnapshots() (status.Status, []status.Snapshot) {
 	p.depths.refresh()
 	return p.Snapshots()
 }
 
+// depthReader asks the broker how many messages wait in each queue. See broker.Broker.QueueDepths.
+type depthReader func(ctx context.Context, queues []string) map[string]int
+
 // depthCache holds how many messages wait in RabbitMQ, read on demand. It is safe for concurrent use.
 type depthCache struct {
-	read     func(ctx context.Context, queues []string) map[string]int
+	read     depthReader
 	queues   []string
 	requests chan chan struct{} // run closes each request when it is served
 	latest   atomic.Pointer[depthReading]
@@ -34,28 +38,36 @@ type depthReading struct {
 	depths map[string]int
 }
 
-func newDepthCache(read func(context.Context, []string) map[string]int, queues []string) *depthCache {
+func newDepthCache(read depthReader, queues []string) *depthCache {
 	c := &depthCache{read: read, queues: queues, requests: make(chan chan struct{})}
 	c.latest.Store(&depthReading{})
 	return c
 }
 
-// run serves refresh until ctx ends.
+// run serves the requests of refresh, one at a time, until ctx ends.
 func (c *depthCache) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case served := <-c.requests:
-			if time.Since(c.latest.Load().at) >= depthInterval {
-				readCtx, cancel := context.WithTimeout(ctx, depthTimeout)
-				depths := c.read(readCtx, c.queues)
-				cancel()
-				c.latest.Store(&depthReading{time.Now(), depths})
-			}
+			c.readUnlessFresh(ctx)
 			close(served)
 		}
 	}
+}
+
+// readUnlessFresh reads the depths from the broker, unless the latest reading is younger than depthInterval.
+func (c *depthCache) readUnlessFresh(ctx context.Context) {
+	if time.Since(c.latest.Load().at) < depthInterval {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
+	depths := c.read(ctx, c.queues)
+	cancel()
+
+	c.latest.Store(&depthReading{at: time.Now(), depths: depths})
 }
 
 // refresh requests a reading and waits for it, at most depthWait.
@@ -66,17 +78,19 @@ func (c *depthCache) refresh() {
 	default: // a reading is in progress, or the process is not running
 		return
 	}
+
 	select {
 	case <-served:
 	case <-time.After(depthWait):
 	}
 }
 
-// get returns the depth of a queue, or nil if it is unknown.
+// get returns the depth of a queue, or nil if no recent reading has it.
 func (c *depthCache) get(queue string) *int {
 	reading := c.latest.Load()
-	if depth, ok := reading.depths[queue]; ok && time.Since(reading.at) < depthMaxAge {
-		return &depth
+	depth, found := reading.depths[queue]
+	if !found || time.Since(reading.at) >= depthMaxAge {
+		return nil
 	}
-	return nil
+	return &depth
 }

@@ -24,92 +24,116 @@ func (p *Process) WaitDrained(ctx context.Context) error {
 	return nil
 }
 
-// PreStop drains the queues before the service's container stops (HEALTH_DRAIN). If the pod ends, SIGTERM follows. If only that
-// container restarts, the queues resume when a service has gone and come back, or preStopTimeout after PreStop has returned.
-// They must resume by themselves, because Kubernetes never undoes a hook.
+// PreStop drains the queues before the service's container stops (HEALTH_DRAIN). If the pod ends, SIGTERM follows. If
+// only that container restarts, the queues resume when a service has gone and come back, or preStopTimeout after
+// PreStop has returned. They must resume by themselves, because Kubernetes never undoes a hook.
 func (p *Process) PreStop(ctx context.Context) error {
 	p.preStop.beginRequest()
 	defer p.preStop.endRequest()
 	return p.WaitDrained(ctx)
 }
 
+// preStopTimeout is how long the queues stay paused after a preStop hook, if no service restarts.
 const preStopTimeout = 5 * time.Minute
 
 // preStop pauses and resumes the queues for PreStop. It is safe for concurrent use.
 type preStop struct {
-	queues []*pipeline.Queue
-	asked  chan struct{} // wakes run
+	queues    []*pipeline.Queue
+	requested chan struct{} // wakes run
 
-	mu       sync.Mutex
-	waiting  int       // requests without an answer yet
-	answered time.Time // when the latest request ended
+	mu           sync.Mutex
+	openRequests int       // requests of the hook that have no answer yet
+	answeredAt   time.Time // when the latest request ended
 }
 
 func newPreStop(queues []*pipeline.Queue) *preStop {
-	return &preStop{queues: queues, asked: make(chan struct{}, 1)}
+	return &preStop{queues: queues, requested: make(chan struct{}, 1)}
 }
 
+// beginRequest pauses all queues for a request of the preStop hook, and wakes run, which resumes them later.
 func (s *preStop) beginRequest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting++
-	for _, q := range s.queues {
-		q.Pause(status.PausePreStop)
+
+	s.openRequests++
+	for _, queue := range s.queues {
+		queue.Pause(status.PausePreStop)
 	}
+
 	select {
-	case s.asked <- struct{}{}:
+	case s.requested <- struct{}{}:
 	default: // already signalled
 	}
 }
 
+// endRequest notes that a request of the hook has ended, which starts preStopTimeout.
 func (s *preStop) endRequest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting--
-	s.answered = time.Now()
+
+	s.openRequests--
+	s.answeredAt = time.Now()
 }
 
+// timeLeft returns what remains of preStopTimeout. The timeout does not run while a request is open.
 func (s *preStop) timeLeft() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting > 0 {
+
+	if s.openRequests > 0 {
 		return preStopTimeout
 	}
-	return time.Until(s.answered.Add(preStopTimeout))
+	return time.Until(s.answeredAt.Add(preStopTimeout))
 }
 
-// run resumes the queues after each hook, until ctx ends.
+// run resumes the queues after each preStop hook, once a service has restarted or the time is up, until ctx ends.
 func (s *preStop) run(ctx context.Context) {
 	for {
 		select {
-		case <-s.asked:
+		case <-s.requested:
 		case <-ctx.Done():
 			return
 		}
-		if s.awaitRestart(ctx); ctx.Err() != nil {
+
+		s.awaitRestart(ctx)
+		if ctx.Err() != nil {
 			return
 		}
-		s.mu.Lock() // a concurrent request must not end up with only some queues paused
-		for _, q := range s.queues {
-			q.Resume(status.PausePreStop)
-		}
-		s.mu.Unlock()
+		s.resumeQueues()
 	}
 }
 
-// awaitRestart returns when a service has restarted, the time is up, or ctx ends.
+// resumeQueues ends the hook's pause. It holds the lock, so that a concurrent request does not end up with only some
+// queues paused.
+func (s *preStop) resumeQueues() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, queue := range s.queues {
+		queue.Resume(status.PausePreStop)
+	}
+}
+
+// awaitRestart returns when the service of any queue has restarted, preStopTimeout is over, or ctx ends.
 func (s *preStop) awaitRestart(ctx context.Context) {
-	restarted, stop := context.WithCancel(ctx)
 	var watches sync.WaitGroup
 	defer watches.Wait()
-	defer stop()
-	for _, q := range s.queues {
+
+	untilRestart, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	for _, queue := range s.queues {
 		watches.Go(func() {
-			if q.ServiceGate().WaitRestart(restarted) == nil {
-				stop()
+			if err := queue.ServiceGate().WaitRestart(untilRestart); err == nil {
+				cancel()
 			}
 		})
 	}
-	for left := s.timeLeft(); left > 0 && backoff.Sleep(restarted, left) == nil; left = s.timeLeft() {
+
+	// Another request of the hook can extend the time during a sleep.
+	for left := s.timeLeft(); left > 0; left = s.timeLeft() {
+		if err := backoff.Sleep(untilRestart, left); err != nil {
+			return
+		}
 	}
 }

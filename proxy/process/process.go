@@ -39,93 +39,147 @@ type Process struct {
 	// PublishMemory counts the bytes of the bodies that Outbound is given.
 	PublishMemory *semaphore.Weighted
 
-	started    time.Time
-	components []component
-	preStop    *preStop
-	depths     *depthCache
-	dead       *deadLetterWatch
-	draining   atomic.Bool
+	started     time.Time
+	components  []component
+	preStop     *preStop
+	depths      *depthCache
+	deadLetters *deadLetterWatch
+	draining    atomic.Bool
 }
 
 // New builds a Process. It does not connect to anything.
 func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m := pipeline.NewMetrics(registry, cfg.Version)
+	metrics := pipeline.NewMetrics(registry, cfg.Version)
+
 	store, err := config.OpenStore(cfg, dedup.WithRegisterer(registry), dedup.WithCleaningReport(logCleaning(log)))
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{Cfg: cfg, Log: log, Registry: registry, started: time.Now(), Store: store, Holder: cfg.Holder()}
+
+	p := &Process{
+		Cfg:      cfg,
+		Log:      log,
+		Registry: registry,
+		Store:    store,
+		Holder:   cfg.Holder(),
+		started:  time.Now(),
+	}
 	if cfg.PublishesOnly() {
-		registry.Unregister(m.StoreUp)
+		registry.Unregister(metrics.StoreUp)
 	}
 	if cfg.Publish.Enabled() {
-		p.Outbound, p.PublishMemory = outbound.New(cfg, registry, log), semaphore.NewWeighted(cfg.Publish.BodyMemory())
+		p.Outbound = outbound.New(cfg, registry, log)
+		p.PublishMemory = semaphore.NewWeighted(cfg.Publish.BodyMemory())
 	}
-	probeKey := config.ProbeKey(cfg)
-	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
-	p.StoreGate = flow.NewGate(flow.NewDependency("store", log, m.StoreUp), probe)
+	p.StoreGate = p.newStoreGate(metrics.StoreUp)
+
 	publisher := publish.New(broker.New(cfg))
-	publisher.Alarm = p.reportBlocked
-	shared := &pipeline.Shared{
-		Cfg: cfg, Log: log, Store: store, Holder: p.Holder, StoreGate: p.StoreGate, Memory: bodyMemory(cfg), Publisher: publisher,
-		Traces: tracing.New(&cfg.Traces, cfg.Version, log), Tables: table.NewPool(), Policies: policy.NewReader(cfg, log, registry),
+	publisher.Alarm = p.reportBrokerAlarm
+
+	shared := p.newShared(publisher)
+	p.deadLetters = newDeadLetterWatch(broker.New(cfg).QueueDepths)
+	if err := p.addQueues(shared, metrics); err != nil {
+		return nil, err
 	}
-	p.dead = newDeadLetterWatch(broker.New(cfg).QueueDepths)
-	var counters []func() status.Counts
-	for i, settings := range cfg.Queues {
-		q, err := pipeline.NewQueue(shared, settings, m)
-		if err != nil {
-			return nil, err
-		}
-		if settings.Forward.LongWork() && p.Refusals == nil {
-			p.Refusals = sidecar.NewRefusals(registry, log)
-		}
-		p.Queues = append(p.Queues, q)
-		counters = append(counters, q.Counts)
-		if settings.DeadLetterQueue != "" {
-			p.dead.add(settings.Name, settings.DeadLetterQueue, func() uint64 { return q.Counts()[status.TallyDeadLetters] }, registry)
-		}
-		m.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, settings.Dedup.Retention) })
-	}
+
 	p.preStop = newPreStop(p.Queues)
-	p.History = status.NewHistory(counters)
-	p.depths = newDepthCache(p.dead.readWith, cfg.QueueNames)
+	p.History = newHistory(p.Queues)
+	p.depths = newDepthCache(p.deadLetters.readOnDemand, cfg.QueueNames)
 	p.components = p.listComponents(shared, publisher)
 	return p, nil
 }
 
-// reportBlocked shows in every queue's status whether the broker blocks publishers.
-func (p *Process) reportBlocked(err error) {
-	for _, q := range p.Queues {
+// newStoreGate returns the gate that holds work back while the store is down.
+func (p *Process) newStoreGate(storeUp prometheus.Gauge) *flow.Gate {
+	store := p.Store
+	probeKey := config.ProbeKey(p.Cfg)
+	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
+
+	return flow.NewGate(flow.NewDependency("store", p.Log, storeUp), probe)
+}
+
+// newShared builds the parts that all queues have in common.
+func (p *Process) newShared(publisher *publish.Publisher) *pipeline.Shared {
+	return &pipeline.Shared{
+		Cfg:       p.Cfg,
+		Log:       p.Log,
+		Store:     p.Store,
+		Holder:    p.Holder,
+		StoreGate: p.StoreGate,
+		Memory:    bodyMemory(p.Cfg),
+		Publisher: publisher,
+		Traces:    tracing.New(&p.Cfg.Traces, p.Cfg.Version, p.Log),
+		Tables:    table.NewPool(),
+		Policies:  policy.NewReader(p.Cfg, p.Log, p.Registry),
+	}
+}
+
+// addQueues builds the pipeline of each configured queue, and registers the metrics that the process keeps for it.
+func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) error {
+	for i, settings := range p.Cfg.Queues {
+		queue, err := pipeline.NewQueue(shared, settings, metrics)
 		if err != nil {
-			q.Dependencies().DeadLetters.Down(err)
+			return err
+		}
+		p.Queues = append(p.Queues, queue)
+
+		if settings.Forward.LongWork() && p.Refusals == nil { // all queues with long work share it
+			p.Refusals = sidecar.NewRefusals(p.Registry, p.Log)
+		}
+		if settings.DeadLetterQueue != "" {
+			published := func() uint64 { return queue.Counts()[status.TallyDeadLetters] }
+			p.deadLetters.add(settings.Name, settings.DeadLetterQueue, published, p.Registry)
+		}
+
+		metrics.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, settings.Dedup.Retention) })
+	}
+	return nil
+}
+
+// newHistory returns a history that samples the counts of the queues.
+func newHistory(queues []*pipeline.Queue) *status.History {
+	var counters []func() status.Counts
+	for _, queue := range queues {
+		counters = append(counters, queue.Counts)
+	}
+	return status.NewHistory(counters)
+}
+
+// reportBrokerAlarm shows in every queue's status that no dead letter can be published, because the broker blocks
+// publishers during a memory or disk alarm. A nil err means that the alarm is over.
+func (p *Process) reportBrokerAlarm(err error) {
+	for _, queue := range p.Queues {
+		if err != nil {
+			queue.Dependencies().DeadLetters.Down(err)
 		} else {
-			q.Dependencies().DeadLetters.Up()
+			queue.Dependencies().DeadLetters.Up()
 		}
 	}
 }
 
 // Run consumes the queues until ctx ends, then shuts down. It waits for a broker, store or service that is unavailable.
 func (p *Process) Run(ctx context.Context) {
-	for _, n := range p.Cfg.Notes {
-		p.Log.Info(n)
+	for _, note := range p.Cfg.Notes {
+		p.Log.Info(note)
 	}
-	for _, w := range p.Cfg.Warnings {
-		p.Log.Warn(w)
+	for _, warning := range p.Cfg.Warnings {
+		p.Log.Warn(warning)
 	}
-	t := p.start()
+
+	running := p.start()
 	<-ctx.Done()
-	p.shutdown(t)
+	p.shutdown(running)
 }
 
 // logStoreAdvice warns of risky server settings once the store is reachable.
 func (p *Process) logStoreAdvice(ctx context.Context) {
-	if p.StoreGate.Wait(ctx) != nil {
+	if err := p.StoreGate.Wait(ctx); err != nil {
 		return
 	}
-	for _, w := range p.Store.Advise(ctx) {
-		p.Log.Warn(w)
+
+	for _, warning := range p.Store.Advise(ctx) {
+		p.Log.Warn(warning)
 	}
 }

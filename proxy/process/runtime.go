@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// heapHeadroom is how much a small heap may grow between collections. With Go's default, a heap of a few MB is collected dozens
-	// of times a second under load, which costs a fifth of the CPU time.
+	// heapHeadroom is how much a small heap may grow between collections. With Go's default, a heap of a few MB is
+	// collected dozens of times a second under load, which costs a fifth of the CPU time.
 	heapHeadroom = 12 << 20
-	// The bounds of GOGC: Go's default, and the value that raises Go's minimum heap of 4 MB to heapHeadroom.
-	gcUsual, gcMost = 100, 300
-	// gcStep avoids small changes, because each stops the program for about 20 µs.
+	// defaultGCPercent is Go's default for GOGC, and the lowest value that is used.
+	defaultGCPercent = 100
+	// maxGCPercent is the GOGC that raises Go's minimum heap of 4 MB to heapHeadroom.
+	maxGCPercent = 300
+	// gcStep is the smallest change of GOGC. Each change stops the program for about 20 µs.
 	gcStep = 25
 )
 
@@ -35,57 +37,79 @@ func PaceHeap(gogc string) {
 	if gogc != "" {
 		return
 	}
-	p := &heapPacer{percent: gcUsual, samples: []metrics.Sample{
-		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}, // what GOGC counts
-	}}
-	p.collected()
+
+	pacer := &heapPacer{
+		percent: defaultGCPercent,
+		samples: []metrics.Sample{ // GOGC is a percentage of their sum
+			{Name: "/gc/heap/live:bytes"},
+			{Name: "/gc/scan/stack:bytes"},
+			{Name: "/gc/scan/globals:bytes"},
+		},
+	}
+	pacer.adjust()
 }
 
-// collected runs after each garbage collection, as the finalizer of the otherwise unreachable p.
-func (p *heapPacer) collected() {
+// adjust sets GOGC for the current live heap, and arranges to be called again after the next garbage collection.
+func (p *heapPacer) adjust() {
 	metrics.Read(p.samples)
-	live := uint64(0)
-	for _, s := range p.samples {
-		live += s.Value.Uint64()
+	var liveBytes uint64
+	for _, sample := range p.samples {
+		liveBytes += sample.Value.Uint64()
 	}
-	if percent := gcPercent(live); percent != p.percent {
+
+	percent := gcPercent(liveBytes)
+	if percent != p.percent {
 		p.percent = percent
 		debug.SetGCPercent(percent)
 	}
-	runtime.SetFinalizer(p, (*heapPacer).collected)
+
+	// Nothing refers to p, so the next collection runs its finalizer.
+	runtime.SetFinalizer(p, (*heapPacer).adjust)
 }
 
-func gcPercent(live uint64) int {
-	percent := int(heapHeadroom * 100 / max(live, 1))
-	return min(max(percent/gcStep*gcStep, gcUsual), gcMost)
+// gcPercent returns the GOGC that lets a heap of liveBytes grow by about heapHeadroom, within the bounds of GOGC.
+func gcPercent(liveBytes uint64) int {
+	percent := int(heapHeadroom * 100 / max(liveBytes, 1))
+	percent -= percent % gcStep // rounds down
+
+	percent = max(percent, defaultGCPercent)
+	return min(percent, maxGCPercent)
 }
 
-// LimitMemory sets GOMEMLIMIT to nine tenths of the cgroup's memory limit, if there is one, unless the operator has set it.
+// LimitMemory sets GOMEMLIMIT to nine tenths of the cgroup's memory limit, if there is one, unless the operator has set
+// it.
 func LimitMemory(gomemlimit string) {
 	if gomemlimit != "" {
 		return
 	}
-	if limit, err := memlimit.FromCgroup(); err == nil && limit > 0 && limit <= math.MaxInt64 {
+
+	limit, err := memlimit.FromCgroup()
+	hasLimit := err == nil && limit > 0 && limit <= math.MaxInt64
+	if hasLimit {
 		debug.SetMemoryLimit(int64(limit) / 10 * 9)
 	}
 }
 
-// bodyMemory keeps the bodies of all queues within GOMEMLIMIT.
+// bodyMemory returns the budget that keeps the message bodies of all queues within GOMEMLIMIT. Up to half of that limit
+// is left for the messages that the service publishes.
 func bodyMemory(cfg *config.Config) *broker.Memory {
 	prefetch := 0
-	for _, q := range cfg.Queues {
-		prefetch += q.Prefetch + q.WorkPrefetch()
+	for _, queue := range cfg.Queues {
+		prefetch += queue.Prefetch + queue.WorkPrefetch()
 	}
+
 	limit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
-	if cfg.Publish.Enabled() && limit != math.MaxInt64 {
+	hasLimit := limit != math.MaxInt64
+	if cfg.Publish.Enabled() && hasLimit {
 		limit -= min(cfg.Publish.BodyMemory(), limit/2)
 	}
 	return broker.NewMemory(limit, prefetch)
 }
 
-// UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so further
-// threads cost more CPU time in wake-ups than they add in speed. It also relaxes the timers, which only suits one core.
-// Adapting the number of threads to the load gains nothing. A replica that saturates its core needs GOMAXPROCS.
+// UseOneCore sets GOMAXPROCS to 1, unless the operator has set it. The work comes in pieces of a few microseconds, so
+// further threads cost more CPU time in wake-ups than they add in speed. It also relaxes the timers, which only suits
+// one core. Adapting the number of threads to the load gains nothing. A replica that saturates its core needs
+// GOMAXPROCS.
 func UseOneCore(gomaxprocs string) {
 	if gomaxprocs == "" {
 		runtime.GOMAXPROCS(1)

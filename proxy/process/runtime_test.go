@@ -39,7 +39,7 @@ func TestPaceHeap(t *testing.T) {
 		must.Succeed(t, testkit.Poll(ctx, time.Millisecond, func() (bool, error) {
 			runtime.GC()
 			time.Sleep(10 * time.Millisecond) // finalizers have their own goroutine
-			return (set() > gcUsual) == small, nil
+			return (set() > defaultGCPercent) == small, nil
 		}))
 	}
 	becomes(true)

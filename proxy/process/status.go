@@ -13,115 +13,163 @@ import (
 // Status returns the content of /status. It is safe for concurrent use.
 func (p *Process) Status() status.Status {
 	s := status.Status{
-		Warnings: slices.Concat(p.Cfg.Warnings), Version: p.Cfg.Version, Replica: p.Holder.String(),
-		State: status.StateConsuming, Started: p.started.UTC(), Queues: []status.Queue{},
+		Warnings: slices.Concat(p.Cfg.Warnings), // a copy, because components append to it
+		Version:  p.Cfg.Version,
+		Replica:  p.Holder.String(),
+		Started:  p.started.UTC(),
+		Queues:   []status.Queue{},
 	}
-	for _, c := range p.components {
-		if c.report != nil {
-			c.report(&s)
+
+	for _, component := range p.components {
+		if component.report != nil {
+			component.report(&s)
 		}
 	}
+
 	switch {
 	case p.draining.Load():
 		s.State = status.StateDraining
-	case len(s.Queues) > 0 && !slices.ContainsFunc(s.Queues, func(q status.Queue) bool { return len(q.Paused) == 0 }):
+	case allPaused(s.Queues):
 		s.State = status.StatePaused
 	case len(s.Missing) > 0:
 		s.State = status.StateWaiting
 	case p.Cfg.PublishesOnly():
 		s.State = status.StatePublishing
+	default:
+		s.State = status.StateConsuming
 	}
 	return s
 }
 
-// need lists a dependency as missing if it is down.
-func need(s *status.Status, name string, dependency status.Dependency) {
+// allPaused reports whether there are queues, and all of them are paused.
+func allPaused(queues []status.Queue) bool {
+	for _, queue := range queues {
+		if len(queue.Paused) == 0 {
+			return false
+		}
+	}
+	return len(queues) > 0
+}
+
+// reportIfDown lists a dependency as missing if it is down.
+func reportIfDown(s *status.Status, name string, dependency status.Dependency) {
 	if !dependency.Up {
 		s.Missing = append(s.Missing, name+": "+dependency.Problem)
 	}
 }
 
 func (p *Process) reportStore(s *status.Status) {
-	s.Store, s.StoreKind = p.StoreGate.Dependency.Status(), p.Cfg.Dedup.Store
-	need(s, "store", s.Store)
+	s.Store = p.StoreGate.Dependency.Status()
+	s.StoreKind = p.Cfg.Dedup.Store
+	reportIfDown(s, "store", s.Store)
 }
 
 func (p *Process) reportPublishing(s *status.Status) {
 	s.Publishing = p.Outbound.Status()
-	need(s, "publishing", status.Dependency{Up: !s.Publishing.Down(), Problem: s.Publishing.Problem})
+	reportIfDown(s, "publishing", status.Dependency{Up: !s.Publishing.Down(), Problem: s.Publishing.Problem})
 }
 
-func (p *Process) reportQueue(s *status.Status, i int) {
-	q := p.Queues[i].Status()
-	q.Rates, q.Depth = p.History.Recent(i).RatesByName(), p.depths.get(q.Name)
-	q.DeadLettersWaiting = p.dead.waiting(q.DeadLetterQueue)
-	s.Queues = append(s.Queues, q)
-	if len(q.Paused) > 0 {
-		s.Missing = append(s.Missing, "consumer of queue "+q.Name+": "+status.PausedText(q.Name, p.Queues[i].Pauses().Reasons()))
-		if q.Consumer.Why == broker.EndQueueMissing.String() {
-			need(s, "queue "+q.Name, q.Consumer)
-		}
-	} else {
-		need(s, "consumer of queue "+q.Name, q.Consumer)
-		if q.Jobs != nil {
-			need(s, "work queue of queue "+q.Name, q.Jobs.Consumer)
-		}
-	}
-	need(s, "policy of queue "+q.Name, status.Dependency{Up: q.Refused == "", Problem: q.Refused})
-	need(s, "service of queue "+q.Name, q.Service)
-	if q.Table != nil {
-		need(s, "table of queue "+q.Name, q.Table.Database)
-	}
-	need(s, "dead letters of queue "+q.Name, q.DeadLetters)
-	need(s, "wait queues of queue "+q.Name, q.WaitQueues)
-	if q.Memory != nil {
-		need(s, "memory of queue "+q.Name, *q.Memory)
-	}
-	if q.Brake != nil {
+// reportQueue adds the status of p.Queues[index] to s, and lists what keeps that queue from working.
+func (p *Process) reportQueue(s *status.Status, index int) {
+	queue := p.Queues[index].Status()
+	queue.Rates = p.History.Recent(index).RatesByName()
+	queue.Depth = p.depths.get(queue.Name)
+	queue.DeadLettersWaiting = p.deadLetters.depth(queue.DeadLetterQueue)
+	s.Queues = append(s.Queues, queue)
+
+	reportConsumers(s, &queue, p.Queues[index].Pauses())
+	reportDependencies(s, &queue)
+
+	if brake := queue.Brake; brake != nil {
 		s.Missing = append(s.Missing, fmt.Sprintf("queue %s: %d messages failed in a row, the last %s: %s",
-			q.Name, q.Brake.InARow, q.Brake.Last, q.Brake.Hint))
+			queue.Name, brake.InARow, brake.Last, brake.Hint))
+	}
+}
+
+// reportConsumers lists the consumers of a queue that are down. For a paused queue it lists the pause instead, and
+// whether the queue has been deleted.
+func reportConsumers(s *status.Status, queue *status.Queue, pause *flow.Pause) {
+	if len(queue.Paused) > 0 {
+		s.Missing = append(s.Missing, "consumer of queue "+queue.Name+": "+status.PausedText(queue.Name, pause.Reasons()))
+		if queue.Consumer.Why == broker.EndQueueMissing.String() {
+			reportIfDown(s, "queue "+queue.Name, queue.Consumer)
+		}
+		return
+	}
+
+	reportIfDown(s, "consumer of queue "+queue.Name, queue.Consumer)
+	if queue.Jobs != nil {
+		reportIfDown(s, "work queue of queue "+queue.Name, queue.Jobs.Consumer)
+	}
+}
+
+// reportDependencies lists the dependencies of a queue that are down, apart from its consumers.
+func reportDependencies(s *status.Status, queue *status.Queue) {
+	policy := status.Dependency{Up: queue.Refused == "", Problem: queue.Refused}
+	reportIfDown(s, "policy of queue "+queue.Name, policy)
+
+	reportIfDown(s, "service of queue "+queue.Name, queue.Service)
+	if queue.Table != nil {
+		reportIfDown(s, "table of queue "+queue.Name, queue.Table.Database)
+	}
+
+	reportIfDown(s, "dead letters of queue "+queue.Name, queue.DeadLetters)
+	reportIfDown(s, "wait queues of queue "+queue.Name, queue.WaitQueues)
+	if queue.Memory != nil {
+		reportIfDown(s, "memory of queue "+queue.Name, *queue.Memory)
 	}
 }
 
 // Snapshots returns the status, and for each queue its status with its recent history.
 func (p *Process) Snapshots() (status.Status, []status.Snapshot) {
-	s := p.Status()
-	all, vhost := make([]status.Snapshot, len(s.Queues)), p.Cfg.Vhost()
-	for i, q := range s.Queues {
-		all[i] = status.Snapshot{
-			Status: s, Queue: q, Recent: p.History.Recent(i), Failures: p.Queues[i].RecentFailures(),
-			Vhost: vhost, Ordered: p.Cfg.Queues[i].Ordering.Enabled(),
+	current := p.Status()
+	vhost := p.Cfg.Vhost()
+
+	snapshots := make([]status.Snapshot, len(current.Queues))
+	for i, queue := range current.Queues {
+		snapshots[i] = status.Snapshot{
+			Status:   current,
+			Queue:    queue,
+			Recent:   p.History.Recent(i),
+			Failures: p.Queues[i].RecentFailures(),
+			Vhost:    vhost,
+			Ordered:  p.Cfg.Queues[i].Ordering.Enabled(),
 		}
 	}
-	return s, all
+	return current, snapshots
 }
 
-// NotReady returns the reasons why the pod should get no traffic, if any.
+// NotReady returns the reasons why the pod should get no traffic, or nil if it is ready. A dependency that is down
+// counts only if the settings require its kind for readiness.
 func (p *Process) NotReady() []string {
-	if p.draining.Load() || p.drained() {
+	if p.draining.Load() || p.isPausedByDrain() {
 		return []string{"draining"}
 	}
 	if p.Cfg.PublishesOnly() {
 		return nil
 	}
-	var all []string
-	require := func(required, name string, dependency *flow.Dependency) {
-		if s := dependency.Status(); slices.Contains(p.Cfg.ReadyRequires, required) && !s.Up {
-			all = append(all, name+": "+s.Problem)
+
+	var reasons []string
+	check := func(kind, name string, dependency *flow.Dependency) {
+		state := dependency.Status()
+		if slices.Contains(p.Cfg.ReadyRequires, kind) && !state.Up {
+			reasons = append(reasons, name+": "+state.Problem)
 		}
 	}
-	require(config.ReadyStore, "store", p.StoreGate.Dependency)
-	for _, q := range p.Queues {
-		require(config.ReadyBroker, "consumer of queue "+q.Config().Name, q.Dependencies().Consumer)
-		require(config.ReadyService, "service of queue "+q.Config().Name, q.Dependencies().Service)
+
+	check(config.ReadyStore, "store", p.StoreGate.Dependency)
+	for _, queue := range p.Queues {
+		check(config.ReadyBroker, "consumer of queue "+queue.Config().Name, queue.Dependencies().Consumer)
+		check(config.ReadyService, "service of queue "+queue.Config().Name, queue.Dependencies().Service)
 	}
-	return all
+	return reasons
 }
 
-// drained reports whether every queue is paused by a drain.
-func (p *Process) drained() bool {
-	for _, q := range p.Queues {
-		if !q.Pauses().Has(status.PauseDrain) && !q.Pauses().Has(status.PausePreStop) {
+// isPausedByDrain reports whether there are queues, and a drain or a preStop hook has paused all of them.
+func (p *Process) isPausedByDrain() bool {
+	for _, queue := range p.Queues {
+		pauses := queue.Pauses()
+		if !pauses.Has(status.PauseDrain) && !pauses.Has(status.PausePreStop) {
 			return false
 		}
 	}

@@ -16,38 +16,48 @@ import (
 )
 
 const (
-	// markInterval is also the least that a rollback must cover to be noticed for certain.
+	// markInterval is how often the markers are renewed. A rollback of the store by less than this may go unnoticed.
 	markInterval = 5 * time.Second
-	// markFailures in a row are logged. Fewer are the beginning of an outage, which the gate reports.
+	// markFailures is the number of failed renewals in a row that is logged. Fewer are the beginning of an outage, which
+	// the store's gate reports.
 	markFailures = 4
-	// evictionLogInterval is needed because a full server evicts keys all the time.
+	// evictionLogInterval limits the log lines about evictions, because a full server evicts keys all the time.
 	evictionLogInterval = time.Hour
 )
 
-// lossWatch reports when the store has lost records. It never holds back a message.
+// markFunc renews the store's marker for each key prefix, and returns what the markers show. See dedup.Store.Mark.
+type markFunc func(ctx context.Context, prefixes ...string) (dedup.Marker, error)
+
+// lossWatch reports when the store has lost records, which it notices by markers in the store. It never holds back a
+// message.
 type lossWatch struct {
-	mark      func(ctx context.Context, prefixes ...string) (dedup.Marker, error)
+	mark      markFunc
 	log       *slog.Logger
 	prefixes  []string
-	retention time.Duration                    // the longest; after it, the lost records would have expired anyway
-	latest    atomic.Pointer[status.StoreLoss] // nil if there was none
+	retention time.Duration // the longest of all queues; after it, the lost records would have expired anyway
+
+	latest atomic.Pointer[status.StoreLoss] // nil if there was no loss
 
 	// Owned by run.
-	failures       int
-	evictionLogged time.Time
+	failuresInARow   int
+	evictionLoggedAt time.Time
 }
 
-func newLossWatch(mark func(context.Context, ...string) (dedup.Marker, error), queues []config.Queue, log *slog.Logger) *lossWatch {
+// newLossWatch returns a watch over the distinct key prefixes of the queues.
+func newLossWatch(mark markFunc, queues []config.Queue, log *slog.Logger) *lossWatch {
 	w := &lossWatch{mark: mark, log: log}
-	for _, q := range queues {
-		w.prefixes, w.retention = append(w.prefixes, q.Dedup.Prefix), max(w.retention, q.Dedup.Retention)
+	for _, queue := range queues {
+		w.prefixes = append(w.prefixes, queue.Dedup.Prefix)
+		w.retention = max(w.retention, queue.Dedup.Retention)
 	}
+
 	slices.Sort(w.prefixes)
 	w.prefixes = slices.Compact(w.prefixes)
 	return w
 }
 
-// gauge is a time and no counter, so that a replica that starts after the loss reports it too.
+// gauge returns the metric of the latest loss. It is a timestamp and not a counter, so that a replica that starts after
+// the loss reports it too.
 func (w *lossWatch) gauge() prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "rabbitonce_store_loss_timestamp_seconds",
@@ -63,40 +73,62 @@ func (w *lossWatch) gauge() prometheus.Collector {
 // run renews the markers regularly, and at once after an outage, until ctx ends.
 func (w *lossWatch) run(ctx context.Context, store *flow.Gate) {
 	for store.Wait(ctx) == nil {
-		w.look(ctx)
-		pause, cancel := context.WithTimeout(ctx, markInterval)
-		_ = store.WaitOutage(pause, 0)
+		marker := w.renewMarkers(ctx)
+		w.recordLoss(marker)
+
+		// Sleep for markInterval, or until an outage begins.
+		intervalCtx, cancel := context.WithTimeout(ctx, markInterval)
+		_ = store.WaitOutage(intervalCtx, 0)
 		cancel()
 	}
 }
 
-func (w *lossWatch) look(ctx context.Context) {
+// renewMarkers writes the markers to the store, and returns what they show. It logs a warning if that keeps failing.
+func (w *lossWatch) renewMarkers(ctx context.Context) dedup.Marker {
 	ctx, cancel := context.WithTimeout(ctx, flow.ProbeTimeout)
 	defer cancel()
+
 	marker, err := w.mark(ctx, w.prefixes...)
 	if err == nil {
-		w.failures = 0
-	} else if w.failures++; w.failures == markFailures {
+		w.failuresInARow = 0
+		return marker
+	}
+
+	w.failuresInARow++
+	if w.failuresInARow == markFailures {
 		w.log.Warn("the store's marker cannot be written, so a loss of records would go unnoticed", "error", err)
 	}
-	if known := w.latest.Load(); marker.Lost.IsZero() || known != nil && !marker.Lost.After(known.At) {
+	return marker
+}
+
+// recordLoss remembers and logs the loss of records that a marker shows, if it is new. Evictions are logged at most
+// once in evictionLogInterval.
+func (w *lossWatch) recordLoss(marker dedup.Marker) {
+	previous := w.latest.Load()
+	alreadyKnown := previous != nil && !marker.Lost.After(previous.At)
+	if marker.Lost.IsZero() || alreadyKnown {
 		return
 	}
+
 	w.latest.Store(&status.StoreLoss{At: marker.Lost.UTC(), Cause: marker.Cause})
-	evicted := marker.Cause == "evicted"
-	if w.current() == nil || evicted && time.Since(w.evictionLogged) < evictionLogInterval {
+	if w.current() == nil { // the lost records would have expired by now
 		return
 	}
-	if evicted {
-		w.evictionLogged = time.Now()
+
+	if marker.Cause == "evicted" {
+		if time.Since(w.evictionLoggedAt) < evictionLogInterval {
+			return
+		}
+		w.evictionLoggedAt = time.Now()
 	}
+
 	w.log.Error("the store lost records: finished messages that arrive again are processed again",
 		"cause", marker.Cause, "noticed", marker.Lost.UTC().Format(time.RFC3339), "hint", "run rabbitonce check")
 }
 
 func (w *lossWatch) report(s *status.Status) { s.StoreLoss = w.current() }
 
-// current returns the latest loss while it can cause repeats, or nil.
+// current returns the latest loss for as long as it can cause messages to be processed again, and otherwise nil.
 func (w *lossWatch) current() *status.StoreLoss {
 	if loss := w.latest.Load(); loss != nil && time.Since(loss.At) < w.retention {
 		return loss
