@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,8 +17,14 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// moveTimeout is for a message that can also wait here.
-const moveTimeout = publish.SettlingTime + 3*time.Second
+const (
+	// moveTimeout limits the move of a message that can also wait in this process.
+	moveTimeout = publish.SettlingTime + 3*time.Second
+
+	// The cooldown after a failed move doubles from firstCooldown to maxCooldown.
+	firstCooldown = time.Second
+	maxCooldown   = 30 * time.Second
+)
 
 // Publisher publishes to dead-letter and wait queues.
 type Publisher interface {
@@ -27,103 +32,142 @@ type Publisher interface {
 	Publish(ctx context.Context, to broker.Destination, msg broker.Publishing) error
 	// Prepare declares a queue in the background.
 	Prepare(ctx context.Context, to broker.Destination)
-	// FrameSize is the size limit of a message's properties and headers.
+	// FrameSize returns the size limit of a message's properties and headers.
 	FrameSize(ctx context.Context) (int, error)
-	// IsBlocked reports whether the broker currently blocks publishers.
+	// IsBlocked reports whether the broker currently blocks publishers, as it does during a memory or disk alarm.
 	IsBlocked() bool
 }
 
 // Mover moves messages to wait queues and the work queue. After a move, the caller acks the delivery.
+// A wait queue is identified by its TTL, which is called its step.
 type Mover struct {
-	State     *flow.Dependency
+	State *flow.Dependency // down while moves fail
+
 	cfg       *config.Queue
 	publisher Publisher
 	steps     []time.Duration // TTLs of the wait queues, ascending
 
-	mu           sync.Mutex
-	cooldowns    backoff.Backoff
-	noMovesUntil time.Time // after a failed move, messages wait here for a while
+	mu            sync.Mutex
+	cooldowns     backoff.Backoff
+	cooldownUntil time.Time // after a failed move, messages wait in this process until then
 }
 
-func newMover(cfg *config.Queue, p Publisher, state *flow.Dependency) *Mover {
+func newMover(cfg *config.Queue, publisher Publisher, state *flow.Dependency) *Mover {
 	return &Mover{
-		State: state, cfg: cfg, publisher: p, steps: config.WaitSteps(cfg.Retry.Backoff, cfg.Retry.Hold),
-		cooldowns: backoff.Backoff{First: time.Second, Last: 30 * time.Second},
+		State:     state,
+		cfg:       cfg,
+		publisher: publisher,
+		steps:     config.WaitSteps(cfg.Retry.Backoff, cfg.Retry.Hold),
+		cooldowns: backoff.Backoff{First: firstCooldown, Last: maxCooldown},
 	}
 }
 
 // ShortestStep returns the shortest TTL of a wait queue.
-func (v *Mover) ShortestStep() time.Duration { return v.steps[0] }
+func (mv *Mover) ShortestStep() time.Duration { return mv.steps[0] }
 
-// StepFor returns the longest TTL that does not exceed delay, or 0. It skips RETRY_HOLD, which can be so short that the message
-// would circle constantly.
-func (v *Mover) StepFor(delay time.Duration) (step time.Duration) {
-	for _, s := range v.steps {
-		if s > v.cfg.Retry.Hold && s <= delay {
-			step = s
+// StepFor returns the longest TTL of a wait queue that does not exceed delay, or 0 if there is none. It skips the wait
+// queue of RETRY_HOLD, whose TTL can be so short that the message would circle constantly.
+func (mv *Mover) StepFor(delay time.Duration) time.Duration {
+	var longest time.Duration
+	for _, step := range mv.steps {
+		if step > mv.cfg.Retry.Hold && step <= delay {
+			longest = step
 		}
 	}
-	return step
+	return longest
 }
 
-// TryMove is TryMoveWithin for a message that can also wait here.
-func (v *Mover) TryMove(drainCtx context.Context, m *message.Message, step time.Duration) bool {
-	return v.TryMoveWithin(drainCtx, m, step, moveTimeout)
+// TryMove calls TryMoveWithin with the timeout for a message that can also wait in this process.
+func (mv *Mover) TryMove(drainCtx context.Context, m *message.Message, step time.Duration) (moved bool) {
+	return mv.TryMoveWithin(drainCtx, m, step, moveTimeout)
 }
 
-// TryMoveWithin is Move, unless that is likely to fail or takes too long.
-func (v *Mover) TryMoveWithin(drainCtx context.Context, m *message.Message, step, timeout time.Duration) bool {
-	m.MarkEntered()
-	v.mu.Lock()
-	coolingDown := time.Now().Before(v.noMovesUntil)
-	v.mu.Unlock()
-	if drainCtx.Err() != nil || v.publisher.IsBlocked() || coolingDown {
+// TryMoveWithin moves the message to the wait queue whose TTL is step, and reports whether the broker confirmed the
+// copy within timeout. It does not try if the move is likely to fail.
+func (mv *Mover) TryMoveWithin(drainCtx context.Context, m *message.Message, step, timeout time.Duration) (moved bool) {
+	m.MarkEntered() // lets other deliveries start during the wait for the confirm
+	if mv.isCoolingDown() || drainCtx.Err() != nil || mv.publisher.IsBlocked() {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeoutCause(drainCtx, timeout, fmt.Errorf("no confirm within %v", timeout))
 	defer cancel()
-	return v.Move(ctx, m, step)
+
+	return mv.Move(ctx, m, step)
 }
 
-// Move publishes a copy to the wait queue with this TTL, and reports whether the broker confirmed it. A message that follows a job
-// goes to the work queue whatever the step, so that it never queues behind the backlog.
-func (v *Mover) Move(ctx context.Context, m *message.Message, step time.Duration) bool {
-	if v.cfg.Ordering.Enabled() && (step != config.ReturnStep || m.Position.MayLackBody() || m.Verdict() == nil) {
-		return false // it would lose its position. A dead message has none, and one wait queue
+// isCoolingDown reports whether a move has failed recently.
+func (mv *Mover) isCoolingDown() bool {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+
+	return time.Now().Before(mv.cooldownUntil)
+}
+
+// Move publishes a copy of the message to the wait queue whose TTL is step, and reports whether the broker confirmed
+// it. A message that waits for a job or is passed on to another replica goes to the work queue instead, so that it
+// never queues behind the backlog.
+func (mv *Mover) Move(ctx context.Context, m *message.Message, step time.Duration) (moved bool) {
+	if mv.cfg.Ordering.Enabled() && !mayLeaveOrderedQueue(m, step) {
+		return false
 	}
-	msg, to := m.WaitingCopy(), broker.WaitQueue(v.cfg.Name, step)
+
+	msg := m.WaitingCopy()
+	destination := broker.WaitQueue(mv.cfg.Name, step)
 	if m.Job.Following || m.Job.PassedOn {
-		to = broker.WorkQueue(v.cfg.Name)
+		destination = broker.WorkQueue(mv.cfg.Name)
 	}
-	frameSize, err := v.publisher.FrameSize(ctx)
-	if err == nil {
-		if !republish.FitsWaitQueue(msg, to.Queue, frameSize) {
-			return false // the next attempt needs all headers
-		}
-		err = v.publisher.Publish(ctx, to, msg)
+
+	frameSize, err := mv.publisher.FrameSize(ctx)
+	if err != nil {
+		mv.recordResult(err)
+		return false
 	}
-	v.noteResult(err)
+	if !republish.FitsWaitQueue(msg, destination.Queue, frameSize) {
+		return false // no header may be dropped, because the next attempt needs them all
+	}
+
+	err = mv.publisher.Publish(ctx, destination, msg)
+	mv.recordResult(err)
 	return err == nil
 }
 
-func (v *Mover) noteResult(err error) {
-	interruptions := []error{
-		session.ErrEnded, flow.ErrPaused, publish.ErrClosing,
-		message.ErrDraining, message.ErrServiceDown, message.ErrGraceOver, message.ErrConsumerTimeout,
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
+// mayLeaveOrderedQueue reports whether a message may move under ORDERING, where a move would lose its position. Only a
+// message that is owed a dead letter has no position to lose, and only the wait queue of ReturnStep takes it.
+func mayLeaveOrderedQueue(m *message.Message, step time.Duration) bool {
+	return step == config.ReturnStep && !m.Position.MayLackBody() && m.Verdict() != nil
+}
+
+// recordResult updates State and the cooldown after a move. An interrupted move changes neither.
+func (mv *Mover) recordResult(err error) {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+
 	switch {
 	case err == nil:
-		v.cooldowns.Reset()
-		v.noMovesUntil = time.Time{}
-		v.State.Up()
-	case errors.Is(err, publish.ErrTooLarge): // other messages can still move
-		v.State.Down(err)
-	case !slices.ContainsFunc(interruptions, func(target error) bool { return errors.Is(err, target) }):
-		if now := time.Now(); now.After(v.noMovesUntil) { // simultaneous failures count once
-			v.noMovesUntil = now.Add(v.cooldowns.Next())
+		mv.cooldowns.Reset()
+		mv.cooldownUntil = time.Time{}
+		mv.State.Up()
+
+	case errors.Is(err, publish.ErrTooLarge): // no cooldown, because other messages can still move
+		mv.State.Down(err)
+
+	case !isInterruption(err):
+		now := time.Now()
+		if now.After(mv.cooldownUntil) { // simultaneous failures count once
+			mv.cooldownUntil = now.Add(mv.cooldowns.Next())
 		}
-		v.State.Down(err)
+		mv.State.Down(err)
 	}
+}
+
+// isInterruption reports whether a move was cut short for a cause that says nothing about the wait queue.
+func isInterruption(err error) bool {
+	return errors.Is(err, session.ErrEnded) ||
+		errors.Is(err, flow.ErrPaused) ||
+		errors.Is(err, publish.ErrClosing) ||
+		errors.Is(err, message.ErrDraining) ||
+		errors.Is(err, message.ErrServiceDown) ||
+		errors.Is(err, message.ErrGraceOver) ||
+		errors.Is(err, message.ErrConsumerTimeout)
 }

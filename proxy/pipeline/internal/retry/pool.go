@@ -7,61 +7,70 @@ import (
 	"time"
 )
 
-// pool tracks the deliveries that wait in this process. When they take up more than half of the prefetch, it evicts the oldest
-// movable ones, so that other messages keep flowing.
+// pool tracks the deliveries that wait in this process. When they take up more than half of the prefetch, it evicts the
+// oldest movable ones, so that other messages keep flowing.
 type pool struct {
 	prefetch int
 
 	mu      sync.Mutex
-	size    int       // without the evicted
-	movable []*Waiter // oldest first
+	size    int       // waiters that have not been evicted
+	movable []*Waiter // waiters that may be evicted, oldest first
 }
 
 // Waiter is a delivery in the pool.
 type Waiter struct {
-	Evicted  chan struct{} // closed on eviction
+	Evicted chan struct{} // closed when the delivery should move to a wait queue
+
 	pool     *pool
 	received time.Time
-	counted  bool // in size
+	counted  bool // pool.size includes this waiter
 }
 
+// add puts a delivery into the pool. Only a movable delivery can be evicted, which may happen at once.
 func (p *pool) add(received time.Time, movable bool) *Waiter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	w := &Waiter{pool: p, received: received, Evicted: make(chan struct{})}
+
+	waiter := &Waiter{pool: p, received: received, Evicted: make(chan struct{})}
 	if movable {
-		at := sort.Search(len(p.movable), func(i int) bool { return p.movable[i].received.After(received) })
-		p.movable = slices.Insert(p.movable, at, w)
+		firstYounger := sort.Search(len(p.movable), func(i int) bool { return p.movable[i].received.After(received) })
+		p.movable = slices.Insert(p.movable, firstYounger, waiter)
 	}
-	p.admitLocked(w)
-	return w
+
+	p.admitLocked(waiter)
+	return waiter
 }
 
-// readmit takes back an evicted waiter that could not move. It is not evicted again.
-func (w *Waiter) readmit() {
-	p := w.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.admitLocked(w)
-}
+// admitLocked counts a waiter, and evicts the oldest movable waiters while the pool exceeds half of the prefetch.
+func (p *pool) admitLocked(waiter *Waiter) {
+	waiter.counted = true
+	p.size++
 
-func (p *pool) admitLocked(w *Waiter) {
-	w.counted = true
-	for p.size++; 2*p.size > p.prefetch && len(p.movable) > 0; p.size-- {
+	for p.size > p.prefetch/2 && len(p.movable) > 0 {
 		oldest := p.movable[0]
 		p.movable = slices.Delete(p.movable, 0, 1)
+
 		oldest.counted = false
+		p.size--
 		close(oldest.Evicted)
 	}
 }
 
+// readmit puts an evicted waiter that could not move back into the pool. The waiter is not evicted again.
+func (w *Waiter) readmit() {
+	w.pool.mu.Lock()
+	defer w.pool.mu.Unlock()
+
+	w.pool.admitLocked(w)
+}
+
 // Leave removes the waiter from the pool.
 func (w *Waiter) Leave() {
-	p := w.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	w.pool.mu.Lock()
+	defer w.pool.mu.Unlock()
+
 	if w.counted {
-		p.size--
+		w.pool.size--
 	}
-	p.movable = slices.DeleteFunc(p.movable, func(other *Waiter) bool { return other == w })
+	w.pool.movable = slices.DeleteFunc(w.pool.movable, func(other *Waiter) bool { return other == w })
 }

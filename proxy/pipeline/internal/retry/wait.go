@@ -2,7 +2,6 @@
 package retry
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -21,98 +20,160 @@ const (
 	minEvictableWait = 500 * time.Millisecond
 )
 
-// Waits decides where the messages of one queue wait. It is safe for concurrent use. A message waits in one of these places:
+// Waits decides where the messages of one queue wait. It is safe for concurrent use. There are three places.
 //
-//   - In this process, unacked and without a worker slot: up to RETRY_HOLD, and always under ORDERING. Without a claim too, while there is room. Also for a
-//     slot, a predecessor, the store or the service (for the service up to RETRY_HOLD, then back in the source queue).
-//   - In a wait queue, {queue}.wait.{TTL}, because a longer wait here would use up the prefetch and run into the broker's consumer
-//     timeout. The TTL dead-letters the copy back. The due time is in the record: a message that returns early waits for the rest.
-//     A shorter wait moves there too when waiting messages fill half of the prefetch, when its memory is wanted, or when the
-//     message could expire. So does a message that the brake has held too long, or whose dead letter the broker refuses.
-//   - In the work queue, {queue}.work, while the service runs its job for longer than RETRY_HOLD.
+// A message waits in this process, unacked and without a worker slot:
+//   - for a retry within RETRY_HOLD, and for every retry under ORDERING;
+//   - for a retry without a claim, while the prefetch has room;
+//   - for a slot, a predecessor or the store;
+//   - for the service, up to RETRY_HOLD, after which it returns to the source queue;
+//   - whenever a move fails, or Move refuses it because of ORDERING.
 //
-// If a move fails, or Move refuses it because of ORDERING, the message waits in this process.
+// A message waits in a wait queue, {queue}.wait.{TTL}:
+//   - for a later retry, which here would use up the prefetch and run into the broker's consumer timeout;
+//   - for an earlier retry too, if waiting messages fill half of the prefetch, its memory is wanted or it could expire;
+//   - when the brake has held it too long, or the broker refuses its dead letter.
+//
+// After the TTL, the broker dead-letters the copy back to the source queue. The due time is in the record, so a message
+// that returns early waits for the rest.
+//
+// A message waits in the work queue, {queue}.work, while the service runs its job for longer than RETRY_HOLD.
 type Waits struct {
-	*Mover
+	*Mover // embedded for the callers that choose a wait queue themselves
+
 	memory  *broker.Memory
 	pool    pool
 	waiting atomic.Int64
 }
 
-// NewWaits returns the waits of a queue. state is that of publishing to wait queues.
-func NewWaits(cfg *config.Queue, p Publisher, state *flow.Dependency, memory *broker.Memory) *Waits {
-	return &Waits{Mover: newMover(cfg, p, state), memory: memory, pool: pool{prefetch: cfg.Prefetch}}
+// NewWaits returns the Waits of a queue. It reports to state whether messages can be moved to wait queues.
+func NewWaits(cfg *config.Queue, publisher Publisher, state *flow.Dependency, memory *broker.Memory) *Waits {
+	return &Waits{
+		Mover:  newMover(cfg, publisher, state),
+		memory: memory,
+		pool:   pool{prefetch: cfg.Prefetch},
+	}
 }
 
-// Wait spends the delay of next. Another attempt follows, unless the message moved to a wait queue or drainCtx ended.
+// Wait delays a message by next.Delay. It returns Again after a wait in this process, an ack if the message has moved
+// to a wait queue, and a requeue if drainCtx ends first.
 func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.Next) message.Next {
-	defer m.Position.OfferBody(m)()
-	if next.Nominal == 0 {
+	withdrawOffer := m.Position.OfferBody(m) // under ORDERING, a waiting message may give up its body's memory
+	defer withdrawOffer()
+
+	if next.Nominal == 0 { // the store lacks the message's state, so it waits in this process
 		return w.waitHere(drainCtx, m, next.Delay, next.Movable)
 	}
-	hold, step := w.cfg.Retry.Hold, w.StepFor(next.Nominal)
-	mayMakeRoom := step == 0 && !m.Job.Following && !w.cfg.Ordering.Enabled() // an ordered message has offered its body instead
-	if mayMakeRoom && w.memory.IsWanted(m.Body, hold) && w.TryMove(drainCtx, m, hold) {
-		return message.Ack(message.Moved)
+
+	step := w.StepFor(next.Nominal) // 0 if the wait is too short for a wait queue
+	if step == 0 && w.shouldFreeMemory(m) {
+		moved := w.TryMove(drainCtx, m, w.cfg.Retry.Hold)
+		if moved {
+			return message.Ack(message.Moved)
+		}
 	}
-	m.Job.Following = false  // no job is running, and the work queue would deliver a copy again at once
-	if m.ExpiresInACrash() { // under the queue's TTL it is safer here: a copy can expire in a backlog
-		step = cmp.Or(step, w.ShortestStep())
+
+	m.Job.Following = false // no job is running, and the work queue would deliver a copy again at once
+	if step == 0 && m.ExpiresInACrash() {
+		// A wait queue protects the message from its own expiration. Under a queue's TTL it would be safer here,
+		// because the returning copy can expire in a backlog.
+		step = w.ShortestStep()
 	}
+
 	due := time.Now().Add(next.Delay)
-	if step > 0 && w.TryMove(drainCtx, m, step) {
-		return message.Ack(message.Moved)
+	if step > 0 {
+		moved := w.TryMove(drainCtx, m, step)
+		if moved {
+			return message.Ack(message.Moved)
+		}
 	}
-	return w.waitHere(drainCtx, m, min(time.Until(due), MaxLocalWait), next.Nominal >= minEvictableWait)
+
+	remaining := min(time.Until(due), MaxLocalWait)
+	movable := next.Nominal >= minEvictableWait
+	return w.waitHere(drainCtx, m, remaining, movable)
 }
 
-// waitHere waits in the pool. If the pool evicts the message, it moves to a wait queue after all.
+// shouldFreeMemory reports whether a message should spend even a short wait in a wait queue, because other messages
+// need the memory of its body. An ordered message offers its body instead of moving.
+func (w *Waits) shouldFreeMemory(m *message.Message) bool {
+	if m.Job.Following || w.cfg.Ordering.Enabled() {
+		return false
+	}
+	return w.memory.IsWanted(m.Body, w.cfg.Retry.Hold)
+}
+
+// waitHere waits for delay in this process. If too many messages wait, the pool may evict a movable message, which
+// then moves to a wait queue after all.
 func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay time.Duration, movable bool) message.Next {
-	defer w.Begin(m)()
+	endWait := w.Begin(m)
+	defer endWait()
+
 	waiter := w.pool.add(m.Received, movable)
 	defer waiter.Leave()
-	due, elapsed, evicted := time.Now().Add(delay), time.After(delay), waiter.Evicted
+
+	due := time.Now().Add(delay)
+	elapsed := time.After(delay)
+	evicted := waiter.Evicted
 	for {
 		select {
 		case <-elapsed:
 			return message.Again()
+
 		case <-drainCtx.Done():
 			return message.Requeue()
+
 		case <-evicted:
-			if w.TryMove(drainCtx, m, cmp.Or(w.StepFor(time.Until(due)), w.cfg.Retry.Hold)) { // at most RETRY_HOLD late
+			step := w.StepFor(time.Until(due))
+			if step == 0 {
+				step = w.cfg.Retry.Hold // the message returns at most RETRY_HOLD late
+			}
+			moved := w.TryMove(drainCtx, m, step)
+			if moved {
 				return message.Ack(message.Moved)
 			}
-			evicted = nil
+
+			evicted = nil // the message stays for the rest of the delay
 			waiter.readmit()
 		}
 	}
 }
 
-// WithoutSlot says what follows when a wait for a slot fails with err.
+// WithoutSlot returns what follows when the wait for a worker slot has failed with err. A message that the brake has
+// held too long moves to a wait queue if it can, before the broker's consumer timeout takes it back.
 func (w *Waits) WithoutSlot(drainCtx context.Context, m *message.Message, err error) message.Next {
-	switch {
-	case errors.Is(err, flow.ErrHeldBack):
-	case !errors.Is(err, flow.ErrHeldTooLong):
+	if errors.Is(err, flow.ErrHeldBack) {
+		return message.Again()
+	}
+	if !errors.Is(err, flow.ErrHeldTooLong) { // the wait was interrupted
 		return message.Requeue()
-	case w.TryMove(drainCtx, m, config.ReturnStep):
+	}
+
+	moved := w.TryMove(drainCtx, m, config.ReturnStep)
+	if moved {
 		return message.Ack(message.Moved)
 	}
 	return message.Again()
 }
 
-// JoinPool puts a message that waits for something else into the pool, which evicts it when the prefetch is needed.
-func (w *Waits) JoinPool(m *message.Message) *Waiter { return w.pool.add(m.Received, true) }
+// JoinPool puts a message that waits for something other than a retry into the pool, which evicts it when its place in
+// the prefetch is needed. The caller must call Leave on the result.
+func (w *Waits) JoinPool(m *message.Message) *Waiter {
+	const movable = true
+	return w.pool.add(m.Received, movable)
+}
 
-// Begin starts a wait in this process, of whatever kind: it counts the message and keeps it from holding up others.
+// Begin counts a message as waiting in this process until end is called, and lets other deliveries start meanwhile.
 func (w *Waits) Begin(m *message.Message) (end func()) {
 	m.MarkEntered()
 	w.Add(1)
 	return func() { w.Add(-1) }
 }
 
-// Add counts waiting deliveries. A reported failure is cleared once none waits, because no move would show that the problem is gone.
+// Add changes the count of waiting deliveries. When none is left, it clears a failed move from the status, because no
+// later move would show that the problem is gone.
 func (w *Waits) Add(delta int64) {
-	if w.waiting.Add(delta) == 0 {
+	waiting := w.waiting.Add(delta)
+	if waiting == 0 {
 		w.State.Up()
 	}
 }

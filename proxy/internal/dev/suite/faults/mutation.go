@@ -96,7 +96,7 @@ func mutations() []mutation {
 					"dedup/scripts/protocol.lua", "      not_before = math.max(not_before, nearest((struct.unpack('>I5', found, 39))))\n    end\n    return write(struct.pack(HEAD, letter('w')",
 					"    end\n    return write(struct.pack(HEAD, letter('w')",
 				},
-				{"proxy/pipeline/internal/retry/delay.go", "next.Delay = max(next.Delay, lease.DeadlineLeft()+ClockSlack+backoff.Spread(d.Nominal))", "_ = lease"},
+				{"proxy/pipeline/internal/retry/delay.go", "next.Delay = max(next.Delay, pastDeadline)", "_ = pastDeadline"},
 			},
 			kinds: []string{service}, rules: []check.Rule{check.TooEarly},
 		},
