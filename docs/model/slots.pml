@@ -8,7 +8,7 @@
 
 /* the store */
 bit held[IDS];   /* the attempt holds its record */
-bit listed[IDS]; /* the roster of replica 0 names the key */
+bit listed[IDS]; /* the job index of replica 0 names the key */
 /* the service */
 bit running[IDS];
 /* the process */
@@ -16,7 +16,7 @@ bit sent[IDS];
 bit claimed[IDS]; /* between the claim and the POST */
 bit request[IDS]; /* it waits for the answer */
 bit slot[IDS];
-bit loaded = 1;   /* it has read its roster */
+bit loaded = 1;   /* it has read its job index */
 bit draining, drain_answered;
 byte crashes = CRASHES;
 hidden byte i;
@@ -74,7 +74,7 @@ end:
   :: atomic { !sent[m] && MAY_START && !draining && SUM(slot) < LIMIT ->
        printf("0: claims message %d\n", m);
        sent[m] = 1; slot[m] = 1; held[m] = 1; claimed[m] = 1 }
-  :: atomic { slot[m] && !listed[m] -> printf("0: lists message %d in its roster\n", m); listed[m] = 1 }
+  :: atomic { slot[m] && !listed[m] -> printf("0: lists message %d in its job index\n", m); listed[m] = 1 }
   :: atomic { claimed[m] && MAY_POST(m) ->
        printf("0: POST of message %d begins\n", m);
        claimed[m] = 0; request[m] = 1; running[m] = 1;
@@ -126,7 +126,7 @@ init {
        for (i : 0 .. IDS - 1) { claimed[i] = 0; request[i] = 0; slot[i] = 0 }
        skip }
   :: atomic { !loaded ->
-       printf("0: reads its roster, and the records that it names\n");
+       printf("0: reads its job index, and the records that it names\n");
 #ifndef NO_ROSTER
        for (i : 0 .. IDS - 1) { slot[i] = (slot[i] || (listed[i] && held[i] && LOADS(i))) }
 #endif
