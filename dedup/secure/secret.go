@@ -2,12 +2,14 @@ package secure
 
 import "log/slog"
 
-// Secret is a string that logs, errors and encoders show as "***". An empty secret stays empty, to show that it is not set.
+// Secret is a string that logs, errors and encoders show as "***". An empty secret stays empty, to show that it is not
+// set.
 type Secret string
 
 // Reveal returns the actual value.
 func (s Secret) Reveal() string { return string(s) }
 
+// String returns "***", or "" for an empty secret.
 func (s Secret) String() string {
 	if s == "" {
 		return ""
@@ -15,11 +17,11 @@ func (s Secret) String() string {
 	return "***"
 }
 
-// GoString covers %#v.
+// GoString hides the value from %#v.
 func (s Secret) GoString() string { return `"` + s.String() + `"` }
 
-// MarshalText covers encoding/json and similar encoders.
+// MarshalText hides the value from encoding/json and similar encoders.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// LogValue covers log/slog.
+// LogValue hides the value from log/slog.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }

@@ -9,25 +9,34 @@ import (
 	"slices"
 )
 
-// TLSFiles configures a TLS client. The files are read for each connection, so certificates can rotate without a restart.
+// TLSFiles configures a TLS client. The files are read for each connection, so certificates can rotate without a
+// restart.
 type TLSFiles struct {
 	Variables  string // prefix of the environment variables, such as REDIS_TLS, for error messages
 	CA         string // path; empty for the system's CAs
-	Cert, Key  string // paths; empty for no client certificate
+	Cert       string // path; empty for no client certificate
+	Key        string // path of the client certificate's private key
 	ServerName string // empty for the dialed host
 	Unverified bool   // the server's certificate is not checked
 }
 
-// Load returns the configuration of one connection to a host:port.
+// Load reads the files, and returns the configuration for one connection to a host:port.
 func (f *TLSFiles) Load(address string) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName, InsecureSkipVerify: f.Unverified}
+	rootCAs, err := f.rootCAs()
+	if err != nil {
+		return nil, err
+	}
+
+	config := &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		ServerName:         f.ServerName,
+		InsecureSkipVerify: f.Unverified,
+		RootCAs:            rootCAs,
+	}
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(address)
 	}
-	var err error
-	if config.RootCAs, err = f.rootCAs(); err != nil {
-		return nil, err
-	}
+
 	config.Certificates, err = f.certificates()
 	return config, err
 }
@@ -37,23 +46,31 @@ func (f *TLSFiles) IsZero() bool {
 	return f.CA == "" && f.Cert == "" && f.Key == "" && f.ServerName == ""
 }
 
-// SetVariables returns the names of the variables that are set.
+// SetVariables returns the sorted names of the environment variables that have a value. It changes nothing.
 func (f *TLSFiles) SetVariables() (names []string) {
-	for suffix, value := range map[string]string{"_CA_FILE": f.CA, "_CERT_FILE": f.Cert, "_KEY_FILE": f.Key, "_SERVER_NAME": f.ServerName} {
+	valueBySuffix := map[string]string{
+		"_CA_FILE":     f.CA,
+		"_CERT_FILE":   f.Cert,
+		"_KEY_FILE":    f.Key,
+		"_SERVER_NAME": f.ServerName,
+	}
+	for suffix, value := range valueBySuffix {
 		if value != "" {
 			names = append(names, f.Variables+suffix)
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }
 
-// Check returns every problem of the files. Each text begins with a variable.
+// Check returns every problem of the files. Each text begins with a variable's name.
 func (f *TLSFiles) Check() []error {
 	var problems []error
 	if _, err := f.rootCAs(); err != nil {
 		problems = append(problems, err)
 	}
+
 	switch {
 	case f.Cert != "" && f.Key == "":
 		problems = append(problems, fmt.Errorf("%s_CERT_FILE: needs %[1]s_KEY_FILE too", f.Variables))
@@ -64,29 +81,34 @@ func (f *TLSFiles) Check() []error {
 			problems = append(problems, err)
 		}
 	}
+
 	return problems
 }
 
-// rootCAs returns nil for the system's CAs.
+// rootCAs reads the CA file. Without a file it returns nil, which makes TLS use the system's CAs.
 func (f *TLSFiles) rootCAs() (*x509.CertPool, error) {
 	if f.CA == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(f.CA)
+
+	pem, err := os.ReadFile(f.CA)
 	if err != nil {
 		return nil, fmt.Errorf("%s_CA_FILE: %w", f.Variables, err)
 	}
+
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
+	if !pool.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("%s_CA_FILE: holds no PEM certificate", f.Variables)
 	}
 	return pool, nil
 }
 
+// certificates reads the client certificate and its key. It returns nil if no certificate is configured.
 func (f *TLSFiles) certificates() ([]tls.Certificate, error) {
 	if f.Cert == "" {
 		return nil, nil
 	}
+
 	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
 	if err != nil {
 		return nil, fmt.Errorf("%s_CERT_FILE, %[1]s_KEY_FILE: %w", f.Variables, err)
