@@ -30,7 +30,8 @@ type Config struct {
 	}
 }
 
-// Locate checks the URL and the files that it names, and connects to nothing. The error starts with Variable.
+// Locate checks the URL and the files that it names, and returns where the URL leads. It does not connect. An error
+// starts with Variable.
 func (c Config) Locate() (Location, error) {
 	location, _, err := c.servers(c.URL)
 	return location, err
@@ -41,43 +42,66 @@ func (c Config) CurrentURL() secure.Secret {
 	if c.URLFile == "" {
 		return c.URL
 	}
+
 	content, err := os.ReadFile(c.URLFile)
-	if text := strings.Trim(string(content), " \t\r\n\ufeff"); err == nil && text != "" {
-		return secure.Secret(text)
+	url := strings.Trim(string(content), " \t\r\n\ufeff") // white space and a byte order mark
+	if err != nil || url == "" {
+		return c.URL
 	}
-	return c.URL
+
+	return secure.Secret(url)
 }
 
+// timeout returns how long we wait for a connection or a statement.
 func (c Config) timeout() time.Duration { return cmp.Or(c.Timeout, defaultTimeout) }
 
-// serverTimeout is a little longer than ours, so that every dialect reports a timeout in the same way.
-func (c Config) serverTimeout() time.Duration { return c.timeout().Truncate(time.Second) + time.Second }
+// serverTimeout returns the time limit that the server enforces: the next whole second above our own timeout.
+// Our timeout thus expires first, so that every dialect reports a timeout in the same way.
+func (c Config) serverTimeout() time.Duration {
+	return c.timeout().Truncate(time.Second) + time.Second
+}
 
 // server is one host of a URL.
 type server struct {
-	name string
-	open func(context.Context) (session, error)
+	address string
+	open    openFunc
 }
 
-// servers reads the certificate files, so they can rotate.
+// openFunc connects and logs in to one server.
+type openFunc func(context.Context) (dialectConn, error)
+
+// servers parses a URL, and returns its location and a server for each host. It does not connect.
+// Each call reads the certificate files again, so certificates can rotate.
 func (c Config) servers(url secure.Secret) (Location, []server, error) {
-	t, err := parseURL(url.Reveal())
+	target, err := parseURL(url.Reveal())
 	if err != nil {
 		return Location{}, nil, fmt.Errorf("%s: %w", c.Variable, err)
 	}
-	opener := postgresOpener
-	if t.dialect == MySQL {
-		opener = mysqlOpener
+
+	newOpener := postgresOpener
+	if target.dialect == MySQL {
+		newOpener = mysqlOpener
 	}
-	servers, names := make([]server, len(t.hosts)), make([]string, len(t.hosts))
-	for i, h := range t.hosts {
-		names[i] = h.address(t.dialect)
-		servers[i].name = names[i]
-		if servers[i].open, err = opener(c, t, h); err != nil {
+
+	servers := make([]server, len(target.hosts))
+	addresses := make([]string, len(target.hosts))
+	for i, host := range target.hosts {
+		open, err := newOpener(c, target, host)
+		if err != nil {
 			return Location{}, nil, fmt.Errorf("%s: %w", c.Variable, err)
 		}
+
+		addresses[i] = host.address(target.dialect)
+		servers[i] = server{address: addresses[i], open: open}
 	}
-	return Location{Dialect: t.dialect, Hosts: strings.Join(names, ","), Database: t.database, Schema: t.schema}, servers, nil
+
+	location := Location{
+		Dialect:  target.dialect,
+		Hosts:    strings.Join(addresses, ","),
+		Database: target.database,
+		Schema:   target.schema,
+	}
+	return location, servers, nil
 }
 
 // Location is where a URL leads. It contains no secret.
@@ -85,15 +109,16 @@ type Location struct {
 	Dialect  Dialect
 	Hosts    string // addresses, separated by commas
 	Database string
-	Schema   string // PostgreSQL: that of ?schema= or ?currentSchema=, if any
+	Schema   string // PostgreSQL: the value of ?schema= or ?currentSchema=, if any
 }
 
-// Table returns a table's name for SQL. An empty schema stands for the URL's.
+// Table returns a table's quoted name for SQL. If schema is empty, the URL's schema is used, if there is any.
 func (l Location) Table(schema, name string) string {
-	if schema = cmp.Or(schema, l.Schema); schema != "" {
-		return l.Dialect.Quote(schema) + "." + l.Dialect.Quote(name)
+	schema = cmp.Or(schema, l.Schema)
+	if schema == "" {
+		return l.Dialect.Quote(name)
 	}
-	return l.Dialect.Quote(name)
+	return l.Dialect.Quote(schema) + "." + l.Dialect.Quote(name)
 }
 
 // Dialect is a kind of SQL.
@@ -105,11 +130,13 @@ const (
 	MySQL      Dialect = "mysql"    // also MariaDB; parameters are ?
 )
 
-// Quote returns a name for SQL, in its exact case.
+// Quote returns a name as a quoted SQL identifier, which keeps its exact case.
 func (d Dialect) Quote(name string) string {
 	quote := `"`
 	if d == MySQL {
 		quote = "`"
 	}
-	return quote + strings.ReplaceAll(name, quote, quote+quote) + quote
+
+	escaped := strings.ReplaceAll(name, quote, quote+quote)
+	return quote + escaped + quote
 }

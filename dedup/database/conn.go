@@ -10,136 +10,207 @@ import (
 	"time"
 )
 
-// session is a connection in the dialect of its server. Its errors are the driver's.
-type session interface {
+// dialectConn is a connection in the dialect of its server. It returns the driver's errors.
+type dialectConn interface {
 	query(ctx context.Context, statement string, args []any) ([][]string, error)
 	exec(ctx context.Context, statement string, args []any) (changed int64, err error)
-	// transaction returns the statements around a transaction that the server ends after limit without a statement.
-	transaction(mode string, limit time.Duration) (begin, commit []string)
+
+	// transactionSQL returns the statements around a transaction. They make the server end the transaction if no
+	// statement arrives within the timeout.
+	transactionSQL(mode string, timeout time.Duration) transactionSQL
+
 	close()
 }
 
-// Conn is one connection. It is not safe for concurrent use. Close it after any error but a [Conflict]: it may be broken, or lead to
-// a former primary.
+// transactionSQL holds the statements that begin and end a transaction.
+type transactionSQL struct {
+	begin    []string
+	commit   []string
+	rollback []string
+}
+
+// Conn is one connection. It is not safe for concurrent use. Close it after any error but a [Conflict]: it may be
+// broken, or lead to a former primary.
 type Conn struct {
 	Location
 
-	config  Config
-	session session
+	config Config
+	driver dialectConn
 }
 
-// Connect returns a connection to the first host that is a primary. The hosts share the time, so a silent one does not hide the next.
+// Connect returns a connection to the first host that is a primary. The hosts share the timeout, so a host that does
+// not answer leaves time for the next.
 func (c Config) Connect(ctx context.Context) (*Conn, error) {
 	location, servers, err := c.servers(c.CurrentURL())
 	if err != nil {
-		return nil, &Error{Kind: Login, Cause: err.Error(), Remedy: "correct " + c.Variable, err: err}
+		return nil, &Error{
+			Kind:   Login,
+			Cause:  err.Error(),
+			Remedy: "correct " + c.Variable,
+			err:    err,
+		}
 	}
+
 	ctx, cancel := withTimeout(ctx, c.timeout())
 	defer cancel()
+
 	var failures []*Error
-	for i, s := range servers {
+	for i, server := range servers {
 		conn := &Conn{Location: location, config: c}
-		failure := conn.open(ctx, s, len(servers)-i)
+		hostsLeft := len(servers) - i
+
+		failure := conn.openSharingTimeout(ctx, server, hostsLeft)
 		if failure == nil {
 			return conn, nil
 		}
 		failures = append(failures, failure)
 	}
+
 	return nil, joinFailures(servers, failures)
 }
 
-// Primaries returns the addresses of all hosts to which [Config.Connect] might connect now.
+// Primaries tries all hosts concurrently, and returns the addresses of those that are reachable primaries.
+// [Config.Connect] might connect to any of them.
 func (c Config) Primaries(ctx context.Context) []string {
-	location, servers, _ := c.servers(c.CurrentURL()) // none after an error
+	location, servers, _ := c.servers(c.CurrentURL()) // an invalid URL has no servers
+
 	ctx, cancel := withTimeout(ctx, c.timeout())
 	defer cancel()
-	names := make([]string, len(servers))
-	var asking sync.WaitGroup
-	for i, s := range servers {
-		asking.Go(func() {
-			if conn := (&Conn{Location: location, config: c}); conn.open(ctx, s, 1) == nil {
-				names[i] = s.name
-				conn.Close()
+
+	addresses := make([]string, len(servers)) // stays empty for a server that fails
+	var wg sync.WaitGroup
+	for i, server := range servers {
+		wg.Go(func() {
+			conn := &Conn{Location: location, config: c}
+			if err := conn.open(ctx, server); err != nil {
+				return
 			}
+
+			addresses[i] = server.address
+			conn.Close()
 		})
 	}
-	asking.Wait()
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	wg.Wait()
+
+	return slices.DeleteFunc(addresses, func(address string) bool { return address == "" })
 }
 
-func (c *Conn) open(ctx context.Context, s server, hostsLeft int) *Error {
-	if deadline, _ := ctx.Deadline(); hostsLeft > 1 {
-		var cancel context.CancelFunc
-		ctx, cancel = withTimeout(ctx, time.Until(deadline)/time.Duration(hostsLeft))
-		defer cancel()
+// openSharingTimeout is like open, but divides the time until the deadline of ctx equally among the hosts that are
+// left to try. hostsLeft includes this server.
+func (c *Conn) openSharingTimeout(ctx context.Context, server server, hostsLeft int) *Error {
+	if hostsLeft == 1 {
+		return c.open(ctx, server)
 	}
-	var err error
-	switch c.session, err = s.open(ctx); {
-	case errors.Is(err, errStandby):
+
+	deadline, _ := ctx.Deadline()
+	share := time.Until(deadline) / time.Duration(hostsLeft)
+	ctx, cancel := withTimeout(ctx, share)
+	defer cancel()
+
+	return c.open(ctx, server)
+}
+
+// open connects to a server, and fails unless the server is a primary.
+func (c *Conn) open(ctx context.Context, server server) *Error {
+	driver, err := server.open(ctx)
+	if errors.Is(err, errStandby) {
 		return c.replicaError()
-	case err != nil:
-		return c.explain(ctx, err)
-	case c.Dialect == PostgreSQL: // refuseStandby has asked
-		return nil
 	}
-	rows, err := c.session.query(ctx, "SELECT "+c.ReplicaTest(), nil)
-	if err == nil && len(rows) == 1 && isPrimary(rows[0][0]) {
-		return nil
-	}
-	defer c.Close()
 	if err != nil {
-		return c.explain(ctx, err)
+		return c.newError(ctx, err)
 	}
-	return c.replicaError()
+	c.driver = driver
+
+	if c.Dialect == PostgreSQL {
+		return nil // refuseStandby has checked the role during the login
+	}
+
+	if failure := c.checkPrimary(ctx); failure != nil {
+		c.Close()
+		return failure
+	}
+	return nil
 }
 
-func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("the database did not answer within %v", limit.Round(100*time.Millisecond)))
+// checkPrimary asks the server for its role, and fails unless the server is a primary.
+func (c *Conn) checkPrimary(ctx context.Context) *Error {
+	rows, err := c.driver.query(ctx, "SELECT "+c.ReplicaTest(), nil)
+	if err != nil {
+		return c.newError(ctx, err)
+	}
+
+	if len(rows) != 1 || !isPrimary(rows[0][0]) {
+		return c.replicaError()
+	}
+	return nil
 }
 
-// Query runs one statement, and returns its rows as text. NULL is empty, and a binary column has its bytes. Outside [Conn.Transaction]
-// the statement is a transaction of its own.
+// withTimeout is like context.WithTimeout, with a cause that says how long the database was given.
+func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	cause := fmt.Errorf("the database did not answer within %v", timeout.Round(100*time.Millisecond))
+	return context.WithTimeoutCause(ctx, timeout, cause)
+}
+
+// Query runs one statement, and returns its rows as text. NULL is empty, and a binary column has its bytes. Outside
+// [Conn.Transaction] the statement is a transaction of its own.
 //
-// An argument is nil, a string, []byte, bool, int or int64. PostgreSQL also takes []string, [][]byte and []int64 as arrays.
+// An argument is nil, a string, []byte, bool, int or int64. PostgreSQL also takes []string, [][]byte and []int64 as
+// arrays.
 func (c *Conn) Query(ctx context.Context, statement string, args ...any) ([][]string, error) {
 	ctx, cancel := withTimeout(ctx, c.config.timeout())
 	defer cancel()
-	rows, err := c.session.query(ctx, statement, args)
+
+	rows, err := c.driver.query(ctx, statement, args)
 	if err != nil {
-		return nil, c.explain(ctx, err)
+		return nil, c.newError(ctx, err)
 	}
 	return rows, nil
 }
 
-// Exec is like [Conn.Query], and returns the number of changed rows. MariaDB and MySQL count no row that kept its values, and two
-// for one that ON DUPLICATE KEY UPDATE changed. After an error of kind [Unavailable] the statement may have taken effect.
+// Exec is like [Conn.Query], but returns the number of changed rows. After an error of kind [Unavailable] the
+// statement may have taken effect.
+//
+// MariaDB and MySQL do not count a row that kept its values. They count a row twice if ON DUPLICATE KEY UPDATE
+// changed it.
 func (c *Conn) Exec(ctx context.Context, statement string, args ...any) (changed int64, err error) {
 	ctx, cancel := withTimeout(ctx, c.config.timeout())
 	defer cancel()
-	if changed, err = c.session.exec(ctx, statement, args); err != nil {
-		return 0, c.explain(ctx, err)
+
+	changed, err = c.driver.exec(ctx, statement, args)
+	if err != nil {
+		return 0, c.newError(ctx, err)
 	}
 	return changed, nil
 }
 
-// Transaction commits the statements that do runs on c, or none if do fails. mode is SQL that begins with an isolation level, such as
-// "READ COMMITTED" or "READ UNCOMMITTED, READ ONLY". If this process freezes in between, the server ends the session and its locks.
+// Transaction commits the statements that do runs on c, or none if do fails. mode is SQL that begins with an isolation
+// level, such as "READ COMMITTED" or "READ UNCOMMITTED, READ ONLY". If this process freezes during the transaction, the
+// server ends the session and its locks.
 func (c *Conn) Transaction(ctx context.Context, mode string, do func() error) error {
-	begin, commit := c.session.transaction(mode, c.config.serverTimeout())
-	err := c.execAll(ctx, begin)
-	if err == nil {
-		err = do()
+	statements := c.driver.transactionSQL(mode, c.config.serverTimeout())
+
+	if err := c.execAll(ctx, statements.begin); err != nil {
+		c.rollBack(ctx, statements)
+		return err
 	}
-	if err == nil {
-		return c.execAll(ctx, commit)
+
+	if err := do(); err != nil {
+		c.rollBack(ctx, statements)
+		return err
 	}
-	commit[0] = strings.Replace(commit[0], "COMMIT", "ROLLBACK", 1)
-	if c.execAll(ctx, commit) != nil {
-		c.Close() // so that no later statement joins the transaction
-	}
-	return err
+
+	return c.execAll(ctx, statements.commit)
 }
 
+// rollBack rolls the transaction back. If that fails, it closes the connection, so that no later statement joins the
+// transaction.
+func (c *Conn) rollBack(ctx context.Context, statements transactionSQL) {
+	if err := c.execAll(ctx, statements.rollback); err != nil {
+		c.Close()
+	}
+}
+
+// execAll runs statements in order, and stops at the first error.
 func (c *Conn) execAll(ctx context.Context, statements []string) error {
 	for _, statement := range statements {
 		if _, err := c.Exec(ctx, statement); err != nil {
@@ -149,7 +220,7 @@ func (c *Conn) execAll(ctx context.Context, statements []string) error {
 	return nil
 }
 
-// ReplicaTest returns an SQL expression whose value is for [Conn.RefuseReplica].
+// ReplicaTest returns an SQL expression that shows the server's role. Pass its value to [Conn.RefuseReplica].
 func (c *Conn) ReplicaTest() string {
 	if c.Dialect == PostgreSQL {
 		return "pg_is_in_recovery()"
@@ -165,9 +236,15 @@ func (c *Conn) RefuseReplica(value string) error {
 	return c.replicaError()
 }
 
+// isPrimary reports whether the value of [Conn.ReplicaTest] came from a primary.
 func isPrimary(value string) bool {
-	return value == "f" || strings.ReplaceAll(value, "OFF", "0") == "00"
+	if value == "f" { // PostgreSQL is not in recovery
+		return true
+	}
+
+	// MariaDB and MySQL return two read-only flags. A flag that is off appears as 0 or OFF.
+	return strings.ReplaceAll(value, "OFF", "0") == "00"
 }
 
 // Close ends the connection. It may be called again.
-func (c *Conn) Close() { c.session.close() }
+func (c *Conn) Close() { c.driver.close() }

@@ -3,7 +3,6 @@ package database
 import (
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,26 +11,29 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Kind is what callers tell errors apart by.
+// Kind classifies an [Error], so that callers can branch on it.
 type Kind string
 
 // The kinds. The caller knows its tables, and so has a better remedy for NoTable, NoColumn and Denied.
+//
+// MariaDB and MySQL also report a missing table as Denied, if the user has no rights on that table.
 const (
 	Unavailable Kind = "unavailable" // no answer, or an error of no other kind
 	Login       Kind = "login"       // the URL or its user cannot be used
 	Replica     Kind = "replica"     // the server is a replica or read-only
 	NoTable     Kind = "no-table"    // or no schema; PostgreSQL hides tables in a schema without USAGE
 	NoColumn    Kind = "no-column"
-	Denied      Kind = "denied"   // a right is missing; MariaDB and MySQL also say so of a missing table to a user without rights on it
-	Conflict    Kind = "conflict" // a deadlock or serialization error: the transaction had no effect, and may be repeated
-	Invalid     Kind = "invalid"  // the statement or one of its values does not fit the table, and had no effect
+	Denied      Kind = "denied"   // a right is missing
+	Conflict    Kind = "conflict" // a deadlock or serialization error: no effect, and safe to repeat
+	Invalid     Kind = "invalid"  // the statement or a value does not fit the table: no effect
 )
 
 // Error is a failure of a connection or a statement. It contains no secret.
 type Error struct {
-	Kind          Kind
-	Code          string // PostgreSQL's SQLSTATE or MySQL's error number; empty unless the server sent the error
-	Cause, Remedy string
+	Kind   Kind
+	Code   string // PostgreSQL's SQLSTATE or MySQL's error number; empty unless the server sent the error
+	Cause  string // what went wrong
+	Remedy string // what an operator can do about it
 
 	err error
 }
@@ -43,13 +45,13 @@ func (e *Error) Unwrap() error { return e.err }
 
 // KindOf returns the kind of an [*Error] in err, or "" if there is none.
 func KindOf(err error) Kind {
-	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Kind
+	if dbErr, ok := errors.AsType[*Error](err); ok {
+		return dbErr.Kind
 	}
 	return ""
 }
 
-// In remedies, {URL} stands for the variable.
+// In remedies, {URL} stands for Config.Variable.
 const (
 	remedyServer  = "check that the database is running and the table is not locked, then host, port and TLS in {URL}"
 	remedyLogin   = "check user, password and database in {URL}"
@@ -63,53 +65,95 @@ const (
 	remedyTLS     = "turn TLS on with sslmode=verify-full in {URL}"
 )
 
-func (c *Conn) explain(ctx context.Context, err error) *Error {
+// newError converts a driver's error into an Error with a kind, a cause and a remedy. The cause is the server's
+// message if there is any, otherwise the reason why ctx ended, and otherwise the driver's text.
+func (c *Conn) newError(ctx context.Context, err error) *Error {
+	// A dial can notice the deadline before the context does. Wait for the context, so that it has a cause.
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		<-ctx.Done() // a dial can notice the deadline before the context does
+		<-ctx.Done()
 	}
-	e := &Error{Kind: Unavailable, Cause: strings.Join(strings.Fields(err.Error()), " "), Remedy: remedyServer, err: err}
-	if answer, ok := errors.AsType[*pgconn.PgError](err); ok {
+
+	result := &Error{
+		Kind:   Unavailable,
+		Cause:  strings.Join(strings.Fields(err.Error()), " "), // on one line
+		Remedy: remedyServer,
+		err:    err,
+	}
+
+	postgresErr, fromPostgres := errors.AsType[*pgconn.PgError](err)
+	mysqlErr, fromMySQL := errors.AsType[*mysql.MySQLError](err)
+	contextErr := context.Cause(ctx)
+
+	switch {
+	case fromPostgres:
 		_, atLogin := errors.AsType[*pgconn.ConnectError](err)
-		e.Code, e.Cause = answer.Code, answer.Message
-		e.Kind, e.Remedy = classifyPostgres(answer, atLogin)
-	} else if answer, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		e.Code, e.Cause = strconv.Itoa(int(answer.Number)), answer.Message
-		e.Kind, e.Remedy = classifyMySQL(answer, errors.Is(err, errWithoutTLS))
-	} else if cause := context.Cause(ctx); cause != nil {
-		e.Cause, e.err = cause.Error(), cause
+		result.Code = postgresErr.Code
+		result.Cause = postgresErr.Message
+		result.Kind, result.Remedy = classifyPostgres(postgresErr, atLogin)
+
+	case fromMySQL:
+		withoutTLS := errors.Is(err, errWithoutTLS)
+		result.Code = strconv.Itoa(int(mysqlErr.Number))
+		result.Cause = mysqlErr.Message
+		result.Kind, result.Remedy = classifyMySQL(mysqlErr, withoutTLS)
+
+	case contextErr != nil:
+		result.Cause = contextErr.Error()
+		result.err = contextErr
 	}
-	e.Remedy = strings.ReplaceAll(e.Remedy, "{URL}", c.config.Variable)
-	return e
+
+	result.Remedy = strings.ReplaceAll(result.Remedy, "{URL}", c.config.Variable)
+	return result
 }
 
+// replicaError returns the error for a server that is not the primary.
 func (c *Conn) replicaError() *Error {
 	return &Error{
-		Kind: Replica, Cause: "the server is a replica or read-only, and may lack the latest rows",
+		Kind:   Replica,
+		Cause:  "the server is a replica or read-only, and may lack the latest rows",
 		Remedy: strings.ReplaceAll(remedyPrimary, "{URL}", c.config.Variable),
 	}
 }
 
-// joinFailures names the cause of each host. The remedy is that of a refused login, if any: replicas and dead hosts are expected.
+// joinFailures combines the failures of all servers into one error, which lists the cause for each server.
+// The kind and the remedy come from the most relevant failure.
 func joinFailures(servers []server, failures []*Error) *Error {
 	if len(failures) == 1 {
 		return failures[0]
 	}
+
 	causes := make([]string, len(failures))
-	for i, f := range failures {
-		causes[i] = servers[i].name + ": " + f.Cause
+	for i, failure := range failures {
+		causes[i] = servers[i].address + ": " + failure.Cause
 	}
-	chosen := max(0, slices.IndexFunc(failures, func(f *Error) bool { return f.Kind == Unavailable }))
-	if i := slices.IndexFunc(failures, func(f *Error) bool { return f.Kind != Unavailable && f.Kind != Replica }); i >= 0 {
-		chosen = i
-	}
-	joined := *failures[chosen]
+
+	joined := *mostRelevant(failures)
 	joined.Cause = strings.Join(causes, "; ")
 	return &joined
 }
 
-// classifyPostgres goes by https://www.postgresql.org/docs/current/errcodes-appendix.html.
-func classifyPostgres(e *pgconn.PgError, atLogin bool) (Kind, string) {
-	switch e.Code {
+// mostRelevant returns the failure whose remedy to show. Among several hosts, replicas and unavailable hosts are
+// expected. So any other failure, such as a refused login, comes first, then an unavailable host, then a replica.
+func mostRelevant(failures []*Error) *Error {
+	for _, failure := range failures {
+		if failure.Kind != Unavailable && failure.Kind != Replica {
+			return failure
+		}
+	}
+
+	for _, failure := range failures {
+		if failure.Kind == Unavailable {
+			return failure
+		}
+	}
+
+	return failures[0]
+}
+
+// classifyPostgres returns the kind and the remedy for an error that PostgreSQL or PgBouncer sent.
+// The codes are listed in https://www.postgresql.org/docs/current/errcodes-appendix.html.
+func classifyPostgres(serverErr *pgconn.PgError, atLogin bool) (kind Kind, remedy string) {
+	switch serverErr.Code {
 	case "42P01", "3F000": // undefined_table, invalid_schema_name
 		return NoTable, remedyTable
 	case "42703": // undefined_column
@@ -128,7 +172,7 @@ func classifyPostgres(e *pgconn.PgError, atLogin bool) (Kind, string) {
 	case "28P01": // invalid_password
 		return Login, remedyLogin + "; an expired password (VALID UNTIL) gives the same error"
 	case "28000", "3D000": // invalid_authorization_specification, invalid_catalog_name
-		if strings.Contains(e.Message, "pg_hba.conf") {
+		if strings.Contains(serverErr.Message, "pg_hba.conf") {
 			return Login, "allow this host and user in pg_hba.conf; if it has only a hostssl line, " + remedyTLS
 		}
 		return Login, remedyLogin
@@ -137,56 +181,68 @@ func classifyPostgres(e *pgconn.PgError, atLogin bool) (Kind, string) {
 			return Login, "remove that parameter from {URL}"
 		}
 	case "08P01": // PgBouncer uses this code for all its errors
-		if strings.Contains(e.Message, "unsupported startup parameter") {
-			return Login, "PgBouncer refuses it: remove options and similar parameters from {URL}, and unset PGOPTIONS"
+		if strings.Contains(serverErr.Message, "unsupported startup parameter") {
+			return Login, "PgBouncer refuses it: " +
+				"remove options and similar parameters from {URL}, and unset PGOPTIONS"
 		}
 		return Unavailable, remedyLogin + ", and PgBouncer's log"
 	}
-	return classifyState(e.Code)
+
+	return classifyState(serverErr.Code)
 }
 
-// classifyMySQL goes by the error numbers, which MariaDB and MySQL share below 1900.
-func classifyMySQL(e *mysql.MySQLError, withoutTLS bool) (Kind, string) {
-	switch e.Number {
-	case 1146:
+// classifyMySQL returns the kind and the remedy for an error that MariaDB or MySQL sent. The two share their error
+// numbers below 1900. withoutTLS means that the URL forbids TLS.
+func classifyMySQL(serverErr *mysql.MySQLError, withoutTLS bool) (kind Kind, remedy string) {
+	switch serverErr.Number {
+	case 1146: // no such table
 		return NoTable, remedyTable
-	case 1054:
+	case 1054: // unknown column
 		return NoColumn, remedyColumn
-	case 1142, 1143: // on a table, on a column
+	case 1142, 1143: // access denied to a table, to a column
 		return Denied, remedyGrant
 	case 1213, 1020: // deadlock; MariaDB's innodb_snapshot_isolation
 		return Conflict, remedyRepeat
 	case 1290, 1792, 1836: // read_only, a read-only transaction, innodb_read_only
 		return Replica, remedyPrimary
-	case 1040, 1203, 1226:
+	case 1040, 1203, 1226: // too many connections, or a limit of the user
 		return Unavailable, remedyCrowded
 	case 1044: // no right on anything in the database
 		return Login, remedyLogin + ", and that the user has a right in that database"
-	case 1045:
+	case mysqlAccessDenied:
 		if withoutTLS {
 			return Login, remedyLogin + "; a user with REQUIRE SSL gets the same error: then " + remedyTLS
 		}
 		return Login, remedyLogin + "; a user with REQUIRE X509 gets the same error without sslcert and sslkey"
 	case 1049, 1698: // unknown database, login refused
 		return Login, remedyLogin
-	case 3159: // require_secure_transport
+	case mysqlSecureTransportRequired:
 		return Login, remedyTLS
-	case 1820, 1862:
+	case 1820, 1862: // password expired
 		return Login, "the password has expired: set a new one with ALTER USER, and write it into {URL}"
-	case 3118, 4151: // of MySQL, of MariaDB
+	case 3118, 4151: // account locked, in MySQL and in MariaDB
 		return Login, "unlock the user of {URL} with ALTER USER and ACCOUNT UNLOCK"
-	case 1130:
+	case 1130: // host not allowed
 		return Login, "create the user of {URL} for this host"
 	case 1364, 1366: // no default, incorrect value
 		return Invalid, remedyInvalid
 	}
-	return classifyState(string(e.SQLState[:]))
+
+	return classifyState(string(serverErr.SQLState[:]))
 }
 
-// classifyState goes by the class of an SQLSTATE: data exception, integrity constraint violation, syntax error.
-func classifyState(state string) (Kind, string) {
-	if slices.ContainsFunc([]string{"22", "23", "42"}, func(class string) bool { return strings.HasPrefix(state, class) }) {
-		return Invalid, remedyInvalid
+// classifyState returns the kind and the remedy for an error by its class: the first two characters of its SQLSTATE.
+func classifyState(sqlState string) (kind Kind, remedy string) {
+	const (
+		dataException       = "22"
+		constraintViolation = "23"
+		syntaxError         = "42"
+	)
+
+	for _, class := range []string{dataException, constraintViolation, syntaxError} {
+		if strings.HasPrefix(sqlState, class) {
+			return Invalid, remedyInvalid
+		}
 	}
 	return Unavailable, remedyServer
 }

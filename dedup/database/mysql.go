@@ -1,7 +1,6 @@
 package database
 
 import (
-	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
@@ -13,167 +12,248 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// mysqlConn is the driver's connection. database/sql would add a pool.
-type mysqlConn interface {
+// The error numbers with which a server can refuse a login without TLS.
+const (
+	mysqlAccessDenied            = 1045 // a wrong password, but also REQUIRE SSL
+	mysqlSecureTransportRequired = 3159 // require_secure_transport
+)
+
+// mysqlDriverConn is the driver's connection. It is used directly, because database/sql would add a pool.
+type mysqlDriverConn interface {
 	driver.ExecerContext
 	driver.QueryerContext
 	io.Closer
 }
 
-// mySQL is a connection to MariaDB or MySQL.
-type mySQL struct{ conn mysqlConn }
+// mysqlConn is a connection to MariaDB or MySQL.
+type mysqlConn struct{ conn mysqlDriverConn }
 
 // errWithoutTLS marks a refused login for which the URL forbids TLS.
 var errWithoutTLS = errors.New("TLS is disabled")
 
-func mysqlOpener(c Config, t target, h host) (func(context.Context) (session, error), error) {
-	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.DBName = t.user, t.password, t.database
-	cfg.Net, cfg.Addr = "tcp", h.address(MySQL)
-	if h.isSocket() {
-		cfg.Net, h.name = "unix", "localhost"
+// mysqlOpener returns the function that connects to one host of a MariaDB or MySQL URL.
+// It fails if the certificate files cannot be used.
+func mysqlOpener(config Config, target target, host host) (openFunc, error) {
+	network := "tcp"
+	serverName := host.name
+	if host.isSocket() {
+		network = "unix"
+		serverName = "localhost"
 	}
-	cfg.InterpolateParams = true // the driver escapes the values, which saves preparing each statement
-	cfg.Logger = &mysql.NopLogger{}
-	if c.Dial != nil {
-		cfg.DialFunc = c.Dial.DialContext
-	}
-	encrypted, err := cfg.Clone(), error(nil)
-	if encrypted.TLS, err = t.tls.config(h.name); err != nil {
+
+	tlsConfig, err := target.tls.mysqlConfig(serverName)
+	if err != nil {
 		return nil, err
 	}
-	encrypted.AllowFallbackToPlaintext = t.tls.mode == tlsPrefer
-	return func(ctx context.Context) (session, error) {
-		if t.tls.mode >= tlsPrefer {
-			return openMySQL(ctx, encrypted, c.serverTimeout())
-		}
-		s, err := openMySQL(ctx, cfg, c.serverTimeout())
-		switch {
-		case !mayNeedTLS(err):
-			return s, err
-		case t.tls.mode == tlsDisable:
-			return nil, errors.Join(err, errWithoutTLS)
-		}
-		// MySQL's own clients use TLS unasked, so a URL for a user with REQUIRE SSL need not mention it.
-		s, again := openMySQL(ctx, encrypted, c.serverTimeout())
-		if _, answered := errors.AsType[*mysql.MySQLError](again); again == nil || answered {
-			return s, again
-		}
-		return nil, err
-	}, nil
+
+	plain := mysql.NewConfig()
+	plain.User = target.user
+	plain.Passwd = target.password
+	plain.DBName = target.database
+	plain.Net = network
+	plain.Addr = host.address(MySQL)
+	plain.InterpolateParams = true // the driver escapes the values, which saves preparing each statement
+	plain.Logger = &mysql.NopLogger{}
+	if config.Dial != nil {
+		plain.DialFunc = config.Dial.DialContext
+	}
+
+	encrypted := plain.Clone()
+	encrypted.TLS = tlsConfig
+	encrypted.AllowFallbackToPlaintext = target.tls.mode == tlsPrefer
+
+	server := &mysqlServer{
+		plain:     plain,
+		encrypted: encrypted,
+		tlsMode:   target.tls.mode,
+		timeout:   config.serverTimeout(),
+	}
+	return server.open, nil
+}
+
+// mysqlServer holds the driver's configurations for one host, without and with TLS.
+type mysqlServer struct {
+	plain     *mysql.Config
+	encrypted *mysql.Config
+	tlsMode   tlsMode
+	timeout   time.Duration // that the server enforces on statements
+}
+
+// open connects with TLS if the URL asks for it. Otherwise it connects without TLS, and tries TLS after a refused
+// login: MySQL's own clients use TLS unasked, so the URL of a user with REQUIRE SSL need not mention TLS.
+func (s *mysqlServer) open(ctx context.Context) (dialectConn, error) {
+	if s.tlsMode >= tlsPrefer {
+		return openMySQL(ctx, s.encrypted, s.timeout)
+	}
+
+	conn, plainErr := openMySQL(ctx, s.plain, s.timeout)
+	if !mayNeedTLS(plainErr) {
+		return conn, plainErr
+	}
+	if s.tlsMode == tlsDisable {
+		return nil, errors.Join(plainErr, errWithoutTLS)
+	}
+
+	conn, tlsErr := openMySQL(ctx, s.encrypted, s.timeout)
+	_, serverAnswered := errors.AsType[*mysql.MySQLError](tlsErr)
+	if tlsErr != nil && !serverAnswered {
+		return nil, plainErr // the second try did not reach the login, so report the first refusal
+	}
+	return conn, tlsErr
 }
 
 // mayNeedTLS reports whether a login was refused in a way that REQUIRE SSL or require_secure_transport cause.
 func mayNeedTLS(err error) bool {
-	e, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && (e.Number == 1045 || e.Number == 3159)
+	serverErr, ok := errors.AsType[*mysql.MySQLError](err)
+	if !ok {
+		return false
+	}
+	return serverErr.Number == mysqlAccessDenied || serverErr.Number == mysqlSecureTransportRequired
 }
 
-func openMySQL(ctx context.Context, cfg *mysql.Config, limit time.Duration) (session, error) {
-	connector, err := mysql.NewConnector(cfg)
+// openMySQL connects, logs in and applies our session settings, which include the timeout for statements.
+func openMySQL(ctx context.Context, config *mysql.Config, timeout time.Duration) (dialectConn, error) {
+	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := connector.Connect(ctx)
+
+	driverConn, err := connector.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	m := mySQL{conn.(mysqlConn)}
-	if err := m.configure(ctx, limit); err != nil {
-		m.close()
+
+	conn := mysqlConn{conn: driverConn.(mysqlDriverConn)}
+	if err := conn.configure(ctx, timeout); err != nil {
+		conn.close()
 		return nil, err
 	}
-	return m, nil
+	return conn, nil
 }
 
-// configure overrides the server's defaults and init_connect. MySQL does not notice that a waiting statement's client has gone, and
-// by default lets it wait for a year. REPEATABLE READ is the level at which every binlog_format allows writes.
-func (m mySQL) configure(ctx context.Context, limit time.Duration) error {
+// configure applies our session settings, which override the server's defaults and init_connect.
+//
+// The server needs a timeout of its own: MySQL does not notice that the client of a waiting statement has gone, and by
+// default lets the statement wait for a year.
+func (m mysqlConn) configure(ctx context.Context, timeout time.Duration) error {
 	version, err := m.query(ctx, "SELECT version()", nil)
 	if err != nil {
 		return err
 	}
-	seconds := int(limit.Seconds())
-	statementLimit := fmt.Sprintf("max_execution_time = %d", limit.Milliseconds()) // of a SELECT only
-	if strings.Contains(fmt.Sprint(version), "MariaDB") {
-		statementLimit = fmt.Sprintf("max_statement_time = %d", seconds)
+	isMariaDB := strings.Contains(fmt.Sprint(version), "MariaDB")
+
+	seconds := int(timeout.Seconds())
+	statementTimeout := fmt.Sprintf("max_execution_time = %d", timeout.Milliseconds()) // limits only a SELECT
+	if isMariaDB {
+		statementTimeout = fmt.Sprintf("max_statement_time = %d", seconds)
 	}
-	for _, statement := range []string{
+
+	statements := []string{
 		"SET NAMES utf8mb4",
 		"SET autocommit = 1",
 		"SET sql_mode = 'STRICT_ALL_TABLES', time_zone = '+00:00', sql_safe_updates = 0",
-		fmt.Sprintf("SET lock_wait_timeout = %d, innodb_lock_wait_timeout = %[1]d, %s", seconds, statementLimit),
-		"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ",
-	} {
+		fmt.Sprintf("SET lock_wait_timeout = %d, innodb_lock_wait_timeout = %[1]d, %s", seconds, statementTimeout),
+		"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", // at this level every binlog_format allows writes
+	}
+	for _, statement := range statements {
 		if _, err := m.exec(ctx, statement, nil); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
-func (m mySQL) query(ctx context.Context, statement string, args []any) (rows [][]string, err error) {
+// query runs a statement and returns its rows as text.
+func (m mysqlConn) query(ctx context.Context, statement string, args []any) (rows [][]string, err error) {
 	result, err := m.conn.QueryContext(ctx, statement, mysqlValues(args))
 	if err != nil {
-		return nil, explainSkip(err)
+		return nil, explainErrSkip(err)
 	}
+
 	cells := make([]driver.Value, len(result.Columns()))
-	for err = result.Next(cells); err == nil; err = result.Next(cells) {
-		rows = append(rows, asText(cells))
+	for {
+		err := result.Next(cells)
+		if errors.Is(err, io.EOF) {
+			return rows, result.Close()
+		}
+		if err != nil {
+			_ = result.Close()
+			return rows, err
+		}
+
+		rows = append(rows, cellsAsText(cells))
 	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return rows, cmp.Or(err, result.Close())
 }
 
-func (m mySQL) exec(ctx context.Context, statement string, args []any) (int64, error) {
+// exec runs a statement and returns the number of affected rows.
+func (m mysqlConn) exec(ctx context.Context, statement string, args []any) (int64, error) {
 	result, err := m.conn.ExecContext(ctx, statement, mysqlValues(args))
 	if err != nil {
-		return 0, explainSkip(err)
+		return 0, explainErrSkip(err)
 	}
 	return result.RowsAffected()
 }
 
-func explainSkip(err error) error {
+// explainErrSkip replaces driver.ErrSkip, which the driver returns if it cannot put the arguments into the statement.
+func explainErrSkip(err error) error {
 	if errors.Is(err, driver.ErrSkip) {
 		return errors.New("the arguments do not fit the statement in number, type or size")
 	}
 	return err
 }
 
+// mysqlValues converts a statement's arguments to the types that the driver takes.
 func mysqlValues(args []any) []driver.NamedValue {
 	values := make([]driver.NamedValue, len(args))
 	for i, arg := range args {
-		switch v := arg.(type) {
+		switch typed := arg.(type) {
 		case int:
-			arg = int64(v)
+			arg = int64(typed)
 		case []byte:
-			if v == nil { // the driver would write NULL
+			if typed == nil { // the driver would write NULL
 				arg = []byte{}
 			}
 		}
+
 		values[i] = driver.NamedValue{Ordinal: i + 1, Value: arg}
 	}
+
 	return values
 }
 
-func asText(cells []driver.Value) []string {
+// cellsAsText converts the driver's values of one row to text. NULL becomes the empty string.
+func cellsAsText(cells []driver.Value) []string {
 	row := make([]string, len(cells))
 	for i, cell := range cells {
-		if text, ok := cell.([]byte); ok || cell == nil {
-			row[i] = string(text)
-		} else {
-			row[i] = fmt.Sprint(cell)
+		switch value := cell.(type) {
+		case nil:
+			row[i] = ""
+		case []byte:
+			row[i] = string(value)
+		default:
+			row[i] = fmt.Sprint(value)
 		}
 	}
+
 	return row
 }
 
-// transaction shortens wait_timeout only meanwhile, because the server logs each idle session that it ends.
-func (mySQL) transaction(mode string, limit time.Duration) (begin, commit []string) {
-	begin = []string{fmt.Sprintf("SET wait_timeout = %d", int(limit.Seconds())), "SET TRANSACTION ISOLATION LEVEL " + mode, "START TRANSACTION"}
-	return begin, []string{"COMMIT AND NO CHAIN NO RELEASE", "SET wait_timeout = DEFAULT"} // whatever completion_type says
+// transactionSQL returns the statements around a transaction. They shorten wait_timeout only until the transaction
+// ends, because the server logs each idle session that it closes.
+func (mysqlConn) transactionSQL(mode string, timeout time.Duration) transactionSQL {
+	const restoreTimeout = "SET wait_timeout = DEFAULT"
+
+	return transactionSQL{
+		begin: []string{
+			fmt.Sprintf("SET wait_timeout = %d", int(timeout.Seconds())),
+			"SET TRANSACTION ISOLATION LEVEL " + mode,
+			"START TRANSACTION",
+		},
+		// NO CHAIN and NO RELEASE override the server's completion_type.
+		commit:   []string{"COMMIT AND NO CHAIN NO RELEASE", restoreTimeout},
+		rollback: []string{"ROLLBACK AND NO CHAIN NO RELEASE", restoreTimeout},
+	}
 }
 
-func (m mySQL) close() { _ = m.conn.Close() }
+func (m mysqlConn) close() { _ = m.conn.Close() }

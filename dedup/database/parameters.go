@@ -1,145 +1,237 @@
 package database
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-type parameter struct{ name, value string }
+// parameter is one name=value pair of a URL's query, decoded.
+type parameter struct {
+	name  string
+	value string
+}
 
-// key is the same for ssl-mode, ssl_mode and sslMode.
-func (p parameter) key() string { return withoutSeparators.Replace(strings.ToLower(p.name)) }
+// key returns the parameter's normalized name, which is the same for ssl-mode, ssl_mode and sslMode.
+func (p parameter) key() string { return normalize(p.name) }
+
+// normalize returns a word in lower case, without hyphens and underscores.
+func normalize(word string) string { return withoutSeparators.Replace(strings.ToLower(word)) }
 
 var withoutSeparators = strings.NewReplacer("-", "", "_", "")
 
+// parameters is a URL's query, in its original order.
 type parameters []parameter
 
 var parameterName = regexp.MustCompile(`^[\w.\[\]-]{1,100}$`)
 
-// hiddenParameter matches a parameter behind a wrong separator, where a demand for TLS would be lost and a password be printed.
+// hiddenParameter matches a parameter that follows a wrong separator, and so is read as part of the previous value.
+// There, a demand for TLS would be lost, and a password could be printed.
 var hiddenParameter = regexp.MustCompile(`[?;][\w.-]+=`)
 
-func parseQuery(query string, plusIsBlank bool) (all parameters, err error) {
+// parseQuery decodes the parameters of a URL. With plusIsBlank, a + stands for a blank, as it does in JDBC.
+func parseQuery(query string, plusIsBlank bool) (parameters, error) {
 	if plusIsBlank {
 		query = strings.ReplaceAll(query, "+", "%20")
 	}
+
+	var params parameters
 	for pair := range strings.SplitSeq(query, "&") {
-		var p parameter
-		switch name, value, hasValue := strings.Cut(pair, "="); {
-		case pair == "":
-		case !hasValue, !decode(&p.name, name), !decode(&p.value, value), !parameterName.MatchString(p.name):
-			return nil, errMalformed
-		case p.key() != "password" && hiddenParameter.MatchString(value):
-			return nil, errSeparator
-		default:
-			all = append(all, p)
+		if pair == "" {
+			continue
 		}
+
+		param, err := parseParameter(pair)
+		if err != nil {
+			return nil, err
+		}
+		params = append(params, param)
 	}
-	return all, nil
+
+	return params, nil
 }
 
-func (all parameters) has(keys ...string) bool {
-	return slices.ContainsFunc(all, func(p parameter) bool { return slices.Contains(keys, p.key()) })
+// parseParameter decodes one name=value pair. It returns errSeparator if the value seems to contain another parameter,
+// unless the value is a password.
+func parseParameter(pair string) (parameter, error) {
+	rawName, rawValue, hasValue := strings.Cut(pair, "=")
+	name, nameOK := percentDecode(rawName)
+	value, valueOK := percentDecode(rawValue)
+	if !hasValue || !nameOK || !valueOK || !parameterName.MatchString(name) {
+		return parameter{}, errMalformed
+	}
+
+	param := parameter{name: name, value: value}
+	if param.key() != "password" && hiddenParameter.MatchString(rawValue) {
+		return parameter{}, errSeparator
+	}
+	return param, nil
 }
 
-// clientOnly matches the keys of libpq, pools and frameworks that tune only the service's own client. PostgreSQL would refuse them.
-var clientOnly = regexp.MustCompile(`^(charset|(client)?encoding|serverversion|pgbouncer|supa|connectionlimit|connmaxage|connhealthchecks|` +
-	`pool.*|keepalives?.*|(max|min)(conn|pool|idle|open|threads|overflow|size).*|(socket|checkout|idle|command)?timeout|reapingfrequency|` +
-	`reconnect|advisorylocks|prepared?(statement|threshold).*|(statement|description)cache.*|defaultqueryexecmode|binaryparameters|` +
-	`preferquerymode|stringtype|uselibpqcompat|fallbackapplicationname|loadbalancehosts|targetsessionattrs|asyncfallback|xmigrations.*)$`)
+// hasAny reports whether a parameter has one of these normalized names.
+func (p parameters) hasAny(keys ...string) bool {
+	return slices.ContainsFunc(p, func(param parameter) bool { return slices.Contains(keys, param.key()) })
+}
 
-// apply takes what says where and how to connect. The rest tunes the service's client, and is left out.
-func (t *target) apply(all parameters) (err error) {
-	var hosts, ports []string
-	for _, p := range all {
-		switch p.key() {
+// clientOnly matches the keys of libpq, pools and frameworks that tune only the service's own client. PostgreSQL would
+// refuse them.
+var clientOnly = regexp.MustCompile(`^(charset|(client)?encoding|serverversion|pgbouncer|supa|` +
+	`connectionlimit|connmaxage|connhealthchecks|pool.*|keepalives?.*|` +
+	`(max|min)(conn|pool|idle|open|threads|overflow|size).*|(socket|checkout|idle|command)?timeout|reapingfrequency|` +
+	`reconnect|advisorylocks|prepared?(statement|threshold).*|(statement|description)cache.*|` +
+	`defaultqueryexecmode|binaryparameters|preferquerymode|stringtype|uselibpqcompat|fallbackapplicationname|` +
+	`loadbalancehosts|targetsessionattrs|asyncfallback|xmigrations.*)$`)
+
+// applyParameters applies the parameters that say where and how to connect. They override the rest of the URL.
+// Parameters that only tune the service's own client are ignored.
+func (t *target) applyParameters(params parameters) error {
+	var overrides hostOverrides
+	for _, param := range params {
+		var err error
+		switch param.key() {
 		case "user", "username":
-			t.user = p.value
+			t.user = param.value
 		case "password":
-			t.password = p.value
+			t.password = param.value
 		case "dbname", "database":
-			t.database = p.value
+			t.database = param.value
 		case "host":
-			hosts = append(hosts, p.value)
+			overrides.names = append(overrides.names, param.value)
 		case "port":
-			ports = strings.Split(p.value, ",")
+			overrides.ports = strings.Split(param.value, ",")
 		case "socket", "unixsocket", "unixsock", "socketpath", "localsocket":
-			err = t.applySocket(p.value, &hosts, &ports)
+			err = overrides.setSocket(param.value, t.dialect)
 		default:
-			err = t.applyOther(p)
+			err = t.applyOption(param)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	t.tls.settle(t)
-	return t.replaceHosts(hosts, ports)
+
+	t.tls.resolve(t.dialect)
+	return t.overrideHosts(overrides)
 }
 
-func (t *target) applySocket(path string, hosts, ports *[]string) error {
-	if path = strings.Trim(path, "()"); path == "" { // Prisma allows parentheses
+// applyOption applies a parameter that names neither the login, the database nor a host.
+func (t *target) applyOption(param parameter) error {
+	switch {
+	case isAboutTLS(param.key()):
+		return t.applyTLSParameter(param)
+	case t.dialect == PostgreSQL:
+		return t.applyPostgresOption(param)
+	default:
+		return checkSafeToIgnore(param)
+	}
+}
+
+// applyPostgresOption takes the schema from a parameter, passes the parameter on to the driver, or ignores it if it is
+// meant for another client.
+func (t *target) applyPostgresOption(param parameter) error {
+	key := param.key()
+
+	switch {
+	case key == "schema":
+		t.schema = param.value
+	case key == "currentschema" && plainName.MatchString(param.value):
+		// A search path of one unquoted name is used as the schema, because PgBouncer would refuse search_path.
+		t.schema = strings.ToLower(param.value)
+	case key == "currentschema", key == "schemasearchpath", key == "searchpath":
+		t.passToLibpq("search_path", param.value)
+	case key == "applicationname":
+		t.passToLibpq("application_name", param.value)
+	case clientOnly.MatchString(key), !isSettingName(param.name):
+		return checkSafeToIgnore(param)
+	default:
+		t.passToLibpq(param.name, param.value)
+	}
+
+	return nil
+}
+
+// passToLibpq adds a parameter to the connection string for PostgreSQL's driver.
+func (t *target) passToLibpq(name, value string) {
+	t.libpq = append(t.libpq, parameter{name: name, value: value})
+}
+
+// isSettingName reports whether a name looks like a setting of PostgreSQL, such as statement_timeout or app.Tenant,
+// and not like an option of JDBC, such as tcpKeepAlive.
+func isSettingName(name string) bool {
+	if strings.ContainsAny(name, "[]-") {
+		return false
+	}
+
+	isLowerCase := name == strings.ToLower(name)
+	isCustomSetting := strings.Contains(name, ".")
+	return isLowerCase || isCustomSetting
+}
+
+// hostOverrides collects the hosts and ports that a URL's parameters name.
+type hostOverrides struct {
+	names []string // each may be a comma-separated list
+	ports []string
+}
+
+// setSocket makes a socket the only host. An empty path changes nothing, and a relative path is an error.
+func (o *hostOverrides) setSocket(path string, dialect Dialect) error {
+	path = strings.Trim(path, "()") // Prisma allows parentheses
+	if path == "" {
 		return nil
 	}
-	if directory, port, ok := strings.Cut(path, "/.s.PGSQL."); ok && t.dialect == PostgreSQL {
-		path, *ports = directory, []string{port}
+
+	// PostgreSQL's driver takes the socket's directory, and derives the file's name from the port.
+	directory, port, namesFile := strings.Cut(path, "/.s.PGSQL.")
+	if namesFile && dialect == PostgreSQL {
+		path = directory
+		o.ports = []string{port}
 	}
-	if *hosts = []string{path}; !strings.HasPrefix(path, "/") {
+
+	if !strings.HasPrefix(path, "/") {
 		return errSocket
 	}
+
+	o.names = []string{path}
 	return nil
 }
 
-func (t *target) applyOther(p parameter) error {
-	if taken, err := t.tls.apply(t, p); taken || err != nil {
-		return err
+// overrideHosts lets the parameters host and port replace the hosts and ports before the URL's path, as libpq does.
+// Either parameter can appear without the other.
+func (t *target) overrideHosts(overrides hostOverrides) error {
+	// Separate the ports from the hosts, so that each list can be replaced alone.
+	ports := make([]string, len(t.hosts))
+	for i := range t.hosts {
+		ports[i] = t.hosts[i].port
+		t.hosts[i].port = ""
 	}
-	switch key := p.key(); {
-	case t.dialect == MySQL:
-		return refuseIfTLSValue(p)
-	case key == "schema":
-		t.schema = p.value
-	case key == "currentschema" && hostName.MatchString(p.value): // one unquoted name of a search path, which PgBouncer would refuse
-		t.schema = strings.ToLower(p.value)
-	case key == "currentschema", key == "schemasearchpath", key == "searchpath":
-		t.libpq = append(t.libpq, parameter{"search_path", p.value})
-	case key == "applicationname":
-		t.libpq = append(t.libpq, parameter{"application_name", p.value})
-	case clientOnly.MatchString(key), !isSettingName(p.name):
-		return refuseIfTLSValue(p)
-	default:
-		t.libpq = append(t.libpq, p)
-	}
-	return nil
-}
 
-// isSettingName tells PostgreSQL's settings, such as statement_timeout or app.Tenant, from JDBC's, such as tcpKeepAlive.
-func isSettingName(name string) bool {
-	return !strings.ContainsAny(name, "[]-") && (name == strings.ToLower(name) || strings.Contains(name, "."))
-}
-
-// replaceHosts lets the parameters host and port override the front of the URL, as libpq does.
-func (t *target) replaceHosts(names, ports []string) (err error) {
-	if len(ports) == 0 {
-		for _, h := range t.hosts {
-			ports = append(ports, h.port)
-		}
-	} else {
-		for i := range t.hosts {
-			t.hosts[i].port = ""
-		}
+	if len(overrides.ports) > 0 {
+		ports = overrides.ports
 	}
-	if list := strings.Join(names, ","); list != "" {
-		if t.hosts, err = parseHosts(list); err != nil {
+
+	if list := strings.Join(overrides.names, ","); list != "" {
+		hosts, err := parseHosts(list)
+		if err != nil {
 			return err
 		}
+		t.hosts = hosts
 	}
-	if len(ports) != 1 && len(ports) != len(t.hosts) {
+
+	return fillPorts(t.hosts, ports)
+}
+
+// fillPorts sets the port of each host that has none. There must be one port for all hosts, or one for each.
+func fillPorts(hosts []host, ports []string) error {
+	if len(ports) == 1 {
+		ports = slices.Repeat(ports, len(hosts))
+	}
+	if len(ports) != len(hosts) {
 		return errMalformed
 	}
-	for i, h := range t.hosts {
-		t.hosts[i].port = cmp.Or(h.port, ports[i%len(ports)])
+
+	for i := range hosts {
+		if hosts[i].port == "" {
+			hosts[i].port = ports[i]
+		}
 	}
 	return nil
 }

@@ -1,12 +1,9 @@
 package database
 
 import (
-	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,68 +11,89 @@ import (
 )
 
 const (
-	// closeTimeout is how long the driver gets to cancel a running statement and say goodbye.
+	// closeTimeout is how long the driver gets to cancel a running statement and close the connection cleanly.
 	closeTimeout = 250 * time.Millisecond
-	// toPrimary keeps Pgpool-II from sending a SELECT to a standby (its manual, "Load Balancing").
-	toPrimary = "/*NO LOAD BALANCE*/ "
-	byteaOID  = 17
+
+	// noLoadBalance keeps Pgpool-II from sending a SELECT to a standby (its manual, "Load Balancing").
+	noLoadBalance = "/*NO LOAD BALANCE*/ "
 )
 
-// postgres sets no statement_timeout: PgBouncer refuses it at the login, and would pass a SET on to other clients. Instead the
-// driver sends a cancel request for a statement whose context ends.
-type postgres struct{ conn *pgconn.PgConn }
+// postgresConn is a connection to PostgreSQL.
+//
+// Its session has no statement_timeout: PgBouncer refuses that setting at the login, and would pass a SET on to other
+// clients. Instead the driver sends a cancel request for a statement whose context ends.
+type postgresConn struct{ conn *pgconn.PgConn }
 
-func postgresOpener(c Config, t target, h host) (func(context.Context) (session, error), error) {
-	cfg, err := pgconn.ParseConfig(t.libpqString(h))
+// postgresOpener returns the function that connects to one host of a PostgreSQL URL.
+// It fails if the driver refuses the URL's settings.
+func postgresOpener(config Config, target target, host host) (openFunc, error) {
+	driverConfig, err := pgconn.ParseConfig(target.libpqString(host))
 	if err != nil {
-		if e, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-			e.ConnString = "" // the driver hides passwords only as far as it can
-		}
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "cannot parse ``: "))
+		return nil, withoutConnString(err)
 	}
-	cfg.RuntimeParams["application_name"] = cmp.Or(cfg.RuntimeParams["application_name"], "rabbitonce")
-	cfg.RuntimeParams["client_encoding"] = "UTF8"
-	cfg.ValidateConnect = refuseStandby // whatever PGTARGETSESSIONATTRS says
-	cfg.OnNotice = noteUnconfirmed
-	if c.Dial != nil {
-		cfg.DialFunc = c.Dial.DialContext
+
+	if driverConfig.RuntimeParams["application_name"] == "" {
+		driverConfig.RuntimeParams["application_name"] = "rabbitonce"
 	}
-	return func(ctx context.Context) (session, error) {
-		conn, err := pgconn.ConnectConfig(ctx, cfg)
+	driverConfig.RuntimeParams["client_encoding"] = "UTF8"
+	driverConfig.ValidateConnect = refuseStandby // whatever PGTARGETSESSIONATTRS says
+	driverConfig.OnNotice = flagUnconfirmedCommit
+	if config.Dial != nil {
+		driverConfig.DialFunc = config.Dial.DialContext
+	}
+
+	open := func(ctx context.Context) (dialectConn, error) {
+		conn, err := pgconn.ConnectConfig(ctx, driverConfig)
 		if err != nil {
 			return nil, err
 		}
-		return postgres{conn}, nil
-	}, nil
+		return postgresConn{conn: conn}, nil
+	}
+	return open, nil
 }
 
-// unconfirmed is the key of a connection's mark that its statement has not reached the standby.
-const unconfirmed = "unconfirmed"
+// withoutConnString removes the connection string from an error of pgconn.ParseConfig, because the driver cannot
+// always hide the password in that string.
+func withoutConnString(err error) error {
+	if parseErr, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
+		parseErr.ConnString = ""
+	}
+	return errors.New(strings.TrimPrefix(err.Error(), "cannot parse ``: "))
+}
 
-// noteUnconfirmed sees a commit whose wait for a synchronous standby was cancelled. The server only warns of that, and reports success.
-func noteUnconfirmed(conn *pgconn.PgConn, n *pgconn.Notice) {
-	if n.Routine == "SyncRepWaitForLSN" && n.SeverityUnlocalized == "WARNING" {
-		conn.CustomData()[unconfirmed] = true
+// unconfirmedFlag is set in a connection's CustomData if the standby has not confirmed the current statement's commit.
+const unconfirmedFlag = "unconfirmed"
+
+// flagUnconfirmedCommit handles the server's notices. If a commit's wait for a synchronous standby is cancelled, the
+// server only sends a warning and reports success. The flag lets postgresConn.run return an error instead.
+func flagUnconfirmedCommit(conn *pgconn.PgConn, notice *pgconn.Notice) {
+	if notice.Routine == "SyncRepWaitForLSN" && notice.SeverityUnlocalized == "WARNING" {
+		conn.CustomData()[unconfirmedFlag] = true
 	}
 }
 
 var errStandby = errors.New("the server is a standby")
 
-// refuseStandby lets the driver go on to the next address of a name that has several.
+// refuseStandby returns errStandby unless the server is a primary. The driver calls it while connecting, and so can go
+// on to the next address of a host name that has several.
 func refuseStandby(ctx context.Context, conn *pgconn.PgConn) error {
-	rows, err := postgres{conn}.query(ctx, "SELECT pg_is_in_recovery()", nil)
-	if err == nil && (len(rows) != 1 || !isPrimary(rows[0][0])) {
+	rows, err := postgresConn{conn: conn}.query(ctx, "SELECT pg_is_in_recovery()", nil)
+	if err != nil {
+		return err
+	}
+
+	if len(rows) != 1 || !isPrimary(rows[0][0]) {
 		return errStandby
 	}
-	return err
+	return nil
 }
 
-// libpqString leaves out what the URL does not say, so that PGPASSWORD, .pgpass and the like apply.
-func (t *target) libpqString(h host) string {
-	var text strings.Builder
-	for _, p := range append([]parameter{
-		{"host", h.name},
-		{"port", h.port},
+// libpqString returns the connection string for one host, as name='value' pairs. It leaves out what the URL does not
+// set, so that PGPASSWORD, .pgpass and the like apply.
+func (t *target) libpqString(host host) string {
+	params := []parameter{
+		{"host", host.name},
+		{"port", host.port},
 		{"user", t.user},
 		{"password", t.password},
 		{"dbname", t.database},
@@ -83,114 +101,90 @@ func (t *target) libpqString(h host) string {
 		{"sslrootcert", t.tls.ca},
 		{"sslcert", t.tls.cert},
 		{"sslkey", t.tls.key},
-	}, t.libpq...) {
-		if p.value != "" {
-			fmt.Fprintf(&text, "%s='%s' ", p.name, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(p.value))
+	}
+	params = append(params, t.libpq...)
+
+	escaper := strings.NewReplacer(`\`, `\\`, `'`, `\'`)
+	var text strings.Builder
+	for _, param := range params {
+		if param.value != "" {
+			fmt.Fprintf(&text, "%s='%s' ", param.name, escaper.Replace(param.value))
 		}
 	}
+
 	return text.String()
 }
 
-func (p postgres) query(ctx context.Context, statement string, args []any) ([][]string, error) {
+// query runs a statement and returns its rows as text.
+func (p postgresConn) query(ctx context.Context, statement string, args []any) ([][]string, error) {
 	rows, _, err := p.run(ctx, statement, args)
 	return rows, err
 }
 
-func (p postgres) exec(ctx context.Context, statement string, args []any) (int64, error) {
+// exec runs a statement and returns the number of affected rows.
+func (p postgresConn) exec(ctx context.Context, statement string, args []any) (int64, error) {
 	_, tag, err := p.run(ctx, statement, args)
-	if err == nil && statement == "COMMIT" && tag.String() == "ROLLBACK" {
-		err = errors.New("the transaction was rolled back, because one of its statements failed")
+	if err != nil {
+		return 0, err
 	}
-	return tag.RowsAffected(), err
+
+	// The server answers the COMMIT of a failed transaction with the tag ROLLBACK, and without an error.
+	if statement == "COMMIT" && tag.String() == "ROLLBACK" {
+		return 0, errors.New("the transaction was rolled back, because one of its statements failed")
+	}
+	return tag.RowsAffected(), nil
 }
 
-func (p postgres) run(ctx context.Context, statement string, args []any) (rows [][]string, tag pgconn.CommandTag, err error) {
+// run runs a statement, and returns its rows as text and its command tag. A commit that the synchronous standby has
+// not confirmed is an error.
+func (p postgresConn) run(ctx context.Context, statement string, args []any) ([][]string, pgconn.CommandTag, error) {
 	values := make([][]byte, len(args))
 	for i, arg := range args {
-		if values[i], err = postgresText(arg); err != nil {
-			return nil, tag, err
+		text, err := postgresText(arg)
+		if err != nil {
+			return nil, pgconn.CommandTag{}, err
 		}
+		values[i] = text
 	}
-	result := p.conn.ExecParams(ctx, toPrimary+statement, values, nil, nil, nil)
+
+	// With the three nils, the server infers the types, and arguments and results are in the text format.
+	result := p.conn.ExecParams(ctx, noLoadBalance+statement, values, nil, nil, nil)
+	var rows [][]string
 	for result.NextRow() {
-		fields, row := result.FieldDescriptions(), make([]string, len(result.Values()))
-		for i, cell := range result.Values() {
-			if i < len(fields) && fields[i].DataTypeOID == byteaOID {
-				cell = decodeBytea(cell)
-			}
-			row[i] = string(cell)
-		}
-		rows = append(rows, row)
+		rows = append(rows, decodeRow(result.FieldDescriptions(), result.Values()))
 	}
-	tag, err = result.Close()
-	if marks := p.conn.CustomData(); marks[unconfirmed] != nil {
-		delete(marks, unconfirmed)
-		err = cmp.Or(err, errors.New("the commit's wait for the synchronous standby was cancelled"))
+	tag, err := result.Close()
+
+	flags := p.conn.CustomData()
+	unconfirmed := flags[unconfirmedFlag] != nil // see flagUnconfirmedCommit
+	delete(flags, unconfirmedFlag)
+	if unconfirmed && err == nil {
+		err = errors.New("the commit's wait for the synchronous standby was cancelled")
 	}
+
 	return rows, tag, err
 }
 
-// postgresText returns an argument in the text format. NULL is nil.
-func postgresText(arg any) ([]byte, error) {
-	switch v := arg.(type) {
-	case nil:
-		return nil, nil
-	case string:
-		return append([]byte{}, v...), nil
-	case []byte:
-		return hex.AppendEncode([]byte(`\x`), v), nil
-	case bool, int, int64:
-		return fmt.Append(nil, v), nil
-	case []string:
-		return postgresArray(v), nil
-	case [][]byte:
-		return postgresArray(v), nil
-	case []int64:
-		return postgresArray(v), nil
+// transactionSQL returns the statements around a transaction. With SET LOCAL, the timeouts end with the transaction.
+func (postgresConn) transactionSQL(mode string, timeout time.Duration) transactionSQL {
+	return transactionSQL{
+		begin: []string{
+			"BEGIN ISOLATION LEVEL " + mode,
+			fmt.Sprintf("SET LOCAL statement_timeout = %d", timeout.Milliseconds()),
+			fmt.Sprintf("SET LOCAL idle_in_transaction_session_timeout = %d", timeout.Milliseconds()),
+		},
+		commit:   []string{"COMMIT"},
+		rollback: []string{"ROLLBACK"},
 	}
-	return nil, fmt.Errorf("an argument has the unsupported type %T", arg)
 }
 
-func postgresArray[T string | []byte | int64](elements []T) []byte {
-	escape, quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`), make([]string, len(elements))
-	for i, element := range elements {
-		text, _ := postgresText(element) // it knows these types
-		quoted[i] = `"` + escape.Replace(string(text)) + `"`
-	}
-	return []byte("{" + strings.Join(quoted, ",") + "}")
-}
-
-// decodeBytea reads both formats that bytea_output can choose.
-func decodeBytea(text []byte) (value []byte) {
-	if len(text) >= 2 && text[0] == '\\' && text[1] == 'x' {
-		value, _ = hex.AppendDecode(nil, text[2:])
-		return value
-	}
-	for i := 0; i < len(text); i++ {
-		b := text[i]
-		if b == '\\' && i+3 < len(text) && text[i+1] != '\\' {
-			octal, _ := strconv.ParseUint(string(text[i+1:i+4]), 8, 8)
-			b, i = byte(octal), i+3
-		} else if b == '\\' {
-			i++
-		}
-		value = append(value, b)
-	}
-	return value
-}
-
-func (postgres) transaction(mode string, limit time.Duration) (begin, commit []string) {
-	return []string{
-		"BEGIN ISOLATION LEVEL " + mode,
-		fmt.Sprintf("SET LOCAL statement_timeout = %d", limit.Milliseconds()),
-		fmt.Sprintf("SET LOCAL idle_in_transaction_session_timeout = %d", limit.Milliseconds()),
-	}, []string{"COMMIT"}
-}
-
-func (p postgres) close() {
+// close lets the driver end the connection. If that takes longer than closeTimeout, it closes the socket itself.
+func (p postgresConn) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
+
 	_ = p.conn.Close(ctx)
+
 	select {
 	case <-p.conn.CleanupDone():
 	case <-ctx.Done():

@@ -16,7 +16,8 @@ const exampleURL = "postgres://user:password@host/database or mysql://user:passw
 var (
 	errEmpty     = errors.New("is required: write " + exampleURL)
 	errScheme    = errors.New("has an unsupported scheme: write " + exampleURL + " (also for MariaDB)")
-	errMalformed = errors.New("is malformed: write " + exampleURL + ", and percent-encode @ / ? # % & in user and password")
+	errMalformed = errors.New("is malformed: write " + exampleURL +
+		", and percent-encode @ / ? # % & in user and password")
 	errSeparator = errors.New("has ? or ; between two parameters: write &")
 	errNoUser    = errors.New("names no user: write " + exampleURL + ", or add the parameters user and password")
 	errSocket    = errors.New("names a socket by a relative path: write the path from /")
@@ -25,125 +26,247 @@ var (
 // A scheme may name a driver, as in postgresql+psycopg2, or a JDBC mode, as in jdbc:mariadb:sequential.
 var (
 	postgresScheme = regexp.MustCompile(`^(jdbc:)?(pdo[-_])?(postgres|postgresql|pgsql|postgis)(\+\w+)?$`)
-	mysqlScheme    = regexp.MustCompile(`^(jdbc:)?(pdo[-_])?(mysql[2i]?|mysqlgis|mariadb|trilogy)(\+\w+)?(:(sequential|replication|loadbalance|failover|aurora))?$`)
+	mysqlScheme    = regexp.MustCompile(`^(jdbc:)?(pdo[-_])?(mysql[2i]?|mysqlgis|mariadb|trilogy)(\+\w+)?` +
+		`(:(sequential|replication|loadbalance|failover|aurora))?$`)
+
 	// A suffix such as +srv or +ssl names no driver, and would change how to connect.
 	transportSuffix = regexp.MustCompile(`\+(srv|ssl|tls|unix)`)
-	hostName        = regexp.MustCompile(`^[\pL\pN._-]+$`)
+
+	// plainName matches the name of a host or a schema that needs no quoting.
+	plainName = regexp.MustCompile(`^[\pL\pN._-]+$`)
 )
 
 // target is a parsed URL.
 type target struct {
-	scheme           string
-	dialect          Dialect
-	user, password   string
-	hosts            []host
-	database, schema string
-	tls              tlsOptions
-	libpq            []parameter // PostgreSQL: the rest, for the driver or the server
+	scheme   string // in lower case
+	dialect  Dialect
+	user     string
+	password string
+	hosts    []host
+	database string
+	schema   string
+	tls      tlsOptions
+	libpq    []parameter // PostgreSQL: the other parameters, which go to the driver or the server
 }
 
-// host is a name, an IP address or the path of a socket. PostgreSQL takes the socket's directory.
-type host struct{ name, port string }
+// host is one server of a URL.
+type host struct {
+	name string // a host name, an IP address or the path of a socket; PostgreSQL takes the socket's directory
+	port string // empty for the default
+}
 
 func (h host) isSocket() bool { return strings.HasPrefix(h.name, "/") }
 
-func (h host) address(d Dialect) string {
+// address returns host:port, with the dialect's default port if the URL has none. For a socket of MariaDB or MySQL it
+// returns the path.
+func (h host) address(dialect Dialect) string {
+	const (
+		postgresPort = "5432"
+		mysqlPort    = "3306"
+	)
+
 	switch {
-	case d == PostgreSQL:
-		return net.JoinHostPort(h.name, cmp.Or(h.port, "5432"))
+	case dialect == PostgreSQL:
+		return net.JoinHostPort(h.name, cmp.Or(h.port, postgresPort))
 	case h.isSocket():
 		return h.name
+	default:
+		return net.JoinHostPort(h.name, cmp.Or(h.port, mysqlPort))
 	}
-	return net.JoinHostPort(h.name, cmp.Or(h.port, "3306"))
 }
 
-// parseURL refuses every URL in which part of a password could be taken for a host or a database, because errors quote those.
-// net/url would refuse several hosts, and passwords with [ ] { } ^, which frameworks accept.
-func parseURL(text string) (t target, err error) {
+// hasValidName reports whether the name is a socket, a host name or an IP address.
+func (h host) hasValidName() bool {
+	withoutZone, _, _ := strings.Cut(h.name, "%")
+	return h.isSocket() || plainName.MatchString(h.name) || net.ParseIP(withoutZone) != nil
+}
+
+// hasValidPort reports whether the port is empty or between 1 and 65535.
+func (h host) hasValidPort() bool {
+	if h.port == "" {
+		return true
+	}
+
+	number, err := strconv.ParseUint(h.port, 10, 16)
+	return err == nil && number != 0
+}
+
+// parseURL parses a database URL as libpq, JDBC and frameworks write it. net/url cannot do that: it refuses several
+// hosts, and passwords with [ ] { } ^.
+//
+// Errors of a connection quote the host and the database. So parseURL refuses every URL in which part of a password
+// could be taken for either.
+func parseURL(text string) (target, error) {
+	if text == "" {
+		return target{}, errEmpty
+	}
+
+	parts := splitURL(text)
+	dialect, err := dialectOf(parts.scheme)
+	if err != nil {
+		return target{}, err
+	}
+	parsed := target{scheme: parts.scheme, dialect: dialect}
+
+	params, err := parseQuery(parts.query, parsed.isJDBC())
+	queryMayBePassword := strings.Contains(parts.query, "@") // as in user:pass?word@host
+	if errors.Is(err, errSeparator) && !queryMayBePassword {
+		return target{}, err
+	}
+	if err != nil || parts.mayHaveSplitPassword(params) {
+		return target{}, errMalformed
+	}
+
+	if err := parsed.applyParts(parts); err != nil {
+		return target{}, err
+	}
+	if err := parsed.applyParameters(params); err != nil {
+		return target{}, err
+	}
+
+	return parsed, parsed.checkComplete()
+}
+
+// urlParts holds the parts of scheme://login@hosts/path?query, still percent-encoded.
+type urlParts struct {
+	scheme      string // in lower case
+	login       string
+	hasLogin    bool // the login may be present but empty
+	hosts       string
+	path        string
+	query       string
+	hasFragment bool // one of the parts contains a #
+}
+
+// splitURL cuts a URL into its parts. It checks nothing.
+func splitURL(text string) urlParts {
 	scheme, rest, _ := strings.Cut(text, "://")
-	switch t.scheme = strings.ToLower(scheme); {
-	case text == "":
-		return t, errEmpty
-	case transportSuffix.MatchString(t.scheme):
-		return t, errScheme
-	case postgresScheme.MatchString(t.scheme):
-		t.dialect = PostgreSQL
-	case mysqlScheme.MatchString(t.scheme):
-		t.dialect = MySQL
+	beforeQuery, query, _ := strings.Cut(rest, "?")
+	authority, path, _ := strings.Cut(beforeQuery, "/")
+
+	parts := urlParts{
+		scheme:      strings.ToLower(scheme),
+		hosts:       authority,
+		path:        path,
+		query:       query,
+		hasFragment: strings.Contains(rest, "#"),
+	}
+	if login, hosts, found := strings.Cut(authority, "@"); found {
+		parts.login = login
+		parts.hasLogin = true
+		parts.hosts = hosts
+	}
+	return parts
+}
+
+// mayHaveSplitPassword reports whether the URL may have been cut inside a password with an unescaped character.
+// The signs are a #, or a later @ that could be the real end of the password.
+func (p urlParts) mayHaveSplitPassword(params parameters) bool {
+	if p.hasFragment || strings.Contains(p.hosts, "@") || strings.Contains(p.path, "@") {
+		return true
+	}
+
+	// An @ in the query is harmless only if the login is given there.
+	loginInQuery := !p.hasLogin && params.hasAny("user", "username")
+	return strings.Contains(p.query, "@") && !loginInQuery
+}
+
+// dialectOf returns the dialect that a lower-case scheme names, or errScheme.
+func dialectOf(scheme string) (Dialect, error) {
+	switch {
+	case transportSuffix.MatchString(scheme):
+		return "", errScheme
+	case postgresScheme.MatchString(scheme):
+		return PostgreSQL, nil
+	case mysqlScheme.MatchString(scheme):
+		return MySQL, nil
 	default:
-		return t, errScheme
+		return "", errScheme
 	}
-	front, query, _ := strings.Cut(rest, "?")
-	authority, path, _ := strings.Cut(front, "/")
-	login, hosts, hasLogin := strings.Cut(authority, "@")
-	if !hasLogin {
-		login, hosts = "", authority
+}
+
+// applyParts sets the login, the hosts and the database from the parts before the query.
+func (t *target) applyParts(parts urlParts) (err error) {
+	rawUser, rawPassword, _ := strings.Cut(parts.login, ":")
+	rawHosts := parts.hosts
+	if inner, ok := strings.CutPrefix(rawHosts, "tcp("); ok { // as Go's MySQL driver writes it
+		rawHosts = strings.TrimSuffix(inner, ")")
 	}
-	parameters, err := parseQuery(query, t.isJDBC())
-	if errors.Is(err, errSeparator) && !strings.Contains(query, "@") {
-		return t, err
+
+	user, userOK := percentDecode(rawUser)
+	password, passwordOK := percentDecode(rawPassword)
+	database, databaseOK := percentDecode(parts.path)
+	hosts, hostsOK := percentDecode(rawHosts)
+	if !userOK || !passwordOK || !databaseOK || !hostsOK {
+		return errMalformed
 	}
-	// A later @ can be the end of a password, unless the login is in the parameters.
-	loginInQuery := !hasLogin && parameters.has("user", "username")
-	if err != nil || strings.ContainsAny(hosts+path, "@") || strings.Contains(query, "@") && !loginInQuery || strings.Contains(rest, "#") {
-		return t, errMalformed
-	}
-	user, password, _ := strings.Cut(login, ":")
-	if !decode(&t.user, user) || !decode(&t.password, password) || !decode(&t.database, path) {
-		return t, errMalformed
-	}
-	if inner, ok := strings.CutPrefix(hosts, "tcp("); ok { // as Go's MySQL driver writes it
-		hosts = strings.TrimSuffix(inner, ")")
-	}
-	if !decode(&hosts, hosts) {
-		return t, errMalformed
-	}
-	if t.hosts, err = parseHosts(hosts); err != nil {
-		return t, err
-	}
-	if err := t.apply(parameters); err != nil {
-		return t, err
-	}
-	return t, t.checkComplete()
+
+	t.user = user
+	t.password = password
+	t.database = database
+	t.hosts, err = parseHosts(hosts)
+	return err
 }
 
 func (t *target) isJDBC() bool { return strings.HasPrefix(t.scheme, "jdbc:") }
 
+// checkComplete checks that the URL, with its parameters, names usable hosts, a database and a user.
 func (t *target) checkComplete() error {
-	for _, h := range t.hosts {
-		if number, err := strconv.ParseUint(h.port, 10, 16); h.name == "" || h.port != "" && (err != nil || number == 0) {
+	for _, host := range t.hosts {
+		if host.name == "" || !host.hasValidPort() {
 			return errMalformed
 		}
 	}
-	switch {
-	case t.database == "":
+
+	if t.database == "" {
 		return errMalformed
-	case t.user == "":
+	}
+	if t.user == "" {
 		return errNoUser
 	}
 	return nil
 }
 
-func decode(to *string, text string) (ok bool) {
+// percentDecode decodes one part of a URL. It returns false for an invalid escape, an unescaped control character, or
+// an escaped NUL.
+func percentDecode(text string) (decoded string, ok bool) {
 	decoded, err := url.PathUnescape(text)
-	*to = decoded
-	return err == nil && !strings.ContainsFunc(text, unicode.IsControl) && !strings.Contains(decoded, "\x00")
+	if err != nil || strings.ContainsFunc(text, unicode.IsControl) || strings.Contains(decoded, "\x00") {
+		return "", false
+	}
+	return decoded, true
 }
 
-// parseHosts returns at least one host, whose name may be empty.
+// parseHosts parses a comma-separated list, and returns at least one host. A host's name may be empty, because a
+// parameter can still supply it.
 func parseHosts(list string) (hosts []host, err error) {
 	for text := range strings.SplitSeq(list, ",") {
-		h := host{name: text}
-		if name, port, err := net.SplitHostPort(text); err == nil && (!h.isSocket() || strings.Trim(port, "0123456789") == "") {
-			h = host{name, port}
-		} else if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
-			h.name = text[1 : len(text)-1]
-		}
-		ip, _, _ := strings.Cut(h.name, "%") // without its zone
-		if h.name != "" && !h.isSocket() && !hostName.MatchString(h.name) && net.ParseIP(ip) == nil {
+		host := splitHost(text)
+		if host.name != "" && !host.hasValidName() {
 			return nil, errMalformed
 		}
-		hosts = append(hosts, h)
+		hosts = append(hosts, host)
 	}
+
 	return hosts, nil
+}
+
+// splitHost separates a host's name from its optional port, and removes the brackets of an IPv6 address.
+func splitHost(text string) host {
+	whole := host{name: text}
+
+	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		return host{name: text[1 : len(text)-1]}
+	}
+
+	name, port, err := net.SplitHostPort(text)
+	if err != nil {
+		return whole // there is no port
+	}
+
+	portIsNumber := strings.Trim(port, "0123456789") == ""
+	if whole.isSocket() && !portIsNumber {
+		return whole // the colon is part of the path
+	}
+	return host{name: name, port: port}
 }

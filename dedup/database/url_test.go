@@ -165,7 +165,7 @@ func FuzzTLSIsNeverDropped(f *testing.F) {
 			for _, scheme := range []string{"postgres", "jdbc:postgresql", "mysql", "jdbc:mariadb"} {
 				text := scheme + "://u:p@db/shop?" + front + "&" + ask + "&" + back
 				got, err := parseURL(text)
-				if err == nil && (got.tls.mode < least || parameters(got.libpq).has("sslmode", "host", "password")) {
+				if err == nil && (got.tls.mode < least || parameters(got.libpq).hasAny("sslmode", "host", "password")) {
 					t.Fatalf("%q gives %s", text, got.summary())
 				}
 			}
