@@ -7,37 +7,40 @@ import (
 	"rabbitonce/dedup/database"
 )
 
-const (
-	// sweepStep is the unit of the column sweep, in milliseconds. The column seldom changes when a value is replaced soon after it was
-	// written, so most updates touch no index.
-	sweepStep = 10 * 60 * 1000
+// sweepStep is the unit of the indexed column sweep, which says when a row may be removed. The unit is coarse, so the
+// column seldom changes when a value is replaced soon after it was written. Most updates therefore touch no index.
+const sweepStep = 10 * 60 * 1000 // ten minutes in milliseconds
 
-	// One statement removes between fewestRows and mostRows: as many as it can in cleanTime, because claims may wait for its locks.
-	fewestRows, mostRows = 50, 1000
-	cleanTime            = 250 * time.Millisecond
+// One statement removes only as many rows as it can in targetDeleteTime, because claims may wait for its locks.
+const (
+	minDeleteRows    = 50
+	maxDeleteRows    = 1000
+	targetDeleteTime = 250 * time.Millisecond
 )
 
-// sweepOf keeps a row for at least ten minutes after it expired or was deleted. Until then, its version refuses late writes.
-func sweepOf(expires, now int64) int64 { return max(expires, now)/sweepStep + 2 }
+// sweepOf returns the value of the column sweep: when the row may be removed, in units of sweepStep. A row stays for
+// at least one full step after it expired or was deleted. Until then, its version refuses late writes.
+func sweepOf(expires, now int64) int64 {
+	const margin = 2 // one step to round up, and one full step
 
-// Clean removes the rows that expired a while ago. After each statement it pauses for as long as that took. Several processes may
-// clean at once.
+	endOfLife := max(expires, now) // for a deleted value, expires is 0
+	return endOfLife/sweepStep + margin
+}
+
+// Clean removes the rows that expired a while ago, in small portions. After each portion it pauses for as long as that
+// portion took. Several processes may clean at once.
 func (t *Table) Clean(ctx context.Context) error {
-	for rows := fewestRows; ; {
-		var removed int64
-		began := time.Now()
-		err := t.use(ctx, func(s *session) (err error) {
-			removed, err = s.cleanSome(ctx, rows)
-			if database.KindOf(err) == database.Conflict {
-				return nil // another process is at these rows
-			}
-			return err
-		})
+	limit := minDeleteRows
+	for {
+		start := time.Now()
+		removed, err := t.cleanOnce(ctx, limit)
 		if err != nil || removed == 0 {
 			return err
 		}
-		took := max(time.Since(began), time.Millisecond)
-		rows = max(fewestRows, min(mostRows, 2*rows, int(time.Duration(rows)*cleanTime/took)))
+
+		took := max(time.Since(start), time.Millisecond)
+		limit = nextDeleteLimit(limit, took)
+
 		select {
 		case <-time.After(took):
 		case <-ctx.Done():
@@ -46,25 +49,59 @@ func (t *Table) Clean(ctx context.Context) error {
 	}
 }
 
-// cleanSome spares a row that is written again meanwhile: both databases test the condition again once they hold its lock.
-func (s *session) cleanSome(ctx context.Context, rows int) (removed int64, err error) {
-	_, now, err := s.read(ctx, nil)
+// nextDeleteLimit returns how many rows to delete next, given how long the deletion of limit rows took.
+// It aims at targetDeleteTime, but at most doubles the limit.
+func nextDeleteLimit(limit int, took time.Duration) int {
+	rowsInTargetTime := int(time.Duration(limit) * targetDeleteTime / took)
+
+	next := min(rowsInTargetTime, 2*limit, maxDeleteRows)
+	return max(next, minDeleteRows)
+}
+
+// cleanOnce removes up to limit expired rows. A conflict is not an error: another process is working on those rows.
+func (t *Table) cleanOnce(ctx context.Context, limit int) (removed int64, err error) {
+	err = t.withConn(ctx, func(conn *tableConn) (err error) {
+		removed, err = conn.deleteExpired(ctx, limit)
+		if database.KindOf(err) == database.Conflict {
+			return nil
+		}
+		return err
+	})
+
+	return removed, err
+}
+
+// deleteExpired deletes up to limit rows that are due for removal. A row that is written again meanwhile survives,
+// because both databases test its expiry again once they hold its lock.
+func (c *tableConn) deleteExpired(ctx context.Context, limit int) (removed int64, err error) {
+	now, err := c.readClock(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if s.Dialect == database.PostgreSQL {
-		return s.Exec(ctx, "DELETE FROM "+s.table+" WHERE id = ANY(ARRAY(SELECT id FROM "+s.table+
-			" WHERE sweep <= $1 ORDER BY sweep LIMIT $2 FOR UPDATE SKIP LOCKED)) AND expires <= $3", now/sweepStep, rows, now)
+
+	if c.Dialect == database.MySQL {
+		return c.deleteExpiredMySQL(ctx, limit, now)
 	}
-	// A DELETE by sweep would also lock the gaps of that index, where new rows go.
-	due, err := s.Query(ctx, "SELECT id FROM "+s.table+" WHERE sweep <= ? LIMIT ?", now/sweepStep, rows)
+
+	dueIDs := "SELECT id FROM " + c.table + " WHERE sweep <= $1 ORDER BY sweep LIMIT $2 FOR UPDATE SKIP LOCKED"
+	statement := "DELETE FROM " + c.table + " WHERE id = ANY(ARRAY(" + dueIDs + ")) AND expires <= $3"
+	return c.Exec(ctx, statement, now/sweepStep, limit, now)
+}
+
+// deleteExpiredMySQL selects the rows that are due for removal, and then deletes them by ID. A DELETE by the column
+// sweep would also lock the gaps of that column's index, where new rows go.
+func (c *tableConn) deleteExpiredMySQL(ctx context.Context, limit int, now int64) (removed int64, err error) {
+	due, err := c.Query(ctx, "SELECT id FROM "+c.table+" WHERE sweep <= ? LIMIT ?", now/sweepStep, limit)
 	if err != nil || len(due) == 0 {
 		return 0, err
 	}
+
 	ids := make([]rowID, len(due))
 	for i, cells := range due {
 		copy(ids[i][:], cells[0])
 	}
-	among, args := s.among(ids)
-	return s.Exec(ctx, "DELETE FROM "+s.table+" WHERE "+among+" AND expires <= ?", append(args, now-sweepStep)...)
+
+	condition, args := c.idCondition(ids)
+	args = append(args, now-sweepStep)
+	return c.Exec(ctx, "DELETE FROM "+c.table+" WHERE "+condition+" AND expires <= ?", args...)
 }

@@ -10,110 +10,239 @@ import (
 
 // Report describes the table and its server.
 type Report struct {
-	Hosts            string
-	Product, Version string
-	RoundTrip        time.Duration // of a read; the fastest of several
-	Ahead            time.Duration // the server's clock minus ours
-	Warnings         []Warning
+	Hosts     string // the URL's addresses, separated by commas
+	Product   string // PostgreSQL, MariaDB or MySQL
+	Version   string
+	RoundTrip time.Duration // of a read; the fastest of several
+	Ahead     time.Duration // the server's clock minus ours
+	Warnings  []Warning
 }
 
 // Warning is a setting that loses rows or keeps them from being cleaned.
-type Warning struct{ Cause, Remedy string }
+type Warning struct {
+	Cause  string
+	Remedy string
+}
 
 func (w Warning) String() string { return w.Cause + ": " + w.Remedy }
 
+// Texts that several warnings share.
 const (
-	forgets = " loses records, and duplicates of their messages are processed again"
-	noIndex = "the column sweep has no index, so cleaning reads the whole table"
+	losesRecords = " loses records, and duplicates of their messages are processed again"
+	noSweepIndex = "the column sweep has no index, so cleaning reads the whole table"
 )
 
-// Examine fails if the table cannot be read or cleaned.
-func (t *Table) Examine(ctx context.Context) (r Report, err error) {
-	err = t.use(ctx, func(s *session) error {
-		r = Report{Hosts: s.Hosts}
-		examine := s.examinePostgres
-		if s.Dialect == database.MySQL {
-			examine = s.examineMySQL
-		}
-		if err := s.measure(ctx, &r); err != nil {
-			return err
-		}
-		if err := examine(ctx, &r); err != nil {
-			return err
-		}
-		_, err := s.Exec(ctx, "DELETE FROM "+s.table+" WHERE 1 = 0")
-		return err
+// Examine describes the table and its server, with a warning for each risky setting. It fails if the table cannot be
+// read or cleaned. The report then has what was found before the error.
+func (t *Table) Examine(ctx context.Context) (report Report, err error) {
+	err = t.withConn(ctx, func(conn *tableConn) error {
+		report = Report{Hosts: conn.Hosts}
+		return conn.examine(ctx, &report)
 	})
-	if err == nil && strings.Contains(r.Hosts, ",") {
-		writable := t.config.Primaries(ctx)
-		r.warnIf(len(writable) > 1, strings.Join(writable, " and ")+" accept writes, so a message can be claimed on each and processed twice",
-			"unless they lead to one server, name only the primary in "+t.config.Variable+", or make the others read-only in their configuration")
+	if err != nil {
+		return report, err
 	}
-	return r, err
+
+	hasSeveralHosts := strings.Contains(report.Hosts, ",")
+	if hasSeveralHosts {
+		t.warnOfSeveralPrimaries(ctx, &report)
+	}
+	return report, nil
 }
 
-func (s *session) measure(ctx context.Context, r *Report) error {
+// warnOfSeveralPrimaries adds a warning if more than one host of the URL accepts writes.
+func (t *Table) warnOfSeveralPrimaries(ctx context.Context, report *Report) {
+	primaries := t.config.Primaries(ctx)
+	if len(primaries) <= 1 {
+		return
+	}
+
+	cause := strings.Join(primaries, " and ") + " accept writes, so a message can be claimed on each and processed twice"
+	remedy := "unless they lead to one server, name only the primary in " + t.config.Variable +
+		", or make the others read-only in their configuration"
+	report.warn(cause, remedy)
+}
+
+// examine adds the server's timing and settings to the report, and checks that the user may clean the table.
+func (c *tableConn) examine(ctx context.Context, report *Report) error {
+	if err := c.measureClock(ctx, report); err != nil {
+		return err
+	}
+
+	examineSettings := c.examinePostgres
+	if c.Dialect == database.MySQL {
+		examineSettings = c.examineMySQL
+	}
+	if err := examineSettings(ctx, report); err != nil {
+		return err
+	}
+
+	// This deletes nothing, but fails without the right to delete.
+	_, err := c.Exec(ctx, "DELETE FROM "+c.table+" WHERE 1 = 0")
+	return err
+}
+
+// measureClock sets the report's RoundTrip and Ahead from the fastest of several reads.
+func (c *tableConn) measureClock(ctx context.Context, report *Report) error {
 	const samples = 5
+
 	for i := range samples {
 		start := time.Now()
-		_, now, err := s.read(ctx, nil)
+		serverTime, err := c.readClock(ctx)
 		if err != nil {
 			return err
 		}
-		if trip := time.Since(start); i == 0 || trip < r.RoundTrip {
-			r.RoundTrip, r.Ahead = trip, time.UnixMilli(now).Sub(start.Add(trip/2))
+
+		roundTrip := time.Since(start)
+		if i == 0 || roundTrip < report.RoundTrip {
+			halfway := start.Add(roundTrip / 2) // about when the server read its clock
+			report.RoundTrip = roundTrip
+			report.Ahead = time.UnixMilli(serverTime).Sub(halfway)
 		}
 	}
+
 	return nil
 }
 
-func (r *Report) warnIf(risky bool, cause, remedy string) {
-	if risky {
-		r.Warnings = append(r.Warnings, Warning{cause, remedy})
-	}
+// warn adds a warning to the report.
+func (r *Report) warn(cause, remedy string) {
+	r.Warnings = append(r.Warnings, Warning{Cause: cause, Remedy: remedy})
 }
 
-func (s *session) examinePostgres(ctx context.Context, r *Report) error {
-	rows, err := s.Query(ctx, `SELECT current_setting('server_version'), current_setting('synchronous_commit'), current_setting('fsync'),
-relpersistence, quote_ident(session_user), quote_ident(current_database()),
-(SELECT count(*) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = c.oid AND attname = 'sweep'),
-current_setting('synchronous_standby_names')
-FROM pg_class c WHERE oid = $1::regclass`, s.table)
+// postgresSettings is what PostgreSQL says about itself and the table.
+type postgresSettings struct {
+	version               string
+	synchronousCommit     string
+	fsync                 string
+	unlogged              bool
+	quotedUser            string
+	quotedDatabase        string
+	hasSweepIndex         bool
+	hasSynchronousStandby bool
+}
+
+// examinePostgres adds the product, version and warnings of a PostgreSQL server to the report.
+func (c *tableConn) examinePostgres(ctx context.Context, report *Report) error {
+	const query = "SELECT current_setting('server_version'), " +
+		"current_setting('synchronous_commit'), current_setting('fsync'),\n" +
+		"relpersistence, quote_ident(session_user), quote_ident(current_database()),\n" +
+		"(SELECT count(*) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0] " +
+		"WHERE indrelid = c.oid AND attname = 'sweep'),\n" +
+		"current_setting('synchronous_standby_names')\n" +
+		"FROM pg_class c WHERE oid = $1::regclass"
+
+	rows, err := c.Query(ctx, query, c.table)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	c, table := rows[0], fullName(s.Location)
-	r.Product = "PostgreSQL"
-	r.Version, _, _ = strings.Cut(c[0], " ")
-	commitFully := "run ALTER ROLE " + c[4] + " IN DATABASE " + c[5] + " SET synchronous_commit = on; then restart rabbitonce"
-	r.warnIf(c[1] == "off", "with synchronous_commit = off, a crash of the database"+forgets, commitFully)
-	r.warnIf(c[1] == "local" && c[7] != "", "with synchronous_commit = local, no commit waits for the standby, so a failover"+forgets, commitFully)
-	r.warnIf(c[2] == "off", "with fsync = off, a crash of the database's machine"+forgets, "set fsync = on in the server's configuration")
-	r.warnIf(c[3] == "u", "the table is unlogged, so a crash or a failover"+forgets, "run ALTER TABLE "+table+" SET LOGGED;")
-	r.warnIf(c[6] == "0", noIndex, "run CREATE INDEX ON "+table+" (sweep);")
+
+	cells := rows[0]
+	settings := postgresSettings{
+		version:               cells[0],
+		synchronousCommit:     cells[1],
+		fsync:                 cells[2],
+		unlogged:              cells[3] == "u",
+		quotedUser:            cells[4],
+		quotedDatabase:        cells[5],
+		hasSweepIndex:         cells[6] != "0",
+		hasSynchronousStandby: cells[7] != "",
+	}
+
+	report.Product = "PostgreSQL"
+	report.Version, _, _ = strings.Cut(settings.version, " ")
+	settings.addWarnings(report, qualifiedName(c.Location))
 	return nil
 }
 
-func (s *session) examineMySQL(ctx context.Context, r *Report) error {
-	const ours = "table_schema = database() AND table_name = '" + Name + "'"
-	rows, err := s.Query(ctx, `SELECT version(), @@global.innodb_flush_log_at_trx_commit, engine,
-(SELECT count(*) FROM information_schema.statistics WHERE `+ours+` AND column_name = 'sweep' AND seq_in_index = 1),
-@@global.log_bin + 0, @@global.sync_binlog
-FROM information_schema.tables WHERE `+ours)
+// addWarnings warns of each setting that can lose rows or slows down cleaning.
+func (s postgresSettings) addWarnings(report *Report, table string) {
+	commitRemedy := "run ALTER ROLE " + s.quotedUser + " IN DATABASE " + s.quotedDatabase +
+		" SET synchronous_commit = on; then restart rabbitonce"
+
+	if s.synchronousCommit == "off" {
+		report.warn("with synchronous_commit = off, a crash of the database"+losesRecords, commitRemedy)
+	}
+	if s.synchronousCommit == "local" && s.hasSynchronousStandby {
+		report.warn("with synchronous_commit = local, no commit waits for the standby, so a failover"+losesRecords,
+			commitRemedy)
+	}
+	if s.fsync == "off" {
+		report.warn("with fsync = off, a crash of the database's machine"+losesRecords,
+			"set fsync = on in the server's configuration")
+	}
+
+	if s.unlogged {
+		report.warn("the table is unlogged, so a crash or a failover"+losesRecords,
+			"run ALTER TABLE "+table+" SET LOGGED;")
+	}
+	if !s.hasSweepIndex {
+		report.warn(noSweepIndex, "run CREATE INDEX ON "+table+" (sweep);")
+	}
+}
+
+// mysqlSettings is what MariaDB or MySQL says about itself and the table.
+type mysqlSettings struct {
+	version          string
+	flushLogAtCommit string
+	engine           string
+	hasSweepIndex    bool
+	hasBinaryLog     bool
+	syncBinlog       string
+}
+
+// examineMySQL adds the product, version and warnings of a MariaDB or MySQL server to the report.
+func (c *tableConn) examineMySQL(ctx context.Context, report *Report) error {
+	const isOurTable = "table_schema = database() AND table_name = '" + Name + "'"
+	const query = "SELECT version(), @@global.innodb_flush_log_at_trx_commit, engine,\n" +
+		"(SELECT count(*) FROM information_schema.statistics WHERE " + isOurTable +
+		" AND column_name = 'sweep' AND seq_in_index = 1),\n" +
+		"@@global.log_bin + 0, @@global.sync_binlog\n" +
+		"FROM information_schema.tables WHERE " + isOurTable
+
+	rows, err := c.Query(ctx, query)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	c, table := rows[0], fullName(s.Location)
-	if r.Product = "MySQL"; strings.Contains(c[0], "MariaDB") {
-		r.Product = "MariaDB"
+
+	cells := rows[0]
+	settings := mysqlSettings{
+		version:          cells[0],
+		flushLogAtCommit: cells[1],
+		engine:           cells[2],
+		hasSweepIndex:    cells[3] != "0",
+		hasBinaryLog:     cells[4] == "1",
+		syncBinlog:       cells[5],
 	}
-	r.Version, _, _ = strings.Cut(c[0], "-")
-	r.warnIf(c[1] != "1" && c[1] != "3", "with innodb_flush_log_at_trx_commit = "+c[1]+", a crash of the database or its machine"+forgets,
-		"run SET GLOBAL innodb_flush_log_at_trx_commit = 1; then set it in the server's configuration") // MariaDB's 3 flushes more often
+
+	report.Product = "MySQL"
+	if strings.Contains(settings.version, "MariaDB") {
+		report.Product = "MariaDB"
+	}
+	report.Version, _, _ = strings.Cut(settings.version, "-")
+	settings.addWarnings(report, qualifiedName(c.Location))
+	return nil
+}
+
+// addWarnings warns of each setting that can lose rows or slows down cleaning.
+func (s mysqlSettings) addWarnings(report *Report, table string) {
+	flushesEachCommit := s.flushLogAtCommit == "1" || s.flushLogAtCommit == "3" // MariaDB's 3 flushes even more often
+	if !flushesEachCommit {
+		cause := "with innodb_flush_log_at_trx_commit = " + s.flushLogAtCommit +
+			", a crash of the database or its machine" + losesRecords
+		report.warn(cause, "run SET GLOBAL innodb_flush_log_at_trx_commit = 1; then set it in the server's configuration")
+	}
+
 	// At recovery, the binary log decides which transactions were committed (MySQL bug 75519).
-	r.warnIf(c[4] == "1" && c[5] != "1", "with sync_binlog = "+c[5]+", a crash of the database's machine"+forgets,
-		"run SET GLOBAL sync_binlog = 1; then set it in the server's configuration")
-	r.warnIf(c[2] != "InnoDB", "the table's engine is "+c[2]+", so a crash"+forgets, "run ALTER TABLE "+table+" ENGINE = InnoDB;")
-	r.warnIf(c[3] == "0", noIndex, "run ALTER TABLE "+table+" ADD KEY (sweep);")
-	return nil
+	if s.hasBinaryLog && s.syncBinlog != "1" {
+		report.warn("with sync_binlog = "+s.syncBinlog+", a crash of the database's machine"+losesRecords,
+			"run SET GLOBAL sync_binlog = 1; then set it in the server's configuration")
+	}
+
+	if s.engine != "InnoDB" {
+		report.warn("the table's engine is "+s.engine+", so a crash"+losesRecords,
+			"run ALTER TABLE "+table+" ENGINE = InnoDB;")
+	}
+	if !s.hasSweepIndex {
+		report.warn(noSweepIndex, "run ALTER TABLE "+table+" ADD KEY (sweep);")
+	}
 }

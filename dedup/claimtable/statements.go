@@ -2,7 +2,6 @@ package claimtable
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 
@@ -15,96 +14,211 @@ const (
 	mysqlClock    = "timestampdiff(MICROSECOND, '1970-01-01', utc_timestamp(3)) DIV 1000"
 )
 
-// read returns the rows that exist, expired ones included. The same statement shows the server's role, because a proxy may send each
-// statement elsewhere.
-func (s *session) read(ctx context.Context, ids []rowID) (rows map[rowID]row, now int64, err error) {
-	clock, replicaTest := postgresClock, s.ReplicaTest()
-	if s.Dialect == database.MySQL {
-		clock, replicaTest = mysqlClock, "CAST("+replicaTest+" AS char(64))" // in a UNION, MariaDB would cut it to two characters
-	}
-	among, args := s.among(ids)
-	cells, err := s.Query(ctx, "SELECT id, version, expires, record, NULL FROM "+s.table+" WHERE "+among+
-		" UNION ALL SELECT NULL, NULL, "+clock+", NULL, "+replicaTest, args...)
+// read returns the rows with these IDs, including expired rows, and the database's clock. It fails on a replica.
+func (c *tableConn) read(ctx context.Context, ids []rowID) (rows map[rowID]row, now int64, err error) {
+	statement, args := c.readStatement(ids)
+	results, err := c.Query(ctx, statement, args...)
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, role := make(map[rowID]row, len(cells)), ""
-	for _, c := range cells {
-		var r row
-		r.Expires, err = strconv.ParseInt(c[2], 10, 64)
-		if c[0] == "" && err == nil {
-			now, role = r.Expires, c[4]
+
+	rows = make(map[rowID]row, len(results))
+	var role string
+	for _, cells := range results {
+		result := newReadResult(cells)
+
+		if clock, isServerRow := result.serverClock(); isServerRow {
+			now = clock
+			role = result.role
 			continue
 		}
-		var versionErr error
-		if r.version, versionErr = strconv.ParseInt(c[1], 10, 64); errors.Join(err, versionErr) != nil || len(c[0]) != len(r.id) {
-			return nil, 0, &database.Error{Kind: database.Invalid, Cause: "a column of " + Name + " has another type"}
+
+		stored, err := result.parseRow()
+		if err != nil {
+			return nil, 0, err
 		}
-		r.id, r.Text = rowID([]byte(c[0])), c[3]
-		rows[r.id] = r
+		rows[stored.id] = stored
 	}
-	return rows, now, s.RefuseReplica(role)
+
+	return rows, now, c.RefuseReplica(role)
 }
 
-// among returns the condition for these rows, and its arguments.
-func (s *session) among(ids []rowID) (condition string, args []any) {
-	list := make([][]byte, len(ids))
+// readClock returns the database's clock in Unix milliseconds. It fails on a replica.
+func (c *tableConn) readClock(ctx context.Context) (int64, error) {
+	_, now, err := c.read(ctx, nil)
+	return now, err
+}
+
+// readStatement returns the SELECT for the rows with these IDs. It adds one row with the server's clock and role.
+// The role must come from the same statement, because a proxy may send each statement to another server.
+func (c *tableConn) readStatement(ids []rowID) (statement string, args []any) {
+	clock := postgresClock
+	role := c.ReplicaTest()
+	if c.Dialect == database.MySQL {
+		clock = mysqlClock
+		role = "CAST(" + role + " AS char(64))" // in a UNION, MariaDB would cut the value to two characters
+	}
+
+	condition, args := c.idCondition(ids)
+	statement = "SELECT id, version, expires, record, NULL FROM " + c.table + " WHERE " + condition +
+		" UNION ALL SELECT NULL, NULL, " + clock + ", NULL, " + role
+	return statement, args
+}
+
+// readResult is one result row of readStatement: a row of the table, or the row that describes the server.
+type readResult struct {
+	id      string // empty in the server's row
+	version string
+	expires string // the clock in the server's row
+	record  string
+	role    string // only in the server's row
+}
+
+// newReadResult names the cells of a result row, in the order in which readStatement selects them.
+func newReadResult(cells []string) readResult {
+	return readResult{
+		id:      cells[0],
+		version: cells[1],
+		expires: cells[2],
+		record:  cells[3],
+		role:    cells[4],
+	}
+}
+
+// serverClock returns the database's clock if r is the row that describes the server, and false otherwise.
+func (r *readResult) serverClock() (now int64, ok bool) {
+	if r.id != "" {
+		return 0, false
+	}
+
+	now, err := strconv.ParseInt(r.expires, 10, 64)
+	return now, err == nil
+}
+
+// parseRow converts a row of the table from text. It fails if a column does not have the type of our schema.
+func (r *readResult) parseRow() (row, error) {
+	expires, expiresErr := strconv.ParseInt(r.expires, 10, 64)
+	version, versionErr := strconv.ParseInt(r.version, 10, 64)
+	if expiresErr != nil || versionErr != nil || len(r.id) != len(rowID{}) {
+		return row{}, &database.Error{Kind: database.Invalid, Cause: "a column of " + Name + " has another type"}
+	}
+
+	return row{
+		value:   Value{Text: r.record, Expires: expires},
+		id:      rowID([]byte(r.id)),
+		version: version,
+	}, nil
+}
+
+// idCondition returns an SQL condition that matches the rows with these IDs, and the condition's arguments.
+func (c *tableConn) idCondition(ids []rowID) (condition string, args []any) {
+	idBytes := make([][]byte, len(ids))
 	for i := range ids {
-		list[i] = ids[i][:]
+		idBytes[i] = ids[i][:]
 	}
-	if s.Dialect == database.PostgreSQL {
-		return "id = ANY($1::bytea[])", []any{list}
+
+	if c.Dialect == database.PostgreSQL {
+		return "id = ANY($1::bytea[])", []any{idBytes}
 	}
+
 	if len(ids) == 0 {
-		return "1 = 0", nil
+		return "1 = 0", nil // IN () is not valid SQL
 	}
-	for _, id := range list {
+	for _, id := range idBytes {
 		args = append(args, id)
 	}
-	return "id IN (" + repeat("?", len(ids)) + ")", args
+	return "id IN (" + repeatWithCommas("?", len(ids)) + ")", args
 }
 
-func repeat(item string, n int) string { return item + strings.Repeat(", "+item, n-1) }
+// repeatWithCommas returns a list such as "?, ?, ?". count must be at least 1.
+func repeatWithCommas(item string, count int) string {
+	return item + strings.Repeat(", "+item, count-1)
+}
 
 // change is a row to write.
 type change struct {
-	row
-	isNew bool
+	row   row
+	isNew bool // the read found no row with this ID
 }
 
-// write stores each row whose predecessor is still there, or that has none. It reports whether that was so for all.
-func (s *session) write(ctx context.Context, changes []change, now int64) (all bool, err error) {
-	compose := postgresWrite
-	if s.Dialect == database.MySQL {
-		compose = mysqlWrite
+// upsert is a statement that writes changes.
+type upsert struct {
+	sql          string
+	args         []any
+	wantAffected int64 // the count of affected rows that the server reports if it stores every change
+}
+
+// write sends the changes in one statement. The database stores a change only if its row is missing, or still has the
+// version that was read. write reports whether every change was stored.
+func (c *tableConn) write(ctx context.Context, changes []change, now int64) (allWritten bool, err error) {
+	var statement upsert
+	if c.Dialect == database.MySQL {
+		statement = mysqlUpsert(c.table, changes, now)
+	} else {
+		statement = postgresUpsert(c.table, changes, now)
 	}
-	rest, args, want := compose(changes, now)
-	s.wrote = true
-	got, err := s.Exec(ctx, "INSERT INTO "+s.table+rest, args...)
-	return err == nil && got == want, err
+
+	c.sentWrite = true
+	affected, err := c.Exec(ctx, statement.sql, statement.args...)
+	if err != nil {
+		return false, err
+	}
+
+	return affected == statement.wantAffected, nil
 }
 
-func postgresWrite(changes []change, now int64) (rest string, args []any, count int64) {
-	n := len(changes)
-	ids, texts, versions, expiries, sweeps := make([][]byte, n), make([][]byte, n), make([]int64, n), make([]int64, n), make([]int64, n)
+// postgresUpsert returns the statement that writes changes to PostgreSQL. It passes one array for each column.
+func postgresUpsert(table string, changes []change, now int64) upsert {
+	ids := make([][]byte, len(changes))
+	texts := make([][]byte, len(changes))
+	versions := make([]int64, len(changes))
+	expiries := make([]int64, len(changes))
+	sweeps := make([]int64, len(changes))
 	for i := range changes {
-		c := &changes[i]
-		ids[i], texts[i], versions[i], expiries[i], sweeps[i] = c.id[:], []byte(c.Text), c.version, c.Expires, sweepOf(c.Expires, now)
+		row := &changes[i].row
+		ids[i] = row.id[:]
+		texts[i] = []byte(row.value.Text)
+		versions[i] = row.version
+		expiries[i] = row.value.Expires
+		sweeps[i] = sweepOf(row.value.Expires, now)
 	}
-	return ` AS t (id, record, version, expires, sweep) SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[])
-ON CONFLICT (id) DO UPDATE SET record = excluded.record, version = excluded.version, expires = excluded.expires, sweep = excluded.sweep
-WHERE t.version = excluded.version - 1`, []any{ids, texts, versions, expiries, sweeps}, int64(n)
+
+	sql := "INSERT INTO " + table + " AS t (id, record, version, expires, sweep) " +
+		"SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[])\n" +
+		"ON CONFLICT (id) DO UPDATE " +
+		"SET record = excluded.record, version = excluded.version, expires = excluded.expires, sweep = excluded.sweep\n" +
+		"WHERE t.version = excluded.version - 1"
+
+	return upsert{
+		sql:          sql,
+		args:         []any{ids, texts, versions, expiries, sweeps},
+		wantAffected: int64(len(changes)),
+	}
 }
 
-// mysqlWrite assigns version last, because each assignment sees those before it.
-func mysqlWrite(changes []change, now int64) (rest string, args []any, count int64) {
-	for _, c := range changes {
-		args = append(args, c.id[:], []byte(c.Text), c.version, c.Expires, sweepOf(c.Expires, now))
-		if count++; !c.isNew {
-			count++ // an update counts as two rows
+// mysqlUpsert returns the statement that writes changes to MariaDB or MySQL.
+func mysqlUpsert(table string, changes []change, now int64) upsert {
+	var statement upsert
+	for i := range changes {
+		row := &changes[i].row
+		sweep := sweepOf(row.value.Expires, now)
+		statement.args = append(statement.args, row.id[:], []byte(row.value.Text), row.version, row.value.Expires, sweep)
+
+		if changes[i].isNew {
+			statement.wantAffected++
+		} else {
+			statement.wantAffected += 2 // the server counts an update as two rows
 		}
 	}
-	return " (id, record, version, expires, sweep) VALUES " + repeat("(?, ?, ?, ?, ?)", len(changes)) + ` ON DUPLICATE KEY UPDATE
-record = IF(version = VALUES(version) - 1, VALUES(record), record), expires = IF(version = VALUES(version) - 1, VALUES(expires), expires),
-sweep = IF(version = VALUES(version) - 1, VALUES(sweep), sweep), version = IF(version = VALUES(version) - 1, VALUES(version), version)`, args, count
+
+	// Each assignment tests the version, and sees the assignments before it. So version must be assigned last.
+	statement.sql = "INSERT INTO " + table + " (id, record, version, expires, sweep) VALUES " +
+		repeatWithCommas("(?, ?, ?, ?, ?)", len(changes)) +
+		" ON DUPLICATE KEY UPDATE\n" +
+		"record = IF(version = VALUES(version) - 1, VALUES(record), record), " +
+		"expires = IF(version = VALUES(version) - 1, VALUES(expires), expires),\n" +
+		"sweep = IF(version = VALUES(version) - 1, VALUES(sweep), sweep), " +
+		"version = IF(version = VALUES(version) - 1, VALUES(version), version)"
+
+	return statement
 }

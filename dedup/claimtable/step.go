@@ -22,107 +22,165 @@ type Value struct {
 // Step reads one key and may change it, atomically.
 type Step struct {
 	Key string
-	// Apply returns what the key is to hold. It may be called again, even after its change was made, and the last call counts.
+
+	// Apply returns what the key is to hold. It may be called again, even after its change was made. The last call
+	// counts.
 	Apply func(found Value, now int64) Value
+
 	// Err is set by Run. After an error the change may have been made, or may still be made.
 	Err error
 
-	id    rowID
-	tried row // what the step wrote or failed to write in the last round
+	id   rowID
+	sent row // the row that the latest round tried to write for this step; zero if none
 }
 
-// rowID is the beginning of the key's SHA-256. Unlike the key it fits every index, and no collation or encoding applies to it.
+// rowID is the beginning of the key's SHA-256. Unlike the key it fits every index, and no collation or encoding applies
+// to it.
 type rowID [16]byte
 
-func idOf(key string) rowID {
+// rowIDOf returns the ID of the row that holds a key.
+func rowIDOf(key string) rowID {
 	sum := sha256.Sum256([]byte(key))
-	return rowID(sum[:])
+	return rowID(sum[:len(rowID{})])
 }
 
 // row is a stored value. Deleting stores the zero Value, so there is only one kind of write.
 type row struct {
-	Value
+	value   Value
 	id      rowID
-	version int64 // 0 if there is no row
+	version int64 // grows by one with each write; 0 if there is no row
 }
 
-// Run runs the steps. Those of one key keep their order.
+// isZero reports whether r stands for no row.
+func (r *row) isZero() bool { return r.version == 0 }
+
+// Run runs the steps, and sets the Err of each. Steps with the same key keep their order.
 func (t *Table) Run(ctx context.Context, steps []Step) {
 	pending := make([]*Step, len(steps))
 	for i := range steps {
-		steps[i].id, steps[i].tried, steps[i].Err = idOf(steps[i].Key), row{}, nil
-		pending[i] = &steps[i]
+		step := &steps[i]
+		step.id = rowIDOf(step.Key)
+		step.sent = row{}
+		step.Err = nil
+		pending[i] = step
 	}
-	err := t.use(ctx, func(s *session) (err error) {
-		for len(pending) > 0 && (err == nil || database.KindOf(err) == database.Conflict) {
-			pending, err = s.round(ctx, pending)
+
+	err := t.withConn(ctx, func(conn *tableConn) (err error) {
+		for len(pending) > 0 {
+			pending, err = conn.runRound(ctx, pending)
+
+			// A statement that ended in a conflict had no effect, so the next round simply tries again.
+			if err != nil && database.KindOf(err) != database.Conflict {
+				return err
+			}
 		}
-		return err
+		return nil
 	})
+
 	for _, step := range pending {
 		step.Err = err
 	}
 }
 
-// round reads and writes once, and returns the steps that are not finished. It changes a key at most once, so that every stored
-// version is the result of one step.
-func (s *session) round(ctx context.Context, steps []*Step) (unfinished []*Step, err error) {
+// runRound reads the steps' rows with one statement, and writes their changes with another.
+// It returns the steps that need another round, also after an error.
+func (c *tableConn) runRound(ctx context.Context, steps []*Step) (unfinished []*Step, err error) {
 	ids := make([]rowID, len(steps))
 	for i, step := range steps {
 		ids[i] = step.id
 	}
-	rows, now, err := s.read(ctx, ids)
+
+	rows, now, err := c.read(ctx, ids)
 	if err != nil {
 		return steps, err
 	}
-	var changes []change
-	changed := map[rowID]bool{}
-	for _, step := range steps {
-		found, tried := rows[step.id], step.tried
-		step.tried = row{}
-		if tried.version != 0 && found == tried {
-			continue // it won the last round
-		}
-		if !changed[step.id] {
-			if step.tried = step.next(found, now); step.tried.version == 0 {
-				continue
-			}
-			changes, changed[step.id] = append(changes, change{step.tried, found.version == 0}), true
-		}
-		unfinished = append(unfinished, step)
-	}
+
+	changes, unfinished := applySteps(steps, rows, now)
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	slices.SortFunc(changes, func(a, b change) int { return bytes.Compare(a.id[:], b.id[:]) }) // locks in one order cannot deadlock
-	all, err := s.write(ctx, changes, now)
-	if all {
-		unfinished = slices.DeleteFunc(unfinished, func(step *Step) bool { return step.tried.version != 0 })
+
+	// Writers that lock rows in the same order cannot deadlock.
+	slices.SortFunc(changes, func(a, b change) int { return bytes.Compare(a.row.id[:], b.row.id[:]) })
+
+	allWritten, err := c.write(ctx, changes, now)
+	if !allWritten {
+		return unfinished, err // the next round's read shows which changes were stored
 	}
-	return unfinished, err
+
+	wasWritten := func(step *Step) bool { return !step.sent.isZero() }
+	return slices.DeleteFunc(unfinished, wasWritten), nil
 }
 
-// next returns the row to write, or the zero row.
-func (step *Step) next(found row, now int64) row {
-	if found.Expires <= now {
-		found.Value = Value{}
+// applySteps applies the steps to the rows that were read, and returns the changes to write. It changes each row at
+// most once, so that every stored version is the result of one step.
+//
+// A step is unfinished if it has a change to write, or if it has to wait for an earlier step's change of its row.
+func applySteps(steps []*Step, rows map[rowID]row, now int64) (changes []change, unfinished []*Step) {
+	hasChange := map[rowID]bool{}
+
+	for _, step := range steps {
+		found := rows[step.id]
+
+		storedInLastRound := !step.sent.isZero() && found == step.sent
+		step.sent = row{}
+		if storedInLastRound {
+			continue
+		}
+
+		if hasChange[step.id] {
+			unfinished = append(unfinished, step)
+			continue
+		}
+
+		next := step.nextRow(found, now)
+		if next.isZero() { // the step changes nothing
+			continue
+		}
+
+		step.sent = next
+		hasChange[step.id] = true
+		changes = append(changes, change{row: next, isNew: found.isZero()})
+		unfinished = append(unfinished, step)
 	}
-	value := step.Apply(found.Value, now)
-	if value == found.Value {
+
+	return changes, unfinished
+}
+
+// nextRow applies the step to the row that was found, and returns the row to write.
+// It returns the zero row if the step changes nothing.
+func (s *Step) nextRow(found row, now int64) row {
+	current := found.value
+	if current.Expires <= now {
+		current = Value{} // an expired value counts as absent
+	}
+
+	next := s.Apply(current, now)
+	if next == current {
 		return row{}
 	}
-	if found.version == 0 { // a late write must not match a row that was removed and created again
-		found.version = 1 + rand.Int64N(1<<62)
+
+	version := found.version
+	if found.isZero() {
+		// A new row starts at a random version, so that a late write cannot match a row that was removed and created
+		// again.
+		const maxInitialVersion = 1 << 62
+		version = 1 + rand.Int64N(maxInitialVersion)
 	}
-	return row{Value: value, id: step.id, version: found.version + 1}
+
+	return row{value: next, id: s.id, version: version + 1}
 }
 
-// Read returns a key's value and the database's clock.
+// Read returns a key's value and the database's clock. The value is zero if the key is missing or has expired.
 func (t *Table) Read(ctx context.Context, key string) (value Value, now int64, err error) {
-	steps := []Step{{Key: key, Apply: func(found Value, at int64) Value {
-		value, now = found, at
-		return found
-	}}}
+	observe := func(found Value, clock int64) Value {
+		value = found
+		now = clock
+		return found // unchanged, so nothing is written
+	}
+
+	steps := []Step{{Key: key, Apply: observe}}
 	t.Run(ctx, steps)
+
 	return value, now, steps[0].Err
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"rabbitonce/dedup/database"
 )
 
-// Name is the table's, in the database and schema of the URL.
+// Name is the name of the table, in the database and schema of the URL.
 const Name = "rabbitonce_claims"
 
 const (
@@ -18,132 +17,142 @@ const (
 	statementTimeout = 2 * time.Second
 )
 
-// Table is safe for concurrent use. It connects on demand.
+// Table reads and writes the table through a few connections, which it opens on demand. It is safe for concurrent use.
 type Table struct {
 	config database.Config
-	inUse  chan struct{} // one token for each connection in use
-
-	mu     sync.Mutex
-	idle   []*session
-	closed bool
+	inUse  chan struct{} // a semaphore: one value for each connection in use
+	idle   idlePool
 }
 
-// session is a connection to the table.
-type session struct {
+// tableConn is one connection to the table's database.
+type tableConn struct {
 	*database.Conn
-	table string // its name in SQL
-	wrote bool   // in the current use
+	table     string // the table's quoted name
+	sentWrite bool   // a write was sent since the connection left the pool
 }
 
-// New checks the URL, and connects to nothing.
+// New checks the URL and returns the table that it leads to. It does not connect.
 func New(config database.Config) (*Table, error) {
 	if _, err := config.Locate(); err != nil {
 		return nil, err
 	}
+
 	config.Timeout = statementTimeout
-	return &Table{config: config, inUse: make(chan struct{}, maxConnections)}, nil
+	return &Table{
+		config: config,
+		inUse:  make(chan struct{}, maxConnections),
+	}, nil
 }
 
-// use calls do with a connection. If an idle one fails before it has written, do gets a new one: the server may have closed it.
-// A write is never repeated here, because one that was given up can be visible without having reached a synchronous standby.
-func (t *Table) use(ctx context.Context, do func(*session) error) error {
+// withConn calls do with a connection, as soon as fewer than maxConnections are in use.
+// do may be called twice: see runWithReconnect.
+func (t *Table) withConn(ctx context.Context, do func(*tableConn) error) error {
 	select {
 	case t.inUse <- struct{}{}:
-		defer func() { <-t.inUse }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	var first error
-	if s := t.takeIdle(); s != nil {
-		first = do(s)
-		again := first != nil && !s.wrote && ctx.Err() == nil
-		if t.giveBack(s, first); !again {
-			return t.explain(first)
-		}
-	}
-	s, err := t.connect(ctx)
-	if err == nil {
-		err = do(s)
-		t.giveBack(s, err)
-	}
-	if err != nil && first != nil && ctx.Err() != nil {
-		err = first // it used up the time
-	}
-	return t.explain(err)
+	defer func() { <-t.inUse }()
+
+	err := t.runWithReconnect(ctx, do)
+	return withTableRemedy(err)
 }
 
-func (t *Table) connect(ctx context.Context) (*session, error) {
-	conn, err := t.config.Connect(ctx)
+// runWithReconnect calls do with an idle connection, if there is any. The server may have closed that connection, so
+// after a failure do is called once more, with a new connection.
+//
+// There is no second call after a write, because a write that was given up can be visible without having reached a
+// synchronous standby.
+func (t *Table) runWithReconnect(ctx context.Context, do func(*tableConn) error) error {
+	conn := t.idle.take()
+	if conn == nil {
+		return t.runOnNewConn(ctx, do)
+	}
+
+	firstErr := do(conn)
+	shouldRetry := firstErr != nil && !conn.sentWrite && ctx.Err() == nil
+	t.idle.put(conn, firstErr)
+	if !shouldRetry {
+		return firstErr
+	}
+
+	err := t.runOnNewConn(ctx, do)
+	if err != nil && ctx.Err() != nil {
+		return firstErr // the first call used up the time, so its error is the cause
+	}
+	return err
+}
+
+// runOnNewConn calls do with a new connection, and then hands the connection to the pool.
+func (t *Table) runOnNewConn(ctx context.Context, do func(*tableConn) error) error {
+	conn, err := t.connect(ctx)
+	if err != nil {
+		return err
+	}
+
+	err = do(conn)
+	t.idle.put(conn, err)
+	return err
+}
+
+// connect opens a connection to the primary, and checks the table's unique key.
+func (t *Table) connect(ctx context.Context) (*tableConn, error) {
+	dbConn, err := t.config.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Conn: conn, table: conn.Table("", Name)}
-	if err := s.requireKey(ctx); err != nil {
-		s.Close()
+
+	conn := &tableConn{Conn: dbConn, table: dbConn.Table("", Name)}
+	if err := conn.checkUniqueKey(ctx); err != nil {
+		conn.Close()
 		return nil, err
 	}
-	return s, nil
+
+	return conn, nil
 }
 
-// requireKey refuses a table in which MariaDB and MySQL would grant every claim, by adding a second row. PostgreSQL refuses the write.
-func (s *session) requireKey(ctx context.Context) error {
-	if s.Dialect == database.PostgreSQL {
+// checkUniqueKey fails unless the column id alone is the table's unique key. Without that key, MariaDB and MySQL would
+// add a second row for an ID, and so grant every claim. PostgreSQL needs no check, because it refuses the write.
+func (c *tableConn) checkUniqueKey(ctx context.Context) error {
+	if c.Dialect == database.PostgreSQL {
 		return nil
 	}
-	unique, err := s.Query(ctx, "SHOW INDEX FROM "+s.table+" WHERE Non_unique = 0")
-	const column = 4
-	if err != nil || len(unique) > 0 && !slices.ContainsFunc(unique, func(part []string) bool { return part[column] != "id" }) {
+
+	keyColumns, err := c.Query(ctx, "SHOW INDEX FROM "+c.table+" WHERE Non_unique = 0")
+	if err != nil {
 		return err
 	}
-	return &database.Error{Kind: database.Invalid, Cause: "the unique key of " + Name + " is not the column id alone"}
+
+	const columnName = 4 // the position of Column_name in a row of SHOW INDEX
+	hasOtherColumn := slices.ContainsFunc(keyColumns, func(cells []string) bool { return cells[columnName] != "id" })
+	if len(keyColumns) == 0 || hasOtherColumn {
+		return &database.Error{
+			Kind:  database.Invalid,
+			Cause: "the unique key of " + Name + " is not the column id alone",
+		}
+	}
+
+	return nil
 }
 
-func (t *Table) takeIdle() (s *session) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if last := len(t.idle) - 1; last >= 0 {
-		s, t.idle = t.idle[last], t.idle[:last]
-		s.wrote = false
-	}
-	return s
-}
+// Close closes the idle connections. A connection that is in use is closed when that use ends.
+func (t *Table) Close() { t.idle.close() }
 
-// giveBack closes the idle connections too after an error, because they may lead to a former primary.
-func (t *Table) giveBack(s *session, err error) {
-	t.mu.Lock()
-	t.idle = append(t.idle, s)
-	var unwanted []*session
-	if err != nil || t.closed {
-		unwanted, t.idle = t.idle, nil
-	}
-	t.mu.Unlock()
-	for _, s := range unwanted {
-		s.Close()
-	}
-}
-
-// Close closes the idle connections, and each of the others when its use ends.
-func (t *Table) Close() {
-	t.mu.Lock()
-	t.closed = true
-	t.mu.Unlock()
-	for s := t.takeIdle(); s != nil; s = t.takeIdle() {
-		s.Close()
-	}
-}
-
-// explain replaces the remedies for a table that is missing, forbidden or different.
-func (t *Table) explain(err error) error {
-	e, ok := errors.AsType[*database.Error](err)
+// withTableRemedy gives a database error a more specific remedy if the table is missing, forbidden or has another
+// schema. It returns nil for nil.
+func withTableRemedy(err error) error {
+	dbErr, ok := errors.AsType[*database.Error](err)
 	if !ok {
 		return err
 	}
-	explained := *e
+
+	explained := *dbErr
 	switch {
-	case NeedsSetup(e):
+	case NeedsSetup(dbErr):
 		explained.Remedy = "run rabbitonce create-store, or give an administrator the SQL that rabbitonce check prints"
-	case e.Kind == database.NoColumn, e.Kind == database.Invalid:
-		explained.Remedy = "the table is not ours, or was changed: undo that, or rename it and run rabbitonce create-store, which starts without records"
+	case dbErr.Kind == database.NoColumn, dbErr.Kind == database.Invalid:
+		explained.Remedy = "the table is not ours, or was changed: " +
+			"undo that, or rename it and run rabbitonce create-store, which starts without records"
 	}
 	return &explained
 }
