@@ -8,96 +8,132 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-// SucceedThen is an asynchronous Succeed for the holder of a lease. It calls then exactly once: with the result, or with
-// context.DeadlineExceeded up to a tenth after the timeout. then must not block.
-func (s *Store) SucceedThen(l *Lease, status int, fp id.Fingerprint, timeout time.Duration, then func(error)) {
-	r := s.batcher.requests.Get().(*request)
-	r.op, r.onDone = success(l.key, status, fp, l.retention), s.async.onDone
-	if lost := l.beginEnd(FoundDone); !lost && !l.reports { // a report may have changed the record
-		r.op.created = l.created
+// checksPerTimeout is how often asynchronous requests are checked for expiry within one timeout.
+const checksPerTimeout = 10
+
+// SucceedThen is an asynchronous Succeed for the holder of a lease. It calls the callback exactly once: with the
+// result, or with context.DeadlineExceeded. The timeout may be noticed up to 10% late. The callback must not block.
+func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout time.Duration, callback func(error)) {
+	req := s.batcher.newRequest()
+	req.op = succeedOperation(lease.key, status, fp, lease.retention)
+	req.onDone = s.async.onDone
+
+	// If neither another claim nor a report can have changed the record, Redis may overwrite it without reading it.
+	// It then needs the record's creation time from us.
+	alreadyLost := lease.expectOwnResult(FoundDone)
+	if !alreadyLost && !lease.acceptsReports {
+		req.op.created = lease.created
 	}
-	s.async.add(r, timeout, then)
-	if err := s.batcher.submit(r); err != nil {
-		s.async.complete(r, err)
+
+	s.async.add(req, timeout, callback)
+	if err := s.batcher.submit(req); err != nil {
+		s.async.complete(req, err)
 	}
 }
 
 // asyncRequests tracks the requests that no goroutine waits for, and times them out with one shared timer.
 type asyncRequests struct {
-	store  *Store
-	onDone func(*request) // allocated once for all requests
+	batcher *batcher
+	metrics *metrics
+	onDone  func(*request) // handleResult, allocated once for all requests
 
-	mu        sync.Mutex
-	callbacks map[*request]callback // the goroutine that removes an entry calls it
-	scheduled bool                  // expire will run
+	mu              sync.Mutex
+	callbacks       map[*request]pendingCallback // the goroutine that removes an entry must call the callback
+	expiryScheduled bool                         // a timer will call expire
 }
 
-type callback struct {
-	then     func(error)
+// pendingCallback waits for the result of an asynchronous request.
+type pendingCallback struct {
+	call     func(error)
 	deadline time.Time
 }
 
-func newAsyncRequests(s *Store) *asyncRequests {
-	a := &asyncRequests{store: s, callbacks: map[*request]callback{}}
-	a.onDone = func(r *request) {
-		if a.complete(r, r.err) {
-			s.batcher.recycle(r)
-		}
+func newAsyncRequests(batcher *batcher, metrics *metrics) *asyncRequests {
+	requests := &asyncRequests{
+		batcher:   batcher,
+		metrics:   metrics,
+		callbacks: map[*request]pendingCallback{},
 	}
-	return a
+	requests.onDone = requests.handleResult
+
+	return requests
 }
 
-func (a *asyncRequests) add(r *request, timeout time.Duration, then func(error)) {
-	c := callback{then, time.Now().Add(timeout)}
+// add registers the callback of a request, and starts the request's timeout.
+func (a *asyncRequests) add(req *request, timeout time.Duration, call func(error)) {
+	callback := pendingCallback{call: call, deadline: time.Now().Add(timeout)}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.callbacks[r] = c
-	a.scheduleLocked(timeout / 10)
+
+	a.callbacks[req] = callback
+	a.scheduleExpiryLocked(timeout / checksPerTimeout)
 }
 
-func (a *asyncRequests) scheduleLocked(interval time.Duration) {
-	if !a.scheduled && len(a.callbacks) > 0 {
-		a.scheduled = true
-		time.AfterFunc(interval, func() { a.expire(interval) })
+// scheduleExpiryLocked makes expire run after the interval, unless a run is scheduled or no request is waiting.
+func (a *asyncRequests) scheduleExpiryLocked(interval time.Duration) {
+	if a.expiryScheduled || len(a.callbacks) == 0 {
+		return
+	}
+
+	a.expiryScheduled = true
+	time.AfterFunc(interval, func() { a.expire(interval) })
+}
+
+// handleResult completes a request that the batcher has run. A request that timed out is not recycled, because expire
+// may still be using it.
+func (a *asyncRequests) handleResult(req *request) {
+	inTime := a.complete(req, req.err)
+	if inTime {
+		a.batcher.recycle(req)
 	}
 }
 
-// complete calls the request's callback. It returns false if the request has already timed out.
-func (a *asyncRequests) complete(r *request, err error) bool {
+// complete calls the request's callback. It does nothing and returns false if the request has already timed out.
+func (a *asyncRequests) complete(req *request, err error) bool {
 	a.mu.Lock()
-	c, ok := a.callbacks[r]
-	delete(a.callbacks, r)
+	callback, waiting := a.callbacks[req]
+	delete(a.callbacks, req)
 	a.mu.Unlock()
-	if ok {
-		a.notify(r, c, err)
+
+	if waiting {
+		a.notify(req, callback, err)
 	}
-	return ok
+	return waiting
 }
 
-// expire fails the requests that have timed out. It removes them first: otherwise one could complete and be reused for
-// another operation before it is cancelled here.
+// expire fails the requests that have timed out, and schedules its own next run after the interval.
 func (a *asyncRequests) expire(interval time.Duration) {
-	expired := map[*request]callback{}
+	expired := map[*request]pendingCallback{}
+
+	// Remove the requests first. Otherwise a request could complete and be reused for another operation before it is
+	// cancelled below.
 	a.mu.Lock()
-	for r, c := range a.callbacks {
-		if !time.Now().Before(c.deadline) {
-			expired[r] = c
-			delete(a.callbacks, r)
+	for req, callback := range a.callbacks {
+		if !time.Now().Before(callback.deadline) {
+			expired[req] = callback
+			delete(a.callbacks, req)
 		}
 	}
-	a.scheduled = false
-	a.scheduleLocked(interval)
+	a.expiryScheduled = false
+	a.scheduleExpiryLocked(interval)
 	a.mu.Unlock()
-	for r, c := range expired {
-		a.store.batcher.cancel(r)
-		a.notify(r, c, context.DeadlineExceeded)
+
+	for req, callback := range expired {
+		a.batcher.cancel(req)
+		a.notify(req, callback, context.DeadlineExceeded)
 	}
 }
 
-func (a *asyncRequests) notify(r *request, c callback, err error) {
-	a.store.metrics.count(r.op.kind, err)
-	if err = r.op.wrapError(err); err == nil {
-		_, err = r.reply.settlement(r.op.kind)
+// notify counts a finished request and passes its error, or nil, to the callback. An unexpected reply is an error too.
+func (a *asyncRequests) notify(req *request, callback pendingCallback, err error) {
+	a.metrics.count(req.op.kind, err)
+
+	if err != nil {
+		callback.call(req.op.wrapError(err))
+		return
 	}
-	c.then(err)
+
+	_, err = req.reply.settlement(req.op.kind)
+	callback.call(err)
 }

@@ -44,7 +44,7 @@ func (r *results) expect(t *testing.T, want ...error) {
 }
 
 func heldLease(key string) *Lease {
-	return &Lease{grant: grant{key: key, retention: keep.Milliseconds()}}
+	return &Lease{key: key, retention: keep.Milliseconds()}
 }
 
 // An asynchronous success completes exactly once: with the store's reply or with a timeout. A later reply is ignored.

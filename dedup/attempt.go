@@ -12,32 +12,40 @@ type Attempt struct {
 	Token Token
 }
 
-// Encode returns the token and the key as one segment of a URL path. Jobs outlive upgrades, so the form must not change.
+// Encode returns the token and the key as one segment of a URL path. Jobs outlive upgrades, so the encoding must not
+// change.
 func (a Attempt) Encode() string {
-	return base64.RawURLEncoding.EncodeToString(append(a.Token[:], a.Key...))
+	tokenAndKey := append(a.Token[:], a.Key...)
+	return base64.RawURLEncoding.EncodeToString(tokenAndKey)
 }
 
-// ParseAttempt accepts only the form that Encode writes. The key is untrusted: check it with id.InKey.
+// ParseAttempt is the inverse of Encode. It returns false for any text that Encode would not write.
+// The key is untrusted: check it with id.InKey.
 func ParseAttempt(text string) (Attempt, bool) {
-	const tokenSize = len(Token{})
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(raw) <= tokenSize {
 		return Attempt{}, false
 	}
-	a := Attempt{Key: string(raw[tokenSize:]), Token: Token(raw)}
-	if a.Encode() != text { // the decoder ignores line ends and unused bits
+
+	attempt := Attempt{
+		Token: Token(raw[:tokenSize]),
+		Key:   string(raw[tokenSize:]),
+	}
+
+	// The decoder ignores line ends and unused bits, so several texts decode to the same bytes.
+	if attempt.Encode() != text {
 		return Attempt{}, false
 	}
-	return a, true
+	return attempt, true
 }
 
 // Owner returns the replica that made the claim.
 func (a Attempt) Owner() Holder { return a.Token.holder() }
 
-// String omits the token.
+// String returns only the key, because the token is secret.
 func (a Attempt) String() string { return a.Key }
 
-// LogValue omits the token.
+// LogValue returns only the key, because the token is secret.
 func (a Attempt) LogValue() slog.Value { return slog.StringValue(a.Key) }
 
 // Attempt returns what the service needs to report on this claim.
@@ -53,10 +61,12 @@ func (l *Lease) TakenOver() (Attempt, Record) {
 	if !l.TookOver() {
 		return Attempt{}, Record{}
 	}
-	return l.granted.previous.attempt(l.key), l.granted.previous.export()
+
+	previous := l.granted.previous
+	return previous.attempt(l.key), previous.export()
 }
 
-// SilentSince returns when the claim that this one took over ran out. Without a takeover it is the zero time.
+// SilentSince returns when the previous claim expired, if this claim is a takeover. Otherwise it returns the zero time.
 func (l *Lease) SilentSince() time.Time {
 	if !l.TookOver() {
 		return time.Time{}
@@ -64,18 +74,24 @@ func (l *Lease) SilentSince() time.Time {
 	return time.UnixMilli(l.granted.previous.busyUntil())
 }
 
-// DeadID returns the dead-id to bury this claim with, so that a late ReportDone is still recorded. If the claim is a takeover
-// and posted nothing, that report would come from the attempt that was taken over.
+// DeadID returns the dead-id to pass to Bury. It is derived from the token of the job that may still be running, so
+// that a late ReportDone from that job is still recorded. posted says whether this claim has sent an HTTP request.
 func (l *Lease) DeadID(posted bool) string {
-	if previous := l.granted.previous; !posted && previous != nil && previous.state == StateProcessing {
-		return previous.token.DeadID()
+	if !posted && l.TookOver() {
+		// This claim started no job, so a report would come from the attempt that was taken over.
+		return l.granted.previous.token.DeadID()
 	}
 	return l.token.DeadID()
 }
 
-// heldBy reports whether the token's claim holds the record. Like the methods below, it accepts a nil record.
-func (r *record) heldBy(t Token) bool { return r != nil && r.state == StateProcessing && r.token == t }
+// The methods below relate a record to an attempt. All of them accept a nil record, which stands for a missing key.
 
+// heldBy reports whether the token's claim holds the record.
+func (r *record) heldBy(token Token) bool {
+	return r != nil && r.state == StateProcessing && r.token == token
+}
+
+// attempt returns the attempt that holds the record, or the zero Attempt if there is none.
 func (r *record) attempt(key string) Attempt {
 	if r == nil || r.state != StateProcessing {
 		return Attempt{}
@@ -83,22 +99,38 @@ func (r *record) attempt(key string) Attempt {
 	return Attempt{Key: key, Token: r.token}
 }
 
-func (r *record) takenFrom(t Token) bool { return r != nil && r.previous.heldBy(t) }
+// takenFrom reports whether the record's current claim took over the token's claim.
+func (r *record) takenFrom(token Token) bool { return r != nil && r.previous.heldBy(token) }
 
-func (r *record) buriedAs(d deadID) bool { return r != nil && r.state == StateDead && r.deadID == d }
-
-// proves reports whether the record, or the one that its claim replaced, shows that the token held it. d is the token's dead-id.
-func (r *record) proves(t Token, d deadID) bool {
-	return r != nil && (r.heldBy(t) || r.buriedAs(d) || r.previous.proves(t, d))
+// isDeadWith reports whether the record is dead and has this dead-id.
+func (r *record) isDeadWith(deadID deadID) bool {
+	return r != nil && r.state == StateDead && r.deadID == deadID
 }
 
-// showsReport reports whether a report explains why a claim ended before its lease did. The retry may have begun.
-func (r *record) showsReport(claim *record) bool {
-	switch {
-	case r == nil:
+// showsClaimBy reports whether the record, or its previous record, shows that the token has held the claim.
+// A dead record stores no token, so it is recognized by the dead-id that is derived from the token.
+func (r *record) showsClaimBy(token Token, tokenDeadID deadID) bool {
+	if r == nil {
 		return false
-	case r.state == StateWaiting:
-		return r.attempts >= claim.attempts // an older record means that the store lost the claim
 	}
-	return r.state == StateDone || r.buriedAs(claim.token.deadID()) || r.previous.showsReport(claim)
+	return r.heldBy(token) || r.isDeadWith(tokenDeadID) || r.previous.showsClaimBy(token, tokenDeadID)
+}
+
+// showsReportOn reports whether the record looks as if a job's report had ended a claim. claim is the record as that
+// claim wrote it.
+func (r *record) showsReportOn(claim *record) bool {
+	if r == nil {
+		return false
+	}
+
+	if r.state == StateWaiting {
+		// A record with fewer attempts is older than the claim, which means that the store lost the claim.
+		return r.attempts >= claim.attempts
+	}
+	if r.state == StateDone || r.isDeadWith(claim.token.deadID()) {
+		return true
+	}
+
+	// The retry may have begun already. Then the report's result is the previous record.
+	return r.previous.showsReportOn(claim)
 }

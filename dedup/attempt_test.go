@@ -13,7 +13,7 @@ import (
 )
 
 // Running jobs and stored dead-ids outlive an upgrade.
-func TestTheFormsOfAnAttemptAreFixed(t *testing.T) {
+func TestTheEncodingsOfAnAttemptAreFixed(t *testing.T) {
 	a := Attempt{Key: "p:c:1"}
 	if text, deadID := a.Encode(), a.Token.DeadID(); text != "AAAAAAAAAAAAAAAAAAAAAHA6Yzox" || deadID != "374708fff7719dd5" {
 		t.Errorf("got %s and dead-id %s", text, deadID)

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	batchSize    = 128                   // bounds how long a batch blocks the store's other clients
-	batchTimeout = 3 * time.Second       // covers waiting for a connection, dialing, writing and reading
-	slowAfter    = 25 * time.Millisecond // how long pending requests wait for a batch in flight
-	maxInFlight  = 3                     // concurrent batches, and so connections
-	linger       = time.Second           // how long an idle worker waits for another batch
+	batchSize         = 128                   // bounds how long a batch blocks the store's other clients
+	batchTimeout      = 3 * time.Second       // covers waiting for a connection, dialing, writing and reading
+	slowAfter         = 25 * time.Millisecond // how long pending requests wait for a batch in flight
+	maxInFlight       = 3                     // concurrent batches, and so connections
+	workerIdleTimeout = time.Second           // how long an idle worker waits for another batch
 )
 
 // request is an operation on its way through the batcher.
@@ -29,158 +29,203 @@ type request struct {
 	done   chan struct{} // capacity 1
 }
 
+// failAll gives every request of a batch the same error, and discards any reply.
 func failAll(batch []*request, err error) {
-	for _, r := range batch {
-		r.reply, r.err = reply{}, err
+	for _, req := range batch {
+		req.fail(err)
 	}
 }
 
-// batcher lets concurrent operations share round trips (group commit). A request is sent at once if no batch is in flight.
-// Otherwise it waits until that batch returns, but at most slowAfter, so that one slow batch does not block the others.
+// fail sets the request's error, and discards any reply.
+func (r *request) fail(err error) {
+	r.reply = reply{}
+	r.err = err
+}
+
+// batcher lets concurrent operations share round trips (group commit). A request is sent at once if no batch is in
+// flight. Otherwise it waits until that batch returns, but at most slowAfter, so that one slow batch does not block the
+// others.
 //
-// The auto-pipelining of go-redis is no substitute: it cannot send one WAIT for a batch, or withdraw a call that is not sent yet.
-// The cost of the batcher is a goroutine switch for an operation that comes alone.
+// The auto-pipelining of go-redis is no substitute: it cannot send one WAIT for a batch, or withdraw a call that is not
+// sent yet. The cost of the batcher is a goroutine switch for an operation that comes alone.
 //
 // Workers are reused, because a new goroutine spends more on growing its stack than on a single operation.
 type batcher struct {
-	backend  backend
-	workers  sync.WaitGroup
-	wakeup   chan struct{} // one value wakes one idle worker
-	closed   chan struct{}
-	requests sync.Pool // a request that was cancelled or timed out is never reused
+	backend     backend
+	workers     sync.WaitGroup
+	wakeup      chan struct{} // one value wakes one idle worker
+	closed      chan struct{}
+	requestPool sync.Pool // a request that was cancelled or timed out is never reused
 
-	mu       sync.Mutex
-	pending  []*request
-	slow     *time.Timer // set while requests wait behind a batch
-	inFlight int         // busy workers
-	idle     int         // idle workers for which no wakeup was sent
+	mu          sync.Mutex
+	pending     []*request  // not sent yet
+	slowTimer   *time.Timer // set while requests wait behind a batch
+	busyWorkers int         // each has one batch in flight
+	idleWorkers int         // does not count those for which a wakeup was sent
 }
 
-func newBatcher(b backend) *batcher {
+func newBatcher(backend backend) *batcher {
 	return &batcher{
-		backend: b, wakeup: make(chan struct{}, maxInFlight), closed: make(chan struct{}),
-		requests: sync.Pool{New: func() any { return &request{done: make(chan struct{}, 1)} }},
+		backend: backend,
+		wakeup:  make(chan struct{}, maxInFlight),
+		closed:  make(chan struct{}),
+		requestPool: sync.Pool{
+			New: func() any { return &request{done: make(chan struct{}, 1)} },
+		},
 	}
 }
 
-// start submits an operation for await.
+// start submits an operation. Unless it returns an error, pass the request to await for the result.
 func (b *batcher) start(ctx context.Context, op operation) (*request, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	r := b.requests.Get().(*request)
-	r.op = op
-	return r, b.submit(r)
+
+	req := b.newRequest()
+	req.op = op
+	return req, b.submit(req)
 }
 
-func (b *batcher) await(ctx context.Context, r *request) (reply, error) {
+// await waits for the result of a request, or until ctx ends. The caller must not use the request afterwards.
+func (b *batcher) await(ctx context.Context, req *request) (reply, error) {
 	select {
-	case <-r.done:
-		defer b.recycle(r)
-		return r.reply, r.err
+	case <-req.done:
+		defer b.recycle(req)
+		return req.reply, req.err
+
 	case <-ctx.Done():
-		b.cancel(r)
+		b.cancel(req) // not recycled, because a worker may still write to it
 		return reply{}, context.Cause(ctx)
 	}
 }
 
-func (b *batcher) recycle(r *request) {
-	*r = request{done: r.done}
-	b.requests.Put(r)
+// newRequest returns an empty request from the pool.
+func (b *batcher) newRequest() *request { return b.requestPool.Get().(*request) }
+
+// recycle empties a completed request and returns it to the pool.
+func (b *batcher) recycle(req *request) {
+	*req = request{done: req.done}
+	b.requestPool.Put(req)
 }
 
 // submit queues a request. Unless it returns an error, a worker completes the request later.
-func (b *batcher) submit(r *request) error {
+func (b *batcher) submit(req *request) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	select {
 	case <-b.closed:
 		return ErrClosed
 	default:
 	}
-	b.pending = append(b.pending, r)
-	if b.inFlight == 0 {
+
+	b.pending = append(b.pending, req)
+	if b.busyWorkers == 0 {
 		b.startWorkerLocked()
-	} else if b.slow == nil {
-		b.slow = time.AfterFunc(slowAfter, b.overtake)
+		return nil
+	}
+
+	// A busy worker takes the request when its batch returns. The timer limits that wait.
+	if b.slowTimer == nil {
+		b.slowTimer = time.AfterFunc(slowAfter, b.onSlowBatch)
 	}
 	return nil
 }
 
 // cancel removes a request if it has not been sent yet. A removed request never completes.
-func (b *batcher) cancel(r *request) {
+func (b *batcher) cancel(req *request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i := slices.Index(b.pending, r); i >= 0 {
+
+	if i := slices.Index(b.pending, req); i >= 0 {
 		b.pending = slices.Delete(b.pending, i, i+1)
 	}
 }
 
-// overtake sends the requests that wait behind a slow batch.
-func (b *batcher) overtake() {
+// onSlowBatch starts another worker for the requests that wait behind a slow batch, if maxInFlight allows it.
+// It runs again after slowAfter as long as requests are pending.
+func (b *batcher) onSlowBatch() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.slow = nil
+
+	b.slowTimer = nil
 	if len(b.pending) == 0 {
 		return
 	}
-	if b.inFlight < maxInFlight {
+
+	if b.busyWorkers < maxInFlight {
 		b.startWorkerLocked()
 	}
-	b.slow = time.AfterFunc(slowAfter, b.overtake)
+	b.slowTimer = time.AfterFunc(slowAfter, b.onSlowBatch)
 }
 
+// startWorkerLocked wakes an idle worker, or starts a new worker if none is idle.
 func (b *batcher) startWorkerLocked() {
-	b.inFlight++
-	if b.idle > 0 {
-		b.idle--
+	b.busyWorkers++
+
+	if b.idleWorkers > 0 {
+		b.idleWorkers--
 		b.wakeup <- struct{}{}
 		return
 	}
+
 	b.workers.Go(b.work)
 }
 
-// work runs batches until none has come for a while.
+// work is the loop of one worker. It runs batches until it has been idle for too long or the batcher is closed.
 func (b *batcher) work() {
-	timer := time.NewTimer(linger)
-	defer timer.Stop()
+	idleTimer := time.NewTimer(workerIdleTimeout)
+	defer idleTimer.Stop()
+
 	for {
-		for batch := b.nextBatch(nil); len(batch) > 0; batch = b.nextBatch(batch) {
+		batch := b.nextBatch(nil)
+		for len(batch) > 0 {
 			b.runBatch(batch)
+			batch = b.nextBatch(batch)
 		}
-		timer.Reset(linger)
+
+		idleTimer.Reset(workerIdleTimeout)
 		select {
 		case <-b.wakeup:
 			continue
-		case <-timer.C:
+		case <-idleTimer.C:
 		case <-b.closed:
 		}
-		if b.retireWorker() {
+
+		retired := b.retireWorker()
+		if retired {
 			return
 		}
-		<-b.wakeup
+		<-b.wakeup // sent just before the worker could retire
 	}
 }
 
-// nextBatch takes pending requests, or marks the worker idle if there are none. It reuses the buffer of the previous batch.
+// nextBatch takes up to batchSize pending requests. If there are none, it marks the worker idle and returns an empty
+// batch. The memory of the worker's previous batch is reused for the requests that arrive next.
 func (b *batcher) nextBatch(previous []*request) []*request {
-	runtime.Gosched() // on a busy processor more requests are about to join. Without them, the benchmark is 8% slower
+	// On a busy processor more requests are about to join. Without yielding to them, the benchmark is 8% slower.
+	runtime.Gosched()
 	clear(previous)
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	batch := b.pending
 	if len(batch) > batchSize {
 		b.pending = slices.Clone(batch[batchSize:])
-		return batch[:batchSize:batchSize]
+		return slices.Clip(batch[:batchSize])
 	}
+
+	// The batch has every pending request, so none is left waiting.
 	b.pending = previous[:0]
-	if b.slow != nil {
-		b.slow.Stop()
-		b.slow = nil
+	if b.slowTimer != nil {
+		b.slowTimer.Stop()
+		b.slowTimer = nil
 	}
+
 	if len(batch) == 0 {
-		b.inFlight--
-		b.idle++
+		b.busyWorkers--
+		b.idleWorkers++
 	}
 	return batch
 }
@@ -189,22 +234,27 @@ func (b *batcher) nextBatch(previous []*request) []*request {
 func (b *batcher) retireWorker() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.idle == 0 {
+
+	if b.idleWorkers == 0 {
 		return false
 	}
-	b.idle--
+
+	b.idleWorkers--
 	return true
 }
 
+// runBatch lets the backend execute a batch, and then notifies the submitter of each request.
 func (b *batcher) runBatch(batch []*request) {
 	ctx, cancel := context.WithTimeout(context.Background(), batchTimeout)
 	defer cancel()
+
 	b.backend.run(ctx, batch)
-	for _, r := range batch {
-		if r.onDone != nil {
-			r.onDone(r)
+
+	for _, req := range batch {
+		if req.onDone != nil {
+			req.onDone(req)
 		} else {
-			r.done <- struct{}{}
+			req.done <- struct{}{}
 		}
 	}
 }
@@ -217,16 +267,21 @@ func (b *batcher) close() {
 	b.workers.Wait()
 }
 
-// doAll runs operations in shared round trips.
+// doAll returns a reply or an error for each operation. It submits all operations before it waits for any, so that
+// they share round trips.
 func (b *batcher) doAll(ctx context.Context, ops []operation) ([]reply, []error) {
-	replies, errs, requests := make([]reply, len(ops)), make([]error, len(ops)), make([]*request, len(ops))
+	requests := make([]*request, len(ops))
+	errs := make([]error, len(ops))
 	for i := range ops {
 		requests[i], errs[i] = b.start(ctx, ops[i])
 	}
+
+	replies := make([]reply, len(ops))
 	for i := range ops {
 		if errs[i] == nil {
 			replies[i], errs[i] = b.await(ctx, requests[i])
 		}
 	}
+
 	return replies, errs
 }

@@ -14,14 +14,14 @@ import (
 
 // gated is a backend whose batches wait until the test lets them go.
 type gated struct {
-	*memory
+	*memoryBackend
 	gate chan error // one value lets one batch go; an error fails it
 
 	mu      sync.Mutex
 	batches []int // the sizes, in the order of leaving
 }
 
-func newGated() *gated { return &gated{memory: newMemory(), gate: make(chan error)} }
+func newGated() *gated { return &gated{memoryBackend: newMemory(), gate: make(chan error)} }
 
 // openGated returns a store that is closed at the end of the bubble.
 func openGated(t *testing.T, g *gated) *Store {
@@ -41,7 +41,7 @@ func (g *gated) run(ctx context.Context, batch []*request) {
 		}
 		return
 	}
-	g.memory.run(ctx, batch)
+	g.memoryBackend.run(ctx, batch)
 }
 
 func (g *gated) left() []int {
@@ -84,7 +84,7 @@ func TestALoneOperationGoesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGated()
 		s := openGated(t, g)
-		for i, rest := range []time.Duration{0, linger / 2, linger, 2 * linger} {
+		for i, rest := range []time.Duration{0, workerIdleTimeout / 2, workerIdleTimeout, 2 * workerIdleTimeout} {
 			time.Sleep(rest)
 			result := claims(t.Context(), s, 1)
 			expectBatches(t, g, []int{1, 1, 1, 1}[:i+1]...)

@@ -20,7 +20,8 @@ type ClaimRequest struct {
 	Deadline  time.Duration // from now until the HTTP request has certainly ended
 	Retention time.Duration // how long the record lives after each change
 
-	// DeadID comes from a redriven dead letter and reopens the dead record with the same dead-id. An invalid one is ignored.
+	// DeadID comes from a redriven dead letter and reopens the dead record with the same dead-id. An invalid one is
+	// ignored.
 	DeadID string
 
 	// Reports means that the service may end the claim with a report (see Job) before it has answered the HTTP request.
@@ -54,42 +55,61 @@ func (v Verdict) String() string {
 	return enumName("verdict", v, Claimed, "claimed", "done", "busy", "waiting", "dead", "conflict")
 }
 
-// Claim asks for the right to process an ID. After an error the claim may have been granted, so retry with the same token.
-// This includes a cancelled context: prefer one that outlives a graceful shutdown.
+// Claim asks for the right to process an ID. After an error the claim may have been granted, so retry with the same
+// token. That is also true if the context was cancelled, so prefer a context that outlives a graceful shutdown.
 //
 // Repeating a granted claim verifies that the lease still holds, and returns the same Lease with renewed times.
-// After a failed Wait, Bury or Release use a new token, because the failed call may still take effect and end the new claim.
-func (s *Store) Claim(ctx context.Context, r ClaimRequest) (Claim, error) {
+// After a failed Wait, Bury or Release use a new token, because the failed call may still take effect and end the new
+// claim.
+func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	op := operation{
-		kind: opClaim, key: r.Key, token: r.Token, fingerprint: r.Fingerprint, compare: r.Compare,
-		lease: milliseconds(r.Lease), deadline: milliseconds(r.Deadline), retention: retention(r.Retention),
+		kind:        opClaim,
+		key:         req.Key,
+		token:       req.Token,
+		fingerprint: req.Fingerprint,
+		compare:     req.Compare,
+		lease:       milliseconds(req.Lease),
+		deadline:    milliseconds(req.Deadline),
+		retention:   retentionMillis(req.Retention),
 	}
-	op.deadID, op.hasDeadID = parseDeadID(r.DeadID)
+	op.deadID, op.hasDeadID = parseDeadID(req.DeadID)
 
-	sent := time.Now()
+	sentAt := time.Now()
 	result, err := s.do(ctx, op)
-	s.metrics.claimSeconds.Observe(time.Since(sent).Seconds())
+	s.metrics.claimSeconds.Observe(time.Since(sentAt).Seconds())
 	if err != nil {
 		return Claim{}, err
 	}
-	verdict := verdicts[result.code]
+
+	verdict := verdictByCode[result.code]
 	if verdict == 0 || result.record == nil {
 		return Claim{}, fmt.Errorf("claim: unexpected reply %q", result.code)
 	}
-	claim := Claim{Verdict: verdict, Record: result.record.export(), Now: time.UnixMilli(result.now)}
+
+	claim := Claim{
+		Verdict: verdict,
+		Record:  result.record.export(),
+		Now:     time.UnixMilli(result.now),
+	}
 	switch verdict {
 	case Claimed:
-		claim.Lease = s.renewer.track(&r, sent, result.record)
+		claim.Lease = s.renewer.track(&req, sentAt, result.record)
 	case Busy:
 		claim.Wait = claim.Record.BusyUntil().Sub(claim.Now)
 	case Waiting:
 		claim.Wait = claim.Record.NotBefore.Sub(claim.Now)
 	}
+
 	return claim, nil
 }
 
 // Abandon releases a claim whose reply was lost and that will not be retried. It changes nothing if the claim was not
 // granted. A claim that is still in flight can be granted afterwards; its lease then expires.
-func (s *Store) Abandon(ctx context.Context, r ClaimRequest) (Settlement, error) {
-	return s.settle(ctx, operation{kind: opRelease, key: r.Key, token: r.Token, retention: retention(r.Retention)})
+func (s *Store) Abandon(ctx context.Context, req ClaimRequest) (Settlement, error) {
+	return s.settle(ctx, operation{
+		kind:      opRelease,
+		key:       req.Key,
+		token:     req.Token,
+		retention: retentionMillis(req.Retention),
+	})
 }

@@ -8,7 +8,7 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-// The stored form of a record, big endian, the same in scripts/protocol.lua:
+// The encoding of a record, big endian, the same in scripts/protocol.lua:
 //
 //	head        state 1, first claimed 5, fingerprint 6
 //	counters    attempts 2, deferred 2, unknowns 1
@@ -17,62 +17,118 @@ import (
 //	done        head, at 5, status 2, attempts 1 or counters
 //	dead        head, counters, reason 1, dead-id 8, at 5, not before 5
 //
-// The state is p, w, d or x, in upper case if an outcome was ever unknown. A time is the low 40 bits of Unix milliseconds.
+// The state is p, w, d or x, in upper case if an outcome was ever unknown. A time is the low 40 bits of Unix
+// milliseconds.
 //
 // Most records are done, with few attempts and no other counts. Those take 20 bytes, the most that Redis fits into an
 // allocation of 40 bytes (48 with allocators that lack this size).
 const (
-	headSize       = 12
+	headSize       = 1 + timeSize + uint48Size
 	countersSize   = 5
-	processingSize = headSize + countersSize + 27
-	waitingSize    = headSize + countersSize + 5
-	doneSize       = headSize + 7 + 1
-	longDoneSize   = headSize + 7 + countersSize
-	deadSize       = headSize + countersSize + 19
+	processingSize = undoOffset + 1 // without the previous record
+	waitingSize    = stateFieldsOffset + timeSize
+	doneSize       = doneCountersOffset + 1
+	longDoneSize   = doneCountersOffset + countersSize
+	deadSize       = deadNotBeforeOffset + timeSize
 )
+
+// The sizes of fields, in bytes.
+const (
+	timeSize   = 5
+	uint48Size = 6 // a fingerprint, and the durations and the clock of the script
+	statusSize = 2
+	tokenSize  = len(Token{})
+	deadIDSize = len(deadID{})
+)
+
+// The offsets of fields from the beginning of the record.
+const (
+	firstClaimedOffset = 1
+	fingerprintOffset  = firstClaimedOffset + timeSize
+	stateFieldsOffset  = headSize + countersSize // in every state but done
+
+	tokenOffset      = stateFieldsOffset
+	leaseUntilOffset = tokenOffset + tokenSize
+	deadlineOffset   = leaseUntilOffset + timeSize
+	undoOffset       = deadlineOffset + timeSize
+
+	doneAtOffset       = headSize
+	statusOffset       = doneAtOffset + timeSize
+	doneCountersOffset = statusOffset + statusSize
+
+	reasonOffset        = stateFieldsOffset
+	deadIDOffset        = reasonOffset + 1
+	deadAtOffset        = deadIDOffset + deadIDSize
+	deadNotBeforeOffset = deadAtOffset + timeSize
+)
+
+// The first byte of a record.
+const (
+	tagProcessing = 'p'
+	tagWaiting    = 'w'
+	tagDone       = 'd'
+	tagDead       = 'x'
+
+	lowerCaseBit = 'a' - 'A' // cleared if an outcome was ever unknown
+)
+
+var tagByState = [...]byte{
+	StateProcessing: tagProcessing,
+	StateWaiting:    tagWaiting,
+	StateDone:       tagDone,
+	StateDead:       tagDead,
+}
 
 // errCorrupt means that a value belongs to another program or has an unknown format.
 var errCorrupt = errors.New("invalid record; use a separate DEDUP_PREFIX")
 
-const caseBit = 'a' - 'A'
+// encode returns the bytes that are stored for the record.
+func (r *record) encode() string { return string(appendRecord(nil, r)) }
 
-var stateLetters = [...]byte{StateProcessing: 'p', StateWaiting: 'w', StateDone: 'd', StateDead: 'x'}
+// appendRecord appends the encoding of a record to buf.
+func appendRecord(buf []byte, rec *record) []byte {
+	tag := tagByState[rec.state]
+	if rec.everUnknown {
+		tag -= lowerCaseBit // to upper case
+	}
 
-func appendRecord(b []byte, r *record) []byte {
-	letter := stateLetters[r.state]
-	if r.everUnknown {
-		letter -= caseBit
-	}
-	b = append(b, letter)
-	b = appendTime(b, r.firstClaimed)
-	b = appendUint48(b, r.fingerprint)
-	if r.state == StateDone {
-		b = appendTime(b, r.at)
-		b = binary.BigEndian.AppendUint16(b, r.status)
-		if r.hasShortCounters() {
-			return append(b, byte(r.attempts))
-		}
-		return appendCounters(b, r)
-	}
-	b = appendCounters(b, r)
-	switch r.state {
+	buf = append(buf, tag)
+	buf = appendTime(buf, rec.firstClaimed)
+	buf = appendUint48(buf, rec.fingerprint)
+
+	switch rec.state {
 	case StateProcessing:
-		b = append(b, r.token[:]...)
-		b = appendTime(b, r.leaseUntil)
-		b = appendTime(b, r.deadline)
-		b = append(b, byte(r.undo))
-		if r.undo == undoRestore {
-			b = appendRecord(b, r.previous)
+		buf = appendCounters(buf, rec)
+		buf = append(buf, rec.token[:]...)
+		buf = appendTime(buf, rec.leaseUntil)
+		buf = appendTime(buf, rec.deadline)
+		buf = append(buf, byte(rec.undo))
+		if rec.undo == undoRestore {
+			buf = appendRecord(buf, rec.previous)
 		}
+
 	case StateWaiting:
-		b = appendTime(b, r.notBefore)
+		buf = appendCounters(buf, rec)
+		buf = appendTime(buf, rec.notBefore)
+
+	case StateDone:
+		buf = appendTime(buf, rec.at)
+		buf = binary.BigEndian.AppendUint16(buf, rec.status)
+		if rec.hasShortCounters() {
+			buf = append(buf, byte(rec.attempts))
+		} else {
+			buf = appendCounters(buf, rec)
+		}
+
 	case StateDead:
-		b = append(b, byte(r.reason))
-		b = append(b, r.deadID[:]...)
-		b = appendTime(b, r.at)
-		b = appendTime(b, r.notBefore)
+		buf = appendCounters(buf, rec)
+		buf = append(buf, byte(rec.reason))
+		buf = append(buf, rec.deadID[:]...)
+		buf = appendTime(buf, rec.at)
+		buf = appendTime(buf, rec.notBefore)
 	}
-	return b
+
+	return buf
 }
 
 // hasShortCounters reports whether the counters of a done record fit into one byte.
@@ -80,108 +136,163 @@ func (r *record) hasShortCounters() bool {
 	return r.attempts <= math.MaxUint8 && r.deferred == 0 && r.unknowns == 0
 }
 
-func appendCounters(b []byte, r *record) []byte {
-	b = binary.BigEndian.AppendUint16(b, r.attempts)
-	b = binary.BigEndian.AppendUint16(b, r.deferred)
-	return append(b, r.unknowns)
+// appendCounters appends the record's three counters in their full width.
+func appendCounters(buf []byte, rec *record) []byte {
+	buf = binary.BigEndian.AppendUint16(buf, rec.attempts)
+	buf = binary.BigEndian.AppendUint16(buf, rec.deferred)
+	return append(buf, rec.unknowns)
 }
 
-func (r *record) readCounters(b string) {
-	r.attempts, r.deferred, r.unknowns = uint16(readUint(b[:2])), uint16(readUint(b[2:4])), b[4]
+// appendTime appends the low 40 bits of a time in Unix milliseconds, big endian.
+func appendTime(buf []byte, millis int64) []byte {
+	return append(buf, byte(millis>>32), byte(millis>>24), byte(millis>>16), byte(millis>>8), byte(millis))
 }
 
-func appendTime(b []byte, ms int64) []byte {
-	return append(b, byte(ms>>32), byte(ms>>24), byte(ms>>16), byte(ms>>8), byte(ms))
+// appendUint48 appends the low 48 bits of a number, big endian.
+func appendUint48[T int64 | id.Fingerprint](buf []byte, number T) []byte {
+	buf = append(buf, byte(number>>40), byte(number>>32))
+	return binary.BigEndian.AppendUint32(buf, uint32(number))
 }
 
-func appendUint48[T int64 | id.Fingerprint](b []byte, n T) []byte {
-	return binary.BigEndian.AppendUint32(append(b, byte(n>>40), byte(n>>32)), uint32(n))
-}
-
-// readUint decodes all of b as a big-endian number.
-func readUint(b string) (n int64) {
-	for i := range len(b) {
-		n = n<<8 | int64(b[i])
+// parse decodes the value that a backend has read. It returns a nil record if the key was not found.
+func (r rawRecord) parse() (*record, error) {
+	if !r.found {
+		return nil, nil
 	}
-	return n
+	return parseRecord(r.value, r.now)
 }
 
-// readTime returns the time nearest to now that has the stored low 40 bits. That is correct for 17 years in both directions.
-func readTime(b string, now int64) int64 {
-	const unused = 64 - 40
-	return now + (readUint(b[:5])-now)<<unused>>unused // the shift back extends the sign
-}
-
-// parseRecord reads the stored form; anything else is errCorrupt.
-func parseRecord(text string, now int64) (*record, error) {
-	r, err := parseFlat(text, now)
-	if err != nil || r.state != StateProcessing {
-		return r, err
-	}
-	rest := text[processingSize:]
-	if r.undo != undoRestore {
-		if r.undo > undoNone || rest != "" {
-			return nil, errCorrupt
-		}
-		return r, nil
-	}
-	if r.previous, err = parseFlat(rest, now); err != nil {
+// parseRecord decodes a stored record, and returns errCorrupt for any other data.
+// now is the store's clock, which supplies the high bits of the record's times.
+func parseRecord(data string, now int64) (*record, error) {
+	rec, err := parseWithoutPrevious(data, now)
+	if err != nil {
 		return nil, err
 	}
-	nested := r.previous.state == StateProcessing
-	if nested && (r.previous.undo != undoNone || len(rest) != processingSize) {
+	if rec.state != StateProcessing {
+		return rec, nil
+	}
+
+	// Only a claim that can restore its previous record is followed by more data.
+	rest := data[processingSize:]
+	if rec.undo == undoRestore {
+		rec.previous, err = parsePrevious(rest, now)
+		if err != nil {
+			return nil, err
+		}
+		return rec, nil
+	}
+
+	validUndo := rec.undo == undoDelete || rec.undo == undoNone
+	if !validUndo || rest != "" {
 		return nil, errCorrupt
 	}
-	return r, nil
+	return rec, nil
 }
 
-// parseFlat reads a record without its previous record.
-func parseFlat(text string, now int64) (*record, error) {
-	if len(text) < headSize+countersSize {
+// parsePrevious decodes the record that a claim has replaced. Undos never nest, so that record must not have an undo
+// or a previous record of its own.
+func parsePrevious(data string, now int64) (*record, error) {
+	previous, err := parseWithoutPrevious(data, now)
+	if err != nil {
+		return nil, err
+	}
+
+	if previous.state == StateProcessing {
+		nested := previous.undo != undoNone || len(data) != processingSize
+		if nested {
+			return nil, errCorrupt
+		}
+	}
+	return previous, nil
+}
+
+// parseWithoutPrevious decodes one record. It ignores the previous record that may follow a processing record.
+func parseWithoutPrevious(data string, now int64) (*record, error) {
+	if len(data) < headSize+countersSize {
 		return nil, errCorrupt
 	}
-	r := &record{everUnknown: text[0] < 'a', firstClaimed: readTime(text[1:], now)}
-	r.fingerprint = id.Fingerprint(readUint(text[6:headSize]))
-	body := text[headSize+countersSize:]
-	switch letter := text[0] | caseBit; {
-	case letter == 'p' && len(text) >= processingSize:
-		r.state = StateProcessing
-		copy(r.token[:], body)
-		r.leaseUntil = readTime(body[16:], now)
-		r.deadline = readTime(body[21:], now)
-		r.undo = undo(body[26])
-	case letter == 'w' && len(text) == waitingSize:
-		r.state = StateWaiting
-		r.notBefore = readTime(body, now)
-	case letter == 'd':
-		return parseDone(r, text[headSize:], now)
-	case letter == 'x' && len(text) == deadSize:
-		r.state = StateDead
-		r.reason = Reason(body[0])
-		copy(r.deadID[:], body[1:])
-		r.at = readTime(body[9:], now)
-		r.notBefore = readTime(body[14:], now)
+
+	tag := data[0] | lowerCaseBit
+	rec := &record{
+		everUnknown:  data[0] < 'a', // the tag is in upper case
+		firstClaimed: readTime(data[firstClaimedOffset:], now),
+		fingerprint:  id.Fingerprint(readUint(data[fingerprintOffset:headSize])),
+	}
+
+	switch {
+	case tag == tagDone:
+		return parseDone(rec, data, now)
+
+	case tag == tagProcessing && len(data) >= processingSize:
+		rec.state = StateProcessing
+		copy(rec.token[:], data[tokenOffset:])
+		rec.leaseUntil = readTime(data[leaseUntilOffset:], now)
+		rec.deadline = readTime(data[deadlineOffset:], now)
+		rec.undo = undo(data[undoOffset])
+
+	case tag == tagWaiting && len(data) == waitingSize:
+		rec.state = StateWaiting
+		rec.notBefore = readTime(data[stateFieldsOffset:], now)
+
+	case tag == tagDead && len(data) == deadSize:
+		rec.state = StateDead
+		rec.reason = Reason(data[reasonOffset])
+		copy(rec.deadID[:], data[deadIDOffset:])
+		rec.at = readTime(data[deadAtOffset:], now)
+		rec.notBefore = readTime(data[deadNotBeforeOffset:], now)
+
 	default:
 		return nil, errCorrupt
 	}
-	r.readCounters(text[headSize:])
-	return r, nil
+
+	rec.readCounters(data[headSize:])
+	return rec, nil
 }
 
-// parseDone reads what follows a done record's head.
-func parseDone(r *record, body string, now int64) (*record, error) {
-	switch len(body) {
-	case doneSize - headSize:
-		r.attempts = uint16(body[7])
-	case longDoneSize - headSize:
-		if r.readCounters(body[7:]); r.hasShortCounters() {
+// parseDone completes rec, whose head is decoded already, with the fields of a done record.
+// The length of the data shows whether it has all counters, or only the attempts in one byte.
+func parseDone(rec *record, data string, now int64) (*record, error) {
+	switch len(data) {
+	case doneSize:
+		rec.attempts = uint16(data[doneCountersOffset])
+	case longDoneSize:
+		rec.readCounters(data[doneCountersOffset:])
+		if rec.hasShortCounters() {
 			return nil, errCorrupt // each record has exactly one encoding
 		}
 	default:
 		return nil, errCorrupt
 	}
-	r.state = StateDone
-	r.at = readTime(body, now)
-	r.status = uint16(readUint(body[5:7]))
-	return r, nil
+
+	rec.state = StateDone
+	rec.at = readTime(data[doneAtOffset:], now)
+	rec.status = uint16(readUint(data[statusOffset : statusOffset+statusSize]))
+	return rec, nil
+}
+
+// readCounters sets the record's counters from the beginning of data. It is the inverse of appendCounters.
+func (r *record) readCounters(data string) {
+	r.attempts = uint16(readUint(data[:2]))
+	r.deferred = uint16(readUint(data[2:4]))
+	r.unknowns = data[4]
+}
+
+// readUint decodes all of data as a big-endian number.
+func readUint(data string) (number int64) {
+	for i := range len(data) {
+		number = number<<8 | int64(data[i])
+	}
+	return number
+}
+
+// readTime decodes the time at the beginning of data. Only its low 40 bits are stored, so the result is the time
+// nearest to now that has these bits. That is correct for 17 years in both directions.
+func readTime(data string, now int64) int64 {
+	const unusedBits = 64 - 40
+
+	// Take the difference as a signed 40-bit number: shifting left drops the high bits, and shifting back extends
+	// the sign.
+	difference := readUint(data[:timeSize]) - now
+	return now + (difference<<unusedBits)>>unusedBits
 }

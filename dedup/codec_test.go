@@ -71,7 +71,7 @@ func TestTimesAreTheNearest(t *testing.T) {
 	}
 }
 
-func TestADoneRecordHasOneForm(t *testing.T) {
+func TestADoneRecordHasOneEncoding(t *testing.T) {
 	r := sampleRecords()["done, plainly"]
 	short := appendRecord(nil, r)
 	if got, err := parseRecord(string(appendCounters(short[:len(short)-1], r)), sampleTime); err == nil {

@@ -94,35 +94,62 @@ type Config struct {
 
 // Validate returns every problem. Each text begins with the variable's name and shows no secret.
 func (c *Config) Validate() []error {
-	var p problems
-	p.require(slices.Contains([]StoreDownPolicy{"", StoreDownWait, StoreDownForward}, c.OnStoreDown),
-		"DEDUP_ON_STORE_DOWN: %q is not a policy; use wait or forward", c.OnStoreDown)
-	if c.Store == StoreSQL {
-		return append(p, c.validateSQL()...)
+	var problems problemList
+
+	if !slices.Contains([]StoreDownPolicy{"", StoreDownWait, StoreDownForward}, c.OnStoreDown) {
+		problems.addf("DEDUP_ON_STORE_DOWN: %q is not a policy; use wait or forward", c.OnStoreDown)
 	}
-	if c.Store != StoreRedis {
-		p.require(c.Store == StoreMemory, "DEDUP_STORE: %q is not a store; use redis, sql (PostgreSQL, MariaDB or MySQL) or memory", c.Store)
-		return p
+
+	switch c.Store {
+	case StoreRedis:
+		return append(problems, c.validateRedis()...)
+	case StoreSQL:
+		return append(problems, c.validateSQL()...)
+	case StoreMemory: // has no settings
+		return problems
+	default:
+		problems.addf("DEDUP_STORE: %q is not a store; use redis, sql (PostgreSQL, MariaDB or MySQL) or memory", c.Store)
+		return problems
 	}
-	if err := c.checkRedisURL(); err != nil {
-		p = append(p, err)
-	}
-	const needsMaster = "%s: has no effect without REDIS_SENTINEL_MASTER; set that too, or use %s to log in to Redis itself"
-	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelUsername == "", needsMaster, "REDIS_SENTINEL_USERNAME", "REDIS_USERNAME")
-	p.require(c.RedisSentinelMaster != "" || c.RedisSentinelPassword == "", needsMaster, "REDIS_SENTINEL_PASSWORD", "REDIS_PASSWORD")
-	p.require(c.WaitReplicas >= 0 && c.WaitReplicas <= maxReplicas,
-		"DEDUP_WAIT_REPLICAS: %d is not between 0 and %d", c.WaitReplicas, maxReplicas)
-	return append(p, c.tlsFiles().Check()...)
 }
 
-func (c *Config) validateSQL() (p problems) {
-	if c.URL == "" {
-		p.require(false, "DEDUP_URL: is required for DEDUP_STORE=sql; write postgres://user:password@host/database, or mysql:// for MariaDB and MySQL")
-	} else if _, err := c.database().Locate(); err != nil {
-		p = append(p, err)
+// validateRedis returns the problems of the settings for DEDUP_STORE=redis.
+func (c *Config) validateRedis() (problems problemList) {
+	if err := c.checkRedisURL(); err != nil {
+		problems = append(problems, err)
 	}
-	p.require(c.WaitReplicas == 0, "DEDUP_WAIT_REPLICAS: works only with Redis; unset it, and give the database a synchronous standby")
-	return p
+
+	const needsMaster = "%s: has no effect without REDIS_SENTINEL_MASTER; " +
+		"set that too, or use %s to log in to Redis itself"
+	usesSentinel := c.RedisSentinelMaster != ""
+	if c.RedisSentinelUsername != "" && !usesSentinel {
+		problems.addf(needsMaster, "REDIS_SENTINEL_USERNAME", "REDIS_USERNAME")
+	}
+	if c.RedisSentinelPassword != "" && !usesSentinel {
+		problems.addf(needsMaster, "REDIS_SENTINEL_PASSWORD", "REDIS_PASSWORD")
+	}
+
+	if c.WaitReplicas < 0 || c.WaitReplicas > maxReplicas {
+		problems.addf("DEDUP_WAIT_REPLICAS: %d is not between 0 and %d", c.WaitReplicas, maxReplicas)
+	}
+
+	return append(problems, c.tlsFiles().Check()...)
+}
+
+// validateSQL returns the problems of the settings for DEDUP_STORE=sql.
+func (c *Config) validateSQL() (problems problemList) {
+	if c.URL == "" {
+		problems.addf("DEDUP_URL: is required for DEDUP_STORE=sql; " +
+			"write postgres://user:password@host/database, or mysql:// for MariaDB and MySQL")
+	} else if _, err := c.database().Locate(); err != nil {
+		problems = append(problems, err)
+	}
+
+	if c.WaitReplicas != 0 {
+		problems.addf("DEDUP_WAIT_REPLICAS: works only with Redis; unset it, and give the database a synchronous standby")
+	}
+
+	return problems
 }
 
 func (c *Config) database() database.Config {
@@ -132,24 +159,28 @@ func (c *Config) database() database.Config {
 // Login returns the configured user name and password, empty if there are none.
 // To implement Credentials, reload the configuration and return its Login.
 func (c *Config) Login() (username, password string, err error) {
-	s, err := redisOptions(*c)
+	settings, err := redisOptions(*c)
 	if err != nil {
 		return "", "", err
 	}
-	return s.Username, s.Password, nil
+	return settings.Username, settings.Password, nil
 }
 
+// tlsFiles returns the REDIS_TLS_* settings.
 func (c *Config) tlsFiles() *secure.TLSFiles {
 	return &secure.TLSFiles{
-		Variables: "REDIS_TLS", CA: c.RedisTLSCAFile, Cert: c.RedisTLSCertFile, Key: c.RedisTLSKeyFile, ServerName: c.RedisTLSServerName,
+		Variables:  "REDIS_TLS",
+		CA:         c.RedisTLSCAFile,
+		Cert:       c.RedisTLSCertFile,
+		Key:        c.RedisTLSKeyFile,
+		ServerName: c.RedisTLSServerName,
 	}
 }
 
-type problems []error
+// problemList collects the errors that a validation finds.
+type problemList []error
 
-// require adds a problem unless ok is true.
-func (p *problems) require(ok bool, format string, args ...any) {
-	if !ok {
-		*p = append(*p, fmt.Errorf(format, args...))
-	}
+// addf adds a problem, formatted as by fmt.Errorf.
+func (p *problemList) addf(format string, args ...any) {
+	*p = append(*p, fmt.Errorf(format, args...))
 }

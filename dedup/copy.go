@@ -1,7 +1,6 @@
 package dedup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,137 +19,245 @@ import (
 // Copied counts the records that [Copy] found.
 type Copied struct {
 	Copied int `json:"copied"`
-	Kept   int `json:"kept"` // the table had a record already
-	Live   int `json:"live"` // of both: their message may be in flight
+	Kept   int `json:"kept"` // not copied, because the table's record has come at least as far
+	Live   int `json:"live"` // copied or kept records whose message may be in flight
 }
 
-// Copy copies the records and memos of these values of DEDUP_PREFIX from Redis into a table, with their remaining lifetimes. Of two
-// records of one ID it keeps the one that has come further. So it may be repeated, and never undoes a success. It needs +scan and +pttl.
+// Copy copies the records and memos of these values of DEDUP_PREFIX from Redis into a table, with their remaining
+// lifetimes. If both stores have a record of an ID, the record that has come further wins. So Copy may be repeated,
+// and never undoes a success. The Redis user needs +scan and +pttl.
 func Copy(ctx context.Context, from, to *Store, prefixes ...string) (Copied, error) {
 	source, isRedis := from.backend.(*redisBackend)
-	c := copier{table: TableOf(to)}
-	if !isRedis || c.table == nil {
+	table := TableOf(to)
+	if !isRedis || table == nil {
 		return Copied{}, errors.New("copy records: only from Redis to SQL")
 	}
-	if _, _, err := c.table.Read(ctx, ""); err != nil {
+
+	if err := to.backend.ping(ctx); err != nil {
 		return Copied{}, wrap("copy records", err)
 	}
-	var redisErr error
-	for _, prefix := range slices.Compact(slices.Sorted(slices.Values(prefixes))) {
-		redisErr = source.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error { return c.copyNode(ctx, node, prefix) })
-		if redisErr != nil {
-			break
-		}
+
+	copier := &copier{table: table}
+	err := copier.copyPrefixes(ctx, source, prefixes)
+	if copier.tableErr != nil { // err has this error too, but with advice that is meant for Redis
+		return copier.total, wrap("copy records", copier.tableErr)
 	}
-	if c.tableErr != nil { // without the remedies for Redis
-		return c.counts, wrap("copy records", c.tableErr)
+
+	if isPermissionDenied(err) {
+		err = fmt.Errorf("copying also needs +scan and +pttl: %w", err)
 	}
-	if redisErr != nil && strings.Contains(redisErr.Error(), "NOPERM") {
-		redisErr = fmt.Errorf("copying also needs +scan and +pttl: %w", redisErr)
-	}
-	return c.counts, wrap("read the records in Redis", redisErr)
+	return copier.total, wrap("read the records in Redis", err)
 }
 
-// copier copies from the primaries of a cluster at once.
+// copier copies keys from Redis into a table. The primaries of a cluster are copied concurrently.
 type copier struct {
 	table *claimtable.Table
 
 	mu       sync.Mutex
-	counts   Copied
-	tableErr error
+	total    Copied
+	tableErr error // of a failed write to the table
 }
 
+// copyPrefixes copies the keys of each distinct prefix from every primary. It stops at the first error.
+func (c *copier) copyPrefixes(ctx context.Context, source *redisBackend, prefixes []string) error {
+	sorted := slices.Sorted(slices.Values(prefixes))
+
+	for _, prefix := range slices.Compact(sorted) {
+		err := source.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
+			return c.copyNode(ctx, node, prefix)
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// globCharacter matches the characters that are special in a pattern of SCAN.
 var globCharacter = regexp.MustCompile(`[*?\[\]\\]`)
 
+// copyNode scans one server for the keys of a prefix, and copies them page by page.
 func (c *copier) copyNode(ctx context.Context, node *redis.Client, prefix string) error {
-	const page = 500
-	pattern := globCharacter.ReplaceAllString(id.ConsumerBase(prefix, ""), `\$0`) + "*"
-	for cursor := uint64(0); ; {
-		keys, next, err := node.ScanType(ctx, cursor, pattern, page, "string").Result()
-		if err == nil && len(keys) > 0 {
-			err = c.copyKeys(ctx, node, keys)
-		}
-		if cursor = next; err != nil || cursor == 0 {
+	const pageSize = 500
+	escapedPrefix := globCharacter.ReplaceAllString(id.ConsumerBase(prefix, ""), `\$0`)
+
+	var cursor uint64
+	for {
+		keys, nextCursor, err := node.ScanType(ctx, cursor, escapedPrefix+"*", pageSize, "string").Result()
+		if err != nil {
 			return err
 		}
+
+		if len(keys) > 0 {
+			if err := c.copyKeys(ctx, node, keys); err != nil {
+				return err
+			}
+		}
+
+		if nextCursor == 0 {
+			return nil
+		}
+		cursor = nextCursor
 	}
 }
 
+// copyKeys copies those of the keys that hold a record or a memo, and counts the records.
 func (c *copier) copyKeys(ctx context.Context, node *redis.Client, keys []string) error {
-	pipeline := node.Pipeline()
-	values, lifetimes, clock := make([]*redis.StringCmd, len(keys)), make([]*redis.DurationCmd, len(keys)), pipeline.Time(ctx)
-	for i, key := range keys {
-		values[i], lifetimes[i] = pipeline.Get(ctx, key), pipeline.PTTL(ctx, key)
+	items, err := readCopyItems(ctx, node, keys)
+	if err != nil {
+		return err
 	}
-	for _, command := range execPipeline(ctx, pipeline) {
-		if err := command.Err(); err != nil && err != redis.Nil {
-			return err
-		}
-	}
-	var steps []claimtable.Step
-	counts, now := make([]Copied, len(keys)), clock.Val().UnixMilli()
-	for i, key := range keys {
-		text, left := values[i].Val(), lifetimes[i].Val()
-		_, rest, _ := strings.Cut(key, ":")
-		owner, _, _ := strings.Cut(rest, ":") // the consumer and its markers: see id.Key
-		r, err := parseRecord(text, now)
-		switch {
-		case left <= 0 || len(text) > claimtable.MaxText || strings.HasSuffix(owner, "%from=probe"):
-		case strings.HasSuffix(owner, "%memo"):
-			steps = append(steps, copyStep(key, text, left, nil, new(Copied)))
-		case err == nil:
-			if r.state == StateProcessing && now < r.busyUntil() {
-				counts[i].Live = 1
-			}
-			steps = append(steps, copyStep(key, text, left, r, &counts[i]))
-		}
+
+	steps := make([]claimtable.Step, len(items))
+	for i, item := range items {
+		steps[i] = claimtable.Step{Key: item.key, Apply: item.apply}
 	}
 	c.table.Run(ctx, steps)
-	return c.add(steps, counts)
-}
 
-// copyStep copies a value, whose record r is nil for a memo.
-func copyStep(key, text string, left time.Duration, r *record, count *Copied) claimtable.Step {
-	return claimtable.Step{Key: key, Apply: func(found claimtable.Value, now int64) claimtable.Value {
-		there, err := parseRecord(found.Text, now)
-		if found.Expires != 0 && (r == nil || err == nil && !r.supersedes(there)) {
-			count.Copied, count.Kept = 0, 1
-			return found
-		}
-		count.Copied, count.Kept = 1, 0
-		return claimtable.Value{Text: text, Expires: now + left.Milliseconds()}
-	}}
-}
-
-// supersedes reports whether r has come further than another record of its ID. A success counts most, then an unknown outcome, so
-// that neither is forgotten. After those come a later redrive, a later attempt, and the end of the same attempt.
-func (r *record) supersedes(other *record) bool {
-	only := func(ours, theirs bool) int {
-		switch {
-		case ours == theirs:
-			return 0
-		case ours:
-			return 1
-		}
-		return -1
-	}
-	return other.state != StateDone && cmp.Or(
-		only(r.state == StateDone, false), only(r.everUnknown, other.everUnknown),
-		cmp.Compare(r.firstClaimed, other.firstClaimed), cmp.Compare(r.attempts, other.attempts),
-		only(r.state != StateProcessing, other.state != StateProcessing)) > 0
-}
-
-func (c *copier) add(steps []claimtable.Step, counts []Copied) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	for _, step := range steps {
 		if step.Err != nil {
 			c.tableErr = step.Err
 			return step.Err
 		}
 	}
-	for _, n := range counts {
-		c.counts = Copied{c.counts.Copied + n.Copied, c.counts.Kept + n.Kept, c.counts.Live + n.Live}
+
+	for _, item := range items {
+		c.total.count(item)
 	}
 	return nil
+}
+
+// count adds a finished item to the counts. Memos are not counted.
+func (c *Copied) count(item *copyItem) {
+	if item.isMemo() {
+		return
+	}
+
+	if item.copied {
+		c.Copied++
+	} else {
+		c.Kept++
+	}
+
+	if item.live {
+		c.Live++
+	}
+}
+
+// copyItem is a record or a memo on its way from Redis into the table.
+type copyItem struct {
+	key    string
+	text   string // the stored bytes
+	ttl    time.Duration
+	record *record // nil for a memo
+	live   bool    // the record's message may be in flight
+	copied bool    // set by apply; false if the table keeps its own value
+}
+
+// readCopyItems reads keys from one server in one round trip, and returns those that are to be copied.
+func readCopyItems(ctx context.Context, node *redis.Client, keys []string) ([]*copyItem, error) {
+	pipeline := node.Pipeline()
+	clock := pipeline.Time(ctx)
+	values := make([]*redis.StringCmd, len(keys))
+	ttls := make([]*redis.DurationCmd, len(keys))
+	for i, key := range keys {
+		values[i] = pipeline.Get(ctx, key)
+		ttls[i] = pipeline.PTTL(ctx, key)
+	}
+
+	commands := execPipeline(ctx, pipeline)
+	for _, command := range commands {
+		if err := command.Err(); err != nil && err != redis.Nil {
+			return nil, err
+		}
+	}
+
+	now := clock.Val().UnixMilli()
+	var items []*copyItem
+	for i, key := range keys {
+		item := newCopyItem(key, values[i].Val(), ttls[i].Val(), now)
+		if item != nil {
+			items = append(items, item)
+		}
+	}
+
+	return items, nil
+}
+
+// newCopyItem returns the item for one Redis key. It returns nil for a key that is not copied: the key has no time to
+// live, is too large for the table, belongs to a probe, or holds neither a memo nor a record.
+func newCopyItem(key, text string, ttl time.Duration, now int64) *copyItem {
+	// A key is prefix:consumer:name, and a suffix on the consumer marks special keys. See id.Key.
+	_, afterPrefix, _ := strings.Cut(key, ":")
+	consumer, _, _ := strings.Cut(afterPrefix, ":")
+	isProbe := strings.HasSuffix(consumer, "%from=probe")
+	isMemo := strings.HasSuffix(consumer, "%memo")
+
+	if ttl <= 0 || len(text) > claimtable.MaxText || isProbe {
+		return nil
+	}
+
+	item := &copyItem{key: key, text: text, ttl: ttl}
+	if isMemo {
+		return item
+	}
+
+	rec, err := parseRecord(text, now)
+	if err != nil {
+		return nil
+	}
+
+	item.record = rec
+	item.live = rec.state == StateProcessing && now < rec.busyUntil()
+	return item
+}
+
+func (i *copyItem) isMemo() bool { return i.record == nil }
+
+// apply returns what the table is to hold: the item, or the value found there. It notes the choice in i.copied.
+func (i *copyItem) apply(found claimtable.Value, now int64) claimtable.Value {
+	i.copied = i.replaces(found, now)
+	if !i.copied {
+		return found
+	}
+
+	return claimtable.Value{Text: i.text, Expires: now + i.ttl.Milliseconds()}
+}
+
+// replaces reports whether to write the item over the value found in the table. A memo only fills an empty key.
+// A record also replaces an invalid value, and a record that it supersedes.
+func (i *copyItem) replaces(found claimtable.Value, now int64) bool {
+	keyIsEmpty := found.Expires == 0
+	if keyIsEmpty {
+		return true
+	}
+	if i.isMemo() {
+		return false
+	}
+
+	existing, err := parseRecord(found.Text, now)
+	return err != nil || i.record.supersedes(existing)
+}
+
+// supersedes reports whether r has come further than another record of the same ID. A success counts most, then an
+// unknown outcome, so that neither is forgotten.
+func (r *record) supersedes(other *record) bool {
+	switch {
+	case other.state == StateDone:
+		return false
+	case r.state == StateDone:
+		return true
+	case r.everUnknown != other.everUnknown:
+		return r.everUnknown
+	case r.firstClaimed != other.firstClaimed: // a redrive restarts this time
+		return r.firstClaimed > other.firstClaimed
+	case r.attempts != other.attempts:
+		return r.attempts > other.attempts
+	default: // the same attempt: r wins if only r has its result
+		return r.state != StateProcessing && other.state == StateProcessing
+	}
 }

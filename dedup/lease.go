@@ -5,37 +5,43 @@ import (
 	"time"
 )
 
-// Lease is a granted claim. Store.Run renews it after every third of its length, until Drop is called or the store replies
-// to Wait, Bury or Release. It is safe for concurrent use.
+// The timing of renewals.
+const (
+	renewalsPerLease = 3
+
+	minRenewalRetryDelay = 10 * time.Millisecond
+	maxRenewalRetryDelay = time.Second
+	maxLostMargin        = 2 * time.Second
+)
+
+// Lease is a granted claim. Store.Run renews it after every third of its length, until Drop is called or the store
+// replies to Wait, Bury or Release. It is safe for concurrent use.
 type Lease struct {
-	grant
-	renewer *renewer
+	// These fields never change.
+	key            string
+	token          Token
+	length         time.Duration
+	retention      int64   // milliseconds
+	created        int64   // the store's time at which the claim created the record; 0 if the record existed
+	granted        *record // the record as the claim wrote it
+	acceptsReports bool    // see ClaimRequest.Reports
+	renewer        *renewer
 
-	mu       sync.Mutex
-	end      time.Time // by the local monotonic clock
-	deadline time.Time
-	renewalState
-	state  leaseState
-	ending Settlement    // what a renewal finds once the holder's own result is written; 0 until that is sent
-	lost   chan struct{} // created on demand by Lost
-	onLost func()        // may be nil
+	mu             sync.Mutex
+	end            time.Time // by the local monotonic clock
+	deadline       time.Time // of the HTTP request, by the same clock
+	renewal        renewalState
+	state          leaseState
+	afterOwnResult Settlement    // what a renewal finds after the holder's result; 0 until that result is sent
+	lost           chan struct{} // created on demand by Lost
+	onLost         func()        // may be nil
 }
 
-// grant is the part of a Lease that never changes.
-type grant struct {
-	key       string
-	token     Token
-	length    time.Duration
-	retention int64   // milliseconds
-	created   int64   // the store's time at which the claim created the record; 0 if the record existed
-	granted   *record // as the claim wrote it
-	reports   bool    // see ClaimRequest.Reports
-}
-
+// renewalState tracks the renewals of one lease.
 type renewalState struct {
-	renewAt  time.Time
-	renewing bool // a renewal is in flight
-	failing  bool // the latest renewal failed
+	dueAt      time.Time
+	inFlight   bool
+	lastFailed bool
 }
 
 // leaseState changes at most once, from leaseHeld to one of the others.
@@ -53,30 +59,38 @@ func (l *Lease) Key() string { return l.key }
 // Token returns the token of the claim. Claim with it again to verify that the lease still holds.
 func (l *Lease) Token() Token { return l.token }
 
-// Lost is closed when the record is no longer ours, or when the lease could not be renewed and ends within a tenth of its
-// length (at most two seconds). Cancel the HTTP request then. Drop does not close it. It requires a running Store.Run.
+// Lost returns a channel that is closed when the claim no longer holds the record, or when the lease could not be
+// renewed and ends within a tenth of its length (at most two seconds). Cancel the HTTP request then.
+//
+// Drop does not close the channel. A loss is detected only while Store.Run is running.
 func (l *Lease) Lost() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lost == nil {
-		l.lost = make(chan struct{})
-		if l.state == leaseLost {
-			close(l.lost)
-		}
+
+	if l.lost != nil {
+		return l.lost
+	}
+
+	l.lost = make(chan struct{})
+	if l.state == leaseLost {
+		close(l.lost)
 	}
 	return l.lost
 }
 
-// AfterLost runs f in its own goroutine once the lease is lost, and returns false if it already is.
-// f replaces the previous function; nil removes it.
+// AfterLost runs f in its own goroutine once the lease is lost. If the lease is lost already, it starts f at once and
+// returns false. f replaces the function of an earlier call; nil removes that function.
 func (l *Lease) AfterLost(f func()) (held bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	l.onLost = f
-	if l.state == leaseLost && f != nil {
+
+	alreadyLost := l.state == leaseLost
+	if alreadyLost && f != nil {
 		go f()
 	}
-	return l.state != leaseLost
+	return !alreadyLost
 }
 
 // IsLost reports whether Lost is closed.
@@ -86,73 +100,112 @@ func (l *Lease) IsLost() bool {
 	return l.state == leaseLost
 }
 
-// Left is how long no other claim can be granted; it may be negative. It counts on the local monotonic clock from when the
-// claim or the latest renewal was sent, so slow replies and a suspended process shorten it.
+// Left is how long no other claim can be granted; it may be negative. It counts on the local monotonic clock from when
+// the claim or the latest renewal was sent, so slow replies and a suspended process shorten it.
 func (l *Lease) Left() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Until(l.end)
 }
 
-// DeadlineLeft is how long the HTTP request may run, counted like Left. Until then there is no takeover, even after a crash.
+// DeadlineLeft is how long the HTTP request may run, counted like Left. Until then there is no takeover, even after a
+// crash.
 func (l *Lease) DeadlineLeft() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Until(l.deadline)
 }
 
-// Drop stops the renewals. Call it after recording a success, to leave the claim to the reports of a Job, or to abandon the
-// record. It is idempotent.
+// Drop stops the renewals. Call it after recording a success, to leave the claim to the reports of a Job, or to abandon
+// the record. It is idempotent.
 func (l *Lease) Drop() {
 	l.mu.Lock()
 	if l.state == leaseHeld {
 		l.state = leaseDropped
 	}
 	l.mu.Unlock()
+
 	l.renewer.untrack(l)
 }
 
-// beginEnd notes that the holder is about to write its result, and reports whether the lease was lost before.
-func (l *Lease) beginEnd(renewalFinds Settlement) (lost bool) {
+// expectOwnResult notes that the holder is about to write its result. A renewal that reaches the store after that
+// write gets the settlement renewalFinds, which must not be counted as a lost lease.
+// It reports whether the lease was already lost.
+func (l *Lease) expectOwnResult(renewalFinds Settlement) (alreadyLost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ending = renewalFinds
+
+	l.afterOwnResult = renewalFinds
 	return l.state == leaseLost
 }
 
+// operation returns an operation on the lease's record, authorized by the lease's token.
 func (l *Lease) operation(kind opKind) operation {
-	return operation{kind: kind, key: l.key, token: l.token, retention: l.retention}
+	return operation{
+		kind:      kind,
+		key:       l.key,
+		token:     l.token,
+		retention: l.retention,
+	}
 }
 
-// refresh applies the times of a repeated claim. It returns false if the lease is no longer held.
-func (l *Lease) refresh(sent time.Time, deadline time.Duration) bool {
+// refresh extends the lease and its deadline after a repeated claim that was sent at sentAt.
+// It returns false if the lease is no longer held.
+func (l *Lease) refresh(sentAt time.Time, untilDeadline time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.state != leaseHeld {
 		return false
 	}
-	l.extendLocked(sent)
-	if d := sent.Add(deadline); d.After(l.deadline) {
-		l.deadline = d
+
+	l.extendLocked(sentAt)
+
+	deadline := sentAt.Add(untilDeadline)
+	if deadline.After(l.deadline) {
+		l.deadline = deadline
 	}
 	return true
 }
 
-// extendLocked applies a claim or renewal. Replies can arrive out of order, so the one that was sent last wins.
-func (l *Lease) extendLocked(sent time.Time) {
-	if end := sent.Add(l.length); end.After(l.end) {
-		l.end, l.renewAt, l.failing = end, sent.Add(l.length/3), false
+// extendLocked extends the lease after a successful claim or renewal that was sent at sentAt.
+// It never shortens the lease, because replies can arrive out of order.
+func (l *Lease) extendLocked(sentAt time.Time) {
+	end := sentAt.Add(l.length)
+	if end.After(l.end) {
+		l.end = end
+		l.renewal.dueAt = sentAt.Add(l.length / renewalsPerLease)
+		l.renewal.lastFailed = false
 	}
 }
 
-// retryLocked schedules the retry of a failed renewal.
-func (l *Lease) retryLocked(now time.Time) {
-	l.renewAt = now.Add(max(min(l.length/12, time.Second), 10*time.Millisecond))
-	l.renewing, l.failing = false, true
+// renewalSlack returns how early the lease may be renewed, which is also the basic delay after a failed renewal.
+func (l *Lease) renewalSlack() time.Duration { return l.length / 12 }
+
+// shouldRenewLocked reports whether to send a renewal now. A regular renewal may be sent slightly early, which gives
+// fewer, larger batches. The retry of a failed renewal waits for its full delay.
+func (l *Lease) shouldRenewLocked(now time.Time) bool {
+	earliest := l.renewal.dueAt
+	if !l.renewal.lastFailed {
+		earliest = earliest.Add(-l.renewalSlack())
+	}
+	return !now.Before(earliest)
 }
 
-func (l *Lease) loseLocked() {
+// scheduleRenewalRetryLocked notes that a renewal failed, and sets the time of the next try.
+func (l *Lease) scheduleRenewalRetryLocked(now time.Time) {
+	delay := min(l.renewalSlack(), maxRenewalRetryDelay)
+	delay = max(delay, minRenewalRetryDelay)
+
+	l.renewal.dueAt = now.Add(delay)
+	l.renewal.inFlight = false
+	l.renewal.lastFailed = true
+}
+
+// markLostLocked marks the lease as lost, and notifies the callers of Lost and AfterLost.
+func (l *Lease) markLostLocked() {
 	l.state = leaseLost
+
 	if l.lost != nil {
 		close(l.lost)
 	}
@@ -160,3 +213,7 @@ func (l *Lease) loseLocked() {
 		go l.onLost()
 	}
 }
+
+// lostMargin returns how long before its end an unrenewed lease counts as lost. The margin leaves time to cancel the
+// HTTP request.
+func lostMargin(length time.Duration) time.Duration { return min(length/10, maxLostMargin) }

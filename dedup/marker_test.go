@@ -166,7 +166,7 @@ func TestAdviceOnPersistenceKeepsTheRecords(t *testing.T) {
 	}
 	order(t, client, advised[1])
 	err := within(patience, func() error {
-		if info := infoFields(client.Info(ctx, "persistence").Val()); info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
+		if info := parseInfoFields(client.Info(ctx, "persistence").Val()); info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
 			return errors.New("the file is not written yet")
 		}
 		return nil

@@ -1,7 +1,6 @@
 package dedup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -10,28 +9,35 @@ import (
 // MaxMemo is the size limit of a memo, and of everything else that a backend stores under one key.
 const MaxMemo = 255
 
-// Memos are short texts that the replicas of one consumer share, beside its records. No claim depends on them, and versions that
-// do not know them never read their keys. A memo that is missing or has expired is the empty text.
+// Memos are short texts that the replicas of one consumer share, beside its records. No claim depends on them, and
+// versions that do not know them never read their keys. A memo that is missing or has expired is the empty text.
 type Memos struct {
 	store *Store
 	base  string
 }
 
 // NewMemos returns the memos whose keys begin with base: see id.MemoBase.
-func NewMemos(s *Store, base string) Memos { return Memos{s, base} }
+func NewMemos(store *Store, base string) Memos { return Memos{store: store, base: base} }
 
-// Read returns memos in shared round trips.
+// Read returns the text of each named memo, and the first error. The reads share round trips.
 func (m Memos) Read(ctx context.Context, names ...string) (texts []string, err error) {
-	texts = make([]string, len(names))
 	ops := make([]operation, len(names))
 	for i, name := range names {
-		ops[i] = operation{kind: opMemo, key: m.base + name, memo: &memoChange{mode: memoRead}}
+		ops[i] = operation{
+			kind: opMemo,
+			key:  m.base + name,
+			memo: &memoChange{mode: memoRead},
+		}
 	}
+
 	replies, errs := m.store.batcher.doAll(ctx, ops)
+
+	texts = make([]string, len(names))
 	for i := range ops {
-		texts[i], err = replies[i].memo, cmp.Or(err, m.store.conclude(&ops[i], errs[i]))
+		texts[i] = replies[i].memo
+		errs[i] = m.store.countAndWrap(&ops[i], errs[i])
 	}
-	return texts, err
+	return texts, firstError(errs)
 }
 
 // Put sets a memo for the time keep.
@@ -40,27 +46,42 @@ func (m Memos) Put(ctx context.Context, name, text string, keep time.Duration) e
 	return err
 }
 
-// Replace is Put if the memo is expected, or is text already, so that a repeat after a lost reply succeeds too.
+// Replace sets a memo to text if its current text is expected, and reports whether it did. It also succeeds if the
+// memo has the new text already, so that the call can be repeated after a lost reply.
 func (m Memos) Replace(ctx context.Context, name, expected, text string, keep time.Duration) (replaced bool, err error) {
 	change := &memoChange{mode: memoReplace, expected: expected, text: text}
 	found, err := m.change(ctx, name, change, keep)
-	return err == nil && change.appliesTo(found), err
+	if err != nil {
+		return false, err
+	}
+
+	return change.appliesTo(found), nil
 }
 
-func (m Memos) change(ctx context.Context, name string, change *memoChange, keep time.Duration) (found string, err error) {
-	if size := max(len(change.text), len(change.expected)); size > MaxMemo {
+// change sends a change to the store, and returns the text that the memo had before.
+func (m Memos) change(ctx context.Context, name string, change *memoChange, keep time.Duration) (string, error) {
+	size := max(len(change.text), len(change.expected))
+	if size > MaxMemo {
 		return "", fmt.Errorf("memo: %d bytes exceed the limit of %d", size, MaxMemo)
 	}
-	result, err := m.store.do(ctx, operation{kind: opMemo, key: m.base + name, retention: retention(keep), memo: change})
+
+	result, err := m.store.do(ctx, operation{
+		kind:      opMemo,
+		key:       m.base + name,
+		retention: retentionMillis(keep),
+		memo:      change,
+	})
 	return result.memo, err
 }
 
 // memoChange holds the arguments of opMemo.
 type memoChange struct {
-	mode           memoMode
-	expected, text string
+	mode     memoMode
+	expected string // memoReplace: the text to replace
+	text     string // the new text; empty deletes the memo
 }
 
+// memoMode says what opMemo does. scripts/protocol.lua uses the same numbers.
 type memoMode byte
 
 const (
@@ -69,8 +90,15 @@ const (
 	memoReplace
 )
 
-// appliesTo is the whole rule of opMemo, as decide is that of the others. If it holds, the backend stores text, or deletes the key if
-// that is empty. The reply has what was found.
+// appliesTo reports whether to change a memo whose current text is found. If so, the backend stores c.text, or deletes
+// the key if c.text is empty. In either case the backend replies with found.
 func (c *memoChange) appliesTo(found string) bool {
-	return c.mode == memoPut || c.mode == memoReplace && (found == c.expected || found == c.text)
+	switch c.mode {
+	case memoPut:
+		return true
+	case memoReplace:
+		return found == c.expected || found == c.text
+	default: // memoRead
+		return false
+	}
 }

@@ -6,10 +6,14 @@ import "github.com/prometheus/client_golang/prometheus"
 type metrics struct {
 	claimSeconds prometheus.Histogram
 	leaseLost    prometheus.Counter
-	operations   *prometheus.CounterVec // operation, result
-	ok, failed   map[opKind]prometheus.Counter
+	operations   *prometheus.CounterVec // labels: operation, result
+
+	// The counters of operations, by kind.
+	ok     map[opKind]prometheus.Counter
+	failed map[opKind]prometheus.Counter
 }
 
+// newMetrics creates the metrics, and registers them unless registerer is nil.
 func newMetrics(registerer prometheus.Registerer) *metrics {
 	m := &metrics{
 		claimSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -28,16 +32,19 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 		ok:     map[opKind]prometheus.Counter{},
 		failed: map[opKind]prometheus.Counter{},
 	}
+
 	for _, kind := range opKinds() {
 		m.ok[kind] = m.operations.WithLabelValues(string(kind), "ok")
 		m.failed[kind] = m.operations.WithLabelValues(string(kind), "error")
 	}
+
 	if registerer != nil {
 		registerer.MustRegister(m.claimSeconds, m.leaseLost, m.operations)
 	}
 	return m
 }
 
+// count counts one operation, as failed if err is not nil.
 func (m *metrics) count(kind opKind, err error) {
 	if err != nil {
 		m.failed[kind].Inc()

@@ -64,7 +64,7 @@ func agreeWithMemory(b *bench) {
 }
 
 // travelBoth moves the key's times into the past in both stores.
-func travelBoth(t *rapid.T, b *bench, twin *memory, key string, ms int64) {
+func travelBoth(t *rapid.T, b *bench, twin *memoryBackend, key string, ms int64) {
 	now := time.Now().UnixMilli()
 	e, found := twin.entries[key]
 	if !found {
@@ -89,7 +89,7 @@ func recordOperations() []opKind {
 // meet often.
 func drawOperation(t *rapid.T, key string) operation {
 	return operation{
-		kind:        rapid.SampledFrom(append(recordOperations(), opClaim, opClaim, opClaim, opClaim, opWait, opBury)).Draw(t, "operation"),
+		kind:        rapid.SampledFrom(append(recordOperations(), opClaim, opClaim, opClaim, opClaim, opWait, opMarkDead)).Draw(t, "operation"),
 		key:         key,
 		token:       Token{rapid.ByteRange(0, 3).Draw(t, "token")},
 		fingerprint: rapid.SampledFrom([]id.Fingerprint{payload, payload, payload, otherPayload}).Draw(t, "payload"),
@@ -198,11 +198,11 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 		t.Fatal("extend exceeded the longest work")
 	case op.kind == opFinish && after.fingerprint != before.fingerprint:
 		t.Fatal("finish changed the fingerprint")
-	case op.kind == opBury && before.state == StateDead && op.deadID == before.deadID:
+	case op.kind == opMarkDead && before.state == StateDead && op.deadID == before.deadID:
 		if stored(after) != stored(before) {
 			t.Fatal("a repeated bury did more than restart the retention")
 		}
-	case d.write && !granted && op.kind != opSucceed && op.kind != opFinish && op.kind != opUndead && !own:
+	case d.write && !granted && op.kind != opSucceed && op.kind != opFinish && op.kind != opDeleteDead && !own:
 		t.Fatalf("%s changed what is not its own", op.kind)
 	case op.kind == opClear && d.write && (after.everUnknown || after.state != StateProcessing || after.attempts != before.attempts || after.deadline != before.deadline):
 		t.Fatal("clear did more, or less, than clear the flag")

@@ -11,48 +11,56 @@ import (
 type opKind string
 
 const (
-	opClaim   opKind = "claim"
-	opRenew   opKind = "renew"
-	opSucceed opKind = "succeed"
-	opWait    opKind = "wait"
-	opBury    opKind = "bury"
-	opRelease opKind = "release"
-	opClear   opKind = "clear"
-	opUndead  opKind = "undead"
-	opForget  opKind = "forget"
-	opExtend  opKind = "extend"
-	opFinish  opKind = "finish"
-	opRead    opKind = "read"
-	opMemo    opKind = "memo"
+	opClaim      opKind = "claim"   // asks for the right to process an ID
+	opRenew      opKind = "renew"   // extends the holder's lease
+	opSucceed    opKind = "succeed" // records a success, without a token
+	opWait       opKind = "wait"    // ends the claim and schedules a retry
+	opMarkDead   opKind = "bury"    // ends the claim and marks the ID dead
+	opRelease    opKind = "release" // undoes the claim
+	opClear      opKind = "clear"   // resets the unknown outcomes
+	opDeleteDead opKind = "undead"  // deletes a dead record
+	opForget     opKind = "forget"  // deletes the record that an operator saw
+	opExtend     opKind = "extend"  // extends a job's lease
+	opFinish     opKind = "finish"  // records a job's success
+	opRead       opKind = "read"    // returns the record
+	opMemo       opKind = "memo"    // reads or changes a memo
 )
 
+// opKinds lists every kind of operation.
 func opKinds() []opKind {
-	return []opKind{opClaim, opRenew, opSucceed, opWait, opBury, opRelease, opClear, opUndead, opForget, opExtend, opFinish, opRead, opMemo}
+	return []opKind{
+		opClaim, opRenew, opSucceed, opWait, opMarkDead, opRelease, opClear,
+		opDeleteDead, opForget, opExtend, opFinish, opRead, opMemo,
+	}
 }
 
-// operation is one step of the protocol, with durations in milliseconds. It has many fields because it holds the arguments
-// of every kind, which saves an allocation per operation. scripts/protocol.lua lists the arguments of each kind.
+// operation is one step of the protocol, with durations in milliseconds. It has many fields because it holds the
+// arguments of every kind, which saves an allocation per operation. scripts/protocol.lua lists the arguments of each
+// kind.
 type operation struct {
 	kind        opKind
 	key         string
 	token       Token
-	fingerprint id.Fingerprint
-	compare     bool
-	lease       int64
-	deadline    int64
-	workMax     int64
-	retention   int64
-	delay       int64
-	class       WaitClass
-	status      uint16
-	reason      Reason
-	unknown     bool
-	deadID      deadID
-	hasDeadID   bool   // claim: deadID is set
-	expected    string // forget: the stored bytes to delete
-	created     int64  // succeed: when our claim created the record; 0 if another claim may have changed it
-	memo        *memoChange
-	confirm     bool // wait for DEDUP_WAIT_REPLICAS; a claim need not, because its holder notices when it is lost
+	fingerprint id.Fingerprint // opClaim, opSucceed
+	compare     bool           // opClaim: another fingerprint is a conflict
+	lease       int64          // opClaim, opRenew, opExtend: the length of the lease
+	deadline    int64          // opClaim: from now until the HTTP request has certainly ended
+	workMax     int64          // opExtend: how far the lease may reach beyond the deadline
+	retention   int64          // how long the key lives after a write
+	delay       int64          // opWait: until the retry is due
+	class       WaitClass      // opWait
+	status      uint16         // opSucceed: the HTTP status
+	reason      Reason         // opMarkDead
+	unknown     bool           // opMarkDead: the attempt's outcome is unknown
+	deadID      deadID         // opClaim, opMarkDead, opDeleteDead, opFinish
+	hasDeadID   bool           // opClaim: deadID is set
+	expected    string         // opForget: the stored bytes to delete
+	created     int64          // opSucceed: when our claim created the record; 0 if it may have changed since
+	memo        *memoChange    // opMemo
+
+	// waitForReplicas makes the operation fail unless DEDUP_WAIT_REPLICAS confirm the write. A claim does not need
+	// this, because its holder notices when the claim is lost.
+	waitForReplicas bool
 }
 
 // wrapError names the operation in an error, and adds ErrForeignRecord where it applies. It returns nil for nil.
@@ -63,15 +71,18 @@ func (op *operation) wrapError(err error) error {
 	return wrap(string(op.kind), err)
 }
 
-// milliseconds rounds up, so that a positive duration stays positive, and clamps to the range of a record's times.
-func milliseconds(d time.Duration) int64 {
-	return max(0, (min(d, maxRetention) + time.Millisecond - 1).Milliseconds())
+// milliseconds converts a duration for an operation. It rounds up, so that a positive duration stays positive, and
+// clamps the result to the range of a record's times.
+func milliseconds(duration time.Duration) int64 {
+	capped := min(duration, maxRetention)
+	roundedUp := (capped + time.Millisecond - 1).Milliseconds()
+	return max(0, roundedUp)
 }
 
-// retention is at least one millisecond, so that every key expires.
-func retention(d time.Duration) int64 { return max(1, milliseconds(d)) }
+// retentionMillis converts a retention to milliseconds. The result is at least 1, so that every key expires.
+func retentionMillis(retention time.Duration) int64 { return max(1, milliseconds(retention)) }
 
-// replyCode is the first byte of the script's reply.
+// replyCode says how an operation ended. In Redis it is the first byte of the script's reply.
 type replyCode byte
 
 const (
@@ -86,13 +97,22 @@ const (
 	codeMemo     replyCode = 'm'
 )
 
-// The meaning of each code for a claim and for the other operations; 0 if the code is unexpected.
-var (
-	verdicts = [256]Verdict{
-		codeClaimed: Claimed, codeDone: Done, codeBusy: Busy, codeWaiting: Waiting, codeDead: Dead, codeConflict: Conflict,
-	}
-	settlements = [256]Settlement{codeApplied: Applied, codeDone: FoundDone, codeNotOurs: NotOurs}
-)
+// verdictByCode gives the meaning of a reply to a claim, or 0 for an unexpected code.
+var verdictByCode = [256]Verdict{
+	codeClaimed:  Claimed,
+	codeDone:     Done,
+	codeBusy:     Busy,
+	codeWaiting:  Waiting,
+	codeDead:     Dead,
+	codeConflict: Conflict,
+}
+
+// settlementByCode gives the meaning of a reply to any other operation on a record, or 0 for an unexpected code.
+var settlementByCode = [256]Settlement{
+	codeApplied: Applied,
+	codeDone:    FoundDone,
+	codeNotOurs: NotOurs,
+}
 
 // reply is the result of an operation.
 type reply struct {
@@ -102,9 +122,11 @@ type reply struct {
 	memo   string  // before the operation
 }
 
+// settlement translates the reply's code. kind names the operation in the error for an unexpected code.
 func (r reply) settlement(kind opKind) (Settlement, error) {
-	if s := settlements[r.code]; s != 0 {
-		return s, nil
+	settlement := settlementByCode[r.code]
+	if settlement == 0 {
+		return 0, fmt.Errorf("%s: unexpected reply %q", kind, r.code)
 	}
-	return 0, fmt.Errorf("%s: unexpected reply %q", kind, r.code)
+	return settlement, nil
 }

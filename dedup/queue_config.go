@@ -2,7 +2,6 @@ package dedup
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -74,32 +73,54 @@ type QueueConfig struct {
 
 // Validate returns every problem. Each text begins with the variable's name.
 func (c *QueueConfig) Validate() []error {
-	var p problems
-	p.require(c.Prefix != "", "DEDUP_PREFIX: is empty; give a name such as rabbitonce")
-	p.require(len(c.Prefix) <= maxKeyPart, "DEDUP_PREFIX: has %d bytes; use at most %d", len(c.Prefix), maxKeyPart)
-	p.require(len(c.Consumer) <= maxKeyPart, "DEDUP_CONSUMER: has %d bytes; use at most %d", len(c.Consumer), maxKeyPart)
-	for _, problem := range c.IDFrom.Problems() {
-		p = append(p, fmt.Errorf("DEDUP_ID_FROM: %s", problem))
+	var problems problemList
+
+	if c.Prefix == "" {
+		problems.addf("DEDUP_PREFIX: is empty; give a name such as rabbitonce")
 	}
-	p.require(slices.Contains([]Mode{"", ModeEnforce, ModeObserve}, c.Mode), "DEDUP_MODE: %q is not a mode; use enforce or observe", c.Mode)
-	p.require(slices.Contains([]MissingPolicy{MissingDeadletter, MissingHash, MissingForward}, c.OnMissingID),
-		"DEDUP_ON_MISSING_ID: %q is not a policy; use deadletter, hash or forward", c.OnMissingID)
-	p.require(c.OnConflict == ConflictDeadletter || c.OnConflict == ConflictDuplicate,
-		"DEDUP_ON_CONFLICT: %q is not a policy; use deadletter or duplicate", c.OnConflict)
-	p.require(c.Lease >= minLease, "DEDUP_LEASE: %s is too short; use %s or more", c.Lease, minLease)
-	p.require(c.Retention > c.Lease, "DEDUP_RETENTION: %s must be longer than DEDUP_LEASE (%s)", c.Retention, c.Lease)
-	p.require(c.Retention <= maxRetention, "DEDUP_RETENTION: %s is too long; use %s or less", c.Retention, maxRetention)
-	return p
+	if len(c.Prefix) > maxKeyPart {
+		problems.addf("DEDUP_PREFIX: has %d bytes; use at most %d", len(c.Prefix), maxKeyPart)
+	}
+	if len(c.Consumer) > maxKeyPart {
+		problems.addf("DEDUP_CONSUMER: has %d bytes; use at most %d", len(c.Consumer), maxKeyPart)
+	}
+	for _, problem := range c.IDFrom.Problems() {
+		problems.addf("DEDUP_ID_FROM: %s", problem)
+	}
+
+	if !slices.Contains([]Mode{"", ModeEnforce, ModeObserve}, c.Mode) {
+		problems.addf("DEDUP_MODE: %q is not a mode; use enforce or observe", c.Mode)
+	}
+	if !slices.Contains([]MissingPolicy{MissingDeadletter, MissingHash, MissingForward}, c.OnMissingID) {
+		problems.addf("DEDUP_ON_MISSING_ID: %q is not a policy; use deadletter, hash or forward", c.OnMissingID)
+	}
+	if c.OnConflict != ConflictDeadletter && c.OnConflict != ConflictDuplicate {
+		problems.addf("DEDUP_ON_CONFLICT: %q is not a policy; use deadletter or duplicate", c.OnConflict)
+	}
+
+	if c.Lease < minLease {
+		problems.addf("DEDUP_LEASE: %s is too short; use %s or more", c.Lease, minLease)
+	}
+	if c.Retention <= c.Lease {
+		problems.addf("DEDUP_RETENTION: %s must be longer than DEDUP_LEASE (%s)", c.Retention, c.Lease)
+	}
+	if c.Retention > maxRetention {
+		problems.addf("DEDUP_RETENTION: %s is too long; use %s or less", c.Retention, maxRetention)
+	}
+
+	return problems
 }
 
 // Candidates returns the IDs under which a message may be recorded when only the ID's value is known:
 // one for each source in DEDUP_ID_FROM and DEDUP_ON_MISSING_ID, in that order.
 func (c *QueueConfig) Candidates(value string) []id.ID {
-	all := c.IDFrom.Candidates(value)
-	if hashed := c.IDFrom.FoundAt(id.SourceHash, value); c.OnMissingID == MissingHash && !slices.Contains(all, hashed) {
-		all = append(all, hashed)
+	candidates := c.IDFrom.Candidates(value)
+
+	hashed := c.IDFrom.FoundAt(id.SourceHash, value)
+	if c.OnMissingID == MissingHash && !slices.Contains(candidates, hashed) {
+		candidates = append(candidates, hashed)
 	}
-	return all
+	return candidates
 }
 
 // Candidate returns the ID of a message whose value was found at source. DEDUP_ID_FROM need not list the source,
@@ -111,5 +132,7 @@ func (c *QueueConfig) Candidate(source, value string) (id.ID, error) {
 	return c.IDFrom.FoundAt(source, value), nil
 }
 
-// Place returns the source of an ID, as written in DEDUP_ID_FROM.
-func (c *QueueConfig) Place(of id.ID) string { return cmp.Or(of.Source, c.IDFrom.First()) }
+// Place returns the source of an ID, as written in DEDUP_ID_FROM. An ID that names no source came from the first.
+func (c *QueueConfig) Place(messageID id.ID) string {
+	return cmp.Or(messageID.Source, c.IDFrom.First())
+}

@@ -22,43 +22,12 @@ func (s State) String() string {
 	return enumName("state", s, StateProcessing, "processing", "waiting", "done", "dead")
 }
 
-// Reason is why a message was dead-lettered. The numbers are stored in records and must never change.
-type Reason uint8
-
-// The reasons.
-const (
-	ReasonRejected          Reason = 1 // the service rejected the message
-	ReasonAttemptsExhausted Reason = 2 // RETRY_MAX_ATTEMPTS was reached
-	ReasonMaxAge            Reason = 3 // RETRY_MAX_AGE was reached
-	ReasonUnknownOutcome    Reason = 4 // the service may or may not have processed the message
-	ReasonMissingID         Reason = 5 // the message has no ID
-	ReasonConflict          Reason = 6 // the ID was used with a different body
-)
-
-// Reasons lists every reason, in order.
-func Reasons() []Reason {
-	return []Reason{ReasonRejected, ReasonAttemptsExhausted, ReasonMaxAge, ReasonUnknownOutcome, ReasonMissingID, ReasonConflict}
-}
-
-// String returns the name used in headers, logs and metrics, or "reason-N" for a number from a newer version.
-func (r Reason) String() string {
-	return enumName("reason", r, ReasonRejected, "rejected", "attempts-exhausted", "max-age", "unknown-outcome", "missing-id", "conflict")
-}
-
-// ParseReason is the inverse of Reason.String.
-func ParseReason(text string) (Reason, bool) {
-	for _, r := range Reasons() {
-		if r.String() == text {
-			return r, true
-		}
-	}
-	return 0, false
-}
-
-// enumName returns the name of value, given the names of the values from first on, or "kind-N" if it has none.
+// enumName returns the name of an enum's value. names has the names of consecutive values, beginning with first.
+// A value without a name gives the kind and the number, such as "state-9".
 func enumName[T ~uint8](kind string, value, first T, names ...string) string {
-	if value >= first && int(value-first) < len(names) {
-		return names[value-first]
+	index := int(value) - int(first)
+	if index >= 0 && index < len(names) {
+		return names[index]
 	}
 	return kind + "-" + strconv.Itoa(int(value))
 }
@@ -84,8 +53,8 @@ type Record struct {
 	DeadID     string    // dead: 16 hexadecimal digits
 }
 
-// BusyUntil is when a processing record may be taken over. Both the lease and the deadline must have passed, because the
-// service may still be working on the request of a holder that crashed.
+// BusyUntil is when a processing record may be taken over. Both the lease and the deadline must have passed, because
+// the service may still be working on the request of a holder that crashed.
 func (r Record) BusyUntil() time.Time {
 	if r.Deadline.After(r.LeaseUntil) {
 		return r.Deadline
@@ -93,8 +62,8 @@ func (r Record) BusyUntil() time.Time {
 	return r.LeaseUntil
 }
 
-// record is the protocol's form of a Record, with times in milliseconds and counters in their stored width.
-// It has many fields because it covers the stored forms of all four states.
+// record is a Record as the protocol uses it, with times in milliseconds and counters in their stored width.
+// It has many fields because it covers all four states.
 type record struct {
 	state        State
 	everUnknown  bool
@@ -125,12 +94,13 @@ const (
 	undoNone    undo = 2 // nothing: a takeover discarded the previous record
 )
 
-// withoutUndo returns the copy that the next claim keeps as its previous record. Undos never nest: the holder of a record
-// that was taken over has lost its lease and has nothing to release.
+// withoutUndo returns a copy of the record for the next claim to keep as its previous record. The copy has no previous
+// record of its own: a holder that was taken over has lost its lease, and has nothing to release.
 func (r *record) withoutUndo() *record {
 	copied := *r
 	if r.state == StateProcessing {
-		copied.undo, copied.previous = undoNone, nil
+		copied.undo = undoNone
+		copied.previous = nil
 	}
 	return &copied
 }
@@ -146,22 +116,33 @@ func (r *record) createdByClaim() int64 {
 // busyUntil is Record.BusyUntil in milliseconds.
 func (r *record) busyUntil() int64 { return max(r.leaseUntil, r.deadline) }
 
+// export converts the record to the public type. It sets only the fields that belong to the record's state.
 func (r *record) export() Record {
-	out := Record{
-		State: r.state, EverUnknown: r.everUnknown,
-		Attempts: int(r.attempts), Deferred: int(r.deferred), Unknown: int(r.unknowns),
-		FirstClaimed: time.UnixMilli(r.firstClaimed), Fingerprint: r.fingerprint,
+	exported := Record{
+		State:        r.state,
+		EverUnknown:  r.everUnknown,
+		Attempts:     int(r.attempts),
+		Deferred:     int(r.deferred),
+		Unknown:      int(r.unknowns),
+		FirstClaimed: time.UnixMilli(r.firstClaimed),
+		Fingerprint:  r.fingerprint,
 	}
+
 	switch r.state {
 	case StateProcessing:
-		out.LeaseUntil, out.Deadline = time.UnixMilli(r.leaseUntil), time.UnixMilli(r.deadline)
+		exported.LeaseUntil = time.UnixMilli(r.leaseUntil)
+		exported.Deadline = time.UnixMilli(r.deadline)
 	case StateWaiting:
-		out.NotBefore = time.UnixMilli(r.notBefore)
+		exported.NotBefore = time.UnixMilli(r.notBefore)
 	case StateDone:
-		out.At, out.Status = time.UnixMilli(r.at), int(r.status)
+		exported.At = time.UnixMilli(r.at)
+		exported.Status = int(r.status)
 	case StateDead:
-		out.At, out.NotBefore = time.UnixMilli(r.at), time.UnixMilli(r.notBefore)
-		out.Reason, out.DeadID = r.reason, r.deadID.String()
+		exported.At = time.UnixMilli(r.at)
+		exported.NotBefore = time.UnixMilli(r.notBefore)
+		exported.Reason = r.reason
+		exported.DeadID = r.deadID.String()
 	}
-	return out
+
+	return exported
 }

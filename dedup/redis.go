@@ -2,15 +2,16 @@ package dedup
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// redisBackend runs operations on a single server, on the primary that Sentinel names, or on the primaries of a cluster.
+// allAddresses stands for every server where a function takes one server's address.
+const allAddresses = ""
+
+// redisBackend runs operations on a single server, on the primary that Sentinel names, or on a cluster's primaries.
 type redisBackend struct {
 	single     *redis.Client         // nil in a cluster
 	cluster    *redis.ClusterClient  // nil outside a cluster
@@ -18,87 +19,117 @@ type redisBackend struct {
 	dialer     *dialer
 	scriptHash string
 	replicas   int // DEDUP_WAIT_REPLICAS
-	clocks     clocks
-	markers    markers
+	clocks     serverClocks
+	markers    markerHistory
+	evictions  evictionHistory // guarded by markers.mu
 }
 
+// newRedis returns a backend with a client for a cluster, for Sentinel or for a single server. It does not connect.
 func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 	redis.SetLogger(discardLogger{})
-	b := &redisBackend{
+
+	backend := &redisBackend{
 		dialer:     &dialer{tls: settings.tls, wrap: cfg.Wrap},
 		scriptHash: protocolHash(),
 		replicas:   cfg.WaitReplicas,
-		clocks:     clocks{latest: map[string]clockReading{}},
-		markers:    markers{seen: map[string]mark{}, evictions: map[string]int64{}},
+		clocks:     serverClocks{latest: map[string]clockReading{}},
+		markers:    markerHistory{seen: map[string]markerValue{}},
+		evictions:  evictionHistory{counts: map[string]int64{}},
 	}
-	settings.Dialer = b.dialer.dial
+
+	options := settings.UniversalOptions
+	options.Dialer = backend.dialer.dial
+
 	switch {
 	case cfg.RedisCluster:
-		cluster := settings.Cluster()
-		cluster.DisableRoutingPolicies = true // they send COMMAND, which the ACL would have to allow
-		b.cluster = redis.NewClusterClient(cluster)
-		b.client = b.cluster
+		clusterOptions := options.Cluster()
+		clusterOptions.DisableRoutingPolicies = true // they send COMMAND, which the ACL would have to allow
+		backend.cluster = redis.NewClusterClient(clusterOptions)
+		backend.client = backend.cluster
+
 	case cfg.RedisSentinelMaster != "":
-		b.single = redis.NewFailoverClient(settings.Failover())
-		b.client = b.single
+		backend.single = redis.NewFailoverClient(options.Failover())
+		backend.client = backend.single
+
 	default:
-		single := settings.Simple()
-		single.Network = settings.network
-		b.single = redis.NewClient(single)
-		b.client = b.single
+		singleOptions := options.Simple()
+		singleOptions.Network = settings.network
+		backend.single = redis.NewClient(singleOptions)
+		backend.client = backend.single
 	}
-	return b
+
+	return backend
 }
 
+// run executes a batch. If a server seems to be down or no longer the primary, the next batch connects anew.
 func (b *redisBackend) run(ctx context.Context, batch []*request) {
-	if b.cluster == nil {
-		if !b.runOn(ctx, b.single, batch) {
-			b.dropConnections("") // with Sentinel, the pool may hold connections to several servers
-		}
+	if b.cluster != nil {
+		b.runOnCluster(ctx, batch)
 		return
 	}
+
+	healthy := b.runOnServer(ctx, b.single, batch)
+	if !healthy {
+		b.dropConnections(allAddresses) // with Sentinel, the pool may hold connections to several servers
+	}
+}
+
+// runOnCluster sends each request to the primary that serves its key. The primaries work concurrently.
+func (b *redisBackend) runOnCluster(ctx context.Context, batch []*request) {
 	byPrimary := map[*redis.Client][]*request{}
-	for _, r := range batch {
-		primary, err := b.cluster.MasterForKey(ctx, r.op.key)
+	for _, req := range batch {
+		primary, err := b.cluster.MasterForKey(ctx, req.op.key)
 		if err != nil { // no node reports the topology, which affects every key
-			b.dropConnections("")
-			failAll(batch, explain(err))
+			b.dropConnections(allAddresses)
+			failAll(batch, withRemedy(err))
 			return
 		}
-		byPrimary[primary] = append(byPrimary[primary], r)
+		byPrimary[primary] = append(byPrimary[primary], req)
 	}
+
 	var wg sync.WaitGroup
-	for primary, part := range byPrimary {
-		if len(byPrimary) == 1 {
-			b.runOnNode(ctx, primary, part)
+	for primary, requests := range byPrimary {
+		if len(byPrimary) == 1 { // needs no goroutine
+			b.runOnNode(ctx, primary, requests)
 		} else {
-			wg.Go(func() { b.runOnNode(ctx, primary, part) })
+			wg.Go(func() { b.runOnNode(ctx, primary, requests) })
 		}
 	}
 	wg.Wait()
+
 	b.followRedirects(ctx, batch)
 }
 
+// runOnNode runs a batch on one node of a cluster, and drops the connections to that node if it is not healthy.
 func (b *redisBackend) runOnNode(ctx context.Context, node *redis.Client, batch []*request) {
-	if !b.runOn(ctx, node, batch) {
+	healthy := b.runOnServer(ctx, node, batch)
+	if !healthy {
 		b.dropConnections(node.Options().Addr)
 	}
 }
 
-// runOn runs a batch on one server. It returns false if the server seems to be down or no longer the primary.
-func (b *redisBackend) runOn(ctx context.Context, server *redis.Client, batch []*request) (healthy bool) {
+// runOnServer runs a batch on one server, with plain SET commands where possible and with the script otherwise.
+// It returns false if the server seems to be down or no longer the primary.
+func (b *redisBackend) runOnServer(ctx context.Context, server *redis.Client, batch []*request) (healthy bool) {
 	plain, scripted := splitPlain(batch)
-	healthy = b.runScript(ctx, server, b.replicas, scripted) // first, because a renewal after a success would lose the lease
+
+	// The script goes first: it runs the renewals, and a renewal after a plain success would lose the lease.
+	scriptHealthy := b.runScript(ctx, server, b.replicas, scripted)
 	if len(plain) == 0 {
-		return healthy
+		return scriptHealthy
 	}
-	remaining, plainHealthy := b.runPlain(ctx, server, plain)
-	return b.runScript(ctx, server, b.replicas, remaining) && plainHealthy && healthy
+
+	needScript, plainHealthy := b.runPlain(ctx, server, plain)
+	fallbackHealthy := b.runScript(ctx, server, b.replicas, needScript)
+
+	return scriptHealthy && plainHealthy && fallbackHealthy
 }
 
-// dropConnections discards the connections to an address, or all for "", so that the next batch looks up the primary again.
+// dropConnections discards the connections to an address, or to allAddresses, so that the next batch looks up the
+// primary again.
 func (b *redisBackend) dropConnections(address string) {
 	b.dialer.markStale(address)
+
 	if b.cluster != nil {
 		b.cluster.ReloadState(context.Background()) // asynchronous
 	}
@@ -108,86 +139,98 @@ func (b *redisBackend) dropConnections(address string) {
 // This is not a retry, because a node does not execute what it redirects.
 func (b *redisBackend) followRedirects(ctx context.Context, batch []*request) {
 	var redirected []*request
-	for _, r := range batch {
-		if isRedirect(r.err) {
-			redirected = append(redirected, r)
+	for _, req := range batch {
+		if isRedirect(req.err) {
+			redirected = append(redirected, req)
 		}
 	}
 	if len(redirected) == 0 {
 		return
 	}
+
 	b.cluster.ReloadState(ctx)
-	b.runScript(ctx, b.cluster, 0, redirected)
-	if b.replicas > 0 { // the client does not reveal which node WAIT would have to go to
-		failUnconfirmed(redirected, errMoving)
+
+	// The cluster client does not reveal which node WAIT would have to go to, so no replica can confirm these writes.
+	const noReplicas = 0
+	b.runScript(ctx, b.cluster, noReplicas, redirected)
+	if b.replicas > 0 {
+		failUnconfirmed(redirected, errSlotMoving)
 	}
 }
 
-var errMoving = errors.New("written to a primary, but DEDUP_WAIT_REPLICAS cannot be checked while the slot is moving")
-
-// waitCommand returns the WAIT for a batch, or nil if it needs none. Send it on the connection of the writes, because Redis
-// counts the replicas that have that connection's writes.
-func waitCommand(ctx context.Context, replicas int, batch []*request) *redis.IntCmd {
-	if replicas == 0 || !slices.ContainsFunc(batch, func(r *request) bool { return r.op.confirm }) {
-		return nil
+// read returns a key's value, with the clock of the same server. For a user without +pttl, the ttl is 0.
+func (b *redisBackend) read(ctx context.Context, key string) (rawRecord, error) {
+	server, err := b.primaryForKey(ctx, key)
+	if err != nil {
+		return rawRecord{}, withRemedy(err)
 	}
-	return redis.NewIntCmd(ctx, "WAIT", replicas, replicaTimeout.Milliseconds())
-}
 
-// checkReplicas fails the requests that too few replicas confirmed. The caller's retry writes and waits again.
-func checkReplicas(wait *redis.IntCmd, replicas int, batch []*request) {
-	switch {
-	case wait == nil:
-	case wait.Err() != nil:
-		failUnconfirmed(batch, fmt.Errorf("written to the primary, but waiting for DEDUP_WAIT_REPLICAS failed: %w", explain(wait.Err())))
-	case int(wait.Val()) < replicas:
-		failUnconfirmed(batch, fmt.Errorf("written to the primary, but only %d of DEDUP_WAIT_REPLICAS=%d replicas confirmed in time: "+
-			"check that they are up and connected", wait.Val(), replicas))
-	}
-}
-
-func failUnconfirmed(batch []*request, err error) {
-	for _, r := range batch {
-		if r.op.confirm && r.err == nil {
-			r.err = err
-		}
-	}
-}
-
-// read takes the record and the clock from the same server. It tolerates a user without +pttl.
-func (b *redisBackend) read(ctx context.Context, key string) (raw rawRecord, err error) {
-	server := b.single
-	if b.cluster != nil {
-		if server, err = b.cluster.MasterForKey(ctx, key); err != nil {
-			return raw, explain(err)
-		}
-	}
 	pipeline := server.Pipeline()
-	value, ttl, clock := pipeline.Get(ctx, key), pipeline.PTTL(ctx, key), pipeline.Time(ctx)
+	value := pipeline.Get(ctx, key)
+	ttl := pipeline.PTTL(ctx, key)
+	clock := pipeline.Time(ctx)
 	execPipeline(ctx, pipeline)
 	if err := clock.Err(); err != nil {
-		return raw, explain(err)
+		return rawRecord{}, withRemedy(err)
 	}
-	if b.cluster != nil && isRedirect(value.Err()) {
-		value, ttl = b.cluster.Get(ctx, key), b.cluster.PTTL(ctx, key)
+
+	if b.cluster != nil && isRedirect(value.Err()) { // the cluster client follows the redirect
+		value = b.cluster.Get(ctx, key)
+		ttl = b.cluster.PTTL(ctx, key)
 	}
-	raw.now = clock.Val().UnixMilli()
+
+	now := clock.Val().UnixMilli()
 	if value.Err() == redis.Nil { // not errors.Is: a Sentinel failure may wrap redis.Nil
-		return raw, nil
+		return rawRecord{now: now}, nil
 	}
-	raw.value, raw.found, raw.ttl = value.Val(), true, max(0, ttl.Val())
-	return raw, explain(value.Err())
+
+	raw := rawRecord{
+		value: value.Val(),
+		found: true,
+		now:   now,
+		ttl:   max(0, ttl.Val()),
+	}
+	return raw, withRemedy(value.Err())
+}
+
+// primaryForKey returns the client of the server that has the key.
+func (b *redisBackend) primaryForKey(ctx context.Context, key string) (*redis.Client, error) {
+	if b.cluster == nil {
+		return b.single, nil
+	}
+	return b.cluster.MasterForKey(ctx, key)
+}
+
+// forEachPrimary calls visit for the single server, or concurrently for each primary of a cluster.
+func (b *redisBackend) forEachPrimary(ctx context.Context, visit func(context.Context, *redis.Client) error) error {
+	if b.cluster == nil {
+		return withRemedy(visit(ctx, b.single))
+	}
+	return withRemedy(b.cluster.ForEachMaster(ctx, visit))
+}
+
+// ping checks that every primary answers.
+func (b *redisBackend) ping(ctx context.Context) error {
+	return b.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
+		return node.Ping(ctx).Err()
+	})
 }
 
 func (b *redisBackend) close() error { return wrap("close redis client", b.client.Close()) }
 
-// execPipeline runs a pipeline and makes sure that its commands carry the error. go-redis sets none on them when the server
-// refuses the connection setup, such as the login, and their empty results would pass for replies.
+// execPipeline runs a pipeline and returns its commands, which carry any error.
 func execPipeline(ctx context.Context, pipeline redis.Pipeliner) []redis.Cmder {
 	commands, err := pipeline.Exec(ctx)
-	if err != nil && !slices.ContainsFunc(commands, func(c redis.Cmder) bool { return c.Err() != nil }) {
-		for _, c := range commands {
-			c.SetErr(err)
+	if err == nil {
+		return commands
+	}
+
+	// If the server refuses the connection setup, such as the login, go-redis sets no error on the commands.
+	// Their empty results would then pass for replies.
+	anyFailed := slices.ContainsFunc(commands, func(command redis.Cmder) bool { return command.Err() != nil })
+	if !anyFailed {
+		for _, command := range commands {
+			command.SetErr(err)
 		}
 	}
 	return commands

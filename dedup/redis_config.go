@@ -31,107 +31,174 @@ type redisSettings struct {
 	tls     *secure.TLSFiles // nil without TLS
 }
 
+// redisOptions translates the configuration into the settings of go-redis.
 func redisOptions(cfg Config) (*redisSettings, error) {
-	first, hosts := splitHosts(cfg.RedisURL.Reveal())
-	parsed, err := redis.ParseURL(first)
+	singleHostURL, hosts := splitHosts(cfg.RedisURL.Reveal())
+	parsed, err := redis.ParseURL(singleHostURL)
 	if err != nil {
 		return nil, errors.New("REDIS_URL: cannot be used") // err may quote the password; Validate gives the reason
 	}
-	s := &redisSettings{network: parsed.Network}
-	if parsed.TLSConfig != nil {
-		s.tls = cfg.tlsFiles()
-		s.tls.Unverified = parsed.TLSConfig.InsecureSkipVerify
-	}
-	defaultPort := redisPort
-	if cfg.RedisSentinelMaster != "" {
-		defaultPort = sentinelPort
-	}
-	s.Addrs = []string{parsed.Addr} // stays only for a Unix socket
-	for i, host := range hosts {
-		if _, _, err := net.SplitHostPort(host); err != nil {
-			host = net.JoinHostPort(strings.Trim(host, "[]"), defaultPort)
-		}
-		s.Addrs = append(s.Addrs[:i], host)
-	}
-	s.DB = parsed.DB
-	s.Username = cmp.Or(cfg.RedisUsername, parsed.Username)
-	s.Password = cmp.Or(cfg.RedisPassword.Reveal(), parsed.Password)
-	s.CredentialsProviderContext = cfg.Credentials
-	s.MasterName = cfg.RedisSentinelMaster
-	s.SentinelUsername, s.SentinelPassword = cfg.RedisSentinelUsername, cfg.RedisSentinelPassword.Reveal()
 
-	s.MaxRetries, s.DialerRetries = -1, 1 // no hidden retries: the caller decides, with the same token
-	s.MaxRedirects = maxRedirects
-	s.ContextTimeoutEnabled = true
-	s.DialTimeout = dialTimeout
-	s.ReadTimeout, s.WriteTimeout, s.PoolTimeout = replyTimeout, replyTimeout, replyTimeout
-	s.PoolSize = maxInFlight + 1 // per node: one for each batch in flight, and one for pings and reads
-	s.PipelinePoolSize = -1
-	s.ReadBufferSize, s.WriteBufferSize = bufferSize, bufferSize
-	// RESP2 and no handshake but the login, because the ACL would have to allow every further command.
-	s.Protocol = 2
-	s.DisableIdentity = true
-	s.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
-	return s, nil
+	settings := &redisSettings{
+		UniversalOptions: fixedRedisOptions(),
+		network:          parsed.Network,
+	}
+	if parsed.TLSConfig != nil {
+		settings.tls = cfg.tlsFiles()
+		settings.tls.Unverified = parsed.TLSConfig.InsecureSkipVerify
+	}
+
+	switch {
+	case len(hosts) == 0: // a Unix socket
+		settings.Addrs = []string{parsed.Addr}
+	case cfg.RedisSentinelMaster != "":
+		settings.Addrs = withDefaultPort(hosts, sentinelPort)
+	default:
+		settings.Addrs = withDefaultPort(hosts, redisPort)
+	}
+
+	settings.DB = parsed.DB
+	settings.Username = cmp.Or(cfg.RedisUsername, parsed.Username)
+	settings.Password = cmp.Or(cfg.RedisPassword.Reveal(), parsed.Password)
+	settings.CredentialsProviderContext = cfg.Credentials
+
+	settings.MasterName = cfg.RedisSentinelMaster
+	settings.SentinelUsername = cfg.RedisSentinelUsername
+	settings.SentinelPassword = cfg.RedisSentinelPassword.Reveal()
+
+	return settings, nil
 }
 
-// splitHosts returns the hosts of a URL like redis://one:6379,two:6379/0, and the URL with only the first, for net/url.
-func splitHosts(text string) (first string, hosts []string) {
+// fixedRedisOptions returns the options of go-redis that do not depend on the configuration.
+func fixedRedisOptions() redis.UniversalOptions {
+	const disabled = -1
+
+	return redis.UniversalOptions{
+		// No hidden retries: the caller decides whether to retry, with the same token.
+		MaxRetries:    disabled,
+		DialerRetries: 1,
+		MaxRedirects:  maxRedirects,
+
+		ContextTimeoutEnabled: true,
+		DialTimeout:           dialTimeout,
+		ReadTimeout:           replyTimeout,
+		WriteTimeout:          replyTimeout,
+		PoolTimeout:           replyTimeout,
+
+		PoolSize:         maxInFlight + 1, // per node: one for each batch in flight, and one for pings and reads
+		PipelinePoolSize: disabled,
+		ReadBufferSize:   bufferSize,
+		WriteBufferSize:  bufferSize,
+
+		// RESP2 and no handshake but the login, because the ACL would have to allow every further command.
+		Protocol:                 2,
+		DisableIdentity:          true,
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	}
+}
+
+// withDefaultPort returns the hosts as host:port. A host that names no port gets the default.
+func withDefaultPort(hosts []string, defaultPort string) []string {
+	addresses := make([]string, len(hosts))
+	for i, host := range hosts {
+		if _, _, err := net.SplitHostPort(host); err != nil {
+			name := strings.Trim(host, "[]") // JoinHostPort puts an IPv6 address in brackets again
+			host = net.JoinHostPort(name, defaultPort)
+		}
+		addresses[i] = host
+	}
+
+	return addresses
+}
+
+// splitHosts returns the hosts of a URL like redis://one:6379,two:6379/0. It also returns the URL with only the first
+// host, which net/url can parse. The URL of a Unix socket has no hosts, and is returned unchanged.
+func splitHosts(text string) (singleHostURL string, hosts []string) {
 	scheme, rest, found := strings.Cut(text, "://")
 	if !found || scheme == "unix" {
 		return text, nil
 	}
-	end := strings.IndexAny(rest+"/", "/?#")
-	begin := strings.LastIndexByte(rest[:end], '@') + 1 // 0 without a user
-	hosts = strings.Split(rest[begin:end], ",")
-	return scheme + "://" + rest[:begin] + hosts[0] + rest[end:], hosts
+
+	hostsEnd := strings.IndexAny(rest, "/?#")
+	if hostsEnd < 0 {
+		hostsEnd = len(rest)
+	}
+	hostsStart := strings.LastIndexByte(rest[:hostsEnd], '@') + 1 // 0 without a login
+
+	login := rest[:hostsStart]
+	hosts = strings.Split(rest[hostsStart:hostsEnd], ",")
+	pathAndQuery := rest[hostsEnd:]
+
+	return scheme + "://" + login + hosts[0] + pathAndQuery, hosts
 }
 
-// checkRedisURL never shows a part of the URL or a parser's error, because an unescaped password can end up in any part.
+// checkRedisURL returns the first problem of REDIS_URL, or nil. The error never quotes a part of the URL or a parser's
+// error, because an unescaped password can end up in any part.
 func (c *Config) checkRedisURL() error {
-	const form = "redis://host:6379/0, rediss:// for TLS, or unix:///path/to.sock"
-	first, hosts := splitHosts(c.RedisURL.Reveal())
-	u, err := url.Parse(first)
-	switch {
-	case c.RedisURL == "":
-		return errors.New("REDIS_URL: is required unless DEDUP_STORE=memory or sql; write " + form)
-	case err != nil:
-		return errors.New("REDIS_URL: is not a URL; write " + form + ", and give a password with special characters in REDIS_PASSWORD")
-	case u.Scheme != "redis" && u.Scheme != "rediss" && u.Scheme != "unix":
-		return errors.New("REDIS_URL: has an unknown scheme; write " + form)
-	case u.Scheme == "unix" && u.Path == "":
-		return errors.New("REDIS_URL: names no socket; write unix:///path/to.sock")
-	case u.Fragment != "" || strings.Contains(u.Host, "@"):
-		return errors.New("REDIS_URL: contains an unescaped # or @; percent-encode the password or give it in REDIS_PASSWORD")
-	case u.Scheme != "unix" && u.Host == "":
-		return errors.New("REDIS_URL: names no host; write " + form)
+	const example = "redis://host:6379/0, rediss:// for TLS, or unix:///path/to.sock"
+
+	if c.RedisURL == "" {
+		return errors.New("REDIS_URL: is required unless DEDUP_STORE=memory or sql; write " + example)
 	}
+
+	singleHostURL, hosts := splitHosts(c.RedisURL.Reveal())
+	parsed, err := url.Parse(singleHostURL)
+	if err != nil {
+		return errors.New("REDIS_URL: is not a URL; write " + example +
+			", and give a password with special characters in REDIS_PASSWORD")
+	}
+
+	switch {
+	case parsed.Scheme != "redis" && parsed.Scheme != "rediss" && parsed.Scheme != "unix":
+		return errors.New("REDIS_URL: has an unknown scheme; write " + example)
+	case parsed.Scheme == "unix" && parsed.Path == "":
+		return errors.New("REDIS_URL: names no socket; write unix:///path/to.sock")
+	case parsed.Fragment != "" || strings.Contains(parsed.Host, "@"):
+		return errors.New("REDIS_URL: contains an unescaped # or @; " +
+			"percent-encode the password or give it in REDIS_PASSWORD")
+	case parsed.Scheme != "unix" && parsed.Host == "":
+		return errors.New("REDIS_URL: names no host; write " + example)
+	}
+
 	for _, host := range hosts {
-		if other, err := url.Parse("redis://" + host); err != nil || other.Hostname() == "" || other.Host != host {
+		if !isValidHost(host) {
 			return errors.New("REDIS_URL: has an invalid host; write one:6379,two:6379")
 		}
 	}
-	if _, err := redis.ParseURL(first); err != nil {
-		return errors.New("REDIS_URL: has a database or an option that is invalid; write " + form)
+
+	if _, err := redis.ParseURL(singleHostURL); err != nil {
+		return errors.New("REDIS_URL: has a database or an option that is invalid; write " + example)
 	}
-	return c.checkTopology(u, hosts)
+
+	return c.checkTopology(parsed, hosts)
+}
+
+// isValidHost reports whether the text is a host with an optional port, and nothing else.
+func isValidHost(text string) bool {
+	parsed, err := url.Parse("redis://" + text)
+	return err == nil && parsed.Hostname() != "" && parsed.Host == text
 }
 
 // checkTopology checks that the URL agrees with the cluster, Sentinel and TLS settings.
-func (c *Config) checkTopology(u *url.URL, hosts []string) error {
-	multiNode := c.RedisCluster || c.RedisSentinelMaster != ""
-	database := strings.Trim(u.Path, "/") + u.Query().Get("db")
+func (c *Config) checkTopology(redisURL *url.URL, hosts []string) error {
+	usesSentinel := c.RedisSentinelMaster != ""
+	multiNode := c.RedisCluster || usesSentinel
+	database := strings.Trim(redisURL.Path, "/") + redisURL.Query().Get("db") // either place can name it
+
 	switch {
-	case c.RedisCluster && c.RedisSentinelMaster != "":
+	case c.RedisCluster && usesSentinel:
 		return errors.New("REDIS_CLUSTER: excludes REDIS_SENTINEL_MASTER; a cluster does its own failover")
 	case len(hosts) > 1 && !multiNode:
-		return errors.New("REDIS_URL: names several hosts; set REDIS_CLUSTER=true for cluster nodes, or REDIS_SENTINEL_MASTER for sentinels")
-	case u.Scheme == "unix" && multiNode:
+		return errors.New("REDIS_URL: names several hosts; " +
+			"set REDIS_CLUSTER=true for cluster nodes, or REDIS_SENTINEL_MASTER for sentinels")
+	case redisURL.Scheme == "unix" && multiNode:
 		return errors.New("REDIS_URL: is a socket, which does not work with a cluster or Sentinel")
 	case c.RedisCluster && database != "" && database != "0":
 		return errors.New("REDIS_URL: names a database, but in a cluster rabbitonce uses only database 0")
-	case u.Scheme != "rediss" && !c.tlsFiles().IsZero():
-		return errors.New(strings.Join(c.tlsFiles().SetVariables(), ", ") + ": has no effect without TLS; write rediss:// in REDIS_URL")
+	case redisURL.Scheme != "rediss" && !c.tlsFiles().IsZero():
+		variables := strings.Join(c.tlsFiles().SetVariables(), ", ")
+		return errors.New(variables + ": has no effect without TLS; write rediss:// in REDIS_URL")
 	}
+
 	return nil
 }

@@ -12,50 +12,69 @@ import (
 	"rabbitonce/dedup/secure"
 )
 
-// dialer opens and tracks the connections to Redis, so that those to a former primary can be dropped before they are reused.
+// dialer opens and tracks the connections to Redis, so that those to a former primary can be dropped before they are
+// reused.
 type dialer struct {
 	tls  *secure.TLSFiles        // nil without TLS
 	wrap func(net.Conn) net.Conn // may be nil
 	open sync.Map                // from *connection to its address
 }
 
+// dial opens a connection, with TLS if that is configured, and tracks the connection until it is closed.
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+	netDialer := net.Dialer{Timeout: dialTimeout}
+	conn, err := netDialer.DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
+
 	if d.wrap != nil {
 		conn = d.wrap(conn)
 	}
-	c := &connection{Conn: conn, dialer: d}
+
 	if d.tls != nil {
-		if c.Conn, err = d.startTLS(ctx, conn, address); err != nil {
+		encrypted, err := d.startTLS(ctx, conn, address)
+		if err != nil {
 			_ = conn.Close()
 			return nil, err
 		}
+		conn = encrypted
 	}
-	d.open.Store(c, address)
-	return c, nil
+
+	tracked := &connection{Conn: conn, dialer: d}
+	d.open.Store(tracked, address)
+	return tracked, nil
 }
 
+// startTLS reads the certificate files, and runs the TLS handshake on a plain connection.
 func (d *dialer) startTLS(ctx context.Context, plain net.Conn, address string) (net.Conn, error) {
 	config, err := d.tls.Load(address)
 	if err != nil {
 		return nil, err
 	}
+
 	conn := tls.Client(plain, config)
-	return conn, wrap("tls handshake", conn.HandshakeContext(ctx))
+	err = conn.HandshakeContext(ctx)
+	return conn, wrap("tls handshake", err)
 }
 
-// markStale makes the pool drop the connections to an address, or all for "", at their next use. Commands in flight continue.
+// markStale makes the pool drop the connections to an address, or to allAddresses, before their next use.
+// Commands in flight continue.
 func (d *dialer) markStale(address string) {
-	for c, to := range d.open.Range {
-		if address == "" || to == address {
-			c.(*connection).stale.Store(true)
+	for conn, connAddress := range d.open.Range {
+		if address == allAddresses || connAddress == address {
+			conn.(*connection).stale.Store(true)
 		}
 	}
 }
 
+// quietConn is an optional interface of the connections that Config.Wrap returns.
+type quietConn interface {
+	// Quiet reports cheaply that the connection is open and has nothing to read.
+	Quiet() bool
+}
+
+// connection is a connection to Redis that the dialer can mark as stale.
 type connection struct {
 	net.Conn
 	dialer *dialer
@@ -67,17 +86,20 @@ func (c *connection) Close() error {
 	return c.Conn.Close()
 }
 
-// SyscallConn is called by the pool to check an idle connection before reuse. On an error the pool takes another connection.
+// SyscallConn returns the socket on which the pool of go-redis checks an idle connection before reuse.
+// For a stale connection it returns an error, which makes the pool take another connection.
 func (c *connection) SyscallConn() (syscall.RawConn, error) {
 	if c.stale.Load() {
 		return nil, errors.New("stale connection")
 	}
-	if conn, ok := c.Conn.(interface{ Quiet() bool }); ok && conn.Quiet() {
-		return skipCheck{}, nil
+
+	if conn, ok := c.Conn.(quietConn); ok && conn.Quiet() {
+		return skipCheck{}, nil // known to be open, with nothing to read
 	}
 	if conn, ok := c.Conn.(syscall.Conn); ok {
 		return conn.SyscallConn()
 	}
+
 	return skipCheck{}, nil // with TLS, unread bytes may belong to the protocol and prove nothing
 }
 

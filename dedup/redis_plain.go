@@ -1,10 +1,8 @@
 package dedup
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -13,126 +11,137 @@ import (
 // isPlain reports whether a plain SET can run the operation, at half the server cost of the script. That covers most
 // messages: the claim of a new ID (SET NX) and the success of that claim write records that are known in advance.
 func (op *operation) isPlain() bool {
-	return op.kind == opClaim && !op.hasDeadID || op.kind == opSucceed && op.created != 0
+	switch op.kind {
+	case opClaim:
+		return !op.hasDeadID // not a redrive
+	case opSucceed:
+		return op.created != 0 // our claim created the record, and still holds it
+	default:
+		return false
+	}
 }
 
+// splitPlain separates the requests that a plain SET can run from those that need the script.
 func splitPlain(batch []*request) (plain, scripted []*request) {
-	if !slices.ContainsFunc(batch, func(r *request) bool { return !r.op.isPlain() }) {
-		return batch, nil
+	anyScripted := slices.ContainsFunc(batch, func(req *request) bool { return !req.op.isPlain() })
+	if !anyScripted {
+		return batch, nil // the usual case needs no allocation
 	}
-	for _, r := range batch {
-		if r.op.isPlain() {
-			plain = append(plain, r)
+
+	for _, req := range batch {
+		if req.op.isPlain() {
+			plain = append(plain, req)
 		} else {
-			scripted = append(scripted, r)
+			scripted = append(scripted, req)
 		}
 	}
 	return plain, scripted
 }
 
-// runPlain runs plain operations in one round trip. It returns the requests that the script still has to run:
-// claims that found a record, and claims written with a wrong estimate of the server's clock.
-// Until the script has repeated a claim with wrong times, a duplicate can take that claim over, and is then flagged needlessly.
-func (b *redisBackend) runPlain(ctx context.Context, server *redis.Client, batch []*request) (remaining []*request, healthy bool) {
+// runPlain runs operations as SET commands in one round trip. The records need the server's time in advance, so they
+// get an estimate, which a TIME command in the same round trip verifies.
+//
+// It returns the requests that the script still has to run. healthy is false if an error calls for a new connection.
+func (b *redisBackend) runPlain(
+	ctx context.Context, server *redis.Client, batch []*request,
+) (needScript []*request, healthy bool) {
 	reading, err := b.clocks.reading(ctx, server)
 	if err != nil {
-		failAll(batch, explain(err))
+		failAll(batch, withRemedy(err))
 		return nil, !needsReconnect(err)
 	}
-	sent := time.Now()
-	now := reading.estimate(sent)
+
+	sentAt := time.Now()
+	estimatedNow := reading.estimate(sentAt)
+
 	pipeline := server.Pipeline()
 	clock := pipeline.Time(ctx)
-	queueSets(ctx, pipeline, batch, now)
+	queueSets(ctx, pipeline, batch, estimatedNow)
 	wait := waitCommand(ctx, b.replicas, batch)
 	if wait != nil {
 		_ = pipeline.Process(ctx, wait)
 	}
-	sets := execPipeline(ctx, pipeline)[1:]
+	commands := execPipeline(ctx, pipeline)
+
+	timesAccurate := false
 	if clock.Err() == nil {
-		b.clocks.update(server.Options().Addr, clockReading{clock.Val().UnixMilli(), sent})
+		actualNow := clock.Val().UnixMilli()
+		b.clocks.update(server.Options().Addr, clockReading{clock: actualNow, sent: sentAt})
+		timesAccurate = isAccurate(estimatedNow, actualNow, time.Since(sentAt))
 	}
-	accurate := clock.Err() == nil && isAccurate(now, clock.Val().UnixMilli(), time.Since(sent))
-	healthy = true
-	for i, r := range batch {
-		created, isClaim := sets[i].(*redis.BoolCmd)
-		switch err := sets[i].Err(); {
-		case err != nil:
-			r.reply, r.err = reply{}, explain(err)
-			healthy = healthy && !needsReconnect(err)
-		case isClaim && !created.Val():
-			remaining = append(remaining, r)
-		case isClaim && !accurate: // all times in the record are wrong: delete it and claim again
-			release := &request{op: operation{kind: opRelease, key: r.op.key, token: r.op.token, retention: r.op.retention}}
-			remaining = append(remaining, release, r)
-		}
-	}
+
+	sets := commands[1:] // after TIME
+	needScript, healthy = checkSets(batch, sets, timesAccurate)
 	checkReplicas(wait, b.replicas, batch)
-	return remaining, healthy
+
+	return needScript, healthy
 }
 
-// queueSets queues one SET per request, and sets the reply that is right if the SET succeeds.
+// queueSets adds one SET per request to the pipeline. It also gives each request the reply that is right if its SET
+// succeeds.
 func queueSets(ctx context.Context, pipeline redis.Pipeliner, batch []*request, now int64) {
-	buffer := make([]byte, 0, processingSize*len(batch))
-	for _, r := range batch {
-		d := decide(nil, &r.op, now)
-		d.record.firstClaimed = cmp.Or(r.op.created, now)
-		r.reply = reply{code: d.code, now: now, record: d.record}
-		buffer = appendRecord(buffer, d.record)
-		r.payloadEnd = len(buffer)
+	payloads := make([]byte, 0, processingSize*len(batch))
+	for _, req := range batch {
+		// Decide as if the key had no record. A success only has to keep the time at which its claim created one.
+		decision := decide(nil, &req.op, now)
+		if req.op.created != 0 {
+			decision.record.firstClaimed = req.op.created
+		}
+		req.reply = reply{code: decision.code, now: now, record: decision.record}
+
+		payloads = appendRecord(payloads, decision.record)
+		req.payloadEnd = len(payloads)
 	}
-	slicePayloads(batch, string(buffer))
-	for _, r := range batch {
-		ttl := time.Duration(r.op.retention) * time.Millisecond
-		if r.op.kind == opClaim {
-			pipeline.SetNX(ctx, r.op.key, &r.payload, ttl)
+	assignPayloads(batch, string(payloads))
+
+	for _, req := range batch {
+		ttl := time.Duration(req.op.retention) * time.Millisecond
+		if req.op.kind == opClaim {
+			pipeline.SetNX(ctx, req.op.key, &req.payload, ttl)
 		} else {
-			pipeline.Set(ctx, r.op.key, &r.payload, ttl)
+			pipeline.Set(ctx, req.op.key, &req.payload, ttl)
 		}
 	}
 }
 
-// clocks remembers the servers' clocks, because a record written by SET needs the server's time in advance.
-type clocks struct {
-	mu     sync.Mutex
-	latest map[string]clockReading // by address
-}
+// checkSets reads the result of each request's SET, and fails the request if the SET failed. It returns what the
+// script still has to run: claims that found a record, and claims that were written with inaccurate times.
+// healthy is false if an error calls for a new connection.
+func checkSets(batch []*request, sets []redis.Cmder, timesAccurate bool) (needScript []*request, healthy bool) {
+	healthy = true
+	for i, req := range batch {
+		if err := sets[i].Err(); err != nil {
+			req.fail(withRemedy(err))
+			if needsReconnect(err) {
+				healthy = false
+			}
+			continue
+		}
 
-// clockReading is a reply to TIME, in milliseconds, and the local time at which the command was sent.
-type clockReading struct {
-	clock int64
-	sent  time.Time
-}
+		setNX, isClaim := sets[i].(*redis.BoolCmd)
+		if !isClaim {
+			continue
+		}
 
-// reading returns the latest reading of a server's clock, and asks the server if there is none.
-func (c *clocks) reading(ctx context.Context, server *redis.Client) (clockReading, error) {
-	c.mu.Lock()
-	r, ok := c.latest[server.Options().Addr]
-	c.mu.Unlock()
-	if ok {
-		return r, nil
+		keyExisted := !setNX.Val()
+		if keyExisted {
+			needScript = append(needScript, req)
+		} else if !timesAccurate {
+			// Delete the record and claim again. Until then a duplicate can take the claim over, and is then flagged
+			// needlessly.
+			needScript = append(needScript, releaseRequest(&req.op), req)
+		}
 	}
-	sent := time.Now()
-	clock, err := server.Time(ctx).Result()
-	if err == nil {
-		r = clockReading{clock.UnixMilli(), sent}
-		c.update(server.Options().Addr, r)
-	}
-	return r, err
+
+	return needScript, healthy
 }
 
-func (c *clocks) update(address string, r clockReading) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.latest[address] = r
-}
-
-// estimate returns the server's clock at a local time. The result is up to a round trip ahead but never behind,
-// so no lease ends on the server before it ends here.
-func (r clockReading) estimate(at time.Time) int64 { return r.clock + milliseconds(at.Sub(r.sent)) }
-
-// isAccurate reports whether an estimate was good enough for a lease. It is not after a clock step or a suspend of this host.
-func isAccurate(estimate, actual int64, roundTrip time.Duration) bool {
-	const maxAhead = time.Second
-	return actual <= estimate+milliseconds(roundTrip) && estimate <= actual+milliseconds(maxAhead)
+// releaseRequest returns a request that undoes a claim.
+func releaseRequest(claim *operation) *request {
+	return &request{op: operation{
+		kind:      opRelease,
+		key:       claim.key,
+		token:     claim.token,
+		retention: claim.retention,
+	}}
 }

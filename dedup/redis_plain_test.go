@@ -86,7 +86,7 @@ func TestARenewalWithTheSuccess(t *testing.T) {
 	s := openStore(t, shared.config())
 	c, err := s.Claim(t.Context(), claimRequest(testKey(t)))
 	must(t, err)
-	done := &request{op: success(c.Lease.key, 200, payload, c.Lease.retention)}
+	done := &request{op: succeedOperation(c.Lease.key, 200, payload, c.Lease.retention)}
 	done.op.created = c.Lease.created
 	renewal := &request{op: c.Lease.operation(opRenew)}
 	s.backend.run(context.Background(), []*request{done, renewal})
@@ -133,7 +133,7 @@ func TestHalfAClaimThatIsLate(t *testing.T) {
 	b := s.backend.(*redisBackend)
 	b.clocks.update(address, clockReading{time.Now().Add(-time.Hour).UnixMilli(), time.Now()})
 	claim := &request{op: operation{kind: opClaim, key: key, token: r.Token, fingerprint: payload, lease: 1000, deadline: 1000, retention: 60_000}}
-	b.runOn(t.Context(), node, []*request{claim})
+	b.runOnServer(t.Context(), node, []*request{claim})
 	if claim.err == nil || stuck.kept == nil {
 		t.Fatalf("it is not stuck: %+v", claim.reply)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// renewer renews all leases of a store. Renewals are asynchronous and share batches with other operations, so a slow store
-// cannot keep the renewer from noticing that a lease runs out.
+// renewer renews all leases of a store. Renewals are asynchronous and share batches with other operations, so a slow
+// store cannot keep the renewer from noticing that a lease runs out.
 type renewer struct {
 	batcher *batcher
 	metrics *metrics
@@ -18,38 +18,63 @@ type renewer struct {
 	nextCheck time.Time // zero while there are no leases
 }
 
-// lostMargin is how long before its end an unrenewed lease counts as lost. It leaves time to cancel the HTTP request.
-func lostMargin(lease time.Duration) time.Duration { return min(lease/10, 2*time.Second) }
+// newRenewer returns a renewer without leases. It renews nothing until run is called.
+func newRenewer(batcher *batcher, metrics *metrics) *renewer {
+	return &renewer{
+		batcher: batcher,
+		metrics: metrics,
+		wakeup:  make(chan struct{}, 1),
+		leases:  map[Token]*Lease{},
+	}
+}
 
-// track returns the lease of a granted claim: the token's existing lease if that is still held, otherwise a new one.
-func (r *renewer) track(req *ClaimRequest, sent time.Time, granted *record) *Lease {
+// track returns the lease of a granted claim, and renews the lease from now on. A repeated claim gets its existing
+// lease back, if that lease is still held.
+func (r *renewer) track(req *ClaimRequest, sentAt time.Time, granted *record) *Lease {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if l := r.leases[req.Token]; l != nil && l.key == req.Key && l.length == req.Lease && l.refresh(sent, req.Deadline) {
-		return l
+
+	existing := r.leases[req.Token]
+	isRepeat := existing != nil && existing.key == req.Key && existing.length == req.Lease
+	if isRepeat {
+		stillHeld := existing.refresh(sentAt, req.Deadline)
+		if stillHeld {
+			return existing
+		}
 	}
-	l := &Lease{
-		grant: grant{
-			key: req.Key, token: req.Token, length: req.Lease, retention: retention(req.Retention),
-			created: granted.createdByClaim(), granted: granted, reports: req.Reports,
-		},
-		renewer: r, end: sent.Add(req.Lease), deadline: sent.Add(req.Deadline), renewalState: renewalState{renewAt: sent.Add(req.Lease / 3)},
+
+	lease := &Lease{
+		key:            req.Key,
+		token:          req.Token,
+		length:         req.Lease,
+		retention:      retentionMillis(req.Retention),
+		created:        granted.createdByClaim(),
+		granted:        granted,
+		acceptsReports: req.Reports,
+		renewer:        r,
+		end:            sentAt.Add(req.Lease),
+		deadline:       sentAt.Add(req.Deadline),
+		renewal:        renewalState{dueAt: sentAt.Add(req.Lease / renewalsPerLease)},
 	}
-	r.leases[req.Token] = l
-	if r.nextCheck.IsZero() || l.renewAt.Before(r.nextCheck) {
+	r.leases[req.Token] = lease
+
+	if r.nextCheck.IsZero() || lease.renewal.dueAt.Before(r.nextCheck) {
 		r.wake()
 	}
-	return l
+	return lease
 }
 
-func (r *renewer) untrack(l *Lease) {
+// untrack stops renewing a lease. A newer lease with the same token is left alone.
+func (r *renewer) untrack(lease *Lease) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.leases[l.token] == l {
-		delete(r.leases, l.token)
+
+	if r.leases[lease.token] == lease {
+		delete(r.leases, lease.token)
 	}
 }
 
+// wake makes run check the leases again. It never blocks.
 func (r *renewer) wake() {
 	select {
 	case r.wakeup <- struct{}{}:
@@ -57,9 +82,11 @@ func (r *renewer) wake() {
 	}
 }
 
+// run checks the leases whenever a lease is due or wake is called, until ctx ends.
 func (r *renewer) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -67,87 +94,130 @@ func (r *renewer) run(ctx context.Context) {
 		case <-r.wakeup:
 		case <-timer.C:
 		}
-		if next := r.checkLeases(); !next.IsZero() {
-			timer.Reset(time.Until(next))
+
+		nextCheck := r.checkLeases()
+		if !nextCheck.IsZero() {
+			timer.Reset(time.Until(nextCheck))
 		}
 	}
 }
 
-// checkLeases checks every lease and returns when to check again.
+// checkLeases renews the leases that are due, and forgets those that are no longer held.
+// It returns when to check again, or the zero time if no lease is left.
 func (r *renewer) checkLeases() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	now := time.Now()
 	r.nextCheck = time.Time{}
-	for token, l := range r.leases {
-		if next, held := r.checkLease(l, now); !held {
+	for token, lease := range r.leases {
+		next, held := r.checkLease(lease, now)
+		if !held {
 			delete(r.leases, token)
-		} else if r.nextCheck.IsZero() || next.Before(r.nextCheck) {
+			continue
+		}
+
+		if r.nextCheck.IsZero() || next.Before(r.nextCheck) {
 			r.nextCheck = next
 		}
 	}
+
 	return r.nextCheck
 }
 
-// checkLease renews a lease that is due and returns when to check it again. It tests for expiry first, because a process
-// that was suspended for longer than the lease must not renew a record that another replica may hold by now.
-func (r *renewer) checkLease(l *Lease, now time.Time) (next time.Time, held bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lostAt, due := l.end.Add(-lostMargin(l.length)), l.renewAt
-	if !l.failing {
-		due = due.Add(-l.length / 12) // renewing slightly early gives fewer, larger batches
+// checkLease renews a lease that is due, and returns when to check the lease again.
+// held is false if the lease was dropped or lost.
+func (r *renewer) checkLease(lease *Lease, now time.Time) (next time.Time, held bool) {
+	lease.mu.Lock()
+	defer lease.mu.Unlock()
+
+	if lease.state != leaseHeld {
+		return time.Time{}, false
 	}
-	switch {
-	case l.state != leaseHeld:
-	case !now.Before(lostAt):
-		r.loseLocked(l)
-	case l.renewing:
-	case !now.Before(due):
-		r.renewLocked(l, now)
-	case l.renewAt.Before(lostAt):
-		return l.renewAt, true
+
+	// Test for expiry first: a process that was suspended for longer than the lease must not renew a record that
+	// another replica may hold by now.
+	lostAt := lease.end.Add(-lostMargin(lease.length))
+	if !now.Before(lostAt) {
+		r.loseLocked(lease)
+		return time.Time{}, false
 	}
-	return lostAt, l.state == leaseHeld
+
+	// The reply to a renewal wakes the renewer. Until it arrives, only the expiry needs a check.
+	if lease.renewal.inFlight {
+		return lostAt, true
+	}
+	if lease.shouldRenewLocked(now) {
+		r.renewLocked(lease, now)
+		return lostAt, true
+	}
+
+	if lease.renewal.dueAt.Before(lostAt) {
+		return lease.renewal.dueAt, true
+	}
+	return lostAt, true
 }
 
-func (r *renewer) renewLocked(l *Lease, now time.Time) {
-	renewal := &request{op: l.operation(opRenew), onDone: func(done *request) { r.applyRenewal(l, done, now) }}
-	renewal.op.lease = milliseconds(l.length)
-	l.renewing = true
+// renewLocked sends a renewal without waiting for its reply. The caller must hold lease.mu.
+func (r *renewer) renewLocked(lease *Lease, now time.Time) {
+	renewal := &request{
+		op:     lease.operation(opRenew),
+		onDone: func(done *request) { r.applyRenewal(lease, done, now) },
+	}
+	renewal.op.lease = milliseconds(lease.length)
+
+	lease.renewal.inFlight = true
 	if err := r.batcher.submit(renewal); err != nil {
-		l.retryLocked(now)
+		lease.scheduleRenewalRetryLocked(now)
 	}
 }
 
 // applyRenewal handles the result of a renewal. It runs on a worker of the batcher.
-func (r *renewer) applyRenewal(l *Lease, renewal *request, sent time.Time) {
+func (r *renewer) applyRenewal(lease *Lease, renewal *request, sentAt time.Time) {
 	r.metrics.count(opRenew, renewal.err)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.renewing = false
-	if l.state != leaseHeld {
+
+	lease.mu.Lock()
+	defer lease.mu.Unlock()
+
+	lease.renewal.inFlight = false
+	if lease.state != leaseHeld {
 		return
 	}
-	switch found := settlements[renewal.reply.code]; found {
+
+	switch settlementByCode[renewal.reply.code] {
 	case Applied:
-		l.extendLocked(sent)
+		lease.extendLocked(sentAt)
 	case FoundDone, NotOurs:
-		switch {
-		case found == l.ending:
-			l.loseLocked() // not counted: the renewal ran after the holder's own result
-		case l.reports && renewal.reply.record.showsReport(l.granted):
-			l.state, l.end = leaseDropped, sent // a running request may finish, but none may begin
-		default:
-			r.loseLocked(l)
-		}
+		r.endRefusedLocked(lease, renewal.reply, sentAt)
 	default: // the renewal failed
-		l.retryLocked(time.Now())
+		lease.scheduleRenewalRetryLocked(time.Now())
 	}
+
 	r.wake()
 }
 
-func (r *renewer) loseLocked(l *Lease) {
-	l.loseLocked()
+// endRefusedLocked ends a lease whose renewal the store refused. The caller must hold lease.mu.
+func (r *renewer) endRefusedLocked(lease *Lease, refusal reply, sentAt time.Time) {
+	endedByHolder := settlementByCode[refusal.code] == lease.afterOwnResult
+	if endedByHolder {
+		// The renewal merely ran after the holder's own result, so the metrics count no loss.
+		lease.markLostLocked()
+		return
+	}
+
+	endedByReport := lease.acceptsReports && refusal.record.showsReportOn(lease.granted)
+	if endedByReport {
+		// The lease is not lost, so a running request may finish. It has no time left, so no request may begin.
+		lease.state = leaseDropped
+		lease.end = sentAt
+		return
+	}
+
+	r.loseLocked(lease)
+}
+
+// loseLocked marks a lease as lost and counts the loss. The caller must hold lease.mu.
+func (r *renewer) loseLocked(lease *Lease) {
+	lease.markLostLocked()
 	r.metrics.leaseLost.Inc()
 }

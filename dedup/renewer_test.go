@@ -13,7 +13,7 @@ import (
 
 // meddler is a backend that a test can make fail, and that counts renewals.
 type meddler struct {
-	*memory
+	*memoryBackend
 
 	mu       sync.Mutex
 	fail     error
@@ -38,7 +38,7 @@ func (m *meddler) run(ctx context.Context, batch []*request) {
 		time.Sleep(hang)
 	}
 	if fail == nil {
-		m.memory.run(ctx, batch)
+		m.memoryBackend.run(ctx, batch)
 		return
 	}
 	for _, c := range batch {
@@ -61,7 +61,7 @@ func (m *meddler) counts() (renewals, batches int) {
 // keeping runs a test in a bubble with a running store on fake time.
 func keeping(t *testing.T, test func(t *testing.T, s *Store, m *meddler)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &meddler{memory: newMemory()}
+		m := &meddler{memoryBackend: newMemory()}
 		s := newStore(m, nil)
 		run(t, s)
 		test(t, s, m)
@@ -301,7 +301,7 @@ func TestClaimingAgainRefreshesTheLease(t *testing.T) {
 // TestAStoppedRenewerGivesUpBeforeItRenews is what the renewer finds when the
 // process was stopped for longer than the lease.
 func TestAStoppedRenewerGivesUpBeforeItRenews(t *testing.T) {
-	m := &meddler{memory: newMemory()}
+	m := &meddler{memoryBackend: newMemory()}
 	s := newStore(m, nil)
 	l := s.renewer.track(&ClaimRequest{Key: "key", Token: NewToken(), Lease: lease, Retention: keep}, time.Now().Add(-lease), &record{})
 	s.renewer.checkLeases()
@@ -316,10 +316,10 @@ func TestAStoppedRenewerGivesUpBeforeItRenews(t *testing.T) {
 }
 
 // lateReplies applies a holder's result at once and delays the reply.
-type lateReplies struct{ *memory }
+type lateReplies struct{ *memoryBackend }
 
 func (b lateReplies) run(ctx context.Context, batch []*request) {
-	b.memory.run(ctx, batch)
+	b.memoryBackend.run(ctx, batch)
 	if kind := batch[0].op.kind; kind != opClaim && kind != opRenew {
 		time.Sleep(lease / 2)
 	}

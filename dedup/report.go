@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Job is an attempt that outlives its HTTP request, with the settings of its queue. The holder drops its Lease, and from then
-// on the service's reports keep and end the claim. Any replica can record them, and each is safe to repeat after an error.
+// Job is an attempt that outlives its HTTP request, with the settings of its queue. The holder drops its Lease, and
+// from then on the service's reports keep and end the claim. Any replica can record them, and each is safe to repeat
+// after an error.
 type Job struct {
 	Attempt
 
@@ -46,78 +47,123 @@ type Retry struct {
 	Reason Reason // if set, there is no retry: the ID is marked dead
 }
 
-// ReportWorking extends the lease by a full Silence, or not at all if that would exceed WorkMax. So a job that reports in time
-// learns that it has expired before another attempt can begin. It can still report its outcome then.
-func (s *Store) ReportWorking(ctx context.Context, j Job) (Receipt, error) {
-	op := j.operation(opExtend)
-	op.lease, op.workMax = milliseconds(j.Silence), milliseconds(j.WorkMax)
-	return j.receipt(s.do(ctx, op))
+// ReportWorking extends the job's lease by a full Silence, or not at all if that would exceed WorkMax. So a job that
+// reports in time learns of its expiry before another attempt can begin. The job can still report its outcome then.
+func (s *Store) ReportWorking(ctx context.Context, job Job) (Receipt, error) {
+	op := job.operation(opExtend)
+	op.lease = milliseconds(job.Silence)
+	op.workMax = milliseconds(job.WorkMax)
+
+	result, err := s.do(ctx, op)
+	return job.receipt(result, err)
 }
 
-// ReportDone records a success if the attempt holds the claim, held the claim that was taken over, or led to the dead record
-// (see Lease.DeadID). Like Succeed, it fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
-func (s *Store) ReportDone(ctx context.Context, j Job) (Receipt, error) {
-	op := j.operation(opFinish)
-	op.confirm = true
-	receipt, err := j.receipt(s.do(ctx, op))
-	if receipt.Verdict == ReportSuperseded && receipt.Record.State == StateDone {
+// ReportDone records a success if the attempt holds the claim, held the claim that was taken over, or led to the dead
+// record (see Lease.DeadID). Like Succeed, it fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
+func (s *Store) ReportDone(ctx context.Context, job Job) (Receipt, error) {
+	op := job.operation(opFinish)
+	op.waitForReplicas = true
+
+	result, err := s.do(ctx, op)
+	receipt, err := job.receipt(result, err)
+
+	alreadyDone := receipt.Verdict == ReportSuperseded && receipt.Record.State == StateDone
+	if alreadyDone {
 		receipt.Verdict = ReportRepeated
 	}
 	return receipt, err
 }
 
 // ReportReject marks the ID dead. The next claim gets the verdict Dead, and its caller publishes the dead letter.
-func (s *Store) ReportReject(ctx context.Context, j Job) (Receipt, error) {
-	receipt, err := s.ReportRetry(ctx, j, func(Record, time.Time) Retry { return Retry{Reason: ReasonRejected} })
-	if receipt.Verdict == ReportExpired && receipt.Record.Reason == ReasonRejected && receipt.Record.DeadID == j.Token.DeadID() {
+func (s *Store) ReportReject(ctx context.Context, job Job) (Receipt, error) {
+	reject := func(Record, time.Time) Retry { return Retry{Reason: ReasonRejected} }
+	receipt, err := s.ReportRetry(ctx, job, reject)
+
+	alreadyRejected := receipt.Verdict == ReportExpired &&
+		receipt.Record.Reason == ReasonRejected &&
+		receipt.Record.DeadID == job.Token.DeadID()
+	if alreadyRejected {
 		receipt.Verdict = ReportRepeated
 	}
 	return receipt, err
 }
 
-// ReportRetry records a failure or a deferral. If the attempt holds the claim, it calls decide with the record and the store's
-// clock. The write checks the token again, and the counters do not change while a job holds the claim.
-func (s *Store) ReportRetry(ctx context.Context, j Job, decide func(rec Record, now time.Time) Retry) (Receipt, error) {
-	found, err := s.do(ctx, j.operation(opRead))
-	if err != nil || !found.record.heldBy(j.Token) {
-		return j.receipt(found, err)
+// ReportRetry records a failure or a deferral. If the job holds the claim, decide chooses what follows from the record
+// and the store's clock.
+//
+// Reading and writing are separate steps. That is safe, because the write checks the token again, and the counters do
+// not change while a job holds the claim.
+func (s *Store) ReportRetry(ctx context.Context, job Job, decide func(rec Record, now time.Time) Retry) (Receipt, error) {
+	found, err := s.do(ctx, job.operation(opRead))
+	if err != nil || !found.record.heldBy(job.Token) {
+		return job.receipt(found, err)
 	}
+
 	retry := decide(found.record.export(), time.UnixMilli(found.now))
-	op := j.operation(opWait)
-	op.delay, op.class = milliseconds(retry.Delay), retry.Class
-	if retry.Reason != 0 {
-		op.kind, op.reason = opBury, retry.Reason
+	op := job.operation(opWait)
+	op.delay = milliseconds(retry.Delay)
+	op.class = retry.Class
+	if retry.Reason != 0 { // give the message up
+		op.kind = opMarkDead
+		op.reason = retry.Reason
 	}
+
 	result, err := s.do(ctx, op)
-	if result.record.buriedAs(op.deadID) && result.record.reason != op.reason {
-		result.code = codeNotOurs // a takeover buried the attempt meanwhile, under the same dead-id
+
+	// A takeover may have marked the record dead since the read. It uses the job's dead-id, so only the reason shows
+	// that this report was not recorded.
+	markedDeadByTakeover := result.record.isDeadWith(op.deadID) && result.record.reason != op.reason
+	if markedDeadByTakeover {
+		result.code = codeNotOurs
 	}
-	return j.receipt(result, err)
+	return job.receipt(result, err)
 }
 
+// operation returns an operation on the job's record, authorized by the job's token.
 func (j Job) operation(kind opKind) operation {
-	return operation{kind: kind, key: j.Key, token: j.Token, deadID: j.Token.deadID(), retention: retention(j.Retention)}
+	return operation{
+		kind:      kind,
+		key:       j.Key,
+		token:     j.Token,
+		deadID:    j.Token.deadID(),
+		retention: retentionMillis(j.Retention),
+	}
 }
 
+// receipt converts the store's reply to a report into a Receipt. If the report failed with err, it passes err on.
 func (j Job) receipt(result reply, err error) (Receipt, error) {
 	if err != nil {
 		return Receipt{}, err
 	}
-	receipt := Receipt{Verdict: j.verdict(result), Now: time.UnixMilli(result.now)}
+
+	receipt := Receipt{
+		Verdict: j.verdict(result),
+		Now:     time.UnixMilli(result.now),
+	}
 	if result.record != nil {
 		receipt.Record = result.record.export()
 	}
 	return receipt, nil
 }
 
+// verdict says whether the store recorded a report. If it did not, the record in the reply shows why.
 func (j Job) verdict(result reply) ReportVerdict {
-	switch r := result.record; {
-	case result.code == codeApplied:
+	if result.code == codeApplied {
 		return ReportRecorded
-	case r == nil, r.state == StateWaiting, r.state == StateDead, r.heldBy(j.Token):
+	}
+
+	current := result.record
+	attemptEnded := current == nil || current.state == StateWaiting || current.state == StateDead
+	ranTooLong := current.heldBy(j.Token) // the store refuses the holder only beyond WorkMax
+	if attemptEnded || ranTooLong {
 		return ReportExpired
-	case j.Lookup && r.takenFrom(j.Token) && r.everUnknown: // a lookup that found no job clears the flag
+	}
+
+	// A takeover sets everUnknown, and clears the flag once its lookup has found no job.
+	lookupInProgress := j.Lookup && current.takenFrom(j.Token) && current.everUnknown
+	if lookupInProgress {
 		return ReportPostponed
 	}
+
 	return ReportSuperseded
 }

@@ -39,58 +39,86 @@ func (c WaitClass) String() string {
 // Succeed records a success, regardless of who holds the record. Retry until it returns nil, then drop the lease.
 // It also fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
 func (s *Store) Succeed(ctx context.Context, key string, status int, fp id.Fingerprint, keep time.Duration) error {
-	_, err := s.settle(ctx, success(key, status, fp, retention(keep)))
+	op := succeedOperation(key, status, fp, retentionMillis(keep))
+	_, err := s.settle(ctx, op)
 	return err
 }
 
-func success(key string, status int, fp id.Fingerprint, retention int64) operation {
-	if status < 0 || status > 999 {
-		status = 0 // not an HTTP status
+// succeedOperation returns the operation that records a success. An invalid HTTP status is recorded as 0.
+func succeedOperation(key string, status int, fingerprint id.Fingerprint, retention int64) operation {
+	const maxHTTPStatus = 999
+	if status < 0 || status > maxHTTPStatus {
+		status = 0
 	}
-	return operation{kind: opSucceed, key: key, status: uint16(status), fingerprint: fp, retention: retention, confirm: true}
+
+	return operation{
+		kind:            opSucceed,
+		key:             key,
+		status:          uint16(status),
+		fingerprint:     fingerprint,
+		retention:       retention,
+		waitForReplicas: true,
+	}
 }
 
 // Wait ends the claim and allows the next one after the delay. With WaitUnknown the next claim also has to wait for the
 // deadline, because the HTTP request may still be running.
-func (s *Store) Wait(ctx context.Context, l *Lease, delay time.Duration, class WaitClass) (Settlement, error) {
-	op := l.operation(opWait)
-	op.delay, op.class = milliseconds(delay), class
-	return s.settleLease(ctx, l, op)
+func (s *Store) Wait(ctx context.Context, lease *Lease, delay time.Duration, class WaitClass) (Settlement, error) {
+	op := lease.operation(opWait)
+	op.delay = milliseconds(delay)
+	op.class = class
+
+	return s.endClaim(ctx, lease, op)
 }
 
 // Bury marks the ID dead. Call it before publishing the dead letter, and retry with the same deadID (see NewDeadID).
 // unknown means that this attempt's outcome is unknown.
-func (s *Store) Bury(ctx context.Context, l *Lease, reason Reason, deadID string, unknown bool) (Settlement, error) {
+func (s *Store) Bury(ctx context.Context, lease *Lease, reason Reason, deadID string, unknown bool) (Settlement, error) {
 	parsed, ok := parseDeadID(deadID)
 	if !ok {
 		return 0, fmt.Errorf("bury: invalid dead-id %q", deadID)
 	}
-	op := l.operation(opBury)
-	op.reason, op.deadID, op.unknown = reason, parsed, unknown
-	return s.settleLease(ctx, l, op)
+
+	op := lease.operation(opMarkDead)
+	op.reason = reason
+	op.deadID = parsed
+	op.unknown = unknown
+
+	return s.endClaim(ctx, lease, op)
 }
 
-// KeepDead restarts the retention of a dead record whose dead letter is not published yet. It leaves any other record alone.
+// KeepDead restarts the retention of a dead record whose dead letter is not published yet. It leaves any other record
+// alone.
 func (s *Store) KeepDead(ctx context.Context, key, deadID string, keep time.Duration) error {
 	parsed, ok := parseDeadID(deadID)
 	if !ok {
 		return fmt.Errorf("bury: invalid dead-id %q", deadID)
 	}
-	_, err := s.settle(ctx, operation{kind: opBury, key: key, token: NewToken(), deadID: parsed, retention: retention(keep)}) // holds no claim
+
+	// Marking a record dead again, under the same dead-id, only restarts its retention.
+	_, err := s.settle(ctx, operation{
+		kind:      opMarkDead,
+		key:       key,
+		token:     NewToken(), // a new token holds no claim, so it cannot end one
+		deadID:    parsed,
+		retention: retentionMillis(keep),
+	})
 	return err
 }
 
 // Release undoes a claim under which no HTTP request began: it restores the previous record, or deletes a new one.
-func (s *Store) Release(ctx context.Context, l *Lease) (Settlement, error) {
-	return s.settleLease(ctx, l, l.operation(opRelease))
+func (s *Store) Release(ctx context.Context, lease *Lease) (Settlement, error) {
+	return s.endClaim(ctx, lease, lease.operation(opRelease))
 }
 
-// Clear resets the unknown outcomes, after a lookup showed that no request for the ID succeeded or is running.
-// The lease continues. Release undoes Clear too.
-func (s *Store) Clear(ctx context.Context, l *Lease) (Settlement, error) {
-	settlement, err := s.settle(ctx, l.operation(opClear))
-	if err == nil && settlement != Applied {
-		l.Drop()
+// Clear resets the record's unknown outcomes, after a lookup showed that no request for the ID succeeded or is running.
+// The lease continues, unless the claim no longer holds the record. A later Release undoes Clear too.
+func (s *Store) Clear(ctx context.Context, lease *Lease) (Settlement, error) {
+	settlement, err := s.settle(ctx, lease.operation(opClear))
+
+	refused := err == nil && settlement != Applied
+	if refused {
+		lease.Drop()
 	}
 	return settlement, err
 }
@@ -102,24 +130,31 @@ func (s *Store) Undead(ctx context.Context, key, deadID string) error {
 	if !ok {
 		return fmt.Errorf("undead: invalid dead-id %q", deadID)
 	}
-	_, err := s.settle(ctx, operation{kind: opUndead, key: key, deadID: parsed})
+
+	_, err := s.settle(ctx, operation{kind: opDeleteDead, key: key, deadID: parsed})
 	return err
 }
 
-// settleLease drops the lease after any reply: either the claim has ended now, or it was already lost.
-func (s *Store) settleLease(ctx context.Context, l *Lease, op operation) (Settlement, error) {
-	l.beginEnd(NotOurs)
+// endClaim runs an operation that ends a claim. It drops the lease after any reply: either the claim has ended now,
+// or the claim was already lost. After an error the lease continues.
+func (s *Store) endClaim(ctx context.Context, lease *Lease, op operation) (Settlement, error) {
+	lease.expectOwnResult(NotOurs)
+
 	settlement, err := s.settle(ctx, op)
-	if err == nil {
-		l.Drop()
+	if err != nil {
+		return 0, err
 	}
-	return settlement, err
+
+	lease.Drop()
+	return settlement, nil
 }
 
+// settle runs an operation and returns its reply as a Settlement.
 func (s *Store) settle(ctx context.Context, op operation) (Settlement, error) {
 	result, err := s.do(ctx, op)
 	if err != nil {
 		return 0, err
 	}
+
 	return result.settlement(op.kind)
 }

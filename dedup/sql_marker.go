@@ -9,38 +9,67 @@ import (
 	"rabbitonce/dedup/id"
 )
 
+// markerKeys returns a single key, because a database has a single primary.
 func (b *sqlBackend) markerKeys(_ context.Context, prefix string) ([]string, error) {
 	return []string{id.MarkerKey(prefix, 0)}, nil
 }
 
-func (b *sqlBackend) mark(ctx context.Context, prefixes []string) (marker Marker, err error) {
+// renewMarkers renews the marker of each prefix. It continues after an error, and returns the first error.
+func (b *sqlBackend) renewMarkers(ctx context.Context, prefixes []string) (Marker, error) {
 	b.markers.mu.Lock()
 	defer b.markers.mu.Unlock()
+
+	var marker Marker
+	var errs []error
 	for _, prefix := range prefixes {
 		key := id.MarkerKey(prefix, 0)
-		err = cmp.Or(err, b.markers.renewLocked(key, func(seen mark) (value string, err error) {
-			steps := []claimtable.Step{{Key: key, Apply: func(found claimtable.Value, now int64) claimtable.Value {
-				value = nextMark(parseMark(found.Text), seen, now)
-				return claimtable.Value{Text: value, Expires: now + markerLifetime.Milliseconds()}
-			}}}
-			b.table.Run(ctx, steps)
-			return value, steps[0].Err
-		}))
-		b.markers.seen[key].addTo(&marker)
+		err := b.markers.renewLocked(key, func(lastSeen markerValue) (string, error) {
+			return b.writeMarker(ctx, key, lastSeen)
+		})
+		errs = append(errs, err)
+		marker.merge(b.markers.seen[key])
 	}
-	return marker, err
+
+	return marker, firstError(errs)
 }
 
-// nextMark does what scripts/marker.lua does. A database evicts nothing.
-func nextMark(found, seen mark, now int64) string {
-	var loss string
-	if seen.created > 0 && found.created != seen.created {
-		loss = "emptied"
-	} else if found.count < seen.count {
-		loss = "rolled-back"
+// writeMarker atomically replaces a marker's row by its next value, and returns the text that it stored.
+func (b *sqlBackend) writeMarker(ctx context.Context, key string, lastSeen markerValue) (text string, err error) {
+	renew := func(found claimtable.Value, now int64) claimtable.Value {
+		text = nextMarkerText(parseMarkerValue(found.Text), lastSeen, now)
+		return claimtable.Value{Text: text, Expires: now + markerLifetime.Milliseconds()}
 	}
-	if loss != "" && found.lost <= seen.lost { // otherwise another replica has noted it
-		found.lost, found.cause = max(now, seen.lost+1), loss
+
+	steps := []claimtable.Step{{Key: key, Apply: renew}}
+	b.table.Run(ctx, steps)
+
+	return text, steps[0].Err
+}
+
+// nextMarkerText returns the text that renews the marker found in the table. It raises the counter, and notes a loss
+// if the table no longer has what this process last saw. scripts/marker.lua does the same for Redis, and also notes
+// evictions, which a database does not have.
+func nextMarkerText(found, lastSeen markerValue, now int64) string {
+	var lossCause string
+	switch {
+	case lastSeen.created > 0 && found.created != lastSeen.created:
+		lossCause = "emptied"
+	case found.count < lastSeen.count:
+		lossCause = "rolled-back"
 	}
-	return fmt.Sprintf("%d %d %d %s", cmp.Or(found.created, now), found.count+1, found.lost, cmp.Or(found.cause, "none"))
+
+	next := markerValue{
+		created: cmp.Or(found.created, now),
+		count:   found.count + 1,
+		lost:    found.lost,
+		cause:   cmp.Or(found.cause, "none"),
+	}
+
+	notedByOtherReplica := found.lost > lastSeen.lost
+	if lossCause != "" && !notedByOtherReplica {
+		next.lost = max(now, lastSeen.lost+1) // always later than the previous loss
+		next.cause = lossCause
+	}
+
+	return fmt.Sprintf("%d %d %d %s", next.created, next.count, next.lost, next.cause)
 }

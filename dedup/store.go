@@ -1,6 +1,7 @@
 package dedup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,22 +18,24 @@ var ErrClosed = errors.New("the claim store is closed")
 var ErrForeignRecord = errors.New("the key does not hold a rabbitonce record: delete it, or use a separate DEDUP_PREFIX")
 
 // Store keeps the records of all queues of a process. It is safe for concurrent use.
+//
+// A new kind of store does not replace this type. It implements the interfaces in backend.go.
 type Store struct {
-	backend   backend
-	batcher   *batcher
-	renewer   *renewer
-	async     *asyncRequests
-	metrics   *metrics
-	cleaned   func(error) // may be nil
-	closeOnce func() error
+	backend        backend
+	batcher        *batcher
+	renewer        *renewer
+	async          *asyncRequests
+	metrics        *metrics
+	reportCleaning func(error) // may be nil
+	closeOnce      func() error
 }
 
 // Option configures a Store.
 type Option func(*options)
 
 type options struct {
-	registerer prometheus.Registerer
-	cleaned    *func(error) // a pointer keeps the struct comparable
+	registerer     prometheus.Registerer
+	reportCleaning *func(error) // a pointer keeps the struct comparable
 }
 
 // WithRegisterer registers the store's metrics.
@@ -40,79 +43,83 @@ func WithRegisterer(r prometheus.Registerer) Option {
 	return func(o *options) { o.registerer = r }
 }
 
-// WithCleaningReport calls report after each removal of a database's expired rows, with its error or nil. Calls do not overlap.
+// WithCleaningReport calls report after each removal of a database's expired rows, with the removal's error or nil.
+// Calls do not overlap.
 func WithCleaningReport(report func(error)) Option {
-	return func(o *options) { o.cleaned = &report }
+	return func(o *options) { o.reportCleaning = &report }
 }
 
 // New returns the configured store. It does not connect.
 func New(cfg Config, opts ...Option) (*Store, error) {
-	switch {
-	case cfg.Store == StoreMemory && cfg.Memory != nil:
-		return newStore(cfg.Memory(), opts), nil
-	case cfg.Store == StoreMemory:
-		return NewMemory(opts...), nil
-	case cfg.Store == StoreSQL:
-		b, err := newSQL(cfg)
-		if err != nil {
-			return nil, err
-		}
-		return newStore(b, opts), nil
-	}
-	settings, err := redisOptions(cfg)
+	backend, err := newBackend(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return newStore(newRedis(cfg, settings), opts), nil
+
+	return newStore(backend, opts), nil
 }
 
 // NewMemory returns a store that keeps its records in this process.
 func NewMemory(opts ...Option) *Store { return newStore(newMemory(), opts) }
 
-func newStore(b backend, opts []Option) *Store {
-	var o options
-	for _, option := range opts {
-		option(&o)
+// newStore adds batching, lease renewal and metrics to a backend.
+func newStore(backend backend, opts []Option) *Store {
+	var chosen options
+	for _, apply := range opts {
+		apply(&chosen)
 	}
-	s := &Store{backend: b, batcher: newBatcher(b), metrics: newMetrics(o.registerer)}
-	if o.cleaned != nil {
-		s.cleaned = *o.cleaned
+
+	batcher := newBatcher(backend)
+	metrics := newMetrics(chosen.registerer)
+	store := &Store{
+		backend: backend,
+		batcher: batcher,
+		renewer: newRenewer(batcher, metrics),
+		async:   newAsyncRequests(batcher, metrics),
+		metrics: metrics,
+		closeOnce: sync.OnceValue(func() error {
+			batcher.close()
+			return backend.close()
+		}),
 	}
-	s.renewer = &renewer{batcher: s.batcher, metrics: s.metrics, wakeup: make(chan struct{}, 1), leases: map[Token]*Lease{}}
-	s.async = newAsyncRequests(s)
-	s.closeOnce = sync.OnceValue(func() error {
-		s.batcher.close()
-		return b.close()
-	})
-	return s
+	if chosen.reportCleaning != nil {
+		store.reportCleaning = *chosen.reportCleaning
+	}
+
+	return store
 }
 
-// Run renews leases and cleans a database until the context ends, then closes the store. End the context only after the last operation.
+// Run renews leases and removes a database's expired rows until the context ends, then closes the store.
+// End the context only after the last operation.
 func (s *Store) Run(ctx context.Context) error {
-	var cleaner sync.WaitGroup
-	if b, ok := s.backend.(*sqlBackend); ok {
-		cleaner.Go(func() { b.keepClean(ctx, s.cleaned) })
+	var cleaning sync.WaitGroup
+	if cleaner, ok := s.backend.(cleaningBackend); ok {
+		cleaning.Go(func() { cleaner.keepClean(ctx, s.reportCleaning) })
 	}
+
 	s.renewer.run(ctx)
-	cleaner.Wait()
+	cleaning.Wait()
+
 	return s.Close()
 }
 
 // Close refuses new operations and renewals, waits for those in flight and closes the connections. It is idempotent.
 func (s *Store) Close() error { return s.closeOnce() }
 
-// do runs and counts one operation. If the context ends after the operation was sent, it may still take effect.
+// do runs one operation and waits for its reply. If the context ends after the operation was sent, the operation may
+// still take effect.
 func (s *Store) do(ctx context.Context, op operation) (reply, error) {
-	var result reply
-	r, err := s.batcher.start(ctx, op)
-	if err == nil {
-		result, err = s.batcher.await(ctx, r)
+	req, err := s.batcher.start(ctx, op)
+	if err != nil {
+		return reply{}, s.countAndWrap(&op, err)
 	}
-	return result, s.conclude(&op, err)
+
+	result, err := s.batcher.await(ctx, req)
+	return result, s.countAndWrap(&op, err)
 }
 
-// conclude counts an operation and names it in its error.
-func (s *Store) conclude(op *operation, err error) error {
+// countAndWrap counts a finished operation in the metrics, and returns its error, if any, with the operation's name.
+func (s *Store) countAndWrap(op *operation, err error) error {
 	s.metrics.count(op.kind, err)
 	return op.wrapError(err)
 }
@@ -124,3 +131,6 @@ func wrap(action string, err error) error {
 	}
 	return fmt.Errorf("%s: %w", action, err)
 }
+
+// firstError returns the first error that is not nil, or nil if there is none.
+func firstError(errs []error) error { return cmp.Or(errs...) }

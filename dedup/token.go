@@ -10,19 +10,21 @@ import (
 type Token [16]byte
 
 // NewToken returns a random token, which neither a restart nor a cloned machine can repeat.
-func NewToken() (t Token) {
-	rand.Read(t[:]) // never fails, see crypto/rand
-	return t
+func NewToken() (token Token) {
+	rand.Read(token[:]) // never fails, see crypto/rand
+	return token
 }
 
+// holder returns the first bytes of the token, which identify the replica that made it.
 func (t Token) holder() Holder { return Holder(t[:len(Holder{})]) }
 
 // DeadID returns the dead-id of the token's attempt. It is a hash, so that a dead letter does not reveal the token.
 func (t Token) DeadID() string { return t.deadID().String() }
 
+// deadID returns the first bytes of the token's SHA-256.
 func (t Token) deadID() deadID {
 	sum := sha256.Sum256(t[:])
-	return deadID(sum[:])
+	return deadID(sum[:deadIDSize])
 }
 
 // Holder identifies a replica. Its tokens begin with it, so a record shows which replica holds the claim.
@@ -39,9 +41,9 @@ func NamedHolder(name string) Holder {
 
 // NewToken returns a token made of the holder and 96 random bits.
 func (h Holder) NewToken() Token {
-	t := NewToken()
-	copy(t[:], h[:])
-	return t
+	token := NewToken()
+	copy(token[:], h[:])
+	return token
 }
 
 func (h Holder) String() string { return hex.EncodeToString(h[:]) }
@@ -58,13 +60,17 @@ func NewDeadID() string {
 
 func (d deadID) String() string { return hex.EncodeToString(d[:]) }
 
-// parseDeadID accepts only the form that String writes.
-func parseDeadID(text string) (d deadID, ok bool) {
-	if len(text) != 2*len(d) {
-		return d, false
-	}
-	if _, err := hex.Decode(d[:], []byte(text)); err != nil || d.String() != text {
+// parseDeadID is the inverse of deadID.String. It returns false unless text is 16 lower-case hexadecimal digits.
+func parseDeadID(text string) (deadID, bool) {
+	if len(text) != hex.EncodedLen(deadIDSize) {
 		return deadID{}, false
 	}
-	return d, true
+
+	var parsed deadID
+	_, err := hex.Decode(parsed[:], []byte(text))
+	if err != nil || parsed.String() != text { // the decoder also accepts upper case
+		return deadID{}, false
+	}
+
+	return parsed, true
 }

@@ -102,7 +102,7 @@ func mutations() []mutation {
 		},
 		{
 			name: "report extends no lease", mix: mix{jobs: true},
-			edits: []edit{{"dedup/report.go", "milliseconds(j.Silence)", "1"}},
+			edits: []edit{{"dedup/report.go", "milliseconds(job.Silence)", "1"}},
 			kinds: []string{service}, rules: []check.Rule{check.AtOnce},
 		},
 		{

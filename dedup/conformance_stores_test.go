@@ -20,7 +20,8 @@ type bench struct {
 	put func(key, value string)
 }
 
-// eachStore runs a test on every kind of store.
+// eachStore runs a test on every kind of store. A new store joins the conformance suite here: add a subtest that
+// builds a bench for it, as memoryBench does. backend.go has the other steps.
 func eachStore(t *testing.T, test func(*bench)) {
 	t.Helper()
 	t.Run("memory", func(t *testing.T) { test(memoryBench(t)) })
@@ -38,7 +39,7 @@ func eachStore(t *testing.T, test func(*bench)) {
 
 func memoryBench(t *testing.T) *bench {
 	s := openStore(t, Config{Store: StoreMemory})
-	m := s.backend.(*memory)
+	m := s.backend.(*memoryBackend)
 	return &bench{
 		T: t, store: s, key: testKey(t),
 		raw: func(key string) (string, bool) {

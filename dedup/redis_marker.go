@@ -1,0 +1,128 @@
+package dedup
+
+import (
+	"context"
+	_ "embed"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"rabbitonce/dedup/id"
+)
+
+//go:embed scripts/marker.lua
+var markerSource string
+
+// markerCandidates is how many keys are tried to find a marker key for each primary of a cluster.
+const markerCandidates = 512
+
+// renewMarkers renews the markers of the prefixes on every primary. It continues after an error, and returns the first
+// error.
+func (b *redisBackend) renewMarkers(ctx context.Context, prefixes []string) (Marker, error) {
+	b.markers.mu.Lock()
+	defer b.markers.mu.Unlock()
+
+	keys, err := b.markersToRenewLocked(ctx, prefixes)
+	errs := []error{err}
+
+	evicted := b.checkEvictionsLocked(ctx)
+	lifetime := markerLifetime.Milliseconds()
+
+	var marker Marker
+	for _, key := range keys {
+		err := b.markers.renewLocked(key, func(lastSeen markerValue) (string, error) {
+			args := []any{lifetime, lastSeen.created, lastSeen.count, lastSeen.lost, evicted}
+			return b.client.Eval(ctx, markerSource, []string{key}, args...).Text()
+		})
+		errs = append(errs, err)
+		marker.merge(b.markers.seen[key])
+	}
+
+	return marker, withRemedy(firstError(errs))
+}
+
+// markersToRenewLocked returns the distinct marker keys of the prefixes, as far as they are known despite an error.
+// It includes every key that was renewed before, whose slot may have moved to a primary that has another marker.
+func (b *redisBackend) markersToRenewLocked(ctx context.Context, prefixes []string) ([]string, error) {
+	keys := slices.Collect(maps.Keys(b.markers.seen))
+
+	var errs []error
+	for _, prefix := range prefixes {
+		prefixKeys, err := b.markerKeys(ctx, prefix)
+		keys = append(keys, prefixKeys...)
+		errs = append(errs, err)
+	}
+
+	slices.Sort(keys)
+	return slices.Compact(keys), firstError(errs)
+}
+
+// markerKeys returns one key for each primary: the first of the numbered candidates that the primary serves.
+// So all processes that see the same cluster choose the same keys.
+func (b *redisBackend) markerKeys(ctx context.Context, prefix string) ([]string, error) {
+	if b.cluster == nil {
+		return []string{id.MarkerKey(prefix, 0)}, nil
+	}
+
+	var keys []string
+	hasKey := map[*redis.Client]bool{}
+	for candidate := range markerCandidates {
+		key := id.MarkerKey(prefix, candidate)
+		primary, err := b.cluster.MasterForKey(ctx, key)
+		if err != nil {
+			return keys, err
+		}
+
+		if !hasKey[primary] {
+			hasKey[primary] = true
+			keys = append(keys, key)
+		}
+	}
+
+	return keys, nil
+}
+
+// evictionHistory is what a process remembers between two checks for evicted keys.
+type evictionHistory struct {
+	counts     map[string]int64 // evicted_keys, by the server's address
+	infoDenied bool             // the user lacks +info; asking again would only fill the server's ACL LOG
+}
+
+// checkEvictionsLocked asks each primary for its count of evicted keys, and reports whether a count has grown since
+// the last call. Without the optional permission +info, the result is false. The caller must hold b.markers.mu.
+//
+// A marker cannot show evictions: it is in constant use, so most policies evict it last.
+func (b *redisBackend) checkEvictionsLocked(ctx context.Context) (evicted bool) {
+	if b.evictions.infoDenied {
+		return false
+	}
+
+	var mu sync.Mutex // the primaries are asked concurrently
+	_ = b.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
+		info, err := node.Info(ctx, "stats").Result()
+
+		mu.Lock()
+		defer mu.Unlock()
+
+		if err != nil {
+			if isPermissionDenied(err) {
+				b.evictions.infoDenied = true
+			}
+			return nil
+		}
+
+		address := node.Options().Addr
+		count := parseInfoFields(info).number("evicted_keys")
+		previous, known := b.evictions.counts[address]
+		if known && count > previous {
+			evicted = true
+		}
+
+		b.evictions.counts[address] = count
+		return nil
+	})
+
+	return evicted
+}
