@@ -1,27 +1,29 @@
 // Package pipeline takes the messages of one queue from delivery to ack.
 //
-// This package wires the parts together (wiring.go) and is their face. The parts are below internal:
+// This package connects the parts (wiring.go), and presents them to the process as a [Queue]. The parts are below
+// internal:
 //
 //   - consumer opens sessions and starts handlers.
-//   - delivery leads one delivery from claim to ack. Start there.
-//   - message, service, retry, deadletter, oversized and journal are what a delivery uses.
-//   - ordering, longwork, batching and resolve are features. Only this package imports them.
+//   - delivery takes one delivery from claim to ack. Start reading there.
+//   - message, service, retry, deadletter, oversized and telemetry are what a delivery uses.
+//   - ordering, longwork, batching, outage and resolve are features. Only this package imports them.
 //
-// A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the broker confirmed
-// a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject. See docs/guarantees.md.
+// A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the
+// broker confirmed a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject.
+// See docs/guarantees.md.
 //
 // # Goroutines
 //
 //   - [Queue.Run] opens one session after another, and waits for all handlers before it returns.
 //   - Only the session touches its channel: it receives the deliveries and sends every ack.
-//   - The intake starts handlers, each of which processes one delivery at a time. A POST that outlives its session continues: its
-//     outcome is recorded, and its settlement is dropped.
-//   - A delivery whose success is being recorded has no goroutine. One of the store's settles it.
+//   - The intake starts handlers, each of which processes one delivery at a time. A POST that outlives its session
+//     continues: its outcome is recorded, and its settlement is dropped.
+//   - A delivery whose success is being recorded has no goroutine of its own. A goroutine of the store settles it.
 //   - The process runs the store, the publisher and the probes of the gates.
 //
 // # Contexts
 //
-// drainCtx ends when deliveries that are not in a POST must return to the broker: at the end of a session, on a pause and at
-// shutdown. abortCtx ends near the end of SHUTDOWN_GRACE and cuts POSTs off. Results are written under a third, short context that
-// outlives abortCtx, so that a POST that was cut off is recorded as unknown.
+// drainCtx ends when deliveries that are not in a POST must return to the broker: at the end of a session, on a pause
+// and at shutdown. abortCtx ends near the end of SHUTDOWN_GRACE and cuts POSTs off. Results are written under a third,
+// short context that outlives abortCtx, so that a POST that was cut off is recorded as unknown.
 package pipeline

@@ -16,12 +16,16 @@ type (
 	Requests = message.Requests
 )
 
-// ComposeDeadLetter returns the original message with info in its headers, and the names of headers that did not fit.
-func ComposeDeadLetter(queue string, d *broker.Delivery, info DeadLetterInfo, frameSize int) (msg broker.Publishing, leftOut []string) {
+// ComposeDeadLetter returns the original message with info in its headers, and the names of headers that did not
+// fit.
+func ComposeDeadLetter(
+	queue string, d *broker.Delivery, info DeadLetterInfo, frameSize int,
+) (msg broker.Publishing, leftOut []string) {
 	return deadletter.Compose(queue, d, info, frameSize)
 }
 
-// RestoreRedriven reports whether d is a redriven dead letter of the queue, and if so restores its exchange and routing key.
+// RestoreRedriven reports whether d is a redriven dead letter of the queue, and if so restores its exchange and routing
+// key.
 func RestoreRedriven(queue string, d *broker.Delivery) bool { return message.RestoreRedriven(queue, d) }
 
 // ShortID returns a message ID as logs and listings show it: truncated, and valid UTF-8.

@@ -18,8 +18,15 @@ type Metrics struct {
 // NewMetrics registers the metrics that belong to no queue.
 func NewMetrics(r prometheus.Registerer, version string) *Metrics {
 	registry := telemetry.NewRegistry(r)
-	registry.Gauge("build_info", "Always 1; the label is the program's version.", prometheus.Labels{"version": version}).Set(1)
-	return &Metrics{StoreUp: registry.Gauge("store_up", "1 while the store answers.", nil), registry: registry}
+
+	labels := prometheus.Labels{"version": version}
+	buildInfo := registry.Gauge("build_info", "Always 1; the label is the program's version.", labels)
+	buildInfo.Set(1)
+
+	return &Metrics{
+		StoreUp:  registry.Gauge("store_up", "1 while the store answers.", nil),
+		registry: registry,
+	}
 }
 
 // Forecast registers the estimate of the memory that a queue's records will need.
@@ -34,22 +41,30 @@ func Dispositions() []message.Outcome { return message.Outcomes() }
 // Duplicates lists the values of the label kind of duplicates_total.
 func Duplicates() []telemetry.Duplicate { return telemetry.Duplicates() }
 
-func (w wiring) gauge(name, help string) prometheus.Gauge {
+// gauge registers a gauge with the queue's label.
+func (w *wiring) gauge(name, help string) prometheus.Gauge {
 	return w.metrics.Gauge(name, help, prometheus.Labels{"queue": w.cfg.Name})
 }
 
+// countGauge registers a gauge with the queue's label, whose value is read from count at each scrape.
+func (w *wiring) countGauge(name, help string, count func() int) {
+	labels := prometheus.Labels{"queue": w.cfg.Name}
+	w.metrics.GaugeFunc(name, help, labels, func() float64 { return float64(count()) })
+}
+
 // addMetrics registers the gauges that are computed from the queue's state.
-func (w wiring) addMetrics() {
-	s := w.source
-	add := func(name, help string, value func() int) {
-		w.metrics.GaugeFunc(name, help, prometheus.Labels{"queue": w.cfg.Name}, func() float64 { return float64(value()) })
-	}
-	add("posts_in_flight", "Requests to the service in flight.", func() int { return len(w.Requests().List()) })
-	add("waiting", "Deliveries held without a request in flight.", func() int { return int(s.Waits.Count()) })
-	add("set_aside", "Messages that are too large for the memory limit or for a dead letter.", s.Oversized.Count)
-	add("unclaimable", "Messages whose keys in the store hold another program's data.", func() int {
-		_, unclaimable := s.Telemetry.Failures.Due(time.Now())
+func (w *wiring) addMetrics() {
+	w.countGauge("posts_in_flight", "Requests to the service in flight.", func() int {
+		return len(w.queue.Requests().List())
+	})
+	w.countGauge("waiting", "Deliveries held without a request in flight.", func() int {
+		return int(w.waits.Count())
+	})
+	w.countGauge("set_aside", "Messages that are too large for the memory limit or for a dead letter.", w.oversized.Count)
+	w.countGauge("unclaimable", "Messages whose keys in the store hold another program's data.", func() int {
+		_, unclaimable := w.telemetry.Failures.Due(time.Now())
 		return unclaimable
 	})
+
 	w.addPauseCauses()
 }

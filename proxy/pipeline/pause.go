@@ -7,32 +7,42 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-// addPauseCauses lists why every queue can pause, by the label in the metric queue_paused. None uses up an attempt. Two features add
-// a cause: "table" until the table has passed its examination, and "policy" while a policy would break ORDERING.
-func (w wiring) addPauseCauses() {
-	loop := w.loop
-	// A probe, POST or lookup could not reach the service, or the lookup of a random ID did not answer 404. Deliveries wait here
-	// for RETRY_HOLD and then return to the broker, except under ORDERING. The next successful probe ends the pause.
-	// The same holds for a service that is down behind its proxy, but for a few trial messages (package outage).
+// addPauseCauses registers the causes for which any queue can pause, as labels of the metric queue_paused. No pause uses
+// up an attempt. Two features add a cause: "table" until the table has passed its examination, and "policy" while a
+// policy would break ORDERING.
+func (w *wiring) addPauseCauses() {
+	loop := w.queue.loop
+
+	// A probe, POST or lookup could not reach the service, or the lookup of a random ID did not answer 404. Deliveries
+	// wait here for RETRY_HOLD and then return to the broker, except under ORDERING. The next successful probe ends the
+	// pause. A service that is down behind its proxy is treated alike, except for a few trial messages (package outage).
 	w.addPauseCause("service", func() bool { return !loop.Service.Dependency.Status().Up })
+
 	// A claim or a write failed. Deliveries wait here until a probe succeeds. With DEDUP_ON_STORE_DOWN=forward or
 	// DEDUP_MODE=observe the queue continues without claims instead.
 	w.addPauseCause("store", loop.Limiter.BlockedByStore)
+
 	// There is no consumer: the connection or channel was lost, access was refused, or the queue is missing or a stream.
 	// The loop retries forever. It gives up only on a message that cannot be decoded.
-	w.addPauseCause("broker", func() bool { return !w.source.State.Status().Up && !loop.Pause.IsPaused() })
-	// FORWARD_BRAKE_AFTER messages failed in a row, or three before the first success or without a request. One message is
-	// tried at a time, with growing waits, until one succeeds (flow/brake.go).
+	w.addPauseCause("broker", func() bool { return !w.queue.source.State.Status().Up && !loop.Pause.IsPaused() })
+
+	// FORWARD_BRAKE_AFTER messages failed in a row. Three failures are enough before the first success, or if they needed
+	// no request. One message is tried at a time, with growing waits, until a message succeeds (flow/brake.go).
 	w.addPauseCause("brake", func() bool { return loop.Limiter.Brake() != nil })
-	// On request: `rabbitonce pause` and `rabbitonce drain` until the operator resumes; the preStop hook until the service has
-	// restarted or five minutes have passed. POSTs in flight finish and the other deliveries return to the broker, as at shutdown.
-	for _, r := range status.PauseReasons() {
-		w.addPauseCause(r.String(), func() bool { return loop.Pause.Has(r) })
+
+	// A pause was requested. `rabbitonce pause` and `rabbitonce drain` last until the operator resumes. The preStop
+	// hook's pause lasts until the service has restarted or five minutes have passed. POSTs in flight finish and the
+	// other deliveries return to the broker, as at shutdown.
+	for _, reason := range status.PauseReasons() {
+		w.addPauseCause(reason.String(), func() bool { return loop.Pause.Has(reason) })
 	}
 }
 
-func (w wiring) addPauseCause(why string, applies func() bool) {
-	w.metrics.GaugeFunc("queue_paused", "1 while the queue is paused, by cause.", prometheus.Labels{"queue": w.cfg.Name, "why": why}, func() float64 {
+// addPauseCause registers one series of queue_paused, which is 1 while applies reports true.
+func (w *wiring) addPauseCause(why string, applies func() bool) {
+	labels := prometheus.Labels{"queue": w.cfg.Name, "why": why}
+
+	w.metrics.GaugeFunc("queue_paused", "1 while the queue is paused, by cause.", labels, func() float64 {
 		if applies() {
 			return 1
 		}
@@ -41,16 +51,18 @@ func (w wiring) addPauseCause(why string, applies func() bool) {
 }
 
 // Pause stops consumption until the reason is removed. It does not wait for the queue to drain.
-func (q *Queue) Pause(r status.PauseReason) {
-	if q.loop.Pause.Begin(r) {
-		q.log.Info("paused", "why", r.String())
+func (q *Queue) Pause(reason status.PauseReason) {
+	added := q.loop.Pause.Begin(reason)
+	if added {
+		q.log.Info("paused", "why", reason.String())
 	}
 }
 
-// Resume removes reasons. Consumption continues when none is left.
+// Resume removes reasons for a pause. Consumption continues when no reason is left.
 func (q *Queue) Resume(reasons ...status.PauseReason) {
-	for _, r := range q.loop.Pause.End(reasons...) {
-		q.log.Info("resumed", "why", r.String())
+	removed := q.loop.Pause.End(reasons...)
+	for _, reason := range removed {
+		q.log.Info("resumed", "why", reason.String())
 	}
 }
 

@@ -22,7 +22,8 @@ var (
 	ErrGraceOver = message.ErrGraceOver
 )
 
-// ShutdownReserve is the most of SHUTDOWN_GRACE that is kept for after abortCtx: half to record outcomes, the rest for closing.
+// ShutdownReserve is the longest part of SHUTDOWN_GRACE that is kept for the time after abortCtx has ended. Half of it
+// is for recording outcomes, and the rest for closing connections.
 const ShutdownReserve = message.ShutdownReserve
 
 // Queue consumes one queue. It is safe for concurrent use.
@@ -43,29 +44,36 @@ type feature interface {
 	AddStatus(s *status.Queue)
 }
 
-// Run consumes the queue until drainCtx ends, and returns when all handlers have finished. abortCtx cuts off POSTs in flight.
+// Run consumes the queue until drainCtx ends, and returns when all handlers have finished. The end of abortCtx cuts off
+// the POSTs in flight.
 func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.loop.Pause.MarkStopped()
+
 	stopKeeper := q.source.Keeper.Start(abortCtx)
 	defer stopKeeper()
+
 	stopWatch := q.source.WatchWhileIdle(abortCtx)
 	defer stopWatch()
+
+	// On return, the features finish first, then the limiter stops, and then the handlers finish.
+	var features sync.WaitGroup
 	defer q.source.Handlers.Wait()
 	defer q.loop.Limiter.Stop()
-	var features sync.WaitGroup
 	defer features.Wait()
+
 	for _, f := range *q.features {
 		features.Go(func() { f.Run(abortCtx, drainCtx) })
 	}
 	q.loop.Run(abortCtx, drainCtx, q.source)
 }
 
-// Close closes the connections to the service and the broker. Other queues may share the latter, so it is for the shutdown only.
+// Close closes the connections to the service and the broker. Call it only at shutdown, because other queues may share
+// the connections to the broker.
 func (q *Queue) Close() {
 	q.transport.Close()
 	q.source.Keeper.Close()
 	if q.longWork != nil {
-		q.longWork.Queue.Broker.Close()
+		q.longWork.WorkQueue.Broker.Close()
 	}
 }
 
@@ -75,12 +83,13 @@ func (q *Queue) Config() config.Queue { return *q.cfg }
 // ServiceGate returns the gate of the queue's service, which the caller must run.
 func (q *Queue) ServiceGate() *flow.Gate { return q.loop.Service }
 
-// OfferReports tells a queue with long work where the service reaches SIDECAR_ADDR, and returns the receiver of its reports.
-// Call it before Run. Without long work it returns nil.
+// OfferReports tells a queue with long work where the service reaches SIDECAR_ADDR, and returns the receiver of the
+// service's reports. Call it before Run. Without long work it returns nil.
 func (q *Queue) OfferReports(baseURL string) *jobs.Tracker {
 	if q.longWork == nil {
 		return nil
 	}
+
 	q.longWork.ReportBase = baseURL + jobs.ReportPath
 	return q.longWork.Jobs
 }
@@ -90,29 +99,38 @@ func (q *Queue) Jobs() []status.Job {
 	if q.longWork == nil {
 		return nil
 	}
-	all := q.longWork.Jobs.List()
-	for i := range all {
-		all[i].ID = ShortID(all[i].ID)
+
+	running := q.longWork.Jobs.List()
+	for i := range running {
+		running[i].ID = ShortID(running[i].ID)
 	}
-	return all
+	return running
 }
 
-// WaitJobs waits until the paused queue has no running job. The error is flow.ErrResumed, jobs.ErrNotKnown or the cause of ctx's end.
+// WaitJobs waits until the paused queue has no running job. The error is flow.ErrResumed, jobs.ErrNotKnown or the
+// cause of ctx's end.
 func (q *Queue) WaitJobs(ctx context.Context) error {
 	if q.longWork == nil {
 		return nil
 	}
-	if err := q.longWork.Jobs.AwaitKnown(ctx); err != nil {
+
+	// After a restart, the tracker first has to find the jobs that are still running.
+	tracker := q.longWork.Jobs
+	if err := tracker.AwaitKnown(ctx); err != nil {
 		return err
 	}
+
 	running := len(q.Jobs())
 	if running == 0 {
 		return nil
 	}
 	q.log.Info("the drain waits for running jobs", "jobs", running)
-	defer q.longWork.Jobs.Hurry()()
+
+	stopHurrying := tracker.Hurry() // makes the tracker notice the end of a job sooner
+	defer stopHurrying()
+
 	select {
-	case <-q.longWork.Jobs.Idle():
+	case <-tracker.Idle():
 		return nil
 	case <-q.loop.Pause.Resumed():
 		return flow.ErrResumed

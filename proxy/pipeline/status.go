@@ -10,24 +10,47 @@ import (
 
 // Status returns the queue's part of /status.
 func (q *Queue) Status() status.Queue {
-	d, requests, source, loop := q.Dependencies(), q.Requests().List(), q.source, q.loop
+	dependencies := q.Dependencies()
+	requests := q.Requests().List()
+
 	s := status.Queue{
-		Name: q.cfg.Name, DeadLetterQueue: q.cfg.DeadLetterQueue, Prefetch: q.cfg.Prefetch, Concurrency: q.cfg.Forward.Concurrency,
-		Consumer: d.Consumer.Status(), Service: d.Service.Status(), DeadLetters: d.DeadLetters.Status(), WaitQueues: d.WaitQueues.Status(),
-		Paused: loop.Pause.Status(), Brake: loop.Limiter.Brake(), Hint: loop.Limiter.Hint(), GoesOnWithoutStore: q.deliverer.Records.Optional,
-		InFlight: int64(len(requests)), Waiting: source.Waits.Count(), Advice: source.Advisor.Advice(),
-		Counts: q.Counts().ByName(), Reasons: source.Telemetry.DeadLetterCounts(), Warnings: source.Keeper.Warnings(),
-		Refused: answer.ErrText(loop.Guard.OrderingRefusal()), SetAside: source.Oversized.Count(),
+		Name:            q.cfg.Name,
+		DeadLetterQueue: q.cfg.DeadLetterQueue,
+		Prefetch:        q.cfg.Prefetch,
+		Concurrency:     q.cfg.Forward.Concurrency,
+
+		Consumer:    dependencies.Consumer.Status(),
+		Service:     dependencies.Service.Status(),
+		DeadLetters: dependencies.DeadLetters.Status(),
+		WaitQueues:  dependencies.WaitQueues.Status(),
+
+		Paused:             q.loop.Pause.Status(),
+		Brake:              q.loop.Limiter.Brake(),
+		Hint:               q.loop.Limiter.Hint(),
+		GoesOnWithoutStore: q.deliverer.Records.Optional,
+
+		InFlight: int64(len(requests)),
+		Waiting:  q.source.Waits.Count(),
+		Advice:   q.source.Advisor.Advice(),
+		Counts:   q.Counts().ByName(),
+		Reasons:  q.source.Telemetry.DeadLetterCounts(),
+		Warnings: q.source.Keeper.Warnings(),
+		Refused:  answer.ErrText(q.loop.Guard.OrderingRefusal()),
+		SetAside: q.source.Oversized.Count(),
 	}
 	if len(requests) > 0 {
 		s.Oldest = &requests[0].Since
 	}
-	if memory := source.Oversized.State.Status(); !memory.Up && len(s.Paused) == 0 {
+
+	memory := q.source.Oversized.State.Status()
+	if !memory.Up && len(s.Paused) == 0 {
 		s.Memory = &memory
 	}
-	s.WithoutID = source.Telemetry.WithoutID()
-	s.Retrying, s.Unclaimable = source.Telemetry.Failures.Due(time.Now())
+
+	s.WithoutID = q.source.Telemetry.WithoutID()
+	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.Suspicious = q.transport.Suspicions()
+
 	for _, f := range *q.features {
 		f.AddStatus(&s)
 	}
@@ -35,11 +58,21 @@ func (q *Queue) Status() status.Queue {
 }
 
 // Dependencies are what a queue needs besides the store.
-type Dependencies struct{ Consumer, Service, DeadLetters, WaitQueues *flow.Dependency }
+type Dependencies struct {
+	Consumer    *flow.Dependency
+	Service     *flow.Dependency
+	DeadLetters *flow.Dependency
+	WaitQueues  *flow.Dependency
+}
 
 // Dependencies returns the queue's dependencies.
 func (q *Queue) Dependencies() Dependencies {
-	return Dependencies{q.source.State, q.loop.Service.Dependency, q.deliverer.DeadLetters.State, q.source.Waits.State}
+	return Dependencies{
+		Consumer:    q.source.State,
+		Service:     q.loop.Service.Dependency,
+		DeadLetters: q.deliverer.DeadLetters.State,
+		WaitQueues:  q.source.Waits.State,
+	}
 }
 
 // Losses describes the wait and dead-letter queues that disappeared with messages in them.
@@ -56,11 +89,15 @@ func (q *Queue) MissingIDDeadLetters() int64 { return q.source.Telemetry.Failure
 
 // RecentFailures lists the messages whose last attempt in this process did not succeed, newest first.
 func (q *Queue) RecentFailures() []status.RecentFailure {
-	all := q.source.Telemetry.Failures.List()
-	for i, f := range all {
-		if f.Next != nil {
-			all[i].Next = new(q.loop.Limiter.NextAttempt(*f.Next))
+	failures := q.source.Telemetry.Failures.List()
+
+	// The brake may delay a retry beyond the time at which it is due.
+	for i, failure := range failures {
+		if failure.Next != nil {
+			nextAttempt := q.loop.Limiter.NextAttempt(*failure.Next)
+			failures[i].Next = &nextAttempt
 		}
 	}
-	return all
+
+	return failures
 }

@@ -15,153 +15,213 @@ import (
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// boardingTime is how long the first claim of a batch waits for the others. It is part of the second that a claim allows before its POST.
-const boardingTime = 250 * time.Millisecond
+// flushDelay is how long the first entry of a batch waits for the claims of the other entries. It is part of the
+// second that a claim allows before its POST.
+const flushDelay = 250 * time.Millisecond
 
-// departure is one batch. It owns a worker slot.
-type departure struct {
-	*Handler
-	slot     flow.Slot
-	complete chan struct{} // closed when no seat is open
-	lastCall *time.Timer   // runs from the first boarding
+// batch collects the entries of one request, and sends it. It owns a worker slot.
+type batch struct {
+	handler    *Handler
+	slot       flow.Slot
+	complete   chan struct{} // closed when no entry is pending
+	flushTimer *time.Timer   // starts when the first entry is added
 
-	mu     sync.Mutex
-	open   int // seats that have neither boarded nor been given up
-	aboard []*seat
-	left   bool
+	mu      sync.Mutex
+	pending int // entries that have neither been added nor dropped out
+	entries []*entry
+	flushed bool // no more entries can be added
 }
 
-func newDeparture(h *Handler, slot flow.Slot, seats int) *departure {
-	b := &departure{
-		Handler: h, slot: slot, complete: make(chan struct{}), lastCall: time.NewTimer(boardingTime), open: seats, aboard: make([]*seat, 0, seats),
+// newBatch returns a batch that expects size entries.
+func newBatch(handler *Handler, slot flow.Slot, size int) *batch {
+	flushTimer := time.NewTimer(flushDelay)
+	flushTimer.Stop() // add starts it
+
+	return &batch{
+		handler:    handler,
+		slot:       slot,
+		complete:   make(chan struct{}),
+		flushTimer: flushTimer,
+		pending:    size,
+		entries:    make([]*entry, 0, size),
 	}
-	b.lastCall.Stop()
-	return b
 }
 
-// board waits for the seat's result, and reports whether its message was sent.
-func (b *departure) board(s *seat) (sent bool) {
-	b.mu.Lock()
-	if b.left {
-		b.mu.Unlock()
-		return false
-	}
-	if b.aboard = append(b.aboard, s); len(b.aboard) == 1 {
-		b.lastCall.Reset(boardingTime)
-	}
-	b.closeSeatLocked()
-	b.mu.Unlock()
-	<-s.wake
-	return s.sent
-}
-
-func (b *departure) giveUp() {
+// add adds a claimed entry to the batch. It returns false if the batch has already been flushed.
+func (b *batch) add(e *entry) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.closeSeatLocked()
+
+	if b.flushed {
+		return false
+	}
+
+	b.entries = append(b.entries, e)
+	if len(b.entries) == 1 {
+		b.flushTimer.Reset(flushDelay)
+	}
+
+	b.countDownLocked()
+	return true
 }
 
-func (b *departure) closeSeatLocked() {
-	if b.open--; b.open == 0 {
+// dropOut tells the batch that one of its pending entries will not be added.
+func (b *batch) dropOut() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.countDownLocked()
+}
+
+// countDownLocked notes that one entry is no longer pending. The last entry completes the batch.
+func (b *batch) countDownLocked() {
+	b.pending--
+	if b.pending == 0 {
 		close(b.complete)
 	}
 }
 
-// run sends the batch when its seats are settled, and hands each message its result.
-func (b *departure) run(abortCtx context.Context) {
-	seats := b.awaitSeats(abortCtx)
-	if len(seats) > 0 {
-		b.send(abortCtx, seats)
+// run waits for the entries, sends them, and wakes each entry to record its result.
+func (b *batch) run(abortCtx context.Context) {
+	b.awaitFlush()
+
+	entries := b.selectSendable(abortCtx)
+	if len(entries) > 0 {
+		b.send(abortCtx, entries)
 	}
 	b.slot.Release()
-	for _, s := range seats {
-		s.wake <- struct{}{}
+
+	for _, e := range entries {
+		e.wake <- struct{}{}
 	}
 }
 
-// awaitSeats returns those that may be sent now, in the order of their delivery, and sends the others back.
-func (b *departure) awaitSeats(abortCtx context.Context) []*seat {
-	defer b.lastCall.Stop()
+// awaitFlush waits until the batch is complete or its flush timer fires. Afterwards no entry can be added.
+func (b *batch) awaitFlush() {
+	defer b.flushTimer.Stop()
+
 	select {
 	case <-b.complete:
-	case <-b.lastCall.C:
+	case <-b.flushTimer.C:
 	}
+
 	b.mu.Lock()
-	b.left = true
+	b.flushed = true
 	b.mu.Unlock()
-	heldBack := b.slot.Admit(abortCtx) != nil
-	seats := b.aboard[:0]
-	for _, s := range b.aboard {
-		if s.sent = !heldBack && s.attempt.MaySend(); s.sent {
-			seats = append(seats, s)
-		} else {
-			s.wake <- struct{}{}
-		}
-	}
-	slices.SortFunc(seats, func(x, y *seat) int { return cmp.Compare(x.attempt.Message.DeliveryTag, y.attempt.Message.DeliveryTag) })
-	return seats
 }
 
-// send makes the request, and tells the probe for outages and the brake of it, once.
-func (b *departure) send(abortCtx context.Context, seats []*seat) {
-	passengers := make([]service.Passenger, len(seats))
-	for i, s := range seats {
-		passengers[i] = service.Passenger{Message: s.attempt.Message, Request: s.request}
+// selectSendable waits until the limiter admits the request, and returns the entries that may still be sent, in the
+// order of their delivery. It wakes the other entries, which then release their claims.
+func (b *batch) selectSendable(abortCtx context.Context) []*entry {
+	admitErr := b.slot.Admit(abortCtx)
+
+	sendable := b.entries[:0] // filters in place
+	for _, e := range b.entries {
+		e.sent = admitErr == nil && e.attempt.Sender.MaySend()
+		if e.sent {
+			sendable = append(sendable, e)
+		} else {
+			e.wake <- struct{}{}
+		}
 	}
+
+	slices.SortFunc(sendable, func(x, y *entry) int {
+		return cmp.Compare(x.attempt.Message.DeliveryTag, y.attempt.Message.DeliveryTag)
+	})
+	return sendable
+}
+
+// send makes the request, and gives each entry its result. The outage detection and the brake see the batch as one
+// request.
+func (b *batch) send(abortCtx context.Context, entries []*entry) {
+	h := b.handler
+
+	requests := make([]service.BatchEntry, len(entries))
+	for i, e := range entries {
+		requests[i] = service.BatchEntry{Message: e.attempt.Message, Request: e.request}
+	}
+
 	b.slot.StartRequest()
 	began := time.Now()
-	whole, each := b.Service.PostTogether(abortCtx, passengers, b.transport.send)
-	cause := b.Outages.Explain(seats[0].attempt.DrainCtx, unlessUnlisted(whole, each), began)
-	for i, s := range seats {
-		s.result, s.cause = each[i], cause
+	overall, results := h.Service.PostBatch(abortCtx, requests, h.transport.send)
+
+	cause := h.Outages.Explain(entries[0].attempt.DrainCtx, resultForOutages(overall, results), began)
+	for i, e := range entries {
+		e.result = results[i]
+		e.cause = cause
 	}
-	best := max(slices.IndexFunc(each, isDone), 0)
-	if whole.Outcome == forward.Done { // otherwise the brake needs the status, by which a service asks to slow down
-		whole = each[best]
-	}
-	if !isDone(whole) {
-		b.proven.Store(false)
+
+	summary, index := resultForBrake(overall, results)
+	if !isDone(summary) {
+		h.serviceHealthy.Store(false)
 	}
 	if !cause.IsOutage() {
-		if len(each) > 1 && mostlyFailed(each) && whole.Outcome != forward.Unreachable {
-			b.limit.halve(len(each))
+		if shouldShrink(summary, results) {
+			h.limit.halve(len(results))
 		}
-		b.Limiter.RecordResponseTo(passengers[best].Message.Shape, whole, began)
+		h.Limiter.RecordResponseTo(requests[index].Message.Shape, summary, began)
 	}
-	if errors.Is(each[0].Err, batchcodec.ErrRefused) {
-		b.logRefusal(whole.Status, len(seats))
+
+	if errors.Is(results[0].Err, batchcodec.ErrRefused) {
+		b.logRefusal(summary.Status, len(entries))
 	}
 }
 
-func (b *departure) logRefusal(status, messages int) {
+// logRefusal warns that the service has refused a whole batch. The warnings are throttled.
+func (b *batch) logRefusal(status, messages int) {
 	hint := "the service has answered with Delivery-Action: look at its log"
 	if status == http.StatusRequestEntityTooLarge {
 		hint = "let the web server accept 1 MB, or lower FORWARD_BATCH"
 	}
-	if suppressed, ok := b.refusal.Admit(time.Now()); ok {
-		b.Log.Warn("the service refused a batch: its messages are sent again one by one", "status", status, "messages", messages,
-			"others_since_last_line", suppressed, "hint", hint)
+
+	suppressed, mayLog := b.handler.refusalLog.Admit(time.Now())
+	if mayLog {
+		b.handler.Log.Warn("the service refused a batch: its messages are sent again one by one",
+			"status", status, "messages", messages, "others_since_last_line", suppressed, "hint", hint)
 	}
 }
 
-// unlessUnlisted returns the result of the request. If its answer lists no outcome at all, it returns that of a message, which is unknown.
-func unlessUnlisted(whole forward.Result, each []forward.Result) forward.Result {
-	for _, res := range each {
-		if !errors.Is(res.Err, batchcodec.ErrNotListed) {
-			return whole
+// resultForOutages returns the result that represents a batch in the outage detection. That is the overall result of
+// the request, unless its answer lists no message at all. Then it is the first message's result, an unknown outcome.
+func resultForOutages(overall forward.Result, results []forward.Result) forward.Result {
+	for _, result := range results {
+		if !errors.Is(result.Err, batchcodec.ErrNotListed) {
+			return overall
 		}
 	}
-	return each[0]
+	return results[0]
 }
 
-func isDone(res forward.Result) bool { return res.Outcome == forward.Done }
+// resultForBrake returns the result and the index of the message that represent a batch for the brake. That message is
+// the first that succeeded, or else the first of all. If the request as a whole did not succeed, its overall result is
+// returned, because the brake needs the status by which a service asks to slow down.
+func resultForBrake(overall forward.Result, results []forward.Result) (result forward.Result, index int) {
+	index = slices.IndexFunc(results, isDone)
+	if index < 0 {
+		index = 0
+	}
 
-func mostlyFailed(each []forward.Result) bool {
+	if !isDone(overall) {
+		return overall, index
+	}
+	return results[index], index
+}
+
+// shouldShrink reports whether a batch of several messages has reached the service and mostly failed.
+func shouldShrink(summary forward.Result, results []forward.Result) bool {
+	return len(results) > 1 && mostlyFailed(results) && summary.Outcome != forward.Unreachable
+}
+
+func isDone(result forward.Result) bool { return result.Outcome == forward.Done }
+
+// mostlyFailed reports whether more than half of the messages did not succeed.
+func mostlyFailed(results []forward.Result) bool {
 	failed := 0
-	for _, res := range each {
-		if !isDone(res) {
+	for _, result := range results {
+		if !isDone(result) {
 			failed++
 		}
 	}
-	return 2*failed > len(each)
+
+	return failed > len(results)/2
 }

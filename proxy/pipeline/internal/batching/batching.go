@@ -24,12 +24,13 @@ import (
 )
 
 const (
-	// maxBytes limits the entries of a batch, because nginx refuses requests above 1 MB.
+	// maxBytes limits the total size of a batch's entries, because nginx refuses requests above 1 MB.
 	maxBytes = 512 << 10
 
-	// A prefetch that is sized for batches can take hours if its messages go alone. So a delivery that has been here for maxInHand
-	// leaves through a wait queue, well within the broker's consumer timeout, unless it gets a slot within minSlotWait.
-	maxInHand   = 10 * time.Minute
+	// A prefetch that is sized for batches can take hours if its messages are sent alone. So a delivery that has been
+	// here for maxUnacked leaves through a wait queue, well within the broker's consumer timeout, unless it gets a slot
+	// within minSlotWait.
+	maxUnacked  = 10 * time.Minute
 	minSlotWait = 30 * time.Second
 )
 
@@ -49,105 +50,152 @@ type Handler struct {
 	Options
 	transport *transport
 
-	// Only the first of each line waits for a slot, so they take turns. Otherwise lone repeats would hold batches up, and their failures
-	// would reach the brake in a row.
-	together, alone line
+	// Only the first entry of each wait list waits for a slot, so the two lists take turns. Otherwise retries that are
+	// sent alone would hold batches up, and their failures would reach the brake in a row.
+	batchable waitList
+	alone     waitList
 
-	// proven is false at the start and after a batch without a success, until a message succeeds. The brake counts requests, so a bad
-	// release could otherwise fail FORWARD_BRAKE_AFTER whole batches.
-	proven     atomic.Bool
-	understood atomic.Bool // the service has listed a success since the start
+	// serviceHealthy is false at the start and after a batch without a success, until a message succeeds. Meanwhile no
+	// batch is formed. The brake counts requests, so a bad release could otherwise fail FORWARD_BRAKE_AFTER whole batches.
+	serviceHealthy atomic.Bool
+	// everSucceeded is true once the service has listed a success, which shows that it understands batches.
+	everSucceeded atomic.Bool
+
 	limit      sizeLimit
-	refusal    telemetry.Throttle
+	refusalLog telemetry.Throttle
 }
 
-// New takes over the transport of the service, and registers the metrics of batches.
-func New(opts Options, metrics promauto.Factory) *Handler {
-	f := &opts.Cfg.Forward
-	h := &Handler{Options: opts, limit: sizeLimit{most: f.Batch, current: f.Batch, quick: f.Timeout / 2}}
-	h.transport = newTransport(h.Service.Transport, h.Cfg.Name, h.noteRequest, metrics)
-	h.Service.Transport = h.transport
+// New returns a Handler that sends its requests over plain, and registers the metrics of batches. Before the queue
+// runs, the caller must make [Handler.Transport] the service's transport.
+func New(opts Options, plain service.Transport, metrics promauto.Factory) *Handler {
+	settings := &opts.Cfg.Forward
+	h := &Handler{
+		Options: opts,
+		limit: sizeLimit{
+			maximum:     settings.Batch,
+			current:     settings.Batch,
+			slowRequest: settings.Timeout / 2,
+		},
+	}
+
+	h.transport = newTransport(plain, opts.Cfg.Name, h.noteRequest, metrics)
 	return h
 }
 
-// Handle implements delivery.Handler.
-func (h *Handler) Handle(a *delivery.Attempt) message.Next {
-	m := a.Message
-	s := &seat{Handler: h, attempt: a, wake: make(chan struct{}, 1)}
-	m.Alone = m.Alone || m.DeadID() != "" || m.Unclaimed.Attempts > 0
-	if !m.Alone { // now, because a waiting message may shed its body
-		s.size = entrySize(m)
-		m.Alone = s.size > maxBytes
+// Transport returns the transport that sends every POST as a list, even that of a single message.
+func (h *Handler) Transport() service.Transport { return h.transport }
+
+// Handle runs an attempt as a batch entry. A message is sent alone if it is redriven, was sent without a claim before,
+// or is too large for a batch.
+func (h *Handler) Handle(attempt *delivery.Attempt) message.Next {
+	m := attempt.Message
+	e := &entry{handler: h, attempt: attempt, wake: make(chan struct{}, 1)}
+
+	redriven := m.DeadID() != ""
+	if redriven || m.Unclaimed.Attempts > 0 {
+		m.Alone = true
 	}
-	return a.Run(s)
+
+	if !m.Alone {
+		e.size = entrySize(m) // measured now, because an ordered message may free its body while it waits
+		m.Alone = e.size > maxBytes
+	}
+
+	return attempt.Run(e)
 }
 
-// entrySize estimates the bytes that a message takes up in the list.
+// entrySize estimates how many bytes a message takes up in the request of a batch.
 func entrySize(m *message.Message) int {
-	const memberNames = 150
-	properties := len(m.ID.Value) + len(m.Exchange) + len(m.RoutingKey) + len(m.MessageId) + len(m.CorrelationId) + len(m.Type) +
-		len(m.AppId) + len(m.ReplyTo) + len(m.ContentType) + len(m.ContentEncoding)
-	return memberNames + properties + republish.TableSize(m.Headers) + batchcodec.BodySize(m.Body)
+	const jsonFieldNames = 150
+
+	properties := len(m.ID.Value) + len(m.Exchange) + len(m.RoutingKey) +
+		len(m.MessageId) + len(m.CorrelationId) + len(m.Type) + len(m.AppId) + len(m.ReplyTo) +
+		len(m.ContentType) + len(m.ContentEncoding)
+
+	return jsonFieldNames + properties + republish.TableSize(m.Headers) + batchcodec.BodySize(m.Body)
 }
 
-// lead waits for a slot as the first of a line, and leaves the line. It returns the slot, unless that has passed to a batch.
-func (h *Handler) lead(l *line, s *seat, waitingSince time.Time) (delivery.Slot, error) {
-	ctx, cancel := h.limitWait(s.attempt, waitingSince)
+// acquireForFirst waits for a worker slot for the first entry of a wait list, and removes the entry from the list.
+//
+// If other entries can join the first, it starts a batch, which owns the worker slot, and returns the entry itself as
+// its delivery.Slot. Otherwise it returns the worker slot, and the message is sent alone.
+func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince time.Time) (delivery.Slot, error) {
+	ctx, cancel := h.slotWaitContext(first.attempt, waitingSince)
 	defer cancel()
+
 	slot, err := h.Limiter.Acquire(ctx, waitingSince)
 	if err != nil {
-		l.leave(s)
+		waiting.remove(first)
 		return nil, err
 	}
-	if l == &h.alone || h.sendsSingly() {
-		l.leave(s)
+
+	if waiting == &h.alone || h.sendsSingly() {
+		waiting.remove(first)
 		return &slot, nil
 	}
-	runtime.Gosched() // deliveries that have arrived together reach the line
-	b := l.gather(s, h.limit.get(), func(seats int) *departure { return newDeparture(h, slot, seats) })
-	if b == nil {
+
+	runtime.Gosched() // lets deliveries that have arrived together reach the wait list
+	formed := waiting.formBatch(first, h.limit.get(), func(size int) *batch {
+		return newBatch(h, slot, size)
+	})
+	if formed == nil {
 		return &slot, nil
 	}
-	abortCtx := s.attempt.AbortCtx
-	h.Handlers.Go(func() { b.run(abortCtx) })
-	return s, nil
+
+	abortCtx := first.attempt.AbortCtx
+	h.Handlers.Go(func() { formed.run(abortCtx) })
+	return first, nil
 }
 
-// limitWait sets no limit under ORDERING, where a message cannot move.
-func (h *Handler) limitWait(a *delivery.Attempt, waitingSince time.Time) (context.Context, context.CancelFunc) {
+// slotWaitContext returns the context for the wait for a worker slot. It times out when the delivery should move to a
+// wait queue instead. Under ORDERING a message cannot move, so there is no timeout.
+func (h *Handler) slotWaitContext(a *delivery.Attempt, waitingSince time.Time) (context.Context, context.CancelFunc) {
 	if h.Cfg.Ordering.Enabled() {
 		return a.DrainCtx, func() {}
 	}
-	left := max(maxInHand-time.Since(a.Message.Received), minSlotWait-time.Since(waitingSince))
-	return context.WithTimeoutCause(a.DrainCtx, left, flow.ErrHeldTooLong)
+
+	untilOverdue := maxUnacked - time.Since(a.Message.Received)
+	restOfMinimumWait := minSlotWait - time.Since(waitingSince)
+	return context.WithTimeoutCause(a.DrainCtx, max(untilOverdue, restOfMinimumWait), flow.ErrHeldTooLong)
 }
 
-// sendsSingly keeps a wrong setting, a bad release or an outage from touching many messages.
-func (h *Handler) sendsSingly() bool { return !h.proven.Load() || !h.Limiter.AtFullSpeed() }
+// sendsSingly reports whether all messages are sent alone at present. That keeps a wrong setting, a bad release or an
+// outage from affecting many messages.
+func (h *Handler) sendsSingly() bool {
+	return !h.serviceHealthy.Load() || !h.Limiter.AtFullSpeed()
+}
 
-// noteRequest lets successes restore batches. It is told of lone messages too.
-func (h *Handler) noteRequest(each []forward.Result, took time.Duration) {
-	if slices.ContainsFunc(each, isDone) {
-		h.proven.Store(true)
-		h.understood.Store(true)
+// noteRequest is called after every request, even with a single message. Successes turn batching on, and let batches
+// grow again.
+func (h *Handler) noteRequest(results []forward.Result, took time.Duration) {
+	if slices.ContainsFunc(results, isDone) {
+		h.serviceHealthy.Store(true)
+		h.everSucceeded.Store(true)
 	}
-	if !mostlyFailed(each) {
-		h.limit.grow(len(each), took)
+
+	if !mostlyFailed(results) {
+		h.limit.grow(len(results), took)
 	}
 }
 
-// Run has nothing to do: each batch has its own goroutine.
+// Run does nothing, because each batch has its own goroutine.
 func (*Handler) Run(_, _ context.Context) {}
 
 // AddStatus adds the batches' part of /status.
 func (h *Handler) AddStatus(s *status.Queue) {
 	s.Batches = &status.Batches{
-		Limit: h.Cfg.Forward.Batch, Requests: h.transport.requests.Load(), Messages: h.transport.messages.Load(), Singly: h.sendsSingly(),
+		Limit:    h.Cfg.Forward.Batch,
+		Requests: h.transport.requests.Load(),
+		Messages: h.transport.messages.Load(),
+		Singly:   h.sendsSingly(),
 	}
 	if limit := h.limit.get(); limit < s.Batches.Limit {
 		s.Batches.LoweredTo = limit
 	}
-	if s.Brake != nil && !h.understood.Load() && s.Brake.Hint != batchcodec.Remedy {
+
+	// A service that has never succeeded may not understand batches. Add that to the brake's hint.
+	brakedFromStart := s.Brake != nil && !h.everSucceeded.Load()
+	if brakedFromStart && s.Brake.Hint != batchcodec.Remedy {
 		brake := *s.Brake
 		brake.Hint = batchcodec.OrUnset + brake.Hint
 		s.Brake = &brake

@@ -1,15 +1,18 @@
-// Package batching lets messages share a request. Each keeps its own goroutine, claim and outcome, as in the plain attempt.
+// Package batching sends several messages in one request. Each message keeps its own goroutine, claim and outcome, as
+// in a plain attempt.
 //
-//  1. Messages wait in a line without a claim. The first waits for a worker slot, and then takes those behind it along (line.go).
-//  2. Each claims, and boards the batch or gives its seat up (seat.go). So no claim grows old in a line, and no timer waits for company.
-//  3. The batch leaves when all seats are settled, or 250 ms after the first has boarded (batch.go). A claim that is late, or whose
-//     deadline would not cover the request, is released: a takeover could overlap the request.
+//  1. Messages wait in a wait list, without a claim. The first waits for a worker slot, and then forms a batch with the
+//     messages behind it (waitlist.go).
+//  2. Each message claims its ID, and then adds its entry to the batch or drops out (entry.go). So no claim grows old
+//     in the wait list, and no timer waits for more messages to arrive. Claiming before the wait would be no faster.
+//  3. The batch is flushed when no entry is pending, or 250 ms after the first entry was added (batch.go). A claim that
+//     is late, or whose deadline would not cover the request, is released, because a takeover could overlap the request.
 //  4. Each message records its own result.
 //
-// A message that has failed, was deferred twice or was ever unknown travels alone, so that it cannot spoil batch after batch. So does
-// every message while the service has to prove itself. A lone message takes the plain path, and only its request is a list
-// (transport.go). Batches shrink when they fail (size.go).
-// Claiming before the wait in the line would be no faster.
+// A message that has failed, was deferred twice or ever had an unknown outcome is sent alone, so that it cannot make
+// one batch after another fail. All messages are sent alone at the start and after a batch without a success, until a
+// message succeeds. A message that is sent alone takes the plain path, but its request is still a list (transport.go).
+// Batches shrink when they fail (size.go).
 //
-// A batch has one goroutine, which ends when its messages have their results.
+// Each batch has one goroutine, which ends when its messages have their results.
 package batching

@@ -13,44 +13,61 @@ import (
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// transport sends every POST as a list, and counts the messages in them.
-type transport struct {
-	service.Transport
-	sender batchcodec.Sender
-	note   func(each []forward.Result, took time.Duration) // is told of each request
+// requestObserver is called after each request, with the results of its messages.
+type requestObserver func(results []forward.Result, took time.Duration)
 
-	requests, messages atomic.Uint64
-	byOutcome          map[forward.Outcome]prometheus.Counter
+// transport wraps the service's transport. It sends every POST as a list, and counts the messages in those lists.
+type transport struct {
+	service.Transport // serves every method but Post
+
+	sender  batchcodec.Sender
+	observe requestObserver
+
+	requests  atomic.Uint64
+	messages  atomic.Uint64
+	byOutcome map[forward.Outcome]prometheus.Counter
 }
 
-func newTransport(plain service.Transport, queue string, note func([]forward.Result, time.Duration), metrics promauto.Factory) *transport {
-	t := &transport{Transport: plain, sender: batchcodec.Sender{Poster: plain}, note: note, byOutcome: map[forward.Outcome]prometheus.Counter{}}
+// newTransport wraps plain, and registers the counters of the queue's messages.
+func newTransport(plain service.Transport, queue string, observe requestObserver, metrics promauto.Factory) *transport {
 	counters := metrics.NewCounterVec(prometheus.CounterOpts{
-		Name: "rabbitonce_batch_messages_total", Help: "Messages in the requests of a queue with FORWARD_BATCH, by their own outcome.",
+		Name:        "rabbitonce_batch_messages_total",
+		Help:        "Messages in the requests of a queue with FORWARD_BATCH, by their own outcome.",
 		ConstLabels: prometheus.Labels{"queue": queue},
 	}, []string{"outcome"})
-	for _, o := range forward.Outcomes() {
-		if o != forward.Accepted {
-			t.byOutcome[o] = counters.WithLabelValues(o.String())
+
+	byOutcome := map[forward.Outcome]prometheus.Counter{}
+	for _, outcome := range forward.Outcomes() {
+		if outcome != forward.Accepted { // only jobs have that outcome
+			byOutcome[outcome] = counters.WithLabelValues(outcome.String())
 		}
 	}
-	return t
-}
 
-// Post implements service.Transport for a lone message.
-func (t *transport) Post(ctx context.Context, r *forward.Request) forward.Result {
-	_, each := t.send(ctx, []*forward.Request{r})
-	return each[0]
-}
-
-func (t *transport) send(ctx context.Context, messages []*forward.Request) (whole forward.Result, each []forward.Result) {
-	began := time.Now()
-	whole, each = t.sender.Send(ctx, messages)
-	t.note(each, time.Since(began))
-	t.requests.Add(1)
-	t.messages.Add(uint64(len(each)))
-	for _, res := range each {
-		t.byOutcome[res.Outcome].Inc()
+	return &transport{
+		Transport: plain,
+		sender:    batchcodec.Sender{Poster: plain},
+		observe:   observe,
+		byOutcome: byOutcome,
 	}
-	return whole, each
+}
+
+// Post sends a single message as a list of one. It implements service.Transport.
+func (t *transport) Post(ctx context.Context, request *forward.Request) forward.Result {
+	_, results := t.send(ctx, []*forward.Request{request})
+	return results[0]
+}
+
+// send POSTs the messages in one request. It returns the overall result of the request, and the result of each message.
+func (t *transport) send(ctx context.Context, messages []*forward.Request) (forward.Result, []forward.Result) {
+	began := time.Now()
+	overall, results := t.sender.Send(ctx, messages)
+	t.observe(results, time.Since(began))
+
+	t.requests.Add(1)
+	t.messages.Add(uint64(len(results)))
+	for _, result := range results {
+		t.byOutcome[result.Outcome].Inc()
+	}
+
+	return overall, results
 }

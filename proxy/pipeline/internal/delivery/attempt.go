@@ -1,147 +1,186 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/internal/message"
-	"rabbitonce/proxy/republish"
+	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
-// Attempt is one try at a message, with at most one POST. It owns the lock, the slots and the lease, and Close frees them all.
+// Attempt is one try at a message, with at most one POST. It owns the duplicate lock, the slots and the lease. Its four
+// parts do the work: they claim the ID, look up earlier requests, send the request and record the answer.
 type Attempt struct {
-	Message            *message.Message
-	AbortCtx, DrainCtx context.Context //nolint:containedctx // an attempt is one call
-	Claim              dedup.Claim
+	Message  *message.Message
+	AbortCtx context.Context //nolint:containedctx // an attempt is one call
+	DrainCtx context.Context //nolint:containedctx // an attempt is one call
+	Claim    dedup.Claim     // the store's latest answer; Claim.Lease is nil unless the claim was granted
 
-	d        *Deliverer
-	work     Work
-	locked   bool // against duplicates in this process
-	slot     Slot // &own, unless the work has handed out another
-	own      flow.Slot
-	token    dedup.Token   // of all its claims
-	admitted bool          // Outages has admitted its request
-	cause    Cause         // of the answer to it
-	resolved bool          // the resolver has been asked
-	notDone  *dedup.Record // of the claim under which a provisional resolver said "never done"
+	claimer  claimer
+	lookup   lookup
+	Sender   Sender
+	Recorder Recorder
+
+	deliverer *Deliverer
+	work      Work
+	slot      Slot // points to ownSlot, unless the work has provided another slot
+	ownSlot   flow.Slot
+	locked    bool // the attempt holds the duplicate lock of its message
 }
 
-// Work is a handler's part in one attempt.
-type Work interface {
-	// Acquire waits for the right to a request. The usual is [Attempt.Acquire].
-	Acquire(waitingSince time.Time) (Slot, error)
-	// Act acts on a claim. It leaves to [Attempt.Act] what it does not handle itself.
-	Act(d Decision) message.Next
-	// AskAgain says what follows an inconclusive lookup. The usual is wait.
-	AskAgain(wait message.Next) message.Next
-	// Release frees what the work holds beside the worker slot. It may be called twice.
-	Release()
+// newAttempt returns an attempt that holds nothing yet.
+func newAttempt(abortCtx, drainCtx context.Context, d *Deliverer, m *message.Message) *Attempt {
+	a := &Attempt{
+		Message:   m,
+		AbortCtx:  abortCtx,
+		DrainCtx:  drainCtx,
+		deliverer: d,
+	}
+	a.work = plainWork{attempt: a}
+	a.slot = &a.ownSlot
+
+	a.claimer.attempt = a
+	a.lookup.attempt = a
+	a.Sender.attempt = a
+	a.Recorder.attempt = a
+
+	return a
 }
 
-// Slot is an attempt's right to a request: a [flow.Slot], which documents the methods, or a seat in a batch.
-type Slot interface {
-	Admit(ctx context.Context) error
-	StartRequest()
-	RecordFailure(f flow.Failure)
-	Release()
-}
-
-// Plain is the handler of work that ends with its request.
-type Plain struct{}
-
-// Handle implements Handler.
-func (Plain) Handle(a *Attempt) message.Next { return a.Run(plainWork{a}) }
-
-type plainWork struct{ *Attempt }
-
-func (plainWork) AskAgain(wait message.Next) message.Next { return wait }
-func (plainWork) Release()                                {}
-
-// Run waits until the attempt may begin, and makes it.
+// Run waits until the attempt may begin, makes it, and returns what follows for the delivery.
 func (a *Attempt) Run(work Work) message.Next {
-	d, m := a.d, a.Message
+	d := a.deliverer
+	m := a.Message
 	a.work = work
-	switch err := a.acquire(); {
-	case err != nil:
+
+	if err := a.acquireLockAndSlot(); err != nil {
 		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
-	case !m.Position.RequireBody(m):
+	}
+
+	hasBody := m.Position.RequireBody(m) // an ordered message may have freed its body during the wait
+	if !hasBody {
 		return message.Requeue()
-	case m.Key == "" && d.Cfg.Dedup.OnMissingID != dedup.MissingForward && d.Cfg.Dedup.Mode != dedup.ModeObserve:
-		return a.deadLetterWithoutID()
 	}
+
+	hasID := m.Key != ""
+	if !hasID && requiresID(d.Cfg) {
+		return a.Recorder.deadLetterMissingID()
+	}
+
 	d.prepareRescue(a.AbortCtx, m)
-	if m.Key == "" {
-		return a.sendUnclaimed()
+	if !hasID {
+		return a.Sender.sendUnclaimed()
 	}
-	a.token = d.Records.Holder.NewToken()
-	return a.claimAndAct()
+
+	a.claimer.token = d.Records.Holder.NewToken()
+	return a.claimer.claimAndAct()
 }
 
-// acquire waits until no duplicate in this process is in an attempt, and then for a worker slot.
-func (a *Attempt) acquire() error {
+// requiresID reports whether the queue dead-letters messages without an ID, rather than sending them.
+func requiresID(cfg *config.Queue) bool {
+	return cfg.Dedup.OnMissingID != dedup.MissingForward && cfg.Dedup.Mode != dedup.ModeObserve
+}
+
+// acquireLockAndSlot waits until no duplicate in this process is in an attempt, and then for a worker slot. During the
+// wait, an ordered message offers the memory of its body to other queues.
+func (a *Attempt) acquireLockAndSlot() error {
 	m := a.Message
-	defer m.Position.OfferBody(m)()
+	withdrawOffer := m.Position.OfferBody(m)
+	defer withdrawOffer()
+
 	if m.Key != "" {
-		if err := a.d.locks.lock(a.DrainCtx, m); err != nil {
+		if err := a.deliverer.locks.lock(a.DrainCtx, m); err != nil {
 			return err
 		}
 		a.locked = true
 	}
+
+	// A message that has waited for nothing else has been waiting for its slot since it was received.
 	waitingSince := m.Received
 	if !m.IsEntering() {
 		waitingSince = time.Now()
 	}
 	defer m.MarkEntered()
-	slot, err := a.work.Acquire(waitingSince)
-	if err == nil {
-		a.slot = slot
+
+	slot, err := a.work.AcquireSlot(waitingSince)
+	if err != nil {
+		return err
 	}
-	return err
+
+	a.slot = slot
+	return nil
 }
 
-// Acquire waits for a worker slot of the attempt's own.
-func (a *Attempt) Acquire(waitingSince time.Time) (_ Slot, err error) {
-	a.own, err = a.d.Limiter.Acquire(a.DrainCtx, waitingSince)
-	return &a.own, err
+// AcquireSlot waits for a worker slot that belongs to this attempt alone.
+func (a *Attempt) AcquireSlot(waitingSince time.Time) (Slot, error) {
+	var err error
+	a.ownSlot, err = a.deliverer.Limiter.Acquire(a.DrainCtx, waitingSince)
+	return &a.ownSlot, err
 }
 
-// deadLetterWithoutID runs under a worker slot, so that the brake applies.
-func (a *Attempt) deadLetterWithoutID() message.Next {
-	a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonMissingID})
-	a.releaseSlots()
-	from := a.d.Cfg.Dedup.IDFrom
-	cause := cmp.Or(from.Explain(republish.Envelope(a.Message.Delivery)), flow.MissingIDRemedy)
-	return a.d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
-		Reason: dedup.ReasonMissingID, Problem: "the message has no ID where DEDUP_ID_FROM looks (" + from.String() + "): " + cause,
-	})
+// Act carries out the decision about a claim, and returns what follows for the delivery.
+func (a *Attempt) Act(decision Decision) message.Next {
+	d := a.deliverer
+
+	switch decision.Step {
+	case StepPost:
+		result := a.Sender.Send(d.Service.Post)
+		return a.Recorder.RecordAnswer(result)
+	case StepLookup:
+		return a.lookup.run()
+	case StepAck, StepRepublish:
+		return a.Recorder.EndByRecord(FinalRecord{Record: a.Claim.Record})
+	case StepConflict:
+		return a.Recorder.deadLetterConflict(decision.Reason)
+	case StepDeadLetter:
+		return a.Recorder.deadLetter(decision.Reason, nil)
+	default: // StepWait: another holder has the claim, or the retry is not due
+		d.Telemetry.Busy(a.Message, a.Claim)
+		return retry.AsDuplicate(d.Cfg, a.Message, a.Claim)
+	}
 }
 
-// releaseSlots lets another message start. It precedes anything that may block without a request in flight.
+// rules returns the queue's rules, completed with what this attempt has learned so far.
+func (a *Attempt) rules() rules {
+	d := a.deliverer
+
+	r := rulesOf(d.Cfg)
+	r.redriven = d.Resolver.Provisional() && a.Message.RedrivenInDoubt() && d.Cfg.Dedup.Mode != dedup.ModeObserve
+	r.notDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
+	r.cause = a.Sender.cause
+	return r
+}
+
+// releaseSlots lets another message start. Call it before anything that may block without a request in flight.
 func (a *Attempt) releaseSlots() {
 	a.slot.Release()
 	a.work.Release()
 }
 
-// Withdraw restores the record to what the claim found. It is only for claims under which nothing was sent.
-func (a *Attempt) Withdraw() {
+// ReleaseClaim frees the slots, and restores the record to what the claim found. Call it only if nothing was sent
+// under the claim.
+func (a *Attempt) ReleaseClaim() {
 	a.releaseSlots()
-	a.d.Records.release(a.AbortCtx, a.Claim.Lease)
+	a.deliverer.Records.release(a.AbortCtx, a.Claim.Lease)
 }
 
-// Close frees all that the attempt holds. A lease that is still held is left to expire, or to the reports of a job.
-func (a *Attempt) Close() {
+// close frees everything that the attempt holds. A lease that is still held is no longer renewed: it expires, unless
+// the reports of a job extend it.
+func (a *Attempt) close() {
 	a.releaseSlots()
 	dropLease(a.Claim.Lease)
+
 	if a.locked {
-		a.d.locks.unlock(a.Message.Key)
+		a.deliverer.locks.unlock(a.Message.Key)
 	}
 }
 
-func dropLease(l *dedup.Lease) {
-	if l != nil {
-		l.Drop()
+// dropLease stops renewing a lease, which may be nil.
+func dropLease(lease *dedup.Lease) {
+	if lease != nil {
+		lease.Drop()
 	}
 }

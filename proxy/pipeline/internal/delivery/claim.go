@@ -1,27 +1,28 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
-	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// claimSlack is the time allowed between a claim and its POST.
-const claimSlack = time.Second
+const (
+	// claimSlack is the time allowed between a claim and its POST.
+	claimSlack = time.Second
+	// claimsPerWarning is how many claims of one attempt lead to a warning that the store is too slow.
+	claimsPerWarning = 10
+)
 
 var errUnclaimed = errors.New("the store is down, and the queue continues without it")
 
-// Deadline is how long after a claim no other POST may begin, even if this process dies. With long work it includes
-// FORWARD_SILENCE, because nothing is written when the service accepts.
+// Deadline returns how long after a claim no other POST may begin, even if this process dies. With long work it
+// includes FORWARD_SILENCE, because nothing is written to the store when the service accepts a job.
 func Deadline(cfg *config.Queue) time.Duration {
 	if cfg.Forward.LongWork() {
 		return claimSlack + cfg.Forward.Timeout + cfg.Forward.Silence
@@ -29,166 +30,228 @@ func Deadline(cfg *config.Queue) time.Duration {
 	return claimSlack + cfg.Forward.Timeout
 }
 
-// claimAndAct claims the message, and passes the decision to Act. With long work, that feature sees the decision first.
-func (a *Attempt) claimAndAct() message.Next {
-	d, m := a.d, a.Message
-	decision, err := a.claim()
-	switch {
-	case errors.Is(err, errUnclaimed):
-		return a.sendUnclaimed()
-	case errors.Is(err, dedup.ErrForeignRecord):
-		d.Log.Warn("a message cannot be claimed", "id", m.LogID(), "error", err.Error())
-		d.Telemetry.Failures.Add(m, 0, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
-		return message.Wait(retry.ForeignKeyDelay)
-	case err != nil:
-		return a.withoutRequest(err)
-	case decision.Step == StepPost:
-		m.Counted = true
-	case d.Cfg.Dedup.Mode == dedup.ModeObserve && !m.Job.Following:
-		return a.observe()
+// claimer is the part of an Attempt that claims the message ID in the store.
+type claimer struct {
+	attempt *Attempt
+	token   dedup.Token // the same for all claims of the attempt
+}
+
+// claimAndAct claims the message ID, and has the attempt's Work act on the result.
+func (c *claimer) claimAndAct() message.Next {
+	a := c.attempt
+	m := a.Message
+
+	decision, err := c.claim()
+	if err != nil {
+		return c.afterFailedClaim(err)
+	}
+
+	if decision.Step == StepPost {
+		m.Counted = true // its retries must not count as duplicates
+		return a.work.Act(decision)
+	}
+
+	observeOnly := a.deliverer.Cfg.Dedup.Mode == dedup.ModeObserve
+	if observeOnly && !m.Job.Following {
+		return a.Sender.sendDespiteVerdict()
 	}
 	return a.work.Act(decision)
 }
 
-// Act does what a claim calls for.
-func (a *Attempt) Act(decision Decision) message.Next {
-	d, m, rec := a.d, a.Message, a.Claim.Record
-	switch decision.Step {
-	case StepPost:
-		return a.RecordAnswer(a.Send(d.Service.Post))
-	case StepLookup:
-		return a.lookUp()
-	case StepAck, StepRepublish:
-		return a.EndByRecord(rec, false, nil)
-	case StepConflict:
-		a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
-		a.releaseSlots()
-		d.Telemetry.CountDuplicate(telemetry.DuplicateConflict)
-		return d.DeadLetters.Publish(a.DrainCtx, m, message.DeadLetter{
-			Reason: decision.Reason, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed,
-			Problem: "this message ID was already used with a different body. " + failure.ConflictAdvice,
-		})
-	case StepDeadLetter:
-		return a.bury(decision.Reason, nil)
+// afterFailedClaim returns what follows for the delivery after claim has failed with err.
+func (c *claimer) afterFailedClaim(err error) message.Next {
+	a := c.attempt
+	d := a.deliverer
+
+	switch {
+	case errors.Is(err, errUnclaimed):
+		return a.Sender.sendUnclaimed()
+	case errors.Is(err, dedup.ErrForeignRecord):
+		d.Log.Warn("a message cannot be claimed", "id", a.Message.LogID(), "error", err.Error())
+		d.Telemetry.Failures.Add(a.Message, 0, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
+		return message.Wait(retry.ForeignKeyDelay)
+	default:
+		return a.Sender.afterNotAdmitted(err)
 	}
-	d.Telemetry.Busy(m, a.Claim)
-	return retry.AsDuplicate(d.Cfg, m, a.Claim)
 }
 
-// EndByRecord ends a delivery whose record is done or dead. It counts as a duplicate, unless the record is the result of
-// its own job. response is the body of that report, for the dead letter.
-func (a *Attempt) EndByRecord(rec dedup.Record, own bool, response []byte) message.Next {
-	d, m := a.d, a.Message
-	a.releaseSlots()
-	if rec.State == dedup.StateDone {
-		d.Telemetry.Failures.Forget(m.Key)
-		if own {
-			m.Received = m.FirstSeen // end_to_end_seconds includes the job
-			return message.Ack(message.Done)
-		}
-		d.Telemetry.CountDuplicate(telemetry.DuplicateDone)
-		return message.Ack(message.Duplicate)
-	}
-	return a.unlessDoneAfterAll(rec, func() message.Next {
-		if !own {
-			d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
-		}
-		return d.DeadLetters.Publish(a.DrainCtx, m, message.DeadLetter{
-			Reason: rec.Reason, DeadID: rec.DeadID, Attempts: rec.Attempts, FirstSeen: rec.FirstClaimed, KeepRecord: rec.EverUnknown, Response: response,
-		})
-	})
-}
-
-// claim sets a.Claim and decides what follows. It retries until the store answers, always with the same token, so that a claim
-// whose reply was lost is recognised as ours. It also claims again if a granted claim has become too old for a POST.
+// claim sets the attempt's Claim and decides what follows. It retries until the store answers, always with the same
+// token, so that the store recognises a claim whose reply was lost. It also claims again if a granted claim has become
+// too old for a POST.
 //
-// The error is errUnclaimed, dedup.ErrForeignRecord, flow.ErrHeldBack, errPostponed or the cause of DrainCtx. No lease is held then.
-func (a *Attempt) claim() (decision Decision, err error) {
-	r, m, req := a.d.Records, a.Message, a.claimRequest()
-	held := a.Claim.Lease // from before a lookup, otherwise nil
-	if r.Optional && !r.Gate.IsOpen() {
+// The error is errUnclaimed, dedup.ErrForeignRecord, flow.ErrHeldBack, errPostponed or the cause of DrainCtx. After an
+// error no lease is held.
+func (c *claimer) claim() (Decision, error) {
+	a := c.attempt
+	records := a.deliverer.Records
+	request := c.request()
+	held := a.Claim.Lease // the latest granted lease; nil at first, unless a lookup came before
+
+	if records.Optional && !records.Gate.IsOpen() {
 		dropLease(held)
-		return decision, errUnclaimed
+		return Decision{}, errUnclaimed
 	}
-	for tries := 1; ; tries++ {
-		decision, err = a.claimOnce(req)
-		held = cmp.Or(a.Claim.Lease, held)
-		if err == nil && begunEarlier(a.Claim) {
-			m.MarkBegun()
+
+	for claims := 1; ; claims++ {
+		decision, claimErr := c.claimOnce(request)
+		if a.Claim.Lease != nil {
+			held = a.Claim.Lease
 		}
-		if errors.Is(err, dedup.ErrForeignRecord) {
-			dropLease(held)
-			return decision, err
-		}
-		if err != nil && a.AbortCtx.Err() == nil {
-			r.Gate.Close(err)
-			if r.Optional && a.DrainCtx.Err() == nil {
-				dropLease(held)
-				return decision, errUnclaimed
+		if claimErr != nil {
+			if err := c.awaitStore(claimErr, held); err != nil {
+				return Decision{}, err
 			}
-			end := a.d.Waits.Begin(m)
-			_ = r.Gate.Wait(a.DrainCtx)
-			end()
-		}
-		if a.DrainCtx.Err() != nil {
-			r.abandon(a.AbortCtx, m, req, held, err)
-			return decision, context.Cause(a.DrainCtx)
-		}
-		if err != nil {
 			continue
 		}
-		if a.Claim.Lease == nil {
-			dropLease(held) // the record is no longer ours
+
+		if foundUnfinishedWork(a.Claim) {
+			a.Message.MarkBegun()
 		}
-		if decision.Step == StepPost || decision.Step == StepLookup {
-			if err = a.slot.Admit(a.DrainCtx); err == nil && decision.Step == StepPost {
-				err = a.admitRequest(stakeOf(a.Claim.Record, age(a.Claim), a.rules()))
-			}
-			if err != nil {
-				r.abandon(a.AbortCtx, m, req, held, nil)
-				return decision, err
-			}
+		if err := c.admit(decision.Step, held); err != nil {
+			c.abandon(held, nil)
+			return Decision{}, err
 		}
-		if decision.Step != StepPost || isFresh(a.Claim.Lease, req) { // a lookup is followed by another claim anyway
+
+		// Only a POST needs a fresh claim. A lookup is followed by another claim anyway.
+		if decision.Step != StepPost || isFresh(a.Claim.Lease, request) {
 			return decision, nil
 		}
-		if tries%10 == 0 {
-			a.d.Log.Warn("the store is too slow: claims expire before the request can start. It must answer within a second, and DEDUP_LEASE should be 2s or more",
-				"id", m.LogID(), "claims", tries)
+		if claims%claimsPerWarning == 0 {
+			c.warnOfSlowStore(claims)
 		}
 	}
 }
 
-func (a *Attempt) claimRequest() dedup.ClaimRequest {
-	cfg, m := a.d.Cfg, a.Message
+// request returns the parameters of the attempt's claims.
+func (c *claimer) request() dedup.ClaimRequest {
+	cfg := c.attempt.deliverer.Cfg
+	m := c.attempt.Message
+
 	return dedup.ClaimRequest{
-		Key: m.Key, Token: a.token, Fingerprint: m.Fingerprint, DeadID: m.DeadID(), Compare: cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
-		Lease: cfg.Dedup.Lease, Deadline: Deadline(cfg), Reports: cfg.Forward.LongWork(), Retention: cfg.Dedup.Retention,
+		Key:         m.Key,
+		Token:       c.token,
+		Fingerprint: m.Fingerprint,
+		DeadID:      m.DeadID(),
+		Compare:     cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
+		Lease:       cfg.Dedup.Lease,
+		Deadline:    Deadline(cfg),
+		Reports:     cfg.Forward.LongWork(),
+		Retention:   cfg.Dedup.Retention,
 	}
 }
 
-func (a *Attempt) rules() rules {
-	r := rulesOf(a.d.Cfg)
-	r.redriven = a.d.Resolver.Provisional() && a.Message.RedrivenInDoubt() && a.d.Cfg.Dedup.Mode != dedup.ModeObserve
-	r.notDone = isSameClaim(a.notDone, &a.Claim.Record)
-	r.cause = a.cause
-	return r
-}
+// claimOnce sends one claim to the store, sets the attempt's Claim, and decides what follows. After an error, the store
+// may still have granted the claim.
+func (c *claimer) claimOnce(request dedup.ClaimRequest) (Decision, error) {
+	a := c.attempt
 
-// isSameClaim reports whether no other holder has had the record in between, which the counters would show. earlier may be nil.
-func isSameClaim(earlier, now *dedup.Record) bool {
-	return earlier != nil && earlier.Attempts == now.Attempts && earlier.FirstClaimed.Equal(now.FirstClaimed)
-}
-
-// isFresh reports whether a POST may start: the lease can be renewed in time, and the request ends before the recorded deadline.
-func isFresh(l *dedup.Lease, req dedup.ClaimRequest) bool {
-	return l.Left() >= req.Lease/3 && l.DeadlineLeft() >= req.Deadline-claimSlack
-}
-
-// begunEarlier reports whether a claim found unfinished work. The delivery that began it may be gone, so this one must not expire.
-func begunEarlier(c dedup.Claim) bool {
-	if c.Verdict == dedup.Claimed {
-		return c.Record.Attempts > 1 || c.Record.EverUnknown
+	var err error
+	a.Claim, err = a.deliverer.Records.Store.Claim(a.AbortCtx, request)
+	if err != nil {
+		return Decision{}, err
 	}
-	return c.Verdict != dedup.Done && c.Verdict != dedup.Conflict
+
+	rules := a.rules()
+	decision := decideClaim(a.Claim, rules)
+
+	pastLastAttempt := countedAttempts(a.Claim.Record) > rules.retry.MaxAttempts
+	if decision.Step == StepDeadLetter && pastLastAttempt {
+		return c.decideWithExtraAttempt(rules)
+	}
+	return decision, nil
+}
+
+// awaitStore handles a claim that failed with claimErr, usually by waiting until the store is up again. It returns nil
+// if the caller should claim again. Otherwise it gives up the held lease, which may be nil.
+func (c *claimer) awaitStore(claimErr error, held *dedup.Lease) error {
+	a := c.attempt
+	records := a.deliverer.Records
+
+	if errors.Is(claimErr, dedup.ErrForeignRecord) {
+		dropLease(held)
+		return claimErr
+	}
+
+	storeFailed := a.AbortCtx.Err() == nil // otherwise the shutdown has cut the claim off
+	if storeFailed {
+		records.Gate.Close(claimErr)
+		if records.Optional && a.DrainCtx.Err() == nil {
+			dropLease(held)
+			return errUnclaimed
+		}
+
+		endWait := a.deliverer.Waits.Begin(a.Message)
+		_ = records.Gate.Wait(a.DrainCtx) // DrainCtx is checked below
+		endWait()
+	}
+
+	if a.DrainCtx.Err() != nil {
+		c.abandon(held, claimErr)
+		return context.Cause(a.DrainCtx)
+	}
+	return nil
+}
+
+// admit waits until the step that follows a claim may start. It fails if the queue is draining, or if the step needs
+// a request that must not be sent now. held is the latest granted lease, or nil.
+func (c *claimer) admit(step Step, held *dedup.Lease) error {
+	a := c.attempt
+	if a.DrainCtx.Err() != nil {
+		return context.Cause(a.DrainCtx)
+	}
+
+	if a.Claim.Lease == nil {
+		dropLease(held) // the latest claim was refused, so the record is no longer ours
+	}
+
+	switch step {
+	case StepLookup:
+		return a.slot.Admit(a.DrainCtx)
+	case StepPost:
+		if err := a.slot.Admit(a.DrainCtx); err != nil {
+			return err
+		}
+		state := retryStateOf(a.Claim.Record, age(a.Claim), a.rules())
+		return a.Sender.checkOutage(state)
+	default:
+		return nil
+	}
+}
+
+// abandon releases a claim that is no longer needed. If no lease is held but the claim failed with claimErr, the store
+// may have granted it all the same, so it is released by its token.
+func (c *claimer) abandon(held *dedup.Lease, claimErr error) {
+	a := c.attempt
+	records := a.deliverer.Records
+
+	switch {
+	case held != nil:
+		records.release(a.AbortCtx, held)
+	case claimErr != nil:
+		records.releaseUnanswered(a.Message, c.request())
+	}
+}
+
+func (c *claimer) warnOfSlowStore(claims int) {
+	const text = "the store is too slow: claims expire before the request can start. " +
+		"It must answer within a second, and DEDUP_LEASE should be 2s or more"
+
+	c.attempt.deliverer.Log.Warn(text, "id", c.attempt.Message.LogID(), "claims", claims)
+}
+
+// isFresh reports whether a POST may start under a lease: enough of the lease is left to renew it in time, and the
+// POST will end before the recorded deadline.
+func isFresh(lease *dedup.Lease, request dedup.ClaimRequest) bool {
+	timeToRenew := request.Lease / 3
+	timeToPost := request.Deadline - claimSlack
+	return lease.Left() >= timeToRenew && lease.DeadlineLeft() >= timeToPost
+}
+
+// foundUnfinishedWork reports whether a claim found that work on its ID has begun and not succeeded. The delivery that
+// began the work may be gone, so the current delivery must not expire.
+func foundUnfinishedWork(claim dedup.Claim) bool {
+	if claim.Verdict == dedup.Claimed {
+		return claim.Record.Attempts > 1 || claim.Record.EverUnknown
+	}
+	return claim.Verdict != dedup.Done && claim.Verdict != dedup.Conflict
 }

@@ -9,139 +9,190 @@ import (
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
-// Step is what the pipeline does next with a delivery.
+// Step is what the pipeline does next with a delivery. Its value appears in the log.
 type Step string
 
 // The steps.
 const (
-	StepPost       Step = "post"        // claimed: POST it
+	StepPost       Step = "post"        // claimed: POST the message
 	StepAck        Step = "ack"         // already done: ack
 	StepWait       Step = "wait"        // claimed by another holder, or not due: claim again later
 	StepRepublish  Step = "publish"     // already dead: publish the dead letter again, then ack
 	StepDeadLetter Step = "dead-letter" // record `dead`, publish the dead letter, then ack
-	StepConflict   Step = "refuse"      // same ID, different body: publish a dead letter, ack, and leave the record alone
+	StepConflict   Step = "refuse"      // same ID, different body: publish a dead letter, ack, and keep the record
 	StepRetry      Step = "retry"       // record `waiting`, retry later
 	StepSucceed    Step = "succeed"     // record `done`, then ack
 	StepRelease    Step = "release"     // nothing was sent: release the claim
-	StepLookup     Step = "lookup"      // claimed after an unknown outcome: ask the service first
+	StepLookup     Step = "lookup"      // claimed after an unknown outcome: ask the resolver first
 )
 
 // Decision is a step with its parameters.
 type Decision struct {
 	Step   Step
-	Reason dedup.Reason // of a dead letter
-	Delay  retry.Delay  // of a retry
-	Spared bool         // an unknown outcome is recorded like a deferral: see rules.spares
+	Reason dedup.Reason // set for a dead letter; deadletter/reasons.go says how to add a reason
+	Delay  retry.Delay  // set for a retry
+	Exempt bool         // the unknown outcome is recorded like a deferral: see rules.exemptsUnknown
 }
 
-// recordedClass is how a retry is counted.
+// recordedClass returns how the record counts the attempt that led to a retry.
 func (d Decision) recordedClass() dedup.WaitClass {
-	if d.Spared {
+	if d.Exempt {
 		return dedup.WaitDeferred
 	}
 	return d.Delay.Class
 }
 
+// retryAfter returns the decision to retry after a delay.
 func retryAfter(class dedup.WaitClass, delay time.Duration) Decision {
 	return Decision{Step: StepRetry, Delay: retry.Delay{Class: class, Nominal: delay}}
 }
 
-// rules are the settings that decisions depend on.
+// deadLetterFor returns the decision to dead-letter a message.
+func deadLetterFor(reason dedup.Reason) Decision {
+	return Decision{Step: StepDeadLetter, Reason: reason}
+}
+
+// rules holds what decisions depend on, besides the record and the answer.
 type rules struct {
+	// The queue's settings:
 	retry      config.Retry
 	onUnknown  forward.UnknownPolicy
 	unknownMax int
 	longWork   bool
 
-	// About one claim, with a provisional resolver:
+	// Facts about one claim, set only with a provisional resolver:
 	redriven bool // the message is a redriven dead letter, whose record of an unknown outcome may have expired
 	notDone  bool // the resolver has found the work not done
 
-	cause Cause // of the answer
+	cause Cause // how Outages has explained the answer
 }
 
-// spares reports whether an unknown outcome is exempt from FORWARD_UNKNOWN_MAX and RETRY_MAX_ATTEMPTS, so that neither a stranger's page
-// nor an outage that no probe sees makes a dead letter before RETRY_MAX_AGE. The first one always counts, because that count is what
-// flags the repeats.
-func (r rules) spares(rec dedup.Record) bool {
-	return rec.Unknown > 0 && (r.cause == CauseHidden || r.cause == CauseStranger)
-}
-
+// rulesOf returns the rules that follow from a queue's settings alone.
 func rulesOf(cfg *config.Queue) rules {
-	return rules{retry: cfg.Retry, onUnknown: cfg.Forward.OnUnknown, unknownMax: cfg.Forward.UnknownMax, longWork: cfg.Forward.LongWork()}
+	return rules{
+		retry:      cfg.Retry,
+		onUnknown:  cfg.Forward.OnUnknown,
+		unknownMax: cfg.Forward.UnknownMax,
+		longWork:   cfg.Forward.LongWork(),
+	}
 }
 
-// decideClaim decides what follows a claim.
-func decideClaim(c dedup.Claim, r rules) Decision {
-	switch c.Verdict {
+// exemptsUnknown reports whether an unknown outcome is exempt from FORWARD_UNKNOWN_MAX and RETRY_MAX_ATTEMPTS. A page
+// that answers in the service's place, or an outage that no probe can see, must not cause a dead letter before
+// RETRY_MAX_AGE. A message's first unknown outcome is never exempt, because counting it is what flags the repeats.
+func (r rules) exemptsUnknown(record dedup.Record) bool {
+	maybeOutage := r.cause == CauseHidden || r.cause == CauseStranger
+	return maybeOutage && record.Unknown > 0
+}
+
+// decideClaim decides what follows the store's answer to a claim.
+func decideClaim(claim dedup.Claim, r rules) Decision {
+	switch claim.Verdict {
 	case dedup.Claimed:
-		d := decideGranted(c.Record, r)
-		if r.longWork && d.Step != StepLookup && c.Record.Unknown > 0 && c.Lease.TookOver() && (d.Step != StepPost || age(c) > r.retry.MaxAge) {
-			return Decision{Step: StepDeadLetter, Reason: dedup.ReasonUnknownOutcome} // silence ends as a timeout does in decideUnknown
+		decision := decideGranted(claim.Record, r)
+		if r.longWork && givesUpSilentJob(claim, decision.Step, r) {
+			return deadLetterFor(dedup.ReasonUnknownOutcome)
 		}
-		return d
+		return decision
 	case dedup.Done:
 		return Decision{Step: StepAck}
 	case dedup.Dead:
-		return Decision{Step: StepRepublish, Reason: c.Record.Reason}
+		return Decision{Step: StepRepublish, Reason: claim.Record.Reason}
 	case dedup.Conflict:
 		return Decision{Step: StepConflict, Reason: dedup.ReasonConflict}
-	default: // Busy and Waiting. An unexpected verdict must neither ack nor POST, either.
+	default: // Busy and Waiting. An unexpected verdict also waits, because it must cause neither an ack nor a POST.
 		return Decision{Step: StepWait}
 	}
 }
 
-// decideGranted checks the limits before the POST as well, so that a message that crashes the process is not retried forever.
-func decideGranted(rec dedup.Record, r rules) Decision {
-	switch {
-	case (rec.EverUnknown || r.redriven) && r.onUnknown.Asks() && !r.notDone:
+// decideGranted decides what follows a granted claim. The limits are checked here, before the POST, as well as after
+// it, so that a message that crashes the process is not retried forever.
+func decideGranted(record dedup.Record, r rules) Decision {
+	mayBeDone := record.EverUnknown || r.redriven
+	if mayBeDone && r.onUnknown.Asks() && !r.notDone {
 		return Decision{Step: StepLookup}
-	case rec.Unknown > 0 && r.onUnknown == forward.UnknownDeadLetter, rec.Unknown > r.unknownMax && !r.notDone:
-		return Decision{Step: StepDeadLetter, Reason: dedup.ReasonUnknownOutcome}
-	case countedAttempts(rec) > r.retry.MaxAttempts:
-		return Decision{Step: StepDeadLetter, Reason: dedup.ReasonAttemptsExhausted}
+	}
+
+	repeatForbidden := record.Unknown > 0 && r.onUnknown == forward.UnknownDeadLetter
+	tooManyUnknown := record.Unknown > r.unknownMax && !r.notDone
+	if repeatForbidden || tooManyUnknown {
+		return deadLetterFor(dedup.ReasonUnknownOutcome)
+	}
+
+	if countedAttempts(record) > r.retry.MaxAttempts {
+		return deadLetterFor(dedup.ReasonAttemptsExhausted)
 	}
 	return Decision{Step: StepPost}
 }
 
-// DecideReport decides what follows a job's report, as it would follow the same answer to a POST.
-func DecideReport(cfg *config.Queue, res forward.Result, rec dedup.Record, now time.Time) Decision {
-	return decideOutcome(res, rec, now.Sub(rec.FirstClaimed), rulesOf(cfg))
+// givesUpSilentJob reports whether a claim has taken over a job that stopped reporting, and the limits forbid another
+// POST. Such a job ends as a timeout does in decideUnknown. planned is the step that decideGranted has chosen.
+func givesUpSilentJob(claim dedup.Claim, planned Step, r rules) bool {
+	if planned == StepLookup {
+		return false
+	}
+
+	tookOverJob := claim.Record.Unknown > 0 && claim.Lease.TookOver()
+	limitReached := planned != StepPost || age(claim) > r.retry.MaxAge
+	return tookOverJob && limitReached
 }
 
-// decideOutcome decides what follows a POST. rec already includes this attempt.
-func decideOutcome(res forward.Result, rec dedup.Record, age time.Duration, r rules) Decision {
+// DecideReport decides what follows a job's report. The decision is the same as for that answer to a POST.
+func DecideReport(cfg *config.Queue, result forward.Result, record dedup.Record, now time.Time) Decision {
+	return decideOutcome(result, record, now.Sub(record.FirstClaimed), rulesOf(cfg))
+}
+
+// decideOutcome decides what follows a POST. The record already counts this attempt.
+func decideOutcome(result forward.Result, record dedup.Record, age time.Duration, r rules) Decision {
 	tooOld := age > r.retry.MaxAge
-	switch res.Outcome {
+
+	switch result.Outcome {
 	case forward.Done:
 		return Decision{Step: StepSucceed}
 	case forward.Unreachable:
 		return Decision{Step: StepRelease}
 	case forward.Reject:
-		return Decision{Step: StepDeadLetter, Reason: dedup.ReasonRejected}
+		return deadLetterFor(dedup.ReasonRejected)
 	case forward.Defer:
-		switch {
-		case tooOld:
-			return Decision{Step: StepDeadLetter, Reason: dedup.ReasonMaxAge}
-		case res.RetryAfter > 0:
-			return Decision{Step: StepRetry, Delay: retry.Delay{Class: dedup.WaitDeferred, Nominal: res.RetryAfter, Requested: true}}
-		}
-		return retryAfter(dedup.WaitDeferred, r.retry.Backoff.Step(rec.Deferred+1))
+		return decideDeferred(record, result.RetryAfter, tooOld, r)
 	case forward.Fail:
-		switch {
-		case countedAttempts(rec) >= r.retry.MaxAttempts:
-			return Decision{Step: StepDeadLetter, Reason: dedup.ReasonAttemptsExhausted}
-		case tooOld:
-			return Decision{Step: StepDeadLetter, Reason: dedup.ReasonMaxAge}
-		}
-		return retryAfter(dedup.WaitFailed, r.retry.Backoff.Step(countedAttempts(rec)))
+		return decideFailed(record, tooOld, r)
 	default: // Unknown, and any unexpected outcome: see timeout_and_lookup.go
-		return decideUnknown(rec, tooOld, r)
+		return decideUnknown(record, tooOld, r)
 	}
 }
 
-// countedAttempts are those that count against RETRY_MAX_ATTEMPTS.
-func countedAttempts(rec dedup.Record) int { return rec.Attempts - rec.Deferred }
+// decideDeferred decides what follows when the service asks for a later retry. Only the age of a message limits such
+// retries. requestedDelay is the service's Retry-After, or 0.
+func decideDeferred(record dedup.Record, requestedDelay time.Duration, tooOld bool, r rules) Decision {
+	if tooOld {
+		return deadLetterFor(dedup.ReasonMaxAge)
+	}
 
-// age is the time since the ID was first claimed, by the store's clock.
-func age(c dedup.Claim) time.Duration { return c.Now.Sub(c.Record.FirstClaimed) }
+	if requestedDelay > 0 {
+		decision := retryAfter(dedup.WaitDeferred, requestedDelay)
+		decision.Delay.Requested = true
+		return decision
+	}
+	return retryAfter(dedup.WaitDeferred, r.retry.Backoff.Step(record.Deferred+1))
+}
+
+// decideFailed decides what follows a failed POST: a retry, unless the message is out of attempts or too old.
+func decideFailed(record dedup.Record, tooOld bool, r rules) Decision {
+	attempts := countedAttempts(record)
+
+	switch {
+	case attempts >= r.retry.MaxAttempts:
+		return deadLetterFor(dedup.ReasonAttemptsExhausted)
+	case tooOld:
+		return deadLetterFor(dedup.ReasonMaxAge)
+	default:
+		return retryAfter(dedup.WaitFailed, r.retry.Backoff.Step(attempts))
+	}
+}
+
+// countedAttempts returns how many attempts count against RETRY_MAX_ATTEMPTS.
+func countedAttempts(record dedup.Record) int { return record.Attempts - record.Deferred }
+
+// age returns the time since the ID was first claimed, by the store's clock.
+func age(claim dedup.Claim) time.Duration { return claim.Now.Sub(claim.Record.FirstClaimed) }

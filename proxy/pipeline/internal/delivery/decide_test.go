@@ -108,7 +108,7 @@ func TestNothingEndsUnsettled(t *testing.T) {
 				case StepSucceed, StepRelease:
 				case StepDeadLetter:
 					if mv.Reason == 0 {
-						t.Errorf("%v after %+v is buried without a reason", o, rec)
+						t.Errorf("%v after %+v is dead-lettered without a reason", o, rec)
 					}
 				case StepRetry:
 					if mv.Delay.Nominal <= 0 {

@@ -22,14 +22,9 @@ import (
 	"rabbitonce/proxy/tracing"
 )
 
-// arrivalMoveTimeout is for a message that is otherwise POSTed at its delivery limit, where a crash drops it.
+// arrivalMoveTimeout limits the move of a message that arrives near its delivery limit. It is long, because the
+// message is otherwise POSTed at that limit, where the broker drops it after a crash.
 const arrivalMoveTimeout = publish.SettlingTime + 13*time.Second
-
-// Handler leads attempts. [Plain] does so for work that ends with its request, package longwork for jobs, and package
-// batching for requests that messages share.
-type Handler interface {
-	Handle(a *Attempt) message.Next
-}
 
 // Deliverer delivers the messages of one queue. It is safe for concurrent use.
 type Deliverer struct {
@@ -50,84 +45,124 @@ type Deliverer struct {
 	Outages     Outages
 	Completer   *Completer
 
-	locks    duplicateLocks
-	prepared atomic.Int64 // Unix time of the latest prepareRescue
+	locks      duplicateLocks
+	preparedAt atomic.Int64 // Unix time at which prepareRescue last declared its queues
 }
 
-// Deliver takes one delivery to its settlement. When drainCtx ends, it starts no further request.
+// Deliver makes attempts at one delivery until it can be settled, and settles it. Once drainCtx has ended, it starts
+// no further request.
 func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 	m := d.identify(&arrival)
-	next := d.admit(drainCtx, m)
+
+	next := d.beforeFirstAttempt(drainCtx, m)
 	for next.Kind == message.KindAgain {
-		a := &Attempt{Message: m, AbortCtx: arrival.AbortCtx, DrainCtx: drainCtx, d: d}
-		a.work, a.slot = plainWork{a}, &a.own
-		if next = d.Handler.Handle(a); next.Kind == message.KindSucceed {
-			d.Completer.recordAndAck(a, next.Status)
+		attempt := newAttempt(arrival.AbortCtx, drainCtx, d, m)
+		next = d.Handler.Handle(attempt)
+		if next.Kind == message.KindSucceed {
+			d.Completer.recordAndAck(attempt, next.Status) // also closes the attempt
 			return
 		}
-		a.Close()
+		attempt.close()
+
 		if next.Kind == message.KindWait {
 			next = d.Waits.Wait(drainCtx, m, next)
 		}
 	}
 	m.MarkEntered()
+
 	if next.Kind == message.KindRequeue {
-		if m.Position.Hold(drainCtx, m, arrival) {
-			return
+		held := m.Position.Hold(drainCtx, m, arrival)
+		if held {
+			return // an ordered queue starts the delivery again after its pause
 		}
-		next = d.giveBack(drainCtx, m)
+		next = d.returnToBroker(drainCtx, m)
 	}
+
 	d.Completer.settle(m, next)
 }
 
-// identify reads the ID by DEDUP_ID_FROM. The message's key stays empty if there is none.
-func (d *Deliverer) identify(a *message.Arrival) *message.Message {
-	m := message.New(a, d.Cfg)
+// identify builds the message of an arrival, and reads its ID as DEDUP_ID_FROM says. If the message has no ID, its Key
+// stays empty.
+func (d *Deliverer) identify(arrival *message.Arrival) *message.Message {
+	m := message.New(arrival, d.Cfg)
 	if d.Tracer != nil {
 		m.Span = d.Tracer.StartDelivery(d.Cfg.Name, m.Delivery, m.Session.Consumer.Address(), m.Received)
 	}
-	found, placeholder, ok := d.Cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
+
+	messageID, placeholder, found := d.Cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
 	d.Telemetry.Placeholder("DEDUP_ID_FROM", placeholder)
-	if ok {
-		d.setID(m, found)
+	if found {
+		d.setID(m, messageID)
 	}
+
 	return m
 }
 
+// setID gives a message its ID, the key of its record and the fingerprint of its body.
 func (d *Deliverer) setID(m *message.Message, messageID id.ID) {
-	m.ID, m.Key, m.Fingerprint = messageID, id.Key(d.Cfg.Dedup.Prefix, d.Cfg.Dedup.Consumer, messageID), id.FingerprintOf(m.Body)
+	m.ID = messageID
+	m.Key = id.Key(d.Cfg.Dedup.Prefix, d.Cfg.Dedup.Consumer, messageID)
+	m.Fingerprint = id.FingerprintOf(m.Body)
 }
 
-// hashMissingID applies DEDUP_ON_MISSING_ID=hash.
+// hashMissingID uses the hash of a message as its ID, if it has no ID and DEDUP_ON_MISSING_ID is hash.
 func (d *Deliverer) hashMissingID(m *message.Message) {
 	if m.Key == "" && d.Cfg.Dedup.OnMissingID == dedup.MissingHash {
 		d.setID(m, id.Hash(republish.Envelope(m.Delivery)))
 	}
 }
 
-// admit does what comes before the first attempt, and may settle the delivery without one.
-func (d *Deliverer) admit(drainCtx context.Context, m *message.Message) message.Next {
-	// A copy starts a new count, unless it is returned in the wait queue too. Then the move would repeat, so its age ends that.
-	if broker.DeliveryCount(m.Delivery) >= broker.ArrivalLimit && time.Since(m.FirstSeen) <= d.Cfg.Retry.MaxAge &&
-		d.Waits.TryMoveWithin(drainCtx, m, config.ReturnStep, arrivalMoveTimeout) {
-		return message.Ack(message.Moved)
+// beforeFirstAttempt handles the deliveries that need no attempt, and lets the others wait for their turn under
+// ORDERING. It returns message.Again if the first attempt may start.
+func (d *Deliverer) beforeFirstAttempt(drainCtx context.Context, m *message.Message) message.Next {
+	if d.needsNewDeliveryCount(m) {
+		moved := d.Waits.TryMoveWithin(drainCtx, m, config.ReturnStep, arrivalMoveTimeout)
+		if moved {
+			return message.Ack(message.Moved)
+		}
 	}
-	if owed := m.Verdict(); owed != nil { // its dead letter needs neither a claim, nor a slot, nor its place in the order
-		m.Position.Leave()
-		m.MarkBegun()
-		d.hashMissingID(m)
-		owed.KeepRecord = owed.KeepRecord || m.Key == ""
-		return d.DeadLetters.Publish(drainCtx, m, *owed)
+
+	if pending := m.Verdict(); pending != nil {
+		return d.publishPendingDeadLetter(drainCtx, m, pending)
 	}
-	delete(m.Headers, message.VerdictHeader)
-	switch {
-	case !m.Position.Await(drainCtx, m):
+	delete(m.Headers, message.VerdictHeader) // if present, it is unreadable or left from before a redrive
+
+	mayStart := m.Position.Await(drainCtx, m)
+	if !mayStart {
 		return message.Requeue()
-	case republish.IsCompressed(m.Delivery):
+	}
+
+	if republish.IsCompressed(m.Delivery) {
 		return d.DeadLetters.ReturnCompressed(drainCtx, m)
-	case m.Key == "":
+	}
+
+	if m.Key == "" {
 		d.Telemetry.MissingID(m)
 		d.hashMissingID(m)
 	}
 	return message.Again()
+}
+
+// needsNewDeliveryCount reports whether a message is so near the broker's delivery limit that a copy, which starts a
+// new count, should replace it. If the copy is returned in the wait queue too, the move repeats. RETRY_MAX_AGE ends
+// that cycle.
+func (d *Deliverer) needsNewDeliveryCount(m *message.Message) bool {
+	nearLimit := broker.DeliveryCount(m.Delivery) >= broker.ArrivalLimit
+	return nearLimit && time.Since(m.FirstSeen) <= d.Cfg.Retry.MaxAge
+}
+
+// publishPendingDeadLetter publishes a dead letter that the broker refused earlier. That needs no claim and no worker
+// slot, and the message gives up its position in the order.
+func (d *Deliverer) publishPendingDeadLetter(
+	drainCtx context.Context, m *message.Message, pending *message.DeadLetter,
+) message.Next {
+	m.Position.Leave()
+	m.MarkBegun()
+
+	d.hashMissingID(m)
+	if m.Key == "" {
+		pending.KeepRecord = true // without a key, no record can be deleted
+	}
+
+	return d.DeadLetters.Publish(drainCtx, m, *pending)
 }

@@ -1,14 +1,22 @@
-// Package delivery leads one delivery from its arrival to its settlement.
+// Package delivery takes one delivery from its arrival to its settlement.
 //
-// deliver.go makes one [Attempt] after another, and attempt.go waits for what each needs. From there to the ack, read five files:
+// deliver.go makes one [Attempt] after another, and attempt.go waits for what each attempt needs. From there to the
+// ack, read these files in order:
 //
-//  1. claim.go claims the message ID, and acts on the verdict.
+//  1. claim.go claims the message ID.
 //  2. send.go sends the request.
-//  3. decide.go says what follows a claim and an answer. Its functions are pure.
-//  4. record.go writes a retry or a dead letter to the store.
-//  5. complete.go writes a success, and sends every ack.
+//  3. decide.go decides what follows a claim or an answer. Its functions are pure.
+//  4. record.go acts on the answer, and records a retry.
+//  5. complete.go records a success.
+//  6. settle.go acks, requeues or rejects the delivery.
 //
-// The side paths are timeout_and_lookup.go for unknown outcomes, interrupted.go for a shutdown, a pause or a lost session,
-// outages.go for a service that is down behind a proxy, shared.go for a request that carries several messages, and unclaimed.go
-// for one without a claim. Features come in through [Handler], [Resolver], [Outages], [message.Position] and [service.Transport].
+// The side paths are:
+//
+//   - deadletter.go: a message that is given up. To add a reason for that, see deadletter/reasons.go.
+//   - timeout_and_lookup.go: a request with an unknown outcome.
+//   - interrupted.go: a shutdown, a pause or a lost session.
+//   - outages.go and extra_attempt.go: a service that is down behind a proxy.
+//   - unclaimed.go: a request without a claim.
+//
+// Features plug in through [Handler], [Resolver], [Outages], [message.Position] and [service.Transport].
 package delivery

@@ -7,45 +7,61 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// duplicateLocks makes duplicates within this process take turns, so that they need not poll the store for each other. A lock is held
-// for one attempt, not across retries. It guarantees nothing: every duplicate still makes its own claim.
+// duplicateLocks makes duplicates within this process take turns, so that they need not poll the store for each other.
+// A lock is held for one attempt, not across retries. Correctness does not depend on it: every duplicate still makes
+// its own claim.
 type duplicateLocks struct {
-	mu   sync.Mutex
-	keys map[string]chan struct{} // closed on unlock; nil without a waiter
+	mu sync.Mutex
+	// keys has an entry for each locked key. The channel is nil until a duplicate waits, and is closed on unlock.
+	keys map[string]chan struct{}
 }
 
-func (k *duplicateLocks) lock(ctx context.Context, m *message.Message) error {
-	for unlocked := k.lockOrWatch(m.Key); unlocked != nil; unlocked = k.lockOrWatch(m.Key) {
-		m.MarkEntered()
+// lock waits until it holds the lock for the message's key, or ctx ends.
+func (l *duplicateLocks) lock(ctx context.Context, m *message.Message) error {
+	for {
+		unlocked, acquired := l.tryLock(m.Key)
+		if acquired {
+			return nil
+		}
+
+		m.MarkEntered() // other deliveries may start during the wait
 		select {
 		case <-unlocked:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
-	return nil
 }
 
-// lockOrWatch returns nil if it took the lock, otherwise a channel that is closed on unlock.
-func (k *duplicateLocks) lockOrWatch(key string) <-chan struct{} {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.keys == nil {
-		k.keys = map[string]chan struct{}{}
+// tryLock takes the lock for a key if it is free. Otherwise it returns a channel that is closed on unlock.
+func (l *duplicateLocks) tryLock(key string) (unlocked <-chan struct{}, acquired bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if l.keys == nil {
+		l.keys = map[string]chan struct{}{}
 	}
-	unlocked, locked := k.keys[key]
-	if locked && unlocked == nil {
-		unlocked = make(chan struct{})
+
+	signal, locked := l.keys[key]
+	if !locked {
+		l.keys[key] = nil // locked, without a waiter
+		return nil, true
 	}
-	k.keys[key] = unlocked
-	return unlocked
+
+	if signal == nil {
+		signal = make(chan struct{})
+		l.keys[key] = signal
+	}
+	return signal, false
 }
 
-func (k *duplicateLocks) unlock(key string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if unlocked := k.keys[key]; unlocked != nil {
-		close(unlocked)
+// unlock frees the lock for a key, and wakes all duplicates that wait for it.
+func (l *duplicateLocks) unlock(key string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if signal := l.keys[key]; signal != nil {
+		close(signal)
 	}
-	delete(k.keys, key)
+	delete(l.keys, key)
 }

@@ -9,62 +9,71 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// A stranger's answer must not be a message's last attempt. But a first unknown outcome has to be recorded as an attempt, because that
-// is what flags the repeats. If it was the last one, a memo grants another. Without the memo, the message is dead-lettered.
+// A page that answers in the service's place (CauseStranger) must not use up a message's last attempt. But a first
+// unknown outcome has to be recorded as an attempt, because that is what flags the repeats. So if that attempt was the
+// last, a memo in the store grants one more. A replica that does not find the memo dead-letters the message.
 
-// setCause notes what the answer is put down to, and grants the extra attempt if one is needed.
-func (a *Attempt) setCause(cause Cause) {
-	a.cause = cause
-	if cause != CauseStranger || a.Claim.Lease == nil || a.IsSpared() {
+// setCause notes how Outages has explained the answer. If a page that answers in the service's place has used up the
+// message's last attempt, setCause grants an extra attempt.
+func (s *Sender) setCause(cause Cause) {
+	a := s.attempt
+	s.cause = cause
+
+	strangerUsedAttempt := cause == CauseStranger && a.Claim.Lease != nil && !s.IsExempt()
+	if !strangerUsedAttempt {
 		return
 	}
 
-	cfg, rec := a.d.Cfg, a.Claim.Record
-	if countedAttempts(rec) < cfg.Retry.MaxAttempts || age(a.Claim) > cfg.Retry.MaxAge {
-		return
-	}
-
-	granted := attemptName(rec, countedAttempts(rec)+1)
-	_, err := a.d.Records.write(a.AbortCtx, func(ctx context.Context) (dedup.Settlement, error) {
-		return dedup.Applied, a.d.Memos.Put(ctx, a.extraAttemptMemo(), granted, cfg.Dedup.Retention)
-	})
-	if err != nil {
-		a.d.Log.Debug("an extra attempt could not be recorded", "id", a.Message.LogID(), "error", err.Error())
+	limits := a.deliverer.Cfg.Retry
+	wasLastAttempt := countedAttempts(a.Claim.Record) >= limits.MaxAttempts
+	if wasLastAttempt && age(a.Claim) <= limits.MaxAge {
+		a.claimer.grantExtraAttempt()
 	}
 }
 
-// claimOnce sets a.Claim, and decides what follows with regard to an extra attempt. After an error, the claim may still be granted.
-func (a *Attempt) claimOnce(req dedup.ClaimRequest) (decision Decision, err error) {
-	a.Claim, err = a.d.Records.Store.Claim(a.AbortCtx, req)
-	if err != nil {
-		return Decision{}, err
-	}
+// grantExtraAttempt writes the memo that allows one attempt after the current attempt. A failure is only logged.
+func (c *claimer) grantExtraAttempt() {
+	a := c.attempt
+	d := a.deliverer
+	nextAttempt := attemptName(a.Claim.Record, countedAttempts(a.Claim.Record)+1)
 
-	r := a.rules()
-	decision = decideClaim(a.Claim, r)
-	attempts := countedAttempts(a.Claim.Record)
-	if decision.Step != StepDeadLetter || attempts <= r.retry.MaxAttempts {
-		return decision, nil
+	_, err := d.Records.write(a.AbortCtx, func(ctx context.Context) (dedup.Settlement, error) {
+		err := d.Memos.Put(ctx, extraAttemptMemo(a.Message.Key), nextAttempt, d.Cfg.Dedup.Retention)
+		return dedup.Applied, err
+	})
+	if err != nil {
+		d.Log.Debug("an extra attempt could not be recorded", "id", a.Message.LogID(), "error", err.Error())
 	}
+}
+
+// decideWithExtraAttempt decides about a claim that exceeds RETRY_MAX_ATTEMPTS. If a memo in the store grants exactly
+// this attempt, the limit is raised to include it.
+func (c *claimer) decideWithExtraAttempt(r rules) (Decision, error) {
+	a := c.attempt
 
 	ctx, cancel := message.RecordContext()
 	defer cancel()
-	granted, err := a.d.Memos.Read(ctx, a.extraAttemptMemo())
+
+	memos, err := a.deliverer.Memos.Read(ctx, extraAttemptMemo(a.Message.Key))
 	if err != nil {
 		return Decision{}, err
 	}
 
-	if granted[0] == attemptName(a.Claim.Record, attempts) {
+	attempts := countedAttempts(a.Claim.Record)
+	granted := memos[0] == attemptName(a.Claim.Record, attempts)
+	if granted {
 		r.retry.MaxAttempts = attempts
 	}
 	return decideClaim(a.Claim, r), nil
 }
 
-func (a *Attempt) extraAttemptMemo() string {
-	return fmt.Sprintf("extra:%.16x", sha256.Sum256([]byte(a.Message.Key)))
+// extraAttemptMemo returns the name of the memo that grants an extra attempt to the record with this key.
+func extraAttemptMemo(key string) string {
+	return fmt.Sprintf("extra:%.16x", sha256.Sum256([]byte(key)))
 }
 
-// attemptName identifies a counted attempt. The time of the first claim tells it from the same number after a redrive.
-func attemptName(rec dedup.Record, number int) string {
-	return fmt.Sprint(rec.FirstClaimed.UnixMilli(), number)
+// attemptName identifies a counted attempt. It includes the time of the first claim, because the numbers start again
+// after a redrive.
+func attemptName(record dedup.Record, number int) string {
+	return fmt.Sprint(record.FirstClaimed.UnixMilli(), number)
 }

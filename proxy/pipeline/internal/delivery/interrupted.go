@@ -12,92 +12,136 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// A shutdown, a pause, an outage of the service and the end of its session all interrupt a delivery by ending its drainCtx:
+// A shutdown, a pause, an outage of the service and the end of the session all interrupt a delivery by ending its
+// drainCtx:
 //
-//   - A request in flight goes on, and its outcome is recorded. A success is acked, if the session still can.
-//   - At shutdown, abortCtx cuts that request off in the end. Its outcome is recorded as unknown: see timeout_and_lookup.go.
+//   - A request in flight continues, and its outcome is recorded. A success is acked if the session is still open.
+//   - At shutdown, abortCtx finally cuts that request off. Its outcome is recorded as unknown (timeout_and_lookup.go).
 //   - A claim under which nothing was sent is released, so it uses up no attempt.
-//   - A dead letter that is being published gets two more seconds for its confirm. Otherwise its next consumer publishes it.
-//   - Every other wait ends, and the delivery is requeued, unless giveBack finds that unsafe. Under ORDERING a pause holds it instead.
+//   - A dead letter that is being published gets two more seconds for its confirm. Without a confirm, the message's
+//     next consumer publishes the dead letter.
+//   - Every other wait ends, and the delivery is requeued, unless returnToBroker finds a requeue unsafe. Under
+//     ORDERING, a pause holds the delivery instead.
 
 const (
-	// finalMoveTimeout is for one try of a move or a backup at the end of a session. On a new connection, each queue settles again.
+	// finalMoveTimeout limits one try of a move or a backup at the end of a session. It includes the settling time,
+	// which each queue needs again on a new connection.
 	finalMoveTimeout = publish.SettlingTime + 2*time.Second
-	// prepareInterval spaces the calls of Publisher.Prepare, which must be repeated after a lost connection.
+	// prepareInterval is the time between calls of Publisher.Prepare, which must be repeated after a lost connection.
 	prepareInterval = 10 * time.Second
 )
 
-// giveBack decides how an interrupted delivery leaves this process. It goes through a wait queue if a requeue could lose it: to its
-// expiration, or to the delivery limit. One that follows a job leaves its source queue too, where it could end up behind the backlog.
-func (d *Deliverer) giveBack(drainCtx context.Context, m *message.Message) message.Next {
+// returnToBroker decides how an interrupted delivery leaves this process. Usually it is requeued. If a requeue could
+// lose the message, it is moved to a wait queue and acked instead.
+func (d *Deliverer) returnToBroker(drainCtx context.Context, m *message.Message) message.Next {
 	if m.Position.MayLackBody() {
-		return message.Requeue()
+		return message.Requeue() // a copy would need the body
 	}
 
-	stillConsuming := errors.Is(context.Cause(drainCtx), message.ErrConsumerTimeout)
+	interruption := context.Cause(drainCtx)
 	moved := false
+
 	switch {
-	case m.Expiry == message.ExpiryBegun: // even without a session: the broker may have deleted the original
-		moved = rescue(func(ctx context.Context) bool { return d.Waits.Move(ctx, m, d.Waits.ShortestStep()) })
-
-		needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
-		if moved {
-			needsBackup = d.DeadLetters.MoveNeedsBackup() && !stillConsuming
-		}
-		if !needsBackup {
-			break
-		}
-
-		safe := rescue(func(ctx context.Context) bool { return d.DeadLetters.BackUp(ctx, m) })
-		if !safe {
-			d.Log.Warn("a message with an expiration returns to its queue unfinished: the broker deletes it if it has expired", "id", m.LogID())
-		}
-	case errors.Is(context.Cause(drainCtx), session.ErrEnded): // the broker has taken it back
-	case stillConsuming, broker.DeliveryCount(m.Delivery) >= d.Guard.Verdict().Source.ReturnsLimit(), m.Job.Following && !m.Job.InWorkQueue:
+	case m.Expiry == message.ExpiryBegun:
+		moved = d.rescueFromExpiry(m, interruption)
+	case d.shouldMove(m, interruption):
 		ctx, cancel := finalContext()
 		defer cancel()
 		moved = d.Waits.Move(ctx, m, config.ReturnStep)
 	}
+
 	if moved {
 		return message.Ack(message.Moved)
 	}
 	return message.Requeue()
 }
 
-// finalContext is for one publish of giveBack. No interruption ends it, so that it also serves after a POST was cut off.
+// shouldMove reports whether an interrupted delivery should be replaced by a copy rather than requeued.
+func (d *Deliverer) shouldMove(m *message.Message, interruption error) bool {
+	if errors.Is(interruption, session.ErrEnded) {
+		return false // the broker has already taken the delivery back
+	}
+	if errors.Is(interruption, message.ErrConsumerTimeout) {
+		return true
+	}
+
+	nearDeliveryLimit := broker.DeliveryCount(m.Delivery) >= d.Guard.Verdict().Source.ReturnsLimit()
+	followsJobInSourceQueue := m.Job.Following && !m.Job.InWorkQueue // a requeue could put it behind the backlog
+	return nearDeliveryLimit || followsJobInSourceQueue
+}
+
+// rescueFromExpiry copies an unfinished message to a wait queue, because the broker deletes a requeued message that
+// has expired. It does so even if the session has ended: the original may already be deleted. Where the message can
+// still expire, it also writes a backup to the dead-letter queue. It reports whether the wait queue has the copy.
+func (d *Deliverer) rescueFromExpiry(m *message.Message, interruption error) (moved bool) {
+	moved = publishLastCopy(func(ctx context.Context) bool {
+		return d.Waits.Move(ctx, m, d.Waits.ShortestStep())
+	})
+
+	needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
+	if moved {
+		stillConsuming := errors.Is(interruption, message.ErrConsumerTimeout)
+		needsBackup = d.DeadLetters.MoveNeedsBackup() && !stillConsuming
+	}
+	if !needsBackup {
+		return moved
+	}
+
+	backedUp := publishLastCopy(func(ctx context.Context) bool {
+		return d.DeadLetters.BackUp(ctx, m)
+	})
+	if !backedUp {
+		d.Log.Warn("a message with an expiration returns to its queue unfinished: the broker deletes it if it has expired",
+			"id", m.LogID())
+	}
+	return moved
+}
+
+// finalContext returns the context for one publish of an interrupted delivery. Only its timeout ends it, so that it
+// also works after a shutdown has cut a POST off.
 func finalContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), finalMoveTimeout)
 }
 
-// rescue publishes what may be a message's only copy. It tries again after a failure other than a timeout: the publishing
-// connection may have broken unnoticed, and the second try connects again.
-func rescue(publishCopy func(context.Context) bool) bool {
-	for range 2 {
+// publishLastCopy publishes what may be a message's only copy, and reports whether that succeeded. It tries again
+// after a failure other than a timeout: the connection may have broken unnoticed, and the second try reconnects.
+func publishLastCopy(publishCopy func(context.Context) bool) bool {
+	const tries = 2
+
+	for range tries {
 		ctx, cancel := finalContext()
-		safe := publishCopy(ctx)
+		published := publishCopy(ctx)
 		timedOut := ctx.Err() != nil
 		cancel()
 
-		if safe || timedOut {
-			return safe
+		if published || timedOut {
+			return published
 		}
 	}
 	return false
 }
 
-// prepareRescue declares the queues that giveBack may need. A shutdown that cuts off a request has less than
-// publish.SettlingTime left.
+// prepareRescue declares in advance the queues that rescueFromExpiry may need, at most once per prepareInterval. A
+// shutdown that cuts off a request has less time left than a newly declared queue needs (publish.SettlingTime).
 func (d *Deliverer) prepareRescue(abortCtx context.Context, m *message.Message) {
 	if m.Expiry == message.ExpiryNone {
 		return
 	}
-	if last := d.prepared.Load(); time.Since(time.Unix(last, 0)) < prepareInterval || !d.prepared.CompareAndSwap(last, time.Now().Unix()) {
+
+	last := d.preparedAt.Load()
+	isDue := time.Since(time.Unix(last, 0)) >= prepareInterval
+	wonTurn := isDue && d.preparedAt.CompareAndSwap(last, time.Now().Unix()) // against concurrent deliveries
+	if !wonTurn {
 		return
 	}
-	if !d.Cfg.Ordering.Enabled() {
+
+	ordered := d.Cfg.Ordering.Enabled()
+	if !ordered {
 		d.Publisher.Prepare(abortCtx, broker.WaitQueue(d.Cfg.Name, d.Waits.ShortestStep()))
 	}
-	if (d.Cfg.Ordering.Enabled() || d.DeadLetters.MoveNeedsBackup()) && d.Cfg.DeadLetterMode != config.DeadLetterByReject {
+
+	mayNeedBackup := ordered || d.DeadLetters.MoveNeedsBackup()
+	if mayNeedBackup && d.Cfg.DeadLetterMode != config.DeadLetterByReject {
 		d.Publisher.Prepare(abortCtx, broker.DeadLetterQueue(d.Cfg.DeadLetterQueue))
 	}
 }

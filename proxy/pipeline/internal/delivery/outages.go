@@ -11,92 +11,115 @@ import (
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
-// postponement is the wait of a message that is kept from a service that is down, while the gate is open for a trial. After a slow
-// probe and its pause, less than a second is left of the five in which work resumes.
+// postponement is how long a message waits if the service is down, but its gate is open for another message's trial.
+// Work should resume within five seconds of an outage's end, and a slow probe with its pause leaves less than one.
 const postponement = 800 * time.Millisecond
 
 var errPostponed = errors.New("the service is down")
 
-// Outages notices that the service is down although its address answers, and closes its gate. Package outage does so behind a proxy.
-// All methods may probe, and end with ctx.
+// Outages notices that the service is down although its address answers, and closes the service's gate. Package outage
+// implements it for a service behind a proxy. Every method may send a probe, and returns when ctx ends.
 type Outages interface {
-	// Admits reports whether a request may be sent.
-	Admits(ctx context.Context, stake Stake) bool
-	// Explain is told of every answer, while its slot is still held.
-	Explain(ctx context.Context, res forward.Result, began time.Time) Cause
+	// Admits reports whether a message in this state may be sent now.
+	Admits(ctx context.Context, state RetryState) bool
+	// Explain returns the likely cause of an answer. It is called for every answer, while the worker slot is held.
+	Explain(ctx context.Context, result forward.Result, began time.Time) Cause
+	// IsDown reports whether the service is down.
 	IsDown(ctx context.Context) bool
 }
 
-// Stake is what a message has to lose by a request.
-type Stake struct {
-	First      bool // it is the message's first attempt
-	LastChance bool // a gateway's error would make it a dead letter
+// RetryState says how much a message would lose by a request to a service that is down.
+type RetryState struct {
+	First      bool // this is the message's first attempt
+	LastChance bool // a gateway error would dead-letter the message
 }
 
-// Cause is what an answer is put down to.
+// Cause says whether an answer is due to the request or to an outage.
 type Cause uint8
 
 // The causes.
 const (
 	CauseRequest  Cause = iota // nothing points to an outage
 	CauseOutage                // the service is down
-	CauseHidden                // a 503 that stands for an outage or a crash, and no probe can tell which
-	CauseStranger              // a 2xx that confirms nothing, while the health path fails
+	CauseHidden                // a 503 that means an outage or a crash, and no probe can tell which
+	CauseStranger              // a 2xx that confirms nothing while the health path fails, as from a maintenance page
 )
 
-// IsOutage reports whether the queue is held, so that the brake ignores the answer.
+// IsOutage reports whether the queue is held for an outage. The brake then ignores the answer.
 func (c Cause) IsOutage() bool { return c == CauseOutage || c == CauseStranger }
 
-// Direct is the Outages of a transport that has no probe.
+// Direct implements Outages for a transport that cannot probe. It never finds an outage.
 type Direct struct{}
 
-// Admits implements Outages.
-func (Direct) Admits(context.Context, Stake) bool { return true }
+// Admits admits every message.
+func (Direct) Admits(context.Context, RetryState) bool { return true }
 
-// Explain implements Outages.
+// Explain attributes every answer to its request.
 func (Direct) Explain(context.Context, forward.Result, time.Time) Cause { return CauseRequest }
 
-// IsDown implements Outages.
+// IsDown always reports false.
 func (Direct) IsDown(context.Context) bool { return false }
 
-// stakeOf takes a record that includes this attempt.
-func stakeOf(rec dedup.Record, age time.Duration, r rules) Stake {
-	exhausted := age > r.retry.MaxAge || countedAttempts(rec) >= r.retry.MaxAttempts
-	return Stake{First: rec.Attempts == 1, LastChance: exhausted || decideUnknown(rec, false, r).Step == StepDeadLetter}
+// retryStateOf returns the state of a message that is about to be sent. The record already counts this attempt.
+func retryStateOf(record dedup.Record, age time.Duration, r rules) RetryState {
+	tooOld := age > r.retry.MaxAge
+	lastAttempt := countedAttempts(record) >= r.retry.MaxAttempts
+
+	return RetryState{
+		First:      record.Attempts == 1,
+		LastChance: tooOld || lastAttempt || decideUnknown(record, tooOld, r).Step == StepDeadLetter,
+	}
 }
 
-// admitRequest asks once for each attempt. The error is errPostponed or the cause of DrainCtx.
-func (a *Attempt) admitRequest(stake Stake) error {
-	if a.admitted {
+// checkOutage asks Outages whether the request may be sent. Once admitted, an attempt does not ask again. The error is
+// errPostponed or the cause of DrainCtx.
+func (s *Sender) checkOutage(state RetryState) error {
+	if s.admitted {
 		return nil
 	}
-	a.admitted = a.d.Outages.Admits(a.DrainCtx, stake)
-	switch {
-	case a.DrainCtx.Err() != nil:
-		return context.Cause(a.DrainCtx)
-	case !a.admitted:
+
+	drainCtx := s.attempt.DrainCtx
+	s.admitted = s.attempt.deliverer.Outages.Admits(drainCtx, state)
+
+	if drainCtx.Err() != nil {
+		return context.Cause(drainCtx)
+	}
+	if !s.admitted {
 		return errPostponed
 	}
 	return nil
 }
 
-// withoutRequest says what follows when an attempt ends with err before its request. It holds no claim.
-func (a *Attempt) withoutRequest(err error) message.Next {
-	d, m := a.d, a.Message
+// afterNotAdmitted returns what follows when err has ended an attempt before its request. If the attempt had a claim,
+// that claim is already released.
+func (s *Sender) afterNotAdmitted(err error) message.Next {
+	a := s.attempt
+	d := a.deliverer
+	m := a.Message
+
 	if !errors.Is(err, errPostponed) {
 		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
 	}
 	a.releaseSlots()
-	switch {
-	case !d.Service.Gate.IsOpen():
-		return message.Again()
-	case a.Claim.Lease == nil: // the store lacks its attempts
-		return message.WaitHere(postponement)
-	case time.Since(m.Received) > retry.MaxLocalWait && d.Waits.TryMove(a.DrainCtx, m, d.Waits.ShortestStep()): // before the consumer timeout
-		return message.Ack(message.Moved)
+
+	if !d.Service.Gate.IsOpen() {
+		return message.Again() // the next attempt waits for the gate
+	}
+	if a.Claim.Lease == nil {
+		return message.WaitHere(postponement) // only this process counts attempts without a claim
+	}
+
+	// A delivery that has been here for long must leave before the broker's consumer timeout.
+	if time.Since(m.Received) > retry.MaxLocalWait {
+		moved := d.Waits.TryMove(a.DrainCtx, m, d.Waits.ShortestStep())
+		if moved {
+			return message.Ack(message.Moved)
+		}
 	}
 	return message.Wait(postponement)
 }
 
-// IsSpared reports whether the answer to the request is recorded without counting as another unknown outcome.
-func (a *Attempt) IsSpared() bool { return a.rules().spares(a.Claim.Record) }
+// IsExempt reports whether the answer to the request is recorded without counting as another unknown outcome.
+func (s *Sender) IsExempt() bool {
+	return s.attempt.rules().exemptsUnknown(s.attempt.Claim.Record)
+}

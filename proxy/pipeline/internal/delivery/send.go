@@ -9,52 +9,96 @@ import (
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// Post sends one request. It is [service.Service.Post], or wraps that.
-type Post func(abortCtx context.Context, m *message.Message, req *forward.Request) forward.Result
+// Post sends one request. It is [service.Service.Post], or a wrapper around that method.
+type Post func(abortCtx context.Context, m *message.Message, request *forward.Request) forward.Result
+
+// Sender is the part of an Attempt that sends the request to the service.
+type Sender struct {
+	attempt  *Attempt
+	admitted bool  // Outages has admitted the request
+	cause    Cause // how Outages has explained the answer
+}
 
 // Send POSTs the message under its claim. The request is cut off when the lease is lost or AbortCtx ends.
-func (a *Attempt) Send(post Post) forward.Result {
-	a.slot.StartRequest()
-	return a.send(post, a.Claim.Record.Attempts, a.isFlagged())
+func (s *Sender) Send(post Post) forward.Result {
+	s.attempt.slot.StartRequest()
+	return s.send(post, s.attempt.Claim.Record.Attempts, s.followsUnknownOutcome())
 }
 
-// isFlagged also counts attempts without a claim, which the store does not know of.
-func (a *Attempt) isFlagged() bool {
-	return a.Claim.Record.EverUnknown || a.Message.Unclaimed.Unknown > 0
+// NewRequest returns the request that Send would send, for a caller that puts it into a batch. It fails if
+// FORWARD_BODY finds nothing to send.
+func (s *Sender) NewRequest() (*forward.Request, error) {
+	return s.newRequest(s.attempt.Claim.Record.Attempts, s.followsUnknownOutcome())
 }
 
-func (a *Attempt) newRequest(attempt int, unknown bool) (*forward.Request, error) {
-	req, err := a.d.Service.NewRequest(a.Message, attempt, unknown)
-	if err == nil && a.Claim.Lease != nil {
-		req.Lease, req.Permit = a.Claim.Lease, a.permit
+// MaySend reports whether a request may still start under the claim. If not, call [Attempt.ReleaseClaim].
+func (s *Sender) MaySend() bool {
+	a := s.attempt
+	if a.DrainCtx.Err() != nil || a.Claim.Lease.IsLost() {
+		return false
 	}
-	return req, err
+	return isFresh(a.Claim.Lease, a.claimer.request())
 }
 
-// send makes one request, with or without a claim, and releases the slots.
-func (a *Attempt) send(post Post, attempt int, unknown bool) forward.Result {
-	d, m, began := a.d, a.Message, time.Now()
-	req, err := a.newRequest(attempt, unknown)
-	res := forward.Result{Outcome: forward.Reject, Err: err}
-	if err == nil {
+// followsUnknownOutcome reports whether an earlier request may have done the work. That includes requests without a
+// claim, which the store does not know of.
+func (s *Sender) followsUnknownOutcome() bool {
+	return s.attempt.Claim.Record.EverUnknown || s.attempt.Message.Unclaimed.Unknown > 0
+}
+
+// send makes one request, with or without a claim. It reports the answer to the outage detection and the brake, and
+// releases the slots. A message whose request cannot be built counts as rejected.
+func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward.Result {
+	a := s.attempt
+	d := a.deliverer
+	began := time.Now()
+
+	var result forward.Result
+	request, err := s.newRequest(attemptNumber, outcomeUnknown)
+	if err != nil {
+		result = forward.Result{Outcome: forward.Reject, Err: err}
+	} else {
 		a.slot.StartRequest()
-		res = post(a.AbortCtx, m, req)
+		result = post(a.AbortCtx, a.Message, request)
 	}
-	a.setCause(d.Outages.Explain(a.DrainCtx, res, began))
-	if !a.cause.IsOutage() {
-		d.Limiter.RecordResponseTo(m.Shape, res, began)
+
+	cause := d.Outages.Explain(a.DrainCtx, result, began)
+	s.setCause(cause)
+	if !cause.IsOutage() {
+		d.Limiter.RecordResponseTo(a.Message.Shape, result, began)
 	}
 	a.releaseSlots()
-	if res.DroppedHeaders > 0 {
+
+	if result.DroppedHeaders > 0 {
 		d.Log.Warn("headers of the message did not fit into the request and were left out, the largest first",
-			"id", m.LogID(), "left_out", res.DroppedHeaders)
+			"id", a.Message.LogID(), "left_out", result.DroppedHeaders)
 	}
-	return res
+	return result
 }
 
-// permit is checked right before the first byte of a request is sent, because the process may have been suspended since the claim.
-func (a *Attempt) permit() error {
-	if l := a.Claim.Lease; l.IsLost() || l.Left() < a.d.Cfg.Dedup.Lease/10 {
+// newRequest builds the request, and ties it to the attempt's lease if there is a claim.
+func (s *Sender) newRequest(attemptNumber int, outcomeUnknown bool) (*forward.Request, error) {
+	a := s.attempt
+
+	request, err := a.deliverer.Service.NewRequest(a.Message, attemptNumber, outcomeUnknown)
+	if err != nil {
+		return nil, err
+	}
+
+	if a.Claim.Lease != nil {
+		request.Lease = a.Claim.Lease
+		request.Permit = s.checkLease
+	}
+	return request, nil
+}
+
+// checkLease fails if the lease is lost or about to expire. The transport calls it right before the first byte of a
+// request, because the process may have been suspended since the claim.
+func (s *Sender) checkLease() error {
+	lease := s.attempt.Claim.Lease
+	safetyMargin := s.attempt.deliverer.Cfg.Dedup.Lease / 10
+
+	if lease.IsLost() || lease.Left() < safetyMargin {
 		return service.ErrLeaseLost
 	}
 	return nil

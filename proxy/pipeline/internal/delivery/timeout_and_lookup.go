@@ -12,174 +12,228 @@ import (
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// decideUnknown decides what follows a request without a complete answer: one that exceeds FORWARD_TIMEOUT, a connection lost in
-// mid-request, a 502 or 504, a lost lease, or a POST cut off at shutdown.
+// A request has no complete answer if it exceeds FORWARD_TIMEOUT, loses its connection or its lease, gets a 502 or 504,
+// or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. It is logged as
+// a warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
-// The service may have done the work, so the outcome is unknown, not failed. It is logged as a warning, recorded, and counted as an
-// attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
-//
-//   - retry, the default: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or
-//     RETRY_MAX_AGE the message is dead-lettered instead.
+//   - retry, the default: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS
+//     or RETRY_MAX_AGE the message is dead-lettered instead.
 //   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
-//   - lookup, table: the next attempt asks the Resolver first (lookUp). A message without a claim is dead-lettered.
+//   - lookup, table: the next attempt asks the Resolver first (lookup.run). A message without a claim is dead-lettered.
 //
-// The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request (retry/delay.go).
-// After a crash the next claim finds the expired lease, and decideGranted applies the same policy. With long work every unknown
-// outcome takes that way, after FORWARD_SILENCE.
-func decideUnknown(rec dedup.Record, tooOld bool, r rules) Decision {
-	if r.spares(rec) && !tooOld {
-		return Decision{Step: StepRetry, Delay: retry.Delay{Class: dedup.WaitUnknown, Nominal: r.retry.Backoff.Step(rec.Deferred + 2)}, Spared: true}
+// The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request
+// (retry/delay.go). After a crash the next claim finds the expired lease, and decideGranted applies the same policy.
+// With long work every unknown outcome is handled like a crash, after FORWARD_SILENCE.
+
+// decideUnknown decides whether a request with an unknown outcome is followed by another attempt or by a dead letter.
+// The record already counts this attempt, but not its outcome.
+func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
+	if r.exemptsUnknown(record) && !tooOld {
+		// Exempt outcomes are recorded as deferrals. Add the first unknown outcome and the current one.
+		backoffStep := record.Deferred + 2
+		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
+		decision.Exempt = true
+		return decision
 	}
-	lastAttempt := countedAttempts(rec) >= r.retry.MaxAttempts && r.cause != CauseStranger // see extra_attempt.go
-	exhausted := rec.Unknown+1 > r.unknownMax || lastAttempt || tooOld
-	if r.onUnknown == forward.UnknownDeadLetter || exhausted && !r.onUnknown.Asks() {
-		return Decision{Step: StepDeadLetter, Reason: dedup.ReasonUnknownOutcome}
+
+	if r.onUnknown == forward.UnknownDeadLetter {
+		return deadLetterFor(dedup.ReasonUnknownOutcome)
 	}
-	return retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(countedAttempts(rec)))
+
+	getsExtraAttempt := r.cause == CauseStranger // see extra_attempt.go
+	lastAttempt := countedAttempts(record) >= r.retry.MaxAttempts && !getsExtraAttempt
+	tooManyUnknown := record.Unknown+1 > r.unknownMax
+	limitReached := tooManyUnknown || lastAttempt || tooOld
+	if limitReached && !r.onUnknown.Asks() { // a resolver is asked even past the limits
+		return deadLetterFor(dedup.ReasonUnknownOutcome)
+	}
+
+	return retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(countedAttempts(record)))
 }
 
-// Resolver finds out what became of requests with an unknown outcome. Package resolve has them. A new one is a type there, and a
-// case in addResolver (pipeline/wiring.go).
+// Resolver finds out what became of requests with an unknown outcome. To add a resolver, write a type in package
+// resolve, and choose it in addResolver (pipeline/wiring.go).
 type Resolver interface {
-	// Resolve must end with ctx, and may end with drainCtx.
-	Resolve(ctx, drainCtx context.Context, q Question) (forward.Finding, error)
-	// Provisional reports whether a late request may still do the work after "never done". That answer is then not recorded: it holds
-	// for one claim, and the POST stays flagged. The resolver is also asked before each dead letter, because a service may answer
-	// with an error to a key that the late request has stored.
+	// Resolve answers the question. It must return when ctx ends, and may return when drainCtx ends.
+	Resolve(ctx, drainCtx context.Context, question Question) (forward.Finding, error)
+
+	// Provisional reports whether a late request may still do the work after Resolve has answered "never done". That
+	// answer is then not recorded: it holds for one claim, and the POST stays flagged. A provisional resolver is also
+	// asked before each dead letter, because a service may answer with an error to a key that the late request stored.
 	Provisional() bool
 }
 
-// Question asks about the first so many requests of a record.
+// Question asks a Resolver whether any earlier request for a message has done the work.
 type Question struct {
 	Message     *message.Message
 	Record      dedup.Record
-	Requests    int
-	SilentSince int64 // in Unix milliseconds; a job that reports again changes it
+	Requests    int   // how many requests of the record the question covers, from the first
+	SilentSince int64 // in Unix milliseconds; changes when a job reports again
 }
 
-// lookUp asks what became of earlier requests. Done is recorded as a success. If the work was never done, the attempt claims again
-// and POSTs. After any other answer the lookup is repeated later, until RETRY_MAX_AGE.
-func (a *Attempt) lookUp() message.Next {
-	d, m := a.d, a.Message
-	if a.resolved { // an outcome became unknown between the two claims
-		a.Withdraw()
+// lookup is the part of an Attempt that asks the Resolver about earlier requests.
+type lookup struct {
+	attempt *Attempt
+	asked   bool // run has asked the resolver
+
+	// notDoneUnder is the record of the claim under which a provisional resolver answered "never done", or nil.
+	notDoneUnder *dedup.Record
+}
+
+// run asks what became of earlier requests. If the work is done, the attempt succeeds. If it was never done, the
+// attempt claims again and POSTs. After any other answer the lookup is repeated later, until RETRY_MAX_AGE.
+func (l *lookup) run() message.Next {
+	a := l.attempt
+
+	if l.asked {
+		// Another outcome has become unknown since this attempt's first lookup. Leave it to the next attempt.
+		a.ReleaseClaim()
 		return message.Again()
 	}
-	a.resolved = true
+	l.asked = true
+
 	a.slot.StartRequest() // the lookup and its POST count as one request
-	finding, err := a.ask()
-	d.Log.Debug("looked up", "id", m.LogID(), "finding", finding.String(), "error", answer.ErrText(err))
-	if finding == forward.NeverDone {
-		return a.claimAfterNeverDone()
+	finding, err := l.ask()
+	a.deliverer.Log.Debug("looked up", "id", a.Message.LogID(), "finding", finding.String(), "error", answer.ErrText(err))
+
+	switch finding {
+	case forward.NeverDone:
+		return l.afterNeverDone()
+	case forward.FoundDone:
+		return l.afterFoundDone()
+	default:
+		return l.afterInconclusive(finding, err)
 	}
-	down := finding == forward.NotKnown && d.Outages.IsDown(a.DrainCtx) // then a proxy has answered, and the age does not end the lookups
-	a.releaseSlots()
-	interrupted := a.DrainCtx.Err() != nil || a.AbortCtx.Err() != nil || a.Claim.Lease.Left() <= 0
-	switch {
-	case finding == forward.FoundDone && !a.Claim.Record.EverUnknown:
-		d.Log.Info("a redriven message was found to be done, and is not sent", "id", m.LogID(), "by", string(d.Cfg.Forward.OnUnknown))
-		return message.Succeed(0)
-	case finding == forward.FoundDone:
-		d.logFoundDone(m)
-		return message.Succeed(0)
-	case finding == forward.NoService && !interrupted:
-		d.Service.Gate.Close(err)
-		a.Withdraw()
-		return message.Again()
-	case (finding == forward.NotKnown || finding == forward.StillWorking) && !interrupted && !down && lookupAge(m, a.Claim) > d.Cfg.Retry.MaxAge:
-		return a.bury(dedup.ReasonUnknownOutcome, nil)
-	}
-	wait := retry.AfterLookup(d.Cfg, m)
-	if !interrupted && finding != forward.StillWorking {
-		d.Log.Warn("the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
-			"id", m.LogID(), "error", answer.ErrText(err), "pause", wait.Nominal.String())
-	}
-	a.Withdraw()
-	return a.work.AskAgain(wait)
 }
 
-// ask is cut off when the lease is lost.
-func (a *Attempt) ask() (forward.Finding, error) {
+// ask asks the resolver about the requests before this attempt. The call is cut off if the lease is lost.
+func (l *lookup) ask() (forward.Finding, error) {
+	a := l.attempt
+	lease := a.Claim.Lease
+
 	ctx, cancel := context.WithCancelCause(a.AbortCtx)
 	defer cancel(nil)
-	lease, rec := a.Claim.Lease, a.Claim.Record
+
 	_ = lease.AfterLost(func() { cancel(service.ErrLeaseLost) })
-	defer lease.AfterLost(nil)
-	sent := rec.Attempts - 1 // this attempt has sent nothing
-	return a.d.Resolver.Resolve(ctx, a.DrainCtx, Question{a.Message, rec, sent, lease.SilentSince().UnixMilli()})
+	defer lease.AfterLost(nil) // removes the callback
+
+	return a.deliverer.Resolver.Resolve(ctx, a.DrainCtx, Question{
+		Message:     a.Message,
+		Record:      a.Claim.Record,
+		Requests:    a.Claim.Record.Attempts - 1, // this attempt has sent nothing
+		SilentSince: lease.SilentSince().UnixMilli(),
+	})
 }
 
-// claimAfterNeverDone records that the service never did the work, unless that is provisional, and claims again with the same token.
-func (a *Attempt) claimAfterNeverDone() message.Next {
-	if a.d.Resolver.Provisional() {
-		a.notDone = new(a.Claim.Record)
-		return a.claimAndAct()
+// afterNeverDone records that the service never did the work, and claims again with the same token in order to POST.
+// A provisional answer is not recorded, but only remembered for this claim.
+func (l *lookup) afterNeverDone() message.Next {
+	a := l.attempt
+	records := a.deliverer.Records
+
+	if a.deliverer.Resolver.Provisional() {
+		l.notDoneUnder = new(a.Claim.Record)
+		return a.claimer.claimAndAct()
 	}
+
 	ctx, cancel := message.RecordContext()
-	settlement, err := a.d.Records.Store.Clear(ctx, a.Claim.Lease)
+	settlement, err := records.Store.Clear(ctx, a.Claim.Lease)
 	cancel()
-	if a.d.Records.closeGateOn(err) {
-		a.Withdraw() // restores what the claim found, even if the write did arrive
+
+	if isStoreFailure(err) {
+		records.Gate.Close(err)
+		a.ReleaseClaim() // restores what the claim found, even if the write did arrive
 		return message.Again()
 	}
-	if err := applied(settlement, err); err != nil {
-		return a.notRecorded(err)
+	if err := writeError(settlement, err); err != nil {
+		return a.Recorder.afterFailedWrite(err)
 	}
-	return a.claimAndAct()
+
+	return a.claimer.claimAndAct()
 }
 
-// lookupAge is the age that ends inconclusive lookups. The record cannot tell it for a redriven message: each release restores the
-// dead record, and each claim then restarts its age.
+// afterFoundDone ends the attempt as a success without a POST, because an earlier request has done the work.
+func (l *lookup) afterFoundDone() message.Next {
+	a := l.attempt
+	d := a.deliverer
+	a.releaseSlots()
+
+	if a.Claim.Record.EverUnknown {
+		d.logFoundDone(a.Message)
+	} else {
+		d.Log.Info("a redriven message was found to be done, and is not sent",
+			"id", a.Message.LogID(), "by", string(d.Cfg.Forward.OnUnknown))
+	}
+
+	return message.Succeed(message.NoStatus)
+}
+
+// afterInconclusive handles a lookup that could not tell whether the work is done. It schedules another lookup, or
+// dead-letters a message that is older than RETRY_MAX_AGE. An interruption or an outage never causes a dead letter.
+func (l *lookup) afterInconclusive(finding forward.Finding, lookupErr error) message.Next {
+	a := l.attempt
+	d := a.deliverer
+	m := a.Message
+
+	serviceAnswered := finding == forward.StillWorking
+	if finding == forward.NotKnown {
+		serviceAnswered = !d.Outages.IsDown(a.DrainCtx) // during an outage, the answer came from a proxy
+	}
+	a.releaseSlots()
+
+	interrupted := a.DrainCtx.Err() != nil || a.AbortCtx.Err() != nil || a.Claim.Lease.Left() <= 0
+	if finding == forward.NoService && !interrupted {
+		d.Service.Gate.Close(lookupErr)
+		a.ReleaseClaim()
+		return message.Again()
+	}
+
+	tooOld := lookupAge(m, a.Claim) > d.Cfg.Retry.MaxAge
+	if tooOld && serviceAnswered && !interrupted {
+		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, nil)
+	}
+
+	retryLater := retry.AfterLookup(d.Cfg, m)
+	if finding != forward.StillWorking && !interrupted {
+		d.Log.Warn("the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
+			"id", m.LogID(), "error", answer.ErrText(lookupErr), "pause", retryLater.Nominal.String())
+	}
+
+	a.ReleaseClaim()
+	return a.work.AfterInconclusiveLookup(retryLater)
+}
+
+// askBeforeDeadLetter asks a provisional resolver whether a late request has done the work. It returns NeverDone
+// without asking if no outcome was ever unknown, or if the resolver's earlier answers are final.
+func (l *lookup) askBeforeDeadLetter(record dedup.Record) forward.Finding {
+	a := l.attempt
+	if !record.EverUnknown || !a.deliverer.Resolver.Provisional() {
+		return forward.NeverDone
+	}
+
+	question := Question{Message: a.Message, Record: record, Requests: record.Attempts}
+	finding, _ := a.deliverer.Resolver.Resolve(a.DrainCtx, a.DrainCtx, question) // an error is an inconclusive finding
+	return finding
+}
+
+// lookupAge returns the age of a message, which ends inconclusive lookups at RETRY_MAX_AGE. The record does not show
+// the age of a redriven message that is still unsent: each release restores the dead record, and each claim then
+// starts the age anew.
 func lookupAge(m *message.Message, claim dedup.Claim) time.Duration {
-	if m.DeadID() != "" && claim.Record.Attempts == 1 {
+	redrivenAndUnsent := m.DeadID() != "" && claim.Record.Attempts == 1
+	if redrivenAndUnsent {
 		return time.Since(m.FirstSeen)
 	}
 	return age(claim)
 }
 
-// buryUnlessDone follows a POST whose answer calls for a dead letter. If the resolver has no answer yet, the record becomes dead,
-// which rules out another POST, and the dead letter is left to unlessDoneAfterAll. That letter waits for the resolver, at most until
-// RETRY_MAX_AGE, and lacks the service's answer.
-func (a *Attempt) buryUnlessDone(reason dedup.Reason, res forward.Result) message.Next {
-	switch a.askBeforeDeadLetter(a.Claim.Record) {
-	case forward.NeverDone:
-		return a.bury(reason, &res)
-	case forward.FoundDone:
-		a.d.logFoundDone(a.Message)
-		return message.Succeed(0)
+// isSameClaim reports whether two versions of a record belong to one claim. Another holder in between would have
+// changed the count of attempts or the time of the first claim. earlier may be nil.
+func isSameClaim(earlier, current *dedup.Record) bool {
+	if earlier == nil {
+		return false
 	}
-	if err := a.d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, dedup.NewDeadID(), false); err != nil {
-		return a.notRecorded(err)
-	}
-	return retry.AfterLookup(a.d.Cfg, a.Message)
-}
-
-// unlessDoneAfterAll publishes the dead letter of a record that is dead already, as after a job's report. The wait for an answer ends at
-// RETRY_MAX_AGE even if the resolver is down: nothing renews a dead record, and without it the message would be POSTed as new.
-func (a *Attempt) unlessDoneAfterAll(rec dedup.Record, publish func() message.Next) message.Next {
-	d, m := a.d, a.Message
-	switch finding := a.askBeforeDeadLetter(rec); {
-	case finding == forward.FoundDone:
-		err := d.Completer.writeDone(context.Background(), m.Key, m.Fingerprint, 0)
-		if err == nil {
-			d.logFoundDone(m)
-			d.Completer.CountSuccess(m.Key)
-			return message.Ack(message.Done)
-		}
-		d.Records.closeGateOn(err)
-	case finding == forward.NeverDone, time.Since(rec.FirstClaimed) > d.Cfg.Retry.MaxAge:
-		return publish()
-	}
-	return retry.AfterLookup(d.Cfg, m)
-}
-
-// askBeforeDeadLetter returns NeverDone if there is nothing to ask.
-func (a *Attempt) askBeforeDeadLetter(rec dedup.Record) forward.Finding {
-	if !rec.EverUnknown || !a.d.Resolver.Provisional() {
-		return forward.NeverDone
-	}
-	finding, _ := a.d.Resolver.Resolve(a.DrainCtx, a.DrainCtx, Question{Message: a.Message, Record: rec, Requests: rec.Attempts})
-	return finding
+	return earlier.Attempts == current.Attempts && earlier.FirstClaimed.Equal(current.FirstClaimed)
 }
 
 func (d *Deliverer) logFoundDone(m *message.Message) {

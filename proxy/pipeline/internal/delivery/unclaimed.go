@@ -1,81 +1,116 @@
 package delivery
 
 import (
-	"cmp"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// sendUnclaimed makes an attempt without a claim: for DEDUP_ON_MISSING_ID=forward, for DEDUP_ON_STORE_DOWN=forward, and in
-// DEDUP_MODE=observe when the verdict would have stopped the message. Nothing prevents a second execution, so the request is
-// flagged as outcome unknown. The store does not count its attempts.
-func (a *Attempt) sendUnclaimed() message.Next {
-	d, m := a.d, a.Message
+// sendUnclaimed makes an attempt without a claim. That happens with DEDUP_ON_MISSING_ID=forward, with
+// DEDUP_ON_STORE_DOWN=forward, and with DEDUP_MODE=observe if the verdict would have stopped the message. The store
+// does not count such attempts, so Message.Unclaimed does.
+func (s *Sender) sendUnclaimed() message.Next {
+	a := s.attempt
+	d := a.deliverer
+	m := a.Message
 	a.Claim = dedup.Claim{}
-	if left := time.Until(m.DueAt); left > 0 { // a wait queue has returned it early
-		m.DueAt = time.Now().Add(min(left, d.Cfg.Retry.MaxAge)) // a publisher can set any header
+
+	if remaining := time.Until(m.DueAt); remaining > 0 {
+		// A wait queue has returned the message early. Cap the wait: DueAt is from a header, which a publisher can set.
+		m.DueAt = time.Now().Add(min(remaining, d.Cfg.Retry.MaxAge))
 		return retry.UntilUnclaimedIsDue(time.Until(m.DueAt))
 	}
+
 	if err := a.slot.Admit(a.DrainCtx); err != nil {
 		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
 	}
-	rec, rules := &m.Unclaimed, rulesOf(d.Cfg)
-	if rules.onUnknown.Asks() { // a lookup needs a record
-		rules.onUnknown = forward.UnknownDeadLetter
-	}
-	rec.Attempts++
-	if err := a.admitRequest(stakeOf(*rec, time.Since(m.FirstSeen), rules)); err != nil {
-		rec.Attempts--
-		return a.withoutRequest(err)
-	}
-	began := time.Now()
-	res := a.send(d.Service.Post, rec.Attempts, true)
 
-	rules.cause = a.cause
-	decision := decideOutcome(res, *rec, time.Since(m.FirstSeen), rules)
-	switch {
-	case decision.Step == StepSucceed:
-		return message.Succeed(res.Status)
-	case decision.Step == StepRelease:
-		rec.Attempts--
-		return message.Again()
-	case decision.Step == StepDeadLetter:
-		l := message.DeadLetter{
-			Reason: decision.Reason, Attempts: rec.Attempts, Status: res.Status, Response: res.Excerpt, Problem: answer.ErrText(res.Err), KeepRecord: true,
-		}
-		if m.Key != "" && d.Resolver.Provisional() { // with a dead-id, the resolver is asked after a redrive
-			l.DeadID = cmp.Or(m.DeadID(), dedup.NewDeadID())
-		}
-		return d.DeadLetters.Publish(a.DrainCtx, m, l)
-	case decision.recordedClass() == dedup.WaitDeferred:
-		rec.Deferred++
-	case decision.Delay.Class == dedup.WaitUnknown:
-		rec.Unknown++
+	m.Unclaimed.Attempts++
+	rules := unclaimedRules(d.Cfg)
+	state := retryStateOf(m.Unclaimed, time.Since(m.FirstSeen), rules)
+	if err := s.checkOutage(state); err != nil {
+		m.Unclaimed.Attempts-- // nothing was sent
+		return s.afterNotAdmitted(err)
 	}
-	wait := decision.Delay.AfterUnclaimed(began.Add(d.Cfg.Forward.Timeout))
-	m.DueAt = time.Now().Add(wait.Delay)
-	d.Telemetry.Retrying(m, rec.Attempts, failure.Failure{Kind: failure.Request, Outcome: res.Outcome, Status: res.Status}, wait.Delay)
-	return wait
+
+	const outcomeUnknown = true // without a claim, nothing prevents a second execution
+	began := time.Now()
+	result := s.send(d.Service.Post, m.Unclaimed.Attempts, outcomeUnknown)
+
+	rules.cause = s.cause
+	decision := decideOutcome(result, m.Unclaimed, time.Since(m.FirstSeen), rules)
+	return a.Recorder.recordUnclaimed(decision, result, began)
 }
 
-// observe sends a message that the verdict would have stopped, and counts it. A claim that would not have led to a POST is released.
-func (a *Attempt) observe() message.Next {
+// unclaimedRules returns the rules for attempts without a claim. A lookup needs a record, so an unknown outcome that
+// would be looked up is dead-lettered instead.
+func unclaimedRules(cfg *config.Queue) rules {
+	r := rulesOf(cfg)
+	if r.onUnknown.Asks() {
+		r.onUnknown = forward.UnknownDeadLetter
+	}
+	return r
+}
+
+// recordUnclaimed carries out the decision about a POST without a claim. It keeps the counts and the due time of a
+// retry in the message, not in the store.
+func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, began time.Time) message.Next {
+	d := r.attempt.deliverer
+	m := r.attempt.Message
+
+	switch decision.Step {
+	case StepSucceed:
+		return message.Succeed(result.Status)
+	case StepRelease:
+		m.Unclaimed.Attempts-- // nothing was sent
+		return message.Again()
+	case StepDeadLetter:
+		return r.deadLetterUnclaimed(decision.Reason, result)
+	}
+
+	switch decision.recordedClass() {
+	case dedup.WaitDeferred:
+		m.Unclaimed.Deferred++
+	case dedup.WaitUnknown:
+		m.Unclaimed.Unknown++
+	}
+
+	requestDeadline := began.Add(d.Cfg.Forward.Timeout)
+	retryLater := decision.Delay.AfterUnclaimed(requestDeadline)
+	m.DueAt = time.Now().Add(retryLater.Delay)
+
+	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, requestFailure(result), retryLater.Delay)
+	return retryLater
+}
+
+// sendDespiteVerdict implements DEDUP_MODE=observe for a message whose claim would not have led to a POST. It releases
+// the claim if it was granted, counts the message if it is a duplicate, and sends it without a claim.
+func (s *Sender) sendDespiteVerdict() message.Next {
+	a := s.attempt
+	d := a.deliverer
+
 	if a.Claim.Lease != nil {
-		a.d.Records.release(a.AbortCtx, a.Claim.Lease)
+		d.Records.release(a.AbortCtx, a.Claim.Lease)
 	}
-	kinds := map[dedup.Verdict]telemetry.Duplicate{
-		dedup.Done: telemetry.DuplicateDone, dedup.Busy: telemetry.DuplicateBusy, dedup.Waiting: telemetry.DuplicateWaiting,
-		dedup.Dead: telemetry.DuplicateDead, dedup.Conflict: telemetry.DuplicateConflict,
+
+	duplicateKinds := map[dedup.Verdict]telemetry.Duplicate{
+		dedup.Done:     telemetry.DuplicateDone,
+		dedup.Busy:     telemetry.DuplicateBusy,
+		dedup.Waiting:  telemetry.DuplicateWaiting,
+		dedup.Dead:     telemetry.DuplicateDead,
+		dedup.Conflict: telemetry.DuplicateConflict,
 	}
-	if kind, ok := kinds[a.Claim.Verdict]; ok && a.d.Telemetry.CountDuplicateOnce(a.Message, kind) {
-		a.d.Log.Debug("observed a duplicate", "id", a.Message.LogID(), "kind", kind.String())
+	if kind, isDuplicate := duplicateKinds[a.Claim.Verdict]; isDuplicate {
+		counted := d.Telemetry.CountDuplicateOnce(a.Message, kind)
+		if counted {
+			d.Log.Debug("observed a duplicate", "id", a.Message.LogID(), "kind", kind.String())
+		}
 	}
-	return a.sendUnclaimed()
+
+	return s.sendUnclaimed()
 }

@@ -2,157 +2,166 @@ package longwork
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// maxInHand is how long a delivery waits for a job or a job slot before it is republished, well within the broker's consumer timeout.
-const maxInHand = 10 * time.Minute
+// jobWork is the delivery.Work of an attempt that may start a job.
+type jobWork struct {
+	handler *Handler
+	attempt *delivery.Attempt
+	slot    *jobs.Slot // the job slot; nil if none was free
+}
 
-// Handle implements delivery.Handler.
-func (h *Handler) Handle(a *delivery.Attempt) message.Next {
-	switch m := a.Message; {
-	case m.Key == "": // a job needs a claim
-		return delivery.Plain{}.Handle(a)
-	case m.Job.Following:
-		if next := h.follow(a); next.Kind != message.KindAgain {
+// AcquireSlot waits for a worker slot, as a plain attempt does.
+func (w *jobWork) AcquireSlot(waitingSince time.Time) (delivery.Slot, error) {
+	return w.attempt.AcquireSlot(waitingSince)
+}
+
+// Act carries out the decision about a claim. It differs from a plain attempt in that a POST may start a job, and a
+// message whose ID is busy follows the running job.
+func (w *jobWork) Act(decision delivery.Decision) message.Next {
+	h := w.handler
+	a := w.attempt
+
+	if a.Claim.Verdict == dedup.Claimed {
+		next, ended := h.checkTombstone(a)
+		if ended {
 			return next
 		}
 	}
-	slot, err := h.awaitSlot(a.DrainCtx, a.Message)
-	if errors.Is(err, jobs.ErrRoomElsewhere) {
-		return h.passOn(a.DrainCtx, a.Message)
+
+	// The claim may have replaced that of a silent job. A lookup may still release it, but these steps are final.
+	if decision.Step == delivery.StepPost || decision.Step == delivery.StepDeadLetter {
+		h.Jobs.TookOver(a.Claim)
 	}
-	if err != nil {
-		return h.Waits.WithoutSlot(a.DrainCtx, a.Message, err)
+
+	if w.isJobRecordLost() {
+		return w.replaceLostRecord()
 	}
-	return a.Run(&job{Handler: h, attempt: a, slot: slot})
+
+	switch decision.Step {
+	case delivery.StepPost:
+		return w.start()
+	case delivery.StepAck, delivery.StepRepublish:
+		return h.endByRecord(a, a.Claim.Record)
+	case delivery.StepWait:
+		if a.Message.Job.Following || a.Claim.Verdict == dedup.Busy {
+			return w.followOtherClaim()
+		}
+	}
+	return a.Act(decision)
 }
 
-// awaitSlot reserves a job slot. If none is free, a message that already has a record continues without one: it may need only
-// an ack, a dead letter or a lookup, which must not wait for other jobs to end.
-func (h *Handler) awaitSlot(drainCtx context.Context, m *message.Message) (*jobs.Slot, error) {
-	needed := m.Job.NeedsSlot
-	m.Job.NeedsSlot = false
-	if slot := h.Jobs.TryReserve(); slot != nil || !needed && h.mayHaveRecord(m) {
-		return slot, nil
-	}
-	defer h.Waits.Begin(m)()
-	ctx, cancel := context.WithTimeoutCause(drainCtx, max(maxInHand-time.Since(m.Received), moveRetryDelay), flow.ErrHeldTooLong)
-	defer cancel()
-	return h.Jobs.Reserve(ctx, m.FirstSeen)
+// isJobRecordLost reports whether this delivery has started a job, and its claim has now found no record of that job.
+// A duplicate cannot detect the loss: the claim that it followed may have been released without a request.
+func (w *jobWork) isJobRecordLost() bool {
+	job := &w.attempt.Message.Job
+	claim := &w.attempt.Claim
+
+	startedJob := job.Following && job.Attempt > 0
+	recordIsNew := claim.Verdict == dedup.Claimed && claim.Record.Attempts == 1
+	return startedJob && recordIsNew
 }
 
-// passOn offers a message to the other replicas. A copy in the work queue reaches them at once, and unlike a requeue counts towards
-// no delivery limit. The broker gives it to the next consumer in turn, so it may take several passes to reach the one with room.
-func (h *Handler) passOn(drainCtx context.Context, m *message.Message) message.Next {
-	m.Job.PassedOn = true
-	if h.Waits.TryMove(drainCtx, m, config.WorkQueueTTL) {
-		return message.Ack(message.Moved)
-	}
-	m.Job.PassedOn = false
+// replaceLostRecord lets the new claim represent a job whose record is lost, and which may be running or done. Nothing
+// is sent under the claim, so it expires like that of a silent job, and FORWARD_ON_UNKNOWN applies. Meanwhile the job's
+// next report is refused, which tells the job to stop.
+func (w *jobWork) replaceLostRecord() message.Next {
+	m := w.attempt.Message
+	w.handler.Log.Warn("the record of a job is gone: its outcome is unknown", "id", m.LogID(), "attempt", m.Job.Attempt)
+
+	m.Job.Attempt = w.attempt.Claim.Record.Attempts
 	return message.Again()
 }
 
-func (h *Handler) mayHaveRecord(m *message.Message) bool {
-	ctx, cancel := message.RecordContext()
-	defer cancel()
-	seen, err := h.Store.Look(ctx, m.Key)
-	return err != nil || seen.Found
+// followOtherClaim makes the message's next attempt watch the record instead of claiming again, because a job's reports
+// may extend the other holder's claim for hours.
+func (w *jobWork) followOtherClaim() message.Next {
+	m := w.attempt.Message
+	w.handler.Telemetry.Busy(m, w.attempt.Claim)
+
+	m.Job.Following = true
+	return message.WaitHere(m.Polls.Next())
 }
 
-// job is the delivery.Work of an attempt that may become a job.
-type job struct {
-	*Handler
-	attempt *delivery.Attempt
-	slot    *jobs.Slot // nil if none was free
-}
+// start POSTs the message. If the service accepts it as a job, the next attempt follows that job. If no job slot is
+// free, nothing is sent, and the next attempt waits for a slot.
+func (w *jobWork) start() message.Next {
+	h := w.handler
+	a := w.attempt
+	m := a.Message
 
-func (j *job) Acquire(since time.Time) (delivery.Slot, error) { return j.attempt.Acquire(since) }
-
-func (j *job) Act(d delivery.Decision) message.Next {
-	m, claim := j.attempt.Message, j.attempt.Claim
-	if claim.Verdict == dedup.Claimed {
-		if next, ended := j.obeyLastWord(j.attempt); ended {
-			return next
-		}
+	if w.slot == nil {
+		w.slot = h.Jobs.TryReserve()
 	}
-	if d.Step == delivery.StepPost || d.Step == delivery.StepDeadLetter { // a lookup may still give the claim back
-		j.Jobs.TookOver(claim)
-	}
-	switch {
-	case m.Job.Following && m.Job.Attempt > 0 && claim.Verdict == dedup.Claimed && claim.Record.Attempts == 1:
-		// This delivery has started a job, which may be running or done. The new claim stands for it: it sends nothing and falls
-		// silent, so FORWARD_ON_UNKNOWN applies. Meanwhile the job's next report is refused, which tells it to stop.
-		// A duplicate cannot tell: the claim that it followed may have been released without a request.
-		j.Log.Warn("the record of a job is gone: its outcome is unknown", "id", m.LogID(), "attempt", m.Job.Attempt)
-		m.Job.Attempt = claim.Record.Attempts
-		return message.Again()
-	case d.Step == delivery.StepPost:
-		return j.start()
-	case d.Step == delivery.StepAck, d.Step == delivery.StepRepublish:
-		return j.endByRecord(j.attempt, claim.Record)
-	case d.Step == delivery.StepWait && (m.Job.Following || claim.Verdict == dedup.Busy): // reports may extend that claim for hours
-		j.Telemetry.Busy(m, claim)
-		m.Job.Following = true
-		return message.WaitHere(m.Polls.Next())
-	}
-	return j.attempt.Act(d)
-}
-
-// start POSTs the message, which the service may accept as a job. Without a job slot the next attempt waits for one.
-func (j *job) start() message.Next {
-	a, m := j.attempt, j.attempt.Message
-	if j.slot == nil {
-		j.slot = j.Jobs.TryReserve()
-	}
-	if j.slot == nil {
-		a.Withdraw()
+	if w.slot == nil {
+		a.ReleaseClaim()
 		m.Job.NeedsSlot = true
 		return message.Again()
 	}
-	res := a.Send(j.post)
-	if res.Outcome != forward.Accepted && res.Outcome != forward.Unknown || a.IsSpared() { // a lost answer may have been "accepted"
-		return a.RecordAnswer(res)
+
+	result := a.Sender.Send(w.post)
+
+	// A lost answer may have been "accepted". An answer that is exempt from the limits is retried as usual.
+	jobMayRun := result.Outcome == forward.Accepted || result.Outcome == forward.Unknown
+	if !jobMayRun || a.Sender.IsExempt() {
+		return a.Recorder.RecordAnswer(result)
 	}
-	m.Job.Following, m.Job.Attempt = true, a.Claim.Record.Attempts
-	j.Telemetry.Posted(m, m.Job.Attempt, res, "follow")
-	j.Telemetry.Failures.Forget(m.Key)
+
+	m.Job.Following = true
+	m.Job.Attempt = a.Claim.Record.Attempts
+	h.Telemetry.Posted(m, m.Job.Attempt, result, "follow")
+	h.Telemetry.Failures.Forget(m.Key)
 	return message.Again()
 }
 
-func (j *job) post(abortCtx context.Context, m *message.Message, req *forward.Request) forward.Result {
-	req.ReportURL = j.ReportBase + j.attempt.Claim.Lease.Attempt().Encode()
-	j.slot.Begin(m.ID.Value, j.attempt.Claim)
-	res := j.Service.Post(abortCtx, m, req)
-	j.slot.Answered(res.Outcome)
-	if reported, ok := j.slot.Contradicts(res.Outcome); ok {
-		j.Log.Warn("the service reported one outcome and answered another: a success counts, otherwise the report",
-			"id", m.LogID(), "reported", string(reported), "status", res.Status, "hint", "answer with Delivery-Action: accepted, or do not report")
+// post sends the request with the URL for the job's reports, and tells the job slot of the request and its answer.
+func (w *jobWork) post(abortCtx context.Context, m *message.Message, request *forward.Request) forward.Result {
+	h := w.handler
+	request.ReportURL = h.ReportBase + w.attempt.Claim.Lease.Attempt().Encode()
+
+	w.slot.Begin(m.ID.Value, w.attempt.Claim)
+	result := h.Service.Post(abortCtx, m, request)
+	w.slot.Answered(result.Outcome)
+
+	reported, contradicts := w.slot.Contradicts(result.Outcome)
+	if contradicts {
+		h.Log.Warn("the service reported one outcome and answered another: a success counts, otherwise the report",
+			"id", m.LogID(), "reported", string(reported), "status", result.Status,
+			"hint", "answer with Delivery-Action: accepted, or do not report")
 	}
-	return res
+
+	return result
 }
 
-// AskAgain follows a job whose claim the lookup's release has restored, because a report may come before the next lookup.
-func (j *job) AskAgain(wait message.Next) message.Next {
-	if !j.attempt.Claim.Lease.TookOver() {
-		return wait
+// AfterInconclusiveLookup returns what follows a lookup without a clear answer. If the lookup's claim had taken over a
+// job, its release has restored the job's claim. The message then follows that job until the next lookup is due,
+// because a report may come first.
+func (w *jobWork) AfterInconclusiveLookup(retryLater message.Next) message.Next {
+	if !w.attempt.Claim.Lease.TookOver() {
+		return retryLater
 	}
-	state := &j.attempt.Message.Job
-	state.Following, state.AskAt = true, time.Now().Add(wait.Delay)
+
+	job := &w.attempt.Message.Job
+	job.Following = true
+	job.NextLookup = time.Now().Add(retryLater.Delay)
 	return message.Again()
 }
 
-func (j *job) Release() { j.slot.Release() }
+// Release frees the job slot, unless a request has begun under it.
+func (w *jobWork) Release() { w.slot.Release() }
 
-func (h *Handler) endByRecord(a *delivery.Attempt, rec dedup.Record) message.Next {
-	return a.EndByRecord(rec, a.Message.Job.Attempt == rec.Attempts, h.Jobs.Note(rec.DeadID))
+// endByRecord acks or dead-letters a delivery whose record is done or dead.
+func (h *Handler) endByRecord(a *delivery.Attempt, record dedup.Record) message.Next {
+	return a.Recorder.EndByRecord(delivery.FinalRecord{
+		Record:     record,
+		FromOwnJob: a.Message.Job.Attempt == record.Attempts,
+		Report:     h.Jobs.Note(record.DeadID),
+	})
 }

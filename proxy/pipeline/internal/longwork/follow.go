@@ -11,106 +11,170 @@ import (
 )
 
 const (
-	// moveRetryDelay spaces the tries of a delivery that is overdue for another queue.
+	// moveRetryDelay is the time between tries to move a delivery that is overdue for another queue.
 	moveRetryDelay = time.Second
-	// crowdedTurn is how long a delivery follows its record while others may be waiting in the work queue.
+	// crowdedTurn is how long a delivery follows its record while other messages may be waiting in the work queue.
 	crowdedTurn = 5 * time.Second
+	// maxSilencePeriods limits the stay of a delivery from the work queue, in multiples of FORWARD_SILENCE. Like the
+	// polls, moves thus become more frequent if FORWARD_SILENCE is under a minute.
+	maxSilencePeriods = 10
 )
 
-// follow watches the record until the message can be settled, or claimed again. It needs neither a slot nor the service, so the
-// outcome of a job is never stuck behind other messages until its record has expired.
+// follow watches the record of a job until the message can be settled or claimed again. When the delivery has used its
+// place in the prefetch for long enough, it moves to the end of the work queue, and its copy continues.
+//
+// Following needs neither a slot nor the service. So the outcome of a job is never stuck behind other messages until
+// its record has expired.
 func (h *Handler) follow(a *delivery.Attempt) message.Next {
 	m := a.Message
 	watch := h.Jobs.Watch(m.Key)
 	defer watch.Stop()
-	f := h.newFollower(m)
-	defer f.end()
-	var due <-chan time.Time
+
+	follower := h.newFollower(m)
+	defer follower.end()
+
 	for {
 		select {
-		case seen := <-watch.Seen():
-			switch step, delay := decideFollowed(seen, m); {
-			case step == delivery.StepPost:
-				return message.Again()
-			case step != delivery.StepWait:
-				return h.endByRecord(a, seen.Record)
-			case !f.mayStay(seen.Record.State):
-				return message.Wait(delay)
-			default:
-				due = time.After(delay + retry.ClockSlack)
+		case stored := <-watch.Seen():
+			next, finished := follower.onRecord(a, stored)
+			if finished {
+				return next
 			}
-		case <-due:
+
+		case <-follower.refreshDue:
 			h.Jobs.Refresh(m.Key)
-		case <-f.turnEnds:
-			if f.turnEnds = time.After(crowdedTurn); h.Queue.mayHideMessages() {
-				f.move = time.After(0)
+
+		case <-follower.turnEnds:
+			follower.turnEnds = time.After(crowdedTurn)
+			if h.WorkQueue.isPrefetchFull() {
+				follower.moveNow()
 			}
-		case <-f.evicted:
-			f.evicted, f.move = nil, time.After(0)
-		case <-f.move:
-			if h.Waits.TryMove(a.DrainCtx, m, config.WorkQueueTTL) {
+
+		case <-follower.evicted:
+			follower.evicted = nil // handle the eviction only once
+			follower.moveNow()
+
+		case <-follower.moveDue:
+			moved := h.Waits.TryMove(a.DrainCtx, m, config.WorkQueueTTL)
+			if moved {
 				return message.Ack(message.Moved)
 			}
-			f.move = time.After(moveRetryDelay)
+			follower.moveDue = time.After(moveRetryDelay)
+
 		case <-a.DrainCtx.Done():
 			return message.Requeue()
 		}
 	}
 }
 
-// decideFollowed anticipates the verdict of a claim, without making one. StepPost leaves the decision to a claim.
-func decideFollowed(seen dedup.Sighting, m *message.Message) (step delivery.Step, delay time.Duration) {
-	rec := seen.Record
-	delay = rec.NotBefore.Sub(seen.Now)
-	switch same := rec.Fingerprint == m.Fingerprint; {
-	case !seen.Found:
+// decideFollowed predicts from a stored record what a claim would lead to, without making the claim. StepPost means
+// that only a real claim can decide. With StepWait, delay is the time until the record may be claimed.
+func decideFollowed(stored dedup.Sighting, m *message.Message) (step delivery.Step, delay time.Duration) {
+	if !stored.Found {
 		return delivery.StepPost, 0
-	case rec.State == dedup.StateDone && same:
-		return delivery.StepAck, 0
-	case rec.State == dedup.StateDead && same && rec.DeadID != m.DeadID():
-		return delivery.StepRepublish, 0
-	case rec.State == dedup.StateProcessing:
-		delay = max(rec.BusyUntil().Sub(seen.Now), time.Until(m.Job.AskAt))
 	}
+
+	record := stored.Record
+	sameBody := record.Fingerprint == m.Fingerprint
+	redriven := record.DeadID == m.DeadID()
+
+	switch {
+	case record.State == dedup.StateDone && sameBody:
+		return delivery.StepAck, 0
+	case record.State == dedup.StateDead && sameBody && !redriven:
+		return delivery.StepRepublish, 0
+	case record.State == dedup.StateProcessing:
+		untilClaimEnds := record.BusyUntil().Sub(stored.Now)
+		delay = max(untilClaimEnds, time.Until(m.Job.NextLookup))
+	default:
+		delay = record.NotBefore.Sub(stored.Now)
+	}
+
 	if delay <= 0 {
 		return delivery.StepPost, 0
 	}
 	return delivery.StepWait, delay
 }
 
-// follower limits how long a following delivery takes up its place in a prefetch.
+// follower holds the timers of a delivery that follows a job. They limit how long it takes up a place in a prefetch.
+// A channel is nil while it does not apply.
 type follower struct {
-	handler  *Handler
-	move     <-chan time.Time // to the end of the work queue
-	turnEnds <-chan time.Time // move early if the work queue is crowded
-	evicted  <-chan struct{}  // move early: the source queue needs its prefetch
-	endWait  func()
-	retrying bool // counted in Handler.retrying
+	handler    *Handler
+	refreshDue <-chan time.Time // read the record again: it may be claimed by now
+	moveDue    <-chan time.Time // move to the end of the work queue
+	turnEnds   <-chan time.Time // move early if the work queue's prefetch is full
+	evicted    <-chan struct{}  // move early, because the source queue needs its prefetch
+	endWait    func()
+	retrying   bool // the follower is counted in Handler.retrying
 }
 
+// newFollower starts the timers of a delivery. A delivery from the source queue may stay for RETRY_HOLD, and one from
+// the work queue for up to maxUnacked. The caller must call end.
 func (h *Handler) newFollower(m *message.Message) *follower {
-	if m.Job.InWorkQueue { // like the polls, this is more frequent if FORWARD_SILENCE is under a minute
-		left := min(maxInHand, 10*h.Cfg.Forward.Silence) - time.Since(m.Received)
-		return &follower{handler: h, move: time.After(left), turnEnds: time.After(crowdedTurn), endWait: func() {}}
+	if m.Job.InWorkQueue {
+		maxStay := min(maxUnacked, maxSilencePeriods*h.Cfg.Forward.Silence)
+		return &follower{
+			handler:  h,
+			moveDue:  time.After(maxStay - time.Since(m.Received)),
+			turnEnds: time.After(crowdedTurn),
+			endWait:  func() {},
+		}
 	}
-	left := h.Cfg.Retry.Hold - time.Since(m.Received)
-	if m.Expiry == message.ExpiryBegun { // a crash would lose it
-		left = 0
+
+	untilMove := h.Cfg.Retry.Hold - time.Since(m.Received)
+	if m.Expiry == message.ExpiryBegun {
+		untilMove = 0 // after a crash, the message could expire in the source queue
 	}
-	end, waiter := h.Waits.Begin(m), h.Waits.JoinPool(m)
-	return &follower{handler: h, move: time.After(left), evicted: waiter.Evicted, endWait: func() { waiter.Leave(); end() }}
+
+	endWait := h.Waits.Begin(m)
+	waiter := h.Waits.JoinPool(m)
+	return &follower{
+		handler: h,
+		moveDue: time.After(untilMove),
+		evicted: waiter.Evicted,
+		endWait: func() {
+			waiter.Leave()
+			endWait()
+		},
+	}
 }
 
-// mayStay reports whether the delivery may keep following a record in this state. Retries may fill half of the work queue's prefetch.
-// Further ones wait like those of any queue, so that they do not hide the messages of running jobs.
-func (f *follower) mayStay(state dedup.State) bool {
-	if state != dedup.StateWaiting || f.retrying {
-		return true
+// onRecord acts on the latest version of the job's record. If finished is false, the delivery keeps watching the
+// record, and next is not used.
+func (f *follower) onRecord(a *delivery.Attempt, stored dedup.Sighting) (next message.Next, finished bool) {
+	step, delay := decideFollowed(stored, a.Message)
+	switch step {
+	case delivery.StepPost:
+		return message.Again(), true
+	case delivery.StepAck, delivery.StepRepublish:
+		return f.handler.endByRecord(a, stored.Record), true
 	}
+
+	if stored.Record.State == dedup.StateWaiting && !f.retrying {
+		mayStay := f.countAsRetrying()
+		if !mayStay {
+			return message.Wait(delay), true
+		}
+	}
+
+	f.refreshDue = time.After(delay + retry.ClockSlack)
+	return message.Next{}, false
+}
+
+// countAsRetrying counts the delivery among those that wait for a retry, and reports whether it may wait here. Retries
+// may fill half of the work queue's prefetch. Further retries wait like those of any queue, so that they do not block
+// the messages of running jobs.
+func (f *follower) countAsRetrying() (mayStay bool) {
 	f.retrying = true
-	return f.handler.retrying.Add(1) <= int64(f.handler.Cfg.Forward.WorkConcurrency)
+	retrying := f.handler.retrying.Add(1)
+
+	return retrying <= int64(f.handler.Cfg.Forward.WorkConcurrency)
 }
 
+// moveNow makes the move to the end of the work queue due at once.
+func (f *follower) moveNow() { f.moveDue = time.After(0) }
+
+// end stops counting the delivery as retrying and as waiting.
 func (f *follower) end() {
 	if f.retrying {
 		f.handler.retrying.Add(-1)

@@ -1,14 +1,8 @@
-// Package longwork lets the service accept a message as a job and report later. It is a handler around the plain attempt.
-//
-//  1. A POST needs a job slot and carries Delivery-Report (attempt.go).
-//  2. After "accepted", or without an answer, the claim is left to the service's reports (package jobs).
-//  3. The delivery follows the record until the message is done, dead or due again (follow.go).
-//  4. If that takes longer than RETRY_HOLD, a copy in {queue}.work follows in its place (workqueue.go).
-//  5. Copies that miss a dead record before it is deleted find its memo (lastword.go).
 package longwork
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -42,7 +36,7 @@ type Options struct {
 	Limiter   *flow.Limiter
 	Waits     *retry.Waits
 	Completer *delivery.Completer
-	Queue     *WorkQueue
+	WorkQueue *WorkQueue
 	Source    *consumer.Source
 	Holder    dedup.Holder
 }
@@ -51,26 +45,62 @@ type Options struct {
 type Handler struct {
 	Options
 	Jobs       *jobs.Tracker
-	ReportBase string // Delivery-Report without the attempt; set before Run
-	memos      dedup.Memos
-	retrying   atomic.Int64 // followers whose record waits for a retry
+	ReportBase string // the URL in Delivery-Report, without the part that names the attempt; set before Run
+
+	memos    dedup.Memos
+	retrying atomic.Int64 // counts the followers whose record waits for a retry
 }
 
-// New registers the metrics of jobs.
+// New returns a Handler with its job tracker, and registers the metrics of jobs.
 func New(opts Options, metrics promauto.Factory) *Handler {
-	h := &Handler{Options: opts, memos: dedup.NewMemos(opts.Store, id.MemoBase(opts.Cfg.Dedup.Prefix, opts.Cfg.Dedup.Consumer))}
-	tracker := jobs.Options{
-		Queue: h.Cfg, Store: h.Store, Service: h.Service.Gate, Metrics: metrics, Log: h.Log, Holder: h.Holder, CanStart: h.canStart,
-		Deadline: delivery.Deadline(h.Cfg), Decide: h.decideReport, Ended: h.noteJobEnded,
-		Silent: func(j status.Job) {
-			h.Telemetry.JobEnded(&message.Message{ID: id.ID{Value: j.ID}}, j.Attempt, forward.Unknown)
-		},
+	memoBase := id.MemoBase(opts.Cfg.Dedup.Prefix, opts.Cfg.Dedup.Consumer)
+	h := &Handler{Options: opts, memos: dedup.NewMemos(opts.Store, memoBase)}
+
+	trackerOptions := jobs.Options{
+		Queue:    opts.Cfg,
+		Store:    opts.Store,
+		Service:  opts.Service.Gate,
+		Metrics:  metrics,
+		Log:      opts.Log,
+		Holder:   opts.Holder,
+		Deadline: delivery.Deadline(opts.Cfg),
+		CanStart: h.canStartJobs,
+		Decide:   h.decideReport,
+		Ended:    h.noteJobEnded,
+		Silent:   h.noteJobSilent,
 	}
-	if h.Cfg.Forward.OnUnknown == forward.UnknownLookup {
-		tracker.Lookup = h.Service.Lookup
+	if opts.Cfg.Forward.OnUnknown == forward.UnknownLookup {
+		trackerOptions.Lookup = opts.Service.Lookup
 	}
-	h.Jobs = jobs.New(tracker)
+
+	h.Jobs = jobs.New(trackerOptions)
 	return h
+}
+
+// Handle makes an attempt that may start a job. If the message's ID already has a job, it first waits for the end of
+// that job. It implements delivery.Handler.
+func (h *Handler) Handle(a *delivery.Attempt) message.Next {
+	m := a.Message
+	if m.Key == "" {
+		return delivery.Plain{}.Handle(a) // a job needs a claim, and a claim needs an ID
+	}
+
+	if m.Job.Following {
+		next := h.follow(a)
+		if next.Kind != message.KindAgain {
+			return next
+		}
+	}
+
+	slot, err := h.awaitSlot(a.DrainCtx, m)
+	if errors.Is(err, jobs.ErrRoomElsewhere) {
+		return h.passOn(a.DrainCtx, m)
+	}
+	if err != nil {
+		return h.Waits.WithoutSlot(a.DrainCtx, m, err)
+	}
+
+	return a.Run(&jobWork{handler: h, attempt: a, slot: slot})
 }
 
 // Run tracks jobs and consumes the work queue until drainCtx ends.
@@ -78,43 +108,71 @@ func (h *Handler) Run(abortCtx, drainCtx context.Context) {
 	var tracking sync.WaitGroup
 	defer tracking.Wait()
 	tracking.Go(func() { h.Jobs.Run(drainCtx) })
-	h.Queue.run(abortCtx, drainCtx)
+
+	h.WorkQueue.run(abortCtx, drainCtx)
 }
 
 // AddStatus adds the jobs' part of /status.
 func (h *Handler) AddStatus(s *status.Queue) {
 	s.Jobs = h.Jobs.Status()
-	s.Jobs.Consumer = h.Queue.State.Status()
+	s.Jobs.Consumer = h.WorkQueue.State.Status()
 }
 
-func (h *Handler) decideReport(res forward.Result, rec dedup.Record, now time.Time) dedup.Retry {
-	d := delivery.DecideReport(h.Cfg, res, rec, now)
-	return dedup.Retry{Delay: d.Delay.Jittered(), Class: d.Delay.Class, Reason: d.Reason}
-}
+// decideReport decides whether a job that has reported no success is retried or dead-lettered.
+func (h *Handler) decideReport(result forward.Result, record dedup.Record, now time.Time) dedup.Retry {
+	decision := delivery.DecideReport(h.Cfg, result, record, now)
 
-// canStart is false for every replica of a queue with a single active consumer: its standbys are not meant to start work.
-func (h *Handler) canStart() bool {
-	return !h.Queue.Loop.Idle() && h.Limiter.Brake() == nil && h.Queue.State.Status().Up && h.Source.State.Status().Up &&
-		h.Source.Keeper.Declaration().Arguments["x-single-active-consumer"] != true
-}
-
-// noteJobEnded passes a job's outcome on: to the journal of the replica that got the report, and to the brake of the job's owner.
-func (h *Handler) noteJobEnded(e jobs.Ending) {
-	m, outcome := &message.Message{Key: e.Key, ID: id.ID{Value: e.ID}}, e.Result.Outcome
-	if !e.Inferred {
-		h.Telemetry.JobEnded(m, e.Attempt, outcome)
+	return dedup.Retry{
+		Delay:  decision.Delay.Jittered(),
+		Class:  decision.Delay.Class,
+		Reason: decision.Reason,
 	}
+}
+
+// canStartJobs reports whether this replica could start a job that another replica passes on. It is false for every
+// replica of a queue with a single active consumer, because the standby replicas are not meant to start work.
+func (h *Handler) canStartJobs() bool {
+	working := !h.WorkQueue.Loop.Idle() && h.Limiter.Brake() == nil
+	consuming := h.WorkQueue.State.Status().Up && h.Source.State.Status().Up
+	if !working || !consuming {
+		return false
+	}
+
+	singleActive, _ := h.Source.Keeper.Declaration().Arguments["x-single-active-consumer"].(bool)
+	return !singleActive
+}
+
+// noteJobSilent reports the unknown outcome of a job that has stopped reporting.
+func (h *Handler) noteJobSilent(job status.Job) {
+	m := &message.Message{ID: id.ID{Value: job.ID}}
+	h.Telemetry.JobEnded(m, job.Attempt, forward.Unknown)
+}
+
+// noteJobEnded passes a job's outcome on to the telemetry if this replica received the report, and to the brake if
+// this replica owns the job.
+func (h *Handler) noteJobEnded(ending jobs.Ending) {
+	m := &message.Message{Key: ending.Key, ID: id.ID{Value: ending.ID}}
+	outcome := ending.Result.Outcome
+	reportedHere := !ending.Inferred
+	ownedHere := !ending.Foreign
+
+	if reportedHere {
+		h.Telemetry.JobEnded(m, ending.Attempt, outcome)
+	}
+
 	switch {
-	case e.Foreign && outcome == forward.Done:
-		h.Telemetry.Failures.Forget(e.Key)
+	case outcome == forward.Done && ownedHere:
+		h.Completer.CountSuccess(ending.Key)
 	case outcome == forward.Done:
-		h.Completer.CountSuccess(e.Key)
-	case !e.Foreign && outcome != forward.Defer: // a service that stops defers all its jobs, as it would answer 503
-		h.Limiter.RecordFailure(flow.Failure{Outcome: outcome, Began: e.Since, OfJob: true})
+		h.Telemetry.Failures.Forget(ending.Key)
+	case outcome != forward.Defer && ownedHere:
+		// A deferral is no failure: a service that stops defers all its jobs, just as it would answer 503.
+		h.Limiter.RecordFailure(flow.Failure{Outcome: outcome, Began: ending.Since, OfJob: true})
 	}
-	if e.RetryIn > 0 {
+
+	if ending.RetryIn > 0 {
 		why := failure.Failure{Kind: failure.Job, Outcome: outcome}
-		h.Telemetry.Failures.Add(m, e.Attempt, why, e.Result.Excerpt, e.RetryIn)
-		h.Telemetry.Retrying(m, e.Attempt, why, e.RetryIn)
+		h.Telemetry.Failures.Add(m, ending.Attempt, why, ending.Result.Excerpt, ending.RetryIn)
+		h.Telemetry.Retrying(m, ending.Attempt, why, ending.RetryIn)
 	}
 }

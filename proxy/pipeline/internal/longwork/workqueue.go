@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -15,68 +16,88 @@ import (
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
-// WorkQueue is the consumer.Queue of {queue}.work. Like those of the source queue, its sessions end with a pause or an outage of the
-// service, so that a replica that can repeat a job gets its message.
+// WorkQueue consumes {queue}.work, and implements consumer.Queue. As with the source queue, a pause or an outage of the
+// service ends its session, so that a job's message goes to a replica that can repeat the job.
 type WorkQueue struct {
-	*consumer.Unordered
+	Cfg       *config.Queue
+	Loop      *consumer.Loop
+	Order     *consumer.Unordered
 	Broker    *broker.Broker
 	Publisher retry.Publisher
 	State     *flow.Dependency
 	Observer  session.Observer
 	Handlers  *delivery.Handlers
 
-	inHand atomic.Int64
+	handling atomic.Int64 // counts the deliveries whose handler is running
 }
 
+// run consumes the work queue until drainCtx ends.
 func (q *WorkQueue) run(abortCtx, drainCtx context.Context) {
 	defer q.State.Suspend()
+
 	q.Loop.Run(abortCtx, drainCtx, q)
 }
 
-// Open implements consumer.Queue.
+// Open declares the work queue, and starts a session on it.
 func (q *WorkQueue) Open(ctx context.Context) (*session.Session, error) {
-	queue := broker.WorkQueue(q.Cfg.Name)
-	var refusal error
-	if err := q.Broker.WithConnection(ctx, func(conn *broker.Connection) { refusal = broker.DeclareQueue(conn, queue) }); err != nil {
+	destination := broker.WorkQueue(q.Cfg.Name)
+
+	var declareErr error
+	err := q.Broker.WithConnection(ctx, func(conn *broker.Connection) {
+		declareErr = broker.DeclareQueue(conn, destination)
+	})
+	if err != nil {
 		return nil, err
 	}
-	if refusal != nil {
-		return nil, q.Broker.Advise(refusal)
+	if declareErr != nil {
+		return nil, q.Broker.Advise(declareErr)
 	}
-	q.Publisher.Prepare(ctx, queue) // a shutdown has no time to wait for a new queue
-	c, err := q.Broker.Consume(ctx, queue.Queue, q.Cfg.WorkPrefetch())
+
+	// Prepare for publishing now, because a shutdown has no time to wait for a new queue.
+	q.Publisher.Prepare(ctx, destination)
+
+	workConsumer, err := q.Broker.Consume(ctx, destination.Queue, q.Cfg.WorkPrefetch())
 	if err != nil {
 		return nil, err
 	}
 	q.State.Up()
-	s := session.New(c, q.Cfg.WorkPrefetch())
-	s.Observe(q.Observer)
-	return s, nil
+
+	opened := session.New(workConsumer, q.Cfg.WorkPrefetch())
+	opened.Observe(q.Observer)
+	return opened, nil
 }
 
-// Receive implements consumer.Queue. It bypasses the intake, whose backlog may be waiting behind the brake.
-func (q *WorkQueue) Receive(a message.Arrival) {
-	a.FirstSeen, _ = message.Restore(q.Cfg.Name, a.Delivery)
-	a.InWorkQueue = true
-	q.inHand.Add(1)
+// Watch ends the session when the service has been down for RETRY_HOLD.
+func (q *WorkQueue) Watch(ctx context.Context, s *consumer.Session) { q.Order.Watch(ctx, s) }
+
+// Receive starts a handler for a delivery at once. It bypasses the source queue's intake, whose backlog may be waiting
+// for the brake.
+func (q *WorkQueue) Receive(arrival message.Arrival) {
+	arrival.FirstSeen, _ = message.Restore(q.Cfg.Name, arrival.Delivery)
+	arrival.InWorkQueue = true
+
+	q.handling.Add(1)
 	q.Handlers.Start(func() {
-		defer q.inHand.Add(-1)
-		q.Deliver(a)
+		defer q.handling.Add(-1)
+		q.Order.Deliver(arrival)
 	})
 }
 
-// mayHideMessages reports whether the prefetch is used up.
-func (q *WorkQueue) mayHideMessages() bool { return q.inHand.Load() >= int64(q.Cfg.WorkPrefetch()) }
+// isPrefetchFull reports whether the prefetch is used up, so that further messages may be waiting in the broker.
+func (q *WorkQueue) isPrefetchFull() bool {
+	return q.handling.Load() >= int64(q.Cfg.WorkPrefetch())
+}
 
-// Ended implements consumer.Queue.
+// Ended reports why a session has ended, and returns the delay before the next session.
 func (q *WorkQueue) Ended(err error, _ bool, delays *backoff.Backoff) time.Duration {
 	q.State.Down(err)
 	return delays.Next()
 }
 
-// AwaitResume implements consumer.Queue.
+// AwaitResume waits until the paused queue is resumed, or drainCtx ends.
 func (q *WorkQueue) AwaitResume(drainCtx context.Context) {
 	q.State.Suspend()
+
 	select {
 	case <-q.Loop.Pause.Resumed():
 	case <-drainCtx.Done():

@@ -7,18 +7,19 @@ import (
 	"rabbitonce/proxy/internal/policy"
 )
 
-// Expiry says whether a delivery may be returned. The broker deletes one that returns after its expiration
-// (https://www.rabbitmq.com/docs/ttl), and does not tell how much of that time is left.
+// Expiry says whether a delivery may be requeued. The broker deletes a message that is requeued after its expiration
+// (https://www.rabbitmq.com/docs/ttl), and does not tell consumers how much of that time is left.
 type Expiry uint8
 
 // The states of expiry.
 const (
-	ExpiryNone    Expiry = iota
-	ExpiryAllowed        // the service has not seen it, so it may expire as its publisher intended
-	ExpiryBegun          // the work has begun, and must end as done or as a dead letter
+	ExpiryNone    Expiry = iota // neither the message nor its queue has a TTL
+	ExpiryAllowed               // the service has not seen the message, which may expire as its publisher intended
+	ExpiryBegun                 // the work has begun, and must end as done or as a dead letter
 )
 
-// ExpiryOf must precede Restore: the broker does not act on the expiration that a copy has in a header.
+// ExpiryOf returns the expiry state of a new delivery. Call it before Restore, which brings back an expiration that a
+// copy has carried in a header, and on which the broker does not act.
 func ExpiryOf(d *broker.Delivery, queueTTL time.Duration) Expiry {
 	if d.Expiration == "" && queueTTL == policy.Never {
 		return ExpiryNone
@@ -26,7 +27,7 @@ func ExpiryOf(d *broker.Delivery, queueTTL time.Duration) Expiry {
 	return ExpiryAllowed
 }
 
-// MarkBegun notes that the message must no longer expire.
+// MarkBegun notes that work on the message has begun, so that it must no longer expire.
 func (m *Message) MarkBegun() {
 	if m.Expiry == ExpiryAllowed {
 		m.Expiry = ExpiryBegun

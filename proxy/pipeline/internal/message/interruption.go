@@ -17,14 +17,16 @@ var (
 )
 
 const (
-	// ShutdownReserve is the most of SHUTDOWN_GRACE that is kept for after abortCtx: half to record outcomes, the rest for closing.
+	// ShutdownReserve is the longest part of SHUTDOWN_GRACE that is kept for the time after abortCtx has ended. Half of it
+	// is for recording outcomes, and the rest for closing connections.
 	ShutdownReserve = 3 * time.Second
-	// RecordTimeout limits one try to write a result. It fits into half of the shutdown reserve (unless SHUTDOWN_GRACE is under 9 s),
-	// so a success is still acked in time when the store hangs.
+	// RecordTimeout limits one try to write a result. It fits into half of the shutdown reserve (unless SHUTDOWN_GRACE
+	// is under 9 s), so a success is still acked in time when the store hangs.
 	RecordTimeout = ShutdownReserve * 4 / 10
 )
 
-// RecordContext is for one call of the store. No interruption ends it, so that a POST that was cut off is still recorded.
+// RecordContext returns the context for one call to the store. Only its timeout ends it, so that the outcome of a POST
+// that a shutdown has cut off is still recorded.
 func RecordContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), RecordTimeout)
 }

@@ -8,13 +8,14 @@ type RoutingKeys struct {
 	cc  []any // the CC header; consumers cannot see BCC
 }
 
-// RoutingKeysOf returns the keys as delivered if it precedes Restore, and otherwise as published.
+// RoutingKeysOf returns the routing keys of a delivery. Before Restore these are the keys as delivered, and after
+// Restore the keys as first published.
 func RoutingKeysOf(d *broker.Delivery) RoutingKeys {
 	cc, _ := d.Headers["CC"].([]any)
 	return RoutingKeys{Key: d.RoutingKey, cc: cc}
 }
 
-// All lists the routing key, and then those of the CC header.
+// All lists the routing key, followed by the keys in the CC header.
 func (k RoutingKeys) All() []string {
 	all := []string{k.Key}
 	for _, entry := range k.cc {

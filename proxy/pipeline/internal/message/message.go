@@ -1,4 +1,4 @@
-// Package message holds a delivery with its state in the pipeline, and names what can follow for it.
+// Package message holds a delivery with its state in the pipeline, and defines what can happen to it next.
 package message
 
 import (
@@ -17,76 +17,88 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Arrival is a delivery that has no handler yet.
+// Arrival is a delivery that has no handler yet. [Message] documents the fields that both types have.
 type Arrival struct {
-	AbortCtx, DrainCtx  context.Context //nolint:containedctx // passed on to the handler's goroutine
-	Session             *session.Session
-	Delivery            *broker.Delivery
-	Delivered           RoutingKeys // see Message
-	Received, FirstSeen time.Time
-	Position            Position
-	Expiry              Expiry
-	InWorkQueue         bool
-	OnEntered           func() // see MarkEntered; may be nil
+	AbortCtx    context.Context //nolint:containedctx // passed on to the handler's goroutine
+	DrainCtx    context.Context //nolint:containedctx // passed on to the handler's goroutine
+	Session     *session.Session
+	Delivery    *broker.Delivery
+	Delivered   RoutingKeys
+	Received    time.Time
+	FirstSeen   time.Time
+	Position    Position
+	Expiry      Expiry
+	InWorkQueue bool
+	OnEntered   func() // called by Message.MarkEntered; may be nil
 }
 
 // Message is a delivery with its state in the pipeline. One goroutine at a time owns it.
 type Message struct {
 	*broker.Delivery
-	Session  *session.Session
+	Session  *session.Session // the session that brought the delivery; no other can settle it
 	Position Position
 	Span     trace.Span // nil without tracing
 
-	// Delivered are the keys that the source queue has for the message. Delivery has those that it was published with.
+	// Delivered holds the routing keys that the source queue has for the message. The embedded Delivery has the keys
+	// with which the message was first published.
 	Delivered RoutingKeys
 
 	ID          id.ID
-	Key         string // of its record; "" without an ID
+	Key         string // the key of the message's record in the store; "" without an ID
 	Fingerprint id.Fingerprint
 
-	Received  time.Time
-	FirstSeen time.Time // kept across wait queues
-	Progress
-	Job       Job
-	onEntered func()
-}
+	Received  time.Time // when this delivery arrived
+	FirstSeen time.Time // when the message first arrived; kept across wait queues
 
-// Progress is what a message carries from one attempt to the next.
-type Progress struct {
+	// What the message carries from one attempt to the next:
 	Expiry    Expiry
 	BusySince time.Time       // when a claim first found another holder
-	Polls     backoff.Backoff // of a record that another holder has
+	Polls     backoff.Backoff // the delays between polls of a record that another holder has
 	Unclaimed dedup.Record    // counts the attempts made without a claim
-	DueAt     time.Time       // of the next such attempt
-	Lookups   int             // inconclusive ones so far
-	Request   Request         // the latest
-	Counted   bool            // was claimed or counted as a duplicate, and is not counted again
-	Alone     bool            // it joins no batch
+	DueAt     time.Time       // when the next attempt without a claim is due
+	Lookups   int             // counts the inconclusive lookups
+	Request   Request         // the latest POST
+	Counted   bool            // the message was claimed or counted as a duplicate, and is not counted again
+	Alone     bool            // the message must not join a batch
+	Job       Job
+
+	onEntered func() // nil after MarkEntered
 }
 
-// Job is the message's part in long work. It stays zero without FORWARD_WORK_MAX.
+// Job is a message's state in long work. It stays zero without FORWARD_WORK_MAX.
 type Job struct {
-	InWorkQueue bool      // the delivery came from there
-	Following   bool      // it waits for the job of its ID, and moves only to the work queue
-	Attempt     int       // whose job this delivery started; 0 for a duplicate
-	AskAt       time.Time // no lookup is repeated before this
-	PassedOn    bool      // it moves to the work queue, so that another replica starts it
+	InWorkQueue bool      // the delivery came from the work queue
+	Following   bool      // the message waits for the job of its ID, and moves only to the work queue
+	Attempt     int       // the attempt in which this message started the job; 0 for a duplicate
+	NextLookup  time.Time // no lookup is repeated before this time
+	PassedOn    bool      // the message moves to the work queue, so that another replica starts its job
 	NeedsSlot   bool      // a claim was released for lack of a job slot
 }
 
-// New returns the message of an arrival, with the state that it had before a wait queue. It has no ID yet.
-func New(a *Arrival, queue *config.Queue) *Message {
-	m := &Message{Delivery: a.Delivery, Session: a.Session, Position: a.Position, Received: a.Received, FirstSeen: a.FirstSeen}
-	m.Expiry, m.Polls, m.Job.InWorkQueue, m.onEntered = a.Expiry, StoreBackoff(), a.InWorkQueue, a.OnEntered
-	m.Delivered = a.Delivered
-	if a.InWorkQueue { // a reject takes it to the source queue first
-		m.Delivered = RoutingKeys{Key: queue.Name}
+// New returns the message of an arrival. A copy from a wait queue or the work queue gets its earlier state back. The
+// message has no ID yet.
+func New(arrival *Arrival, queue *config.Queue) *Message {
+	m := &Message{
+		Delivery:  arrival.Delivery,
+		Session:   arrival.Session,
+		Position:  arrival.Position,
+		Delivered: arrival.Delivered,
+		Received:  arrival.Received,
+		FirstSeen: arrival.FirstSeen,
+		Expiry:    arrival.Expiry,
+		Polls:     StoreBackoff(),
+		onEntered: arrival.OnEntered,
 	}
-	m.takeState(queue.Forward.LongWork())
+	if arrival.InWorkQueue {
+		m.Job.InWorkQueue = true
+		m.Delivered = RoutingKeys{Key: queue.Name} // a reject takes the message to the source queue first
+	}
+
+	m.takeStateHeaders(queue)
 	return m
 }
 
-// StoreBackoff spaces polls of a busy record and retries of a failed write.
+// StoreBackoff returns the delays between polls of a busy record, and between retries of a failed write.
 func StoreBackoff() backoff.Backoff {
 	return backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
 }
@@ -94,27 +106,33 @@ func StoreBackoff() backoff.Backoff {
 // IsEntering reports whether the message has so far waited only for its first worker slot.
 func (m *Message) IsEntering() bool { return m.onEntered != nil }
 
-// MarkEntered lets the consumer start a handler for another delivery. It precedes every wait but that for the first worker slot.
+// MarkEntered lets the consumer start a handler for another delivery. Call it before every wait, except the wait for
+// the first worker slot. Only the first call has an effect.
 func (m *Message) MarkEntered() {
-	if entered := m.onEntered; entered != nil {
-		m.onEntered = nil
-		entered()
+	notify := m.onEntered
+	if notify == nil {
+		return
 	}
+
+	m.onEntered = nil
+	notify()
 }
 
-// DeadID lets a redriven message reopen its dead record.
+// DeadID returns the dead-id of a redriven dead letter, or "" for any other message. With the dead-id, a claim can
+// reopen the message's dead record.
 func (m *Message) DeadID() string {
-	deadID, _ := m.Headers[republish.HeaderPrefix+"dead-id"].(string)
+	deadID, _ := m.Headers[deadIDHeader].(string)
 	return deadID
 }
 
-// KnownHeader marks a dead letter none of whose requests had an unknown outcome. Its value is the letter's dead-id, so the mark does
-// not hold for a later letter of an older replica, which copies it.
+// KnownHeader marks a dead letter none of whose requests had an unknown outcome. Its value is the dead-id. An older
+// replica copies the header into a later dead letter, where it then does not match.
 const KnownHeader = republish.HeaderPrefix + "outcomes-known"
 
 // RedrivenInDoubt reports whether the message is a redriven dead letter that may have had an unknown outcome.
 func (m *Message) RedrivenInDoubt() bool {
-	return m.DeadID() != "" && m.Headers[KnownHeader] != m.DeadID()
+	deadID := m.DeadID()
+	return deadID != "" && m.Headers[KnownHeader] != deadID
 }
 
 // LogID returns the ID as logs show it.
@@ -123,6 +141,7 @@ func (m *Message) LogID() string { return ShortID(m.ID.Value) }
 // ShortID returns a message ID as logs and listings show it: truncated, and valid UTF-8.
 func ShortID(value string) string {
 	const maxLength = 200
+
 	if len(value) > maxLength {
 		value = value[:maxLength] + "..."
 	}

@@ -2,30 +2,41 @@ package message
 
 import "time"
 
-// Next is what follows for a delivery: the result of every step of the pipeline. The zero value is the safest, a requeue.
+// Next says what happens to a delivery next. Every step of the pipeline returns one. The zero value is a requeue, which
+// is the safest.
 type Next struct {
 	Kind    Kind
-	Outcome Outcome     // of a settlement
-	Dead    *DeadLetter // if the outcome is DeadLettered
+	Outcome Outcome     // set if the kind settles the delivery
+	Dead    *DeadLetter // set if the outcome is DeadLettered
 
-	Delay   time.Duration // of KindWait
-	Nominal time.Duration // that delay before jitter; 0 if the message must wait in this process, because the store lacks its state
-	Movable bool          // with Nominal 0: it may leave after all when the prefetch is needed, because its copy carries that state
-	Status  int           // of KindSucceed: the service's, or 0 after a lookup
+	// Delay is how long KindWait waits.
+	Delay time.Duration
+	// Nominal is that delay before jitter. It is 0 if the message must wait in this process, because the store lacks the
+	// message's state.
+	Nominal time.Duration
+	// Movable lets a message with Nominal 0 move to a wait queue after all when the prefetch is needed. Its copy then
+	// carries the state.
+	Movable bool
+
+	// Status is the service's HTTP status for KindSucceed, or NoStatus.
+	Status int
 }
 
-// Kind is the tag of a Next.
+// NoStatus is recorded for a success that no POST has answered, such as a success found by a lookup.
+const NoStatus = 0
+
+// Kind says which action a Next stands for.
 type Kind uint8
 
 // The kinds.
 const (
 	KindRequeue  Kind = iota // return the delivery to the broker
 	KindAgain                // make the next attempt at once
-	KindWait                 // make it after a delay
+	KindWait                 // make the next attempt after a delay
 	KindSucceed              // record the success, then ack
-	KindAck                  // the message is done already, or the broker has confirmed a copy
-	KindReject               // to the queue's own dead-letter exchange
-	KindSetAside             // keep it outside the prefetch and requeue it later: see package oversized
+	KindAck                  // ack: the message is done already, or the broker has confirmed a copy
+	KindReject               // reject the delivery to the queue's own dead-letter exchange
+	KindSetAside             // keep the delivery outside the prefetch and requeue it later: see package oversized
 )
 
 // Requeue returns the delivery to the broker.
@@ -37,10 +48,10 @@ func Again() Next { return Next{Kind: KindAgain} }
 // Wait asks for the next attempt after a delay, which may be spent in a wait queue.
 func Wait(delay time.Duration) Next { return Next{Kind: KindWait, Delay: delay, Nominal: delay} }
 
-// WaitHere is Wait for a message that must stay in this process.
+// WaitHere is like Wait for a message that must stay in this process.
 func WaitHere(delay time.Duration) Next { return Next{Kind: KindWait, Delay: delay} }
 
-// Succeed has a success recorded and the delivery acked.
+// Succeed asks for a success to be recorded, and for the delivery to be acked.
 func Succeed(status int) Next { return Next{Kind: KindSucceed, Status: status} }
 
 // Ack acknowledges the delivery.
@@ -56,7 +67,7 @@ const (
 	Unrecorded                  // processed and acked, but not recorded in time
 	Duplicate                   // already done: acked without a POST
 	DeadLettered                // published to the dead-letter queue and acked, or rejected
-	Moved                       // to a wait queue or the work queue, and acked
+	Moved                       // copied to a wait queue or the work queue, and acked
 )
 
 // Outcomes lists all outcomes.
@@ -64,6 +75,15 @@ func Outcomes() []Outcome {
 	return []Outcome{Done, Unrecorded, Duplicate, DeadLettered, Moved, Returned}
 }
 
+// String returns the name of the outcome in logs and metrics.
 func (o Outcome) String() string {
-	return [...]string{"returned", "done", "unrecorded", "duplicate", "dead_letter", "parked"}[o]
+	names := [...]string{
+		Returned:     "returned",
+		Done:         "done",
+		Unrecorded:   "unrecorded",
+		Duplicate:    "duplicate",
+		DeadLettered: "dead_letter",
+		Moved:        "parked",
+	}
+	return names[o]
 }

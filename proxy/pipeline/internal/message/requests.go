@@ -2,7 +2,6 @@ package message
 
 import (
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
@@ -14,8 +13,8 @@ type Request struct {
 	ID      string
 	Since   time.Time
 	Attempt int
-	Others  int // messages in the same batch
-	index   int // in Requests.all
+	Others  int // the number of other messages in the same batch
+	index   int // the position in Requests.all
 }
 
 // Requests is a set of POSTs in flight, which shows an operator what hangs. It is safe for concurrent use.
@@ -28,6 +27,7 @@ type Requests struct {
 func (s *Requests) Add(r *Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	r.index = len(s.all)
 	s.all = append(s.all, r)
 }
@@ -36,9 +36,13 @@ func (s *Requests) Add(r *Request) {
 func (s *Requests) Remove(r *Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	// Fill the gap with the last request, so that no other request has to move.
 	last := len(s.all) - 1
-	s.all[r.index] = s.all[last]
-	s.all[r.index].index = r.index
+	moved := s.all[last]
+	moved.index = r.index
+	s.all[r.index] = moved
+
 	s.all = slices.Delete(s.all, last, last+1)
 }
 
@@ -47,9 +51,15 @@ func (s *Requests) List() []status.InFlightRequest {
 	s.mu.Lock()
 	all := make([]status.InFlightRequest, len(s.all))
 	for i, r := range s.all {
-		all[i] = status.InFlightRequest{ID: ShortID(r.ID), Since: r.Since.UTC(), Attempt: r.Attempt, Others: r.Others}
+		all[i] = status.InFlightRequest{
+			ID:      ShortID(r.ID),
+			Since:   r.Since.UTC(),
+			Attempt: r.Attempt,
+			Others:  r.Others,
+		}
 	}
 	s.mu.Unlock()
-	sort.Slice(all, func(i, j int) bool { return all[i].Since.Before(all[j].Since) })
+
+	slices.SortFunc(all, func(a, b status.InFlightRequest) int { return a.Since.Compare(b.Since) })
 	return all
 }

@@ -6,85 +6,133 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/republish"
 )
 
-// unclaimedHeader carries the counts of attempts without a claim, so that their limits hold.
-const unclaimedHeader = republish.HeaderPrefix + "parked-unclaimed"
+const (
+	// unclaimedHeader carries the counts of attempts without a claim through a wait queue, so that their limits hold.
+	unclaimedHeader = republish.HeaderPrefix + "parked-unclaimed"
+	// deadIDHeader ties a dead letter to its dead record.
+	deadIDHeader = republish.HeaderPrefix + "dead-id"
+)
 
-// notStarted in republish.JobHeader marks a message that was passed on before it had a job. Older replicas read it as a duplicate
-// of a job, find no record, and claim it as well.
+// notStarted, as the value of republish.JobHeader, marks a message that was passed on before it had a job. An older
+// replica takes the message for a duplicate of a job, finds no record, and so claims it as well.
 const notStarted = -1
 
-// WaitingCopy returns the copy for a wait queue or the work queue. Its headers carry the state that the record lacks.
+// WaitingCopy returns the copy of the message for a wait queue or the work queue. Its headers carry the state that the
+// record in the store lacks.
 func (m *Message) WaitingCopy() broker.Publishing {
 	msg := republish.DelayedCopy(m.Delivery, m.FirstSeen)
-	if m.Lookups > 0 { // so that their delays keep growing
+
+	if m.Lookups > 0 { // so that the delays between lookups keep growing
 		msg.Headers[republish.LookupsHeader] = int64(m.Lookups)
 	}
-	if rec := &m.Unclaimed; rec.Attempts > 0 {
-		msg.Headers[unclaimedHeader] = fmt.Sprint(rec.Attempts, rec.Deferred, rec.Unknown, m.DueAt.UnixMilli())
+
+	if m.Unclaimed.Attempts > 0 {
+		counts := &m.Unclaimed
+		msg.Headers[unclaimedHeader] = fmt.Sprint(counts.Attempts, counts.Deferred, counts.Unknown, m.DueAt.UnixMilli())
 	}
-	if m.Job.Following {
-		msg.Headers[republish.JobHeader], msg.Priority = int64(m.Job.Attempt), 0 // running jobs take turns
-	} else if m.Job.PassedOn {
+
+	switch {
+	case m.Job.Following:
+		msg.Headers[republish.JobHeader] = int64(m.Job.Attempt)
+		msg.Priority = 0 // so that the messages of running jobs take turns
+	case m.Job.PassedOn:
 		msg.Headers[republish.JobHeader] = int64(notStarted)
 	}
+
 	return msg
 }
 
-// takeState reads and removes the headers of WaitingCopy.
-func (m *Message) takeState(longWork bool) {
+// takeStateHeaders restores the state that WaitingCopy has written into headers, and removes those headers.
+func (m *Message) takeStateHeaders(queue *config.Queue) {
 	lookups, _ := m.Headers[republish.LookupsHeader].(int64)
 	m.Lookups = int(lookups)
 	delete(m.Headers, republish.LookupsHeader)
+
 	if text, ok := m.Headers[unclaimedHeader].(string); ok {
-		var attempts, deferred, unknown uint32
-		var due int64
-		_, _ = fmt.Sscan(text, &attempts, &deferred, &unknown, &due) // what is unreadable counts as none
-		m.Unclaimed.Attempts, m.Unclaimed.Deferred, m.Unclaimed.Unknown = int(attempts), int(min(deferred, attempts)), int(unknown)
-		m.DueAt, m.Counted = time.UnixMilli(due), true
+		m.restoreUnclaimed(text)
 		delete(m.Headers, unclaimedHeader)
 	}
-	if longWork {
-		attempt, _ := m.Headers[republish.JobHeader].(int64)
-		m.Job.Attempt, m.Job.Following = int(max(attempt, 0)), m.Job.InWorkQueue && attempt != notStarted || attempt > 0
-		m.Counted = m.Counted || m.Job.Following
+
+	if queue.Forward.LongWork() {
+		m.restoreJob()
 	}
 	delete(m.Headers, republish.JobHeader)
 }
 
-// Restore undoes what a wait queue or the dead-letter queue changed in d.
+// restoreUnclaimed parses the value of unclaimedHeader. A number that is unreadable counts as zero.
+func (m *Message) restoreUnclaimed(text string) {
+	var attempts, deferred, unknown uint32
+	var dueMillis int64
+	_, _ = fmt.Sscan(text, &attempts, &deferred, &unknown, &dueMillis)
+
+	m.Unclaimed.Attempts = int(attempts)
+	m.Unclaimed.Deferred = int(min(deferred, attempts))
+	m.Unclaimed.Unknown = int(unknown)
+	m.DueAt = time.UnixMilli(dueMillis)
+	m.Counted = true
+}
+
+// restoreJob reads from republish.JobHeader whether the message follows a job, and which attempt started that job.
+func (m *Message) restoreJob() {
+	attempt, _ := m.Headers[republish.JobHeader].(int64)
+
+	startedJob := attempt > 0
+	if startedJob {
+		m.Job.Attempt = int(attempt)
+	}
+
+	waitsInWorkQueue := m.Job.InWorkQueue && attempt != notStarted
+	if startedJob || waitsInWorkQueue {
+		m.Job.Following = true
+		m.Counted = true
+	}
+}
+
+// Restore undoes what a wait queue or the dead-letter queue has changed in a delivery. It returns when the message
+// first arrived, which is now unless it comes from a wait queue, and whether it has been delivered before.
 func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore bool) {
-	if DeadLetteredFrom(queue, d.Headers) { // in reject mode, the dead letter is the copy that had the verdict
+	// In reject mode the broker dead-letters our own copy, so a redriven message may still carry that copy's state.
+	if DeadLetteredFrom(queue, d.Headers) {
 		delete(d.Headers, VerdictHeader)
 		delete(d.Headers, unclaimedHeader)
 	}
+
 	firstSeen, delayed := republish.RestoreDelayed(d)
 	if !delayed {
 		firstSeen = time.Now()
 	}
-	return firstSeen, RestoreRedriven(queue, d) || delayed || d.Redelivered
+
+	redriven := RestoreRedriven(queue, d)
+	return firstSeen, redriven || delayed || d.Redelivered
 }
 
-// RestoreRedriven reports whether d is a redriven dead letter of the queue, and if so restores its exchange and routing key. Every
-// redrive tool changes them, and an ID made by hash depends on them.
+// RestoreRedriven reports whether d is a redriven dead letter of the queue, and if so restores its exchange and routing
+// key. Every redrive tool changes those two, and an ID made by hash depends on them.
 func RestoreRedriven(queue string, d *broker.Delivery) bool {
-	if _, ok := d.Headers[republish.HeaderPrefix+"dead-id"].(string); !ok || d.Headers[republish.HeaderPrefix+"queue"] != queue {
+	_, isDeadLetter := d.Headers[deadIDHeader].(string)
+	if !isDeadLetter || d.Headers[republish.HeaderPrefix+"queue"] != queue {
 		return false
 	}
+
 	exchange, hasExchange := d.Headers[republish.HeaderPrefix+"exchange"].(string)
 	key, hasKey := d.Headers[republish.HeaderPrefix+"routing-key"].(string)
 	if hasExchange && hasKey {
-		d.Exchange, d.RoutingKey = exchange, key
+		d.Exchange = exchange
+		d.RoutingKey = key
 	}
+
 	return true
 }
 
-// DeadLetteredFrom reports whether the message has come back to the queue through a dead-letter exchange, as in a retry loop
-// (https://www.rabbitmq.com/docs/dlx#effects). Such a message is no duplicate sent by the publisher.
+// DeadLetteredFrom reports whether a message has come back to the queue through a dead-letter exchange, as in a retry
+// loop (https://www.rabbitmq.com/docs/dlx#effects). Such a message is not a duplicate from the publisher.
 func DeadLetteredFrom(queue string, headers broker.Table) bool {
 	deaths, _ := headers["x-death"].([]any)
+
 	return slices.ContainsFunc(deaths, func(death any) bool {
 		entry, _ := death.(broker.Table)
 		return entry["queue"] == queue

@@ -15,31 +15,34 @@ type DeadLetter struct {
 	Reason     dedup.Reason
 	DeadID     string // "" without a dead record, as for a missing ID or a conflict
 	Attempts   int
-	Status     int    // of the last response; 0 without one
-	Problem    string // error of the last attempt
-	Response   []byte // beginning of the last response
+	Status     int    // the status of the last response; 0 without a response
+	Problem    string // the error of the last attempt
+	Response   []byte // the beginning of the last response
 	FirstSeen  time.Time
 	KeepRecord bool // the dead record must stay, as after an unknown outcome
 
-	OutcomesKnown bool // see KnownHeader; decided when the letter is published
+	OutcomesKnown bool // see KnownHeader; set when the dead letter is published
 }
 
-// Cause returns the reason, with the last status if there was one.
+// Cause returns the reason as text, with the status of the last response if there was a response.
 func (l DeadLetter) Cause() string {
 	return failure.Failure{Kind: failure.Unsent, Reason: l.Reason, Status: l.Status}.String()
 }
 
-// VerdictHeader holds the verdict of a message whose dead letter was refused. Being a header, it follows the message into every wait
-// queue. The message needs it: its record may be gone when it returns, and never has the service's response.
+// VerdictHeader holds the pending dead letter of a message after the broker has refused that dead letter. As a header,
+// it follows the message into every wait queue.
+//
+// The record cannot serve for this. It may be gone when the message returns, and it never has the service's response.
 // A conflict or a message without an ID has no dead record at all.
 const VerdictHeader = republish.HeaderPrefix + "parked-verdict"
 
-// verdict is a dead letter that has yet to be published. Its JSON is a stored format. Older replicas ignore it, and go by the record.
+// verdict is a dead letter that has yet to be published. Its JSON is a stored format. Older replicas ignore it, and
+// rely on the record.
 type verdict struct {
-	// Of is the message's FirstSeen, which every redrive changes. An older replica leaves the header in its dead letter, and the
-	// redriven message must still be processed.
-	Of      time.Time `json:"of"`
-	Refused time.Time `json:"refused"` // for the first time
+	// MessageFirstSeen ties the verdict to Message.FirstSeen, which every redrive changes. An older replica leaves the
+	// header in its dead letter, and the redriven message must still be processed.
+	MessageFirstSeen time.Time `json:"of"`
+	FirstRefused     time.Time `json:"refused"`
 
 	Reason     string    `json:"reason"`
 	DeadID     string    `json:"dead_id,omitempty"`
@@ -51,47 +54,73 @@ type verdict struct {
 	KeepRecord bool      `json:"keep_record,omitempty"`
 }
 
-// SetVerdict gives the message a verdict unless it has one, and returns when its dead letter was first refused.
-func (m *Message) SetVerdict(l DeadLetter) (refused time.Time) {
-	if v := m.verdict(); v != nil {
-		return v.Refused
+// SetVerdict stores a dead letter that the broker has refused in the message's headers, unless one is stored already.
+// It returns the time of the first refusal.
+func (m *Message) SetVerdict(deadLetter DeadLetter) (firstRefused time.Time) {
+	if existing := m.readVerdict(); existing != nil {
+		return existing.FirstRefused
 	}
-	v := verdict{
-		Of: m.FirstSeen, Refused: time.Now(), Reason: l.Reason.String(), DeadID: l.DeadID, Attempts: l.Attempts, Status: l.Status,
-		Problem: republish.Shorten(l.Problem), Response: l.Response, FirstSeen: l.FirstSeen, KeepRecord: l.KeepRecord,
+
+	now := time.Now()
+	text, err := json.Marshal(verdict{
+		MessageFirstSeen: m.FirstSeen,
+		FirstRefused:     now,
+		Reason:           deadLetter.Reason.String(),
+		DeadID:           deadLetter.DeadID,
+		Attempts:         deadLetter.Attempts,
+		Status:           deadLetter.Status,
+		Problem:          republish.Shorten(deadLetter.Problem),
+		Response:         deadLetter.Response,
+		FirstSeen:        deadLetter.FirstSeen,
+		KeepRecord:       deadLetter.KeepRecord,
+	})
+	if err != nil {
+		return now // only a time that a publisher has forged cannot be encoded
 	}
-	if text, err := json.Marshal(v); err == nil { // it fails only for a time that a publisher has forged
-		if m.Headers == nil {
-			m.Headers = broker.Table{}
-		}
-		m.Headers[VerdictHeader] = string(text)
+
+	if m.Headers == nil {
+		m.Headers = broker.Table{}
 	}
-	return v.Refused
+	m.Headers[VerdictHeader] = string(text)
+	return now
 }
 
-// Verdict returns the dead letter that the message is owed, or nil.
+// Verdict returns the dead letter that SetVerdict has stored and that has yet to be published, or nil.
 func (m *Message) Verdict() *DeadLetter {
-	v := m.verdict()
-	if v == nil {
+	stored := m.readVerdict()
+	if stored == nil {
 		return nil
 	}
-	reason, _ := dedup.ParseReason(v.Reason)
+
+	reason, _ := dedup.ParseReason(stored.Reason) // readVerdict has checked it
 	return &DeadLetter{
-		Reason: reason, DeadID: v.DeadID, Attempts: v.Attempts, Status: v.Status, Problem: v.Problem, Response: v.Response,
-		FirstSeen: v.FirstSeen, KeepRecord: v.KeepRecord,
+		Reason:     reason,
+		DeadID:     stored.DeadID,
+		Attempts:   stored.Attempts,
+		Status:     stored.Status,
+		Problem:    stored.Problem,
+		Response:   stored.Response,
+		FirstSeen:  stored.FirstSeen,
+		KeepRecord: stored.KeepRecord,
 	}
 }
 
-// verdict ignores a header that is unreadable, or left from before a redrive.
-func (m *Message) verdict() *verdict {
+// readVerdict decodes VerdictHeader. It returns nil if the header is missing, unreadable, or left from before a redrive.
+func (m *Message) readVerdict() *verdict {
 	text, ok := m.Headers[VerdictHeader].(string)
 	if !ok {
 		return nil
 	}
-	v := new(verdict)
-	err := json.Unmarshal([]byte(text), v)
-	if _, known := dedup.ParseReason(v.Reason); err != nil || !known || !v.Of.Equal(m.FirstSeen) {
+
+	stored := new(verdict)
+	if err := json.Unmarshal([]byte(text), stored); err != nil {
 		return nil
 	}
-	return v
+
+	_, knownReason := dedup.ParseReason(stored.Reason)
+	redrivenSince := !stored.MessageFirstSeen.Equal(m.FirstSeen)
+	if !knownReason || redrivenSince {
+		return nil
+	}
+	return stored
 }

@@ -12,73 +12,107 @@ import (
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// standbyInterval is how often a session that only holds its deliveries looks for a replica that could process them.
+// standbyInterval is how often a session that cannot process its deliveries looks for a replica that could.
 const standbyInterval = time.Second
 
-// Watch implements consumer.Order.
+// Watch starts the goroutines that accompany an ordered session until ctx ends.
 func (o *Order) Watch(ctx context.Context, s *consumer.Session) {
 	s.Go(func() { o.reportPauses(ctx) })
-	s.Go(func() { o.handOver(ctx, s) })
+	s.Go(func() { o.handOverWhenStalled(ctx, s) })
 }
 
-// reportPauses shows pauses in the status, and marks them as drained, while the session stays open.
+// reportPauses shows each pause in the status, and marks it as drained, while the session stays open.
 func (o *Order) reportPauses(ctx context.Context) {
 	for {
 		untilPause, cancel := o.Loop.Pause.During(ctx)
 		<-untilPause.Done()
 		cancel()
-		if ctx.Err() == nil {
-			o.Source.ReportPause(ctx)
-		}
 		if ctx.Err() != nil {
 			return
 		}
+
+		o.Source.ReportPause(ctx) // returns when the pause ends
+		if ctx.Err() != nil {
+			return
+		}
+
 		o.Source.State.Up()
 	}
 }
 
-// handOver ends a session that only holds its deliveries, if another replica may stand by and one more return is harmless. It also ends
-// that of an auto-delete queue before the broker's consumer timeout would, which deletes the queue.
-func (o *Order) handOver(ctx context.Context, s *consumer.Session) {
-	working := time.Now()
-	for backoff.Sleep(ctx, standbyInterval) == nil {
-		var cause error
-		switch {
-		case o.Loop.Guard.OrderingRefusal() != nil && !o.lines.isEmpty(): // a return would break the order
-			continue
-		case o.Loop.Pause.IsPaused():
-			cause = flow.ErrPaused
-		case !o.Loop.Idle():
-			if working = time.Now(); o.hidesStandby() && s.Deliveries.Load() == 0 { // it may be standing by
-				o.announceStandby(ctx)
-			}
-			continue
-		case time.Since(working) < o.Cfg.Retry.Hold:
-			continue
-		default:
-			cause = message.ErrServiceDown
+// handOverWhenStalled checks the session periodically until ctx ends. If the queue is paused, or has been unable to work
+// for RETRY_HOLD, it tries to hand the deliveries over to another replica.
+func (o *Order) handOverWhenStalled(ctx context.Context, s *consumer.Session) {
+	lastAbleToWork := time.Now()
+
+	for {
+		if err := backoff.Sleep(ctx, standbyInterval); err != nil {
+			return
 		}
-		othersCanWork := o.Loop.Pause.IsPaused() || !o.Loop.Service.IsOpen() // all replicas share the store
-		if othersCanWork && o.mayHandOver(ctx, s) || time.Since(working) > config.LongestHold && o.Keeper.Bridge(ctx) {
+
+		returnBreaksOrder := o.Loop.Guard.OrderingRefusal() != nil && !o.waitLists.isEmpty()
+		if returnBreaksOrder {
+			continue
+		}
+
+		switch {
+		case o.Loop.Pause.IsPaused():
+			o.tryHandOver(ctx, s, flow.ErrPaused, lastAbleToWork)
+		case !o.Loop.Idle():
+			lastAbleToWork = time.Now()
+			o.announceIfStandby(ctx, s)
+		case time.Since(lastAbleToWork) >= o.Cfg.Retry.Hold:
+			o.tryHandOver(ctx, s, message.ErrServiceDown, lastAbleToWork)
+		}
+	}
+}
+
+// tryHandOver ends a stalled session with cause if another replica can take over. It also ends the session of an
+// auto-delete queue before the broker's consumer timeout does, because that timeout would delete the queue.
+func (o *Order) tryHandOver(ctx context.Context, s *consumer.Session, cause error, lastAbleToWork time.Time) {
+	// A failure of the store is no reason to hand over, because all replicas share the store.
+	othersCanWork := o.Loop.Pause.IsPaused() || !o.Loop.Service.IsOpen()
+	if othersCanWork && o.mayHandOver(ctx, s) {
+		s.Drain(cause)
+		return
+	}
+
+	if time.Since(lastAbleToWork) > config.LongestHold {
+		keptAlive := o.Keeper.Bridge(ctx) // false unless the queue is auto-delete
+		if keptAlive {
 			s.Drain(cause)
 		}
 	}
 }
 
+// mayHandOver reports whether the deliveries can safely return to the broker, and another replica may be there to take
+// them.
 func (o *Order) mayHandOver(ctx context.Context, s *consumer.Session) bool {
 	if !o.mayReturn() {
 		return false
 	}
-	if o.hidesStandby() && (o.lines.isEmpty() || o.standbyExists(ctx)) {
-		return true
+
+	if o.brokerHidesStandbys() {
+		nothingToReturn := o.waitLists.isEmpty()
+		if nothingToReturn || o.standbyExists(ctx) {
+			return true
+		}
 	}
+
 	_, consumers, err := s.Consumer.Count(ctx)
 	return err == nil && consumers > o.Keeper.OwnConsumers()
 }
 
-// mayReturn reports whether one more return of all held deliveries is harmless. The last ones are for restarts and crashes.
-// It judges by the counts on the deliveries, because a policy that is unchecked can set a limit that the declaration denies.
+// mayReturn reports whether all held deliveries can return to the broker once more, and still have enough of their
+// delivery limit left for restarts and crashes. It relies on the counts on the deliveries, because an unchecked policy
+// can set a limit that the queue's declaration does not show.
 func (o *Order) mayReturn() bool {
 	limits := o.Source.Limits()
-	return limits.Unlimited() || o.lines.nearLimit.Load() == 0 && limits.Returns > 2*broker.ReturnsLimit
+	if limits.Unlimited() {
+		return true
+	}
+
+	noneNearLimit := o.waitLists.nearLimit.Load() == 0
+	limitLeavesReserve := limits.Returns > 2*broker.ReturnsLimit
+	return noneNearLimit && limitLeavesReserve
 }

@@ -6,41 +6,57 @@ import (
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/pipeline/internal/consumer"
+	"rabbitonce/proxy/pipeline/internal/message"
 )
 
-// A replica that waits for its turn announces itself to the others. A quorum queue with a single active consumer does not count
-// it, and a hand-over without a taker would use up the delivery limit.
+// A standby replica announces itself to the other replicas through the store. A quorum queue with a single active
+// consumer does not count standbys among its consumers, and hand-overs without a standby would use up the delivery
+// limit.
 //
-// The announcement is a short-lived record under an ID that no message can have. It is only a hint: without it, the active replica
-// keeps its messages.
+// The announcement is a short-lived record under an ID that no message can have. It is only a hint: without it, the
+// active replica keeps its messages.
 
-// announcementLife is how long the store keeps an announcement, which is repeated every standbyInterval.
-const announcementLife = 3 * standbyInterval
+// announcementTTL is how long the store keeps an announcement, which is repeated every standbyInterval.
+const announcementTTL = 3 * standbyInterval
 
+// standbyKey returns the key of the announcement, which all replicas of the queue share.
 func (o *Order) standbyKey() string {
 	return id.Key(o.Cfg.Dedup.Prefix, o.Cfg.Dedup.Consumer, id.ID{Source: "standby", Value: "ready"})
 }
 
-// hidesStandby reports whether the broker's count of consumers may leave out those that stand by.
-func (o *Order) hidesStandby() bool {
+// brokerHidesStandbys reports whether the broker's count of consumers may leave out the standby replicas.
+func (o *Order) brokerHidesStandbys() bool {
 	facts := o.Keeper.Facts()
 	return facts.Type == broker.TypeQuorum && !facts.ServesAllConsumers()
 }
 
-func (o *Order) announceStandby(ctx context.Context) {
+// announceIfStandby writes an announcement if this replica may be a standby that the broker does not count.
+func (o *Order) announceIfStandby(ctx context.Context, s *consumer.Session) {
+	mayBeHiddenStandby := o.brokerHidesStandbys() && s.Deliveries.Load() == 0
+	if !mayBeHiddenStandby {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, standbyInterval)
 	defer cancel()
-	_ = o.Store.Succeed(ctx, o.standbyKey(), 0, 0, announcementLife) // the store's gate reports an outage
-	o.announced.Store(new(time.Now()))
+
+	// The error is ignored, because the store's gate reports an outage.
+	const noFingerprint = 0
+	_ = o.Store.Succeed(ctx, o.standbyKey(), message.NoStatus, noFingerprint, announcementTTL)
+	o.announcedAt.Store(new(time.Now()))
 }
 
 // standbyExists reports whether another replica has announced itself.
 func (o *Order) standbyExists(ctx context.Context) bool {
-	if own := o.announced.Load(); own != nil && time.Since(*own) <= announcementLife {
-		return false
+	announcedAt := o.announcedAt.Load()
+	if announcedAt != nil && time.Since(*announcedAt) <= announcementTTL {
+		return false // the announcement in the store may be our own
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, standbyInterval)
 	defer cancel()
-	seen, err := o.Store.Look(ctx, o.standbyKey())
-	return err == nil && seen.Found
+
+	announcement, err := o.Store.Look(ctx, o.standbyKey())
+	return err == nil && announcement.Found
 }

@@ -10,52 +10,68 @@ import (
 	"rabbitonce/proxy/internal/wait"
 )
 
-// retestInterval is how often a probe that has proved wrong gets another chance.
+// retestInterval is how often a probe that has proved wrong is tested again.
 const retestInterval = 5 * time.Minute
 
-// trust is what is known of a probe that the proxy may route differently from messages.
+// trust says how far the probe is believed. A proxy may route the probe differently from messages.
 type trust uint8
 
 const (
 	untested trust = iota
-	trusted        // it has passed, or is conclusive by its nature
-	doubted        // it failed right after the service had answered a message
-	dropped        // it failed before and after the service answered a message
+	trusted        // the probe has passed, or is conclusive by its nature
+	doubted        // the probe failed right after the service had answered a message
+	ignored        // the probe failed both before and after the service answered a message
 )
 
-// Run tests the probe: once at the start, and again whenever answers to messages contradict it.
+// Run tests whether the probe reaches the service: once at the start, and again whenever answers to messages
+// contradict the probe. It returns when drainCtx ends, or earlier if the probe is conclusive.
 func (w *Watch) Run(_, drainCtx context.Context) {
-	if w.probe.UsesHealthPath() && w.probe.MayPassProxy() && w.gate.Wait(drainCtx) == nil {
+	if w.probe.UsesHealthPath() && w.probe.MayPassProxy() {
+		if err := w.gate.Wait(drainCtx); err != nil {
+			return
+		}
 		w.testProbe(drainCtx)
 	}
 	if w.probe.IsConclusive() {
 		return
 	}
 
-	for wait.For(drainCtx, w.testDue) == nil {
-		w.testProbe(drainCtx)
-
-		for w.trustInProbe() == dropped && backoff.Sleep(drainCtx, retestInterval) == nil {
-			w.testProbe(drainCtx)
+	for {
+		if err := wait.For(drainCtx, w.testDue); err != nil {
+			return
 		}
+		w.testProbe(drainCtx)
+		w.retestWhileIgnored(drainCtx)
 	}
 }
 
-// considerTestLocked follows an answer of the service. The first test needs a known proxy, because a service that is reached directly
-// gains nothing from it, and its handler might run.
-func (w *Watch) considerTestLocked(res forward.Result, began time.Time) {
-	if !w.tested && w.probe.Proxy() != "" {
-		w.tested = true
+// retestWhileIgnored tests a probe that has proved wrong every retestInterval, until it passes or ctx ends.
+func (w *Watch) retestWhileIgnored(ctx context.Context) {
+	for w.trustInProbe() == ignored {
+		if err := backoff.Sleep(ctx, retestInterval); err != nil {
+			return
+		}
+		w.testProbe(ctx)
+	}
+}
+
+// considerTestLocked requests a test of the probe if an answer of the service calls for it.
+func (w *Watch) considerTestLocked(result forward.Result, began time.Time) {
+	// The first test waits until a proxy is known. A service that is reached directly gains nothing from the test, and
+	// the probe might run its handler.
+	if !w.testRequested && w.probe.Proxy() != "" {
+		w.testRequested = true
 		w.requestTest()
 	}
 
-	succeeded := res.Outcome == forward.Done || res.Outcome == forward.Accepted
+	// A success after a failed test calls for the second test.
+	succeeded := result.Outcome == forward.Done || result.Outcome == forward.Accepted
 	if w.trust == doubted && succeeded && !began.Before(w.doubtedAt) {
 		w.requestTest()
 	}
 }
 
-// requestTest makes Run test the probe.
+// requestTest makes Run test the probe. It does not block.
 func (w *Watch) requestTest() {
 	select {
 	case w.testDue <- struct{}{}:
@@ -66,70 +82,81 @@ func (w *Watch) requestTest() {
 func (w *Watch) trustInProbe() trust {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	return w.trust
 }
 
-// testProbe probes a service that was just seen working, and logs whether an outage would be noticed. It never begins an outage.
+// testProbe probes a service that was just seen working, and logs whether an outage would be noticed. It updates the
+// trust in the probe, and never begins an outage.
 func (w *Watch) testProbe(ctx context.Context) {
-	if w.tests.Take(ctx) != nil {
+	if err := w.tests.Take(ctx); err != nil {
 		return
 	}
 	defer w.tests.Release()
 
-	f := w.probe.Look(ctx)
+	finding := w.probe.Look(ctx)
 	if ctx.Err() != nil {
 		return
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch f.Sight {
+
+	switch finding.Sight {
 	case proxyprobe.Up:
-		if f.Proxy != "" || w.trust == dropped {
-			w.log.Info("the probe reaches the service through its proxy: an outage will be noticed", "proxy", f.Proxy, "probe", f.Text)
+		if finding.Proxy != "" || w.trust == ignored {
+			w.log.Info("the probe reaches the service through its proxy: an outage will be noticed",
+				"proxy", finding.Proxy, "probe", finding.Text)
 		}
 		w.trust = trusted
 	case proxyprobe.Down:
-		w.doubtLocked(f)
+		w.doubtProbeLocked(finding)
 	default:
-		w.reportBlind(f)
+		w.reportProxyOnly(finding)
 	}
 }
 
-// doubtLocked follows a failed test. One is not enough to drop the probe, because the service may have stopped just then.
-func (w *Watch) doubtLocked(f proxyprobe.Finding) {
+// doubtProbeLocked lowers the trust in a probe that has failed a test. The probe is ignored only after its second
+// failure, because the service may have stopped just before the first.
+func (w *Watch) doubtProbeLocked(finding proxyprobe.Finding) {
 	switch w.trust {
 	case untested:
-		w.log.Warn("the probe finds the service down behind its proxy", "proxy", f.Proxy, "probe", f.Text, "hint", proxyprobe.DownRemedy)
+		w.log.Warn("the probe finds the service down behind its proxy",
+			"proxy", finding.Proxy, "probe", finding.Text, "hint", proxyprobe.DownRemedy)
 		w.trust = doubted
 		w.doubtedAt = time.Now()
 	case doubted:
-		w.dropLocked(problemOf(f))
+		w.ignoreProbeLocked(problemOf(finding))
 	}
 }
 
-func (w *Watch) dropLocked(problem error) {
-	w.log.Warn("the probe fails although the service answers messages: outages behind the proxy go unnoticed until it passes",
-		"error", problem.Error(), "hint", proxyprobe.HealthRemedy)
+// ignoreProbeLocked stops believing a probe that has proved wrong, and ends any outage.
+func (w *Watch) ignoreProbeLocked(problem error) {
+	const text = "the probe fails although the service answers messages: " +
+		"outages behind the proxy go unnoticed until it passes"
+	w.log.Warn(text, "error", problem.Error(), "hint", proxyprobe.HealthRemedy)
+
 	w.outage = nil
-	w.trust = dropped
+	w.trust = ignored
 }
 
-// isMisrouted reports whether a failed probe is better explained by its route than by an outage, given that the service itself
-// seems to have just deferred a message.
-func (w *Watch) isMisrouted(f proxyprobe.Finding) bool {
+// isMisrouted reports whether a probe has probably failed because the proxy routes it to the wrong backend, and not
+// because of an outage. It applies when the service itself seems to have just deferred a message.
+func (w *Watch) isMisrouted(finding proxyprobe.Finding) bool {
 	switch w.trustInProbe() {
 	case untested:
-		return f.Behind
+		return finding.Behind
 	case doubted:
-		return f.Sight == proxyprobe.Down
+		return finding.Sight == proxyprobe.Down
+	default:
+		return false
 	}
-	return false
 }
 
-func (w *Watch) reportBlind(f proxyprobe.Finding) {
-	w.warnBlind.Do(func() {
+// reportProxyOnly warns, only once, that the probe reaches the proxy but not the service.
+func (w *Watch) reportProxyOnly(finding proxyprobe.Finding) {
+	w.warnProxyOnly.Do(func() {
 		w.log.Warn("the probe gets no further than the web server: an outage behind it would go unnoticed",
-			"proxy", f.Proxy, "probe", f.Text, "hint", f.BlindRemedy())
+			"proxy", finding.Proxy, "probe", finding.Text, "hint", finding.BlindRemedy())
 	})
 }

@@ -15,34 +15,37 @@ import (
 // unlistedShownFor is how long the status page shows an unlisted 2xx.
 const unlistedShownFor = 15 * time.Minute
 
-// isUnlisted2xx reports whether an answer is a complete 2xx that confirms nothing: FORWARD_STATUS_DONE lacks its status, or it lacks
-// the list of a batch. Login and maintenance pages answer like that.
-func isUnlisted2xx(res forward.Result) bool {
-	if res.Outcome != forward.Unknown || res.Status/100 != 2 {
+// isUnlisted2xx reports whether an answer is a complete 2xx that confirms nothing: FORWARD_STATUS_DONE lacks its status,
+// or the answer to a batch lacks the list of outcomes. Login and maintenance pages answer like that.
+func isUnlisted2xx(result forward.Result) bool {
+	is2xx := result.Status/100 == 2
+	if result.Outcome != forward.Unknown || !is2xx {
 		return false
 	}
-	return res.Err == nil || errors.Is(res.Err, batchcodec.ErrNotListed)
+	return result.Err == nil || errors.Is(result.Err, batchcodec.ErrNotListed)
 }
 
-// explainUnlisted asks the health path whether the answer is the handler's.
-func (w *Watch) explainUnlisted(ctx context.Context, res forward.Result) delivery.Cause {
+// explainUnlisted returns the cause of a 2xx that confirms nothing. If the health path fails, something other than the
+// service has answered. Otherwise the status page shows the answer, because FORWARD_STATUS_DONE may be incomplete.
+func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) delivery.Cause {
 	w.unlistedTotal.Inc()
 
 	if w.probe.UsesHealthPath() && w.IsDown(ctx) {
 		return delivery.CauseStranger
 	}
 
-	if len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() { // a missing list has its own remedy
-		w.noteUnlisted(res)
+	if len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() { // a batch without a list gets other advice
+		w.noteUnlisted(result)
 	}
 	return delivery.CauseRequest
 }
 
-func (w *Watch) noteUnlisted(res forward.Result) {
+// noteUnlisted remembers the latest unlisted 2xx for the status page, with the time at which such answers began.
+func (w *Watch) noteUnlisted(result forward.Result) {
 	now := time.Now().UTC()
 	latest := &status.Unlisted{
-		Status:      res.Status,
-		ContentType: proxyprobe.MediaType(res.ContentType),
+		Status:      result.Status,
+		ContentType: proxyprobe.MediaType(result.ContentType),
 		Done:        w.cfg.StatusDone.String(),
 		Since:       now,
 		Last:        now,
@@ -50,12 +53,14 @@ func (w *Watch) noteUnlisted(res forward.Result) {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if earlier := w.recentUnlistedLocked(); earlier != nil {
 		latest.Since = earlier.Since
 	}
 	w.unlisted = latest
 }
 
+// recentUnlistedLocked returns the latest unlisted 2xx, or nil if there was none within unlistedShownFor.
 func (w *Watch) recentUnlistedLocked() *status.Unlisted {
 	if w.unlisted == nil || time.Since(w.unlisted.Last) > unlistedShownFor {
 		return nil
@@ -63,9 +68,10 @@ func (w *Watch) recentUnlistedLocked() *status.Unlisted {
 	return w.unlisted
 }
 
-// AddStatus adds the latest unlisted 2xx that no outage explains. An outage is the state of the service's gate.
+// AddStatus adds the latest unlisted 2xx that no outage explains. Outages appear as the state of the service's gate.
 func (w *Watch) AddStatus(s *status.Queue) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	s.Unlisted = w.recentUnlistedLocked()
 }

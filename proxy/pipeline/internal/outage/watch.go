@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// firstTrial is how long an outage lasts before the first trial. Each later one comes when it has lasted twice as long.
+	// firstTrial is how long an outage lasts before the first trial. Each later trial comes when the outage has lasted
+	// twice as long.
 	firstTrial = time.Minute
 	// maxPresumedPause limits the time between two trials if nothing else can end the outage.
 	maxPresumedPause = 5 * time.Minute
@@ -25,192 +26,118 @@ const (
 
 // Options connect a Watch to its queue.
 type Options struct {
-	Cfg      *forward.Config
-	Probe    *proxyprobe.Probe
-	Gate     *flow.Gate
-	Log      *slog.Logger
-	Tests    wait.Semaphore     // of the process, so that hundreds of queues do not test their probes at once
-	Unlisted prometheus.Counter // of unlisted 2xx answers
+	Cfg   *forward.Config
+	Probe *proxyprobe.Probe
+	Gate  *flow.Gate
+	Log   *slog.Logger
+
+	// CheckAddress checks that the service's address answers. It is the gate's probe in a queue without a Watch.
+	CheckAddress func(context.Context) error
+	// Tests is shared by the whole process, so that hundreds of queues do not test their probes at once.
+	Tests wait.Semaphore
+	// Unlisted counts the 2xx answers that confirm nothing.
+	Unlisted prometheus.Counter
 }
 
-// Watch notices the outages of one queue's service. It is safe for concurrent use.
+// Watch notices the outages of one queue's service. It implements delivery.Outages, and is safe for concurrent use.
 type Watch struct {
 	cfg           *forward.Config
 	probe         *proxyprobe.Probe
 	gate          *flow.Gate
-	reach         func(context.Context) error // the gate's own probe
+	checkAddress  func(context.Context) error
 	log           *slog.Logger
 	tests         wait.Semaphore
 	testDue       chan struct{}
 	unlistedTotal prometheus.Counter
-	warnBlind     sync.Once
+	warnProxyOnly sync.Once
 
-	turn      wait.Semaphore // one probe at a time; guards the next two
-	lastBegan time.Time
-	last      proxyprobe.Finding
+	probeLock      wait.Semaphore // allows one probe at a time, and guards the next two fields
+	lastProbeBegan time.Time
+	lastFinding    proxyprobe.Finding
 
-	mu        sync.Mutex
-	outage    *outage   // nil while the service is believed to be up
-	answered  time.Time // when the service was last seen working
-	cleared   bool      // the probe after the latest answer passed
-	unreached string    // the latest error of reach
-	trust     trust
-	tested    bool // the first test of the probe has been requested
-	doubtedAt time.Time
-	unlisted  *status.Unlisted
+	mu               sync.Mutex
+	outage           *outage   // nil while the service is believed to be up
+	lastSeenUp       time.Time // when the service was last seen working
+	probeJustPassed  bool      // the latest answer was followed by a probe, which passed
+	lastAddressError string    // the latest error of checkAddress, or ""
+	trust            trust
+	testRequested    bool // the first test of the probe has been requested
+	doubtedAt        time.Time
+	unlisted         *status.Unlisted
 }
 
-type outage struct {
-	problem   error
-	since     time.Time
-	nextTrial time.Duration // after since
-
-	presumed     bool // no probe has seen it, so none can see its end
-	contradicted bool // the service has answered a trial
-}
-
-func (o *outage) scheduleTrial() {
-	lasted := time.Since(o.since)
-	for o.nextTrial <= lasted {
-		o.nextTrial *= 2
-	}
-	if o.presumed {
-		o.nextTrial = min(o.nextTrial, lasted+maxPresumedPause)
-	}
-}
-
-// explainedError is a problem for which the status page has its own notice.
-type explainedError struct {
-	text string
-	why  string
-}
-
-func (e explainedError) Error() string { return e.text }
-func (e explainedError) Why() string   { return e.why }
-
-// NewWatch takes over the probe of the service's gate, which must not run yet.
+// NewWatch returns a Watch. Before the gate runs, the caller must make [Watch.ProbeGate] the gate's probe, and add
+// proxyprobe.Timeout to the gate's timeout.
 func NewWatch(opts Options) *Watch {
 	w := &Watch{
 		cfg:           opts.Cfg,
 		probe:         opts.Probe,
 		gate:          opts.Gate,
-		reach:         opts.Gate.Probe,
+		checkAddress:  opts.CheckAddress,
 		log:           opts.Log,
 		tests:         opts.Tests,
 		testDue:       make(chan struct{}, 1),
 		unlistedTotal: opts.Unlisted,
-		turn:          make(wait.Semaphore, 1),
+		probeLock:     make(wait.Semaphore, 1),
 	}
 	if w.probe.IsConclusive() {
 		w.trust = trusted
 	}
 
-	w.gate.Probe = w.probeGate
-	w.gate.Timeout += proxyprobe.Timeout
 	return w
 }
 
-// probeGate keeps the gate closed during an outage, except while a trial is due. Without a health path it never begins an outage:
-// a probe that is wrong would delay every start.
-func (w *Watch) probeGate(ctx context.Context) error {
-	w.recheck(ctx)
-	trialDue, problem := w.state()
-	if problem != nil && !trialDue {
-		return problem
-	}
+// outage is a period in which the service is believed to be down.
+type outage struct {
+	problem   error
+	since     time.Time
+	nextTrial time.Duration // how long the outage must have lasted for the next trial
 
-	err := w.reach(ctx)
-	switch {
-	case problem != nil && err == nil:
-		return flow.OnTrial(problem)
-	case problem != nil:
-		return problem
-	}
-
-	if err := w.explain(ctx, err); err != nil {
-		return err
-	}
-	return w.probe.CheckScript(ctx)
+	presumed     bool // no probe has seen the outage, so no probe can see its end
+	contradicted bool // the service has answered a trial
 }
 
-// explain finds out whether the health path fails because a proxy or a page answers in the service's place. It asks once for each error.
-func (w *Watch) explain(ctx context.Context, err error) error {
-	text := ""
-	if err != nil {
-		text = err.Error()
+// scheduleTrial sets the time of the next trial, by doubling it until it lies in the future.
+func (o *outage) scheduleTrial() {
+	lasted := time.Since(o.since)
+	for o.nextTrial <= lasted {
+		o.nextTrial *= 2
 	}
-	w.mu.Lock()
-	known := text == w.unreached
-	w.unreached = text
-	w.mu.Unlock()
-	if err == nil || known || !w.probe.UsesHealthPath() {
-		return err
+
+	if o.presumed {
+		o.nextTrial = min(o.nextTrial, lasted+maxPresumedPause)
 	}
-	if f := w.probe.Look(ctx); f.Behind || f.Stranger {
-		w.note(f)
-		return problemOf(f)
-	}
-	return err
 }
 
-// occasion is what a probe follows.
-type occasion uint8
-
-const (
-	anyDoubt      occasion = iota
-	plainDeferral          // a 503 that is no known page of a proxy
-)
-
-// look probes, unless a probe begins while it waits for its turn, and acts on the finding.
-func (w *Watch) look(ctx context.Context, after occasion) proxyprobe.Sight {
-	asked := time.Now()
-	if w.turn.Take(ctx) != nil {
-		return proxyprobe.Nothing
-	}
-	defer w.turn.Release()
-
-	if !w.lastBegan.After(asked) || w.last.Sight == proxyprobe.Nothing {
-		w.lastBegan = time.Now()
-		w.last = w.probe.Look(ctx)
-	}
-
-	f := w.last
-	if after == plainDeferral && w.isMisrouted(f) {
-		return proxyprobe.Nothing
-	}
-	if f.Sight == proxyprobe.Blind {
-		w.reportBlind(f)
-	}
-	w.note(f)
-	return f.Sight
-}
-
-// note begins or ends an outage. The gate opens by its own next probe.
-func (w *Watch) note(f proxyprobe.Finding) {
+// applyFinding begins, updates or ends an outage according to a probe's finding. It does not open the gate, which
+// opens after its own next probe.
+func (w *Watch) applyFinding(finding proxyprobe.Finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	presumed := w.outage != nil && w.outage.presumed
-	if f.Sight == proxyprobe.Nothing || w.trust == dropped || presumed {
+	probeTellsNothing := finding.Sight == proxyprobe.Nothing || w.trust == ignored
+	endsOnlyByTrial := w.outage != nil && w.outage.presumed
+	if probeTellsNothing || endsOnlyByTrial {
 		return
 	}
 
 	switch {
-	case f.Sight != proxyprobe.Down:
+	case finding.Sight != proxyprobe.Down:
 		w.outage = nil
-		w.answered = time.Now()
+		w.lastSeenUp = time.Now()
 		w.trust = trusted
 	case w.outage != nil:
-		w.outage.problem = problemOf(f)
+		w.outage.problem = problemOf(finding)
 	default:
-		w.beginOutageLocked(problemOf(f))
+		w.beginOutageLocked(problemOf(finding))
 	}
 }
 
-// presumeOutage holds the queue although the probe has seen nothing.
+// presumeOutage begins an outage that the probe cannot confirm, unless an outage has already begun.
 func (w *Watch) presumeOutage() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.outage != nil {
 		return
 	}
@@ -222,36 +149,57 @@ func (w *Watch) presumeOutage() {
 	w.outage.presumed = true
 }
 
+// beginOutageLocked notes the start of an outage, and closes the service's gate.
 func (w *Watch) beginOutageLocked(problem error) {
 	w.outage = &outage{problem: problem, since: time.Now(), nextTrial: firstTrial}
 	w.gate.Close(problem)
 }
 
-func problemOf(f proxyprobe.Finding) error {
-	switch {
-	case f.Behind:
-		return explainedError{"the service is down behind its proxy: " + f.Text, status.WhyBehindProxy}
-	case f.Stranger:
-		return explainedError{"something other than your service answers: " + f.Text, status.WhyStranger}
-	}
-	return errors.New(f.Text)
-}
-
-// state returns a problem only during an outage.
-func (w *Watch) state() (trialDue bool, problem error) {
+// inOutage reports whether the service is believed to be down.
+func (w *Watch) inOutage() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	return w.outage != nil
+}
+
+// outageState returns whether a trial is due, and the problem of the current outage. Without an outage, problem is nil.
+func (w *Watch) outageState() (trialDue bool, problem error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
 	if w.outage == nil {
 		return false, nil
 	}
 	return w.isTrialDueLocked(), w.outage.problem
 }
 
-// isTrialDueLocked reports whether to send one message to test the service. A conclusive probe that has seen the outage replaces such
-// trials. w.outage must not be nil.
+// isTrialDueLocked reports whether to send one message to test the service. A conclusive probe that has seen the
+// outage replaces such trials. w.outage must not be nil.
 func (w *Watch) isTrialDueLocked() bool {
 	if w.probe.IsConclusive() && !w.outage.presumed {
 		return false
 	}
 	return time.Since(w.outage.since) >= w.outage.nextTrial
+}
+
+// explainedError is a problem for which the status page has its own notice.
+type explainedError struct {
+	text string
+	why  string // selects the notice
+}
+
+func (e explainedError) Error() string { return e.text }
+func (e explainedError) Why() string   { return e.why }
+
+// problemOf returns the error that operators see for a failed probe.
+func problemOf(finding proxyprobe.Finding) error {
+	switch {
+	case finding.Behind:
+		return explainedError{text: "the service is down behind its proxy: " + finding.Text, why: status.WhyBehindProxy}
+	case finding.Stranger:
+		return explainedError{text: "something other than your service answers: " + finding.Text, why: status.WhyStranger}
+	default:
+		return errors.New(finding.Text)
+	}
 }

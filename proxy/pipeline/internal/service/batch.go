@@ -12,31 +12,47 @@ import (
 	"rabbitonce/proxy/tracing"
 )
 
-// Passenger is one message of a shared request, with the request that it would have alone.
-type Passenger struct {
+// BatchEntry is one message of a batch, with the request that the message would have on its own.
+type BatchEntry struct {
 	Message *message.Message
 	Request *forward.Request
 }
 
-// SendTogether makes one request for several messages. It returns the result of the request, and that of each message.
-type SendTogether func(ctx context.Context, messages []*forward.Request) (whole forward.Result, each []forward.Result)
+// SendBatch makes one request for several messages. It returns the overall result of the request, and the result of
+// each message.
+type SendBatch func(ctx context.Context, messages []*forward.Request) (overall forward.Result, results []forward.Result)
 
-// PostTogether is Post for a shared request. It is listed and measured once, but each message gets a span in its own trace.
-func (s *Service) PostTogether(abortCtx context.Context, all []Passenger, send SendTogether) (whole forward.Result, each []forward.Result) {
-	requests, spans := make([]*forward.Request, len(all)), make([]trace.Span, len(all))
-	for i, p := range all {
-		if requests[i], spans[i] = p.Request, s.tracer.StartPost(p.Message.Span, p.Request, s.spanTarget); spans[i] != nil {
-			spans[i].SetAttributes(attribute.Int("messaging.batch.message_count", len(all)))
+// PostBatch is like Post for several messages in one request, which send makes. The request is listed and measured
+// once, but each message gets a span in its own trace.
+func (s *Service) PostBatch(
+	abortCtx context.Context, entries []BatchEntry, send SendBatch,
+) (overall forward.Result, results []forward.Result) {
+	requests := make([]*forward.Request, len(entries))
+	spans := make([]trace.Span, len(entries))
+	for i, entry := range entries {
+		requests[i] = entry.Request
+		spans[i] = s.tracer.StartPost(entry.Message.Span, entry.Request, s.spanTarget)
+		if spans[i] != nil {
+			spans[i].SetAttributes(attribute.Int("messaging.batch.message_count", len(entries)))
 		}
 	}
-	listed := &message.Request{ID: all[0].Message.ID.Value, Since: time.Now(), Attempt: requests[0].Attempt, Others: len(all) - 1}
-	s.InFlight.Add(listed)
-	whole, each = send(abortCtx, requests)
-	s.journal.CountSharedRequest(each, time.Since(listed.Since))
-	s.InFlight.Remove(listed)
-	for i, p := range all {
-		tracing.EndPost(spans[i], each[i])
-		s.noteResult(abortCtx, p.Message, each[i])
+
+	inFlight := &message.Request{
+		ID:      entries[0].Message.ID.Value,
+		Since:   time.Now(),
+		Attempt: requests[0].Attempt,
+		Others:  len(entries) - 1,
 	}
-	return whole, each
+	s.InFlight.Add(inFlight)
+
+	overall, results = send(abortCtx, requests)
+
+	s.telemetry.CountSharedRequest(results, time.Since(inFlight.Since))
+	s.InFlight.Remove(inFlight)
+	for i, entry := range entries {
+		tracing.EndPost(spans[i], results[i])
+		s.noteResult(abortCtx, entry.Message, results[i])
+	}
+
+	return overall, results
 }

@@ -7,12 +7,13 @@ import (
 	"rabbitonce/forward"
 )
 
-// Lookup asks whether the work for an ID was done. The finding is NotKnown if something other than the service may have answered.
+// Lookup asks whether the work for an ID was done. The finding is NotKnown if something other than the service may have
+// answered.
 //
-// A login page answers "done" for every ID, so that finding counts only between two lookups of made-up IDs that get 404. One would not
-// do: the page may come or go between two requests.
+// A login page answers "done" for every ID. So that finding counts only if two control lookups of made-up IDs, one
+// before it and one after it, get 404. One control is not enough: the page may appear or vanish between two requests.
 func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error) {
-	doubt := s.Transport.ProbeLookup(ctx, UnknownID())
+	controlErr := s.Transport.ProbeLookup(ctx, UnknownID())
 
 	finding, err := s.Transport.Lookup(ctx, id)
 	if finding == forward.NeverDone {
@@ -22,17 +23,18 @@ func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error
 		return finding, err
 	}
 
-	if doubt == nil {
-		doubt = s.Transport.ProbeLookup(ctx, UnknownID())
+	if controlErr == nil {
+		controlErr = s.Transport.ProbeLookup(ctx, UnknownID())
 	}
-	if doubt != nil {
-		return forward.NotKnown, fmt.Errorf("the lookup says done, but a made-up ID got no 404: %w", doubt)
+	if controlErr != nil {
+		return forward.NotKnown, fmt.Errorf("the lookup says done, but a made-up ID got no 404: %w", controlErr)
 	}
 
 	return forward.FoundDone, nil
 }
 
-// confirmNeverDone asks the health path, because a proxy without a route to the service answers 404 for every ID.
+// confirmNeverDone accepts a lookup's 404 only if the health path passes, or if there is no health path. A proxy without
+// a route to the service answers 404 for every ID.
 func (s *Service) confirmNeverDone(ctx context.Context) (forward.Finding, error) {
 	if s.cfg.Forward.HealthPath == "" {
 		return forward.NeverDone, nil

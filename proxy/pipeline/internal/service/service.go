@@ -20,74 +20,123 @@ import (
 	"rabbitonce/proxy/tracing"
 )
 
-// Service is that of one queue. It is safe for concurrent use.
+// ErrLeaseLost ends a request whose claim may have passed to another holder. It says nothing about the service.
+var ErrLeaseLost = errors.New("the lease of the claim was lost")
+
+// Service sends the requests of one queue to its service. It is safe for concurrent use.
 type Service struct {
-	Transport Transport // a feature may wrap it before the queue runs
-	Gate      *flow.Gate
+	Transport Transport  // may be replaced by a wrapper before the queue runs
+	Gate      *flow.Gate // closed while the service is down
 	InFlight  message.Requests
 
 	cfg        *config.Queue
-	journal    *telemetry.Telemetry
+	telemetry  *telemetry.Telemetry
 	tracer     *tracing.Tracer // nil without tracing
 	spanTarget []attribute.KeyValue
 }
 
-// New returns a service whose gate is closed until it runs.
-func New(cfg *config.Queue, log *slog.Logger, t Transport, j *telemetry.Telemetry, up prometheus.Gauge, tracer *tracing.Tracer) *Service {
-	s := &Service{cfg: cfg, Transport: t, journal: j, tracer: tracer, spanTarget: tracing.SpanTarget(cfg.Forward.URL, t.Target())}
-	s.Gate = flow.NewGate(flow.NewDependency("service", log.With("url", t.Target()), up), s.probe)
-	s.Gate.Timeout += forward.LookupTimeout
+// Options connect a Service to its queue.
+type Options struct {
+	Cfg       *config.Queue
+	Log       *slog.Logger
+	Transport Transport
+	Telemetry *telemetry.Telemetry
+	Up        prometheus.Gauge // 1 while the service answers
+	Tracer    *tracing.Tracer  // nil without tracing
+}
+
+// New returns a Service whose gate is closed. The caller must run the gate, which opens when its probe passes.
+func New(opts Options) *Service {
+	target := opts.Transport.Target()
+	s := &Service{
+		Transport:  opts.Transport,
+		cfg:        opts.Cfg,
+		telemetry:  opts.Telemetry,
+		tracer:     opts.Tracer,
+		spanTarget: tracing.SpanTarget(opts.Cfg.Forward.URL, target),
+	}
+
+	state := flow.NewDependency("service", opts.Log.With("url", target), opts.Up)
+	s.Gate = flow.NewGate(state, s.probe)
+	s.Gate.Timeout += forward.LookupTimeout // the probe includes a lookup
+
 	return s
 }
 
-// NewRequest builds the request of one attempt. It fails if FORWARD_BODY finds nothing to send.
-func (s *Service) NewRequest(m *message.Message, attempt int, unknown bool) (*forward.Request, error) {
+// NewRequest builds the request of one attempt. outcomeUnknown tells the service that an earlier request may have done
+// the work. It fails if FORWARD_BODY finds nothing to send.
+func (s *Service) NewRequest(m *message.Message, attempt int, outcomeUnknown bool) (*forward.Request, error) {
 	body, contentType, err := s.cfg.Body.Extract(m.Body, m.ContentType, s.cfg.Forward.ContentType)
 	if err != nil {
 		return nil, err
 	}
+
 	var headers map[string]any
 	if len(m.Headers) > 0 {
 		headers = republish.PlainHeaders(m.Headers)
 	}
+
 	return &forward.Request{
-		Queue: s.cfg.Name, Exchange: m.Exchange, RoutingKey: m.RoutingKey,
-		IdempotencyKey: m.ID.Value, Attempt: attempt, OutcomeUnknown: unknown, Timeout: s.cfg.Forward.Timeout,
-		MessageID: m.MessageId, CorrelationID: m.CorrelationId, Type: m.Type, AppID: m.AppId, ReplyTo: m.ReplyTo,
-		ContentType: contentType, ContentEncoding: m.ContentEncoding,
-		Timestamp: m.Timestamp, Priority: m.Priority, Redelivered: m.Redelivered,
-		Headers: headers, Body: body,
+		Queue:      s.cfg.Name,
+		Exchange:   m.Exchange,
+		RoutingKey: m.RoutingKey,
+
+		IdempotencyKey: m.ID.Value,
+		Attempt:        attempt,
+		OutcomeUnknown: outcomeUnknown,
+		Timeout:        s.cfg.Forward.Timeout,
+
+		MessageID:       m.MessageId,
+		CorrelationID:   m.CorrelationId,
+		Type:            m.Type,
+		AppID:           m.AppId,
+		ReplyTo:         m.ReplyTo,
+		ContentType:     contentType,
+		ContentEncoding: m.ContentEncoding,
+		Timestamp:       m.Timestamp,
+		Priority:        m.Priority,
+		Redelivered:     m.Redelivered,
+
+		Headers: headers,
+		Body:    body,
 	}, nil
 }
 
-// ErrLeaseLost ends a request whose claim may have passed to another holder. It says nothing about the service.
-var ErrLeaseLost = errors.New("the lease of the claim was lost")
-
 // Post sends and measures one request. It closes the gate if the service is unreachable.
-func (s *Service) Post(abortCtx context.Context, m *message.Message, req *forward.Request) forward.Result {
-	span := s.tracer.StartPost(m.Span, req, s.spanTarget)
-	m.Request = message.Request{ID: m.ID.Value, Since: time.Now(), Attempt: req.Attempt}
+func (s *Service) Post(abortCtx context.Context, m *message.Message, request *forward.Request) forward.Result {
+	span := s.tracer.StartPost(m.Span, request, s.spanTarget)
+	m.Request = message.Request{ID: m.ID.Value, Since: time.Now(), Attempt: request.Attempt}
 	s.InFlight.Add(&m.Request)
-	res := s.Transport.Post(abortCtx, req)
-	tracing.EndPost(span, res)
-	s.journal.CountRequest(res.Outcome, time.Since(m.Request.Since))
+
+	result := s.Transport.Post(abortCtx, request)
+
+	tracing.EndPost(span, result)
+	s.telemetry.CountRequest(result.Outcome, time.Since(m.Request.Since))
 	s.InFlight.Remove(&m.Request)
-	s.noteResult(abortCtx, m, res)
-	return res
+	s.noteResult(abortCtx, m, result)
+
+	return result
 }
 
-func (s *Service) noteResult(abortCtx context.Context, m *message.Message, res forward.Result) {
-	if res.Outcome != forward.Unreachable {
+// noteResult marks a message as begun if the service may have received it, and closes the gate if the service is
+// unreachable.
+func (s *Service) noteResult(abortCtx context.Context, m *message.Message, result forward.Result) {
+	if result.Outcome != forward.Unreachable {
 		m.MarkBegun()
-	} else if abortCtx.Err() == nil && !errors.Is(res.Err, ErrLeaseLost) {
-		s.Gate.Close(res.Err)
+		return
+	}
+
+	cancelledByUs := abortCtx.Err() != nil || errors.Is(result.Err, ErrLeaseLost)
+	if !cancelledByUs {
+		s.Gate.Close(result.Err)
 	}
 }
 
-// probe checks that the service accepts requests and that its lookups can be trusted.
+// probe checks that the service accepts requests, and that its lookup does not claim to know a made-up ID.
 func (s *Service) probe(ctx context.Context) error {
 	connectCtx, cancel := context.WithTimeout(ctx, flow.ProbeTimeout)
 	defer cancel()
+
 	if err := s.Transport.Probe(connectCtx); err != nil {
 		return err
 	}

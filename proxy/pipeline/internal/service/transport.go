@@ -6,20 +6,27 @@ import (
 	"rabbitonce/forward"
 )
 
-// Transport carries requests to the service, and is safe for concurrent use. [forward.Client] is the one for HTTP and FastCGI.
+// Transport carries requests to the service, and is safe for concurrent use. [forward.Client] implements it for HTTP and
+// FastCGI.
 //
-// The scheme of FORWARD_URL selects the transport: admit a new one in forward/target.go. If it carries a POST with the same headers and
-// statuses, implement forward/protocol.go. Otherwise write a package with these methods, and add a case to openTransport (pipeline/wiring.go).
+// The scheme of FORWARD_URL selects the transport. To add a transport, allow its scheme in forward/target.go. If it
+// carries a POST with the same headers and statuses, implement forward/protocol.go. Otherwise write a package with
+// these methods, and add a case to openTransport (pipeline/wiring.go).
 type Transport interface {
-	// Post never repeats a request. It calls r.Permit right before the first byte, and ends with ctx, r.Timeout or the loss of r.Lease.
-	// The outcome is Unreachable only if no byte was sent. After that, it is Unknown without a complete answer.
+	// Post sends a request, and never repeats it. It calls r.Permit right before the first byte, and ends with ctx,
+	// r.Timeout or the loss of r.Lease. The outcome is Unreachable only if no byte was sent. After the first byte, a
+	// request without a complete answer has the outcome Unknown.
 	Post(ctx context.Context, r *forward.Request) forward.Result
+	// Lookup asks the service whether the work for a message ID was done.
 	Lookup(ctx context.Context, id string) (forward.Finding, error)
+	// Probe checks that the service accepts requests.
 	Probe(ctx context.Context) error
+	// ProbeLookup checks that the lookup, if one is configured, answers "never done" for a made-up ID.
 	ProbeLookup(ctx context.Context, id string) error
 	// Suspicions describes the recent answers that may hide lost work.
 	Suspicions() []forward.Suspicion
-	// Target is the service's address for logs, without secrets.
+	// Target returns the service's address for logs, without secrets.
 	Target() string
+	// Close closes the connections to the service.
 	Close()
 }

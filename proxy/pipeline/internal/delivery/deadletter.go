@@ -1,0 +1,199 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/retry"
+	"rabbitonce/proxy/pipeline/internal/telemetry"
+	"rabbitonce/proxy/republish"
+)
+
+// This file builds the dead letters, and package deadletter publishes them. deadletter/reasons.go says where each
+// reason is chosen, and how to add a reason.
+
+// deadLetter records a claimed message as dead, so that no duplicate is POSTed, and then publishes its dead letter.
+// result is nil if no POST was made under this claim.
+func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) message.Next {
+	a := r.attempt
+	d := a.deliverer
+	a.releaseSlots()
+
+	outcomeUnknown := result != nil && result.Outcome == forward.Unknown
+	deadLetter := r.newDeadLetter(reason, result)
+	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown
+
+	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
+		return r.afterFailedWrite(err)
+	}
+	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
+}
+
+// newDeadLetter describes the dead letter of a claimed message. result is nil if no POST was made under this claim.
+func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) message.DeadLetter {
+	claim := &r.attempt.Claim
+	posted := result != nil
+
+	deadLetter := message.DeadLetter{
+		Reason:    reason,
+		DeadID:    dedup.NewDeadID(),
+		Attempts:  claim.Record.Attempts,
+		FirstSeen: claim.Record.FirstClaimed,
+	}
+	if r.attempt.deliverer.Cfg.Forward.LongWork() {
+		deadLetter.DeadID = claim.Lease.DeadID(posted) // so that a job's late report of success is still recorded
+	}
+
+	if posted {
+		deadLetter.Status = result.Status
+		deadLetter.Response = result.Excerpt
+		deadLetter.Problem = answer.ErrText(result.Err)
+	}
+
+	rejectedBeforeSending := posted && result.Outcome == forward.Reject && result.Status == 0
+	if !posted || rejectedBeforeSending {
+		deadLetter.Attempts-- // the record counts this attempt, although it sent nothing
+	}
+
+	return deadLetter
+}
+
+// deadLetterUnlessDone handles a POST whose answer calls for a dead letter. It first asks the resolver whether an
+// earlier request has done the work after all.
+//
+// If the resolver cannot tell yet, only the record is marked dead, which rules out another POST. A later attempt
+// publishes the dead letter (see republishUnlessDone), which then lacks the service's answer.
+func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Result) message.Next {
+	a := r.attempt
+	d := a.deliverer
+
+	finding := a.lookup.askBeforeDeadLetter(a.Claim.Record)
+	switch finding {
+	case forward.NeverDone:
+		return r.deadLetter(reason, &result)
+	case forward.FoundDone:
+		d.logFoundDone(a.Message)
+		return message.Succeed(message.NoStatus)
+	}
+
+	const outcomeUnknown = false // this attempt's own POST was answered
+	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, dedup.NewDeadID(), outcomeUnknown); err != nil {
+		return r.afterFailedWrite(err)
+	}
+	return retry.AfterLookup(d.Cfg, a.Message)
+}
+
+// republishUnlessDone publishes the dead letter for a record that is already dead, for example after a job's report.
+// It first asks the resolver whether an earlier request has done the work after all.
+//
+// The wait for a clear answer ends at RETRY_MAX_AGE, even if the resolver is down. Nothing renews a dead record, and
+// after its expiry the message would be POSTed as new.
+func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
+	a := r.attempt
+	d := a.deliverer
+
+	finding := a.lookup.askBeforeDeadLetter(dead.Record)
+	if finding == forward.FoundDone {
+		return r.replaceDeadWithDone()
+	}
+
+	inconclusive := finding != forward.NeverDone
+	if inconclusive && time.Since(dead.Record.FirstClaimed) <= d.Cfg.Retry.MaxAge {
+		return retry.AfterLookup(d.Cfg, a.Message)
+	}
+
+	if !dead.FromOwnJob {
+		d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
+	}
+	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
+		Reason:     dead.Record.Reason,
+		DeadID:     dead.Record.DeadID,
+		Attempts:   dead.Record.Attempts,
+		FirstSeen:  dead.Record.FirstClaimed,
+		KeepRecord: dead.Record.EverUnknown,
+		Response:   dead.Report,
+	})
+}
+
+// replaceDeadWithDone records a success for a dead record whose work the resolver has found done. If the write fails,
+// a later attempt asks the resolver again.
+func (r *Recorder) replaceDeadWithDone() message.Next {
+	d := r.attempt.deliverer
+	m := r.attempt.Message
+
+	if err := d.Completer.writeDone(context.Background(), m.Key, m.Fingerprint, message.NoStatus); err != nil {
+		d.Records.closeGateOn(err)
+		return retry.AfterLookup(d.Cfg, m)
+	}
+
+	d.logFoundDone(m)
+	d.Completer.CountSuccess(m.Key)
+	return message.Ack(message.Done)
+}
+
+// deadLetterConflict dead-letters a message whose ID was already used with a different body. The record belongs to the
+// other message, and stays as it is.
+func (r *Recorder) deadLetterConflict(reason dedup.Reason) message.Next {
+	a := r.attempt
+	d := a.deliverer
+
+	a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
+	a.releaseSlots()
+	d.Telemetry.CountDuplicate(telemetry.DuplicateConflict)
+
+	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
+		Reason:    reason,
+		Attempts:  a.Claim.Record.Attempts,
+		FirstSeen: a.Claim.Record.FirstClaimed,
+		Problem:   "this message ID was already used with a different body. " + failure.ConflictAdvice,
+	})
+}
+
+// deadLetterMissingID dead-letters a message without an ID. The attempt must hold a worker slot, so that the brake
+// applies to such messages too.
+func (r *Recorder) deadLetterMissingID() message.Next {
+	a := r.attempt
+	d := a.deliverer
+
+	a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonMissingID})
+	a.releaseSlots()
+
+	sources := d.Cfg.Dedup.IDFrom
+	explanation := sources.Explain(republish.Envelope(a.Message.Delivery))
+	if explanation == "" {
+		explanation = flow.MissingIDRemedy
+	}
+
+	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
+		Reason:  dedup.ReasonMissingID,
+		Problem: "the message has no ID where DEDUP_ID_FROM looks (" + sources.String() + "): " + explanation,
+	})
+}
+
+// deadLetterUnclaimed dead-letters a message that was sent without a claim. It leaves the store untouched.
+func (r *Recorder) deadLetterUnclaimed(reason dedup.Reason, result forward.Result) message.Next {
+	d := r.attempt.deliverer
+	m := r.attempt.Message
+
+	deadLetter := message.DeadLetter{
+		Reason:     reason,
+		Attempts:   m.Unclaimed.Attempts,
+		Status:     result.Status,
+		Response:   result.Excerpt,
+		Problem:    answer.ErrText(result.Err),
+		KeepRecord: true,
+	}
+	if m.Key != "" && d.Resolver.Provisional() {
+		// After a redrive, the resolver is asked only about a message that has a dead-id.
+		deadLetter.DeadID = cmp.Or(m.DeadID(), dedup.NewDeadID())
+	}
+
+	return d.DeadLetters.Publish(r.attempt.DrainCtx, m, deadLetter)
+}

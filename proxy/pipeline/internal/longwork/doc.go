@@ -1,0 +1,9 @@
+// Package longwork lets the service accept a message as a job, and report the outcome later. Its Handler wraps the
+// plain attempt of package delivery.
+//
+//  1. A POST needs a job slot (slots.go), and carries the header Delivery-Report (attempt.go).
+//  2. After "accepted", or without an answer, only the service's reports keep the claim alive (package jobs).
+//  3. The delivery follows the job: it watches the record until the message is done, dead or due again (follow.go).
+//  4. If that takes longer than RETRY_HOLD, a copy in {queue}.work follows the job instead (workqueue.go).
+//  5. A copy that misses a dead record before its deletion finds a tombstone (tombstone.go).
+package longwork

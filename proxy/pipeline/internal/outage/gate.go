@@ -1,0 +1,87 @@
+package outage
+
+import (
+	"context"
+
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/proxyprobe"
+)
+
+// ProbeGate is the probe of the service's gate. During an outage it keeps the gate closed, except while a trial is due.
+// Without a health path it never begins an outage, because a wrong probe would then delay every start.
+func (w *Watch) ProbeGate(ctx context.Context) error {
+	w.recheckOutage(ctx)
+
+	trialDue, problem := w.outageState()
+	if problem == nil {
+		return w.checkService(ctx)
+	}
+	if !trialDue {
+		return problem
+	}
+
+	if err := w.checkAddress(ctx); err != nil {
+		return problem // a trial could not even be sent
+	}
+	return flow.OnTrial(problem)
+}
+
+// recheckOutage probes whether the current outage has ended, unless that outage is only presumed. If the probe still
+// fails although the service has answered a trial, the probe is wrong and is ignored from now on.
+func (w *Watch) recheckOutage(ctx context.Context) {
+	w.mu.Lock()
+	foundByProbe := w.outage != nil && !w.outage.presumed
+	trialAnswered := foundByProbe && w.outage.contradicted
+	w.mu.Unlock()
+
+	if !foundByProbe {
+		return
+	}
+
+	result := w.probeNow(ctx, anyDoubt)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if result == proxyprobe.Down && trialAnswered && w.outage != nil {
+		w.ignoreProbeLocked(w.outage.problem)
+		w.requestTest()
+	}
+}
+
+// checkService checks the service while no outage is known. If the health path fails with a new error, it also probes
+// whether a proxy or a page answers in the service's place, which begins an outage.
+func (w *Watch) checkService(ctx context.Context) error {
+	err := w.checkAddress(ctx)
+	changed := w.rememberAddressError(err)
+	if err == nil {
+		return w.probe.CheckScript(ctx)
+	}
+	if !changed || !w.probe.UsesHealthPath() {
+		return err
+	}
+
+	finding := w.probe.Look(ctx)
+	answeredByOther := finding.Behind || finding.Stranger
+	if !answeredByOther {
+		return err
+	}
+
+	w.applyFinding(finding)
+	return problemOf(finding)
+}
+
+// rememberAddressError stores the result of checkAddress, and reports whether it differs from the previous result.
+func (w *Watch) rememberAddressError(err error) (changed bool) {
+	text := ""
+	if err != nil {
+		text = err.Error()
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	changed = text != w.lastAddressError
+	w.lastAddressError = text
+	return changed
+}

@@ -1,0 +1,88 @@
+package outage
+
+import (
+	"context"
+	"time"
+
+	"rabbitonce/proxy/internal/proxyprobe"
+)
+
+// probeTrigger is the reason for which a probe is sent.
+type probeTrigger uint8
+
+const (
+	anyDoubt      probeTrigger = iota // every reason but the following
+	plainDeferral                     // a 503 that is no known page of a proxy, and so may come from the service
+)
+
+// IsDown reports whether the service is down. It probes, unless an outage is already known.
+func (w *Watch) IsDown(ctx context.Context) bool {
+	return w.probeIfUseful(ctx, anyDoubt) == proxyprobe.Down
+}
+
+// probeAfterAnswer probes after an answer that an outage could explain. If the probe after the previous answer passed,
+// it skips this probe and returns Up. A proxy that alternates between a working backend and a dead backend would
+// otherwise send every probe to the first, and every message to the second.
+func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+	w.mu.Lock()
+	skip := w.probeJustPassed && w.outage == nil && w.probe.MayPassProxy()
+	w.probeJustPassed = false
+	w.mu.Unlock()
+
+	if skip {
+		return proxyprobe.Up
+	}
+
+	result := w.probeIfUseful(ctx, trigger)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.probeJustPassed = result == proxyprobe.Up
+	return result
+}
+
+// probeIfUseful probes the service, unless an outage is already known or the probe has proved wrong.
+func (w *Watch) probeIfUseful(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+	if w.inOutage() {
+		return proxyprobe.Down
+	}
+	if w.trustInProbe() == ignored {
+		return proxyprobe.Nothing
+	}
+
+	result := w.probeNow(ctx, trigger)
+
+	// Even if this probe was interrupted, another request's probe may have found an outage.
+	if w.inOutage() {
+		return proxyprobe.Down
+	}
+	return result
+}
+
+// probeNow probes the service, and begins or ends an outage accordingly. Only one probe runs at a time. If another
+// probe began while the caller waited for its turn, that probe's finding is used.
+func (w *Watch) probeNow(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+	calledAt := time.Now()
+	if err := w.probeLock.Take(ctx); err != nil {
+		return proxyprobe.Nothing
+	}
+	defer w.probeLock.Release()
+
+	canReuse := w.lastProbeBegan.After(calledAt) && w.lastFinding.Sight != proxyprobe.Nothing
+	if !canReuse {
+		w.lastProbeBegan = time.Now()
+		w.lastFinding = w.probe.Look(ctx)
+	}
+
+	finding := w.lastFinding
+	if trigger == plainDeferral && w.isMisrouted(finding) {
+		return proxyprobe.Nothing
+	}
+	if finding.Sight == proxyprobe.Blind {
+		w.reportProxyOnly(finding)
+	}
+
+	w.applyFinding(finding)
+	return finding.Sight
+}
