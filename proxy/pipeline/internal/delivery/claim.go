@@ -233,10 +233,9 @@ func (c *claimer) abandon(held *dedup.Lease, claimErr error) {
 }
 
 func (c *claimer) warnOfSlowStore(claims int) {
-	const text = "the store is too slow: claims expire before the request can start. " +
-		"It must answer within a second, and DEDUP_LEASE should be 2s or more"
-
-	c.attempt.deliverer.Log.Warn(text, "id", c.attempt.Message.LogID(), "claims", claims)
+	log := c.attempt.deliverer.Log
+	log.Warn("the store is too slow: claims expire before the request can start. It must answer within a second, and DEDUP_LEASE should be 2s or more",
+		"id", c.attempt.Message.LogID(), "claims", claims)
 }
 
 // isFresh reports whether a POST may start under a lease: enough of the lease is left to renew it in time, and the

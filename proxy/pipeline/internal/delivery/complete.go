@@ -104,11 +104,9 @@ func (c *Completer) awaitNextWrite(abortCtx context.Context, writeErr error, del
 
 // ackUnrecorded acks a delivery whose success could not be recorded in time, and logs the risk.
 func (c *Completer) ackUnrecorded(m *message.Message, writeErr error) {
-	const text = "the success of a message could not be recorded: acking it and retrying. " +
-		"Until then a duplicate would be processed again"
-
 	c.Telemetry.CountUnrecorded()
-	c.Log.Error(text, "id", m.LogID(), "error", writeErr.Error())
+	c.Log.Error("the success of a message could not be recorded: acking it and retrying. Until then a duplicate would be processed again",
+		"id", m.LogID(), "error", writeErr.Error())
 
 	m.Session.Settle(m.DeliveryTag, session.Ack)
 	m.Position.Leave() // under ORDERING, its successors need not wait for the store

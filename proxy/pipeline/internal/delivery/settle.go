@@ -94,9 +94,8 @@ func (c *Completer) clearRecord(m *message.Message, deadLetter *message.DeadLett
 			err = c.deleteDeadRecord(key, deadLetter.DeadID)
 		}
 		if err != nil {
-			const text = "the record of a dead letter could not be deleted: " +
-				"until it expires, this ID is processed only with x-rabbitonce-dead-id"
-			c.Log.Warn(text, "id", logID, "error", err.Error())
+			c.Log.Warn("the record of a dead letter could not be deleted: until it expires, this ID is processed only with x-rabbitonce-dead-id",
+				"id", logID, "error", err.Error())
 		}
 	})
 }

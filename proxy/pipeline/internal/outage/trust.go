@@ -132,9 +132,8 @@ func (w *Watch) doubtProbeLocked(finding proxyprobe.Finding) {
 
 // ignoreProbeLocked stops believing a probe that has proved wrong, and ends any outage.
 func (w *Watch) ignoreProbeLocked(problem error) {
-	const text = "the probe fails although the service answers messages: " +
-		"outages behind the proxy go unnoticed until it passes"
-	w.log.Warn(text, "error", problem.Error(), "hint", proxyprobe.HealthRemedy)
+	w.log.Warn("the probe fails although the service answers messages: outages behind the proxy go unnoticed until it passes",
+		"error", problem.Error(), "hint", proxyprobe.HealthRemedy)
 
 	w.outage = nil
 	w.trust = ignored
