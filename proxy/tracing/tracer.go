@@ -1,11 +1,11 @@
 package tracing
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -35,80 +35,113 @@ type Tracer struct {
 // Conventions is the schema of the attribute names.
 const Conventions = "https://opentelemetry.io/schemas/1.45.0"
 
-// New returns nil if tracing is off.
+// New returns a Tracer that has not started to export, or nil if tracing is off.
 func New(cfg *config.Traces, version string, log *slog.Logger) *Tracer {
 	settings, _ := cfg.Settings() // config.Load turns the error into a warning
 	if settings == nil {
 		return nil
 	}
-	t := &Tracer{uploader: newUploader(settings, version, log)}
-	about, _ := resource.New(context.Background(), resource.WithTelemetrySDK(), // these detectors cannot fail
-		resource.WithAttributes(append(settings.Attributes, attribute.String("service.version", version))...))
-	t.provider = sdk.NewTracerProvider(sdk.WithSampler(settings.Sampler), sdk.WithResource(about))
-	t.tracer = t.provider.Tracer("rabbitonce", trace.WithInstrumentationVersion(version), trace.WithSchemaURL(Conventions))
-	return t
+	uploader := newUploader(settings, version, log)
+
+	attributes := append(settings.Attributes, attribute.String("service.version", version))
+	process, _ := resource.New(context.Background(), // these detectors cannot fail
+		resource.WithTelemetrySDK(),
+		resource.WithAttributes(attributes...),
+	)
+
+	provider := sdk.NewTracerProvider(sdk.WithSampler(settings.Sampler), sdk.WithResource(process))
+	tracer := provider.Tracer("rabbitonce", trace.WithInstrumentationVersion(version), trace.WithSchemaURL(Conventions))
+	return &Tracer{provider: provider, tracer: tracer, uploader: uploader}
 }
 
 // Start begins the export. Call it before the first delivery.
 func (t *Tracer) Start() {
-	if t != nil {
-		exporter, _ := otlptrace.New(context.Background(), t.uploader) // uploader.Start cannot fail
-		t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(exporter, ignoreInvalidSizes))
+	if t == nil {
+		return
 	}
+
+	exporter, _ := otlptrace.New(context.Background(), t.uploader) // uploader.Start cannot fail
+	t.provider.RegisterSpanProcessor(sdk.NewBatchSpanProcessor(exporter, ignoreInvalidSizes))
 }
 
-// ignoreInvalidSizes corrects what the SDK has read from the environment: it panics on a negative size.
-func ignoreInvalidSizes(o *sdk.BatchSpanProcessorOptions) {
-	if o.MaxQueueSize < 1 || o.MaxExportBatchSize < 1 {
-		otel.Handle(errors.New("OTEL_BSP_MAX_QUEUE_SIZE and OTEL_BSP_MAX_EXPORT_BATCH_SIZE must be at least 1; both are ignored"))
-		o.MaxQueueSize, o.MaxExportBatchSize = sdk.DefaultMaxQueueSize, sdk.DefaultMaxExportBatchSize
+// ignoreInvalidSizes restores the default sizes if the SDK has read an invalid size from the environment. The SDK would
+// panic on a negative size.
+func ignoreInvalidSizes(options *sdk.BatchSpanProcessorOptions) {
+	if options.MaxQueueSize >= 1 && options.MaxExportBatchSize >= 1 {
+		return
 	}
+
+	err := errors.New("OTEL_BSP_MAX_QUEUE_SIZE and OTEL_BSP_MAX_EXPORT_BATCH_SIZE must be at least 1; both are ignored")
+	otel.Handle(err)
+
+	options.MaxQueueSize = sdk.DefaultMaxQueueSize
+	options.MaxExportBatchSize = sdk.DefaultMaxExportBatchSize
 }
 
 // Close exports the remaining spans until ctx ends.
 func (t *Tracer) Close(ctx context.Context) {
-	if t != nil {
-		_ = t.provider.Shutdown(ctx) // the uploader logs what fails
-		t.uploader.abort()
+	if t == nil {
+		return
 	}
+
+	_ = t.provider.Shutdown(ctx) // the uploader logs what fails
+	t.uploader.abort()
 }
 
 var propagator = propagation.TraceContext{}
 
-// StartDelivery starts the span of a delivery, in the trace of the publisher's traceparent header.
-func (t *Tracer) StartDelivery(queue string, m *broker.Delivery, server string, received time.Time) trace.Span {
+// StartDelivery starts the span of a delivery, in the trace of the publisher's traceparent header. server is the
+// broker's host and port. It returns nil if tracing is off.
+func (t *Tracer) StartDelivery(queue string, d *broker.Delivery, server string, received time.Time) trace.Span {
 	if t == nil {
 		return nil
 	}
-	sent := propagation.MapCarrier{}
+
+	traceHeaders := propagation.MapCarrier{}
 	for _, name := range propagator.Fields() {
-		if text, ok := m.Headers[name].(string); ok {
-			sent[name] = text
+		if text, ok := d.Headers[name].(string); ok {
+			traceHeaders[name] = text
 		}
 	}
+	parentCtx := propagator.Extract(context.Background(), traceHeaders)
+
+	attributes := deliveryAttributes(queue, d)
+	attributes = append(attributes, addressAttributes(server)...)
+
+	_, span := t.tracer.Start(parentCtx, "process "+queue,
+		trace.WithSpanKind(trace.SpanKindConsumer),
+		trace.WithTimestamp(received),
+		trace.WithAttributes(attributes...),
+	)
+	return span
+}
+
+// deliveryAttributes describes a delivery for its span. It omits an empty routing key and empty IDs.
+func deliveryAttributes(queue string, d *broker.Delivery) []attribute.KeyValue {
 	attributes := []attribute.KeyValue{
 		attribute.String("messaging.system.name", "rabbitmq"),
 		attribute.String("messaging.operation.name", "process"),
 		attribute.String("messaging.operation.type", "process"),
-		attribute.String("messaging.destination.name", destinationName(m.Exchange, m.RoutingKey, queue)),
-		attribute.Int64("rabbitmq.message.delivery_tag", int64(m.DeliveryTag)),
-		attribute.Int("messaging.message.body.size", len(m.Body)),
+		attribute.String("messaging.destination.name", destinationName(d.Exchange, d.RoutingKey, queue)),
+		attribute.Int64("rabbitmq.message.delivery_tag", int64(d.DeliveryTag)),
+		attribute.Int("messaging.message.body.size", len(d.Body)),
 	}
-	for name, value := range map[string]string{
-		"rabbitmq.destination.routing_key": m.RoutingKey,
-		"messaging.message.id":             m.MessageId, "messaging.message.conversation_id": m.CorrelationId,
-	} {
+
+	optional := map[string]string{
+		"rabbitmq.destination.routing_key":  d.RoutingKey,
+		"messaging.message.id":              d.MessageId,
+		"messaging.message.conversation_id": d.CorrelationId,
+	}
+	for name, value := range optional {
 		if value != "" {
 			attributes = append(attributes, attribute.String(name, value))
 		}
 	}
-	attributes = append(attributes, addressAttributes(server)...)
-	_, span := t.tracer.Start(propagator.Extract(context.Background(), sent), "process "+queue,
-		trace.WithSpanKind(trace.SpanKindConsumer), trace.WithTimestamp(received), trace.WithAttributes(attributes...))
-	return span
+
+	return attributes
 }
 
-// destinationName is exchange:key:queue, without empty parts and without a key that equals the queue.
+// destinationName returns exchange:key:queue, without empty parts and without a key that equals the queue.
 func destinationName(exchange, key, queue string) string {
 	parts := make([]string, 0, 3)
 	if exchange != "" {
@@ -117,73 +150,103 @@ func destinationName(exchange, key, queue string) string {
 	if key != "" && key != queue {
 		parts = append(parts, key)
 	}
-	return strings.Join(append(parts, queue), ":")
+	parts = append(parts, queue)
+
+	return strings.Join(parts, ":")
 }
 
-// StartPost starts the span of a request and sets the request's trace headers.
-func (t *Tracer) StartPost(parent trace.Span, r *forward.Request, target []attribute.KeyValue) trace.Span {
+// StartPost starts the span of a request and sets the request's trace headers. target is the result of SpanTarget. It
+// returns nil if tracing is off or there is no parent.
+func (t *Tracer) StartPost(parent trace.Span, request *forward.Request, target []attribute.KeyValue) trace.Span {
 	if t == nil || parent == nil {
 		return nil
 	}
-	attributes := append([]attribute.KeyValue{
-		attribute.String("http.request.method", "POST"), attribute.Int("rabbitonce.attempt", r.Attempt),
-		attribute.Bool("rabbitonce.outcome_unknown", r.OutcomeUnknown),
-	}, target...)
-	if r.Attempt > 1 {
-		attributes = append(attributes, attribute.Int("http.request.resend_count", r.Attempt-1))
+
+	attributes := []attribute.KeyValue{
+		attribute.String("http.request.method", "POST"),
+		attribute.Int("rabbitonce.attempt", request.Attempt),
+		attribute.Bool("rabbitonce.outcome_unknown", request.OutcomeUnknown),
 	}
-	ctx, span := t.tracer.Start(trace.ContextWithSpan(context.Background(), parent), "POST",
-		trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attributes...))
-	for _, name := range propagator.Fields() {
-		delete(r.Headers, name)
+	attributes = append(attributes, target...)
+	if request.Attempt > 1 {
+		attributes = append(attributes, attribute.Int("http.request.resend_count", request.Attempt-1))
 	}
-	into := propagation.MapCarrier{}
-	propagator.Inject(ctx, into)
-	if r.Headers == nil {
-		r.Headers = map[string]any{}
-	}
-	for name, value := range into {
-		r.Headers[name] = value
-	}
+
+	parentCtx := trace.ContextWithSpan(context.Background(), parent)
+	ctx, span := t.tracer.Start(parentCtx, "POST",
+		trace.WithSpanKind(trace.SpanKindClient),
+		trace.WithAttributes(attributes...),
+	)
+
+	setTraceHeaders(ctx, request)
 	return span
 }
 
-// EndPost ends the span of a request.
-func EndPost(span trace.Span, res forward.Result) {
+// setTraceHeaders replaces the request's trace headers with those of the span in ctx.
+func setTraceHeaders(ctx context.Context, request *forward.Request) {
+	if request.Headers == nil {
+		request.Headers = map[string]any{}
+	}
+	for _, name := range propagator.Fields() {
+		delete(request.Headers, name)
+	}
+
+	traceHeaders := propagation.MapCarrier{}
+	propagator.Inject(ctx, traceHeaders)
+	for name, value := range traceHeaders {
+		request.Headers[name] = value
+	}
+}
+
+// EndPost records the result of a request and ends its span, which may be nil.
+func EndPost(span trace.Span, result forward.Result) {
 	if span == nil {
 		return
 	}
-	span.SetAttributes(attribute.String("rabbitonce.outcome", res.Outcome.String()))
-	if res.Status != 0 {
-		span.SetAttributes(attribute.Int("http.response.status_code", res.Status))
+
+	span.SetAttributes(attribute.String("rabbitonce.outcome", result.Outcome.String()))
+	if result.Status != 0 {
+		span.SetAttributes(attribute.Int("http.response.status_code", result.Status))
 	}
+
 	switch {
-	case res.Err != nil:
-		span.SetAttributes(attribute.String("error.type", res.Outcome.String()))
-		span.SetStatus(codes.Error, res.Err.Error())
-	case res.Status >= 400:
-		span.SetAttributes(attribute.String("error.type", strconv.Itoa(res.Status)))
+	case result.Err != nil:
+		span.SetAttributes(attribute.String("error.type", result.Outcome.String()))
+		span.SetStatus(codes.Error, result.Err.Error())
+	case result.Status >= http.StatusBadRequest:
+		span.SetAttributes(attribute.String("error.type", strconv.Itoa(result.Status)))
 		span.SetStatus(codes.Error, "")
 	}
+
 	span.End()
 }
 
-// SpanTarget returns the attributes of a service. shown is its URL without credentials and query.
-func SpanTarget(address, shown string) []attribute.KeyValue {
-	all := []attribute.KeyValue{attribute.String("url.full", shown)}
-	u, err := url.Parse(address)
-	if err != nil || u.Host == "" {
-		return all
+// SpanTarget returns the span attributes of a service. redactedURL is serviceURL without credentials and query.
+func SpanTarget(serviceURL, redactedURL string) []attribute.KeyValue {
+	attributes := []attribute.KeyValue{attribute.String("url.full", redactedURL)}
+
+	parsed, err := url.Parse(serviceURL)
+	if err != nil || parsed.Host == "" {
+		return attributes
 	}
-	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443", "fastcgi": "9000"}[u.Scheme])
-	return append(all, addressAttributes(net.JoinHostPort(u.Hostname(), port))...)
+
+	port := parsed.Port()
+	if port == "" {
+		defaultPorts := map[string]string{"http": "80", "https": "443", "fastcgi": "9000"}
+		port = defaultPorts[parsed.Scheme]
+	}
+
+	address := net.JoinHostPort(parsed.Hostname(), port)
+	return append(attributes, addressAttributes(address)...)
 }
 
+// addressAttributes returns the span attributes of a host:port address, or nil if the address is malformed.
 func addressAttributes(address string) []attribute.KeyValue {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil
 	}
+
 	number, _ := strconv.Atoi(port)
 	return []attribute.KeyValue{attribute.String("server.address", host), attribute.Int("server.port", number)}
 }

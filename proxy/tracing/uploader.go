@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"time"
 
@@ -24,63 +23,86 @@ import (
 	"rabbitonce/proxy/flow"
 )
 
-// uploader is an otlptrace.Client for OTLP over HTTP (https://opentelemetry.io/docs/specs/otlp/#otlphttp). The library's own client
-// depends on gRPC, which adds 11 MB to the program. One goroutine uses it at a time.
+// uploader is an otlptrace.Client for OTLP over HTTP (https://opentelemetry.io/docs/specs/otlp/#otlphttp). The
+// library's own client depends on gRPC, which adds 11 MB to the program. One goroutine uses it at a time.
 type uploader struct {
-	settings *config.TraceSettings
-	agent    string
-	receiver *flow.Dependency
-	client   *http.Client
-	life     context.Context //nolint:containedctx // the library does not cancel uploads at shutdown
-	abort    context.CancelFunc
+	settings  *config.TraceSettings
+	userAgent string
+	receiver  *flow.Dependency
+	client    *http.Client
+	abortCtx  context.Context //nolint:containedctx // the library does not cancel uploads at shutdown
+	abort     context.CancelFunc
 }
 
 const (
-	uploadTries = 5                // attempts for one batch
-	uploadWait  = 10 * time.Second // the longest pause between them
+	uploadTries      = 5                // attempts for one batch
+	maxUploadPause   = 10 * time.Second // between two attempts
+	maxResponseBytes = 64 << 10
 )
 
-func newUploader(s *config.TraceSettings, version string, log *slog.Logger) *uploader {
-	life, abort := context.WithCancel(context.Background())
+func newUploader(settings *config.TraceSettings, version string, log *slog.Logger) *uploader {
+	abortCtx, abort := context.WithCancel(context.Background())
+	unregistered := prometheus.NewGauge(prometheus.GaugeOpts{}) // an outage of the receiver is logged, but has no metric
+
 	return &uploader{
-		life: life, abort: abort,
-		settings: s, agent: "rabbitonce/" + version,
-		receiver: flow.NewQuietDependency("traces", log, prometheus.NewGauge(prometheus.GaugeOpts{})), // logged, without a metric
+		settings:  settings,
+		userAgent: "rabbitonce/" + version,
+		receiver:  flow.NewQuietDependency("traces", log, unregistered),
 		client: &http.Client{
-			Timeout:       s.Timeout,
+			Timeout:       settings.Timeout,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
+		abortCtx: abortCtx,
+		abort:    abort,
 	}
 }
 
+// Start sets up the HTTP transport. It never fails: an unusable CA file is logged, and then no receiver is trusted.
 func (u *uploader) Start(context.Context) error {
 	transport := &http.Transport{IdleConnTimeout: time.Minute, MaxIdleConns: 1}
 	u.client.Transport = transport
 	if u.settings.CAFile == "" {
 		return nil
 	}
-	pem, err := os.ReadFile(u.settings.CAFile)
+
 	roots := x509.NewCertPool()
-	if err == nil && !roots.AppendCertsFromPEM(pem) {
-		err = fmt.Errorf("%s holds no certificate", u.settings.CAFile)
+	if err := addCertificates(roots, u.settings.CAFile); err != nil {
+		u.receiver.Down(fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err))
 	}
-	if err != nil {
-		u.receiver.Down(fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)) // and no receiver will be trusted
-	}
+
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	return nil
 }
 
+// addCertificates adds the certificates of a PEM file to pool.
+func addCertificates(pool *x509.CertPool, file string) error {
+	pem, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+
+	added := pool.AppendCertsFromPEM(pem)
+	if !added {
+		return fmt.Errorf("%s holds no certificate", file)
+	}
+	return nil
+}
+
+// Stop closes the idle connection to the receiver.
 func (u *uploader) Stop(context.Context) error {
 	u.client.CloseIdleConnections()
 	return nil
 }
 
-// UploadTraces drops a batch that cannot be sent. It returns no error, because the library would log one for every batch.
+// UploadTraces sends a batch of spans, and drops it if that fails. It returns no error, because the library would log
+// one for every batch.
 func (u *uploader) UploadTraces(ctx context.Context, batch []*spans.ResourceSpans) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(u.life, cancel)()
+
+	stop := context.AfterFunc(u.abortCtx, cancel)
+	defer stop()
+
 	if err := u.upload(ctx, batch); err != nil {
 		u.receiver.Down(fmt.Errorf("spans are dropped: %w", err))
 	} else {
@@ -89,52 +111,86 @@ func (u *uploader) UploadTraces(ctx context.Context, batch []*spans.ResourceSpan
 	return nil
 }
 
+// upload encodes a batch and sends it, in up to uploadTries attempts. It returns the error of the last attempt.
 func (u *uploader) upload(ctx context.Context, batch []*spans.ResourceSpans) error {
 	body, err := encode(batch)
 	if err != nil {
 		return err
 	}
 	if u.settings.Gzip {
-		var compressed bytes.Buffer
-		w := gzip.NewWriter(&compressed)
-		_, _ = w.Write(body) // writing to a buffer cannot fail
-		_ = w.Close()
-		body = compressed.Bytes()
+		body = compress(body)
 	}
-	pauses := backoff.Backoff{First: time.Second, Last: uploadWait}
-	for tries := 1; ; tries++ {
-		wait, retry, err := u.send(ctx, body)
-		if !retry || tries == uploadTries || backoff.Sleep(ctx, max(wait, pauses.Next())) != nil {
-			return err
+
+	pauses := backoff.Backoff{First: time.Second, Last: maxUploadPause}
+	for attempt := 1; ; attempt++ {
+		retryAfter, retryable, sendErr := u.send(ctx, body)
+		if !retryable || attempt == uploadTries {
+			return sendErr
+		}
+
+		pause := max(retryAfter, pauses.Next())
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return sendErr
 		}
 	}
 }
 
-// send makes one attempt. wait is the receiver's Retry-After.
-func (u *uploader) send(ctx context.Context, body []byte) (wait time.Duration, retry bool, err error) {
+// send posts the body once. After an error it also returns the pause that the receiver asks for, and whether another
+// attempt may succeed.
+func (u *uploader) send(ctx context.Context, body []byte) (retryAfter time.Duration, retryable bool, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, u.settings.Endpoint, bytes.NewReader(body))
 	if err != nil {
 		return 0, false, err
 	}
-	for _, h := range u.settings.Headers {
-		request.Header.Set(string(h.Key), h.Value.AsString())
+
+	for _, header := range u.settings.Headers {
+		request.Header.Set(string(header.Key), header.Value.AsString())
 	}
 	request.Header.Set("Content-Type", "application/x-protobuf")
-	request.Header.Set("User-Agent", u.agent)
+	request.Header.Set("User-Agent", u.userAgent)
 	if u.settings.Gzip {
 		request.Header.Set("Content-Encoding", "gzip")
 	}
+
 	response, err := u.client.Do(request)
 	if err != nil {
 		return 0, true, err
 	}
 	defer response.Body.Close() //nolint:errcheck // it was read
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10))
-	if response.StatusCode/100 == 2 {
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseBytes))
+
+	if response.StatusCode >= http.StatusOK && response.StatusCode < http.StatusMultipleChoices {
 		return 0, false, nil
 	}
+
+	err = errors.New("the receiver of traces answered " + response.Status)
+	return retryAfterOf(response), isRetryable(response.StatusCode), err
+}
+
+// retryAfterOf returns the response's Retry-After, up to maxUploadPause, or 0 if it is not a number of seconds.
+func retryAfterOf(response *http.Response) time.Duration {
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
-	wait = min(time.Duration(max(seconds, 0))*time.Second, uploadWait)
-	retry = slices.Contains([]int{429, 502, 503, 504}, response.StatusCode) // as OTLP specifies
-	return wait, retry, errors.New("the receiver of traces answered " + response.Status)
+	requested := time.Duration(max(seconds, 0)) * time.Second
+
+	return min(requested, maxUploadPause)
+}
+
+// isRetryable reports whether OTLP specifies a retry after this status.
+func isRetryable(status int) bool {
+	switch status {
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	default:
+		return false
+	}
+}
+
+func compress(body []byte) []byte {
+	var compressed bytes.Buffer
+
+	writer := gzip.NewWriter(&compressed)
+	_, _ = writer.Write(body) // writing to a buffer cannot fail
+	_ = writer.Close()
+
+	return compressed.Bytes()
 }
