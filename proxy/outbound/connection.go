@@ -15,54 +15,92 @@ import (
 const alarmGrace = 200 * time.Millisecond
 
 // route identifies the messages that share a channel.
-type route struct{ exchange, queue string }
+type route struct {
+	exchange string
+	queue    string // only on the default exchange
+}
+
+// routeOf returns the route of a message. All queues that the broker has named share one route, because each request
+// may have its own reply queue.
+func routeOf(m *Message) route {
+	switch {
+	case m.Exchange != config.DefaultExchange:
+		return route{exchange: m.Exchange}
+	case strings.HasPrefix(m.Key, config.BrokerNamedPrefix):
+		return route{exchange: m.Exchange, queue: config.BrokerNamedPrefix}
+	default:
+		return route{exchange: m.Exchange, queue: m.Key}
+	}
+}
 
 // connection is one AMQP connection with its channels. It is never reopened.
 type connection struct {
 	amqp    *publishconn.Conn
 	timeout time.Duration // PUBLISH_TIMEOUT
-	places  places
+	permits channelSemaphore
 	work    sync.WaitGroup
 
 	mu       sync.Mutex
 	channels map[route]*channel // nil after the connection's end
 }
 
-// publish hands m to its channel and waits for the result. interrupted is closed when the connection is blocked or lost.
-func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan struct{}) *Failure {
-	room := republish.HeaderRoom(m.Publishing, c.amqp.FrameSize)
-	if size := republish.TableSize(m.Headers); size > room { // the broker would close the whole connection
-		return Failf(Invalid, "the headers have %d bytes, but the broker's frame_max leaves room for %d: move data into the body", size, room)
+// newConnection returns a connection without channels.
+func newConnection(conn *publishconn.Conn, timeout time.Duration) *connection {
+	return &connection{
+		amqp:     conn,
+		timeout:  timeout,
+		permits:  newChannelSemaphore(int(conn.Config.ChannelMax)),
+		channels: map[route]*channel{},
 	}
+}
+
+// publish hands m to its channel and waits for the result. After notWritten the caller may try again. interrupted is
+// closed when the connection is blocked or lost.
+func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan struct{}) *Failure {
+	maxSize := republish.HeaderRoom(m.Publishing, c.amqp.FrameSize)
+	size := republish.TableSize(m.Headers)
+	if size > maxSize { // the broker would close the whole connection
+		return Failf(Invalid,
+			"the headers have %d bytes, but the broker's frame_max leaves room for %d: move data into the body",
+			size, maxSize)
+	}
+
 	ch := c.channelFor(m)
 	if ch == nil {
 		return notWritten
 	}
+
 	result := make(chan *Failure, 1)
 	select {
-	case ch.requests <- request{m, result}:
+	case ch.requests <- request{message: m, result: result}:
 		return awaitResult(ctx, result, interrupted)
 	case <-ch.retired:
-		return ch.forWaiting
+		return ch.retiredResult
 	case <-interrupted:
+		return notWritten
 	case <-ctx.Done():
-		if !ch.placed.Load() {
-			return c.places.full()
+		if !ch.hasPermit.Load() {
+			return c.permits.exhaustedFailure()
 		}
+		return notWritten
 	}
-	return notWritten
 }
 
+// awaitResult waits for the result of a message that a channel has taken. It gives up when ctx ends, or alarmGrace
+// after interrupted is closed.
 func awaitResult(ctx context.Context, result <-chan *Failure, interrupted <-chan struct{}) *Failure {
 	var graceOver <-chan time.Time
+
 	for {
 		select {
 		case failure := <-result:
 			return failure
 		case <-interrupted:
-			interrupted, graceOver = nil, time.After(alarmGrace)
+			interrupted = nil
+			graceOver = time.After(alarmGrace)
 		case <-graceOver:
-			return Failf(NoConfirm, "sent, but the connection was blocked or lost before the confirm: the message may still arrive")
+			return Failf(NoConfirm,
+				"sent, but the connection was blocked or lost before the confirm: the message may still arrive")
 		case <-ctx.Done():
 			return Failf(NoConfirm, "sent, but not confirmed within PUBLISH_TIMEOUT: the message may still arrive")
 		}
@@ -71,25 +109,26 @@ func awaitResult(ctx context.Context, result <-chan *Failure, interrupted <-chan
 
 // channelFor returns the channel of m, which may still be opening, or nil after the connection's end.
 func (c *connection) channelFor(m *Message) *channel {
-	r := route{exchange: m.Exchange}
-	if m.Exchange == config.DefaultExchange {
-		r.queue = m.Key
-		if strings.HasPrefix(m.Key, config.BrokerNamedPrefix) { // each request may have its own reply queue
-			r.queue = config.BrokerNamedPrefix
-		}
-	}
+	route := routeOf(m)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.channels != nil && c.channels[r] == nil {
-		c.channels[r] = newChannel(c, r)
-		c.work.Go(c.channels[r].run)
+
+	ch := c.channels[route]
+	ended := c.channels == nil
+	if ch == nil && !ended {
+		ch = newChannel(c, route)
+		c.channels[route] = ch
+		c.work.Go(ch.run)
 	}
-	return c.channels[r]
+	return ch
 }
 
+// forget removes the channel of a route, so that the route's next message opens a new one.
 func (c *connection) forget(r route) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	delete(c.channels, r)
 }
 
@@ -98,5 +137,6 @@ func (c *connection) wait() {
 	c.mu.Lock()
 	c.channels = nil
 	c.mu.Unlock()
+
 	c.work.Wait()
 }

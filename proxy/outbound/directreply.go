@@ -15,43 +15,79 @@ const (
 	internalError = 541
 )
 
-// IsDirectReply reports whether m goes to a requester's channel instead of a queue (https://www.rabbitmq.com/docs/direct-reply-to).
+// IsDirectReply reports whether m goes to a requester's channel instead of a queue
+// (https://www.rabbitmq.com/docs/direct-reply-to).
 func (m *Message) IsDirectReply() bool {
 	return m.Exchange == config.DefaultExchange && strings.HasPrefix(m.Key, directReplyPrefix)
 }
 
-// requesters finds out whether a direct reply has a receiver. A return does not show that: RabbitMQ 3.10 returns a reply that it has
-// delivered, and 4.3 does not return one whose requester is gone. A passive declare of the address is right on both.
+// requesterProbe finds out whether a direct reply has a receiver. A return does not show that: RabbitMQ 3.10 returns a
+// reply that it has delivered, and 4.3 does not return one whose requester is gone. A passive declare of the address
+// gives the right answer on both.
 //
-// RabbitMQ 3.10 closes the connection on which it reads a malformed address. So the questions have a connection of their own, which
-// opens with the first, and are asked one at a time.
-type requesters struct{ broker *broker.Broker }
+// RabbitMQ 3.10 closes the connection on which it reads a malformed address. So the probes are sent one at a time, on a
+// connection of their own that opens with the first probe.
+type requesterProbe struct{ broker *broker.Broker }
 
-// check returns nil if m is no direct reply, or its requester is there.
-func (r requesters) check(ctx context.Context, m *Message) *Failure {
+// check returns a Failure if m is a direct reply whose requester is gone or cannot be probed, and otherwise nil.
+func (r requesterProbe) check(ctx context.Context, m *Message) *Failure {
 	if !m.IsDirectReply() {
 		return nil
 	}
-	var answer error
-	err := r.broker.WithConnection(ctx, func(conn *broker.Connection) { answer = declarePassively(conn, m.Key) })
-	if err == nil {
-		err = answer
-	}
-	refused, _ := errors.AsType[*broker.AMQPError](err)
+
+	exists, err := r.exists(ctx, m.Key)
 	switch {
-	case err == nil && !strings.ContainsAny(m.Key, "\r\n"): // the broker removes these from a declared name, but not from a key
-		return nil
-	case err == nil, refused != nil && refused.Server && (refused.Code == broker.NotFound || refused.Code == internalError):
-		return Failf(Unrouted, "no requester waits at this reply address: it is gone, or the address was changed; add ?unrouted=ok to discard the reply")
-	case ctx.Err() != nil:
+	case err != nil && ctx.Err() != nil:
 		return Failf(NoRoom, "not sent: the broker did not say within PUBLISH_TIMEOUT whether the requester is there")
+	case err != nil:
+		return Failf(BrokerAway, "not sent: cannot ask the broker whether the requester is there: %v", r.broker.Advise(err))
+	case !exists:
+		return Failf(Unrouted, "no requester waits at this reply address: it is gone, or the address was changed; "+
+			"add ?unrouted=ok to discard the reply")
+	default:
+		return nil
 	}
-	return Failf(BrokerAway, "not sent: cannot ask the broker whether the requester is there: %v", r.broker.Advise(err))
 }
 
+// exists asks the broker whether a requester waits at the reply address.
+func (r requesterProbe) exists(ctx context.Context, address string) (bool, error) {
+	var declareErr error
+	err := r.broker.WithConnection(ctx, func(conn *broker.Connection) { declareErr = declarePassively(conn, address) })
+	if err == nil {
+		err = declareErr
+	}
+
+	if isUnknownAddress(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	// The broker removes line breaks from a declared name, but not from a routing key, so the reply would not arrive.
+	return !strings.ContainsAny(address, "\r\n"), nil
+}
+
+// isUnknownAddress reports whether err is the broker's answer to a reply address that is gone or malformed.
+func isUnknownAddress(err error) bool {
+	reply, ok := errors.AsType[*broker.AMQPError](err)
+	if !ok || !reply.Server {
+		return false
+	}
+	return reply.Code == broker.NotFound || reply.Code == internalError
+}
+
+// declarePassively fails if the queue does not exist.
 func declarePassively(conn *broker.Connection, queue string) error {
+	const (
+		durable    = false
+		autoDelete = false
+		exclusive  = false
+		noWait     = false
+	)
+
 	return broker.WithChannel(conn, func(ch *broker.Channel) error {
-		_, err := ch.QueueDeclarePassive(queue, false, false, false, false, nil)
+		_, err := ch.QueueDeclarePassive(queue, durable, autoDelete, exclusive, noWait, nil)
 		return err
 	})
 }

@@ -36,5 +36,6 @@ func Failf(reason Reason, format string, args ...any) *Failure {
 	return &Failure{Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
-// notWritten never leaves this package: the message was certainly not sent, and Publish decides whether it tries another channel.
+// notWritten never leaves this package: the message was certainly not sent, and Publish decides whether it tries
+// another channel.
 var notWritten = &Failure{}

@@ -19,7 +19,8 @@ import (
 
 // Message is a message with its destination. The caller must have checked the length of its short strings.
 type Message struct {
-	Exchange, Key string
+	Exchange string
+	Key      string
 	broker.Publishing
 }
 
@@ -34,29 +35,36 @@ func WireName(exchange string) string {
 // Publisher keeps one connection to the broker. It is safe for concurrent use.
 type Publisher struct {
 	broker     *broker.Broker
-	requesters requesters
+	requesters requesterProbe
 	timeout    time.Duration
 	dependency *flow.Dependency
 	state      atomic.Pointer[state] // only Run replaces it
 }
 
-// state is immutable.
+// state is an immutable snapshot of the publisher's connection.
 type state struct {
-	status.Publishing
+	status   status.Publishing
 	conn     *connection   // nil unless connected
 	replaced chan struct{} // closed when there is a newer state
 }
 
 // New returns a Publisher that connects in Run.
 func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *Publisher {
-	up := promauto.With(registry).NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_publishing_up", Help: "1 while the service can publish."})
+	up := promauto.With(registry).NewGauge(prometheus.GaugeOpts{
+		Name: "rabbitonce_publishing_up",
+		Help: "1 while the service can publish.",
+	})
+
 	p := &Publisher{
-		broker: broker.New(cfg), requesters: requesters{broker.New(cfg)}, timeout: cfg.Publish.Timeout,
+		broker:     broker.New(cfg),
+		requesters: requesterProbe{broker: broker.New(cfg)},
+		timeout:    cfg.Publish.Timeout,
 		dependency: flow.NewDependency("publishing", log, up),
 	}
+
 	p.state.Store(&state{
-		Publishing: status.Publishing{State: status.PublishingAway, Since: time.Now(), Problem: status.NotReachedYet},
-		replaced:   make(chan struct{}),
+		status:   status.Publishing{State: status.PublishingAway, Since: time.Now(), Problem: status.NotReachedYet},
+		replaced: make(chan struct{}),
 	})
 	return p
 }
@@ -64,56 +72,76 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 // Run connects and reconnects until ctx ends.
 func (p *Publisher) Run(ctx context.Context) {
 	defer p.requesters.broker.Close()
-	pause := backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
+
+	pauses := backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
 	for ctx.Err() == nil {
-		if conn, err := publishconn.Dial(ctx, p.broker, broker.ForService); err == nil {
+		conn, err := publishconn.Dial(ctx, p.broker, broker.ForService)
+		switch {
+		case err == nil:
 			p.serve(ctx, conn)
-			pause.Reset()
-		} else if ctx.Err() == nil {
+			pauses.Reset()
+		case ctx.Err() == nil: // the dial failed, and not because of a shutdown
 			p.setState(status.PublishingAway, nil, p.broker.Advise(err))
 		}
-		_ = backoff.Sleep(ctx, pause.Next())
+
+		_ = backoff.Sleep(ctx, pauses.Next())
 	}
 }
 
-// serve offers a connection until it ends. A blocked connection stays open: closing it would lose what the broker has not read.
-func (p *Publisher) serve(ctx context.Context, conn *publishconn.Conn) {
-	closed := conn.NotifyClose(make(chan *broker.AMQPError, 1))
-	c := &connection{amqp: conn, timeout: p.timeout, places: newPlaces(int(conn.Config.ChannelMax)), channels: map[route]*channel{}}
-	defer c.wait()
-	defer context.AfterFunc(ctx, conn.Disconnect)()
-	p.setState(status.PublishingConnected, c, nil)
-	conn.Alarm.Watch(func(alarm error) {
+// serve makes a connection available to Publish until it ends, except during the broker's memory or disk alarms. A
+// blocked connection stays open: closing it would lose what the broker has not read.
+func (p *Publisher) serve(ctx context.Context, dialed *publishconn.Conn) {
+	closed := dialed.NotifyClose(make(chan *broker.AMQPError, 1))
+	conn := newConnection(dialed, p.timeout)
+	defer conn.wait()
+
+	stop := context.AfterFunc(ctx, dialed.Disconnect)
+	defer stop()
+
+	p.setState(status.PublishingConnected, conn, nil)
+
+	// Watch returns when the connection has ended.
+	dialed.Alarm.Watch(func(alarm error) {
 		if alarm != nil {
 			p.setState(status.PublishingBlocked, nil, alarm)
 		} else {
-			p.setState(status.PublishingConnected, c, nil)
+			p.setState(status.PublishingConnected, conn, nil)
 		}
 	})
+
 	if ctx.Err() == nil {
-		p.setState(status.PublishingAway, nil, broker.ChannelEnd(<-closed))
+		notice := <-closed
+		p.setState(status.PublishingAway, nil, broker.ChannelEnd(notice))
 	}
 }
 
+// setState replaces the state, updates the log and the metric, and wakes the calls of Publish that wait for a change.
+// Either conn or problem is nil.
 func (p *Publisher) setState(name string, conn *connection, problem error) {
 	previous := p.state.Load()
-	next := &state{Publishing: status.Publishing{State: name, Since: time.Now()}, conn: conn, replaced: make(chan struct{})}
-	if previous.State == name {
-		next.Since = previous.Since
+	next := &state{
+		status:   status.Publishing{State: name, Since: time.Now()},
+		conn:     conn,
+		replaced: make(chan struct{}),
 	}
+	if previous.status.State == name {
+		next.status.Since = previous.status.Since
+	}
+
 	if problem != nil {
-		next.Problem = problem.Error()
+		next.status.Problem = problem.Error()
 		p.dependency.Down(problem)
 	} else {
 		p.dependency.Up()
 	}
+
 	p.state.Store(next)
 	close(previous.replaced)
 }
 
 // Status returns the state of the connection.
 func (p *Publisher) Status() *status.Publishing {
-	s := p.state.Load().Publishing
+	s := p.state.Load().status
 	s.Since = s.Since.UTC()
 	return &s
 }
@@ -121,25 +149,45 @@ func (p *Publisher) Status() *status.Publishing {
 // Publish sends m at most once, and returns nil if the broker routed and confirmed it before ctx ended.
 func (p *Publisher) Publish(ctx context.Context, m *Message) *Failure {
 	for {
-		switch s := p.state.Load(); {
-		case s.State == status.PublishingBlocked:
-			return Failf(BrokerBlocked, "%s", s.Problem)
-		case s.State == status.PublishingAway && (ctx.Err() != nil || time.Since(s.Since) > p.timeout):
-			return Failf(BrokerAway, "no connection to the broker: %s", s.Problem)
-		case ctx.Err() != nil:
-			return Failf(NoRoom, "not sent within PUBLISH_TIMEOUT: the broker is slow, or has not confirmed earlier messages")
-		case s.conn == nil || s.conn.amqp.IsClosed():
+		current := p.state.Load()
+		if failure := p.reasonToGiveUp(ctx, &current.status); failure != nil {
+			return failure
+		}
+
+		if current.conn == nil || current.conn.amqp.IsClosed() { // wait for the next connection
 			select {
-			case <-s.replaced:
+			case <-current.replaced:
 			case <-ctx.Done():
 			}
-		default:
-			if failure := p.requesters.check(ctx, m); failure != nil {
-				return failure
-			}
-			if failure := s.conn.publish(ctx, m, s.replaced); failure != notWritten {
-				return failure
-			}
+			continue
+		}
+
+		if failure := p.requesters.check(ctx, m); failure != nil {
+			return failure
+		}
+
+		// Try again only if the message was certainly not sent.
+		result := current.conn.publish(ctx, m, current.replaced)
+		if result != notWritten {
+			return result
 		}
 	}
+}
+
+// reasonToGiveUp returns why an unsent message cannot wait any longer, or nil if it can. A message does not wait during
+// an alarm, or for a broker that has been away for longer than PUBLISH_TIMEOUT.
+func (p *Publisher) reasonToGiveUp(ctx context.Context, current *status.Publishing) *Failure {
+	switch current.State {
+	case status.PublishingBlocked:
+		return Failf(BrokerBlocked, "%s", current.Problem)
+	case status.PublishingAway:
+		if ctx.Err() != nil || time.Since(current.Since) > p.timeout {
+			return Failf(BrokerAway, "no connection to the broker: %s", current.Problem)
+		}
+	}
+
+	if ctx.Err() != nil {
+		return Failf(NoRoom, "not sent within PUBLISH_TIMEOUT: the broker is slow, or has not confirmed earlier messages")
+	}
+	return nil
 }

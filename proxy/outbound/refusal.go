@@ -8,7 +8,8 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// The broker refuses a message by closing its channel. It discards all later messages, and does not confirm earlier ones.
+// The broker refuses a message by closing its channel. It discards all later messages, and does not confirm earlier
+// ones.
 
 // refusal interprets a channel's close notice. It returns nil unless the broker refused a message.
 func refusal(notice *broker.AMQPError) *Failure {
@@ -30,32 +31,61 @@ func RefusesKey(notice *broker.AMQPError) bool {
 	return strings.Contains(notice.Reason, "access to topic '")
 }
 
-// resultOfWaiting shares a refusal of the whole exchange with the requests that waited for the channel.
+// resultOfWaiting returns the result for the requests that were waiting for a channel when it closed. They fail too if
+// the broker refused the whole exchange. Otherwise they get notWritten, and may try a new channel.
 func resultOfWaiting(notice *broker.AMQPError) *Failure {
-	if refused := refusal(notice); refused != nil && refused.Reason != TooLarge && !RefusesKey(notice) {
+	refused := refusal(notice)
+
+	wholeExchangeRefused := refused != nil && refused.Reason != TooLarge && !RefusesKey(notice)
+	if wholeExchangeRefused {
 		return refused
 	}
 	return notWritten
 }
 
-// failUnconfirmed answers the messages of a closed channel. Of those that fit the notice, only the last is certainly unpublished:
-// an earlier one may have passed just before the exchange or the permission was removed.
+// failUnconfirmed gives each unconfirmed message of a closed channel its result. At most one message is reported as
+// refused. The outcome of the others is unknown.
 func failUnconfirmed(messages []*sentMessage, notice *broker.AMQPError) {
 	refused := refusal(notice)
 	unknown := Failf(NoConfirm, "sent, but the channel closed before the confirm: %v", broker.ChannelEnd(notice))
-	for _, m := range slices.Backward(messages) {
-		if refused != nil && (len(messages) == 1 || m.fits(refused.Reason, notice)) {
-			m.result <- refused
-			refused = nil
+
+	var refusedMessage *sentMessage
+	if refused != nil {
+		refusedMessage = findRefused(messages, refused.Reason, notice)
+	}
+
+	for _, message := range slices.Backward(messages) {
+		if message == refusedMessage {
+			message.result <- refused
 		} else {
-			m.result <- unknown
+			message.result <- unknown
 		}
 	}
 }
 
-func (m *sentMessage) fits(reason Reason, notice *broker.AMQPError) bool {
-	if reason == TooLarge {
-		return strings.Contains(notice.Reason, fmt.Sprintf("message size %d ", m.size))
+// findRefused returns the last message that matches the broker's refusal, or nil. Only that message is certainly
+// unpublished: an earlier one may have passed just before the exchange or the permission was removed.
+func findRefused(messages []*sentMessage, reason Reason, notice *broker.AMQPError) *sentMessage {
+	if len(messages) == 1 {
+		return messages[0]
 	}
-	return !RefusesKey(notice) || strings.Contains(notice.Reason, "access to topic '"+m.key+"' in exchange")
+
+	for _, message := range slices.Backward(messages) {
+		if message.matchesRefusal(reason, notice) {
+			return message
+		}
+	}
+	return nil
+}
+
+// matchesRefusal reports whether the notice could be about m, judging by the size or routing key that it names.
+func (m *sentMessage) matchesRefusal(reason Reason, notice *broker.AMQPError) bool {
+	switch {
+	case reason == TooLarge:
+		return strings.Contains(notice.Reason, fmt.Sprintf("message size %d ", m.size))
+	case RefusesKey(notice):
+		return strings.Contains(notice.Reason, "access to topic '"+m.key+"' in exchange")
+	default:
+		return true // the whole exchange is refused
+	}
 }

@@ -41,13 +41,13 @@ func TestAReturnIsCertainOnlyForASingleUnansweredCopy(t *testing.T) {
 func TestReturnsAreReadAfterTheLibrarySkippedAListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var u unconfirmed
-		returns, marked := make(chan broker.Returned), make(chan broker.Returned)
+		returns, barrier := make(chan broker.Returned), make(chan broker.Returned)
 		defer close(returns)
-		go u.readReturns(returns, marked)
+		go u.readReturns(returns, barrier)
 		m := u.addID("b")
 		returns <- broker.Returned{MessageId: "a"}
 		returns <- broker.Returned{MessageId: "b"}
-		marked <- broker.Returned{MessageId: "b"}
+		barrier <- broker.Returned{MessageId: "b"}
 		wantVerdict(t, m, Unrouted)
 	})
 }

@@ -57,14 +57,14 @@ func TestIdleChannelsGiveWayAndClose(t *testing.T) {
 		}
 		burst.Wait()
 		time.Sleep(2*idleTime + time.Second)
-		must.Equal(t, "idle channels still open", 0, len(p.state.Load().conn.places.taken))
+		must.Equal(t, "idle channels still open", 0, len(p.state.Load().conn.permits.taken))
 		if failure := publishTo(t, p, 0); failure != nil {
 			t.Error(failure)
 		}
 	})
 }
 
-func TestBusyChannelsKeepTheirPlaces(t *testing.T) {
+func TestBusyChannelsKeepTheirPermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var commitTime atomic.Int64
 		p := runningPublisher(t, func() time.Duration { return time.Duration(commitTime.Load()) })
