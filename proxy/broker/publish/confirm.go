@@ -13,9 +13,10 @@ import (
 // Why a publish failed. The caller must not ack the original message after any of these.
 var (
 	ErrClosing   = errors.New("the publisher is closed because the process is stopping")
-	ErrNoConfirm = fmt.Errorf("no confirm from the broker within %v: does the queue have a majority of its replicas?", confirmTimeout)
-	ErrTooLarge  = errors.New("the message exceeds the broker's size limit")
-	ErrNacked    = errors.New("the broker refused the message (nack): " +
+	ErrNoConfirm = fmt.Errorf(
+		"no confirm from the broker within %v: does the queue have a majority of its replicas?", confirmTimeout)
+	ErrTooLarge = errors.New("the message exceeds the broker's size limit")
+	ErrNacked   = errors.New("the broker refused the message (nack): " +
 		"the queue is at its length limit with overflow reject-publish, or most of its replicas are down")
 
 	errUnroutable   = errors.New("the broker returned the message as unroutable: was the queue deleted?")
@@ -28,6 +29,7 @@ var (
 type channel interface {
 	// send publishes the messages and waits for their confirms until giveUp is closed.
 	send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) error
+	// reusable reports whether the channel can take another message.
 	reusable() bool
 	close()
 }
@@ -39,23 +41,31 @@ type confirmChannel struct {
 	confirmPending bool // a publish was given up, and its confirm may still arrive
 }
 
+// openConfirmChannel opens a channel that can buffer the returns of inFlight messages.
 func openConfirmChannel(conn *publishconn.Conn, inFlight int) (channel, error) {
 	ch, err := conn.OpenChannel()
 	if err != nil {
 		return nil, err
 	}
-	return &confirmChannel{ch: ch, returns: ch.NotifyReturn(make(chan broker.Returned, inFlight))}, nil
+
+	returns := ch.NotifyReturn(make(chan broker.Returned, inFlight))
+	return &confirmChannel{ch: ch, returns: returns}, nil
 }
 
-func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) (err error) {
+// send publishes all messages, and then waits for their confirms until giveUp is closed.
+func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batch ...broker.Publishing) error {
 	confirms := make([]publishconn.Confirm, len(batch))
-	for i, m := range batch {
-		if confirms[i], err = c.ch.Send(exchange, key, m); err != nil && c.ch.IsClosed() {
-			return c.endCause()
-		} else if err != nil {
+	for i, message := range batch {
+		confirm, err := c.ch.Send(exchange, key, message)
+		if err != nil {
+			if c.ch.IsClosed() {
+				return c.endCause()
+			}
 			return broker.Explain(err)
 		}
+		confirms[i] = confirm
 	}
+
 	for _, confirm := range confirms {
 		if err := c.await(confirm, giveUp); err != nil {
 			return err
@@ -64,6 +74,7 @@ func (c *confirmChannel) send(exchange, key string, giveUp <-chan struct{}, batc
 	return nil
 }
 
+// await waits for one confirm until giveUp is closed. It returns nil if the broker has routed and acked the message.
 func (c *confirmChannel) await(confirm publishconn.Confirm, giveUp <-chan struct{}) error {
 	select {
 	case <-confirm.Done():
@@ -71,14 +82,18 @@ func (c *confirmChannel) await(confirm publishconn.Confirm, giveUp <-chan struct
 		c.confirmPending = true
 		return ErrNoConfirm
 	}
-	if c.ch.IsClosed() {
+
+	if c.ch.IsClosed() { // the library reports a closed channel as a nack
 		return c.endCause()
 	}
+
+	// The broker also acks an unroutable message, but returns it first.
 	select {
 	case <-c.returns:
 		return errUnroutable
 	default:
 	}
+
 	if !confirm.Acked() {
 		return ErrNacked
 	}
@@ -88,6 +103,7 @@ func (c *confirmChannel) await(confirm publishconn.Confirm, giveUp <-chan struct
 func (c *confirmChannel) reusable() bool { return !c.confirmPending && !c.ch.IsClosed() }
 func (c *confirmChannel) close()         { _ = c.ch.Close() }
 
+// endCause returns why the channel was closed, with the broker's reason if the close notice arrives in time.
 func (c *confirmChannel) endCause() error {
 	select {
 	case notice := <-c.ch.Notice:
@@ -99,9 +115,12 @@ func (c *confirmChannel) endCause() error {
 
 // publishError adds a remedy if the broker refused the size of a message or the arguments of its queue.
 func publishError(err error, size int) error {
-	switch reply, ok := errors.AsType[*broker.AMQPError](err); {
-	case !ok || reply.Code != broker.PreconditionFailed:
+	reply, ok := errors.AsType[*broker.AMQPError](err)
+	if !ok || reply.Code != broker.PreconditionFailed {
 		return err
+	}
+
+	switch {
 	case strings.Contains(reply.Reason, "larger than") && strings.Contains(reply.Reason, "max size"):
 		return fmt.Errorf("%w: it has %d bytes; raise max_message_size in the broker's configuration, "+
 			"or move the message elsewhere (the broker said: %s)", ErrTooLarge, size, reply.Reason)

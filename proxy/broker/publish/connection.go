@@ -12,14 +12,17 @@ import (
 	"rabbitonce/proxy/internal/publishconn"
 )
 
-// SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ 3.10
-// node that is killed within a second of declaring a quorum queue restarts with a queue that has no leader, and the
-// confirmed messages are lost: the queue's log is registered on disk only after half a second of idleness
+// SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ
+// 3.10 node that is killed within a second of declaring a quorum queue restarts with a queue that has no leader, and
+// the confirmed messages are lost: the queue's log is registered on disk only after half a second of idleness
 // (https://github.com/rabbitmq/ra/blob/main/src/ra_directory.erl). The wait also applies to an existing queue, because
 // another replica may have just declared it.
 const SettlingTime = 2 * time.Second
 
 const maxIdleChannels = 16
+
+// defaultExchange routes a message to the queue that its key names.
+const defaultExchange = ""
 
 // connection is one AMQP connection with its channels. It is never reopened, and is safe for concurrent use.
 type connection struct {
@@ -53,14 +56,18 @@ type knownQueue struct {
 
 func newConnection(alarm *publishconn.Alarm, channelMax int) *connection {
 	maxIdle := min(maxIdleChannels, channelMax/4)
+
 	return &connection{
-		alarm: alarm, ended: make(chan struct{}), queues: map[string]*knownQueue{},
-		inUse: make(chan struct{}, channelMax-maxIdle), maxIdle: maxIdle,
+		alarm:   alarm,
+		ended:   make(chan struct{}),
+		inUse:   make(chan struct{}, channelMax-maxIdle),
+		maxIdle: maxIdle,
+		queues:  map[string]*knownQueue{},
 	}
 }
 
-// withRoom runs an operation that needs one channel, as soon as channel_max allows it.
-func (c *connection) withRoom(giveUp <-chan struct{}, operation func() error) error {
+// withinChannelMax runs an operation that needs one channel, as soon as channel_max allows it.
+func (c *connection) withinChannelMax(giveUp <-chan struct{}, operation func() error) error {
 	select {
 	case c.inUse <- struct{}{}:
 		defer func() { <-c.inUse }()
@@ -70,21 +77,26 @@ func (c *connection) withRoom(giveUp <-chan struct{}, operation func() error) er
 	}
 }
 
+// dialBroker opens a connection to the real broker. Tests replace it with a fake.
 func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
-	conn, err := publishconn.Dial(ctx, p.broker, broker.ForPublishing)
+	dialed, err := publishconn.Dial(ctx, p.broker, broker.ForPublishing)
 	if err != nil {
 		return nil, err
 	}
-	c := newConnection(conn.Alarm, int(conn.Config.ChannelMax))
-	c.frameSize, c.version = conn.FrameSize, broker.VersionNumber(broker.ServerVersion(conn.Connection))
-	c.openChannel = func(inFlight int) (channel, error) { return openConfirmChannel(conn, inFlight) }
-	c.declare = func(to broker.Destination) error { return broker.DeclareQueue(conn.Connection, to) }
-	c.isClosed, c.disconnect = conn.IsClosed, conn.Disconnect
-	return c, nil
+
+	conn := newConnection(dialed.Alarm, int(dialed.Config.ChannelMax))
+	conn.frameSize = dialed.FrameSize
+	conn.version = broker.VersionNumber(broker.ServerVersion(dialed.Connection))
+
+	conn.openChannel = func(inFlight int) (channel, error) { return openConfirmChannel(dialed, inFlight) }
+	conn.declare = func(to broker.Destination) error { return broker.DeclareQueue(dialed.Connection, to) }
+	conn.isClosed = dialed.IsClosed
+	conn.disconnect = dialed.Disconnect
+	return conn, nil
 }
 
-// closeIfBroken closes the connection after a failed write, so that the next publish connects again. The AMQP library does that too,
-// but in the background, and after a failed flush only when its reader fails as well.
+// closeIfBroken closes the connection after a failed write, so that the next publish connects again. The AMQP library
+// does that too, but in the background, and after a failed flush only when its reader fails as well.
 func (c *connection) closeIfBroken(err error) {
 	if _, broken := errors.AsType[net.Error](err); broken {
 		c.broken.Store(true) // disconnect returns early while another publish is closing the connection
@@ -92,103 +104,131 @@ func (c *connection) closeIfBroken(err error) {
 	}
 }
 
-// publish sends m and waits for the confirm until giveUp is closed.
-func (c *connection) publish(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
+// publish sends a message to a queue, and waits for the confirm until giveUp is closed. If the queue has been deleted,
+// it declares the queue again and tries once more.
+func (c *connection) publish(to broker.Destination, message broker.Publishing, giveUp <-chan struct{}) error {
 	if priorityDelaysExpiry(to, c.version) {
-		m.Priority = 0
+		message.Priority = 0
 	}
-	err := c.publishOnce(to, m, giveUp)
-	if errors.Is(err, errUnroutable) { // the queue was deleted: declare it again
-		q, unlock := c.lockQueue(to.Queue)
-		q.since = time.Time{}
-		unlock()
-		err = c.publishOnce(to, m, giveUp)
+
+	err := c.publishOnce(to, message, giveUp)
+	if errors.Is(err, errUnroutable) {
+		c.forgetQueue(to.Queue)
+		err = c.publishOnce(to, message, giveUp)
 	}
-	return publishError(err, len(m.Body))
+
+	return publishError(err, len(message.Body))
 }
 
-// priorityDelaysExpiry reports whether a message with a priority would make others overstay in a wait queue. The quorum queues
-// of RabbitMQ 4.0 to 4.2 expire only the message that is next by priority. Earlier ones have no priorities, and later ones
-// look at each priority. version is the broker's VersionNumber.
+// priorityDelaysExpiry reports whether a message with a priority would make others overstay in a wait queue. The quorum
+// queues of RabbitMQ 4.0 to 4.2 expire only the message that is next by priority. Earlier ones have no priorities, and
+// later ones look at each priority. version is the broker's VersionNumber.
 func priorityDelaysExpiry(to broker.Destination, version int) bool {
-	return to.Arguments["x-message-ttl"] != nil && version >= 400 && version <= 402
+	const (
+		version4_0 = 400
+		version4_2 = 402
+	)
+
+	isWaitQueue := to.Arguments["x-message-ttl"] != nil
+	return isWaitQueue && version >= version4_0 && version <= version4_2
 }
 
-func (c *connection) publishOnce(to broker.Destination, m broker.Publishing, giveUp <-chan struct{}) error {
-	since, err := c.ensureQueue(to)
+// publishOnce makes sure that the queue exists, sends the message, and waits for the confirm.
+func (c *connection) publishOnce(to broker.Destination, message broker.Publishing, giveUp <-chan struct{}) error {
+	knownSince, err := c.ensureQueue(to)
 	if err != nil {
 		return err
 	}
-	if left := SettlingTime - time.Since(since); to.Arguments != nil && left > 0 {
+
+	// A queue that has just been declared can lose confirmed messages: see SettlingTime.
+	mayBeNew := to.Arguments != nil
+	remaining := SettlingTime - time.Since(knownSince)
+	if mayBeNew && remaining > 0 {
 		select {
-		case <-time.After(left):
-		case <-c.ended: // the next step fails with the reason
+		case <-time.After(remaining):
+		case <-c.ended: // send fails with the reason
 		case <-giveUp:
 			return ErrNoConfirm
 		}
 	}
-	return c.send("", to.Queue, m, giveUp)
+
+	return c.send(defaultExchange, to.Queue, message, giveUp)
 }
 
 // send publishes one message on a channel of its own.
 func (c *connection) send(exchange, key string, m broker.Publishing, giveUp <-chan struct{}) error {
-	return c.withRoom(giveUp, func() error {
+	return c.withinChannelMax(giveUp, func() error {
 		ch, err := c.acquireChannel()
 		if err != nil {
 			return err
 		}
 		defer c.releaseChannel(ch)
+
 		return ch.send(exchange, key, giveUp, m)
 	})
 }
 
-// publishAll opens a channel for the batch, with room for the return of every message.
+// publishAll sends a batch to a queue. It opens a new channel that can buffer the return of every message.
 func (c *connection) publishAll(queue string, batch []broker.Publishing, giveUp <-chan struct{}) error {
-	return c.withRoom(giveUp, func() error {
+	return c.withinChannelMax(giveUp, func() error {
 		ch, err := c.openChannel(len(batch))
 		if err != nil {
 			return err
 		}
 		defer ch.close()
-		return ch.send("", queue, giveUp, batch...)
+
+		return ch.send(defaultExchange, queue, giveUp, batch...)
 	})
 }
 
 // ensureQueue declares the queue unless it is known, and returns since when it has been known.
 func (c *connection) ensureQueue(to broker.Destination) (time.Time, error) {
-	q, unlock := c.lockQueue(to.Queue)
+	queue, unlock := c.lockQueue(to.Queue)
 	defer unlock()
-	if q.since.IsZero() {
-		if err := c.withRoom(nil, func() error { return c.declare(to) }); err != nil {
-			return time.Time{}, err
-		}
-		q.since = time.Now()
+
+	if !queue.since.IsZero() {
+		return queue.since, nil
 	}
-	return q.since, nil
+
+	declare := func() error { return c.declare(to) }
+	if err := c.withinChannelMax(nil, declare); err != nil {
+		return time.Time{}, err
+	}
+
+	queue.since = time.Now()
+	return queue.since, nil
 }
 
-func (c *connection) lockQueue(name string) (q *knownQueue, unlock func()) {
+// forgetQueue makes the next ensureQueue declare the queue again.
+func (c *connection) forgetQueue(name string) {
+	queue, unlock := c.lockQueue(name)
+	defer unlock()
+
+	queue.since = time.Time{}
+}
+
+// lockQueue returns the entry of a queue, which it creates if necessary, with the entry's lock held.
+func (c *connection) lockQueue(name string) (queue *knownQueue, unlock func()) {
 	c.mu.Lock()
-	if q = c.queues[name]; q == nil {
-		q = &knownQueue{lock: make(chan struct{}, 1)}
-		c.queues[name] = q
+	queue = c.queues[name]
+	if queue == nil {
+		queue = &knownQueue{lock: make(chan struct{}, 1)}
+		c.queues[name] = queue
 	}
 	c.mu.Unlock()
-	q.lock <- struct{}{}
-	return q, func() { <-q.lock }
+
+	queue.lock <- struct{}{}
+	return queue, func() { <-queue.lock }
 }
 
+// acquireChannel returns an idle channel that is still usable, or else opens a channel for one message at a time.
 func (c *connection) acquireChannel() (channel, error) {
 	for {
-		c.mu.Lock()
-		n := len(c.idle)
-		if n == 0 {
-			c.mu.Unlock()
+		ch := c.popIdleChannel()
+		if ch == nil {
 			return c.openChannel(1)
 		}
-		ch := c.idle[n-1]
-		c.idle = c.idle[:n-1]
-		c.mu.Unlock()
+
 		if ch.reusable() {
 			return ch, nil
 		}
@@ -196,13 +236,31 @@ func (c *connection) acquireChannel() (channel, error) {
 	}
 }
 
+// popIdleChannel removes and returns the channel that was used last, or nil if no channel is idle.
+func (c *connection) popIdleChannel() channel {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if len(c.idle) == 0 {
+		return nil
+	}
+
+	last := len(c.idle) - 1
+	ch := c.idle[last]
+	c.idle = c.idle[:last]
+	return ch
+}
+
+// releaseChannel keeps a channel for reuse. It closes the channel if it is unusable or enough channels are idle.
 func (c *connection) releaseChannel(ch channel) {
 	c.mu.Lock()
-	if ch.reusable() && len(c.idle) < c.maxIdle {
+	keep := ch.reusable() && len(c.idle) < c.maxIdle
+	if keep {
 		c.idle = append(c.idle, ch)
-		c.mu.Unlock()
-		return
 	}
 	c.mu.Unlock()
-	ch.close()
+
+	if !keep {
+		ch.close()
+	}
 }

@@ -1,5 +1,6 @@
 // Package publish publishes messages and waits for the broker's confirm.
 //
-// It has a connection of its own for dead letters, wait queues and redrives. Unlike package outbound, it gives each message or batch
-// a channel to itself, and waits until an alarm is over.
+// It has a connection of its own for dead letters, wait queues and redrives. Unlike package outbound, it gives each
+// message or batch a channel to itself, and waits until a memory or disk alarm is over
+// (proxy/internal/publishconn/alarm.go).
 package publish

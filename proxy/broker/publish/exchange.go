@@ -11,12 +11,13 @@ import (
 // ErrNoBinding means that an exchange routed the message to no queue.
 var ErrNoBinding = errors.New("the broker returned the message, because no binding matches")
 
-// PublishToExchange sends m to an existing exchange. Nil means that at least one queue has the message. After ErrNacked, the
-// queues that did not refuse it have it.
+// PublishToExchange sends m to an existing exchange. Nil means that at least one queue has the message. After
+// ErrNacked, at least one queue has refused the message, and the other queues have it.
 func (p *Publisher) PublishToExchange(ctx context.Context, exchange, key string, m broker.Publishing) error {
 	err := p.publish(ctx, "exchange "+exchange, func(c *connection, giveUp <-chan struct{}) error {
 		return c.send(exchange, key, m, giveUp)
 	})
+
 	if errors.Is(err, errUnroutable) {
 		err = ErrNoBinding
 	}

@@ -21,7 +21,13 @@ func Dial(ctx context.Context, b *broker.Broker, purpose broker.Purpose) (*Conn,
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{conn, NewAlarm(conn.NotifyBlocked(make(chan broker.Blocking, 1))), cmp.Or(conn.Config.FrameSize, broker.DefaultFrameSize)}, nil
+
+	notices := conn.NotifyBlocked(make(chan broker.Blocking, 1))
+	return &Conn{
+		Connection: conn,
+		Alarm:      NewAlarm(notices),
+		FrameSize:  cmp.Or(conn.Config.FrameSize, broker.DefaultFrameSize),
+	}, nil
 }
 
 // Disconnect closes the connection, which fails every call that waits on it.
@@ -33,18 +39,21 @@ type Channel struct {
 	Notice <-chan *broker.AMQPError // why the channel was closed
 }
 
-// OpenChannel opens a channel.
+// OpenChannel opens a channel in confirm mode.
 func (c *Conn) OpenChannel() (Channel, error) {
 	ch, err := c.Channel()
 	if err != nil {
 		return Channel{}, fmt.Errorf("open channel: %w", broker.Explain(err))
 	}
 	notice := ch.NotifyClose(make(chan *broker.AMQPError, 1))
-	if err := ch.Confirm(false); err != nil {
+
+	const noWait = false
+	if err := ch.Confirm(noWait); err != nil {
 		_ = ch.Close()
 		return Channel{}, fmt.Errorf("enable confirms: %w", broker.Explain(err))
 	}
-	return Channel{ch, notice}, nil
+
+	return Channel{Channel: ch, Notice: notice}, nil
 }
 
 // Confirm is the broker's pending answer to a message. The library also reports a closed channel as a nack.
@@ -53,9 +62,16 @@ type Confirm interface {
 	Acked() bool
 }
 
-// Send writes a message. It sets mandatory, because the broker also confirms an unroutable message. The return always precedes the
-// confirm (https://www.rabbitmq.com/docs/confirms#when-publishes-are-confirmed). The confirm is a deferred one, because NotifyPublish
-// keeps the order: one slow queue would delay all.
-func (c Channel) Send(exchange, key string, m broker.Publishing) (Confirm, error) {
-	return c.PublishWithDeferredConfirm(exchange, key, true, false, m)
+// Send writes a message, and returns its pending confirm.
+//
+// The message is mandatory, so that the broker returns it if it is unroutable: the broker confirms it either way. The
+// return always precedes the confirm (https://www.rabbitmq.com/docs/confirms#when-publishes-are-confirmed).
+func (c Channel) Send(exchange, key string, message broker.Publishing) (Confirm, error) {
+	const (
+		mandatory = true
+		immediate = false
+	)
+
+	// NotifyPublish would report confirms in order, so one slow queue would delay all others.
+	return c.PublishWithDeferredConfirm(exchange, key, mandatory, immediate, message)
 }
