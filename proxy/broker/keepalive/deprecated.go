@@ -17,7 +17,8 @@ const Redeclare = "when it is empty, delete it and declare it "
 //
 // Deprecated: a policy can set one all the same.
 func (f *Facts) Unlimited() bool {
-	return f.Version >= 400 && f.Arguments["x-delivery-limit"] == int64(-1)
+	const version4_0 = 400
+	return f.Version >= version4_0 && f.Arguments["x-delivery-limit"] == int64(-1)
 }
 
 // DeliveryLimit returns the limit that the declaration or the broker's default sets.
@@ -32,7 +33,8 @@ func (f *Facts) DeliveryLimit() (limit int64, ok bool) {
 //
 // Deprecated: use [Keeper.Warnings], which includes policies.
 func DeletionRisks(d broker.Declaration) []Risk {
-	return risksOf((&Facts{Declaration: d}).judge("", "itself"), "auto-delete", "expires")
+	facts := &Facts{Declaration: d}
+	return risksOf(facts.judge("", "itself"), "auto-delete", "expires")
 }
 
 // OrderingRisks warns of a delivery limit on an ordered queue.
@@ -42,18 +44,25 @@ func (f *Facts) OrderingRisks(vhost, queue string) []Risk {
 	return risksOf(f.judge(vhost, queue), "delivery-limit")
 }
 
-// judge takes the queue for an ordered one.
+// judge finds the dangers of the declaration alone, without policies. It assumes that the queue is ordered.
 func (f *Facts) judge(vhost, queue string) *policy.Verdict {
-	q := &config.Queue{Name: queue}
-	q.Ordering, _ = config.ParseOrdering("queue")
-	return policy.Judge(nil, q, policy.Broker{Vhost: vhost, Version: f.Version, Queues: map[string]policy.Declared{queue: f.declared(queue)}})
+	ordered := &config.Queue{Name: queue}
+	ordered.Ordering, _ = config.ParseOrdering("queue")
+
+	return policy.Judge(nil, ordered, policy.Broker{
+		Vhost:   vhost,
+		Version: f.Version,
+		Queues:  map[string]policy.Declared{queue: f.declared(queue)},
+	})
 }
 
-func risksOf(v *policy.Verdict, keys ...string) (all []Risk) {
-	for _, d := range v.Dangers {
-		if slices.Contains(keys, d.Key) {
-			all = append(all, Risk{d.What, d.Remedy})
+// risksOf returns the verdict's dangers that have one of these keys.
+func risksOf(verdict *policy.Verdict, keys ...string) []Risk {
+	var risks []Risk
+	for _, danger := range verdict.Dangers {
+		if slices.Contains(keys, danger.Key) {
+			risks = append(risks, Risk{What: danger.What, Remedy: danger.Remedy})
 		}
 	}
-	return all
+	return risks
 }

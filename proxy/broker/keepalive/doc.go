@@ -1,7 +1,8 @@
 // Package keepalive keeps the broker from deleting queues that are in use.
 //
-// The broker deletes an auto-delete queue when its last consumer ends (standin.go), and an expiring queue that has had no consumer
-// for some time (refresh.go). What a running process cannot prevent is reported as a [Risk].
+// The broker deletes an auto-delete queue when its last consumer ends (consumer.go), and an expiring queue that has had
+// no consumer for some time (refresh.go). What a running process cannot prevent is reported as a [Risk].
 //
-// A stand-in consumer can delay one message by 5 seconds. Without the configure permission, a classic queue is assumed to be auto-delete.
+// A keepalive consumer can delay one message by 5 seconds. Without the configure permission, a classic queue is assumed
+// to be auto-delete.
 package keepalive

@@ -1,7 +1,6 @@
 package keepalive
 
 import (
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/policy"
 )
@@ -11,50 +10,71 @@ type Facts struct {
 	broker.Declaration        // zero if it cannot be read, as without the configure permission
 	Type               string // "" if unknown
 	Version            int    // the broker's VersionNumber
-	DeadLetterExchange bool   // the declaration names one, and it exists
+	DeadLetterExchange bool   // the declaration names a dead-letter exchange, and it exists
 
-	targetMissing bool // the declaration names one, and the broker has said that it does not exist
+	targetMissing bool // the declaration names a dead-letter exchange, and the broker has said that it is missing
 }
 
-// readFacts first asks whether the known declaration still holds, because the broker logs each refused probe as an error.
-func readFacts(conn *broker.Connection, queue string, known *Facts) (f *Facts, err error) {
-	f = &Facts{Declaration: known.Declaration, Type: known.Type, Version: broker.VersionNumber(broker.ServerVersion(conn))}
-	if !f.Durable || f.AutoDelete || broker.WouldDeclare(conn, queue, f.Arguments) != nil {
-		f.Declaration = broker.Declaration{}
-		if f.Type, err = broker.QueueType(conn, queue); f.Type != broker.TypeClassic && f.Type != broker.TypeQuorum {
-			return f, err
-		}
-		if d, err := broker.ReadDeclaration(conn, queue, f.Type); err == nil {
-			f.Declaration = d
-		} else if conn.IsClosed() {
-			return f, err
-		}
+// readFacts asks the broker how a queue was declared. It first checks whether the known facts still hold, because
+// reading a declaration takes probes, and the broker logs each refused probe as an error.
+func readFacts(conn *broker.Connection, queue string, known *Facts) (*Facts, error) {
+	facts := &Facts{Version: broker.VersionNumber(broker.ServerVersion(conn))}
+
+	if known.stillHold(conn, queue) {
+		facts.Type = known.Type
+		facts.Declaration = known.Declaration
+		facts.probeDeadLetterExchange(conn)
+		return facts, nil
 	}
 
+	queueType, err := broker.QueueType(conn, queue)
+	facts.Type = queueType
+	if queueType != broker.TypeClassic && queueType != broker.TypeQuorum {
+		return facts, err
+	}
+
+	// A refusal, as without the configure permission, only leaves the declaration unknown.
+	declaration, err := broker.ReadDeclaration(conn, queue, queueType)
+	if err != nil && conn.IsClosed() {
+		return facts, err
+	}
+	if err == nil {
+		facts.Declaration = declaration
+	}
+
+	facts.probeDeadLetterExchange(conn)
+	return facts, nil
+}
+
+// stillHold reports whether the broker confirms that the queue has the declaration in f. It can ask only about a
+// durable queue that is not auto-delete.
+func (f *Facts) stillHold(conn *broker.Connection, queue string) bool {
+	if !f.Durable || f.AutoDelete {
+		return false
+	}
+	return broker.WouldDeclare(conn, queue, f.Arguments) == nil
+}
+
+// probeDeadLetterExchange records whether the dead-letter exchange of the declaration exists. If that stays unknown,
+// both fields are false.
+func (f *Facts) probeDeadLetterExchange(conn *broker.Connection) {
 	exists := policy.ProbeTarget(conn, f.Declaration)
 	f.DeadLetterExchange = exists == policy.Yes
 	f.targetMissing = exists == policy.No
-	return f, nil
 }
 
-func (f *Facts) readable() bool     { return f.Arguments != nil }
-func (f *Facts) singleActive() bool { return f.Arguments["x-single-active-consumer"] == true }
+func (f *Facts) hasDeclaration() bool { return f.Arguments != nil }
+func (f *Facts) singleActive() bool   { return f.Arguments["x-single-active-consumer"] == true }
 
-// ServesAllConsumers reports whether the queue is known to have no consumers that only stand by.
-func (f *Facts) ServesAllConsumers() bool { return f.readable() && !f.singleActive() }
+// ServesAllConsumers reports whether the queue is known to deliver to all its consumers, not to a single active one.
+func (f *Facts) ServesAllConsumers() bool { return f.hasDeclaration() && !f.singleActive() }
 
+// declared converts the facts for package policy.
 func (f *Facts) declared(queue string) policy.Declared {
-	return policy.Declared{Name: queue, Type: f.Type, Declaration: f.Declaration, TargetMissing: f.targetMissing}
-}
-
-// Risk is a way in which the broker can delete messages.
-type Risk struct{ What, Remedy string }
-
-func (r Risk) String() string { return r.What + ": " + r.Remedy }
-
-func vanishedRisk(vhost, queue string) Risk {
-	return Risk{
-		"the queue " + queue + " had messages and has disappeared",
-		"unless it was deleted on purpose, exempt it from the policy that sets expires: rabbitmqctl list_policies -p " + answer.ShellQuote(vhost),
+	return policy.Declared{
+		Name:          queue,
+		Type:          f.Type,
+		Declaration:   f.Declaration,
+		TargetMissing: f.targetMissing,
 	}
 }

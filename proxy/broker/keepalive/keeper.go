@@ -3,7 +3,6 @@ package keepalive
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +22,7 @@ type Options struct {
 	Queue *config.Queue
 	Vhost string
 	Log   *slog.Logger
-	// StandIn provides the connection of the stand-in.
+	// StandIn provides the connection of the keepalive consumer.
 	StandIn *broker.Broker
 	// Idle reports whether the queue is paused or waits for its service or store, so that no consumer is being started.
 	Idle func() bool
@@ -33,25 +32,36 @@ type Options struct {
 	Republish func(ctx context.Context, from string, d *broker.Delivery) bool
 }
 
-// Keeper is the Broker of one source queue. It keeps that queue, its wait queues and its dead-letter queue in existence.
+// Keeper is the Broker of one source queue. It keeps that queue, its wait queues and its dead-letter queue in
+// existence.
 type Keeper struct {
 	*broker.Broker
-	opts    Options
-	facts   atomic.Pointer[Facts]
-	fresh   atomic.Bool // the queue cannot have been replaced since facts were read
-	standIn atomic.Pointer[standIn]
-	turn    wait.Semaphore // held while a consumer of the source queue is being started, or facts are read
+
+	opts       Options
+	facts      atomic.Pointer[Facts]
+	factsFresh atomic.Bool                       // the queue cannot have been replaced since facts were read
+	keepalive  atomic.Pointer[keepaliveConsumer] // nil unless one is running
+	startLock  wait.Semaphore                    // held to start a consumer of the source queue, or to read facts
 
 	mu       sync.Mutex
 	vanished []string // wait and dead-letter queues that disappeared with messages
 }
+
+// occasion says why protect is called.
+type occasion uint8
+
+const (
+	inBackground occasion = iota
+	forSession            // this process is starting a consumer on the queue
+)
 
 // New returns a Keeper that has not connected yet.
 func New(b *broker.Broker, opts Options) *Keeper {
 	if opts.Guard == nil {
 		opts.Guard = policy.NewGuard(opts.Queue, opts.Vhost, opts.Log)
 	}
-	k := &Keeper{Broker: b, opts: opts, turn: make(wait.Semaphore, 1)}
+
+	k := &Keeper{Broker: b, opts: opts, startLock: make(wait.Semaphore, 1)}
 	k.facts.Store(&Facts{})
 	return k
 }
@@ -62,136 +72,216 @@ func (k *Keeper) Facts() *Facts { return k.facts.Load() }
 // Declaration returns how the source queue was declared, or the zero value if that is unknown.
 func (k *Keeper) Declaration() broker.Declaration { return k.Facts().Declaration }
 
-// Invalidate has the facts read again, after an error that could hide a replacement of the queue.
-func (k *Keeper) Invalidate() { k.fresh.Store(false) }
+// Invalidate marks the facts as stale, so that they are read again. Call it after an error that could hide a
+// replacement of the queue.
+func (k *Keeper) Invalidate() { k.factsFresh.Store(false) }
 
-// Consume is Broker.Consume, preceded by a stand-in if the queue needs one.
-func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (c *broker.Consumer, err error) {
-	err = k.withTurn(ctx, func() error {
-		k.Invalidate() // the queue may have been declared again while it had no consumer
-		if err := k.protect(ctx, true); err != nil {
-			return err
-		}
-		if k.Facts().Type == broker.TypeQuorum && !k.opts.Queue.Ordering.Enabled() {
-			k.StartCautiously()
-		}
-		if c, err = k.Broker.Consume(ctx, queue, prefetch); err != nil {
-			return err
-		}
-		_ = k.protect(ctx, true) // the queue may have just been declared; the session notices a lost connection
-		if k.fresh.Load() && !k.needsStandIn() {
-			k.standIn.Swap(nil).stop()
-		}
-		return nil
-	})
-	return c, err
+// Consume starts a consumer like Broker.Consume. It first starts a keepalive consumer if the queue needs one.
+func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (*broker.Consumer, error) {
+	if err := k.startLock.Take(ctx); err != nil {
+		return nil, err
+	}
+	defer k.startLock.Release()
+
+	k.Invalidate() // the queue may have been declared again while it had no consumer
+	if err := k.protect(ctx, forSession); err != nil {
+		return nil, err
+	}
+
+	if k.Facts().Type == broker.TypeQuorum && !k.opts.Queue.Ordering.Enabled() {
+		k.StartCautiously()
+	}
+
+	consumer, err := k.Broker.Consume(ctx, queue, prefetch)
+	if err != nil {
+		return nil, err
+	}
+
+	// Broker.Consume may have just declared the queue. An error here is a lost connection, which the session notices.
+	_ = k.protect(ctx, forSession)
+	if k.factsFresh.Load() && !k.needsKeepalive() {
+		k.stopKeepalive()
+	}
+
+	return consumer, nil
 }
 
 // Start keeps the queues alive until stop is called, which must follow the last session.
 func (k *Keeper) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
-	r := newRefresher(k)
+
+	refresher := newRefresher(k)
 	backoff.Every(ctx, time.Second, &running, func() {
-		if k.opts.Idle() {
-			_ = k.withTurn(ctx, func() error { return k.protect(ctx, false) }) // the next Consume reports errors
-		}
-		r.refreshIfDue(ctx)
+		k.protectIfIdle(ctx)
+		refresher.refreshIfDue(ctx)
 	})
 	backoff.Every(ctx, probeInterval, &running, func() { k.probeAgain(ctx) })
+
 	return func() {
 		cancel()
 		running.Wait()
-		k.standIn.Swap(nil).stop()
+		k.stopKeepalive()
 	}
 }
 
-// probeAgain notices that a missing dead-letter exchange has been declared.
+// protectIfIdle keeps the queue alive while no session is being started. It ignores errors, which the next Consume
+// reports.
+func (k *Keeper) protectIfIdle(ctx context.Context) {
+	if k.opts.Idle() {
+		_ = k.withStartLock(ctx, func() error { return k.protect(ctx, inBackground) })
+	}
+}
+
+// probeAgain reads the facts again while a dead-letter exchange is missing, to notice when it has been declared.
 func (k *Keeper) probeAgain(ctx context.Context) {
 	if !k.opts.Guard.Verdict().NeedsProbe() {
 		return
 	}
 
-	_ = k.withTurn(ctx, func() error { // the queue's consumer reports a lost connection
+	_ = k.withStartLock(ctx, func() error { // the queue's consumer reports a lost connection
 		k.Invalidate()
-		return k.protect(ctx, false)
+		return k.protect(ctx, inBackground)
 	})
 }
 
-// Close is Broker.Close, also for the stand-in.
+// Close closes the connections of the sessions and of the keepalive consumer.
 func (k *Keeper) Close() {
 	k.Broker.Close()
 	k.opts.StandIn.Close()
 }
 
-func (k *Keeper) withTurn(ctx context.Context, f func() error) error {
-	if err := k.turn.Take(ctx); err != nil {
+// OwnConsumers returns how many consumers this process has on the source queue during a session.
+func (k *Keeper) OwnConsumers() int {
+	if k.keepalive.Load() != nil {
+		return 2
+	}
+	return 1
+}
+
+// Bridge gives an auto-delete queue a keepalive consumer until the next session, even if that can change the order of
+// messages. It reports false for other queues, and if ctx ends before it can begin.
+func (k *Keeper) Bridge(ctx context.Context) bool {
+	if !k.Facts().AutoDelete {
+		return false
+	}
+
+	err := k.withStartLock(ctx, func() error {
+		k.startKeepalive(ctx)
+		return nil
+	})
+	return err == nil
+}
+
+func (k *Keeper) withStartLock(ctx context.Context, f func() error) error {
+	if err := k.startLock.Take(ctx); err != nil {
 		return err
 	}
-	defer k.turn.Release()
+	defer k.startLock.Release()
+
 	return f()
 }
 
-// protect reads the facts and starts the stand-in, if either is due. It fails only without a connection.
-func (k *Keeper) protect(ctx context.Context, consuming bool) error {
-	if k.fresh.Load() && (!k.needsStandIn() || k.standIn.Load() != nil) {
+// protect reads the queue's facts if they are stale, and starts a keepalive consumer if the queue lacks one. It fails
+// only without a connection. The caller holds startLock.
+func (k *Keeper) protect(ctx context.Context, why occasion) error {
+	if k.factsFresh.Load() && !k.lacksKeepalive() {
 		return nil
 	}
-	var consumers int
-	var refusal error
-	var facts *Facts // nil unless they were read anew
-	err := k.WithConnection(ctx, func(conn *broker.Connection) {
-		_, consumers, refusal = broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
-		if refusal == nil && !k.fresh.Load() {
-			if read, err := readFacts(conn, k.opts.Queue.Name, k.Facts()); err == nil {
-				facts = read
-			}
-		}
-	})
-	if err != nil || refusal != nil {
+
+	var state *queueState
+	err := k.WithConnection(ctx, func(conn *broker.Connection) { state = k.inspect(conn) })
+	if err != nil {
 		return err
 	}
-	if consumers == 0 { // a stand-in, if there is one, has lost its queue
-		k.standIn.Swap(nil).stop()
+	if state == nil {
+		return nil // the queue is missing or inaccessible
 	}
-	if facts != nil {
-		k.facts.Store(facts)
-		k.fresh.Store(true)
-		k.opts.Guard.Learn(facts.declared(k.opts.Queue.Name), facts.Version)
+
+	if state.consumers == 0 { // a keepalive consumer, if there is one, has lost its queue
+		k.stopKeepalive()
 	}
-	if k.fresh.Load() && k.needsStandIn() && (consuming || consumers > 0) { // a queue that never had a consumer is safer without one
-		k.startStandIn(ctx)
+
+	if state.facts != nil {
+		k.facts.Store(state.facts)
+		k.factsFresh.Store(true)
+		k.opts.Guard.Learn(state.facts.declared(k.opts.Queue.Name), state.facts.Version)
+	}
+
+	// An auto-delete queue that never had a consumer is safer without one.
+	inUse := why == forSession || state.consumers > 0
+	if k.factsFresh.Load() && k.needsKeepalive() && inUse {
+		k.startKeepalive(ctx)
 	}
 	return nil
 }
 
-func (k *Keeper) logRisk(r Risk) {
-	k.opts.Log.Warn(policy.RiskMessage, "risk", r.What, "hint", r.Remedy)
+// queueState is what inspect has found out about the source queue.
+type queueState struct {
+	consumers int
+	facts     *Facts // nil unless they were read anew
 }
 
-// Warnings describes the dangers of the queues, and Losses.
-func (k *Keeper) Warnings() (all []string) {
-	for _, d := range k.opts.Guard.Verdict().Dangers {
-		all = append(all, d.Error())
+// inspect counts the consumers of the source queue, and reads its facts if they are stale. It returns nil if the count
+// fails.
+func (k *Keeper) inspect(conn *broker.Connection) *queueState {
+	_, consumers, err := broker.CountQueue(conn, k.opts.Queue.Name, broker.AccessRead)
+	if err != nil {
+		return nil
 	}
-	return append(all, k.Losses()...)
-}
 
-// Losses describes the wait and dead-letter queues that disappeared with messages in them.
-func (k *Keeper) Losses() (all []string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, queue := range k.vanished {
-		all = append(all, vanishedRisk(k.opts.Vhost, queue).String())
+	state := &queueState{consumers: consumers}
+	if k.factsFresh.Load() {
+		return state
 	}
-	return all
+
+	facts, err := readFacts(conn, k.opts.Queue.Name, k.Facts())
+	if err == nil {
+		state.facts = facts
+	}
+	return state
 }
 
-func (k *Keeper) noteVanished(queue string) {
-	k.logRisk(vanishedRisk(k.opts.Vhost, queue))
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !slices.Contains(k.vanished, queue) {
-		k.vanished = append(k.vanished, queue)
+// needsKeepalive reports whether the source queue should have a keepalive consumer.
+func (k *Keeper) needsKeepalive() bool {
+	facts := k.Facts()
+	if facts.Type != broker.TypeClassic {
+		return false
+	}
+
+	mayBeAutoDelete := facts.AutoDelete || !facts.hasDeclaration()
+
+	// The message that the keepalive consumer holds is overtaken, unless the queue serves one consumer at a time.
+	wouldBreakOrder := k.opts.Queue.Ordering.Enabled() && !facts.singleActive()
+
+	return mayBeAutoDelete && !wouldBreakOrder
+}
+
+func (k *Keeper) lacksKeepalive() bool { return k.needsKeepalive() && k.keepalive.Load() == nil }
+
+// startKeepalive starts a keepalive consumer unless one is running, and returns after its first try to consume. The
+// caller holds startLock.
+func (k *Keeper) startKeepalive(ctx context.Context) {
+	if k.keepalive.Load() != nil {
+		return
+	}
+
+	consumer := &keepaliveConsumer{
+		broker: k.opts.StandIn,
+		queue:  k.opts.Queue.Name,
+		idle:   k.opts.Idle,
+		warn:   k.logRisk,
+	}
+
+	tried := consumer.start(ctx)
+	k.keepalive.Store(consumer)
+	<-tried
+}
+
+// stopKeepalive stops the keepalive consumer, if one is running, and waits for it to end.
+func (k *Keeper) stopKeepalive() {
+	consumer := k.keepalive.Swap(nil)
+	if consumer != nil {
+		consumer.stop()
 	}
 }

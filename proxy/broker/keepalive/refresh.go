@@ -14,129 +14,207 @@ const (
 	refreshInterval = 5 * time.Minute
 	redialInterval  = 5 * time.Second
 	refreshTimeout  = 30 * time.Second
+
+	// refreshesPerExpiry is how often a queue is refreshed within a known expiry time.
+	refreshesPerExpiry = 3
+
 	// deliveryTimeout ends the wait for messages that have expired or were taken since they were counted.
 	deliveryTimeout = 2 * time.Second
 )
 
-// refresher restarts the expiry time of each queue that can expire and has no consumer (https://www.rabbitmq.com/docs/ttl#queue-ttl).
-// A passive declaration does that for a classic queue. A quorum queue needs a consumer, and gets one only where that adds no
-// counted return to a message.
-// On RabbitMQ 4.0 to 4.2 with a delivery limit there is no such way, so a queue with messages is left to expire, with a warning.
-// That is the smaller risk: an expiry is rare, and a delivery limit is the default.
+// refresher restarts the expiry time of each queue that can expire and has no consumer
+// (https://www.rabbitmq.com/docs/ttl#queue-ttl). A passive declaration does that for a classic queue. A quorum queue
+// needs a consumer, and gets one only where that adds no counted return to a message.
+//
+// On RabbitMQ 4.0 to 4.2 with a delivery limit there is no such way, so a queue with messages is left to expire, with a
+// warning. That is the smaller risk: an expiry is rare, and a delivery limit is the default.
 type refresher struct {
-	keeper   *Keeper
-	last     time.Time
-	interval time.Duration
-	facts    map[string]*Facts // of the source and dead-letter queue
-	ready    map[string]int
+	keeper      *Keeper
+	lastRefresh time.Time
+	interval    time.Duration
+	facts       map[string]*Facts // of the source and dead-letter queue
+	ready       map[string]int    // by queue, the ready messages at the last refresh
 }
 
-func newRefresher(k *Keeper) *refresher {
-	r := &refresher{keeper: k, last: time.Now(), interval: refreshInterval, ready: map[string]int{}}
-	r.facts = map[string]*Facts{k.opts.Queue.Name: {}, k.opts.Queue.DeadLetterQueue: {}}
-	if k.Shares() { // each refresh opens a connection, so many queues must not be due together
-		r.last = r.last.Add(-rand.N(refreshInterval / 2))
+func newRefresher(keeper *Keeper) *refresher {
+	lastRefresh := time.Now()
+	if keeper.Shares() { // each refresh opens a connection, so many queues must not be due together
+		lastRefresh = lastRefresh.Add(-rand.N(refreshInterval / 2))
 	}
-	return r
+
+	queue := keeper.opts.Queue
+	return &refresher{
+		keeper:      keeper,
+		lastRefresh: lastRefresh,
+		interval:    refreshInterval,
+		facts:       map[string]*Facts{queue.Name: {}, queue.DeadLetterQueue: {}},
+		ready:       map[string]int{},
+	}
 }
 
+// refreshIfDue adapts the interval to the shortest expiry in force, and refreshes the queues that can expire if the
+// interval is over.
 func (r *refresher) refreshIfDue(ctx context.Context) {
-	limits := r.keeper.opts.Guard.Verdict().Limits
-	before, needed := r.interval, false
-	r.interval = refreshInterval
-	for _, l := range limits {
-		r.interval, needed = min(r.interval, l.Expires/3), needed || l.CanExpire()
+	limitsByQueue := r.keeper.opts.Guard.Verdict().Limits
+	anyCanExpire := false
+	interval := refreshInterval
+
+	for _, limits := range limitsByQueue {
+		interval = min(interval, limits.Expires/refreshesPerExpiry)
+		if limits.CanExpire() {
+			anyCanExpire = true
+		}
 	}
-	if !needed || time.Since(r.last) < r.interval && r.interval >= before { // an expiry that is news may have run for long
-		return
+
+	// A shorter expiry that has only now become known may have been running for long, so it is due at once.
+	due := interval < r.interval || time.Since(r.lastRefresh) >= interval
+	r.interval = interval
+
+	if due && anyCanExpire {
+		r.refreshAll(ctx, limitsByQueue)
 	}
+}
+
+// refreshAll restarts the expiry time of the queues that can expire, on a temporary connection.
+func (r *refresher) refreshAll(ctx context.Context, limitsByQueue map[string]policy.Limits) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	r.last = time.Now()
+
+	r.lastRefresh = time.Now()
 	conn, err := r.keeper.Dial(ctx, broker.ForKeepAlive)
-	if err != nil { // the queue's consumer reports that
-		r.last = r.last.Add(min(0, redialInterval-r.interval))
+	if err != nil {
+		// The queue's consumer reports the error. Backdate this refresh, so that the next is due within redialInterval.
+		backdate := max(0, r.interval-redialInterval)
+		r.lastRefresh = r.lastRefresh.Add(-backdate)
 		return
 	}
 	defer broker.Disconnect(conn)
-	defer context.AfterFunc(ctx, func() { broker.Disconnect(conn) })()
-	for queue, l := range limits {
-		if l.CanExpire() {
+
+	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	defer stop()
+
+	for queue, limits := range limitsByQueue {
+		if limits.CanExpire() {
 			r.refresh(ctx, conn, queue)
 		}
 	}
 }
 
+// refresh restarts the expiry time of one queue. Counting the messages is enough for a classic queue. A quorum queue
+// without consumers is also consumed for a moment.
 func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue string) {
-	k, prefetch := r.keeper, 1
-	if queue == k.opts.Queue.Name && k.opts.Queue.Ordering.Enabled() {
-		prefetch = k.opts.Queue.Prefetch // fewer would return behind the others that have been returned before
+	source := r.keeper.opts.Queue
+	prefetch := 1
+
+	if queue == source.Name && source.Ordering.Enabled() {
+		// Keep the order. Take a whole prefetch, because fewer messages would return behind those that were returned
+		// before. Hold off new sessions, which would overtake the messages.
+		prefetch = source.Prefetch
+
 		select {
-		case k.turn <- struct{}{}: // a session that started meanwhile would overtake them
-			defer k.turn.Release()
-		case <-time.After(deliveryTimeout): // Consume is waiting for memory
+		case r.keeper.startLock <- struct{}{}:
+			defer r.keeper.startLock.Release()
+		case <-time.After(deliveryTimeout): // Consume holds the lock while it waits for memory
 		case <-ctx.Done():
 		}
 	}
-	ready, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
-	if broker.EndReasonOf(err) == broker.EndQueueMissing {
-		if r.ready[queue] > 0 && queue != k.opts.Queue.Name {
-			k.noteVanished(queue)
+
+	ready, consumers, err := r.count(conn, queue)
+	if err != nil || consumers > 0 {
+		return
+	}
+
+	isQuorum := r.probeQuorum(conn, queue)
+	if !isQuorum {
+		return
+	}
+
+	version := broker.VersionNumber(broker.ServerVersion(conn))
+	method := r.keeper.opts.Guard.Verdict().Limits[queue].Refresh(version)
+	if method == policy.RefreshIfEmpty && ready > 0 {
+		return
+	}
+
+	consumeBriefly(conn, queue, method, min(ready, prefetch), prefetch)
+}
+
+// count counts a queue's ready messages and consumers. It tells the Keeper if a wait or dead-letter queue that had
+// messages at the last count has disappeared.
+func (r *refresher) count(conn *broker.Connection, queue string) (ready, consumers int, err error) {
+	ready, consumers, err = broker.CountQueue(conn, queue, broker.AccessRead)
+
+	switch {
+	case err == nil:
+		r.ready[queue] = ready
+	case broker.EndReasonOf(err) == broker.EndQueueMissing:
+		if r.ready[queue] > 0 && queue != r.keeper.opts.Queue.Name {
+			r.keeper.noteVanished(queue)
 		}
 		delete(r.ready, queue)
 	}
-	if err != nil {
-		return
-	}
-	if r.ready[queue] = ready; consumers == 0 && r.isQuorum(conn, queue) {
-		way := k.opts.Guard.Verdict().Limits[queue].Refresh(broker.VersionNumber(broker.ServerVersion(conn)))
-		if way != policy.RefreshIfEmpty || ready == 0 {
-			touch(conn, queue, way, min(ready, prefetch), prefetch)
-		}
-	}
+
+	return ready, consumers, err
 }
 
-// isQuorum reads the declaration each time: a consumer would delete a queue that has been declared again as auto-delete.
-func (r *refresher) isQuorum(conn *broker.Connection, queue string) bool {
-	known, read := r.facts[queue]
-	if !read { // a wait queue, which nobody else declares
+// probeQuorum updates the facts of a queue, and reports whether it is known to be a quorum queue. It asks the broker
+// each time, because a brief consumer would delete a queue that has been declared again as auto-delete.
+func (r *refresher) probeQuorum(conn *broker.Connection, queue string) bool {
+	known, ok := r.facts[queue]
+	if !ok { // a wait queue, which only rabbitonce declares
 		return true
 	}
+
 	facts, err := readFacts(conn, queue, known)
-	if err == nil {
-		r.facts[queue] = facts
-		r.keeper.opts.Guard.Learn(facts.declared(queue), facts.Version)
+	if err != nil {
+		return false
 	}
-	return err == nil && facts.Type == broker.TypeQuorum
+
+	r.facts[queue] = facts
+	r.keeper.opts.Guard.Learn(facts.declared(queue), facts.Version)
+	return facts.Type == broker.TypeQuorum
 }
 
-// touch consumes for a moment. It nacks what it has received before it closes the channel, which would count in every version.
-func touch(conn *broker.Connection, queue string, way policy.Refresh, expected, prefetch int) {
+// consumeBriefly starts a consumer, waits for the expected number of deliveries, and cancels the consumer. It returns
+// the deliveries with a nack, because closing the channel would count towards the delivery limit in every version.
+func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh, expected, prefetch int) {
 	arguments := broker.Table{}
-	if way == policy.RefreshWithoutCredit { // parse_credit_args in rabbit_quorum_queue.erl, up to RabbitMQ 3.13
-		arguments["x-credit"], expected = broker.Table{"credit": int64(0), "drain": false}, 0
+	if method == policy.RefreshWithoutCredit {
+		// Such a consumer gets no messages (parse_credit_args in rabbit_quorum_queue.erl, up to RabbitMQ 3.13).
+		arguments["x-credit"] = broker.Table{"credit": int64(0), "drain": false}
+		expected = 0
 	}
+
 	ch, deliveries, err := subscribe(conn, queue, prefetch, arguments)
 	if err != nil {
 		return
 	}
 	defer func() { _ = ch.Close() }()
-	var last uint64
-	for timeout := time.After(deliveryTimeout); expected > 0; expected-- {
-		select {
-		case d := <-deliveries:
-			last = max(last, d.DeliveryTag)
-		case <-timeout:
-			expected = 0
-		}
-	}
-	if ch.Cancel(consumerTag, false) != nil {
+
+	lastTag := awaitDeliveries(deliveries, expected)
+	if err := ch.Cancel(consumerTag, awaitReply); err != nil {
 		return
 	}
-	for d := range deliveries {
-		last = d.DeliveryTag
+	for delivery := range deliveries {
+		lastTag = delivery.DeliveryTag
 	}
-	if last > 0 {
-		_ = ch.Nack(last, true, true) // one command, which the channel passes to the queue ahead of its own end
+
+	if lastTag > 0 {
+		// This is a single command, which the channel passes to the queue before it closes.
+		_ = ch.Nack(lastTag, allUpToTag, returnToQueue)
 	}
+}
+
+// awaitDeliveries waits up to deliveryTimeout for count deliveries. It returns the highest tag, or 0 if none arrived.
+func awaitDeliveries(deliveries <-chan broker.Delivery, count int) (lastTag uint64) {
+	timeout := time.After(deliveryTimeout)
+
+	for range count {
+		select {
+		case delivery := <-deliveries:
+			lastTag = max(lastTag, delivery.DeliveryTag)
+		case <-timeout:
+			return lastTag
+		}
+	}
+	return lastTag
 }
