@@ -5,41 +5,51 @@ import (
 	"time"
 )
 
-// WithConnection runs f on the queue's connection, one call at a time. After an error f may still be running (see call), so the
-// caller must not read what f writes.
+// WithConnection runs f on the queue's connection, one call at a time. After an error f may still be running (see
+// callAndUnlock), so the caller must not read what f writes.
 func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error {
-	if err := b.turn.Take(ctx); err != nil {
+	if err := b.callLock.Take(ctx); err != nil {
 		return err
 	}
-	return b.call(ctx, func(s *seat) { f(s.conn.Connection) }, func() {})
+
+	run := func(handle *connHandle) { f(handle.conn.Connection) }
+	nothingToUndo := func() {}
+	return b.callAndUnlock(ctx, run, nothingToUndo)
 }
 
-// call runs f, and then releases the turn, which the caller has taken.
+// callAndUnlock runs f on the queue's connection, and then releases callLock, which the caller has taken.
 //
-// Only closing the connection interrupts a request to the broker. So if ctx ends, call closes a connection that the queue has to
-// itself. On a shared one it leaves f to finish in the background, followed by undo. Both end with the connection at the latest.
-func (b *Broker) call(ctx context.Context, f func(*seat), undo func()) error {
-	s, err := b.takeSeat(ctx)
+// Only closing the connection interrupts a request to the broker. So if ctx ends, an unshared connection is closed. On
+// a shared connection f is left to finish in the background, followed by undo. Both end with the connection at the
+// latest.
+func (b *Broker) callAndUnlock(ctx context.Context, f func(*connHandle), undo func()) error {
+	handle, err := b.ensureConnected(ctx)
 	if err != nil {
-		b.turn.Release()
+		b.callLock.Release()
 		return err
 	}
-	finished, abandoned := make(chan struct{}), make(chan struct{})
+
+	finished := make(chan struct{})
+	abandoned := make(chan struct{})
 	go func() {
-		defer b.turn.Release()
-		f(s)
+		defer b.callLock.Release()
+
+		f(handle)
 		select {
 		case finished <- struct{}{}:
 		case <-abandoned:
 			undo()
 		}
 	}()
+
 	select {
 	case <-finished:
 		return nil
 	case <-ctx.Done():
 		b.CloseUnshared()
 	}
+
+	// Give f a last moment to finish.
 	select {
 	case <-finished:
 		return nil
@@ -49,43 +59,52 @@ func (b *Broker) call(ctx context.Context, f func(*seat), undo func()) error {
 	}
 }
 
-// takeSeat connects if necessary. A queue that may have broken its last connection gets one of its own, and returns to the pool
-// when that ends for another reason.
-func (b *Broker) takeSeat(ctx context.Context) (*seat, error) {
-	last, link := b.seat.Load(), b.link
-	switch {
-	case ctx.Err() != nil:
+// ensureConnected returns the queue's handle on an open connection, and connects if necessary.
+func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
-	case last == nil:
-	case !last.conn.IsClosed():
-		return last, nil
-	case last.conn.suspects(b.queue):
-		link = newLink(b, link.purpose)
 	}
-	store := b.window.store
-	if link.purpose != forConsuming {
-		store = nil
+
+	previous := b.handle.Load()
+	if previous != nil && !previous.conn.IsClosed() {
+		return previous, nil
 	}
-	s, err := link.join(ctx, store)
-	if err == nil {
-		b.seat.Store(s)
+
+	// A queue that may have broken its last connection gets a private connection. It returns to the pool when the
+	// private connection ends for another reason.
+	slot := b.slot
+	if previous != nil && previous.conn.mayBeBrokenBy(b.queue) {
+		slot = newPoolSlot(b, slot.purpose)
 	}
-	return s, err
+
+	allocator := b.window.allocator
+	if slot.purpose != forConsuming {
+		allocator = nil
+	}
+
+	handle, err := slot.join(ctx, allocator)
+	if err != nil {
+		return nil, err
+	}
+
+	b.handle.Store(handle)
+	return handle, nil
 }
 
 // Shares reports whether the pool has given the queue's connection to other queues too.
-func (b *Broker) Shares() bool { return b.link.shared }
+func (b *Broker) Shares() bool { return b.slot.shared }
 
 // CloseUnshared closes the queue's connection, unless other queues may use it.
 func (b *Broker) CloseUnshared() {
-	if s := b.seat.Load(); s != nil && !s.conn.shared {
-		Disconnect(s.conn.Connection)
+	if handle := b.handle.Load(); handle != nil && !handle.conn.shared {
+		Disconnect(handle.conn.Connection)
 	}
 }
 
-// Close closes the queue's connection at shutdown, for all queues that share it. The broker requeues unacknowledged deliveries.
+// Close closes the queue's connection at shutdown, for all queues that share it. The broker requeues unacknowledged
+// deliveries.
 func (b *Broker) Close() {
-	if s := b.seat.Load(); s != nil {
-		Disconnect(s.conn.Connection)
+	if handle := b.handle.Load(); handle != nil {
+		Disconnect(handle.conn.Connection)
 	}
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -14,88 +13,117 @@ const consumerTag = "rabbitonce"
 
 // Consumer is one channel with one consumer at a time. Only the goroutine of its session uses the channel.
 type Consumer struct {
-	Declared   bool            // the queue was missing and has just been declared
-	Deliveries <-chan Delivery // see AttachBody; closed when either side cancels the consumer, or the channel ends
-	Closed     <-chan *AMQPError
+	Declared   bool              // the queue was missing and has just been declared
+	Deliveries <-chan Delivery   // see AttachBody; closed when either side cancels the consumer, or the channel ends
+	Closed     <-chan *AMQPError // the channel's close notice
 
-	conn      *Connection
-	ch        *Channel
-	queue     string
-	prefetch  int
-	window    *window
-	firstTag  string
-	tag       string
-	started   int // consumers on this channel so far
-	cancelled <-chan string
+	conn          *Connection
+	ch            *Channel
+	queue         string
+	prefetch      int
+	window        *prefetchWindow
+	tagPrefix     string
+	tag           string
+	subscriptions int           // how many consumers have been started on this channel
+	cancelled     <-chan string // receives the tag when the broker cancels the consumer
 }
 
-// Consume starts a consumer on a queue. A consumer that starts after Consume has given up is closed.
+// Consume starts a consumer on a queue. If the previous session ran out of memory for its messages, Consume first waits
+// for free memory. A consumer that starts after Consume has given up is closed.
 func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Consumer, error) {
-	if err := b.turn.Take(ctx); err != nil {
+	if err := b.callLock.Take(ctx); err != nil {
 		return nil, err
 	}
-	b.window.full = prefetch
-	b.window.store.Clear()
-	if err := b.window.awaitRoomForSession(ctx); err != nil {
-		b.turn.Release()
+
+	b.window.configured = prefetch
+	b.window.allocator.Clear()
+	if err := b.window.awaitMemoryForSession(ctx); err != nil {
+		b.callLock.Release()
 		return nil, err
 	}
-	var c *Consumer
-	var refusal error
-	start := func(s *seat) { c, refusal = startConsumer(ctx, s, queue, &b.window, b.Declare) }
+
+	var consumer *Consumer
+	var startErr error
+	start := func(handle *connHandle) {
+		consumer, startErr = startConsumer(ctx, handle, queue, &b.window, b.Declare)
+	}
 	undo := func() {
-		if c != nil {
-			c.Close()
+		if consumer != nil {
+			consumer.Close()
 		}
 	}
-	if err := b.call(ctx, start, undo); err != nil {
+
+	if err := b.callAndUnlock(ctx, start, undo); err != nil {
 		return nil, err
 	}
-	return c, b.Advise(refusal)
+	return consumer, b.Advise(startErr)
 }
 
-func startConsumer(ctx context.Context, s *seat, queue string, w *window, declare Table) (*Consumer, error) {
-	conn := s.conn.Connection
-	ready, err := checkBacklog(conn, queue, AccessRead)
-	declared := declare != nil && EndReasonOf(err) == EndQueueMissing
-	if declared {
-		err = DeclareQueue(conn, sourceQueue(queue, declare))
+// startConsumer opens a channel and consumes the queue. It declares a missing queue, unless declareArguments is nil.
+func startConsumer(
+	ctx context.Context, handle *connHandle, queue string, window *prefetchWindow, declareArguments Table,
+) (*Consumer, error) {
+	conn := handle.conn.Connection
+
+	ready, err := countReady(conn, queue, AccessRead)
+	mustDeclare := declareArguments != nil && EndReasonOf(err) == EndQueueMissing
+	if mustDeclare {
+		err = DeclareQueue(conn, sourceQueue(queue, declareArguments))
 	}
-	if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	w.noteBacklog(ready)
+
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	window.noteBacklog(ready)
+
 	ch, err := conn.Channel()
 	if err != nil {
 		return nil, fmt.Errorf("open channel: %w", Explain(err))
 	}
-	c := &Consumer{
-		conn: conn, ch: ch, queue: queue, window: w, firstTag: s.tag, tag: s.tag, Declared: declared,
-		Closed: ch.NotifyClose(make(chan *AMQPError, 1)), cancelled: ch.NotifyCancel(make(chan string, 1)),
+
+	consumer := &Consumer{
+		Declared:  mustDeclare,
+		Closed:    ch.NotifyClose(make(chan *AMQPError, 1)),
+		conn:      conn,
+		ch:        ch,
+		queue:     queue,
+		window:    window,
+		tagPrefix: handle.tagPrefix,
+		tag:       handle.tagPrefix,
+		cancelled: ch.NotifyCancel(make(chan string, 1)),
 	}
-	if err := c.Subscribe(); err != nil {
-		c.Close()
+
+	if err := consumer.Subscribe(); err != nil {
+		consumer.Close()
 		return nil, err
 	}
-	return c, nil
+	return consumer, nil
 }
 
-// Subscribe starts a consumer with new Deliveries, after Cancel. Earlier deliveries stay valid and do not count against its prefetch.
+// Subscribe starts a new consumer on the channel after Cancel, and replaces Deliveries. Earlier deliveries stay valid
+// and do not count against the new consumer's prefetch.
 func (c *Consumer) Subscribe() (err error) {
-	if c.started++; c.started > 1 { // a quorum queue would take the same tag for the same consumer
-		c.tag = fmt.Sprintf("%s-%d", c.firstTag, c.started)
+	c.subscriptions++
+	if c.subscriptions > 1 { // a quorum queue treats a reused tag as the same consumer
+		c.tag = fmt.Sprintf("%s-%d", c.tagPrefix, c.subscriptions)
 	}
+
 	c.prefetch = c.window.prefetch()
-	if err := c.ch.Qos(c.prefetch, 0, false); err != nil {
+	if err := setPrefetch(c.ch, c.prefetch); err != nil {
 		return fmt.Errorf("set prefetch of queue %s: %w", c.queue, Explain(err))
 	}
-	if c.Deliveries, err = c.ch.Consume(c.queue, c.tag, false, false, false, false, nil); err != nil {
+
+	c.Deliveries, err = consume(c.ch, c.queue, c.tag, nil)
+	if err != nil {
 		return fmt.Errorf("consume queue %s: %w", c.queue, ExplainOn(AccessRead, err))
 	}
 	return nil
 }
 
-// Address is the broker's host and port as configured; "" for a nil Consumer.
+// Address is the broker's host and port as configured, or "" for a nil Consumer.
 func (c *Consumer) Address() string {
 	if c == nil {
 		return ""
@@ -103,17 +131,18 @@ func (c *Consumer) Address() string {
 	return c.conn.RemoteAddr().String()
 }
 
-// Ack acknowledges one delivery, or with multiple all up to tag.
+// Ack acknowledges one delivery. If multiple is set, it acknowledges all deliveries up to tag.
 func (c *Consumer) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag, multiple) }
 
 // Nack returns one delivery to its queue, or without requeue sends it to the queue's dead-letter exchange.
-func (c *Consumer) Nack(tag uint64, requeue bool) error { return c.ch.Nack(tag, false, requeue) }
+func (c *Consumer) Nack(tag uint64, requeue bool) error { return c.ch.Nack(tag, onlyThisTag, requeue) }
 
-// Sync returns once the broker has received everything sent on the channel so far. The broker answers in order, and
-// repeating the prefetch has no effect.
-func (c *Consumer) Sync() error { return c.ch.Qos(c.prefetch, 0, false) }
+// Sync returns once the broker has received everything sent on the channel so far. It sets the same prefetch again:
+// that has no effect, and the broker answers in order.
+func (c *Consumer) Sync() error { return setPrefetch(c.ch, c.prefetch) }
 
-// Transact sends the acks and nacks of f as one transaction. Afterwards the channel settles nothing outside a transaction.
+// Transact sends the acks and nacks of f as one transaction. Afterwards the channel settles nothing outside a
+// transaction.
 func (c *Consumer) Transact(f func() error) error {
 	if err := c.ch.Tx(); err != nil {
 		return err
@@ -125,32 +154,35 @@ func (c *Consumer) Transact(f func() error) error {
 }
 
 // Cancel stops new deliveries. Those in flight still arrive, then Deliveries is closed.
-func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, false) }
+func (c *Consumer) Cancel() error { return c.ch.Cancel(c.tag, awaitReply) }
 
 // Close closes the channel. The broker requeues unsettled deliveries.
 func (c *Consumer) Close() {
 	_ = c.ch.Close()
-	c.window.store.Clear()
-	c.window.store.Withdraw()
+	c.window.allocator.Clear()
+	c.window.allocator.CancelReservation()
 }
 
-// IsUndecodable reports whether d has lost its properties. It must then be neither processed nor acked.
+// IsUndecodable reports whether the properties of d could not be decoded. Package wire marks such a delivery with a
+// secret message ID. The delivery must be neither processed nor acked.
 func (c *Consumer) IsUndecodable(d *Delivery) bool {
-	return len(d.MessageId) == bodies.SecretSize && d.MessageId == string(c.window.store.Secret[:])
+	return len(d.MessageId) == bodies.SecretSize && d.MessageId == string(c.window.allocator.Secret[:])
 }
 
 // EndCause returns why the consumer ended, with the broker's message if there is one.
 func (c *Consumer) EndCause() error {
-	cancelled, timeout := c.cancelled, time.After(NoticeTimeout)
+	cancelled := c.cancelled
+	timeout := time.After(NoticeTimeout)
+
 	for {
 		select {
-		case err := <-c.Closed:
-			return ChannelEnd(err)
+		case notice := <-c.Closed:
+			return ChannelEnd(notice)
 		case _, ok := <-cancelled:
 			if ok {
 				return errCancelled
 			}
-			cancelled = nil // closed with the channel: Closed has the reason
+			cancelled = nil // the AMQP channel has ended, and Closed has the reason
 		case <-timeout:
 			return errConsumerGone
 		}
@@ -161,39 +193,8 @@ func (c *Consumer) EndCause() error {
 // (https://www.rabbitmq.com/docs/streams#consuming).
 const StreamOffset = wire.StreamOffsetHeader
 
-// IsStream asks the broker whether the queue is a stream.
+// IsStream reports whether the queue is a stream. It tries a consumer argument that only streams accept.
 func (c *Consumer) IsStream() bool {
-	return WithChannel(c.conn, func(ch *Channel) error {
-		if err := ch.Qos(1, 0, false); err != nil {
-			return err
-		}
-		_, err := ch.Consume(c.queue, "", false, false, false, false, Table{StreamOffset: "next"})
-		return err
-	}) == nil
-}
-
-// A quorum queue drops or dead-letters a message that was returned more often than its delivery limit, by default 20
-// (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling). Up to RabbitMQ 4.2 a requeue counts as a return.
-const (
-	// ReturnsLimit is the DeliveryCount from which a message goes through a wait queue instead of being requeued. Clients
-	// cannot see a limit that a policy sets, so this is low enough for any limit of 2 or more.
-	ReturnsLimit = 2
-	// ArrivalLimit is the same for a message on arrival. Only crashes and lost connections raise a count above
-	// ReturnsLimit, and one more of them could exceed the queue's limit.
-	ArrivalLimit = 3
-)
-
-// DeliveryCount is how often a quorum queue has delivered the message before. It is not an attempt count. On a first
-// delivery the header could only be the publisher's, so it is ignored.
-func DeliveryCount(d *Delivery) int64 {
-	if !d.Redelivered {
-		return 0
-	}
-	switch n := d.Headers[wire.DeliveryCountHeader].(type) {
-	case int64:
-		return n
-	case int32:
-		return int64(n)
-	}
-	return 0
+	err := tryConsumer(c.conn, c.queue, Table{StreamOffset: "next"})
+	return err == nil
 }

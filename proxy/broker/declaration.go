@@ -11,52 +11,71 @@ import (
 
 // Declaration is how a queue was declared, without what policies add.
 type Declaration struct {
-	Durable, AutoDelete bool
-	Arguments           Table
+	Durable    bool
+	AutoDelete bool
+	Arguments  Table
 }
 
-// ReadDeclaration finds out how a queue was declared. AMQP has no request for that, but the broker refuses a declaration
-// that differs from the existing queue, and names the first difference:
+// ReadDeclaration finds out how a queue was declared. AMQP has no request for that, but the broker refuses a
+// declaration that differs from the existing queue, and names the first difference:
 //
 //	PRECONDITION_FAILED - inequivalent arg 'x-delivery-limit' for queue 'orders' in vhost '/': received none but
 //	current is the value '5' of type 'signedint'
 //
 // Declaring again with that value reveals the next difference, until none is left
 // (https://www.rabbitmq.com/docs/queues#property-equivalence). This requires the configure permission.
-func ReadDeclaration(conn *Connection, queue, kind string) (Declaration, error) {
-	d, err := inferDeclaration(kind, func(d Declaration) error { return compareDeclaration(conn, queue, d) })
-	return d, ExplainOn(AccessConfigure, err)
+func ReadDeclaration(conn *Connection, queue, queueType string) (Declaration, error) {
+	compare := func(guess Declaration) error { return compareDeclaration(conn, queue, guess) }
+
+	declaration, err := inferDeclaration(queueType, compare)
+	return declaration, ExplainOn(AccessConfigure, err)
 }
 
-func inferDeclaration(kind string, compare func(Declaration) error) (Declaration, error) {
+// inferDeclaration guesses a queue's declaration, and corrects the guess by each difference that compare reports. It
+// ends when compare succeeds, or fails in a way that reveals nothing new.
+func inferDeclaration(queueType string, compare func(Declaration) error) (Declaration, error) {
 	const maxDifferences = 30 // no queue has more arguments
-	d := Declaration{Durable: true, Arguments: Table{"x-queue-type": kind}}
+	guess := Declaration{Durable: true, Arguments: Table{"x-queue-type": queueType}}
+
 	for range maxDifferences {
-		err := compare(d)
-		if diff, ok := ParseDifference(err); !ok || !d.adopt(diff) {
-			return d, err
+		err := compare(guess)
+		difference, ok := ParseDifference(err)
+		if !ok {
+			return guess, err
+		}
+
+		learned := guess.adopt(difference)
+		if !learned {
+			return guess, err
 		}
 	}
-	return d, errors.New("the broker kept reporting new differences")
+
+	return guess, errors.New("the broker kept reporting new differences")
 }
 
-// adopt takes over the queue's value, and reports whether that is progress.
-func (d *Declaration) adopt(diff Difference) (progress bool) {
-	switch on := diff.Current == "true"; diff.Name {
+// adopt sets the differing property to the queue's value. It reports whether that changed a flag or added an argument.
+func (d *Declaration) adopt(difference Difference) (learned bool) {
+	enabled := difference.Current == "true"
+
+	switch difference.Name {
 	case "durable":
-		progress, d.Durable = d.Durable != on, on
+		learned = d.Durable != enabled
+		d.Durable = enabled
 	case "auto_delete":
-		progress, d.AutoDelete = d.AutoDelete != on, on
+		learned = d.AutoDelete != enabled
+		d.AutoDelete = enabled
 	default:
-		progress = !d.Has(diff.Name) && diff.Current != nil
-		d.Arguments[diff.Name] = diff.Current
+		learned = !d.Has(difference.Name) && difference.Current != nil
+		d.Arguments[difference.Name] = difference.Current
 	}
-	return progress
+
+	return learned
 }
 
 // Has reports whether the queue was declared with the argument.
 func (d Declaration) Has(argument string) bool { return d.Arguments[argument] != nil }
 
+// String lists the flags and all arguments except the queue type, such as "durable, x-delivery-limit 5".
 func (d Declaration) String() string {
 	text := "durable"
 	if !d.Durable {
@@ -65,6 +84,7 @@ func (d Declaration) String() string {
 	if d.AutoDelete {
 		text += ", auto-delete"
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(d.Arguments)) {
 		if name != "x-queue-type" {
 			text += fmt.Sprintf(", %s %v", name, d.Arguments[name])
@@ -88,33 +108,46 @@ var (
 	untypedValue = regexp.MustCompile(`(?s)^'(.*)'$`) // has the type that was sent
 )
 
-// ParseDifference parses the broker's refusal. It fails if the broker truncated the text, as with a long queue name.
+// ParseDifference parses the broker's refusal of a declaration. It reports false for any other error, and if the broker
+// truncated the text, as with a long queue name.
 func ParseDifference(err error) (Difference, bool) {
-	if e, ok := errors.AsType[*AMQPError](err); ok && e.Code == PreconditionFailed {
-		if m := inequivalent.FindStringSubmatch(e.Reason); m != nil {
-			current, ok := parseValue(m[2])
-			return Difference{Name: m[1], Current: current}, ok
-		}
+	reply, ok := errors.AsType[*AMQPError](err)
+	if !ok || reply.Code != PreconditionFailed {
+		return Difference{}, false
 	}
-	return Difference{}, false
+
+	match := inequivalent.FindStringSubmatch(reply.Reason)
+	if match == nil {
+		return Difference{}, false
+	}
+
+	current, ok := parseValue(match[2])
+	return Difference{Name: match[1], Current: current}, ok
 }
 
+// parseValue parses a value as the broker prints it: "'true'", "the value '5' of type 'long'", or "none" for nil.
 func parseValue(text string) (value any, ok bool) {
-	if m := untypedValue.FindStringSubmatch(text); m != nil {
-		return m[1], true
+	if match := untypedValue.FindStringSubmatch(text); match != nil {
+		return match[1], true
 	}
-	m := typedValue.FindStringSubmatch(text)
-	if m == nil {
+
+	match := typedValue.FindStringSubmatch(text)
+	if match == nil {
 		return nil, text == "none"
 	}
-	switch m[2] {
+
+	literal := match[1]
+	valueType := match[2]
+
+	switch valueType {
 	case "longstr":
-		return m[1], true
+		return literal, true
 	case "bool":
-		return m[1] == "true", true
+		return literal == "true", true
 	case "signedint", "unsignedint", "long", "short", "byte", "unsignedbyte", "unsignedshort":
-		n, err := strconv.ParseInt(m[1], 10, 64)
-		return n, err == nil
+		number, err := strconv.ParseInt(literal, 10, 64)
+		return number, err == nil
+	default:
+		return nil, false // no argument that matters here is a list or a table
 	}
-	return nil, false // no argument that matters here is a list or a table
 }

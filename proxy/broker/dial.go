@@ -1,17 +1,10 @@
 package broker
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
-	"strings"
-	"sync"
 	"time"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/broker/internal/wire"
@@ -45,213 +38,159 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 	if purpose != ForKeepAlive {
 		return b.dial(ctx, purpose, nil)
 	}
-	c, err := b.dialPooled(ctx, purpose) // survives a message that cannot be decoded, and so can return it without a count
+
+	// A pooled connection survives a message that cannot be decoded. So it can return the message in a way that does not
+	// count towards the delivery limit.
+	pooled, err := b.dialPooled(ctx, purpose)
 	if err != nil {
 		return nil, err
 	}
-	return c.Connection, nil
+	return pooled.Connection, nil
 }
 
-// dial takes the consumers of a pooled connection, or nil.
+// dial reads the settings again and tries one host after another. pooled is nil unless the connection is for a pool.
 func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consumers) (*Connection, error) {
 	cfg, err := b.config()
 	if err != nil {
 		return nil, NewError(endSettings, err)
 	}
+
 	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
 	if err != nil {
 		return nil, errorf(endSettings, "RABBITMQ_URL: %w", err)
 	}
+
 	timeout := connectTimeout
 	if len(endpoints) > 1 {
 		timeout = FailoverTimeout
 	}
+
 	var failures dialFailures
-	for _, e := range b.hosts.order(endpoints) {
-		conn, err := b.dialHost(ctx, &cfg, e, purpose, timeout, pooled)
-		b.hosts.recordDial(e, err)
+	for _, endpoint := range b.hosts.order(endpoints) {
+		conn, err := b.dialHost(ctx, &cfg, endpoint, purpose, timeout, pooled)
+		b.hosts.recordDial(endpoint, err)
 		if err == nil {
 			return conn, nil
 		}
-		failures = append(failures, fmt.Errorf("%s: %w", e.Address(), err))
+
+		failures = append(failures, fmt.Errorf("%s: %w", endpoint.Address(), err))
 		if ctx.Err() != nil {
 			break
 		}
 	}
+
 	return nil, failures.combine()
 }
 
 // DialHost connects to one host and logs in.
 func (b *Broker) DialHost(
-	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration,
+	ctx context.Context, cfg *config.BrokerConfig, endpoint config.Endpoint, purpose Purpose, timeout time.Duration,
 ) (*Connection, error) {
-	return b.dialHost(ctx, cfg, e, purpose, timeout, nil)
+	return b.dialHost(ctx, cfg, endpoint, purpose, timeout, nil)
 }
 
+// dialHost opens a socket to one host, adds TLS if configured, and logs in. pooled is nil unless the connection is for
+// a pool.
 func (b *Broker) dialHost(
-	ctx context.Context, cfg *config.BrokerConfig, e config.Endpoint, purpose Purpose, timeout time.Duration, pooled *wire.Consumers,
+	ctx context.Context, cfg *config.BrokerConfig, endpoint config.Endpoint,
+	purpose Purpose, timeout time.Duration, pooled *wire.Consumers,
 ) (*Connection, error) {
-	login, err := cfg.Login(e)
+	login, err := cfg.Login(endpoint)
 	if err != nil {
 		return nil, NewError(endSettings, err)
 	}
-	raw, err := b.dialTCP(ctx, e.Address(), timeout)
-	if err != nil {
-		return nil, NewError(endUnreachable, cmp.Or(causeOfEnd(ctx), err))
-	}
-	watched := wire.NewHeartbeatConn(raw, e.Address(), wire.SilenceLimit(wire.Heartbeat), purpose == forConsuming)
-	watched.OnFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // shutdown interrupts the handshake
-	defer stop()
-	_ = watched.SetDeadline(time.Now().Add(timeout))
 
-	conn, alert := net.Conn(watched), func() error { return nil }
-	if e.TLS {
-		secured, err := startTLS(ctx, cfg, conn, e.Address())
-		if err != nil {
-			_ = raw.Close()
-			return nil, cmp.Or(interrupted(ctx), err)
+	socket, err := b.dialTCP(ctx, endpoint.Address(), timeout)
+	if err != nil {
+		if cause := contextCause(ctx); cause != nil {
+			err = cause
 		}
-		conn, alert = secured, secured.Alert
+		return nil, NewError(endUnreachable, err)
 	}
+
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() }) // shutdown interrupts the handshake
+	defer stop()
+
+	watched := watchSocket(socket, endpoint.Address(), purpose, timeout)
+	var transport net.Conn = watched
+
+	var secured *wire.AlertConn
+	if endpoint.TLS {
+		secured, err = startTLS(ctx, cfg, transport, endpoint.Address())
+		if err != nil {
+			_ = socket.Close()
+			return nil, interruptionOr(ctx, err)
+		}
+		transport = secured
+	}
+
+	transport = wrapForPurpose(transport, purpose, pooled)
+	conn, err := openConnection(transport, endpoint.Vhost, login, "rabbitonce "+string(purpose), b.version)
+	if err != nil {
+		if secured != nil && secured.Alert() != nil {
+			err = secured.Alert() // the library may report only that the connection is closed
+		}
+
+		_ = socket.Close() // first, so that no layer above the socket waits
+		_ = transport.Close()
+		return nil, interruptionOr(ctx, loginError(err, login, endpoint.TLS))
+	}
+
+	watched.SetTimeout(wire.SilenceLimit(conn.Config.Heartbeat))
+	return conn, nil
+}
+
+// watchSocket wraps a socket so that it detects a dead broker. The broker has timeout to send its first bytes, and then
+// loginTimeout for the rest of the handshake.
+func watchSocket(socket net.Conn, address string, purpose Purpose, timeout time.Duration) *wire.HeartbeatConn {
+	watchWrites := purpose == forConsuming
+	watched := wire.NewHeartbeatConn(socket, address, wire.SilenceLimit(wire.Heartbeat), watchWrites)
+
+	watched.OnFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
+	_ = watched.SetDeadline(time.Now().Add(timeout))
+	return watched
+}
+
+// wrapForPurpose adds the layer right below the AMQP library: batched writes for the service's messages, and edited
+// frames for a connection that may receive deliveries.
+func wrapForPurpose(conn net.Conn, purpose Purpose, pooled *wire.Consumers) net.Conn {
 	switch purpose {
 	case ForPublishing:
+		return conn
 	case ForService:
-		conn = wire.NewBatchConn(conn)
+		return wire.NewBatchConn(conn)
 	case ForKeepAlive:
-		conn = wire.NewFrameConn(conn, bodies.Discarding(), pooled)
+		return wire.NewFrameConn(conn, bodies.Discarding(), pooled)
 	default:
-		conn = wire.NewFrameConn(conn, nil, pooled)
+		return wire.NewFrameConn(conn, nil, pooled)
 	}
-	opened, err := openConnection(conn, e.Vhost, login, "rabbitonce "+string(purpose), b.version)
-	if err != nil {
-		err = cmp.Or(alert(), err) // the library may report only that the connection is closed
-		_ = raw.Close()            // first, so that no layer above it waits
-		_ = conn.Close()
-		return nil, cmp.Or(interrupted(ctx), loginError(err, login, e.TLS))
-	}
-	watched.SetTimeout(wire.SilenceLimit(opened.Config.Heartbeat))
-	return opened, nil
 }
 
-// interrupted returns an error if ctx has ended. The connection's own error is then only a result of that.
-func interrupted(ctx context.Context) error {
-	if cause := causeOfEnd(ctx); cause != nil {
+// interruptionOr returns handshakeErr, unless ctx has ended. Then handshakeErr is only a consequence, and the result
+// names the cause of the interruption instead.
+func interruptionOr(ctx context.Context, handshakeErr error) error {
+	if cause := contextCause(ctx); cause != nil {
 		return errorf(endNetwork, "connected, but not logged in: %w", cause)
 	}
-	return nil
+	return handshakeErr
 }
 
-// causeOfEnd also knows a deadline that has just passed, which a dial may notice before ctx does.
-func causeOfEnd(ctx context.Context) error {
-	if deadline, limited := ctx.Deadline(); limited && !time.Now().Before(deadline) {
+// contextCause is like context.Cause, but waits for ctx to end if its deadline has passed. A dial may notice the
+// deadline before ctx does.
+func contextCause(ctx context.Context) error {
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && !time.Now().Before(deadline) {
 		<-ctx.Done()
 	}
 	return context.Cause(ctx)
 }
 
+// dialTCP opens a socket, with the configured dialer if there is one.
 func (b *Broker) dialTCP(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 	if b.connect != nil {
 		return b.connect(ctx, address, timeout)
 	}
-	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address)
+
+	dialer := net.Dialer{Timeout: timeout}
+	return dialer.DialContext(ctx, "tcp", address)
 }
-
-// openConnection does the AMQP handshake. On success the library clears conn's deadline; on failure it may leave conn open.
-func openConnection(conn net.Conn, vhost string, login config.Login, name, version string) (*Connection, error) {
-	properties := Table{"product": "rabbitonce", "version": version, "platform": "Go"}
-	properties.SetClientConnectionName(name)
-	var auth amqp.Authentication = &amqp.PlainAuth{Username: login.Username, Password: login.Password}
-	if login.External {
-		auth = &amqp.ExternalAuth{}
-	}
-	return amqp.Open(conn, amqp.Config{
-		Vhost: vhost, SASL: []amqp.Authentication{notifyingAuth{auth, properties}}, Properties: properties,
-		Heartbeat: wire.Heartbeat, FrameSize: DefaultFrameSize, Locale: "en_US",
-	})
-}
-
-// notifyingAuth announces the capability that makes the broker report a refused login instead of just closing the
-// connection (https://www.rabbitmq.com/docs/auth-notification). The library overwrites the capabilities just before Response.
-type notifyingAuth struct {
-	amqp.Authentication
-	properties Table
-}
-
-func (a notifyingAuth) Response() string {
-	if capabilities, ok := a.properties["capabilities"].(Table); ok {
-		capabilities["authentication_failure_close"] = true
-	}
-	return a.Authentication.Response()
-}
-
-// loginError explains a failed AMQP handshake. The library reports a lost connection as a refused login; a real refusal
-// comes from the server (see notifyingAuth).
-func loginError(err error, login config.Login, overTLS bool) error {
-	reply, isAMQP := errors.AsType[*AMQPError](err)
-	switch {
-	case reply == amqp.ErrSASL && login.External:
-		return &Error{reason: endLoginRefused, err: errors.New("the broker does not offer a login by certificate (EXTERNAL); " +
-			"enable its plugin rabbitmq_auth_mechanism_ssl and auth_mechanisms, or set RABBITMQ_PASSWORD")}
-	case reply == amqp.ErrSASL:
-		return &Error{reason: endLoginRefused, err: errors.New("the broker does not offer a login by password (PLAIN); " +
-			"allow it in its auth_mechanisms, or set a client certificate and no password")}
-	case isAMQP && reply.Server:
-		err = Explain(err)
-		if e, ok := errors.AsType[*Error](err); ok && login.External && e.reason == endLoginRefused {
-			e.hint = "the name in RABBITMQ_TLS_CERT_FILE must be a RabbitMQ user; the broker's ssl_cert_login_from selects the name"
-		} else if ok && e.reason == endLoginRefused && login.Padded() {
-			e.hint = "the user name or password begins or ends with a blank or line end, which counts; " + e.hint
-		}
-		return err
-	case isAMQP && reply.Code == AccessRefused:
-		return errorf(endNetwork, "connection lost during the login")
-	case isAMQP:
-		err = errors.New(reply.Reason)
-	}
-	switch {
-	case alertHint(err) != "":
-		return errorf(endTLS, "%w; %s", err, alertHint(err))
-	case overTLS:
-		return errorf(endTLS, "connection lost before the login: %w; %s", err, lostAlertHint)
-	case isAMQP:
-		return errorf(endNetwork, "connection lost before the login: %w; is this the AMQP port, and does it require TLS (amqps://)?", err)
-	}
-	return errorf(endNetwork, "connection lost before the login: %w", err)
-}
-
-// dialFailures has one error for each host.
-type dialFailures []error
-
-// combine returns one error for all hosts, with the first reason other than "unreachable": that one needs the operator.
-func (f dialFailures) combine() error {
-	all, texts := &Error{reason: endUnreachable}, make([]string, len(f))
-	for i, err := range f {
-		texts[i] = err.Error()
-		all.Refused = cmp.Or(all.Refused, refusalOf(err))
-		if all.reason == endUnreachable {
-			all.reason = EndReasonOf(err)
-		}
-	}
-	all.err = errors.New(strings.Join(texts, ", "))
-	return all
-}
-
-// hostOrder shuffles the hosts to spread replicas over them, and puts those last whose latest dial failed.
-type hostOrder struct {
-	failed sync.Map // address to bool
-}
-
-func (o *hostOrder) order(endpoints []config.Endpoint) []config.Endpoint {
-	var good, bad []config.Endpoint
-	for _, i := range rand.Perm(len(endpoints)) {
-		if failed, ok := o.failed.Load(endpoints[i].Address()); ok && failed.(bool) {
-			bad = append(bad, endpoints[i])
-		} else {
-			good = append(good, endpoints[i])
-		}
-	}
-	return append(good, bad...)
-}
-
-func (o *hostOrder) recordDial(e config.Endpoint, err error) { o.failed.Store(e.Address(), err != nil) }

@@ -32,21 +32,24 @@ const (
 
 // EndDescription has the texts of an EndReason.
 type EndDescription struct {
-	name         string
-	What, Remedy string // for the status page
-	Meanwhile    string // what happens to the messages; "" if they just wait
-	hint         string // appended to errors; "" if they already say what to do
+	name      string
+	What      string // what happened, for the status page
+	Remedy    string // what to do, for the status page
+	Meanwhile string // what happens to the messages; "" if they just wait
+	hint      string // appended to errors; "" if they already say what to do
 }
 
 var endReasons = [...]EndDescription{
 	endCancelled: {
-		name: "cancelled", What: "the broker cancelled the consumer",
+		name:      "cancelled",
+		What:      "the broker cancelled the consumer",
 		Remedy:    "Check that the queue still exists, unless it was moved or deleted on purpose.",
 		Meanwhile: "If the queue was deleted, messages published to it are lost. Otherwise they wait there, and consuming resumes.",
 		hint:      "consuming resumes as soon as the queue is available",
 	},
 	EndQueueMissing: {
-		name: "queue-missing", What: "there is no such queue",
+		name: "queue-missing",
+		What: "there is no such queue",
 		Remedy: "Create the queue and its bindings, which are deleted with a queue, or correct QUEUES or the vhost in RABBITMQ_URL. " +
 			"RABBITMQ_DECLARE=true would declare it as a quorum queue without bindings, and so does the following command on the broker.",
 		Meanwhile: "Messages published to this queue now are lost: the broker drops what it cannot route, and still confirms it. " +
@@ -55,65 +58,107 @@ var endReasons = [...]EndDescription{
 			"waiting until the queue exists; check QUEUES and the vhost in RABBITMQ_URL, or set RABBITMQ_DECLARE=true",
 	},
 	endQueueDown: {
-		name: "queue-down", What: "the queue's node is down, or too few of its replicas are up", Remedy: "Bring the broker's nodes back.",
-		hint: "waiting until the queue's node, or a majority of its replicas, is back",
+		name:   "queue-down",
+		What:   "the queue's node is down, or too few of its replicas are up",
+		Remedy: "Bring the broker's nodes back.",
+		hint:   "waiting until the queue's node, or a majority of its replicas, is back",
 	},
-	endStream: {name: "stream", What: "the queue is a stream, which cannot be consumed", Remedy: "Use a quorum or classic queue."},
+	endStream: {
+		name:   "stream",
+		What:   "the queue is a stream, which cannot be consumed",
+		Remedy: "Use a quorum or classic queue.",
+	},
 	endExclusive: {
-		name: "exclusive", What: "another consumer has exclusive use of the queue", Remedy: "Stop that consumer, or make it non-exclusive.",
-		hint: "waiting until the other consumer releases the queue",
+		name:   "exclusive",
+		What:   "another consumer has exclusive use of the queue",
+		Remedy: "Stop that consumer, or make it non-exclusive.",
+		hint:   "waiting until the other consumer releases the queue",
 	},
 	endUndecodable: {
-		name: "undecodable", What: "the headers of the first message in the queue cannot be decoded",
+		name:   "undecodable",
+		What:   "the headers of the first message in the queue cannot be decoded",
 		Remedy: "Move only this message to another queue, then restart rabbitonce.",
 		Meanwhile: "The messages behind it wait in the queue. rabbitonce stops after three tries, " +
 			"because each counts towards the queue's delivery limit.",
 	},
 	endAckTimeout: {
-		name: "ack-timeout", What: "a message was held for longer than the broker allows (consumer_timeout)",
+		name:   "ack-timeout",
+		What:   "a message was held for longer than the broker allows (consumer_timeout)",
 		Remedy: "Keep FORWARD_TIMEOUT and PREFETCH well below it, or raise it on the broker.",
 		hint:   "a message was held for longer than the broker's consumer_timeout: lower FORWARD_TIMEOUT and PREFETCH, or raise that limit",
 	},
-	EndChannelClosed: {name: "channel-closed", What: "the broker closed the channel", Remedy: "See the broker's error message."},
+	EndChannelClosed: {
+		name:   "channel-closed",
+		What:   "the broker closed the channel",
+		Remedy: "See the broker's error message.",
+	},
 	endConnectionClosed: {
-		name: "connection-closed", What: "an operator closed the connection, or the broker is shutting down",
+		name:   "connection-closed",
+		What:   "an operator closed the connection, or the broker is shutting down",
 		Remedy: "Check the broker, unless this was intended.",
 		hint:   "connecting again",
 	},
 	endNetwork: {
-		name: "network", What: "the connection to the broker was lost",
+		name:   "network",
+		What:   "the connection to the broker was lost",
 		Remedy: "If this persists, check the network, the load balancer and the broker's log.",
 		hint:   "connecting again; if this persists, check the network and the broker's log",
 	},
 	endUnreachable: {
-		name: "unreachable", What: "the broker cannot be reached",
+		name:   "unreachable",
+		What:   "the broker cannot be reached",
 		Remedy: "Check that RabbitMQ is up, then the network, and host and port in RABBITMQ_URL.",
 		hint:   "is the broker up, and are host and port in RABBITMQ_URL right?",
 	},
-	endTLS: {name: "tls", What: "the TLS handshake with the broker failed", Remedy: "Check the variable that the error message names."},
+	endTLS: {
+		name:   "tls",
+		What:   "the TLS handshake with the broker failed",
+		Remedy: "Check the variable that the error message names.",
+	},
 	endLoginRefused: {
-		name: "login-refused", What: "the broker refuses the login",
+		name:   "login-refused",
+		What:   "the broker refuses the login",
 		Remedy: "Check RABBITMQ_USERNAME and RABBITMQ_PASSWORD, or RABBITMQ_URL. Secret files are read again for each connection attempt.",
 		hint: "check RABBITMQ_URL, RABBITMQ_USERNAME and RABBITMQ_PASSWORD " +
 			"(%xx is decoded only in the URL; the user guest may log in only from the broker's own machine)",
 	},
 	endVhostMissing: {
-		name: "vhost-missing", What: "the broker has no such vhost, or it is down",
+		name:   "vhost-missing",
+		What:   "the broker has no such vhost, or it is down",
 		Remedy: "Create it, or correct RABBITMQ_URL. A slash in its name is written %2F.",
 		hint:   "check that the vhost in RABBITMQ_URL exists; a slash in its name is written %2F",
 	},
 	EndPermission: {
-		name: "permission", What: "the RabbitMQ user lacks a permission", Remedy: "Grant the permission that the error message names.",
+		name:   "permission",
+		What:   "the RabbitMQ user lacks a permission",
+		Remedy: "Grant the permission that the error message names.",
 	},
 	endLimit: {
-		name: "limit", What: "the broker's limit of connections, channels or queues is reached",
+		name:   "limit",
+		What:   "the broker's limit of connections, channels or queues is reached",
 		Remedy: "Raise the limit, or reduce other clients' use.",
 		hint:   "raise the limit on the broker, or reduce other clients' use",
 	},
-	endSettings:         {name: "settings", What: "a configured file is unreadable or invalid", Remedy: "Restore the file. No restart is needed."},
-	EndServiceDown:      {name: "paused", What: "the service was down, and consuming is resuming", Remedy: "Wait a few seconds."},
-	EndPausedByOperator: {name: "halted", What: "an operator paused the queue", Remedy: "Run rabbitonce resume QUEUE."},
-	endOther:            {name: "other", What: "consuming ended", Remedy: "See the error message."},
+	endSettings: {
+		name:   "settings",
+		What:   "a configured file is unreadable or invalid",
+		Remedy: "Restore the file. No restart is needed.",
+	},
+	EndServiceDown: {
+		name:   "paused",
+		What:   "the service was down, and consuming is resuming",
+		Remedy: "Wait a few seconds.",
+	},
+	EndPausedByOperator: {
+		name:   "halted",
+		What:   "an operator paused the queue",
+		Remedy: "Run rabbitonce resume QUEUE.",
+	},
+	endOther: {
+		name:   "other",
+		What:   "consuming ended",
+		Remedy: "See the error message.",
+	},
 }
 
 func (e EndReason) String() string { return endReasons[e].name }

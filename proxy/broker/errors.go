@@ -3,7 +3,6 @@ package broker
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -18,18 +17,21 @@ const (
 
 var (
 	// ErrUndecodable means that the AMQP library cannot read the properties of a delivery.
-	ErrUndecodable = errorf(endUndecodable, "a message's headers cannot be decoded (larger than a frame, nested deeper than 32 levels, "+
-		"or more than 8192 elements in one list): move only the first message of the queue to another queue, "+
-		"then restart rabbitonce. Do not purge the queue")
+	ErrUndecodable = errorf(endUndecodable,
+		"a message's headers cannot be decoded (larger than a frame, nested deeper than 32 levels, "+
+			"or more than 8192 elements in one list): move only the first message of the queue to another queue, "+
+			"then restart rabbitonce. Do not purge the queue")
 	// ErrClosed means that the library did not send a frame, because its channel or connection was closed.
 	ErrClosed = amqp.ErrClosed
 	// ErrStream refuses a stream: its messages cannot be settled one by one, and an ack removes nothing.
 	ErrStream = errorf(endStream, "the queue is a stream, which cannot be consumed: use a quorum or classic queue")
 	// ErrConsumerLost ends a session whose consumer the broker no longer knows.
-	ErrConsumerLost = errorf(endCancelled, "the broker dropped the consumer without notice: the queue may have been deleted")
+	ErrConsumerLost = errorf(endCancelled,
+		"the broker dropped the consumer without notice: the queue may have been deleted")
 
-	errCancelled = errorf(endCancelled, "the broker cancelled the consumer: the queue was deleted, or it moved to another node, "+
-		"or a message was held for longer than consumer_timeout (RabbitMQ 4.3 and later)")
+	errCancelled = errorf(endCancelled,
+		"the broker cancelled the consumer: the queue was deleted, or it moved to another node, "+
+			"or a message was held for longer than consumer_timeout (RabbitMQ 4.3 and later)")
 	errConsumerGone = errorf(endOther, "consumer ended")
 )
 
@@ -41,7 +43,7 @@ type Error struct {
 	hint    string
 }
 
-// NewError classifies err.
+// NewError wraps err with a reason and that reason's hint.
 func NewError(reason EndReason, err error) *Error {
 	return &Error{reason: reason, err: err, hint: endReasons[reason].hint}
 }
@@ -59,7 +61,7 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.err }
 
-// Why is the reason as /status and the log show it.
+// Why returns the reason as /status and the log show it.
 func (e *Error) Why() string { return e.reason.String() }
 
 // ChannelEnd explains a channel's close notice, which is nil after an orderly close.
@@ -78,16 +80,18 @@ func Explain(err error) error { return ExplainOn("", err) }
 
 // ExplainOn is Explain for an operation that needs a permission: RabbitMQ up to 3.11 does not say which one is missing.
 func ExplainOn(needed Access, err error) error {
-	_, done := errors.AsType[*Error](err)
-	reply, ok := errors.AsType[*AMQPError](err)
+	_, alreadyExplained := errors.AsType[*Error](err)
+	reply, isAMQP := errors.AsType[*AMQPError](err)
+
 	switch {
-	case done || !ok:
+	case alreadyExplained || !isAMQP:
 		return err
 	case reply == amqp.ErrChannelMax:
 		return errorf(endLimit, "all channels that the broker's channel_max allows on one connection are in use")
 	case !reply.Server:
 		return errorf(endNetwork, "connection lost: %s", reply.Reason)
 	}
+
 	explained := errorf(replyReason(reply), "broker said: %w", err)
 	if explained.reason == EndPermission {
 		explained.Refused = parseRefusal(reply.Reason, needed)
@@ -96,13 +100,18 @@ func ExplainOn(needed Access, err error) error {
 	return explained
 }
 
+// HasCode reports whether err is an AMQP reply with this code.
+func HasCode(err error, code int) bool {
+	reply, ok := errors.AsType[*AMQPError](err)
+	return ok && reply.Code == code
+}
+
 // replyReason classifies a reply. One code covers many reasons, so it also matches the texts of RabbitMQ 3.10 to 4.3
 // (rabbit_access_control, rabbit_amqqueue, rabbit_channel, rabbit_queue_type and rabbit_reader in
 // https://github.com/rabbitmq/rabbitmq-server/tree/main/deps/rabbit/src).
-func replyReason(e *AMQPError) EndReason {
-	says := func(all ...string) bool {
-		return !slices.ContainsFunc(all, func(w string) bool { return !strings.Contains(e.Reason, w) })
-	}
+func replyReason(reply *AMQPError) EndReason {
+	says := func(phrases ...string) bool { return containsAll(reply.Reason, phrases) }
+
 	switch {
 	case says("limit", "is reached"), says("has reached the maximum allowed"), says("channel_max"):
 		return endLimit
@@ -110,7 +119,7 @@ func replyReason(e *AMQPError) EndReason {
 		return endQueueDown
 	case says("vhost", "not found"), says("vhost", "is down"):
 		return endVhostMissing
-	case e.Code == AccessRefused && says("Login was refused"):
+	case reply.Code == AccessRefused && says("Login was refused"):
 		return endLoginRefused
 	case says("in exclusive use"), says("cannot obtain exclusive access"):
 		return endExclusive
@@ -120,10 +129,20 @@ func replyReason(e *AMQPError) EndReason {
 		return endAckTimeout
 	case says("failed to perform operation on"), says("timed out"), says("due to a timeout"):
 		return endQueueDown
-	case e.Code == NotFound && says("queue"):
+	case reply.Code == NotFound && says("queue"):
 		return EndQueueMissing
-	case !e.Recover: // a "hard error" of AMQP closes the connection
+	case !reply.Recover: // a "hard error" of AMQP closes the connection
 		return endConnectionClosed
+	default:
+		return EndChannelClosed
 	}
-	return EndChannelClosed
+}
+
+func containsAll(text string, phrases []string) bool {
+	for _, phrase := range phrases {
+		if !strings.Contains(text, phrase) {
+			return false
+		}
+	}
+	return true
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -22,7 +21,7 @@ const (
 	accessOfWaitQueue Access = "configure and read"
 )
 
-// AccessToDeclare is the permission on a queue that declaring it requires. A dead-letter exchange adds read.
+// AccessToDeclare returns the permission that declaring a queue requires. A dead-letter exchange adds read.
 func AccessToDeclare(arguments Table) Access {
 	if _, ok := arguments["x-dead-letter-exchange"]; ok {
 		return accessOfWaitQueue
@@ -32,41 +31,51 @@ func AccessToDeclare(arguments Table) Access {
 
 // Grants lists, for each permission, the queues and exchanges on which the process needs it.
 type Grants struct {
-	configure, write, read []string
-	deadLetterQueues       []string // only redrive reads them
+	configure        []string
+	write            []string
+	read             []string
+	deadLetterQueues []string // only redrive reads them
 }
 
-// NeededGrants covers consuming, publishing, and declaring every queue that the process may declare.
+// NeededGrants returns the permissions for consuming, publishing, and declaring every queue that the process may
+// declare.
 func NeededGrants(cfg *config.Config) Grants {
-	var g Grants
+	var grants Grants
+
 	if !cfg.PublishesOnly() {
-		g.write = []string{config.DefaultExchange}
+		grants.write = []string{config.DefaultExchange}
 	}
 	for _, target := range cfg.Publish.To {
-		g.write = append(g.write, target.Exchange)
+		grants.write = append(grants.write, target.Exchange)
 	}
-	for _, q := range cfg.Queues {
-		g.read = append(g.read, q.Name)
-		if cfg.Declares(q.Name) {
-			g.configure = append(g.configure, q.Name)
+
+	for _, queue := range cfg.Queues {
+		grants.read = append(grants.read, queue.Name)
+		if cfg.Declares(queue.Name) {
+			grants.configure = append(grants.configure, queue.Name)
 		}
-		if q.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
-			g.configure, g.deadLetterQueues = append(g.configure, q.DeadLetterQueue), append(g.deadLetterQueues, q.DeadLetterQueue)
+
+		if queue.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
+			grants.configure = append(grants.configure, queue.DeadLetterQueue)
+			grants.deadLetterQueues = append(grants.deadLetterQueues, queue.DeadLetterQueue)
 		}
-		for _, wait := range WaitQueues(&q) {
-			g.configure, g.read = append(g.configure, wait.Queue), append(g.read, wait.Queue)
+
+		for _, wait := range WaitQueues(&queue) {
+			grants.configure = append(grants.configure, wait.Queue)
+			grants.read = append(grants.read, wait.Queue)
 		}
 	}
-	return g
+
+	return grants
 }
 
-// Redriving adds read access to all configured dead-letter queues and to from.
+// Redriving returns a copy of g that may also read all configured dead-letter queues and the queue named from.
 func (g Grants) Redriving(from string) Grants {
 	g.read = slices.Concat(g.read, g.deadLetterQueues, []string{from})
 	return g
 }
 
-// Command is the rabbitmqctl command that grants everything in g.
+// Command returns the rabbitmqctl command that grants everything in g.
 func (g Grants) Command(vhost, user string) string {
 	command := "rabbitmqctl set_permissions -p"
 	for _, arg := range []string{vhost, user, Pattern(g.configure), Pattern(g.write), Pattern(g.read)} {
@@ -75,8 +84,9 @@ func (g Grants) Command(vhost, user string) string {
 	return command
 }
 
-// Remedy is Command, after the step that keeps it from taking permissions away. No AMQP client can read the current ones. An empty
-// pattern grants nothing, but as an alternative it would match every name.
+// Remedy returns Command, preceded by a warning that the command replaces the user's current permissions. The operator
+// has to merge those, because no AMQP client can read them. Empty patterns must be left out: alone they grant nothing,
+// but after a | they would match every name.
 func (g Grants) Remedy(vhost, user string) string {
 	return "(this replaces the user's permissions in the vhost: if other programs share the user, " +
 		"first append each of its current non-empty patterns to the new one, after a |): " + g.Command(vhost, user)
@@ -84,13 +94,14 @@ func (g Grants) Remedy(vhost, user string) string {
 
 // Advise appends Remedy to an error about a missing permission. It returns any other error unchanged.
 func (g Grants) Advise(err error) error {
-	if r := refusalOf(err); r != nil {
-		return fmt.Errorf("%w; to grant all that this process needs %s", err, g.Remedy(r.vhost, r.User))
+	refusal := refusalOf(err)
+	if refusal == nil {
+		return err
 	}
-	return err
+	return fmt.Errorf("%w; to grant all that this process needs %s", err, g.Remedy(refusal.vhost, refusal.User))
 }
 
-// Advise is [Grants.Advise] with the grants of b.
+// Advise appends the remedy to an error about a missing permission. It returns any other error unchanged.
 func (b *Broker) Advise(err error) error {
 	if refusalOf(err) == nil {
 		return err
@@ -98,7 +109,7 @@ func (b *Broker) Advise(err error) error {
 	return b.Grants().Advise(err)
 }
 
-// Pattern is a regular expression that matches exactly these names. Without names it grants nothing.
+// Pattern returns a regular expression that matches exactly these names. Without names it grants nothing.
 func Pattern(names []string) string {
 	var quoted []string
 	seen := map[string]bool{}
@@ -108,77 +119,9 @@ func Pattern(names []string) string {
 			quoted = append(quoted, regexp.QuoteMeta(name))
 		}
 	}
+
 	if len(quoted) == 1 {
 		return "^" + quoted[0] + "$"
 	}
 	return "^(" + strings.Join(quoted, "|") + ")$"
-}
-
-// Refusal is a permission that the broker reported as missing.
-type Refusal struct {
-	User   string
-	Names  []string // of queues or exchanges; none if the whole vhost is refused
-	vhost  string
-	needed Access
-}
-
-var (
-	refusedResource = regexp.MustCompile(`(?s)(?:(configure|write|read) )?access to (queue|exchange) '(.*)' in vhost '(.*)' refused for user '(.*)'`)
-	refusedVhost    = regexp.MustCompile(`(?s)access to vhost '(.*)' refused for user '(.*)'`)
-)
-
-// parseRefusal parses a reply text; nil if it has an unknown form. needed is the permission that the operation requires on
-// a queue, if known. RabbitMQ names the missing one since 3.12.
-func parseRefusal(text string, needed Access) *Refusal {
-	if m := refusedResource.FindStringSubmatch(text); m != nil {
-		switch named := Access(m[1]); {
-		case named == AccessConfigure && needed != "":
-		// The broker checks configure first, so more may be missing. 4.3 also names it for a passive declare, which
-		// any permission would allow.
-		case named != "":
-			needed = named
-		case m[2] == "exchange": // exchanges are only written to
-			needed = AccessWrite
-		}
-		return &Refusal{needed: needed, Names: []string{m[3]}, vhost: m[4], User: m[5]}
-	}
-	if m := refusedVhost.FindStringSubmatch(text); m != nil {
-		return &Refusal{vhost: m[1], User: m[2]}
-	}
-	return nil
-}
-
-func refusalOf(err error) *Refusal {
-	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Refused
-	}
-	return nil
-}
-
-// Remedy names the pattern to grant. r may be nil.
-func (r *Refusal) Remedy() string {
-	switch {
-	case r == nil:
-		return "grant the user the permission named here"
-	case len(r.Names) == 0:
-		return fmt.Sprintf("the user %s has no permissions in the vhost %s: grant them", r.User, r.vhost)
-	}
-	return fmt.Sprintf("grant the user %s in the vhost %s: %s %s", r.User, r.vhost, r.needed, Pattern(r.Names))
-}
-
-// Refusals collects the refusals of one user, grouped by permission.
-type Refusals []Refusal
-
-// Add records err if it refuses access to a queue or exchange, and reports whether it does.
-func (all *Refusals) Add(err error) bool {
-	added := refusalOf(err)
-	if added == nil || len(added.Names) == 0 {
-		return false
-	}
-	if i := slices.IndexFunc(*all, func(r Refusal) bool { return r.needed == added.needed }); i >= 0 {
-		(*all)[i].Names = slices.Concat((*all)[i].Names, added.Names)
-	} else {
-		*all = append(*all, *added)
-	}
-	return true
 }

@@ -9,83 +9,104 @@ import (
 	"rabbitonce/proxy/internal/wait"
 )
 
-// PoolSize is how many connections the consumers of a process share. Up to this many consumers have one each.
-// One for each of many queues would be costly for the broker. With a single one, every lost connection would hit all queues.
+// PoolSize is how many connections the consumers of a process share. Up to this many consumers have a connection each.
+// A connection for each of many queues would be costly for the broker. With a single connection, every loss would hit
+// all queues.
 const PoolSize = 4
 
-// Pool spreads consumers over a few connections. Its zero value is ready to use. One goroutine must create all its Brokers before
-// any of them connects.
+// Pool spreads consumers over a few connections. Its zero value is ready to use. One goroutine must create all its
+// Brokers before any of them connects.
 type Pool struct {
-	links   map[Purpose][]*link
-	members map[Purpose]int
+	slots   map[Purpose][]*poolSlot
+	members map[Purpose]int // how many Brokers have been added
 }
 
 // Consumer returns the Broker for the sessions of a queue.
 func (p *Pool) Consumer(cfg *config.Config, queue string) *Broker {
-	return p.add(New(cfg), forConsuming, queue)
+	return p.newBroker(cfg, forConsuming, queue)
 }
 
 // Unshared returns a Broker for the sessions of a queue that needs a connection of its own.
 func Unshared(cfg *config.Config, queue string) *Broker { return new(Pool).Consumer(cfg, queue) }
 
-// StandIn returns the Broker for a consumer that keeps a queue alive. It never shares a connection with a session.
+// StandIn returns the Broker for a queue's keepalive consumer. It never shares a connection with a session.
 func (p *Pool) StandIn(cfg *config.Config, queue string) *Broker {
-	return p.add(New(cfg), ForKeepAlive, queue)
+	return p.newBroker(cfg, ForKeepAlive, queue)
 }
 
-func (p *Pool) add(b *Broker, purpose Purpose, queue string) *Broker {
-	if p.links == nil {
-		p.links, p.members = map[Purpose][]*link{}, map[Purpose]int{}
+// newBroker returns a Broker that uses one of the pool's slots for this purpose. Slots are assigned round robin.
+func (p *Pool) newBroker(cfg *config.Config, purpose Purpose, queue string) *Broker {
+	if p.slots == nil {
+		p.slots = map[Purpose][]*poolSlot{}
+		p.members = map[Purpose]int{}
 	}
-	n := p.members[purpose]
+
+	index := p.members[purpose]
 	p.members[purpose]++
-	if n < PoolSize {
-		p.links[purpose] = append(p.links[purpose], newLink(b, purpose))
+
+	b := New(cfg)
+	b.queue = queue
+
+	if index < PoolSize {
+		b.slot = newPoolSlot(b, purpose)
+		p.slots[purpose] = append(p.slots[purpose], b.slot)
+	} else {
+		b.slot = p.slots[purpose][index%PoolSize]
+		b.slot.shared = true
 	}
-	b.queue, b.link = queue, p.links[purpose][n%PoolSize]
-	b.link.shared = n >= PoolSize
 	return b
 }
 
-// link is one place in a pool. It replaces its connection when that is lost or has no channels left.
-type link struct {
-	dialer  *Broker
-	purpose Purpose
-	shared  bool
-	failure atomic.Pointer[error] // of the latest dial that failed
+// poolSlot holds one connection of a pool, and replaces it when it is lost or has no channels left.
+type poolSlot struct {
+	dialer      *Broker
+	purpose     Purpose
+	shared      bool
+	lastDialErr atomic.Pointer[error] // of the latest dial that failed
 
-	turn    wait.Semaphore // guards the rest, and is held during a dial
-	current *pooledConn
-	broke   bool // a queue has broken an earlier connection
+	lock         wait.Semaphore // guards the rest, and is held during a dial
+	current      *pooledConn
+	brokenBefore bool // a queue has broken an earlier connection
 }
 
-func newLink(dialer *Broker, purpose Purpose) *link {
-	return &link{dialer: dialer, purpose: purpose, turn: make(wait.Semaphore, 1)}
+func newPoolSlot(dialer *Broker, purpose Purpose) *poolSlot {
+	return &poolSlot{dialer: dialer, purpose: purpose, lock: make(wait.Semaphore, 1)}
 }
 
-// join returns a seat on an open connection. Callers that waited for a dial share its failure: otherwise each would wait for the
-// timeouts of all before it.
-func (l *link) join(ctx context.Context, store *bodies.Store) (*seat, error) {
-	earlier := l.failure.Load()
-	if err := l.turn.Take(ctx); err != nil {
+// join adds a queue to the slot's connection. It dials a new connection if the current one is missing, closed or full.
+func (s *poolSlot) join(ctx context.Context, allocator *bodies.Allocator) (*connHandle, error) {
+	errBeforeWait := s.lastDialErr.Load()
+	if err := s.lock.Take(ctx); err != nil {
 		return nil, err
 	}
-	defer l.turn.Release()
-	if c := l.current; c != nil && c.IsClosed() {
-		l.broke = l.broke || causedByQueue(c.closeNotice())
-	} else if c != nil && !c.isFull() {
-		return c.addSeat(store), nil
+	defer s.lock.Release()
+
+	if conn := s.current; conn != nil {
+		closed := conn.IsClosed()
+		if !closed && !conn.isFull() {
+			return conn.addQueue(allocator), nil
+		}
+		if closed && !s.brokenBefore {
+			s.brokenBefore = causedByQueue(conn.closeNotice())
+		}
 	}
-	if failure := l.failure.Load(); failure != earlier {
-		return nil, *failure
+
+	// Share the error of a dial that failed while this caller waited for the lock. Otherwise each caller would wait for
+	// the timeouts of all callers before it.
+	if dialErr := s.lastDialErr.Load(); dialErr != errBeforeWait {
+		return nil, *dialErr
 	}
-	c, err := l.dialer.dialPooled(ctx, l.purpose)
+
+	conn, err := s.dialer.dialPooled(ctx, s.purpose)
 	if err != nil {
 		if ctx.Err() == nil {
-			l.failure.Store(&err)
+			s.lastDialErr.Store(&err)
 		}
 		return nil, err
 	}
-	l.current, c.shared, c.afterBreak = c, l.shared, l.broke
-	return c.addSeat(store), nil
+
+	conn.shared = s.shared
+	conn.afterBreak = s.brokenBefore
+	s.current = conn
+	return conn.addQueue(allocator), nil
 }

@@ -76,7 +76,7 @@ func TestQueuesShareAFailedDial(t *testing.T) {
 	})
 }
 
-func TestSuspects(t *testing.T) {
+func TestMayBeBrokenBy(t *testing.T) {
 	naming := func(queue string) *AMQPError {
 		reason := "INTERNAL_ERROR - timed out consuming from quorum queue '" + queue + "' in vhost '/'"
 		return &AMQPError{Server: true, Code: amqp.InternalError, Reason: reason}
@@ -95,7 +95,7 @@ func TestSuspects(t *testing.T) {
 		"refused by the library":    {notice: &AMQPError{Code: amqp.FrameError, Reason: amqp.ErrSyntax.Error()}, want: true},
 	} {
 		c := &pooledConn{shared: true, afterBreak: tt.afterBreak, closeNotice: func() *AMQPError { return tt.notice }}
-		must.Equal(t, name, tt.want, c.suspects("orders"))
+		must.Equal(t, name, tt.want, c.mayBeBrokenBy("orders"))
 	}
 }
 
@@ -154,7 +154,7 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 	plain, err := b.Dial(t.Context(), ForPublishing)
 	must.Succeed(t, err)
 	defer Disconnect(plain)
-	alone := &seat{conn: &pooledConn{Connection: plain}, tag: consumerTag}
+	alone := &connHandle{conn: &pooledConn{Connection: plain}, tagPrefix: consumerTag}
 	if _, arrived := deliver(startConsumer(t.Context(), alone, b.queue, &b.window, nil)); arrived == undecodable {
 		t.Errorf("with the library alone: arrived %v", arrived)
 	}

@@ -12,67 +12,85 @@ import (
 	"rabbitonce/proxy/broker/internal/wire"
 )
 
-// channelsPerSeat allows for a consumer, a count of its queue and a probe at the same time.
-const channelsPerSeat = 3
+// channelsPerQueue allows for a consumer, a count of its queue and a probe at the same time.
+const channelsPerQueue = 3
 
 // pooledConn is a connection that carries the consumers of one or more queues, each on its own channel.
 type pooledConn struct {
 	*Connection
+
 	shared      bool
-	afterBreak  bool              // a queue has broken an earlier connection of the same link
-	closeNotice func() *AMQPError // waits until the connection has ended; nil after Disconnect
+	afterBreak  bool              // a queue has broken an earlier connection of the same poolSlot
+	closeNotice func() *AMQPError // waits until the connection has ended; returns nil after Disconnect
 	consumers   wire.Consumers
-	seats       int // guarded by the turn of its link
+	queues      int // how many have been added; guarded by the lock of the poolSlot
 }
 
-// seat is a queue's place on a connection.
-type seat struct {
-	conn *pooledConn
-	tag  string // the queue's consumer tags, up to the first hyphen
+// connHandle is one queue's handle on a pooled connection.
+type connHandle struct {
+	conn      *pooledConn
+	tagPrefix string // the part of the queue's consumer tags before the first hyphen
 }
 
-func (b *Broker) dialPooled(ctx context.Context, purpose Purpose) (_ *pooledConn, err error) {
-	c := &pooledConn{}
-	if c.Connection, err = b.dial(ctx, purpose, &c.consumers); err != nil {
+// dialPooled opens a connection that has no queues yet.
+func (b *Broker) dialPooled(ctx context.Context, purpose Purpose) (*pooledConn, error) {
+	pooled := &pooledConn{}
+	conn, err := b.dial(ctx, purpose, &pooled.consumers)
+	if err != nil {
 		return nil, b.Advise(err)
 	}
-	c.consumers.FrameSize.Store(int64(c.Config.FrameSize))
-	closed := c.NotifyClose(make(chan *AMQPError, 1))
-	c.closeNotice = sync.OnceValue(func() *AMQPError { return <-closed })
-	return c, nil
+
+	pooled.Connection = conn
+	pooled.consumers.FrameSize.Store(int64(conn.Config.FrameSize))
+
+	closed := conn.NotifyClose(make(chan *AMQPError, 1))
+	pooled.closeNotice = sync.OnceValue(func() *AMQPError { return <-closed })
+	return pooled, nil
 }
 
 // isFull reports whether a further queue could exceed the broker's channel_max.
-func (c *pooledConn) isFull() bool { return c.seats >= int(c.Config.ChannelMax)/channelsPerSeat }
+func (c *pooledConn) isFull() bool { return c.queues >= int(c.Config.ChannelMax)/channelsPerQueue }
 
-func (c *pooledConn) addSeat(store *bodies.Store) *seat {
-	c.seats++
-	s := &seat{conn: c, tag: consumerTag}
+// addQueue gives a queue a consumer tag that is unique on the connection, and registers its allocator under that tag.
+func (c *pooledConn) addQueue(allocator *bodies.Allocator) *connHandle {
+	c.queues++
+
+	tagPrefix := consumerTag
 	if c.shared {
-		s.tag = fmt.Sprintf("%s.%d", consumerTag, c.seats)
+		tagPrefix = fmt.Sprintf("%s.%d", consumerTag, c.queues)
 	}
-	c.consumers.Add(s.tag, store)
-	return s
+
+	c.consumers.Add(tagPrefix, allocator)
+	return &connHandle{conn: c, tagPrefix: tagPrefix}
 }
 
-// suspects reports whether the queue may have broken this closed connection. If the broker names a queue, the others are cleared,
-// but only the first time: many failing queues would otherwise use up the returns of a healthy one.
-func (c *pooledConn) suspects(queue string) bool {
+// mayBeBrokenBy reports whether the queue may have caused the end of this connection, which must be closed.
+//
+// If the broker names another queue, this queue is not blamed, but only at the first break. Otherwise many failing
+// queues would, one after another, use up the delivery limit of a healthy queue's messages.
+func (c *pooledConn) mayBeBrokenBy(queue string) bool {
 	notice := c.closeNotice()
 	if !causedByQueue(notice) {
 		return false
 	}
-	return !c.shared || c.afterBreak || !strings.Contains(notice.Reason, "queue '") || strings.Contains(notice.Reason, "queue '"+queue+"'")
+	if !c.shared || c.afterBreak {
+		return true
+	}
+
+	namesAnyQueue := strings.Contains(notice.Reason, "queue '")
+	namesThisQueue := strings.Contains(notice.Reason, "queue '"+queue+"'")
+	return namesThisQueue || !namesAnyQueue
 }
 
-// causedByQueue tells an error on one channel that closed the whole connection from an outage or an operator's action. RabbitMQ does
-// that, for example, when a consumer cannot start because its quorum queue has no majority.
+// causedByQueue reports whether an error on one channel closed the whole connection, as opposed to an outage or an
+// operator. RabbitMQ does that, for example, when a consumer cannot start because its quorum queue has no majority.
 func causedByQueue(notice *AMQPError) bool {
 	switch {
 	case notice == nil:
 		return false
 	case notice.Server:
 		return notice.Code != amqp.ConnectionForced
+	default:
+		return EndReasonOf(ChannelEnd(notice)) == endUndecodable
 	}
-	return EndReasonOf(ChannelEnd(notice)) == endUndecodable
 }

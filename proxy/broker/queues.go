@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"time"
@@ -17,27 +16,37 @@ type Destination struct {
 	unlimited bool  // turn off the broker's default delivery limit
 }
 
-// DeadLetterQueue is a queue without a delivery limit: viewing dead letters in the management UI requeues them, and so
-// does a redrive with a filter.
+// DeadLetterQueue describes a dead-letter queue. It has no delivery limit, because viewing dead letters in the
+// management UI requeues them, and so does a redrive with a filter.
 func DeadLetterQueue(queue string) Destination {
 	return Destination{Queue: queue, Arguments: Table{"x-queue-type": "quorum"}, unlimited: true}
 }
 
-// WaitQueue is the queue that returns messages to queue after step.
+// WaitQueue describes the wait queue that returns messages to queue after the delay step.
 func WaitQueue(queue string, step time.Duration) Destination {
-	return Destination{Queue: config.WaitQueueName(queue, step), Arguments: WaitArguments(queue, step), exact: true}
+	return Destination{
+		Queue:     config.WaitQueueName(queue, step),
+		Arguments: WaitArguments(queue, step),
+		exact:     true,
+	}
 }
 
-// WorkQueue keeps the messages of running jobs. It is a wait queue that is also consumed.
+// WorkQueue describes the queue that keeps the messages of running jobs. It is a wait queue that is also consumed.
 func WorkQueue(queue string) Destination {
-	return Destination{Queue: config.WorkQueueName(queue), Arguments: WaitArguments(queue, config.WorkQueueTTL), exact: true}
+	return Destination{
+		Queue:     config.WorkQueueName(queue),
+		Arguments: WaitArguments(queue, config.WorkQueueTTL),
+		exact:     true,
+	}
 }
 
-// WaitQueues lists all wait queues that q may use, including its work queue. An ordered queue has one, for refused dead letters.
+// WaitQueues lists all wait queues that q may use, including its work queue. An ordered queue has a single wait queue,
+// for refused dead letters.
 func WaitQueues(q *config.Queue) (all []Destination) {
 	if q.Ordering.Enabled() {
 		return []Destination{WaitQueue(q.Name, config.ReturnStep)}
 	}
+
 	for _, step := range config.WaitSteps(q.Retry.Backoff, q.Retry.Hold) {
 		all = append(all, WaitQueue(q.Name, step))
 	}
@@ -47,8 +56,9 @@ func WaitQueues(q *config.Queue) (all []Destination) {
 	return all
 }
 
-// WaitArguments declare a wait queue. At-least-once dead-lettering requires reject-publish, and keeps messages in the
-// wait queue while the source queue refuses them (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
+// WaitArguments returns the arguments of a wait queue. At-least-once dead-lettering requires reject-publish, and keeps
+// messages in the wait queue while the source queue refuses them
+// (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
 func WaitArguments(queue string, step time.Duration) Table {
 	return Table{
 		"x-queue-type":              "quorum",
@@ -60,7 +70,8 @@ func WaitArguments(queue string, step time.Duration) Table {
 	}
 }
 
-// SourceArguments declare a missing source queue; nil without RABBITMQ_DECLARE. Ordering needs one consumer at a time.
+// SourceArguments returns the arguments to declare a missing source queue with, or nil without RABBITMQ_DECLARE.
+// Ordering needs one consumer at a time.
 func SourceArguments(c *config.Config, q config.Queue) Table {
 	switch {
 	case !c.Declares(q.Name):
@@ -71,23 +82,26 @@ func SourceArguments(c *config.Config, q config.Queue) Table {
 	return Table{"x-queue-type": "quorum"}
 }
 
-// sourceQueue has no delivery limit under ORDERING, where a message cannot escape it through a wait queue.
+// sourceQueue describes a source queue. An ordered queue gets no delivery limit, because its messages cannot escape the
+// limit through a wait queue.
 func sourceQueue(queue string, arguments Table) Destination {
-	return Destination{Queue: queue, Arguments: arguments, unlimited: arguments["x-single-active-consumer"] == true}
+	ordered := arguments["x-single-active-consumer"] == true
+	return Destination{Queue: queue, Arguments: arguments, unlimited: ordered}
 }
 
-// DeclaredArguments are those with which the consumer's queue is declared if it is missing.
+// DeclaredArguments returns the arguments with which the consumer's queue is declared if it is missing.
 func (b *Broker) DeclaredArguments(c *Consumer) Table {
 	return sourceQueue(c.queue, b.Declare).argumentsFor(ServerVersion(c.conn))
 }
 
-// argumentsFor adapts the arguments to a RabbitMQ version. Since 4.0 the delivery limit defaults to 20 and -1 turns it off;
-// earlier versions have no default and with -1 drop a message at its first return
+// argumentsFor adapts the arguments to a RabbitMQ version. Since 4.0 the delivery limit defaults to 20 and -1 turns it
+// off; earlier versions have no default and with -1 drop a message at its first return
 // (https://www.rabbitmq.com/docs/quorum-queues#poison-message-handling).
 func (to Destination) argumentsFor(version string) Table {
-	if !to.unlimited || VersionNumber(version) < 400 {
+	if !to.unlimited || VersionNumber(version) < version4_0 {
 		return to.Arguments
 	}
+
 	arguments := maps.Clone(to.Arguments)
 	arguments["x-delivery-limit"] = int64(-1)
 	return arguments
@@ -96,12 +110,17 @@ func (to Destination) argumentsFor(version string) Table {
 // DeclareQueue makes sure that a queue exists. An existing queue is used as it is, unless its arguments must be exact.
 func DeclareQueue(conn *Connection, to Destination) error {
 	if !to.exact {
-		if err := CheckQueue(conn, to.Queue, AccessConfigure); EndReasonOf(err) != EndQueueMissing || to.Arguments == nil {
+		err := CheckQueue(conn, to.Queue, AccessConfigure)
+		mustDeclare := EndReasonOf(err) == EndQueueMissing && to.Arguments != nil
+		if !mustDeclare {
 			return err
 		}
 	}
+
 	return WithChannel(conn, func(ch *Channel) error {
-		if _, err := ch.QueueDeclare(to.Queue, true, false, false, false, to.argumentsFor(ServerVersion(conn))); err != nil {
+		arguments := to.argumentsFor(ServerVersion(conn))
+		_, err := ch.QueueDeclare(to.Queue, durable, noAutoDelete, notExclusive, awaitReply, arguments)
+		if err != nil {
 			return fmt.Errorf("declare queue %s: %w", to.Queue, ExplainOn(AccessToDeclare(to.Arguments), err))
 		}
 		return nil
@@ -110,71 +129,14 @@ func DeclareQueue(conn *Connection, to Destination) error {
 
 // CheckQueue fails if the queue does not exist. needed is the permission that the caller's next step requires.
 func CheckQueue(conn *Connection, queue string, needed Access) error {
-	_, err := checkBacklog(conn, queue, needed)
+	_, err := countReady(conn, queue, needed)
 	return err
-}
-
-func checkBacklog(conn *Connection, queue string, needed Access) (ready int, err error) {
-	err = WithChannel(conn, func(ch *Channel) (err error) {
-		if ready, err = countReady(ch, queue); err != nil {
-			return fmt.Errorf("check queue %s: %w", queue, ExplainOn(needed, err))
-		}
-		return nil
-	})
-	return ready, err
 }
 
 // CheckExchange fails if the exchange does not exist.
 func CheckExchange(conn *Connection, exchange string) error {
 	return WithChannel(conn, func(ch *Channel) error {
-		return ch.ExchangeDeclarePassive(exchange, "direct", true, false, false, false, nil) // the type is not compared
+		// The broker does not compare the type of the exchange.
+		return ch.ExchangeDeclarePassive(exchange, "direct", durable, noAutoDelete, notInternal, awaitReply, nil)
 	})
-}
-
-// QueueDepths returns how many messages are ready in each queue, omitting queues that it could not read before ctx ended.
-//
-// It declares passively, which the read permission of a consumer allows. It uses a connection of its own, because the broker
-// answers some refusals, such as a channel limit, by closing the connection.
-func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]int {
-	conn, err := b.Dial(ctx, "status")
-	if err != nil {
-		return nil
-	}
-	defer Disconnect(conn)
-	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
-	defer stop()
-
-	depths := make(map[string]int, len(queues))
-	for _, queue := range queues {
-		_ = WithChannel(conn, func(ch *Channel) error { // the queue's consumer reports what is wrong with it
-			ready, err := countReady(ch, queue)
-			if err == nil {
-				depths[queue] = ready
-			}
-			return err
-		})
-	}
-	return depths
-}
-
-// Count is CountQueue for the consumer's queue. Any goroutine may call it.
-func (c *Consumer) Count(ctx context.Context) (ready, consumers int, err error) {
-	var counted struct{ ready, consumers int }
-	done := make(chan error, 1)
-	go func() { // ends with the connection at the latest
-		var err error
-		counted.ready, counted.consumers, err = CountQueue(c.conn, c.queue, AccessRead)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return counted.ready, counted.consumers, err
-	case <-ctx.Done():
-		return 0, 0, context.Cause(ctx)
-	}
-}
-
-func countReady(ch *Channel, queue string) (int, error) {
-	state, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
-	return state.Messages, err
 }

@@ -13,80 +13,124 @@ import (
 // batchTimeout ends a batch that does not fill: messages may have expired, or gone to another client.
 const batchTimeout = 2 * time.Second
 
-// batch is a consumer for a fixed number of messages. Acks wait for its end, because each would admit another message.
-type batch struct {
-	deliveries chan *Delivery // closed when the consumer has ended
-	cancel     func()
-	left       int
-	acks       []uint64
+// Estimates of the memory that a delivery and a header value need besides their content.
+const (
+	deliveryOverhead = 1024
+	valueOverhead    = 64
+)
+
+// readAheadBatch is a consumer for a fixed number of messages.
+type readAheadBatch struct {
+	deliveries   chan *Delivery // closed when the consumer has ended
+	cancel       func()         // cancels the consumer; may be called more than once
+	remaining    int
+	deferredAcks []uint64 // sent when the consumer has ended, because each ack would admit another message
 }
 
-// ReadAhead requests up to n messages at once, unless some are requested already. The caller must Take them all, because an unseen
-// return could exceed a delivery limit. It does so only for a quorum queue, where each basic.get waits for the disk and slows down
-// with every unacknowledged message. A classic queue is fast without it, and if auto-delete, would vanish with the consumer.
+// ReadAhead requests up to n messages at once, unless some are requested already. The caller must Take them all,
+// because a message that returns unseen could exceed a delivery limit.
+//
+// ReadAhead acts only on a quorum queue, where each basic.get waits for the disk and slows down with every
+// unacknowledged message. A classic queue is fast anyway, and an auto-delete queue would vanish with the consumer.
 func (s *Source) ReadAhead(n int) error {
 	if s.batch != nil || !s.isQuorum() {
 		return nil
 	}
-	// A consumer with room to spare could get messages while it is cancelled, which the broker returns unseen.
-	ready, err := countReady(s.ch, s.queue)
+
+	// Request no more than are ready. A consumer with spare prefetch could get messages while it is being cancelled,
+	// and the broker would return those unseen.
+	state, err := inspectQueue(s.ch, s.queue)
 	if err != nil {
 		return s.readError(err)
 	}
-	if n = min(n, ready); n == 0 {
+
+	size := min(n, state.Messages)
+	if size == 0 {
 		return nil
 	}
-	if err := s.ch.Qos(n, 0, false); err != nil {
+	return s.startBatch(size)
+}
+
+// startBatch starts a consumer for size messages, and makes it the current batch.
+func (s *Source) startBatch(size int) error {
+	if err := setPrefetch(s.ch, size); err != nil {
 		return s.readError(err)
 	}
-	s.batches++
-	tag := fmt.Sprintf("redrive-%09d", s.batches) // the broker requeues in the order of the tags
-	arriving, err := s.ch.Consume(s.queue, tag, false, false, false, false, nil)
+
+	s.batchesStarted++
+	tag := fmt.Sprintf("redrive-%09d", s.batchesStarted) // the broker requeues in the order of the tags
+	arriving, err := consume(s.ch, s.queue, tag, nil)
 	if err != nil {
 		return s.readError(err)
 	}
-	b := &batch{deliveries: make(chan *Delivery, n), left: n}
-	b.cancel = sync.OnceFunc(func() {
-		s.work.Go(func() { _ = s.ch.Cancel(tag, false) }) // the reply may be behind messages; an error ends the consumer too
-	})
-	s.work.Go(func() {
-		defer close(b.deliveries)
-		for d := range arriving {
-			if s.backlog.Add(Footprint(&d)) {
-				b.deliveries <- &d
-			}
-		}
-	})
-	s.batch = b
+
+	// Cancel in the background, because the broker's reply may be behind messages. An error ends the consumer too.
+	cancel := func() {
+		s.batchWork.Go(func() { _ = s.ch.Cancel(tag, awaitReply) })
+	}
+
+	deliveries := make(chan *Delivery, size)
+	s.batchWork.Go(func() { s.bufferDeliveries(arriving, deliveries) })
+	s.batch = &readAheadBatch{deliveries: deliveries, cancel: sync.OnceFunc(cancel), remaining: size}
 	return nil
+}
+
+// bufferDeliveries passes on what arrives and counts it in the backlog. After Abort it drops the deliveries.
+func (s *Source) bufferDeliveries(arriving <-chan Delivery, buffer chan<- *Delivery) {
+	defer close(buffer)
+
+	for delivery := range arriving {
+		open := s.backlog.Add(Footprint(&delivery))
+		if open {
+			buffer <- &delivery
+		}
+	}
 }
 
 // TakeAhead returns the next message that ReadAhead requested, or nil if there is none.
 func (s *Source) TakeAhead() (*Delivery, error) {
-	for b := s.batch; b != nil; {
+	batch := s.batch
+	if batch == nil {
+		return nil, nil
+	}
+
+	delivery, ok := batch.next()
+	if !ok {
+		return nil, s.endBatch()
+	}
+	s.backlog.Add(-Footprint(delivery))
+
+	batch.remaining--
+	if batch.remaining == 0 {
+		batch.cancel()
+		return delivery, s.endBatch()
+	}
+	return delivery, nil
+}
+
+// next waits for a delivery, and cancels the consumer if none arrives within batchTimeout. It reports false once the
+// consumer has ended.
+func (b *readAheadBatch) next() (*Delivery, bool) {
+	for {
 		select {
-		case d, open := <-b.deliveries:
-			if !open {
-				return nil, s.endBatch()
-			}
-			s.backlog.Add(-Footprint(d))
-			if b.left--; b.left == 0 {
-				b.cancel()
-				return d, s.endBatch()
-			}
-			return d, nil
+		case delivery, ok := <-b.deliveries:
+			return delivery, ok
 		case <-time.After(batchTimeout):
 			b.cancel()
 		}
 	}
-	return nil, nil
 }
 
+// endBatch waits for the batch's consumer to end, and then sends the deferred acks.
 func (s *Source) endBatch() error {
-	s.work.Wait()
-	acks := s.batch.acks
-	s.batch, s.acks = nil, unappliedAcks{} // the consumer's start passed all earlier acks on, and its end followed them
-	for _, tag := range acks {
+	s.batchWork.Wait()
+	deferredAcks := s.batch.deferredAcks
+	s.batch = nil
+
+	// All earlier acks are applied: starting the consumer passed them on to the queue, and its end followed them.
+	s.acks = unappliedAcks{}
+
+	for _, tag := range deferredAcks {
 		if err := s.Ack(tag); err != nil {
 			return err
 		}
@@ -95,28 +139,31 @@ func (s *Source) endBatch() error {
 }
 
 // Footprint estimates the memory that a delivery occupies.
-func Footprint(d *Delivery) int { return 1024 + len(d.Body) + valueFootprint(d.Headers) }
+func Footprint(d *Delivery) int { return deliveryOverhead + len(d.Body) + valueFootprint(d.Headers) }
 
+// valueFootprint estimates the memory of a header value, including nested values.
 func valueFootprint(value any) int {
-	size := 64
-	switch v := value.(type) {
+	size := valueOverhead
+
+	switch value := value.(type) {
 	case string:
-		size += len(v)
+		size += len(value)
 	case []byte:
-		size += len(v)
+		size += len(value)
 	case []any:
-		for _, element := range v {
+		for _, element := range value {
 			size += valueFootprint(element)
 		}
 	case Table:
-		for name, field := range v {
+		for name, field := range value {
 			size += len(name) + valueFootprint(field)
 		}
 	}
+
 	return size
 }
 
-// pacedBy returns a Broker whose connections obey the backlog.
+// pacedBy returns a Broker whose connections stop reading while the backlog is full.
 func (b *Broker) pacedBy(backlog *wire.Backlog) *Broker {
 	connect := func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 		conn, err := b.dialTCP(ctx, address, timeout)

@@ -7,52 +7,81 @@ import (
 	"rabbitonce/proxy/backoff"
 )
 
-// AMQP does not count unacknowledged messages. A quorum queue counts every client that holds one as a consumer, also after a
-// basic.get. A classic queue does not, so its readers consume from an empty queue beside it, which vanishes with the last of them.
+// A reader of dead letters must know whether another reader holds messages, but AMQP does not count unacknowledged
+// messages. A quorum queue counts every client that holds a message as a consumer, also after a basic.get. A classic
+// queue does not, so its readers consume from an empty marker queue, which vanishes with the last of them.
 
-// readersSuffix ends the name of that queue.
-const readersSuffix = ".readers"
+const (
+	readersSuffix       = ".readers" // ends the name of the marker queue
+	readersExpiryMillis = 60_000
+	maxQueueNameLength  = 255
+)
 
-// Announce makes this reader visible to others, and waits up to patience for them to end. It returns how many messages are ready
-// then, and whether another reader may hold more. Call it before the first Take.
-func (s *Source) Announce(ctx context.Context, patience time.Duration) (ready int, others bool, err error) {
+// Announce makes this reader visible to other readers, and waits up to timeout for them to end. It returns how many
+// messages are ready then, and whether another reader may hold more. Call it before the first Take.
+func (s *Source) Announce(ctx context.Context, timeout time.Duration) (ready int, others bool, err error) {
 	const pause = 200 * time.Millisecond
-	for until := time.Now().Add(patience); ; {
-		state, err := s.ch.QueueDeclarePassive(s.queue, true, false, false, false, nil)
+	deadline := time.Now().Add(timeout)
+
+	for {
+		state, err := inspectQueue(s.ch, s.queue)
 		if err != nil {
 			return 0, false, s.readError(err)
 		}
+
 		readers, leave := s.joinReaders()
-		if others = state.Consumers > 0 || readers > 1; !others || !time.Now().Before(until) || ctx.Err() != nil {
+		others = state.Consumers > 0 || readers > 1
+		mayWait := time.Now().Before(deadline) && ctx.Err() == nil
+		if !others || !mayWait {
 			return state.Messages, others, nil
 		}
+
 		leave()
-		_ = backoff.Sleep(ctx, backoff.Jitter(pause)) // so that two who wait do not meet again
+		_ = backoff.Sleep(ctx, backoff.Jitter(pause)) // the jitter keeps two waiting readers from colliding again
 	}
 }
 
-// joinReaders returns the number of readers of a classic queue, with this one. It is 0 if unknown, as without the permission.
+// joinReaders registers this Source as a reader of a classic queue until leave is called. It returns the number of
+// readers including this one, or 0 if the number is unknown, as without the permission.
 func (s *Source) joinReaders() (readers int, leave func()) {
-	const maxName = 255
-	name, arguments := s.queue+readersSuffix, Table{"x-queue-type": "classic", "x-expires": int32(60_000)}
-	for try := 0; try < 3 && len(name) <= maxName && !s.isQuorum(); try++ {
+	const maxTries = 3
+
+	marker := s.queue + readersSuffix
+	if len(marker) > maxQueueNameLength || s.isQuorum() {
+		return 0, func() {}
+	}
+
+	for range maxTries {
 		ch, err := s.Conn.Channel()
 		if err != nil {
 			break
 		}
-		state, err := ch.QueueDeclare(name, true, true, false, false, arguments)
+
+		readers, err := consumeMarkerQueue(ch, marker)
 		if err == nil {
-			_, err = ch.Consume(name, "", true, false, false, false, nil)
+			return readers, func() { _ = ch.Close() }
 		}
-		if err == nil {
-			state, err = ch.QueueDeclarePassive(name, true, true, false, false, nil)
-		}
-		if err == nil {
-			return state.Consumers, func() { _ = ch.Close() }
-		}
-		if !HasCode(err, NotFound) { // otherwise the last reader has just left
+
+		// NotFound is worth another try: the last reader has just left, which deleted the marker queue.
+		if !HasCode(err, NotFound) {
 			break
 		}
 	}
+
 	return 0, func() {}
+}
+
+// consumeMarkerQueue declares the marker queue, consumes from it, and returns how many consumers it has then.
+func consumeMarkerQueue(ch *Channel, name string) (consumers int, err error) {
+	arguments := Table{"x-queue-type": "classic", "x-expires": int32(readersExpiryMillis)}
+	if _, err := ch.QueueDeclare(name, durable, autoDelete, notExclusive, awaitReply, arguments); err != nil {
+		return 0, err
+	}
+
+	if _, err := ch.Consume(name, "", autoAck, notExclusive, includeLocal, awaitReply, nil); err != nil {
+		return 0, err
+	}
+
+	state, err := ch.QueueDeclarePassive(name, durable, autoDelete, notExclusive, awaitReply, nil)
+	return state.Consumers, err
 }

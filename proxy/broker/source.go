@@ -11,98 +11,101 @@ import (
 	"rabbitonce/proxy/broker/internal/wire"
 )
 
-// requeueTimeout bounds the wait for requeued messages to be ready again: another client may take them meanwhile.
-const requeueTimeout = 2 * time.Second
+const (
+	// requeueTimeout bounds the wait for requeued messages to be ready again: another client may take them meanwhile.
+	requeueTimeout = 2 * time.Second
 
-// requeueTimeEach extends requeueTimeout for each message.
-const requeueTimeEach = 200 * time.Microsecond
+	// requeueTimePerMessage extends requeueTimeout.
+	requeueTimePerMessage = 200 * time.Microsecond
+
+	requeuePollInterval = 20 * time.Millisecond
+)
 
 // Source reads dead letters for a redrive, on its own connection. It is used by one goroutine.
 type Source struct {
-	Conn   *Connection
-	ch     *Channel
-	queue  string
-	closed <-chan *AMQPError
-	grants Grants
+	Conn *Connection
 
-	isQuorum func() bool
+	ch       *Channel
+	queue    string
+	closed   <-chan *AMQPError
+	grants   Grants
+	isQuorum func() bool // asks the broker at the first call
 	acks     unappliedAcks
-	batch    *batch // nil unless messages are being read ahead
-	batches  int    // how many were started
-	backlog  *wire.Backlog
-	work     sync.WaitGroup // the goroutines of the batch
+
+	batch          *readAheadBatch // nil unless messages are being read ahead
+	batchesStarted int
+	batchWork      sync.WaitGroup // the goroutines of the batch
+	backlog        *wire.Backlog
 }
 
 // OpenSource connects and returns how many messages are ready. If ctx ends during the call, the connection is closed.
-func (b *Broker) OpenSource(ctx context.Context, queue string) (s *Source, ready int, err error) {
-	s = &Source{queue: queue, grants: b.Grants(), backlog: wire.NewBacklog()}
-	s.isQuorum = sync.OnceValue(func() bool {
-		kind, _ := QueueType(s.Conn, queue) // Take reports what is wrong
-		return kind == TypeQuorum
+func (b *Broker) OpenSource(ctx context.Context, queue string) (source *Source, ready int, err error) {
+	source = &Source{queue: queue, grants: b.Grants(), backlog: wire.NewBacklog()}
+	source.isQuorum = sync.OnceValue(func() bool {
+		queueType, _ := QueueType(source.Conn, queue) // Take reports what is wrong
+		return queueType == TypeQuorum
 	})
-	if s.Conn, err = b.pacedBy(s.backlog).Dial(ctx, "redrive"); err != nil {
+
+	source.Conn, err = b.pacedBy(source.backlog).Dial(ctx, "redrive")
+	if err != nil {
 		return nil, 0, fmt.Errorf("connect: %w", err)
 	}
-	stop := context.AfterFunc(ctx, s.Abort)
+
+	stop := context.AfterFunc(ctx, source.Abort)
 	defer stop()
-	if s.ch, err = s.Conn.Channel(); err != nil {
-		s.Abort()
+
+	source.ch, err = source.Conn.Channel()
+	if err != nil {
+		source.Abort()
 		return nil, 0, fmt.Errorf("open channel: %w", Explain(err))
 	}
-	s.closed = s.ch.NotifyClose(make(chan *AMQPError, 1))
-	if ready, err = countReady(s.ch, queue); err != nil {
-		s.Abort()
+	source.closed = source.ch.NotifyClose(make(chan *AMQPError, 1))
+
+	state, err := inspectQueue(source.ch, queue)
+	if err != nil {
+		source.Abort()
 		return nil, 0, fmt.Errorf("check queue %s: %w", queue, Explain(err))
 	}
-	return s, ready, nil
+	return source, state.Messages, nil
 }
 
-// Take gets the first message of the queue without acknowledging it. ok is false if none is ready.
+// Take gets the first message of the queue without acknowledging it. ok is false if no message is ready.
 func (s *Source) Take() (d *Delivery, ok bool, err error) {
-	if d, err := s.TakeAhead(); d != nil || err != nil {
-		return d, err == nil, err
+	d, err = s.TakeAhead()
+	if err != nil {
+		return d, false, err
 	}
-	taken, ok, err := s.ch.Get(s.queue, false)
+	if d != nil {
+		return d, true, nil
+	}
+
+	taken, ok, err := s.ch.Get(s.queue, manualAck)
 	if err != nil {
 		return nil, false, s.readError(err)
 	}
+
 	s.acks.afterCall()
 	return &taken, ok, nil
 }
 
-// CanClose reports whether Close would lose no ack. If not, the caller must Take again, and settle or keep that message too: only
-// reading makes a quorum queue's channel pass on the acks that it holds back.
-func (s *Source) CanClose() bool { return !s.acks.mayBeHeldBack() || !s.isQuorum() }
-
-func (s *Source) readError(err error) error {
-	if reply, ok := errors.AsType[*AMQPError](err); !ok || !reply.Server {
-		err = s.endCause(err)
-	}
-	return s.grants.Advise(fmt.Errorf("get a dead letter from queue %s: %w", s.queue, ExplainOn(AccessRead, err)))
-}
-
-// Ack removes a taken message from the queue.
+// Ack removes a taken message from the queue. While messages are being read ahead, the ack waits for the batch's end.
 func (s *Source) Ack(tag uint64) error {
 	if s.batch != nil {
-		s.batch.acks = append(s.batch.acks, tag)
+		s.batch.deferredAcks = append(s.batch.deferredAcks, tag)
 		return nil
 	}
-	if err := s.ch.Ack(tag, false); err != nil {
+
+	if err := s.ch.Ack(tag, onlyThisTag); err != nil {
 		return s.endCause(err)
 	}
+
 	s.acks.recent++
 	return nil
 }
 
-// endCause prefers the channel's close notice to err, which says only that the channel is closed.
-func (s *Source) endCause(err error) error {
-	select {
-	case notice := <-s.closed:
-		return ChannelEnd(notice)
-	case <-time.After(NoticeTimeout):
-		return Explain(err)
-	}
-}
+// CanClose reports whether all acks would survive Close. If not, the caller must Take again, and settle or keep that
+// message too: only reading makes a quorum queue's channel pass on the acks that it holds back.
+func (s *Source) CanClose() bool { return !s.acks.mayBeHeldBack() || !s.isQuorum() }
 
 // Abort closes the connection, which fails a call that waits for the broker.
 func (s *Source) Abort() {
@@ -110,38 +113,83 @@ func (s *Source) Abort() {
 	Disconnect(s.Conn)
 }
 
-// Close requeues the unacked messages, and waits until they are ready again, so that the next command finds them. After CanClose,
-// nil means that the queue has every ack.
-//
-// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. Before, it counts like closing the channel and
-// changes the order. A classic queue puts messages back in place either way.
+// Close requeues the unacked messages, and waits until they are ready again, so that the next command finds them. If
+// CanClose reported true, a nil error means that the queue has every ack.
 func (s *Source) Close(ctx context.Context, unacked int) error {
 	defer s.Abort()
-	awaitRequeue := s.watchRequeue(unacked)
-	if unacked > 0 && VersionNumber(ServerVersion(s.Conn)) >= 403 && s.ch.Nack(0, true, true) == nil {
-		awaitRequeue(ctx) // the channel may hold nacks back too
-		awaitRequeue = func(context.Context) {}
+
+	if unacked <= 0 {
+		return s.closeChannel()
 	}
-	if err := s.ch.Close(); err != nil {
-		return fmt.Errorf("close channel: %w", s.endCause(err))
+	awaitRequeue := s.watchRequeue(unacked)
+
+	// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. Before, it counts like closing
+	// the channel and changes the order. A classic queue puts messages back in place either way.
+	if VersionNumber(ServerVersion(s.Conn)) >= version4_3 {
+		err := s.ch.Nack(0, allUpToTag, returnToQueue) // tag 0 stands for all deliveries
+		if err == nil {
+			awaitRequeue(ctx) // before closing, because the channel may hold nacks back
+			return s.closeChannel()
+		}
+	}
+
+	if err := s.closeChannel(); err != nil {
+		return err
 	}
 	awaitRequeue(ctx)
 	return nil
 }
 
-// watchRequeue returns a function that waits until n more messages are ready than now, if it can count them.
+func (s *Source) closeChannel() error {
+	if err := s.ch.Close(); err != nil {
+		return fmt.Errorf("close channel: %w", s.endCause(err))
+	}
+	return nil
+}
+
+// watchRequeue returns a function that waits until n more messages are ready than now. That function gives up after a
+// timeout, or if the messages cannot be counted.
 func (s *Source) watchRequeue(n int) func(context.Context) {
-	if n == 0 {
+	readyBefore, err := countReady(s.Conn, s.queue, AccessRead)
+	if err != nil {
 		return func(context.Context) {}
 	}
-	before, err := checkBacklog(s.Conn, s.queue, AccessRead)
+
 	return func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, requeueTimeout+time.Duration(n)*requeueTimeEach)
+		ctx, cancel := context.WithTimeout(ctx, requeueTimeout+time.Duration(n)*requeueTimePerMessage)
 		defer cancel()
-		for now := 0; err == nil; err = backoff.Sleep(ctx, 20*time.Millisecond) {
-			if now, err = checkBacklog(s.Conn, s.queue, AccessRead); err != nil || now >= before+n {
+
+		for {
+			ready, err := countReady(s.Conn, s.queue, AccessRead)
+			if err != nil || ready >= readyBefore+n {
+				return
+			}
+			if err := backoff.Sleep(ctx, requeuePollInterval); err != nil {
 				return
 			}
 		}
+	}
+}
+
+// readError explains a failed read from the queue, and adds the remedy for a missing permission.
+func (s *Source) readError(err error) error {
+	reply, ok := errors.AsType[*AMQPError](err)
+	fromBroker := ok && reply.Server
+	if !fromBroker {
+		err = s.endCause(err)
+	}
+
+	err = fmt.Errorf("get a dead letter from queue %s: %w", s.queue, ExplainOn(AccessRead, err))
+	return s.grants.Advise(err)
+}
+
+// endCause returns why the channel ended. It prefers the close notice to err, which says only that the channel is
+// closed.
+func (s *Source) endCause(err error) error {
+	select {
+	case notice := <-s.closed:
+		return ChannelEnd(notice)
+	case <-time.After(NoticeTimeout):
+		return Explain(err)
 	}
 }

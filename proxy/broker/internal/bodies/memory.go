@@ -12,127 +12,152 @@ import (
 const (
 	// ownMemory is what the process needs besides bodies.
 	ownMemory = 20 << 20
-	// The bounds of the size from which a message counts as large.
-	minLargeBody, maxLargeBody = 16 << 10, 256 << 10
+
+	// The bounds of Limits.LargeSize.
+	minLargeSize = 16 << 10
+	maxLargeSize = 256 << 10
+
 	// minAllocation keeps a short body from sharing a block with other objects, which would delay its collection.
 	minAllocation = 32
+
+	// pruneSlack is how far the list of allocations may grow, beyond doubling, before it is pruned again.
+	pruneSlack = 64
+
+	// allAllocations is a serial number that no allocation exceeds.
+	allAllocations = math.MaxUint64
 )
 
 // Limits are sizes in bytes.
 type Limits struct {
-	Large  int64 // smaller messages are bounded by the prefetch alone
-	Shared int64 // for all large messages together
-	Alone  int64 // the same, for a queue that has none yet
+	LargeSize int64 // a message of at least this size is large; smaller ones are bounded by the prefetch alone
+	Shared    int64 // the limit for all large messages together
+	Max       int64 // replaces Shared for a queue that holds no large message yet
 }
 
-// Divide divides a memory limit. prefetch is the sum over all queues.
+// Divide derives the Limits from the process's memory limit. prefetch is the sum over all queues.
 func Divide(limit int64, prefetch int) Limits {
+	forSmallMessages := limit / 8
+	forLargeMessages := limit / 2
+
+	largeSize := forSmallMessages / int64(max(prefetch, 1))
+	largeSize = max(largeSize, minLargeSize)
+	largeSize = min(largeSize, maxLargeSize)
+
 	return Limits{
-		Large:  min(max(limit/8/int64(max(prefetch, 1)), minLargeBody), maxLargeBody),
-		Shared: limit / 2, Alone: max(limit/2, limit-ownMemory),
+		LargeSize: largeSize,
+		Shared:    forLargeMessages,
+		Max:       max(forLargeMessages, limit-ownMemory),
 	}
 }
 
-// Memory allocates the bodies of all queues' large messages within the process's memory limit. A message counts with its body and
-// headers until the body has been garbage-collected, so nobody has to release it. Memory is safe for concurrent use.
+// Memory accounts for the large messages of all queues. A message counts with its body and headers until the body has
+// been garbage-collected, so callers never release it. Memory is safe for concurrent use.
 type Memory struct {
 	limits Limits
 
-	mu        sync.Mutex
-	bodies    []allocation
-	serial    uint64 // of the latest allocation
-	used      int64
-	pruneAt   int
-	collected time.Time
-	line      []*reservation // oldest first, one for each owner at most
+	mu           sync.Mutex
+	allocations  []allocation // oldest first
+	lastSerial   uint64       // the serial number of the latest allocation
+	used         int64        // the total size of allocations
+	pruneAt      int          // allocations is pruned when it is longer than this
+	lastGC       time.Time
+	reservations []*reservation // oldest first, at most one for each queue
 }
 
+// allocation is a large message that may still be in memory.
 type allocation struct {
-	first  weak.Pointer[byte]
+	body   weak.Pointer[byte] // points to nil once the body has been garbage-collected
 	size   int64
-	owner  *Store
+	owner  *Allocator
 	serial uint64
 }
 
 // NewMemory returns an empty Memory.
 func NewMemory(limits Limits) *Memory { return &Memory{limits: limits} }
 
-// LargestBody is the size above which a body never fits.
-func (m *Memory) LargestBody() int64 { return m.limits.Alone }
+// LargestBody returns the size above which a body never fits.
+func (m *Memory) LargestBody() int64 { return m.limits.Max }
 
-// Allocate returns a body of this length for a message of this size, or nil if there is no room.
-func (s *Store) Allocate(length, size int64) []byte {
-	m := s.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.reservationLocked(s)
-	if r != nil && r.state != inUse {
-		r = nil // it is for a message that has yet to be requeued
-	}
-	if reserved := r != nil && size <= r.size; size > m.limits.Alone || !reserved && !m.makeRoomLocked(s, size, r, 0) {
-		return nil
-	}
-	if r != nil {
-		if r.size -= size; r.size <= 0 {
-			m.removeLocked(r)
-		}
-	}
-	body := make([]byte, length, max(length, minAllocation))
-	m.serial++
-	m.bodies, m.used = append(m.bodies, allocation{firstByte(body), size, s, m.serial}), m.used+size
+// addLocked allocates a body of bodyLength bytes, and counts messageSize bytes against its owner.
+func (m *Memory) addLocked(owner *Allocator, bodyLength, messageSize int64) []byte {
+	body := make([]byte, bodyLength, max(bodyLength, minAllocation))
+
+	m.lastSerial++
+	m.allocations = append(m.allocations, allocation{
+		body:   weakPointerTo(body),
+		size:   messageSize,
+		owner:  owner,
+		serial: m.lastSerial,
+	})
+	m.used += messageSize
+
 	return body
 }
 
-func firstByte(body []byte) weak.Pointer[byte] { return weak.Make(&body[:1][0]) }
-
-// makeRoomLocked collects garbage only if size does not fit otherwise, and the last collection is at least this long ago.
-// own is the owner's reservation, or nil.
+// tryToFitLocked reports whether owner may allocate size more bytes. If they do not fit at once, it runs the garbage
+// collector, unless the last run was less than gcInterval ago. own is the owner's reservation, or nil.
 //
-// The lock stays held during the collection. Reading a weak pointer meanwhile, as pruneLocked does, would keep its body alive for
-// that cycle, and a message would be returned although there is room.
-func (m *Memory) makeRoomLocked(owner *Store, size int64, own *reservation, interval time.Duration) bool {
+// The lock stays held during the collection. Reading a weak pointer meanwhile, as pruneLocked does, would keep its body
+// alive for that cycle, and a message would be requeued although there is enough memory.
+func (m *Memory) tryToFitLocked(owner *Allocator, size int64, own *reservation, gcInterval time.Duration) bool {
 	fits := func() bool {
-		kept := m.keptLocked(own)
-		return m.used+kept+size <= m.limits.Shared || m.fitsLocked(owner, size+kept, math.MaxUint64)
+		needed := size + m.reservedForOthersLocked(own)
+		return m.used+needed <= m.limits.Shared || m.fitsLocked(owner, needed, allAllocations)
 	}
-	if !fits() || len(m.bodies) > m.pruneAt {
+
+	if !fits() || len(m.allocations) > m.pruneAt {
 		m.pruneLocked()
 	}
-	if !fits() && time.Since(m.collected) >= interval {
+
+	if !fits() && time.Since(m.lastGC) >= gcInterval {
 		runtime.GC()
-		m.collected = time.Now()
+		m.lastGC = time.Now()
 		m.pruneLocked()
 	}
+
 	return fits()
 }
 
-// fitsLocked reports whether size fits beside the allocations up to a serial number. A queue that has none may exceed the shared
-// part, so that a queue that fills that part does not stop the others.
-func (m *Memory) fitsLocked(owner *Store, size int64, upTo uint64) bool {
-	limit := m.limits.Alone
-	for _, a := range m.bodies {
-		if a.serial > upTo {
+// fitsLocked reports whether size bytes fit beside the allocations up to the serial number lastSerial. An owner that
+// holds none of these may exceed Limits.Shared, so that one queue that fills the shared part does not stop the others.
+func (m *Memory) fitsLocked(owner *Allocator, size int64, lastSerial uint64) bool {
+	total := size
+	limit := m.limits.Max
+
+	for _, allocated := range m.allocations {
+		if allocated.serial > lastSerial {
 			break
 		}
-		if size += a.size; a.owner == owner {
+
+		total += allocated.size
+		if allocated.owner == owner {
 			limit = m.limits.Shared
 		}
 	}
-	return size <= limit
+
+	return total <= limit
 }
 
+// pruneLocked forgets the allocations whose bodies have been garbage-collected.
 func (m *Memory) pruneLocked() {
-	m.bodies = slices.DeleteFunc(m.bodies, func(a allocation) bool { return a.first.Value() == nil })
-	m.used, m.pruneAt = 0, 2*len(m.bodies)+64
-	for _, a := range m.bodies {
-		m.used += a.size
+	isCollected := func(a allocation) bool { return a.body.Value() == nil }
+	m.allocations = slices.DeleteFunc(m.allocations, isCollected)
+	m.pruneAt = 2*len(m.allocations) + pruneSlack
+
+	m.used = 0
+	for _, allocated := range m.allocations {
+		m.used += allocated.size
 	}
 }
 
-func (m *Memory) holdersLocked() map[*Store]int64 {
-	holders := map[*Store]int64{}
-	for _, a := range m.bodies {
-		holders[a.owner] += a.size
+// usageByOwnerLocked returns how many bytes each queue holds. It omits the queues that hold none.
+func (m *Memory) usageByOwnerLocked() map[*Allocator]int64 {
+	usage := map[*Allocator]int64{}
+	for _, allocated := range m.allocations {
+		usage[allocated.owner] += allocated.size
 	}
-	return holders
+	return usage
 }
+
+// weakPointerTo returns a weak pointer to the first byte of body's array. body may be empty, but needs a capacity.
+func weakPointerTo(body []byte) weak.Pointer[byte] { return weak.Make(&body[:1][0]) }

@@ -9,11 +9,11 @@ import (
 
 const mib = 1 << 20
 
-func take(s *Store, size int64) []byte { return s.Allocate(size, size) }
+func take(s *Allocator, size int64) []byte { return s.Allocate(size, size) }
 
 func TestMemoryCountsABodyWhileItIsInUse(t *testing.T) {
 	m := NewMemory(Divide(2*mib, 1))
-	a, b := NewStore(m, ""), NewStore(m, "")
+	a, b := NewAllocator(m, ""), NewAllocator(m, "")
 	first := take(a, mib)
 	if first == nil || take(a, mib/2) != nil {
 		t.Fatal("want room for the first body only")
@@ -22,7 +22,7 @@ func TestMemoryCountsABodyWhileItIsInUse(t *testing.T) {
 	if !b.Reserve(mib) {
 		t.Fatal("no room after the body was dropped")
 	}
-	b.Use()
+	b.UseReservation()
 	if take(a, mib/2) != nil || take(b, mib) == nil || m.IsShort() {
 		t.Error("want the room to go to the queue that reserved it, which ends the reservation")
 	}
@@ -30,7 +30,7 @@ func TestMemoryCountsABodyWhileItIsInUse(t *testing.T) {
 
 func TestAFullSharedPartLeavesOtherQueuesOneBody(t *testing.T) {
 	m := NewMemory(Divide(57*mib, 1))
-	holder, a, b := NewStore(m, ""), NewStore(m, ""), NewStore(m, "")
+	holder, a, b := NewAllocator(m, ""), NewAllocator(m, ""), NewAllocator(m, "")
 	held := [][]byte{take(holder, 28*mib), take(a, 3*mib)}
 	if held[1] == nil || take(a, mib) != nil || take(holder, mib) != nil {
 		t.Error("want room only for the first body of another queue")
@@ -45,12 +45,12 @@ func TestAFullSharedPartLeavesOtherQueuesOneBody(t *testing.T) {
 func TestARequestHoldsUpOthersOnlyWhenThatHelps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory(Divide(20*mib, 1))
-		holder, waiter, other := NewStore(m, ""), NewStore(m, ""), NewStore(m, "")
+		holder, waiter, other := NewAllocator(m, ""), NewAllocator(m, ""), NewAllocator(m, "")
 		held := take(holder, 6*mib)
 		if waiter.Reserve(8*mib) || !other.Reserve(3*mib) {
 			t.Fatal("want room for the later and smaller request only")
 		}
-		other.Use()
+		other.UseReservation()
 		later := take(other, 3*mib)
 		runtime.KeepAlive(held)
 		if waiter.Reserve(8*mib) || take(other, mib) != nil {
@@ -63,17 +63,17 @@ func TestARequestHoldsUpOthersOnlyWhenThatHelps(t *testing.T) {
 	})
 }
 
-func TestOnlyTheLargerHoldersAreAskedForRoom(t *testing.T) {
+func TestOnlyTheLargerHoldersAreAskedForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory(Divide(20*mib, 1))
-		much, little, waiter := take(NewStore(m, ""), 6*mib), take(NewStore(m, ""), mib), NewStore(m, "")
+		much, little, waiter := take(NewAllocator(m, ""), 6*mib), take(NewAllocator(m, ""), mib), NewAllocator(m, "")
 		waiter.Reserve(8 * mib)
 		early := m.IsWanted(much, time.Second)
 		time.Sleep(time.Second)
 		if early || !m.IsWanted(much, time.Second) || m.IsWanted(little, time.Second) || m.IsWanted(make([]byte, 100), time.Second) {
 			t.Error("want only the large holder's body, and only after the wait")
 		}
-		if waiter.Withdraw(); m.IsWanted(much, time.Second) {
+		if waiter.CancelReservation(); m.IsWanted(much, time.Second) {
 			t.Error("wanted without a request")
 		}
 	})

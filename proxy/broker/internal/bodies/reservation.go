@@ -6,119 +6,154 @@ import (
 )
 
 const (
-	// reservationTime is how long room is kept for a returned message, which another replica may have taken.
+	// reservationTime is how long memory stays reserved for a requeued message, which another replica may have taken.
 	reservationTime = 5 * time.Second
-	// RoomInterval is the longest pause between two looks for room.
-	RoomInterval = 500 * time.Millisecond
+
+	// MaxPollInterval is the longest pause between two checks for free memory.
+	MaxPollInterval = 500 * time.Millisecond
 )
 
-// reservation is a queue's place in the line for memory. Queues take turns, so that a busy one cannot make another return the same
-// message again and again.
+// reservation is a queue's entry in the wait list for memory. Queues take turns, so that a busy queue cannot make
+// another requeue the same message again and again.
 type reservation struct {
-	owner *Store
-	size  int64
-	state reservationState
-	since time.Time
-	after uint64 // the serial number of the latest allocation before it
+	owner      *Allocator
+	size       int64
+	state      reservationState
+	since      time.Time
+	lastSerial uint64 // the serial number of the latest allocation when the reservation was requested
 }
 
 type reservationState uint8
 
 const (
-	requested reservationState = iota
-	granted
-	inUse // the owner's next bodies draw on it
+	requested reservationState = iota // the owner waits for memory
+	granted                           // the memory is kept free for the owner
+	inUse                             // the owner's next bodies draw on the memory
 )
 
-// IsShort reports whether a queue is waiting for room.
+// IsShort reports whether a queue is waiting for memory.
 func (m *Memory) IsShort() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.line) > 0
+
+	return len(m.reservations) > 0
 }
 
-// IsWanted reports whether a queue has waited this long for room, and body belongs to a queue that holds at least an average share.
-func (m *Memory) IsWanted(body []byte, waited time.Duration) bool {
+// IsWanted reports whether body should be freed for a waiting queue: some queue has waited for memory for at least
+// minWait, and body belongs to a queue that holds at least an average share.
+func (m *Memory) IsWanted(body []byte, minWait time.Duration) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	starves := func(r *reservation) bool { return r.state == requested && time.Since(r.since) >= waited }
-	if cap(body) == 0 || !slices.ContainsFunc(m.line, starves) {
+
+	isStarving := func(r *reservation) bool { return r.state == requested && time.Since(r.since) >= minWait }
+	if cap(body) == 0 || !slices.ContainsFunc(m.reservations, isStarving) {
 		return false
 	}
-	first := firstByte(body)
-	i := slices.IndexFunc(m.bodies, func(a allocation) bool { return a.first == first })
+
+	pointer := weakPointerTo(body)
+	i := slices.IndexFunc(m.allocations, func(a allocation) bool { return a.body == pointer })
 	if i < 0 {
-		return false
+		return false // not a large body
 	}
-	holders := m.holdersLocked()
-	return holders[m.bodies[i].owner]*int64(len(holders)) >= m.used
+
+	usage := m.usageByOwnerLocked()
+	held := usage[m.allocations[i].owner]
+	return held*int64(len(usage)) >= m.used // held >= average, without rounding
 }
 
-// Reserve puts the queue in line unless it is there, and reports whether size bytes are now kept for it. Use or Withdraw must follow.
-func (s *Store) Reserve(size int64) bool {
-	m := s.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	r := m.reservationLocked(s)
-	if r == nil || r.state == inUse {
-		m.removeLocked(r)
-		r = &reservation{owner: s, since: time.Now(), after: m.serial}
-		m.line = append(m.line, r)
+// Reserve adds the queue to the wait list, unless it waits already, and reports whether size bytes are now reserved for
+// it. UseReservation or CancelReservation must follow.
+func (a *Allocator) Reserve(size int64) bool {
+	memory := a.memory
+	memory.mu.Lock()
+	defer memory.mu.Unlock()
+
+	own := memory.reservationLocked(a)
+	if own == nil || own.state == inUse { // start again at the end of the list
+		memory.removeReservationLocked(own)
+		own = &reservation{owner: a, since: time.Now(), lastSerial: memory.lastSerial}
+		memory.reservations = append(memory.reservations, own)
 	}
-	if r.state == requested || size > r.size {
-		r.state = requested
-		if m.makeRoomLocked(s, size, r, min(time.Since(r.since)/4, RoomInterval/2)) { // all who wait share the collections
-			r.state = granted
+
+	if size > own.size { // an earlier grant does not cover the new size
+		own.state = requested
+	}
+
+	if own.state == requested {
+		// All waiting queues share the garbage collections, which become rarer as the wait goes on.
+		gcInterval := min(time.Since(own.since)/4, MaxPollInterval/2)
+		fits := memory.tryToFitLocked(a, size, own, gcInterval)
+		if fits {
+			own.state = granted
 		}
 	}
-	r.size = size
-	return r.state == granted
+
+	own.size = size
+	return own.state == granted
 }
 
-// Use lets the queue's bodies draw on its granted reservation for reservationTime.
-func (s *Store) Use() {
-	m := s.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if r := m.reservationLocked(s); r != nil {
-		r.state = inUse
-		time.AfterFunc(reservationTime, func() {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.removeLocked(r)
-		})
+// UseReservation lets the queue's bodies draw on its granted reservation for reservationTime.
+func (a *Allocator) UseReservation() {
+	memory := a.memory
+	memory.mu.Lock()
+	defer memory.mu.Unlock()
+
+	if own := memory.reservationLocked(a); own != nil {
+		own.state = inUse
+		time.AfterFunc(reservationTime, func() { memory.removeReservation(own) })
 	}
 }
 
-// Withdraw takes the queue out of the line.
-func (s *Store) Withdraw() {
-	m := s.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.removeLocked(m.reservationLocked(s))
+// CancelReservation removes the queue from the wait list.
+func (a *Allocator) CancelReservation() {
+	a.memory.mu.Lock()
+	defer a.memory.mu.Unlock()
+
+	own := a.memory.reservationLocked(a)
+	a.memory.removeReservationLocked(own)
 }
 
-// keptLocked is the room that a queue must leave to others; own is its reservation, or nil. A request holds up those behind it only
-// once the bodies that preceded it leave enough room: until then it would gain nothing, and those bodies may stay for long.
-func (m *Memory) keptLocked(own *reservation) (kept int64) {
-	ahead := true
-	for _, r := range m.line {
-		if r == own {
-			ahead = false
-		} else if r.state != requested || ahead && m.fitsLocked(r.owner, r.size, r.after) {
-			kept += r.size
+// reservedForOthersLocked returns how many bytes a queue must leave free for other queues. own is the queue's
+// reservation, or nil.
+//
+// A granted reservation always counts. A request counts only if it is ahead of own, and fits beside the bodies that
+// are older than the request. Until it fits, holding up other queues gains nothing, and those bodies may stay for long.
+func (m *Memory) reservedForOthersLocked(own *reservation) int64 {
+	var reserved int64
+	isAhead := true
+
+	for _, other := range m.reservations {
+		switch {
+		case other == own:
+			isAhead = false
+		case other.state != requested:
+			reserved += other.size
+		case isAhead && m.fitsLocked(other.owner, other.size, other.lastSerial):
+			reserved += other.size
 		}
 	}
-	return kept
+
+	return reserved
 }
 
-func (m *Memory) reservationLocked(owner *Store) *reservation {
-	if i := slices.IndexFunc(m.line, func(r *reservation) bool { return r.owner == owner }); i >= 0 {
-		return m.line[i]
+// reservationLocked returns the owner's reservation, or nil if it has none.
+func (m *Memory) reservationLocked(owner *Allocator) *reservation {
+	for _, r := range m.reservations {
+		if r.owner == owner {
+			return r
+		}
 	}
 	return nil
 }
 
-func (m *Memory) removeLocked(r *reservation) {
-	m.line = slices.DeleteFunc(m.line, func(other *reservation) bool { return other == r })
+func (m *Memory) removeReservation(r *reservation) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	m.removeReservationLocked(r)
+}
+
+// removeReservationLocked takes r off the wait list. It does nothing if r is nil or was removed already.
+func (m *Memory) removeReservationLocked(r *reservation) {
+	m.reservations = slices.DeleteFunc(m.reservations, func(other *reservation) bool { return other == r })
 }

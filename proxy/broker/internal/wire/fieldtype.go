@@ -2,114 +2,176 @@ package wire
 
 import "encoding/binary"
 
-// Header fields of type L are rewritten to type l while reading. Both are signed 64-bit integers
-// (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3). py-amqp (Celery, Kombu) writes L for large numbers, RabbitMQ 3.x
-// passes it on, and the AMQP library closes the whole connection when it reads one.
+// Header fields of type L are translated to type l while reading. Both are signed 64-bit integers
+// (https://www.rabbitmq.com/amqp-0-9-1-errata#section_3). py-amqp (Celery, Kombu) writes L for large numbers, RabbitMQ
+// 3.x passes it on, and the AMQP library closes the whole connection when it reads such a field.
 
+// The AMQP library's limits for tables and arrays.
 const (
-	// MaxNesting and MaxElements limit tables and arrays, as in the library.
-	MaxNesting, MaxElements = 32, 8192
-
-	flagsAt = 12 // in a content header, after the size of the body
-
-	// What the AMQP library allocates for a header beyond its bytes on the wire. A table of many short fields grows up to fortyfold.
-	fieldOverhead, tableOverhead = 96, 352
+	MaxNesting  = 32
+	MaxElements = 8192
 )
 
-// translateProperties rewrites the header table of a content header in place. It estimates the memory of the decoded table, and
-// reports false for one that the library would refuse.
-func translateProperties(payload []byte) (size int64, ok bool) {
-	at, ok := headersAt(payload)
-	if at == 0 || !ok {
+// What the AMQP library allocates for headers beyond their bytes on the wire. A table of many short fields grows up to
+// fortyfold.
+const (
+	fieldOverhead = 96
+	tableOverhead = 352
+)
+
+// The property flags of a content header.
+const (
+	flagContentType     = 1 << 15
+	flagContentEncoding = 1 << 14
+	flagHeaders         = 1 << 13
+	flagMessageID       = 1 << 7
+	flagMoreFlags       = 1
+)
+
+// The field types of variable size.
+const (
+	typeString = 'S'
+	typeBytes  = 'x'
+	typeArray  = 'A'
+	typeTable  = 'F'
+)
+
+// fixedSizes has the size of each fixed-size field type, including the type byte. It has 0 for all other types.
+var fixedSizes = [256]uint8{
+	'V': 1,
+	't': 2, 'b': 2, 'B': 2,
+	's': 3, 'u': 3,
+	'I': 5, 'i': 5, 'f': 5,
+	'D': 6,
+	'l': 9, 'L': 9, 'd': 9, 'T': 9,
+}
+
+// translateProperties changes each field of type L in a content header to type l, in place. It returns an estimate of
+// the memory that the decoded headers need, and whether the library can decode them.
+func translateProperties(payload []byte) (decodedSize int64, decodable bool) {
+	offset, ok := findHeaderTable(payload)
+	if offset == 0 || !ok {
 		return 0, ok
 	}
-	table, _, ok := cutLongString(payload[at:])
-	size = int64(len(table))
-	ok = ok && translateFields(table, true, 0, &size)
-	return size, ok
+
+	table, _, ok := cutLongString(payload[offset:])
+	if !ok {
+		return 0, false
+	}
+
+	decodedSize = int64(len(table))
+	decodable = translateFields(table, typeTable, 0, &decodedSize)
+	return decodedSize, decodable
 }
 
-// headersAt finds the header table in a content header, or returns 0. Two optional properties precede it
-// (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
-func headersAt(payload []byte) (at int, ok bool) {
-	const moreFlags = 1
-	const hasType, hasEncoding, hasHeaders = 1 << 15, 1 << 14, 1 << 13
-	if len(payload) < flagsAt+2 {
+// findHeaderTable returns the offset of the header table in a content header, or 0 if there is no table. ok is false if
+// the properties before the table are malformed.
+func findHeaderTable(payload []byte) (offset int, ok bool) {
+	if len(payload) < propertiesOffset {
 		return 0, true
 	}
-	flags := binary.BigEndian.Uint16(payload[flagsAt:])
-	if flags&hasHeaders == 0 || flags&moreFlags != 0 {
+
+	flags := binary.BigEndian.Uint16(payload[flagsOffset:])
+	if flags&flagHeaders == 0 || flags&flagMoreFlags != 0 {
 		return 0, true
 	}
-	rest, ok := payload[flagsAt+2:], true
-	for _, before := range []uint16{hasType, hasEncoding} {
-		if ok && flags&before != 0 {
-			rest, ok = skipShortString(rest)
+
+	// Two optional properties precede the table (https://www.rabbitmq.com/resources/specs/amqp0-9-1.pdf, 4.2.6.1).
+	rest := payload[propertiesOffset:]
+	for _, flag := range []uint16{flagContentType, flagContentEncoding} {
+		if flags&flag == 0 {
+			continue
+		}
+
+		_, rest, ok = cutShortString(rest)
+		if !ok {
+			return 0, false
 		}
 	}
-	return len(payload) - len(rest), ok
+
+	return len(payload) - len(rest), true
 }
 
-// translateFields translates the content of a table (named) or an array, and reports whether the library can decode it.
-// It adds the overhead of decoding to size.
-func translateFields(b []byte, named bool, depth int, size *int64) bool {
-	if named {
-		*size += tableOverhead
+// translateFields calls translateValue for each field of a table or an array, and reports whether the library can
+// decode them all. It adds the overhead of decoding to decodedSize.
+func translateFields(fields []byte, containerType byte, depth int, decodedSize *int64) bool {
+	if containerType == typeTable {
+		*decodedSize += tableOverhead
 	}
-	ok := depth <= MaxNesting
-	for n := 0; ok && len(b) > 0 && n < MaxElements; n++ {
-		if named {
-			b, _ = skipShortString(b) // nil if malformed, which translateValue refuses
+	if depth > MaxNesting {
+		return false
+	}
+
+	for count := 0; len(fields) > 0 && count < MaxElements; count++ {
+		if containerType == typeTable {
+			// Skip the field's name. A malformed name leaves nil, which translateValue refuses.
+			_, fields, _ = cutShortString(fields)
 		}
-		*size += fieldOverhead
-		b, ok = translateValue(b, depth, size)
+		*decodedSize += fieldOverhead
+
+		rest, ok := translateValue(fields, depth, decodedSize)
+		if !ok {
+			return false
+		}
+		fields = rest
 	}
-	return ok && len(b) == 0
+
+	return len(fields) == 0
 }
 
-// translateValue translates the first value in b and returns what follows it.
-func translateValue(b []byte, depth int, size *int64) (rest []byte, ok bool) {
-	if len(b) == 0 {
+// translateValue changes type L to type l in the first value of data, including nested values. It returns what follows
+// the value, and whether the library can decode the value.
+func translateValue(data []byte, depth int, decodedSize *int64) (rest []byte, ok bool) {
+	if len(data) == 0 {
 		return nil, false
 	}
-	kind := b[0]
-	switch kind {
+
+	fieldType := data[0]
+	switch fieldType {
 	case 'L':
-		b[0] = 'l'
-	case 'S', 'x':
-		_, rest, ok = cutLongString(b[1:])
+		data[0] = 'l'
+
+	case typeString, typeBytes:
+		_, rest, ok = cutLongString(data[1:])
 		return rest, ok
-	case 'A', 'F':
-		inner, rest, ok := cutLongString(b[1:])
-		return rest, ok && translateFields(inner, kind == 'F', depth+1, size)
+
+	case typeArray, typeTable:
+		fields, rest, ok := cutLongString(data[1:])
+		if !ok {
+			return nil, false
+		}
+		return rest, translateFields(fields, fieldType, depth+1, decodedSize)
 	}
-	length := int(fixedSizes[kind])
-	if length == 0 || len(b) < length {
+
+	size := int(fixedSizes[fieldType])
+	if size == 0 || len(data) < size {
 		return nil, false
 	}
-	return b[length:], true
+	return data[size:], true
 }
 
-// fixedSizes has the size of each fixed-size field type, including the type byte.
-var fixedSizes = [256]uint8{
-	'V': 1, 't': 2, 'b': 2, 'B': 2, 's': 3, 'u': 3, 'I': 5, 'i': 5, 'f': 5, 'D': 6, 'l': 9, 'L': 9, 'd': 9, 'T': 9,
-}
-
-func skipShortString(b []byte) (rest []byte, ok bool) {
-	if len(b) == 0 || len(b) < 1+int(b[0]) {
-		return nil, false
-	}
-	return b[1+int(b[0]):], true
-}
-
-// cutLongString splits off a block that starts with its length in four bytes.
-func cutLongString(b []byte) (inner, rest []byte, ok bool) {
-	if len(b) < 4 {
+// cutShortString splits off a string that starts with its length in one byte. ok is false if data is too short.
+func cutShortString(data []byte) (content, rest []byte, ok bool) {
+	if len(data) == 0 || len(data) <= int(data[0]) {
 		return nil, nil, false
 	}
-	size := binary.BigEndian.Uint32(b)
-	if uint64(size) > uint64(len(b)-4) {
+
+	end := 1 + int(data[0])
+	return data[1:end], data[end:], true
+}
+
+// cutLongString splits off a string that starts with its length in four bytes. ok is false if data is too short.
+func cutLongString(data []byte) (content, rest []byte, ok bool) {
+	const lengthSize = 4
+	if len(data) < lengthSize {
 		return nil, nil, false
 	}
-	return b[4 : 4+size], b[4+size:], true
+
+	length := binary.BigEndian.Uint32(data)
+	data = data[lengthSize:]
+	if uint64(length) > uint64(len(data)) {
+		return nil, nil, false
+	}
+
+	return data[:length], data[length:], true
 }

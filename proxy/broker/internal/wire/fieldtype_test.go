@@ -65,8 +65,8 @@ type readerConn struct {
 	reader io.Reader
 }
 
-func editing(r io.Reader, store *bodies.Store) *FrameConn {
-	return NewFrameConn(readerConn{reader: r}, store, nil)
+func editing(r io.Reader, allocator *bodies.Allocator) *FrameConn {
+	return NewFrameConn(readerConn{reader: r}, allocator, nil)
 }
 
 func (c readerConn) Read(p []byte) (int, error) { return c.reader.Read(p) }

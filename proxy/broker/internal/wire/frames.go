@@ -2,12 +2,9 @@ package wire
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
-	"sync"
-	"sync/atomic"
 
 	"rabbitonce/proxy/broker/internal/bodies"
 )
@@ -16,162 +13,222 @@ const (
 	firstBufferSize = 2 << 10 // enough for a quiet queue
 	busyBufferSize  = 32 << 10
 
-	frameHeaderSize = 7       // type, channel, size
-	methodFrame     = 1       // type of the frame that holds a command
-	contentHeader   = 2       // type of the frame that holds the properties
-	maxHeaderFrame  = 1 << 20 // larger frames pass unchanged; the negotiated size is much smaller
-
-	basicDeliver = "\x00\x3c\x00\x3c" // class and method, which the consumer tag follows
+	// maxBufferedFrame is the size from which a frame passes unchanged. The negotiated frame size is much smaller.
+	maxBufferedFrame = 1 << 20
 )
 
-// FrameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only one goroutine may read.
+// A frame consists of its type, its channel, the size of its payload, the payload, and the byte frameEnd.
+const (
+	frameChannelOffset = 1
+	frameSizeOffset    = 3
+	frameHeaderSize    = 7
+	frameEndSize       = 1
+
+	frameEnd = 0xCE
+)
+
+// The frame types.
+const (
+	methodFrame   = 1 // holds a command
+	contentHeader = 2 // holds the properties of a message
+	contentBody   = 3 // holds a part of its body
+)
+
+// The payload of a content header consists of class, weight, body size, property flags and properties.
+const (
+	bodySizeOffset   = 4
+	flagsOffset      = 12
+	propertiesOffset = 14
+)
+
+// basicDeliver is the class and method of basic.deliver. The consumer tag follows them.
+const basicDeliver = "\x00\x3c\x00\x3c"
+
+// FrameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only
+// one goroutine may read.
 type FrameConn struct {
 	net.Conn
-	buffer     []byte
-	begin, end int // the unread part of buffer
-	frameLeft  int // unread bytes of the current frame
 
-	pooled   *Consumers               // nil outside a pool
-	stores   map[uint16]*bodies.Store // by channel: that of its latest delivery
-	store    *bodies.Store            // for channels without one; nil: their bodies pass
-	partial  map[uint16]*partialBody  // by channel
-	inserted []byte                   // the unread part of a frame that the broker did not send
+	buffer    []byte // buffer[begin:end] is unread
+	begin     int
+	end       int
+	frameLeft int    // unread bytes of the current frame
+	inserted  []byte // the unread part of a frame that the broker did not send
+
+	pooled           *Consumers                   // nil outside a pool
+	allocators       map[uint16]*bodies.Allocator // by channel, for the channel's latest delivery
+	defaultAllocator *bodies.Allocator            // for all other channels; nil: their bodies pass unchanged
+	partial          map[uint16]*partialBody      // by channel
 }
 
-// NewFrameConn wraps c. store and pooled may be nil.
-func NewFrameConn(c net.Conn, store *bodies.Store, pooled *Consumers) *FrameConn {
+// NewFrameConn wraps conn. defaultAllocator and pooled may be nil.
+func NewFrameConn(conn net.Conn, defaultAllocator *bodies.Allocator, pooled *Consumers) *FrameConn {
 	return &FrameConn{
-		Conn: c, buffer: make([]byte, firstBufferSize), pooled: pooled,
-		store: store, stores: map[uint16]*bodies.Store{}, partial: map[uint16]*partialBody{},
+		Conn:             conn,
+		buffer:           make([]byte, firstBufferSize),
+		pooled:           pooled,
+		allocators:       map[uint16]*bodies.Allocator{},
+		defaultAllocator: defaultAllocator,
+		partial:          map[uint16]*partialBody{},
 	}
 }
 
+// Read implements net.Conn. It returns inserted frames first, and otherwise at most the rest of the current frame.
 func (c *FrameConn) Read(p []byte) (n int, err error) {
+	// nextFrame may consume a frame and leave nothing to return.
 	for err == nil && c.frameLeft == 0 && len(c.inserted) == 0 {
 		err = c.nextFrame()
 	}
+
 	switch {
 	case len(c.inserted) > 0:
 		n = copy(p, c.inserted)
 		c.inserted = c.inserted[n:]
 	case err == nil:
-		n, err = unframed{c}.Read(p[:min(len(p), c.frameLeft)])
+		limit := min(len(p), c.frameLeft)
+		n, err = rawReader{c}.Read(p[:limit])
 		c.frameLeft -= n
 	}
+
 	if err != nil {
-		clear(c.partial) // frees their memory
+		clear(c.partial) // free the bodies that will never be complete
 	}
 	return n, err
 }
 
-// unframed reads the bytes as the broker sent them, the buffered ones first.
-type unframed struct{ *FrameConn }
-
-func (c unframed) Read(p []byte) (int, error) {
-	if c.begin == c.end {
-		return c.Conn.Read(p)
-	}
-	n := copy(p, c.buffer[c.begin:c.end])
-	c.begin += n
-	return n, nil
-}
-
-// nextFrame begins the next frame. A content header is buffered whole and edited; a frame of a large body is consumed.
+// nextFrame prepares the broker's next frame for Read. It either sets frameLeft to pass the frame on, or consumes the
+// frame and may put a replacement into inserted.
 func (c *FrameConn) nextFrame() error {
 	if err := c.fill(frameHeaderSize); err != nil {
 		return err
 	}
-	head := c.buffer[c.begin:]
-	kind, channel, size := head[0], binary.BigEndian.Uint16(head[1:]), int(binary.BigEndian.Uint32(head[3:]))
-	whole := frameHeaderSize + size + 1 // with the frame-end byte
+
+	header := c.buffer[c.begin:]
+	frameType := header[0]
+	channel := binary.BigEndian.Uint16(header[frameChannelOffset:])
+	payloadSize := int(binary.BigEndian.Uint32(header[frameSizeOffset:]))
+	frameSize := frameSizeOf(payloadSize)
+
 	switch {
-	case kind == contentBody && c.partial[channel] != nil:
-		return c.readBodyFrame(channel, int64(size))
-	case kind == methodFrame && c.pooled != nil && size < maxHeaderFrame:
-		if err := c.fill(whole); err != nil {
+	case frameType == contentBody && c.partial[channel] != nil:
+		return c.readBodyFrame(channel, int64(payloadSize))
+
+	case frameType == methodFrame && c.pooled != nil && payloadSize < maxBufferedFrame:
+		if err := c.fill(frameSize); err != nil {
 			return err
 		}
-		c.noteDelivery(channel, c.buffer[c.begin+frameHeaderSize:][:size])
-	case kind == contentHeader && c.exceedsFrameSize(whole):
-		return c.substituteHeader(channel, whole)
-	case kind == contentHeader && size < maxHeaderFrame:
-		if err := c.fill(whole); err != nil {
-			return err
-		}
-		payload := c.buffer[c.begin+frameHeaderSize:][:size]
-		headers, decodable := translateProperties(payload)
-		if !decodable && c.pooled != nil {
-			return c.substituteHeader(channel, whole)
-		}
-		if c.divertBody(channel, payload, headers) {
-			c.begin += whole
-			return nil
-		}
+		c.noteDelivery(channel, c.peekPayload(payloadSize))
+
+	case frameType == contentHeader && c.exceedsFrameSize(frameSize):
+		return c.substituteHeader(channel, frameSize)
+
+	case frameType == contentHeader && payloadSize < maxBufferedFrame:
+		return c.editContentHeader(channel, payloadSize)
 	}
-	c.frameLeft = whole
+
+	c.frameLeft = frameSize
 	return nil
 }
 
-// noteDelivery finds the queue that the content after a basic.deliver belongs to.
-func (c *FrameConn) noteDelivery(channel uint16, method []byte) {
-	if arguments, ok := bytes.CutPrefix(method, []byte(basicDeliver)); ok {
-		if rest, ok := skipShortString(arguments); ok {
-			c.stores[channel] = c.pooled.storeOf(arguments[1 : len(arguments)-len(rest)])
-		}
+// editContentHeader buffers a whole content header and translates its field types. It replaces the frame if the
+// library could not decode it, or if the message is large.
+func (c *FrameConn) editContentHeader(channel uint16, payloadSize int) error {
+	frameSize := frameSizeOf(payloadSize)
+	if err := c.fill(frameSize); err != nil {
+		return err
 	}
-}
 
-func (c *FrameConn) storeOf(channel uint16) *bodies.Store { return cmp.Or(c.stores[channel], c.store) }
+	payload := c.peekPayload(payloadSize)
+	headersSize, decodable := translateProperties(payload)
+	if !decodable && c.pooled != nil {
+		return c.substituteHeader(channel, frameSize)
+	}
 
-func frameHead(kind byte, channel uint16, size int) []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16([]byte{kind}, channel), uint32(size))
-}
-
-// fill reads until n bytes are in the buffer.
-func (c *FrameConn) fill(n int) error {
-	have := c.end - c.begin
-	if have >= n {
+	diverted := c.divertBody(channel, payload, headersSize)
+	if diverted {
+		c.begin += frameSize // divertBody has inserted a replacement
 		return nil
 	}
+
+	c.frameLeft = frameSize
+	return nil
+}
+
+// noteDelivery remembers which queue the content after a basic.deliver belongs to. It ignores other methods.
+func (c *FrameConn) noteDelivery(channel uint16, method []byte) {
+	arguments, isDelivery := bytes.CutPrefix(method, []byte(basicDeliver))
+	if !isDelivery {
+		return
+	}
+
+	if consumerTag, _, ok := cutShortString(arguments); ok {
+		c.allocators[channel] = c.pooled.allocatorOf(consumerTag)
+	}
+}
+
+// allocatorOf returns the allocator for the content that arrives on a channel, or nil if bodies pass unchanged.
+func (c *FrameConn) allocatorOf(channel uint16) *bodies.Allocator {
+	if allocator := c.allocators[channel]; allocator != nil {
+		return allocator
+	}
+	return c.defaultAllocator
+}
+
+// peekPayload returns the first n bytes of the next frame's payload. They must be in the buffer already.
+func (c *FrameConn) peekPayload(n int) []byte {
+	start := c.begin + frameHeaderSize
+	return c.buffer[start : start+n]
+}
+
+// fill reads until at least n unread bytes are in the buffer.
+func (c *FrameConn) fill(n int) error {
+	buffered := c.end - c.begin
+	if buffered >= n {
+		return nil
+	}
+
+	// Grow the buffer if the last read filled it, or if n bytes would not fit.
 	target := c.buffer
-	if c.end == len(target) && len(target) < busyBufferSize { // the last read filled it
+	if c.end == len(target) && len(target) < busyBufferSize {
 		target = make([]byte, busyBufferSize)
 	}
 	if n > len(target) {
 		target = make([]byte, n)
 	}
-	copy(target, c.buffer[c.begin:c.end]) // moving a few bytes makes room for many messages
-	c.buffer, c.begin, c.end = target, 0, have
-	got, err := io.ReadAtLeast(c.Conn, c.buffer[c.end:], n-have)
-	c.end += got
+
+	// Move the few unread bytes to the front, so that one read can bring many messages.
+	copy(target, c.buffer[c.begin:c.end])
+	c.buffer = target
+	c.begin = 0
+	c.end = buffered
+
+	read, err := io.ReadAtLeast(c.Conn, c.buffer[c.end:], n-buffered)
+	c.end += read
 	if err == io.EOF && c.end > c.begin {
-		err = io.ErrUnexpectedEOF
+		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// Consumers lists the queues on a pooled connection. It is safe for concurrent use.
-type Consumers struct {
-	FrameSize atomic.Int64 // as negotiated; 0 during the handshake
+// rawReader reads from a FrameConn without regard to frames.
+type rawReader struct{ frames *FrameConn }
 
-	mu     sync.Mutex
-	stores map[string]*bodies.Store
-}
-
-// Add sends the large bodies of a queue to its store, which may be nil. tag is its consumer tags up to the first hyphen.
-func (c *Consumers) Add(tag string, store *bodies.Store) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stores == nil {
-		c.stores = map[string]*bodies.Store{}
+// Read returns the buffered bytes first, and then reads from the socket.
+func (r rawReader) Read(p []byte) (int, error) {
+	c := r.frames
+	if c.begin == c.end {
+		return c.Conn.Read(p)
 	}
-	c.stores[tag] = store
+
+	n := copy(p, c.buffer[c.begin:c.end])
+	c.begin += n
+	return n, nil
 }
 
-// storeOf returns nil for the consumer of a probe. It goes by the tag, because the library does not reveal channel numbers.
-func (c *Consumers) storeOf(tag []byte) *bodies.Store {
-	tag, _, _ = bytes.Cut(tag, []byte("-"))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.stores[string(tag)]
+func frameSizeOf(payloadSize int) int { return frameHeaderSize + payloadSize + frameEndSize }
+
+func encodeFrameHeader(frameType byte, channel uint16, payloadSize int) []byte {
+	header := []byte{frameType}
+	header = binary.BigEndian.AppendUint16(header, channel)
+	return binary.BigEndian.AppendUint32(header, uint32(payloadSize))
 }

@@ -9,117 +9,162 @@ import (
 	"rabbitonce/proxy/broker/internal/bodies"
 )
 
+// The headers that a session needs even from a delivery that it does not process.
 const (
-	contentBody = 3 // type of the frames that hold the body
-	frameEnd    = 0xCE
-	bodySizeAt  = 4 // in a content header, after class and weight
+	DeliveryCountHeader = "x-delivery-count"
+	StreamOffsetHeader  = "x-stream-offset"
 )
 
 var errBodyFrame = errors.New("malformed body frame")
 
 // partialBody is the body of a large message whose frames are arriving.
 type partialBody struct {
-	store        *bodies.Store
-	bytes        []byte // nil: there is no room, and the frames are skipped
-	length, read int64
-	size         int64 // with the headers
+	allocator   *bodies.Allocator
+	bytes       []byte // nil: the body does not fit into memory, and its frames are skipped
+	length      int64
+	received    int64
+	messageSize int64 // with the headers
 }
 
-// divertBody looks at a content header, whose table needs so much memory. For a large message it inserts a header that announces a
-// token instead of the body, and reports true. If there is no room, the table is skipped too.
-func (c *FrameConn) divertBody(channel uint16, header []byte, headers int64) bool {
-	store := c.storeOf(channel)
-	if store == nil || len(header) < bodySizeAt+8 {
+// divertBody makes the body of a large message bypass the AMQP library, and reports whether it did so. header is the
+// payload of the message's content header, and headersSize is the memory that its decoded table needs.
+//
+// After true, the caller must drop the content header: divertBody has inserted a replacement.
+func (c *FrameConn) divertBody(channel uint16, header []byte, headersSize int64) bool {
+	allocator := c.allocatorOf(channel)
+	if allocator == nil || len(header) < flagsOffset {
 		return false
 	}
 	delete(c.partial, channel)
-	length := int64(binary.BigEndian.Uint64(header[bodySizeAt:]))
-	size := max(length, min(length+headers, store.Alone)) // headers make no message too large
-	if length < 0 || size < store.Large {
+
+	// The headers count towards the size, but never push a message over the maximum.
+	length := int64(binary.BigEndian.Uint64(header[bodySizeOffset:]))
+	withHeaders := min(length+headersSize, allocator.Limits.Max)
+	messageSize := max(length, withHeaders)
+	if length < 0 || messageSize < allocator.Limits.LargeSize {
 		return false
 	}
-	body := &partialBody{store: store, bytes: store.Allocate(length, size), length: length, size: size}
-	binary.BigEndian.PutUint64(header[bodySizeAt:], bodies.TokenSize)
-	if store.Discard {
-		binary.BigEndian.PutUint64(header[bodySizeAt:], 0)
-	} else if body.bytes == nil {
-		header = withoutHeaders(header)
-	}
+
+	body := &partialBody{allocator: allocator, length: length, messageSize: messageSize}
+	body.bytes = allocator.Allocate(length, messageSize)
+	c.partial[channel] = body
+
+	header = body.rewriteHeader(header)
 	c.insertHeader(channel, header)
-	if c.partial[channel] = body; length == 0 { // no body frame follows
+
+	if length == 0 { // no body frame follows
 		c.finishBody(channel)
 	}
 	return true
 }
 
-func (c *FrameConn) insertHeader(channel uint16, payload []byte) {
-	c.inserted = append(append(frameHead(contentHeader, channel, len(payload)), payload...), frameEnd)
+// rewriteHeader makes a content header announce what the library gets in place of the body: a token, or nothing. If the
+// message does not fit into memory, its headers are stripped too.
+func (b *partialBody) rewriteHeader(header []byte) []byte {
+	if b.allocator.Discard {
+		binary.BigEndian.PutUint64(header[bodySizeOffset:], 0)
+		return header
+	}
+
+	binary.BigEndian.PutUint64(header[bodySizeOffset:], bodies.TokenSize)
+	if b.bytes == nil {
+		return stripHeaders(header)
+	}
+	return header
 }
 
-// readBodyFrame consumes a frame with n bytes of a large body. After the last one it inserts a frame with the token.
-func (c *FrameConn) readBodyFrame(channel uint16, n int64) (err error) {
+// insertHeader makes a content header with this payload the next frame that the library reads.
+func (c *FrameConn) insertHeader(channel uint16, payload []byte) {
+	c.inserted = encodeFrameHeader(contentHeader, channel, len(payload))
+	c.inserted = append(c.inserted, payload...)
+	c.inserted = append(c.inserted, frameEnd)
+}
+
+// readBodyFrame consumes one frame of a large body. After the last frame it calls finishBody.
+func (c *FrameConn) readBodyFrame(channel uint16, payloadSize int64) error {
 	body := c.partial[channel]
-	if n > body.length-body.read {
+	if payloadSize > body.length-body.received {
 		return errBodyFrame
 	}
 	c.begin += frameHeaderSize
+
+	var err error
 	if body.bytes == nil {
-		_, err = io.CopyN(io.Discard, unframed{c}, n)
+		_, err = io.CopyN(io.Discard, rawReader{c}, payloadSize)
 	} else {
-		_, err = io.ReadFull(unframed{c}, body.bytes[body.read:][:n])
+		_, err = io.ReadFull(rawReader{c}, body.bytes[body.received:body.received+payloadSize])
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.fill(1); err != nil {
+
+	if err := c.fill(frameEndSize); err != nil {
 		return err
 	}
 	if c.buffer[c.begin] != frameEnd {
 		return errBodyFrame
 	}
-	c.begin++
-	if body.read += n; body.read == body.length {
+	c.begin += frameEndSize
+
+	body.received += payloadSize
+	if body.received == body.length {
 		c.finishBody(channel)
 	}
 	return nil
 }
 
+// finishBody hands a complete body to its allocator, and inserts a body frame with the token for the library.
 func (c *FrameConn) finishBody(channel uint16) {
 	body := c.partial[channel]
 	delete(c.partial, channel)
-	if !body.store.Discard {
-		head := append(c.inserted, frameHead(contentBody, channel, bodies.TokenSize)...)
-		c.inserted = append(body.store.AppendToken(head, body.bytes, body.size), frameEnd)
+	if body.allocator.Discard {
+		return
 	}
+
+	c.inserted = append(c.inserted, encodeFrameHeader(contentBody, channel, bodies.TokenSize)...)
+	c.inserted = body.allocator.AppendToken(c.inserted, body.bytes, body.messageSize)
+	c.inserted = append(c.inserted, frameEnd)
 }
 
-// The headers that a session needs of a delivery that it does not process.
-const (
-	DeliveryCountHeader = "x-delivery-count"
-	StreamOffsetHeader  = "x-stream-offset"
-)
-
-// withoutHeaders returns a content header with only those headers.
-func withoutHeaders(payload []byte) []byte {
-	at, ok := headersAt(payload)
-	if at == 0 || !ok {
+// stripHeaders returns a copy of a content header whose table has only the essential fields. If the table is missing or
+// malformed, it returns payload itself.
+func stripHeaders(payload []byte) []byte {
+	offset, ok := findHeaderTable(payload)
+	if offset == 0 || !ok {
 		return payload
 	}
-	table, after, ok := cutLongString(payload[at:])
-	var kept []byte
-	for ok && len(table) > 0 {
-		var rest []byte
-		value, _ := skipShortString(table)
-		if rest, ok = translateValue(value, 0, new(int64)); !ok {
-			break
+
+	table, afterTable, complete := cutLongString(payload[offset:])
+	kept, decodable := essentialFields(table)
+	if !complete || !decodable {
+		return payload
+	}
+
+	keptLength := binary.BigEndian.AppendUint32(nil, uint32(len(kept)))
+	return slices.Concat(payload[:offset], keptLength, kept, afterTable)
+}
+
+// essentialFields returns the encoded fields DeliveryCountHeader and StreamOffsetHeader of a table, if their values
+// have a fixed size. It also reports whether all fields of the table can be decoded.
+func essentialFields(table []byte) (kept []byte, decodable bool) {
+	var ignoredSize int64
+
+	for len(table) > 0 {
+		name, value, _ := cutShortString(table)
+		rest, ok := translateValue(value, 0, &ignoredSize) // only to find the end of the value
+		if !ok {
+			return nil, false
 		}
-		if name := string(table[1 : len(table)-len(value)]); (name == DeliveryCountHeader || name == StreamOffsetHeader) && fixedSizes[value[0]] > 0 {
-			kept = append(kept, table[:len(table)-len(rest)]...)
+
+		isEssential := string(name) == DeliveryCountHeader || string(name) == StreamOffsetHeader
+		hasFixedSize := fixedSizes[value[0]] > 0
+		if isEssential && hasFixedSize {
+			field := table[:len(table)-len(rest)]
+			kept = append(kept, field...)
 		}
+
 		table = rest
 	}
-	if !ok {
-		return payload
-	}
-	return slices.Concat(payload[:at], binary.BigEndian.AppendUint32(nil, uint32(len(kept))), kept, after)
+
+	return kept, true
 }

@@ -18,14 +18,16 @@ import (
 
 func headerFrame(size int) []byte {
 	payload := content(0, "")
-	binary.BigEndian.PutUint64(payload[bodySizeAt:], uint64(size))
+	binary.BigEndian.PutUint64(payload[bodySizeOffset:], uint64(size))
 	return rawFrame(contentHeader, payload)
 }
 
-func storeWith(l bodies.Limits) *bodies.Store { return bodies.NewStore(bodies.NewMemory(l), "") }
+func allocatorWith(l bodies.Limits) *bodies.Allocator {
+	return bodies.NewAllocator(bodies.NewMemory(l), "")
+}
 
-func tinyStore() *bodies.Store {
-	return storeWith(bodies.Limits{Large: 50, Alone: 150, Shared: 1 << 20})
+func tinyAllocator() *bodies.Allocator {
+	return allocatorWith(bodies.Limits{LargeSize: 50, Max: 150, Shared: 1 << 20})
 }
 
 // Catches: a body that is changed, swapped or cut, however it is divided into frames and reads.
@@ -41,11 +43,11 @@ func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 				sent = slices.Concat(sent, rawFrame(heartbeatFrame, nil), rawFrame(contentBody, part))
 			}
 		}
-		store, reader := tinyStore(), io.Reader(bytes.NewReader(sent))
+		allocator, reader := tinyAllocator(), io.Reader(bytes.NewReader(sent))
 		if rapid.Bool().Draw(t, "slow") {
 			reader = iotest.OneByteReader(reader)
 		}
-		read, err := io.ReadAll(editing(reader, store))
+		read, err := io.ReadAll(editing(reader, allocator))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,11 +58,11 @@ func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 		}
 		for _, want := range all {
 			var passed []byte
-			for size := int(binary.BigEndian.Uint64(next()[bodySizeAt:])); len(passed) < size; {
+			for size := int(binary.BigEndian.Uint64(next()[bodySizeOffset:])); len(passed) < size; {
 				passed = append(passed, next()...)
 			}
-			got, size := store.Redeem(passed)
-			if skipped := size > store.Alone; int(size) != len(want) || skipped && got != nil || !skipped && !bytes.Equal(got, want) {
+			got, size := allocator.Redeem(passed)
+			if skipped := size > allocator.Limits.Max; int(size) != len(want) || skipped && got != nil || !skipped && !bytes.Equal(got, want) {
 				t.Fatalf("got %x of %d bytes, want %x", got, size, want)
 			}
 		}
@@ -71,7 +73,7 @@ func TestMalformedBodyFramesEndTheConnection(t *testing.T) {
 	unterminated := rawFrame(contentBody, make([]byte, 60))
 	unterminated[len(unterminated)-1] = 0
 	for _, frame := range [][]byte{rawFrame(contentBody, make([]byte, 61)), unterminated} {
-		conn := editing(bytes.NewReader(append(headerFrame(60), frame...)), tinyStore())
+		conn := editing(bytes.NewReader(append(headerFrame(60), frame...)), tinyAllocator())
 		if _, err := io.ReadAll(conn); !errors.Is(err, errBodyFrame) || len(conn.partial) > 0 {
 			t.Errorf("error %v, %d bodies kept", err, len(conn.partial))
 		}
@@ -103,15 +105,15 @@ func TestHeadersCountAndAreSkipped(t *testing.T) {
 			if body != "" {
 				sent = append(sent, rawFrame(contentBody, []byte(body))...)
 			}
-			store := storeWith(bodies.Limits{Large: 16 << 10, Shared: 150_000, Alone: 150_000})
-			read, err := io.ReadAll(editing(bytes.NewReader(slices.Concat(sent, sent)), store))
+			allocator := allocatorWith(bodies.Limits{LargeSize: 16 << 10, Shared: 150_000, Max: 150_000})
+			read, err := io.ReadAll(editing(bytes.NewReader(slices.Concat(sent, sent)), allocator))
 			must.Succeed(t, err)
 			for i, table := range []string{table, count} {
 				rest, ok := bytes.CutPrefix(read, header(table, bodies.TokenSize))
 				if !ok {
 					t.Fatalf("%s, body %q: the header of message %d is not as expected", name, body, i)
 				}
-				got, size := store.Redeem(rest[frameHeaderSize:][:bodies.TokenSize])
+				got, size := allocator.Redeem(rest[frameHeaderSize:][:bodies.TokenSize])
 				if fits := i == 0; size < 90_000 || fits != (got != nil) || fits && string(got) != body {
 					t.Errorf("%s, body %q: message %d has the size %d and the body %q", name, body, i, size, got)
 				}

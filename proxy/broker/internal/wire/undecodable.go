@@ -1,36 +1,43 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 
 	"rabbitonce/proxy/broker/internal/bodies"
 )
 
-// The AMQP library closes the whole connection when it cannot decode a content header. On the connections of a pool it gets a
-// substitute instead, whose only property is the secret of the queue's bodies.Store as the message ID.
-
-// exceedsFrameSize can be true of a content header: the broker adds headers to a message, and cannot split this frame.
-func (c *FrameConn) exceedsFrameSize(whole int) bool {
-	return c.pooled != nil && int64(whole) > c.pooled.FrameSize.Load()
+// exceedsFrameSize reports whether a frame on a pooled connection is larger than negotiated. That can happen to a
+// content header: the broker adds headers to a message, and cannot split this frame.
+func (c *FrameConn) exceedsFrameSize(frameSize int) bool {
+	return c.pooled != nil && int64(frameSize) > c.pooled.FrameSize.Load()
 }
 
-// substituteHeader consumes a content header frame of this length, and inserts the substitute.
-func (c *FrameConn) substituteHeader(channel uint16, whole int) error {
-	const hasMessageID = 1 << 7
-	if err := c.fill(frameHeaderSize + flagsAt); err != nil {
+// substituteHeader replaces a content header that the AMQP library cannot decode, because the library would close the
+// whole pooled connection. The only property of the substitute is a message ID that holds the secret of the queue's
+// allocator. The consumer recognises the delivery by that ID.
+func (c *FrameConn) substituteHeader(channel uint16, frameSize int) error {
+	// Keep class, weight and body size, and drop the original frame.
+	if err := c.fill(frameHeaderSize + flagsOffset); err != nil {
 		return err
 	}
-	payload := append([]byte(nil), c.buffer[c.begin+frameHeaderSize:][:flagsAt]...)
-	if _, err := io.CopyN(io.Discard, unframed{c}, int64(whole)); err != nil {
+	payload := bytes.Clone(c.peekPayload(flagsOffset))
+	if _, err := io.CopyN(io.Discard, rawReader{c}, int64(frameSize)); err != nil {
 		return err
 	}
-	var secret [bodies.SecretSize]byte // a probe ignores its deliveries
-	if store := c.storeOf(channel); store != nil {
-		secret = store.Secret
+
+	var secret [bodies.SecretSize]byte // stays zero for a probe, which ignores its deliveries
+	if allocator := c.allocatorOf(channel); allocator != nil {
+		secret = allocator.Secret
 	}
-	payload = append(append(binary.BigEndian.AppendUint16(payload, hasMessageID), bodies.SecretSize), secret[:]...)
-	if !c.divertBody(channel, payload, 0) {
+
+	payload = binary.BigEndian.AppendUint16(payload, flagMessageID)
+	payload = append(payload, bodies.SecretSize)
+	payload = append(payload, secret[:]...)
+
+	diverted := c.divertBody(channel, payload, 0)
+	if !diverted {
 		c.insertHeader(channel, payload)
 	}
 	return nil

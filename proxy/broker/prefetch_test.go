@@ -14,8 +14,8 @@ import (
 
 func TestLoweredPrefetchRisesToWhatFits(t *testing.T) {
 	for size, want := range map[int64]int{100: 16, 1e6: 16, 5e6: 4, 20e6: 1} {
-		w := window{store: bodies.NewStore(NewMemory(57<<20, 16), ""), full: 16, lowered: 1}
-		for range w.full {
+		w := prefetchWindow{allocator: bodies.NewAllocator(NewMemory(57<<20, 16), ""), configured: 16, lowered: 1}
+		for range w.configured {
 			w.noteAttached(size)
 		}
 		early := w.prefetch()
@@ -40,10 +40,10 @@ func TestAQueueGoesOnOnlyIfThatSparesReturnedMessages(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := NewMemory(20<<20, 1)
-			held := bodies.NewStore(m, "").Allocate(6<<20, 6<<20)
-			w := &window{store: bodies.NewStore(m, ""), full: 8, requeued: c.ahead + 1}
-			consumer := &Consumer{window: w, prefetch: w.full}
-			d := &Delivery{Body: w.store.AppendToken(nil, nil, 8<<20), Redelivered: c.returns > 0, Headers: Table{wire.DeliveryCountHeader: int64(c.returns)}}
+			held := bodies.NewAllocator(m, "").Allocate(6<<20, 6<<20)
+			w := &prefetchWindow{allocator: bodies.NewAllocator(m, ""), configured: 8, requeued: c.ahead + 1}
+			consumer := &Consumer{window: w, prefetch: w.configured}
+			d := &Delivery{Body: w.allocator.AppendToken(nil, nil, 8<<20), Redelivered: c.returns > 0, Headers: Table{wire.DeliveryCountHeader: int64(c.returns)}}
 			if consumer.AttachBody(d); !c.ordered {
 				consumer.LowerPrefetch(d)
 			}
@@ -55,9 +55,9 @@ func TestAQueueGoesOnOnlyIfThatSparesReturnedMessages(t *testing.T) {
 			if got := returns(consumer.AwaitRoom); got != c.goesOn || consumer.GoesOn() != c.goesOn {
 				t.Errorf("%s: goes on: %t", name, got)
 			}
-			must.Equal(t, name+": the next session starts without room", c.startsWithout, returns(w.awaitRoomForSession))
+			must.Equal(t, name+": the next session starts without room", c.startsWithout, returns(w.awaitMemoryForSession))
 			runtime.KeepAlive(held)
-			if !returns(w.awaitRoomForSession) || consumer.GoesOn() {
+			if !returns(w.awaitMemoryForSession) || consumer.GoesOn() {
 				t.Errorf("%s: still waits with room", name)
 			}
 		})

@@ -1,0 +1,82 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+)
+
+// CountQueue counts ready messages and consumers. RabbitMQ up to 4.2 requires no permission for this, and later
+// versions accept any permission on the queue. If the broker refuses, the error recommends the permission needed, which
+// the process must have anyway.
+func CountQueue(conn *Connection, queue string, needed Access) (messages, consumers int, err error) {
+	err = WithChannel(conn, func(ch *Channel) error {
+		state, err := inspectQueue(ch, queue)
+		messages = state.Messages
+		consumers = state.Consumers
+		return ExplainOn(needed, err)
+	})
+	return messages, consumers, err
+}
+
+// countReady returns how many messages are ready in a queue. If the broker refuses, the error names the queue and
+// recommends the permission needed.
+func countReady(conn *Connection, queue string, needed Access) (ready int, err error) {
+	err = WithChannel(conn, func(ch *Channel) error {
+		state, err := inspectQueue(ch, queue)
+		if err != nil {
+			return fmt.Errorf("check queue %s: %w", queue, ExplainOn(needed, err))
+		}
+
+		ready = state.Messages
+		return nil
+	})
+	return ready, err
+}
+
+// QueueDepths returns how many messages are ready in each queue. It omits queues that it could not read before ctx
+// ended.
+//
+// It declares passively, which the read permission of a consumer allows. It uses a connection of its own, because the
+// broker answers some refusals, such as a channel limit, by closing the connection.
+func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]int {
+	conn, err := b.Dial(ctx, "status")
+	if err != nil {
+		return nil
+	}
+	defer Disconnect(conn)
+
+	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
+	defer stop()
+
+	depths := make(map[string]int, len(queues))
+	for _, queue := range queues {
+		ready, err := countReady(conn, queue, AccessRead)
+		if err != nil {
+			continue // the queue's consumer reports what is wrong
+		}
+		depths[queue] = ready
+	}
+	return depths
+}
+
+// Count counts the ready messages and the consumers of the consumer's queue. Any goroutine may call it.
+func (c *Consumer) Count(ctx context.Context) (ready, consumers int, err error) {
+	type result struct {
+		ready     int
+		consumers int
+		err       error
+	}
+
+	done := make(chan result, 1)
+	go func() { // ends with the connection at the latest
+		ready, consumers, err := CountQueue(c.conn, c.queue, AccessRead)
+		done <- result{ready: ready, consumers: consumers, err: err}
+	}()
+
+	select {
+	case counted := <-done:
+		return counted.ready, counted.consumers, counted.err
+	case <-ctx.Done():
+		return 0, 0, context.Cause(ctx)
+	}
+}
