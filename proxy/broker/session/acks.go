@@ -3,39 +3,42 @@ package session
 import (
 	"slices"
 	"sort"
-	"time"
 )
 
-// ackBatcher turns finished deliveries into as few acks as is safe. An ack with `multiple` settles every outstanding tag
-// up to its own, so only a contiguous prefix may share one.
+// ackBatcher turns finished deliveries into as few acks as is safe. An ack with `multiple` settles every outstanding
+// tag up to its own, so only a contiguous prefix of the tags may share an ack.
 type ackBatcher struct {
-	low      uint64              // every tag up to this one is settled
-	finished map[uint64]struct{} // above low, still to be acked
-	skipped  tagRuns             // above low, already settled singly
-	pinned   map[uint64]struct{} // unsettled for long, though counted as skipped: no ack with `multiple` is safe
-	buffer   []uint64            // reused by singles
+	settledUpTo   uint64              // every tag up to this one is settled or pinned
+	finished      map[uint64]struct{} // higher tags that are still to be acked
+	settledSingly tagRuns             // higher tags that are already settled or pinned
+	pinned        map[uint64]struct{} // unsettled for long; while there are any, no ack with `multiple` is safe
+	buffer        []uint64            // reused by takeSingles
 }
 
 func newAckBatcher() *ackBatcher {
 	return &ackBatcher{finished: map[uint64]struct{}{}, pinned: map[uint64]struct{}{}}
 }
 
+// finish notes that a delivery is ready to be acked.
 func (b *ackBatcher) finish(tag uint64) { b.finished[tag] = struct{}{} }
-func (b *ackBatcher) waiting() int      { return len(b.finished) }
 
-// skip notes that a delivery has been settled singly.
-func (b *ackBatcher) skip(tag uint64) {
+// waiting returns how many finished deliveries wait for their ack.
+func (b *ackBatcher) waiting() int { return len(b.finished) }
+
+// markSettled notes that a delivery has been settled singly.
+func (b *ackBatcher) markSettled(tag uint64) {
 	if b.isPinned(tag) {
-		delete(b.pinned, tag)
-	} else {
-		b.skipped.add(tag)
+		delete(b.pinned, tag) // pin has already counted it as settled
+		return
 	}
+	b.settledSingly.add(tag)
 }
 
-// pin lets low pass an unsettled delivery, so that the tags behind it do not pile up. Only skip may follow for this tag.
+// pin notes that a delivery will stay unsettled for long. Its tag is counted as settled, so that the tags behind it do
+// not pile up. The delivery must later be settled singly, with markSettled.
 func (b *ackBatcher) pin(tag uint64) {
 	if !b.isPinned(tag) {
-		b.skipped.add(tag)
+		b.settledSingly.add(tag)
 		b.pinned[tag] = struct{}{}
 	}
 }
@@ -45,84 +48,73 @@ func (b *ackBatcher) isPinned(tag uint64) bool {
 	return ok
 }
 
-// prefix removes the tags below the first open delivery. It returns the highest that needs an ack, and how many do.
-func (b *ackBatcher) prefix() (tag uint64, acks int) {
+// takePrefix removes all tags below the first delivery that is still in flight. It returns the highest removed tag that
+// needs an ack, and how many removed tags need one.
+func (b *ackBatcher) takePrefix() (highest uint64, count int) {
 	for {
-		next := b.low + 1
-		if _, ok := b.finished[next]; ok {
+		next := b.settledUpTo + 1
+		_, isFinished := b.finished[next]
+
+		switch {
+		case isFinished:
 			delete(b.finished, next)
-			b.low, tag, acks = next, next, acks+1
-		} else if len(b.skipped) > 0 && b.skipped[0].first <= next {
-			b.low = max(b.low, b.skipped[0].last)
-			b.skipped = slices.Delete(b.skipped, 0, 1)
-		} else {
-			return tag, acks
+			b.settledUpTo = next
+			highest = next
+			count++
+
+		case len(b.settledSingly) > 0 && b.settledSingly[0].first <= next: // pass over a run that needs no ack
+			b.settledUpTo = max(b.settledUpTo, b.settledSingly[0].last)
+			b.settledSingly = slices.Delete(b.settledSingly, 0, 1)
+
+		default:
+			return highest, count
 		}
 	}
 }
 
-// singles removes all finished tags and returns them in order, to be acked one by one.
-func (b *ackBatcher) singles() []uint64 {
+// takeSingles removes all finished tags and returns them in order, to be acked one by one. The result is valid until
+// the next call.
+func (b *ackBatcher) takeSingles() []uint64 {
 	b.buffer = b.buffer[:0]
 	for tag := range b.finished {
 		b.buffer = append(b.buffer, tag)
 	}
 	clear(b.finished)
+
 	slices.Sort(b.buffer)
 	for _, tag := range b.buffer {
-		b.skip(tag)
+		b.markSettled(tag)
 	}
 	return b.buffer
 }
 
-// tagRuns is a set of tags as ascending runs. Only an unsettled delivery separates two runs, so the prefetch bounds their number.
+// tagRuns is a set of tags, stored as ascending runs. Only an unsettled delivery separates two runs, so the prefetch
+// bounds their number.
 type tagRuns []tagRun
 
-type tagRun struct{ first, last uint64 }
+// tagRun is a range of consecutive tags, including both ends.
+type tagRun struct {
+	first uint64
+	last  uint64
+}
 
+// add inserts a tag, and merges runs that become adjacent.
 func (r *tagRuns) add(tag uint64) {
 	runs := *r
+
+	// Find the first run that ends right before tag, or later.
 	i := sort.Search(len(runs), func(i int) bool { return runs[i].last+1 >= tag })
+
 	switch {
-	case i == len(runs) || tag+1 < runs[i].first:
-		*r = slices.Insert(runs, i, tagRun{tag, tag})
-	case i+1 < len(runs) && tag+1 == runs[i+1].first:
+	case i == len(runs) || tag+1 < runs[i].first: // tag touches no run
+		*r = slices.Insert(runs, i, tagRun{first: tag, last: tag})
+
+	case i+1 < len(runs) && tag+1 == runs[i+1].first: // tag closes the gap between two runs
 		runs[i].last = runs[i+1].last
 		*r = slices.Delete(runs, i+1, i+2)
-	default:
-		runs[i] = tagRun{min(runs[i].first, tag), max(runs[i].last, tag)}
+
+	default: // tag extends one run
+		runs[i].first = min(runs[i].first, tag)
+		runs[i].last = max(runs[i].last, tag)
 	}
-}
-
-const (
-	burstLimit  = 32
-	burstWindow = 250 * time.Millisecond // what a healthy broker needs for burstLimit settlements
-)
-
-// burst counts recent settlements. While more than burstLimit commands wait for a quorum queue, RabbitMQ buffers further
-// ones in the channel, and drops them if the channel closes. A client cannot see this, because calls are still answered
-// (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_fifo_client.erl).
-//
-// An ordered session cannot end that backlog with a cancel, which would lose the order. So after a burst it waits up to half a
-// second before it closes. If an ack is dropped all the same, the record in the store covers the redelivery.
-type burst struct {
-	began time.Time
-	count int
-	until time.Time // when the previous burst will have been applied
-}
-
-func (b *burst) add(now time.Time) {
-	if now.Sub(b.began) > burstWindow {
-		*b = burst{began: now, until: now.Add(b.closeDelay(now))}
-	}
-	b.count++
-}
-
-// closeDelay is how long the channel must stay open for the queue to apply what was sent.
-func (b *burst) closeDelay(now time.Time) time.Duration {
-	until := b.until
-	if b.count > burstLimit/2 {
-		until = b.began.Add(2 * burstWindow)
-	}
-	return max(0, until.Sub(now))
 }

@@ -28,7 +28,7 @@ func TestAckBatcher(t *testing.T) {
 			delete(outstanding, tag)
 		}
 		flush := func() {
-			tag, acks := batcher.prefix()
+			tag, acks := batcher.takePrefix()
 			if acks == 0 {
 				return
 			}
@@ -45,7 +45,7 @@ func TestAckBatcher(t *testing.T) {
 		}
 		for _, tag := range order {
 			if rapid.Bool().Draw(t, "requeued") {
-				batcher.skip(tag)
+				batcher.markSettled(tag)
 				delete(outstanding, tag) // the nack goes out at once
 			} else {
 				batcher.finish(tag)
@@ -56,13 +56,13 @@ func TestAckBatcher(t *testing.T) {
 			}
 			if rapid.IntRange(0, 5).Draw(t, "singles") == 0 {
 				flush()
-				for _, one := range batcher.singles() {
+				for _, one := range batcher.takeSingles() {
 					settle(one)
 				}
 			}
 		}
 		flush()
-		if len(outstanding) > 0 || batcher.waiting() > 0 || batcher.low != uint64(n) || len(batcher.skipped) > 0 {
+		if len(outstanding) > 0 || batcher.waiting() > 0 || batcher.settledUpTo != uint64(n) || len(batcher.settledSingly) > 0 {
 			t.Fatalf("left over: %v, %+v", outstanding, batcher)
 		}
 	})
@@ -108,9 +108,9 @@ func TestAckBatcherStaysSmallBehindAnOpenDelivery(t *testing.T) {
 	batcher, before := newAckBatcher(), liveHeap()
 	for tag := uint64(2); tag < acks; tag += 2 {
 		batcher.finish(tag + 1)
-		batcher.singles()
-		batcher.skip(tag)
-		if _, n := batcher.prefix(); n > 0 {
+		batcher.takeSingles()
+		batcher.markSettled(tag)
+		if _, n := batcher.takePrefix(); n > 0 {
 			t.Fatal("an ack covers the open delivery")
 		}
 	}
@@ -119,7 +119,7 @@ func TestAckBatcherStaysSmallBehindAnOpenDelivery(t *testing.T) {
 	}
 	batcher.finish(1)
 	batcher.finish(acks)
-	if tag, n := batcher.prefix(); tag != acks || n != 2 {
+	if tag, n := batcher.takePrefix(); tag != acks || n != 2 {
 		t.Errorf("prefix is %d with %d acks", tag, n)
 	}
 }

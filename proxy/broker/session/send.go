@@ -8,10 +8,23 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
+// ackDelay is how long a finished delivery waits to share an ack with others. A quorum queue writes each ack to all its
+// replicas, which costs the broker as much as the delivery did. The delay costs some redeliveries after a crash, which
+// the records in the store cover.
+const ackDelay = 5 * time.Millisecond
+
+// ackTiming says whether the finished deliveries have already waited for ackDelay.
+type ackTiming bool
+
+const (
+	beforeAckDelay ackTiming = false
+	afterAckDelay  ackTiming = true
+)
+
 // sender sends the acks and nacks of a session. It belongs to the goroutine of Run.
 type sender struct {
 	consumer   *broker.Consumer
-	ack        func(tag uint64, multiple bool) error
+	ack        func(tag uint64, multiple bool) error // consumer.Ack, except in tests
 	batcher    *ackBatcher
 	batchSize  int // how many finished deliveries may wait for more
 	ackTimer   *time.Timer
@@ -22,54 +35,26 @@ type sender struct {
 
 // command is one ack or nack on the channel.
 type command struct {
-	Settlement
-	multiple bool // an ack of all up to Tag
+	tag      uint64
+	action   Action
+	multiple bool            // an ack of all deliveries up to tag
+	sent     chan<- struct{} // if not nil, closed once the broker has received the command
 }
 
-// A channel holds commands back while 32 are not applied by a quorum queue, and drops them when it closes (softlimit.go in package
-// broker). The cancel that begins a drain passes through the queue's log and so ends any such backlog. No later call can do that
-// without taking a message, so the rest of the drain stays below the limit however slow the queue is: after a few single commands
-// it gathers them in transactions, each of which costs the queue one command per action.
-const (
-	singleCommands = 12
-	earlyCommits   = 5 // with the last commit, at most 18 more commands
-	firstCommit    = 10 * time.Millisecond
-	commitGrowth   = 5 // so that the early commits span several seconds
-)
+func newSender(consumer *broker.Consumer, prefetch int) sender {
+	ackTimer := time.NewTimer(time.Hour)
+	ackTimer.Stop() // armTimer starts it
 
-// ackDelay is how long a finished delivery waits to share an ack with others. A quorum queue writes each ack to all its
-// replicas, which costs the broker as much as the delivery did.
-// The delay costs some redeliveries after a crash, which the records in the store cover.
-const ackDelay = 5 * time.Millisecond
-
-// drainBudget is the state of a session whose consumer was cancelled for a drain.
-type drainBudget struct {
-	singles, commits int // left
-	delay            time.Duration
-	gathered         []command
-	due              <-chan time.Time // nil: they wait for the end of the session
-}
-
-func newDrainBudget() *drainBudget {
-	return &drainBudget{singles: singleCommands, commits: earlyCommits, delay: firstCommit}
-}
-
-func (b *drainBudget) gather(c command) {
-	b.gathered = append(b.gathered, c)
-	if b.due == nil && b.commits > 0 {
-		b.due = time.After(b.delay)
-		b.commits--
-		b.delay *= commitGrowth
+	return sender{
+		consumer:  consumer,
+		ack:       consumer.Ack,
+		batcher:   newAckBatcher(),
+		batchSize: prefetch / 4,
+		ackTimer:  ackTimer,
 	}
 }
 
-func (b *drainBudget) commitDue() <-chan time.Time {
-	if b == nil {
-		return nil
-	}
-	return b.due
-}
-
+// armTimer makes ackTimer fire after ackDelay, unless it is running already.
 func (s *sender) armTimer() {
 	if !s.timerArmed {
 		s.timerArmed = true
@@ -77,122 +62,152 @@ func (s *sender) armTimer() {
 	}
 }
 
-// ackFinished sends one ack for all finished deliveries up to the first open one. Those behind it are acked singly if they
-// are many, or have waited without progress.
-func (s *sender) ackFinished(waited bool) error {
-	if len(s.batcher.pinned) > 0 {
+// ackFinished sends one ack for all finished deliveries before the first delivery in flight. The finished deliveries
+// behind that one are acked singly if they are many, or have waited without progress. Otherwise they wait for the
+// timer.
+func (s *sender) ackFinished(timing ackTiming) error {
+	if len(s.batcher.pinned) > 0 { // an ack with `multiple` would cover the pinned deliveries too
 		if err := s.ackSingles(); err != nil {
 			return err
 		}
 	}
-	tag, acks := s.batcher.prefix()
-	if acks > 0 {
-		if err := s.send(command{Settlement{Tag: tag, Action: Ack}, acks > 1}); err != nil {
+
+	highest, count := s.batcher.takePrefix()
+	if count > 0 {
+		if err := s.send(command{tag: highest, action: Ack, multiple: count > 1}); err != nil {
 			return err
 		}
 	}
-	switch behind := s.batcher.waiting(); {
-	case behind > 2*s.batchSize, waited && acks == 0:
+
+	waiting := s.batcher.waiting()
+	tooMany := waiting > 2*s.batchSize
+	noProgress := timing == afterAckDelay && count == 0
+	if tooMany || noProgress {
 		return s.ackSingles()
-	case behind > 0:
+	}
+
+	if waiting > 0 {
 		s.armTimer()
 	}
 	return nil
 }
 
+// ackSingles sends a separate ack for each finished delivery.
 func (s *sender) ackSingles() error {
-	for _, tag := range s.batcher.singles() {
-		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Ack}}); err != nil {
+	for _, tag := range s.batcher.takeSingles() {
+		if err := s.send(command{tag: tag, action: Ack}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// requeuePinned requeues deliveries that the session has kept unsettled.
 func (s *sender) requeuePinned(tags []uint64) error {
 	for _, tag := range tags {
-		s.batcher.skip(tag)
-		if err := s.send(command{Settlement: Settlement{Tag: tag, Action: Requeue}}); err != nil {
+		s.batcher.markSettled(tag)
+		if err := s.send(command{tag: tag, action: Requeue}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// send sends a command, or leaves it to commit.
-func (s *sender) send(c command) error {
-	if b := s.budget; b != nil {
-		if b.singles == 0 {
-			b.gather(c)
+// send sends a command. During a drain that has used up its single commands, it defers the command to commit instead.
+func (s *sender) send(cmd command) error {
+	if s.budget != nil {
+		if s.budget.singlesLeft == 0 {
+			s.budget.deferCommand(cmd)
 			return nil
 		}
-		b.singles--
+		s.budget.singlesLeft--
 	}
+
 	s.burst.add(time.Now())
-	if err := s.write(c); err != nil || c.Sent == nil {
+	if err := s.write(cmd); err != nil {
 		return err
 	}
-	if err := s.consumer.Sync(); err != nil {
-		return err
+
+	if cmd.sent != nil { // a handler waits until the broker has the command
+		if err := s.consumer.Sync(); err != nil {
+			return err
+		}
+		close(cmd.sent)
 	}
-	close(c.Sent)
 	return nil
 }
 
-func (s *sender) write(c command) error {
-	if c.Action == Ack {
-		return s.ack(c.Tag, c.multiple)
+// write puts an ack or a nack on the channel.
+func (s *sender) write(cmd command) error {
+	if cmd.action == Ack {
+		return s.ack(cmd.tag, cmd.multiple)
 	}
-	return s.consumer.Nack(c.Tag, c.Action == Requeue)
+
+	requeue := cmd.action == Requeue
+	return s.consumer.Nack(cmd.tag, requeue)
 }
 
-// commit sends the gathered commands. The broker merges neighbours of one action. The acks come last, because an ack with
-// `multiple` would cover a delivery whose nack has not been sent.
+// commit sends the commands that a drain has deferred, in one transaction.
 func (s *sender) commit() error {
-	b := s.budget
-	if b == nil || len(b.gathered) == 0 {
+	if s.budget == nil || len(s.budget.deferred) == 0 {
 		return nil
 	}
-	commands := b.gathered
-	b.gathered, b.due = nil, nil
-	slices.SortStableFunc(commands, func(x, y command) int { return cmp.Compare(y.Action, x.Action) })
+
+	commands := s.budget.deferred
+	s.budget.deferred = nil
+	s.budget.due = nil
+
+	// Group by action, because the broker merges adjacent commands with the same action. Descending order puts the acks
+	// last: an ack with `multiple` would cover a delivery whose nack has not been sent.
+	slices.SortStableFunc(commands, func(a, b command) int { return cmp.Compare(b.action, a.action) })
+
 	err := s.consumer.Transact(func() error {
-		for _, c := range commands {
-			if err := s.write(c); err != nil {
+		for _, cmd := range commands {
+			if err := s.write(cmd); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	for _, c := range commands {
-		if err == nil && c.Sent != nil {
-			close(c.Sent)
+	if err != nil {
+		return err
+	}
+
+	for _, cmd := range commands {
+		if cmd.sent != nil {
+			close(cmd.sent)
 		}
 	}
-	return err
+	return nil
 }
 
-// commitBeforeAbort stops waiting: the connection may be closed before the session ends.
+// commitBeforeAbort commits at once and allows further early commits, because a shutdown may close the connection
+// before the session ends.
 func (s *sender) commitBeforeAbort() error {
-	if b := s.budget; b != nil {
-		b.commits, b.delay = earlyCommits, firstCommit
+	if s.budget != nil {
+		s.budget.commitsLeft = earlyCommits
+		s.budget.commitDelay = firstCommitDelay
 	}
 	return s.commit()
 }
 
-// finish sends all that is left before the channel closes.
-func (s *sender) finish(requeue []uint64) error {
-	if err := s.ackFinished(true); err != nil {
+// finish sends all remaining acks and requeues the given deliveries, before the channel closes.
+func (s *sender) finish(toRequeue []uint64) error {
+	if err := s.ackFinished(afterAckDelay); err != nil {
 		return err
 	}
 	if err := s.ackSingles(); err != nil {
 		return err
 	}
-	if err := s.requeuePinned(requeue); err != nil {
+	if err := s.requeuePinned(toRequeue); err != nil {
 		return err
 	}
-	if s.budget == nil { // no cancel began this drain, so nothing can be proved. The records absorb a dropped ack
+
+	// If no cancel began this drain, the broker may still hold acks back, and would drop them with the channel. Give it
+	// time to apply them. The records in the store cover an ack that is dropped anyway.
+	if s.budget == nil {
 		time.Sleep(s.burst.closeDelay(time.Now()))
 	}
+
 	return s.commit()
 }

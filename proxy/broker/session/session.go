@@ -1,9 +1,9 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -13,123 +13,239 @@ import (
 // ErrEnded cancels the deliveries of a session that has ended.
 var ErrEnded = errors.New("the session that brought the delivery has ended")
 
+// startFunc starts the handler of a delivery.
+type startFunc = func(context.Context, *broker.Delivery)
+
 // Session is one consumer on one channel. The goroutine of Run owns the channel and the unexported fields.
 type Session struct {
 	Consumer *broker.Consumer
-	Slots    int  // how many deliveries can be processed at once; set before Run
-	Ordered  bool // requeue only by closing the channel, see cancelIfDraining; set before Run
-	// Limits returns what is in force on the queue, if that is known; set before Run.
-	Limits func() *policy.Limits
+
+	// Set these before Run.
+	Slots   int                   // how many deliveries can be processed at once
+	Ordered bool                  // requeue only by closing the channel, see cancelIfDraining
+	Limits  func() *policy.Limits // returns the limits in force on the queue; may be nil
 
 	Settled chan Settlement // from the handlers to Run; its capacity is the prefetch
 	Ended   chan struct{}   // closed when Run returns; Lost and Handled may be read after that
-	Lost    error           // the result of Run
+	Lost    error           // the error of Run, other than ErrRenew
 	Handled bool            // at least one delivery was acked or rejected
 
-	out           sender
+	sender        sender
+	observer      Observer
+	deliveries    <-chan broker.Delivery // nil once a cancelled consumer has ended
 	abort         <-chan struct{}
-	open          int // deliveries received and not settled
+	inFlight      int // deliveries whose Settlement has not arrived yet
+	startDrain    context.CancelCauseFunc
 	draining      bool
 	streamChecked bool
-	renewal       renewal
+
+	renewal renewal
+	skipped skippedDeliveries
+	aside   asideDeliveries
+}
+
+// Observer is told about deliveries that a session keeps without their bodies. Its methods run in the session's
+// goroutine.
+type Observer interface {
+	// BodySkipped is called for each delivery whose body did not fit into memory.
+	BodySkipped(d *broker.Delivery, size int64, fit broker.Fit)
+	// CountSetAside is called with the number of deliveries that are set aside now.
+	CountSetAside(n int)
+	// Renewing is called before a session that ends with ErrRenew closes its channel.
+	Renewing(ctx context.Context)
 }
 
 // New returns the session of a consumer that was started with this prefetch.
-func New(c *broker.Consumer, prefetch int) *Session {
-	out := sender{consumer: c, ack: c.Ack, batcher: newAckBatcher(), batchSize: prefetch / 4, ackTimer: time.NewTimer(time.Hour)}
-	out.ackTimer.Stop()
-	return &Session{Consumer: c, Settled: make(chan Settlement, prefetch), Ended: make(chan struct{}), out: out}
+func New(consumer *broker.Consumer, prefetch int) *Session {
+	return &Session{
+		Consumer: consumer,
+		Settled:  make(chan Settlement, prefetch),
+		Ended:    make(chan struct{}),
+		sender:   newSender(consumer, prefetch),
+	}
 }
 
-// HurryOn names the signal that precedes a shutdown's closing of the connection. It must be called before Run.
+// Observe sets the session's Observer. It must be called before Run.
+func (s *Session) Observe(observer Observer) { s.observer = observer }
+
+// HurryOn sets the signal that a shutdown gives before it closes the connection. On that signal the session sends the
+// settlements that it has deferred. HurryOn must be called before Run.
 func (s *Session) HurryOn(abort <-chan struct{}) { s.abort = abort }
 
-// Run calls start for each delivery, with a context that ends with drainCtx or the session, and sends the settlements. It
-// returns nil once drainCtx has ended and every delivery is settled, or an error if the channel ends first, or ErrRenew.
+// Run calls start for each delivery, and sends the settlements. The context given to start ends with drainCtx or with
+// the session.
+//
+// Run returns nil once drainCtx has ended and every delivery is settled. It returns ErrRenew if a new session must
+// follow at once, and another error if the channel ends first.
 func (s *Session) Run(drainCtx context.Context, start func(context.Context, *broker.Delivery)) (err error) {
-	drainCtx, s.renewal.drain = context.WithCancelCause(drainCtx)
-	ctx, cancel := context.WithCancelCause(drainCtx)
+	drainCtx, s.startDrain = context.WithCancelCause(drainCtx)
+	handlerCtx, cancelHandlers := context.WithCancelCause(drainCtx)
 	defer func() {
-		cancel(ErrEnded)
-		s.Lost = err
-		err = cmp.Or(err, s.renewal.end(drainCtx))
-		close(s.Ended)
-		s.Consumer.Close()
+		cancelHandlers(ErrEnded)
+		err = s.end(drainCtx, err)
 	}()
-	defer s.out.ackTimer.Stop()
-	deliveries, drain, abort := s.Consumer.Deliveries, drainCtx.Done(), s.abort
-	for (deliveries != nil && (!s.Ordered || !s.draining)) || s.open > 0 || s.renewing() {
+	defer s.sender.ackTimer.Stop()
+
+	s.deliveries = s.Consumer.Deliveries
+	if err := s.loop(drainCtx, handlerCtx, start); err != nil {
+		return err
+	}
+
+	return s.sender.finish(s.tagsToRequeue())
+}
+
+// loop handles one event after another until the session has drained. If the session is lost, it returns the cause.
+func (s *Session) loop(drainCtx, handlerCtx context.Context, start startFunc) error {
+	// These two signals are set to nil after they have fired.
+	drain := drainCtx.Done()
+	abort := s.abort
+
+	for s.expectsDeliveries() || s.inFlight > 0 || s.renewing() {
+		var channelErr error
+
 		select {
-		case d, ok := <-deliveries:
+		case delivery, open := <-s.deliveries:
 			switch {
-			case ok && s.Consumer.IsUndecodable(&d):
+			case !open:
+				if err := s.consumerEnded(handlerCtx); err != nil {
+					return err
+				}
+			case s.Consumer.IsUndecodable(&delivery):
 				return broker.ErrUndecodable
-			case ok && s.isStream(&d):
+			case s.isStream(&delivery):
 				return broker.ErrStream
-			case ok:
-				err = s.receiveWithBody(ctx, &d, start)
-			case s.renewing():
-				deliveries = nil
-				s.awaitRoom(ctx)
-			case !s.draining:
-				return s.Consumer.EndCause()
 			default:
-				deliveries = nil
+				channelErr = s.receive(handlerCtx, &delivery, start)
 			}
-		case st := <-s.Settled:
-			if err = s.cancelIfDraining(drainCtx); err == nil {
-				err = s.settleAll(st)
+
+		case settlement := <-s.Settled:
+			if err := s.cancelIfDraining(drainCtx); err != nil {
+				return s.Consumer.EndCause()
 			}
-		case <-s.renewal.room:
-			deliveries, err = s.finishRenewal()
-		case <-s.renewal.roomDue:
-			err = s.lookForRoom()
-		case <-s.renewal.asideDue:
-			err = s.recall()
+			channelErr = s.settleAll(settlement)
+
+		case <-s.renewal.ready:
+			channelErr = s.finishRenewal()
+		case <-s.skipped.pollDue:
+			channelErr = s.pollMemory()
+		case <-s.aside.recallDue:
+			channelErr = s.recall()
 		case <-s.renewal.trialEnd:
-			err = s.renew()
-		case <-s.out.ackTimer.C:
-			s.out.timerArmed = false
-			err = s.out.ackFinished(true)
-		case <-s.out.budget.commitDue():
-			err = s.out.commit()
+			channelErr = s.beginRenewal()
+		case <-s.sender.ackTimer.C:
+			s.sender.timerArmed = false
+			channelErr = s.sender.ackFinished(afterAckDelay)
+		case <-s.sender.budget.commitDue():
+			channelErr = s.sender.commit()
+
 		case <-abort:
 			abort = nil
-			err = s.out.commitBeforeAbort()
+			channelErr = s.sender.commitBeforeAbort()
 		case <-drain:
 			drain = nil
-			err = s.cancelIfDraining(drainCtx)
+			channelErr = s.cancelIfDraining(drainCtx)
 		case notice := <-s.Consumer.Closed: // once the consumer is cancelled, this is the only sign of a lost channel
 			return broker.ChannelEnd(notice)
 		}
-		if err != nil {
-			return s.Consumer.EndCause()
+
+		if channelErr != nil {
+			return s.Consumer.EndCause() // has the broker's reason
 		}
-		s.renewInOrder()
+		s.endOrderedAfterSkip()
 	}
-	return s.out.finish(s.kept())
+
+	return nil
 }
 
-// cancelIfDraining cancels the consumer once drainCtx has ended. This must precede any requeue, or the broker would deliver
-// the message here again. It blocks Run, because the library allows one call on a channel at a time.
-//
-// An ordered session does not cancel: the broker would at once give the following messages to the next consumer
-// (https://www.rabbitmq.com/docs/consumers#single-active-consumer). Nor does it requeue single messages, which a quorum
-// queue redelivers in the order of their return. Closing the channel requeues all of them in order, in quorum queues
-// (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_fifo.erl, return_all) and in classic ones
-// (https://www.rabbitmq.com/docs/nack#overview).
-func (s *Session) cancelIfDraining(drainCtx context.Context) error {
-	if s.draining || drainCtx.Err() == nil {
-		return nil
+// expectsDeliveries reports whether the session has to wait for further deliveries.
+func (s *Session) expectsDeliveries() bool {
+	if s.Ordered && s.draining {
+		return false // the consumer is not cancelled, so its deliveries would never end
 	}
-	s.draining = true
-	if s.Ordered || s.renewal.active {
-		return nil
-	}
-	s.out.budget = newDrainBudget()
-	return s.Consumer.Cancel()
+	return s.deliveries != nil
 }
 
+// consumerEnded handles the end of the deliveries. That is an error unless the session has cancelled the consumer
+// itself, for a renewal or a drain.
+func (s *Session) consumerEnded(ctx context.Context) error {
+	s.deliveries = nil
+
+	switch {
+	case s.draining:
+		return nil
+	case s.renewal.active:
+		s.awaitMemoryInBackground(ctx)
+		return nil
+	default:
+		return s.Consumer.EndCause()
+	}
+}
+
+// isStream reports whether d shows that the queue is a stream. A publisher can set a stream's header too, so the broker
+// is asked to confirm, once per session.
+func (s *Session) isStream(d *broker.Delivery) bool {
+	if _, ok := d.Headers[broker.StreamOffset]; !ok || s.streamChecked {
+		return false
+	}
+
+	s.streamChecked = true
+	return s.Consumer.IsStream()
+}
+
+// receive attaches the body of a delivery and dispatches it. If the body did not fit into memory, the session keeps the
+// delivery instead.
+func (s *Session) receive(ctx context.Context, d *broker.Delivery, start startFunc) error {
+	if s.skipped.stopsLaterDeliveries {
+		s.Consumer.DropBody(d)
+		return nil
+	}
+
+	size, fit := s.Consumer.AttachBody(d)
+	if fit != broker.Fits {
+		s.observer.BodySkipped(d, size, fit)
+		return s.keepSkipped(d, fit)
+	}
+
+	// AttachBody may have changed the wanted prefetch, which takes a new consumer.
+	if current, wanted := s.Consumer.Prefetch(); current != wanted {
+		if err := s.beginRenewal(); err != nil {
+			return err
+		}
+	}
+
+	// During a cautious start, the next message may come after trialTime. A message at ArrivalLimit gets no such timer,
+	// because it leaves for a wait queue first.
+	s.renewal.trialEnd = nil
+	if s.Consumer.StartsSingly() && broker.DeliveryCount(d) < broker.ArrivalLimit {
+		s.renewal.trialEnd = time.After(trialTime)
+	}
+
+	return s.dispatch(ctx, d, start)
+}
+
+// dispatch starts a handler for the delivery. During a drain, when ctx has ended, it requeues the delivery instead.
+func (s *Session) dispatch(ctx context.Context, d *broker.Delivery, start startFunc) error {
+	if s.Ordered && ctx.Err() != nil {
+		return nil // closing the channel requeues it in order
+	}
+	s.inFlight++
+
+	// A delivery at the limit of returns gets a handler even during a drain, because it must go through a wait queue.
+	if ctx.Err() == nil || broker.DeliveryCount(d) >= s.returnsLimit() {
+		start(ctx, d)
+		return nil
+	}
+
+	requeue := Settlement{Tag: d.DeliveryTag, Action: Requeue}
+	select {
+	case s.Settled <- requeue:
+		return nil
+	default: // Settled is full: after a network partition a broker may exceed the prefetch
+		return s.settleOne(requeue)
+	}
+}
+
+// returnsLimit returns the delivery count from which a message goes through a wait queue instead of being requeued.
 func (s *Session) returnsLimit() int64 {
 	if s.Limits == nil {
 		return broker.ReturnsLimit
@@ -137,31 +253,56 @@ func (s *Session) returnsLimit() int64 {
 	return s.Limits().ReturnsLimit()
 }
 
-// isStream asks the broker, once per session, if a delivery has the header of a stream: a publisher can set it too.
-func (s *Session) isStream(d *broker.Delivery) bool {
-	if _, ok := d.Headers[broker.StreamOffset]; !ok || s.streamChecked {
-		return false
+// cancelIfDraining cancels the consumer once drainCtx has ended. This must precede any requeue, or the broker would
+// deliver the message here again. The call blocks Run, because the library allows one call on a channel at a time.
+//
+// An ordered session does not cancel: the broker would at once give the following messages to the next consumer
+// (https://www.rabbitmq.com/docs/consumers#single-active-consumer). Nor does it requeue single messages, which a quorum
+// queue redelivers in the order of their return. Closing the channel requeues all of them in order, in quorum queues
+// (https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_fifo.erl, return_all) and in classic
+// ones (https://www.rabbitmq.com/docs/nack#overview).
+func (s *Session) cancelIfDraining(drainCtx context.Context) error {
+	if s.draining || drainCtx.Err() == nil {
+		return nil
 	}
-	s.streamChecked = true
-	return s.Consumer.IsStream()
+	s.draining = true
+
+	alreadyCancelled := s.renewal.active
+	if s.Ordered || alreadyCancelled {
+		return nil
+	}
+
+	s.sender.budget = newDrainBudget()
+	return s.Consumer.Cancel()
 }
 
-// receive starts a handler, or requeues the delivery during a drain. A delivery at broker.ReturnsLimit gets a handler even
-// then, because it has to go through a wait queue.
-func (s *Session) receive(ctx context.Context, d *broker.Delivery, start func(context.Context, *broker.Delivery)) error {
-	if s.Ordered && ctx.Err() != nil {
-		return nil
+// tagsToRequeue lists the skipped and set-aside deliveries, to be requeued before the channel closes. Unlike a requeue,
+// closing the channel counts towards a delivery limit on every RabbitMQ version.
+func (s *Session) tagsToRequeue() []uint64 {
+	if s.Ordered {
+		return nil // only closing the channel keeps the order
 	}
-	s.open++
-	if ctx.Err() == nil || broker.DeliveryCount(d) >= s.returnsLimit() {
-		start(ctx, d)
-		return nil
+	return slices.Concat(s.skipped.tags, s.aside.tags)
+}
+
+// end cleans up after Run and closes the channel. lost is the error that ended the session, or nil after a drain. The
+// result is lost, or ErrRenew if the session drained in order to be replaced.
+func (s *Session) end(drainCtx context.Context, lost error) error {
+	s.Lost = lost
+	s.startDrain(ErrEnded)
+	s.renewal.waiter.Wait()
+	s.observer.CountSetAside(0)
+
+	renews := errors.Is(context.Cause(drainCtx), ErrRenew)
+	if renews {
+		s.observer.Renewing(context.WithoutCancel(drainCtx))
 	}
-	requeue := Settlement{Tag: d.DeliveryTag, Action: Requeue}
-	select {
-	case s.Settled <- requeue:
-		return nil
-	default: // after a network partition a broker may exceed the prefetch
-		return s.settleOne(requeue)
+
+	close(s.Ended)
+	s.Consumer.Close()
+
+	if lost == nil && renews {
+		return ErrRenew
 	}
+	return lost
 }

@@ -11,8 +11,8 @@ const (
 	Requeue
 	Reject   // to the queue's dead-letter exchange; only through RejectNow
 	SetAside // keep it unsettled and outside the prefetch, and requeue it within AsideTime
-	vacate
-	recall
+	vacate   // see Session.Vacate
+	recall   // see Session.Recall
 )
 
 // Settlement is a handler's request to settle its delivery.
@@ -24,24 +24,27 @@ type Settlement struct {
 
 // Settle acks or requeues a delivery without blocking. It has no effect after the session has ended.
 func (s *Session) Settle(tag uint64, action Action) {
-	st := Settlement{Tag: tag, Action: action}
+	settlement := Settlement{Tag: tag, Action: action}
+
 	select {
-	case s.Settled <- st:
+	case s.Settled <- settlement:
 	case <-s.Ended:
-	default: // the broker exceeded the prefetch, see receive
-		go s.submit(st)
+	default: // Settled is full: after a network partition a broker may exceed the prefetch
+		go s.submit(settlement)
 	}
 }
 
-// Vacate takes a delivery that its handler will keep for long out of the prefetch. It must still be settled.
+// Vacate tells the session that a handler will keep its delivery for long, so that the delivery does not use up the
+// prefetch. The handler must still settle it.
 func (s *Session) Vacate(tag uint64) { s.submit(Settlement{Tag: tag, Action: vacate}) }
 
 // Recall requeues the deliveries that were set aside.
 func (s *Session) Recall() { s.submit(Settlement{Action: recall}) }
 
-func (s *Session) submit(st Settlement) {
+// submit hands a settlement to Run. It blocks while Settled is full, unless the session has ended.
+func (s *Session) submit(settlement Settlement) {
 	select {
-	case s.Settled <- st:
+	case s.Settled <- settlement:
 	case <-s.Ended:
 	}
 }
@@ -52,61 +55,86 @@ func (s *Session) AckNow(tag uint64) bool { return s.settleNow(tag, Ack) }
 // RejectNow rejects a delivery and reports whether the reject reached the broker.
 func (s *Session) RejectNow(tag uint64) bool { return s.settleNow(tag, Reject) }
 
+// settleNow settles a delivery and waits. It reports whether the broker got the settlement before the session ended.
 func (s *Session) settleNow(tag uint64, action Action) bool {
 	sent := make(chan struct{})
 	s.submit(Settlement{Tag: tag, Action: action, Sent: sent})
+
 	select {
 	case <-sent:
 	case <-s.Ended:
 	}
+
+	// Check again, because select chooses at random if both channels are closed.
 	select {
-	case <-sent: // wins if both are closed
+	case <-sent:
 		return true
 	default:
 		return false
 	}
 }
 
-// settleAll settles st and all queued settlements. It first yields to runnable handlers, so that one ack can cover many.
-// Together with the yield after a POST, that saves 4% of the CPU in the benchmark. Neither shows alone.
-func (s *Session) settleAll(st Settlement) error {
+// settleAll applies the given settlement and all that wait in Settled. Then it acks the finished deliveries, unless the
+// ack can wait for more of them.
+func (s *Session) settleAll(settlement Settlement) error {
+	// Let runnable handlers finish first, so that one ack can cover many. Together with the yield after a POST, this
+	// saves 4% of the CPU in the benchmark. Neither yield shows alone.
 	runtime.Gosched()
+
 	for more := true; more; {
-		if err := s.settleOne(st); err != nil {
+		if err := s.settleOne(settlement); err != nil {
 			return err
 		}
+
 		select {
-		case st = <-s.Settled:
+		case settlement = <-s.Settled:
 		default:
 			more = false
 		}
 	}
-	if s.open > s.Slots && s.out.batcher.waiting() <= s.out.batchSize { // no slot needs the deliveries that an ack would bring
-		s.out.armTimer()
+
+	// An ack brings new deliveries, which is not urgent while every slot has work.
+	slotsAreBusy := s.inFlight > s.Slots
+	if slotsAreBusy && s.sender.batcher.waiting() <= s.sender.batchSize {
+		s.sender.armTimer()
 		return nil
 	}
-	return s.out.ackFinished(false)
+	return s.sender.ackFinished(beforeAckDelay)
 }
 
-func (s *Session) settleOne(st Settlement) error {
-	switch st.Action {
+// settleOne applies one settlement. An ordinary ack joins the batch; other acks and nacks are sent singly.
+func (s *Session) settleOne(settlement Settlement) error {
+	tag := settlement.Tag
+
+	switch settlement.Action {
 	case vacate:
-		return s.vacate(st.Tag)
+		return s.vacate(tag)
+
 	case recall:
 		return s.recall()
+
 	case SetAside:
-		s.open--
-		return s.setAside(st.Tag)
+		s.inFlight--
+		return s.setAside(tag)
+
+	case Requeue:
+		s.inFlight--
+		if s.Ordered {
+			return nil // closing the channel requeues it; the batcher is not told, so no ack covers it
+		}
+
+	default: // Ack or Reject
+		s.inFlight--
+		s.Handled = true
+
+		// A Reject is never batched, because RejectNow always sets Sent.
+		canBatch := settlement.Sent == nil && !s.sender.batcher.isPinned(tag)
+		if canBatch {
+			s.sender.batcher.finish(tag)
+			return nil
+		}
 	}
-	s.open--
-	s.Handled = s.Handled || st.Action != Requeue
-	switch {
-	case st.Action == Requeue && s.Ordered:
-		return nil // stays open in the batcher: no ack may cover it
-	case st.Action != Requeue && st.Sent == nil && !s.out.batcher.isPinned(st.Tag):
-		s.out.batcher.finish(st.Tag)
-		return nil
-	}
-	s.out.batcher.skip(st.Tag)
-	return s.out.send(command{Settlement: st})
+
+	s.sender.batcher.markSettled(tag)
+	return s.sender.send(command{tag: tag, action: settlement.Action, sent: settlement.Sent})
 }

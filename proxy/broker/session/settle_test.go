@@ -38,8 +38,8 @@ func TestAcksWaitForEachOther(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got []sent
 			s := New(&broker.Consumer{}, prefetch)
-			s.Slots, s.open = slots, c.open+len(c.finished)
-			s.out.ack = func(tag uint64, multiple bool) error {
+			s.Slots, s.inFlight = slots, c.open+len(c.finished)
+			s.sender.ack = func(tag uint64, multiple bool) error {
 				got = append(got, sent{tag, multiple})
 				return nil
 			}
@@ -48,15 +48,15 @@ func TestAcksWaitForEachOther(t *testing.T) {
 			}
 			must.Succeed(t, s.settleAll(Settlement{Tag: c.finished[0]}))
 			must.Equal(t, "at once", c.atOnce, got)
-			if s.out.timerArmed != (c.then != nil) {
-				t.Fatalf("the timer runs: %t", s.out.timerArmed)
+			if s.sender.timerArmed != (c.then != nil) {
+				t.Fatalf("the timer runs: %t", s.sender.timerArmed)
 			}
-			if got = nil; !s.out.timerArmed {
+			if got = nil; !s.sender.timerArmed {
 				return
 			}
-			<-s.out.ackTimer.C
-			s.out.timerArmed = false
-			must.Succeed(t, s.out.ackFinished(true))
+			<-s.sender.ackTimer.C
+			s.sender.timerArmed = false
+			must.Succeed(t, s.sender.ackFinished(afterAckDelay))
 			must.Equal(t, "after a while", c.then, got)
 		})
 	}

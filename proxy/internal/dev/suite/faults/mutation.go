@@ -66,10 +66,10 @@ func mutations() []mutation {
 				{"proxy/broker/consumer.go", "// Address is", "func (c *Consumer) Queue() string { return c.queue }\n\n// Address is"},
 				{"proxy/broker/session/session.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"sync\"\n"},
 				{"proxy/broker/session/session.go", "// Run calls", "var latest sync.Map\n\n// Run calls"},
-				{"proxy/broker/session/session.go", "\tdefer s.out.ackTimer", "\tlatest.Store(s.Consumer.Queue(), s)\n\tdefer s.out.ackTimer"},
+				{"proxy/broker/session/session.go", "\tdefer s.sender.ackTimer", "\tlatest.Store(s.Consumer.Queue(), s)\n\tdefer s.sender.ackTimer"},
 				{
-					"proxy/broker/session/settle.go", "\tst := Settlement{",
-					"\tif now, ok := latest.Load(s.Consumer.Queue()); ok {\n\t\ts = now.(*Session)\n\t}\n\tst := Settlement{",
+					"proxy/broker/session/settle.go", "\tsettlement := Settlement{",
+					"\tif now, ok := latest.Load(s.Consumer.Queue()); ok {\n\t\ts = now.(*Session)\n\t}\n\tsettlement := Settlement{",
 				},
 			},
 			kinds: []string{"broker network cut", "broker network reset"}, rules: []check.Rule{check.Lost},
