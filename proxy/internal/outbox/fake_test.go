@@ -204,7 +204,7 @@ func (s *scene) reschedule(ctx context.Context, rows []*row) error {
 	return s.call(ctx, "reschedule", func() {
 		for _, r := range rows {
 			if i := s.indexLocked(r); i >= 0 {
-				undo, why := r.change()
+				undo, why := r.rescheduleValues()
 				s.rows[i].due, s.rows[i].attempts, s.rows[i].why = time.Now().Add(r.delay), s.rows[i].attempts-int(undo), why
 			}
 		}

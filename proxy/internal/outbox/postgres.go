@@ -8,74 +8,119 @@ import (
 	"rabbitonce/dedup/database"
 )
 
-// postgres does everything in single statements, so a relay that freezes holds no lock.
+// postgres is the dialect of PostgreSQL. It does everything in single statements, so a frozen relay holds no lock.
 type postgres struct {
 	conn    *database.Conn
 	table   string
 	columns columns
-	// strict is set if the default isolation is above READ COMMITTED. There our reads would make the service's transactions fail.
-	strict bool
+	// strictIsolation is set if the server's default isolation level is above READ COMMITTED.
+	strictIsolation bool
 }
 
-// postgresMark takes the transaction that wrote the row. Every UPDATE changes it, so no digest is needed.
-const postgresMark = "%s::text || '/' || coalesce(encode(convert_to(left(id::text, 256), getdatabaseencoding()), 'hex'), '')"
+// postgresVersion formats the expression for a row's version from the ID of the transaction that wrote the row.
+// Every UPDATE changes that ID, so no digest is needed.
+const postgresVersion = "%s::text || '/' || " +
+	"coalesce(encode(convert_to(left(id::text, 256), getdatabaseencoding()), 'hex'), '')"
 
-var storedMark = fmt.Sprintf(postgresMark, "o.xmin")
+// storedVersion is the expression for the current version of a row in the table with the alias o.
+var storedVersion = fmt.Sprintf(postgresVersion, "o.xmin")
 
-// impatient is a condition that limits its statement's wait for a row, without a further statement.
-var impatient = fmt.Sprintf("(SELECT set_config('lock_timeout', '%d', true)) IS NOT NULL", lockWait.Milliseconds())
+// limitLockWait is a condition that is always true. It sets its statement's lock timeout without a further statement.
+var limitLockWait = fmt.Sprintf("(SELECT set_config('lock_timeout', '%d', true)) IS NOT NULL", lockWait.Milliseconds())
 
-// isBytea is the test for a payload. coalesce turns a domain into its base type.
-func isBytea(payload string) string {
-	return "pg_typeof(coalesce(" + payload + ", NULL)) = 'bytea'::regtype"
+// isBytea returns an SQL condition that tests whether an expression has the type bytea.
+// coalesce turns a domain into its base type.
+func isBytea(expression string) string {
+	return "pg_typeof(coalesce(" + expression + ", NULL)) = 'bytea'::regtype"
 }
 
-func (p *postgres) describe(ctx context.Context) (form, error) {
-	const indexed = `(SELECT count(*) FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = i.indkey[0]
-		WHERE i.indrelid = $1::text::regclass AND i.indisvalid AND i.indpred IS NULL AND a.attname = '%s')`
-	const notNull = "(SELECT attnotnull FROM pg_attribute WHERE attrelid = $1::text::regclass AND attname = '%s')"
-	cells, err := p.conn.Query(ctx, fmt.Sprintf(`SELECT current_setting('default_transaction_isolation'), getdatabaseencoding(),
-		%s, pg_typeof((SELECT due_at FROM %s LIMIT 0)), %s, %s, %s, %s`, isBytea("(SELECT payload FROM "+p.table+" LIMIT 0)"), p.table,
-		fmt.Sprintf(indexed, "seq"), fmt.Sprintf(indexed, "due_at"), fmt.Sprintf(notNull, "seq"), fmt.Sprintf(notNull, "due_at")), p.table)
+// describe reads the table's schema, and adapts p to the server's settings and the payload's type.
+func (p *postgres) describe(ctx context.Context) (tableSchema, error) {
+	cells, err := p.conn.Query(ctx, p.describeStatement(), p.table)
 	if err != nil {
-		return form{}, err
+		return tableSchema{}, err
 	}
-	c := cells[0]
-	p.strict = c[0] == "serializable" || c[0] == "repeatable read"
-	p.columns = postgresColumns(c[1], c[2] == "t")
-	return form{
-		transactional: true, absoluteTime: c[3] == "timestamp with time zone",
-		seqIndexed: c[4] != "0", dueIndexed: c[5] != "0", seqNullable: c[6] == "f", dueNullable: c[7] == "f",
+	scan := scanner{cells: cells[0]}
+
+	isolation := scan.next()
+	p.strictIsolation = isolation == "serializable" || isolation == "repeatable read"
+
+	encoding := scan.next()
+	payloadIsBytea := scan.next() == "t"
+	p.columns = postgresColumns(encoding, payloadIsBytea)
+
+	return tableSchema{
+		transactional: true,
+		absoluteTime:  scan.next() == "timestamp with time zone",
+		seqIndexed:    scan.next() != "0",
+		dueIndexed:    scan.next() != "0",
+		seqNullable:   scan.next() == "f",
+		dueNullable:   scan.next() == "f",
 	}, nil
 }
 
-// postgresColumns stay right if the payload's type changes, or else fail. wasBytea only saves reading a payload for its size.
-func postgresColumns(encoding string, wasBytea bool) columns {
-	byType := func(bytes, text string) string {
-		return fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", isBytea("payload"), bytes, text)
-	}
+// describeStatement returns the catalogue query whose one row describe reads. $1 is the table's name.
+func (p *postgres) describeStatement() string {
+	// countIndexes counts the valid, complete indexes that begin with a column.
+	const countIndexes = `(SELECT count(*) FROM pg_index i ` +
+		`JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = i.indkey[0]
+		WHERE i.indrelid = $1::text::regclass AND i.indisvalid AND i.indpred IS NULL AND a.attname = '%s')`
+	const isNotNull = "(SELECT attnotnull FROM pg_attribute WHERE attrelid = $1::text::regclass AND attname = '%s')"
+
+	return fmt.Sprintf(`SELECT current_setting('default_transaction_isolation'), getdatabaseencoding(),
+		%s, pg_typeof((SELECT due_at FROM %s LIMIT 0)), %s, %s, %s, %s`,
+		isBytea("(SELECT payload FROM "+p.table+" LIMIT 0)"),
+		p.table,
+		fmt.Sprintf(countIndexes, "seq"),
+		fmt.Sprintf(countIndexes, "due_at"),
+		fmt.Sprintf(isNotNull, "seq"),
+		fmt.Sprintf(isNotNull, "due_at"),
+	)
+}
+
+// postgresColumns returns the expressions that read a row from a database with this encoding.
+// If the payload's type is altered later, they either stay correct or fail.
+func postgresColumns(encoding string, payloadIsBytea bool) columns {
 	c := columns{
-		mark: fmt.Sprintf(postgresMark, "pg_current_xact_id()::xid"), digest: "''", attempts: "attempts",
-		id: "left(id::text, 256)", exchange: "left(exchange::text, 256)", key: "left(routing_key::text, 256)",
-		headers: "headers::text", headersSize: "octet_length(headers::text)",
-		payload: "payload", payloadSize: byType("octet_length(payload::text::bytea)", "octet_length(payload::text)"),
+		version:     fmt.Sprintf(postgresVersion, "pg_current_xact_id()::xid"),
+		digest:      "''",
+		id:          "left(id::text, 256)",
+		exchange:    "left(exchange::text, 256)",
+		key:         "left(routing_key::text, 256)",
+		attempts:    "attempts",
+		headers:     "headers::text",
+		headersSize: "octet_length(headers::text)",
+		payload:     "payload",
+		payloadSize: byPayloadType("octet_length(payload::text::bytea)", "octet_length(payload::text)"),
 	}
-	if wasBytea {
+
+	if payloadIsBytea { // only an optimisation: the server need not read the payload to get its size
 		c.payloadSize = "octet_length(payload)"
 	}
-	if encoding == "SQL_ASCII" { // its text may be any bytes, and the server refuses to send those that are not UTF-8
-		for _, text := range []*string{&c.id, &c.exchange, &c.key, &c.headers} {
-			*text = "convert_to(" + *text + ", 'SQL_ASCII')"
-		}
-		c.payload = byType("payload::text::bytea", "convert_to(payload::text, 'SQL_ASCII')")
+
+	// Text in SQL_ASCII can hold any bytes, and the server refuses to send text that is not UTF-8. Read it as bytes.
+	if encoding == "SQL_ASCII" {
+		asBytes := func(text string) string { return "convert_to(" + text + ", 'SQL_ASCII')" }
+		c.id = asBytes(c.id)
+		c.exchange = asBytes(c.exchange)
+		c.key = asBytes(c.key)
+		c.headers = asBytes(c.headers)
+		c.payload = byPayloadType("payload::text::bytea", asBytes("payload::text"))
 	}
 	return c
 }
 
+// byPayloadType returns SQL that chooses between two expressions by the type of the column payload.
+func byPayloadType(ifBytea, otherwise string) string {
+	return fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", isBytea("payload"), ifBytea, otherwise)
+}
+
+// query runs a statement at READ COMMITTED. At a stricter level, our reads would make the service's transactions fail.
 func (p *postgres) query(ctx context.Context, statement string, args ...any) (cells [][]string, err error) {
-	if !p.strict {
+	if !p.strictIsolation {
 		return p.conn.Query(ctx, statement, args...)
 	}
+
 	err = p.conn.Transaction(ctx, "READ COMMITTED", func() error {
 		cells, err = p.conn.Query(ctx, statement, args...)
 		return err
@@ -83,53 +128,77 @@ func (p *postgres) query(ctx context.Context, statement string, args ...any) (ce
 	return cells, err
 }
 
+// poll selects the columns of [pollResult].
 func (p *postgres) poll(ctx context.Context) ([][]string, error) {
-	return p.query(ctx, fmt.Sprintf(`SELECT %s, row_security_active($1::text)::int, (min(due_at) <= now())::int,
-		extract(epoch FROM now()) - extract(epoch FROM min(due_at)) FROM %s`, p.conn.ReplicaTest(), p.table), p.table)
+	const format = `SELECT %s, row_security_active($1::text)::int, (min(due_at) <= now())::int,
+		extract(epoch FROM now()) - extract(epoch FROM min(due_at)) FROM %s`
+
+	statement := fmt.Sprintf(format, p.conn.ReplicaTest(), p.table)
+	return p.query(ctx, statement, p.table)
 }
 
-// take collects the numbers in an array, because the planner may run the subquery of an IN more than once and exceed its limit.
-func (p *postgres) take(ctx context.Context, n int, lease time.Duration) ([][]string, error) {
-	return p.query(ctx, fmt.Sprintf(`UPDATE %[1]s SET due_at = now() + $2::bigint * interval '1 millisecond', attempts = attempts + 1
+// take leases up to limit due rows by moving their due_at ahead, and returns them.
+// It uses ANY (ARRAY(...)), because the planner may run the subquery of an IN more than once and exceed the limit.
+func (p *postgres) take(ctx context.Context, limit int, lease time.Duration) ([][]string, error) {
+	const format = `UPDATE %[1]s SET due_at = now() + $2::bigint * interval '1 millisecond', attempts = attempts + 1
 		WHERE seq = ANY (ARRAY(SELECT seq FROM %[1]s WHERE due_at <= now() ORDER BY due_at LIMIT $1 FOR UPDATE SKIP LOCKED))
-		RETURNING %s`, p.table, p.columns.taken()), n, lease.Milliseconds())
+		RETURNING %s`
+
+	statement := fmt.Sprintf(format, p.table, p.columns.selectList())
+	return p.query(ctx, statement, limit, lease.Milliseconds())
 }
 
+// read selects a row's content, if the row still has the version that was taken.
 func (p *postgres) read(ctx context.Context, r *row) ([][]string, error) {
-	c := p.columns
-	return p.query(ctx, fmt.Sprintf("SELECT %s, %s, %s FROM %s o WHERE seq = $1::bigint AND %s = $2",
-		c.headers, c.payload, c.digest, p.table, storedMark), r.seq, r.mark)
+	statement := fmt.Sprintf("SELECT %s, %s, %s FROM %s o WHERE seq = $1::bigint AND %s = $2",
+		p.columns.headers, p.columns.payload, p.columns.digest, p.table, storedVersion)
+	return p.query(ctx, statement, r.seq, r.version)
 }
 
+// unlocked selects the seq of those rows that no other transaction has locked.
 func (p *postgres) unlocked(ctx context.Context, rows []*row) ([][]string, error) {
-	seqs, _ := identify(rows)
+	seqs, _ := seqsAndVersions(rows)
 	return p.query(ctx, "SELECT seq FROM "+p.table+" WHERE seq = ANY ($1::bigint[]) FOR UPDATE SKIP LOCKED", seqs)
 }
 
+// remove deletes the rows that still have the version that was taken (d.mark in the statement).
 func (p *postgres) remove(ctx context.Context, rows []*row) error {
-	seqs, marks := identify(rows)
-	_, err := p.query(ctx, fmt.Sprintf(`DELETE FROM %s o USING unnest($1::bigint[], $2::text[]) d (seq, mark)
-		WHERE o.seq = ANY ($1) AND o.seq = d.seq AND %s = d.mark AND %s`, p.table, storedMark, impatient), seqs, marks)
+	const format = `DELETE FROM %s o USING unnest($1::bigint[], $2::text[]) d (seq, mark)
+		WHERE o.seq = ANY ($1) AND o.seq = d.seq AND %s = d.mark AND %s`
+
+	seqs, versions := seqsAndVersions(rows)
+	statement := fmt.Sprintf(format, p.table, storedVersion, limitLockWait)
+	_, err := p.query(ctx, statement, seqs, versions)
 	return err
 }
 
+// reschedule updates due_at, attempts and error of the rows that still have the version that was taken (d.mark in
+// the statement). The values are passed as one array per column.
 func (p *postgres) reschedule(ctx context.Context, rows []*row) error {
-	seqs, marks := identify(rows)
-	delays, undos, whys := make([]int64, len(rows)), make([]int64, len(rows)), make([]string, len(rows))
+	const format = `UPDATE %s o
+		SET due_at = now() + d.delay * interval '1 millisecond', attempts = attempts - d.undo, ` +
+		`error = coalesce(nullif(d.why, ''), error)
+		FROM unnest($1::bigint[], $2::text[], $3::bigint[], $4::int[], $5::text[]) d (seq, mark, delay, undo, why)
+		WHERE o.seq = ANY ($1) AND o.seq = d.seq AND %s = d.mark AND %s`
+
+	seqs, versions := seqsAndVersions(rows)
+	delays := make([]int64, len(rows))
+	refundedAttempts := make([]int64, len(rows))
+	errorTexts := make([]string, len(rows))
 	for i, r := range rows {
 		delays[i] = r.delay.Milliseconds()
-		undos[i], whys[i] = r.change()
+		refundedAttempts[i], errorTexts[i] = r.rescheduleValues()
 	}
-	_, err := p.query(ctx, fmt.Sprintf(`UPDATE %s o
-		SET due_at = now() + d.delay * interval '1 millisecond', attempts = attempts - d.undo, error = coalesce(nullif(d.why, ''), error)
-		FROM unnest($1::bigint[], $2::text[], $3::bigint[], $4::int[], $5::text[]) d (seq, mark, delay, undo, why)
-		WHERE o.seq = ANY ($1) AND o.seq = d.seq AND %s = d.mark AND %s`, p.table, storedMark, impatient), seqs, marks, delays, undos, whys)
+
+	statement := fmt.Sprintf(format, p.table, storedVersion, limitLockWait)
+	_, err := p.query(ctx, statement, seqs, versions, delays, refundedAttempts, errorTexts)
 	return err
 }
 
-func identify(rows []*row) (seqs []int64, marks []string) {
+func seqsAndVersions(rows []*row) (seqs []int64, versions []string) {
 	for _, r := range rows {
-		seqs, marks = append(seqs, r.seq), append(marks, r.mark)
+		seqs = append(seqs, r.seq)
+		versions = append(versions, r.version)
 	}
-	return seqs, marks
+	return seqs, versions
 }

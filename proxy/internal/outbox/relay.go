@@ -18,14 +18,17 @@ import (
 )
 
 const (
-	// maxHeld limits the rows between take and record. A crash delays that many by their lease.
+	// maxHeld limits the rows that are taken and not yet recorded. A crash delays that many rows by their lease.
 	maxHeld = 100
-	// leaseMargin is by how much the lease exceeds PUBLISH_TIMEOUT. A row that could not be sent in that time is given back.
+	// leaseMargin is by how much the lease exceeds PUBLISH_TIMEOUT. A row that could not be sent in that time is
+	// given back.
 	leaseMargin = 13 * time.Second
 	// gatherTime is how long a result waits for others, so that one statement records many.
 	gatherTime = 10 * time.Millisecond
-	// restFactor keeps polling from using more than a tenth of a database's core, however bloated the table is.
-	restFactor = 10
+	// gatherLimit is the number of results that are recorded without waiting for more.
+	gatherLimit = maxHeld / 2
+	// pollPauseFactor keeps polling from using more than a tenth of a database's core, however bloated the table is.
+	pollPauseFactor = 10
 )
 
 // Publisher sends messages to the broker.
@@ -34,16 +37,18 @@ type Publisher interface {
 	Status() *status.Publishing
 }
 
-// storage is the table. Each call commits before it returns, and after an error it may have had its effect.
+// storage is the outbox table. Each call commits before it returns. A call that fails may still have had its effect.
 type storage interface {
-	// poll reports whether a row is due, and for how long the oldest has been.
+	// poll reports whether any row is due, and for how long the oldest row has been due.
 	poll(ctx context.Context) (due bool, lag time.Duration, err error)
-	// take leases up to n due rows, the oldest first, and counts an attempt for each.
-	take(ctx context.Context, n int, lease time.Duration) ([]*row, error)
-	// read fills in headers and payload, unless the row is gone or no longer fits what was taken.
+	// take leases up to limit due rows, the oldest first, and counts an attempt for each.
+	take(ctx context.Context, limit int, lease time.Duration) ([]*row, error)
+	// read fills in a row's headers and payload. found is false if the row was deleted or edited since it was taken.
 	read(ctx context.Context, r *row) (found bool, err error)
-	// remove leaves a row whose message has been edited, or that is locked. It returns those that a constraint keeps.
+	// remove deletes the rows, except those that are locked or whose message has been edited. It returns the rows
+	// that a constraint kept from being deleted.
 	remove(ctx context.Context, rows []*row) (refused []*row, err error)
+	// reschedule makes each row due again after its delay, and stores its error.
 	reschedule(ctx context.Context, rows []*row) error
 	close()
 }
@@ -54,159 +59,240 @@ type Relay struct {
 	table     storage
 	publisher Publisher
 	memory    *semaphore.Weighted // bytes of large rows, and of the bodies of POST /publish
-	journal   *journal
+	telemetry *telemetry
 
-	results chan result    // has room for every row in flight
-	finish  chan time.Time // gets the time of the last take
-	ended   chan struct{}
+	results chan result    // buffers a result for every row in flight
+	finish  chan time.Time // carries takeDeadline from Finish to Run
+	ended   chan struct{}  // closed when Run returns
 	senders sync.WaitGroup
 
-	// Run owns the rest.
-	waiting  []*row // for memory
-	inFlight int
-	done     []*row // not yet recorded in the table
-	stalls   stalls
-	due      bool // the table probably has due rows
-	nextPoll time.Time
-	pollTook time.Duration // the previous poll
-	lastTake time.Time     // zero until Finish
+	// The goroutine of Run owns the remaining fields.
+	waiting          []*row // taken but not yet sent; large rows wait here for memory
+	inFlight         int
+	done             []*row // have an outcome that is not yet recorded in the table
+	stalls           stalls
+	rowsDue          bool // the table probably has due rows
+	nextPoll         time.Time
+	lastPollDuration time.Duration
+	takeDeadline     time.Time // no row is taken after this time; zero until Finish is called
 }
 
 // New returns a Relay that connects in Run.
-func New(cfg *config.Publish, publisher Publisher, memory *semaphore.Weighted, registry prometheus.Registerer, log *slog.Logger) *Relay {
+func New(
+	cfg *config.Publish,
+	publisher Publisher,
+	memory *semaphore.Weighted,
+	registry prometheus.Registerer,
+	log *slog.Logger,
+) *Relay {
 	return &Relay{
-		cfg: cfg, table: &table{cfg: cfg.Outbox}, publisher: publisher, memory: memory, journal: newJournal(registry, log),
-		results: make(chan result, maxHeld), finish: make(chan time.Time, 1), ended: make(chan struct{}), stalls: stalls{},
+		cfg:       cfg,
+		table:     &table{cfg: cfg.Outbox},
+		publisher: publisher,
+		memory:    memory,
+		telemetry: newTelemetry(registry, log),
+		results:   make(chan result, maxHeld),
+		finish:    make(chan time.Time, 1),
+		ended:     make(chan struct{}),
+		stalls:    stalls{},
 	}
 }
 
-// Status is safe for concurrent use.
-func (r *Relay) Status() *status.Outbox { return r.journal.status() }
+// Status returns the outbox's part of /status. It is safe for concurrent use.
+func (r *Relay) Status() *status.Outbox { return r.telemetry.status() }
 
-// Run relays until Finish has completed or ctx ends. It waits for a database or a broker that is unavailable.
+// Run publishes rows until Finish has completed or ctx ends. It waits for a database or a broker that is unavailable.
 func (r *Relay) Run(ctx context.Context) {
 	defer close(r.ended)
 	defer r.table.close()
 	defer r.senders.Wait()
-	pause, errorsInARow := backoff.Backoff{First: 100 * time.Millisecond, Last: 2 * time.Second}, 0
+
+	retryDelay := backoff.Backoff{First: 100 * time.Millisecond, Last: 2 * time.Second}
+	consecutiveErrors := 0
+
 	for {
 		err := r.step(ctx)
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return
-		case err == nil:
-			r.journal.database.Up()
-			pause.Reset()
-			errorsInARow = 0
-			if r.finishing() && r.held() == 0 && !r.mayTake() {
-				return
-			}
-			r.await(ctx)
-		default:
-			if errorsInARow++; errorsInARow > 1 || database.KindOf(err) != database.Conflict {
-				r.journal.database.Down(err)
-			}
-			if r.finishing() && errorsInARow > 1 {
-				return
-			}
-			r.nextPoll = time.Time{}
-			r.sleep(ctx, pause.Next(), nil)
 		}
+
+		if err != nil {
+			consecutiveErrors++
+			repeated := consecutiveErrors > 1
+
+			// A single conflict between transactions is not an outage.
+			if repeated || database.KindOf(err) != database.Conflict {
+				r.telemetry.database.Down(err)
+			}
+			if repeated && r.finishing() {
+				return
+			}
+
+			r.nextPoll = time.Time{} // poll in the next step
+			r.sleep(ctx, retryDelay.Next(), nil)
+			continue
+		}
+
+		r.telemetry.database.Up()
+		retryDelay.Reset()
+		consecutiveErrors = 0
+
+		if r.finishing() && r.heldRows() == 0 && !r.mayTake() {
+			return
+		}
+		r.waitForWork(ctx)
 	}
 }
 
-// Finish lets Run publish the rows that are still due, and waits for its end. ctx must have a deadline. Call it once.
+// Finish lets Run publish the rows that are still due, and waits until Run returns or ctx ends.
+// ctx must have a deadline. Call Finish only once.
 func (r *Relay) Finish(ctx context.Context) {
+	// Stop taking rows early enough for the last ones to be confirmed, but use at least half of the time.
 	deadline, _ := ctx.Deadline()
-	r.finish <- deadline.Add(-min(r.cfg.Timeout+time.Second, time.Until(deadline)/2))
+	timeForLastRows := min(r.cfg.Timeout+time.Second, time.Until(deadline)/2)
+	r.finish <- deadline.Add(-timeForLastRows)
+
 	select {
 	case <-r.ended:
 	case <-ctx.Done():
 	}
 }
 
-func (r *Relay) finishing() bool { return !r.lastTake.IsZero() }
-func (r *Relay) held() int       { return len(r.waiting) + r.inFlight + len(r.done) }
+// finishing reports whether Run has noticed a call of Finish.
+func (r *Relay) finishing() bool { return !r.takeDeadline.IsZero() }
 
-// mayTake is false without a broker: a row would only lose an attempt, or be copied.
+// heldRows counts the rows that are taken and not yet recorded in the table.
+func (r *Relay) heldRows() int { return len(r.waiting) + r.inFlight + len(r.done) }
+
+// mayTake reports whether the relay should lease more rows now.
 func (r *Relay) mayTake() bool {
-	return r.due && r.held() < maxHeld && !r.publisher.Status().Down() && (!r.finishing() || time.Now().Before(r.lastTake))
+	if !r.rowsDue || r.heldRows() >= maxHeld {
+		return false
+	}
+
+	// Without a broker, a row would only lose an attempt or be duplicated.
+	if r.publisher.Status().Down() {
+		return false
+	}
+
+	return !r.finishing() || time.Now().Before(r.takeDeadline)
 }
 
-// step records first, so a relay that cannot delete takes nothing more.
+// step does one round of work: it records outcomes, polls the table, takes due rows and sends them.
+// Recording comes first, so that a relay that cannot delete rows takes no more.
 func (r *Relay) step(ctx context.Context) error {
 	if err := r.record(ctx); err != nil {
 		return err
 	}
-	if !r.finishing() && !time.Now().Before(r.nextPoll) {
+
+	timeToPoll := !r.finishing() && !time.Now().Before(r.nextPoll)
+	if timeToPoll {
 		if err := r.poll(ctx); err != nil {
 			return err
 		}
 	}
+
 	if r.mayTake() {
 		if err := r.take(ctx); err != nil {
 			return err
 		}
 	}
+
 	return r.sendWaiting(ctx)
 }
 
-// poll goes by the shorter of two polls for its pause, because a single slow one may have met a lock or a new connection.
+// poll asks the table whether rows are due, and schedules the next poll. Slow polls lengthen the pause.
 func (r *Relay) poll(ctx context.Context) error {
 	began := time.Now()
 	due, lag, err := r.table.poll(ctx)
 	if err != nil {
 		return err
 	}
-	took := time.Since(began)
-	r.nextPoll = time.Now().Add(max(r.cfg.Outbox.Poll, restFactor*min(took, r.pollTook)))
-	r.due, r.pollTook = due, took
-	r.journal.setLag(lag)
+	duration := time.Since(began)
+
+	// Use the faster of the last two polls: a single slow poll may have waited for a lock or a new connection.
+	typicalDuration := min(duration, r.lastPollDuration)
+	pause := max(r.cfg.Outbox.Poll, pollPauseFactor*typicalDuration)
+	r.nextPoll = time.Now().Add(pause)
+	r.lastPollDuration = duration
+
+	r.rowsDue = due
+	r.telemetry.setLag(lag)
 	r.stalls.forgetOld()
 	return nil
 }
 
+// take leases as many due rows as the relay may hold, and adds them to r.waiting.
 func (r *Relay) take(ctx context.Context) error {
-	room, lease := maxHeld-r.held(), r.cfg.Timeout+leaseMargin
+	limit := maxHeld - r.heldRows()
+	lease := r.cfg.Timeout + leaseMargin
 	leaseEnd := time.Now().Add(lease)
-	rows, err := r.table.take(ctx, room, lease)
+
+	rows, err := r.table.take(ctx, limit, lease)
 	if err != nil {
 		return err
 	}
-	for _, taken := range rows {
-		taken.lease, taken.leaseEnd = lease, leaseEnd
+
+	for _, row := range rows {
+		row.lease = lease
+		row.leaseEnd = leaseEnd
 	}
-	r.waiting, r.due = append(r.waiting, rows...), len(rows) == room
+	r.waiting = append(r.waiting, rows...)
+	r.rowsDue = len(rows) == limit // a full result suggests that more rows are due
 	return nil
 }
 
-// record deletes the confirmed rows and reschedules the others, except those that another replica may have taken by now.
+// record writes outcomes to the table: it deletes the confirmed rows and reschedules the others.
+// After an error, the unrecorded rows stay in r.done for the next call.
 func (r *Relay) record(ctx context.Context) error {
 	for len(r.results) > 0 {
-		r.receive(<-r.results)
+		r.handleResult(<-r.results)
 	}
-	if confirmed := slices.DeleteFunc(slices.Clone(r.done), func(d *row) bool { return !d.confirmed() }); len(confirmed) > 0 {
-		refused, err := r.table.remove(ctx, confirmed)
-		if err != nil {
-			return err
-		}
-		r.done = slices.DeleteFunc(r.done, (*row).confirmed)
-		for _, kept := range refused {
-			r.fail(kept, outbound.Failf(outbound.Invalid, "the row is published at every retry, because another refers to it: drop that foreign key"))
-		}
+
+	if err := r.removeConfirmed(ctx); err != nil {
+		return err
 	}
-	r.done = slices.DeleteFunc(r.done, func(d *row) bool { return time.Now().After(d.leaseEnd) })
+
+	// Another replica may have taken a row whose lease has expired, so leave such a row alone.
+	r.done = slices.DeleteFunc(r.done, (*row).leaseExpired)
 	if len(r.done) > 0 {
 		if err := r.table.reschedule(ctx, r.done); err != nil {
 			return err
 		}
 	}
+
 	r.done = nil
 	return nil
 }
 
-// await returns when there is something to record, or it is time to poll.
-func (r *Relay) await(ctx context.Context) {
+// removeConfirmed deletes the rows that the broker has confirmed, from the table and from r.done.
+// A row that a constraint keeps in the table counts as failed.
+func (r *Relay) removeConfirmed(ctx context.Context) error {
+	confirmed := make([]*row, 0, len(r.done))
+	for _, row := range r.done {
+		if row.confirmed() {
+			confirmed = append(confirmed, row)
+		}
+	}
+	if len(confirmed) == 0 {
+		return nil
+	}
+
+	refused, err := r.table.remove(ctx, confirmed)
+	if err != nil {
+		return err
+	}
+	r.done = slices.DeleteFunc(r.done, (*row).confirmed)
+
+	for _, row := range refused {
+		r.fail(row, outbound.Failf(outbound.Invalid,
+			"the row is published at every retry, because another refers to it: drop that foreign key"))
+	}
+	return nil
+}
+
+// waitForWork returns when there is an outcome to record, or it is time to poll.
+func (r *Relay) waitForWork(ctx context.Context) {
 	pause := time.Until(r.nextPoll)
 	if len(r.done) > 0 {
 		pause = 0
@@ -214,22 +300,28 @@ func (r *Relay) await(ctx context.Context) {
 		pause = r.cfg.Outbox.Poll
 	}
 	r.sleep(ctx, pause, r.results)
-	for end := time.Now().Add(gatherTime); r.inFlight > 0 && len(r.done) > 0 && len(r.done) < maxHeld/2; {
-		if !r.sleep(ctx, time.Until(end), r.results) {
+
+	// Wait briefly for more results, so that one statement records many.
+	deadline := time.Now().Add(gatherTime)
+	for r.inFlight > 0 && len(r.done) > 0 && len(r.done) < gatherLimit {
+		received := r.sleep(ctx, time.Until(deadline), r.results)
+		if !received {
 			return
 		}
 	}
 }
 
-// sleep ends early for a result, which it reports, and for Finish.
-func (r *Relay) sleep(ctx context.Context, d time.Duration, results <-chan result) (received bool) {
+// sleep waits until the duration has passed, Finish is called or a result arrives. It reports whether it received
+// and handled a result. Pass a nil channel to ignore results.
+func (r *Relay) sleep(ctx context.Context, duration time.Duration, results <-chan result) (received bool) {
 	select {
-	case one := <-results:
-		r.receive(one)
+	case result := <-results:
+		r.handleResult(result)
 		return true
-	case r.lastTake = <-r.finish:
-		r.due = true
-	case <-time.After(d):
+	case deadline := <-r.finish:
+		r.takeDeadline = deadline
+		r.rowsDue = true // a finishing relay takes rows without polling first
+	case <-time.After(duration):
 	case <-ctx.Done():
 	}
 	return false

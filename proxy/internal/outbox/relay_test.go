@@ -166,7 +166,7 @@ func TestLargeRowsShareThePublishingMemory(t *testing.T) {
 		s.memory.TryAcquire(6 << 20) // of requests
 		s.insert("large", 50, 1<<20)
 		s.insert("huge", 1, 1<<20+1)
-		s.insert("small", 1, smallRow)
+		s.insert("small", 1, maxSmallRow)
 		s.start()
 		s.at(500 * ms)
 		s.wantSent("small-0", 0)

@@ -5,33 +5,39 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"unicode"
 
 	"rabbitonce/dedup/database"
 )
 
 // Problem is something wrong with the table or the connection to it. It contains no secret.
-type Problem struct{ Cause, Remedy string }
+type Problem struct {
+	Cause  string
+	Remedy string
+}
 
 func (p Problem) Error() string { return p.Cause + ": " + p.Remedy }
 
-// run precedes the SQL with which a remedy ends.
-const run = "as the table's owner, run: "
+// runAsOwner precedes the SQL with which a remedy ends.
+const runAsOwner = "as the table's owner, run: "
 
-// names are those of the table and its user, from which remedies are written.
+// names identifies the table and its user. Its methods write the remedies that mention them.
 type names struct {
-	dialect      database.Dialect
-	schema, name string // schema may be empty
-	user         string // quoted
+	dialect database.Dialect
+	schema  string // may be empty
+	name    string // of the table
+	user    string // quoted
 }
 
+// table returns the table's quoted name for a statement.
 func (n names) table() string { return database.Location{Dialect: n.dialect}.Table(n.schema, n.name) }
 
 // plainName matches common names that need no quotes. No reserved word has this form.
 var plainName = regexp.MustCompile(`^(public|[a-z0-9_]*outbox[a-z0-9_]*)$`)
 
-// printed quotes only where needed, because quotes are hard to copy from a log.
+// printed returns a name for the SQL of a remedy. It quotes only where needed: quotes are hard to copy from a log.
 func (n names) printed(name string) string {
-	if plainName.MatchString(name) && name[0] > '9' {
+	if plainName.MatchString(name) && !unicode.IsDigit(rune(name[0])) {
 		return name
 	}
 	return n.dialect.Quote(name)
@@ -44,13 +50,15 @@ func (n names) printedTable() string {
 	return n.printed(n.schema) + "." + n.printed(n.name)
 }
 
-func (n names) choose(postgres, mysql string) string {
+// forDialect chooses the format for the table's dialect, and fills in the table's name.
+func (n names) forDialect(postgresFormat, mySQLFormat string) string {
 	if n.dialect == database.MySQL {
-		return fmt.Sprintf(mysql, n.printedTable())
+		return fmt.Sprintf(mySQLFormat, n.printedTable())
 	}
-	return fmt.Sprintf(postgres, n.printedTable())
+	return fmt.Sprintf(postgresFormat, n.printedTable())
 }
 
+// columnList returns the part of CREATE TABLE that follows the name.
 func (n names) columnList() string {
 	if n.dialect == database.MySQL {
 		return "(seq bigint AUTO_INCREMENT PRIMARY KEY, id varchar(255) NOT NULL DEFAULT (uuid()), " +
@@ -63,15 +71,18 @@ func (n names) columnList() string {
 		"due_at timestamptz NOT NULL DEFAULT now(), attempts int NOT NULL DEFAULT 0, error text)"
 }
 
-// definition also suits a table that exists: a server does not always tell a missing table from a missing right.
+// definition returns the SQL that creates the table and grants the rights. The SQL also works if the table exists,
+// because a server does not always distinguish a missing table from a missing right.
 func (n names) definition() string {
 	create := "CREATE TABLE IF NOT EXISTS " + n.printedTable() + " " + n.columnList() + "; "
 	if n.dialect == database.PostgreSQL {
-		create += fmt.Sprintf("CREATE INDEX IF NOT EXISTS %s ON %s (due_at); ", n.printed(n.name+"_due_at_idx"), n.printedTable())
+		index := n.printed(n.name + "_due_at_idx")
+		create += fmt.Sprintf("CREATE INDEX IF NOT EXISTS %s ON %s (due_at); ", index, n.printedTable())
 	}
 	return create + n.grants()
 }
 
+// grants returns the SQL that gives the user the rights that the relay needs.
 func (n names) grants() string {
 	grant := fmt.Sprintf("GRANT SELECT, DELETE, UPDATE (due_at, attempts, error) ON %s TO %s;", n.printedTable(), n.user)
 	if n.dialect == database.PostgreSQL {
@@ -80,66 +91,90 @@ func (n names) grants() string {
 	return grant
 }
 
-// judge refuses a table that would publish wrongly, and warns of one that is only slow.
-func (n names) judge(f form) (warnings []Problem, err error) {
+// checkSchema returns an error for a table that would publish wrongly, and a warning for a table that is only slow.
+func (n names) checkSchema(schema tableSchema) (warnings []Problem, err error) {
 	const (
-		fillDue  = "UPDATE %[1]s SET due_at = now() WHERE due_at IS NULL; "
-		mySQLDue = fillDue + "ALTER TABLE %[1]s MODIFY due_at timestamp(6) NOT NULL DEFAULT now(6);"
+		fillDueAt            = "UPDATE %[1]s SET due_at = now() WHERE due_at IS NULL; "
+		postgresRequireDueAt = fillDueAt + "ALTER TABLE %[1]s ALTER due_at SET DEFAULT now(), ALTER due_at SET NOT NULL;"
+		mySQLRedefineDueAt   = fillDueAt + "ALTER TABLE %[1]s MODIFY due_at timestamp(6) NOT NULL DEFAULT now(6);"
+		dropOtherKey         = "drop any other primary key; then, "
 	)
+
 	switch {
-	case !f.transactional:
+	case !schema.transactional:
 		return nil, Problem{
-			"the table is not an InnoDB table, so a rollback may not remove its rows",
-			run + "ALTER TABLE " + n.printedTable() + " ENGINE=InnoDB;",
+			Cause:  "the table is not an InnoDB table, so a rollback may not remove its rows",
+			Remedy: runAsOwner + "ALTER TABLE " + n.printedTable() + " ENGINE=InnoDB;",
 		}
-	case !f.absoluteTime:
-		return nil, Problem{"the type of due_at depends on the writer's time zone", run + n.choose(
-			"ALTER TABLE %s ALTER due_at TYPE timestamptz;", mySQLDue)}
-	case f.dueNullable:
-		return nil, Problem{"due_at can be NULL, and such a row is never due", run + n.choose(
-			fillDue+"ALTER TABLE %[1]s ALTER due_at SET DEFAULT now(), ALTER due_at SET NOT NULL;", mySQLDue)}
-	case f.seqNullable:
-		return nil, Problem{"seq can be NULL, and such a row cannot be taken", n.choose(
-			run+"ALTER TABLE %s DROP seq, ADD seq bigint GENERATED ALWAYS AS IDENTITY UNIQUE;",
-			"drop any other primary key; then, "+run+"ALTER TABLE %s DROP seq, ADD seq bigint AUTO_INCREMENT PRIMARY KEY;")}
-	case !f.seqIndexed:
-		return nil, Problem{"seq is not the primary key", "drop any other primary key; then, " + run + "ALTER TABLE " + n.printedTable() + " ADD PRIMARY KEY (seq);"}
-	case !f.dueIndexed:
+	case !schema.absoluteTime:
+		return nil, Problem{
+			Cause:  "the type of due_at depends on the writer's time zone",
+			Remedy: runAsOwner + n.forDialect("ALTER TABLE %s ALTER due_at TYPE timestamptz;", mySQLRedefineDueAt),
+		}
+	case schema.dueNullable:
+		return nil, Problem{
+			Cause:  "due_at can be NULL, and such a row is never due",
+			Remedy: runAsOwner + n.forDialect(postgresRequireDueAt, mySQLRedefineDueAt),
+		}
+	case schema.seqNullable:
+		return nil, Problem{
+			Cause: "seq can be NULL, and such a row cannot be taken",
+			Remedy: n.forDialect(
+				runAsOwner+"ALTER TABLE %s DROP seq, ADD seq bigint GENERATED ALWAYS AS IDENTITY UNIQUE;",
+				dropOtherKey+runAsOwner+"ALTER TABLE %s DROP seq, ADD seq bigint AUTO_INCREMENT PRIMARY KEY;",
+			),
+		}
+	case !schema.seqIndexed:
+		return nil, Problem{
+			Cause:  "seq is not the primary key",
+			Remedy: dropOtherKey + runAsOwner + "ALTER TABLE " + n.printedTable() + " ADD PRIMARY KEY (seq);",
+		}
+	case !schema.dueIndexed:
 		warnings = append(warnings, Problem{
-			"due_at has no index, so every poll reads the whole table",
-			run + n.choose("CREATE INDEX ON %s (due_at);", "ALTER TABLE %s ADD INDEX (due_at);"),
+			Cause:  "due_at has no index, so every poll reads the whole table",
+			Remedy: runAsOwner + n.forDialect("CREATE INDEX ON %s (due_at);", "ALTER TABLE %s ADD INDEX (due_at);"),
 		})
 	}
 	return warnings, nil
 }
 
-// rowSecurity is refused whatever the policies say: one that hides a row or forbids its deletion causes no error.
-func (n names) rowSecurity() Problem {
+// rowSecurityProblem describes a table with row security. Such a table is refused whatever its policies say, because
+// a policy that hides a row or forbids its deletion causes no error.
+func (n names) rowSecurityProblem() Problem {
+	disable := "ALTER TABLE " + n.printedTable() + " DISABLE ROW LEVEL SECURITY;"
 	return Problem{
-		"row security can hide rows from the user of PUBLISH_TABLE_URL",
-		"give that user BYPASSRLS, or, " + run + "ALTER TABLE " + n.printedTable() + " DISABLE ROW LEVEL SECURITY;",
+		Cause:  "row security can hide rows from the user of PUBLISH_TABLE_URL",
+		Remedy: "give that user BYPASSRLS, or, " + runAsOwner + disable,
 	}
 }
 
+// explain turns an error into a Problem with a remedy.
 func (n names) explain(err error) Problem {
-	if p, explained := errors.AsType[Problem](err); explained {
-		return p
+	if problem, ok := errors.AsType[Problem](err); ok {
+		return problem
 	}
-	e, ok := errors.AsType[*database.Error](err)
-	if !ok {
-		return Problem{err.Error(), "check the database of PUBLISH_TABLE_URL"}
+	if dbErr, ok := errors.AsType[*database.Error](err); ok {
+		return Problem{Cause: dbErr.Cause, Remedy: n.remedy(dbErr)}
 	}
+	return Problem{Cause: err.Error(), Remedy: "check the database of PUBLISH_TABLE_URL"}
+}
+
+// remedy tells the operator what to do about a database error.
+func (n names) remedy(err *database.Error) string {
+	knownUserLacksAccess := err.Code == mySQLDatabaseAccessDenied && n.user != ""
+
 	switch {
-	case e.Kind == database.Denied && n.dialect == database.PostgreSQL:
-		return Problem{e.Cause, run + n.grants()}
-	case e.Kind == database.NoTable, e.Kind == database.Denied, e.Code == "1044" && n.user != "":
-		return Problem{e.Cause, "correct PUBLISH_TABLE or the database in PUBLISH_TABLE_URL, or, " + run + n.definition()}
-	case e.Code == "1064": // a syntax error
-		return Problem{e.Cause, "the outbox needs SKIP LOCKED: use MariaDB 10.6, MySQL 8.0 or later"}
-	case e.Kind == database.NoColumn, e.Kind == database.Invalid:
-		return Problem{e.Cause, "no constraint may prevent deleting a row, and the table needs these columns: " + n.columnList()}
-	case e.Code == "1665": // InnoDB cannot log statements at READ COMMITTED
-		return Problem{e.Cause, "set binlog_format to ROW in the server's configuration, and, as an administrator, run: SET GLOBAL binlog_format = 'ROW';"}
+	case err.Kind == database.Denied && n.dialect == database.PostgreSQL:
+		return runAsOwner + n.grants()
+	case err.Kind == database.NoTable, err.Kind == database.Denied, knownUserLacksAccess:
+		return "correct PUBLISH_TABLE or the database in PUBLISH_TABLE_URL, or, " + runAsOwner + n.definition()
+	case err.Code == mySQLSyntaxError:
+		return "the outbox needs SKIP LOCKED: use MariaDB 10.6, MySQL 8.0 or later"
+	case err.Kind == database.NoColumn, err.Kind == database.Invalid:
+		return "no constraint may prevent deleting a row, and the table needs these columns: " + n.columnList()
+	case err.Code == mySQLStatementLogImpossible:
+		return "set binlog_format to ROW in the server's configuration, " +
+			"and, as an administrator, run: SET GLOBAL binlog_format = 'ROW';"
 	}
-	return Problem{e.Cause, e.Remedy}
+	return err.Remedy
 }

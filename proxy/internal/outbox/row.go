@@ -15,94 +15,140 @@ import (
 )
 
 const (
-	// smallRow is how many bytes of headers and payload come with the take. Those of a larger row are read by themselves.
-	smallRow = 64 << 10
-	// maxHeaders is the limit of POST /publish.
+	// maxSmallRow is the most bytes of headers and payload that are read when a row is taken. The content of a larger
+	// row is read by a separate statement.
+	maxSmallRow = 64 << 10
+	// maxHeaders is the most bytes of headers, as for POST /publish.
 	maxHeaders = 2 * broker.DefaultFrameSize
-	// maxID is AMQP's limit. The take cuts a longer ID, so not even its hash would be its own.
+	// maxID is AMQP's limit for message_id. A longer ID is truncated when its row is taken, so not even its hash would
+	// be unique.
 	maxID = 255
 )
 
 // row is a row that this replica has taken.
 type row struct {
-	// seq alone does not identify what was taken: a TRUNCATE or a restore gives it to another row, and a row can be edited. mark
-	// changes with id and destination. Where it does not also change with headers and payload, digest does.
-	seq          int64
-	mark, digest string
+	// seq alone does not identify what was taken: a TRUNCATE or a restore gives the number to another row, and a row
+	// can be edited. Statements therefore also compare version and digest.
+	seq     int64
+	version string // changes with id and destination; in PostgreSQL, with every update
+	digest  string // changes with headers and payload; empty in PostgreSQL
 
-	id string
-	destination
-	attempts                 int // including this one
-	headersSize, payloadSize int64
-	headers, payload         string // empty until a large row is read, and once the row is sent
-	lease                    time.Duration
-	leaseEnd                 time.Time
+	id          string
+	destination destination
+	attempts    int // including the current attempt
+	headersSize int64
+	payloadSize int64
+	lease       time.Duration
+	leaseEnd    time.Time
 
-	// What became of the row. Without a failure and unless postponed, it was confirmed.
+	// The content is empty until a large row is read, and again once the row is sent.
+	headers string
+	payload string
+
+	// The outcome. A row that has neither failed nor been postponed was confirmed.
 	failure   *outbound.Failure
-	postponed bool          // it was not sent, so the attempt does not count
-	delay     time.Duration // until it is due again
+	postponed bool          // the row was not sent, so the attempt does not count
+	delay     time.Duration // until the row is due again
 }
 
-type destination struct{ exchange, key string }
+type destination struct {
+	exchange string
+	key      string
+}
 
-func (r *row) size() int64     { return r.headersSize + r.payloadSize }
-func (r *row) isLarge() bool   { return r.size() > smallRow }
+func (r *row) size() int64 { return r.headersSize + r.payloadSize }
+
+func (r *row) isLarge() bool { return r.size() > maxSmallRow }
+
 func (r *row) confirmed() bool { return r.failure == nil && !r.postponed }
 
-// checkSize refuses a row before it is read.
+func (r *row) leaseExpired() bool { return time.Now().After(r.leaseEnd) }
+
+// dropContent frees the memory of headers and payload.
+func (r *row) dropContent() {
+	r.headers = ""
+	r.payload = ""
+}
+
+// checkSize returns a failure if the headers or the payload are too large. The content need not have been read.
 func (r *row) checkSize(cfg *config.Publish) *outbound.Failure {
 	if r.headersSize > maxHeaders {
-		return outbound.Failf(outbound.Invalid, "the column headers has more than %d bytes: move data into the payload", maxHeaders)
+		return outbound.Failf(outbound.Invalid,
+			"the column headers has more than %d bytes: move data into the payload", maxHeaders)
 	}
 	return publishrequest.CheckSize(cfg, r.payloadSize)
 }
 
-// message reads the row as a POST /publish.
+// message builds the row's message by the rules of POST /publish, with the column id as the Idempotency-Key.
 func (r *row) message(cfg *config.Publish) (*outbound.Message, *outbound.Failure) {
 	header, failure := parseHeaders(r.headers)
 	if failure != nil {
 		return nil, failure
 	}
-	if r.id == "" { // a generated ID would differ for each copy
+
+	if r.id == "" { // a generated ID would differ each time the row is published
 		return nil, &outbound.Failure{Reason: publishrequest.MissingKey}
 	}
 	if len(r.id) > maxID {
 		return nil, outbound.Failf(outbound.Invalid, "the column id has more than %d bytes: shorten it", maxID)
 	}
 	header.Set("Idempotency-Key", url.PathEscape(r.id))
-	return publishrequest.Message(cfg, r.exchange, r.key, header, []byte(r.payload))
+
+	return publishrequest.Message(cfg, r.destination.exchange, r.destination.key, header, []byte(r.payload))
 }
 
-// parseHeaders reads a JSON object. A value that is no string stands for its JSON text, so RabbitMQ-Headers can be an object.
+// rescheduleValues returns what to write to a postponed or failed row: the number of attempts to subtract, and the
+// text of the column error. An empty text means that the column keeps its value.
+func (r *row) rescheduleValues() (refundedAttempts int64, errorText string) {
+	if r.postponed {
+		return 1, ""
+	}
+	return 0, storable(explain(r.failure))
+}
+
+// parseHeaders converts the column headers, a JSON object, to HTTP headers. Members that are null are left out.
 func parseHeaders(text string) (http.Header, *outbound.Failure) {
 	header := http.Header{}
-	if text = strings.TrimSpace(text); text == "" || text == "[]" { // PHP encodes an empty map as a list
+	text = strings.TrimSpace(text)
+	if text == "" || text == "[]" { // PHP encodes an empty map as a list
 		return header, nil
 	}
+
 	var object map[string]json.RawMessage
-	if !utf8.ValidString(text) || json.Unmarshal([]byte(text), &object) != nil {
-		return nil, outbound.Failf(outbound.Invalid, `the column headers must be NULL or a JSON object in UTF-8, like {"Content-Type": "application/json"}`)
+	err := json.Unmarshal([]byte(text), &object)
+	if err != nil || !utf8.ValidString(text) {
+		return nil, outbound.Failf(outbound.Invalid,
+			`the column headers must be NULL or a JSON object in UTF-8, like {"Content-Type": "application/json"}`)
 	}
+
 	for name, raw := range object {
-		var value string
-		switch {
-		case string(raw) == "null":
+		if string(raw) == "null" {
 			continue
-		case strings.EqualFold(name, "Idempotency-Key"):
-			return nil, outbound.Failf(outbound.Invalid, "the column headers has an Idempotency-Key: move it to the column id")
-		case json.Unmarshal(raw, &value) != nil:
-			value = strings.ReplaceAll(string(raw), "%", "%25")
 		}
-		header.Add(name, value)
+		if strings.EqualFold(name, "Idempotency-Key") {
+			return nil, outbound.Failf(outbound.Invalid,
+				"the column headers has an Idempotency-Key: move it to the column id")
+		}
+		header.Add(name, headerValue(raw))
 	}
 	return header, nil
 }
 
-// explain returns the text of the column error. It replaces the remedies that only a request can follow.
-func explain(f *outbound.Failure) string {
-	detail := f.Detail
-	switch f.Reason {
+// headerValue returns the content of a JSON string. For any other value it returns the JSON text, so that
+// RabbitMQ-Headers can be written as an object.
+func headerValue(raw json.RawMessage) string {
+	var value string
+	if err := json.Unmarshal(raw, &value); err != nil {
+		return strings.ReplaceAll(string(raw), "%", "%25") // header values are percent-decoded later
+	}
+	return value
+}
+
+// explain describes a failure for the column error. Advice that only suits an HTTP request is replaced by advice
+// for a row.
+func explain(failure *outbound.Failure) string {
+	detail := failure.Detail
+	switch failure.Reason {
 	case publishrequest.MissingKey:
 		detail = "the column id is blank or stands for an unset value, like undefined or null: set one that names the event"
 	case outbound.Unrouted, outbound.UnroutedCopy:
@@ -110,17 +156,20 @@ func explain(f *outbound.Failure) string {
 	case outbound.UnroutedDelayed:
 		detail = "no queue took the message yet: remove the header x-delay and delay the row with due_at, or bind a queue"
 	}
-	return string(f.Reason) + ": " + detail
+
+	return string(failure.Reason) + ": " + detail
 }
 
-// storable shortens text to printable ASCII, which a column of any character set accepts.
+// storable truncates text and reduces it to printable ASCII, which a column of any character set accepts.
 func storable(text string) string {
-	const longest = 500
+	const maxLength = 500
+
 	text = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return '?'
 		}
 		return r
 	}, text)
-	return text[:min(len(text), longest)]
+
+	return text[:min(len(text), maxLength)]
 }

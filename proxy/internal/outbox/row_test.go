@@ -46,7 +46,7 @@ func FuzzRow(f *testing.F) {
 	f.Fuzz(func(t *testing.T, id, headers string) {
 		m, failure := (&row{id: id, destination: destination{"shop", "k"}, headers: headers}).message(generating)
 		if failure != nil {
-			if _, why := (&row{failure: failure}).change(); why == "" || strings.ContainsFunc(why, func(r rune) bool { return r < ' ' || r > '~' }) {
+			if _, why := (&row{failure: failure}).rescheduleValues(); why == "" || strings.ContainsFunc(why, func(r rune) bool { return r < ' ' || r > '~' }) {
 				t.Errorf("error %q", why)
 			}
 		} else if utf8.ValidString(id) && len(id) <= 255 && m.MessageId != id {

@@ -9,117 +9,161 @@ import (
 	"rabbitonce/proxy/outbound"
 )
 
-// A failed row is due again after firstRetry, doubling to lastRetry.
+// A failed row is due again after firstRetry. The delay doubles with each attempt, up to lastRetry.
 const (
-	firstRetry = time.Second
-	lastRetry  = time.Minute
+	firstRetry   = time.Second
+	lastRetry    = time.Minute
+	maxDoublings = 6 // enough to reach lastRetry
 )
 
 // result is the broker's answer to a row.
 type result struct {
 	row     *row
-	failure *outbound.Failure
-	// connectionHeld is false if the connection was lost or blocked meanwhile. Then a missing confirm says nothing about the queue.
-	connectionHeld bool
+	failure *outbound.Failure // nil if the broker confirmed the row
+	// connectionStayedUp is false if the connection was lost or blocked during the publish. A missing confirm then
+	// says nothing about the queue.
+	connectionStayedUp bool
 }
 
-// sendWaiting sends or settles every taken row, except those for which there is no memory yet.
-func (r *Relay) sendWaiting(ctx context.Context) (err error) {
-	r.waiting = slices.DeleteFunc(r.waiting, func(w *row) (gone bool) {
-		if err == nil {
-			gone, err = r.start(ctx, w)
+// sendWaiting dispatches the rows in r.waiting. A row stays there if there is no memory for it yet.
+// After an error, the current row and all later rows stay too.
+func (r *Relay) sendWaiting(ctx context.Context) error {
+	var stillWaiting []*row
+	for i, row := range r.waiting {
+		dispatched, err := r.dispatch(ctx, row)
+		if err != nil {
+			r.waiting = slices.Concat(stillWaiting, r.waiting[i:])
+			return err
 		}
-		return gone
-	})
-	return err
+		if !dispatched {
+			stillWaiting = append(stillWaiting, row)
+		}
+	}
+
+	r.waiting = stillWaiting
+	return nil
 }
 
-// start reports whether the row has stopped waiting.
-func (r *Relay) start(ctx context.Context, w *row) (gone bool, err error) {
-	tooLarge := w.checkSize(r.cfg)
-	switch delay := r.stalls.delay(w.destination); {
-	case tooLarge != nil:
-		r.fail(w, tooLarge)
-	case delay > 0:
-		r.postpone(w, delay)
-	case time.Until(w.leaseEnd) < r.cfg.Timeout:
-		r.postpone(w, 0)
-	case w.isLarge():
-		return r.startLarge(ctx, w)
+// dispatch sends, postpones or fails a row. It returns false if the row must keep waiting.
+func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err error) {
+	sizeFailure := row.checkSize(r.cfg)
+	stallDelay := r.stalls.delay(row.destination)
+
+	switch {
+	case sizeFailure != nil:
+		r.fail(row, sizeFailure)
+	case stallDelay > 0:
+		r.postpone(row, stallDelay)
+	case time.Until(row.leaseEnd) < r.cfg.Timeout: // the lease could expire before the confirm
+		r.postpone(row, 0)
+	case row.isLarge():
+		return r.dispatchLarge(ctx, row)
 	default:
-		r.send(ctx, w, 0)
+		r.send(ctx, row, 0) // a small row reserves no memory
 	}
 	return true, nil
 }
 
-func (r *Relay) startLarge(ctx context.Context, w *row) (gone bool, err error) {
-	reserved := min(w.size(), r.cfg.BodyMemory()) // headers can exceed a tiny budget
-	if !r.memory.TryAcquire(reserved) {
+// dispatchLarge reserves memory for a large row, reads its content from the table and sends it.
+// It returns false if the row must keep waiting, because memory is short or the read failed.
+func (r *Relay) dispatchLarge(ctx context.Context, row *row) (dispatched bool, err error) {
+	reservedBytes := min(row.size(), r.cfg.BodyMemory()) // headers can exceed a tiny budget
+	acquired := r.memory.TryAcquire(reservedBytes)
+	if !acquired {
 		return false, nil
 	}
-	found, err := r.table.read(ctx, w)
-	if err == nil && found {
-		r.send(ctx, w, reserved)
+
+	found, err := r.table.read(ctx, row)
+	if err != nil {
+		r.memory.Release(reservedBytes)
+		return false, err
+	}
+	if !found { // deleted or edited since it was taken
+		r.memory.Release(reservedBytes)
+		r.postpone(row, firstRetry)
 		return true, nil
 	}
-	r.memory.Release(reserved)
-	if err == nil {
-		r.postpone(w, firstRetry)
-	}
-	return err == nil, err
+
+	r.send(ctx, row, reservedBytes)
+	return true, nil
 }
 
-// send releases the reserved memory when the row has its result.
-func (r *Relay) send(ctx context.Context, w *row, reserved int64) {
-	m, failure := w.message(r.cfg)
-	w.headers, w.payload = "", ""
+// send publishes a row in a new goroutine, which puts the broker's answer on r.results. An invalid row fails at once.
+// Either way, reservedBytes of r.memory are released when the row has its result.
+func (r *Relay) send(ctx context.Context, row *row, reservedBytes int64) {
+	message, failure := row.message(r.cfg)
+	row.dropContent()
 	if failure != nil {
-		r.memory.Release(reserved)
-		r.fail(w, failure)
+		r.memory.Release(reservedBytes)
+		r.fail(row, failure)
 		return
 	}
+
 	r.inFlight++
-	r.stalls.sending(w)
+	r.stalls.noteSent(row)
+
 	r.senders.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
 		defer cancel()
-		before := r.publisher.Status()
-		failure := r.publisher.Publish(ctx, m)
-		r.memory.Release(reserved)
-		r.results <- result{w, failure, !before.Down() && *before == *r.publisher.Status()}
+
+		statusBefore := r.publisher.Status()
+		failure := r.publisher.Publish(ctx, message)
+		r.memory.Release(reservedBytes)
+
+		stayedUp := !statusBefore.Down() && *statusBefore == *r.publisher.Status()
+		r.results <- result{row: row, failure: failure, connectionStayedUp: stayedUp}
 	})
 }
 
-func (r *Relay) receive(one result) {
+// handleResult marks a row as confirmed, postponed or failed, according to the broker's answer.
+func (r *Relay) handleResult(result result) {
 	r.inFlight--
-	w, reason := one.row, outbound.Reason("")
-	if one.failure != nil {
-		reason = one.failure.Reason
+
+	var reason outbound.Reason
+	if result.failure != nil {
+		reason = result.failure.Reason
 	}
-	r.stalls.answered(w, one.connectionHeld && (reason == outbound.NoConfirm || reason == outbound.NoRoom))
+
+	timedOut := reason == outbound.NoConfirm || reason == outbound.NoRoom
+	if timedOut && result.connectionStayedUp {
+		r.stalls.noteMissingConfirm(result.row)
+	} else {
+		r.stalls.end(result.row.destination)
+	}
+
 	switch reason {
-	case "":
-		r.settle(w)
+	case "": // confirmed
+		r.markDone(result.row)
 	case outbound.BrokerAway, outbound.BrokerBlocked:
-		r.postpone(w, 0)
+		r.postpone(result.row, 0)
 	default:
-		r.fail(w, one.failure)
+		r.fail(result.row, result.failure)
 	}
 }
 
-// fail varies the delay. The broker refuses some rows by closing the channel, which fails their neighbours too: they must not meet again.
-func (r *Relay) fail(w *row, failure *outbound.Failure) {
-	const doublings = 6 // reach lastRetry
-	w.failure, w.delay = failure, backoff.Shortened(min(firstRetry<<min(max(w.attempts-1, 0), doublings), lastRetry))
-	r.settle(w)
+// fail marks a row as failed, to be retried after a delay that doubles with each attempt.
+//
+// The delay has jitter. The broker refuses some rows by closing the channel, which also fails the other rows on that
+// channel, so these rows must not be retried together.
+func (r *Relay) fail(row *row, failure *outbound.Failure) {
+	earlierAttempts := max(row.attempts-1, 0)
+	doublings := min(earlierAttempts, maxDoublings)
+	delay := min(firstRetry<<doublings, lastRetry)
+
+	row.failure = failure
+	row.delay = backoff.Shortened(delay)
+	r.markDone(row)
 }
 
-func (r *Relay) postpone(w *row, delay time.Duration) {
-	w.postponed, w.delay = true, delay
-	r.settle(w)
+// postpone gives back a row that was not sent. The row is due again after delay, and its attempt does not count.
+func (r *Relay) postpone(row *row, delay time.Duration) {
+	row.postponed = true
+	row.delay = delay
+	r.markDone(row)
 }
 
-func (r *Relay) settle(w *row) {
-	r.done = append(r.done, w)
-	r.journal.count(w)
+// markDone counts a row's outcome and queues the row for [Relay.record].
+func (r *Relay) markDone(row *row) {
+	r.done = append(r.done, row)
+	r.telemetry.countOutcome(row)
 }

@@ -5,42 +5,56 @@ import (
 	"time"
 )
 
-// stalls are the destinations whose latest confirm is missing. Each gets one row at a time, because rows for a frozen queue would
-// otherwise fill every place for PUBLISH_TIMEOUT, again and again.
+// stalls holds the destinations whose latest confirm is missing. Each gets one row at a time, as a probe. Otherwise
+// rows for a frozen queue would take up all of maxHeld for PUBLISH_TIMEOUT, again and again.
 type stalls map[destination]*stall
 
 type stall struct {
-	since, latest time.Time // the first and the latest missing confirm
-	probe         *row      // in flight, or nil
+	since  time.Time // when the first confirm was missed
+	latest time.Time // when the latest confirm was missed
+	probe  *row      // the row in flight, or nil
 }
 
-// delay returns for how long a row must be postponed, or 0 if it may be sent. It grows, so that a backlog is not rewritten every second.
-func (all stalls) delay(d destination) time.Duration {
-	if s := all[d]; s != nil && s.probe != nil {
-		return min(max(time.Since(s.since)/2, firstRetry), lastRetry)
+// delay returns how long a row for this destination must be postponed, or 0 if the row may be sent.
+// The delay is half the age of the stall, so that a backlog is not rewritten every second.
+func (s stalls) delay(to destination) time.Duration {
+	stall := s[to]
+	if stall == nil || stall.probe == nil {
+		return 0
 	}
-	return 0
+
+	delay := max(time.Since(stall.since)/2, firstRetry)
+	return min(delay, lastRetry)
 }
 
-func (all stalls) sending(r *row) {
-	if s := all[r.destination]; s != nil {
-		s.probe = r
-	}
-}
-
-func (all stalls) answered(r *row, confirmMissing bool) {
-	s := all[r.destination]
-	switch {
-	case !confirmMissing:
-		delete(all, r.destination)
-	case s == nil:
-		all[r.destination] = &stall{since: time.Now(), latest: time.Now()}
-	case s.probe == r:
-		s.probe, s.latest = nil, time.Now()
+// noteSent makes the row the probe of its destination, if that destination is stalled.
+func (s stalls) noteSent(r *row) {
+	if stall := s[r.destination]; stall != nil {
+		stall.probe = r
 	}
 }
 
-// forgetOld drops the destinations whose rows are gone: a remaining row would have been tried by now.
-func (all stalls) forgetOld() {
-	maps.DeleteFunc(all, func(_ destination, s *stall) bool { return s.probe == nil && time.Since(s.latest) > 2*lastRetry })
+// noteMissingConfirm marks the row's destination as stalled. If the row was the probe, the next row may be sent.
+func (s stalls) noteMissingConfirm(r *row) {
+	existing := s[r.destination]
+	if existing == nil {
+		s[r.destination] = &stall{since: time.Now(), latest: time.Now()}
+		return
+	}
+
+	if existing.probe == r {
+		existing.probe = nil
+		existing.latest = time.Now()
+	}
+}
+
+// end lets a destination get any number of rows again.
+func (s stalls) end(to destination) { delete(s, to) }
+
+// forgetOld drops the stalls that have not been probed for a long time. Their rows must be gone from the table,
+// because a remaining row would have been retried by now.
+func (s stalls) forgetOld() {
+	maps.DeleteFunc(s, func(_ destination, stall *stall) bool {
+		return stall.probe == nil && time.Since(stall.latest) > 2*lastRetry
+	})
 }

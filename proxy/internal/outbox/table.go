@@ -2,33 +2,31 @@ package outbox
 
 import (
 	"context"
-	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"rabbitonce/dedup/database"
 	"rabbitonce/proxy/config"
 )
 
-// dialect is the SQL of one kind of database, on one connection.
+// dialect runs the SQL of one kind of database on one connection. Results are rows of cells as text.
 type dialect interface {
-	// describe reads the catalogue, and prepares the connection for the other methods.
-	describe(ctx context.Context) (form, error)
-	// poll returns one row: the value of ReplicaTest, 1 if row security applies, 1 if a row is due, and the lag in seconds.
+	// describe reads the table's schema from the catalogue, and prepares the connection for the other methods.
+	describe(ctx context.Context) (tableSchema, error)
+	// poll returns one row, which parsePoll reads.
 	poll(ctx context.Context) ([][]string, error)
-	// take returns the columns that parseRows reads.
-	take(ctx context.Context, n int, lease time.Duration) ([][]string, error)
-	// read returns headers, payload and their digest.
+	// take leases up to limit due rows, and returns the columns that parseRows reads.
+	take(ctx context.Context, limit int, lease time.Duration) ([][]string, error)
+	// read returns a row's headers, payload and digest, or nothing if the row was deleted or edited.
 	read(ctx context.Context, r *row) ([][]string, error)
 	// unlocked returns the seq of those rows that no other transaction has locked.
 	unlocked(ctx context.Context, rows []*row) ([][]string, error)
-	// remove and reschedule fail after lockWait for a locked row.
+	// remove deletes the rows. It fails if a row stays locked for lockWait.
 	remove(ctx context.Context, rows []*row) error
+	// reschedule updates due_at, attempts and error. It fails if a row stays locked for lockWait.
 	reschedule(ctx context.Context, rows []*row) error
 }
 
-// table is the storage in a database. It connects and examines the table when it is first used, and again after an error.
+// table implements storage in a database. It connects and examines the table on first use, and again after an error.
 type table struct {
 	cfg config.Outbox
 
@@ -38,21 +36,27 @@ type table struct {
 	warnings []Problem // of the latest examination
 }
 
-// use calls do on a connection. Its error is a [Problem], or a conflict.
-func (t *table) use(ctx context.Context, do func() error) (err error) {
-	if t.conn == nil {
-		if err = t.connect(ctx); err != nil {
-			t.close()
-		}
-	}
-	if err == nil {
-		err = do()
-	}
+// withConnection connects if necessary, and calls do. A conflict between transactions is returned as it is.
+// Any other error closes the connection and is returned as a [Problem].
+func (t *table) withConnection(ctx context.Context, do func() error) error {
+	err := t.connectAndCall(ctx, do)
 	if err == nil || database.KindOf(err) == database.Conflict {
 		return err
 	}
+
 	t.close()
 	return t.names.explain(err)
+}
+
+// connectAndCall connects if necessary, and calls do. It keeps no connection whose set-up has failed.
+func (t *table) connectAndCall(ctx context.Context, do func() error) error {
+	if t.conn == nil {
+		if err := t.connect(ctx); err != nil {
+			t.close()
+			return err
+		}
+	}
+	return do()
 }
 
 func (t *table) close() {
@@ -62,87 +66,48 @@ func (t *table) close() {
 	}
 }
 
+// poll reports whether any row is due, and for how long the oldest row has been due.
+// It fails if row security applies to the table, or if the server is a read replica.
 func (t *table) poll(ctx context.Context) (due bool, lag time.Duration, err error) {
-	const longest = 100 * 365 * 24 * time.Hour // due_at can be -infinity
-	err = t.use(ctx, func() error {
+	var result pollResult
+	err = t.withConnection(ctx, func() error {
 		cells, err := t.sql.poll(ctx)
 		if err != nil {
 			return err
 		}
-		if cells[0][1] == "1" {
-			return t.names.rowSecurity()
+
+		result = parsePoll(cells[0])
+		if result.rowSecurity {
+			return t.names.rowSecurityProblem()
 		}
-		seconds, _ := strconv.ParseFloat(cells[0][3], 64) // empty without rows
-		due, lag = cells[0][2] == "1", time.Duration(min(max(seconds, 0), longest.Seconds())*float64(time.Second))
-		return t.conn.RefuseReplica(cells[0][0])
+		return t.conn.RefuseReplica(result.replicaTest)
 	})
-	return due, lag, err
+	return result.due, result.lag, err
 }
 
-func (t *table) take(ctx context.Context, n int, lease time.Duration) (rows []*row, err error) {
-	err = t.use(ctx, func() error {
-		cells, err := t.sql.take(ctx, n, lease)
-		if err == nil {
-			rows, err = parseRows(cells)
+// take leases up to limit due rows, the oldest first.
+func (t *table) take(ctx context.Context, limit int, lease time.Duration) (rows []*row, err error) {
+	err = t.withConnection(ctx, func() error {
+		cells, err := t.sql.take(ctx, limit, lease)
+		if err != nil {
+			return err
 		}
+
+		rows, err = parseRows(cells)
 		return err
 	})
 	return rows, err
 }
 
+// read fills in the content of a large row. found is false if the row was deleted or edited since it was taken.
 func (t *table) read(ctx context.Context, r *row) (found bool, err error) {
-	err = t.use(ctx, func() error {
+	err = t.withConnection(ctx, func() error {
 		cells, err := t.sql.read(ctx, r)
-		if found = len(cells) > 0; found {
-			r.headers, r.payload, r.digest = cells[0][0], cells[0][1], cells[0][2]
+		found = len(cells) > 0
+		if found {
+			r.scanContent(&scanner{cells: cells[0]})
 		}
 		return err
 	})
 	return found, err
-}
-
-// columns are the expressions in which dialects differ. Each may be NULL, except for mark and digest.
-type columns struct {
-	mark, digest                       string
-	id, exchange, key                  string // cut to one character more than AMQP allows, so that a longer one is still refused
-	headers, payload                   string
-	attempts, headersSize, payloadSize string
-}
-
-// size returns the expression for the bytes of headers and payload.
-func (c columns) size() string {
-	return fmt.Sprintf("coalesce(%s, 0) + coalesce(%s, 0)", c.headersSize, c.payloadSize)
-}
-
-// taken returns the list that parseRows reads.
-func (c columns) taken() string {
-	list := []string{"seq", c.mark, c.id, c.exchange, c.key, c.attempts, c.headersSize, c.payloadSize}
-	for _, content := range []string{c.headers, c.payload, c.digest} {
-		list = append(list, fmt.Sprintf("CASE WHEN %s <= %d THEN %s END", c.size(), smallRow, content))
-	}
-	return strings.Join(list, ", ")
-}
-
-func parseRows(cells [][]string) ([]*row, error) {
-	rows := make([]*row, len(cells))
-	for i, c := range cells {
-		seq, err := strconv.ParseInt(c[0], 10, 64)
-		if err != nil {
-			return nil, Problem{Cause: "the column seq has a value that is no bigint", Remedy: "make it the table's numeric primary key"}
-		}
-		r := &row{seq: seq, mark: c[1], id: c[2], destination: destination{c[3], c[4]}, headers: c[8], payload: c[9], digest: c[10]}
-		r.attempts, _ = strconv.Atoi(c[5]) // these are numbers or NULL
-		r.headersSize, _ = strconv.ParseInt(c[6], 10, 64)
-		r.payloadSize, _ = strconv.ParseInt(c[7], 10, 64)
-		rows[i] = r
-	}
-	return rows, nil
-}
-
-// change returns what reschedule writes: the attempts to take back, and the error, which is empty to keep the previous one.
-func (r *row) change() (undo int64, why string) {
-	if r.postponed {
-		return 1, ""
-	}
-	return 0, storable(explain(r.failure))
 }
