@@ -9,39 +9,74 @@ import (
 
 // Address is a parsed RABBITMQ_MANAGEMENT_URL.
 type Address struct {
-	API                string // ends in /api/, and has no login
-	Hostname           string
-	TLS                bool
-	Username, Password string // empty: those of the broker
+	API      string // ends in /api/, and has no credentials
+	Hostname string
+	TLS      bool
+
+	// If the credentials are empty, those of the broker apply.
+	Username string
+	Password string
 }
 
 // errURL replaces the errors of url.Parse, which quote the password.
 var errURL = errors.New("is not a valid URL like http://rabbitmq:15672 or https://user:password@rabbitmq:15671: " +
 	"percent-encode special characters in the user name and password")
 
-// ParseURL accepts the address of the management page as a browser shows it, that of its API, or the form that KEDA reads from a
-// variable of the same name, which ends in the vhost.
+// ParseURL parses RABBITMQ_MANAGEMENT_URL. It accepts the address of the management page as a browser shows it, the
+// address of its API, and an address that ends in the vhost, which KEDA reads from a variable of the same name.
 func ParseURL(raw, vhost string) (Address, error) {
 	u, err := url.Parse(raw)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil {
 		return Address{}, errURL
 	}
-	if strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") { // an unescaped /, ? or # in the password: the host is a part of it
+
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	if !isHTTP || u.Hostname() == "" {
+		return Address{}, errURL
+	}
+
+	// An @ after the host means an unescaped /, ? or # in the password. The parsed host is then part of the password.
+	if strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
 		return Address{}, errURL
 	}
 	if strings.Contains(u.Host, ",") {
-		return Address{}, errors.New("takes one host: every node of a cluster has all policies, so name one or their load balancer")
+		return Address{}, errors.New(
+			"takes one host: every node of a cluster has all policies, so name one or their load balancer")
 	}
-	a := Address{Hostname: u.Hostname(), TLS: u.Scheme == "https", Username: u.User.Username()}
-	if a.Password, _ = u.User.Password(); (a.Username == "") != (a.Password == "") {
+
+	username := u.User.Username()
+	password, _ := u.User.Password()
+	hasUsername := username != ""
+	hasPassword := password != ""
+	if hasUsername != hasPassword {
 		return Address{}, errors.New("needs both a user and a password, or neither to use those of the broker")
 	}
-	prefix, isAPI := strings.CutSuffix(strings.TrimRight(u.EscapedPath(), "/"), "/api")
-	if slash := strings.LastIndexByte(prefix, '/'); slash >= 0 && !isAPI {
-		if last, _ := url.PathUnescape(prefix[slash+1:]); last == vhost {
-			prefix = prefix[:slash]
-		}
+
+	origin := url.URL{Scheme: u.Scheme, Host: u.Host}
+	return Address{
+		API:      origin.String() + pathPrefix(u.EscapedPath(), vhost) + "/api/",
+		Hostname: u.Hostname(),
+		TLS:      u.Scheme == "https",
+		Username: username,
+		Password: password,
+	}, nil
+}
+
+// pathPrefix returns the path under which the management plugin is served: escapedPath without a final /api or vhost.
+func pathPrefix(escapedPath, vhost string) string {
+	path := strings.TrimRight(escapedPath, "/")
+	if prefix, ok := strings.CutSuffix(path, "/api"); ok {
+		return prefix
 	}
-	a.API = (&url.URL{Scheme: u.Scheme, Host: u.Host}).String() + prefix + "/api/"
-	return a, nil
+
+	slash := strings.LastIndexByte(path, '/')
+	if slash < 0 {
+		return path
+	}
+
+	lastSegment, _ := url.PathUnescape(path[slash+1:])
+	if lastSegment == vhost {
+		return path[:slash]
+	}
+	return path
 }

@@ -13,90 +13,127 @@ import (
 // maxExpiration is ten years in milliseconds. RabbitMQ closes the channel of a message with more.
 const maxExpiration = 315_360_000_000
 
-func (r *request) setProperty(name, text string) (err error) {
+// readProperty handles an HTTP header that stands for an AMQP property. name is in lower case.
+func (r *request) readProperty(name, text string) error {
 	switch name {
 	case "rabbitmq-message-id":
-		r.messageID = text
+		r.alternativeID = text // see applyAlternativeID
 		return nil
 	case "rabbitmq-content-encoding":
-		r.contentEncoding = text
+		r.alternativeEncoding = text // see applyAlternativeEncoding
 		return nil
 	case "idempotency-key":
-		if r.copied {
+		if r.copiesDelivery {
 			text = shortID(text)
 		}
 	}
+
 	if len(text) > maxShortString {
 		return errTooLong
 	}
+	return r.setProperty(name, text)
+}
+
+// setProperty parses the text of the named HTTP header and stores it in the corresponding AMQP property.
+func (r *request) setProperty(name, text string) (err error) {
 	switch name {
 	case "idempotency-key":
-		r.MessageId = text
+		r.message.MessageId = text
 	case "content-type":
-		r.ContentType = text
+		r.message.ContentType = text
 	case "content-encoding":
-		r.ContentEncoding = text
+		r.message.ContentEncoding = text
 	case "rabbitmq-type":
-		r.Type = text
+		r.message.Type = text
 	case "rabbitmq-app-id":
-		r.AppId = text
+		r.message.AppId = text
 	case "rabbitmq-correlation-id":
-		r.CorrelationId = text
+		r.message.CorrelationId = text
 	case "rabbitmq-reply-to":
-		r.ReplyTo, err = text, checkReplyTo(text)
+		r.message.ReplyTo = text
+		err = checkReplyTo(text)
 	case "rabbitmq-priority":
-		r.Priority, err = parsePriority(text)
+		r.message.Priority, err = parsePriority(text)
 	case "rabbitmq-timestamp":
-		r.Timestamp, err = parseTimestamp(text, r.copied)
+		r.message.Timestamp, err = parseTimestamp(text, r.copiesDelivery)
 	case "rabbitmq-expiration":
-		r.Expiration, err = parseExpiration(text)
+		r.message.Expiration, err = parseExpiration(text)
 	default:
-		err = errors.New("is not a property that can be set: use RabbitMQ-Type, -App-Id, -Correlation-Id, -Reply-To, -Priority, -Timestamp or " +
+		err = errors.New("is not a property that can be set: " +
+			"use RabbitMQ-Type, -App-Id, -Correlation-Id, -Reply-To, -Priority, -Timestamp or " +
 			"-Expiration, or send your own header as RabbitMQ-Header-NAME")
 	}
+
 	return err
 }
 
-// applyAlternatives uses RabbitMQ-Message-Id and RabbitMQ-Content-Encoding where their counterparts leave room.
-//
-// A service that copies a delivery without its Idempotency-Key may publish several events, which must not share the delivery's ID.
-// Where keys are generated, that also holds for one that copies only this header.
-// One that changes Content-Type or Content-Encoding has a new body, which the delivery's encoding does not describe.
-func (r *request) applyAlternatives(generatesKeys bool) error {
-	if r.MessageId == "" && !r.copied && !generatesKeys {
-		if len(r.messageID) > maxShortString {
-			return fmt.Errorf("header rabbitmq-message-id: %w", errTooLong)
-		}
-		r.MessageId = r.messageID
+// applyAlternativeID uses RabbitMQ-Message-Id as the message's ID if the request has no Idempotency-Key.
+func (r *request) applyAlternativeID(generatesKeys bool) error {
+	if r.message.MessageId != "" {
+		return nil
 	}
-	if r.copied && r.encodingIsCelerys() {
-		r.ContentEncoding = ""
+
+	// A service may publish several events for one delivery, and they must not share that delivery's ID. So the header
+	// is ignored in a copy of a delivery. It is also ignored if keys are generated: it may have been copied by itself.
+	if r.copiesDelivery || generatesKeys {
+		return nil
 	}
-	if r.contentEncoding != "" && (r.ContentEncoding == "" && !r.copied || r.encodingAgrees()) {
-		if len(r.contentEncoding) > maxShortString {
-			return fmt.Errorf("header rabbitmq-content-encoding: %w", errTooLong)
-		}
-		r.ContentEncoding = r.contentEncoding
+
+	if len(r.alternativeID) > maxShortString {
+		return fmt.Errorf("header rabbitmq-message-id: %w", errTooLong)
 	}
+	r.message.MessageId = r.alternativeID
 	return nil
 }
 
-// encodingAgrees reports whether a message with RabbitMQ-Content-Encoding would be delivered with this Content-Type and Content-Encoding.
+// applyAlternativeEncoding uses RabbitMQ-Content-Encoding as the message's encoding, unless Content-Type or
+// Content-Encoding contradicts it. A service that has changed those has a new body, which the encoding that it copied
+// from a delivery does not describe.
+func (r *request) applyAlternativeEncoding() error {
+	if r.alternativeEncoding == "" {
+		return nil
+	}
+
+	isOnlyEncoding := r.message.ContentEncoding == "" && !r.copiesDelivery
+	if !isOnlyEncoding && !r.encodingAgrees() {
+		return nil
+	}
+
+	if len(r.alternativeEncoding) > maxShortString {
+		return fmt.Errorf("header rabbitmq-content-encoding: %w", errTooLong)
+	}
+	r.message.ContentEncoding = r.alternativeEncoding
+	return nil
+}
+
+// encodingAgrees reports whether RabbitMQ-Content-Encoding is consistent with the request's Content-Type and
+// Content-Encoding: a message with that encoding would be forwarded with the same two headers.
 func (r *request) encodingAgrees() bool {
-	plainType, _ := forward.SentContent(r.ContentType, "")
-	typ, encoding := forward.SentContent(r.ContentType, r.contentEncoding)
-	return typ == plainType && strings.EqualFold(encoding, r.ContentEncoding)
+	typeWithoutEncoding, _ := forward.SentContent(r.message.ContentType, "")
+	sentType, sentEncoding := forward.SentContent(r.message.ContentType, r.alternativeEncoding)
+	return sentType == typeWithoutEncoding && strings.EqualFold(sentEncoding, r.message.ContentEncoding)
 }
 
-// encodingIsCelerys reports whether a delivery got its Content-Encoding from Celery's header, and not from the property.
-func (r *request) encodingIsCelerys() bool {
-	labels := map[string]string{"gzip": "application/x-gzip", "deflate": "application/x-gzip", "br": "application/x-brotli", "zstd": "application/zstd"}
-	label, _ := r.Headers["compression"].(string)
-	_, ofProperty := forward.SentContent(r.ContentType, r.contentEncoding)
-	return label != "" && label == labels[r.ContentEncoding] && ofProperty == ""
+// encodingCameFromCelery reports whether the copied delivery got its Content-Encoding from Celery's header
+// "compression", and not from the AMQP property content_encoding.
+func (r *request) encodingCameFromCelery() bool {
+	compressionByEncoding := map[string]string{
+		"gzip":    "application/x-gzip",
+		"deflate": "application/x-gzip",
+		"br":      "application/x-brotli",
+		"zstd":    "application/zstd",
+	}
+
+	compression, _ := r.message.Headers["compression"].(string)
+	if compression == "" || compression != compressionByEncoding[r.message.ContentEncoding] {
+		return false
+	}
+
+	_, encodingFromProperty := forward.SentContent(r.message.ContentType, r.alternativeEncoding)
+	return encodingFromProperty == ""
 }
 
-// checkReplyTo refuses what would close the channel (https://www.rabbitmq.com/docs/direct-reply-to).
+// checkReplyTo refuses direct reply-to, which would close the channel (https://www.rabbitmq.com/docs/direct-reply-to).
 func checkReplyTo(queue string) error {
 	if queue == "amq.rabbitmq.reply-to" {
 		return errors.New("direct reply-to needs an AMQP consumer: name a queue")
@@ -112,21 +149,29 @@ func parsePriority(text string) (uint8, error) {
 	return uint8(n), nil
 }
 
-// parseTimestamp takes a time before 1970 only from a delivery, whose publisher wrote a negative number.
-func parseTimestamp(text string, copied bool) (time.Time, error) {
-	if seconds, err := strconv.ParseUint(text, 10, 36); err == nil { // 36 bits exclude a time in milliseconds
+// parseTimestamp parses Unix seconds or RFC 3339. It accepts a time before 1970 only in a copy of a delivery, whose
+// publisher wrote a negative number.
+func parseTimestamp(text string, copiesDelivery bool) (time.Time, error) {
+	const secondsBits = 36 // too few for a time in milliseconds
+
+	if seconds, err := strconv.ParseUint(text, 10, secondsBits); err == nil {
 		return time.Unix(int64(seconds), 0), nil
 	}
-	if t, err := time.Parse(time.RFC3339, text); err == nil && (copied || t.Unix() >= 0) {
-		return t, nil
+
+	timestamp, err := time.Parse(time.RFC3339, text)
+	tooEarly := timestamp.Unix() < 0 && !copiesDelivery
+	if err != nil || tooEarly {
+		return time.Time{}, errors.New("must be a time since 1970, as RFC 3339 or in seconds")
 	}
-	return time.Time{}, errors.New("must be a time since 1970, as RFC 3339 or in seconds")
+	return timestamp, nil
 }
 
+// parseExpiration validates a number of milliseconds, and returns it as the text that AMQP expects.
 func parseExpiration(text string) (string, error) {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n > maxExpiration {
-		return "", fmt.Errorf("must be a number of milliseconds from 0 to %d, such as 60000 for a minute", uint64(maxExpiration))
+	milliseconds, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || milliseconds > maxExpiration {
+		return "", fmt.Errorf("must be a number of milliseconds from 0 to %d, such as 60000 for a minute",
+			uint64(maxExpiration))
 	}
-	return strconv.FormatUint(n, 10), nil
+	return strconv.FormatUint(milliseconds, 10), nil
 }
