@@ -3,7 +3,6 @@ package table
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"rabbitonce/dedup/database"
@@ -32,73 +31,43 @@ func (c Config) Validate() (problems []error) {
 		}
 		problems = append(problems, err)
 	}
+
 	if _, err := parseLayout(c.Layout); err != nil {
 		problems = append(problems, err)
 	}
 	return problems
 }
 
-// SameTable reports whether both name one table, as far as the settings show. Users, passwords and columns may differ.
+// SameTable reports whether c and other name the same table, as far as the settings show.
+// Users, passwords and columns may differ.
 func (c Config) SameTable(other Config) bool {
-	a, _ := parseLayout(c.Layout) // Validate reports the errors
-	b, _ := parseLayout(other.Layout)
-	if a.table != b.table || c.URL == other.URL && a.schema == b.schema { // without reading the URLs' certificates
-		return a.table == b.table
+	layout, _ := parseLayout(c.Layout) // Validate reports the errors
+	otherLayout, _ := parseLayout(other.Layout)
+	if layout.table != otherLayout.table {
+		return false
 	}
-	place := func(c Config, l layout) database.Location {
-		at, _ := c.database().Locate()
-		at.Schema = cmp.Or(l.schema, at.Schema)
-		return at
+
+	// This shortcut avoids locate, which reads the certificates that the URLs name.
+	if c.URL == other.URL && layout.schema == otherLayout.schema {
+		return true
 	}
-	return place(c, a) == place(other, b)
+
+	return c.locate(layout) == other.locate(otherLayout)
+}
+
+// locate returns the server, database and schema of the table. A schema in the layout overrides that of the URL.
+func (c Config) locate(layout layout) database.Location {
+	location, _ := c.database().Locate() // Validate reports the error
+	location.Schema = cmp.Or(layout.schema, location.Schema)
+	return location
 }
 
 func (c Config) database() database.Config {
-	return database.Config{Variable: "FORWARD_TABLE_URL", URL: c.URL, URLFile: c.URLFile, Timeout: Timeout, Dial: c.Dial}
-}
-
-// layout is a parsed FORWARD_TABLE. Its names contain no quotes, so they are safe between quotes.
-type layout struct {
-	schema, table string // schema may be empty
-	key, queue    string // columns; queue may be empty
-}
-
-func parseLayout(text string) (layout, error) {
-	const name = `([\pL\pN_$-]+)`
-	m := regexp.MustCompile(`^(?:` + name + `\.)?` + name + ` *\( *` + name + ` *(?:, *` + name + ` *)?\)$`).FindStringSubmatch(text)
-	if m == nil || m[3] == m[4] {
-		if strings.ContainsAny(text, ":@=") { // it may be the database's URL, with its password
-			text = "***"
-		}
-		return layout{}, fmt.Errorf("FORWARD_TABLE: %q is neither table(key_column, queue_column) nor table(key_column): "+
-			"write the names without quotes, like billing.inbox(message_id, consumer_name)", text)
+	return database.Config{
+		Variable: "FORWARD_TABLE_URL",
+		URL:      c.URL,
+		URLFile:  c.URLFile,
+		Timeout:  Timeout,
+		Dial:     c.Dial,
 	}
-	return layout{schema: m[1], table: m[2], key: m[3], queue: m[4]}, nil
-}
-
-func (l layout) columns() []string {
-	if l.queue == "" {
-		return []string{l.key}
-	}
-	return []string{l.key, l.queue}
-}
-
-// plainName matches common names that need no quotes. No reserved word has this form.
-var plainName = regexp.MustCompile(`^([a-z]|id|public|[a-z][a-z0-9_]*_(id|key|name|messages?|events?))$`)
-
-// printed returns the table and the list of its columns for the SQL of a remedy, which is easier to copy from a log without quotes.
-func (l layout) printed(at database.Location) (table, columns string) {
-	join := func(names []string, separator string) string {
-		for i, name := range names {
-			if !plainName.MatchString(name) {
-				names[i] = at.Dialect.Quote(name)
-			}
-		}
-		return strings.Join(names, separator)
-	}
-	names := []string{l.table}
-	if schema := cmp.Or(l.schema, at.Schema); schema != "" {
-		names = []string{schema, l.table}
-	}
-	return join(names, "."), join(l.columns(), ", ")
 }

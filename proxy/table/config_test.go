@@ -37,7 +37,7 @@ func TestURLs(t *testing.T) {
 
 func TestLayouts(t *testing.T) {
 	for text, want := range map[string]layout{
-		"t(k)": {table: "t", key: "k"}, "Shop.Inbox ( Key , Queue )": {"Shop", "Inbox", "Key", "Queue"},
+		"t(k)": {table: "t", keyColumn: "k"}, "Shop.Inbox ( Key , Queue )": {"Shop", "Inbox", "Key", "Queue"},
 		"t": {}, "t()": {}, "t(k, k)": {}, "t(k, q, x)": {}, `"t"(k)`: {}, "a.b.t(k)": {}, "t(k);": {},
 	} {
 		if got, err := parseLayout(text); got != want || (err != nil) != (want == layout{}) {

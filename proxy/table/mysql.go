@@ -7,18 +7,23 @@ import (
 )
 
 // mySQL reads from MariaDB or MySQL.
-type mySQL struct{ *database.Conn }
+type mySQL struct{ conn *database.Conn }
 
-func (m mySQL) read(ctx context.Context, l layout, want row) (seen reading, err error) {
-	if seen.uncommitted, err = m.findAt(ctx, "READ UNCOMMITTED", l, want); err == nil {
-		seen.committed, err = m.findAt(ctx, "READ COMMITTED", l, want)
+// read searches for the row twice: first including the rows of open transactions, then among committed rows only.
+func (m mySQL) read(ctx context.Context, layout layout, want row) (seen reading, err error) {
+	seen.uncommitted, err = m.findAt(ctx, "READ UNCOMMITTED", layout, want)
+	if err != nil {
+		return seen, err
 	}
+
+	seen.committed, err = m.findAt(ctx, "READ COMMITTED", layout, want)
 	return seen, err
 }
 
-func (m mySQL) findAt(ctx context.Context, isolation string, l layout, want row) (found []row, err error) {
-	err = m.Transaction(ctx, isolation+", READ ONLY", func() error {
-		found, err = findRows(ctx, m.Conn, l, want)
+// findAt runs findRows in a read-only transaction at the given isolation level.
+func (m mySQL) findAt(ctx context.Context, isolation string, layout layout, want row) (found []row, err error) {
+	err = m.conn.Transaction(ctx, isolation+", READ ONLY", func() error {
+		found, err = findRows(ctx, m.conn, layout, want)
 		return err
 	})
 	return found, err

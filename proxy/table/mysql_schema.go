@@ -25,79 +25,144 @@ SELECT column_name, column_type,
 FROM information_schema.columns` + mysqlOfTable
 )
 
-// The places in column.rest.
-const (
-	restCharset  = iota
-	restWidth    // bytes a character
-	restNullable // YES or NO
-	restPlain    // 1 if type, collation and nullability are its whole definition
-)
+// mysqlDefinition holds the cells of mysqlColumns that are needed to redefine a column.
+type mysqlDefinition struct {
+	charset      string
+	bytesPerChar int
+	notNull      bool
+	plain        bool // type, collation and nullability are the column's whole definition
+}
+
+func parseMySQLDefinition(cells row) mysqlDefinition {
+	bytesPerChar, _ := strconv.Atoi(cells[1]) // NULL unless the column holds text
+	return mysqlDefinition{
+		charset:      cells[0],
+		bytesPerChar: bytesPerChar,
+		notNull:      cells[2] == "NO",
+		plain:        cells[3] == "1",
+	}
+}
+
+// mysqlIndexPart is a row of mysqlIndexes.
+type mysqlIndexPart struct {
+	indexPart
+	prefixLength int // how many characters of the column are indexed; 0 for all
+	isHash       bool
+}
+
+func parseMySQLIndexPart(cells row) mysqlIndexPart {
+	prefixLength, _ := strconv.Atoi(cells[3]) // NULL without a prefix
+	return mysqlIndexPart{
+		indexPart:    parseIndexPart(cells),
+		prefixLength: prefixLength,
+		isHash:       cells[4] == "HASH",
+	}
+}
 
 // mysqlIndexBytes is the limit of InnoDB. MariaDB silently turns a longer unique index into a hash.
 const mysqlIndexBytes = 3072
 
-func (m mySQL) describe(ctx context.Context, l layout) (*form, error) {
-	schema := cmp.Or(l.schema, m.Database)
-	engines, engineErr := m.Query(ctx, mysqlEngine, schema, l.table)
-	columns, columnsErr := m.Query(ctx, mysqlColumns, schema, l.table)
-	indexes, indexesErr := m.Query(ctx, mysqlIndexes, schema, l.table)
-	if err := cmp.Or(engineErr, columnsErr, indexesErr); err != nil {
-		return nil, err
+// describe reads the table's schema from information_schema. It refuses anything but an InnoDB table.
+func (m mySQL) describe(ctx context.Context, layout layout) (*tableSchema, error) {
+	databaseName := cmp.Or(layout.schema, m.conn.Database)
+	engines, engineErr := m.conn.Query(ctx, mysqlEngine, databaseName, layout.table)
+	columns, columnsErr := m.conn.Query(ctx, mysqlColumns, databaseName, layout.table)
+	indexes, indexesErr := m.conn.Query(ctx, mysqlIndexes, databaseName, layout.table)
+	if firstErr := cmp.Or(engineErr, columnsErr, indexesErr); firstErr != nil {
+		return nil, firstErr
 	}
-	if engine := strings.Join(slices.Concat(engines...), ", "); engine != "InnoDB" {
-		table, _ := l.printed(m.Location)
-		if engine == "VIEW" {
-			return nil, notATable(table, "view")
-		}
-		return nil, Problem{
-			fmt.Sprintf("the engine of %s is %s, so a key can stay although its work was rolled back", table, engine),
-			"convert it: ALTER TABLE " + table + " ENGINE=InnoDB",
-		}
+
+	engine := strings.Join(slices.Concat(engines...), ", ") // ordinarily a single cell
+	if engine != "InnoDB" {
+		return nil, m.engineProblem(layout, engine)
 	}
-	table := m.Table(l.schema, l.table)
-	f := newForm(m.Location, l, columns, indexes, strings.EqualFold)
-	f.flaws = mysqlFlaws(l, indexes)
-	f.redefine = func(c column, length int) string { return mysqlRedefine(table, f.columns, c, length) }
-	if !f.stopsRepeats(l) { // MariaDB lists an index only to a user with rights on all its columns
-		_, err := m.Query(ctx, "SELECT * FROM "+table+" LIMIT 0")
-		f.hidden = err != nil
+
+	table := m.conn.Table(layout.schema, layout.table)
+	schema := newSchema(m.conn.Location, layout, columns, indexes, strings.EqualFold)
+	schema.dialectWarnings = mysqlIndexWarnings(layout, indexes)
+	schema.redefine = func(target column, length int) string {
+		return mysqlRedefine(table, schema.columns, target, length)
 	}
-	return f, nil
+
+	// The index may exist but be hidden: MariaDB lists an index only to a user with rights on all its columns.
+	if !schema.preventsDuplicates(layout) {
+		_, err := m.conn.Query(ctx, "SELECT * FROM "+table+" LIMIT 0")
+		schema.mayHideIndexes = err != nil
+	}
+	return schema, nil
 }
 
-// mysqlFlaws takes the rows of mysqlIndexes.
-func mysqlFlaws(l layout, indexes []row) (flaws []Problem) {
+// engineProblem returns the Problem of a view, or of a table whose engine is not InnoDB.
+func (m mySQL) engineProblem(layout layout, engine string) Problem {
+	table, _ := layout.printed(m.conn.Location)
+	if engine == "VIEW" {
+		return notATable(table, "view")
+	}
+
+	return Problem{
+		Cause:  fmt.Sprintf("the engine of %s is %s, so a key can stay although its work was rolled back", table, engine),
+		Remedy: "convert it: ALTER TABLE " + table + " ENGINE=InnoDB",
+	}
+}
+
+// mysqlIndexWarnings warns of unique indexes that cover too short a prefix of the key or the queue, or that hash the
+// key. indexes holds the rows of mysqlIndexes.
+func mysqlIndexWarnings(layout layout, indexes []row) (warnings []Problem) {
 	remedy := fmt.Sprintf("give the key the type varchar(%d) and the queue varchar(%d), both COLLATE ascii_bin, "+
 		"and replace the index by an ordinary unique index of the same columns, whole", keyLength, queueLength)
-	for _, r := range indexes {
-		name, column, prefix, kind := r[0], r[1], r[3], r[4]
-		length, _ := strconv.Atoi(prefix)
-		isKey, isQueue := strings.EqualFold(column, l.key), l.queue != "" && strings.EqualFold(column, l.queue)
+
+	for _, cells := range indexes {
+		part := parseMySQLIndexPart(cells)
+		isKey := strings.EqualFold(part.column, layout.keyColumn)
+		isQueue := layout.queueColumn != "" && strings.EqualFold(part.column, layout.queueColumn)
+
+		hasPrefix := part.prefixLength > 0
+		truncatesKey := isKey && hasPrefix && part.prefixLength < keyLength
+		truncatesQueue := isQueue && hasPrefix && part.prefixLength < queueLength
+
 		switch {
-		case length > 0 && (isKey && length < keyLength || isQueue && length < queueLength):
-			flaws = append(flaws, Problem{fmt.Sprintf("the index %s compares only the beginning of %s (%d characters), "+
-				"so the service takes a value with the same beginning for a duplicate", name, column, length), remedy})
-		case kind == "HASH" && isKey:
-			flaws = append(flaws, Problem{fmt.Sprintf("the index %s is a hash, which MariaDB cannot search, "+
-				"so each look reads the whole table and can time out", name), remedy})
+		case truncatesKey || truncatesQueue:
+			cause := fmt.Sprintf("the index %s compares only the beginning of %s (%d characters), "+
+				"so the service takes a value with the same beginning for a duplicate",
+				part.index, part.column, part.prefixLength)
+			warnings = append(warnings, Problem{Cause: cause, Remedy: remedy})
+		case isKey && part.isHash:
+			cause := fmt.Sprintf("the index %s is a hash, which MariaDB cannot search, "+
+				"so each look reads the whole table and can time out", part.index)
+			warnings = append(warnings, Problem{Cause: cause, Remedy: remedy})
 		}
 	}
-	return flaws
+	return warnings
 }
 
-// mysqlRedefine keeps the character set, so no stored value changes. MODIFY drops what it does not repeat, such as a default.
-func mysqlRedefine(table string, all []column, c column, length int) string {
-	bytes := 0 // of an index of all columns, once each is long enough
-	for i, other := range all {
-		width, _ := strconv.Atoi(other.rest[restWidth])
-		bytes += width * max(other.length, []int{keyLength, queueLength}[i])
-	}
-	if c.rest[restPlain] != "1" || bytes > mysqlIndexBytes {
+// mysqlRedefine returns the statement that makes target a case-sensitive varchar of the given length. The statement
+// keeps the character set, so no stored value changes.
+//
+// It returns "" if the index of all columns would grow too large, or if the column has further attributes, such as a
+// default, which MODIFY would drop.
+func mysqlRedefine(table string, columns []column, target column, length int) string {
+	definition := parseMySQLDefinition(target.dialectCells)
+	if !definition.plain || widenedIndexBytes(columns) > mysqlIndexBytes {
 		return ""
 	}
-	statement := fmt.Sprintf("ALTER TABLE %s MODIFY `%s` varchar(%d) COLLATE %s_bin", table, c.name, length, c.rest[restCharset])
-	if c.rest[restNullable] == "NO" {
+
+	statement := fmt.Sprintf("ALTER TABLE %s MODIFY `%s` varchar(%d) COLLATE %s_bin",
+		table, target.name, length, definition.charset)
+	if definition.notNull {
 		statement += " NOT NULL"
 	}
 	return statement
+}
+
+// widenedIndexBytes returns the size of an index entry once each column has at least its recommended length.
+// columns holds the key column and, optionally, the queue column.
+func widenedIndexBytes(columns []column) int {
+	recommendedLengths := []int{keyLength, queueLength}
+
+	total := 0
+	for i, column := range columns {
+		length := max(column.length, recommendedLengths[i])
+		total += length * parseMySQLDefinition(column.dialectCells).bytesPerChar
+	}
+	return total
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// Timeout limits a look or an examination, including the wait for a connection.
+	// Timeout limits a lookup or an examination, including the wait for a connection.
 	Timeout        = 10 * time.Second
 	maxConnections = 2
 )
@@ -26,108 +26,143 @@ type netDialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
+// connection is a pooled connection to the database at url.
 type connection struct {
-	*database.Conn // nil until it is dialled
-	url            secure.Secret
-	forms          map[layout]*form // of the tables that passed their examination
+	db      *database.Conn // nil until it is dialled
+	url     secure.Secret
+	schemas map[layout]*tableSchema // the tables that passed their examination on this connection
 }
 
-// Pool holds the connections of a process: two at most, and one per URL, so that a database that hangs does not block the others.
-// It is safe for concurrent use.
+// connectionFunc does work on a connection.
+type connectionFunc func(context.Context, *connection) error
+
+// dialAndCall connects to target unless c is already connected, and calls do.
+func (c *connection) dialAndCall(ctx context.Context, target database.Config, do connectionFunc) (err error) {
+	if c.db == nil {
+		if c.db, err = target.Connect(ctx); err != nil {
+			return err
+		}
+	}
+	return do(ctx, c)
+}
+
+// Pool holds the connections of a process: two at most, and one per URL, so that a database that hangs does not block
+// the others. It is safe for concurrent use.
 type Pool struct {
 	inUse wait.Semaphore // one token per connection in use
 
-	mu    sync.Mutex
-	turns map[secure.Secret]wait.Semaphore // one token while the URL's connection is in use
-	idle  []*connection                    // least recently used first
-	open  int                              // idle or in use
+	mu       sync.Mutex
+	urlLocks map[secure.Secret]wait.Semaphore // each is held while its URL's connection is in use
+	idle     []*connection                    // least recently used first
+	open     int                              // connections that are idle or in use
 }
 
 // NewPool returns a pool without connections.
 func NewPool() *Pool {
-	return &Pool{inUse: make(wait.Semaphore, maxConnections), turns: map[secure.Secret]wait.Semaphore{}}
+	return &Pool{
+		inUse:    make(wait.Semaphore, maxConnections),
+		urlLocks: map[secure.Secret]wait.Semaphore{},
+	}
 }
 
-// use calls do with a connection. If an idle connection fails, do is called again with a new one: the server may have closed it.
-func (p *Pool) use(ctx context.Context, cfg Config, do func(context.Context, *connection) error) error {
+// withConnection waits for a connection to cfg's database and calls do, all within [Timeout]. If do fails on a reused
+// connection, which the server may have closed, it is called again on a new connection.
+func (p *Pool) withConnection(ctx context.Context, cfg Config, do connectionFunc) error {
+	// Read the URL's file once, so that a connection is pooled under the URL that it was dialled with.
 	target := cfg.database()
-	url := target.CurrentURL()
-	target.URL, target.URLFile = url, ""
+	target.URL = target.CurrentURL()
+	target.URLFile = ""
+
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, errTimeout)
 	defer cancel()
-	for _, tokens := range []wait.Semaphore{p.turnOf(url), p.inUse} {
-		if err := tokens.Take(ctx); err != nil {
-			return err
-		}
-		defer tokens.Release()
+
+	urlLock := p.lockFor(target.URL)
+	if err := urlLock.Take(ctx); err != nil {
+		return err
 	}
+	defer urlLock.Release()
+
+	if err := p.inUse.Take(ctx); err != nil {
+		return err
+	}
+	defer p.inUse.Release()
+
 	for ctx.Err() == nil {
-		c := p.take(url)
-		reused, err := c.Conn != nil, error(nil)
-		if !reused {
-			c.Conn, err = target.Connect(ctx)
-		}
+		conn := p.take(target.URL)
+		reused := conn.db != nil
+		err := conn.dialAndCall(ctx, target, do)
+		p.giveBack(conn, err)
+
 		if err == nil {
-			err = do(ctx, c)
+			return nil
 		}
-		p.giveBack(c, err)
-		if err == nil || !reused && ctx.Err() == nil {
+		if !reused && ctx.Err() == nil {
 			return err
 		}
 	}
 	return context.Cause(ctx)
 }
 
-func (p *Pool) turnOf(url secure.Secret) wait.Semaphore {
+// lockFor returns the semaphore that admits one user at a time to the URL's connection.
+func (p *Pool) lockFor(url secure.Secret) wait.Semaphore {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.turns[url] == nil {
-		p.turns[url] = make(wait.Semaphore, 1)
+
+	if p.urlLocks[url] == nil {
+		p.urlLocks[url] = make(wait.Semaphore, 1)
 	}
-	return p.turns[url]
+	return p.urlLocks[url]
 }
 
-// take requires a token of inUse, so a full pool has an idle connection.
+// take returns the URL's idle connection, or a new connection that is not yet dialled.
+// The caller must hold a token of p.inUse, which guarantees that a full pool has an idle connection to close.
 func (p *Pool) take(url secure.Secret) *connection {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.IndexFunc(p.idle, func(c *connection) bool { return c.url == url }); i >= 0 {
-		c := p.idle[i]
-		p.idle = slices.Delete(p.idle, i, i+1)
-		return c
+
+	for i, conn := range p.idle {
+		if conn.url == url {
+			p.idle = slices.Delete(p.idle, i, i+1)
+			return conn
+		}
 	}
+
 	if p.open == maxConnections {
 		p.closeOldestLocked()
 	}
 	p.open++
-	return &connection{url: url, forms: map[layout]*form{}}
+	return &connection{url: url, schemas: map[layout]*tableSchema{}}
 }
 
-// giveBack closes a connection after any error, because it may be in a transaction, or lead to a former primary.
-func (p *Pool) giveBack(c *connection, err error) {
-	if err != nil && c.Conn != nil {
-		c.Close()
+// giveBack returns a connection to the pool. If its use ended with an error, the connection is closed instead, because
+// it may be inside a transaction, or lead to a former primary.
+func (p *Pool) giveBack(conn *connection, err error) {
+	if err != nil && conn.db != nil {
+		conn.db.Close()
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if err != nil {
 		p.open--
-	} else {
-		p.idle = append(p.idle, c)
+		return
 	}
+	p.idle = append(p.idle, conn)
 }
 
 // Close closes the idle connections.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	for len(p.idle) > 0 {
 		p.closeOldestLocked()
 	}
 }
 
 func (p *Pool) closeOldestLocked() {
-	p.idle[0].Close()
+	p.idle[0].db.Close()
 	p.idle = slices.Delete(p.idle, 0, 1)
 	p.open--
 }

@@ -4,67 +4,99 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"rabbitonce/dedup/database"
 )
 
 // Problem is something wrong with the table or the connection to it. It contains no secret.
-type Problem struct{ Cause, Remedy string }
+type Problem struct {
+	Cause  string
+	Remedy string
+}
 
 func (p Problem) Error() string { return p.Cause + ": " + p.Remedy }
 
 const (
-	remedyServer = "check that the database is running and the table is not locked, then host, port and TLS in FORWARD_TABLE_URL"
-	remedyType   = "this type is not supported: use text columns (or uuid for the key), or FORWARD_ON_UNKNOWN=lookup"
-	toUser       = " to the user of FORWARD_TABLE_URL"
+	remedyServer = "check that the database is running and the table is not locked, " +
+		"then host, port and TLS in FORWARD_TABLE_URL"
+	remedyType = "this type is not supported: use text columns (or uuid for the key), or FORWARD_ON_UNKNOWN=lookup"
+	toUser     = " to the user of FORWARD_TABLE_URL"
 )
 
-// explain turns an error into a Problem, and keeps nil.
+// Error codes of the databases.
+const (
+	mysqlDatabaseAccessDenied = "1044"
+	postgresUndefinedOperator = "42883"
+	postgresNumberOutOfRange  = "22003"
+	postgresInvalidDatetime   = "22007"
+	postgresInvalidInput      = "22P02"
+)
+
+// explain turns an error into a Problem with a remedy. It returns nil for nil.
 func (t *Table) explain(err error) error {
-	if _, explained := errors.AsType[Problem](err); explained || err == nil {
+	if err == nil {
+		return nil
+	}
+	if _, ok := errors.AsType[Problem](err); ok {
 		return err
 	}
-	e, ok := errors.AsType[*database.Error](err)
+
+	dbErr, ok := errors.AsType[*database.Error](err)
 	if !ok {
-		return Problem{err.Error(), remedyServer}
+		return Problem{Cause: err.Error(), Remedy: remedyServer}
 	}
+
 	target := t.config.database()
 	target.URL = target.CurrentURL()
-	at, _ := target.Locate() // if that fails, e says so
-	return Problem{e.Cause, remedy(e, at, t.layout)}
+	location, _ := target.Locate() // if the URL is invalid, dbErr already says so
+	return Problem{Cause: dbErr.Cause, Remedy: remedy(dbErr, location, t.layout)}
 }
 
 // catalogueName matches the name of a system table or function in a message, whatever its language.
 var catalogueName = regexp.MustCompile(`\bpg_\w+`)
 
-func remedy(e *database.Error, at database.Location, l layout) string {
-	table, columns := l.printed(at)
+// remedy tells the operator what to do about a database error.
+func remedy(err *database.Error, location database.Location, layout layout) string {
+	table, columns := layout.printed(location)
 	grant := fmt.Sprintf("GRANT SELECT (%s) ON %s", columns, table) + toUser
-	postgres, catalogue := at.Dialect == database.PostgreSQL, catalogueName.FindString(e.Cause)
+	isPostgres := location.Dialect == database.PostgreSQL
+
 	switch {
-	case e.Kind == database.NoColumn:
+	case err.Kind == database.NoColumn:
 		return "name the table's columns in FORWARD_TABLE, in their exact case"
-	case e.Kind == database.NoTable && postgres:
+	case err.Kind == database.NoTable && isPostgres:
 		return "create the table, GRANT USAGE on the schema, or write schema.table in FORWARD_TABLE, in its exact case; " +
 			"check the database in FORWARD_TABLE_URL"
-	case e.Kind == database.NoTable:
+	case err.Kind == database.NoTable:
 		return "create the table, or correct FORWARD_TABLE or the database in FORWARD_TABLE_URL"
-	case e.Kind == database.Denied && postgres && catalogue != "" && catalogue != l.table:
-		right := "SELECT ON"
-		if catalogue == "pg_lock_status" || strings.Contains(e.Cause, "function") {
-			right = "EXECUTE ON FUNCTION"
-		}
-		return fmt.Sprintf("a look needs it to see open transactions and indexes: GRANT %s pg_catalog.%s", right, catalogue) + toUser
-	case e.Kind == database.Denied && postgres:
-		return grant + ", and GRANT USAGE on the schema"
-	case e.Kind == database.Denied:
+	case err.Kind == database.Denied && isPostgres:
+		return postgresDeniedRemedy(err.Cause, layout.table, grant)
+	case err.Kind == database.Denied:
 		return grant + "; a missing table or column gives the same error, so check FORWARD_TABLE"
-	case e.Code == "1044": // no right in the database
-		return e.Remedy + ": " + grant
-	case slices.Contains([]string{"42883", "22003", "22007"}, e.Code): // the column's type has no = or cannot hold the key
-		return remedyType
 	}
-	return e.Remedy
+
+	switch err.Code {
+	case mysqlDatabaseAccessDenied:
+		return err.Remedy + ": " + grant
+	case postgresUndefinedOperator, postgresNumberOutOfRange, postgresInvalidDatetime:
+		return remedyType // the column's type has no = operator, or cannot hold the key
+	}
+	return err.Remedy
+}
+
+// postgresDeniedRemedy names the right that the user lacks. That is a right on the catalogue if the server's error
+// text, cause, mentions a system table or function, and otherwise tableGrant.
+func postgresDeniedRemedy(cause, table, tableGrant string) string {
+	object := catalogueName.FindString(cause)
+	if object == "" || object == table {
+		return tableGrant + ", and GRANT USAGE on the schema"
+	}
+
+	right := "SELECT ON"
+	if object == "pg_lock_status" || strings.Contains(cause, "function") {
+		right = "EXECUTE ON FUNCTION"
+	}
+	return fmt.Sprintf("a look needs it to see open transactions and indexes: GRANT %s pg_catalog.%s",
+		right, object) + toUser
 }

@@ -10,58 +10,70 @@ import (
 
 // reader reads tables in the dialect of its server.
 type reader interface {
-	// read returns the rows that the server takes for want. It fails on a replica.
-	read(ctx context.Context, l layout, want row) (reading, error)
-	describe(ctx context.Context, l layout) (*form, error)
+	// read returns the rows that the server considers equal to want. It fails on a read replica.
+	read(ctx context.Context, layout layout, want row) (reading, error)
+	// describe reads the table's schema from the catalogue.
+	describe(ctx context.Context, layout layout) (*tableSchema, error)
 }
 
-func readerOf(c *database.Conn) reader {
-	if c.Dialect == database.PostgreSQL {
-		return postgres{c}
+func readerOf(conn *database.Conn) reader {
+	if conn.Dialect == database.PostgreSQL {
+		return postgres{conn: conn}
 	}
-	return mySQL{c}
+	return mySQL{conn: conn}
 }
 
 // row is a row as text. NULL is empty.
 type row = []string
 
-// reading is what one look saw. Open transactions are read before committed rows: otherwise a commit in between would be in neither.
+// reading is the result of one lookup. Open transactions are read before committed rows: otherwise a commit in between
+// would be in neither.
 type reading struct {
-	started     int64    // PostgreSQL: when the server started, in microseconds
+	serverStart int64    // PostgreSQL: when the server started, in microseconds
 	writers     []Writer // PostgreSQL
 	uncommitted []row    // MariaDB and MySQL
 	committed   []row
 }
 
-// findRows tests for a replica in the statement that reads the rows, because a proxy can send each statement to another server.
-func findRows(ctx context.Context, c *database.Conn, l layout, want row) (found []row, err error) {
+// findRows returns the rows that the server considers equal to want, and fails on a read replica.
+// One statement does both, because a proxy can send each statement to a different server.
+func findRows(ctx context.Context, conn *database.Conn, layout layout, want row) (found []row, err error) {
 	args := make([]any, len(want))
 	for i, value := range want {
 		args[i] = value
 	}
-	rows, err := c.Query(ctx, rowQuery(c, l), args...)
-	for _, r := range rows {
-		if err := c.RefuseReplica(r[0]); err != nil {
+
+	rows, err := conn.Query(ctx, rowQuery(conn, layout), args...)
+	for _, cells := range rows {
+		replicaTest := cells[0]
+		if err := conn.RefuseReplica(replicaTest); err != nil {
 			return nil, err
 		}
-		if r[1] != "" {
-			found = append(found, r[1:])
+
+		stored := cells[1:]
+		if key := stored[0]; key != "" { // the key is NULL if nothing matched
+			found = append(found, stored)
 		}
 	}
 	return found, err
 }
 
-// rowQuery selects the replica test and the columns. Without a match the result is one row, whose columns are NULL.
-func rowQuery(c *database.Conn, l layout) string {
-	selected, conditions := []string{c.ReplicaTest()}, []string{}
-	for i, name := range l.columns() {
-		column := c.Dialect.Quote(name)
-		if c.Dialect == database.PostgreSQL {
-			selected, conditions = append(selected, column+"::text"), append(conditions, fmt.Sprintf("%s = $%d", column, i+1))
+// rowQuery returns the statement of findRows, which selects the replica test and then the layout's columns.
+// Because of the LEFT JOIN there is a result even without a match: one row in which those columns are NULL.
+func rowQuery(conn *database.Conn, layout layout) string {
+	selected := []string{conn.ReplicaTest()}
+	var conditions []string
+	for i, name := range layout.columns() {
+		column := conn.Dialect.Quote(name)
+		if conn.Dialect == database.PostgreSQL {
+			selected = append(selected, column+"::text")
+			conditions = append(conditions, fmt.Sprintf("%s = $%d", column, i+1))
 		} else {
-			selected, conditions = append(selected, column), append(conditions, column+" = ?")
+			selected = append(selected, column)
+			conditions = append(conditions, column+" = ?")
 		}
 	}
+
 	return fmt.Sprintf("SELECT %s FROM (SELECT 1 AS rabbitonce) AS rabbitonce LEFT JOIN %s ON %s",
-		strings.Join(selected, ", "), c.Table(l.schema, l.table), strings.Join(conditions, " AND "))
+		strings.Join(selected, ", "), conn.Table(layout.schema, layout.table), strings.Join(conditions, " AND "))
 }

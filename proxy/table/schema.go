@@ -1,32 +1,32 @@
 package table
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"rabbitonce/dedup/database"
 )
 
-// form is what the catalogue says about a table.
-type form struct {
-	at      database.Location
-	columns []column  // in the order of layout.columns
-	indexes []index   // the unique ones
-	hidden  bool      // there may be more indexes than the user can see
-	flaws   []Problem // warnings that only one dialect has
+// tableSchema is what the database's catalogue says about a table.
+type tableSchema struct {
+	location        database.Location
+	columns         []column // in the order of layout.columns
+	indexes         []index  // unique indexes only
+	mayHideIndexes  bool     // there may be more indexes than the user can see
+	dialectWarnings []Problem
 
-	// redefine returns the statement after which a column is case-sensitive and holds length characters, or "" if none is safe.
-	redefine func(c column, length int) string
+	// redefine returns the statement that makes a column case-sensitive and long enough for length characters.
+	// It returns "" if no such statement is safe.
+	redefine func(column column, length int) string
 }
 
 type column struct {
-	name, typeName string
-	kind           columnKind
-	ignoresCase    bool
-	length         int // in characters; 0 if unlimited
-	rest           row // what the dialect needs for redefine
+	name         string
+	typeName     string
+	kind         columnKind // empty for an unsupported type
+	ignoresCase  bool
+	length       int // in characters; 0 if unlimited
+	dialectCells row // the further cells of the catalogue's row, which the dialect needs for redefine
 }
 
 type columnKind string
@@ -42,143 +42,96 @@ type index struct {
 	partial bool     // it covers only some rows
 }
 
-// newForm takes rows of (name, type, kind, ignores case: 1 or 0, length, ...), and rows of (index, column, partial: 1 or 0, ...)
-// that are sorted by index.
-func newForm(at database.Location, l layout, columns, indexes []row, sameName func(a, b string) bool) *form {
-	f := &form{at: at}
-	for _, name := range l.columns() {
-		c := column{name: name, typeName: "unknown"}
-		if i := slices.IndexFunc(columns, func(r row) bool { return sameName(r[0], name) }); i >= 0 {
-			r := columns[i]
-			c.typeName, c.kind, c.ignoresCase, c.rest = r[1], columnKind(r[2]), r[3] == "1", r[5:]
-			c.length, _ = strconv.Atoi(r[4])
-		}
-		f.columns = append(f.columns, c)
+func (i index) contains(column string) bool { return slices.Contains(i.columns, column) }
+
+func (i index) hasExpression() bool { return i.contains("") }
+
+// sameNameFunc compares two column names by the rules of a dialect.
+type sameNameFunc func(a, b string) bool
+
+// newSchema builds a schema from the results of a dialect's catalogue queries.
+func newSchema(location database.Location, layout layout, columns, indexes []row, sameName sameNameFunc) *tableSchema {
+	schema := &tableSchema{location: location}
+	for _, name := range layout.columns() {
+		schema.columns = append(schema.columns, findColumn(name, columns, sameName))
 	}
-	for n, r := range indexes {
-		if n == 0 || r[0] != indexes[n-1][0] {
-			f.indexes = append(f.indexes, index{name: r[0], partial: r[2] == "1"})
-		}
-		name, last := r[1], &f.indexes[len(f.indexes)-1]
-		if i := slices.IndexFunc(f.columns, func(c column) bool { return sameName(c.name, name) }); i >= 0 {
-			name = f.columns[i].name
-		}
-		last.columns = append(last.columns, name)
-	}
-	return f
+
+	schema.indexes = groupIndexes(layout, indexes, sameName)
+	return schema
 }
 
-// notATable is the Problem of a view or the like.
-func notATable(name, kind string) Problem {
-	return Problem{
-		fmt.Sprintf("%s is a %s, so its unique index and its open transactions cannot be seen", name, kind),
-		"name the table that the service inserts into in FORWARD_TABLE",
-	}
-}
-
-// check returns the Problem that keeps the table from being used.
-func (f *form) check(l layout) error {
-	for _, c := range f.columns {
-		if c.kind != kindText && (c.kind != kindUUID || c.name != l.key) {
-			return Problem{fmt.Sprintf("column %s has the type %s", c.name, c.typeName), remedyType}
-		}
-	}
-	if f.stopsRepeats(l) {
-		return nil
-	}
-	table, columns := l.printed(f.at)
-	return Problem{
-		fmt.Sprintf("%s has no unique index of (%s) alone, so a late request could repeat the work", table, columns),
-		f.indexRemedy(l),
-	}
-}
-
-// stopsRepeats reports whether an index refuses a second row with the same key and queue.
-func (f *form) stopsRepeats(l layout) bool {
-	foreign := func(name string) bool { return !slices.Contains(l.columns(), name) }
-	return slices.ContainsFunc(f.indexes, func(i index) bool {
-		return !i.partial && slices.Contains(i.columns, l.key) && !slices.ContainsFunc(i.columns, foreign)
-	})
-}
-
-// indexRemedy advises an index only where it cannot refuse the rows of another consumer, which would then skip its work.
-func (f *form) indexRemedy(l layout) string {
+// findColumn returns the named column from the rows of postgresColumns or mysqlColumns.
+// A column that is not among them has the type "unknown".
+func findColumn(name string, rows []row, sameName sameNameFunc) column {
+	// The positions of the cells in a row.
 	const (
-		harm   = "a narrower index would make one consumer skip the work for a key that another has stored"
-		others = "Give the service a table with a unique index of the key and RabbitMQ-Queue, and name both columns in FORWARD_TABLE; " +
-			"or use FORWARD_ON_UNKNOWN=lookup"
+		nameCell = iota
+		typeCell
+		kindCell
+		ignoresCaseCell
+		lengthCell
+		firstDialectCell
 	)
-	table, columns := l.printed(f.at)
-	wider := slices.IndexFunc(f.indexes, func(i index) bool { return slices.Contains(i.columns, l.key) || slices.Contains(i.columns, "") })
-	switch {
-	case wider >= 0:
-		return fmt.Sprintf("keep the index %s as it is: %s. %s. A table that is partitioned by date cannot have such an index",
-			f.indexes[wider].name, harm, others)
-	case l.queue == "":
-		return "add one only if no other consumer stores keys in this table: " + harm + ". " + others
-	case f.hidden:
-		return fmt.Sprintf("this user may not see every index, so run as the table's owner: SHOW INDEX FROM %s. "+
-			"If no unique index contains %s, add one of (%s). Otherwise add none: %s. %s", table, l.key, columns, harm, others)
-	}
-	return fmt.Sprintf("create one: ALTER TABLE %s ADD UNIQUE (%s). A table that is partitioned by date cannot have one", table, columns)
-}
 
-// The lengths that the manual gives the columns. forward shortens longer keys.
-const (
-	keyLength   = 512
-	queueLength = 255
-)
-
-// warnings returns the ways in which a table that passed its check can lose or repeat work.
-func (f *form) warnings(l layout, queue, sharedWith string) (all []Problem) {
-	for _, c := range f.columns {
-		needed, advised, values := keyLength, keyLength, fmt.Sprintf("a key can have %d", keyLength)
-		if c.name == l.queue {
-			needed, advised, values = len(queue), max(len(queue), queueLength), fmt.Sprintf("the queue's name has %d", len(queue))
-		}
-		var causes []string
-		if c.length > 0 && c.length < needed {
-			causes = append(causes, fmt.Sprintf("column %s holds %d characters, but %s: a longer value fails, or is cut and then "+
-				"taken for a duplicate of another with the same beginning", c.name, c.length, values))
-		} else if c.length > 0 {
-			advised = c.length
-		}
-		if c.ignoresCase {
-			causes = append(causes, "the collation of "+c.name+" ignores case, so the service takes ORDER-1 for a duplicate of order-1")
-		}
-		if len(causes) > 0 {
-			all = append(all, Problem{strings.Join(causes, "; "), f.columnRemedy(c, advised)})
+	found := column{name: name, typeName: "unknown"}
+	for _, cells := range rows {
+		if sameName(cells[nameCell], name) {
+			found.typeName = cells[typeCell]
+			found.kind = columnKind(cells[kindCell])
+			found.ignoresCase = cells[ignoresCaseCell] == "1"
+			found.length, _ = strconv.Atoi(cells[lengthCell]) // NULL if unlimited
+			found.dialectCells = cells[firstDialectCell:]
+			break
 		}
 	}
-	return slices.Concat(all, f.flaws, f.sharingWarnings(l, sharedWith))
+	return found
 }
 
-func (f *form) columnRemedy(c column, length int) string {
-	if statement := f.redefine(c, length); statement != "" {
-		return "change it, which can lock the table while it is rewritten: " + statement
+// indexPart is one column of an index: a row of postgresIndexes or mysqlIndexes.
+type indexPart struct {
+	index   string
+	column  string // empty for an expression
+	partial bool   // the index covers only some rows
+}
+
+func parseIndexPart(cells row) indexPart {
+	return indexPart{
+		index:   cells[0],
+		column:  cells[1],
+		partial: cells[2] == "1",
 	}
-	return fmt.Sprintf("change its type to varchar(%d) COLLATE ascii_bin if all its values are ASCII, and keep the rest of its definition", length)
 }
 
-// sharingWarnings warns of an index of the key alone where several consumers seem to use the table.
-func (f *form) sharingWarnings(l layout, sharedWith string) []Problem {
-	alone := slices.IndexFunc(f.indexes, func(i index) bool { return !i.partial && slices.Equal(i.columns, []string{l.key}) })
-	wider := slices.IndexFunc(f.indexes, func(i index) bool { return len(i.columns) > 1 && slices.Contains(i.columns, l.key) })
-	var sign string
-	switch {
-	case alone < 0:
-		return nil
-	case sharedWith != "":
-		sign = "queue " + sharedWith + " uses the same table"
-	case wider >= 0:
-		sign = "the index " + f.indexes[wider].name + " is made for several consumers"
-	default:
+// groupIndexes builds indexes from catalogue rows that each hold an [indexPart]. The rows must be sorted by index.
+func groupIndexes(layout layout, rows []row, sameName sameNameFunc) []index {
+	var indexes []index
+	for _, cells := range rows {
+		part := parseIndexPart(cells)
+
+		// Use the layout's spelling, so that names can later be compared exactly.
+		for _, name := range layout.columns() {
+			if sameName(name, part.column) {
+				part.column = name
+				break
+			}
+		}
+
+		startsIndex := len(indexes) == 0 || indexes[len(indexes)-1].name != part.index
+		if startsIndex {
+			indexes = append(indexes, index{name: part.index, partial: part.partial})
+		}
+
+		current := &indexes[len(indexes)-1]
+		current.columns = append(current.columns, part.column)
+	}
+	return indexes
+}
+
+// findIndex returns the first unique index that matches, or nil.
+func (s *tableSchema) findIndex(matches func(index) bool) *index {
+	i := slices.IndexFunc(s.indexes, matches)
+	if i < 0 {
 		return nil
 	}
-	return []Problem{{
-		fmt.Sprintf("the index %s allows each key once, but %s: if two consumers get the same message, only one does its work",
-			f.indexes[alone].name, sign),
-		"give each queue its own table, or replace that index by a unique index of the key and RabbitMQ-Queue, " +
-			"and name both columns in FORWARD_TABLE",
-	}}
+	return &s.indexes[i]
 }

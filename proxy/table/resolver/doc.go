@@ -1,4 +1,4 @@
 // Package resolver resolves unknown outcomes from the service's table, and reports what they wait for.
 //
-// The queue owns the goroutine of [Resolver.Run]. Looks run in the goroutines of their deliveries.
+// The queue owns the goroutine of [Resolver.Run]. Lookups run in the goroutines of their deliveries.
 package resolver

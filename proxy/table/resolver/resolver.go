@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// pollFor is how long an open transaction is polled. After that the message frees its worker slot and waits by RETRY_BACKOFF.
+	// pollFor is how long an open transaction is polled. After that the message frees its worker slot and waits by
+	// RETRY_BACKOFF.
 	pollFor = 10 * time.Second
 	// warnAfter is how long a transaction may delay a message before it is logged.
 	warnAfter = time.Minute
@@ -32,34 +33,48 @@ type Table interface {
 type Resolver struct {
 	table    Table
 	log      *slog.Logger
-	gate     *flow.Gate  // closed from a failed look until an examination passes
+	gate     *flow.Gate  // closed from a failed lookup until an examination passes
 	examined atomic.Bool // an examination has passed since the start
 	findings map[table.Finding]*atomic.Uint64
 	waiting  waitList
 }
 
-// New registers the queue's metrics. It connects to nothing.
+// New returns the Resolver of a queue and registers its metrics. It does not connect.
 func New(t Table, queue string, log *slog.Logger, metrics promauto.Factory) *Resolver {
-	r := &Resolver{table: t, log: log, findings: map[table.Finding]*atomic.Uint64{}, waiting: waitList{all: map[Outcome]waiter{}}}
-	r.gate = flow.NewGate(flow.NewDependency("table", log, r.registerMetrics(queue, metrics)), r.examine)
+	r := &Resolver{
+		table:    t,
+		log:      log,
+		findings: map[table.Finding]*atomic.Uint64{},
+		waiting:  waitList{entries: map[Outcome]waitEntry{}},
+	}
+
+	up := r.registerMetrics(queue, metrics)
+	r.gate = flow.NewGate(flow.NewDependency("table", log, up), r.examine)
 	r.gate.Timeout += table.Timeout
 	return r
 }
 
-// Run examines the table at the start and after a failed look, each time until it passes. It returns when ctx ends.
+// Run examines the table at the start and after a failed lookup, each time until it passes. It returns when ctx ends.
 func (r *Resolver) Run(ctx context.Context) { r.gate.Run(ctx) }
 
+// examine checks the table. The first examination that passes logs the table's warnings.
 func (r *Resolver) examine(ctx context.Context) error {
 	warnings, err := r.table.Examine(ctx)
-	if err == nil && !r.examined.Swap(true) {
-		for _, w := range warnings {
-			r.log.Warn("the service's table can lose work", "problem", w.Cause, "hint", w.Remedy)
+	if err != nil {
+		return err
+	}
+
+	passedBefore := r.examined.Swap(true)
+	if !passedBefore {
+		for _, warning := range warnings {
+			r.log.Warn("the service's table can lose work", "problem", warning.Cause, "hint", warning.Remedy)
 		}
 	}
-	return err
+	return nil
 }
 
-// Examined reports whether the queue may be consumed. A later outage holds back only the messages that need a look.
+// Examined reports whether the table has ever passed its examination, so that the queue may be consumed.
+// A later outage holds back only the messages that need a lookup.
 func (r *Resolver) Examined() bool { return r.examined.Load() }
 
 // WaitExamined waits until [Resolver.Examined] is true.
@@ -70,51 +85,68 @@ func (r *Resolver) WaitExamined(ctx context.Context) error {
 	return r.gate.Wait(ctx)
 }
 
-// Outcome identifies the requests in question. Another request makes another Outcome, because it begins another transaction.
+// Outcome identifies the requests whose outcome is unknown. A further request for the same message has a different
+// Outcome, because it begins a new transaction.
 type Outcome struct {
 	Key          string // Idempotency-Key
 	FirstClaimed int64  // in milliseconds; a redrive changes it
-	Requests     int    // since then
-	DeadID       string // instead of both, for the requests that preceded a redrive
+	Requests     int    // the number of requests since FirstClaimed
+	DeadID       string // replaces FirstClaimed and Requests for the requests that preceded a redrive
 	SilentSince  int64  // in milliseconds; a job that reports again changes it, and may have begun another transaction
 }
 
-// Resolve looks at the table, repeatedly while a transaction is open. After Open or NotKnown the caller asks again in about retryIn.
-func (r *Resolver) Resolve(ctx context.Context, o Outcome, retryIn time.Duration) (table.Finding, error) {
-	w := r.waiting.get(o)
-	finding, err := r.poll(ctx, o, &w)
+// Resolve looks the outcome up in the table, and polls for a while if a transaction is open.
+// If it returns Open or NotKnown, the caller is expected to ask again in about retryIn.
+func (r *Resolver) Resolve(ctx context.Context, outcome Outcome, retryIn time.Duration) (table.Finding, error) {
+	entry := r.waiting.get(outcome)
+	finding, err := r.poll(ctx, outcome, &entry)
+
 	switch {
 	case finding == table.Done, finding == table.NotDone:
-		r.waiting.remove(o)
+		r.waiting.remove(outcome)
 	case ctx.Err() != nil:
 		return table.NotKnown, context.Cause(ctx)
 	default:
-		w.finding = finding
-		r.waiting.put(o, w, retryIn)
+		entry.finding = finding
+		r.waiting.put(outcome, entry, retryIn)
 	}
 	r.findings[finding].Add(1)
-	if waited := time.Since(w.since); finding == table.Open && waited >= warnAfter {
+
+	waited := time.Since(entry.since)
+	if finding == table.Open && waited >= warnAfter {
 		r.log.Warn("an open transaction in the service's table delays a message",
-			"id", o.Key, "waited", waited.Round(time.Second).String(), "pids", w.pids())
+			"id", outcome.Key, "waited", waited.Round(time.Second).String(), "pids", entry.pids())
 	}
 	return finding, err
 }
 
-func (r *Resolver) poll(ctx context.Context, o Outcome, w *waiter) (table.Finding, error) {
-	if state := r.gate.Dependency.Status(); !state.Up { // a database that hangs would take up a worker slot for each look
+// poll repeats the lookup while a transaction is open, for about pollFor at most, and returns the last finding.
+// A failed lookup closes the gate, which makes Run examine the table again.
+func (r *Resolver) poll(ctx context.Context, outcome Outcome, entry *waitEntry) (table.Finding, error) {
+	// Fail fast during an outage: a database that hangs would occupy a worker slot for each lookup.
+	if state := r.gate.Dependency.Status(); !state.Up {
 		return table.NotKnown, errors.New(state.Problem)
 	}
-	began, delays := time.Now(), backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
+
+	began := time.Now()
+	delays := backoff.Backoff{First: 50 * time.Millisecond, Last: time.Second}
 	for {
-		finding, err := r.table.Look(ctx, o.Key, &w.watch)
+		finding, err := r.table.Look(ctx, outcome.Key, &entry.watch)
 		if err != nil && ctx.Err() == nil {
 			r.gate.Close(err)
 		}
-		if finding != table.Open || max(time.Since(w.watch.Began), time.Since(began)) >= pollFor || r.waiting.outlastedAPoll(w.watch.Writers) {
+		if finding != table.Open {
 			return finding, err
 		}
-		w.finding = finding
-		r.waiting.put(o, *w, 0)
+
+		// The watch can date from an earlier call, whose time counts too.
+		polledEnough := time.Since(entry.watch.Began) >= pollFor || time.Since(began) >= pollFor
+		if polledEnough || r.waiting.anyLongRunning(entry.watch.Writers) {
+			return finding, err
+		}
+
+		entry.finding = finding
+		r.waiting.put(outcome, *entry, 0) // so that /status counts the message as waiting
 		if err := backoff.Sleep(ctx, delays.Next()); err != nil {
 			return table.NotKnown, err
 		}
@@ -123,8 +155,10 @@ func (r *Resolver) poll(ctx context.Context, o Outcome, w *waiter) (table.Findin
 
 // Status returns the table's part of /status.
 func (r *Resolver) Status() *status.Table {
-	s := r.waiting.summary()
-	s.Database, s.Examined = r.gate.Dependency.Status(), r.Examined()
-	s.Done, s.NotDone = r.findings[table.Done].Load(), r.findings[table.NotDone].Load()
-	return &s
+	summary := r.waiting.summary()
+	summary.Database = r.gate.Dependency.Status()
+	summary.Examined = r.Examined()
+	summary.Done = r.findings[table.Done].Load()
+	summary.NotDone = r.findings[table.NotDone].Load()
+	return &summary
 }

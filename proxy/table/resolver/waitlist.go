@@ -11,92 +11,116 @@ import (
 )
 
 const (
-	// maxWaiters bounds the memory. A message beyond it starts a new watch with each look, which is safe.
-	maxWaiters = 10_000
-	// overdueAfter is how long past its due time a message still counts as waiting. Another replica may have resolved it.
+	// maxEntries bounds the memory. A message that does not fit starts a new watch with each lookup, which is safe.
+	maxEntries = 10_000
+	// overdueAfter is how long past its due time a message still counts as waiting. After that, another replica may
+	// have resolved it.
 	overdueAfter = 30 * time.Second
-	// forgetAfter is how long past its due time its watch is kept, for a message that returns through a backlog.
+	// forgetAfter is how long past its due time an entry is kept, for a message that a backlog delays.
 	forgetAfter = time.Hour
 )
 
-// waiter is an outcome whose latest look was inconclusive.
-type waiter struct {
-	finding    table.Finding
-	watch      table.Watch
-	since, due time.Time
+// waitEntry is the state of an outcome whose latest lookup was inconclusive.
+type waitEntry struct {
+	finding table.Finding // Open or NotKnown
+	watch   table.Watch
+	since   time.Time // when the wait began
+	due     time.Time // when the next lookup is expected
 }
 
-func (w *waiter) pids() []string {
+// pids returns the PostgreSQL processes whose transactions the entry waits for.
+func (e *waitEntry) pids() []string {
 	pids := []string{}
-	for _, writer := range w.watch.Writers {
+	for _, writer := range e.watch.Writers {
 		pids = append(pids, writer.PID)
 	}
 	return pids
 }
 
-// waitList keeps watches while their messages are in a wait queue.
+// waitList remembers unresolved outcomes while their messages are in a wait queue. It is safe for concurrent use.
 type waitList struct {
-	mu  sync.Mutex
-	all map[Outcome]waiter
+	mu      sync.Mutex
+	entries map[Outcome]waitEntry
 }
 
-func (l *waitList) get(o Outcome) waiter {
+// get returns the outcome's entry, or a new entry that is not yet in the list.
+func (l *waitList) get(outcome Outcome) waitEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if w, ok := l.all[o]; ok {
-		return w
+
+	if entry, ok := l.entries[outcome]; ok {
+		return entry
 	}
-	return waiter{since: time.Now()}
+	return waitEntry{since: time.Now()}
 }
 
-func (l *waitList) put(o Outcome, w waiter, retryIn time.Duration) {
+// put stores an entry whose next lookup is due in retryIn. Before it adds a new outcome, it evicts stale entries.
+// If the list is still full, the new outcome is not stored.
+func (l *waitList) put(outcome Outcome, entry waitEntry, retryIn time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	now := time.Now()
-	_, known := l.all[o]
+	_, known := l.entries[outcome]
 	if !known {
-		maps.DeleteFunc(l.all, func(_ Outcome, w waiter) bool { return now.Sub(w.due) > forgetAfter })
+		maps.DeleteFunc(l.entries, func(_ Outcome, other waitEntry) bool { return now.Sub(other.due) > forgetAfter })
 	}
-	if w.due = now.Add(retryIn); known || len(l.all) < maxWaiters {
-		l.all[o] = w
+
+	entry.due = now.Add(retryIn)
+	if known || len(l.entries) < maxEntries {
+		l.entries[outcome] = entry
 	}
 }
 
-// outlastedAPoll reports whether any message has already waited pollFor for one of the writers. Polling it again would only hold a slot.
-func (l *waitList) outlastedAPoll(writers []table.Writer) bool {
+// anyLongRunning reports whether one of these transactions has already kept a message waiting for pollFor.
+// Polling such a transaction again would only occupy a worker slot.
+func (l *waitList) anyLongRunning(writers []table.Writer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	among := func(writer table.Writer) bool { return slices.Contains(writers, writer) }
-	for _, w := range l.all {
-		if time.Since(w.watch.Began) >= pollFor && slices.ContainsFunc(w.watch.Writers, among) {
-			return true
+
+	for _, entry := range l.entries {
+		if time.Since(entry.watch.Began) < pollFor {
+			continue
+		}
+		for _, writer := range entry.watch.Writers {
+			if slices.Contains(writers, writer) {
+				return true
+			}
 		}
 	}
 	return false
 }
 
-func (l *waitList) remove(o Outcome) {
+func (l *waitList) remove(outcome Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.all, o)
+
+	delete(l.entries, outcome)
 }
 
-// summary fills in what the messages wait for.
-func (l *waitList) summary() (s status.Table) {
+// summary counts the messages that wait for the database or for a transaction, and describes the longest wait for a
+// transaction. The other fields of the result are zero.
+func (l *waitList) summary() status.Table {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, w := range l.all {
-		switch {
-		case time.Since(w.due) > overdueAfter:
-		case w.finding == table.NotKnown:
-			s.AwaitDatabase++
-		default:
-			s.AwaitTransaction++
-			if s.OpenSince.IsZero() || w.since.Before(s.OpenSince) {
-				s.OpenSince, s.PIDs = w.since.UTC(), w.pids()
-			}
+
+	var summary status.Table
+	for _, entry := range l.entries {
+		if time.Since(entry.due) > overdueAfter { // another replica may have resolved the message
+			continue
+		}
+		if entry.finding == table.NotKnown {
+			summary.AwaitDatabase++
+			continue
+		}
+
+		summary.AwaitTransaction++
+		if summary.OpenSince.IsZero() || entry.since.Before(summary.OpenSince) {
+			summary.OpenSince = entry.since.UTC()
+			summary.PIDs = entry.pids()
 		}
 	}
-	slices.Sort(s.PIDs)
-	return s
+
+	slices.Sort(summary.PIDs)
+	return summary
 }
