@@ -11,33 +11,42 @@ import (
 const ConditionDeadLetters = "dead-letters"
 
 // DeadLetterRemedy says how to deal with the dead letters of QUEUE.
-const DeadLetterRemedy = "rabbitonce console shows them by cause in a browser, where you can retry, correct or discard them. " +
-	"In a terminal, rabbitonce dead-letters QUEUE does that. If the reason is unknown-outcome, first check whether the service did the work."
+const DeadLetterRemedy = "rabbitonce console shows them by cause in a browser, where you can retry, " +
+	"correct or discard them. " +
+	"In a terminal, rabbitonce dead-letters QUEUE does that. " +
+	"If the reason is unknown-outcome, first check whether the service did the work."
 
-// deadLetters goes by the dead-letter queue. If that cannot be counted, it goes by what this replica has done recently.
+// deadLetters returns a notice if the dead-letter queue holds messages. If its depth is unknown, it returns a notice if
+// this replica has dead-lettered messages recently.
 func deadLetters(s Snapshot) *Notice {
-	n := &Notice{
-		What:      "messages were dead-lettered in the last 15 minutes",
+	notice := &Notice{
 		Meanwhile: "The dead-letter queue keeps each message with its reason.",
 		Remedy:    DeadLetterRemedy,
 	}
-	switch waiting := s.DeadLettersWaiting; {
-	case waiting != nil && *waiting > 0:
-		n.What, n.Said = "dead letters are waiting", fmt.Sprintf("%d in %s", *waiting, s.DeadLetterQueue)
-	case waiting != nil || s.Recent.Sums[TallyDeadLetters] == 0:
+
+	depthKnown := s.DeadLettersWaiting != nil
+	switch {
+	case depthKnown && *s.DeadLettersWaiting > 0:
+		notice.What = "dead letters are waiting"
+		notice.Said = fmt.Sprintf("%d in %s", *s.DeadLettersWaiting, s.DeadLetterQueue)
+	case !depthKnown && s.Recent.Sums[TallyDeadLetters] > 0:
+		notice.What = "messages were dead-lettered in the last 15 minutes"
+	default:
 		return nil
 	}
+
 	switch {
-	case s.DeadLetterQueue == "":
-		n.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
+	case s.DeadLetterQueue == "": // DEADLETTER_MODE=reject
+		notice.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 			"If it could not route them to a queue, it has dropped them."
-		n.Remedy = "rabbitonce inspect QUEUE shows the reasons of this replica's dead letters that have an ID. " +
+		notice.Remedy = "rabbitonce inspect QUEUE shows the reasons of this replica's dead letters that have an ID. " +
 			"Check that this exchange routes the key QUEUE to a queue: a retried or redriven message has that key. " +
 			"With RABBITMQ_MANAGEMENT_URL, rabbitonce check names a missing binding. " +
 			"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue. " +
 			"If a reason is unknown-outcome, first check whether the service did the work."
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
-		n.Remedy += " If it is conflict, compare the message with the first that had its ID. " + failure.ConflictAdvice + "."
+		notice.Remedy += " If it is conflict, compare the message with the first that had its ID. " +
+			failure.ConflictAdvice + "."
 	}
-	return n
+	return notice
 }

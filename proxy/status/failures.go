@@ -10,29 +10,38 @@ import (
 
 // The conditions in this file are messages that fail or hang.
 
+// brakeOn returns a notice if the queue processes one message at a time because too many failed in a row.
 func brakeOn(s Snapshot) *Notice {
-	b := s.Brake
-	if b == nil {
+	brake := s.Brake
+	if brake == nil {
 		return nil
 	}
-	n := &Notice{
+
+	cause := brake.Failure.Cause()
+	details := fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later",
+		brake.InARow, brake.Last, Clock(brake.Next))
+
+	// Quote the service's response to the latest failure with the same cause.
+	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })
+	if i >= 0 && s.Failures[i].Response != "" {
+		details += "; response: " + s.Failures[i].Response
+	}
+
+	return &Notice{
 		What:  "the brake is on: too many messages failed in a row",
-		Cause: b.Failure.Cause(),
+		Cause: cause,
 		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
 			"dead-letter the whole queue. The first success releases the brake.",
-		Remedy: answer.Sentence(b.Hint) + " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
+		Remedy: answer.Sentence(brake.Hint) + " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
 			"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
-			"If the messages themselves are at fault and may be dead-lettered, rabbitonce resume QUEUE --release-brake lets them pass.",
-		Said:  fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later", b.InARow, b.Last, Clock(b.Next)),
-		Since: b.Since,
+			"If the messages themselves are at fault and may be dead-lettered, " +
+			"rabbitonce resume QUEUE --release-brake lets them pass.",
+		Said:  details,
+		Since: brake.Since,
 	}
-	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == n.Cause })
-	if i >= 0 && s.Failures[i].Response != "" {
-		n.Said += "; response: " + s.Failures[i].Response
-	}
-	return n
 }
 
+// unrecordedResults returns a notice if messages were recently acknowledged without a record in the store.
 func unrecordedResults(s Snapshot) *Notice {
 	if s.Recent.Sums[TallyUnrecorded] == 0 {
 		return nil
@@ -44,62 +53,86 @@ func unrecordedResults(s Snapshot) *Notice {
 	}
 }
 
+// unclaimableMessages returns a notice if the store's keys for some messages hold another program's data.
 func unclaimableMessages(s Snapshot) *Notice {
 	if s.Unclaimable == 0 {
 		return nil
 	}
 	return &Notice{
-		What:      "messages cannot be claimed",
-		Meanwhile: "Their keys in the store hold another program's data. They are retried every 30 seconds. Other messages are processed.",
-		Remedy:    "rabbitonce inspect QUEUE lists them. Find the program that writes under the same DEDUP_PREFIX, then delete the keys.",
+		What: "messages cannot be claimed",
+		Meanwhile: "Their keys in the store hold another program's data. They are retried every 30 seconds. " +
+			"Other messages are processed.",
+		Remedy: "rabbitonce inspect QUEUE lists them. " +
+			"Find the program that writes under the same DEDUP_PREFIX, then delete the keys.",
 	}
 }
 
+// hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
 func hangingRequests(s Snapshot) *Notice {
 	const hangingAfter = 30 * time.Second
-	if s.Oldest == nil || time.Since(*s.Oldest) < hangingAfter || s.Waiting == 0 || s.Recent.Rates[TallyDone] > 0 {
+
+	requestHangs := s.Oldest != nil && time.Since(*s.Oldest) >= hangingAfter
+	if !requestHangs || s.Waiting == 0 || s.succeededInLastMinute() {
 		return nil
 	}
+
 	return &Notice{
-		What:      "the service accepts requests but does not answer them",
-		Meanwhile: "Other messages wait for a free slot. A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
-		Remedy: "Check the service for a lock, a full pool or a slow database. rabbitonce inspect QUEUE lists the requests in flight. " +
+		What: "the service accepts requests but does not answer them",
+		Meanwhile: "Other messages wait for a free slot. " +
+			"A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
+		Remedy: "Check the service for a lock, a full pool or a slow database. " +
+			"rabbitonce inspect QUEUE lists the requests in flight. " +
 			"If the work really takes this long, increase FORWARD_CONCURRENCY.",
 		Since: *s.Oldest,
 	}
 }
 
+func (s Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDone] > 0 }
+
+// onlyRetries returns a notice if messages wait for a retry and none succeeds. The brake has its own notice.
 func onlyRetries(s Snapshot) *Notice {
-	if s.Brake != nil || s.Retrying == 0 || s.Recent.Rates[TallyDone] > 0 {
+	if s.Brake != nil || s.Retrying == 0 || s.succeededInLastMinute() {
 		return nil
 	}
-	n := &Notice{
+
+	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
-		Remedy: "rabbitonce inspect QUEUE lists them with their reasons. If the service failed or deferred them (5xx, 429, 503), " +
+		Remedy: "rabbitonce inspect QUEUE lists them with their reasons. " +
+			"If the service failed or deferred them (5xx, 429, 503), " +
 			"check its log. Messages of a killed replica are retried automatically after the request timeout.",
 	}
-	if i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Next != nil }); i >= 0 {
-		n.Cause = s.Failures[i].Failure.Cause()
+
+	willBeRetried := func(f RecentFailure) bool { return f.Next != nil }
+	if i := slices.IndexFunc(s.Failures, willBeRetried); i >= 0 {
+		notice.Cause = s.Failures[i].Failure.Cause()
 	}
-	return n
+	return notice
 }
 
+// setAsideMessages returns a notice if messages are too large for the memory limit or for a dead letter.
 func setAsideMessages(s Snapshot) *Notice {
 	if s.SetAside == 0 {
 		return nil
 	}
 	return &Notice{
 		What: "messages are too large and have been set aside",
-		Meanwhile: "They stay in their queue, unacknowledged, and are tried again every 25 minutes. A delivery limit may drop them " +
+		Meanwhile: "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +
+			"A delivery limit may drop them " +
 			"in the end. Other messages are processed, unless ORDERING makes them wait.",
 		Remedy: "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
 	}
 }
 
+// settingHint returns a notice if the service's responses suggest changing a setting.
 func settingHint(s Snapshot) *Notice {
 	if s.Hint == "" {
 		return nil
 	}
-	return &Notice{What: "the service's responses suggest a setting", Meanwhile: "Processing continues.", Remedy: answer.Sentence(s.Hint)}
+
+	return &Notice{
+		What:      "the service's responses suggest a setting",
+		Meanwhile: "Processing continues.",
+		Remedy:    answer.Sentence(s.Hint),
+	}
 }

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -54,19 +53,41 @@ const (
 	RecordBytes = 200
 )
 
-// History samples the queues' counters into rings of fixed size, so it costs a message nothing. It is safe for concurrent use.
+// History samples the queues' counters into ring buffers, so it adds no work per message. It is safe for concurrent
+// use.
+//
+// Samples are numbered from 0. Sample n is stored at index n % HistoryLength of each ring.
 type History struct {
-	mu     sync.Mutex
-	queues []queueHistory
-	taken  int                          // samples since the start
-	ends   [HistoryLength]time.Duration // ring: when each sample was taken, since began
-	began  time.Time
+	mu        sync.Mutex
+	queues    []queueHistory
+	taken     int                          // the number of samples since the start
+	sampledAt [HistoryLength]time.Duration // ring: when each sample was taken, relative to began
+	began     time.Time
 }
 
+// queueHistory holds the samples of one queue.
 type queueHistory struct {
-	read   func() Counts
-	last   Counts
-	deltas [tallyLength]*[HistoryLength]uint32 // rings: the increase since the previous sample; nil while the count is zero
+	read func() Counts
+	last Counts // the counters at the latest sample
+	// deltas has a ring for each Tally, with the increase since the previous sample. A ring is nil while its counter is 0.
+	deltas [tallyLength]*[HistoryLength]uint32
+}
+
+// sample reads the counters and stores their increase at this index of the rings.
+func (q *queueHistory) sample(slot int) {
+	counts := q.read()
+	for tally, count := range counts {
+		if count == 0 {
+			continue
+		}
+		if q.deltas[tally] == nil {
+			q.deltas[tally] = new([HistoryLength]uint32)
+		}
+
+		increase := count - q.last[tally]
+		q.deltas[tally][slot] = uint32(min(increase, math.MaxUint32))
+	}
+	q.last = counts
 }
 
 // Recent is the activity of a queue in the last 15 minutes.
@@ -78,7 +99,7 @@ type Recent struct {
 	Known      int                               // how many bars lie after the start of the process
 }
 
-// NewHistory takes one function for each queue, which reads its counters.
+// NewHistory returns an empty History. queues has one function for each queue, which reads that queue's counters.
 func NewHistory(queues []func() Counts) *History {
 	h := &History{began: time.Now(), queues: make([]queueHistory, len(queues))}
 	for i, read := range queues {
@@ -90,17 +111,23 @@ func NewHistory(queues []func() Counts) *History {
 // Start samples in the background. stop ends the sampling and waits for it.
 func (h *History) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var reading sync.WaitGroup
-	reading.Go(func() { h.run(ctx) })
-	return func() { cancel(); reading.Wait() }
+	var sampling sync.WaitGroup
+	sampling.Go(func() { h.run(ctx) })
+
+	return func() {
+		cancel()
+		sampling.Wait()
+	}
 }
 
+// run takes a sample every HistoryStep until ctx ends.
 func (h *History) run(ctx context.Context) {
-	tick := time.NewTicker(HistoryStep)
-	defer tick.Stop()
+	ticker := time.NewTicker(HistoryStep)
+	defer ticker.Stop()
+
 	for {
 		select {
-		case <-tick.C:
+		case <-ticker.C:
 			h.Sample()
 		case <-ctx.Done():
 			return
@@ -112,111 +139,155 @@ func (h *History) run(ctx context.Context) {
 func (h *History) Sample() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	slot := h.taken % HistoryLength
-	h.ends[slot] = time.Since(h.began)
+	h.sampledAt[slot] = time.Since(h.began)
 	for i := range h.queues {
-		q := &h.queues[i]
-		now := q.read()
-		for t := range now {
-			if now[t] == 0 {
-				continue
-			}
-			if q.deltas[t] == nil {
-				q.deltas[t] = new([HistoryLength]uint32)
-			}
-			q.deltas[t][slot] = uint32(min(now[t]-q.last[t], math.MaxUint32))
-		}
-		q.last = now
+		h.queues[i].sample(slot)
 	}
 	h.taken++
 }
 
-// Recent returns the activity of the queue with this index. It includes what was counted since the latest sample, so that it
-// never contradicts the counters.
+// Recent returns the activity of the queue with this index. It includes what was counted since the latest sample, so
+// that it never contradicts the counters.
 func (h *History) Recent(queue int) Recent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, q := h.sampledLocked(queue), &h.queues[queue]
-	rateSeconds := float64(min(h.taken, samplesPerRate)) * HistoryStep.Seconds()
-	freshSeconds := (time.Since(h.began) - h.ends[(h.taken+HistoryLength-1)%HistoryLength]).Seconds()
-	for t, now := range q.read() {
-		fresh := now - q.last[t]
-		if fresh == 0 {
-			continue
-		}
-		r.Sums[t] += fresh
-		r.LastMinute[t] += fresh
-		r.Rates[t] = (r.Rates[t]*rateSeconds + float64(fresh)) / max(rateSeconds+freshSeconds, HistoryStep.Seconds())
-		r.Bars[t][HistoryBars-1] = cmp.Or(r.Bars[t][HistoryBars-1], float64(fresh)/HistoryStep.Seconds())
-		r.Known = max(r.Known, 1)
-	}
-	return r
+
+	recent := h.sampledLocked(queue)
+	h.addUnsampledLocked(&recent, &h.queues[queue])
+	return recent
 }
 
-func (h *History) sampledLocked(queue int) (r Recent) {
-	last := h.taken - 1
-	if last < 0 {
-		return r
+// addUnsampledLocked adds to recent what the queue has counted since the latest sample.
+func (h *History) addUnsampledLocked(recent *Recent, queue *queueHistory) {
+	// The rates so far cover sampledSeconds. The updated rates also cover the time since the latest sample.
+	sampledSeconds := float64(min(h.taken, samplesPerRate)) * HistoryStep.Seconds()
+	totalSeconds := max(sampledSeconds+h.sinceLatestSampleLocked().Seconds(), HistoryStep.Seconds())
+
+	for tally, count := range queue.read() {
+		unsampled := count - queue.last[tally]
+		if unsampled == 0 {
+			continue
+		}
+
+		recent.Sums[tally] += unsampled
+		recent.LastMinute[tally] += unsampled
+
+		sampled := recent.Rates[tally] * sampledSeconds
+		recent.Rates[tally] = (sampled + float64(unsampled)) / totalSeconds
+
+		// Make sure that the newest bar shows the activity.
+		newestBar := &recent.Bars[tally][HistoryBars-1]
+		if *newestBar == 0 {
+			*newestBar = float64(unsampled) / HistoryStep.Seconds()
+		}
+		recent.Known = max(recent.Known, 1)
 	}
-	// Bars are aligned to multiples of their length, so a finished bar moves left without changing its height.
-	newest := last / samplesPerBar
-	kept := max(h.taken-HistoryLength, 0) // the oldest sample still in the rings
-	oldest := max(newest-HistoryBars+1, (kept+samplesPerBar-1)/samplesPerBar)
-	r.Known = newest - oldest + 1
-	for bar := oldest; bar <= newest; bar++ {
-		first, end := bar*samplesPerBar, min(bar*samplesPerBar+samplesPerBar-1, last)
-		counted := h.sumLocked(queue, first, end)
-		for t, c := range counted {
-			r.Sums[t] += c
-			r.Bars[t][bar-newest+HistoryBars-1] = float64(c) / h.secondsLocked(first, end)
+}
+
+// sinceLatestSampleLocked returns the time since the latest sample, or since the start if there is no sample yet.
+func (h *History) sinceLatestSampleLocked() time.Duration {
+	elapsed := time.Since(h.began)
+	if h.taken > 0 {
+		elapsed -= h.sampledAt[(h.taken-1)%HistoryLength]
+	}
+	return elapsed
+}
+
+// sampledLocked returns the activity of a queue up to the latest sample.
+func (h *History) sampledLocked(queue int) Recent {
+	var recent Recent
+	if h.taken == 0 {
+		return recent
+	}
+
+	h.fillBarsLocked(&recent, queue)
+
+	first := max(h.taken-samplesPerRate, 0)
+	last := h.taken - 1
+	recent.LastMinute = h.sumLocked(queue, first, last)
+	for tally, count := range recent.LastMinute {
+		recent.Rates[tally] = float64(count) / h.secondsLocked(first, last)
+	}
+	return recent
+}
+
+// fillBarsLocked sets Bars, Sums and Known from the samples, of which there must be at least one.
+// Bar n always begins with sample n*samplesPerBar, so a finished bar moves left without changing its height.
+func (h *History) fillBarsLocked(recent *Recent, queue int) {
+	newestSample := h.taken - 1
+	newestBar := newestSample / samplesPerBar
+	leftmostBar := newestBar - (HistoryBars - 1) // negative in the first 15 minutes
+
+	// Round up, to skip a bar whose first samples have been overwritten.
+	oldestCompleteBar := (h.oldestSampleLocked() + samplesPerBar - 1) / samplesPerBar
+	oldestBar := max(leftmostBar, oldestCompleteBar)
+	recent.Known = newestBar - oldestBar + 1
+
+	for bar := oldestBar; bar <= newestBar; bar++ {
+		first := bar * samplesPerBar
+		last := min(first+samplesPerBar-1, newestSample)
+		for tally, count := range h.sumLocked(queue, first, last) {
+			recent.Sums[tally] += count
+			recent.Bars[tally][bar-leftmostBar] = float64(count) / h.secondsLocked(first, last)
 		}
 	}
-	first := max(h.taken-samplesPerRate, 0)
-	r.LastMinute = h.sumLocked(queue, first, last)
-	for t, c := range r.LastMinute {
-		r.Rates[t] = float64(c) / h.secondsLocked(first, last)
-	}
-	return r
 }
+
+// oldestSampleLocked returns the number of the oldest sample that is still in the rings.
+func (h *History) oldestSampleLocked() int { return max(h.taken-HistoryLength, 0) }
 
 // Forecast estimates the bytes that a queue's records will need in the store, at the rate of the last 15 minutes.
 // It returns 0 before the first sample.
 func (h *History) Forecast(queue int, retention time.Duration) float64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	last := h.taken - 1
-	if last < 0 {
+
+	if h.taken == 0 {
 		return 0
 	}
-	first := max(h.taken-HistoryLength, 0)
-	counted := h.sumLocked(queue, first, last)
-	perSecond := float64(counted[TallyDone]+counted[TallyDeadLetters]) / h.secondsLocked(first, last)
-	return perSecond * retention.Seconds() * RecordBytes
+
+	first := h.oldestSampleLocked()
+	last := h.taken - 1
+	counts := h.sumLocked(queue, first, last)
+
+	records := counts[TallyDone] + counts[TallyDeadLetters]
+	recordsPerSecond := float64(records) / h.secondsLocked(first, last)
+	return recordsPerSecond * retention.Seconds() * RecordBytes
 }
 
-// sumLocked adds up the samples from first to last, inclusive.
-func (h *History) sumLocked(queue, first, last int) (c Counts) {
-	for t, ring := range h.queues[queue].deltas {
-		for n := first; ring != nil && n <= last; n++ {
-			c[t] += uint64(ring[n%HistoryLength])
+// sumLocked adds up a queue's samples from first to last, inclusive.
+func (h *History) sumLocked(queue, first, last int) Counts {
+	var sums Counts
+	for tally, ring := range h.queues[queue].deltas {
+		if ring == nil { // nothing has been counted yet
+			continue
+		}
+		for sample := first; sample <= last; sample++ {
+			sums[tally] += uint64(ring[sample%HistoryLength])
 		}
 	}
-	return c
+	return sums
 }
 
-// secondsLocked returns the time that the samples cover. It is longer than planned if the process was suspended.
+// secondsLocked returns the time that the samples from first to last cover, which is never zero.
+// It is longer than planned if the process was suspended.
 func (h *History) secondsLocked(first, last int) float64 {
-	began := time.Duration(0)
+	// A sample covers the time since the previous sample, or since the start.
+	var start time.Duration
 	switch {
-	case first > h.taken-HistoryLength && first > 0:
-		began = h.ends[(first-1)%HistoryLength]
-	case first > 0: // the previous sample was overwritten
-		began = h.ends[first%HistoryLength] - HistoryStep
+	case first > h.oldestSampleLocked():
+		start = h.sampledAt[(first-1)%HistoryLength]
+	case first > 0: // the previous sample has been overwritten, so estimate its time
+		start = h.sampledAt[first%HistoryLength] - HistoryStep
 	}
-	return max(h.ends[last%HistoryLength]-began, time.Millisecond).Seconds()
+
+	end := h.sampledAt[last%HistoryLength]
+	return max(end-start, time.Millisecond).Seconds()
 }
 
-// RatesByName returns the rates as /status reports them.
+// RatesByName returns the rates as /status reports them, rounded to three decimal places.
 func (r Recent) RatesByName() map[string]float64 {
 	named := make(map[string]float64, tallyLength)
 	for _, t := range Tallies() {

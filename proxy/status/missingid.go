@@ -28,6 +28,7 @@ func (w *WithoutID) Remedy() string {
 		" To accept their duplicates, set DEDUP_ON_MISSING_ID=forward."
 }
 
+// missingIDObserved returns a notice if messages without an ID are forwarded only because of DEDUP_MODE=observe.
 func missingIDObserved(s Snapshot) *Notice {
 	if s.WithoutID == nil || s.WithoutID.Chosen {
 		return nil
@@ -35,6 +36,7 @@ func missingIDObserved(s Snapshot) *Notice {
 	return s.WithoutID.notice()
 }
 
+// missingIDChosen returns a notice if messages without an ID are forwarded because of DEDUP_ON_MISSING_ID=forward.
 func missingIDChosen(s Snapshot) *Notice {
 	if s.WithoutID == nil || !s.WithoutID.Chosen {
 		return nil
@@ -42,6 +44,7 @@ func missingIDChosen(s Snapshot) *Notice {
 	return s.WithoutID.notice()
 }
 
+// notice describes the messages without an ID. It returns nil if the latest is older than missingIDShownFor.
 func (w *WithoutID) notice() *Notice {
 	if time.Since(w.Last) > missingIDShownFor {
 		return nil

@@ -54,12 +54,17 @@ func (n Notice) RemedyFor(queue string) string {
 // queuePlaceholder matches a command for QUEUE with its options, or QUEUE alone.
 var queuePlaceholder = regexp.MustCompile(`rabbitonce [a-z-]+ QUEUE\b(?: --[a-z-]+(?: [A-Z]+\b)?)*|\bQUEUE\b`)
 
+// withQueueName replaces the placeholder QUEUE in text with the queue's name, quoted for a shell.
 func withQueueName(text, queue string) string {
 	return queuePlaceholder.ReplaceAllStringFunc(text, func(match string) string {
-		if words := strings.Fields(match); len(words) > 1 {
-			return answer.Command(words[1], []string{queue}, words[3:]...)
+		if match == "QUEUE" {
+			return answer.ShellQuote(queue)
 		}
-		return answer.ShellQuote(queue)
+
+		words := strings.Fields(match) // rabbitonce COMMAND QUEUE OPTIONS...
+		command := words[1]
+		options := words[3:]
+		return answer.Command(command, []string{queue}, options...)
 	})
 }
 
@@ -73,7 +78,8 @@ type Condition struct {
 // ConditionBroker names the condition of a queue that has no consumer because of the broker.
 const ConditionBroker = "broker"
 
-// Conditions lists all conditions, causes before their effects. If a new one ends the consumer, exclude it in consumerDown.
+// Conditions lists all conditions, causes before their effects.
+// If a new condition stops the consumer, also add it to consumerIsHeldBack.
 func Conditions() []Condition {
 	return []Condition{
 		{"paused", SeverityStopped, pausedOnRequest},
@@ -110,15 +116,22 @@ func Notices(s Snapshot) []Notice {
 	if s.State == StateDraining {
 		return nil // dependencies are expected to go down during a shutdown
 	}
+
 	var notices []Notice
-	for _, c := range Conditions() {
-		if n := c.detect(s); n != nil {
-			n.Name, n.Severity = c.Name, c.severity
-			if c.severity == SeverityStopped && c.Name != ConditionBroker && s.queueIsMissing() {
-				n.Meanwhile = "The queue does not exist. Any messages that it had are gone, and those published to it now are lost."
-			}
-			notices = append(notices, *n)
+	for _, condition := range Conditions() {
+		notice := condition.detect(s)
+		if notice == nil {
+			continue
 		}
+		notice.Name = condition.Name
+		notice.Severity = condition.severity
+
+		// These notices normally say that messages wait in the queue, which is untrue if the queue is missing.
+		if condition.severity == SeverityStopped && condition.Name != ConditionBroker && s.queueIsMissing() {
+			notice.Meanwhile = "The queue does not exist. " +
+				"Any messages that it had are gone, and those published to it now are lost."
+		}
+		notices = append(notices, *notice)
 	}
 	return notices
 }

@@ -21,13 +21,22 @@ const (
 	PausePreStop                    // GET /drain on HEALTH_ADDR
 )
 
+// pauseTexts describes each PauseReason.
 var pauseTexts = [...]struct{ name, what, remedy string }{
-	PauseAdmin: {"admin", "an operator paused the queue with rabbitonce pause", "run rabbitonce resume QUEUE"},
+	PauseAdmin: {
+		name:   "admin",
+		what:   "an operator paused the queue with rabbitonce pause",
+		remedy: "run rabbitonce resume QUEUE",
+	},
 	PauseDrain: {
-		"drain", "an operator drained the process with rabbitonce drain", "run rabbitonce drain --undo, or rabbitonce resume QUEUE",
+		name:   "drain",
+		what:   "an operator drained the process with rabbitonce drain",
+		remedy: "run rabbitonce drain --undo, or rabbitonce resume QUEUE",
 	},
 	PausePreStop: {
-		"pre-stop", "the service is about to stop (GET /drain)", "it resumes by itself when the service has restarted, or after 5 minutes",
+		name:   "pre-stop",
+		what:   "the service is about to stop (GET /drain)",
+		remedy: "it resumes by itself when the service has restarted, or after 5 minutes",
 	},
 }
 
@@ -39,32 +48,36 @@ func (r PauseReason) String() string { return pauseTexts[r].name }
 // PausedText says in one line why a queue is paused and how to resume it.
 func PausedText(queue string, reasons []PauseReason) string {
 	var parts []string
-	for _, r := range reasons {
-		parts = append(parts, fmt.Sprintf("paused (%s): %s", r, withQueueName(pauseTexts[r].remedy, queue)))
+	for _, reason := range reasons {
+		remedy := withQueueName(pauseTexts[reason].remedy, queue)
+		parts = append(parts, fmt.Sprintf("paused (%s): %s", reason, remedy))
 	}
 	return strings.Join(parts, "; ")
 }
 
+// pausedOnRequest returns a notice if the queue is paused. Of several pauses, it describes the first.
 func pausedOnRequest(s Snapshot) *Notice {
 	if len(s.Paused) == 0 {
 		return nil
 	}
+
 	pause := s.Paused[0]
-	n := &Notice{
+	notice := &Notice{
 		Meanwhile: "Requests in flight finish and are recorded. All other messages stay in the queue or go to other replicas.",
 		Remedy:    "If the pause is no longer needed, run rabbitonce resume QUEUE or restart the process.",
 		Since:     pause.Since,
 	}
 	for _, text := range pauseTexts {
 		if text.name == pause.Why {
-			n.What = text.what
+			notice.What = text.what
 		}
 	}
-	if pause.Why == PauseDrain.String() {
-		n.Remedy = "If the pause is no longer needed, " + pauseTexts[PauseDrain].remedy + "."
+
+	switch pause.Why {
+	case PauseDrain.String():
+		notice.Remedy = "If the pause is no longer needed, " + pauseTexts[PauseDrain].remedy + "."
+	case PausePreStop.String():
+		notice.Meanwhile += " The queue resumes by itself when the service is back, or after 5 minutes."
 	}
-	if pause.Why == PausePreStop.String() {
-		n.Meanwhile += " The queue resumes by itself when the service is back, or after 5 minutes."
-	}
-	return n
+	return notice
 }

@@ -101,7 +101,7 @@ type Brake struct {
 	Last   string    `json:"last"` // the latest failure, such as "fail (status 500)"
 	Hint   string    `json:"hint"`
 
-	Failure failure.Failure `json:"-"` // of which Last is the text
+	Failure failure.Failure `json:"-"` // the failure that Last describes
 }
 
 // Batches summarises the requests of a queue with FORWARD_BATCH since the start.
@@ -144,10 +144,12 @@ type RecentFailure struct {
 	At       time.Time  `json:"at"`
 	Attempts int        `json:"attempts"`
 	Why      string     `json:"why"`
-	Next     *time.Time `json:"next"`               // the approximate time of the retry; nil for a dead letter
-	Response string     `json:"response,omitempty"` // its first line; it may hold payload, so it is not for every client of HEALTH_ADDR
+	Next     *time.Time `json:"next"` // the approximate time of the retry; nil for a dead letter
 
-	Failure failure.Failure `json:"-"` // of which Why is the text
+	// Response is the first line of the response. It may hold payload, so not every client of HEALTH_ADDR may see it.
+	Response string `json:"response,omitempty"`
+
+	Failure failure.Failure `json:"-"` // the failure that Why describes
 }
 
 // Parts of RecentFailure.Why that its readers branch on.
@@ -158,7 +160,7 @@ const (
 	ForeignKey        = failure.ForeignKeyText
 )
 
-// StoreName names the store for people.
+// StoreName returns the store's name for texts that operators read.
 func (s Status) StoreName() string {
 	if s.StoreKind == "" || s.StoreKind == "redis" {
 		return "Redis"
@@ -171,7 +173,7 @@ func (s Status) StoreName() string {
 
 func (s Status) hasSQLStore() bool { return s.StoreKind == "sql" }
 
-// storeSetting is the variable that says where the store is.
+// storeSetting returns the name of the environment variable that holds the store's address.
 func (s Status) storeSetting() string {
 	if s.hasSQLStore() {
 		return "DEDUP_URL"

@@ -11,13 +11,16 @@ type StoreLoss struct {
 	Cause string    `json:"cause"` // emptied, rolled-back or evicted
 }
 
-// storeLossNotice is how long a loss is a notice. An operator cannot undo it, so it must not hide other problems for days.
-const storeLossNotice = time.Hour
+// storeLossShownFor is how long a loss has a notice. An operator cannot undo a loss, so the notice must not hide other
+// problems for days.
+const storeLossShownFor = time.Hour
 
+// storeLostRecords returns a notice if the store has lost records within storeLossShownFor.
 func storeLostRecords(s Snapshot) *Notice {
-	if s.StoreLoss == nil || time.Since(s.StoreLoss.At) > storeLossNotice {
+	if s.StoreLoss == nil || time.Since(s.StoreLoss.At) > storeLossShownFor {
 		return nil
 	}
+
 	causes := map[string]string{
 		"emptied":     "Redis was restarted without persistence, flushed or replaced. ",
 		"rolled-back": "Redis lost its latest writes in a crash, a failover or a restore. ",
@@ -27,9 +30,11 @@ func storeLostRecords(s Snapshot) *Notice {
 		causes["emptied"] = "The table was emptied or replaced, or DEDUP_URL leads to another database. "
 		causes["rolled-back"] = "The database lost its latest writes in a crash, a failover or a restore. "
 	}
+
 	return &Notice{
 		What: "the store (" + s.StoreName() + ") lost records",
-		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, and is not flagged. " +
+		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, " +
+			"and is not flagged. " +
 			"This notice ends an hour after the loss.",
 		Remedy: cmp.Or(causes[s.StoreLoss.Cause], "Read the store's log. ") + "Unless the service stores each Idempotency-Key, " +
 			"avoid replays and look for work that was done twice. For settings that prevent a loss, run rabbitonce check.",

@@ -7,15 +7,16 @@ import (
 	"rabbitonce/proxy/answer"
 )
 
-// suspiciousAnswers explains the first kind, which is the most telling, and counts all.
+// suspiciousAnswers returns a notice if successful responses look wrong. It counts every kind of suspicion, but
+// explains only the first, which is the most significant.
 func suspiciousAnswers(s Snapshot) *Notice {
 	if len(s.Suspicious) == 0 {
 		return nil
 	}
 
 	var counts []string
-	for _, each := range s.Suspicious {
-		counts = append(counts, fmt.Sprintf("%s: %d, last at %s", each.Kind, each.Count, Clock(each.Last)))
+	for _, suspicion := range s.Suspicious {
+		counts = append(counts, fmt.Sprintf("%s: %d, last at %s", suspicion.Kind, suspicion.Count, Clock(suspicion.Last)))
 	}
 
 	first := s.Suspicious[0]
@@ -23,7 +24,8 @@ func suspiciousAnswers(s Snapshot) *Notice {
 		What:      first.What,
 		Meanwhile: "Processing continues. Messages may have been acknowledged without their work; the log names their IDs.",
 		Remedy: answer.Sentence(first.Remedy) +
-			" If the work of a message is missing, delete its record with the command forget and its option --done, and publish it again.",
+			" If the work of a message is missing, delete its record with the command forget and its option --done, " +
+			"and publish it again.",
 		Said:  strings.Join(counts, "; "),
 		Since: first.Since,
 	}

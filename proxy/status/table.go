@@ -8,7 +8,7 @@ import (
 // Table is the service's table, with FORWARD_ON_UNKNOWN=table.
 type Table struct {
 	Database Dependency `json:"database"`
-	Examined bool       `json:"examined"` // the queue is not consumed before
+	Examined bool       `json:"examined"` // the queue is consumed only once this is true
 	Done     uint64     `json:"done"`     // unknown outcomes since the start
 	NotDone  uint64     `json:"not_done"`
 
@@ -18,10 +18,12 @@ type Table struct {
 	PIDs             []string  `json:"pids,omitempty"`      // of the PostgreSQL sessions that it waits for
 }
 
+// holdsQueue reports whether consuming waits for the table to pass its first examination. t may be nil.
 func (t *Table) holdsQueue() bool { return t != nil && !t.Examined }
 
 const tableRemedy = "The error names the cause and the remedy. rabbitonce examines the table again every 2 seconds."
 
+// tableNotExamined returns a notice if consuming waits for the service's table to pass its first examination.
 func tableNotExamined(s Snapshot) *Notice {
 	switch {
 	case !s.Table.holdsQueue():
@@ -36,6 +38,7 @@ func tableNotExamined(s Snapshot) *Notice {
 	})
 }
 
+// tableDown returns a notice if the service's table has passed its examination but cannot be read now.
 func tableDown(s Snapshot) *Notice {
 	if s.Table == nil || !s.Table.Examined {
 		return nil
@@ -47,14 +50,17 @@ func tableDown(s Snapshot) *Notice {
 	})
 }
 
+// longTransaction returns a notice if a message has waited a minute or more for a transaction in the service's table.
 func longTransaction(s Snapshot) *Notice {
 	if s.Table == nil || s.Table.AwaitTransaction == 0 || time.Since(s.Table.OpenSince) < time.Minute {
 		return nil
 	}
+
 	where := "information_schema.innodb_trx"
 	if len(s.Table.PIDs) > 0 {
 		where = "pg_stat_activity or pg_prepared_xacts (pid " + strings.Join(s.Table.PIDs, ", ") + ")"
 	}
+
 	return &Notice{
 		What:      "an open transaction in the service's table delays messages",
 		Meanwhile: "Messages with an unknown outcome wait for its end, and are dead-lettered after RETRY_MAX_AGE.",

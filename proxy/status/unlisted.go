@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The conditions in this file are 2xx answers that do not count.
+// The conditions in this file are 2xx answers that do not count as a success.
 
 // WhyStranger is the Why of a service whose health path gets a 2xx that FORWARD_HEALTH_STATUS does not list.
 const WhyStranger = "stranger"
@@ -19,7 +19,9 @@ type Unlisted struct {
 	Last        time.Time `json:"last"`
 }
 
-func strangerAnswers(s Snapshot) *Notice {
+// otherServerAnswers returns a notice if something other than the service, such as a login page, answers at its
+// address.
+func otherServerAnswers(s Snapshot) *Notice {
 	if s.Service.Up {
 		return nil
 	}
@@ -27,40 +29,45 @@ func strangerAnswers(s Snapshot) *Notice {
 		What: "waiting: something other than your service answers",
 		Meanwhile: "Messages wait in the queue. Those that got this answer have an unknown outcome, " +
 			"and follow FORWARD_ON_UNKNOWN.",
-		Remedy: "Look for a login page, a maintenance page or a fallback route. The queue resumes within seconds after it is gone. " +
+		Remedy: "Look for a login page, a maintenance page or a fallback route. " +
+			"The queue resumes within seconds after it is gone. " +
 			"If this is your health path's own answer, correct that path or FORWARD_HEALTH_STATUS.",
 		Said:  s.Service.Problem + "; since " + Clock(s.Service.Since) + s.quote2xx(),
 		Since: s.Service.Since,
 	}
 }
 
+// unlistedAnswers returns a notice if the service has recently answered a 2xx that FORWARD_STATUS_DONE does not list.
 func unlistedAnswers(s Snapshot) *Notice {
-	u := s.Unlisted
-	if u == nil {
+	unlisted := s.Unlisted
+	if unlisted == nil {
 		return nil
 	}
 
-	said := fmt.Sprint("status ", u.Status)
-	if u.ContentType != "" {
-		said += " (" + u.ContentType + ")"
+	said := fmt.Sprint("status ", unlisted.Status)
+	if unlisted.ContentType != "" {
+		said += " (" + unlisted.ContentType + ")"
 	}
 
 	return &Notice{
-		What:      fmt.Sprintf("your handler answered %d, but only %s counts", u.Status, u.Done),
-		Meanwhile: "These outcomes are unknown. By default, each message is sent again and finally dead-lettered, even if its work was done.",
+		What: fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done),
+		Meanwhile: "These outcomes are unknown. " +
+			"By default, each message is sent again and finally dead-lettered, even if its work was done.",
 		Remedy: "Answer a status of FORWARD_STATUS_DONE after the commit; in PHP, look for output before the status is set. " +
 			"If a login or maintenance page answered instead, have FORWARD_HEALTH_PATH answer 204 behind the same login, " +
 			"and set FORWARD_HEALTH_STATUS=204: such a page then holds the queue.",
-		Said:  said + "; last at " + Clock(u.Last) + s.quote2xx(),
-		Since: u.Since,
+		Said:  said + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
+		Since: unlisted.Since,
 	}
 }
 
-// quote2xx quotes the latest 2xx that was no success. Failures has no responses if the reader may not see them.
+// quote2xx returns a suffix for Notice.Said that quotes the latest 2xx response that did not count as a success, or "".
+// s.Failures holds no responses if the client may not see them.
 func (s Snapshot) quote2xx() string {
-	for _, f := range s.Failures {
-		if f.Failure.Status/100 == 2 && f.Response != "" {
-			return "; response: " + f.Response
+	for _, recent := range s.Failures {
+		is2xx := recent.Failure.Status/100 == 2
+		if is2xx && recent.Response != "" {
+			return "; response: " + recent.Response
 		}
 	}
 	return ""
