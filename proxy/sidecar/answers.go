@@ -24,11 +24,12 @@ type outcome string
 const (
 	confirmed outcome = "confirmed"
 	unrouted  outcome = "unrouted"
-	refused   outcome = "refused" // a repeat would be refused too
-	unsent    outcome = "unsent"  // a repeat may succeed
+	refused   outcome = "refused" // a retry would be refused too
+	unsent    outcome = "unsent"  // a retry may succeed
 	unknown   outcome = "unknown"
 )
 
+// answers gives the HTTP status and the outcome for each reason of a failure.
 var answers = map[outbound.Reason]struct {
 	code    int
 	outcome outcome
@@ -53,28 +54,41 @@ var answers = map[outbound.Reason]struct {
 	outbound.NoConfirm:        {http.StatusGatewayTimeout, unknown},
 }
 
+// success is the body of the response to a successful publish.
 type success struct {
 	MessageID string `json:"message_id"`
 	Routed    bool   `json:"routed"`
 }
 
-// writeSuccess sends the whole answer, then yields. The broker confirms many messages at once: their answers go out before the
-// server looks for this client's next request, which cannot be there yet. That gains 4% on a fast machine, and nothing on a slow one.
-func writeSuccess(w http.ResponseWriter, id string, routed bool) {
-	body, _ := json.Marshal(success{MessageID: id, Routed: routed}) // cannot fail for these types
+// writeSuccess sends and flushes the response to a successful publish.
+func writeSuccess(w http.ResponseWriter, response success) {
+	body, _ := json.Marshal(response) // cannot fail for this type
 	body = append(body, '\n')
+
 	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(body))) // or the flush would start a chunked answer
-	_, _ = w.Write(body)                                      // fails only if the client is gone
+	w.Header().Set("Content-Length", strconv.Itoa(len(body))) // without it, the flush would start a chunked response
+
+	_, _ = w.Write(body) // fails only if the client is gone
 	_ = http.NewResponseController(w).Flush()
+
+	// The broker confirms many messages at once. Yield, so that their responses go out before the server looks for
+	// this client's next request, which cannot be there yet. That gains 4% on a fast machine, nothing on a slow one.
 	runtime.Gosched()
 }
 
-func writeFailure(w http.ResponseWriter, id string, f *outbound.Failure) {
-	answer := answers[f.Reason]
-	p := problem{Status: answer.code, Detail: f.Detail, Reason: string(f.Reason), Published: "no"}
-	if answer.outcome == unknown {
-		p.Published, p.MessageID = "unknown", id // a generated ID is needed for the repeat
+// writeFailure sends the response to a failed publish. It tells the client whether the message may have been published.
+func writeFailure(w http.ResponseWriter, id string, failure *outbound.Failure) {
+	answer := answers[failure.Reason]
+	response := problem{
+		Status:    answer.code,
+		Detail:    failure.Detail,
+		Reason:    string(failure.Reason),
+		Published: "no",
 	}
-	p.write(w)
+
+	if answer.outcome == unknown {
+		response.Published = "unknown"
+		response.MessageID = id // if the ID was generated, the client needs it for its retry
+	}
+	response.write(w)
 }

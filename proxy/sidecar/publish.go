@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
@@ -32,72 +31,109 @@ type Publishing struct {
 	cfg       config.Publish
 	publisher Publisher
 	memory    *semaphore.Weighted // bytes of bodies
-	journal   *journal
+	telemetry *telemetry
 }
 
-// NewPublishing registers the metrics of publishing.
-func NewPublishing(cfg config.Publish, publisher Publisher, registry prometheus.Registerer, log *slog.Logger) *Publishing {
-	return &Publishing{cfg: cfg, publisher: publisher, memory: semaphore.NewWeighted(cfg.BodyMemory()), journal: newJournal(cfg.To, registry, log)}
+// NewPublishing returns the handler of publish requests, and registers its metrics.
+func NewPublishing(
+	cfg config.Publish,
+	publisher Publisher,
+	registry prometheus.Registerer,
+	log *slog.Logger,
+) *Publishing {
+	return &Publishing{
+		cfg:       cfg,
+		publisher: publisher,
+		memory:    semaphore.NewWeighted(cfg.BodyMemory()),
+		telemetry: newTelemetry(cfg.To, registry, log),
+	}
 }
 
-// ShareMemory makes the bodies of requests count against a budget of cfg.BodyMemory that others use too. Call it before serving.
+// ShareMemory makes request bodies count against a shared budget of cfg.BodyMemory bytes. Call it before serving.
 func (p *Publishing) ShareMemory(memory *semaphore.Weighted) { p.memory = memory }
 
-// serve serves the path EXCHANGE/KEY. p is nil without PUBLISH_TO.
+// serve handles a publish request. path is the escaped EXCHANGE/KEY. p is nil if PUBLISH_TO is not set.
 func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) {
 	if p == nil {
 		writeFailure(w, "", outbound.Failf(publishrequest.NotAllowed, "publishing is off: set PUBLISH_TO"))
 		return
 	}
-	began := p.journal.begin()
-	m, failure := p.readHead(w, r, path)
+
+	began := p.telemetry.begin()
+	message, failure := p.readHead(w, r, path)
 	if failure == nil {
-		failure = p.publish(r, m)
+		failure = p.publish(r, message)
 	}
-	m.Body, m.Headers = nil, nil // the answer may have to wait for the client, and must not keep them alive
-	succeeded := failure == nil || r.URL.RawQuery == unroutedOK && answers[failure.Reason].code == http.StatusUnprocessableEntity
-	p.journal.end(began, m, failure, succeeded)
-	if succeeded {
-		writeSuccess(w, m.MessageId, failure == nil)
+
+	// Free the content now, because the response may have to wait for a slow client.
+	message.Body = nil
+	message.Headers = nil
+
+	succeeded := failure == nil || clientAccepts(r, failure)
+	p.telemetry.end(began, message, failure, succeeded)
+
+	if !succeeded {
+		p.discardBody(r)
+		writeFailure(w, message.MessageId, failure)
 		return
 	}
-	p.discardBody(r)
-	writeFailure(w, m.MessageId, failure)
+	writeSuccess(w, success{MessageID: message.MessageId, Routed: failure == nil})
 }
 
-// readHead returns the message without its body, as far as the request is valid.
-func (p *Publishing) readHead(w http.ResponseWriter, r *http.Request, path string) (*outbound.Message, *outbound.Failure) {
-	if code, err := guard.Check(w, r, "PUBLISH_TOKEN", p.cfg.Token); code == http.StatusUnauthorized {
+// clientAccepts reports whether the failure is that no queue took the message, and the request has ?unrouted=ok.
+func clientAccepts(r *http.Request, failure *outbound.Failure) bool {
+	isUnrouted := answers[failure.Reason].code == http.StatusUnprocessableEntity
+	return isUnrouted && r.URL.RawQuery == unroutedOK
+}
+
+// readHead checks the request's token, method, URL and headers, and returns the message without its body.
+// With a failure it also returns the valid part of the message, for telemetry.
+func (p *Publishing) readHead(
+	w http.ResponseWriter,
+	r *http.Request,
+	path string,
+) (*outbound.Message, *outbound.Failure) {
+	code, err := guard.Check(w, r, "PUBLISH_TOKEN", p.cfg.Token)
+	if code == http.StatusUnauthorized {
 		return &outbound.Message{}, outbound.Failf(badToken, "%v", err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return &outbound.Message{}, outbound.Failf(webPage, "%v", err)
 	}
+
 	rawExchange, rawKey, _ := strings.Cut(path, "/")
 	exchange, _ := url.PathUnescape(rawExchange) // EscapedPath is always valid
 	key, _ := url.PathUnescape(rawKey)
-	m := &outbound.Message{Exchange: exchange, Key: key}
-	switch {
-	case r.Method != http.MethodPost:
-		return m, outbound.Failf(wrongMethod, "publish with POST")
-	case strings.Contains(rawKey, "/") && !m.IsDirectReply(): // such an address is base64, and only sometimes has a slash
-		return m, outbound.Failf(outbound.Invalid, "the path must be /publish/EXCHANGE/KEY: write / in a name as %%2F")
-	case r.URL.RawQuery != "" && r.URL.RawQuery != unroutedOK:
-		return m, outbound.Failf(outbound.Invalid, "the only option is ?%s", unroutedOK)
+	message := &outbound.Message{Exchange: exchange, Key: key}
+
+	if r.Method != http.MethodPost {
+		return message, outbound.Failf(wrongMethod, "publish with POST")
 	}
+	// A direct reply-to address may contain a slash: it is base64, so refusing that would fail only some replies.
+	if strings.Contains(rawKey, "/") && !message.IsDirectReply() {
+		return message, outbound.Failf(outbound.Invalid, "the path must be /publish/EXCHANGE/KEY: write / in a name as %%2F")
+	}
+	if r.URL.RawQuery != "" && r.URL.RawQuery != unroutedOK {
+		return message, outbound.Failf(outbound.Invalid, "the only option is ?%s", unroutedOK)
+	}
+
 	return publishrequest.Message(&p.cfg, exchange, key, r.Header, nil)
 }
 
-// publish reads the body into m, and sends it.
-func (p *Publishing) publish(r *http.Request, m *outbound.Message) *outbound.Failure {
-	var waited time.Duration
-	var failure *outbound.Failure
-	if m.Body, waited, failure = p.readBody(r); failure != nil {
+// publish reads the request's body into the message, and sends the message to the broker.
+func (p *Publishing) publish(r *http.Request, message *outbound.Message) *outbound.Failure {
+	body, waited, failure := p.readBody(r)
+	if failure != nil {
 		return failure
 	}
-	defer p.memory.Release(int64(len(m.Body)))
-	// A client that has only closed its sending side still waits for the answer, but its request's context is cancelled.
+	defer p.memory.Release(int64(len(body)))
+	message.Body = body
+
+	// Ignore cancellation: a client that closes only its sending side cancels the context, but still awaits a response.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), p.cfg.Timeout-waited)
 	defer cancel()
-	sent := *m // a write that hangs reads the message after Publish has returned
-	return p.publisher.Publish(ctx, &sent)
+
+	// Publish a copy, because a write that hangs still reads its message after Publish has returned.
+	messageCopy := *message
+	return p.publisher.Publish(ctx, &messageCopy)
 }

@@ -13,16 +13,20 @@ import (
 	"rabbitonce/proxy/answer"
 )
 
-// refusalPause is the least time between two log lines of one cause.
-const refusalPause = 10 * time.Second
+// refusalLogInterval is the least time between two log lines of one cause.
+const refusalLogInterval = 10 * time.Second
 
-// refusalCauses names the statuses that refuse a report for good: a log value and a metric label.
+// refusalCauses maps each status that permanently refuses a report to its log value and metric label.
 var refusalCauses = map[int]string{
-	http.StatusBadRequest: "word", http.StatusNotFound: "url", http.StatusMethodNotAllowed: "method",
-	http.StatusConflict: "superseded", http.StatusGone: "expired",
+	http.StatusBadRequest:       "word",
+	http.StatusNotFound:         "url",
+	http.StatusMethodNotAllowed: "method",
+	http.StatusConflict:         "superseded",
+	http.StatusGone:             "expired",
 }
 
-// Refusals logs and counts the reports that are refused. A service may ignore the answer, and its job then only seems silent.
+// Refusals logs and counts the reports that are refused. A service may ignore the answer, and its job then only seems
+// silent.
 type Refusals struct {
 	log   *slog.Logger
 	total *prometheus.CounterVec
@@ -31,35 +35,47 @@ type Refusals struct {
 	loggedAt map[int]time.Time // by status
 }
 
-// NewRefusals registers the metric.
+// NewRefusals returns a Refusals and registers its metric.
 func NewRefusals(registerer prometheus.Registerer, log *slog.Logger) *Refusals {
-	r := &Refusals{log: log, loggedAt: map[int]time.Time{}, total: promauto.With(registerer).NewCounterVec(
-		prometheus.CounterOpts{Name: "rabbitonce_reports_refused_total", Help: "Reports about jobs that were refused, by cause."}, []string{"cause"},
-	)}
+	total := promauto.With(registerer).NewCounterVec(prometheus.CounterOpts{
+		Name: "rabbitonce_reports_refused_total",
+		Help: "Reports about jobs that were refused, by cause.",
+	}, []string{"cause"})
 	for _, cause := range refusalCauses {
-		r.total.WithLabelValues(cause)
+		total.WithLabelValues(cause) // export each series from the start
 	}
-	return r
+
+	return &Refusals{
+		log:      log,
+		total:    total,
+		loggedAt: map[int]time.Time{},
+	}
 }
 
-// note ignores other statuses, and may be called on nil. key is that of the job's record, or "".
+// note counts a report if code is a refusal, and logs each cause at most once per refusalLogInterval.
+// key is the key of the job's record, or empty if unknown. A nil Refusals does nothing.
 func (r *Refusals) note(ctx context.Context, code int, key string) {
 	cause, refused := refusalCauses[code]
 	if r == nil || !refused {
 		return
 	}
 	r.total.WithLabelValues(cause).Inc()
+
 	r.mu.Lock()
-	due := time.Since(r.loggedAt[code]) >= refusalPause
+	due := time.Since(r.loggedAt[code]) >= refusalLogInterval
 	if due {
 		r.loggedAt[code] = time.Now()
 	}
 	r.mu.Unlock()
+
+	if !due {
+		return
+	}
+
 	level := slog.LevelWarn
-	if code == http.StatusConflict || code == http.StatusGone { // this is how a job learns that it has to stop
+	if code == http.StatusConflict || code == http.StatusGone { // expected: this is how a job learns that it must stop
 		level = slog.LevelInfo
 	}
-	if due {
-		r.log.Log(ctx, level, "a report was refused", "cause", cause, "key", answer.DisplayID(key), "hint", reportProblems[code])
-	}
+	r.log.Log(ctx, level, "a report was refused",
+		"cause", cause, "key", answer.DisplayID(key), "hint", reportProblems[code])
 }

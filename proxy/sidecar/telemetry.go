@@ -16,68 +16,98 @@ import (
 // warnInterval is the least time between two warnings with the same reason.
 const warnInterval = 10 * time.Second
 
-// journal counts and logs publish requests. It is safe for concurrent use.
-type journal struct {
-	log      *slog.Logger
-	counts   map[string]map[outcome]prometheus.Counter // by exchange; "" for those not in PUBLISH_TO
-	seconds  prometheus.Histogram
-	underWay prometheus.Gauge
+// unlistedExchange is the metric label of every exchange that is not in PUBLISH_TO.
+const unlistedExchange = ""
 
-	mu     sync.Mutex
-	warned map[outbound.Reason]time.Time
+// telemetry counts and logs publish requests. It is safe for concurrent use.
+type telemetry struct {
+	log      *slog.Logger
+	counts   map[string]map[outcome]prometheus.Counter // by exchange
+	seconds  prometheus.Histogram
+	inFlight prometheus.Gauge
+
+	mu       sync.Mutex
+	warnedAt map[outbound.Reason]time.Time
 }
 
-func newJournal(targets config.PublishTargets, registry prometheus.Registerer, log *slog.Logger) *journal {
+// newTelemetry registers the metrics, with a counter for each outcome of each exchange in PUBLISH_TO.
+func newTelemetry(targets config.PublishTargets, registry prometheus.Registerer, log *slog.Logger) *telemetry {
 	factory := promauto.With(registry)
-	j := &journal{
-		log: log, counts: map[string]map[outcome]prometheus.Counter{}, warned: map[outbound.Reason]time.Time{},
-		seconds: factory.NewHistogram(prometheus.HistogramOpts{
-			Name: "rabbitonce_publish_seconds", Help: "Time from a publish request to its answer.", Buckets: prometheus.ExponentialBuckets(0.001, 3, 9),
-		}),
-		underWay: factory.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_publishes_under_way", Help: "Publish requests without an answer yet."}),
+	seconds := factory.NewHistogram(prometheus.HistogramOpts{
+		Name:    "rabbitonce_publish_seconds",
+		Help:    "Time from a publish request to its answer.",
+		Buckets: prometheus.ExponentialBuckets(0.001, 3, 9),
+	})
+	inFlight := factory.NewGauge(prometheus.GaugeOpts{
+		Name: "rabbitonce_publishes_under_way",
+		Help: "Publish requests without an answer yet.",
+	})
+	total := factory.NewCounterVec(prometheus.CounterOpts{
+		Name: "rabbitonce_publishes_total",
+		Help: "Answered publish requests.",
+	}, []string{"exchange", "outcome"})
+
+	counts := map[string]map[outcome]prometheus.Counter{
+		unlistedExchange: {refused: total.WithLabelValues(unlistedExchange, string(refused))},
 	}
-	total := factory.NewCounterVec(prometheus.CounterOpts{Name: "rabbitonce_publishes_total", Help: "Answered publish requests."},
-		[]string{"exchange", "outcome"})
-	j.counts[""] = map[outcome]prometheus.Counter{refused: total.WithLabelValues("", string(refused))}
-	for _, t := range targets {
-		j.counts[t.Exchange] = map[outcome]prometheus.Counter{}
-		for _, o := range []outcome{confirmed, unrouted, refused, unsent, unknown} {
-			j.counts[t.Exchange][o] = total.WithLabelValues(t.Exchange, string(o))
+	for _, target := range targets {
+		counts[target.Exchange] = map[outcome]prometheus.Counter{}
+		for _, result := range []outcome{confirmed, unrouted, refused, unsent, unknown} {
+			counts[target.Exchange][result] = total.WithLabelValues(target.Exchange, string(result))
 		}
 	}
-	return j
+
+	return &telemetry{
+		log:      log,
+		counts:   counts,
+		seconds:  seconds,
+		inFlight: inFlight,
+		warnedAt: map[outbound.Reason]time.Time{},
+	}
 }
 
-func (j *journal) begin() time.Time {
-	j.underWay.Inc()
+// begin counts a request as in flight, and returns the start time to pass to end.
+func (t *telemetry) begin() time.Time {
+	t.inFlight.Inc()
 	return time.Now()
 }
 
-func (j *journal) end(began time.Time, m *outbound.Message, failure *outbound.Failure, succeeded bool) {
-	exchange, result := m.Exchange, confirmed
-	if j.counts[exchange] == nil {
-		exchange = ""
+// end counts and logs a finished request. failure is nil for a confirmed message. succeeded says whether the client
+// gets a success, which with ?unrouted=ok can happen despite a failure.
+func (t *telemetry) end(began time.Time, message *outbound.Message, failure *outbound.Failure, succeeded bool) {
+	exchange := message.Exchange
+	if t.counts[exchange] == nil {
+		exchange = unlistedExchange
 	}
+
+	result := confirmed
 	if failure != nil {
 		result = answers[failure.Reason].outcome
 	}
-	j.counts[exchange][result].Inc()
-	j.seconds.Observe(time.Since(began).Seconds())
-	j.underWay.Dec()
-	if !succeeded && j.warningDue(failure.Reason) {
-		j.log.Warn("a publish failed", "exchange", exchange, "id", m.MessageId, "reason", string(failure.Reason), "error", failure.Detail)
+
+	t.counts[exchange][result].Inc()
+	t.seconds.Observe(time.Since(began).Seconds())
+	t.inFlight.Dec()
+
+	if !succeeded {
+		t.warnOfFailure(exchange, message.MessageId, failure)
 	}
-	if j.log.Enabled(context.Background(), slog.LevelDebug) {
-		j.log.Debug("publish answered", "exchange", exchange, "id", m.MessageId, "outcome", string(result))
+	if t.log.Enabled(context.Background(), slog.LevelDebug) {
+		t.log.Debug("publish answered", "exchange", exchange, "id", message.MessageId, "outcome", string(result))
 	}
 }
 
-func (j *journal) warningDue(reason outbound.Reason) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if time.Since(j.warned[reason]) < warnInterval {
-		return false
+// warnOfFailure logs a failed publish, unless the same reason was logged within warnInterval.
+func (t *telemetry) warnOfFailure(exchange, id string, failure *outbound.Failure) {
+	t.mu.Lock()
+	due := time.Since(t.warnedAt[failure.Reason]) >= warnInterval
+	if due {
+		t.warnedAt[failure.Reason] = time.Now()
 	}
-	j.warned[reason] = time.Now()
-	return true
+	t.mu.Unlock()
+
+	if due {
+		t.log.Warn("a publish failed",
+			"exchange", exchange, "id", id, "reason", string(failure.Reason), "error", failure.Detail)
+	}
 }
