@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,50 +22,71 @@ import (
 // CallTimeout is the timeout for calls that the process answers at once.
 const CallTimeout = 10 * time.Second
 
+// healthTimeout is the timeout for calls to HEALTH_ADDR.
+const healthTimeout = 3 * time.Second
+
 // QueuePath returns the path of a queue in the admin API.
 func QueuePath(queue string) string { return "/queues/" + url.PathEscape(queue) }
 
-// Call sends body, unless it is nil, to the admin API that environ configures and decodes the response. A timeout of 0 is none.
-func Call(ctx context.Context, environ []string, timeout time.Duration, method, path string, body, into any) error {
-	c, err := openAdmin(environ)
+// Call sends a request to the admin API that environ configures, and decodes the JSON response into result.
+// body is sent as JSON unless it is nil. A timeout of 0 means no timeout.
+func Call(ctx context.Context, environ []string, timeout time.Duration, method, path string, body, result any) error {
+	client, err := openAdmin(environ)
 	if err != nil {
 		return err
 	}
+
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
 		defer cancel()
 	}
+
 	var content []byte
 	if body != nil {
 		if content, err = json.Marshal(body); err != nil {
 			return fmt.Errorf("encode request: %w", err)
 		}
 	}
-	code, text, err := c.do(ctx, method, path, content)
+
+	code, response, err := client.do(ctx, method, path, content)
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+		return firstError(context.Cause(ctx), err)
 	}
-	var failure answer.Error
-	switch {
-	case code == http.StatusOK && json.Unmarshal(text, into) == nil:
-		return nil
-	case json.Unmarshal(text, &failure) != nil || failure.Error == "":
-		return fmt.Errorf("the server at %s (ADMIN_ADDR) is not this program: %d %s", c.address, code, http.StatusText(code))
-	case code == http.StatusNotFound:
-		return notFoundError{answer.UsageError{Text: failure.Error}}
-	case code == http.StatusBadRequest:
-		return answer.UsageError{Text: failure.Error}
-	case code == http.StatusUnauthorized:
-		has := "another one"
-		if c.token == "" {
-			has = "none"
+
+	if code == http.StatusOK {
+		if err := json.Unmarshal(response, result); err == nil {
+			return nil
 		}
-		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: give it the environment of the process", has)
+	}
+	return client.responseError(code, response)
+}
+
+// responseError converts a failed or unreadable response of the admin API to an error for the command line.
+func (c *client) responseError(code int, body []byte) error {
+	var failure answer.Error
+	err := json.Unmarshal(body, &failure)
+	if err != nil || failure.Error == "" {
+		return fmt.Errorf("the server at %s (ADMIN_ADDR) is not this program: %d %s", c.address, code, http.StatusText(code))
+	}
+
+	switch code {
+	case http.StatusNotFound:
+		return notFoundError{answer.UsageError{Text: failure.Error}}
+	case http.StatusBadRequest:
+		return answer.UsageError{Text: failure.Error}
+	case http.StatusUnauthorized:
+		ourToken := "another one"
+		if c.token == "" {
+			ourToken = "none"
+		}
+		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: "+
+			"give it the environment of the process", ourToken)
 	}
 	return errors.New(failure.Error)
 }
 
+// openAdmin returns a client for the ADMIN_ADDR and ADMIN_TOKEN in environ.
 func openAdmin(environ []string) (*client, error) {
 	cfg, err := config.LoadAdmin(environ)
 	switch {
@@ -92,25 +111,33 @@ func OpenHealth(environ []string) (HealthClient, error) {
 
 // Get returns the body at path. Any status but 200 is an error.
 func (c HealthClient) Get(ctx context.Context, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
+
 	code, body, err := c.do(ctx, http.MethodGet, path, nil)
-	if err == nil && code != http.StatusOK {
+	if err != nil {
+		return nil, err
+	}
+	if code != http.StatusOK {
 		return nil, fmt.Errorf("%s answers %d %s", path, code, http.StatusText(code))
 	}
-	return body, err
+	return body, nil
 }
 
-// Status returns /status.
-func (c HealthClient) Status(ctx context.Context) (s status.Status, err error) {
+// Status fetches and decodes /status.
+func (c HealthClient) Status(ctx context.Context) (status.Status, error) {
 	body, err := c.Get(ctx, "/status")
-	if err == nil {
-		err = json.Unmarshal(body, &s)
+	if err != nil {
+		return status.Status{}, err
 	}
-	return s, err
+
+	var current status.Status
+	err = json.Unmarshal(body, &current)
+	return current, err
 }
 
-// Missing returns why the process is not ready, or nil. Unless processOnly is set, every queue must also have its consumer.
+// Missing returns the reasons why the process is not ready, or nil if it is ready.
+// Unless processOnly is set, every queue must also have its consumer.
 func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
 	if _, err := c.Get(ctx, "/readyz"); err != nil {
 		return []string{err.Error()}
@@ -118,52 +145,65 @@ func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
 	if processOnly {
 		return nil
 	}
-	s, err := c.Status(ctx)
+
+	current, err := c.Status(ctx)
 	if err != nil {
 		return []string{err.Error()}
 	}
-	if len(s.Queues) == 0 {
-		return s.Missing // the process only publishes
+	if len(current.Queues) == 0 { // the process only publishes
+		return current.Missing
 	}
-	if slices.ContainsFunc(s.Queues, func(q status.Queue) bool { return !q.Consumer.Up }) {
-		return append([]string{}, s.Missing...)
+
+	for _, queue := range current.Queues {
+		if !queue.Consumer.Up {
+			return append([]string{}, current.Missing...) // not nil, even if /status names no reason
+		}
 	}
 	return nil
 }
 
 // client calls one listener of a running process.
 type client struct {
-	variable, address string
-	token             secure.Secret
+	variable string // the setting that address came from, for errors
+	address  string
+	token    secure.Secret
 }
 
+// newClient returns a client for a listener. A listener on all interfaces is reached through loopback.
+// variable names the setting that listenAddress came from.
 func newClient(variable, listenAddress string, token secure.Secret) (*client, error) {
 	host, port, err := net.SplitHostPort(listenAddress)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", variable, err)
 	}
+
 	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1" // a scratch image has no /etc/hosts to look localhost up in
+		host = "127.0.0.1" // not localhost: a scratch image has no /etc/hosts
 	}
 	return &client{variable: variable, address: net.JoinHostPort(host, port), token: token}, nil
 }
 
+// do sends one request, and returns the status and the body of the response.
 func (c *client) do(ctx context.Context, method, path string, content []byte) (code int, body []byte, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+c.address+path, bytes.NewReader(content))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.address+path, bytes.NewReader(content))
 	if err != nil {
 		return 0, nil, err
 	}
 	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token.Reveal())
+		request.Header.Set("Authorization", "Bearer "+c.token.Reveal())
 	}
+
 	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // ignores HTTP_PROXY
-	res, err := direct.Do(req)
+	response, err := direct.Do(request)
 	if err != nil {
-		return 0, nil, fmt.Errorf("%w; is rabbitonce running, with this %s?", errors.Unwrap(err), c.variable)
+		cause := errors.Unwrap(err) // without the method and the URL
+		return 0, nil, fmt.Errorf("%w; is rabbitonce running, with this %s?", cause, c.variable)
 	}
-	defer func() { _ = res.Body.Close() }()
-	if body, err = io.ReadAll(res.Body); err != nil {
+	defer func() { _ = response.Body.Close() }()
+
+	body, err = io.ReadAll(response.Body)
+	if err != nil {
 		return 0, nil, fmt.Errorf("read the response of %s: %w", c.address, err)
 	}
-	return res.StatusCode, body, nil
+	return response.StatusCode, body, nil
 }

@@ -10,8 +10,8 @@ import (
 
 // api has the handlers of the admin API.
 type api struct {
-	*process.Process
-	stop func() // ends the process as SIGTERM does
+	process *process.Process
+	stop    func() // ends the process as SIGTERM does
 }
 
 // QueueAnswer is the response to pause and resume.
@@ -26,55 +26,63 @@ type QueuesAnswer struct {
 }
 
 func (a *api) listQueues(*request) (any, error) {
-	s := a.Status()
-	return QueuesAnswer{State: s.State, Queues: s.Queues}, nil
+	current := a.process.Status()
+	return QueuesAnswer{State: current.State, Queues: current.Queues}, nil
 }
 
-// pause responds at once, or with wait=true when the queue has nothing in flight.
+// pause pauses a queue. With wait=true it responds only when the queue has nothing in flight.
 func (a *api) pause(r *request) (any, error) {
 	var wait bool
 	if err := r.option("wait", &wait); err != nil {
 		return nil, err
 	}
+
 	r.queue.Pause(status.PauseAdmin)
+
 	if wait {
 		clearDeadlines(r.w)
 		if err := r.queue.Pauses().WaitDrained(r.Context()); err != nil {
 			return nil, err
 		}
 	}
-	return QueueAnswer{r.queue.Status()}, nil
+	return QueueAnswer{Queue: r.queue.Status()}, nil
 }
 
-// resume ends every pause of the queue, including the brake's. With release_brake=true it turns the brake off.
+// resume ends every pause of a queue, and skips the brake's current wait. With release_brake=true it also turns the
+// brake off.
 func (a *api) resume(r *request) (any, error) {
-	var release bool
-	if err := r.option("release_brake", &release); err != nil {
+	var releaseBrake bool
+	if err := r.option("release_brake", &releaseBrake); err != nil {
 		return nil, err
 	}
-	if release {
+
+	if releaseBrake {
 		r.queue.ReleaseBrake()
 	}
 	r.queue.Resume(status.PauseReasons()...)
 	r.queue.SkipBrakeWait()
-	return QueueAnswer{r.queue.Status()}, nil
+
+	return QueueAnswer{Queue: r.queue.Status()}, nil
 }
 
+// drain pauses all queues, and responds when nothing is in flight.
 func (a *api) drain(r *request) (any, error) {
 	clearDeadlines(r.w)
-	for _, q := range a.Queues {
-		q.Pause(status.PauseDrain)
+
+	for _, queue := range a.process.Queues {
+		queue.Pause(status.PauseDrain)
 	}
-	if err := a.WaitDrained(r.Context()); err != nil {
+	if err := a.process.WaitDrained(r.Context()); err != nil {
 		return nil, err
 	}
+
 	return a.listQueues(r)
 }
 
 // undoDrain resumes the queues that are not also paused for another reason.
 func (a *api) undoDrain(r *request) (any, error) {
-	for _, q := range a.Queues {
-		q.Resume(status.PauseDrain)
+	for _, queue := range a.process.Queues {
+		queue.Resume(status.PauseDrain)
 	}
 	return a.listQueues(r)
 }
@@ -83,10 +91,11 @@ type stoppingAnswer struct {
 	Stopping bool `json:"stopping"`
 }
 
+// quit begins the shutdown, and responds without waiting for its end.
 func (a *api) quit(*request) (any, error) {
-	a.Log.Info("shutdown requested by POST /quit")
+	a.process.Log.Info("shutdown requested by POST /quit")
 	a.stop()
-	return stoppingAnswer{true}, nil
+	return stoppingAnswer{Stopping: true}, nil
 }
 
 // LevelAnswer is the request and response body of /log-level.
@@ -94,18 +103,23 @@ type LevelAnswer struct {
 	Level string `json:"level"`
 }
 
-func (a *api) showLevel(*request) (any, error) { return LevelAnswer{a.Cfg.LogLevelNow().String()}, nil }
+func (a *api) showLevel(*request) (any, error) {
+	return LevelAnswer{Level: a.process.Cfg.LogLevelNow().String()}, nil
+}
 
+// setLevel changes the log level of the running process.
 func (a *api) setLevel(r *request) (any, error) {
-	var asked LevelAnswer
-	if err := readBody(r.Request, &asked); err != nil {
+	var body LevelAnswer
+	if err := readBody(r.Request, &body); err != nil {
 		return nil, err
 	}
+
 	var level config.LogLevel
-	if err := level.EnvDecode(asked.Level); err != nil {
+	if err := level.EnvDecode(body.Level); err != nil {
 		return nil, errorf(http.StatusBadRequest, "level: %v", err)
 	}
-	a.Log.Info("log level changed", "level", level.String())
-	a.Cfg.SetLogLevel(level)
-	return LevelAnswer{level.String()}, nil
+
+	a.process.Log.Info("log level changed", "level", level.String())
+	a.process.Cfg.SetLogLevel(level)
+	return LevelAnswer{Level: level.String()}, nil
 }

@@ -8,13 +8,15 @@ import (
 	"rabbitonce/proxy/guard"
 )
 
-// authorize protects the admin API.
+// authorize returns middleware that refuses requests from web pages. If a token is set, requests must carry it.
+// Otherwise their Host header must be a loopback name.
 func authorize(token secure.Secret) func(http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Cache-Control", "no-store")
+
 			if code, err := guard.Check(w, r, "ADMIN_TOKEN", token); err != nil {
-				writeError(w, httpError{err, code})
+				writeError(w, httpError{error: err, status: code})
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -22,8 +24,9 @@ func authorize(token secure.Secret) func(http.Handler) http.Handler {
 	}
 }
 
-// refuseBrowsers also checks the User-Agent: an image that a page loads from another host over plain HTTP has neither Origin nor
-// Sec-Fetch-Site (https://www.w3.org/TR/fetch-metadata/#framework).
+// refuseBrowsers is middleware that responds to browsers with 403. It also checks the User-Agent, because the request
+// for an image on another host over plain HTTP has neither Origin nor Sec-Fetch-Site
+// (https://www.w3.org/TR/fetch-metadata/#framework).
 func refuseBrowsers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if guard.FromWebPage(r) || strings.HasPrefix(r.UserAgent(), "Mozilla/") {
@@ -38,8 +41,8 @@ const maxBody = 64 << 10
 
 func limitBody(next http.Handler) http.Handler { return http.MaxBytesHandler(next, maxBody) }
 
-// refuseBody accepts only an empty body or {}. Options in it would be ignored, and after clearDeadlines an unread body could block
-// the connection forever.
+// refuseBody is middleware that accepts only an empty body or {}. Options in a body would be silently ignored, and
+// after clearDeadlines an unread body could block the connection forever.
 func refuseBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := readBody(r, &struct{}{}); err != nil {

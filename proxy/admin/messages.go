@@ -1,19 +1,10 @@
 package admin
 
 import (
-	"cmp"
-	"context"
-	"io"
-	"net/http"
-	"net/url"
 	"slices"
-	"strings"
-	"sync"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
-	"rabbitonce/proxy/internal/deadletters/letter"
-	"rabbitonce/proxy/redrive"
 	"rabbitonce/proxy/status"
 )
 
@@ -34,14 +25,24 @@ type FailuresAnswer struct {
 	DeadLettersWaiting *int `json:"dead_letters_waiting,omitempty"` // as in /status
 }
 
+// listFailures responds with a queue's notices, requests in flight and recent failures.
 func (a *api) listFailures(r *request) (any, error) {
-	q := r.queue
-	_, snapshots := a.PageSnapshots()
-	s := snapshots[slices.Index(a.Queues, q)]
+	_, snapshots := a.process.PageSnapshots() // in the order of the queues
+	snapshot := snapshots[slices.Index(a.process.Queues, r.queue)]
+	notices := append([]status.Notice{}, status.Notices(snapshot)...) // encoded as [] if empty, not as null
+
 	return FailuresAnswer{
-		Queue: s.Name, InFlight: s.InFlight, Waiting: s.Waiting, Notices: append([]status.Notice{}, status.Notices(s)...),
-		Requests: q.Requests().List(), Messages: q.RecentFailures(), Nameless: q.MissingIDDeadLetters(),
-		Consuming: s.Consumer.Up, Losses: q.Losses(), Jobs: q.Jobs(), DeadLettersWaiting: s.DeadLettersWaiting,
+		Queue:              snapshot.Name,
+		InFlight:           snapshot.InFlight,
+		Waiting:            snapshot.Waiting,
+		Notices:            notices,
+		Requests:           r.queue.Requests().List(),
+		Messages:           r.queue.RecentFailures(),
+		Nameless:           r.queue.MissingIDDeadLetters(),
+		Consuming:          snapshot.Consumer.Up,
+		Losses:             r.queue.Losses(),
+		Jobs:               r.queue.Jobs(),
+		DeadLettersWaiting: snapshot.DeadLettersWaiting,
 	}, nil
 }
 
@@ -57,11 +58,13 @@ type RecordsAnswer struct {
 	LastTry *status.RecentFailure   `json:"last_try,omitempty"`
 }
 
+// inspect responds with the store's records for a message ID.
 func (a *api) inspect(r *request) (any, error) {
 	query, err := a.newQuery(r)
 	if err != nil {
 		return nil, err
 	}
+
 	records, err := query.Records(r.Context())
 	return RecordsAnswer{Queue: query.Queue.Name, ID: query.ID, Records: records}, err
 }
@@ -72,126 +75,42 @@ type forgottenAnswer struct {
 	Next      string             `json:"next"`
 }
 
+// forget deletes a message's record from the store, and responds with the deleted record.
 func (a *api) forget(r *request) (any, error) {
-	var o inspect.ForgetOptions
-	query, err := a.newQuery(r)
-	if err := cmp.Or(r.option("force", &o.Force), r.option("done", &o.Done), err); err != nil {
+	query, queryErr := a.newQuery(r)
+
+	var options inspect.ForgetOptions
+	forceErr := r.option("force", &options.Force)
+	doneErr := r.option("done", &options.Done)
+	if err := firstError(forceErr, doneErr, queryErr); err != nil {
 		return nil, err
 	}
-	was, err := query.Forget(r.Context(), o)
+
+	deleted, err := query.Forget(r.Context(), options)
 	if err != nil {
 		return nil, err
 	}
-	a.Log.Info("a record was deleted on request", "queue", query.Queue.Name, "id", answer.Printable(query.ID), "state", was.State)
-	return forgottenAnswer{Forgotten: true, Was: was, Next: inspect.AfterForget(query.Queue, was)}, nil
+
+	a.process.Log.Info("a record was deleted on request",
+		"queue", query.Queue.Name, "id", answer.Printable(query.ID), "state", deleted.State)
+	return forgottenAnswer{Forgotten: true, Was: deleted, Next: inspect.AfterForget(query.Queue, deleted)}, nil
 }
 
-// newQuery uses the store of the running process, which is the only way to reach DEDUP_STORE=memory.
+// newQuery returns a query for the message that the request names. The query uses the store of the running process,
+// which is the only way to reach DEDUP_STORE=memory.
 func (a *api) newQuery(r *request) (*inspect.Query, error) {
 	var source string
 	if err := r.option("source", &source); err != nil {
 		return nil, err
 	}
+
 	id, _ := pathValue(r.Request, "id")
 	query, err := inspect.NewQuery(r.queue.Config(), id, source, answer.OnHTTP)
 	if err != nil {
 		return nil, err
 	}
-	query.Store = a.Store
+	query.Store = a.process.Store
+
 	clearDeadlines(r.w) // each call to the store has its own timeout
 	return query, nil
-}
-
-// redriveRequest is the body of a redrive. Query options of the same names override it.
-type redriveRequest struct {
-	From   string   `json:"from"`
-	Reason []string `json:"reason"`
-	ID     []string `json:"id"`
-	Body   string   `json:"body"`
-	Limit  int      `json:"limit"`
-	Rate   float64  `json:"rate"`
-	DryRun bool     `json:"dry_run"`
-	Delete bool     `json:"delete"`
-
-	IDContains string   `json:"id_contains"`
-	Status     []string `json:"status"`
-	Since      string   `json:"since"`
-	Until      string   `json:"until"`
-	Text       string   `json:"text"`
-	Group      []string `json:"group"`
-	Name       []string `json:"name"`
-}
-
-// selector returns the conditions beyond reason, ID and body.
-func (in *redriveRequest) selector(query url.Values) (s letter.Selector, err error) {
-	given := map[string][]string{"status": in.Status, "group": in.Group, "name": in.Name}
-	for name, text := range map[string]string{"id_contains": in.IDContains, "since": in.Since, "until": in.Until, "text": in.Text} {
-		if given[name] = nil; len(query[name]) > 1 {
-			return s, answer.Usagef("%s is given more than once", name)
-		} else if text != "" {
-			given[name] = []string{text}
-		}
-	}
-	for name, values := range given {
-		if query.Has(name) {
-			values = query[name]
-		} else if values != nil && len(values) == 0 {
-			return s, answer.Usagef("%s: the list is empty", name)
-		}
-		for _, value := range values {
-			if err := s.Set(strings.ReplaceAll(name, "_", "-"), value); err != nil {
-				return s, answer.Usagef("%s: %v", name, err)
-			}
-		}
-	}
-	return s, nil
-}
-
-// redrive streams the output of `rabbitonce redrive --json`. It stops early if the client disconnects or processCtx ends.
-func (a *api) redrive(processCtx context.Context, r *request) error {
-	in := redriveRequest{Rate: redrive.DefaultRate}
-	if err := cmp.Or(
-		readBody(r.Request, &in), r.option("from", &in.From), r.option("reason", &in.Reason), r.option("id", &in.ID), r.option("body", &in.Body),
-		r.option("limit", &in.Limit), r.option("rate", &in.Rate), r.option("dry_run", &in.DryRun), r.option("delete", &in.Delete),
-	); err != nil {
-		return err
-	}
-	selector, err := in.selector(r.options)
-	if err != nil {
-		return err
-	}
-	o := &redrive.Options{
-		From: in.From, Reasons: in.Reason, IDs: in.ID, Body: in.Body, Selector: selector, Limit: in.Limit, Rate: in.Rate, DryRun: in.DryRun, Delete: in.Delete,
-	}
-	run, err := redrive.Prepare(r.queue.Config(), o, answer.OnHTTP)
-	if err != nil {
-		return err
-	}
-	clearDeadlines(r.w)
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	defer context.AfterFunc(processCtx, cancel)()
-	lines := &lineWriter{w: r.w, status: http.StatusOK}
-	out := &redrive.Output{Out: lines, Notes: io.Discard, JSON: true}
-	a.Log.Info("redrive on request", "queue", run.Report.Queue, "from", run.Report.DeadLetterQueue, "dry_run", o.DryRun, "delete", o.Delete)
-	last := redrive.Answer{Summary: &run.Report}
-	if err := run.Run(ctx, a.Cfg, out); err != nil {
-		last.Error, lines.status = err.Error(), statusOf(err)
-	}
-	_ = answer.PrintJSONLine(lines, last) // fails only if the client is gone
-	return nil
-}
-
-// lineWriter flushes every line. The status is sent with the first one, so a later error appears only in the last line.
-type lineWriter struct {
-	w      http.ResponseWriter
-	status int
-	header sync.Once
-}
-
-func (l *lineWriter) Write(p []byte) (int, error) {
-	l.header.Do(func() { writeHeader(l.w, l.status, "application/x-ndjson") })
-	n, err := l.w.Write(p)
-	_ = http.NewResponseController(l.w).Flush()
-	return n, err
 }

@@ -12,41 +12,57 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-// pageRoutes serves the status page. A response of the service may hold payload, so the page shows one only to a client that could
-// also ask the admin API for it.
+// pageRoutes returns the handlers of the status page, by path. The service's responses may contain payload, so the
+// page shows them only to a client that could also get them from the admin API.
 func pageRoutes(p *process.Process) map[string]http.HandlerFunc {
 	routes := page.Routes(func() (status.Status, []status.Snapshot) {
-		s, queues := p.PageSnapshots()
-		for _, q := range queues {
-			for i := range q.Failures {
-				q.Failures[i].Response = ""
-			}
-		}
-		return s, queues
+		current, snapshots := p.PageSnapshots()
+		redactResponses(snapshots)
+		return current, snapshots
 	})
-	public, local := routes["/"], page.Routes(p.PageSnapshots)["/"]
+
+	redactedPage := routes["/"]
+	fullPage := page.Routes(p.PageSnapshots)["/"]
+
 	routes["/"] = func(w http.ResponseWriter, r *http.Request) {
 		if mayReadResponses(p.Cfg.AdminConfig, r) {
-			local(w, r)
+			fullPage(w, r)
 		} else {
-			public(w, r)
+			redactedPage(w, r)
 		}
 	}
 	return routes
 }
 
-// mayReadResponses admits kubectl port-forward and a browser on this host. The Host header rules out DNS rebinding. Proxies on this host
-// are recognized by their headers, and Istio's by its address, 127.0.0.6.
+// redactResponses removes the service's responses from the snapshots, in place.
+func redactResponses(snapshots []status.Snapshot) {
+	for _, snapshot := range snapshots {
+		for i := range snapshot.Failures {
+			snapshot.Failures[i].Response = ""
+		}
+	}
+}
+
+// mayReadResponses reports whether the client may see the service's responses. It may if the admin API is open without
+// a token and the request comes directly from this host, as from a local browser or kubectl port-forward.
 func mayReadResponses(cfg config.AdminConfig, r *http.Request) bool {
-	if cfg.AdminToken != "" || cfg.AdminAddr == "" || cfg.AdminAddr == config.AdminOff {
+	if cfg.AdminToken != "" || adminIsOff(cfg) {
 		return false
 	}
-	for _, name := range []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"} {
+
+	proxyHeaders := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+	for _, name := range proxyHeaders {
 		if r.Header.Get(name) != "" {
 			return false
 		}
 	}
+
+	// Not every loopback address counts: Istio's proxy connects from 127.0.0.6.
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr)
 	ip := net.IP(peer.Addr().AsSlice())
-	return (ip.Equal(net.IPv4(127, 0, 0, 1)) || ip.Equal(net.IPv6loopback)) && config.IsLoopback((&url.URL{Host: r.Host}).Hostname())
+	peerIsLocal := ip.Equal(net.IPv4(127, 0, 0, 1)) || ip.Equal(net.IPv6loopback)
+
+	// Checking the Host header rules out DNS rebinding.
+	requested := url.URL{Host: r.Host}
+	return peerIsLocal && config.IsLoopback(requested.Hostname())
 }

@@ -12,36 +12,55 @@ import (
 	"rabbitonce/proxy/inspect"
 )
 
-// RemoteQuery does what an [inspect.Query] does, in the store of the running process. Its errors are worded for the command line.
+// RemoteQuery runs an [inspect.Query] in the running process, through the admin API.
+// Its errors are worded for the command line.
 type RemoteQuery struct {
-	Environ           []string
-	Queue, ID, Source string
+	Environ []string
+	Queue   string
+	ID      string
+	Source  string
 }
 
-// Records is [inspect.Query.Records].
+// Records returns the message's records, like [inspect.Query.Records].
 func (q RemoteQuery) Records(ctx context.Context) ([]inspect.RecordInfo, error) {
 	result := RecordsAnswer{Records: []inspect.RecordInfo{}}
 	err := q.call(ctx, http.MethodGet, url.Values{}, &result)
 	return result.Records, err
 }
 
-// Forget is [inspect.Query.Forget].
-func (q RemoteQuery) Forget(ctx context.Context, o inspect.ForgetOptions) (inspect.RecordInfo, error) {
+// Forget deletes the message's record and returns it, like [inspect.Query.Forget].
+func (q RemoteQuery) Forget(ctx context.Context, options inspect.ForgetOptions) (inspect.RecordInfo, error) {
+	query := url.Values{
+		"force": {strconv.FormatBool(options.Force)},
+		"done":  {strconv.FormatBool(options.Done)},
+	}
+
 	var result forgottenAnswer
-	err := q.call(ctx, http.MethodDelete, url.Values{"force": {strconv.FormatBool(o.Force)}, "done": {strconv.FormatBool(o.Done)}}, &result)
+	err := q.call(ctx, http.MethodDelete, query, &result)
 	return result.Was, err
 }
 
-func (q RemoteQuery) call(ctx context.Context, method string, options url.Values, into any) error {
+// call sends a request about the message to the admin API, and decodes the response into result.
+func (q RemoteQuery) call(ctx context.Context, method string, query url.Values, result any) error {
 	if q.Source != "" {
-		options.Set("source", q.Source)
+		query.Set("source", q.Source)
 	}
-	err := Call(ctx, q.Environ, CallTimeout, method, QueuePath(q.Queue)+"/messages/"+url.PathEscape(q.ID)+"?"+options.Encode(), nil, into)
-	if err == nil {
-		return nil
+	path := QueuePath(q.Queue) + "/messages/" + url.PathEscape(q.ID) + "?" + query.Encode()
+
+	if err := Call(ctx, q.Environ, CallTimeout, method, path, nil, result); err != nil {
+		return forCommandLine(err)
 	}
-	from, to := answer.OnHTTP, answer.OnCommandLine
-	text := strings.NewReplacer(from.Source, to.Source, from.Force, to.Force, from.Done, to.Done).Replace(err.Error())
+	return nil
+}
+
+// forCommandLine rewords an error of the admin API, so that it names command-line flags instead of query options.
+func forCommandLine(err error) error {
+	text := strings.NewReplacer(
+		answer.OnHTTP.Source, answer.OnCommandLine.Source,
+		answer.OnHTTP.Force, answer.OnCommandLine.Force,
+		answer.OnHTTP.Done, answer.OnCommandLine.Done,
+	).Replace(err.Error())
+
 	switch {
 	case errors.As(err, new(notFoundError)):
 		return answer.NotFoundError{Text: text}

@@ -12,7 +12,6 @@ import (
 	"strconv"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline"
 )
 
@@ -24,134 +23,143 @@ type request struct {
 	options url.Values
 }
 
-// handle adapts a handler that accepts the named options. Its result is sent as JSON; nil means that it has responded itself.
+// handle turns a handler of the admin API into an http.HandlerFunc that accepts only the named query options.
+// The handler's result or error is sent as JSON. If both are nil, the handler has written the response itself.
 func (a *api) handle(handler func(*request) (any, error), options ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, raw *http.Request) {
-		r := &request{Request: raw, w: w}
-		if err := cmp.Or(a.findQueue(r), r.parseOptions(options)); err != nil {
+		queue, err := a.findQueue(raw)
+		if err != nil {
 			writeError(w, err)
-		} else if result, err := handler(r); err != nil {
+			return
+		}
+
+		values, err := parseOptions(raw.URL.RawQuery, options)
+		if err != nil {
 			writeError(w, err)
-		} else if result != nil {
+			return
+		}
+
+		result, err := handler(&request{
+			Request: raw,
+			w:       w,
+			queue:   queue,
+			options: values,
+		})
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+
+		if result != nil {
 			writeJSON(w, http.StatusOK, result)
 		}
 	}
 }
 
-func (a *api) findQueue(r *request) error {
-	name, ok := pathValue(r.Request, "queue")
+// findQueue returns the queue that the request's path names, or nil if the route has no {queue}.
+func (a *api) findQueue(r *http.Request) (*pipeline.Queue, error) {
+	name, ok := pathValue(r, "queue")
 	if !ok {
-		return nil
+		return nil, nil
 	}
-	for _, q := range a.Queues {
-		if q.Config().Name == name {
-			r.queue = q
-			return nil
+
+	for _, queue := range a.process.Queues {
+		if queue.Config().Name == name {
+			return queue, nil
 		}
 	}
-	return errorf(http.StatusNotFound, "%q is not in QUEUES (%s) of the running process; if several run here, ADMIN_ADDR selects one", name, a.Cfg.QueueNames.List())
+
+	return nil, errorf(http.StatusNotFound,
+		"%q is not in QUEUES (%s) of the running process; if several run here, ADMIN_ADDR selects one",
+		name, a.process.Cfg.QueueNames.List())
 }
 
-// parseOptions refuses unknown and malformed options: ignoring a misspelt dry_run would start a real run.
-func (r *request) parseOptions(allowed []string) (err error) {
-	if r.options, err = url.ParseQuery(r.URL.RawQuery); err != nil {
-		return answer.Usagef("the options in the query cannot be read: %v", err)
+// parseOptions parses a query. It refuses unknown and malformed options: ignoring a misspelt dry_run would start a
+// real run.
+func parseOptions(query string, allowed []string) (url.Values, error) {
+	options, err := url.ParseQuery(query)
+	if err != nil {
+		return nil, answer.Usagef("the options in the query cannot be read: %v", err)
 	}
-	for name := range r.options {
+
+	for name := range options {
 		if !slices.Contains(allowed, name) {
-			return answer.Usagef("there is no option %q here; allowed: %q", name, allowed)
+			return nil, answer.Usagef("there is no option %q here; allowed: %q", name, allowed)
 		}
 	}
-	return nil
+	return options, nil
 }
 
-// option stores an option, if it is given, in a *[]string, *string, *bool, *int or *float64.
-func (r *request) option(name string, into any) (err error) {
+// option parses a query option into a *[]string, *string, *bool, *int or *float64.
+// If the option is absent, the target keeps its value.
+func (r *request) option(name string, target any) error {
 	values := r.options[name]
 	if len(values) == 0 {
 		return nil
 	}
-	if _, list := into.(*[]string); !list && len(values) > 1 {
+
+	if list, ok := target.(*[]string); ok {
+		*list = values
+		return nil
+	}
+
+	if len(values) > 1 {
 		return answer.Usagef("%s is given more than once", name)
 	}
-	switch text := values[0]; into := into.(type) {
-	case *[]string:
-		*into = values
+	return parseOptionValue(name, values[0], target)
+}
+
+// parseOptionValue parses the text of the named option into a *string, *bool, *int or *float64.
+func parseOptionValue(name, text string, target any) error {
+	var numberErr error
+	switch target := target.(type) {
 	case *string:
-		*into = text
+		*target = text
 	case *bool:
-		if *into = text == "true"; !*into && text != "false" {
+		if text != "true" && text != "false" {
 			return answer.Usagef("%s=%s: must be true or false", name, text)
 		}
+		*target = text == "true"
 	case *int:
-		*into, err = strconv.Atoi(text)
+		*target, numberErr = strconv.Atoi(text)
 	case *float64:
-		*into, err = strconv.ParseFloat(text, 64)
+		*target, numberErr = strconv.ParseFloat(text, 64)
 	default:
-		panic(fmt.Sprintf("option %s: unsupported type %T", name, into))
+		panic(fmt.Sprintf("option %s: unsupported type %T", name, target))
 	}
-	if err != nil {
-		return answer.Usagef("%s=%s: not a number", name, values[0])
+
+	if numberErr != nil {
+		return answer.Usagef("%s=%s: not a number", name, text)
 	}
 	return nil
 }
 
-// readBody decodes a JSON body; an empty one leaves value as it is.
+// firstError returns the first error that is not nil.
+func firstError(errs ...error) error { return cmp.Or(errs...) }
+
+// readBody decodes a JSON body into value. An empty body leaves value unchanged.
 func readBody(r *http.Request, value any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	err := d.Decode(value)
-	if err == nil {
-		if _, more := d.Token(); more == io.EOF {
-			return nil
-		}
-		err = errors.New("there is more than one value")
-	}
-	switch tooLarge, ok := errors.AsType[*http.MaxBytesError](err); {
-	case err == io.EOF:
+	err := decodeSingleValue(r.Body, value)
+	if err == nil || err == io.EOF {
 		return nil
-	case ok:
+	}
+
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return errorf(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes", tooLarge.Limit)
 	}
 	return errorf(http.StatusBadRequest, "the body is not the JSON that this route expects: %v", err)
 }
 
-// httpError is an error with its own HTTP status.
-type httpError struct {
-	error
-	status int
-}
-
-func errorf(status int, format string, args ...any) error {
-	return httpError{fmt.Errorf(format, args...), status}
-}
-
-// statusOf returns the HTTP status for an error. An unclassified error comes from the broker or the store.
-func statusOf(err error) int {
-	switch own, ok := errors.AsType[httpError](err); {
-	case ok:
-		return own.status
-	case errors.As(err, new(answer.UsageError)):
-		return http.StatusBadRequest
-	case errors.As(err, new(answer.NotFoundError)):
-		return http.StatusNotFound
-	case errors.As(err, new(answer.RefusedError)), errors.Is(err, flow.ErrResumed):
-		return http.StatusConflict
+// decodeSingleValue decodes exactly one JSON value without unknown fields. It returns io.EOF for empty input.
+func decodeSingleValue(input io.Reader, value any) error {
+	decoder := json.NewDecoder(input)
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(value); err != nil {
+		return err
 	}
-	return http.StatusBadGateway
-}
 
-func writeError(w http.ResponseWriter, err error) {
-	writeJSON(w, statusOf(err), answer.Error{Error: err.Error()})
-}
-
-func writeJSON(w http.ResponseWriter, status int, value any) {
-	writeHeader(w, status, "application/json")
-	_ = answer.PrintJSON(w, value) // fails only if the client is gone
-}
-
-func writeHeader(w http.ResponseWriter, status int, contentType string) {
-	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	w.WriteHeader(status)
+	if _, err := decoder.Token(); err != io.EOF {
+		return errors.New("there is more than one value")
+	}
+	return nil
 }

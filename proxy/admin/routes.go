@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -12,92 +10,84 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/process"
 )
 
 // whereToPublish answers a publish request that was sent to another port.
 const whereToPublish = "publish at SIDECAR_ADDR, with PUBLISH_TO set"
 
-// healthRoutes serves HEALTH_ADDR. It shows no payloads (but see pageRoutes), and only /drain changes anything.
+// healthRoutes returns the handler of HEALTH_ADDR. Only /drain changes anything. No route shows payloads, except the
+// status page to a local client.
 func healthRoutes(p *process.Process) http.Handler {
-	r := chi.NewRouter()
-	r.Use(limitBody)
-	ok := func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") }
-	r.Get("/livez", ok)
-	r.Get("/startupz", ok) // depends on nothing: a native sidecar starts before its service
-	r.Get("/readyz", func(w http.ResponseWriter, r *http.Request) {
-		if why := p.NotReady(); len(why) > 0 {
-			http.Error(w, strings.Join(why, "\n"), http.StatusServiceUnavailable)
-			return
-		}
-		ok(w, r)
-	})
-	r.Get("/status", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		e := json.NewEncoder(answer.EscapingWriter{To: w})
-		e.SetIndent("", "  ")
-		_ = e.Encode(p.Status())
-	})
+	health := healthAPI{process: p}
+
+	router := chi.NewRouter()
+	router.Use(limitBody)
+	router.NotFound(healthNotFound)
+
+	router.Get("/livez", respondOK)
+	router.Get("/startupz", respondOK) // depends on nothing: a native sidecar starts before its service
+	router.Get("/readyz", health.ready)
+	router.Get("/status", health.status)
 	for path, handler := range pageRoutes(p) {
-		r.Get(path, handler)
-		r.Head(path, handler)
+		router.Get(path, handler)
+		router.Head(path, handler)
 	}
-	r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
-	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/publish") {
-			http.Error(w, "this is HEALTH_ADDR: "+whereToPublish, http.StatusNotFound)
-			return
-		}
-		http.NotFound(w, r)
-	})
+	router.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
+
 	if p.Cfg.HealthDrain {
-		r.With(refuseBrowsers, refuseBody).Get("/drain", func(w http.ResponseWriter, r *http.Request) {
-			clearDeadlines(w)
-			if err := p.PreStop(r.Context()); err != nil {
-				http.Error(w, err.Error(), http.StatusConflict)
-				return
-			}
-			_, _ = w.Write([]byte("drained\n"))
-		})
+		router.With(refuseBrowsers, refuseBody).Get("/drain", health.drain)
 	}
-	return r
+	return router
 }
 
-// Routes serves the admin API (docs/admin-api.yaml). quit begins the shutdown; ctx ends when it begins.
+// Routes returns the handler of the admin API (docs/admin-api.yaml). POST /quit calls quit, which must begin the
+// shutdown. ctx must end when the shutdown begins.
 func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
-	a := &api{Process: p, stop: quit}
-	r := chi.NewRouter()
-	r.Use(limitBody, authorize(p.Cfg.AdminToken), routeEscaped)
-	r.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/publish") {
-			writeError(w, errorf(http.StatusNotFound, "this is ADMIN_ADDR: %s", whereToPublish))
-			return
-		}
-		writeError(w, errorf(http.StatusNotFound, "there is no %s here", r.URL.EscapedPath()))
-	})
-	r.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Allow", strings.Join(allowedMethods(r), ", "))
-		writeError(w, errorf(http.StatusMethodNotAllowed, "%s does not allow %s", r.URL.EscapedPath(), r.Method))
-	})
+	a := &api{process: p, stop: quit}
+
+	router := chi.NewRouter()
+	router.Use(limitBody, authorize(p.Cfg.AdminToken), routeEscaped)
+	router.NotFound(adminNotFound)
+	router.MethodNotAllowed(methodNotAllowed)
+
+	// The strings after each handler are the query options that it accepts.
 	redrive := func(r *request) (any, error) { return nil, a.redrive(ctx, r) }
-	r.Post("/queues/{queue}/redrive", a.handle(redrive, "from", "reason", "id", "body", "limit", "rate", "dry_run", "delete",
+	router.Post("/queues/{queue}/redrive", a.handle(redrive,
+		"from", "reason", "id", "body", "limit", "rate", "dry_run", "delete",
 		"id_contains", "status", "since", "until", "text", "group", "name"))
-	r.Put("/log-level", a.handle(a.setLevel))
-	r.Group(func(r chi.Router) {
+	router.Put("/log-level", a.handle(a.setLevel))
+
+	router.Group(func(r chi.Router) {
 		r.Use(refuseBody)
+
 		r.Get("/queues", a.handle(a.listQueues))
 		r.Post("/queues/{queue}/pause", a.handle(a.pause, "wait"))
 		r.Post("/queues/{queue}/resume", a.handle(a.resume, "release_brake"))
 		r.Get("/queues/{queue}/messages", a.handle(a.listFailures))
 		r.Get("/queues/{queue}/messages/{id}", a.handle(a.inspect, "source"))
 		r.Delete("/queues/{queue}/messages/{id}", a.handle(a.forget, "source", "force", "done"))
+
 		r.Post("/drain", a.handle(a.drain))
 		r.Delete("/drain", a.handle(a.undoDrain))
 		r.Post("/quit", a.handle(a.quit))
 		r.Get("/log-level", a.handle(a.showLevel))
 	})
-	return r
+	return router
+}
+
+// adminNotFound responds with 404, and points a publish request to the right listener.
+func adminNotFound(w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.URL.Path, "/publish") {
+		writeError(w, errorf(http.StatusNotFound, "this is ADMIN_ADDR: %s", whereToPublish))
+		return
+	}
+	writeError(w, errorf(http.StatusNotFound, "there is no %s here", r.URL.EscapedPath()))
+}
+
+func methodNotAllowed(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Allow", strings.Join(allowedMethods(r), ", "))
+	writeError(w, errorf(http.StatusMethodNotAllowed, "%s does not allow %s", r.URL.EscapedPath(), r.Method))
 }
 
 // routeEscaped routes by the escaped path, so that an encoded slash in a queue name or ID does not split its segment.
@@ -108,11 +98,17 @@ func routeEscaped(next http.Handler) http.Handler {
 	})
 }
 
+// allowedMethods returns the methods that have a route for the request's path.
 func allowedMethods(r *http.Request) []string {
 	routes := chi.RouteContext(r.Context()).Routes
-	return slices.DeleteFunc([]string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}, func(method string) bool {
-		return !routes.Match(chi.NewRouteContext(), method, r.URL.EscapedPath())
-	})
+
+	var allowed []string
+	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete} {
+		if routes.Match(chi.NewRouteContext(), method, r.URL.EscapedPath()) {
+			allowed = append(allowed, method)
+		}
+	}
+	return allowed
 }
 
 // pathValue returns a decoded path parameter, and whether the route has it.

@@ -15,9 +15,10 @@ import (
 
 // Server runs a process together with its listeners, HEALTH_ADDR, ADMIN_ADDR and SIDECAR_ADDR.
 type Server struct {
-	process               *process.Process
-	listening             chan struct{} // closed once the addresses are set
-	healthAddr, adminAddr string
+	process    *process.Process
+	listening  chan struct{} // closed once the addresses are set
+	healthAddr string
+	adminAddr  string
 }
 
 // NewServer returns a Server that does not listen yet.
@@ -31,82 +32,128 @@ func (s *Server) Addrs() (health, admin string) {
 	return s.healthAddr, s.adminAddr
 }
 
-// Run listens first, so that probes pass before anything is connected. Then it runs the process until ctx ends or POST /quit
-// arrives. It returns an error only if it cannot listen.
+// Run opens the listeners, and then runs the process until ctx ends or POST /quit arrives. Listening comes first, so
+// that probes pass before anything is connected. Run returns an error only if it cannot listen.
 func (s *Server) Run(ctx context.Context) error {
-	p := s.process
 	ctx, quit := context.WithCancel(ctx)
 	defer quit()
-	stopSidecar, err := serveSidecar(ctx, p) // opens first and closes last
+
+	stopSidecar, err := serveSidecar(ctx, s.process) // opens first and closes last
 	if err != nil {
 		return err
 	}
 	defer stopSidecar()
-	health, err := net.Listen("tcp", p.Cfg.HealthAddr)
+
+	stopHealth, err := s.serveHealth()
 	if err != nil {
-		return fmt.Errorf("HEALTH_ADDR: listen: %w (if another rabbitonce has the address, set a different HEALTH_ADDR)", err)
-	}
-	s.healthAddr = health.Addr().String()
-	defer serve(health, healthRoutes(p), p.Log)()
-	defer p.History.Start()()
-	switch admin, err := listenAdmin(p.Cfg.AdminConfig); {
-	case err != nil && p.Cfg.AdminAddr == config.DefaultAdminAddr: // the service or another sidecar may have the port
-		p.Log.Warn("the admin API is off: set ADMIN_ADDR to a free address, or to none", "error", err.Error())
-	case err != nil:
 		return err
-	case admin != nil:
-		s.adminAddr = admin.Addr().String()
-		defer serve(admin, Routes(ctx, p, quit), p.Log)()
 	}
+	defer stopHealth()
+
+	stopHistory := s.process.History.Start()
+	defer stopHistory()
+
+	stopAdmin, err := s.serveAdmin(ctx, quit)
+	if err != nil {
+		return err
+	}
+	defer stopAdmin()
+
 	close(s.listening)
-	p.Log.Info("started", "version", p.Cfg.Version, "replica", p.Holder.String(),
-		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(p.Queues))
-	p.Run(ctx)
+	s.process.Log.Info("started", "version", s.process.Cfg.Version, "replica", s.process.Holder.String(),
+		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(s.process.Queues))
+
+	s.process.Run(ctx)
 	return nil
 }
 
-// listenAdmin returns nil if the admin API is turned off.
-func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
-	if cfg.AdminAddr == "" || cfg.AdminAddr == config.AdminOff {
-		return nil, nil
+// serveHealth serves HEALTH_ADDR in the background until stop is called.
+func (s *Server) serveHealth() (stop func(), err error) {
+	listener, err := net.Listen("tcp", s.process.Cfg.HealthAddr)
+	if err != nil {
+		return nil, fmt.Errorf(
+			"HEALTH_ADDR: listen: %w (if another rabbitonce has the address, set a different HEALTH_ADDR)", err)
 	}
-	l, err := net.Listen("tcp", cfg.AdminAddr)
+
+	s.healthAddr = listener.Addr().String()
+	return serve(listener, healthRoutes(s.process), s.process.Log), nil
+}
+
+// serveAdmin serves ADMIN_ADDR in the background until stop is called. If the admin API is off, stop does nothing.
+func (s *Server) serveAdmin(ctx context.Context, quit func()) (stop func(), err error) {
+	cfg := s.process.Cfg.AdminConfig
+	if adminIsOff(cfg) {
+		return func() {}, nil
+	}
+
+	listener, err := listenAdmin(cfg)
+	if err != nil && cfg.AdminAddr == config.DefaultAdminAddr {
+		// The service or another sidecar may have the default port, so continue without the API.
+		s.process.Log.Warn("the admin API is off: set ADMIN_ADDR to a free address, or to none", "error", err.Error())
+		return func() {}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	s.adminAddr = listener.Addr().String()
+	return serve(listener, Routes(ctx, s.process, quit), s.process.Log), nil
+}
+
+func adminIsOff(cfg config.AdminConfig) bool {
+	return cfg.AdminAddr == "" || cfg.AdminAddr == config.AdminOff
+}
+
+// listenAdmin opens ADMIN_ADDR. Without ADMIN_TOKEN it accepts only a loopback address.
+func listenAdmin(cfg config.AdminConfig) (net.Listener, error) {
+	listener, err := net.Listen("tcp", cfg.AdminAddr)
 	if err != nil {
 		return nil, fmt.Errorf("ADMIN_ADDR: listen: %w (the containers of a pod share their loopback: "+
 			"give each process its own ADMIN_ADDR, or none)", err)
 	}
-	if ip := boundIP(l); cfg.AdminToken == "" && !ip.IsLoopback() {
-		_ = l.Close()
+
+	ip := boundIP(listener)
+	if cfg.AdminToken == "" && !ip.IsLoopback() {
+		_ = listener.Close()
 		return nil, fmt.Errorf("ADMIN_ADDR: %s is %s, which is not a loopback address: set ADMIN_TOKEN", cfg.AdminAddr, ip)
 	}
-	return l, nil
+	return listener, nil
 }
 
 // boundIP returns the address of a TCP listener, to which the configured name has resolved.
 func boundIP(l net.Listener) net.IP { return l.Addr().(*net.TCPAddr).IP }
 
-// serve serves l in the background. stop gives open requests one second to finish.
-func serve(l net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
-	stopWithin := start(newHTTPServer(handler, log), l)
+// serve runs an HTTP server in the background. stop gives open requests one second to finish.
+func serve(listener net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
+	stopWithin := startServer(newHTTPServer(handler, log), listener)
 	return func() { stopWithin(time.Second) }
 }
 
-// newHTTPServer does not limit connections: clients that used up a limit would keep the probes out.
+// newHTTPServer returns a server with timeouts. It does not limit the number of connections, because clients that used
+// up such a limit would keep the probes out.
 func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
 	return &http.Server{
-		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
-		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		Handler:           handler,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       10 * time.Second,
+		WriteTimeout:      30 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    16 << 10,
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 }
 
-func start(server *http.Server, l net.Listener) (stopWithin func(time.Duration)) {
+// startServer runs the server in the background. stopWithin shuts it down gracefully, and closes the connections that
+// are still open after the timeout.
+func startServer(server *http.Server, listener net.Listener) (stopWithin func(time.Duration)) {
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(l) })
-	return func(limit time.Duration) {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
+	serving.Go(func() { _ = server.Serve(listener) })
+
+	return func(timeout time.Duration) {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		if server.Shutdown(ctx) != nil {
+
+		if err := server.Shutdown(ctx); err != nil {
 			_ = server.Close()
 		}
 		serving.Wait()

@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"sync/atomic"
+	"net/http"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -12,62 +13,80 @@ import (
 	"rabbitonce/proxy/sidecar"
 )
 
-// serveSidecar serves SIDECAR_ADDR, if any setting needs it. ctx ends when the shutdown begins.
+// serveSidecar serves SIDECAR_ADDR and runs the publisher, each only if a setting needs it, until stop is called.
+// ctx ends when the shutdown begins.
 func serveSidecar(ctx context.Context, p *process.Process) (stop func(), err error) {
-	if !p.Cfg.NeedsSidecar() && p.Outbound != nil { // for the outbox
-		return runPublisher(ctx, p), nil
-	}
+	publishes := p.Outbound != nil
 	if !p.Cfg.NeedsSidecar() {
+		if publishes { // the outbox needs the publisher, but no listener
+			return runPublisher(ctx, p), nil
+		}
 		return func() {}, nil
 	}
-	l, baseURL, err := sidecar.Listen(p.Cfg.SidecarConfig)
+
+	listener, baseURL, err := sidecar.Listen(p.Cfg.SidecarConfig)
 	if err != nil {
 		return nil, err
 	}
-	if p.Outbound != nil && p.Cfg.Publish.Token == "" && !boundIP(l).IsLoopback() {
-		_ = l.Close()
-		return nil, fmt.Errorf("SIDECAR_ADDR: %s is %s, which is not a loopback address: set PUBLISH_TOKEN", p.Cfg.SidecarAddr, l.Addr())
+	if publishes && p.Cfg.Publish.Token == "" && !boundIP(listener).IsLoopback() {
+		_ = listener.Close()
+		return nil, fmt.Errorf("SIDECAR_ADDR: %s is %s, which is not a loopback address: set PUBLISH_TOKEN",
+			p.Cfg.SidecarAddr, listener.Addr())
 	}
+
 	handler := &sidecar.Handler{Refusals: p.Refusals}
-	for _, q := range p.Queues {
-		if reporter := q.OfferReports(baseURL); reporter != nil {
+	for _, queue := range p.Queues {
+		reporter := queue.OfferReports(baseURL)
+		if reporter != nil { // only queues with long work accept reports
 			handler.Queues = append(handler.Queues, reporter)
 		}
 	}
-	p.Log.Info("listening for the service", "sidecar", l.Addr().String(), "url", baseURL)
-	if p.Outbound == nil {
-		return serve(l, handler, p.Log), nil
+
+	p.Log.Info("listening for the service", "sidecar", listener.Addr().String(), "url", baseURL)
+	if !publishes {
+		return serve(listener, handler, p.Log), nil
 	}
+
 	handler.Publishing = sidecar.NewPublishing(p.Cfg.Publish, p.Outbound, p.Registry, p.Log)
 	handler.Publishing.ShareMemory(p.PublishMemory)
-	return servePublishing(ctx, l, handler, p), nil
+	return servePublishing(ctx, listener, handler, p), nil
 }
 
-// servePublishing also runs the publisher. stop lets open requests finish within SHUTDOWN_GRACE, and then disconnects.
-func servePublishing(ctx context.Context, l net.Listener, handler *sidecar.Handler, p *process.Process) (stop func()) {
-	timeout := p.Cfg.Publish.Timeout
+// servePublishing serves the listener with limits that suit publish requests, and runs the publisher.
+// stop lets open requests finish within SHUTDOWN_GRACE, and then disconnects from the broker.
+func servePublishing(ctx context.Context, listener net.Listener, handler http.Handler, p *process.Process) (stop func()) {
+	publishTimeout := p.Cfg.Publish.Timeout
 	server := newHTTPServer(handler, p.Log)
-	server.ReadTimeout += timeout
-	server.WriteTimeout += timeout
+	server.ReadTimeout += publishTimeout
+	server.WriteTimeout += publishTimeout
 	server.MaxHeaderBytes = 2 * broker.DefaultFrameSize // so that the handler can explain the broker's limit
-	stopServer := start(server, l)
+
+	stopServerWithin := startServer(server, listener)
 	stopPublisher := runPublisher(ctx, p)
 
-	var exitBy atomic.Pointer[time.Time]
-	setExit := func() { exitBy.CompareAndSwap(nil, new(time.Now().Add(p.Cfg.ShutdownGrace))) }
-	context.AfterFunc(ctx, setExit)
+	// The grace period starts when ctx ends or stop is called, whichever comes first.
+	var exitDeadline time.Time
+	startGracePeriod := sync.OnceFunc(func() { exitDeadline = time.Now().Add(p.Cfg.ShutdownGrace) })
+	context.AfterFunc(ctx, startGracePeriod)
+
 	return func() {
-		setExit()
-		stopServer(min(timeout+time.Second, time.Until(*exitBy.Load())-broker.CloseTimeout))
+		startGracePeriod()
+		timeLeft := time.Until(exitDeadline) - broker.CloseTimeout // leave time to disconnect
+		stopServerWithin(min(publishTimeout+time.Second, timeLeft))
 		stopPublisher()
 	}
 }
 
-// runPublisher keeps the publisher connected beyond the end of ctx, until stop.
+// runPublisher runs the publisher in the background. The publisher stays connected after ctx has ended, until stop is
+// called. stop waits for the disconnect for at most broker.CloseTimeout.
 func runPublisher(ctx context.Context, p *process.Process) (stop func()) {
 	publishCtx, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	disconnected := make(chan struct{})
-	go func() { defer close(disconnected); p.Outbound.Run(publishCtx) }()
+	go func() {
+		defer close(disconnected)
+		p.Outbound.Run(publishCtx)
+	}()
+
 	return func() {
 		disconnect()
 		select {

@@ -1,0 +1,152 @@
+package admin
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/redrive"
+)
+
+// redriveRequest is the body of a redrive. Query options of the same names override it.
+type redriveRequest struct {
+	From   string   `json:"from"`
+	Reason []string `json:"reason"`
+	ID     []string `json:"id"`
+	Body   string   `json:"body"`
+	Limit  int      `json:"limit"`
+	Rate   float64  `json:"rate"`
+	DryRun bool     `json:"dry_run"`
+	Delete bool     `json:"delete"`
+
+	// These filters make up the selector.
+	IDContains string   `json:"id_contains"`
+	Status     []string `json:"status"`
+	Since      string   `json:"since"`
+	Until      string   `json:"until"`
+	Text       string   `json:"text"`
+	Group      []string `json:"group"`
+	Name       []string `json:"name"`
+}
+
+// redrive runs a redrive and streams the output of `rabbitonce redrive --json`. It stops early if the client
+// disconnects or processCtx ends. Once the redrive has begun, an error is reported in the last line and not returned.
+func (a *api) redrive(processCtx context.Context, r *request) error {
+	options, err := readRedriveOptions(r)
+	if err != nil {
+		return err
+	}
+
+	run, err := redrive.Prepare(r.queue.Config(), options, answer.OnHTTP)
+	if err != nil {
+		return err
+	}
+
+	clearDeadlines(r.w)
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	stopWatchingProcess := context.AfterFunc(processCtx, cancel)
+	defer stopWatchingProcess()
+
+	a.process.Log.Info("redrive on request",
+		"queue", run.Report.Queue, "from", run.Report.DeadLetterQueue, "dry_run", options.DryRun, "delete", options.Delete)
+
+	lines := &lineWriter{w: r.w, status: http.StatusOK}
+	err = run.Run(ctx, a.process.Cfg, &redrive.Output{Out: lines, Notes: io.Discard, JSON: true})
+
+	lastLine := redrive.Answer{Summary: &run.Report}
+	if err != nil {
+		lastLine.Error = err.Error()
+		lines.status = statusOf(err) // takes effect only if no line has been sent yet
+	}
+	_ = answer.PrintJSONLine(lines, lastLine) // fails only if the client is gone
+	return nil
+}
+
+// readRedriveOptions reads the request's body, and then its query options, which override the body.
+func readRedriveOptions(r *request) (*redrive.Options, error) {
+	input := redriveRequest{Rate: redrive.DefaultRate}
+	if err := readBody(r.Request, &input); err != nil {
+		return nil, err
+	}
+
+	err := firstError(
+		r.option("from", &input.From),
+		r.option("reason", &input.Reason),
+		r.option("id", &input.ID),
+		r.option("body", &input.Body),
+		r.option("limit", &input.Limit),
+		r.option("rate", &input.Rate),
+		r.option("dry_run", &input.DryRun),
+		r.option("delete", &input.Delete),
+	)
+	if err != nil {
+		return nil, err
+	}
+
+	selector, err := input.selector(r.options)
+	if err != nil {
+		return nil, err
+	}
+
+	return &redrive.Options{
+		From:     input.From,
+		Reasons:  input.Reason,
+		IDs:      input.ID,
+		Body:     input.Body,
+		Selector: selector,
+		Limit:    input.Limit,
+		Rate:     input.Rate,
+		DryRun:   input.DryRun,
+		Delete:   input.Delete,
+	}, nil
+}
+
+// selector builds a selector from the body's filters. A query option replaces the filter of the same name.
+func (r *redriveRequest) selector(query url.Values) (selector letter.Selector, err error) {
+	for _, name := range []string{"id_contains", "since", "until", "text"} {
+		if len(query[name]) > 1 {
+			return selector, answer.Usagef("%s is given more than once", name)
+		}
+	}
+
+	for name, values := range r.filters() {
+		if query.Has(name) {
+			values = query[name]
+		} else if values != nil && len(values) == 0 { // the body has an explicit []
+			return selector, answer.Usagef("%s: the list is empty", name)
+		}
+
+		flagName := strings.ReplaceAll(name, "_", "-")
+		for _, value := range values {
+			if err := selector.Set(flagName, value); err != nil {
+				return selector, answer.Usagef("%s: %v", name, err)
+			}
+		}
+	}
+	return selector, nil
+}
+
+// filters returns the values of each of the selector's filters. They are nil for a filter that the body omits.
+func (r *redriveRequest) filters() map[string][]string {
+	asList := func(text string) []string {
+		if text == "" {
+			return nil
+		}
+		return []string{text}
+	}
+
+	return map[string][]string{
+		"status":      r.Status,
+		"group":       r.Group,
+		"name":        r.Name,
+		"id_contains": asList(r.IDContains),
+		"since":       asList(r.Since),
+		"until":       asList(r.Until),
+		"text":        asList(r.Text),
+	}
+}
