@@ -8,59 +8,78 @@ import (
 	"rabbitonce/proxy/internal/wait"
 )
 
-// capacity measures a dead-letter queue that would drop its oldest letter when it is full.
+// capacity estimates whether a dead-letter queue is full, so that a new dead letter does not push out the oldest.
 type capacity struct {
 	depths func(ctx context.Context, queues []string) map[string]int
-	turn   wait.Semaphore // held from the count to the confirm; guards the rest
+	lock   wait.Semaphore // held from counting the queue until the confirm; guards the fields below
 
-	letters, bytes int64 // admitted since the queue was empty
+	// What this process has admitted since the queue was last empty.
+	admittedCount int64
+	admittedBytes int64
 }
 
-// Admit calls publish, unless a message of this size could be lost in the queue, or push another out of it.
+// Admit calls publish, unless a message of this size could be lost in the queue or push another message out of it.
+// In that case it returns the reason.
 func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func() error) error {
-	v := g.Verdict()
-	if err := v.Refusal(Publishing, queue); err != nil {
+	verdict := g.Verdict()
+	if err := verdict.Refusal(Publishing, queue); err != nil {
 		return err
 	}
-	limits := v.Limits[queue]
-	if queue != g.queue.DeadLetterQueue || !limits.Checked || limits.guessed || limits.MaxLength == NoLimit && limits.MaxBytes == NoLimit {
+
+	limits := verdict.Limits[queue]
+	if queue != g.queue.DeadLetterQueue || !limits.hasKnownLengthLimit() {
 		return publish()
 	}
-	if err := g.deadLetters.turn.Take(ctx); err != nil {
+
+	if err := g.deadLetters.lock.Take(ctx); err != nil {
 		return err
 	}
-	defer g.deadLetters.turn.Release()
-	key, err := g.deadLetters.exceeded(ctx, queue, limits, int64(size))
-	for _, d := range v.Dangers {
-		if d.Queue == queue && d.Key == key {
-			return fmt.Errorf("the queue %s seems full: redrive or delete dead letters, or change its limit, because %w", queue, d)
-		}
-	}
+	defer g.deadLetters.lock.Release()
+
+	exceededKey, err := g.deadLetters.reserve(ctx, queue, limits, int64(size))
 	if err != nil {
 		return err
 	}
+	for _, danger := range verdict.Dangers {
+		if danger.Queue == queue && danger.Key == exceededKey {
+			return fmt.Errorf("the queue %s seems full: redrive or delete dead letters, or change its limit, because %w",
+				queue, danger)
+		}
+	}
+
 	return publish()
 }
 
-// exceeded returns the key of the limit that one more letter would exceed, or "". AMQP counts no bytes, so the letters in the queue
-// are taken to have the mean size of those that this process has admitted. Another replica can still publish at the same moment.
-func (c *capacity) exceeded(ctx context.Context, queue string, limits Limits, size int64) (key string, err error) {
+// reserve checks whether the queue has room for a dead letter of this size. If so, it counts the dead letter as
+// admitted and returns "". Otherwise it returns the policy key of the limit that would be exceeded.
+// Another replica can still publish at the same moment. The caller must hold c.lock.
+func (c *capacity) reserve(ctx context.Context, queue string, limits Limits, size int64) (string, error) {
 	depths := c.depths(ctx, []string{queue}) // omits a missing queue
 	if depths == nil || ctx.Err() != nil {
-		return "", errors.New("the letters in the queue " + queue + ", which has a length limit, could not be counted: check the broker")
+		return "", errors.New("the letters in the queue " + queue +
+			", which has a length limit, could not be counted: check the broker")
 	}
-	ready, mean := int64(depths[queue]), size
-	if ready == 0 {
-		c.letters, c.bytes = 0, 0
-	} else if c.letters > 0 {
-		mean = c.bytes / c.letters
+
+	depth := int64(depths[queue])
+	if depth == 0 {
+		c.admittedCount = 0
+		c.admittedBytes = 0
 	}
+
+	// AMQP does not report a queue's bytes, so estimate them from the dead letters that this process has admitted.
+	meanSize := size
+	if c.admittedCount > 0 {
+		meanSize = c.admittedBytes / c.admittedCount
+	}
+
 	switch {
-	case ready >= limits.MaxLength:
+	case depth >= limits.MaxLength:
 		return keyMaxLength, nil
-	case ready*mean+size > limits.MaxBytes:
+	case depth*meanSize+size > limits.MaxBytes:
 		return keyMaxBytes, nil
 	}
-	c.letters, c.bytes = c.letters+1, c.bytes+size
+
+	c.admittedCount++
+	c.admittedBytes += size
 	return "", nil
 }

@@ -5,54 +5,70 @@ import (
 	"slices"
 )
 
-// catchAll warns of a topic exchange that routes the queue's name only by "#", as to an audit queue. A retried message then
-// arrives somewhere, but misses a queue that gets all other dead letters.
-func (f *finder) catchAll() {
-	if f.reading.routeOf(f.rules, f.Name).arrives != Yes {
+// checkCatchAll warns if dead letters that were retried end up only in a catch-all queue, such as an audit queue.
+//
+// A retried message has the source queue's name as its routing key. If a topic exchange matches that key only by "#",
+// the dead letter arrives somewhere, but misses the queue that gets all other dead letters.
+func (f *dangerFinder) checkCatchAll() {
+	if f.reading.routeOf(f.queue, f.queue.Name).arrives != Yes {
 		return
 	}
 
-	byName := f.followedBy(f.Name)
-	missed := slices.DeleteFunc(f.followedByEveryPublishedKey(), func(b binding) bool {
-		return slices.ContainsFunc(byName, b.hasSameDestination) || f.leadsStraightBack(b)
-	})
-	for _, b := range missed {
-		taken := leaving(b.Source, byName)
-		chosen := slices.ContainsFunc(taken, func(b binding) bool { return b.Key != "#" || b.leadsToQueue(f.Name) })
-		if len(taken) == 0 || chosen {
-			continue
-		}
+	afterRetry := f.followedBy(f.queue.Name)
 
-		s, _ := f.word(keyExchange)
-		wanted := f.nameDestinations(leaving(b.Source, missed))
-		reached := f.nameDestinations(taken)
-		effect := fmt.Sprintf("%s, which the exchange %s routes only to %s, so its dead letter misses %s",
-			returnsAs(f.Name), b.Source, reached, wanted)
-		remedy := fmt.Sprintf("bind %s to the exchange %s with the routing key %q, and keep its other bindings. "+
-			"If these dead letters belong only in %s, bind that instead", wanted, b.Source, f.Name, reached)
-		f.warn(s, effect, remedy)
-		return
+	var missed []binding
+	for _, usual := range f.followedByEveryPublishedKey() {
+		reachedAfterRetry := slices.ContainsFunc(afterRetry, usual.hasSameDestination)
+		if !reachedAfterRetry && !f.leadsStraightBack(usual) {
+			missed = append(missed, usual)
+		}
+	}
+
+	isDeliberate := func(b binding) bool { return b.Key != "#" || b.leadsToQueue(f.queue.Name) }
+	for _, b := range missed {
+		followed := bindingsStartingAt(b.Source, afterRetry)
+		onlyCatchAll := len(followed) > 0 && !slices.ContainsFunc(followed, isDeliberate)
+		if onlyCatchAll {
+			f.reportCatchAll(b.Source, followed, bindingsStartingAt(b.Source, missed))
+			return
+		}
 	}
 }
 
+// reportCatchAll warns that a retried message follows only an exchange's catch-all bindings, and misses others.
+func (f *dangerFinder) reportCatchAll(exchange string, followed, missed []binding) {
+	wanted := f.nameDestinations(missed)
+	reached := f.nameDestinations(followed)
+
+	effect := fmt.Sprintf("%s, which the exchange %s routes only to %s, so its dead letter misses %s",
+		describeReturnKey(f.queue.Name), exchange, reached, wanted)
+	remedy := fmt.Sprintf("bind %s to the exchange %s with the routing key %q, and keep its other bindings. "+
+		"If these dead letters belong only in %s, bind that instead", wanted, exchange, f.queue.Name, reached)
+	f.warn(f.queue.exchangeSetting(), effect, remedy)
+}
+
 // followedBy returns the bindings that a dead letter with this routing key follows.
-func (f *finder) followedBy(key string) []binding {
-	t := tracer{reading: f.reading, source: f.rules}
+func (f *dangerFinder) followedBy(key string) []binding {
+	t := tracer{reading: f.reading, source: f.queue}
 	t.trace(key)
 	return t.followed
 }
 
-// followedByEveryPublishedKey returns bindings to the destinations that get every dead letter that still has its original key.
-func (f *finder) followedByEveryPublishedKey() []binding {
-	published := f.reading.likelyKeys(f.rules)[1:] // the first is the queue's name
-	if len(published) == 0 {
+// followedByEveryPublishedKey returns the bindings to those destinations that a dead letter reaches with any of the
+// publishers' routing keys.
+func (f *dangerFinder) followedByEveryPublishedKey() []binding {
+	publishedKeys := f.reading.likelyKeys(f.queue)[1:] // the first key is the queue's name
+	if len(publishedKeys) == 0 {
 		return nil
 	}
 
-	common := f.followedBy(published[0])
-	for _, key := range published[1:] {
+	// Intersect the destinations of all keys.
+	common := f.followedBy(publishedKeys[0])
+	for _, key := range publishedKeys[1:] {
 		followed := f.followedBy(key)
-		common = slices.DeleteFunc(common, func(b binding) bool { return !slices.ContainsFunc(followed, b.hasSameDestination) })
+		common = slices.DeleteFunc(common, func(b binding) bool {
+			return !slices.ContainsFunc(followed, b.hasSameDestination)
+		})
 	}
 	return common
 }

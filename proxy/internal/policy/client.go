@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,10 +24,12 @@ const (
 )
 
 var (
-	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, and that the user has a permission entry in the vhost")
-	errRefused  = errors.New("the login was refused: check the password, and give the user the tag management")
-	errTooLong  = errors.New("the answer is too long: check the port and path in RABBITMQ_MANAGEMENT_URL")
-	errNonsense = errors.New("the answer is not that of RabbitMQ's management API: check the port and path in RABBITMQ_MANAGEMENT_URL")
+	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, " +
+		"and that the user has a permission entry in the vhost")
+	errRefused          = errors.New("the login was refused: check the password, and give the user the tag management")
+	errTooLong          = errors.New("the answer is too long: check the port and path in RABBITMQ_MANAGEMENT_URL")
+	errNotManagementAPI = errors.New("the answer is not that of RabbitMQ's management API: " +
+		"check the port and path in RABBITMQ_MANAGEMENT_URL")
 )
 
 // client asks the management API about one vhost (https://www.rabbitmq.com/docs/http-api-reference).
@@ -36,58 +39,85 @@ type client struct {
 	http    *http.Client
 }
 
-// newClient uses the broker's login, unless the URL has its own, and the broker's TLS settings. It neither follows a redirect nor
-// uses a proxy from the environment, so that the password goes to the configured host alone.
+// newClient returns a client for RABBITMQ_MANAGEMENT_URL. It uses the broker's credentials unless the URL has its own.
+// The client follows no redirect and uses no proxy, so that the password goes only to the configured host.
 func newClient(cfg *config.Config) (*client, error) {
 	address, err := management.ParseURL(cfg.ManagementURL.Reveal(), cfg.Vhost())
 	if err != nil {
 		return nil, fmt.Errorf("RABBITMQ_MANAGEMENT_URL: %w", err)
 	}
+
 	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
 	if err != nil {
 		return nil, fmt.Errorf("RABBITMQ_URL: %w", err)
 	}
+
 	if address.Username == "" {
 		login, err := cfg.Login(endpoints[0])
 		if err != nil {
 			return nil, err
 		}
-		address.Username, address.Password = login.Username, login.Password
+		address.Username = login.Username
+		address.Password = login.Password
 	}
+
 	files := cfg.TLSFiles()
-	if !slices.ContainsFunc(endpoints, func(e config.Endpoint) bool { return e.Host == address.Hostname }) {
-		files.ServerName = "" // it is that of the broker's hosts
+	isBrokerHost := slices.ContainsFunc(endpoints, func(e config.Endpoint) bool { return e.Host == address.Hostname })
+	if !isBrokerHost {
+		files.ServerName = "" // the configured server name is valid only for the broker's hosts
 	}
-	transport := &http.Transport{}
-	if transport.TLSClientConfig, err = files.Load(""); err != nil {
+	tlsConfig, err := files.Load("")
+	if err != nil {
 		return nil, err
 	}
+
+	return &client{
+		address: address,
+		vhost:   url.PathEscape(cfg.Vhost()),
+		http:    newHTTPClient(cfg, tlsConfig),
+	}, nil
+}
+
+// newHTTPClient returns a client that dials as the broker's connections do, without proxies or redirects.
+func newHTTPClient(cfg *config.Config, tlsConfig *tls.Config) *http.Client {
+	transport := &http.Transport{TLSClientConfig: tlsConfig}
 	if dial := cfg.BrokerDialer(); dial != nil {
 		transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 			return dial(ctx, address, requestTimeout)
 		}
 	}
-	return &client{address: address, vhost: url.PathEscape(cfg.Vhost()), http: &http.Client{
-		Transport: transport, Timeout: requestTimeout,
+
+	return &http.Client{
+		Transport:     transport,
+		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	}
 }
 
-// policies returns a prepared list. A paged answer is an object and so an error: a part must never pass for the whole.
-func (c *client) policies(ctx context.Context, operator bool) (list []Policy, err error) {
+// policies returns the vhost's policies of one kind, sorted and compiled by [prepare].
+// A paged response is a JSON object and therefore an error: a partial list must never be taken for the whole.
+func (c *client) policies(ctx context.Context, kind policyKind) ([]Policy, error) {
 	path := "policies/" + c.vhost
-	if operator {
+	if kind == operatorPolicy {
 		path = "operator-" + path
 	}
-	err = c.get(ctx, path, &list, func() bool {
-		return list != nil && !slices.ContainsFunc(list, func(p Policy) bool { return p.Name == "" || p.Definition == nil })
-	})
-	// A proxy that decodes %2F turns the request for the vhost / into one for all vhosts.
-	list = slices.DeleteFunc(list, func(p Policy) bool { return p.Vhost != "" && url.PathEscape(p.Vhost) != c.vhost })
-	prepare(list, operator)
-	return list, err
+
+	var list []Policy
+	isIncomplete := func(p Policy) bool { return p.Name == "" || p.Definition == nil }
+	plausible := func() bool { return list != nil && !slices.ContainsFunc(list, isIncomplete) }
+	if err := c.get(ctx, path, &list, plausible); err != nil {
+		return nil, err
+	}
+
+	// A proxy that decodes %2F turns the request for the vhost / into a request for all vhosts.
+	inOtherVhost := func(p Policy) bool { return p.Vhost != "" && url.PathEscape(p.Vhost) != c.vhost }
+	list = slices.DeleteFunc(list, inOtherVhost)
+
+	prepare(list, kind)
+	return list, nil
 }
 
+// queueAnswer is a queue as the management API describes it.
 type queueAnswer struct {
 	Type           string         `json:"type"`
 	Durable        bool           `json:"durable"`
@@ -98,13 +128,18 @@ type queueAnswer struct {
 	Effective      any            `json:"effective_policy_definition"` // nil: the broker does not say which policies apply
 }
 
-// queue asks without statistics, which can be ten seconds old. The policies are then current, or absent as on RabbitMQ 3.10.
+// queue fetches one queue. It disables statistics, which can be ten seconds old. The names of the queue's policies are
+// then current, or absent as on RabbitMQ 3.10.
 func (c *client) queue(ctx context.Context, name string) (*queueAnswer, error) {
-	q := &queueAnswer{}
-	return q, c.get(ctx, "queues/"+c.vhost+"/"+url.PathEscape(name)+"?disable_stats=true", q, func() bool { return q.Type != "" })
+	path := "queues/" + c.vhost + "/" + url.PathEscape(name) + "?disable_stats=true"
+
+	answer := &queueAnswer{}
+	plausible := func() bool { return answer.Type != "" }
+	err := c.get(ctx, path, answer, plausible)
+	return answer, err
 }
 
-// exchanges returns all of the vhost, by name. Asking about a single one would need a permission on it.
+// exchanges returns all exchanges of the vhost, by name. Fetching a single exchange would need a permission on it.
 func (c *client) exchanges(ctx context.Context) (map[string]exchange, error) {
 	var list []exchange
 	path := "exchanges/" + c.vhost + "?disable_stats=true&columns=name,type,arguments"
@@ -119,7 +154,7 @@ func (c *client) exchanges(ctx context.Context) (map[string]exchange, error) {
 	return byName, nil
 }
 
-// bindingsFrom returns an empty list for an exchange that does not exist.
+// bindingsFrom returns the bindings whose source is the exchange. The list is empty if the exchange does not exist.
 func (c *client) bindingsFrom(ctx context.Context, exchange string) ([]binding, error) {
 	return c.bindings(ctx, "exchanges/"+c.vhost+"/"+url.PathEscape(cmp.Or(exchange, "amq.default"))+"/bindings/source")
 }
@@ -136,37 +171,59 @@ func (c *client) bindings(ctx context.Context, path string) ([]binding, error) {
 	return list, nil
 }
 
-// get decodes an answer, which must be plausible. Its errors quote nothing of the body, which could come from any server.
-func (c *client) get(ctx context.Context, path string, into any, plausible func() bool) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.address.API+path, http.NoBody)
+// get fetches a path of the API and decodes the JSON response into result. plausible then reports whether result looks
+// like RabbitMQ's response. Errors never quote the body, which could come from any server.
+func (c *client) get(ctx context.Context, path string, result any, plausible func() bool) error {
+	address := c.address.API + path
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
-		return fmt.Errorf("GET %s: %w", c.address.API+path, err)
+		return fmt.Errorf("GET %s: %w", address, err)
 	}
 	request.SetBasicAuth(c.address.Username, c.address.Password)
+
 	response, err := c.http.Do(request)
 	if err != nil {
 		return fmt.Errorf("%w; check RABBITMQ_MANAGEMENT_URL, and that the plugin rabbitmq_management is enabled", err)
 	}
 	defer func() { _ = response.Body.Close() }()
+
+	if err := decodeResponse(response, result, plausible); err != nil {
+		return fmt.Errorf("GET %s: %w", address, err)
+	}
+	return nil
+}
+
+// decodeResponse decodes at most maxAnswer bytes of a successful response into result, which must then be plausible.
+func decodeResponse(response *http.Response, result any, plausible func() bool) error {
+	if response.StatusCode != http.StatusOK {
+		return statusError(response.StatusCode)
+	}
+
 	body := &io.LimitedReader{R: response.Body, N: maxAnswer}
 	decoder := json.NewDecoder(body)
 	decoder.UseNumber()
-	switch status := response.StatusCode; {
-	case status == http.StatusNotFound:
-		err = errNotFound
-	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		err = errRefused
-	case status/100 == 3:
-		err = fmt.Errorf("%d: redirects are not followed, so put the final address into RABBITMQ_MANAGEMENT_URL", status)
-	case status != http.StatusOK:
-		err = fmt.Errorf("%d: see the log of the broker, or of a proxy in front of it", status)
-	case decoder.Decode(into) != nil || !plausible():
-		err = errNonsense
-		if body.N == 0 {
-			err = errTooLong
-		}
-	default:
+	err := decoder.Decode(result)
+
+	switch {
+	case err == nil && plausible():
 		return nil
+	case body.N == 0: // the limit was reached
+		return errTooLong
 	}
-	return fmt.Errorf("GET %s: %w", c.address.API+path, err)
+	return errNotManagementAPI
+}
+
+// statusError explains an HTTP status other than 200.
+func statusError(status int) error {
+	isRedirect := status/100 == 3
+
+	switch {
+	case status == http.StatusNotFound:
+		return errNotFound
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return errRefused
+	case isRedirect:
+		return fmt.Errorf("%d: redirects are not followed, so put the final address into RABBITMQ_MANAGEMENT_URL", status)
+	}
+	return fmt.Errorf("%d: see the log of the broker, or of a proxy in front of it", status)
 }

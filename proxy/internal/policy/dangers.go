@@ -19,180 +19,293 @@ const (
 	roleDestination // a queue behind the source queue's dead-letter exchange
 )
 
-// overflowCaution follows the danger of a length limit, whose obvious cure loses messages in another way.
+// overflowCaution is appended to the danger of a length limit, whose obvious fix loses messages in another way.
 const overflowCaution = ". Setting overflow to reject-publish helps only if every publisher uses confirms and resends, " +
 	"which a dead-letter exchange normally does not"
 
-// finder collects the dangers of one queue under one set of rules. The table in docs/policies.md lists them.
-type finder struct {
-	rules
+// dangerFinder collects the dangers of one queue under one set of rules. The table in docs/policies.md lists them.
+// Its check methods add to found, and its advise methods return the text of a remedy.
+type dangerFinder struct {
+	queue   queueRules
 	role    role
 	limits  Limits
-	reading *Reading
+	reading *Reading // nil if policies are unchecked
 	vhost   string
 	guessed bool // it is not known whether the policies apply
 	found   []Danger
 }
 
-func (f *finder) source(q *config.Queue) {
-	f.flags("the queue, its bindings and its messages are deleted when the last replica stops or loses the broker")
-	if f.AutoDelete && q.Ordering.Enabled() && f.Arguments["x-single-active-consumer"] != true {
+// checkSource finds all dangers of a source queue.
+func (f *dangerFinder) checkSource(cfg *config.Queue) {
+	ordered := cfg.Ordering.Enabled()
+
+	f.checkDurability("the queue, its bindings and its messages are deleted " +
+		"when the last replica stops or loses the broker")
+
+	singleActive, _ := f.queue.Arguments["x-single-active-consumer"].(bool)
+	if f.queue.AutoDelete && ordered && !singleActive {
 		f.warnOfDeclaration("single-active-consumer", "with x-single-active-consumer",
-			"the consumer timeout deletes this ordered queue, and a long pause or a lack of memory for a body can change its order")
+			"the consumer timeout deletes this ordered queue, "+
+				"and a long pause or a lack of memory for a body can change its order")
 	}
-	f.deadLettering(q)
-	f.expiry("the queue, its bindings and its messages")
-	f.sourceDeliveryLimit(q.Ordering.Enabled())
-	if s, ok := f.word(keyDelayedRetry); ok && s.text != "disabled" && f.Type == broker.TypeQuorum && q.Ordering.Enabled() {
-		f.refuse(Ordering, s, "later messages overtake a returned one, which breaks ORDERING", "The queue is not processed", f.remove(s))
+
+	f.checkDeadLettering(cfg)
+	f.checkExpiry("the queue, its bindings and its messages")
+	f.checkSourceDeliveryLimit(ordered)
+	if ordered {
+		f.checkDelayedRetry()
 	}
-	if s, ok := f.lowest(keyConsumerTimeout); ok && s.duration() < 2*config.LongestHold {
-		if q.Ordering.Enabled() || s.duration() < 2*q.Forward.Timeout { // otherwise a wait queue takes the message in time
-			f.warn(s, fmt.Sprintf("the broker takes back a message that is held for %v, which a slow request or a wait under ORDERING "+
-				"can exceed", s.duration()), f.remove(s))
-		}
-	}
+	f.checkConsumerTimeout(cfg)
 }
 
-func (f *finder) sourceDeliveryLimit(ordered bool) {
-	switch s, ok := f.deliveryLimit(); {
-	case !ok:
-	case ordered: // it cannot escape the limit through a wait queue, and a closed channel counts in every version
-		f.warn(s, "with ORDERING, each restart, crash, lost connection and lack of memory for a body returns all held messages, "+
-			"until the broker drops or dead-letters them", f.liftDeliveryLimit(s))
-	case f.dropsAsCycle():
-		f.warn(s, fmt.Sprintf("no dead-letter exchange keeps a message that is returned more than %d time(s): %s", s.number, f.cycle()),
-			f.liftDeliveryLimit(s))
-	case s.number < broker.ArrivalLimit:
-		f.warn(s, fmt.Sprintf("the broker drops or dead-letters a message that is returned more than %d time(s), "+
-			"as by a crash or a lost connection", s.number), f.raiseDeliveryLimit(s))
+// checkDelayedRetry refuses ORDERING on a quorum queue that delays returned messages.
+func (f *dangerFinder) checkDelayedRetry() {
+	delayedRetry, ok := f.queue.textSetting(keyDelayedRetry)
+	if !ok || delayedRetry.text == "disabled" || f.queue.Type != broker.TypeQuorum {
+		return
 	}
+
+	const effect = "later messages overtake a returned one, which breaks ORDERING"
+	danger := f.newDanger(delayedRetry, effect, f.adviseRemoving(delayedRetry))
+	f.refuse(danger, Ordering, "The queue is not processed")
 }
 
-func (f *finder) deadLetterQueue() {
-	f.flags("the queue and its dead letters are deleted when its last consumer ends")
-	f.expiresDeadLetters()
-	if f.limits.Checked && !f.guessed {
-		f.displacesDeadLetters(". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time")
-	} else {
-		f.displacesDeadLetters("")
+// checkConsumerTimeout warns of a consumer timeout that is less than twice the time for which a message can be held.
+func (f *dangerFinder) checkConsumerTimeout(cfg *config.Queue) {
+	timeout, ok := f.queue.numberSetting(keyConsumerTimeout)
+	if !ok || timeout.duration() >= 2*config.LongestHold {
+		return
 	}
-	f.expiry("the queue and its dead letters")
-	if s, ok := f.deliveryLimit(); ok && (f.limits.Checked || f.Arguments["x-"+keyDeliveryLimit] != nil) {
-		f.warn(s, fmt.Sprintf("the broker deletes a dead letter that is returned more than %d time(s), "+
-			"as by viewing it in the management UI or by an interrupted redrive", s.number), f.liftDeliveryLimit(s))
+
+	// Without ORDERING only the request counts, because a message that waits moves to a wait queue in time.
+	if !cfg.Ordering.Enabled() && timeout.duration() >= 2*cfg.Forward.Timeout {
+		return
 	}
+
+	effect := fmt.Sprintf("the broker takes back a message that is held for %v, "+
+		"which a slow request or a wait under ORDERING can exceed", timeout.duration())
+	f.warn(timeout, effect, f.adviseRemoving(timeout))
 }
 
-func (f *finder) expiresDeadLetters() {
-	s, ok := f.lowest(keyTTL)
+// checkSourceDeliveryLimit warns if the source queue's delivery limit can lose messages.
+func (f *dangerFinder) checkSourceDeliveryLimit(ordered bool) {
+	limit, ok := f.queue.deliveryLimit()
 	if !ok {
 		return
 	}
 
-	remedy := f.remove(s)
-	if _, passesOn := f.deadLetterTarget(); passesOn && f.role == roleDeadLetters { // where to is not read
-		if s.from != nil && s.from.isOnlyFor(f.Name) {
+	switch {
+	case ordered:
+		// An ordered message cannot escape the limit through a wait queue, and a closed channel counts as a return in
+		// every version of the broker.
+		effect := "with ORDERING, each restart, crash, lost connection and lack of memory for a body " +
+			"returns all held messages, until the broker drops or dead-letters them"
+		f.warn(limit, effect, f.adviseNoDeliveryLimit(limit))
+
+	case f.dropsAsCycle():
+		effect := fmt.Sprintf("no dead-letter exchange keeps a message that is returned more than %d time(s): %s",
+			limit.number, f.describeCycle())
+		f.warn(limit, effect, f.adviseNoDeliveryLimit(limit))
+
+	case limit.number < broker.ArrivalLimit:
+		effect := fmt.Sprintf("the broker drops or dead-letters a message that is returned more than %d time(s), "+
+			"as by a crash or a lost connection", limit.number)
+		f.warn(limit, effect, f.adviseHigherDeliveryLimit(limit))
+	}
+}
+
+// checkDeadLetterQueue finds all dangers of DEADLETTER_QUEUE.
+func (f *dangerFinder) checkDeadLetterQueue() {
+	f.checkDurability("the queue and its dead letters are deleted when its last consumer ends")
+	f.checkDeadLetterTTL()
+
+	var mitigation string
+	if f.limits.Checked && !f.guessed { // see Guard.Admit
+		mitigation = ". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time"
+	}
+	f.checkDeadLetterOverflow(mitigation)
+
+	f.checkExpiry("the queue and its dead letters")
+
+	// A policy that has not been read may lift the broker's default limit, but not a limit in an argument.
+	limit, hasLimit := f.queue.deliveryLimit()
+	limitIsCertain := f.limits.Checked || f.queue.argument(keyDeliveryLimit) != nil
+	if hasLimit && limitIsCertain {
+		effect := fmt.Sprintf("the broker deletes a dead letter that is returned more than %d time(s), "+
+			"as by viewing it in the management UI or by an interrupted redrive", limit.number)
+		f.warn(limit, effect, f.adviseNoDeliveryLimit(limit))
+	}
+}
+
+// checkDeadLetterTTL warns of a message TTL on a queue that holds dead letters.
+func (f *dangerFinder) checkDeadLetterTTL() {
+	ttl, ok := f.queue.numberSetting(keyTTL)
+	if !ok {
+		return
+	}
+
+	remedy := f.adviseRemoving(ttl)
+
+	// If DEADLETTER_QUEUE has its own dead-letter exchange, the TTL may be intended. That route is not read.
+	_, hasExchange := f.queue.deadLetterTarget()
+	if hasExchange && f.role == roleDeadLetters {
+		if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) {
 			remedy = "remove the key from the policy"
 		}
 		remedy = "keep the TTL if the queue is meant to pass them on to its own dead-letter exchange. Otherwise " + remedy
 	}
-	f.warn(s, fmt.Sprintf("dead letters are kept for only %v", s.duration()), remedy)
+
+	f.warn(ttl, fmt.Sprintf("dead letters are kept for only %v", ttl.duration()), remedy)
 }
 
-func (f *finder) displacesDeadLetters(whenFull string) {
-	for _, s := range f.dropsOldest() {
-		f.warn(s, "a dead letter that arrives in the full queue deletes the oldest"+whenFull+overflowCaution, f.remove(s))
+// checkDeadLetterOverflow warns of each length limit at which a queue deletes its oldest dead letter.
+// mitigation is added to the warning, and may be empty.
+func (f *dangerFinder) checkDeadLetterOverflow(mitigation string) {
+	for _, limit := range f.queue.dropHeadLimits() {
+		effect := "a dead letter that arrives in the full queue deletes the oldest" + mitigation + overflowCaution
+		f.warn(limit, effect, f.adviseRemoving(limit))
 	}
 }
 
-// waitQueue refuses a queue that cannot be kept alive only if its expiry is shorter than maxAge. A message that waits in the
-// process is in danger too: each consumer timeout counts towards its delivery limit.
-func (f *finder) waitQueue(maxAge time.Duration) {
+// checkWaitQueue finds all dangers of a wait queue, and refuses publishing to a queue that can lose waiting messages.
+// maxAge is RETRY_MAX_AGE.
+func (f *dangerFinder) checkWaitQueue(maxAge time.Duration) {
 	const meanwhile = "Messages wait in the process instead"
-	if s, _ := f.word(keyOverflow); !f.refusesWhenFull() { // at-least-once dead-lettering needs it
-		f.refuse(Publishing, s, "the broker deletes a waiting message if the source queue does not take it back", meanwhile,
-			f.change(s, "reject-publish"))
+
+	if !f.queue.refusesWhenFull() { // at-least-once dead-lettering needs reject-publish
+		const effect = "the broker deletes a waiting message if the source queue does not take it back"
+		overflow, _ := f.queue.textSetting(keyOverflow)
+		danger := f.newDanger(overflow, effect, f.adviseChanging(overflow, "reject-publish"))
+		f.refuse(danger, Publishing, meanwhile)
 	}
-	millis, _ := toNumber(f.Arguments["x-"+keyTTL])
-	s, ok := f.lowest(keyExpires)
-	if ok && (s.duration() <= 2*time.Duration(millis)*time.Millisecond || f.cannotRefresh() && s.duration() <= maxAge) {
-		f.refuse(Publishing, s, "the broker can delete the queue while messages wait in it", meanwhile, f.remove(s))
-	} else {
-		f.expiry("the queue and its waiting messages")
+
+	expiry, ok := f.queue.numberSetting(keyExpires)
+	if ok && f.waitQueueExpiresTooSoon(expiry.duration(), maxAge) {
+		const effect = "the broker can delete the queue while messages wait in it"
+		danger := f.newDanger(expiry, effect, f.adviseRemoving(expiry))
+		f.refuse(danger, Publishing, meanwhile)
+		return
+	}
+
+	f.checkExpiry("the queue and its waiting messages")
+}
+
+// waitQueueExpiresTooSoon reports whether a wait queue's expiry is so short that the queue must not be used.
+func (f *dangerFinder) waitQueueExpiresTooSoon(expiry, maxAge time.Duration) bool {
+	ttlMillis, _ := toNumber(f.queue.argument(keyTTL))
+	waitTime := time.Duration(ttlMillis) * time.Millisecond
+	if expiry <= 2*waitTime {
+		return true
+	}
+
+	// A queue that cannot be kept alive is still used if it outlasts maxAge. Waiting in the process is a risk too:
+	// each consumer timeout counts towards a message's delivery limit.
+	return f.cannotRefresh() && expiry <= maxAge
+}
+
+// checkDurability warns of a queue that is not durable, or that is auto-delete.
+func (f *dangerFinder) checkDurability(autoDeleteEffect string) {
+	declarationKnown := f.queue.Arguments != nil
+	if declarationKnown && !f.queue.Durable {
+		f.warnOfDeclaration("durable", "as durable",
+			"the queue "+f.queue.Name+" is not durable, so a broker restart loses all its messages")
+	}
+
+	if f.queue.AutoDelete {
+		f.warnOfDeclaration("auto-delete", "without auto-delete",
+			"the queue "+f.queue.Name+" is auto-delete: "+autoDeleteEffect)
 	}
 }
 
-// flags warns of a queue that is not durable, or is auto-delete with this effect.
-func (f *finder) flags(effect string) {
-	if f.Arguments != nil && !f.Durable {
-		f.warnOfDeclaration("durable", "as durable", "the queue "+f.Name+" is not durable, so a broker restart loses all its messages")
-	}
-	if f.AutoDelete {
-		f.warnOfDeclaration("auto-delete", "without auto-delete", "the queue "+f.Name+" is auto-delete: "+effect)
-	}
+// warnOfDeclaration adds a danger that only declaring the queue again can remove.
+// howToDeclare ends the remedy, for example "as durable".
+func (f *dangerFinder) warnOfDeclaration(key, howToDeclare, what string) {
+	f.found = append(f.found, Danger{
+		Queue:  f.queue.Name,
+		Key:    key,
+		What:   what,
+		Remedy: f.adviseRedeclaring() + howToDeclare,
+	})
 }
 
-func (f *finder) warnOfDeclaration(key, how, what string) {
-	f.found = append(f.found, Danger{Queue: f.Name, Key: key, What: what, Remedy: f.redeclare() + how})
-}
-
-func (f *finder) expiry(contents string) {
-	s, ok := f.lowest(keyExpires)
+// checkExpiry warns if the broker deletes the queue when it is unused. contents names what would be lost.
+func (f *dangerFinder) checkExpiry(contents string) {
+	expiry, ok := f.queue.numberSetting(keyExpires)
 	if !ok {
 		return
 	}
-	what := fmt.Sprintf("%s are deleted when no replica has been connected for %v", contents, s.duration())
+
+	effect := fmt.Sprintf("%s are deleted when no replica has been connected for %v", contents, expiry.duration())
 	if f.cannotRefresh() {
-		what = fmt.Sprintf("%s are deleted after %v without a consumer, even while replicas run: "+
-			"on this version of RabbitMQ, keeping the queue alive would use up a delivery limit", contents, s.duration())
+		effect = fmt.Sprintf("%s are deleted after %v without a consumer, even while replicas run: "+
+			"on this version of RabbitMQ, keeping the queue alive would use up a delivery limit", contents, expiry.duration())
 	}
-	f.warn(s, what, f.remove(s))
+	f.warn(expiry, effect, f.adviseRemoving(expiry))
 }
 
-func (f *finder) cannotRefresh() bool {
-	return f.Type == broker.TypeQuorum && f.version > 0 && f.limits.Refresh(f.version) == RefreshIfEmpty
-}
-
-func (f *finder) warn(s setting, effect, remedy string) {
-	f.found = append(f.found, f.danger(s, effect, remedy))
-}
-
-func (f *finder) refuse(use Use, s setting, effect, meanwhile, remedy string) {
-	f.addRefused(f.danger(s, effect, remedy), use, meanwhile)
-}
-
-// addRefused only warns if the rules in force are unchecked or guessed, because a refusal on a guess could stop a sound setup for good.
-func (f *finder) addRefused(d Danger, use Use, meanwhile string) {
-	probed := use == Rejecting && f.TargetMissing
-	if (f.reading != nil || probed) && !f.guessed {
-		d.Refused, d.What = use, d.What+". "+meanwhile
+// cannotRefresh reports whether the process is known to be unable to restart the queue's expiry while the queue holds
+// messages.
+func (f *dangerFinder) cannotRefresh() bool {
+	if f.queue.Type != broker.TypeQuorum || f.queue.version <= versionUnknown {
+		return false
 	}
-	f.found = append(f.found, d)
+	return f.limits.Refresh(f.queue.version) == RefreshIfEmpty
 }
 
-// danger names the key, its value, the queue and the policy, and then their effect.
-func (f *finder) danger(s setting, effect, remedy string) Danger {
-	d := Danger{Queue: f.Name, Key: s.key, Remedy: remedy}
-	value := strconv.FormatInt(s.number, 10)
-	if len(f.numbers(s.key)) == 0 && s.key != keyDeliveryLimit {
-		value = strconv.Quote(s.text)
+// warn adds a danger that forbids nothing.
+func (f *dangerFinder) warn(cause setting, effect, remedy string) {
+	f.found = append(f.found, f.newDanger(cause, effect, remedy))
+}
+
+// refuse adds a danger that forbids a use of the queue. meanwhile says what happens to the messages instead.
+// If the rules are unchecked or guessed, it only warns: a wrong refusal could stop a sound setup permanently.
+func (f *dangerFinder) refuse(danger Danger, use Use, meanwhile string) {
+	provenByProbe := use == Rejecting && f.queue.TargetMissing
+	checked := f.reading != nil || provenByProbe
+	if checked && !f.guessed {
+		danger.Refused = use
+		danger.What += ". " + meanwhile
 	}
+
+	f.found = append(f.found, danger)
+}
+
+// newDanger returns a danger whose text describes the setting that causes it, and then the effect.
+func (f *dangerFinder) newDanger(cause setting, effect, remedy string) Danger {
+	danger := Danger{
+		Queue:  f.queue.Name,
+		Key:    cause.key,
+		What:   f.describeSetting(cause) + ": " + effect,
+		Remedy: remedy,
+	}
+	if cause.policy != nil {
+		danger.Policy = cause.policy.Name
+	}
+	return danger
+}
+
+// describeSetting names a setting's key and value, and its origin: a policy, an argument or the broker's default.
+func (f *dangerFinder) describeSetting(s setting) string {
+	queue := f.queue.Name
+	argument := f.queue.argument(s.key)
+
+	value := strconv.Quote(s.text)
+	isNumber := len(f.queue.numberSources(s.key)) > 0 || s.key == keyDeliveryLimit // that key has a default
+	if isNumber {
+		value = strconv.FormatInt(s.number, 10)
+	}
+
 	switch {
-	case s.from != nil && s.from.matcher == nil && f.guessed:
-		d.Policy = s.from.Name
-		d.What = fmt.Sprintf("%s sets %s %s, and its pattern may match the queue %s", s.from.title(), s.key, value, f.Name)
-	case s.from != nil:
-		d.Policy, d.What = s.from.Name, fmt.Sprintf("%s sets %s %s on the queue %s", s.from.title(), s.key, value, f.Name)
-	case f.Arguments["x-"+s.key] == "":
-		d.What = fmt.Sprintf(`the queue %s was declared with x-%s ""`, f.Name, s.key)
-	case f.Arguments["x-"+s.key] != nil:
-		d.What = fmt.Sprintf("the queue %s was declared with x-%s %v", f.Name, s.key, f.Arguments["x-"+s.key])
+	case s.policy != nil && s.policy.matcher == nil && f.guessed: // the pattern could not be evaluated
+		return fmt.Sprintf("%s sets %s %s, and its pattern may match the queue %s", s.policy.title(), s.key, value, queue)
+	case s.policy != nil:
+		return fmt.Sprintf("%s sets %s %s on the queue %s", s.policy.title(), s.key, value, queue)
+	case argument == "":
+		return fmt.Sprintf(`the queue %s was declared with x-%s ""`, queue, s.key)
+	case argument != nil:
+		return fmt.Sprintf("the queue %s was declared with x-%s %v", queue, s.key, argument)
 	case f.reading == nil:
-		d.What = fmt.Sprintf("the queue %s has the broker's default %s of %s, unless a policy changes it", f.Name, s.key, value)
-	default:
-		d.What = fmt.Sprintf("the queue %s has the broker's default %s of %s", f.Name, s.key, value)
+		return fmt.Sprintf("the queue %s has the broker's default %s of %s, unless a policy changes it", queue, s.key, value)
 	}
-	d.What += ": " + effect
-	return d
+	return fmt.Sprintf("the queue %s has the broker's default %s of %s", queue, s.key, value)
 }

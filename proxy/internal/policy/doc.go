@@ -1,12 +1,14 @@
 // Package policy finds out what is in force on a queue, and how that can lose messages.
 //
-// A queue's rules come from its arguments, one policy and one operator policy. AMQP shows only the arguments, so a [Reader] gets
-// the policies from the management API, if RABBITMQ_MANAGEMENT_URL is set. [Judge] merges both into a [Verdict]: the [Limits] that
-// the process adapts to, and each [Danger] that it warns of or refuses. A [Guard] keeps the verdict of one source queue current.
+// A queue's rules come from its arguments, one policy and one operator policy. AMQP shows only the arguments, so a
+// [Reader] gets the policies from the management API, if RABBITMQ_MANAGEMENT_URL is set. [Judge] merges both into a
+// [Verdict]: the [Limits] that the process adapts to, and each [Danger] that it warns of or refuses. A [Guard] keeps
+// the verdict of one source queue current.
 //
-// A reading includes the exchanges, bindings and queues behind a source queue's dead-letter exchange. [Verdict.Routes] follows a
-// routing key through them, without a request.
+// A reading includes the exchanges, bindings and queues behind a source queue's dead-letter exchange. [Verdict.Routes]
+// follows a routing key through them, without a request.
 //
-// The process runs [Reader.Run]. If the API fails, the last [Reading] stays in force. Only rejects can have to wait for the first.
-// A start waits for the first reading at most 5 seconds. Of policies with tied priorities, the most dangerous is assumed to apply.
+// The process runs [Reader.Run]. If the API fails, the last [Reading] stays in force. Consuming waits at most 5 seconds
+// for the first reading; only rejects may have to wait longer. Of policies with tied priorities, the most dangerous is
+// assumed to apply.
 package policy

@@ -12,6 +12,9 @@ const (
 	typeFanout = "fanout"
 )
 
+// defaultExchange is the name of the exchange that routes a message to the queue that its routing key names.
+const defaultExchange = ""
+
 // exchange is an exchange as the management API lists it.
 type exchange struct {
 	Name      string         `json:"name"`
@@ -40,7 +43,7 @@ func (e exchange) routesByKey() bool {
 	return e.Type == typeDirect || e.Type == typeTopic || e.Type == typeFanout
 }
 
-// matches reports whether a message with this routing key is known to follow one of the exchange's bindings.
+// matches reports whether a message with this routing key is known to follow b, a binding of this exchange.
 func (e exchange) matches(b binding, key string) bool {
 	switch e.Type {
 	case typeDirect:
@@ -51,20 +54,27 @@ func (e exchange) matches(b binding, key string) bool {
 	return e.Type == typeFanout
 }
 
-// matchesTopic takes * for one word of the key, and # for any number of words.
+// matchesTopic reports whether a routing key matches the pattern of a topic binding, in which * stands for one word
+// and # for any number of words.
 func matchesTopic(pattern, key string) bool {
 	words := topicWords(key)
-	matched := make([]bool, len(words)+1) // matched[n]: the pattern so far matches the first n words
+
+	// matched[n] says whether the parts of the pattern read so far match exactly the first n words.
+	matched := make([]bool, len(words)+1)
 	matched[0] = true
 
 	for _, part := range topicWords(pattern) {
 		next := make([]bool, len(matched))
 		next[0] = part == "#" && matched[0]
+
 		for i, word := range words {
 			if part == "#" {
-				next[i+1] = next[i] || matched[i+1]
+				takesThisWord := next[i]
+				takesNoWord := matched[i+1]
+				next[i+1] = takesThisWord || takesNoWord
 			} else {
-				next[i+1] = matched[i] && (part == "*" || part == word)
+				wordMatches := part == "*" || part == word
+				next[i+1] = matched[i] && wordMatches
 			}
 		}
 		matched = next
@@ -85,26 +95,28 @@ func hasWildcard(pattern string) bool {
 	return slices.Contains(words, "*") || slices.Contains(words, "#")
 }
 
-// alternateOf returns the exchange that gets what matches no binding, or "". It is not certain if several policies may apply and
-// they differ.
+// alternateOf returns an exchange's alternate exchange, which gets the messages that match no binding, or "" if there
+// is none. certain is false if several policies may apply and they disagree.
 func (r *Reading) alternateOf(name string) (alternate string, certain bool) {
 	if argument, ok := r.exchanges[name].Arguments[keyAlternate].(string); ok {
-		return argument, argument != "" // the default exchange is not followed here
+		return argument, argument != "" // "" names the default exchange, which is not traced as an alternate
 	}
 
-	possible, _ := candidates(r.policies, name, (*Policy).reachesExchanges)
-	alternates := make([]string, len(possible))
-	for i, p := range possible {
-		if p.has(keyAlternate) {
-			alternates[i], _ = p.Definition[keyAlternate].(string)
+	policies, _ := candidates(r.policies, name, (*Policy).appliesToExchanges) // never empty
+	alternates := make([]string, len(policies))
+	for i, policy := range policies {
+		if policy.has(keyAlternate) {
+			alternates[i], _ = policy.Definition[keyAlternate].(string)
 		}
 	}
+
 	alternates = slices.Compact(alternates)
-	return alternates[0], len(alternates) == 1
+	allAgree := len(alternates) == 1
+	return alternates[0], allAgree
 }
 
-// certainKeys returns the routing keys that messages of a source queue are known to have: first the queue's name, which a wait
-// queue or a redrive gives them, and then the literal keys of its bindings.
+// certainKeys returns the routing keys that messages of a source queue are known to have: first the queue's name, which
+// a wait queue or a redrive gives them, and then the literal keys of its bindings.
 func (r *Reading) certainKeys(queue string) []string {
 	keys := []string{queue}
 	if r == nil {
@@ -115,36 +127,39 @@ func (r *Reading) certainKeys(queue string) []string {
 		kind := r.exchanges[b.Source].Type
 		literalTopic := kind == typeTopic && !hasWildcard(b.Key)
 		if kind == typeDirect || literalTopic {
-			keys = appendNew(keys, b.Key)
+			keys = appendUnique(keys, b.Key)
 		}
 	}
 	return keys
 }
 
-// likelyKeys adds examples for the queue's bindings with wildcards: each pattern itself, and the keys of the dead-letter
-// exchange's bindings that it matches. They show which queues get dead letters, but never that a binding is missing.
-func (r *Reading) likelyKeys(source rules) []string {
+// likelyKeys returns certainKeys, followed by example keys for the queue's wildcard bindings: each pattern itself, and
+// each binding key of the dead-letter exchange that the pattern matches.
+// Example keys can show which queues get dead letters, but cannot prove that a binding is missing.
+func (r *Reading) likelyKeys(source queueRules) []string {
 	keys := r.certainKeys(source.Name)
 	if r == nil {
 		return keys
 	}
 
 	target, _ := source.deadLetterTarget()
-	for _, in := range r.bindingsTo[source.Name] {
-		if r.exchanges[in.Source].Type != typeTopic || !hasWildcard(in.Key) {
+	for _, incoming := range r.bindingsTo[source.Name] {
+		isPattern := r.exchanges[incoming.Source].Type == typeTopic && hasWildcard(incoming.Key)
+		if !isPattern {
 			continue
 		}
-		keys = appendNew(keys, in.Key)
-		for _, out := range r.bindingsFrom[target.Exchange] {
-			if target.Exchange != "" && matchesTopic(in.Key, out.Key) {
-				keys = appendNew(keys, out.Key)
+
+		keys = appendUnique(keys, incoming.Key)
+		for _, outgoing := range r.bindingsFrom[target.Exchange] {
+			if target.Exchange != defaultExchange && matchesTopic(incoming.Key, outgoing.Key) {
+				keys = appendUnique(keys, outgoing.Key)
 			}
 		}
 	}
 	return keys
 }
 
-func appendNew[T comparable](list []T, item T) []T {
+func appendUnique[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {
 		return list
 	}

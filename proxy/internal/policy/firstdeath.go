@@ -24,57 +24,73 @@ type death struct {
 	exchanges []string // it was published to one of these
 }
 
-// firstDeath warns of each headers exchange on the route that recognizes the source queue's dead letters by their first death.
-func (f *finder) firstDeath(q *config.Queue) {
-	t := tracer{reading: f.reading, source: f.rules}
-	t.trace(f.Name)
+// checkFirstDeath applies checkFirstDeathAt to each headers exchange that a retried message passes as a dead letter.
+func (f *dangerFinder) checkFirstDeath(cfg *config.Queue) {
+	t := tracer{reading: f.reading, source: f.queue}
+	t.trace(f.queue.Name)
 
 	var exchanges []string
-	for at := range t.visited {
-		if f.reading.exchanges[at.exchange].Type == "headers" {
-			exchanges = appendNew(exchanges, at.exchange)
+	for arrival := range t.visited {
+		if f.reading.exchanges[arrival.exchange].Type == "headers" {
+			exchanges = appendUnique(exchanges, arrival.exchange)
 		}
 	}
 	slices.Sort(exchanges)
 
 	for _, exchange := range exchanges {
-		f.firstDeathAt(exchange, q)
+		f.checkFirstDeathAt(exchange, cfg)
 	}
 }
 
-func (f *finder) firstDeathAt(exchange string, q *config.Queue) {
-	if alternate, certain := f.reading.alternateOf(exchange); alternate != "" || !certain {
+// checkFirstDeathAt warns if a headers exchange recognises the source queue's dead letters by their x-first-death
+// headers. After a retry those headers name a wait queue, so the dead letter may match no binding.
+func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
+	alternate, certain := f.reading.alternateOf(exchange)
+	if alternate != "" || !certain { // an alternate exchange may catch the dead letter
 		return
 	}
+
 	bindings := f.reading.bindingsFrom[exchange]
+	usual := f.matchedWithoutRetry(bindings)
 
-	fresh := death{queue: f.Name, reason: "rejected"}
-	for _, b := range f.reading.bindingsTo[f.Name] {
-		fresh.exchanges = append(fresh.exchanges, b.Source)
-	}
-	usual := slices.DeleteFunc(slices.Clone(bindings), func(b binding) bool { return !fresh.isSelectedBy(b) })
-
-	var missed []string
-	for _, wait := range broker.WaitQueues(q) {
-		waited := death{queue: wait.Queue, reason: "expired", exchanges: []string{""}}
-		if !slices.ContainsFunc(bindings, waited.isSelectedBy) {
-			missed = append(missed, wait.Queue)
+	var unboundWaitQueues []string
+	for _, wait := range broker.WaitQueues(cfg) {
+		afterWait := death{queue: wait.Queue, reason: "expired", exchanges: []string{defaultExchange}}
+		if !slices.ContainsFunc(bindings, afterWait.isSelectedBy) {
+			unboundWaitQueues = append(unboundWaitQueues, wait.Queue)
 		}
 	}
-	if len(usual) == 0 || len(missed) == 0 {
+	if len(usual) == 0 || len(unboundWaitQueues) == 0 {
 		return
 	}
 
-	s, _ := f.word(keyExchange)
 	effect := fmt.Sprintf("the exchange %s is bound by x-first-death-* or %s, which change once a message has waited, "+
 		"so the broker can drop its dead letter", exchange, lastDeathExchange)
-	remedy := fmt.Sprintf("bind %s to the exchange %s once for each of %s, with only the arguments x-match=all-with-x and %s=that name, "+
-		"and keep its other bindings", f.nameDestinations(usual), exchange, quoteAll(missed, ", "), firstDeathQueue)
-	f.warn(s, effect, remedy)
+	remedy := fmt.Sprintf("bind %s to the exchange %s once for each of %s, "+
+		"with only the arguments x-match=all-with-x and %s=that name, and keep its other bindings",
+		f.nameDestinations(usual), exchange, quoteAll(unboundWaitQueues, ", "), firstDeathQueue)
+	f.warn(f.queue.exchangeSetting(), effect, remedy)
 }
 
-// isSelectedBy reports whether a binding asks for this death's queue, or for nothing but its reason and exchange.
-// A binding that asks for other headers too may be meant for another service's messages.
+// matchedWithoutRetry returns those bindings of a headers exchange that select a message which was rejected from the
+// source queue and has never been in a wait queue.
+func (f *dangerFinder) matchedWithoutRetry(bindings []binding) []binding {
+	rejection := death{queue: f.queue.Name, reason: "rejected"}
+	for _, incoming := range f.reading.bindingsTo[f.queue.Name] {
+		rejection.exchanges = append(rejection.exchanges, incoming.Source)
+	}
+
+	var matched []binding
+	for _, b := range bindings {
+		if rejection.isSelectedBy(b) {
+			matched = append(matched, b)
+		}
+	}
+	return matched
+}
+
+// isSelectedBy reports whether a binding of a headers exchange filters for this death's queue, or for nothing but its
+// reason and exchange. A binding that also filters for other headers may be meant for another service's messages.
 func (d death) isSelectedBy(b binding) bool {
 	filter, _ := b.Arguments.(map[string]any)
 	match, _ := filter["x-match"].(string)
@@ -90,9 +106,10 @@ func (d death) isSelectedBy(b binding) bool {
 			return false
 		}
 	}
-	return len(filter) > 1
+	return len(filter) > 1 // there must be a header besides x-match
 }
 
+// has reports whether the header for this death's reason or exchange can have the value. It is false for other headers.
 func (d death) has(header string, value any) bool {
 	switch header {
 	case firstDeathReason:

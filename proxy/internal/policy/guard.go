@@ -30,31 +30,43 @@ type Guard struct {
 	changed chan struct{} // closed and replaced with each verdict
 }
 
-// NewGuard returns a guard that no Reader informs, so that policies are unchecked.
-func NewGuard(q *config.Queue, vhost string, log *slog.Logger) *Guard {
-	g := &Guard{queue: q, log: log, broker: Broker{Vhost: vhost, Queues: map[string]Declared{}}, changed: make(chan struct{})}
-	g.verdict.Store(Judge(nil, q, g.broker))
+// NewGuard returns a guard that is not connected to a Reader, so policies are unchecked.
+func NewGuard(queue *config.Queue, vhost string, log *slog.Logger) *Guard {
+	g := &Guard{
+		queue:   queue,
+		log:     log,
+		broker:  Broker{Vhost: vhost, Queues: map[string]Declared{}},
+		changed: make(chan struct{}),
+	}
+	g.verdict.Store(Judge(nil, queue, g.broker))
 	return g
 }
 
 // Verdict returns the latest verdict.
 func (g *Guard) Verdict() *Verdict { return g.verdict.Load() }
 
-// Learn takes note of how the source queue or its dead-letter queue is declared now. version is the broker's VersionNumber.
-func (g *Guard) Learn(q Declared, version int) {
-	g.update(func() { g.broker.Queues[q.Name], g.broker.Version = q, version })
+// Learn updates the verdict with the current declaration of the source queue or its dead-letter queue.
+// version is the broker's VersionNumber.
+func (g *Guard) Learn(queue Declared, version int) {
+	g.update(func() {
+		g.broker.Queues[queue.Name] = queue
+		g.broker.Version = version
+	})
 }
 
-// learnPolicies prefers what the API says of the dead-letter queue, which AMQP shows only while that is being refreshed.
-func (g *Guard) learnPolicies(r *Reading) {
+// learnPolicies updates the verdict with a new reading.
+func (g *Guard) learnPolicies(reading *Reading) {
 	g.update(func() {
-		if g.reading = r; r.Knows(g.queue.DeadLetterQueue) {
+		g.reading = reading
+
+		// Prefer the API's view of the dead-letter queue: AMQP shows that queue only while its expiry is refreshed.
+		if reading.Knows(g.queue.DeadLetterQueue) {
 			delete(g.broker.Queues, g.queue.DeadLetterQueue)
 		}
 	})
 }
 
-// AwaitReading waits for the first reading of the policies, but only some seconds from the start of the process.
+// AwaitReading waits for the first attempt to read the policies, but no longer than startWait after the Reader started.
 func (g *Guard) AwaitReading(ctx context.Context) error {
 	if g.ready == nil {
 		return nil
@@ -68,6 +80,8 @@ func (g *Guard) AwaitOrdering(ctx context.Context) error {
 		g.mu.Lock()
 		changed := g.changed
 		g.mu.Unlock()
+
+		// Check again, because the verdict may have changed before we got the channel.
 		if g.OrderingRefusal() == nil {
 			break
 		}
@@ -81,30 +95,44 @@ func (g *Guard) AwaitOrdering(ctx context.Context) error {
 // OrderingRefusal returns the danger that forbids ORDERING, or nil.
 func (g *Guard) OrderingRefusal() error { return g.Verdict().Refusal(Ordering, g.queue.Name) }
 
-// update judges anew after change, which runs under the lock.
+// update calls change under the lock, computes a new verdict, and reports the dangers that have ended or begun.
 func (g *Guard) update(change func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	change()
-	now := Judge(g.reading, g.queue, g.broker)
-	before := g.verdict.Swap(now)
-	close(g.changed)
+	current := Judge(g.reading, g.queue, g.broker)
+	previous := g.verdict.Swap(current)
+
+	close(g.changed) // wakes AwaitOrdering
 	g.changed = make(chan struct{})
-	for _, d := range before.Dangers {
-		if !slices.ContainsFunc(now.Dangers, d.sameCause) {
-			g.log.Info("a danger to messages has ended", d.attributes()...)
-			if g.gauge != nil {
-				g.gauge.DeleteLabelValues(g.queue.Name, d.Queue, d.Policy, d.Key, d.action())
-			}
+
+	for _, danger := range previous.Dangers {
+		if !slices.ContainsFunc(current.Dangers, danger.sameCause) {
+			g.reportEnded(danger)
 		}
 	}
-	for _, d := range now.Dangers {
-		if !slices.ContainsFunc(before.Dangers, func(old Danger) bool { return old.What == d.What }) {
-			g.log.Warn(RiskMessage, append(d.attributes(), "risk", d.What, "hint", d.Remedy)...)
-			if g.gauge != nil {
-				g.gauge.WithLabelValues(g.queue.Name, d.Queue, d.Policy, d.Key, d.action()).Set(1)
-			}
+	for _, danger := range current.Dangers {
+		if !slices.ContainsFunc(previous.Dangers, danger.sameText) {
+			g.reportBegun(danger)
 		}
+	}
+}
+
+func (g *Guard) reportBegun(danger Danger) {
+	attributes := append(danger.attributes(), "risk", danger.What, "hint", danger.Remedy)
+	g.log.Warn(RiskMessage, attributes...)
+
+	if g.gauge != nil {
+		g.gauge.WithLabelValues(g.queue.Name, danger.Queue, danger.Policy, danger.Key, danger.action()).Set(1)
+	}
+}
+
+func (g *Guard) reportEnded(danger Danger) {
+	g.log.Info("a danger to messages has ended", danger.attributes()...)
+
+	if g.gauge != nil {
+		g.gauge.DeleteLabelValues(g.queue.Name, danger.Queue, danger.Policy, danger.Key, danger.action())
 	}
 }
 
@@ -115,10 +143,14 @@ func (d Danger) sameCause(other Danger) bool {
 	return d.Queue == other.Queue && d.Policy == other.Policy && d.Key == other.Key && d.Refused == other.Refused
 }
 
+func (d Danger) sameText(other Danger) bool { return d.What == other.What }
+
+// attributes returns the log attributes that identify the danger.
 func (d Danger) attributes() []any {
 	return []any{"affected_queue", d.Queue, "policy", d.Policy, "key", d.Key, "action", d.action()}
 }
 
+// action returns what the process does about the danger, as a log value and a metric label.
 func (d Danger) action() string {
 	if d.Refused != 0 {
 		return "refuse"

@@ -18,36 +18,65 @@ type Limits struct {
 	Checked bool // policies were read; otherwise any limit may be lower
 	guessed bool // a pattern could not be evaluated, so any limit may be higher
 
-	MessageTTL, Expires, ConsumerTimeout time.Duration
-	Returns                              int64 // the delivery limit
-	MaxLength, MaxBytes                  int64 // above these, the queue drops its oldest message
-	DeadLetters                          bool  // Verdict.KeepsExpired, for the queue's name as routing key
+	MessageTTL      time.Duration
+	Expires         time.Duration
+	ConsumerTimeout time.Duration
+	Returns         int64 // the delivery limit
+	MaxLength       int64 // above this, the queue drops its oldest message
+	MaxBytes        int64 // likewise
+	DeadLetters     bool  // Verdict.KeepsExpired, for the queue's name as routing key
 }
 
-func limitsOf(r *Reading, possible []rules, guessed bool) Limits {
-	l := Limits{
-		Checked: r != nil, guessed: guessed, MessageTTL: Never, Expires: Never, ConsumerTimeout: Never,
-		Returns: NoLimit, MaxLength: NoLimit, MaxBytes: NoLimit, DeadLetters: true,
+// limitsOf returns the lowest limits among all the rules that may be in force on a queue.
+func limitsOf(reading *Reading, possible []queueRules, guessed bool) Limits {
+	limits := Limits{
+		Checked:         reading != nil,
+		guessed:         guessed,
+		MessageTTL:      Never,
+		Expires:         Never,
+		ConsumerTimeout: Never,
+		Returns:         NoLimit,
+		MaxLength:       NoLimit,
+		MaxBytes:        NoLimit,
+		DeadLetters:     true,
 	}
-	for _, one := range possible {
-		for key, limit := range map[string]*time.Duration{keyTTL: &l.MessageTTL, keyExpires: &l.Expires, keyConsumerTimeout: &l.ConsumerTimeout} {
-			if s, ok := one.lowest(key); ok {
-				*limit = min(*limit, s.duration())
-			}
-		}
-		if s, ok := one.deliveryLimit(); ok {
-			l.Returns = min(l.Returns, s.number)
-		}
-		for _, s := range one.dropsOldest() {
-			if s.key == keyMaxLength {
-				l.MaxLength = min(l.MaxLength, s.number)
-			} else {
-				l.MaxBytes = min(l.MaxBytes, s.number)
-			}
-		}
-		l.DeadLetters = l.DeadLetters && r.routeOf(one, one.Name).mayStay
+
+	for _, rules := range possible {
+		limits.lowerTo(rules)
+		limits.DeadLetters = limits.DeadLetters && reading.routeOf(rules, rules.Name).mayStay
 	}
-	return l
+	return limits
+}
+
+// lowerTo lowers each limit for which the rules have a lower value.
+func (l *Limits) lowerTo(rules queueRules) {
+	if ttl, ok := rules.numberSetting(keyTTL); ok {
+		l.MessageTTL = min(l.MessageTTL, ttl.duration())
+	}
+	if expiry, ok := rules.numberSetting(keyExpires); ok {
+		l.Expires = min(l.Expires, expiry.duration())
+	}
+	if timeout, ok := rules.numberSetting(keyConsumerTimeout); ok {
+		l.ConsumerTimeout = min(l.ConsumerTimeout, timeout.duration())
+	}
+
+	if limit, ok := rules.deliveryLimit(); ok {
+		l.Returns = min(l.Returns, limit.number)
+	}
+
+	for _, limit := range rules.dropHeadLimits() {
+		if limit.key == keyMaxLength {
+			l.MaxLength = min(l.MaxLength, limit.number)
+		} else {
+			l.MaxBytes = min(l.MaxBytes, limit.number)
+		}
+	}
+}
+
+// hasKnownLengthLimit reports whether the queue is known to drop its oldest message at some length or size.
+func (l Limits) hasKnownLengthLimit() bool {
+	limited := l.MaxLength != NoLimit || l.MaxBytes != NoLimit
+	return limited && l.Checked && !l.guessed
 }
 
 // CanExpire reports whether the queue may be deleted when it has no consumer.
@@ -69,12 +98,12 @@ const (
 	RefreshIfEmpty                      // every return would count towards a delivery limit
 )
 
-// Refresh returns the way that adds no counted return on this version of the broker.
+// Refresh returns how to restart the queue's expiry on this version of the broker without using up a delivery limit.
 func (l Limits) Refresh(version int) Refresh {
 	switch {
-	case version >= 300 && version < 400:
+	case version >= version3 && version < version4:
 		return RefreshWithoutCredit
-	case version >= freeNacks, l.Unlimited():
+	case version >= versionUncountedNacks, l.Unlimited():
 		return RefreshByNack
 	}
 	return RefreshIfEmpty

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"sort"
 	"strings"
 
 	"rabbitonce/proxy/broker"
@@ -19,85 +18,103 @@ type Policy struct {
 	Priority   int64          `json:"priority"`
 	Definition map[string]any `json:"definition"`
 
-	operator bool
-	matcher  *regexp.Regexp // nil if the pattern needs more of PCRE than Go has
+	kind    policyKind
+	matcher *regexp.Regexp // nil if the pattern uses PCRE features that Go lacks
 }
 
-// classicLeaderLocator is the version from which classic queues accept queue-leader-locator (rabbitmq-server, pull request 11565).
-const classicLeaderLocator = 400
+// policyKind distinguishes RabbitMQ's two lists of policies. At most one policy of each kind applies to a queue.
+type policyKind uint8
 
-// foreignKeys make the broker skip a whole policy for a queue of that type: unsupported_policies in rabbit_classic_queue.erl and
-// rabbit_quorum_queue.erl. Keys that this version may accept are left out, because a policy that may apply must count.
-func foreignKeys(kind string, version int) []string {
-	switch kind {
+const (
+	regularPolicy policyKind = iota
+	operatorPolicy
+)
+
+// unsupportedKeys returns the keys that make the broker skip a whole policy for a queue of this type (see
+// unsupported_policies in rabbit_classic_queue.erl and rabbit_quorum_queue.erl). It leaves out keys that this version
+// may accept, because a policy that may apply must be checked.
+func unsupportedKeys(queueType string, version int) []string {
+	switch queueType {
 	case broker.TypeClassic:
 		keys := []string{keyDeliveryLimit, keyStrategy, "max-age", "stream-max-segment-size-bytes", "initial-cluster-size"}
-		if version >= 300 && version < classicLeaderLocator {
+		if version >= version3 && version < versionClassicLeaderLocator {
 			keys = append(keys, "queue-leader-locator")
 		}
 		return keys
+
 	case broker.TypeQuorum:
 		return []string{
-			"max-priority", "queue-mode", "queue-master-locator", "max-age", "stream-max-segment-size-bytes", "initial-cluster-size",
+			"max-priority", "queue-mode", "queue-master-locator",
+			"max-age", "stream-max-segment-size-bytes", "initial-cluster-size",
 			"ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-shutdown", "ha-promote-on-failure",
 		}
 	}
 	return nil
 }
 
-// prepare sorts a list by falling priority, and compiles its patterns.
-func prepare(list []Policy, operator bool) {
-	sort.Slice(list, func(i, j int) bool {
-		a, b := list[i], list[j]
-		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name)) < 0
+// prepare sorts policies by descending priority and then by name, sets their kind, and compiles their patterns.
+func prepare(list []Policy, kind policyKind) {
+	slices.SortFunc(list, func(a, b Policy) int {
+		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name))
 	})
+
 	for i := range list {
-		list[i].operator = operator
-		list[i].matcher, _ = regexp.Compile(list[i].Pattern)
+		list[i].kind = kind
+		list[i].matcher, _ = regexp.Compile(list[i].Pattern) // nil if Go cannot evaluate the pattern
 	}
 }
 
-// reaches reports whether the policy is for queues of this type.
-func (p *Policy) reaches(kind string, version int) bool {
-	forKind := slices.Contains([]string{"", "all", "queues", kind + "_queues"}, p.ApplyTo)
-	return forKind && !slices.ContainsFunc(foreignKeys(kind, version), p.has)
+// appliesToType reports whether the policy can apply to queues of this type. It does not test the pattern.
+func (p *Policy) appliesToType(queueType string, version int) bool {
+	meantForType := slices.Contains([]string{"", "all", "queues", queueType + "_queues"}, p.ApplyTo)
+	return meantForType && !slices.ContainsFunc(unsupportedKeys(queueType, version), p.has)
 }
 
-func (p *Policy) reachesExchanges() bool {
+func (p *Policy) appliesToExchanges() bool {
 	return slices.Contains([]string{"", "all", "exchanges"}, p.ApplyTo)
 }
 
-// isOnlyFor reports whether the pattern is the queue's full name. A dot counts as one even if it is not escaped.
+// isOnlyFor reports whether the policy's pattern is exactly the queue's name. An unescaped dot counts as a literal dot.
 func (p *Policy) isOnlyFor(queue string) bool {
 	unescape := strings.NewReplacer(`\.`, ".", `\-`, "-")
 	return unescape.Replace(p.Pattern) == unescape.Replace(broker.Pattern([]string{queue}))
 }
 
+// has reports whether the policy defines the key. p may be nil.
 func (p *Policy) has(key string) bool { return p != nil && p.Definition[key] != nil }
 
-// candidates returns the policies of a prepared list of which one applies to the name; nil stands for none. There are several
-// if priorities are tied, or if a pattern cannot be evaluated here, which guessed reports.
-func candidates(list []Policy, name string, reaches func(*Policy) bool) (all []*Policy, guessed bool) {
+// candidates returns the policies that may be in force on the named queue or exchange. A nil element stands for "no
+// policy", so the result is never empty. list must be sorted by [prepare]; eligible selects the policies to consider.
+//
+// There are several candidates if priorities are tied, or if a pattern cannot be evaluated. guessed reports the latter.
+func candidates(list []Policy, name string, eligible func(*Policy) bool) (possible []*Policy, guessed bool) {
 	var matched *Policy
 	for i := range list {
-		switch p := &list[i]; {
-		case matched != nil && p.Priority < matched.Priority:
-			return all, guessed
-		case !reaches(p):
-		case p.matcher == nil:
-			all, guessed = append(all, p), true
-		case p.matcher.MatchString(name):
-			all, matched = append(all, p), p
+		policy := &list[i]
+		if matched != nil && policy.Priority < matched.Priority {
+			break
+		}
+		if !eligible(policy) {
+			continue
+		}
+
+		if policy.matcher == nil {
+			possible = append(possible, policy)
+			guessed = true
+		} else if policy.matcher.MatchString(name) {
+			possible = append(possible, policy)
+			matched = policy
 		}
 	}
+
 	if matched == nil {
-		all = append(all, nil)
+		possible = append(possible, nil)
 	}
-	return all, guessed
+	return possible, guessed
 }
 
-// named finds the policy that the broker has named for a queue. The empty name is found, as nil.
-func named(list []Policy, name string) (p *Policy, found bool) {
+// findPolicy returns the policy with this name. The empty name means "no policy", and returns nil and true.
+func findPolicy(list []Policy, name string) (policy *Policy, found bool) {
 	if i := slices.IndexFunc(list, func(p Policy) bool { return p.Name == name }); i >= 0 {
 		return &list[i], true
 	}

@@ -16,14 +16,16 @@ import (
 
 const (
 	readInterval = time.Minute
-	// roundsPerQueueRead is how often the queues are read although no policy has changed, since one may have been declared again.
+	// roundsPerQueueRead is how often the queues are read although no policy has changed, since one may have been declared
+	// again.
 	roundsPerQueueRead = 5
 	// startWait is how long consuming waits for the first reading.
 	startWait = 5 * time.Second
 )
 
 // Unchecked says what is unknown without the setting.
-const Unchecked = "policies are unchecked: a TTL, expiry, length limit or delivery limit that one sets can lose messages unseen. " +
+const Unchecked = "policies are unchecked: " +
+	"a TTL, expiry, length limit or delivery limit that one sets can lose messages unseen. " +
 	"Set RABBITMQ_MANAGEMENT_URL to have them checked"
 
 const unreadable = "policies cannot be read, so a change of them goes unseen"
@@ -40,45 +42,61 @@ type Reader struct {
 	up      prometheus.Gauge
 }
 
-// NewReader registers the metrics. It does not connect.
+// NewReader returns a Reader and registers its metrics. It does not connect.
 func NewReader(cfg *config.Config, log *slog.Logger, registerer prometheus.Registerer) *Reader {
 	metrics := promauto.With(registerer)
-	r := &Reader{cfg: cfg, log: log, dangers: metrics.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "rabbitonce_queue_danger", Help: "1 for each policy key or argument by which the broker can lose or reorder messages.",
-	}, []string{"queue", "affected_queue", "policy", "key", "action"})}
+	r := &Reader{cfg: cfg, log: log}
+	r.dangers = metrics.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "rabbitonce_queue_danger",
+		Help: "1 for each policy key or argument by which the broker can lose or reorder messages.",
+	}, []string{"queue", "affected_queue", "policy", "key", "action"})
+
 	if cfg.ManagementURL != "" {
 		r.ready = make(chan struct{})
-		r.up = metrics.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_management_up", Help: "1 while policies can be read."})
+		r.up = metrics.NewGauge(prometheus.GaugeOpts{
+			Name: "rabbitonce_management_up",
+			Help: "1 while policies can be read.",
+		})
 	}
 	return r
 }
 
-// Guard returns the guard of a source queue. Call it before Run. With a nil Reader, policies are unchecked.
-func (r *Reader) Guard(q *config.Queue, vhost string, log *slog.Logger) *Guard {
-	g := NewGuard(q, vhost, log)
-	if r != nil {
-		g.gauge, g.ready = r.dangers, r.ready
-		g.deadLetters = r.capacityOf(q.DeadLetterQueue)
-		g.update(func() { g.broker.HasAPI = r.ready != nil })
-		r.guards = append(r.guards, g)
+// hasAPI reports whether RABBITMQ_MANAGEMENT_URL is set.
+func (r *Reader) hasAPI() bool { return r.ready != nil }
+
+// Guard returns a new guard for a source queue, which the Reader keeps informed. Call it before Run.
+// With a nil Reader, policies are unchecked.
+func (r *Reader) Guard(queue *config.Queue, vhost string, log *slog.Logger) *Guard {
+	guard := NewGuard(queue, vhost, log)
+	if r == nil {
+		return guard
 	}
-	return g
+
+	guard.gauge = r.dangers
+	guard.ready = r.ready
+	guard.deadLetters = r.capacityOf(queue.DeadLetterQueue)
+	guard.update(func() { guard.broker.HasAPI = r.hasAPI() })
+
+	r.guards = append(r.guards, guard)
+	return guard
 }
 
-// capacityOf is the same for all source queues that share a dead-letter queue.
-func (r *Reader) capacityOf(queue string) *capacity {
-	if r.ready == nil {
+// capacityOf returns the capacity of a dead-letter queue, which all its source queues share.
+// It returns nil without the management API.
+func (r *Reader) capacityOf(deadLetterQueue string) *capacity {
+	if !r.hasAPI() {
 		return nil
 	}
-	for _, g := range r.guards {
-		if g.queue.DeadLetterQueue == queue {
-			return g.deadLetters
+
+	for _, guard := range r.guards {
+		if guard.queue.DeadLetterQueue == deadLetterQueue {
+			return guard.deadLetters
 		}
 	}
-	return &capacity{depths: broker.New(r.cfg).QueueDepths, turn: make(chan struct{}, 1)}
+	return &capacity{depths: broker.New(r.cfg).QueueDepths, lock: make(chan struct{}, 1)}
 }
 
-// Warnings says why the policies cannot be read at present, if so.
+// Warnings returns why the policies cannot be read at present, or nil if they can.
 func (r *Reader) Warnings() []string {
 	if problem := r.problem.Load(); problem != nil {
 		return []string{unreadable + ": " + *problem}
@@ -86,46 +104,68 @@ func (r *Reader) Warnings() []string {
 	return nil
 }
 
-// Run reads the policies each minute until ctx ends. Without RABBITMQ_MANAGEMENT_URL it only logs that they are unchecked.
+// Run reads the policies every minute and passes them to the guards, until ctx ends.
+// Without RABBITMQ_MANAGEMENT_URL it only logs that policies are unchecked.
 func (r *Reader) Run(ctx context.Context) {
-	if r.ready == nil {
+	if !r.hasAPI() {
 		r.log.Info(Unchecked)
 		return
 	}
-	starting, started := context.WithTimeout(ctx, startWait)
-	defer started()
-	context.AfterFunc(starting, func() { close(r.ready) })
-	var latest *Reading
-	untilFirst := backoff.Backoff{First: startWait, Last: readInterval} // rejects may be waiting for it
-	for round := 0; ctx.Err() == nil; {
-		if round%roundsPerQueueRead == 0 {
-			latest = nil
+
+	// Consumers may start after the first attempt, or after startWait if that attempt hangs.
+	startup, endStartup := context.WithTimeout(ctx, startWait)
+	defer endStartup()
+	context.AfterFunc(startup, func() { close(r.ready) })
+
+	// Until the first success, retry sooner, because rejects may be waiting for a reading.
+	startupDelay := backoff.Backoff{First: startWait, Last: readInterval}
+
+	var cached *Reading
+	successes := 0
+	for ctx.Err() == nil {
+		if successes%roundsPerQueueRead == 0 {
+			cached = nil // fetch the queues again
 		}
-		cfg := r.currentConfig()
-		reading, err := read(ctx, cfg, cfg.Queues, latest)
+
+		reading, err := r.updateGuards(ctx, cached)
 		if err == nil {
-			latest, round = reading, round+1
-			for _, g := range r.guards {
-				g.learnPolicies(reading)
-			}
+			cached = reading
+			successes++
 		}
+
 		if ctx.Err() == nil {
-			if round == 0 && r.problem.Load() == nil {
+			firstAttemptFailed := successes == 0 && r.problem.Load() == nil
+			if firstAttemptFailed {
 				r.warnOfUncheckedRejects()
 			}
 			r.report(err)
 		}
-		started()
+		endStartup()
 
 		delay := readInterval
-		if round == 0 {
-			delay = untilFirst.Next()
+		if successes == 0 {
+			delay = startupDelay.Next()
 		}
 		_ = backoff.Sleep(ctx, delay)
 	}
 }
 
-// currentConfig reads secret files again, which may have been rotated.
+// updateGuards takes a new reading and passes it to every guard. cached is an earlier reading to reuse, or nil.
+func (r *Reader) updateGuards(ctx context.Context, cached *Reading) (*Reading, error) {
+	cfg := r.currentConfig()
+	reading, err := read(ctx, cfg, cfg.Queues, cached)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, guard := range r.guards {
+		guard.learnPolicies(reading)
+	}
+	return reading, nil
+}
+
+// currentConfig returns the configuration with its secret files read again, because they may have been rotated.
+// If that fails or yields no management URL, it returns the original configuration.
 func (r *Reader) currentConfig() *config.Config {
 	cfg, err := r.cfg.Reload()
 	if err != nil || cfg == r.cfg || cfg.ManagementURL == "" {
@@ -135,7 +175,8 @@ func (r *Reader) currentConfig() *config.Config {
 	return cfg
 }
 
-// warnOfUncheckedRejects says at a start without a reading what the configuration says without RABBITMQ_MANAGEMENT_URL.
+// warnOfUncheckedRejects warns, for each queue with DEADLETTER_MODE=reject, that its dead-letter exchange could not be
+// checked. Without RABBITMQ_MANAGEMENT_URL, package config gives the corresponding warning.
 func (r *Reader) warnOfUncheckedRejects() {
 	for _, g := range r.guards {
 		if g.queue.DeadLetterMode == config.DeadLetterByReject {
@@ -145,17 +186,20 @@ func (r *Reader) warnOfUncheckedRejects() {
 	}
 }
 
-// report logs the beginning and the end of a failure.
+// report records the result of an attempt to read the policies. It logs only when an outage begins or ends.
 func (r *Reader) report(err error) {
 	if err != nil {
 		r.up.Set(0)
-		if r.problem.Swap(new(err.Error())) == nil {
+		previous := r.problem.Swap(new(err.Error()))
+		if previous == nil {
 			r.log.Warn(unreadable, "error", err.Error())
 		}
 		return
 	}
+
 	r.up.Set(1)
-	if r.problem.Swap(nil) != nil {
+	previous := r.problem.Swap(nil)
+	if previous != nil {
 		r.log.Info("policies can be read again")
 	}
 }

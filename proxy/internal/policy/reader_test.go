@@ -271,12 +271,12 @@ func TestAFullDeadLetterQueueIsRefused(t *testing.T) {
 	}
 }
 
-func TestOneLargeLetterDoesNotMakeTheQueueSeemFull(t *testing.T) {
+func TestOneLargeDeadLetterDoesNotMakeTheQueueSeemFull(t *testing.T) {
 	c := &capacity{depths: func(context.Context, []string) map[string]int { return map[string]int{"dead": 2000} }}
 	limits := Limits{MaxLength: NoLimit, MaxBytes: 1 << 30}
-	_, _ = c.exceeded(t.Context(), "dead", limits, 1<<20)
+	_, _ = c.reserve(t.Context(), "dead", limits, 1<<20)
 	for _, size := range []int64{1 << 10, 1 << 10, 1 << 10, 1 << 20, 1 << 10} {
-		if key, err := c.exceeded(t.Context(), "dead", limits, size); key != "" || err != nil {
+		if key, err := c.reserve(t.Context(), "dead", limits, size); key != "" || err != nil {
 			t.Errorf("a letter of %d bytes exceeds %q: %v", size, key, err)
 		}
 	}

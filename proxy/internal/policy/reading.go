@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,14 +10,16 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// Reading is what the management API said of a vhost. It is never changed. A nil Reading means that policies are unchecked.
+// Reading is a snapshot of a vhost from the management API. It is never changed once it is complete.
+// A nil Reading means that policies are unchecked.
 type Reading struct {
-	policies, operatorPolicies []Policy
-	queues                     map[string]*queueAnswer // nil for one that is missing
+	policies         []Policy
+	operatorPolicies []Policy
+	queues           map[string]*queueAnswer // nil for a queue that is missing
 
-	exists       map[string]Answer    // of the queues that this reading has asked about itself
+	exists       map[string]Answer    // only for the queues that were fetched for this reading, not copied from an earlier one
 	exchanges    map[string]exchange  // nil if unknown
-	bindingsFrom map[string][]binding // by exchange; nil for one whose bindings the API does not show
+	bindingsFrom map[string][]binding // by exchange; nil for an exchange whose bindings the API does not show
 	bindingsTo   map[string][]binding // by source queue
 }
 
@@ -27,58 +28,58 @@ func Read(ctx context.Context, cfg *config.Config) (*Reading, error) {
 	return read(ctx, cfg, cfg.Queues, nil)
 }
 
-// read takes the answers about single queues from earlier, if that is not nil and the policies have not changed since.
-func read(ctx context.Context, cfg *config.Config, queues []config.Queue, earlier *Reading) (*Reading, error) {
+// read fetches the policies, and the queues, exchanges and bindings that matter to the source queues.
+// If earlier is not nil and has the same policies, its queues are reused instead of fetched again.
+func read(ctx context.Context, cfg *config.Config, sources []config.Queue, earlier *Reading) (*Reading, error) {
 	api, err := newClient(cfg)
 	if err != nil {
 		return nil, err
 	}
 	defer api.http.CloseIdleConnections()
-	r := &Reading{
+
+	reading := &Reading{
 		queues:       map[string]*queueAnswer{},
 		exists:       map[string]Answer{},
 		bindingsFrom: map[string][]binding{},
 		bindingsTo:   map[string][]binding{},
 	}
-	if r.policies, err = api.policies(ctx, false); err != nil {
+
+	if reading.policies, err = api.policies(ctx, regularPolicy); err != nil {
 		return nil, err
 	}
-	if r.operatorPolicies, err = api.policies(ctx, true); err != nil {
+	if reading.operatorPolicies, err = api.policies(ctx, operatorPolicy); err != nil {
 		return nil, err
 	}
-	if earlier != nil && reflect.DeepEqual(r.policies, earlier.policies) && reflect.DeepEqual(r.operatorPolicies, earlier.operatorPolicies) {
-		r.queues = maps.Clone(earlier.queues)
+
+	if earlier != nil && reading.hasSamePolicies(earlier) {
+		reading.queues = maps.Clone(earlier.queues)
 	}
-	for _, q := range queues {
-		if err := r.readQueuesOf(ctx, api, &q); err != nil {
+	for _, source := range sources {
+		if err := reading.readQueuesOf(ctx, api, &source); err != nil {
 			return nil, err
 		}
 	}
-	return r, nil
+	return reading, nil
 }
 
-// readQueuesOf leaves out the wait queues that no policy can match, because their arguments are ours.
-func (r *Reading) readQueuesOf(ctx context.Context, api *client, q *config.Queue) error {
-	if !r.Knows(q.Name) { // it may be there by now
-		delete(r.queues, q.Name)
+func (r *Reading) hasSamePolicies(other *Reading) bool {
+	return reflect.DeepEqual(r.policies, other.policies) && reflect.DeepEqual(r.operatorPolicies, other.operatorPolicies)
+}
+
+// readQueuesOf fetches a source queue, its dead-letter and wait queues, and the routes of its dead-letter exchange.
+func (r *Reading) readQueuesOf(ctx context.Context, api *client, source *config.Queue) error {
+	if !r.Knows(source.Name) { // do not reuse "missing": the queue may exist by now
+		delete(r.queues, source.Name)
 	}
-	names := []string{q.Name}
-	if q.DeadLetterQueue != "" {
-		names = append(names, q.DeadLetterQueue)
-	}
-	for _, wait := range broker.WaitQueues(q) {
-		if all, _ := r.rulesOf(Declared{Name: wait.Queue}, 0); all[0].policy != nil || all[0].operator != nil {
-			names = append(names, wait.Queue)
-		}
-	}
-	if err := r.readQueues(ctx, api, names); err != nil {
+	if err := r.readQueues(ctx, api, r.queuesToRead(source)); err != nil {
 		return err
 	}
 
-	for _, version := range []int{classicLeaderLocator - 1, classicLeaderLocator} { // it is unknown here, and decides which policies apply
-		possible, _ := r.rulesOf(Declared{Name: q.Name}, version)
-		for _, source := range possible {
-			if err := r.readRoutes(ctx, api, source); err != nil {
+	// The broker's version decides which policies apply, but is unknown here. Read the routes for both cases.
+	for _, version := range []int{versionClassicLeaderLocator - 1, versionClassicLeaderLocator} {
+		possible, _ := r.rulesOf(Declared{Name: source.Name}, version)
+		for _, rules := range possible {
+			if err := r.readRoutes(ctx, api, rules); err != nil {
 				return err
 			}
 		}
@@ -86,10 +87,28 @@ func (r *Reading) readQueuesOf(ctx context.Context, api *client, q *config.Queue
 	return nil
 }
 
-// readQueues asks about those that it has not asked about yet.
+// queuesToRead returns the names of a source queue, its dead-letter queue, and those wait queues that a policy may
+// match. The other wait queues have only the arguments that the process gives them.
+func (r *Reading) queuesToRead(source *config.Queue) []string {
+	names := []string{source.Name}
+	if source.DeadLetterQueue != "" {
+		names = append(names, source.DeadLetterQueue)
+	}
+
+	for _, wait := range broker.WaitQueues(source) {
+		possible, _ := r.rulesOf(Declared{Name: wait.Queue}, versionUnknown)
+		first := possible[0] // rules with a policy come first
+		if first.policy != nil || first.operatorPolicy != nil {
+			names = append(names, wait.Queue)
+		}
+	}
+	return names
+}
+
+// readQueues fetches those of the named queues that the reading does not have yet.
 func (r *Reading) readQueues(ctx context.Context, api *client, names []string) error {
 	for _, name := range names {
-		if _, asked := r.queues[name]; asked {
+		if _, fetched := r.queues[name]; fetched {
 			continue
 		}
 		if err := r.readQueue(ctx, api, name); err != nil {
@@ -99,9 +118,11 @@ func (r *Reading) readQueues(ctx context.Context, api *client, names []string) e
 	return nil
 }
 
+// readQueue fetches one queue and notes whether it exists. A missing or forbidden queue is not an error.
 func (r *Reading) readQueue(ctx context.Context, api *client, name string) error {
 	answer, err := api.queue(ctx, name)
-	r.queues[name] = nil
+	r.queues[name] = nil // marks the queue as fetched
+
 	switch {
 	case err == nil:
 		r.queues[name] = answer
@@ -116,34 +137,68 @@ func (r *Reading) readQueue(ctx context.Context, api *client, name string) error
 	return nil
 }
 
-// Knows reports whether the API had the queue.
+// Knows reports whether the management API returned the queue. r may be nil.
 func (r *Reading) Knows(queue string) bool { return r != nil && r.queues[queue] != nil }
 
-// rulesOf returns the rules of which one is in force on a queue. guessed reports that a pattern could not be evaluated.
-// What q knows of the queue is more recent than the reading. A queue that neither knows will be declared as a quorum queue.
-func (r *Reading) rulesOf(q Declared, version int) (all []rules, guessed bool) {
+// rulesOf returns every set of rules that may be in force on a queue, and always at least one. guessed is true if a
+// policy's pattern could not be evaluated. r may be nil.
+//
+// What the caller knows of the queue is more recent than the reading, so the reading only fills in what is missing.
+func (r *Reading) rulesOf(queue Declared, version int) (possible []queueRules, guessed bool) {
 	if r == nil {
-		return []rules{{Declared: q, version: version}}, false
+		return []queueRules{{Declared: queue, version: version}}, false
 	}
-	answer := r.queues[q.Name]
-	if answer != nil && answer.Type == cmp.Or(q.Type, answer.Type) {
-		if q.Type = answer.Type; q.Arguments == nil {
-			q.Declaration = broker.Declaration{Durable: answer.Durable, AutoDelete: answer.AutoDelete, Arguments: answer.Arguments}
-		}
-		policy, policyFound := named(r.policies, answer.Policy)
-		operator, operatorFound := named(r.operatorPolicies, answer.OperatorPolicy)
-		if answer.Effective != nil && policyFound && operatorFound {
-			return []rules{{q, version, policy, operator}}, false
+
+	answer := r.queues[queue.Name]
+	typeChanged := answer != nil && queue.Type != "" && queue.Type != answer.Type
+	if answer == nil || typeChanged {
+		return r.matchRules(queue, version)
+	}
+
+	queue.Type = answer.Type
+	if queue.Arguments == nil {
+		queue.Declaration = broker.Declaration{
+			Durable:    answer.Durable,
+			AutoDelete: answer.AutoDelete,
+			Arguments:  answer.Arguments,
 		}
 	}
-	q.Type = cmp.Or(q.Type, broker.TypeQuorum)
-	reaches := func(p *Policy) bool { return p.reaches(q.Type, version) }
-	policies, guessed := candidates(r.policies, q.Name, reaches)
-	operators, guessedOperator := candidates(r.operatorPolicies, q.Name, reaches)
+
+	policy, policyFound := findPolicy(r.policies, answer.Policy)
+	operator, operatorFound := findPolicy(r.operatorPolicies, answer.OperatorPolicy)
+	brokerNamedPolicies := answer.Effective != nil && policyFound && operatorFound
+	if !brokerNamedPolicies {
+		return r.matchRules(queue, version)
+	}
+
+	return []queueRules{{
+		Declared:       queue,
+		version:        version,
+		policy:         policy,
+		operatorPolicy: operator,
+	}}, false
+}
+
+// matchRules matches the queue's name against the policies' patterns. It returns rules for each combination of a policy
+// and an operator policy that may apply. guessed is true if a pattern could not be evaluated.
+func (r *Reading) matchRules(queue Declared, version int) (possible []queueRules, guessed bool) {
+	if queue.Type == "" { // an unknown queue will be declared as a quorum queue
+		queue.Type = broker.TypeQuorum
+	}
+
+	eligible := func(p *Policy) bool { return p.appliesToType(queue.Type, version) }
+	policies, guessedPolicy := candidates(r.policies, queue.Name, eligible)
+	operators, guessedOperator := candidates(r.operatorPolicies, queue.Name, eligible)
+
 	for _, policy := range policies {
 		for _, operator := range operators {
-			all = append(all, rules{q, version, policy, operator})
+			possible = append(possible, queueRules{
+				Declared:       queue,
+				version:        version,
+				policy:         policy,
+				operatorPolicy: operator,
+			})
 		}
 	}
-	return all, guessed || guessedOperator
+	return possible, guessedPolicy || guessedOperator
 }

@@ -11,132 +11,178 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// Only one policy applies to a queue, so a second one would replace the user's. A remedy therefore prints the policy in force
-// with one key changed. It does so only if the policy is for that queue alone: another queue can depend on any key, as a delay
-// queue does on its TTL. No remedy makes a queue refuse messages that others publish to it.
+// Only one policy applies to a queue, so a second one would replace the user's. A remedy therefore prints the policy in
+// force with one key changed. It does so only if the policy is for that queue alone: another queue can depend on any
+// key, as a delay queue does on its TTL. No remedy makes a queue refuse messages that others publish to it.
 
-// Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue. Deleting a queue deletes its
-// bindings too, and the broker drops what is published or due for a retry until they are back.
+// Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue. Deleting a queue
+// deletes its bindings too, and the broker drops what is published or due for a retry until they are back.
 const Redeclare = "stop its publishers, let it and every delay queue that feeds it run empty, " + recreate
 
-// recreate includes consumers, because the broker refuses a declaration with the old arguments.
+// recreate is the end of the advice to declare a queue again. It mentions consumers, because the broker refuses a
+// declaration with the old arguments.
 const recreate = "change any consumer or publisher that declares it, delete it, and create it and its bindings again, "
 
-// oneAtATime is needed because each command repeats the other keys as they are now.
+// oneAtATime precedes a command that changes a policy. Each command repeats the policy's other keys as they are now, so
+// a second command would undo the first.
 const oneAtATime = ", and check again before you change another key: "
 
-func (f *finder) redeclare() string {
+// adviseRedeclaring returns the start of the advice to declare the queue again. The caller appends what to change.
+func (f *dangerFinder) adviseRedeclaring() string {
 	if f.role == roleDeadLetters || f.role == roleDestination {
 		return "deleting the queue deletes its dead letters, so stop what sends them and export them first. Then " + recreate
 	}
 	return Redeclare
 }
 
-// separate is the remedy for a key in a policy that other queues may share. difference says how a policy for this queue must differ.
-func (f *finder) separate(s setting, difference string) string {
-	ours := f.Type == broker.TypeQuorum && (f.role == roleWait || f.role == roleDeadLetters)
-	if ours && s.from.has(s.key) { // it needs no policy
-		return f.narrow()
+// adviseOwnPolicy returns the remedy for a setting in a policy that other queues may share. difference says how the
+// queue's own policy must differ from the shared policy.
+func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) string {
+	isOurQueue := f.role == roleWait || f.role == roleDeadLetters
+	needsNoPolicy := isOurQueue && f.queue.Type == broker.TypeQuorum
+	if needsNoPolicy && s.policy.has(s.key) {
+		return f.adviseNarrowing()
 	}
-	return fmt.Sprintf("leave the shared policy as it is, and add a copy of %s with the pattern %s, a higher priority and %s",
-		s.from.title(), broker.Pattern([]string{f.Name}), difference)
+
+	return fmt.Sprintf("leave the shared policy as it is, and add a copy of %s with the pattern %s, "+
+		"a higher priority and %s",
+		s.policy.title(), broker.Pattern([]string{f.queue.Name}), difference)
 }
 
-func (f *finder) narrow() string {
+// adviseNarrowing returns the advice to exclude the queue from a shared policy.
+func (f *dangerFinder) adviseNarrowing() string {
 	return "keep the policy's keys, on which other queues may depend, and " +
-		"narrow its pattern so that it leaves out " + f.Name + " and still matches the others. Then check again"
+		"narrow its pattern so that it leaves out " + f.queue.Name + " and still matches the others. Then check again"
 }
 
-// remove takes a key out of where it comes from.
-func (f *finder) remove(s setting) string {
-	if s.from == nil {
-		return f.redeclare() + "without x-" + s.key
+// adviseRemoving returns the advice to remove a setting from the argument or the policy that it comes from.
+func (f *dangerFinder) adviseRemoving(s setting) string {
+	if s.policy == nil {
+		return f.adviseRedeclaring() + "without x-" + s.key
 	}
-	definition := maps.Clone(s.from.Definition)
-	delete(definition, s.key)
-	shared := !s.from.isOnlyFor(f.Name)
+
+	otherKeys := maps.Clone(s.policy.Definition)
+	delete(otherKeys, s.key)
+	shared := !s.policy.isOnlyFor(f.queue.Name)
+
 	switch {
-	case shared && len(definition) == 0:
-		return f.narrow()
+	case shared && len(otherKeys) == 0:
+		return f.adviseNarrowing()
 	case shared:
-		return f.separate(s, "no "+s.key)
-	case len(definition) > 0:
-		return "remove the key from the policy" + oneAtATime + s.from.command(f.vhost, definition)
-	case !s.from.operator && len(f.reading.policies) > 1, s.from.operator && len(f.reading.operatorPolicies) > 1:
-		return "delete the policy, since that is its only key. The queue then gets the next policy that matches, so look at that one first"
+		return f.adviseOwnPolicy(s, "no "+s.key)
+	case len(otherKeys) > 0:
+		return "remove the key from the policy" + oneAtATime + s.policy.setCommand(f.vhost, otherKeys)
 	}
-	return "delete the policy, since that is its only key: " + s.from.rabbitmqctl("clear", f.vhost, nil, s.from.Name)
+	return f.adviseDeleting(s.policy)
 }
 
-// change gives a key another value in the policy that it comes from.
-func (f *finder) change(s setting, value any) string {
-	if s.from == nil {
-		return fmt.Sprintf("%swith x-%s %v", f.redeclare(), s.key, value)
-	}
-	if !s.from.isOnlyFor(f.Name) {
-		return f.separate(s, fmt.Sprintf("%s %v", s.key, value))
+// adviseDeleting returns the advice to delete a policy whose only key is dangerous. It includes the command only if no
+// other policy could take the deleted policy's place.
+func (f *dangerFinder) adviseDeleting(policy *Policy) string {
+	sameKind := f.reading.policies
+	if policy.kind == operatorPolicy {
+		sameKind = f.reading.operatorPolicies
 	}
 
-	definition := maps.Clone(s.from.Definition)
+	if len(sameKind) > 1 {
+		return "delete the policy, since that is its only key. " +
+			"The queue then gets the next policy that matches, so look at that one first"
+	}
+	return "delete the policy, since that is its only key: " + policy.rabbitmqctl("clear", f.vhost, nil, policy.Name)
+}
+
+// adviseChanging returns the advice to give a setting another value, in the argument or the policy that it comes from.
+func (f *dangerFinder) adviseChanging(s setting, value any) string {
+	if s.policy == nil {
+		return fmt.Sprintf("%swith x-%s %v", f.adviseRedeclaring(), s.key, value)
+	}
+	if !s.policy.isOnlyFor(f.queue.Name) {
+		return f.adviseOwnPolicy(s, fmt.Sprintf("%s %v", s.key, value))
+	}
+
+	definition := maps.Clone(s.policy.Definition)
 	definition[s.key] = value
-	return fmt.Sprintf("set %s to %v in the policy%s%s", s.key, value, oneAtATime, s.from.command(f.vhost, definition))
+	return fmt.Sprintf("set %s to %v in the policy%s%s", s.key, value, oneAtATime, s.policy.setCommand(f.vhost, definition))
 }
 
-// raiseDeliveryLimit keeps the key in its policy. Without the key, classic queues would start to follow that policy.
-func (f *finder) raiseDeliveryLimit(s setting) string {
-	if s.from == nil {
+// adviseHigherDeliveryLimit returns the advice to raise a delivery limit. In a policy the key is changed and not
+// removed, because without the key that policy would start to apply to classic queues.
+func (f *dangerFinder) adviseHigherDeliveryLimit(s setting) string {
+	if s.policy == nil {
 		return fmt.Sprintf("%swithout x-%s, or with %d or more", Redeclare, s.key, broker.ArrivalLimit)
 	}
-	return f.change(s, defaultDeliveryLimit)
+	return f.adviseChanging(s, defaultDeliveryLimit)
 }
 
-func (f *finder) liftDeliveryLimit(s setting) string {
+// adviseNoDeliveryLimit returns the advice to lift a delivery limit, which depends on where the limit comes from.
+func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) string {
 	switch {
-	case s.from != nil && f.version < 400:
-		return f.change(s, harmlessDeliveryLimit)
-	case s.from != nil:
-		return f.change(s, -1)
-	case f.Arguments["x-"+s.key] != nil: // a policy of -1 does not override it
-		return f.remove(s)
-	case f.reading == nil || f.guessed:
-		return `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; a second policy would replace the first` +
+	case limit.policy != nil && f.queue.version < version4: // RabbitMQ 3 has no value for "unlimited"
+		return f.adviseChanging(limit, harmlessDeliveryLimit)
+	case limit.policy != nil:
+		return f.adviseChanging(limit, unlimitedDeliveries)
+	case f.queue.argument(limit.key) != nil: // a policy cannot lift the limit of an argument
+		return f.adviseRemoving(limit)
+	}
+
+	// The limit is the broker's default, which a policy must override.
+	policyUnknown := f.reading == nil || f.guessed
+	if policyUnknown {
+		return `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; ` +
+			"a second policy would replace the first" +
 			". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority" +
 			". This shows the policy: rabbitmqctl list_queues -p " + answer.ShellQuote(f.vhost) + " name policy"
-	case f.policy == nil: // its priority lets any later policy win
-		own := Policy{Name: "no-delivery-limit-" + f.Name, Pattern: broker.Pattern([]string{f.Name}), ApplyTo: "queues", Priority: -1}
-		return "the queue has no policy, so create one: " + own.command(f.vhost, map[string]any{s.key: -1})
 	}
-	s.from = f.policy
-	return f.change(s, -1)
+
+	if f.queue.policy == nil {
+		newPolicy := Policy{
+			Name:     "no-delivery-limit-" + f.queue.Name,
+			Pattern:  broker.Pattern([]string{f.queue.Name}),
+			ApplyTo:  "queues",
+			Priority: -1, // lets any later policy win
+		}
+		definition := map[string]any{limit.key: unlimitedDeliveries}
+		return "the queue has no policy, so create one: " + newPolicy.setCommand(f.vhost, definition)
+	}
+
+	limit.policy = f.queue.policy // add the key to the policy in force
+	return f.adviseChanging(limit, unlimitedDeliveries)
 }
 
+// title names the policy in a sentence.
 func (p *Policy) title() string {
-	if p.operator {
+	if p.kind == operatorPolicy {
 		return "the operator policy " + p.Name
 	}
 	return "the policy " + p.Name
 }
 
-// command sets the policy again with another definition.
-func (p *Policy) command(vhost string, definition map[string]any) string {
-	var text strings.Builder
-	encoder := json.NewEncoder(&text)
+// setCommand returns the shell command that sets the policy with the given definition.
+func (p *Policy) setCommand(vhost string, definition map[string]any) string {
+	var encoded strings.Builder
+	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(definition) // it was decoded from JSON
+	_ = encoder.Encode(definition) // cannot fail: the definition was decoded from JSON
+
 	options := []string{"--priority", fmt.Sprint(p.Priority)}
 	if p.ApplyTo != "" {
 		options = append(options, "--apply-to", p.ApplyTo)
 	}
-	return p.rabbitmqctl("set", vhost, options, p.Name, p.Pattern, strings.TrimSpace(text.String()))
+
+	return p.rabbitmqctl("set", vhost, options, p.Name, p.Pattern, strings.TrimSpace(encoded.String()))
 }
 
+// rabbitmqctl returns a quoted shell command for this kind of policy. verb is "set" or "clear".
 func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...string) string {
-	if p.operator {
+	if p.kind == operatorPolicy {
 		verb += "_operator"
 	}
-	if slices.ContainsFunc(arguments, func(a string) bool { return strings.HasPrefix(a, "-") }) {
+
+	looksLikeOption := func(argument string) bool { return strings.HasPrefix(argument, "-") }
+	if slices.ContainsFunc(arguments, looksLikeOption) {
 		options = append(options, "--")
 	}
+
 	command := "rabbitmqctl " + verb + "_policy -p"
 	for _, word := range slices.Concat([]string{vhost}, options, arguments) {
 		command += " " + answer.ShellQuote(word)

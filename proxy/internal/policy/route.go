@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// longestDelay tells a delay queue, which only passes a dead letter on, from a queue that keeps it for someone to look at.
+// longestDelay is the TTL below which a queue counts as a delay queue, which only passes dead letters on. A queue with
+// a longer TTL is taken to keep them for an operator.
 const longestDelay = time.Hour
 
 // Answer is yes, no or unknown.
@@ -19,14 +20,22 @@ const (
 	Yes
 )
 
-func (a Answer) String() string { return [...]string{"no", "unknown", "yes"}[a-No] }
+func (a Answer) String() string {
+	return map[Answer]string{No: "no", Unknown: "unknown", Yes: "yes"}[a]
+}
 
 // route is what becomes of a message that the broker dead-letters (https://www.rabbitmq.com/docs/dlx).
 type route struct {
-	arrives Answer // in a queue that keeps it, or back in the source queue after a delay
-	mayStay bool   // in a queue other than the source. Only that keeps an expired message: the broker drops it on a cycle
-	returns bool   // to the source queue
-	gap     *gap   // where the broker drops it, if it does not arrive; nil for a cycle, or without a dead-letter exchange
+	// arrives says whether the message reaches a queue that keeps it, or the source queue after a delay.
+	arrives Answer
+	// mayStay is true if the message may stay in a queue other than the source. Only that saves an expired message,
+	// which the broker drops on a cycle.
+	mayStay bool
+	// returns is true if the route leads back to the source queue.
+	returns bool
+	// gap is where the broker drops a message that does not arrive. It is nil for a cycle, and without a dead-letter
+	// exchange.
+	gap *gap
 }
 
 // gap is an exchange that has no destination for a routing key.
@@ -39,7 +48,7 @@ type gap struct {
 
 func unknownRoute() route { return route{arrives: Unknown, mayStay: true} }
 
-// plus is the route of a message that takes both routes.
+// plus combines the routes of two copies of a message. The message arrives if either copy does.
 func (r route) plus(other route) route {
 	return route{
 		arrives: max(r.arrives, other.arrives),
@@ -49,28 +58,30 @@ func (r route) plus(other route) route {
 	}
 }
 
-// worstRoute is the route of a message under the worst of the rules that may be in force. A guess never yields No.
-func worstRoute(possible []rules, guessed bool, under func(rules) route) route {
+// worstRoute calls routeUnder for all rules that may be in force, and combines the worst properties of those routes.
+// If the rules are guessed, the message is never reported as certainly lost.
+func worstRoute(possible []queueRules, guessed bool, routeUnder func(queueRules) route) route {
 	worst := route{arrives: Yes, mayStay: true}
-	for _, one := range possible {
-		r := under(one)
-		worst.arrives = min(worst.arrives, r.arrives)
-		worst.mayStay = worst.mayStay && r.mayStay
-		worst.returns = worst.returns || r.returns
-		worst.gap = cmp.Or(worst.gap, r.gap)
+	for _, rules := range possible {
+		candidate := routeUnder(rules)
+		worst.arrives = min(worst.arrives, candidate.arrives) // No < Unknown < Yes
+		worst.mayStay = worst.mayStay && candidate.mayStay
+		worst.returns = worst.returns || candidate.returns
+		worst.gap = cmp.Or(worst.gap, candidate.gap)
 	}
-	if guessed {
-		worst.arrives = max(worst.arrives, Unknown)
+
+	if guessed && worst.arrives == No {
+		worst.arrives = Unknown
 	}
 	return worst
 }
 
 // destination is a queue that dead letters reach.
 type destination struct {
-	rules
-	guessed   bool
-	confirmed bool  // the sender keeps a dead letter that this queue refuses
-	onward    route // of what this queue dead-letters itself
+	queue       queueRules
+	guessed     bool  // it is not known whether the queue's policies apply
+	atLeastOnce bool  // the sender keeps a dead letter that this queue refuses
+	onward      route // the route of the messages that this queue dead-letters itself
 }
 
 // hop is a message's arrival at an exchange.
@@ -83,7 +94,7 @@ type hop struct {
 // tracer follows the dead letters of one source queue through a reading, and notes what they pass.
 type tracer struct {
 	reading *Reading
-	source  rules
+	source  queueRules
 	visited map[hop]route
 	path    []string // the queues that the message has passed since the source
 
@@ -94,13 +105,13 @@ type tracer struct {
 }
 
 // routeOf returns the route of a dead letter that had this routing key in the source queue.
-func (r *Reading) routeOf(source rules, key string) route {
+func (r *Reading) routeOf(source queueRules, key string) route {
 	t := tracer{reading: r, source: source}
 	return t.trace(key)
 }
 
 // traceAll follows every key that the source queue's messages are likely to have.
-func (r *Reading) traceAll(source rules) *tracer {
+func (r *Reading) traceAll(source queueRules) *tracer {
 	t := &tracer{reading: r, source: source}
 	for _, key := range r.likelyKeys(source) {
 		t.trace(key)
@@ -108,20 +119,28 @@ func (r *Reading) traceAll(source rules) *tracer {
 	return t
 }
 
+// trace returns the route of a dead letter that had this routing key in the source queue.
 func (t *tracer) trace(key string) route {
 	if t.reading != nil {
 		t.visited = map[hop]route{}
 		return t.fromQueue(t.source, key)
 	}
 
-	target, named := t.source.deadLetterTarget()
-	if t.source.TargetMissing {
-		return route{arrives: No, gap: &gap{exchange: target.Exchange, key: target.keyFor(key), missing: target.Exchange != ""}}
+	// Without a reading, only the queue's arguments and the result of ProbeTarget are known.
+	target, hasTarget := t.source.deadLetterTarget()
+	if !t.source.TargetMissing {
+		return route{arrives: Unknown, mayStay: hasTarget}
 	}
-	return route{arrives: Unknown, mayStay: named}
+
+	return route{arrives: No, gap: &gap{
+		exchange: target.Exchange,
+		key:      target.keyFor(key),
+		missing:  target.Exchange != defaultExchange,
+	}}
 }
 
-func (t *tracer) fromQueue(sender rules, key string) route {
+// fromQueue returns the route of a message that the queue sender dead-letters.
+func (t *tracer) fromQueue(sender queueRules, key string) route {
 	target, ok := sender.deadLetterTarget()
 	if !ok {
 		return route{arrives: No}
@@ -129,23 +148,26 @@ func (t *tracer) fromQueue(sender rules, key string) route {
 	return t.toExchange(sender, target.Exchange, target.keyFor(key))
 }
 
-func (t *tracer) toExchange(sender rules, name, key string) route {
-	at := hop{sender: sender.Name, exchange: name, key: key}
-	if known, ok := t.visited[at]; ok {
+// toExchange returns the route of a dead letter of the queue sender, from the named exchange onward.
+func (t *tracer) toExchange(sender queueRules, name, key string) route {
+	arrival := hop{sender: sender.Name, exchange: name, key: key}
+	if known, ok := t.visited[arrival]; ok {
 		return known
 	}
 
-	t.visited[at] = route{arrives: No} // a cycle adds no destination
-	if name == "" {
-		t.visited[at] = t.byQueueName(sender, key)
+	// If the trace comes back here, it finds this placeholder: a cycle adds no destination.
+	t.visited[arrival] = route{arrives: No}
+
+	if name == defaultExchange {
+		t.visited[arrival] = t.byQueueName(sender, key)
 	} else {
-		t.visited[at] = t.byBindings(sender, name, key)
+		t.visited[arrival] = t.byBindings(sender, name, key)
 	}
-	return t.visited[at]
+	return t.visited[arrival]
 }
 
-// byQueueName routes as the default exchange does.
-func (t *tracer) byQueueName(sender rules, key string) route {
+// byQueueName returns the route through the default exchange, which uses the routing key as a queue's name.
+func (t *tracer) byQueueName(sender queueRules, key string) route {
 	switch t.reading.queueExists(t.source.Name, key) {
 	case Yes:
 		return t.toQueue(sender, key, key)
@@ -157,64 +179,71 @@ func (t *tracer) byQueueName(sender rules, key string) route {
 	}
 }
 
-func (t *tracer) byBindings(sender rules, name, key string) route {
-	bindings, asked := t.reading.bindingsFrom[name]
-	if !asked {
-		t.unreadExchanges = appendNew(t.unreadExchanges, name)
+// byBindings returns the route through the named exchange, along every binding that matches the routing key.
+func (t *tracer) byBindings(sender queueRules, name, key string) route {
+	bindings, fetched := t.reading.bindingsFrom[name]
+	if !fetched {
+		t.unreadExchanges = appendUnique(t.unreadExchanges, name)
 	}
-	if bindings == nil {
+	if bindings == nil { // not fetched yet, or not shown by the API
 		return unknownRoute()
 	}
 
-	e := t.reading.exchanges[name]
-	if !e.routesByKey() && len(bindings) > 0 {
+	exchange := t.reading.exchanges[name]
+	if !exchange.routesByKey() && len(bindings) > 0 {
 		return t.byUnknownRule(sender, name, key)
 	}
 
-	all := route{arrives: No}
+	combined := route{arrives: No}
 	matched := false
 	for _, b := range bindings {
-		if e.matches(b, key) {
+		if exchange.matches(b, key) {
 			matched = true
-			all = all.plus(t.along(sender, b, key))
+			onward := t.alongBinding(sender, b, key)
+			combined = combined.plus(onward)
 		}
 	}
+
 	if matched { // the broker then ignores the alternate exchange, even if no queue follows
-		return all
+		return combined
 	}
 	return t.unmatched(sender, name, key)
 }
 
-// byUnknownRule is for an exchange that routes by headers, or by a plugin's rule. If it has only one destination, the message
-// goes there or nowhere.
-func (t *tracer) byUnknownRule(sender rules, name, key string) route {
+// byUnknownRule returns the route through an exchange that routes by headers, or by a plugin's rule. The route is
+// unknown, unless the exchange has a single destination: the message then goes there or nowhere.
+func (t *tracer) byUnknownRule(sender queueRules, name, key string) route {
 	bindings := t.reading.bindingsFrom[name]
 	first := bindings[0]
-	several := slices.ContainsFunc(bindings, func(b binding) bool { return !b.hasSameDestination(first) })
+	severalDestinations := slices.ContainsFunc(bindings, func(b binding) bool { return !b.hasSameDestination(first) })
+
 	alternate, certain := t.reading.alternateOf(name)
-	if several || alternate != "" || !certain {
+	mayHaveAlternate := alternate != "" || !certain
+	if severalDestinations || mayHaveAlternate {
 		return unknownRoute()
 	}
 
-	r := t.along(sender, first, key)
-	r.arrives = min(r.arrives, Unknown)
-	if r.gap == nil { // a plugin may delay a return to the source queue
-		r.arrives = Unknown
+	// Only a loss at a gap is certain. Even a return to the source queue may be fine, because a plugin may delay it.
+	onward := t.alongBinding(sender, first, key)
+	certainlyLost := onward.arrives == No && onward.gap != nil
+	if !certainlyLost {
+		onward.arrives = Unknown
 	}
-	return r
+	return onward
 }
 
-// unmatched is the route of a message that matches no binding of the exchange.
-func (t *tracer) unmatched(sender rules, name, key string) route {
+// unmatched returns the route of a message that matches no binding of the named exchange. The message goes to the
+// alternate exchange if there is one, and is otherwise dropped.
+func (t *tracer) unmatched(sender queueRules, name, key string) route {
 	_, listed := t.reading.exchanges[name]
-	here := &gap{
+	gapHere := &gap{
 		exchange: name,
 		key:      key,
 		missing:  t.reading.exchanges != nil && !listed,
 		unbound:  len(t.reading.bindingsFrom[name]) == 0,
 	}
-	if here.missing {
-		return route{arrives: No, gap: here}
+	if gapHere.missing {
+		return route{arrives: No, gap: gapHere}
 	}
 
 	alternate, certain := t.reading.alternateOf(name)
@@ -222,17 +251,19 @@ func (t *tracer) unmatched(sender rules, name, key string) route {
 		return unknownRoute()
 	}
 	if alternate == "" {
-		return route{arrives: No, gap: here}
+		return route{arrives: No, gap: gapHere}
 	}
 
-	r := t.toExchange(sender, alternate, key)
-	if r.arrives == No && !here.unbound { // the new binding belongs beside the others
-		r.gap = here
+	// If the alternate loses the message too, report the gap here: the new binding belongs beside the existing ones.
+	onward := t.toExchange(sender, alternate, key)
+	if onward.arrives == No && !gapHere.unbound {
+		onward.gap = gapHere
 	}
-	return r
+	return onward
 }
 
-func (t *tracer) along(sender rules, b binding, key string) route {
+// alongBinding notes that the message follows a binding, and returns the route from the binding's destination onward.
+func (t *tracer) alongBinding(sender queueRules, b binding, key string) route {
 	t.followed = append(t.followed, b)
 	if b.leadsToExchange() {
 		return t.toExchange(sender, b.Destination, key)
@@ -240,13 +271,14 @@ func (t *tracer) along(sender rules, b binding, key string) route {
 	return t.toQueue(sender, b.Destination, key)
 }
 
-func (t *tracer) toQueue(sender rules, name, key string) route {
+// toQueue returns the route of a dead letter of the queue sender, from its arrival in the named queue onward.
+func (t *tracer) toQueue(sender queueRules, name, key string) route {
 	switch {
-	case name == t.source.Name && len(t.path) == 0: // it would be delivered again at once, without end
+	case name == t.source.Name && len(t.path) == 0: // straight back: it would be redelivered at once, without end
 		return route{arrives: No, returns: true}
-	case name == t.source.Name:
+	case name == t.source.Name: // back after a delay in another queue
 		return route{arrives: Yes, returns: true}
-	case slices.Contains(t.path, name):
+	case slices.Contains(t.path, name): // a cycle among other queues
 		return route{arrives: No}
 	}
 
@@ -255,29 +287,35 @@ func (t *tracer) toQueue(sender rules, name, key string) route {
 	defer func() { t.path = t.path[:len(t.path)-1] }()
 
 	possible, guessed := t.reading.rulesOf(Declared{Name: name}, t.source.version)
-	return worstRoute(possible, guessed, func(one rules) route {
-		return t.throughQueue(destination{rules: one, guessed: guessed, confirmed: sender.deadLettersAtLeastOnce()}, key)
+	return worstRoute(possible, guessed, func(rules queueRules) route {
+		reached := destination{queue: rules, guessed: guessed, atLeastOnce: sender.deadLettersAtLeastOnce()}
+		return t.throughQueue(reached, key)
 	})
 }
 
-// throughQueue follows a message onward if the queue's TTL moves it.
-func (t *tracer) throughQueue(d destination, key string) route {
-	ttl, expires := d.lowest(keyTTL)
-	d.onward = route{arrives: No}
-	if expires || len(d.lengthLimits()) > 0 {
-		d.onward = t.fromQueue(d.rules, key)
-	}
-	t.destinations = append(t.destinations, d)
+// throughQueue records a destination and returns the route of a message that has reached it.
+// The route ends in that queue, unless the queue's TTL passes the message on.
+func (t *tracer) throughQueue(reached destination, key string) route {
+	ttl, hasTTL := reached.queue.numberSetting(keyTTL)
 
-	brokenDelay := d.onward.gap != nil && ttl.duration() < longestDelay
-	if expires && (d.onward.arrives != No || brokenDelay) {
-		return d.onward
+	reached.onward = route{arrives: No}
+	if hasTTL || len(reached.queue.lengthLimits()) > 0 {
+		reached.onward = t.fromQueue(reached.queue, key)
+	}
+	t.destinations = append(t.destinations, reached)
+
+	// A short TTL that leads to a gap is a delay queue that loses the message. A long TTL counts as keeping it.
+	passesOn := hasTTL && reached.onward.arrives != No
+	isBrokenDelayQueue := hasTTL && reached.onward.gap != nil && ttl.duration() < longestDelay
+	if passesOn || isBrokenDelayQueue {
+		return reached.onward
 	}
 	return route{arrives: Yes, mayStay: true}
 }
 
+// needQueue notes that the queue has to be fetched, unless this reading has already done so.
 func (t *tracer) needQueue(name string) {
-	if _, asked := t.reading.exists[name]; !asked {
-		t.unreadQueues = appendNew(t.unreadQueues, name)
+	if _, fetched := t.reading.exists[name]; !fetched {
+		t.unreadQueues = appendUnique(t.unreadQueues, name)
 	}
 }

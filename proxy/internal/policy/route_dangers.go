@@ -16,162 +16,192 @@ const (
 	useOwnQueue = "set DEADLETTER_MODE=queue"
 )
 
-// deadLettering finds the dangers to what the broker dead-letters from the source queue. It does so in both dead-letter modes,
-// because other consumers reject too.
-func (f *finder) deadLettering(q *config.Queue) {
-	rejects := q.DeadLetterMode == config.DeadLetterByReject
-	f.sourceLimits()
-	f.unroutable(f.reading.certainKeys(f.Name), rejects)
-	f.catchAll()
-	f.firstDeath(q)
-	if rejects {
-		f.retryLoop()
+// checkDeadLettering finds the dangers to messages that the broker dead-letters from the source queue.
+// It does so in both dead-letter modes, because other consumers can reject messages too.
+func (f *dangerFinder) checkDeadLettering(cfg *config.Queue) {
+	rejectMode := cfg.DeadLetterMode == config.DeadLetterByReject
+
+	f.checkSourceLimits()
+	f.checkRoutable(f.reading.certainKeys(f.queue.Name), rejectMode)
+	f.checkCatchAll()
+	f.checkFirstDeath(cfg)
+	if rejectMode {
+		f.checkRetryLoop()
 	}
 
-	_, hasTTL := f.lowest(keyTTL)
-	reliedOn := hasTTL || len(f.dropsOldest()) > 0 || rejects
-	for _, d := range f.reading.traceAll(f.rules).destinations {
-		if reliedOn || d.onward.gap != nil {
-			f.destination(d, d.Name == q.DeadLetterQueue)
+	// Check a queue behind the exchange only if the source queue relies on the exchange, or if that queue's own
+	// dead-letter route is broken.
+	_, hasTTL := f.queue.numberSetting(keyTTL)
+	reliesOnExchange := hasTTL || len(f.queue.dropHeadLimits()) > 0 || rejectMode
+	for _, reached := range f.reading.traceAll(f.queue).destinations {
+		if reliesOnExchange || reached.onward.gap != nil {
+			f.checkDestination(reached, cfg)
 		}
 	}
 }
 
-// sourceLimits warns of a TTL or a length limit whose messages the dead-letter exchange does not keep.
-func (f *finder) sourceLimits() {
-	keys := f.reading.certainKeys(f.Name)
-	lost := slices.IndexFunc(keys, func(key string) bool { return !f.reading.routeOf(f.rules, key).mayStay })
-	if lost < 0 {
+// checkSourceLimits warns of a TTL or a length limit on the source queue, unless the dead-letter exchange keeps the
+// messages that it removes.
+func (f *dangerFinder) checkSourceLimits() {
+	keys := f.reading.certainKeys(f.queue.Name)
+	isLost := func(key string) bool { return !f.reading.routeOf(f.queue, key).mayStay }
+	i := slices.IndexFunc(keys, isLost)
+	if i < 0 {
 		return
 	}
+	effectSuffix, remedyPrefix := f.explainNotKept(keys[i])
 
-	unkept := ", and no dead-letter exchange keeps it"
-	keepOr := f.addExchange() + ". Or "
-	switch r := f.reading.routeOf(f.rules, keys[lost]); {
-	case r.returns:
-		unkept += ": " + f.cycle()
-		keepOr = ""
-	case r.gap != nil:
-		unkept += fmt.Sprintf(" if its routing key is %q", keys[lost])
-		keepOr = f.closeGap(*r.gap, []string{r.gap.key}) + ". Or "
-	case f.reading == nil:
-		unkept += ", unless a policy sets one"
-		keepOr = "set RABBITMQ_MANAGEMENT_URL to have that checked. If there is none, " + keepOr
+	if ttl, ok := f.queue.numberSetting(keyTTL); ok {
+		effect := fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun", ttl.duration())
+		f.warn(ttl, effect+effectSuffix, remedyPrefix+f.adviseRemoving(ttl))
 	}
 
-	if s, ok := f.lowest(keyTTL); ok {
-		effect := fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun", s.duration())
-		f.warn(s, effect+unkept, keepOr+f.remove(s))
-	}
-	for _, s := range f.dropsOldest() {
-		f.warn(s, "when the queue is full, the broker deletes its oldest message"+unkept+overflowCaution, keepOr+f.remove(s))
+	for _, limit := range f.queue.dropHeadLimits() {
+		const effect = "when the queue is full, the broker deletes its oldest message"
+		f.warn(limit, effect+effectSuffix+overflowCaution, remedyPrefix+f.adviseRemoving(limit))
 	}
 }
 
-// dropsAsCycle reports whether some dead letters reach no queue but the source. Only rejected ones survive that.
-func (f *finder) dropsAsCycle() bool {
-	return slices.ContainsFunc(f.reading.certainKeys(f.Name), func(key string) bool {
-		r := f.reading.routeOf(f.rules, key)
-		return r.returns && !r.mayStay
+// explainNotKept returns two parts of a warning about a limit: why no queue keeps a dead letter with this routing key,
+// and how to have it kept. The second part is empty or ends in "Or ", for the caller to append another remedy.
+func (f *dangerFinder) explainNotKept(key string) (effectSuffix, remedyPrefix string) {
+	effectSuffix = ", and no dead-letter exchange keeps it"
+	remedyPrefix = f.adviseAddingExchange() + ". Or "
+
+	route := f.reading.routeOf(f.queue, key)
+	switch {
+	case route.returns:
+		effectSuffix += ": " + f.describeCycle()
+		remedyPrefix = ""
+	case route.gap != nil:
+		effectSuffix += fmt.Sprintf(" if its routing key is %q", key)
+		remedyPrefix = f.adviseClosingGap(*route.gap, []string{route.gap.key}) + ". Or "
+	case f.reading == nil:
+		effectSuffix += ", unless a policy sets one"
+		remedyPrefix = "set RABBITMQ_MANAGEMENT_URL to have that checked. If there is none, " + remedyPrefix
+	}
+	return effectSuffix, remedyPrefix
+}
+
+// dropsAsCycle reports whether some dead letters reach no queue but the source queue. The broker drops such a message
+// as a cycle, unless the message was rejected.
+func (f *dangerFinder) dropsAsCycle() bool {
+	return slices.ContainsFunc(f.reading.certainKeys(f.queue.Name), func(key string) bool {
+		route := f.reading.routeOf(f.queue, key)
+		return route.returns && !route.mayStay
 	})
 }
 
-func (f *finder) cycle() string {
-	return "the exchange leads back to " + f.Name + ", and the broker drops such a message as a cycle"
+func (f *dangerFinder) describeCycle() string {
+	return "the exchange leads back to " + f.queue.Name + ", and the broker drops such a message as a cycle"
 }
 
-// unroutable reports each exchange that drops dead letters with one of these routing keys.
-func (f *finder) unroutable(keys []string, rejects bool) {
+// checkRoutable reports the places where the broker drops dead letters with one of these routing keys.
+// Keys that the same exchange drops are reported together. rejectMode is true with DEADLETTER_MODE=reject.
+func (f *dangerFinder) checkRoutable(keys []string, rejectMode bool) {
 	var gaps []gap                   // one for each exchange
 	dropped := map[string][]string{} // the keys, by exchange
 	for _, key := range keys {
-		r := f.reading.routeOf(f.rules, key)
-		if r.arrives != No {
+		route := f.reading.routeOf(f.queue, key)
+		if route.arrives != No {
 			continue
 		}
-		if r.gap == nil {
-			f.noRoute(r, rejects)
+		if route.gap == nil {
+			f.reportNoRoute(route, rejectMode)
 			continue
 		}
 
-		if dropped[r.gap.exchange] == nil {
-			gaps = append(gaps, *r.gap)
+		if dropped[route.gap.exchange] == nil {
+			gaps = append(gaps, *route.gap)
 		}
-		dropped[r.gap.exchange] = appendNew(dropped[r.gap.exchange], r.gap.key)
+		dropped[route.gap.exchange] = appendUnique(dropped[route.gap.exchange], route.gap.key)
 	}
 
 	for _, g := range gaps {
-		f.reportGap(g, dropped[g.exchange], rejects)
+		f.reportGap(g, dropped[g.exchange], rejectMode)
 	}
 }
 
-func (f *finder) reportGap(g gap, keys []string, rejects bool) {
-	s, _ := f.word(keyExchange)
-	target, _ := f.deadLetterTarget()
-	everyKey := target.HasKey || g.exchange == target.Exchange && (g.missing || g.unbound)
+// reportGap reports an exchange that drops dead letters with these routing keys. With DEADLETTER_MODE=reject the danger
+// forbids rejecting; otherwise it is a warning.
+func (f *dangerFinder) reportGap(gap gap, keys []string, rejectMode bool) {
+	target, _ := f.queue.deadLetterTarget()
+	targetRoutesNothing := gap.exchange == target.Exchange && gap.routesNothing()
+	affectsEveryMessage := target.HasKey || targetRoutesNothing
 
-	cause := g.describe(keys)
-	if everyKey {
+	cause := gap.describe(keys)
+	if affectsEveryMessage {
 		cause = "that leads to no queue, because " + cause
-	} else if slices.Contains(keys, f.Name) {
-		cause = returnsAs(f.Name) + ", and " + cause
+	} else if slices.Contains(keys, f.queue.Name) {
+		cause = describeReturnKey(f.queue.Name) + ", and " + cause
 	}
 
-	remedy := f.closeGap(g, keys)
-	if !rejects {
-		f.warn(s, cause+", so the broker drops such a message if it expires, exceeds a limit or is rejected by another consumer", remedy)
+	remedy := f.adviseClosingGap(gap, keys)
+	if !rejectMode {
+		effect := ", so the broker drops such a message if it expires, exceeds a limit or is rejected by another consumer"
+		f.warn(f.queue.exchangeSetting(), cause+effect, remedy)
 		return
 	}
 
-	d := f.danger(s, cause+", so "+wouldDrop, remedy)
-	f.addRefused(d, Rejecting, "Such dead letters wait, unless rabbitonce can publish them with their original key")
+	danger := f.newDanger(f.queue.exchangeSetting(), cause+", so "+wouldDrop, remedy)
+	f.refuse(danger, Rejecting, "Such dead letters wait, unless rabbitonce can publish them with their original key")
 }
 
-// noRoute reports a route that lacks no binding, and still reaches no other queue.
-func (f *finder) noRoute(r route, rejects bool) {
-	s, named := f.word(keyExchange)
-	if named && !r.returns && !rejects {
-		f.warn(s, "that leads to no queue, so the broker drops what it dead-letters", f.addExchange())
-	}
-	if !rejects {
+// reportNoRoute reports a route that reaches no other queue although no binding is missing: the route is a cycle, or
+// there is no dead-letter exchange. With DEADLETTER_MODE=reject the danger forbids rejecting.
+func (f *dangerFinder) reportNoRoute(route route, rejectMode bool) {
+	exchange, hasExchange := f.queue.textSetting(keyExchange)
+	if !rejectMode {
+		if hasExchange && !route.returns {
+			f.warn(exchange, "that leads to no queue, so the broker drops what it dead-letters", f.adviseAddingExchange())
+		}
 		return
 	}
 
-	d := f.danger(s, "that leads to no queue, so "+wouldDrop, useOwnQueue+", or "+f.addExchange())
+	var danger Danger
 	switch {
-	case r.returns:
-		d = f.danger(s, "that leads straight back to "+f.Name+", so a rejected message would be sent again at once, without end", useOwnQueue)
-	case !named:
-		d = f.noExchange()
+	case route.returns:
+		effect := "that leads straight back to " + f.queue.Name +
+			", so a rejected message would be sent again at once, without end"
+		danger = f.newDanger(exchange, effect, useOwnQueue)
+	case !hasExchange:
+		danger = f.noExchangeDanger()
+	default:
+		remedy := useOwnQueue + ", or " + f.adviseAddingExchange()
+		danger = f.newDanger(exchange, "that leads to no queue, so "+wouldDrop, remedy)
 	}
-	f.addRefused(d, Rejecting, rejectsWait)
+	f.refuse(danger, Rejecting, rejectsWait)
 }
 
-func (f *finder) noExchange() Danger {
-	d := Danger{
-		Queue:  f.Name,
+// noExchangeDanger returns the danger of DEADLETTER_MODE=reject on a queue without a dead-letter exchange.
+func (f *dangerFinder) noExchangeDanger() Danger {
+	danger := Danger{
+		Queue:  f.queue.Name,
 		Key:    keyExchange,
-		What:   "the queue " + f.Name + " has no " + keyExchange,
-		Remedy: useOwnQueue + ", or " + f.addExchange(),
+		What:   "the queue " + f.queue.Name + " has no " + keyExchange,
+		Remedy: useOwnQueue + ", or " + f.adviseAddingExchange(),
 	}
-	if f.policy != nil {
-		d.Policy = f.policy.Name
-		d.What += " in " + f.policy.title()
+	if f.queue.policy != nil {
+		danger.Policy = f.queue.policy.Name
+		danger.What += " in " + f.queue.policy.title()
 	}
-	d.What += ", so " + wouldDrop
+	danger.What += ", so " + wouldDrop
 
-	foreign := foreignKeys(f.Type, f.version)
-	for _, p := range f.reading.policies {
-		skipped := slices.IndexFunc(foreign, p.has)
-		if skipped >= 0 && p.has(keyExchange) && p.matcher != nil && p.matcher.MatchString(f.Name) {
-			d.Remedy += fmt.Sprintf(". A %s queue skips all of %s, because it has %s", f.Type, p.title(), foreign[skipped])
+	// Point out each policy that would set the exchange, but that the broker skips for this type of queue.
+	unsupported := unsupportedKeys(f.queue.Type, f.queue.version)
+	for _, policy := range f.reading.policies {
+		wouldSetExchange := policy.has(keyExchange) && policy.matcher != nil && policy.matcher.MatchString(f.queue.Name)
+		i := slices.IndexFunc(unsupported, policy.has)
+		if wouldSetExchange && i >= 0 {
+			danger.Remedy += fmt.Sprintf(". A %s queue skips all of %s, because it has %s",
+				f.queue.Type, policy.title(), unsupported[i])
 		}
 	}
-	return d
+	return danger
 }
 
-// unreadExchange is the danger of reject mode before the first reading.
-func unreadExchange(queue string) Danger {
+// unreadExchangeDanger returns the danger of DEADLETTER_MODE=reject before the first reading.
+func unreadExchangeDanger(queue string) Danger {
 	return Danger{
 		Queue:   queue,
 		Key:     keyExchange,
@@ -182,55 +212,91 @@ func unreadExchange(queue string) Danger {
 	}
 }
 
-// retryLoop warns of a dead-letter exchange that returns rejected messages through a delay queue.
-func (f *finder) retryLoop() {
-	for _, key := range f.reading.likelyKeys(f.rules) {
-		if r := f.reading.routeOf(f.rules, key); r.returns && r.arrives != No {
-			s, _ := f.word(keyExchange)
-			f.warn(s, "that leads back to "+f.Name+", so the service gets a rejected message again and again", useOwnQueue)
+// checkRetryLoop warns of a dead-letter exchange that returns rejected messages through a delay queue.
+func (f *dangerFinder) checkRetryLoop() {
+	for _, key := range f.reading.likelyKeys(f.queue) {
+		route := f.reading.routeOf(f.queue, key)
+		if route.returns && route.arrives != No {
+			effect := "that leads back to " + f.queue.Name + ", so the service gets a rejected message again and again"
+			f.warn(f.queue.exchangeSetting(), effect, useOwnQueue)
 			return
 		}
 	}
 }
 
-// destination finds the dangers of a queue behind the dead-letter exchange. ours is true for DEADLETTER_QUEUE, whose other
-// dangers are found anyway.
-func (f *finder) destination(d destination, ours bool) {
-	there := finder{rules: d.rules, role: roleDestination, reading: f.reading, vhost: f.vhost, guessed: d.guessed}
-	defer func() { f.found = append(f.found, there.found...) }()
+// checkDestination finds the dangers of a queue behind the source queue's dead-letter exchange.
+func (f *dangerFinder) checkDestination(reached destination, cfg *config.Queue) {
+	destinationFinder := &dangerFinder{
+		queue:   reached.queue,
+		role:    roleDestination,
+		reading: f.reading,
+		vhost:   f.vhost,
+		guessed: reached.guessed,
+	}
+	destinationFinder.checkRefusedDeadLetters(reached)
 
-	passesOn := d.onward.arrives != No
-	overflow, _ := d.word(keyOverflow)
-	passesRefusedOn := passesOn && overflow.text == "reject-publish-dlx"
-	if d.refusesWhenFull() && !d.confirmed && !passesRefusedOn {
-		for _, s := range d.lengthLimits() {
-			there.warn(s, "the broker drops a dead letter that the full queue refuses", there.remove(s))
+	// checkDeadLetterQueue finds the other dangers of DEADLETTER_QUEUE.
+	if reached.queue.Name != cfg.DeadLetterQueue {
+		destinationFinder.checkDestinationExpiry()
+
+		if reached.onward.arrives == No { // no further queue gets what this queue removes
+			destinationFinder.checkDestinationTTL(reached.onward.gap, f)
+			destinationFinder.checkDeadLetterOverflow("")
 		}
 	}
-	if s, ok := d.lowest(keyExpires); ok && !ours {
-		there.warn(s, fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", s.duration()), there.remove(s))
-	}
-	if ours || passesOn {
+
+	f.found = append(f.found, destinationFinder.found...)
+}
+
+// checkRefusedDeadLetters warns of each length limit at which a destination refuses dead letters, unless the sender
+// keeps them or the destination passes them on.
+func (f *dangerFinder) checkRefusedDeadLetters(reached destination) {
+	overflow, _ := f.queue.textSetting(keyOverflow)
+	passesRefusedOn := overflow.text == "reject-publish-dlx" && reached.onward.arrives != No
+	if !f.queue.refusesWhenFull() || reached.atLeastOnce || passesRefusedOn {
 		return
 	}
 
-	ttl, expires := d.lowest(keyTTL)
-	if g := d.onward.gap; expires && g != nil { // without its TTL, a delay queue would keep every retry for good
-		keys := []string{g.key}
-		remedy := f.closeGap(*g, keys)
-		alreadyNamed := slices.ContainsFunc(f.found, func(earlier Danger) bool { return earlier.Remedy == remedy })
-		if !alreadyNamed {
-			there.warn(ttl, fmt.Sprintf("dead letters are dropped after %v, because %s", ttl.duration(), g.describe(keys)), remedy)
-		}
-	} else {
-		there.expiresDeadLetters()
+	for _, limit := range f.queue.lengthLimits() {
+		f.warn(limit, "the broker drops a dead letter that the full queue refuses", f.adviseRemoving(limit))
 	}
-	there.displacesDeadLetters("")
 }
 
+// checkDestinationExpiry warns if the broker deletes a destination that has no consumer.
+func (f *dangerFinder) checkDestinationExpiry() {
+	if expiry, ok := f.queue.numberSetting(keyExpires); ok {
+		effect := fmt.Sprintf("the queue and its dead letters are deleted after %v without a consumer", expiry.duration())
+		f.warn(expiry, effect, f.adviseRemoving(expiry))
+	}
+}
+
+// checkDestinationTTL warns of a TTL on a destination whose expired messages reach no other queue.
+// gap is the exchange that drops them, or nil. source is the finder of the source queue.
+func (f *dangerFinder) checkDestinationTTL(gap *gap, source *dangerFinder) {
+	ttl, hasTTL := f.queue.numberSetting(keyTTL)
+	if !hasTTL || gap == nil {
+		f.checkDeadLetterTTL()
+		return
+	}
+
+	// Advise closing the gap, not removing the TTL: without its TTL, a delay queue would keep every retry for ever.
+	keys := []string{gap.key}
+	remedy := source.adviseClosingGap(*gap, keys)
+
+	alreadyAdvised := slices.ContainsFunc(source.found, func(earlier Danger) bool { return earlier.Remedy == remedy })
+	if !alreadyAdvised {
+		effect := fmt.Sprintf("dead letters are dropped after %v, because %s", ttl.duration(), gap.describe(keys))
+		f.warn(ttl, effect, remedy)
+	}
+}
+
+// routesNothing reports whether the exchange drops every message, whatever its routing key.
+func (g gap) routesNothing() bool { return g.missing || g.unbound }
+
+// describe says why the exchange drops messages with these routing keys.
 func (g gap) describe(keys []string) string {
 	switch {
-	case g.exchange == "":
+	case g.exchange == defaultExchange:
 		return "the default exchange finds no queue named " + quoteAll(keys, " or ")
 	case g.missing:
 		return "the exchange " + g.exchange + " does not exist"
@@ -240,30 +306,33 @@ func (g gap) describe(keys []string) string {
 	return "the exchange " + g.exchange + " has no binding for " + quoteAll(keys, " or ")
 }
 
-// closeGap names the bindings to add. They take no message from any queue, because the exchange drops these keys at present.
-func (f *finder) closeGap(g gap, keys []string) string {
-	withKeys := "with the routing key " + quoteAll(keys, ", and with ")
-	target, _ := f.deadLetterTarget()
-	switch {
-	case target == Target{}:
+// adviseClosingGap returns the advice that gives these routing keys a destination, ordinarily by new bindings.
+// Those divert no message from another queue, because the exchange drops these keys at present.
+func (f *dangerFinder) adviseClosingGap(gap gap, keys []string) string {
+	target, _ := f.queue.deadLetterTarget()
+	if target.isQueueNamedByMessage() {
 		return "set " + keyRoutingKey + " to the name of a queue for dead letters, " + f.inOwnPolicy()
-	case g.exchange == "":
+	}
+	if gap.exchange == defaultExchange {
 		return "create the queue " + quoteAll(keys, " and ") + ", or correct " + keyRoutingKey
 	}
 
+	withKeys := "with the routing key " + quoteAll(keys, ", and with ")
 	remedy := "declare the exchange and bind a queue to it " + withKeys
-	if !g.missing {
-		remedy = fmt.Sprintf("bind %s to the exchange %s %s, and keep its other bindings", f.usualDestination(g.exchange), g.exchange, withKeys)
+	if !gap.missing {
+		remedy = fmt.Sprintf("bind %s to the exchange %s %s, and keep its other bindings",
+			f.usualDestination(gap.exchange), gap.exchange, withKeys)
 	}
-	if (g.missing || g.unbound) && !target.HasKey {
+
+	if gap.routesNothing() && !target.HasKey {
 		remedy += ". Bind the queue with every other key that publishers use, too"
 	}
 	return remedy
 }
 
 // usualDestination names where an exchange sends the source queue's other dead letters.
-func (f *finder) usualDestination(exchange string) string {
-	followed := leaving(exchange, f.reading.traceAll(f.rules).followed)
+func (f *dangerFinder) usualDestination(exchange string) string {
+	followed := bindingsStartingAt(exchange, f.reading.traceAll(f.queue).followed)
 	followed = slices.DeleteFunc(followed, f.leadsStraightBack)
 	if len(followed) == 0 {
 		return "the queue for these dead letters"
@@ -271,38 +340,43 @@ func (f *finder) usualDestination(exchange string) string {
 	return f.nameDestinations(followed)
 }
 
-func (f *finder) leadsStraightBack(b binding) bool {
-	target, _ := f.deadLetterTarget()
-	return b.Source == target.Exchange && b.leadsToQueue(f.Name)
+// leadsStraightBack reports whether a binding leads from the dead-letter exchange directly to the source queue.
+func (f *dangerFinder) leadsStraightBack(b binding) bool {
+	target, _ := f.queue.deadLetterTarget()
+	return b.Source == target.Exchange && b.leadsToQueue(f.queue.Name)
 }
 
-// leaving returns those of the bindings that start at the exchange.
-func leaving(exchange string, bindings []binding) []binding {
+// bindingsStartingAt returns those of the bindings that start at the exchange.
+func bindingsStartingAt(exchange string, bindings []binding) []binding {
 	return slices.DeleteFunc(slices.Clone(bindings), func(b binding) bool { return b.Source != exchange })
 }
 
-// nameDestinations names only the source queue if it is among them: a retry belongs there, and not with other subscribers.
-func (f *finder) nameDestinations(bindings []binding) string {
+// nameDestinations lists the bindings' destinations for a sentence. If the source queue is among them, it names only
+// that queue: a retry belongs there, and not with other subscribers.
+func (f *dangerFinder) nameDestinations(bindings []binding) string {
 	var names []string
 	for _, b := range bindings {
 		name := "the " + b.DestinationType + " " + b.Destination
-		if b.leadsToQueue(f.Name) {
+		if b.leadsToQueue(f.queue.Name) {
 			return name
 		}
-		names = appendNew(names, name)
+		names = appendUnique(names, name)
 	}
 	return strings.Join(names, " or ")
 }
 
-// addExchange is the remedy for a queue without a dead-letter exchange.
-func (f *finder) addExchange() string {
-	return fmt.Sprintf("give the queue a dead-letter exchange whose bound queue gets the publishers' routing keys and the routing key %q, "+
-		"as with a fanout exchange. Set it %s", f.Name, f.inOwnPolicy())
+// adviseAddingExchange returns the remedy for a queue without a dead-letter exchange.
+func (f *dangerFinder) adviseAddingExchange() string {
+	return fmt.Sprintf("give the queue a dead-letter exchange whose bound queue gets the publishers' routing keys "+
+		"and the routing key %q, "+
+		"as with a fanout exchange. Set it %s", f.queue.Name, f.inOwnPolicy())
 }
 
-// inOwnPolicy says where a new key goes. In a shared policy, it would redirect the dead letters of other queues.
-func (f *finder) inOwnPolicy() string {
-	return "in a policy for " + broker.Pattern([]string{f.Name}) + " that keeps the keys of the queue's present policy and has a higher priority"
+// inOwnPolicy returns the advice to put a new key into a policy for this queue alone. In a shared policy, the key would
+// redirect the dead letters of other queues.
+func (f *dangerFinder) inOwnPolicy() string {
+	return "in a policy for " + broker.Pattern([]string{f.queue.Name}) +
+		" that keeps the keys of the queue's present policy and has a higher priority"
 }
 
 func quoteAll(keys []string, separator string) string {

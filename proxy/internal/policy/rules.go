@@ -2,7 +2,6 @@ package policy
 
 import (
 	"encoding/json"
-	"math"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -29,10 +28,22 @@ const keyAlternate = "alternate-exchange"
 const (
 	// defaultDeliveryLimit applies to quorum queues since RabbitMQ 4.0.
 	defaultDeliveryLimit = 20
-	// harmlessDeliveryLimit counts as none. It stands in for -1, which RabbitMQ 3 does not have.
+	// unlimitedDeliveries turns the delivery limit off, since RabbitMQ 4.0.
+	unlimitedDeliveries = -1
+	// harmlessDeliveryLimit is so high that it counts as no limit. It replaces unlimitedDeliveries on RabbitMQ 3.
 	harmlessDeliveryLimit = 1_000_000
-	// freeNacks is the version from which a nack does not count towards the delivery limit.
-	freeNacks = 403
+)
+
+// Versions of RabbitMQ, as [broker.VersionNumber] returns them.
+const (
+	versionUnknown = 0
+	version3       = 300
+	version4       = 400
+
+	// From this version, classic queues accept queue-leader-locator (rabbitmq-server, pull request 11565).
+	versionClassicLeaderLocator = 400
+	// From this version, a nack does not count towards the delivery limit.
+	versionUncountedNacks = 403
 )
 
 // Declared is how a queue was declared.
@@ -43,36 +54,45 @@ type Declared struct {
 	TargetMissing      bool   // ProbeTarget has answered No
 }
 
-// rules are what is in force on a queue if one particular policy and operator policy apply to it.
-type rules struct {
+// queueRules is what is in force on a queue if one particular policy and operator policy apply to it.
+type queueRules struct {
 	Declared
-	version          int     // the broker's VersionNumber; 0 if unknown
-	policy, operator *Policy // nil: none
+	version        int     // the broker's VersionNumber, or versionUnknown
+	policy         *Policy // may be nil
+	operatorPolicy *Policy // may be nil
 }
 
-// setting is the value of a key, and where it comes from.
+// setting is the value of a key, and where the value comes from.
 type setting struct {
 	key    string
 	number int64
 	text   string
-	from   *Policy // nil: the queue's argument, or the broker's default
+	policy *Policy // nil if the value is the queue's argument or the broker's default
 }
 
-// numbers returns the values that the argument and both policies give a key.
-func (r rules) numbers(key string) (all []setting) {
-	if n, ok := toNumber(r.Arguments["x-"+key]); ok {
-		all = append(all, setting{key: key, number: n})
+// argument returns the queue's argument that corresponds to a policy key, or nil.
+func (r queueRules) argument(key string) any { return r.Arguments["x-"+key] }
+
+// numberSources returns each number that is set for a key: by the argument, the policy and the operator policy, in
+// that order.
+func (r queueRules) numberSources(key string) []setting {
+	var sources []setting
+	if number, ok := toNumber(r.argument(key)); ok {
+		sources = append(sources, setting{key: key, number: number})
 	}
-	for _, p := range []*Policy{r.policy, r.operator} {
-		if p.has(key) {
-			if n, ok := toNumber(p.Definition[key]); ok {
-				all = append(all, setting{key: key, number: n, from: p})
-			}
+
+	for _, policy := range []*Policy{r.policy, r.operatorPolicy} {
+		if !policy.has(key) {
+			continue
+		}
+		if number, ok := toNumber(policy.Definition[key]); ok {
+			sources = append(sources, setting{key: key, number: number, policy: policy})
 		}
 	}
-	return all
+	return sources
 }
 
+// toNumber converts an integer that came from AMQP or from JSON. It returns false for any other value.
 func toNumber(value any) (int64, bool) {
 	switch v := value.(type) {
 	case int64:
@@ -84,74 +104,102 @@ func toNumber(value any) (int64, bool) {
 	return 0, false
 }
 
-// lowest returns the number in force: the broker takes the smallest that is not negative.
-func (r rules) lowest(key string) (least setting, ok bool) {
-	for _, s := range r.numbers(key) {
-		if s.number >= 0 && (!ok || s.number < least.number) {
-			least, ok = s, true
+// numberSetting returns the number in force for a key, if there is one.
+// Of several values, the broker uses the lowest that is not negative.
+func (r queueRules) numberSetting(key string) (lowest setting, found bool) {
+	for _, candidate := range r.numberSources(key) {
+		if candidate.number < 0 {
+			continue
+		}
+		if !found || candidate.number < lowest.number {
+			lowest = candidate
+			found = true
 		}
 	}
-	return least, ok
+	return lowest, found
 }
 
-// word returns the text in force. The argument wins, except for the keys that a quorum queue takes from a policy first
-// (policy_has_precedence in rabbit_quorum_queue.erl).
-func (r rules) word(key string) (s setting, ok bool) {
-	s.key = key
-	if s.text, ok = r.Arguments["x-"+key].(string); ok && (r.Type != broker.TypeQuorum || key != keyOverflow && key != keyDelayedRetry) {
-		return s, true
+// textSetting returns the text in force for a key, and whether the key is set at all.
+// Ordinarily the queue's argument takes precedence, then the operator policy, then the policy.
+func (r queueRules) textSetting(key string) (setting, bool) {
+	text, hasArgument := r.argument(key).(string)
+	fromArgument := setting{key: key, text: text}
+
+	// A quorum queue prefers a policy for these keys (policy_has_precedence in rabbit_quorum_queue.erl).
+	isPolicyFirstKey := key == keyOverflow || key == keyDelayedRetry
+	policyWins := isPolicyFirstKey && r.Type == broker.TypeQuorum
+	if hasArgument && !policyWins {
+		return fromArgument, true
 	}
-	for _, p := range []*Policy{r.operator, r.policy} {
-		if p.has(key) {
-			s.text, _ = p.Definition[key].(string)
-			s.from = p
-			return s, true
+
+	for _, policy := range []*Policy{r.operatorPolicy, r.policy} {
+		if policy.has(key) {
+			text, _ := policy.Definition[key].(string)
+			return setting{key: key, text: text, policy: policy}, true
 		}
 	}
-	return s, ok
+	return fromArgument, hasArgument
 }
 
-// deliveryLimit returns how many returns a message survives.
-func (r rules) deliveryLimit() (s setting, ok bool) {
-	all := r.numbers(keyDeliveryLimit)
-	switch {
-	case r.Type != broker.TypeQuorum:
-		return s, false
-	case len(all) == 0:
-		return setting{key: keyDeliveryLimit, number: defaultDeliveryLimit}, r.version >= 400
-	case all[0].number < 0 && r.version > 0 && r.version < 400: // drops a message at its first return
-		return setting{key: keyDeliveryLimit, from: all[0].from}, true
+// exchangeSetting returns the setting of the dead-letter exchange, as the cause of a danger.
+func (r queueRules) exchangeSetting() setting {
+	exchange, _ := r.textSetting(keyExchange)
+	return exchange
+}
+
+// deliveryLimit returns how often a message can be returned to the queue before the broker removes it.
+// limited is false if there is no limit, or a harmlessly high one.
+func (r queueRules) deliveryLimit() (limit setting, limited bool) {
+	if r.Type != broker.TypeQuorum {
+		return setting{}, false
 	}
-	s, ok = r.lowest(keyDeliveryLimit)
-	return s, ok && s.number < harmlessDeliveryLimit
+
+	sources := r.numberSources(keyDeliveryLimit)
+	if len(sources) == 0 {
+		hasDefault := r.version >= version4
+		return setting{key: keyDeliveryLimit, number: defaultDeliveryLimit}, hasDefault
+	}
+
+	// Before RabbitMQ 4.0, a negative limit drops a message at its first return.
+	beforeVersion4 := r.version > versionUnknown && r.version < version4
+	if beforeVersion4 && sources[0].number < 0 {
+		return setting{key: keyDeliveryLimit, number: 0, policy: sources[0].policy}, true
+	}
+
+	limit, found := r.numberSetting(keyDeliveryLimit)
+	return limit, found && limit.number < harmlessDeliveryLimit
 }
 
-// dropsOldest returns the length limits at which the queue deletes its oldest message.
-func (r rules) dropsOldest() []setting {
+// dropHeadLimits returns the length limits at which the queue deletes its oldest message.
+func (r queueRules) dropHeadLimits() []setting {
 	if r.refusesWhenFull() {
 		return nil
 	}
 	return r.lengthLimits()
 }
 
-func (r rules) lengthLimits() (limits []setting) {
+// lengthLimits returns those of max-length and max-length-bytes that are in force.
+func (r queueRules) lengthLimits() (limits []setting) {
 	for _, key := range []string{keyMaxLength, keyMaxBytes} {
-		if s, ok := r.lowest(key); ok {
+		if s, ok := r.numberSetting(key); ok {
 			limits = append(limits, s)
 		}
 	}
 	return limits
 }
 
-// refusesWhenFull allows for quorum queues, which take reject-publish-dlx for drop-head.
-func (r rules) refusesWhenFull() bool {
-	overflow, _ := r.word(keyOverflow)
-	return overflow.text == "reject-publish" || overflow.text == "reject-publish-dlx" && r.Type != broker.TypeQuorum
+// refusesWhenFull reports whether the full queue refuses new messages instead of dropping its oldest.
+func (r queueRules) refusesWhenFull() bool {
+	overflow, _ := r.textSetting(keyOverflow)
+	if overflow.text == "reject-publish-dlx" {
+		return r.Type != broker.TypeQuorum // a quorum queue treats this value as drop-head
+	}
+	return overflow.text == "reject-publish"
 }
 
 // deadLettersAtLeastOnce reports whether the queue keeps a dead letter until its destination has confirmed it.
-func (r rules) deadLettersAtLeastOnce() bool {
-	strategy, _ := r.word(keyStrategy)
+func (r queueRules) deadLettersAtLeastOnce() bool {
+	strategy, _ := r.textSetting(keyStrategy)
 	return r.Type == broker.TypeQuorum && strategy.text == "at-least-once" && r.refusesWhenFull()
 }
 
@@ -162,6 +210,11 @@ type Target struct {
 	HasKey   bool
 }
 
+// isQueueNamedByMessage reports whether a dead letter goes to the queue that its own routing key names: the target is
+// the default exchange, without a dead-letter routing key.
+func (t Target) isQueueNamedByMessage() bool { return t == Target{Exchange: defaultExchange} }
+
+// keyFor returns the routing key of the dead letter of a message that was delivered with the given key.
 func (t Target) keyFor(delivered string) string {
 	if t.HasKey {
 		return t.Key
@@ -169,13 +222,15 @@ func (t Target) keyFor(delivered string) string {
 	return delivered
 }
 
-func (r rules) deadLetterTarget() (Target, bool) {
-	exchange, ok := r.word(keyExchange)
-	key, hasKey := r.word(keyRoutingKey)
+// deadLetterTarget returns where the queue sends its dead letters. It returns false without a dead-letter exchange.
+func (r queueRules) deadLetterTarget() (Target, bool) {
+	exchange, ok := r.textSetting(keyExchange)
+	key, hasKey := r.textSetting(keyRoutingKey)
 	return Target{Exchange: exchange.text, Key: key.text, HasKey: hasKey}, ok
 }
 
-// duration reads a number of milliseconds.
+// duration converts the setting from milliseconds. The result is capped just below [Never], so it cannot overflow.
 func (s setting) duration() time.Duration {
-	return time.Duration(min(s.number, int64(math.MaxInt64/time.Millisecond)-1)) * time.Millisecond
+	const maxMillis = int64(Never/time.Millisecond) - 1
+	return time.Duration(min(s.number, maxMillis)) * time.Millisecond
 }

@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"slices"
-
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
@@ -22,22 +20,24 @@ type Danger struct {
 	Queue   string
 	Policy  string // "" if the cause is an argument or a default
 	Key     string // as a policy spells it
-	Refused Use    // 0: only a warning
+	Refused Use    // the use that the danger forbids; 0 if it is only a warning
 
-	What, Remedy string
+	What   string
+	Remedy string
 }
 
 func (d Danger) Error() string { return d.What + ": " + d.Remedy }
 
-// Verdict is what follows from the rules of a source queue, its dead-letter queue and its wait queues. It is never changed.
+// Verdict is what follows from the rules of a source queue, its dead-letter queue and its wait queues. It is never
+// changed.
 type Verdict struct {
 	Source  Limits
 	Limits  map[string]Limits // of all these queues
 	Dangers []Danger
 
 	reading       *Reading
-	sources       []rules // those that may be in force on the source queue
-	awaitsReading bool    // only the first reading can show a dead-letter exchange
+	sources       []queueRules // those that may be in force on the source queue
+	awaitsReading bool         // only the first reading can show a dead-letter exchange
 }
 
 // Broker is what AMQP has shown of a source queue and its dead-letter queue.
@@ -49,52 +49,92 @@ type Broker struct {
 	HasAPI bool // RABBITMQ_MANAGEMENT_URL is set, so a reading is expected
 }
 
-// Judge applies a reading, which may be nil, to one source queue.
-func Judge(r *Reading, q *config.Queue, b Broker) *Verdict {
-	v := &Verdict{Limits: map[string]Limits{}, reading: r}
-	declared := func(name string) Declared {
-		d := b.Queues[name]
-		d.Name = name
-		return d
-	}
-	v.sources, _ = r.rulesOf(declared(q.Name), b.Version)
-	judge := func(queue Declared, as role, findDangers func(*finder)) {
-		possible, guessed := r.rulesOf(queue, b.Version)
-		v.Limits[queue.Name] = limitsOf(r, possible, guessed)
-		for _, one := range possible {
-			f := finder{rules: one, role: as, limits: v.Limits[queue.Name], reading: r, vhost: b.Vhost, guessed: guessed}
-			findDangers(&f)
-			for _, d := range f.found {
-				if !slices.Contains(v.Dangers, d) {
-					v.Dangers = append(v.Dangers, d)
-				}
-			}
-		}
-	}
-	judge(declared(q.Name), roleSource, func(f *finder) { f.source(q) })
-	v.Source = v.Limits[q.Name]
-
-	_, named := v.DeadLetterTarget()
-	v.awaitsReading = b.HasAPI && r == nil && !named
-	if _, seen := b.Queues[q.Name]; seen && v.awaitsReading && q.DeadLetterMode == config.DeadLetterByReject {
-		v.Dangers = append(v.Dangers, unreadExchange(q.Name))
-	}
-
-	if q.DeadLetterQueue != "" {
-		dead := declared(q.DeadLetterQueue)
-		if dead.Type == "" && !r.Knows(dead.Name) && b.Version >= 400 { // as the process will declare it
-			dead.Declaration = broker.Declaration{Durable: true, Arguments: broker.Table{"x-" + keyDeliveryLimit: int64(-1)}}
-		}
-		judge(dead, roleDeadLetters, (*finder).deadLetterQueue)
-	}
-	for _, wait := range broker.WaitQueues(q) {
-		ours := broker.Declaration{Durable: true, Arguments: wait.Arguments}
-		judge(Declared{Name: wait.Queue, Type: broker.TypeQuorum, Declaration: ours}, roleWait, func(f *finder) { f.waitQueue(q.Retry.MaxAge) })
-	}
-	return v
+// declared returns what AMQP has shown of a queue, which may be nothing but its name.
+func (b Broker) declared(name string) Declared {
+	queue := b.Queues[name]
+	queue.Name = name
+	return queue
 }
 
-// Refusal returns the danger that forbids this use of a queue, or nil. For a single reject, ask [Verdict.RejectRefusal].
+// Judge returns the limits and dangers of a source queue, its dead-letter queue and its wait queues.
+// It combines what the management API has shown (reading, which may be nil) with what AMQP has shown (known).
+func Judge(reading *Reading, cfg *config.Queue, known Broker) *Verdict {
+	verdict := &Verdict{Limits: map[string]Limits{}, reading: reading}
+	verdict.addSource(cfg, known)
+
+	if cfg.DeadLetterQueue != "" {
+		verdict.addDeadLetterQueue(cfg.DeadLetterQueue, known)
+	}
+
+	for _, wait := range broker.WaitQueues(cfg) {
+		queue := Declared{
+			Name:        wait.Queue,
+			Type:        broker.TypeQuorum,
+			Declaration: broker.Declaration{Durable: true, Arguments: wait.Arguments},
+		}
+		verdict.addQueue(queue, roleWait, known, func(f *dangerFinder) { f.checkWaitQueue(cfg.Retry.MaxAge) })
+	}
+	return verdict
+}
+
+// addSource adds the rules, limits and dangers of the source queue to the verdict.
+func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
+	queue := known.declared(cfg.Name)
+	v.sources, _ = v.reading.rulesOf(queue, known.Version)
+	v.addQueue(queue, roleSource, known, func(f *dangerFinder) { f.checkSource(cfg) })
+	v.Source = v.Limits[cfg.Name]
+
+	// If no argument names a dead-letter exchange, rejects wait for the first reading to show whether a policy does.
+	_, hasTarget := v.DeadLetterTarget()
+	v.awaitsReading = known.HasAPI && v.reading == nil && !hasTarget
+
+	_, seenOverAMQP := known.Queues[cfg.Name]
+	if seenOverAMQP && v.awaitsReading && cfg.DeadLetterMode == config.DeadLetterByReject {
+		v.Dangers = append(v.Dangers, unreadExchangeDanger(cfg.Name))
+	}
+}
+
+// addDeadLetterQueue adds the limits and dangers of DEADLETTER_QUEUE to the verdict.
+func (v *Verdict) addDeadLetterQueue(name string, known Broker) {
+	queue := known.declared(name)
+
+	// Judge a queue that has not been seen yet as the process will declare it.
+	unseen := queue.Type == "" && !v.reading.Knows(name)
+	if unseen && known.Version >= version4 {
+		queue.Declaration = broker.Declaration{
+			Durable:   true,
+			Arguments: broker.Table{"x-" + keyDeliveryLimit: int64(unlimitedDeliveries)},
+		}
+	}
+
+	v.addQueue(queue, roleDeadLetters, known, (*dangerFinder).checkDeadLetterQueue)
+}
+
+// addQueue adds a queue's limits to the verdict, and the dangers that check finds under any rules that may be in force.
+func (v *Verdict) addQueue(queue Declared, role role, known Broker, check func(*dangerFinder)) {
+	possible, guessed := v.reading.rulesOf(queue, known.Version)
+	limits := limitsOf(v.reading, possible, guessed)
+	v.Limits[queue.Name] = limits
+
+	for _, rules := range possible {
+		finder := dangerFinder{
+			queue:   rules,
+			role:    role,
+			limits:  limits,
+			reading: v.reading,
+			vhost:   known.Vhost,
+			guessed: guessed,
+		}
+		check(&finder)
+
+		for _, danger := range finder.found {
+			v.Dangers = appendUnique(v.Dangers, danger)
+		}
+	}
+}
+
+// Refusal returns the danger that forbids this use of a queue, or nil. For a single reject, ask
+// [Verdict.RejectRefusal].
 func (v *Verdict) Refusal(use Use, queue string) error {
 	for i := range v.Dangers {
 		if d := &v.Dangers[i]; d.Refused == use && d.Queue == queue {

@@ -44,8 +44,8 @@ func (s situation) judge(t *testing.T) *Verdict {
 			r.policies = append(r.policies, p)
 		}
 	}
-	prepare(r.policies, false)
-	prepare(r.operatorPolicies, true)
+	prepare(r.policies, regularPolicy)
+	prepare(r.operatorPolicies, operatorPolicy)
 	source := Declared{Type: broker.TypeQuorum, Declaration: broker.Declaration{Durable: true, Arguments: s.arguments}}
 	if s.classic {
 		source.Type = broker.TypeClassic
