@@ -12,87 +12,121 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// locate explains where the message may be now, and what happens next.
-func locate(q config.Queue, rec dedup.Record, now time.Time) string {
-	switch {
-	case rec.State == dedup.StateDone:
+// locate explains to the operator where the message of a record may be now, and what happens next.
+func locate(q config.Queue, record dedup.Record, now time.Time) string {
+	switch record.State {
+	case dedup.StateDone:
 		return "acknowledged, so in no queue. Until the record expires, a duplicate is acknowledged without a request"
-	case rec.State == dedup.StateDead:
-		return locateDead(q, rec)
-	case rec.State == dedup.StateProcessing && q.Forward.LongWork():
-		return locateJob(q, rec, now)
-	case rec.State == dedup.StateProcessing:
-		return locateProcessing(q, rec, now)
-	case now.Before(rec.NotBefore):
+	case dedup.StateDead:
+		return locateDead(q, record)
+	case dedup.StateProcessing:
+		if q.Forward.LongWork() {
+			return locateJob(q, record, now)
+		}
+		return locateProcessing(q, record, now)
+	}
+
+	// The message waits for a retry.
+	if now.Before(record.NotBefore) {
 		return locateWaiting(q) + ". It is claimed again when it is due"
 	}
-	return locateWaiting(q) + ". It is due and is claimed on delivery. Otherwise, check that a replica is consuming, that the brake " +
-		"is off (`" + answer.Command("inspect", []string{q.Name}) + "`), and that the message is still in one of these queues"
+
+	inspectCommand := answer.Command("inspect", []string{q.Name})
+	return locateWaiting(q) + ". It is due and is claimed on delivery. Otherwise, check that a replica is consuming, " +
+		"that the brake is off (`" + inspectCommand + "`), and that the message is still in one of these queues"
 }
 
-func locateProcessing(q config.Queue, rec dedup.Record, now time.Time) string {
+// locateProcessing explains where a claimed message is: during its lease, until its request's deadline, or after both.
+func locateProcessing(q config.Queue, record dedup.Record, now time.Time) string {
 	switch {
-	case now.Before(rec.LeaseUntil):
-		return "unacknowledged in " + q.Name + ": in flight in a replica, or next to be sent. The replica renews the lease. " +
+	case now.Before(record.LeaseUntil):
+		return "unacknowledged in " + q.Name + ": in flight in a replica, or next to be sent. " +
+			"The replica renews the lease. " +
 			"If it was killed, the message is claimed again after the lease and the request deadline"
-	case now.Before(rec.Deadline):
+
+	case now.Before(record.Deadline):
 		return "unacknowledged in " + q.Name + ". Its replica is gone or cannot reach the store. " +
 			"The request may still be in flight, so it is not retried before its deadline"
+
+	default:
+		return "in " + q.Name + ". Its replica is gone. " +
+			"The next delivery is claimed as another attempt, flagged Delivery-Outcome-Unknown. " +
+			"Otherwise, check that a replica is consuming"
 	}
-	return "in " + q.Name + ". Its replica is gone. The next delivery is claimed as another attempt, flagged Delivery-Outcome-Unknown. " +
-		"Otherwise, check that a replica is consuming"
 }
 
-func locateJob(q config.Queue, rec dedup.Record, now time.Time) string {
+// locateJob explains where a claimed message is if the service may accept it as a job.
+func locateJob(q config.Queue, record dedup.Record, now time.Time) string {
 	where := "in " + config.WorkQueueName(q.Name) + " or " + q.Name
-	if now.Before(rec.BusyUntil()) {
+
+	if now.Before(record.BusyUntil()) {
 		return where + ": in flight, or accepted as a job. Each report `working` renews the lease. " +
 			"Without one, the message is claimed again after the lease and the request deadline"
 	}
-	return where + ". Its job is silent, but can still report. The next claim applies FORWARD_ON_UNKNOWN=" + string(q.Forward.OnUnknown) +
+
+	return where + ". Its job is silent, but can still report. " +
+		"The next claim applies FORWARD_ON_UNKNOWN=" + string(q.Forward.OnUnknown) +
 		". Otherwise, check that a replica is consuming and has a free job slot"
 }
 
+// locateWaiting lists the places in which a message of q can wait for a retry.
 func locateWaiting(q config.Queue) string {
 	if q.Ordering.Enabled() {
 		return "unacknowledged in " + q.Name + ", held by a replica (ORDERING)"
 	}
+
 	var names []string
-	for _, wait := range broker.WaitQueues(&q) {
-		names = append(names, wait.Queue)
+	for _, waitQueue := range broker.WaitQueues(&q) {
+		names = append(names, waitQueue.Queue)
 	}
-	return fmt.Sprintf("held unacknowledged by a replica, in a wait queue (%s), or back in %s", strings.Join(names, ", "), q.Name)
+
+	return fmt.Sprintf("held unacknowledged by a replica, in a wait queue (%s), or back in %s",
+		strings.Join(names, ", "), q.Name)
 }
 
-func locateDead(q config.Queue, rec dedup.Record) string {
-	where := fmt.Sprintf("in %s with x-rabbitonce-dead-id %s, or on its way there", q.DeadLetterQueue, rec.DeadID)
-	retry := ", unless it was deleted. Only that dead letter can be retried: duplicates are dead-lettered until you run `rabbitonce forget`"
+// locateDead explains where a dead-lettered message is. After an unknown outcome the record is kept, so the text then
+// also says how the record restricts a retry.
+func locateDead(q config.Queue, record dedup.Record) string {
+	var where, restriction string
 	if q.DeadLetterMode == config.DeadLetterByReject { // a rejected message cannot carry its dead-id
 		where = "rejected, or about to be: routed by " + deadLetterLocation(q) + ", or dropped if there is none"
-		retry = ". If put back, it is dead-lettered again until you run `rabbitonce forget`"
+		restriction = ". If put back, it is dead-lettered again until you run `rabbitonce forget`"
+	} else {
+		where = fmt.Sprintf("in %s with x-rabbitonce-dead-id %s, or on its way there", q.DeadLetterQueue, record.DeadID)
+		restriction = ", unless it was deleted. Only that dead letter can be retried: " +
+			"duplicates are dead-lettered until you run `rabbitonce forget`"
 	}
-	if rec.EverUnknown {
-		return where + retry
+
+	if record.EverUnknown {
+		return where + restriction
 	}
 	return where + ". The record is deleted once the broker has the dead letter"
 }
 
-// deadLetterRemedy explains how to get a dead letter processed. It names the reason, because a conflict has the same ID.
-func deadLetterRemedy(q config.Queue, messageID string, rec dedup.Record) string {
-	retry := "run `" + redriveCommand(q, messageID, "--reason", rec.Reason.String()) + "`"
-	discard := "run `" + redriveCommand(q, messageID, "--reason", rec.Reason.String(), "--delete") + "`"
+// deadLetterRemedy tells the operator how to get a dead letter processed.
+func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record) string {
+	var retry, discard string
 	if q.DeadLetterMode == config.DeadLetterByReject {
-		retry, discard = "put it back from the queue of the dead-letter exchange", "delete the dead letter"
-		if rec.EverUnknown {
-			retry = fmt.Sprintf("run `%s`, then %s", answer.Command("forget", []string{q.Name, printableOr(messageID, "ID")}), retry)
+		retry = "put it back from the queue of the dead-letter exchange"
+		discard = "delete the dead letter"
+		if record.EverUnknown {
+			forgetCommand := answer.Command("forget", []string{q.Name, printableOr(messageID, "ID")})
+			retry = fmt.Sprintf("run `%s`, then %s", forgetCommand, retry)
 		}
+	} else {
+		// Select by the reason too, because the dead letter of a conflict has the same ID.
+		reason := record.Reason.String()
+		retry = "run `" + redriveCommand(q, messageID, "--reason", reason) + "`"
+		discard = "run `" + redriveCommand(q, messageID, "--reason", reason, "--delete") + "`"
 	}
-	if rec.EverUnknown {
+
+	if record.EverUnknown {
 		return "check whether the service processed the message. If so, " + discard + ". If not, " + retry
 	}
 	return "fix the cause, then " + retry
 }
 
+// explainNoRecord lists the reasons why the store may have no record of a message ID.
 func explainNoRecord(q config.Queue, messageID string) string {
 	location := deadLetterLocation(q)
 	if q.DeadLetterMode != config.DeadLetterByReject {
@@ -106,6 +140,7 @@ func explainNoRecord(q config.Queue, messageID string) string {
 		config.ShortDuration(q.Dedup.Retention), location, q.Name)
 }
 
+// deadLetterLocation names where the dead letters of q go, for use in a sentence.
 func deadLetterLocation(q config.Queue) string {
 	if q.DeadLetterMode == config.DeadLetterByReject {
 		return "the dead-letter exchange of " + q.Name
@@ -113,12 +148,15 @@ func deadLetterLocation(q config.Queue) string {
 	return q.DeadLetterQueue
 }
 
+// redriveCommand returns the command line that redrives the dead letters with one ID.
 func redriveCommand(q config.Queue, messageID string, options ...string) string {
-	selection := []string{"--id", printableOr(strings.ReplaceAll(messageID, ",", `\,`), "ID")}
+	escapedID := strings.ReplaceAll(messageID, ",", `\,`) // --id takes a comma-separated list
+	selection := []string{"--id", printableOr(escapedID, "ID")}
+
 	return answer.Command("redrive", []string{q.Name}, append(selection, options...)...)
 }
 
-// printableOr returns the placeholder if text is not printable: an argument cannot hold every byte.
+// printableOr returns text, or the placeholder if text is not printable: a command's argument cannot hold every byte.
 func printableOr(text, placeholder string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return placeholder

@@ -34,62 +34,97 @@ type entry struct {
 	removal  string // if foreign: how to delete it
 }
 
-// NewQuery returns a query or a UsageError. A non-empty source restricts it to that entry of DEDUP_ID_FROM.
+// NewQuery returns a query or a UsageError. A non-empty source restricts the query to that entry of DEDUP_ID_FROM.
 func NewQuery(queue config.Queue, messageID, source string, syntax answer.Syntax) (*Query, error) {
 	if err := id.Check(messageID); err != nil {
 		return nil, answer.Usagef("%v", err)
 	}
-	q := &Query{Queue: queue, ID: messageID, candidates: queue.Dedup.Candidates(messageID), syntax: syntax}
+
+	candidates := queue.Dedup.Candidates(messageID)
 	if source != "" {
 		candidate, err := queue.Dedup.Candidate(source, messageID)
 		if err != nil {
 			return nil, answer.Usagef("%s: %v", syntax.Source, err)
 		}
-		q.candidates = []id.ID{candidate}
+		candidates = []id.ID{candidate}
 	}
-	return q, nil
+
+	return &Query{
+		Queue:      queue,
+		ID:         messageID,
+		candidates: candidates,
+		syntax:     syntax,
+	}, nil
 }
 
 // Records describes all records of the ID. If there are none, it returns an empty slice and a NotFoundError.
 func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
 	found, err := q.findEntries(ctx, "")
-	records := []RecordInfo{}
-	for _, e := range found {
-		r := describe(q.Queue, q.ID, e)
-		r.StoreLoss = lossText(q.marker(ctx), q.Queue.Dedup.Retention)
-		records = append(records, r)
+	if err != nil {
+		return []RecordInfo{}, err
 	}
-	return records, err
+
+	var records []RecordInfo
+	for _, stored := range found {
+		info := describe(q.Queue, q.ID, stored)
+		marker := q.readLossMarker(ctx)
+		info.StoreLoss = lossText(marker, q.Queue.Dedup.Retention)
+		records = append(records, info)
+	}
+
+	return records, nil
 }
 
-// findEntries returns the keys that exist. If none does, it returns a NotFoundError that mentions the consequence.
-func (q *Query) findEntries(ctx context.Context, consequence string) (found []entry, err error) {
+// findEntries reads every key under which the ID can be recorded, and returns those that exist. If none does, it
+// returns a NotFoundError, with consequence added to its first sentence.
+func (q *Query) findEntries(ctx context.Context, consequence string) ([]entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	var absent []entry
+
+	var found, absent []entry
 	for _, candidate := range q.candidates {
-		e := entry{source: q.Queue.Dedup.Place(candidate), key: id.Key(q.Queue.Dedup.Prefix, q.Queue.Dedup.Consumer, candidate)}
-		e.sighting, err = q.Store.Look(ctx, e.key)
-		switch e.foreign = errors.Is(err, dedup.ErrForeignRecord); {
-		case err != nil && !e.foreign:
+		stored, err := q.readEntry(ctx, candidate)
+		if err != nil {
 			return nil, err
-		case e.foreign:
-			e.removal = removal(q.Store, e.key)
-			found = append(found, e)
-		case e.sighting.Found:
-			found = append(found, e)
-		default:
-			absent = append(absent, e)
+		}
+
+		if stored.foreign || stored.sighting.Found {
+			found = append(found, stored)
+		} else {
+			absent = append(absent, stored)
 		}
 	}
-	if len(found) == 0 {
-		reasons := explainNoRecord(q.Queue, q.ID) + lossReason(q.marker(ctx), q.Queue.Dedup.Retention)
-		return nil, answer.NotFoundError{Text: fmt.Sprintf("nothing is recorded for message ID %s in queue %s%s. Keys checked:\n%s%s",
-			answer.Printable(q.ID), q.Queue.Name, consequence, listKeys(absent), reasons)}
+	if len(found) > 0 {
+		return found, nil
 	}
-	return found, nil
+
+	marker := q.readLossMarker(ctx)
+	reasons := explainNoRecord(q.Queue, q.ID) + lossReason(marker, q.Queue.Dedup.Retention)
+	text := fmt.Sprintf("nothing is recorded for message ID %s in queue %s%s. Keys checked:\n%s%s",
+		answer.Printable(q.ID), q.Queue.Name, consequence, listKeys(absent), reasons)
+	return nil, answer.NotFoundError{Text: text}
 }
 
+// readEntry reads the key of one ID. A value that another program wrote is no error: the entry is marked as foreign.
+func (q *Query) readEntry(ctx context.Context, candidate id.ID) (entry, error) {
+	key := id.Key(q.Queue.Dedup.Prefix, q.Queue.Dedup.Consumer, candidate)
+	sighting, err := q.Store.Look(ctx, key)
+
+	stored := entry{
+		source:   q.Queue.Dedup.Place(candidate),
+		key:      key,
+		sighting: sighting,
+	}
+	if errors.Is(err, dedup.ErrForeignRecord) {
+		stored.foreign = true
+		stored.removal = explainRemoval(q.Store, key)
+		return stored, nil
+	}
+
+	return stored, err
+}
+
+// listKeys formats one indented line for each entry, with its ID source and its key.
 func listKeys(entries []entry) string {
 	var b strings.Builder
 	for _, e := range entries {

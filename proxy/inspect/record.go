@@ -1,10 +1,7 @@
 package inspect
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -46,48 +43,87 @@ type RecordInfo struct {
 	StoreLoss       string     `json:"store_loss,omitempty"` // if set, the record may lack earlier attempts or a success
 }
 
-func describe(q config.Queue, messageID string, e entry) RecordInfo {
-	r := RecordInfo{Queue: q.Name, ID: messageID, Source: e.source, Key: e.key}
-	if e.foreign {
-		r.State = stateForeign
-		r.Where = "the key holds a value that rabbitonce did not write, so a message with this ID cannot be claimed. " +
+// describe converts an entry of the store to what the operator sees.
+func describe(q config.Queue, messageID string, stored entry) RecordInfo {
+	info := RecordInfo{
+		Queue:  q.Name,
+		ID:     messageID,
+		Source: stored.source,
+		Key:    stored.key,
+	}
+
+	if stored.foreign {
+		info.State = stateForeign
+		info.Where = "the key holds a value that rabbitonce did not write, so a message with this ID cannot be claimed. " +
 			"It is retried every 30 seconds, and meanwhile is " + locateWaiting(q)
-		r.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then " + e.removal
-		return r
+		info.ToDo = "find the writer (do two programs share DEDUP_PREFIX?), then " + stored.removal
+		return info
 	}
-	rec, now := e.sighting.Record, e.sighting.Now
-	r.State, r.LastOutcome, r.Where = rec.State.String(), lastOutcome(rec), locate(q, rec, now)
-	r.Attempts, r.Deferred, r.Unknown, r.EverUnknown = rec.Attempts, rec.Deferred, rec.Unknown, rec.EverUnknown
-	r.FirstClaimed, r.Now = optionalTime(rec.FirstClaimed), optionalTime(now)
-	r.LeaseUntil, r.RequestDeadline = optionalTime(rec.LeaseUntil), optionalTime(rec.Deadline)
-	if e.sighting.Left > 0 {
-		r.Expires = optionalTime(now.Add(e.sighting.Left))
-	}
-	switch rec.State {
-	case dedup.StateProcessing:
-		r.HeldBy = e.sighting.Holder.String()
-	case dedup.StateWaiting:
-		r.NotBefore = optionalTime(rec.NotBefore)
-	case dedup.StateDone:
-		r.Status, r.DoneAt = rec.Status, optionalTime(rec.At)
-	case dedup.StateDead:
-		r.Reason, r.DeadID, r.DeadAt = rec.Reason.String(), rec.DeadID, optionalTime(rec.At)
-		r.ToDo = deadLetterRemedy(q, messageID, rec)
-		if now.Before(rec.NotBefore) {
-			r.NotBefore = optionalTime(rec.NotBefore)
-		}
-	}
-	return r
+
+	info.setCommonFields(q, stored.sighting)
+	info.setStateFields(q, stored.sighting)
+	return info
 }
 
-// removal says how to delete a key.
-func removal(store *dedup.Store, key string) string {
+// setCommonFields fills the fields that a record has in every state.
+func (r *RecordInfo) setCommonFields(q config.Queue, sighting dedup.Sighting) {
+	record := sighting.Record
+
+	r.State = record.State.String()
+	r.LastOutcome = lastOutcome(record)
+	r.Where = locate(q, record, sighting.Now)
+
+	r.Attempts = record.Attempts
+	r.Deferred = record.Deferred
+	r.Unknown = record.Unknown
+	r.EverUnknown = record.EverUnknown
+
+	r.Now = optionalTime(sighting.Now)
+	r.FirstClaimed = optionalTime(record.FirstClaimed)
+	r.LeaseUntil = optionalTime(record.LeaseUntil)
+	r.RequestDeadline = optionalTime(record.Deadline)
+	if sighting.Left > 0 {
+		r.Expires = optionalTime(sighting.Now.Add(sighting.Left))
+	}
+}
+
+// setStateFields fills the fields that depend on the state of the record.
+func (r *RecordInfo) setStateFields(q config.Queue, sighting dedup.Sighting) {
+	record := sighting.Record
+
+	switch record.State {
+	case dedup.StateProcessing:
+		r.HeldBy = sighting.Holder.String()
+
+	case dedup.StateWaiting:
+		r.NotBefore = optionalTime(record.NotBefore)
+
+	case dedup.StateDone:
+		r.Status = record.Status
+		r.DoneAt = optionalTime(record.At)
+
+	case dedup.StateDead:
+		r.Reason = record.Reason.String()
+		r.DeadID = record.DeadID
+		r.DeadAt = optionalTime(record.At)
+		r.ToDo = deadLetterRemedy(q, r.ID, record)
+		if sighting.Now.Before(record.NotBefore) {
+			r.NotBefore = optionalTime(record.NotBefore)
+		}
+	}
+}
+
+// explainRemoval tells the operator how to delete a key from the store by hand.
+func explainRemoval(store *dedup.Store, key string) string {
 	if table := dedup.TableOf(store); table != nil {
 		return "delete the row in the database of DEDUP_URL: " + table.Removal(key)
 	}
-	return "delete the key in the server and database of REDIS_URL: redis-cli del " + answer.ShellQuote(printableOr(key, "KEY"))
+
+	quotedKey := answer.ShellQuote(printableOr(key, "KEY"))
+	return "delete the key in the server and database of REDIS_URL: redis-cli del " + quotedKey
 }
 
+// optionalTime returns t in UTC and to the millisecond, or nil for the zero time.
 func optionalTime(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -95,73 +131,47 @@ func optionalTime(t time.Time) *time.Time {
 	return new(t.UTC().Truncate(time.Millisecond))
 }
 
-// lastOutcome returns the outcome of the last finished attempt, or all candidates: a record only counts outcomes.
-func lastOutcome(rec dedup.Record) string {
-	finished := rec.Attempts
-	switch rec.State {
+// lastOutcome describes the outcome of the last finished attempt.
+func lastOutcome(record dedup.Record) string {
+	switch record.State {
 	case dedup.StateDone:
-		if rec.Status == 0 {
+		if record.Status == 0 {
 			return "done"
 		}
-		return fmt.Sprintf("done, HTTP status %d", rec.Status)
+		return fmt.Sprintf("done, HTTP status %d", record.Status)
 	case dedup.StateDead:
-		return "dead-lettered: " + rec.Reason.String()
-	case dedup.StateProcessing:
-		finished--
+		return "dead-lettered: " + record.Reason.String()
 	}
-	counts := map[string]int{"failed": finished - rec.Deferred - rec.Unknown, "deferred": rec.Deferred, "unknown": rec.Unknown}
-	maps.DeleteFunc(counts, func(_ string, n int) bool { return n <= 0 })
-	text := strings.Join(slices.Sorted(maps.Keys(counts)), " or ")
-	if len(counts) > 1 {
-		text += ": the record counts outcomes and keeps no order"
+
+	outcomes := outcomesSoFar(record)
+	switch len(outcomes) {
+	case 0:
+		return "none yet"
+	case 1:
+		return outcomes[0]
+	default:
+		return strings.Join(outcomes, " or ") + ": the record counts outcomes and keeps no order"
 	}
-	return cmp.Or(text, "none yet")
 }
 
-// Text formats the record for a terminal.
-func (r RecordInfo) Text(q config.Queue) string {
-	var b strings.Builder
-	line := func(name, value string) {
-		if value != "" {
-			fmt.Fprintf(&b, "  %-16s %s\n", name, answer.Escape(value))
-		}
+// outcomesSoFar lists the kinds of outcome that the finished attempts of a processing or waiting record have had.
+func outcomesSoFar(record dedup.Record) []string {
+	finished := record.Attempts
+	if record.State == dedup.StateProcessing {
+		finished--
 	}
-	timeLine := func(name string, t *time.Time, note string) {
-		if t != nil {
-			line(name, t.Format(time.RFC3339)+", "+answer.RelativeTime(*t, *r.Now)+note)
-		}
+	failed := finished - record.Deferred - record.Unknown
+
+	var outcomes []string
+	if record.Deferred > 0 {
+		outcomes = append(outcomes, "deferred")
 	}
-	fmt.Fprintf(&b, "queue %s, message ID %s (%s)\n", r.Queue, answer.Printable(r.ID), r.Source)
-	line("state", r.State)
-	if r.State != stateForeign {
-		line("attempts", fmt.Sprintf("%d, %d of them deferred, %d with an unknown outcome", r.Attempts, r.Deferred, r.Unknown))
-		line("last outcome", r.LastOutcome)
-		if r.EverUnknown {
-			line("ever unknown", "yes: later requests are flagged Delivery-Outcome-Unknown: true")
-		} else {
-			line("ever unknown", "no")
-		}
+	if failed > 0 {
+		outcomes = append(outcomes, "failed")
 	}
-	timeLine("first claimed", r.FirstClaimed, "")
-	if r.HeldBy != "" {
-		line("held by", "replica "+r.HeldBy+` (the name in its /status and its log line "started")`)
+	if record.Unknown > 0 {
+		outcomes = append(outcomes, "unknown")
 	}
-	timeLine("lease until", r.LeaseUntil, "")
-	timeLine("request until", r.RequestDeadline, " at the latest")
-	timeLine("not before", r.NotBefore, "")
-	timeLine("done", r.DoneAt, "")
-	timeLine("dead", r.DeadAt, "")
-	line("dead-id", r.DeadID)
-	retention := config.ShortDuration(q.Dedup.Retention)
-	timeLine("record expires", r.Expires, "; each change resets it to "+retention)
-	if r.Expires == nil && r.State != stateForeign {
-		line("record expires", retention+" after its last change (grant the store user +pttl to see the time)")
-	}
-	line("key", answer.Printable(r.Key))
-	if r.StoreLoss != "" {
-		line("warning", r.StoreLoss+"; an earlier attempt or success may be missing here")
-	}
-	line("where", r.Where)
-	line("to do", r.ToDo)
-	return b.String()
+
+	return outcomes
 }

@@ -95,7 +95,7 @@ func TestRecordWithoutExpiry(t *testing.T) {
 func TestForeignKey(t *testing.T) {
 	q := configtest.Load(t, configtest.Env()).Queues[0]
 	const key = "k\x1b[2J"
-	s := describe(q, "one\n", entry{source: "message-id", key: key, foreign: true, removal: removal(dedup.NewMemory(), key)})
+	s := describe(q, "one\n", entry{source: "message-id", key: key, foreign: true, removal: explainRemoval(dedup.NewMemory(), key)})
 	text := s.Text(q)
 	must.Contain(t, text, `"one\n"`, `"k\x1b[2J"`, "foreign", "delete the key", "DEDUP_PREFIX", "redis-cli del KEY")
 	if strings.Contains(text, "attempts") {
