@@ -19,58 +19,82 @@ const (
 
 // outboxProblem returns the worst problem of the outbox. Its severity is SeverityOK if there is none.
 func (v *view) outboxProblem() status.Notice {
-	switch o := v.process.Outbox; {
-	case o == nil || o.Database.Pending():
-	case !o.Database.Up:
+	outbox := v.process.Outbox
+	if outbox == nil || outbox.Database.Pending() {
+		return status.Notice{Severity: status.SeverityOK}
+	}
+
+	if !outbox.Database.Up {
 		return status.Notice{
-			Severity: status.SeverityStopped, What: "The outbox table cannot be used", Said: o.Database.Problem,
-			Remedy: "The error names the cause and the remedy.", Meanwhile: "Rows stay in the table. rabbitonce tries again every 2 seconds.",
+			Severity:  status.SeverityStopped,
+			What:      "The outbox table cannot be used",
+			Said:      outbox.Database.Problem,
+			Remedy:    "The error names the cause and the remedy.",
+			Meanwhile: "Rows stay in the table. rabbitonce tries again every 2 seconds.",
 		}
-	case o.LastFailure != nil && v.now.Sub(o.LastFailure.At) < recentOutboxFailure:
+	}
+
+	lastFailure := outbox.LastFailure
+	if lastFailure != nil && v.now.Sub(lastFailure.At) < recentOutboxFailure {
 		return status.Notice{
-			Severity: status.SeverityWarning, What: "A row of the outbox failed " + v.since(o.LastFailure.At) + " ago",
-			Said:      o.LastFailure.Reason,
-			Remedy:    "Find such rows by their column error. Repair the cause, or edit or delete them.",
-			Meanwhile: "Failed rows are tried again at least once a minute. Other rows are published. This notice stays for three minutes.",
+			Severity: status.SeverityWarning,
+			What:     "A row of the outbox failed " + v.since(lastFailure.At) + " ago",
+			Said:     lastFailure.Reason,
+			Remedy:   "Find such rows by their column error. Repair the cause, or edit or delete them.",
+			Meanwhile: "Failed rows are tried again at least once a minute. Other rows are published. " +
+				"This notice stays for three minutes.",
 		}
-	case o.LagSeconds > longOutboxLag.Seconds():
+	}
+
+	if outbox.LagSeconds > longOutboxLag.Seconds() {
+		lag := time.Duration(outbox.LagSeconds * float64(time.Second))
 		return status.Notice{
-			Severity: status.SeverityWarning, What: "The outbox is " + outboxLag(o) + " behind",
-			Remedy:    "Check the broker, and look for a transaction that locks rows of the table. If rows are being published, add replicas.",
+			Severity: status.SeverityWarning,
+			What:     "The outbox is " + format.Duration(lag) + " behind",
+			Remedy: "Check the broker, and look for a transaction that locks rows of the table. " +
+				"If rows are being published, add replicas.",
 			Meanwhile: "Rows stay in the table.",
 		}
 	}
+
 	return status.Notice{Severity: status.SeverityOK}
 }
 
-func outboxLag(o *status.Outbox) string {
-	return format.Duration(time.Duration(o.LagSeconds * float64(time.Second)))
-}
-
-// outboxLeads reports whether the outbox has a worse problem than publishing and every queue.
-func (v *view) outboxLeads() bool {
+// outboxIsHeadline reports whether the outbox has a worse problem than publishing and every queue.
+func (v *view) outboxIsHeadline() bool {
 	severity := v.outboxProblem().Severity
-	return severity > status.SeverityOK && !v.process.Publishing.Down() && (!v.hasProblem() || v.notices[0].Severity < severity)
+	if severity == status.SeverityOK || v.process.Publishing.Down() {
+		return false
+	}
+
+	return v.isWorseThanQueues(severity)
 }
 
+// outboxNotice shows the problem of the outbox. It is nil if there is none.
 func (v *view) outboxNotice() g.Node {
-	n := v.outboxProblem()
-	return g.If(n.Severity > status.SeverityOK, h.Section(h.Class("notice "+n.Severity.String()),
-		h.H2(g.Text(n.What)),
-		h.P(h.B(g.Text("What to do")), g.Text(" "+n.Remedy)),
-		h.P(h.B(g.Text("Meanwhile")), g.Text(" "+n.Meanwhile)),
-		g.If(n.Said != "", errorQuote(n.Said)),
-	))
+	notice := v.outboxProblem()
+	if notice.Severity == status.SeverityOK {
+		return nil
+	}
+
+	return h.Section(h.Class("notice "+notice.Severity.String()),
+		h.H2(g.Text(notice.What)),
+		labelledParagraph("What to do", notice.Remedy),
+		labelledParagraph("Meanwhile", notice.Meanwhile),
+		g.If(notice.Said != "", errorQuote(notice.Said)),
+	)
 }
 
+// outboxDependency shows the outbox in the list of dependencies. It is nil if no outbox is configured.
 func (v *view) outboxDependency() g.Node {
-	o := v.process.Outbox
-	switch {
-	case o == nil:
+	outbox := v.process.Outbox
+	if outbox == nil {
 		return nil
-	case o.Database.Pending():
+	}
+	if outbox.Database.Pending() {
 		return definition("Outbox", "has not answered yet", icon(status.SeverityInfo))
 	}
-	text := fmt.Sprintf("%s, %s published", v.upOrDown(o.Database), format.Number(o.Published))
+
+	text := fmt.Sprintf("%s, %s published", v.upOrDown(outbox.Database), format.Number(outbox.Published))
 	return definition("Outbox", text, icon(v.outboxProblem().Severity))
 }

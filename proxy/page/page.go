@@ -34,6 +34,7 @@ func Routes(snapshots func() (status.Status, []status.Snapshot)) map[string]http
 	}
 }
 
+// serveAsset returns a handler for one embedded file.
 func serveAsset(name, contentType string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		setHeaders(w.Header(), contentType, "no-cache") // the next version has the same URL
@@ -41,6 +42,7 @@ func serveAsset(name, contentType string) http.HandlerFunc {
 	}
 }
 
+// setHeaders sets the content type, the caching and the security headers of a response.
 func setHeaders(header http.Header, contentType, cacheControl string) {
 	header.Set("Content-Type", contentType)
 	header.Set("Cache-Control", cacheControl)
@@ -50,38 +52,83 @@ func setHeaders(header http.Header, contentType, cacheControl string) {
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 }
 
-// render writes the whole page, from top to bottom.
+// render writes the whole HTML document.
 func (v *view) render(w io.Writer) error {
 	severity, headline := v.headline()
-	density := "few"
-	if len(v.queues) > maxExpandedQueues {
-		density = "many"
-	}
-	return h.Doctype(h.HTML(h.Lang("en"), head(headline), h.Body(h.Data("now", status.Clock(v.now)),
+
+	body := h.Body(h.Data("now", status.Clock(v.now)),
+		// The script fills these two paragraphs.
 		h.P(h.ID("age"), h.Role("alert"), g.Attr("hidden")),
 		h.P(h.ID("spoken"), h.Role("status"), h.Class("sr-only")),
+
 		h.Main(
-			h.Header(h.Class("top"), icon(severity), h.Div(h.H1(g.Text(headline)), h.P(g.Text(v.subheading())))),
+			v.header(severity, headline),
 			g.Map(v.notices, v.noticeSection),
 			v.publishingNotice(),
 			v.outboxNotice(),
 			v.dependencies(),
-			g.If(len(v.queues) > 1, h.Section(h.Class("together"),
-				h.H2(g.Text("All queues together")), countsTable("all queues", v.recent, v.counts))),
-			g.If(len(v.queues) > 0, h.H2(h.Class("list"), g.Text("Queues"))),
-			h.Div(h.Class(density), g.Map(v.queues, v.queueDetails)),
+			v.totals(),
+			v.queueList(),
 			warningList("How the broker can lose messages", v.brokerWarnings()),
 			warningList("Configuration warnings", v.process.Warnings),
 			v.footer(),
 		),
-	))).Render(answer.EscapingWriter{To: w})
+	)
+
+	document := h.Doctype(h.HTML(h.Lang("en"), head(headline), body))
+	return document.Render(answer.EscapingWriter{To: w})
 }
 
+func (v *view) header(severity status.Severity, headline string) g.Node {
+	return h.Header(h.Class("top"),
+		icon(severity),
+		h.Div(
+			h.H1(g.Text(headline)),
+			h.P(g.Text(v.subheading())),
+		),
+	)
+}
+
+// totals shows the counters of all queues together. It is nil unless there are several queues.
+func (v *view) totals() g.Node {
+	if len(v.queues) <= 1 {
+		return nil
+	}
+
+	return h.Section(h.Class("together"),
+		h.H2(g.Text("All queues together")),
+		countsTable("all queues", v.recent, v.counts),
+	)
+}
+
+// queueList shows every queue, worst first.
+func (v *view) queueList() g.Node {
+	class := "few"
+	if len(v.queues) > maxExpandedQueues {
+		class = "many"
+	}
+
+	return g.Group{
+		g.If(len(v.queues) > 0, h.H2(h.Class("list"), g.Text("Queues"))),
+		h.Div(h.Class(class), g.Map(v.queues, v.queueDetails)),
+	}
+}
+
+// warningList shows warnings below a title. It is nil if there are none.
 func warningList(title string, warnings []string) g.Node {
-	return g.If(len(warnings) > 0, h.Section(h.Class("notice info"), h.H2(g.Text(title)),
-		h.Ul(g.Map(warnings, func(warning string) g.Node { return h.Li(g.Text(warning)) }))))
+	if len(warnings) == 0 {
+		return nil
+	}
+
+	var items g.Group
+	for _, warning := range warnings {
+		items = append(items, h.Li(g.Text(warning)))
+	}
+
+	return h.Section(h.Class("notice info"), h.H2(g.Text(title)), h.Ul(items))
 }
 
+// brokerWarnings collects the warnings of all queues about how the broker can lose their messages.
 func (v *view) brokerWarnings() (all []string) {
 	for _, q := range v.process.Queues {
 		all = append(all, q.Warnings...)
@@ -102,13 +149,21 @@ func head(title string) g.Node {
 	)
 }
 
+// footer says which process the page shows, and links to its status and metrics.
 func (v *view) footer() g.Node {
+	description := g.Textf("This page shows one replica at %s: rabbitonce %s, running for %s.",
+		status.Clock(v.now), v.process.Version, v.since(v.process.Started))
+	separator := g.Text(" · ")
+
 	return h.Footer(
-		h.P(g.Textf("This page shows one replica at %s: rabbitonce %s, running for %s.",
-			status.Clock(v.now), v.process.Version, v.since(v.process.Started))),
-		h.P(h.A(h.Href(""), g.Text("Reload")), g.Text(" · "),
-			h.A(h.Href("status"), g.Text("JSON")), g.Text(" · "),
-			h.A(h.Href("metrics"), g.Text("Metrics"))),
+		h.P(description),
+		h.P(
+			h.A(h.Href(""), g.Text("Reload")),
+			separator,
+			h.A(h.Href("status"), g.Text("JSON")),
+			separator,
+			h.A(h.Href("metrics"), g.Text("Metrics")),
+		),
 	)
 }
 
@@ -121,15 +176,22 @@ var severities = [...]struct{ icon, state string }{
 	status.SeverityStopped: {"■", "stopped"},
 }
 
-// icon is hidden from screen readers because the text beside it says the same.
+// icon shows the symbol of a severity. It is hidden from screen readers, because the text beside it says the same.
 func icon(s status.Severity) g.Node {
 	return h.Span(h.Class("mark "+s.String()), h.Aria("hidden", "true"), g.Text(severities[s].icon))
 }
 
+// definition returns one entry of a definition list. The nodes in before, such as an icon, precede the term.
 func definition(term, value string, before ...g.Node) g.Node {
 	return h.Div(g.Group(before), h.Dt(g.Text(term)), h.Dd(g.Text(value)))
 }
 
+// labelledParagraph shows a bold label, followed by text and any further nodes.
+func labelledParagraph(label, text string, more ...g.Node) g.Node {
+	return h.P(h.B(g.Text(label)), g.Text(" "+text), g.Group(more))
+}
+
+// errorQuote shows the text of an error as a quotation.
 func errorQuote(text string) g.Node {
 	return h.P(h.Class("error"), h.Span(h.Class("sr-only"), g.Text("Error: ")), h.Q(g.Text(text)))
 }

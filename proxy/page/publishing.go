@@ -7,44 +7,66 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-var publishingStates = map[string]struct {
-	severity         status.Severity
-	headline, remedy string
-}{
-	status.PublishingConnected: {status.SeverityOK, "The service can publish", ""},
+// publishingState says how the page presents one state of publishing.
+type publishingState struct {
+	severity status.Severity
+	headline string
+	remedy   string
+}
+
+var publishingStates = map[string]publishingState{
+	status.PublishingConnected: {
+		severity: status.SeverityOK,
+		headline: "The service can publish",
+	},
 	status.PublishingBlocked: {
-		status.SeverityStopped, "The service cannot publish: the broker blocks publishers", "Free memory or disk on the broker.",
+		severity: status.SeverityStopped,
+		headline: "The service cannot publish: the broker blocks publishers",
+		remedy:   "Free memory or disk on the broker.",
 	},
 	status.PublishingAway: {
-		status.SeverityStopped, "The service cannot publish: no connection to the broker", "Bring the broker back, or correct RABBITMQ_URL.",
+		severity: status.SeverityStopped,
+		headline: "The service cannot publish: no connection to the broker",
+		remedy:   "Bring the broker back, or correct RABBITMQ_URL.",
 	},
 }
 
-// publishingLeads reports whether the headline is about publishing.
-func (v *view) publishingLeads() bool {
-	return len(v.queues) == 0 || v.process.Publishing.Down() && (!v.hasProblem() || v.notices[0].Severity < status.SeverityStopped)
+// publishingIsHeadline reports whether the process only publishes, or publishing is down while no queue has stopped.
+func (v *view) publishingIsHeadline() bool {
+	if len(v.queues) == 0 {
+		return true
+	}
+
+	return v.process.Publishing.Down() && v.isWorseThanQueues(status.SeverityStopped)
 }
 
+// publishingNotice explains why the service cannot publish. It is nil unless publishing is down.
 func (v *view) publishingNotice() g.Node {
-	p := v.process.Publishing
-	if !p.Down() {
+	publishing := v.process.Publishing
+	if !publishing.Down() {
 		return nil
 	}
-	state := publishingStates[p.State]
+
+	state := publishingStates[publishing.State]
+	outboxNote := g.If(v.process.Outbox != nil, g.Text(" Rows of the outbox stay in their table."))
+
 	return h.Section(h.Class("notice "+state.severity.String()),
 		h.H2(g.Text(state.headline)),
-		h.P(h.Class("affected"), g.Text("for "+v.since(p.Since))),
-		h.P(h.B(g.Text("What to do")), g.Text(" "+state.remedy)),
-		h.P(h.B(g.Text("Meanwhile")), g.Text(" Publish requests get 503. Nothing is buffered: the service must repeat them."),
-			g.If(v.process.Outbox != nil, g.Text(" Rows of the outbox stay in their table."))),
-		errorQuote(p.Problem),
+		h.P(h.Class("affected"), g.Text("for "+v.since(publishing.Since))),
+		labelledParagraph("What to do", state.remedy),
+		labelledParagraph("Meanwhile",
+			"Publish requests get 503. Nothing is buffered: the service must repeat them.", outboxNote),
+		errorQuote(publishing.Problem),
 	)
 }
 
+// publishingDependency shows publishing in the list of dependencies. It is nil if the process does not publish.
 func (v *view) publishingDependency() g.Node {
-	p := v.process.Publishing
-	if p == nil {
+	publishing := v.process.Publishing
+	if publishing == nil {
 		return nil
 	}
-	return definition("Publishing", p.State+" for "+v.since(p.Since), icon(publishingStates[p.State].severity))
+
+	text := publishing.State + " for " + v.since(publishing.Since)
+	return definition("Publishing", text, icon(publishingStates[publishing.State].severity))
 }

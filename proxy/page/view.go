@@ -23,10 +23,11 @@ type view struct {
 	queues  []queueView   // worst first
 
 	// Totals of all queues.
-	recent            status.Recent
-	counts            map[string]uint64
-	inFlight, waiting int64
-	runningJobs       int
+	recent      status.Recent
+	counts      map[string]uint64
+	inFlight    int64
+	waiting     int64
+	runningJobs int
 }
 
 // noticeGroup is a notice that one or more queues have in common. Only their errors differ.
@@ -36,79 +37,118 @@ type noticeGroup struct {
 	errors []string
 }
 
+// queueView is the status of one queue, with what the page derives from its notices.
 type queueView struct {
 	*status.Snapshot
-	index    int // in the configuration: a stable element ID when the order changes
-	severity status.Severity
+	index    int             // in the configuration: a stable element ID when the order changes
+	severity status.Severity // of its worst notice
 	summary  string
 	errors   []string // without those that a notice already attributes to the queue
 }
 
+// stateText returns "consumed", "slowed down" or "stopped".
+func (q queueView) stateText() string { return severities[q.severity].state }
+
+// newView groups the notices of all queues, adds up their counters, and sorts notices and queues worst first.
 func newView(process status.Status, queues []status.Snapshot, now time.Time) *view {
 	v := &view{process: process, now: now, counts: map[string]uint64{}}
 	for i := range queues {
 		v.addQueue(&queues[i])
+		v.addToTotals(&queues[i])
 	}
+
+	// If a notice has a single error, its queues need not repeat that error.
 	for i, q := range v.queues {
-		v.queues[i].errors = slices.DeleteFunc(q.errors, func(text string) bool {
-			return slices.ContainsFunc(v.notices, func(n noticeGroup) bool { return len(n.errors) == 1 && n.errors[0] == text })
-		})
+		v.queues[i].errors = slices.DeleteFunc(q.errors, v.isOnlyErrorOfNotice)
 	}
+
 	slices.SortStableFunc(v.notices, func(a, b noticeGroup) int { return cmp.Compare(b.Severity, a.Severity) })
 	slices.SortStableFunc(v.queues, func(a, b queueView) int { return cmp.Compare(b.severity, a.severity) })
 	return v
 }
 
-func (v *view) addQueue(s *status.Snapshot) {
-	q := queueView{Snapshot: s, index: len(v.queues), summary: "consumed"}
-	if s.State == status.StateDraining {
-		q.severity, q.summary = status.SeverityInfo, "shutting down"
+// isOnlyErrorOfNotice reports whether some notice shows this error and no other.
+func (v *view) isOnlyErrorOfNotice(text string) bool {
+	return slices.ContainsFunc(v.notices, func(group noticeGroup) bool {
+		return len(group.errors) == 1 && group.errors[0] == text
+	})
+}
+
+// addQueue adds a queue and its notices. The worst notice gives the queue its severity and summary.
+func (v *view) addQueue(snapshot *status.Snapshot) {
+	q := queueView{Snapshot: snapshot, index: len(v.queues), summary: "consumed"}
+	if snapshot.State == status.StateDraining {
+		q.severity = status.SeverityInfo
+		q.summary = "shutting down"
 	}
-	for _, n := range status.Notices(*s) {
-		v.addNotice(s.Name, n)
-		if n.Severity > q.severity {
-			q.severity, q.summary = n.Severity, severities[n.Severity].state+": "+cmp.Or(n.Cause, n.What)
+
+	for _, notice := range status.Notices(*snapshot) {
+		v.addNotice(snapshot.Name, notice)
+
+		if notice.Severity > q.severity {
+			q.severity = notice.Severity
+			q.summary = q.stateText() + ": " + cmp.Or(notice.Cause, notice.What)
 		}
-		if n.Said != "" {
-			q.errors = append(q.errors, n.Said)
+		if notice.Said != "" {
+			q.errors = append(q.errors, notice.Said)
 		}
 	}
+
 	v.queues = append(v.queues, q)
+}
 
-	v.recent.Add(s.Recent)
-	v.inFlight += s.InFlight
-	v.waiting += s.Waiting
-	if s.Jobs != nil {
-		v.runningJobs += s.Jobs.Running
+// addToTotals adds the counters of one queue to those of all queues.
+func (v *view) addToTotals(snapshot *status.Snapshot) {
+	v.recent.Add(snapshot.Recent)
+	v.inFlight += snapshot.InFlight
+	v.waiting += snapshot.Waiting
+	if snapshot.Jobs != nil {
+		v.runningJobs += snapshot.Jobs.Running
 	}
-	for name, n := range s.Counts {
-		v.counts[name] += n
+
+	for name, count := range snapshot.Counts {
+		v.counts[name] += count
 	}
 }
 
-func (v *view) addNotice(queue string, n status.Notice) {
-	i := slices.IndexFunc(v.notices, func(o noticeGroup) bool { return o.What == n.What && o.Cause == n.Cause && o.Remedy == n.Remedy })
-	if i < 0 {
-		i = len(v.notices)
-		v.notices = append(v.notices, noticeGroup{Notice: n})
-	}
-	group := &v.notices[i]
+// addNotice adds a queue's notice to the group of equal notices, which keeps the earliest time and the first errors.
+func (v *view) addNotice(queue string, notice status.Notice) {
+	group := v.findOrAddGroup(notice)
 	group.queues = append(group.queues, queue)
-	if !n.Since.IsZero() && n.Since.Before(group.Since) {
-		group.Since = n.Since
+
+	if !notice.Since.IsZero() && notice.Since.Before(group.Since) {
+		group.Since = notice.Since
 	}
-	if n.Said != "" && !slices.Contains(group.errors, n.Said) && len(group.errors) < maxNoticeErrors {
-		group.errors = append(group.errors, n.Said)
+
+	isNewError := notice.Said != "" && !slices.Contains(group.errors, notice.Said)
+	if isNewError && len(group.errors) < maxNoticeErrors {
+		group.errors = append(group.errors, notice.Said)
 	}
 }
 
+// findOrAddGroup returns the group of notices with the same text, cause and remedy as notice.
+func (v *view) findOrAddGroup(notice status.Notice) *noticeGroup {
+	for i, group := range v.notices {
+		if group.What == notice.What && group.Cause == notice.Cause && group.Remedy == notice.Remedy {
+			return &v.notices[i]
+		}
+	}
+
+	v.notices = append(v.notices, noticeGroup{Notice: notice})
+	return &v.notices[len(v.notices)-1]
+}
+
+// since formats the time that has passed since t, such as "5 min".
 func (v *view) since(t time.Time) string { return format.Duration(v.now.Sub(t)) }
 
-func count[T any](all []T, matches func(T) bool) (n int) {
-	for _, one := range all {
-		if matches(one) {
-			n++
+// countFunc returns the number of items for which matches is true.
+func countFunc[T any](items []T, matches func(T) bool) int {
+	count := 0
+	for _, item := range items {
+		if matches(item) {
+			count++
 		}
 	}
-	return n
+
+	return count
 }

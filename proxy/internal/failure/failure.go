@@ -13,14 +13,14 @@ type Kind uint8
 
 // The kinds.
 const (
-	Request               Kind = iota + 1 // it ended with Outcome, and with Status if there was a response
+	Request               Kind = iota + 1 // a request ended with Outcome, and with Status if there was a response
 	Job                                   // Outcome was reported, or is unknown because the job fell silent
-	Unsent                                // Reason ruled a request out
-	DeadLetter                            // for Reason, with the Status of the last response
-	UnpublishedDeadLetter                 // the same, before the broker has confirmed it
+	Unsent                                // no request was sent, because of Reason
+	DeadLetter                            // dead-lettered for Reason; Status is that of the last response
+	UnpublishedDeadLetter                 // like DeadLetter, but the broker has not confirmed it yet
 	Busy                                  // another holder has the record
 	NotDue                                // the record waits for a retry
-	ForeignKey
+	ForeignKey                            // the key of its record holds a value that another program wrote
 )
 
 // Parts of the text that clients of the admin API recognise.
@@ -39,6 +39,7 @@ type Failure struct {
 	Status  int
 }
 
+// String describes the failure to an operator, for example "dead letter: rejected (status 422)".
 func (f Failure) String() string {
 	switch f.Kind {
 	case Unsent:
@@ -53,18 +54,28 @@ func (f Failure) String() string {
 		return "it waits for its next attempt"
 	case ForeignKey:
 		return ForeignKeyText
+	default:
+		return f.describeOutcome()
 	}
-	switch unanswered := f.Outcome == forward.Unknown && f.Status == 0; {
+}
+
+// describeOutcome says how a request or a job ended.
+func (f Failure) describeOutcome() string {
+	unanswered := f.Outcome == forward.Unknown && f.Status == 0
+
+	switch {
 	case f.Kind == Job && unanswered:
 		return SilentJobText
 	case f.Kind == Job:
 		return f.Outcome.String() + " (reported)"
 	case unanswered:
 		return f.Outcome.String() + " (no complete response)"
+	default:
+		return f.withStatus(f.Outcome)
 	}
-	return f.withStatus(f.Outcome)
 }
 
+// withStatus formats a reason or an outcome, followed by the HTTP status if there was a response.
 func (f Failure) withStatus(what fmt.Stringer) string {
 	if f.Status == 0 {
 		return what.String()
@@ -72,7 +83,7 @@ func (f Failure) withStatus(what fmt.Stringer) string {
 	return fmt.Sprintf("%s (status %d)", what, f.Status)
 }
 
-// Cause names what many such failures have in common, or is "".
+// Cause names the problem behind a series of failures like f. It returns "" if f points to no particular problem.
 func (f Failure) Cause() string {
 	switch {
 	case f.Status != 0 && f.Kind != Job:

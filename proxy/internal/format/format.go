@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// Number separates the thousands of a count: 1,234,567.
+// Number formats a count with commas between the thousands: 1,234,567.
 func Number[N int | int64 | uint64](n N) string {
 	if n < 1000 {
 		return fmt.Sprint(n)
 	}
+
 	return fmt.Sprintf("%s,%03d", Number(n/1000), n%1000)
 }
 
-// Plural counts a noun whose plural ends in s.
+// Plural formats a count with its noun: "1 queue", "2 queues". The noun must form its plural with an s.
 func Plural[N int | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -21,24 +22,30 @@ func Plural[N int | int64](n N, noun string) string {
 	return Number(n) + " " + noun + "s"
 }
 
-// Duration uses at most two units.
+// Duration formats d with at most two units, such as "3 h 5 min". It leaves out a second unit that is zero, the
+// seconds from ten minutes on, and the hours from a week on.
 func Duration(d time.Duration) string {
-	days, hours, minutes := int(d.Hours())/24, int(d.Hours()), int(d.Minutes())
+	days := int(d.Hours()) / 24
+	hours := int(d.Hours()) % 24
+	minutes := int(d.Minutes()) % 60
+	seconds := int(d.Seconds()) % 60
+
 	switch {
 	case d < time.Second:
 		return "a moment"
 	case d < time.Minute:
-		return fmt.Sprintf("%d s", int(d.Seconds()))
-	case d < 10*time.Minute && int(d.Seconds())%60 > 0:
-		return fmt.Sprintf("%d min %d s", minutes, int(d.Seconds())%60)
+		return fmt.Sprintf("%d s", seconds)
+	case d < 10*time.Minute && seconds > 0:
+		return fmt.Sprintf("%d min %d s", minutes, seconds)
 	case d < time.Hour:
 		return fmt.Sprintf("%d min", minutes)
-	case d < 24*time.Hour && minutes%60 == 0:
+	case d < 24*time.Hour && minutes == 0:
 		return fmt.Sprintf("%d h", hours)
 	case d < 24*time.Hour:
-		return fmt.Sprintf("%d h %d min", hours, minutes%60)
-	case hours%24 == 0 || days > 6:
+		return fmt.Sprintf("%d h %d min", hours, minutes)
+	case hours == 0 || days > 6:
 		return fmt.Sprintf("%d d", days)
+	default:
+		return fmt.Sprintf("%d d %d h", days, hours)
 	}
-	return fmt.Sprintf("%d d %d h", days, hours%24)
 }
