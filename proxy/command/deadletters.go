@@ -27,173 +27,250 @@ Exit code 0; 1 after a failure, a refusal or an interruption, or if dead letters
 2 for invalid arguments or configuration.`
 )
 
-// deadLettersCommand without an action shows the groups.
+// deadLettersCommand returns the command dead-letters with all its actions. Without an action, it shows the groups.
 func deadLettersCommand() Command {
+	groups := groupsAction()
 	actions := []Command{
-		groupsAction(), listAction(), showAction(), retryAction(), editAction(), doneAction(), discardAction(), exportAction(), importAction(),
+		groups,
+		listAction(),
+		showAction(),
+		retryAction(),
+		editAction(),
+		doneAction(),
+		discardAction(),
+		exportAction(),
+		importAction(),
 	}
-	var long strings.Builder
-	long.WriteString("Without an action, shows the groups. For the others: rabbitonce dead-letters ACTION QUEUE\n")
+
+	var help strings.Builder
+	help.WriteString("Without an action, shows the groups. For the others: rabbitonce dead-letters ACTION QUEUE\n")
+	for _, action := range actions {
+		fmt.Fprintf(&help, "  %-21s %s\n", action.Name+" "+action.Arguments, action.Short)
+	}
+	help.WriteString("Help for one action: rabbitonce help dead-letters ACTION" + deadLettersExitCodes)
+
+	// The help of each action shows its full name and the exit codes.
 	for i := range actions {
-		a := &actions[i]
-		fmt.Fprintf(&long, "  %-21s %s\n", a.Name+" "+a.Arguments, a.Short)
-		a.Name, a.Long = "dead-letters "+a.Name, a.Long+deadLettersExitCodes
+		actions[i].Name = "dead-letters " + actions[i].Name
+		actions[i].Long += deadLettersExitCodes
 	}
+
 	return Command{
-		Name: "dead-letters", Arguments: "QUEUE", Short: "group, list, show, retry, edit, discard, export or import the dead letters of a queue",
-		Long: long.String() + "Help for one action: rabbitonce help dead-letters ACTION" + deadLettersExitCodes, setup: actions[0].setup, actions: actions,
+		Name:      "dead-letters",
+		Arguments: "QUEUE",
+		Short:     "group, list, show, retry, edit, discard, export or import the dead letters of a queue",
+		Long:      help.String(),
+		setup:     groups.setup,
+		actions:   actions,
 	}
 }
 
-// letterCall is one run of an action of dead-letters.
-type letterCall struct {
+// deadLetterCall is one run of an action of dead-letters.
+type deadLetterCall struct {
 	*invocation
 	queue    *deadletters.Queue
-	from     string
+	from     string // the option --from
 	selector deadletters.Selector
 
-	incomplete error // of selectNames: another reader holds dead letters
+	incompleteErr error // set by selectNames if another reader holds dead letters
 }
 
-type letterAction func(context.Context, *letterCall) error
+// deadLetterAction runs an action of dead-letters, once its queue is open.
+type deadLetterAction func(context.Context, *deadLetterCall) error
 
-// withQueue declares --from, and opens the dead letters for run.
-func withQueue(flags *flag.FlagSet, call *letterCall, run letterAction) action {
+// withQueue declares the option --from. It returns an action that opens the queue's dead letters in call, and calls run.
+func withQueue(flags *flag.FlagSet, call *deadLetterCall, run deadLetterAction) action {
 	flags.StringVar(&call.from, "from", "", fromUsage)
+
 	return func(ctx context.Context, c *invocation) error {
 		cfg, queue, err := c.loadQueue()
 		if err != nil {
 			return err
 		}
+
 		call.invocation = c
-		call.queue, err = deadletters.Open(cfg, queue, deadletters.Options{From: call.from, Log: slog.New(slog.NewTextHandler(c.stderr, nil))})
+		call.queue, err = deadletters.Open(cfg, queue, deadletters.Options{
+			From: call.from,
+			Log:  slog.New(slog.NewTextHandler(c.stderr, nil)),
+		})
 		if err != nil {
 			return err
 		}
-		signal.Ignore(syscall.SIGPIPE) // after "| head", a pass must still end in good order
+
+		signal.Ignore(syscall.SIGPIPE) // after "| head", a pass must still end cleanly
 		return run(ctx, call)
 	}
 }
 
-// withSelector is withQueue with the selector's options. A second argument is a name.
-func withSelector(flags *flag.FlagSet, run letterAction) action {
-	call := new(letterCall)
+// withSelector is like withQueue, but also declares the options that select dead letters. An argument after the queue
+// selects a dead letter by its name.
+func withSelector(flags *flag.FlagSet, run deadLetterAction) action {
+	call := new(deadLetterCall)
 	declareSelector(flags, &call.selector, nil)
-	return withQueue(flags, call, func(ctx context.Context, c *letterCall) error {
+
+	return withQueue(flags, call, func(ctx context.Context, c *deadLetterCall) error {
 		if len(c.args) > 1 {
 			if err := c.selector.Set("name", c.args[1]); err != nil {
 				return answer.Usagef("NAME: %v. For a message ID use --id, and for a group --group", err)
 			}
 		}
+
 		return run(ctx, c)
 	})
 }
 
-// declareSelector declares the options of a selector. Those in own go to their value instead.
-func declareSelector(flags *flag.FlagSet, s *deadletters.Selector, own map[string]flag.Value) {
+// declareSelector declares the options that fill selector. An option that is named in overrides sets that value instead.
+func declareSelector(flags *flag.FlagSet, selector *deadletters.Selector, overrides map[string]flag.Value) {
 	for _, option := range letter.Options() {
-		if value, ok := own[option.Name]; ok {
+		if value, ok := overrides[option.Name]; ok {
 			flags.Var(value, option.Name, option.Help)
-		} else {
-			flags.Func(option.Name, option.Help, func(text string) error { return s.Set(option.Name, text) })
+			continue
 		}
+
+		flags.Func(option.Name, option.Help, func(text string) error {
+			return selector.Set(option.Name, text)
+		})
 	}
 }
 
-// untilSignal returns a context that ends with the first signal. A second one, or one after stop, ends the process at once.
+// untilSignal returns a context that ends with the first SIGINT or SIGTERM. After that signal, or after stop, the
+// default handling is restored, so a further signal ends the process at once.
 func untilSignal(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, stop = signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
 	return ctx, stop
 }
 
-func (c *letterCall) watch(p deadletters.Progress) {
-	text := fmt.Sprintf("%s: %d", c.queue.Name(), p.Read)
-	if p.Total > 0 {
-		text += fmt.Sprintf(" of %d", p.Total)
+// printProgress prints a line such as "orders: 1200 of 5000 read, 40 handled" to standard error.
+func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
+	text := fmt.Sprintf("%s: %d", c.queue.Name(), progress.Read)
+	if progress.Total > 0 {
+		text += fmt.Sprintf(" of %d", progress.Total)
 	}
-	if text += " read"; p.Changed > 0 {
-		text += fmt.Sprintf(", %d handled", p.Changed)
+	text += " read"
+
+	if progress.Changed > 0 {
+		text += fmt.Sprintf(", %d handled", progress.Changed)
 	}
-	if p.Waiting != "" {
-		text += "; waiting: " + p.Waiting
+	if progress.Waiting != "" {
+		text += "; waiting: " + progress.Waiting
 	}
-	c.note(text)
+
+	c.printNote(text)
 }
 
-func (c *letterCall) note(text string) { _, _ = fmt.Fprintln(c.stderr, answer.Escape(text)) }
+// printNote prints one line to standard error, with control characters escaped.
+func (c *deadLetterCall) printNote(text string) { _, _ = fmt.Fprintln(c.stderr, answer.Escape(text)) }
 
-// warnOfReturn precedes an action that sends messages back to their queue.
-func (c *letterCall) warnOfReturn(ctx context.Context) {
-	if warning := c.queue.ReturnWarning(ctx); warning != "" {
-		c.note("warning: " + warning)
+// printReturnWarning warns if the broker may drop a message that is sent back to its queue and fails again.
+func (c *deadLetterCall) printReturnWarning(ctx context.Context) {
+	warning := c.queue.ReturnWarning(ctx)
+	if warning != "" {
+		c.printNote("warning: " + warning)
 	}
 }
 
-// suggest returns the command for another action on the same dead letters. The first option may be an argument.
-func (c *letterCall) suggest(action string, options ...string) string {
+// commandFor returns the command line for another action on the same queue, to suggest it to the operator.
+// If the first of the options does not begin with --, it is the action's argument, such as a name.
+func (c *deadLetterCall) commandFor(action string, options ...string) string {
 	arguments := []string{c.queue.Name()}
 	if len(options) > 0 && !strings.HasPrefix(options[0], "--") {
-		arguments, options = append(arguments, options[0]), options[1:]
+		arguments = append(arguments, options[0])
+		options = options[1:]
 	}
+
 	if c.from != "" {
 		options = append(options, "--from", c.from)
 	}
 	if c.envFile != "" {
 		options = append(options, "--env-file", c.envFile)
 	}
+
 	return answer.Command("dead-letters "+action, arguments, options...)
 }
 
-// leftOut notes what a pass has skipped, and returns an error if that makes its result incomplete.
-func (c *letterCall) leftOut(r deadletters.Reading) error {
-	if r.OtherQueues > 0 {
-		c.note(fmt.Sprintf("left out: %d message(s) in %s that are not dead letters of %s", r.OtherQueues, c.queue.DeadLetterQueue(), c.queue.Name()))
+// reportSkipped prints which messages a pass has left out. It returns an error if another reader held dead letters,
+// because the result is then incomplete.
+func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
+	if scan.OtherQueues > 0 {
+		c.printNote(fmt.Sprintf("left out: %d message(s) in %s that are not dead letters of %s",
+			scan.OtherQueues, c.queue.DeadLetterQueue(), c.queue.Name()))
 	}
-	if r.Arrived > 0 {
-		c.note(fmt.Sprintf("left out: %d dead letter(s) that came after the command began, by this host's clock", r.Arrived))
+	if scan.Arrived > 0 {
+		c.printNote(fmt.Sprintf("left out: %d dead letter(s) that came after the command began, by this host's clock",
+			scan.Arrived))
 	}
-	if r.Held {
+
+	if scan.Held {
 		return errors.New(deadletters.HeldNotice)
 	}
 	return nil
 }
 
-// selectNames reads the names of the selected dead letters. Finding none is an error if there is a condition.
-func (c *letterCall) selectNames(ctx context.Context) (deadletters.Names, error) {
+// selectNames reads the names of the selected dead letters, and sets c.incompleteErr if another reader holds some.
+// Finding none is an error, unless the operator has selected all and the queue is known to have none.
+func (c *deadLetterCall) selectNames(ctx context.Context) (deadletters.Names, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	names, reading, err := c.queue.Select(ctx, c.selector, c.watch)
-	switch c.incomplete = c.leftOut(reading); {
+
+	names, scan, err := c.queue.Select(ctx, c.selector, c.printProgress)
+	c.incompleteErr = c.reportSkipped(scan)
+
+	switch {
 	case err != nil:
 		return nil, err
-	case len(names) == 0 && c.incomplete != nil:
-		return nil, c.incomplete
+	case len(names) == 0 && c.incompleteErr != nil:
+		return nil, c.incompleteErr
 	case len(names) == 0 && !c.selector.IsZero():
-		return nil, answer.NotFoundError{Text: "no dead letter is selected. List them: " + c.suggest("list")}
+		return nil, answer.NotFoundError{Text: "no dead letter is selected. List them: " + c.commandFor("list")}
+	default:
+		return names, nil
 	}
-	return names, nil
 }
 
-// selectOne returns the one selected dead letter.
-func (c *letterCall) selectOne(ctx context.Context) (deadletters.Detail, error) {
-	if c.selector.IsZero() {
-		return deadletters.Detail{}, answer.Usagef("give the NAME of a dead letter, or select one with an option. List them: %s", c.suggest("list"))
+// selectOne reads the selected dead letter in full. It fails unless exactly one is selected.
+func (c *deadLetterCall) selectOne(ctx context.Context) (deadletters.Detail, error) {
+	name, err := c.selectOneName(ctx)
+	if err != nil {
+		return deadletters.Detail{}, err
 	}
-	names, others := c.selector.Names, c.selector
-	if others.Names = nil; len(names) != 1 || !others.IsZero() {
-		var err error
-		if names, err = c.selectNames(ctx); err != nil {
-			return deadletters.Detail{}, err
-		}
-	}
-	if c.incomplete != nil { // the one that is meant may be among them
-		return deadletters.Detail{}, c.incomplete
-	}
-	if len(names) > 1 {
-		return deadletters.Detail{}, answer.Usagef("%d dead letters are selected: give the NAME of one. List them: %s", len(names), c.suggest("list"))
-	}
+
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	return c.queue.Show(ctx, slices.Collect(maps.Keys(names))[0], c.watch)
+
+	return c.queue.Show(ctx, name, c.printProgress)
+}
+
+// selectOneName returns the name of the only selected dead letter. It reads the queue unless the operator gave the name.
+func (c *deadLetterCall) selectOneName(ctx context.Context) (name deadletters.Name, err error) {
+	if c.selector.IsZero() {
+		return name, answer.Usagef("give the NAME of a dead letter, or select one with an option. List them: %s",
+			c.commandFor("list"))
+	}
+
+	names := c.selector.Names
+	if !isSingleName(c.selector) {
+		names, err = c.selectNames(ctx)
+		if err != nil {
+			return name, err
+		}
+	}
+
+	if c.incompleteErr != nil { // the other reader may hold the dead letter that the operator means
+		return name, c.incompleteErr
+	}
+	if len(names) > 1 {
+		return name, answer.Usagef("%d dead letters are selected: give the NAME of one. List them: %s",
+			len(names), c.commandFor("list"))
+	}
+
+	return slices.Collect(maps.Keys(names))[0], nil
+}
+
+// isSingleName reports whether selector has exactly one name and no other condition.
+func isSingleName(selector deadletters.Selector) bool {
+	otherConditions := selector
+	otherConditions.Names = nil
+
+	return len(selector.Names) == 1 && otherConditions.IsZero()
 }

@@ -20,132 +20,195 @@ import (
 
 func editAction() Command {
 	return Command{
-		Name: "edit", Arguments: "QUEUE [NAME]", Short: "correct the body of a dead letter, and retry it",
-		Long: `Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. The message keeps its ID. After an unknown outcome
-it is refused. A conflict, or a message without an ID, is sent under a new ID, in the place that DEDUP_ID_FROM names.
-Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.`,
-		setup: func(flags *flag.FlagSet) action {
-			file := flags.String("file", "", "take the new body from this `FILE`, - for standard input")
-			keep := flags.Bool("keep-body", false, "change nothing but the ID of a conflict or a message without one")
-			yes := flags.Bool("yes", false, "do not ask")
-			return withSelector(flags, func(ctx context.Context, c *letterCall) error {
-				if *keep && *file != "" {
-					return answer.Usagef("give either --file or --keep-body")
-				}
-				return editLetter(ctx, c, *file, *keep, *yes)
-			})
-		},
+		Name:      "edit",
+		Arguments: "QUEUE [NAME]",
+		Short:     "correct the body of a dead letter, and retry it",
+		Long: "Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. " +
+			"The message keeps its ID. After an unknown outcome\n" +
+			"it is refused. A conflict, or a message without an ID, is sent under a new ID, " +
+			"in the place that DEDUP_ID_FROM names.\n" +
+			"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.",
+		setup: setupEditAction,
 	}
 }
 
-func editLetter(ctx context.Context, c *letterCall, file string, keep, yes bool) error {
-	d, err := c.selectOne(ctx)
+// editOptions holds the options of the action edit.
+type editOptions struct {
+	file     string
+	keepBody bool
+	yes      bool
+}
+
+func setupEditAction(flags *flag.FlagSet) action {
+	options := new(editOptions)
+	flags.StringVar(&options.file, "file", "", "take the new body from this `FILE`, - for standard input")
+	flags.BoolVar(&options.keepBody, "keep-body", false,
+		"change nothing but the ID of a conflict or a message without one")
+	flags.BoolVar(&options.yes, "yes", false, "do not ask")
+
+	return withSelector(flags, options.run)
+}
+
+// run sends the selected dead letter with a body from a file, with its own body, or with a body from the editor.
+func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
+	if o.keepBody && o.file != "" {
+		return answer.Usagef("give either --file or --keep-body")
+	}
+
+	detail, err := c.selectOne(ctx)
 	if err != nil {
 		return err
 	}
-	if d.Edit.Refusal == "" {
-		c.warnOfReturn(ctx)
-		for _, line := range editRuleLines(d.Edit) {
-			c.note(line)
+
+	refusal := detail.Edit.Refusal
+	if refusal == "" {
+		c.printReturnWarning(ctx)
+		for _, line := range editRuleLines(detail.Edit) {
+			c.printNote(line)
 		}
 	}
 
-	switch {
-	case file != "": // not refused here: it may repeat an interrupted edit
-		body, err := readInput(file)
+	// A file is tried despite a refusal, because it may repeat an interrupted edit. Queue.Edit decides.
+	if o.file != "" {
+		body, err := readInput(o.file)
 		if err != nil {
 			return err
 		}
-		return sendEdited(ctx, c, d, body, yes)
-	case d.Edit.Refusal != "":
-		return answer.RefusedError{Text: fmt.Sprintf("the dead letter %s cannot be edited: %s", d.Name, d.Edit.Refusal)}
-	case keep:
-		return sendEdited(ctx, c, d, d.Body.Content, yes)
+		return o.send(ctx, c, detail, body)
 	}
-	body, draft, err := c.runEditor(ctx, d)
+
+	if refusal != "" {
+		return answer.RefusedError{Text: fmt.Sprintf("the dead letter %s cannot be edited: %s", detail.Name, refusal)}
+	}
+	if o.keepBody {
+		return o.send(ctx, c, detail, detail.Body.Content)
+	}
+	return o.editAndSend(ctx, c, detail)
+}
+
+// editAndSend opens the body in the operator's editor and sends the result. If a changed body cannot be sent, its
+// temporary file is kept, so that the operator's work is not lost.
+func (o *editOptions) editAndSend(ctx context.Context, c *deadLetterCall, detail deadletters.Detail) error {
+	body, draftPath, err := c.runEditor(ctx, detail)
 	if err == nil {
-		err = sendEdited(ctx, c, d, body, yes)
+		err = o.send(ctx, c, detail, body)
 	}
-	if err != nil && body != nil && !bytes.Equal(body, d.Body.Content) {
-		return fmt.Errorf("%w\nYour version is kept. To send it: %s", err, c.suggest("edit", d.Name.String(), "--file", draft))
+
+	changed := body != nil && !bytes.Equal(body, detail.Body.Content)
+	if err != nil && changed {
+		command := c.commandFor("edit", detail.Name.String(), "--file", draftPath)
+		return fmt.Errorf("%w\nYour version is kept. To send it: %s", err, command)
 	}
-	_ = os.Remove(draft) // there may be none
+
+	_ = os.Remove(draftPath) // there may be no file
 	return err
 }
 
-func sendEdited(ctx context.Context, c *letterCall, d deadletters.Detail, body []byte, yes bool) error {
-	switch isSame := bytes.Equal(body, d.Body.Content); {
-	case isSame && d.Edit.NewID == "" && d.ID != "":
-		return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + c.suggest("retry", d.Name.String()))
-	case isSame:
-		body = nil
+// send replaces the dead letter by a message with this body. If that needs a risky new ID, it asks the operator first.
+func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadletters.Detail, body []byte) error {
+	unchanged := bytes.Equal(body, detail.Body.Content)
+	keepsID := detail.ID != "" && detail.Edit.NewID == ""
+	switch {
+	case unchanged && keepsID:
+		command := c.commandFor("retry", detail.Name.String())
+		return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + command)
+	case unchanged:
+		body = nil // keeps the original bytes
 	case len(body) == 0:
 		return answer.Usagef("nothing was sent, because the new body is empty")
 	}
 
-	err := sendCorrection(ctx, c, d.Name, deadletters.Correction{Body: body, Confirmed: yes})
-	unconfirmed, ok := errors.AsType[deadletters.UnconfirmedError](err)
-	if !ok {
+	err := sendCorrection(ctx, c, detail.Name, deadletters.Correction{Body: body, Confirmed: o.yes})
+	unconfirmed, needsConfirmation := errors.AsType[deadletters.UnconfirmedError](err)
+	if !needsConfirmation {
 		return err
 	}
 
+	// The operator has seen the risks in detail.Edit. The new body or a changed record can add others.
 	for _, risk := range unconfirmed.Risks {
-		if !slices.Contains(d.Edit.Risks, risk) { // the body or the record has changed since editLetter showed them
-			c.note(answer.Sentence(risk))
+		if !slices.Contains(detail.Edit.Risks, risk) {
+			c.printNote(answer.Sentence(risk))
 		}
 	}
 	if err := c.confirm("Process it as a new event, under a new ID?"); err != nil {
 		return err
 	}
-	return sendCorrection(ctx, c, d.Name, deadletters.Correction{Body: body, Confirmed: true})
+
+	return sendCorrection(ctx, c, detail.Name, deadletters.Correction{Body: body, Confirmed: true})
 }
 
-func sendCorrection(ctx context.Context, c *letterCall, name deadletters.Name, correction deadletters.Correction) error {
+// sendCorrection calls Queue.Edit once, and prints the result if the message was sent.
+func sendCorrection(
+	ctx context.Context, c *deadLetterCall, name deadletters.Name, correction deadletters.Correction,
+) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 
-	edited, err := c.queue.Edit(ctx, name, correction, c.watch)
+	edited, err := c.queue.Edit(ctx, name, correction, c.printProgress)
 	if edited.Changed == 0 {
 		return err
 	}
-	return errors.Join(err, c.printResult(edited, fmt.Sprintf("sent to %s with the ID %s\n", c.queue.Name(), answer.DisplayID(edited.ID))))
+
+	text := fmt.Sprintf("sent to %s with the ID %s\n", c.queue.Name(), answer.DisplayID(edited.ID))
+	printErr := c.printResult(edited, text)
+	return errors.Join(err, printErr)
 }
 
-// runEditor lets the operator change the body in a temporary file, which the caller removes.
-func (c *letterCall) runEditor(ctx context.Context, d deadletters.Detail) (body []byte, draft string, err error) {
-	editor := cmp.Or(c.variable("VISUAL"), c.variable("EDITOR"))
-	if editor == "" || d.Body.Form == letter.FormHex {
-		return nil, "", answer.Usagef("editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s",
-			c.suggest("show", d.Name.String(), "--save-body", "body"), c.suggest("edit", d.Name.String(), "--file", "body"))
+// runEditor lets the operator change the body in a temporary file. The caller removes the file, also after an error.
+func (c *deadLetterCall) runEditor(
+	ctx context.Context, detail deadletters.Detail,
+) (body []byte, draftPath string, err error) {
+	editor := cmp.Or(c.getenv("VISUAL"), c.getenv("EDITOR"))
+	if editor == "" || detail.Body.Format == letter.FormatHex {
+		return nil, "", answer.Usagef(
+			"editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s",
+			c.commandFor("show", detail.Name.String(), "--save-body", "body"),
+			c.commandFor("edit", detail.Name.String(), "--file", "body"))
 	}
-	file, err := os.CreateTemp("", "rabbitonce-*."+d.Body.Form)
+
+	draft, err := os.CreateTemp("", "rabbitonce-*."+detail.Body.Format)
 	if err != nil {
 		return nil, "", fmt.Errorf("create a file for the editor: %w; set TMPDIR, or use --file", err)
 	}
-	_, err = file.Write(d.Body.Content)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return nil, file.Name(), err
+	draftPath = draft.Name()
+	if err := writeAndClose(draft, detail.Body.Content); err != nil {
+		return nil, draftPath, err
 	}
-	run := exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "sh", file.Name()) // the variable may have arguments, as for git
-	run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stderr, os.Stderr
-	if err := run.Run(); err != nil {
-		return nil, file.Name(), fmt.Errorf("nothing was sent, because the editor %q failed: %w", editor, err)
+
+	if err := openInEditor(ctx, editor, draftPath); err != nil {
+		return nil, draftPath, fmt.Errorf("nothing was sent, because the editor %q failed: %w", editor, err)
 	}
-	if body, err = os.ReadFile(file.Name()); !bytes.HasSuffix(d.Body.Content, []byte("\n")) {
-		body = bytes.TrimSuffix(body, []byte("\n")) // editors add it
+
+	body, err = os.ReadFile(draftPath)
+	if !bytes.HasSuffix(detail.Body.Content, []byte("\n")) {
+		body = bytes.TrimSuffix(body, []byte("\n")) // editors add a final line break
 	}
-	return body, file.Name(), err
+
+	return body, draftPath, err
 }
 
-func (c *letterCall) variable(name string) string {
+// openInEditor runs an editor on a file and waits for it. It uses a shell, because editor may have arguments, as for git.
+func openInEditor(ctx context.Context, editor, path string) error {
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "sh", path)
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stderr
+	cmd.Stderr = os.Stderr
+
+	return cmd.Run()
+}
+
+// getenv returns the value of a variable in the command's environment, or "".
+func (c *deadLetterCall) getenv(name string) string {
 	for _, setting := range c.environ {
 		if value, ok := strings.CutPrefix(setting, name+"="); ok {
 			return value
 		}
 	}
+
 	return ""
 }
 
+// readInput reads a whole file, or standard input for the path "-".
 func readInput(path string) ([]byte, error) {
 	input, err := openInput(path)
 	if err != nil {

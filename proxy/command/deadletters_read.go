@@ -16,134 +16,217 @@ import (
 
 func groupsAction() Command {
 	return Command{
-		Name: "groups", Arguments: "QUEUE", Short: "count the dead letters by cause",
-		Long:  "Groups by reason, HTTP status and the response's first line or title, with * for numbers and IDs. Changes nothing.",
+		Name:      "groups",
+		Arguments: "QUEUE",
+		Short:     "count the dead letters by cause",
+		Long: "Groups by reason, HTTP status and the response's first line or title, with * for numbers and IDs. " +
+			"Changes nothing.",
 		setup: func(flags *flag.FlagSet) action { return withSelector(flags, printGroups) },
 	}
 }
 
-func printGroups(ctx context.Context, c *letterCall) error {
+// printGroups reads the selected dead letters and prints their groups.
+func printGroups(ctx context.Context, c *deadLetterCall) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	o, err := c.queue.Groups(ctx, c.selector, c.watch)
-	switch {
-	case err != nil:
+
+	overview, err := c.queue.Groups(ctx, c.selector, c.printProgress)
+	if err != nil {
 		return err
-	case c.json:
-		return errors.Join(answer.PrintJSON(c, o), c.leftOut(o.Reading))
 	}
-	if c.printTotal(o.Total, o.Reading); o.Total == 0 {
-		return c.leftOut(o.Reading)
+
+	if c.json {
+		err = answer.PrintJSON(c, overview)
+	} else {
+		err = c.printGroupTable(overview)
 	}
-	rows := []string{"GROUP\tCOUNT\tREASON\tSTATUS\tLATEST\tCAUSE"}
-	for _, g := range o.Groups {
-		rows = append(rows, row(g.Key, strconv.Itoa(g.Letters), g.Reason, numberOrNone(g.Status), timeOrNone(g.Last), g.Cause))
-	}
-	err = c.printTable(rows)
-	if o.Ungrouped > 0 {
-		c.printf("%d more have other causes: narrow the selection to see them\n", o.Ungrouped)
-	}
-	c.printf("\nList a group: %s\n", c.suggest("list", "--group", o.Groups[0].Key))
-	return errors.Join(err, c.leftOut(o.Reading))
+
+	incompleteErr := c.reportSkipped(overview.Scan)
+	return errors.Join(err, incompleteErr)
 }
 
-// printTotal does not say that there are none while another reader may have them all.
-func (c *letterCall) printTotal(n int, r deadletters.Reading) {
-	which := ""
+// printGroupTable prints the groups for a terminal, and suggests the command that lists the largest.
+func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
+	c.printTotal(overview.Total, overview.Scan)
+	if overview.Total == 0 {
+		return nil
+	}
+
+	rows := []string{"GROUP\tCOUNT\tREASON\tSTATUS\tLATEST\tCAUSE"}
+	for _, group := range overview.Groups {
+		rows = append(rows, joinCells(
+			group.Key,
+			strconv.Itoa(group.Count),
+			group.Reason,
+			numberOrNone(group.Status),
+			timeOrNone(group.Last),
+			group.Cause,
+		))
+	}
+	err := c.printTable(rows)
+
+	if overview.Ungrouped > 0 {
+		c.printf("%d more have other causes: narrow the selection to see them\n", overview.Ungrouped)
+	}
+	c.printf("\nList a group: %s\n", c.commandFor("list", "--group", overview.Groups[0].Key))
+
+	return err
+}
+
+// printTotal prints the number of selected dead letters. It does not print 0 while another reader may hold them all.
+func (c *deadLetterCall) printTotal(total int, scan deadletters.Scan) {
+	if total == 0 && scan.Held {
+		return
+	}
+
+	qualifier := ""
 	if !c.selector.IsZero() {
-		which = "selected "
+		qualifier = "selected "
 	}
-	if n > 0 || !r.Held {
-		c.printf("%d %sdead letter(s) of %s in %s\n", n, which, c.queue.Name(), c.queue.DeadLetterQueue())
-	}
+	c.printf("%d %sdead letter(s) of %s in %s\n", total, qualifier, c.queue.Name(), c.queue.DeadLetterQueue())
 }
 
 func listAction() Command {
 	return Command{
-		Name: "list", Arguments: "QUEUE", Short: "list or search the dead letters, oldest first",
-		Long: "Each has a name, which other actions take. Equal copies are listed once, with their number. Changes nothing.",
+		Name:      "list",
+		Arguments: "QUEUE",
+		Short:     "list or search the dead letters, oldest first",
+		Long: "Each has a name, which other actions take. Equal copies are listed once, with their number. " +
+			"Changes nothing.",
 		setup: func(flags *flag.FlagSet) action {
 			limit := flags.Int("limit", 100, "list the oldest `N`, 0 for all")
-			return withSelector(flags, func(ctx context.Context, c *letterCall) error { return printList(ctx, c, *limit) })
-		},
-	}
-}
 
-func printList(ctx context.Context, c *letterCall, limit int) error {
-	ctx, stop := untilSignal(ctx)
-	defer stop()
-	listing, err := c.queue.List(ctx, c.selector, 0, limit, c.watch)
-	switch {
-	case err != nil:
-		return err
-	case c.json:
-		return errors.Join(answer.PrintJSON(c, listing), c.leftOut(listing.Reading))
-	}
-	if c.printTotal(listing.Total, listing.Reading); listing.Total == 0 {
-		return c.leftOut(listing.Reading)
-	}
-	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tCAUSE"}
-	for _, l := range listing.Letters {
-		id := answer.DisplayID(l.ID)
-		if l.Copies > 1 {
-			id += fmt.Sprintf(" (%d copies)", l.Copies)
-		}
-		rows = append(rows, row(l.Name.String(), timeOrNone(l.DeadAt), l.Reason, numberOrNone(l.Status), id, l.Cause))
-	}
-	err = c.printTable(rows)
-	if more := listing.Total - len(listing.Letters); more > 0 {
-		c.printf("and %d more: --limit 0 lists all\n", more)
-	}
-	c.printf("\nShow one: %s\n", c.suggest("show", listing.Letters[0].Name.String()))
-	return errors.Join(err, c.leftOut(listing.Reading))
-}
-
-func showAction() Command {
-	return Command{
-		Name: "show", Arguments: "QUEUE [NAME]", Short: "show a dead letter with its body, the service's answer and the record",
-		Long: "Takes a name, or options that select one dead letter. Indents JSON, unpacks gzip and deflate, and shows other bytes as hex.\nChanges nothing.",
-		setup: func(flags *flag.FlagSet) action {
-			save := flags.String("save-body", "", "also write the whole body, unpacked, to this new `FILE`")
-			return withSelector(flags, func(ctx context.Context, c *letterCall) error {
-				d, err := c.selectOne(ctx)
-				if err == nil && *save != "" {
-					err = writeNewFile(*save, d.Body.Content)
-				}
-				if err != nil {
-					return err
-				}
-				return c.printResult(d, detailText(d))
+			return withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
+				return printList(ctx, c, *limit)
 			})
 		},
 	}
 }
 
-// detailText indents every line of a stranger's text, so that it cannot pass for a heading.
-func detailText(d deadletters.Detail) string {
-	var b strings.Builder
-	section := func(title, text string) {
-		if text != "" {
-			fmt.Fprintf(&b, "%s\n  %s\n\n", title, strings.ReplaceAll(strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n", "\n  "))
-		}
+// printList prints up to limit selected dead letters, oldest first. The limit 0 prints all.
+func printList(ctx context.Context, c *deadLetterCall, limit int) error {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+
+	listing, err := c.queue.List(ctx, c.selector, 0, limit, c.printProgress)
+	if err != nil {
+		return err
 	}
-	section("Dead letter "+d.Name.String(), fieldLines([]deadletters.Field{
-		{Name: "ID", Value: answer.DisplayID(d.ID)},
-		{Name: "reason", Value: d.Reason},
-		{Name: "dead at", Value: timeOrNone(d.DeadAt)},
-		{Name: "attempts", Value: numberOrNone(d.Attempts)},
-		{Name: "status", Value: numberOrNone(d.Status)},
-		{Name: "record", Value: recordText(d)},
-	}))
-	section("Error", d.Error)
-	section("Response", d.Response)
-	section("Properties", fieldLines(d.Properties))
-	section("Headers", fieldLines(d.Headers))
-	section("Headers that did not fit into the dead letter", d.LeftOut)
-	section(bodyTitle(d.Body), cmp.Or(d.Body.Text, "(empty)"))
-	section("Editing", strings.Join(editRuleLines(d.Edit), "\n"))
-	return strings.TrimSuffix(b.String(), "\n")
+
+	if c.json {
+		err = answer.PrintJSON(c, listing)
+	} else {
+		err = c.printListTable(listing)
+	}
+
+	incompleteErr := c.reportSkipped(listing.Scan)
+	return errors.Join(err, incompleteErr)
 }
 
+// printListTable prints dead letters for a terminal, and suggests the command that shows the first.
+func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
+	c.printTotal(listing.Total, listing.Scan)
+	if listing.Total == 0 {
+		return nil
+	}
+
+	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tCAUSE"}
+	for _, dead := range listing.DeadLetters {
+		id := answer.DisplayID(dead.ID)
+		if dead.Copies > 1 {
+			id += fmt.Sprintf(" (%d copies)", dead.Copies)
+		}
+
+		rows = append(rows, joinCells(
+			dead.Name.String(),
+			timeOrNone(dead.DeadAt),
+			dead.Reason,
+			numberOrNone(dead.Status),
+			id,
+			dead.Cause,
+		))
+	}
+	err := c.printTable(rows)
+
+	if more := listing.Total - len(listing.DeadLetters); more > 0 {
+		c.printf("and %d more: --limit 0 lists all\n", more)
+	}
+	c.printf("\nShow one: %s\n", c.commandFor("show", listing.DeadLetters[0].Name.String()))
+
+	return err
+}
+
+func showAction() Command {
+	return Command{
+		Name:      "show",
+		Arguments: "QUEUE [NAME]",
+		Short:     "show a dead letter with its body, the service's answer and the record",
+		Long: "Takes a name, or options that select one dead letter. " +
+			"Indents JSON, unpacks gzip and deflate, and shows other bytes as hex.\nChanges nothing.",
+		setup: func(flags *flag.FlagSet) action {
+			bodyPath := flags.String("save-body", "", "also write the whole body, unpacked, to this new `FILE`")
+
+			return withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
+				return showDeadLetter(ctx, c, *bodyPath)
+			})
+		},
+	}
+}
+
+// showDeadLetter prints the selected dead letter. Unless bodyPath is "", it first saves the body in that new file.
+func showDeadLetter(ctx context.Context, c *deadLetterCall, bodyPath string) error {
+	detail, err := c.selectOne(ctx)
+	if err != nil {
+		return err
+	}
+
+	if bodyPath != "" {
+		if err := writeNewFile(bodyPath, detail.Body.Content); err != nil {
+			return err
+		}
+	}
+
+	return c.printResult(detail, detailText(detail))
+}
+
+// detailText formats a dead letter for a terminal. It leaves out empty sections.
+func detailText(detail deadletters.Detail) string {
+	summary := []deadletters.Field{
+		{Name: "ID", Value: answer.DisplayID(detail.ID)},
+		{Name: "reason", Value: detail.Reason},
+		{Name: "dead at", Value: timeOrNone(detail.DeadAt)},
+		{Name: "attempts", Value: numberOrNone(detail.Attempts)},
+		{Name: "status", Value: numberOrNone(detail.Status)},
+		{Name: "record", Value: recordText(detail)},
+	}
+
+	var text strings.Builder
+	writeDetailSection(&text, "Dead letter "+detail.Name.String(), fieldLines(summary))
+	writeDetailSection(&text, "Error", detail.Error)
+	writeDetailSection(&text, "Response", detail.Response)
+	writeDetailSection(&text, "Properties", fieldLines(detail.Properties))
+	writeDetailSection(&text, "Headers", fieldLines(detail.Headers))
+	writeDetailSection(&text, "Headers that did not fit into the dead letter", detail.LeftOut)
+	writeDetailSection(&text, bodyTitle(detail.Body), cmp.Or(detail.Body.Text, "(empty)"))
+	writeDetailSection(&text, "Editing", strings.Join(editRuleLines(detail.Edit), "\n"))
+
+	return strings.TrimSuffix(text.String(), "\n")
+}
+
+// writeDetailSection writes a title and its content, unless the content is empty. It indents every line of the content,
+// so that untrusted text cannot pass for a title.
+func writeDetailSection(to *strings.Builder, title, content string) {
+	if content == "" {
+		return
+	}
+
+	content = strings.ReplaceAll(content, "\r\n", "\n")
+	content = strings.TrimRight(content, "\n")
+	content = strings.ReplaceAll(content, "\n", "\n  ")
+	fmt.Fprintf(to, "%s\n  %s\n\n", title, content)
+}
+
+// fieldLines formats each field as one line, with its name and value in columns.
 func fieldLines(fields []deadletters.Field) (text string) {
 	for _, f := range fields {
 		text += fmt.Sprintf("%-16s  %s\n", answer.Escape(f.Name), answer.Escape(f.Value))
@@ -151,32 +234,37 @@ func fieldLines(fields []deadletters.Field) (text string) {
 	return text
 }
 
-func recordText(d deadletters.Detail) string {
+// recordText describes the record of a dead letter in a few words.
+func recordText(detail deadletters.Detail) string {
 	switch {
-	case d.NoRecord != "":
-		return "not available: " + d.NoRecord
-	case d.Record == nil:
+	case detail.RecordProblem != "":
+		return "not available: " + detail.RecordProblem
+	case detail.Record == nil:
 		return "none"
-	case d.Record.EverUnknown:
-		return d.Record.State + ", after an unknown outcome: the service may have done the work"
+	case detail.Record.EverUnknown:
+		return detail.Record.State + ", after an unknown outcome: the service may have done the work"
 	}
-	return d.Record.State
+	return detail.Record.State
 }
 
-func bodyTitle(b deadletters.Body) string {
-	title := fmt.Sprintf("Body, %d bytes", b.Size)
-	if b.Unpacked != "" {
-		title += ", unpacked from " + b.Unpacked
+// bodyTitle returns the heading above a body: its size, and how the text shown differs from the stored bytes.
+func bodyTitle(body deadletters.Body) string {
+	title := fmt.Sprintf("Body, %d bytes", body.Size)
+
+	if body.Unpacked != "" {
+		title += ", unpacked from " + body.Unpacked
 	}
-	if b.Problem != "" {
-		title += "; " + b.Problem
+	if body.Problem != "" {
+		title += "; " + body.Problem
 	}
-	if b.Cut {
+	if body.Truncated {
 		title += "; this is its beginning, and --save-body FILE writes all"
 	}
+
 	return title
 }
 
+// editRuleLines returns what the operator should know before an edit: the refusal, or the risks and the new ID.
 func editRuleLines(rule deadletters.EditRule) (lines []string) {
 	if rule.Refusal != "" {
 		return []string{"Refused: " + rule.Refusal}
@@ -194,11 +282,12 @@ func editRuleLines(rule deadletters.EditRule) (lines []string) {
 	return lines
 }
 
-// row joins the cells of a table.
-func row(cells ...string) string {
+// joinCells escapes the cells of a table's row and joins them with tabs.
+func joinCells(cells ...string) string {
 	for i, cell := range cells {
 		cells[i] = answer.Escape(cell)
 	}
+
 	return strings.Join(cells, "\t")
 }
 

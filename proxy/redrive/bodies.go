@@ -16,64 +16,89 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Dead letters with one ID and different bodies are different messages, and the service has seen at most one of them. A deletion
-// therefore reads the queue twice: a survey finds the bodies, and only those are deleted.
+// Dead letters with one ID and different bodies are different messages, and the service has seen at most one of them.
+// A deletion therefore reads the queue twice: a dry run finds the bodies, and only those are deleted.
 
 // digestPattern matches a value of Options.Body.
 var digestPattern = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// digest is the beginning of the SHA-256 of a dead letter's body.
-func digest(l republish.DeadLetter) string {
-	sum := sha256.Sum256(l.Body)
+// digest returns the first 12 hexadecimal digits of the SHA-256 of a dead letter's body.
+func digest(dead republish.DeadLetter) string {
+	sum := sha256.Sum256(dead.Body)
 	return hex.EncodeToString(sum[:6])
 }
 
-// body describes the first dead letter that has it.
-type body struct {
-	digest, reason string
-	size           int
+// bodyInfo describes a body, so that the operator can choose it.
+type bodyInfo struct {
+	digest string
+	reason string // of the first dead letter with this body
+	size   int
 }
 
 // bodiesByID holds the different bodies of the dead letters that a deletion selects.
-type bodiesByID map[string][]body
+type bodiesByID map[string][]bodyInfo
 
-func (b bodiesByID) has(l republish.DeadLetter) bool {
-	wanted := digest(l)
-	return slices.ContainsFunc(b[l.ID], func(known body) bool { return known.digest == wanted })
+// has reports whether a dead letter with the same ID and body was added.
+func (b bodiesByID) has(dead republish.DeadLetter) bool {
+	wanted := digest(dead)
+	return slices.ContainsFunc(b[dead.ID], func(known bodyInfo) bool { return known.digest == wanted })
 }
 
-func (b bodiesByID) add(l republish.DeadLetter) {
-	if !b.has(l) {
-		b[l.ID] = append(b[l.ID], body{digest: digest(l), reason: l.Reason, size: len(l.Body)})
+// add notes the body of a dead letter under its ID, unless it is already known.
+func (b bodiesByID) add(dead republish.DeadLetter) {
+	if b.has(dead) {
+		return
 	}
+
+	b[dead.ID] = append(b[dead.ID], bodyInfo{
+		digest: digest(dead),
+		reason: dead.Reason,
+		size:   len(dead.Body),
+	})
 }
 
-// needChoice returns a UsageError for the first ID that has several bodies.
-func (b bodiesByID) needChoice(syntax answer.Syntax) error {
-	const mostShown = 10
+// checkUnambiguous returns a UsageError for the first ID that has several bodies.
+func (b bodiesByID) checkUnambiguous(syntax answer.Syntax) error {
 	for _, id := range slices.Sorted(maps.Keys(b)) {
-		if len(b[id]) < 2 {
-			continue
+		bodies := b[id]
+		if len(bodies) > 1 {
+			return answer.Usagef("nothing was deleted: the dead letters with the ID %s have %d different bodies. "+
+				"Choose one with %sreason, or with %s",
+				answer.DisplayID(id), len(bodies), syntax.Prefix, formatChoices(bodies, syntax))
 		}
-		var choices []string
-		for _, one := range b[id][:min(len(b[id]), mostShown)] {
-			choices = append(choices, fmt.Sprintf("%sbody %s (%s, %d bytes)", syntax.Prefix, one.digest, answer.Escape(one.reason), one.size))
-		}
-		return answer.Usagef("nothing was deleted: the dead letters with the ID %s have %d different bodies. Choose one with %sreason, or with %s",
-			answer.DisplayID(id), len(b[id]), syntax.Prefix, strings.Join(choices, " or "))
 	}
+
 	return nil
 }
 
-// survey finds the bodies that the deletion selects, in a dry run.
-func (r *Redrive) survey(ctx context.Context, cfg *config.Config) error {
+// formatChoices lists, for each of the first bodies, the option that selects it.
+func formatChoices(bodies []bodyInfo, syntax answer.Syntax) string {
+	const maxChoices = 10
+	shown := bodies[:min(len(bodies), maxChoices)]
+
+	var choices []string
+	for _, body := range shown {
+		reason := answer.Escape(body.reason)
+		choices = append(choices, fmt.Sprintf("%sbody %s (%s, %d bytes)", syntax.Prefix, body.digest, reason, body.size))
+	}
+
+	return strings.Join(choices, " or ")
+}
+
+// findBodies fills r.bodies by a dry run of the deletion. It fails if an ID has several bodies.
+func (r *Redrive) findBodies(ctx context.Context, cfg *config.Config) error {
 	options := r.options
 	options.DryRun = true
-	dry := newRun(r.queue, options, r.syntax)
-	err := dry.Run(ctx, cfg, &Output{Out: io.Discard, Notes: r.out.Notes})
-	if r.bodies = dry.bodies; len(dry.Report.IDsNotFound) > 0 { // the deletion reports them
+	dryRun := newRun(r.queue, options, r.syntax)
+
+	err := dryRun.Run(ctx, cfg, &Output{Out: io.Discard, Notes: r.out.Notes})
+	r.bodies = dryRun.bodies
+
+	// Missing IDs do not prevent the deletion of the others. The deletion itself reports them.
+	if len(dryRun.Report.IDsNotFound) > 0 {
 		return nil
 	}
-	r.Report.Letters = dry.Report.Letters
+
+	r.Report.Letters = dryRun.Report.Letters
 	return err
 }

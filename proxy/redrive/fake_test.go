@@ -161,7 +161,7 @@ func newRedrive(letters ...broker.Delivery) (fakeRedrive, *fakeSource, *fakePubl
 
 func (r fakeRedrive) transfer(ctx, abortCtx context.Context) error {
 	pass := r.newPass()
-	pass.Letters = len(r.source.ready)
+	pass.Total = len(r.source.ready)
 	defer func() { r.Report.copyCounts(pass.Counts) }()
 	return pass.Transfer(ctx, abortCtx, r.source, r.publisher)
 }

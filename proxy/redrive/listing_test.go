@@ -17,21 +17,21 @@ import (
 )
 
 // Catches: acks that the closing channel drops when the queue is slow, however a run ends; a return beyond the delivery limit.
-func TestRunsLeaveTheSameLettersInAStalledQueue(t *testing.T) {
+func TestRunsLeaveTheSameDeadLettersInAStalledQueue(t *testing.T) {
 	for _, version := range []string{"3.10.8", "4.0.5", "4.3.6"} {
 		for name, options := range map[string]Options{
 			"a listing": {DryRun: true}, "a part": {DryRun: true, Limit: 120}, "a filter": {Reasons: []string{"conflict"}, Rate: DefaultRate},
 		} {
 			for _, limit := range []int{2, 20} { // a limit of 2 would drop the original whose ack was lost
 				t.Run(fmt.Sprintf("%s, %s, limit %d", version, name, limit), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { leavesTheSameLetters(t, version, limit, options) })
+					synctest.Test(t, func(t *testing.T) { leavesTheSameDeadLetters(t, version, limit, options) })
 				})
 			}
 		}
 	}
 }
 
-func leavesTheSameLetters(t *testing.T, version string, limit int, options Options) {
+func leavesTheSameDeadLetters(t *testing.T, version string, limit int, options Options) {
 	fake := fakebroker.New(fakebroker.Options{Version: version, SettleTime: time.Hour})
 	defer fake.Close()
 	fake.SetPolicy(fakebroker.Policy{Name: "limit", Pattern: ".*", Definition: map[string]any{"delivery-limit": limit}})

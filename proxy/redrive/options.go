@@ -33,20 +33,31 @@ func (o *Options) Validate(syntax answer.Syntax) error {
 			return answer.Usagef("%sreason: %v", syntax.Prefix, err)
 		}
 	}
-	switch {
-	case o.Delete && len(o.IDs) == 0:
+
+	if o.Delete && len(o.IDs) == 0 {
 		return answer.Usagef("%[1]sdelete cannot be undone: select the dead letters with %[1]sid", syntax.Prefix)
-	case o.Body != "" && !digestPattern.MatchString(o.Body):
+	}
+	if o.Body != "" && !digestPattern.MatchString(o.Body) {
 		return answer.Usagef("%sbody: %q is not the first 12 digits of a SHA-256, in lower case", syntax.Prefix, o.Body)
-	case o.Limit < 0:
+	}
+	if o.Limit < 0 {
 		return answer.Usagef("%slimit: %d is less than 0", syntax.Prefix, o.Limit)
 	}
+
 	return reader.CheckRate(o.Rate, syntax)
 }
 
-func (o *Options) selects(l republish.DeadLetter) bool {
-	return letter.Selector{Reasons: o.Reasons, IDs: o.IDs}.Matches(l) && o.Selector.Matches(l) && (o.Body == "" || o.Body == digest(l))
+// selects reports whether a dead letter meets all conditions of the options.
+func (o *Options) selects(dead republish.DeadLetter) bool {
+	byReasonAndID := letter.Selector{Reasons: o.Reasons, IDs: o.IDs}
+	if !byReasonAndID.Matches(dead) || !o.Selector.Matches(dead) {
+		return false
+	}
+
+	return o.Body == "" || o.Body == digest(dead)
 }
+
+func (o *Options) reallyDeletes() bool { return o.Delete && !o.DryRun }
 
 // listFlag is a repeatable flag with a comma-separated list. A comma within an entry is written \,.
 type listFlag []string

@@ -1,7 +1,6 @@
 package redrive
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -21,7 +20,7 @@ type Redrive struct {
 	syntax  answer.Syntax
 	queue   config.Queue
 	out     *Output
-	bodies  bodiesByID // of a deletion: filled by a dry run, and otherwise by the survey
+	bodies  bodiesByID // what a deletion selects, as found by a dry run
 }
 
 // Prepare returns a redrive that is ready to run, or a UsageError.
@@ -29,18 +28,27 @@ func Prepare(q config.Queue, o *Options, syntax answer.Syntax) (*Redrive, error)
 	if err := o.Validate(syntax); err != nil {
 		return nil, err
 	}
+
 	q, err := reader.Locate(q, o.From, syntax)
 	if err != nil {
 		return nil, err
 	}
+
 	return newRun(q, *o, syntax), nil
 }
 
-func newRun(q config.Queue, o Options, syntax answer.Syntax) *Redrive {
-	return &Redrive{options: o, syntax: syntax, queue: q, bodies: bodiesByID{}, Report: newReport(q.Name, q.DeadLetterQueue, o)}
+func newRun(q config.Queue, options Options, syntax answer.Syntax) *Redrive {
+	return &Redrive{
+		Report:  newReport(q.Name, q.DeadLetterQueue, options),
+		options: options,
+		syntax:  syntax,
+		queue:   q,
+		bodies:  bodiesByID{},
+	}
 }
 
-// Run redrives over its own connections and completes r.Report. When ctx ends, publishes in flight get a short time to finish.
+// Run redrives over its own connections and completes r.Report. When ctx ends, publishes in flight get a short time to
+// finish.
 func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) error {
 	r.out = out
 	if !r.options.Delete {
@@ -48,55 +56,93 @@ func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) erro
 		out.printWarning(r.Report.Warning)
 	}
 
-	var err error
-	if r.options.Delete && !r.options.DryRun {
-		err = r.survey(ctx, cfg)
-	}
 	pass := r.newPass()
-	if err == nil {
-		err = cmp.Or(pass.Run(ctx, cfg), r.bodies.needChoice(r.syntax))
-		r.Report.copyCounts(pass.Counts)
-	}
-	if r.Report.Held = pass.OtherReader; err == nil && !pass.LimitReached() { // the whole queue was searched
+	err := r.runPass(ctx, cfg, pass)
+	r.Report.Held = pass.OtherReader
+
+	searchedWholeQueue := err == nil && !pass.LimitReached()
+	if searchedWholeQueue {
 		r.Report.IDsNotFound = r.Report.pendingIDs
 	}
-	if n := len(r.Report.IDsNotFound); n > 0 {
-		err = answer.NotFoundError{Text: fmt.Sprintf("%d of the IDs were not found in %s", n, r.queue.DeadLetterQueue)}
+	if missing := len(r.Report.IDsNotFound); missing > 0 {
+		text := fmt.Sprintf("%d of the IDs were not found in %s", missing, r.queue.DeadLetterQueue)
+		err = answer.NotFoundError{Text: text}
 	}
+
 	r.Report.Error = answer.ErrText(err)
 	return err
 }
 
+// runPass runs the pass and copies its counts to the report. Before a deletion, it finds the bodies to delete.
+func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.Pass) error {
+	if r.options.reallyDeletes() {
+		if err := r.findBodies(ctx, cfg); err != nil {
+			return err
+		}
+	}
+
+	err := pass.Run(ctx, cfg)
+	r.Report.copyCounts(pass.Counts)
+	if err != nil {
+		return err
+	}
+
+	// The dry run of a deletion has now collected the bodies, and fails if they are ambiguous.
+	return r.bodies.checkUnambiguous(r.syntax)
+}
+
+// newPass returns a pass over the dead-letter queue that carries out the options and reports to r.out.
 func (r *Redrive) newPass() *reader.Pass {
-	o := &r.options
+	idCount := len(r.options.IDs)
+
 	pass := &reader.Pass{Plan: reader.Plan{
-		Queue: r.queue, NeedsQueue: true, ReadOnly: o.DryRun, Limit: o.Limit, Rate: o.Rate,
-		Short:   len(o.IDs) > 0 && reader.IsShort(len(o.IDs), o.Rate),
-		Selects: r.selects, Visit: r.visit, Done: r.count, Alarm: r.out.printAlarm,
+		Queue:      r.queue,
+		NeedsQueue: true,
+		ReadOnly:   r.options.DryRun,
+		Short:      idCount > 0 && reader.IsShort(idCount, r.options.Rate),
+		Limit:      r.options.Limit,
+		Rate:       r.options.Rate,
+		Selects:    r.selects,
+		Visit:      r.visit,
+		Done:       r.count,
+		Alarm:      r.out.printAlarm,
 	}}
 	pass.Progress = func(elapsed time.Duration) {
 		r.Report.copyCounts(pass.Counts)
 		r.out.printProgress(&r.Report, elapsed)
 	}
+
 	return pass
 }
 
-func (r *Redrive) selects(l republish.DeadLetter) bool {
-	return r.options.selects(l) && (!r.options.Delete || r.options.DryRun || r.bodies.has(l))
+// selects reports whether the run applies to a dead letter. A deletion applies only to what findBodies has found.
+func (r *Redrive) selects(dead republish.DeadLetter) bool {
+	if !r.options.selects(dead) {
+		return false
+	}
+	if r.options.reallyDeletes() {
+		return r.bodies.has(dead)
+	}
+
+	return true
 }
 
-func (r *Redrive) visit(l republish.DeadLetter) (reader.Step, error) {
-	switch {
-	case r.options.DryRun:
+// visit decides what becomes of a selected dead letter. A dry run only counts and lists it.
+func (r *Redrive) visit(dead republish.DeadLetter) (reader.Step, error) {
+	if r.options.DryRun {
 		if r.options.Delete {
-			r.bodies.add(l)
+			r.bodies.add(dead)
 		}
-		r.count(l)
-		return reader.Keep(), r.out.printLetter(l)
-	case r.options.Delete:
+		r.count(dead)
+
+		err := r.out.printDeadLetter(dead)
+		return reader.Keep(), err
+	}
+
+	if r.options.Delete {
 		return reader.Remove(), nil
 	}
-	return reader.PutBack(l), nil
+	return reader.PutBack(dead), nil
 }
 
-func (r *Redrive) count(l republish.DeadLetter) { r.Report.count(l, r.queue.Dedup.Retention) }
+func (r *Redrive) count(dead republish.DeadLetter) { r.Report.count(dead, r.queue.Dedup.Retention) }

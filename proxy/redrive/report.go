@@ -1,14 +1,11 @@
 package redrive
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"rabbitonce/dedup"
@@ -51,74 +48,109 @@ type Report struct {
 	delete     bool
 }
 
-func newReport(queue, deadLetterQueue string, o Options) Report {
+func newReport(queue, deadLetterQueue string, options Options) Report {
 	return Report{
-		Queue: queue, DeadLetterQueue: deadLetterQueue, DryRun: o.DryRun, delete: o.Delete,
-		ByReason: map[string]int{}, IDsNotFound: []string{}, pendingIDs: append([]string{}, o.IDs...),
+		Queue:           queue,
+		DeadLetterQueue: deadLetterQueue,
+		DryRun:          options.DryRun,
+		ByReason:        map[string]int{},
+		IDsNotFound:     []string{},
+		pendingIDs:      append([]string{}, options.IDs...),
+		delete:          options.Delete,
 	}
 }
 
-func (r *Report) copyCounts(c reader.Counts) {
-	r.Letters, r.LookedAt, r.OtherQueues, r.NotSelected = c.Letters, c.LookedAt, c.OtherQueues, c.NotSelected
-	r.DiedSince, r.MovedToEnd = c.DiedSince, c.MovedToEnd
+// copyCounts updates the report with the counts of a pass.
+func (r *Report) copyCounts(counts reader.Counts) {
+	r.Letters = counts.Total
+	r.LookedAt = counts.LookedAt
+	r.OtherQueues = counts.OtherQueues
+	r.NotSelected = counts.NotSelected
+	r.DiedSince = counts.Arrived
+	r.MovedToEnd = counts.MovedToEnd
 }
 
-// count adds a dead letter that was put back or deleted, or would be in a dry run.
-func (r *Report) count(l republish.DeadLetter, retention time.Duration) {
-	r.ByReason[l.Reason]++
-	r.pendingIDs = slices.DeleteFunc(r.pendingIDs, func(id string) bool { return id == l.ID })
+// count adds a dead letter that was put back or deleted, or would be in a dry run. retention is how long the store
+// keeps a record.
+func (r *Report) count(dead republish.DeadLetter, retention time.Duration) {
+	r.ByReason[dead.Reason]++
+	r.pendingIDs = slices.DeleteFunc(r.pendingIDs, func(id string) bool { return id == dead.ID })
+
 	if r.delete {
 		r.Deleted++
 		return
 	}
 	r.PutBack++
-	if l.Reason == dedup.ReasonUnknownOutcome.String() {
+
+	// Count the cases about which the summary warns.
+	if dead.Reason == dedup.ReasonUnknownOutcome.String() {
 		r.UnknownOutcome++
-		if !l.DeadAt.IsZero() && time.Since(l.DeadAt) > retention {
+		if !dead.DeadAt.IsZero() && time.Since(dead.DeadAt) > retention {
 			r.RecordsExpired++
 		}
 	}
-	if l.ByBroker {
+	if dead.ByBroker {
 		r.ByBroker++
 	}
-	if l.LeftOut {
+	if dead.LeftOut {
 		r.HeadersLeftOut++
 	}
 }
 
+// writeText writes the report for a terminal.
 func (r *Report) writeText(w io.Writer) {
-	line := func(format string, args ...any) { _, _ = fmt.Fprintln(w, answer.Escape(fmt.Sprintf(format, args...))) }
-	ifAny := func(label string, n int, note string) {
-		if n > 0 {
-			line("%s: %d%s", label, n, note)
-		}
+	r.writeTotals(w)
+	r.writeCautions(w)
+
+	if r.Held {
+		writeLinef(w, "%s", reader.HeldNotice)
 	}
-	verb, n, conflicts := "put back to "+r.Queue, r.PutBack, r.ByReason[dedup.ReasonConflict.String()]
+	for _, id := range r.IDsNotFound {
+		writeLinef(w, "not found: %s", answer.DisplayID(id))
+	}
+}
+
+// writeTotals writes how many dead letters were read, handled, skipped and moved.
+func (r *Report) writeTotals(w io.Writer) {
+	verb := "put back to " + r.Queue
+	handled := r.PutBack
 	if r.delete {
-		verb, n, conflicts = "deleted", r.Deleted, 0
+		verb = "deleted"
+		handled = r.Deleted
 	}
 	if r.DryRun {
 		verb = "would be " + verb
 	}
-	line("looked at: %d of %d dead letters in %s", r.LookedAt, r.Letters, r.DeadLetterQueue)
-	line("%s: %d%s", verb, n, r.formatReasons())
-	ifAny("skipped", r.OtherQueues+r.NotSelected, fmt.Sprintf(" (from other queues %d, not selected %d)", r.OtherQueues, r.NotSelected))
-	ifAny("dead-lettered during the run and skipped", r.DiedSince, "")
-	ifAny("moved to the end of "+r.DeadLetterQueue, r.MovedToEnd, " of those that stay")
-	ifAny("unknown outcome", r.UnknownOutcome,
-		"; the service may have processed them. The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten")
-	ifAny("of these, older than DEDUP_RETENTION", r.RecordsExpired, "; the record has expired, so the next POST is not flagged")
-	ifAny("conflict", conflicts, "; another message used the ID first, so they are refused again while the first record exists "+
-		"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. If one returns, compare it with the first. "+failure.ConflictAdvice)
-	ifAny("dead-lettered by the broker, without a dead-id", r.ByBroker,
-		"; a message whose record is dead is dead-lettered again until you run "+answer.Command("forget", []string{r.Queue, "ID"}))
-	ifAny("missing headers that did not fit into the dead letter", r.HeadersLeftOut, "; see "+republish.HeaderPrefix+"left-out")
-	if r.Held {
-		line("%s", reader.HeldNotice)
+
+	writeLinef(w, "looked at: %d of %d dead letters in %s", r.LookedAt, r.Letters, r.DeadLetterQueue)
+	writeLinef(w, "%s: %d%s", verb, handled, r.formatReasons())
+
+	writeCountIfAny(w, "skipped", r.OtherQueues+r.NotSelected,
+		fmt.Sprintf(" (from other queues %d, not selected %d)", r.OtherQueues, r.NotSelected))
+	writeCountIfAny(w, "dead-lettered during the run and skipped", r.DiedSince, "")
+	writeCountIfAny(w, "moved to the end of "+r.DeadLetterQueue, r.MovedToEnd, " of those that stay")
+}
+
+// writeCautions warns of messages that were put back, but may not be processed as the operator expects.
+func (r *Report) writeCautions(w io.Writer) {
+	writeCountIfAny(w, "unknown outcome", r.UnknownOutcome,
+		"; the service may have processed them. "+
+			"The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten")
+	writeCountIfAny(w, "of these, older than DEDUP_RETENTION", r.RecordsExpired,
+		"; the record has expired, so the next POST is not flagged")
+
+	if !r.delete {
+		writeCountIfAny(w, "conflict", r.ByReason[dedup.ReasonConflict.String()],
+			"; another message used the ID first, so they are refused again while the first record exists "+
+				"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. "+
+				"If one returns, compare it with the first. "+failure.ConflictAdvice)
 	}
-	for _, id := range r.IDsNotFound {
-		line("not found: %s", answer.DisplayID(id))
-	}
+
+	forgetCommand := answer.Command("forget", []string{r.Queue, "ID"})
+	writeCountIfAny(w, "dead-lettered by the broker, without a dead-id", r.ByBroker,
+		"; a message whose record is dead is dead-lettered again until you run "+forgetCommand)
+	writeCountIfAny(w, "missing headers that did not fit into the dead letter", r.HeadersLeftOut,
+		"; see "+republish.HeaderPrefix+"left-out")
 }
 
 // formatReasons returns a text like " (conflict 1, rejected 7)".
@@ -133,88 +165,15 @@ func (r *Report) formatReasons() string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// Output is where a redrive reports.
-type Output struct {
-	Out   io.Writer // the list of a dry run, and the summary
-	Notes io.Writer // warnings, progress and alarms
-	JSON  bool      // Out gets one object per line
-
-	notesMu   sync.Mutex // alarms come from the publisher's goroutine
-	hasHeader bool
-}
-
-// Summary prints the final report.
-func (o *Output) Summary(r *Report) error {
-	if o.JSON {
-		return answer.PrintJSONLine(o.Out, Answer{Summary: r})
-	}
-	r.writeText(o.Out)
-	return nil
-}
-
-// listedLetter is a dead letter in the list of a dry run. Unknown values are null or empty.
-type listedLetter struct {
-	ID       string `json:"id"`
-	Reason   string `json:"reason"`
-	Attempts *int64 `json:"attempts"`
-	DeadAt   string `json:"dead_at"`
-	DeadID   string `json:"dead_id"`
-	Response string `json:"response,omitempty"` // its first line
-}
-
-func (o *Output) printLetter(l republish.DeadLetter) error {
-	listed, attempts := listedLetter{ID: l.ID, Reason: l.Reason}, "-"
-	listed.DeadID, _ = l.Headers[republish.HeaderPrefix+"dead-id"].(string)
-	response, _ := l.Headers[republish.HeaderPrefix+"response"].(string)
-	listed.Response = answer.FirstLine(response)
-	if l.Attempts >= 0 {
-		listed.Attempts, attempts = &l.Attempts, strconv.FormatInt(l.Attempts, 10)
-	}
-	if !l.DeadAt.IsZero() {
-		listed.DeadAt = l.DeadAt.UTC().Format(time.RFC3339)
-	}
-	if o.JSON {
-		return answer.PrintJSONLine(o.Out, map[string]any{"letter": listed})
-	}
-	const columns = "%-20s  %-21s  %8s  %s\n"
-	if !o.hasHeader {
-		o.hasHeader = true
-		_, _ = fmt.Fprintf(o.Out, columns, "DEAD AT", "REASON", "ATTEMPTS", "ID")
-	}
-	last := answer.DisplayID(l.ID)
-	if listed.Response != "" {
-		last += "  response: " + answer.Escape(listed.Response)
-	}
-	_, err := fmt.Fprintf(o.Out, columns, cmp.Or(listed.DeadAt, "-"), answer.Escape(l.Reason), attempts, last)
-	return err
-}
-
-func (o *Output) printProgress(r *Report, elapsed time.Duration) {
-	if r.DryRun || r.delete {
-		o.notef("%s: %d of %d looked at, %.0f a second", r.Queue, r.LookedAt, r.Letters, float64(r.LookedAt)/elapsed.Seconds())
-		return
-	}
-	o.notef("%s: %d of %d looked at, %d put back, %d left, %.0f a second",
-		r.Queue, r.LookedAt, r.Letters, r.PutBack, r.Letters-r.LookedAt, float64(r.PutBack)/elapsed.Seconds())
-}
-
-func (o *Output) printWarning(text string) {
-	if text != "" {
-		o.notef("warning: %s", answer.Escape(text))
+// writeCountIfAny writes the line "label: count" followed by note, unless count is 0.
+func writeCountIfAny(w io.Writer, label string, count int, note string) {
+	if count > 0 {
+		writeLinef(w, "%s: %d%s", label, count, note)
 	}
 }
 
-// printAlarm reports that the broker blocks publishers or, for nil, that the block has ended.
-func (o *Output) printAlarm(err error) {
-	if err != nil {
-		o.notef("waiting: %v", err)
-	} else {
-		o.notef("the broker accepts publishes again")
-	}
-}
-
-func (o *Output) notef(format string, args ...any) {
-	o.notesMu.Lock()
-	defer o.notesMu.Unlock()
-	_, _ = fmt.Fprintf(o.Notes, format+"\n", args...)
+// writeLinef writes a formatted line, with control characters escaped.
+func writeLinef(w io.Writer, format string, args ...any) {
+	line := fmt.Sprintf(format, args...)
+	_, _ = fmt.Fprintln(w, answer.Escape(line))
 }

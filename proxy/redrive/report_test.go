@@ -52,10 +52,10 @@ not found: "e e"
 func TestRedriveJSON(t *testing.T) {
 	var text bytes.Buffer
 	out := &Output{Out: &text, JSON: true}
-	_ = out.printLetter(republish.DeadLetter{
+	_ = out.printDeadLetter(republish.DeadLetter{
 		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, ID: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
 	})
-	_ = out.printLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
+	_ = out.printDeadLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
 	empty := newReport("orders", "orders.dead", Options{DryRun: true})
 	must.Succeed(t, out.Summary(&empty))
 	lines := strings.Split(strings.TrimSpace(text.String()), "\n")

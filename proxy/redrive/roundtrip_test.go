@@ -127,8 +127,8 @@ func TestRedriveRemovesDeadLetterHeaders(t *testing.T) {
 	must.Equal(t, "headers of a letter that stay", []string{"x-rabbitonce-dead-id", "x-rabbitonce-left-out"}, stays)
 }
 
-// TestMovedIsTheSameLetter: at the end of the dead letters it reads as it did before.
-func TestMovedIsTheSameLetter(t *testing.T) {
+// TestMovedIsTheSameDeadLetter: at the end of the dead letters it reads as it did before.
+func TestMovedIsTheSameDeadLetter(t *testing.T) {
 	m := odd()
 	before := letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonMaxAge, DeadID: "00", Attempts: 2, Status: 500})
 	before.Headers["x-delivery-count"] = int64(2)
@@ -146,7 +146,7 @@ func TestMovedIsTheSameLetter(t *testing.T) {
 	}
 }
 
-func TestReadLetter(t *testing.T) {
+func TestReadDeadLetter(t *testing.T) {
 	m := odd()
 	written := letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonAttemptsExhausted, DeadID: "00", Attempts: 6})
 	expired := rejectedByBroker("orders.dead", "expired", letterOf("orders", &m, pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}))
@@ -181,7 +181,7 @@ func TestReadLetter(t *testing.T) {
 	}
 }
 
-func TestIdentifierOfLetters(t *testing.T) {
+func TestIdentifierOfDeadLetters(t *testing.T) {
 	e := id.Envelope{Body: []byte("x")}
 	hash := republish.Identifier(dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), OnMissingID: dedup.MissingHash})(e)
 	none := republish.Identifier(dedup.QueueConfig{IDFrom: id.ParseSources("message-id"), OnMissingID: dedup.MissingDeadletter})(e)

@@ -12,55 +12,97 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// contentSecurityPolicy allows only the console's own assets and forms, and no inline code, so even unescaped text could not run.
-const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; " +
-	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+// contentSecurityPolicy allows only the console's own assets and forms, and no inline code, so even unescaped text
+// could not run.
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; " +
+	"img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
-// access admits the browser that has opened the printed URL, and no page but the console's own.
+// access admits only a browser that has opened the printed URL, and only requests from the console's own pages.
 type access struct {
-	token  string
-	cookie string // its name is random, because all ports of a host share their cookies
+	token      string
+	cookieName string // random, because all ports of a host share their cookies
 }
 
-func newAccess() access { return access{token: rand.Text(), cookie: "rabbitonce-" + rand.Text()[:8]} }
+func newAccess() access {
+	return access{
+		token:      rand.Text(),
+		cookieName: "rabbitonce-" + rand.Text()[:8],
+	}
+}
 
-// protect compares no port with the listener's, because a port-forward changes it.
+// protect passes a request to next only if it is addressed to a loopback host, comes from no other origin, and has the
+// cookie. A browser gets the cookie by opening the URL with the token.
 func (a access) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		setSecurityHeaders(w.Header())
-		cookie, err := r.Cookie(a.cookie)
+
 		switch {
-		case !config.IsLoopback((&url.URL{Host: r.Host}).Hostname()): // DNS rebinding
-			http.Error(w, "The console answers only to 127.0.0.1 and localhost. Use a port-forward to reach it from another machine.", http.StatusForbidden)
-		case r.Method == http.MethodGet && r.URL.Path == "/" && a.isToken(r.URL.Query().Get("token")):
+		case !isAddressedToLoopback(r):
+			forbid(w, "The console answers only to 127.0.0.1 and localhost. "+
+				"Use a port-forward to reach it from another machine.")
+		case a.isLogin(r):
 			a.admit(w)
 		case fromAnotherOrigin(r):
-			http.Error(w, "Requests from other pages are refused. Open the URL that rabbitonce console printed.", http.StatusForbidden)
-		case err != nil || !a.isToken(cookie.Value):
-			http.Error(w, "Open the URL that rabbitonce console printed, with its token. Each start has a new one.", http.StatusForbidden)
+			forbid(w, "Requests from other pages are refused. Open the URL that rabbitonce console printed.")
+		case !a.hasValidCookie(r):
+			forbid(w, "Open the URL that rabbitonce console printed, with its token. Each start has a new one.")
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
 }
 
+func forbid(w http.ResponseWriter, reason string) {
+	http.Error(w, reason, http.StatusForbidden)
+}
+
+// isAddressedToLoopback reports whether the Host header names this machine, which protects against DNS rebinding.
+// The port is not checked, because a port-forward changes it.
+func isAddressedToLoopback(r *http.Request) bool {
+	address := url.URL{Host: r.Host}
+	return config.IsLoopback(address.Hostname())
+}
+
+// isLogin reports whether r opens the printed URL with the right token.
+func (a access) isLogin(r *http.Request) bool {
+	return r.Method == http.MethodGet && r.URL.Path == "/" && a.isToken(r.URL.Query().Get("token"))
+}
+
+func (a access) hasValidCookie(r *http.Request) bool {
+	cookie, err := r.Cookie(a.cookieName)
+	return err == nil && a.isToken(cookie.Value)
+}
+
 func (a access) isToken(given string) bool {
 	return subtle.ConstantTimeCompare([]byte(given), []byte(a.token)) == 1
 }
 
-// admit turns the token into a cookie, and takes it out of the address bar. It answers with a page instead of a redirect: after a
-// click in a web terminal, a redirect would still count as cross-site and lack the cookie.
+// admit saves the token in a cookie and sends the browser to the first page, which takes the token out of the address bar.
 func (a access) admit(w http.ResponseWriter) {
-	http.SetCookie(w, &http.Cookie{Name: a.cookie, Value: a.token, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
-	writeHTML(w, http.StatusOK, h.Doctype(h.HTML(h.Lang("en"),
-		head("Console", h.Meta(g.Attr("http-equiv", "refresh"), h.Content("0; url=/"))),
-		h.Body(h.Main(h.A(h.Href("/"), g.Text("Open the console")))))))
+	http.SetCookie(w, &http.Cookie{
+		Name:     a.cookieName,
+		Value:    a.token,
+		Path:     "/",
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
+
+	// After a click in a web terminal, an HTTP redirect would still count as cross-site and lack the cookie.
+	refresh := h.Meta(g.Attr("http-equiv", "refresh"), h.Content("0; url=/"))
+	link := h.A(h.Href("/"), g.Text("Open the console"))
+	writeHTML(w, http.StatusOK, head("Console", refresh), h.Body(h.Main(link)))
 }
 
-// fromAnotherOrigin also catches a page on another port of this host, to which SameSite cookies are no obstacle.
+// fromAnotherOrigin reports whether the browser says that a foreign page has made the request. That includes a page on
+// another port of this host, against which a SameSite cookie does not protect.
 func fromAnotherOrigin(r *http.Request) bool {
-	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
-	return site != "" && site != "none" && site != "same-origin" || origin != "" && origin != "http://"+r.Host
+	site := r.Header.Get("Sec-Fetch-Site")
+	if site != "" && site != "none" && site != "same-origin" {
+		return true
+	}
+
+	origin := r.Header.Get("Origin")
+	return origin != "" && origin != "http://"+r.Host
 }
 
 func setSecurityHeaders(header http.Header) {

@@ -11,7 +11,7 @@ import (
 
 func TestOnlyTheConsolesOwnPagesGetIn(t *testing.T) {
 	a := newAccess()
-	cookie := a.cookie + "=" + a.token
+	cookie := a.cookieName + "=" + a.token
 	for name, c := range map[string]struct {
 		method, url          string
 		cookie, site, origin string
@@ -21,8 +21,8 @@ func TestOnlyTheConsolesOwnPagesGetIn(t *testing.T) {
 		"through a port-forward":    {method: "POST", url: "http://localhost:1234/act", cookie: cookie, site: "same-origin", origin: "http://localhost:1234", want: 204},
 		"IPv6":                      {url: "http://[::1]:1234/", cookie: cookie, want: 204},
 		"no cookie":                 {want: 403},
-		"another console's cookie":  {cookie: a.cookie + "=" + newAccess().token, want: 403},
-		"an empty cookie":           {cookie: a.cookie + "=", want: 403},
+		"another console's cookie":  {cookie: a.cookieName + "=" + newAccess().token, want: 403},
+		"an empty cookie":           {cookie: a.cookieName + "=", want: 403},
 		"a wrong token":             {url: "http://127.0.0.1:8088/?token=x", want: 403},
 		"the token elsewhere":       {url: "http://127.0.0.1:8088/export?token=" + a.token, want: 403},
 		"another host":              {url: "http://shop.example:8088/", cookie: cookie, site: "same-origin", want: 403},

@@ -11,12 +11,12 @@ import (
 
 func TestDiscardWaitsForTheExportAndSparesLaterArrivals(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", "a", "b")
+		addDeadLetters(w, "rejected", "a", "b")
 		v := visit(t, w)
 		list := v.open(ordersPage)
-		bury(w, "rejected", "c")
+		addDeadLetters(w, "rejected", "c")
 		asked := v.open(list.link("Discard all")).wants(200, "Discard 3 dead letters?", "the list that you saw had 2")
-		bury(w, "rejected", "late")
+		addDeadLetters(w, "rejected", "late")
 		v.post("/act", "plan", asked.field("plan")).wants(409, "download the export first")
 		w.WantQueue(world.DeadLetterQueue, 4, 0)
 
@@ -35,7 +35,7 @@ func TestDiscardWaitsForTheExportAndSparesLaterArrivals(t *testing.T) {
 
 func TestAFailedExportAllowsNoDiscard(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", "a")
+		addDeadLetters(w, "rejected", "a")
 		v := visit(t, w)
 		asked := v.open(v.open(ordersPage).link("Discard all"))
 		w.SetDown(world.BrokerAddress, true)
@@ -49,7 +49,7 @@ func TestAFailedExportAllowsNoDiscard(t *testing.T) {
 
 func TestALongActionShowsProgressAndCanBeCancelled(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", world.IDs("a", 100)...)
+		addDeadLetters(w, "rejected", world.IDs("a", 100)...)
 		v := visit(t, w)
 		retryAll := v.open(ordersPage).link("Retry all")
 		asked, other := v.open(retryAll), v.open(retryAll)
@@ -65,7 +65,7 @@ func TestALongActionShowsProgressAndCanBeCancelled(t *testing.T) {
 		if retried < 10 || retried > 20 {
 			t.Errorf("%d were retried", retried)
 		}
-		ended.wants(200, say(retry.did, retried), waitingText(100-retried))
+		ended.wants(200, withCount(retryAction.resultTitle, retried), waitingText(100-retried))
 		w.WantQueue(world.DeadLetterQueue, 100-retried, 0)
 	})
 }
@@ -91,7 +91,7 @@ func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
 
 func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "conflict", "a")
+		addDeadLetters(w, "conflict", "a")
 		w.Start("first")
 		v := visit(t, w)
 		page := v.open(v.open(ordersPage).link("a")).wants(200, "Send under a new ID", "may have succeeded", "the same event, discard")
@@ -111,7 +111,7 @@ func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 func TestAMissingBindingIsNamedBeforeSendingBack(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{"DEADLETTER_MODE=reject"}}, func(t *testing.T, w *world.World) {
 		const remedy = `with the routing key "orders"`
-		bury(w, "rejected", "a")
+		addDeadLetters(w, "rejected", "a")
 		v := visitFrom(t, w, world.DeadLetterQueue)
 
 		page := v.open(v.open(ordersPage).link("a")).wants(200, remedy)
@@ -122,7 +122,7 @@ func TestAMissingBindingIsNamedBeforeSendingBack(t *testing.T) {
 
 func TestBadRequestsChangeNothing(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", "a")
+		addDeadLetters(w, "rejected", "a")
 		v := visit(t, w)
 		v.open("/queue?queue=other").wants(404, "no queue")
 		v.open("/confirm?queue=orders&do=discard&ticked=1").wants(400, "tick at least one")
@@ -132,7 +132,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		v.open("/letter?queue=orders&name=000000000000").wants(404, "already handled")
 		v.open("/act").wants(405)
 		v.post("/act", "plan", "old").wants(404, "nothing was changed")
-		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", maxForm)).wants(400, "2 MiB")
+		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", maxRequestBytes)).wants(400, "2 MiB")
 		w.WantDeadLetters("a rejected")
 	})
 }

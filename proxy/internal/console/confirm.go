@@ -5,165 +5,187 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
-	"sync"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
 	"rabbitonce/proxy/internal/format"
 )
 
-// keptPlans bounds the memory for the names of confirmations that are open.
-const keptPlans = 3
-
-// verb is an action on several dead letters.
-type verb struct{ name, ask, doing, did, effect string }
-
-var (
-	retry   = verb{"retry", "Retry %s", "Retrying %s", "Retried %s", "A retry puts a message back into its queue unchanged, and its attempts start again."}
-	discard = verb{"discard", "Discard %s", "Discarding %s", "Discarded %s", "Only an export can bring a discarded message back, with rabbitonce dead-letters import."}
-	done    = verb{
-		"done", "Mark %s as done", "Marking %s as done", "Marked %s as done",
-		"Do this only if the service has done the work. The success is recorded, so that duplicates are skipped.",
-	}
-	verbs = []verb{retry, discard, done}
-)
-
-func say(phrase string, n int) string { return fmt.Sprintf(phrase, format.Plural(n, "dead letter")) }
-
-// plan is an action that waits for the operator's confirmation. It applies to these names, whatever arrives meanwhile.
-type plan struct {
-	id    string
-	verb  verb
-	queue *queue
-	names deadletters.Names
-
-	mu       sync.Mutex
-	exported deadletters.Names // what the last complete download held; nil without one
-	task     string            // the ID of the action, once it is confirmed
-}
-
-// plans holds the latest plans. It is safe for concurrent use.
-type plans struct {
-	mu  sync.Mutex
-	all []*plan
-}
-
-func (ps *plans) add(p *plan) {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	ps.all = append(slices.Delete(ps.all, 0, max(len(ps.all)+1-keptPlans, 0)), p)
-}
-
-func (ps *plans) byID(id string) (*plan, error) {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if i := slices.IndexFunc(ps.all, func(p *plan) bool { return p.id == id }); i >= 0 {
-		return ps.all[i], nil
-	}
-	return nil, answer.NotFoundError{Text: "newer confirmations have replaced this one, and nothing was changed: choose the dead letters again"}
-}
-
-// confirmation is the page that asks.
-type confirmation struct {
-	plan     string
-	verb     verb
+// confirmPage asks the operator to confirm a plan.
+type confirmPage struct {
+	action   bulkAction
 	queue    *queue
-	count    int
-	seen     int // how many the page before had; 0 if it does not say
-	reading  deadletters.Reading
-	overview deadletters.Overview // zero if the queue is too long for a second pass
-	warning  string               // of a retry: see Queue.ReturnWarning
+	expected int // how many dead letters the previous page showed; 0 if unknown
+
+	// Set by Console.createPlan.
+	planID        string
+	count         int
+	scan          deadletters.Scan
+	overview      deadletters.Overview // zero if the queue is too long for a second pass
+	returnWarning string               // for a retry: see deadletters.Queue.ReturnWarning
 }
 
+// showConfirmation creates a plan for the selected dead letters, and asks the operator to confirm it.
 func (c *Console) showConfirmation(w http.ResponseWriter, r *http.Request) error {
-	s, err := c.selectionOf(r)
+	selected, err := c.requestedSelection(r)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(verbs, func(v verb) bool { return v.name == r.Form.Get("do") })
-	if i < 0 {
-		return answer.Usagef("there is no action %q: use the buttons of a list", r.Form.Get("do"))
+	action, err := bulkActionNamed(r.Form.Get("do"))
+	if err != nil {
+		return err
 	}
-	seen, _ := strconv.Atoi(r.Form.Get("seen"))
-	return c.show(w, r, "Counting the dead letters", func(ctx context.Context, watch deadletters.Watch) (view, error) {
-		names, reading, err := s.letters.Select(ctx, s.Selector, watch)
-		if err != nil {
-			return nil, err
-		}
-		p := &plan{id: rand.Text(), verb: verbs[i], queue: s.queue, names: names}
-		page := &confirmation{plan: p.id, verb: p.verb, queue: s.queue, count: len(names), seen: max(seen, len(s.Names)), reading: reading}
-		if len(names) > 0 && reading.Read <= fewEnough {
-			page.overview, err = s.letters.Groups(ctx, deadletters.Selector{Names: names}, watch)
-		}
-		if p.verb == retry {
-			page.warning = s.letters.ReturnWarning(ctx)
-		}
-		c.plans.add(p)
+
+	// The previous page sends either the number of dead letters that it showed, or the names that were ticked.
+	shown, _ := strconv.Atoi(r.Form.Get("seen"))
+	page := &confirmPage{
+		action:   action,
+		queue:    selected.queue,
+		expected: max(shown, len(selected.selector.Names)),
+	}
+
+	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
+		err := c.createPlan(ctx, page, selected.selector, onProgress)
 		return page.screen, err
+	}
+	return c.readAndShow(w, r, "Counting the dead letters", read)
+}
+
+// createPlan reads the names of the selected dead letters, saves them as a plan, and completes the page that confirms it.
+func (c *Console) createPlan(
+	ctx context.Context, page *confirmPage, selector deadletters.Selector, onProgress deadletters.ProgressFunc,
+) error {
+	deadLetters := page.queue.deadLetters
+	names, scan, err := deadLetters.Select(ctx, selector, onProgress)
+	if err != nil {
+		return err
+	}
+
+	page.planID = rand.Text()
+	page.count = len(names)
+	page.scan = scan
+
+	var groupsErr error
+	if len(names) > 0 && scan.Read <= maxForSecondPass {
+		page.overview, groupsErr = deadLetters.Groups(ctx, deadletters.Selector{Names: names}, onProgress)
+	}
+	if page.action == retryAction {
+		page.returnWarning = deadLetters.ReturnWarning(ctx)
+	}
+
+	c.plans.add(&plan{
+		id:     page.planID,
+		action: page.action,
+		queue:  page.queue,
+		names:  names,
 	})
+	return groupsErr
 }
 
-func (c *confirmation) screen(*outcome) screen {
-	s := screen{title: say(c.verb.ask, c.count) + "?", queue: c.queue.Name, trail: []g.Node{c.queue.link()}}
-	if c.count == 0 {
-		s.title = "These dead letters are not available"
-		s.body = g.Group{
-			heading(markWarning, s.title, g.If(!c.reading.Held, g.Text("They were handled, or dead-lettered again under new names."))),
-			readingNotes(c.reading), h.P(h.Class("buttons"), button(c.queue.address(), "Back to the queue", "primary")),
+// screen shows the question with its warnings, or says that no dead letter is left to act on.
+func (p *confirmPage) screen(*actionResult) screen {
+	content := screen{
+		searchQueue: p.queue.Name,
+		breadcrumbs: []g.Node{p.queue.link()},
+	}
+
+	if p.count == 0 {
+		reason := g.Text("They were handled, or dead-lettered again under new names.")
+		content.title = "These dead letters are not available"
+		content.body = g.Group{
+			heading(markWarning, content.title, g.If(!p.scan.Held, reason)),
+			scanNotes(p.scan),
+			buttonRow(primaryButton(p.queue.listURL(), "Back to the queue")),
 		}
-		return s
+		return content
 	}
-	class := "primary"
-	if c.verb == discard {
-		class = "danger"
+
+	content.title = withCount(p.action.confirmTitle, p.count) + "?"
+	content.body = g.Group{
+		heading(markQuestion, content.title, g.Text(p.action.effect)),
+		p.warnings(),
+		g.If(p.overview.Total > 0, groupList(p.overview, nil)),
+		p.form(),
 	}
-	s.body = g.Group{
-		heading(markAsk, s.title, g.Text(c.verb.effect)),
-		g.If(c.seen > 0 && c.seen != c.count, note(fmt.Sprintf("the number has changed: the list that you saw had %s", format.Number(c.seen)))),
-		readingNotes(deadletters.Reading{Held: c.reading.Held}),
-		g.If(c.verb == retry, note(c.unknownOutcomes())),
-		note(c.warning),
-		g.If(c.overview.Total > 0, groupList(c.overview, nil)),
-		h.Form(h.Class("card"), h.Method("post"), h.Action("/act"), hidden("plan", c.plan),
-			g.If(c.verb == retry, rateField()),
-			g.If(c.verb == discard, c.exportStep()),
-			h.P(h.Class("buttons"), h.Button(h.ID("confirm"), h.Class(class), g.Text(say(c.verb.ask, c.count))), button(c.queue.address(), "Cancel", ""))),
-	}
-	return s
+	return content
 }
 
-// unknownOutcomes warns of work that a retry can double, or is "".
-func (c *confirmation) unknownOutcomes() string {
+// warnings shows what the operator must know before confirming.
+func (p *confirmPage) warnings() g.Node {
+	countChanged := p.expected > 0 && p.expected != p.count
+
+	return g.Group{
+		g.If(countChanged, warningBox("the number has changed: the list that you saw had "+format.Number(p.expected))),
+		g.If(p.scan.Held, warningBox(deadletters.HeldNotice)),
+		g.If(p.action == retryAction, warningBox(p.unknownOutcomeWarning())),
+		warningBox(p.returnWarning),
+	}
+}
+
+// unknownOutcomeWarning warns that a retry may repeat work. It is "" if no dead letter has the reason unknown-outcome.
+func (p *confirmPage) unknownOutcomeWarning() string {
 	const advice = ": the service may have done the work, so check there first"
-	if c.overview.Total != c.count || c.overview.Ungrouped > 0 {
+
+	allReasonsKnown := p.overview.Total == p.count && p.overview.Ungrouped == 0
+	if !allReasonsKnown {
 		return "any with the reason unknown-outcome are included" + advice
 	}
-	n := 0
-	for _, group := range c.overview.Groups {
+
+	unknown := 0
+	for _, group := range p.overview.Groups {
 		if isUnknownOutcome(group.Reason) {
-			n += group.Letters
+			unknown += group.Count
 		}
 	}
-	if n == 0 {
+	if unknown == 0 {
 		return ""
 	}
-	return "the outcome of " + format.Plural(n, "message") + " is unknown" + advice
+
+	return "the outcome of " + format.Plural(unknown, "message") + " is unknown" + advice
 }
 
+// form returns the form that starts the plan, with the options of its action.
+func (p *confirmPage) form() g.Node {
+	buttonClass := "primary"
+	if p.action == discardAction {
+		buttonClass = "danger"
+	}
+
+	return h.Form(h.Class("card"), h.Method("post"), h.Action("/act"),
+		hiddenFields("plan", p.planID),
+		g.If(p.action == retryAction, rateField()),
+		g.If(p.action == discardAction, p.exportStep()),
+		buttonRow(
+			h.Button(h.ID("confirm"), h.Class(buttonClass), g.Text(withCount(p.action.confirmTitle, p.count))),
+			button(p.queue.listURL(), "Cancel"),
+		),
+	)
+}
+
+// rateField asks how many dead letters to retry per second.
 func rateField() g.Node {
-	return h.P(h.Label(g.Text("At most "),
-		h.Input(h.Type("number"), h.Name("rate"), h.Value(fmt.Sprint(deadletters.DefaultRate)), h.Min("1"), h.Max("100000"), h.Required()),
-		g.Text(" per second")))
+	defaultRate := fmt.Sprint(deadletters.DefaultRate)
+
+	return h.P(h.Label(
+		g.Text("At most "),
+		h.Input(h.Type("number"), h.Name("rate"), h.Value(defaultRate), h.Min("1"), h.Max("100000"), h.Required()),
+		g.Text(" per second"),
+	))
 }
 
-func (c *confirmation) exportStep() g.Node {
-	return h.Div(h.ID("export"), h.Data("plan", c.plan),
-		h.P(h.Class("buttons"), button(extend("/export", "plan", c.plan), "Download the export", "primary"),
-			h.Small(h.Role("status"), g.Text("First save a copy, with every byte and header."))),
-		h.P(h.Label(h.Input(h.Type("checkbox"), h.Name("unsaved"), h.Value("1")), g.Text(" Discard without an export"))))
+// exportStep offers to download the dead letters before they are discarded, or to do without a copy.
+func (p *confirmPage) exportStep() g.Node {
+	return h.Div(h.ID("export"), h.Data("plan", p.planID),
+		buttonRow(
+			primaryButton(withQuery("/export", "plan", p.planID), "Download the export"),
+			h.Small(h.Role("status"), g.Text("First save a copy, with every byte and header.")),
+		),
+		h.P(h.Label(
+			h.Input(h.Type("checkbox"), h.Name("unsaved"), h.Value("1")),
+			g.Text(" Discard without an export"),
+		)),
+	)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strconv"
-	"strings"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -14,98 +13,156 @@ import (
 	"rabbitonce/proxy/internal/format"
 )
 
-// about returns the address of a page about one dead letter.
-func (q *queue) about(path string, name deadletters.Name, more ...string) string {
-	return extend(extend(path, "queue", q.Name, "name", name.String()), more...)
+// deadLetterPage shows one dead letter with its actions.
+type deadLetterPage struct {
+	queue         *queue
+	detail        deadletters.Detail
+	editor        editor
+	returnWarning string // for the editor: see deadletters.Queue.ReturnWarning
 }
 
-// letterOf returns the queue and the dead letter that a request names.
-func (c *Console) letterOf(r *http.Request) (*queue, deadletters.Name, error) {
-	q, err := c.queueOf(r)
+// requestedDeadLetter returns the queue and the dead letter that a request names.
+func (c *Console) requestedDeadLetter(r *http.Request) (*queue, deadletters.Name, error) {
+	q, err := c.requestedQueue(r)
 	if err != nil {
 		return nil, deadletters.Name{}, err
 	}
+
 	name, err := deadletters.ParseName(r.Form.Get("name"))
 	return q, name, err
 }
 
-func (c *Console) showLetter(w http.ResponseWriter, r *http.Request) error {
-	q, name, err := c.letterOf(r)
+// showDeadLetter finds one dead letter in its queue and shows it in full.
+func (c *Console) showDeadLetter(w http.ResponseWriter, r *http.Request) error {
+	q, name, err := c.requestedDeadLetter(r)
 	if err != nil {
 		return err
 	}
-	return c.show(w, r, "Reading "+q.letters.DeadLetterQueue(), func(ctx context.Context, watch deadletters.Watch) (view, error) {
-		d, err := q.letters.Show(ctx, name, watch)
-		p := &letterPage{queue: q, Detail: d, editor: editorFor(d.Body)}
-		p.Body.Content = nil // the page may be kept
-		if err == nil && d.Edit.Refusal == "" {
-			p.warning = q.letters.ReturnWarning(ctx)
+
+	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
+		detail, err := q.deadLetters.Show(ctx, name, onProgress)
+		if err != nil {
+			return nil, err
 		}
-		return p.screen, err
-	})
-}
 
-// letterPage is one dead letter with its actions.
-type letterPage struct {
-	queue *queue
-	deadletters.Detail
-	editor  editor
-	warning string // for the editor: see Queue.ReturnWarning
-}
+		page := &deadLetterPage{queue: q, detail: detail, editor: editorFor(detail.Body)}
+		page.detail.Body.Content = nil // the task keeps the page, and must not keep a large body in memory
+		if detail.Edit.Refusal == "" {
+			page.returnWarning = q.deadLetters.ReturnWarning(ctx)
+		}
 
-func (p *letterPage) screen(after *outcome) screen {
-	q, title := p.queue, answer.DisplayID(p.ID)
-	group := h.A(h.Href(extend(q.address(), "group", p.Group)), g.Text("Same cause"))
-	return screen{title: title, queue: q.Name, trail: []g.Node{q.link(), group}, body: g.Group{
-		h.Div(h.Class("spread lead"),
-			heading(markWarning, title, g.Group{reasonTag(p.Reason, p.Status), g.Text(ago(p.DeadAt))}),
-			h.P(h.Class("buttons"),
-				button(q.about("/confirm", p.Name, "do", "retry"), "Retry", ""),
-				g.If(p.CanBeDone, button(q.about("/confirm", p.Name, "do", "done"), "Mark as done", "")),
-				button(q.about("/confirm", p.Name, "do", "discard"), "Discard", ""),
-				button(q.about("/export", p.Name), "Export", ""))),
-		h.Section(h.Class("card"), h.H2(g.Text("What happened")), h.P(g.Text(reasonText(p.Reason))),
-			quotation("The service's answer", p.Response), quotation("Error", p.Error)),
-		p.bodyCard(after),
-		p.factsCard(),
-		g.If(p.NoRecord != "", h.P(h.Class("aside"), g.Text("Its record could not be read: "+p.NoRecord+"."))),
-		g.Iff(p.Record != nil, func() g.Node { return recordCard(*p.Record) }),
-	}}
-}
-
-func quotation(title, text string) g.Node {
-	return g.If(text != "", g.Group{h.H3(g.Text(title)), preformatted(title, text)})
-}
-
-// preformatted can get the focus, so that the keyboard can scroll it.
-func preformatted(label, text string) g.Node {
-	return h.Pre(h.TabIndex("0"), h.Role("region"), h.Aria("label", label), g.Text("\n"+strings.ReplaceAll(text, "\r\n", "\n")))
-}
-
-func (p *letterPage) bodyCard(after *outcome) g.Node {
-	facts := format.Plural(p.Body.Size, "byte")
-	if p.Body.Unpacked != "" {
-		facts += ", unpacked from " + p.Body.Unpacked
+		return page.screen, nil
 	}
-	if p.Body.Cut {
-		facts += "; only the beginning is shown"
-	}
-	return h.Section(h.Class("card body"),
-		h.Div(h.Class("spread"), h.H2(g.Text("Body")),
-			h.Small(g.Text(facts+" · "), h.A(h.Href(p.queue.about("/body", p.Name)), g.Text("Download")))),
-		g.If(p.Body.Problem != "", h.P(h.Class("aside"), g.Text(answer.Sentence(p.Body.Problem)))),
-		preformatted("Body", p.Body.Text),
-		g.Map(p.Edit.Risks, note),
-		p.editForm(after))
+
+	return c.readAndShow(w, r, "Reading "+q.deadLetters.DeadLetterQueue(), read)
 }
 
-func (p *letterPage) factsCard() g.Node {
-	facts := []deadletters.Field{{Name: "name", Value: p.Name.String()}, {Name: "dead at", Value: moment(p.DeadAt) + " UTC"}}
-	if p.Attempts > 0 {
-		facts = append(facts, deadletters.Field{Name: "attempts", Value: strconv.Itoa(p.Attempts)})
+// url returns the address of another page about this dead letter.
+func (p *deadLetterPage) url(path string) string { return p.queue.deadLetterURL(path, p.detail.Name) }
+
+// screen shows the dead letter's cause, body, properties and record.
+func (p *deadLetterPage) screen(lastAction *actionResult) screen {
+	detail := &p.detail
+	title := answer.DisplayID(detail.ID)
+	subtitle := g.Group{reasonTag(detail.Reason, detail.Status), g.Text(formatAge(detail.DeadAt))}
+
+	body := g.Group{
+		h.Div(h.Class("spread lead"), heading(markWarning, title, subtitle), p.buttons()),
+		p.causeCard(),
+		p.bodyCard(lastAction),
+		p.propertiesCard(),
+		g.If(detail.RecordProblem != "", sideNote("Its record could not be read: "+detail.RecordProblem+".")),
 	}
+	if detail.Record != nil {
+		body = append(body, recordCard(*detail.Record))
+	}
+
+	groupURL := withQuery(p.queue.listURL(), "group", detail.Group)
+	return screen{
+		title:       title,
+		body:        body,
+		breadcrumbs: []g.Node{p.queue.link(), h.A(h.Href(groupURL), g.Text("Same cause"))},
+		searchQueue: p.queue.Name,
+	}
+}
+
+// buttons offers the actions that apply to the dead letter.
+func (p *deadLetterPage) buttons() g.Node {
+	confirmURL := func(action bulkAction) string {
+		return withQuery(p.url("/confirm"), "do", action.name)
+	}
+
+	return buttonRow(
+		button(confirmURL(retryAction), "Retry"),
+		g.If(p.detail.CanBeDone, button(confirmURL(doneAction), "Mark as done")),
+		button(confirmURL(discardAction), "Discard"),
+		button(p.url("/export"), "Export"),
+	)
+}
+
+// causeCard explains why the message was dead-lettered.
+func (p *deadLetterPage) causeCard() g.Node {
 	return h.Section(h.Class("card"),
-		h.H2(g.Text("Properties")), fieldList("raw", append(facts, p.Properties...)),
-		g.If(len(p.Headers) > 0, g.Group{h.H2(g.Text("Headers")), fieldList("raw", p.Headers)}),
-		g.If(p.LeftOut != "", h.P(h.Class("aside"), g.Text("These headers did not fit into the dead letter: "+p.LeftOut))))
+		h.H2(g.Text("What happened")),
+		h.P(g.Text(reasonText(p.detail.Reason))),
+		quotation("The service's answer", p.detail.Response),
+		quotation("Error", p.detail.Error),
+	)
+}
+
+// quotation shows a text verbatim below a title. It is nil if the text is empty.
+func quotation(title, text string) g.Node {
+	if text == "" {
+		return nil
+	}
+
+	return g.Group{h.H3(g.Text(title)), preformatted(title, text)}
+}
+
+// bodyCard shows the body with a download link, and below it the editor.
+func (p *deadLetterPage) bodyCard(lastAction *actionResult) g.Node {
+	body := p.detail.Body
+
+	caption := format.Plural(body.Size, "byte")
+	if body.Unpacked != "" {
+		caption += ", unpacked from " + body.Unpacked
+	}
+	if body.Truncated {
+		caption += "; only the beginning is shown"
+	}
+
+	return h.Section(h.Class("card body"),
+		h.Div(h.Class("spread"),
+			h.H2(g.Text("Body")),
+			h.Small(g.Text(caption+" · "), h.A(h.Href(p.url("/body")), g.Text("Download"))),
+		),
+		g.If(body.Problem != "", sideNote(answer.Sentence(body.Problem))),
+		preformatted("Body", body.Text),
+		g.Map(p.detail.Edit.Risks, warningBox),
+		p.editSection(lastAction),
+	)
+}
+
+// propertiesCard shows the dead letter's name and time, and the properties and headers of its message.
+func (p *deadLetterPage) propertiesCard() g.Node {
+	detail := &p.detail
+
+	properties := []deadletters.Field{
+		{Name: "name", Value: detail.Name.String()},
+		{Name: "dead at", Value: formatTime(detail.DeadAt) + " UTC"},
+	}
+	if detail.Attempts > 0 {
+		properties = append(properties, deadletters.Field{Name: "attempts", Value: strconv.Itoa(detail.Attempts)})
+	}
+	properties = append(properties, detail.Properties...)
+
+	return h.Section(h.Class("card"),
+		h.H2(g.Text("Properties")),
+		fieldList("fields raw", properties),
+		g.If(len(detail.Headers) > 0, g.Group{
+			h.H2(g.Text("Headers")),
+			fieldList("fields raw", detail.Headers),
+		}),
+		g.If(detail.LeftOut != "", sideNote("These headers did not fit into the dead letter: "+detail.LeftOut)),
+	)
 }

@@ -13,109 +13,168 @@ import (
 	"rabbitonce/proxy/internal/format"
 )
 
-// stallLimit ends a download that the browser has stopped reading, because it holds dead letters meanwhile.
-const stallLimit = time.Minute
-
-// attachment is a response that a browser saves and never displays. Until its first byte, an error can still become a page.
-type attachment struct {
-	w     http.ResponseWriter
-	name  string
-	begun bool
-}
+// stallTimeout ends a download that the browser has stopped reading, because the download holds dead letters meanwhile.
+const stallTimeout = time.Minute
 
 var unsafeInFileName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
+// attachment is a response that a browser saves as a file and never displays.
+type attachment struct {
+	response http.ResponseWriter
+	fileName string
+	begun    bool
+}
+
+// Write sends a part of the file. The first call sets the headers, so until then an error can still become a page.
 func (a *attachment) Write(p []byte) (int, error) {
 	if !a.begun {
 		a.begun = true
-		a.w.Header().Set("Content-Type", "application/octet-stream")
-		a.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": unsafeInFileName.ReplaceAllString(a.name, "_")}))
+
+		safeName := unsafeInFileName.ReplaceAllString(a.fileName, "_")
+		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": safeName})
+		a.response.Header().Set("Content-Type", "application/octet-stream")
+		a.response.Header().Set("Content-Disposition", disposition)
 	}
-	_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(stallLimit))
-	return a.w.Write(p)
+
+	_ = http.NewResponseController(a.response).SetWriteDeadline(time.Now().Add(stallTimeout))
+	return a.response.Write(p)
 }
 
-// download streams a file to the browser, so that the console needs no disk. A file that is incomplete fails there too.
-func (c *Console) download(
-	w http.ResponseWriter, r *http.Request, q *queue, name string, write func(context.Context, io.Writer, deadletters.Watch) error,
-) error {
-	file, response := &attachment{w: w, name: name}, http.NewResponseController(w)
-	t := &task{kind: downloading, url: q.address(), title: "Downloading from " + q.letters.DeadLetterQueue()}
-	if err := c.tasks.start(t, func(ctx context.Context) error { return write(ctx, file, t.watch) }); err != nil {
-		return err
-	}
-	defer context.AfterFunc(r.Context(), t.cancel)()
-	<-t.done
-	if t.err != nil && file.begun {
-		panic(http.ErrAbortHandler)
-	}
-	_ = response.SetWriteDeadline(time.Time{})
-	return t.err
-}
+// downloadFunc writes the content of a download. It runs as a task.
+type downloadFunc func(ctx context.Context, file io.Writer, onProgress deadletters.ProgressFunc) error
 
-// sendExport exports a selection, or the dead letters of a plan, which may then be discarded.
-func (c *Console) sendExport(w http.ResponseWriter, r *http.Request) error {
-	var s selection
-	var p *plan
-	var err error
-	if !r.Form.Has("plan") {
-		s, err = c.selectionOf(r)
-	} else if p, err = c.plans.byID(r.Form.Get("plan")); err == nil {
-		s = selection{p.queue, deadletters.Selector{Names: p.names}}
+// download streams a file to the browser, so that the console needs no disk. It returns when write has ended.
+func (c *Console) download(w http.ResponseWriter, r *http.Request, q *queue, name string, write downloadFunc) error {
+	file := &attachment{response: w, fileName: name}
+	t := &task{
+		kind:  downloadTask,
+		url:   q.listURL(),
+		title: "Downloading from " + q.deadLetters.DeadLetterQueue(),
 	}
+	err := c.tasks.start(t, func(ctx context.Context) error {
+		return write(ctx, file, t.setProgress)
+	})
 	if err != nil {
 		return err
 	}
-	name := s.Name + "-dead-letters-" + time.Now().UTC().Format("20060102-150405") + ".jsonl"
-	var exported deadletters.Names
-	err = c.download(w, r, s.queue, name, func(ctx context.Context, file io.Writer, watch deadletters.Watch) error {
-		names, reading, err := s.letters.Export(ctx, s.Selector, file, watch)
-		switch {
-		case err != nil:
-			return err
-		case reading.Held && (s.Names == nil || len(names) < len(s.Names)):
-			return answer.RefusedError{Text: deadletters.HeldNotice}
-		case len(names) == 0:
-			return answer.NotFoundError{Text: "there is nothing to export: these dead letters are gone"}
-		}
-		exported = names
-		return http.NewResponseController(w).Flush()
-	})
-	if err == nil && p != nil {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.exported = exported
+
+	stopWatching := context.AfterFunc(r.Context(), t.cancel) // the browser may leave
+	defer stopWatching()
+	<-t.done
+
+	// Break the connection, so that the browser does not take an incomplete file for a complete one.
+	if t.err != nil && file.begun {
+		panic(http.ErrAbortHandler)
 	}
+
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return t.err
+}
+
+// sendExport downloads the selected dead letters, or those of a plan.
+func (c *Console) sendExport(w http.ResponseWriter, r *http.Request) error {
+	if r.Form.Has("plan") {
+		return c.sendPlanExport(w, r)
+	}
+
+	selected, err := c.requestedSelection(r)
+	if err != nil {
+		return err
+	}
+
+	_, err = c.downloadExport(w, r, selected)
 	return err
 }
 
-// sendExported tells the script how far the export of a plan is.
-func (c *Console) sendExported(w http.ResponseWriter, r *http.Request) error {
+// sendPlanExport downloads the dead letters of a plan. After a complete download, the plan may discard them.
+func (c *Console) sendPlanExport(w http.ResponseWriter, r *http.Request) error {
 	p, err := c.plans.byID(r.Form.Get("plan"))
 	if err != nil {
 		return err
 	}
-	if t := c.tasks.running(); t != nil && t.kind == downloading {
-		return writeJSON(w, map[string]any{"text": progressText(t.lastProgress())})
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.exported == nil {
-		return writeJSON(w, map[string]any{"text": "No complete export yet."})
-	}
-	return writeJSON(w, map[string]any{"done": true, "text": "Exported " + format.Plural(len(p.exported), "dead letter") + ". Check that your browser has saved the file."})
-}
 
-func (c *Console) sendBody(w http.ResponseWriter, r *http.Request) error {
-	q, name, err := c.letterOf(r)
+	selected := selection{queue: p.queue, selector: deadletters.Selector{Names: p.names}}
+	exported, err := c.downloadExport(w, r, selected)
 	if err != nil {
 		return err
 	}
-	return c.download(w, r, q, q.Name+"-"+name.String()+".body", func(ctx context.Context, file io.Writer, watch deadletters.Watch) error {
-		d, err := q.letters.Show(ctx, name, watch)
-		if err == nil {
-			_, err = file.Write(d.Body.Content)
+
+	p.setExported(exported)
+	return nil
+}
+
+// downloadExport streams an export to the browser and returns the names in it. It fails if there is nothing to export,
+// or if another reader may hold some of the selected dead letters.
+func (c *Console) downloadExport(
+	w http.ResponseWriter, r *http.Request, selected selection,
+) (exported deadletters.Names, err error) {
+	write := func(ctx context.Context, file io.Writer, onProgress deadletters.ProgressFunc) error {
+		names, scan, err := selected.queue.deadLetters.Export(ctx, selected.selector, file, onProgress)
+		if err != nil {
+			return err
 		}
+
+		wanted := selected.selector.Names
+		knownComplete := wanted != nil && len(names) >= len(wanted)
+		if scan.Held && !knownComplete {
+			return answer.RefusedError{Text: deadletters.HeldNotice}
+		}
+		if len(names) == 0 {
+			return answer.NotFoundError{Text: "there is nothing to export: these dead letters are gone"}
+		}
+
+		exported = names
+		return http.NewResponseController(w).Flush()
+	}
+
+	fileName := selected.queue.Name + "-dead-letters-" + time.Now().UTC().Format("20060102-150405") + ".jsonl"
+	err = c.download(w, r, selected.queue, fileName, write)
+	return exported, err
+}
+
+// sendExportProgress tells the page's script how far the export of a plan is.
+func (c *Console) sendExportProgress(w http.ResponseWriter, r *http.Request) error {
+	p, err := c.plans.byID(r.Form.Get("plan"))
+	if err != nil {
 		return err
+	}
+
+	running := c.tasks.running()
+	if running != nil && running.kind == downloadTask {
+		return writeJSON(w, map[string]any{"text": progressText(running.lastProgress())})
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.exported == nil {
+		return writeJSON(w, map[string]any{"text": "No complete export yet."})
+	}
+
+	count := format.Plural(len(p.exported), "dead letter")
+	return writeJSON(w, map[string]any{
+		"done": true,
+		"text": "Exported " + count + ". Check that your browser has saved the file.",
 	})
+}
+
+// sendBody downloads the whole body of one dead letter, unpacked.
+func (c *Console) sendBody(w http.ResponseWriter, r *http.Request) error {
+	q, name, err := c.requestedDeadLetter(r)
+	if err != nil {
+		return err
+	}
+
+	write := func(ctx context.Context, file io.Writer, onProgress deadletters.ProgressFunc) error {
+		detail, err := q.deadLetters.Show(ctx, name, onProgress)
+		if err != nil {
+			return err
+		}
+
+		_, err = file.Write(detail.Body.Content)
+		return err
+	}
+
+	fileName := q.Name + "-" + name.String() + ".body"
+	return c.download(w, r, q, fileName, write)
 }

@@ -33,7 +33,7 @@ func TestTheEditorChangesOnlyWhatWasTyped(t *testing.T) {
 			return editedBody(url.Values{"body": {strings.ReplaceAll(text, "\n", "\r\n")}, "layout": {e.layout}, "shown": {digest(e.text)}})
 		}
 		got := refused
-		if e.possible {
+		if e.editable {
 			got = string(send(strings.ReplaceAll(e.text, "old", "new")))
 			must.Equal(t, "untouched", []byte(nil), send(e.text))
 			must.Equal(t, "emptied", []byte{}, send(""))

@@ -52,7 +52,7 @@ func (v visitor) send(address string, form url.Values) response {
 		r = httptest.NewRequest(http.MethodPost, "http://localhost:9999"+address, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	r.AddCookie(&http.Cookie{Name: v.cookie, Value: v.token})
+	r.AddCookie(&http.Cookie{Name: v.access.cookieName, Value: v.access.token})
 	recorder := httptest.NewRecorder()
 	v.handler.ServeHTTP(recorder, r)
 	if recorder.Code == http.StatusSeeOther {
@@ -107,8 +107,8 @@ func (r response) wants(code int, parts ...string) response {
 
 const ordersPage = "/queue?queue=" + world.Queue
 
-// bury puts dead letters of the default queue into its dead-letter queue.
-func bury(w *world.World, reason string, ids ...string) {
+// addDeadLetters puts dead letters of the default queue into its dead-letter queue.
+func addDeadLetters(w *world.World, reason string, ids ...string) {
 	w.Declare(world.DeadLetterQueue, nil)
 	for _, id := range ids {
 		w.PublishTo(world.DeadLetterQueue, deadLetter(id, reason, world.Message(id).Body))
@@ -122,7 +122,7 @@ func deadLetter(id, reason string, body []byte) amqp.Publishing {
 	}}
 }
 
-// slowNetwork makes every read outlast the patience of its request.
+// slowNetwork makes every read outlast the time for which its request waits.
 func slowNetwork(int) func() time.Duration {
 	return func() time.Duration { return 200 * time.Millisecond }
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"time"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -17,163 +16,203 @@ import (
 )
 
 const (
-	pageSize  = 50
-	maxPages  = 100  // the memory of a list grows with its offset
-	maxGroups = 50   // on a page
-	fewEnough = 2000 // messages in a queue, for a second pass to cost no noticeable time
+	pageSize = 50
+	maxPages = 100 // the memory of a list grows with its offset
+
+	// maxForSecondPass is the length up to which reading a queue twice costs no noticeable time.
+	maxForSecondPass = 2000
 )
 
-// list is a page about a selection. It has groups, letters or both.
-type list struct {
-	selection
-	page     int
+// listPage shows the selected dead letters as groups, as a table, or both.
+type listPage struct {
+	selection  selection
+	number     int // of the table's page, from 1
+	showGroups bool
+
+	records  recordSearch // if the search text is a message ID
 	overview deadletters.Overview
-	listing  deadletters.Listing
-	records  lookup
+	rows     []deadletters.Summary
 	total    int
-	reading  deadletters.Reading
+	scan     deadletters.Scan
 }
 
-// showList shows a queue by cause, or the dead letters of a group, a search or a later page.
+// showList shows a queue's dead letters grouped by cause, or those of a group, a search or a later page.
 func (c *Console) showList(w http.ResponseWriter, r *http.Request) error {
-	s, err := c.selectionOf(r)
+	selected, err := c.requestedSelection(r)
 	if err != nil {
 		return err
 	}
-	page, err := strconv.Atoi(cmp.Or(r.Form.Get("page"), "1"))
-	if err != nil || page < 1 || page > maxPages {
+
+	number, err := strconv.Atoi(cmp.Or(r.Form.Get("page"), "1"))
+	if err != nil || number < 1 || number > maxPages {
 		return answer.Usagef("a list has the pages 1 to %d: search, or open a group, to see other dead letters", maxPages)
 	}
-	byCause := s.IsZero() && !r.Form.Has("page")
-	return c.show(w, r, "Reading "+s.letters.DeadLetterQueue(), func(ctx context.Context, watch deadletters.Watch) (_ view, err error) {
-		l := &list{selection: s, page: page}
-		if s.Text != "" {
-			l.records = c.lookUp(ctx, s.queue, s.Text)
+
+	page := &listPage{
+		selection:  selected,
+		number:     number,
+		showGroups: selected.selector.IsZero() && !r.Form.Has("page"),
+	}
+	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
+		if text := selected.selector.Text; text != "" {
+			page.records = c.searchRecords(ctx, selected.queue, text)
 		}
-		if byCause {
-			l.overview, err = s.letters.Groups(ctx, s.Selector, watch)
-			l.total, l.reading = l.overview.Total, l.overview.Reading
-		}
-		if err == nil && (!byCause || l.total > 0 && l.reading.Read <= fewEnough) {
-			l.listing, err = s.letters.List(ctx, s.Selector, (page-1)*pageSize, pageSize, watch)
-			l.listing.Held = l.listing.Held || l.reading.Held
-			l.total, l.reading = l.listing.Total, l.listing.Reading
-		}
-		return l.screen, err
-	})
+
+		err := page.read(ctx, onProgress)
+		return page.screen, err
+	}
+
+	return c.readAndShow(w, r, "Reading "+selected.queue.deadLetters.DeadLetterQueue(), read)
 }
 
-func (l *list) screen(*outcome) screen {
-	m, title, below := l.headline()
-	return screen{title: title, queue: l.Name, text: l.Text, trail: []g.Node{l.link()}, body: g.Group{
-		h.Div(h.Class("spread lead"), heading(m, title, below), g.If(l.total > 0, l.actions(l.total, " all", ""))),
-		readingNotes(l.reading),
-		l.records.cards(),
-		g.If(len(l.overview.Groups) > 0, g.Group{h.H2(h.Class("list"), g.Text("By cause")), groupList(l.overview, &l.selection)}),
-		g.If(len(l.listing.Letters) > 0, l.letterForm()),
-		g.If(len(l.listing.Letters) == 0 && l.total > 0, h.P(h.Class("buttons"), button(l.at("/queue", "page", "1"), "List the oldest", ""))),
-	}}
+// read fills the page. The groups and the table each need a pass over the queue, so a long queue gets only one of them.
+func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc) error {
+	deadLetters := p.selection.queue.deadLetters
+
+	if p.showGroups {
+		overview, err := deadLetters.Groups(ctx, p.selection.selector, onProgress)
+		p.overview = overview
+		p.total = overview.Total
+		p.scan = overview.Scan
+
+		alsoShowTable := p.total > 0 && p.scan.Read <= maxForSecondPass
+		if err != nil || !alsoShowTable {
+			return err
+		}
+	}
+
+	listing, err := deadLetters.List(ctx, p.selection.selector, p.offset(), pageSize, onProgress)
+	p.rows = listing.DeadLetters
+	p.total = listing.Total
+	p.scan = listing.Scan
+	p.scan.Held = listing.Held || p.overview.Held
+
+	return err
 }
 
-func (l *list) headline() (mark, string, g.Node) {
-	where := g.Text("In " + l.letters.DeadLetterQueue() + ".")
+// offset returns the number of dead letters on earlier pages.
+func (p *listPage) offset() int { return (p.number - 1) * pageSize }
+
+// screen shows the headline, any records, the groups and the table.
+func (p *listPage) screen(*actionResult) screen {
+	icon, title, subtitle := p.headline()
+	body := g.Group{
+		h.Div(h.Class("spread lead"),
+			heading(icon, title, subtitle),
+			g.If(p.total > 0, p.selection.listButtons(p.total)),
+		),
+		scanNotes(p.scan),
+		p.records.cards(),
+	}
+
+	if len(p.overview.Groups) > 0 {
+		body = append(body, h.H2(h.Class("list"), g.Text("By cause")), groupList(p.overview, &p.selection))
+	}
+
+	if len(p.rows) > 0 {
+		body = append(body, p.tableForm())
+	} else if p.total > 0 {
+		body = append(body, buttonRow(button(p.pageURL(1), "List the oldest")))
+	}
+
+	return screen{
+		title:       title,
+		body:        body,
+		breadcrumbs: []g.Node{p.selection.queue.link()},
+		searchQueue: p.selection.queue.Name,
+		searchText:  p.selection.selector.Text,
+	}
+}
+
+// headline says how many dead letters were found: by a search, in a group, or in the whole queue.
+func (p *listPage) headline() (icon mark, title string, subtitle g.Node) {
+	selector := p.selection.selector
+	queueName := p.selection.queue.deadLetters.DeadLetterQueue()
+	location := g.Text("In " + queueName + ".")
+	count := format.Plural(p.total, "dead letter")
+
 	switch {
-	case l.total == 0 && l.reading.Held:
-		return markWarning, "Another reader holds dead letters", where
-	case l.Text != "" && l.total == 0:
-		return markAsk, "No dead letter contains “" + l.Text + "”",
-			g.If(len(l.records.found) == 0 && l.records.problem == "", g.Text("No record has this ID either."))
-	case l.Text != "":
-		return markWarning, format.Plural(l.total, "dead letter") + " with “" + l.Text + "”", where
-	case l.total == 0 && !l.IsZero():
+	case p.total == 0:
+		return p.emptyHeadline(location)
+	case selector.Text != "":
+		return markWarning, count + " with “" + selector.Text + "”", location
+	case len(selector.Groups) > 0 && len(p.rows) > 0:
+		return markWarning, count + " of one cause", g.Text(reasonText(p.rows[0].Reason))
+	case len(p.overview.Groups) > 0:
+		causes := format.Plural(len(p.overview.Groups), "cause")
+		return markWarning, waitingText(p.total), g.Text(causes + ", in " + queueName + ".")
+	default:
+		return markWarning, waitingText(p.total), location
+	}
+}
+
+// emptyHeadline says why the list is empty. location names the dead-letter queue.
+func (p *listPage) emptyHeadline(location g.Node) (icon mark, title string, subtitle g.Node) {
+	selector := p.selection.selector
+
+	switch {
+	case p.scan.Held:
+		return markWarning, "Another reader holds dead letters", location
+	case selector.Text != "":
+		noRecord := len(p.records.found) == 0 && p.records.problem == ""
+		subtitle = g.If(noRecord, g.Text("No record has this ID either."))
+		return markQuestion, "No dead letter contains “" + selector.Text + "”", subtitle
+	case !selector.IsZero():
 		return markOK, "These dead letters are gone", nil
-	case l.total == 0:
-		return markOK, "No dead letters are waiting", where
-	case len(l.Groups) > 0 && len(l.listing.Letters) > 0:
-		return markWarning, format.Plural(l.total, "dead letter") + " of one cause", g.Text(reasonText(l.listing.Letters[0].Reason))
-	case len(l.overview.Groups) > 0:
-		where = g.Text(format.Plural(len(l.overview.Groups), "cause") + ", in " + l.letters.DeadLetterQueue() + ".")
-	}
-	return markWarning, waitingText(l.total), where
-}
-
-// readingNotes say what a pass has left out.
-func readingNotes(r deadletters.Reading) g.Node {
-	return g.Group{
-		g.If(r.Held, note(deadletters.HeldNotice)),
-		g.If(r.Arrived > 0, note(format.Number(r.Arrived)+" more arrived during the read: read again to see them")),
-		g.If(r.OtherQueues > 0, h.P(h.Class("aside"), g.Textf("Not shown: %s of other or unknown queues.", format.Plural(r.OtherQueues, "message")))),
+	default:
+		return markOK, "No dead letters are waiting", location
 	}
 }
 
-// groupList shows the largest groups, with links and actions unless within is nil.
-func groupList(o deadletters.Overview, within *selection) g.Node {
-	shown, rest := o.Groups[:min(len(o.Groups), maxGroups)], o.Total
-	var rows g.Group
-	for _, group := range shown {
-		rest -= group.Letters
-		rows = append(rows, groupRow(group, within))
-	}
-	return g.Group{
-		h.Ul(h.Class("rows groups"), rows),
-		g.If(rest > 0, h.P(h.Class("aside"), g.Textf("Not shown: %s with rarer causes.", format.Plural(rest, "dead letter")))),
-	}
-}
+// tableForm shows the table with check boxes, the actions on the ticked dead letters, and links to other pages.
+func (p *listPage) tableForm() g.Node {
+	first := p.offset() + 1
+	last := p.offset() + len(p.rows)
 
-func groupRow(group deadletters.Group, within *selection) g.Node {
-	cause := cmp.Or(group.Cause, reasonText(group.Reason))
-	title, actions := h.Span(h.Class("cause"), g.Text(cause)), g.Node(nil)
-	if within != nil {
-		s := within.inGroup(group.Key)
-		title, actions = h.A(h.Class("cause"), h.Href(s.at("/queue")), g.Text(cause)), s.actions(group.Letters, "", ": "+cause)
-	}
-	return h.Li(h.Span(h.Class("count"), g.Text(format.Number(group.Letters))),
-		h.Div(h.Class("who"), title, h.Small(reasonTag(group.Reason, group.Status), g.Text(period(group)))), actions)
-}
-
-func period(group deadletters.Group) string {
-	if group.Last.Sub(group.First) < time.Minute {
-		return ago(group.Last)
-	}
-	return "first " + ago(group.First) + ", last " + ago(group.Last)
-}
-
-// letterForm is the table with boxes to tick, and the way to other pages.
-func (l *list) letterForm() g.Node {
-	first := (l.page-1)*pageSize + 1
-	last := first + len(l.listing.Letters) - 1
 	title := "Oldest first"
-	if l.total > pageSize {
-		title = fmt.Sprintf("%s to %s of %s, oldest first", format.Number(first), format.Number(last), format.Number(l.total))
+	var pager g.Node
+	if p.total > pageSize {
+		title = fmt.Sprintf("%s to %s of %s, oldest first",
+			format.Number(first), format.Number(last), format.Number(p.total))
+		pager = buttonRow(
+			g.If(p.number > 1, button(p.pageURL(p.number-1), "Older")),
+			g.If(last < p.total, button(p.pageURL(p.number+1), "Newer")),
+		)
 	}
-	return h.Form(h.Action("/confirm"), hidden("queue", l.Name, "ticked", "1"),
+
+	table := deadLetterTable{queue: p.selection.queue, checkBoxes: true}
+	return h.Form(h.Action("/confirm"),
+		hiddenFields("queue", p.selection.queue.Name, "ticked", "1"),
 		h.H2(h.Class("list"), g.Text(title)),
-		letterTable(l.queue, l.listing.Letters, true),
-		h.P(h.Class("buttons ticked"), h.Span(h.ID("ticked"), g.Text("Ticked")),
-			h.Button(h.Name("do"), h.Value("retry"), g.Text("Retry")),
-			h.Button(h.Name("do"), h.Value("done"), g.Text("Mark as done")),
-			h.Button(h.Name("do"), h.Value("discard"), g.Text("Discard")),
-			h.Button(h.FormAction("/export"), g.Text("Export"))),
-		g.If(l.total > pageSize, h.P(h.Class("buttons"),
-			g.If(l.page > 1, button(l.at("/queue", "page", strconv.Itoa(l.page-1)), "Older", "")),
-			g.If(last < l.total, button(l.at("/queue", "page", strconv.Itoa(l.page+1)), "Newer", "")))))
+		table.render(p.rows),
+		tickedButtons(),
+		pager,
+	)
 }
 
-// letterTable has explicit ARIA roles because browsers drop a table's semantics when the phone layout changes its display.
-func letterTable(q *queue, letters []deadletters.Letter, withBoxes bool) g.Node {
-	column := func(name string) g.Node { return h.Th(h.Scope("col"), h.Role("columnheader"), g.Text(name)) }
-	return g.If(len(letters) > 0, h.Div(h.Class("card flush"), h.Table(h.Class("letters"), h.Role("table"),
-		h.Caption(h.Class("sr-only"), g.Text("Dead letters of "+q.Name)),
-		h.THead(h.Role("rowgroup"), h.Tr(h.Role("row"), column("Message ID"), column("Reason"), column("Answer"), column("Time (UTC)"))),
-		h.TBody(h.Role("rowgroup"), g.Map(letters, func(l deadletters.Letter) g.Node {
-			id := answer.DisplayID(l.ID)
-			return h.Tr(h.Role("row"),
-				h.Th(h.Scope("row"), h.Role("rowheader"), h.Div(
-					g.If(withBoxes, h.Input(h.Type("checkbox"), h.Name("name"), h.Value(l.Name.String()), h.Aria("label", "Tick "+id))),
-					h.A(h.Class("name"), h.Href(q.about("/letter", l.Name)), g.Text(id)),
-					g.If(l.Copies > 1, h.Small(g.Textf("%d copies", l.Copies))))),
-				h.Td(h.Role("cell"), reasonTag(l.Reason, l.Status)),
-				h.Td(h.Role("cell"), h.Class("answer"), g.Text(l.Cause)),
-				h.Td(h.Role("cell"), h.Class("time"), g.Text(moment(l.DeadAt))))
-		})))))
+func (p *listPage) pageURL(number int) string {
+	return p.selection.url("/queue", "page", strconv.Itoa(number))
+}
+
+// tickedButtons returns the buttons that act on the dead letters whose check boxes are ticked.
+func tickedButtons() g.Node {
+	return h.P(h.Class("buttons ticked"),
+		h.Span(h.ID("ticked"), g.Text("Ticked")),
+		h.Button(h.Name("do"), h.Value(retryAction.name), g.Text("Retry")),
+		h.Button(h.Name("do"), h.Value(doneAction.name), g.Text("Mark as done")),
+		h.Button(h.Name("do"), h.Value(discardAction.name), g.Text("Discard")),
+		h.Button(h.FormAction("/export"), g.Text("Export")),
+	)
+}
+
+// scanNotes says which messages a pass has left out.
+func scanNotes(scan deadletters.Scan) g.Node {
+	arrived := format.Number(scan.Arrived) + " more arrived during the read: read again to see them"
+	otherQueues := fmt.Sprintf("Not shown: %s of other or unknown queues.", format.Plural(scan.OtherQueues, "message"))
+
+	return g.Group{
+		g.If(scan.Held, warningBox(deadletters.HeldNotice)),
+		g.If(scan.Arrived > 0, warningBox(arrived)),
+		g.If(scan.OtherQueues > 0, sideNote(otherQueues)),
+	}
 }

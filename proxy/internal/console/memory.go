@@ -15,29 +15,42 @@ const (
 	memoryInterval = 20 * time.Millisecond
 )
 
-var errLowMemory = errors.New("the container is close to its memory limit, so the console has ended to protect the sidecar. Nothing is lost. " +
-	"Run it on another machine, or raise the limit")
+var errLowMemory = errors.New("the container is close to its memory limit, " +
+	"so the console has ended to protect the sidecar. Nothing is lost. Run it on another machine, or raise the limit")
 
-// container is a control group with a memory limit (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files).
-type container struct {
-	files       fs.FS
-	limit       int64
-	stat, field string // where its memory is counted, without the file cache, which the kernel can free
+// cgroupLayout says where one version of control groups reports memory.
+// See https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files.
+type cgroupLayout struct {
+	limitFile  string
+	statFile   string
+	usageField string // in statFile; it excludes the file cache, which the kernel can free
 }
 
-// findContainer returns nil if there is no limit.
+// cgroupLayouts has the layouts of version 2 and version 1.
+var cgroupLayouts = []cgroupLayout{
+	{limitFile: "memory.max", statFile: "memory.stat", usageField: "anon"},
+	{limitFile: "memory/memory.limit_in_bytes", statFile: "memory/memory.stat", usageField: "total_rss"},
+}
+
+// container is a control group with a memory limit.
+type container struct {
+	files  fs.FS
+	layout cgroupLayout
+	limit  int64 // in bytes
+}
+
+// findContainer reads the memory limit from the files of a control group. It returns nil if there is no limit.
 func findContainer(files fs.FS) *container {
-	const unlimited = 1 << 60 // version 1 has a number for that
-	for limitFile, c := range map[string]container{
-		"memory.max":                   {stat: "memory.stat", field: "anon"},
-		"memory/memory.limit_in_bytes": {stat: "memory/memory.stat", field: "total_rss"},
-	} {
-		text, _ := fs.ReadFile(files, limitFile)
-		if limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && limit < unlimited {
-			c.files, c.limit = files, limit
-			return &c
+	const unlimited = 1 << 60 // version 1 reports a huge number if there is no limit
+
+	for _, layout := range cgroupLayouts {
+		text, _ := fs.ReadFile(files, layout.limitFile)
+		limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+		if err == nil && limit < unlimited {
+			return &container{files: files, layout: layout, limit: limit}
 		}
 	}
+
 	return nil
 }
 
@@ -46,13 +59,19 @@ func (c *container) checkMemory() error {
 	if c == nil {
 		return nil
 	}
-	text, _ := fs.ReadFile(c.files, c.stat)
-	for line := range strings.Lines(string(text)) {
-		if field, value, _ := strings.Cut(line, " "); field == c.field {
-			if used, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); err == nil && c.limit-used < memoryReserve {
-				return errLowMemory
-			}
+
+	stats, _ := fs.ReadFile(c.files, c.layout.statFile)
+	for line := range strings.Lines(string(stats)) {
+		field, value, _ := strings.Cut(line, " ")
+		if field != c.layout.usageField {
+			continue
+		}
+
+		used, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
+		if err == nil && c.limit-used < memoryReserve {
+			return errLowMemory
 		}
 	}
+
 	return nil
 }

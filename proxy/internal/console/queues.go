@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -15,81 +16,149 @@ import (
 	"rabbitonce/proxy/internal/format"
 )
 
-// depth is what the first page knows of a queue.
-type depth struct {
-	*queue
+// queuesPage is the first page. It lists all queues with the number of their dead letters.
+type queuesPage struct {
+	depths       []queueDepth // largest first
+	total        int
+	incomplete   bool           // some dead letters could not be counted
+	sourceQueues map[string]int // for each dead-letter queue, how many source queues use it
+}
+
+// queueDepth is the length of one queue's dead-letter queue.
+type queueDepth struct {
+	queue   *queue
 	waiting int
-	held    bool
+	held    bool // another reader may hold more
 	err     error
 }
 
-// showQueues is the first page. It counts dead letters without reading them.
+// showQueues shows the first page.
 func (c *Console) showQueues(w http.ResponseWriter, r *http.Request) error {
-	return c.show(w, r, "Counting dead letters", func(ctx context.Context, watch deadletters.Watch) (view, error) {
-		var all []depth
-		for i, q := range c.queues {
-			d := depth{queue: q, err: q.problem}
-			if d.err == nil {
-				if d.waiting, d.held, d.err = q.letters.Depth(ctx); endsAllQueues(ctx, d.err) {
-					return nil, errors.Join(d.err, ctx.Err())
-				}
-			}
-			all = append(all, d)
-			watch(deadletters.Progress{Read: i + 1, Total: len(c.queues)})
-		}
-		slices.SortStableFunc(all, func(a, b depth) int { return b.waiting - a.waiting })
-		return func(*outcome) screen { return queuesScreen(all) }, nil
-	})
+	return c.readAndShow(w, r, "Counting dead letters", c.countDeadLetters)
 }
 
-// endsAllQueues reports whether the other queues need not be tried: the error is no answer of the broker about this one.
-func endsAllQueues(ctx context.Context, err error) bool {
+// countDeadLetters asks the broker for the length of each dead-letter queue, without reading any message.
+func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
+	page := &queuesPage{sourceQueues: map[string]int{}}
+
+	for i, q := range c.queues {
+		depth := queueDepth{queue: q, err: q.openErr}
+		if q.openErr == nil {
+			depth.waiting, depth.held, depth.err = q.deadLetters.Depth(ctx)
+			if affectsAllQueues(ctx, depth.err) {
+				return nil, errors.Join(depth.err, ctx.Err())
+			}
+		}
+
+		page.depths = append(page.depths, depth)
+		onProgress(deadletters.Progress{Read: i + 1, Total: len(c.queues)})
+	}
+
+	slices.SortStableFunc(page.depths, func(a, b queueDepth) int { return cmp.Compare(b.waiting, a.waiting) })
+	page.computeTotals()
+	return page.screen, nil
+}
+
+// affectsAllQueues reports whether, after reading one queue has ended with err, the other queues need not be tried.
+// Only a missing permission or a missing queue is specific to one queue.
+func affectsAllQueues(ctx context.Context, err error) bool {
+	if ctx.Err() != nil {
+		return true
+	}
+	if err == nil {
+		return false
+	}
+
 	reason := broker.EndReasonOf(err)
-	return ctx.Err() != nil || err != nil && reason != broker.EndPermission && reason != broker.EndQueueMissing
+	return reason != broker.EndPermission && reason != broker.EndQueueMissing
 }
 
-func queuesScreen(all []depth) screen {
-	total, uncertain, sharers := 0, false, map[string]int{}
-	for _, d := range all {
-		if uncertain = uncertain || d.held || d.err != nil; d.err == nil {
-			if sharers[d.letters.DeadLetterQueue()]++; sharers[d.letters.DeadLetterQueue()] == 1 {
-				total += d.waiting
-			}
+// computeTotals derives the other fields of p from the depths.
+func (p *queuesPage) computeTotals() {
+	for _, depth := range p.depths {
+		if depth.err != nil || depth.held {
+			p.incomplete = true
+		}
+		if depth.err != nil {
+			continue
+		}
+
+		name := depth.queue.deadLetters.DeadLetterQueue()
+		p.sourceQueues[name]++
+		if p.sourceQueues[name] == 1 { // count a shared dead-letter queue once
+			p.total += depth.waiting
 		}
 	}
-	m, title, below := markOK, "No dead letters are waiting", "Search for a message ID to see what became of it."
-	switch {
-	case total > 0:
-		m, title, below = markWarning, waitingText(total), "Open a queue to see them by cause."
-	case uncertain:
-		m, title, below = markWarning, "Not all dead letters could be counted", "The list says why."
-	}
-	return screen{title: title, body: g.Group{
-		heading(m, title, g.Text(below)),
-		h.Ul(h.Class("rows"), g.Map(all, func(d depth) g.Node { return d.row(sharers) })),
-	}}
 }
 
-func waitingText(n int) string {
-	if n == 1 {
+func (p *queuesPage) screen(*actionResult) screen {
+	icon, title, subtitle := p.headline()
+
+	return screen{
+		title: title,
+		body: g.Group{
+			heading(icon, title, g.Text(subtitle)),
+			h.Ul(h.Class("rows"), g.Map(p.depths, p.row)),
+		},
+	}
+}
+
+// headline says how many dead letters are waiting in all queues.
+func (p *queuesPage) headline() (icon mark, title, subtitle string) {
+	switch {
+	case p.total > 0:
+		return markWarning, waitingText(p.total), "Open a queue to see them by cause."
+	case p.incomplete:
+		return markWarning, "Not all dead letters could be counted", "The list says why."
+	default:
+		return markOK, "No dead letters are waiting", "Search for a message ID to see what became of it."
+	}
+}
+
+func waitingText(count int) string {
+	if count == 1 {
 		return "1 dead letter is waiting"
 	}
-	return format.Number(n) + " dead letters are waiting"
+	return format.Number(count) + " dead letters are waiting"
 }
 
-func (d depth) row(sharers map[string]int) g.Node {
-	if d.err != nil {
-		return h.Li(markStopped.icon(), h.Div(h.Class("who"), h.Span(h.Class("name"), g.Text(d.Name)), h.Small(g.Text(answer.Sentence(d.err.Error())))))
+// row shows one queue with the number of its dead letters.
+func (p *queuesPage) row(depth queueDepth) g.Node {
+	if depth.err != nil {
+		return failedQueueRow(depth.queue.Name, depth.err)
 	}
-	m, count, where := markOK, "none", d.letters.DeadLetterQueue()
-	if sharers[where] > 1 {
-		where += ", counted for all queues that share it"
+
+	deadLetterQueue := depth.queue.deadLetters.DeadLetterQueue()
+	caption := deadLetterQueue
+	if p.sourceQueues[deadLetterQueue] > 1 {
+		caption += ", counted for all queues that share it"
 	}
-	if d.waiting > 0 || d.held {
-		m, count = markWarning, format.Number(d.waiting)
+
+	rowMark := markOK
+	count := "none"
+	if depth.waiting > 0 || depth.held {
+		rowMark = markWarning
+		count = format.Number(depth.waiting)
 	}
-	if d.held {
-		count, where = count+" or more", where+": "+deadletters.HeldNotice
+	if depth.held {
+		count += " or more"
+		caption += ": " + deadletters.HeldNotice
 	}
-	return h.Li(h.Class("linked"), m.icon(), h.Div(h.Class("who"), d.link(), h.Small(g.Text(where))), h.Span(h.Class("count "+m.class), g.Text(count)))
+
+	return h.Li(h.Class("linked"),
+		rowMark.icon(),
+		h.Div(h.Class("who"), depth.queue.link(), h.Small(g.Text(caption))),
+		h.Span(h.Class("count "+rowMark.class), g.Text(count)),
+	)
+}
+
+// failedQueueRow shows why the dead letters of a queue could not be counted.
+func failedQueueRow(name string, err error) g.Node {
+	return h.Li(
+		markStopped.icon(),
+		h.Div(h.Class("who"),
+			h.Span(h.Class("name"), g.Text(name)),
+			h.Small(g.Text(answer.Sentence(err.Error()))),
+		),
+	)
 }

@@ -19,14 +19,14 @@ import (
 
 func TestASlowReadCanBeCancelledAndIsKeptUntilAnAction(t *testing.T) {
 	world.Run(t, world.Options{Latency: slowNetwork}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", "a", "b")
+		addDeadLetters(w, "rejected", "a", "b")
 		v := visit(t, w)
 		running := v.send(ordersPage, nil).wants(200, "Reading orders.dead", "<progress")
 		w.Want("the task after a reload", v.send(ordersPage, nil).field("task"), running.field("task"))
 		cancelled := v.settle(v.post("/cancel", "task", running.field("task"))).wants(200, "Cancelled")
 		v.open(cancelled.link("Try again")).wants(200, "2 dead letters are waiting")
 
-		bury(w, "rejected", "c")
+		addDeadLetters(w, "rejected", "c")
 		kept := v.send(ordersPage, nil).wants(200, "2 dead letters are waiting")
 		fresh := v.open(kept.link("Read again")).wants(200, "3 dead letters are waiting")
 		v.settle(v.post("/act", "plan", v.open(fresh.link("Retry all")).field("plan"), "rate", "100")).wants(200, "Retried 3", "No dead letters")
@@ -35,7 +35,7 @@ func TestASlowReadCanBeCancelledAndIsKeptUntilAnAction(t *testing.T) {
 
 func TestPagesOfAList(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", world.IDs("a", 70)...)
+		addDeadLetters(w, "rejected", world.IDs("a", 70)...)
 		v := visit(t, w)
 		first := v.open(ordersPage).wants(200, "1 to 50 of 70")
 		second := v.open(first.link("Newer")).wants(200, "51 to 70 of 70", "Older")
@@ -47,7 +47,7 @@ func TestPagesOfAList(t *testing.T) {
 
 func TestALongQueueIsReadOnceForItsGroups(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", world.IDs("a", fewEnough+1)...)
+		addDeadLetters(w, "rejected", world.IDs("a", maxForSecondPass+1)...)
 		must.Omit(t, visit(t, w).open(ordersPage).wants(200, "2,001 dead letters", "1 cause", "List the oldest").text, "<table")
 	})
 }
@@ -55,7 +55,7 @@ func TestALongQueueIsReadOnceForItsGroups(t *testing.T) {
 func TestSeveralQueues(t *testing.T) {
 	settings := []string{"QUEUES=orders,mails,legacy", "DEADLETTER_QUEUE=orders.dead", "QUEUE_LEGACY_DEADLETTER_MODE=reject"}
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
-		bury(w, "rejected", "order-1", "order-2")
+		addDeadLetters(w, "rejected", "order-1", "order-2")
 		w.Start("first")
 		w.PublishTo("mails", world.Message("order-1"))
 		time.Sleep(time.Second)
@@ -67,14 +67,14 @@ func TestSeveralQueues(t *testing.T) {
 	})
 }
 
-func TestLettersThatAnotherReaderHoldsAreNotCalledNone(t *testing.T) {
+func TestDeadLettersThatAnotherReaderHoldsAreNotCalledNone(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, amqp.Table{"x-queue-type": "classic"})
 		w.PublishTo(world.DeadLetterQueue, deadLetter("a", "rejected", make([]byte, 1<<17))) // more than an export buffers
 		v, other := visit(t, w), visit(t, w)
 		holding, release := make(chan struct{}, 2), make(chan struct{})
 		go func() {
-			_, _, _ = other.queues[0].letters.Export(t.Context(), deadletters.Selector{}, blockingWriter{holding, release}, nil)
+			_, _, _ = other.queues[0].deadLetters.Export(t.Context(), deadletters.Selector{}, blockingWriter{holding, release}, nil)
 		}()
 		<-holding
 		for _, address := range []string{"/", ordersPage, "/export?queue=orders"} {
@@ -105,7 +105,7 @@ func TestEveryReasonHasWords(t *testing.T) {
 func TestAnUnusedConsoleEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, began := New(nil, Options{}), time.Now()
-		must.Succeed(t, c.tasks.start(&task{kind: acting}, func(context.Context) error { time.Sleep(2 * time.Hour); return nil }))
+		must.Succeed(t, c.tasks.start(&task{kind: actionTask}, func(context.Context) error { time.Sleep(2 * time.Hour); return nil }))
 		c.container = nil // the machine's memory is not under test
 		err := c.supervise(t.Context(), nil)
 		if idle := time.Since(began) - 2*time.Hour; !errors.Is(err, ErrIdle) || (idle-IdleLimit).Abs() > time.Minute {
@@ -128,7 +128,7 @@ func TestTheConsoleEndsBeforeItsContainerIsFull(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			console := &Console{container: findContainer(c.files)}
-			time.AfterFunc(time.Second, func() { console.used.Store(0) })
+			time.AfterFunc(time.Second, func() { console.lastUsed.Store(0) })
 			if err := console.supervise(t.Context(), nil); !errors.Is(err, c.want) {
 				t.Errorf("%s: %v, want %v", name, err, c.want)
 			}

@@ -14,43 +14,70 @@ import (
 
 // selection is the dead letters of a queue that a request is about.
 type selection struct {
-	*queue
-	deadletters.Selector
+	queue    *queue
+	selector deadletters.Selector
 }
 
-// selectionOf reads the parameters queue, group, text and name. With ticked, no name means none rather than all.
-func (c *Console) selectionOf(r *http.Request) (s selection, err error) {
-	if s.queue, err = c.queueOf(r); err != nil {
-		return s, err
+// requestedSelection reads a selection from the parameters queue, group, text and name.
+func (c *Console) requestedSelection(r *http.Request) (selection, error) {
+	q, err := c.requestedQueue(r)
+	if err != nil {
+		return selection{}, err
 	}
+
+	var selector deadletters.Selector
 	for _, option := range []string{"group", "text", "name"} {
 		for _, value := range r.Form[option] {
-			if err := s.Set(option, strings.TrimSpace(value)); err != nil {
-				return s, answer.Usagef("%s: %v", option, err)
+			if err := selector.Set(option, strings.TrimSpace(value)); err != nil {
+				return selection{}, answer.Usagef("%s: %v", option, err)
 			}
 		}
 	}
-	if r.Form.Has("ticked") && s.Names == nil {
-		return s, answer.Usagef("no dead letter is ticked: go back and tick at least one")
+
+	// The form with check boxes sends "ticked". If no box is ticked, the empty selector would select everything.
+	if r.Form.Has("ticked") && selector.Names == nil {
+		return selection{}, answer.Usagef("no dead letter is ticked: go back and tick at least one")
 	}
-	return s, nil
+
+	return selection{queue: q, selector: selector}, nil
 }
 
-// at returns the address of a page about the selection. Names are left out.
-func (s selection) at(path string, more ...string) string {
-	return extend(extend(path, "queue", s.Name, "group", strings.Join(s.Groups, ","), "text", s.Text), more...)
+// url returns the address of a page about the selection's queue, groups and text, but not its names.
+// parameters are further names and values for the query.
+func (s selection) url(path string, parameters ...string) string {
+	address := withQuery(path,
+		"queue", s.queue.Name,
+		"group", strings.Join(s.selector.Groups, ","),
+		"text", s.selector.Text)
+
+	return withQuery(address, parameters...)
 }
 
+// inGroup returns a copy of s that selects only the group with this key.
 func (s selection) inGroup(key string) selection {
-	s.Groups = []string{key}
+	s.selector.Groups = []string{key}
 	return s
 }
 
-// actions are the buttons for all of the n selected dead letters. what completes their names for a screen reader.
-func (s selection) actions(n int, suffix, what string) g.Node {
-	seen := strconv.Itoa(n)
-	return h.P(h.Class("buttons"),
-		button(s.at("/confirm", "do", "retry", "seen", seen), "Retry"+suffix, "", h.Aria("label", "Retry"+suffix+what)),
-		button(s.at("/confirm", "do", "discard", "seen", seen), "Discard"+suffix, "", h.Aria("label", "Discard"+suffix+what)),
-		g.If(what == "", button(s.at("/export"), "Export", "")))
+// confirmURL returns the address of the page that confirms an action on the selection. count is the number of dead
+// letters that the operator sees now, so that the page can warn of a change.
+func (s selection) confirmURL(action bulkAction, count int) string {
+	return s.url("/confirm", "do", action.name, "seen", strconv.Itoa(count))
+}
+
+// listButtons returns the buttons that act on all count dead letters of a list.
+func (s selection) listButtons(count int) g.Node {
+	return buttonRow(
+		button(s.confirmURL(retryAction, count), "Retry all", h.Aria("label", "Retry all")),
+		button(s.confirmURL(discardAction, count), "Discard all", h.Aria("label", "Discard all")),
+		button(s.url("/export"), "Export"),
+	)
+}
+
+// groupButtons returns the buttons that act on the count dead letters of a group. A screen reader adds the cause.
+func (s selection) groupButtons(count int, cause string) g.Node {
+	return buttonRow(
+		button(s.confirmURL(retryAction, count), "Retry", h.Aria("label", "Retry: "+cause)),
+		button(s.confirmURL(discardAction, count), "Discard", h.Aria("label", "Discard: "+cause)),
+	)
 }

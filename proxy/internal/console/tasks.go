@@ -13,51 +13,86 @@ import (
 )
 
 const (
+	// keptTasks is how many tasks keep their results for later requests.
 	keptTasks = 8
-	// A read that took longer than slowRead is shown again for reuseFor, so that going back is quick.
+
+	// A read that took longer than slowRead is shown again for reuseFor, so that the browser's back button is quick.
 	slowRead = 2 * time.Second
 	reuseFor = 5 * time.Minute
 )
 
-// taskKind says how a task gets along with others.
+// taskKind decides what happens if another task is started while a task runs.
 type taskKind uint8
 
 const (
-	reading     taskKind = iota // gives way to any later task
-	downloading                 // later tasks are refused while it runs
-	acting                      // likewise, and what was read before it is out of date
+	readTask     taskKind = iota // is cancelled by any later task
+	downloadTask                 // later tasks are refused while it runs
+	actionTask                   // like downloadTask, and it also makes the results of earlier reads stale
 )
 
-// task is one use of the dead-letter queues. Its goroutine sets the result before it closes done.
+// task is a read, a download or an action that runs in the background.
 type task struct {
 	kind  taskKind
-	url   string // of the page that shows it
+	url   string // of the page that shows the task
 	title string // such as "Reading orders.dead"
 
+	// Set by taskRunner.start.
 	id     string
 	began  time.Time
 	cancel context.CancelFunc
 	done   chan struct{}
 
-	mu       sync.Mutex
+	mu       sync.Mutex // guards progress
 	progress deadletters.Progress
 
-	ended   time.Time
-	err     error
-	view    view     // of a read
-	outcome *outcome // of an action
+	// Set by the task's goroutine before it closes done.
+	ended  time.Time
+	err    error
+	view   view          // only for a readTask
+	result *actionResult // only for an actionTask
 }
 
-// watch is the task's deadletters.Watch.
-func (t *task) watch(p deadletters.Progress) {
+// execute waits until the previous task, if any, has ended. It then calls run and marks t as done.
+func (t *task) execute(ctx context.Context, previous *task, run func(context.Context) error) {
+	defer close(t.done)
+	defer t.cancel()
+
+	if previous != nil {
+		<-previous.done
+	}
+
+	t.err = run(ctx)
+	t.ended = time.Now()
+
+	if t.wasSlow() {
+		debug.FreeOSMemory() // the sidecar may share the memory limit
+	}
+}
+
+// wasSlow reports whether a task that has ended took longer than slowRead.
+func (t *task) wasSlow() bool { return t.ended.Sub(t.began) > slowRead }
+
+// hasReusableResult reports whether t has recently succeeded, and was too slow to be simply repeated.
+func (t *task) hasReusableResult() bool {
+	if !t.isDone() || t.err != nil {
+		return false
+	}
+
+	return t.wasSlow() && time.Since(t.ended) < reuseFor
+}
+
+// setProgress is the task's deadletters.ProgressFunc.
+func (t *task) setProgress(progress deadletters.Progress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress = p
+
+	t.progress = progress
 }
 
 func (t *task) lastProgress() deadletters.Progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	return t.progress
 }
 
@@ -70,110 +105,135 @@ func (t *task) isDone() bool {
 	}
 }
 
-// await reports whether the task has ended within the limit.
-func (t *task) await(ctx context.Context, limit time.Duration) bool {
+// await waits until the task ends, ctx ends or the timeout passes. It reports whether the task has ended.
+func (t *task) await(ctx context.Context, timeout time.Duration) bool {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
-	case <-time.After(limit):
+	case <-time.After(timeout):
 	}
+
 	return t.isDone()
 }
 
-// busyError refuses a task because of one that must not be interrupted.
-type busyError struct{ with *task }
+// resultURL returns the address that shows the progress of this task, and then its result.
+func (t *task) resultURL() string { return withQuery(t.url, "task", t.id) }
 
-func (e busyError) Error() string { return "the console is busy: " + e.with.title }
+// busyError says that a task was not started, because the running task must not be interrupted.
+type busyError struct{ running *task }
 
-// tasks runs one task at a time, and keeps the latest. It is safe for concurrent use.
-type tasks struct {
+func (e busyError) Error() string { return "the console is busy: " + e.running.title }
+
+// taskRunner runs one task at a time, and remembers the latest tasks. It is safe for concurrent use.
+type taskRunner struct {
 	mu     sync.Mutex
-	all    []*task // oldest first; each ends after the one before it
+	recent []*task // oldest first; each ends after the one before it
 	closed bool
 }
 
-// start runs t in the background, once the task before it has ended.
-func (ts *tasks) start(t *task, run func(context.Context) error) error {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	before := ts.runningLocked()
-	switch {
-	case ts.closed:
+// start runs t in the background. It cancels a running read, and returns a busyError during a download or an action.
+func (r *taskRunner) start(t *task, run func(context.Context) error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.closed {
 		return answer.RefusedError{Text: "the console is ending"}
-	case before != nil && before.kind != reading:
-		return busyError{before}
-	case before != nil:
-		before.cancel()
 	}
+
+	previous := r.runningLocked()
+	if previous != nil {
+		if previous.kind != readTask {
+			return busyError{running: previous}
+		}
+		previous.cancel()
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
-	t.id, t.began, t.cancel, t.done = rand.Text()[:10], time.Now(), cancel, make(chan struct{})
-	ts.all = append(slices.Delete(ts.all, 0, max(len(ts.all)+1-keptTasks, 0)), t)
-	go func() {
-		defer close(t.done)
-		defer cancel()
-		if before != nil {
-			<-before.done
-		}
-		t.err = run(ctx)
-		if t.ended = time.Now(); t.ended.Sub(t.began) > slowRead {
-			debug.FreeOSMemory() // the sidecar may share the limit
-		}
-	}()
+	t.id = rand.Text()[:10]
+	t.began = time.Now()
+	t.cancel = cancel
+	t.done = make(chan struct{})
+	r.recent = appendBounded(r.recent, t, keptTasks)
+
+	go t.execute(ctx, previous, run)
 	return nil
 }
 
-// running returns the task that has not ended, or nil.
-func (ts *tasks) running() *task {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	return ts.runningLocked()
+// running returns the latest task if it has not ended, or nil.
+func (r *taskRunner) running() *task {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.runningLocked()
 }
 
-func (ts *tasks) runningLocked() *task {
-	if n := len(ts.all); n > 0 && !ts.all[n-1].isDone() {
-		return ts.all[n-1]
+func (r *taskRunner) runningLocked() *task {
+	if len(r.recent) == 0 {
+		return nil
 	}
-	return nil
-}
 
-// byID returns nil for a task that is no longer kept.
-func (ts *tasks) byID(id string) *task {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	if i := slices.IndexFunc(ts.all, func(t *task) bool { return t.id == id }); i >= 0 {
-		return ts.all[i]
+	latest := r.recent[len(r.recent)-1]
+	if latest.isDone() {
+		return nil
 	}
+
+	return latest
+}
+
+// byID returns the task with this ID, or nil if it is no longer kept.
+func (r *taskRunner) byID(id string) *task {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, t := range r.recent {
+		if t.id == id {
+			return t
+		}
+	}
+
 	return nil
 }
 
-// reusable returns the read of a URL that is running, or that was slow and is still recent, or nil.
-func (ts *tasks) reusable(url string) *task {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	for _, t := range slices.Backward(ts.all) {
-		switch {
-		case t.kind == acting:
-			return nil
-		case t.url != url:
-		case t == ts.runningLocked():
-			return t
-		case t.isDone() && t.err == nil && t.ended.Sub(t.began) > slowRead && time.Since(t.ended) < reuseFor:
-			return t
-		default:
+// reusable returns the latest task for a URL if it is still running or has a reusable result. Otherwise it returns nil.
+func (r *taskRunner) reusable(url string) *task {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, t := range slices.Backward(r.recent) {
+		if t.kind == actionTask { // all earlier reads are stale
 			return nil
 		}
+		if t.url != url {
+			continue
+		}
+
+		if t == r.runningLocked() || t.hasReusableResult() {
+			return t
+		}
+		return nil
 	}
+
 	return nil
 }
 
-// close cancels the running task and waits for it.
-func (ts *tasks) close() {
-	ts.mu.Lock()
-	ts.closed = true
-	t := ts.runningLocked()
-	ts.mu.Unlock()
-	if t != nil {
-		t.cancel()
-		<-t.done
+// close refuses further tasks, cancels the running task and waits for it.
+func (r *taskRunner) close() {
+	r.mu.Lock()
+	r.closed = true
+	running := r.runningLocked()
+	r.mu.Unlock()
+
+	if running != nil {
+		running.cancel()
+		<-running.done
 	}
+}
+
+// appendBounded appends item to a list of at most limit items. If the list is full, it drops the oldest item.
+func appendBounded[T any](list []T, item T, limit int) []T {
+	if len(list) >= limit {
+		list = slices.Delete(list, 0, 1)
+	}
+
+	return append(list, item)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters/letter"
@@ -12,117 +11,124 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// DefaultRate is the usual rate of Retry, in dead letters per second.
-const DefaultRate = reader.DefaultRate
+// maxNamesInShortPass is the most dead letters that an action may change and still count as a short pass.
+const maxNamesInShortPass = 2000
 
 // Result is what an action has done. Equal copies count once.
 type Result struct {
 	Changed  int      `json:"changed"`
 	Refused  int      `json:"refused"`         // they stay, and the error is a RefusedError with the first reason
-	NotFound int      `json:"not_found"`       // names that a complete pass did not meet; the error is a NotFoundError
+	NotFound int      `json:"not_found"`       // names that a complete pass did not find; the error is a NotFoundError
 	Notes    []string `json:"notes,omitempty"` // what the operator should know
-	Reading
+	Scan
 }
 
-// Retry puts dead letters back into their queue, as redrive does, but only one of equal copies. rate is per second; 0 is unlimited
-// and does not keep the order.
-func (q *Queue) Retry(ctx context.Context, names Names, rate float64, watch Watch) (Result, error) {
-	if err := reader.CheckRate(rate, answer.OnCommandLine); err != nil {
-		return Result{}, err
-	}
-	sent, cautions := Names{}, retryCautions{}
-	result, err := q.act(ctx, action{name: "retry", names: names, rate: rate, sends: true, decide: func(l republish.DeadLetter) (reader.Step, error) {
-		name := letter.NameOf(l)
-		if sent[name] && !letter.MayBeTwins(l) {
-			return reader.Remove(), nil
-		}
-		sent[name] = true
-		cautions.add(l, q.queue.Dedup.Retention)
-		return reader.PutBack(l), nil
-	}}, watch)
-	result.Notes = cautions.notes(q.queue.Name)
-	return result, err
-}
-
-// Backup takes the export that precedes a deletion. An *os.File is one.
-type Backup interface {
-	io.Writer
-	Sync() error
-}
-
-// Discard deletes dead letters. Unless backup is nil, it first exports them, and deletes only what the synced backup holds.
-func (q *Queue) Discard(ctx context.Context, names Names, backup Backup, watch Watch) (Result, error) {
-	saved, held := names, false
-	if backup != nil && len(names) > 0 {
-		exported, reading, err := q.Export(ctx, Selector{Names: names}, backup, watch)
-		if err == nil {
-			err = backup.Sync()
-		}
-		if err != nil {
-			return Result{Reading: reading}, fmt.Errorf("nothing was discarded, because the backup is incomplete: %w", err)
-		}
-		saved, held = exported, reading.Held
-	}
-	return q.act(ctx, action{name: "discard", names: names, held: held, decide: func(l republish.DeadLetter) (reader.Step, error) {
-		if !saved[letter.NameOf(l)] {
-			return reader.Keep(), refusef("it is not in the backup, because another reader held it: discard it again")
-		}
-		return reader.Remove(), nil
-	}}, watch)
-}
-
-// action is a pass that changes the dead letters with these names.
+// action describes a pass that changes the dead letters with the given names.
 type action struct {
-	name   string // for the log
-	names  Names
-	rate   float64
-	sends  bool                                            // to the source queue
-	held   bool                                            // an earlier pass of the action met another reader
-	decide func(republish.DeadLetter) (reader.Step, error) // a RefusedError leaves this one, any other error ends the pass
+	name           string // for the log
+	names          Names
+	rate           float64 // per second; 0 is unlimited
+	publishes      bool    // decide may put messages back, so the source queue must exist
+	sawOtherReader bool    // an earlier pass of the same call found dead letters held by another reader
+
+	// decide says what becomes of one dead letter. A RefusedError keeps that dead letter. Other errors end the pass.
+	decide func(republish.DeadLetter) (reader.Step, error)
 }
 
-func (q *Queue) act(ctx context.Context, a action, watch Watch) (Result, error) {
-	const mostInAShortPass = 2000
-	if len(a.names) == 0 {
+// runAction applies an action in one pass over the queue. The error includes the first refusal, and a NotFoundError if
+// some names are not in the queue.
+func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFunc) (Result, error) {
+	wanted := len(act.names)
+	if wanted == 0 {
 		return Result{}, nil
 	}
-	var firstRefusal error
-	met, changed, refused := Names{}, Names{}, Names{}
-	plan := reader.Plan{Rate: a.rate, NeedsQueue: a.sends, Short: len(a.names) <= mostInAShortPass && reader.IsShort(len(a.names), a.rate)}
-	plan.Selects = Selector{Names: a.names}.Matches
-	plan.Visit = func(l republish.DeadLetter) (reader.Step, error) {
-		name := letter.NameOf(l)
-		met[name] = true
-		step, err := a.decide(l)
-		if !errors.As(err, new(answer.RefusedError)) {
-			return step, err
-		}
-		if refused[name] = true; firstRefusal == nil {
-			firstRefusal = refusef("the dead letter %s stays: %v", name, err)
-		}
-		return reader.Keep(), nil
+
+	run := newActionRun(q, act)
+	plan := reader.Plan{
+		Rate:       act.rate,
+		NeedsQueue: act.publishes,
+		Short:      wanted <= maxNamesInShortPass && reader.IsShort(wanted, act.rate),
+		Selects:    Selector{Names: act.names}.Matches,
+		Visit:      run.visit,
+		Done:       run.countChange,
 	}
-	plan.Done = func(l republish.DeadLetter) {
-		if name := letter.NameOf(l); !changed[name] {
-			changed[name] = true
-			q.logChange(a.name, l)
-		}
+	scan, err := q.runPass(ctx, plan, onProgress)
+	scan.Held = scan.Held || act.sawOtherReader
+
+	result := Result{
+		Changed: len(run.changed),
+		Refused: len(run.refused),
+		Scan:    scan,
 	}
-	reading, err := q.read(ctx, &reader.Pass{Plan: plan}, watch)
-	reading.Held = reading.Held || a.held
-	result := Result{Changed: len(changed), Refused: len(refused), Reading: reading}
-	if err == nil && len(met) < len(a.names) {
-		result.NotFound = len(a.names) - len(met)
-		err = q.notFound(fmt.Sprintf("%d of the dead letters are", result.NotFound), reading)
+	if err == nil && len(run.found) < wanted {
+		result.NotFound = wanted - len(run.found)
+		err = q.notFound(fmt.Sprintf("%d of the dead letters are", result.NotFound), scan)
 	}
-	return result, errors.Join(firstRefusal, err)
+
+	return result, errors.Join(run.firstRefusal, err)
 }
 
-func (q *Queue) logChange(action string, l republish.DeadLetter) {
-	q.log.Info("dead letter handled", "action", action, "queue", q.queue.Name, "name", letter.NameOf(l).String(),
-		"id", republish.Shorten(l.ID), "reason", l.Reason)
+// actionRun tracks what became of each name during the pass of an action.
+type actionRun struct {
+	queue  *Queue
+	action action
+
+	found        Names
+	changed      Names
+	refused      Names
+	firstRefusal error
 }
 
+func newActionRun(q *Queue, act action) *actionRun {
+	return &actionRun{
+		queue:   q,
+		action:  act,
+		found:   Names{},
+		changed: Names{},
+		refused: Names{},
+	}
+}
+
+// visit lets the action decide about a dead letter. It notes a refusal instead of returning it, so the pass continues.
+func (r *actionRun) visit(dead republish.DeadLetter) (reader.Step, error) {
+	name := letter.NameOf(dead)
+	r.found[name] = true
+
+	step, err := r.action.decide(dead)
+	isRefusal := errors.As(err, new(answer.RefusedError))
+	if !isRefusal {
+		return step, err
+	}
+
+	r.refused[name] = true
+	if r.firstRefusal == nil {
+		r.firstRefusal = refusef("the dead letter %s stays: %v", name, err)
+	}
+
+	return reader.Keep(), nil
+}
+
+// countChange counts and logs a dead letter that has left the queue, once for all its copies.
+func (r *actionRun) countChange(dead republish.DeadLetter) {
+	name := letter.NameOf(dead)
+	if r.changed[name] {
+		return
+	}
+
+	r.changed[name] = true
+	r.queue.logChange(r.action.name, dead)
+}
+
+func (q *Queue) logChange(action string, dead republish.DeadLetter) {
+	q.log.Info("dead letter handled",
+		"action", action,
+		"queue", q.settings.Name,
+		"name", letter.NameOf(dead).String(),
+		"id", republish.Shorten(dead.ID),
+		"reason", dead.Reason)
+}
+
+// refusef returns a RefusedError with a formatted text.
 func refusef(format string, args ...any) error {
 	return answer.RefusedError{Text: fmt.Sprintf(format, args...)}
 }

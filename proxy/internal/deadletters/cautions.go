@@ -10,39 +10,53 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// retryCautions counts retried dead letters that may not fare as the operator expects.
-type retryCautions struct{ unknown, expired, conflicts, byBroker int }
+// retryCautions counts the retried dead letters about which the operator should be warned.
+type retryCautions struct {
+	unknown   int // had an unknown outcome
+	expired   int // had an unknown outcome, and the record of that has expired
+	conflicts int
+	byBroker  int // dead-lettered by the broker
+}
 
-func (c *retryCautions) add(l republish.DeadLetter, retention time.Duration) {
+// add counts a retried dead letter if it needs a warning. retention is how long the store keeps a record.
+func (c *retryCautions) add(dead republish.DeadLetter, retention time.Duration) {
 	switch {
-	case is(l, dedup.ReasonUnknownOutcome) && isOlder(l, retention):
+	case hasReason(dead, dedup.ReasonUnknownOutcome) && isOlderThan(dead, retention):
 		c.expired++
-	case is(l, dedup.ReasonUnknownOutcome):
+	case hasReason(dead, dedup.ReasonUnknownOutcome):
 		c.unknown++
-	case is(l, dedup.ReasonConflict):
+	case hasReason(dead, dedup.ReasonConflict):
 		c.conflicts++
-	case l.ByBroker:
+	case dead.ByBroker:
 		c.byBroker++
 	}
 }
 
-func (c *retryCautions) notes(queue string) (notes []string) {
-	note := func(n int, text string) {
-		if n > 0 {
-			notes = append(notes, fmt.Sprintf("%d %s", n, text))
+// notes returns one sentence for each kind of warning that applies.
+func (c *retryCautions) notes(queue string) []string {
+	var notes []string
+	addNote := func(count int, text string) {
+		if count > 0 {
+			notes = append(notes, fmt.Sprintf("%d %s", count, text))
 		}
 	}
-	note(c.unknown, "had an unknown outcome: the next request has Delivery-Outcome-Unknown: true, unless the record was forgotten")
-	note(c.expired, "had an unknown outcome and a record that has expired: the next request is not flagged")
-	note(c.conflicts, "had a conflict, and will have it again while the first record exists: compare such a message with the first. "+
-		failure.ConflictAdvice)
-	note(c.byBroker, "came from the broker, without a dead-id: one whose record is dead returns until you run "+
+
+	addNote(c.unknown,
+		"had an unknown outcome: the next request has Delivery-Outcome-Unknown: true, unless the record was forgotten")
+	addNote(c.expired, "had an unknown outcome and a record that has expired: the next request is not flagged")
+	addNote(c.conflicts, "had a conflict, and will have it again while the first record exists: "+
+		"compare such a message with the first. "+failure.ConflictAdvice)
+	addNote(c.byBroker, "came from the broker, without a dead-id: one whose record is dead returns until you run "+
 		answer.Command("forget", []string{queue, "ID"})+", and a conflict returns while the first record exists")
+
 	return notes
 }
 
-func is(l republish.DeadLetter, reason dedup.Reason) bool { return l.Reason == reason.String() }
+func hasReason(dead republish.DeadLetter, reason dedup.Reason) bool {
+	return dead.Reason == reason.String()
+}
 
-func isOlder(l republish.DeadLetter, age time.Duration) bool {
-	return !l.DeadAt.IsZero() && time.Since(l.DeadAt) > age
+// isOlderThan reports whether the message was dead-lettered more than age ago. It is false if the time is unknown.
+func isOlderThan(dead republish.DeadLetter, age time.Duration) bool {
+	return !dead.DeadAt.IsZero() && time.Since(dead.DeadAt) > age
 }

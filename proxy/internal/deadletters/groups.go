@@ -3,69 +3,106 @@ package deadletters
 import (
 	"cmp"
 	"context"
-	"sort"
+	"slices"
 	"time"
 
 	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
-// maxGroups bounds the memory for responses that all differ.
+// maxGroups bounds the memory of Groups when all responses differ.
 const maxGroups = 1000
 
-// Group is the dead letters with one reason, status and cause.
+// Group describes the dead letters that have the same reason, status and cause.
 type Group struct {
 	Key     string    `json:"group"` // for Selector.Groups
 	Reason  string    `json:"reason"`
 	Status  int       `json:"status,omitempty"`
 	Cause   string    `json:"cause"` // with * for numbers and IDs
-	Letters int       `json:"letters"`
+	Count   int       `json:"letters"`
 	First   time.Time `json:"first,omitzero"`
 	Last    time.Time `json:"last,omitzero"`
 	Example Name      `json:"example"`
 }
 
-// Overview is the groups of the selected dead letters, largest first.
-type Overview struct {
-	Groups    []Group `json:"groups"`
-	Total     int     `json:"total"`     // dead letters, without copies
-	Ungrouped int     `json:"ungrouped"` // of Total: their causes came after the first 1,000
-	Reading
-}
-
-// Groups reads the whole queue and groups the selected dead letters.
-func (q *Queue) Groups(ctx context.Context, s Selector, watch Watch) (Overview, error) {
-	o, seen, places := Overview{Groups: []Group{}}, Names{}, map[letter.Kind]int{}
-	reading, err := q.look(ctx, s, 0, watch, func(l republish.DeadLetter) error {
-		name, kind := letter.NameOf(l), letter.KindOf(l)
-		if seen[name] {
-			return nil
-		}
-		seen[name] = true
-		if _, known := places[kind]; !known {
-			if len(places) == maxGroups {
-				o.Ungrouped++
-				return nil
-			}
-			places[kind] = len(o.Groups)
-			o.Groups = append(o.Groups, Group{Key: kind.Key(), Reason: kind.Reason, Status: kind.Status, Cause: kind.Cause, Example: name})
-		}
-		o.Groups[places[kind]].add(l.DeadAt.UTC())
-		return nil
-	})
-	sort.Slice(o.Groups, func(i, j int) bool {
-		a, b := o.Groups[i], o.Groups[j]
-		return cmp.Or(b.Letters-a.Letters, cmp.Compare(a.Key, b.Key)) < 0
-	})
-	o.Total, o.Reading = len(seen), reading
-	return o, err
-}
-
+// add counts a message that was dead-lettered at the given time.
 func (g *Group) add(deadAt time.Time) {
-	if g.Letters++; g.Letters == 1 || deadAt.Before(g.First) {
+	g.Count++
+
+	if g.Count == 1 || deadAt.Before(g.First) {
 		g.First = deadAt
 	}
 	if deadAt.After(g.Last) {
 		g.Last = deadAt
 	}
+}
+
+// Overview lists the groups of the selected dead letters, largest first.
+type Overview struct {
+	Groups    []Group `json:"groups"`
+	Total     int     `json:"total"`     // dead letters, without copies
+	Ungrouped int     `json:"ungrouped"` // how many of Total are in no group, because maxGroups was reached
+	Scan
+}
+
+// Groups reads the whole queue and groups the selected dead letters.
+func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress ProgressFunc) (Overview, error) {
+	collector := groupCollector{
+		groups:  []Group{},
+		indexOf: map[letter.Kind]int{},
+		seen:    Names{},
+	}
+	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		collector.add(dead)
+		return nil
+	})
+
+	slices.SortFunc(collector.groups, func(a, b Group) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key))
+	})
+
+	return Overview{
+		Groups:    collector.groups,
+		Total:     len(collector.seen),
+		Ungrouped: collector.ungrouped,
+		Scan:      scan,
+	}, err
+}
+
+// groupCollector sorts dead letters into at most maxGroups groups.
+type groupCollector struct {
+	groups    []Group
+	indexOf   map[letter.Kind]int // into groups
+	seen      Names
+	ungrouped int
+}
+
+// add counts a dead letter in the group of its kind, and creates the group if necessary. It ignores copies.
+func (c *groupCollector) add(dead republish.DeadLetter) {
+	name := letter.NameOf(dead)
+	if c.seen[name] {
+		return
+	}
+	c.seen[name] = true
+
+	kind := letter.KindOf(dead)
+	index, exists := c.indexOf[kind]
+	if !exists {
+		if len(c.groups) == maxGroups {
+			c.ungrouped++
+			return
+		}
+
+		index = len(c.groups)
+		c.indexOf[kind] = index
+		c.groups = append(c.groups, Group{
+			Key:     kind.Key(),
+			Reason:  kind.Reason,
+			Status:  kind.Status,
+			Cause:   kind.Cause,
+			Example: name,
+		})
+	}
+
+	c.groups[index].add(dead.DeadAt.UTC())
 }

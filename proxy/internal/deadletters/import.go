@@ -16,18 +16,8 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Export writes the selected dead letters as JSON Lines, copies too, and returns their names. It changes nothing.
-func (q *Queue) Export(ctx context.Context, s Selector, to io.Writer, watch Watch) (Names, Reading, error) {
-	names, lines := Names{}, archive.NewWriter(to)
-	reading, err := q.look(ctx, s, 0, watch, func(l republish.DeadLetter) error {
-		names[letter.NameOf(l)] = true
-		return lines.Write(l)
-	})
-	if flushErr := lines.Flush(); err == nil {
-		err = flushErr
-	}
-	return names, reading, err
-}
+// importBatchBytes is the size at which an import publishes its batch.
+const importBatchBytes = 1 << 20
 
 // Imported is the result of Import.
 type Imported struct {
@@ -35,103 +25,160 @@ type Imported struct {
 	Present  int `json:"present"` // left out, because the queue has them already
 }
 
-// Import adds the dead letters of an export to the dead-letter queue. It skips those that are there, so it can be repeated.
-// An invalid line ends it with a UsageError, after the lines before it.
-func (q *Queue) Import(ctx context.Context, from io.Reader, watch Watch) (Imported, error) {
-	present := map[Name]int32{}
-	reading, err := q.look(ctx, Selector{}, 0, watch, func(l republish.DeadLetter) error {
-		present[letter.NameOf(l)]++
-		return nil
-	})
-	if err == nil && reading.Held {
-		err = refusef("nothing was imported: %s", HeldNotice)
-	}
+// Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can
+// be repeated. At an invalid line it returns a UsageError; the lines before that are imported.
+func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressFunc) (Imported, error) {
+	present, err := q.countCopies(ctx, onProgress)
 	if err != nil {
 		return Imported{}, err
 	}
-	i := importer{Queue: q, present: present, publisher: publish.New(reader.Connect(q.cfg, q.queue)), progress: watcher{watch: watch}}
-	i.publisher.Alarm = i.progress.setAlarm
-	defer i.publisher.Close()
-	if err = i.readLines(ctx, archive.NewReader(from)); ctx.Err() != nil && err != nil {
+
+	progress := &progressReporter{onProgress: onProgress}
+	publisher := publish.New(reader.Connect(q.cfg, q.settings))
+	publisher.Alarm = progress.setAlarm
+	defer publisher.Close()
+
+	run := importer{
+		target:    q,
+		present:   present,
+		publisher: publisher,
+		progress:  progress,
+	}
+	err = run.importLines(ctx, archive.NewReader(from))
+	if err != nil && ctx.Err() != nil {
 		err = ErrInterrupted
 	}
-	return i.result, err
+
+	return run.result, err
+}
+
+// countCopies returns how often each name is in the queue before an import. It returns a RefusedError if another reader
+// holds dead letters, because the counts are then incomplete.
+func (q *Queue) countCopies(ctx context.Context, onProgress ProgressFunc) (map[Name]int32, error) {
+	copies := map[Name]int32{}
+	scan, err := q.browse(ctx, Selector{}, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		copies[letter.NameOf(dead)]++
+		return nil
+	})
+	if err == nil && scan.Held {
+		return nil, refusef("nothing was imported: %s", HeldNotice)
+	}
+
+	return copies, err
 }
 
 // importer publishes the dead letters of an export in batches.
 type importer struct {
-	*Queue
+	target    *Queue
 	publisher *publish.Publisher
-	present   map[Name]int32
-	progress  watcher
+	progress  *progressReporter
+	present   map[Name]int32 // the copies in the queue that no line has matched yet
 	result    Imported
 
 	batch      []republish.DeadLetter
 	batchBytes int
 }
 
-func (i *importer) readLines(ctx context.Context, lines *archive.Reader) error {
-	const maxBatchBytes = 1 << 20
-	identify, tick := republish.Identifier(i.queue.Dedup), time.Tick(time.Second)
+// importLines imports one line after another, until the export ends or a line is invalid.
+func (i *importer) importLines(ctx context.Context, lines *archive.Reader) error {
+	identify := republish.Identifier(i.target.settings.Dedup)
+	progressTicks := time.Tick(time.Second)
+
 	for ctx.Err() == nil {
-		d, err := lines.Read()
+		delivery, err := lines.Read()
 		if errors.Is(err, io.EOF) {
 			return i.flush(ctx)
 		}
 		if err != nil {
-			return errors.Join(answer.Usagef("line %d is not an exported dead letter: %v", lines.Line, err), i.flush(ctx))
+			return i.flushAndFail(ctx, answer.Usagef("line %d is not an exported dead letter: %v", lines.Line, err))
 		}
-		l := republish.ReadDeadLetter(d, identify)
-		switch name := letter.NameOf(l); {
-		case l.Queue != i.queue.Name:
-			return errors.Join(answer.Usagef("line %d is a dead letter of the queue %q, not of %s", lines.Line, l.Queue, i.queue.Name), i.flush(ctx))
-		case i.present[name] > 0:
-			i.present[name]--
-			i.result.Present++
-		default:
-			i.batch, i.batchBytes = append(i.batch, l), i.batchBytes+broker.Footprint(d)
+
+		dead := republish.ReadDeadLetter(delivery, identify)
+		if dead.Queue != i.target.Name() {
+			return i.flushAndFail(ctx, answer.Usagef("line %d is a dead letter of the queue %q, not of %s",
+				lines.Line, dead.Queue, i.target.Name()))
 		}
-		if i.result.Imported == 0 || i.batchBytes >= maxBatchBytes {
-			if err := i.flush(ctx); err != nil {
-				return err
-			}
+		if err := i.add(ctx, dead); err != nil {
+			return err
 		}
+
 		select {
-		case <-tick:
-			i.progress.set(lines.Line, 0, i.result.Imported)
+		case <-progressTicks:
+			const unknownTotal = 0
+			i.progress.setCounts(lines.Line, unknownTotal, i.result.Imported)
 		default:
 		}
 	}
+
 	return ErrInterrupted
 }
 
-// flush publishes the batch. The first has one dead letter, which declares a missing queue.
-func (i *importer) flush(ctx context.Context) (err error) {
-	letters := i.batch
-	if i.batch, i.batchBytes = nil, 0; len(letters) == 0 {
+// add puts a dead letter into the batch unless the queue already has it, and flushes a batch that is full.
+func (i *importer) add(ctx context.Context, dead republish.DeadLetter) error {
+	name := letter.NameOf(dead)
+	if i.present[name] > 0 {
+		i.present[name]--
+		i.result.Present++
 		return nil
 	}
+
+	i.batch = append(i.batch, dead)
+	i.batchBytes += broker.Footprint(dead.Delivery)
+
+	if i.isFirstBatch() || i.batchBytes >= importBatchBytes {
+		return i.flush(ctx)
+	}
+	return nil
+}
+
+// isFirstBatch reports whether nothing was published yet. The first batch is a single dead letter, whose publish
+// declares the dead-letter queue if that is missing.
+func (i *importer) isFirstBatch() bool { return i.result.Imported == 0 }
+
+// flushAndFail imports the lines before an invalid one. It returns lineErr, joined with any further error.
+func (i *importer) flushAndFail(ctx context.Context, lineErr error) error {
+	flushErr := i.flush(ctx)
+	return errors.Join(lineErr, flushErr)
+}
+
+// flush publishes the batch and waits for the confirms.
+func (i *importer) flush(ctx context.Context) error {
+	batch := i.batch
+	if len(batch) == 0 {
+		return nil
+	}
+	i.batch = nil
+	i.batchBytes = 0
+
 	frameSize, err := i.publisher.FrameSize(ctx)
 	if err != nil {
 		return err
 	}
-	messages := make([]broker.Publishing, len(letters))
-	for n, l := range letters {
-		if messages[n] = l.Imported(); !republish.FitsFrame(messages[n], frameSize) {
-			return answer.Usagef("the headers of the dead letter %s are too many, or too large for the broker's frame_max", letter.NameOf(l))
+
+	messages := make([]broker.Publishing, len(batch))
+	for n, dead := range batch {
+		messages[n] = dead.Imported()
+		if !republish.FitsFrame(messages[n], frameSize) {
+			return answer.Usagef(
+				"the headers of the dead letter %s are too many, or too large for the broker's frame_max",
+				letter.NameOf(dead))
 		}
 	}
-	if i.result.Imported == 0 {
-		err = i.publisher.Publish(ctx, broker.DeadLetterQueue(i.queue.DeadLetterQueue), messages[0])
+
+	queue := i.target.DeadLetterQueue()
+	if i.isFirstBatch() { // it has one message, and declares a missing queue
+		err = i.publisher.Publish(ctx, broker.DeadLetterQueue(queue), messages[0])
 	} else {
-		err = i.publisher.PublishAll(ctx, i.queue.DeadLetterQueue, messages)
+		err = i.publisher.PublishAll(ctx, queue, messages)
 	}
 	if err != nil {
 		return fmt.Errorf("stopped, and the import can be run again: %w", err)
 	}
-	for _, l := range letters {
+
+	for _, dead := range batch {
 		i.result.Imported++
-		i.logChange("import", l)
+		i.target.logChange("import", dead)
 	}
+
 	return nil
 }

@@ -42,7 +42,7 @@ func operatorWith(t *testing.T, w *world.World, cfg *config.Config) operator {
 }
 
 // list returns the dead letters that options such as "reason=conflict" select.
-func (o operator) list(options ...string) []deadletters.Letter {
+func (o operator) list(options ...string) []deadletters.Summary {
 	o.t.Helper()
 	var s deadletters.Selector
 	for _, option := range options {
@@ -51,7 +51,7 @@ func (o operator) list(options ...string) []deadletters.Letter {
 	}
 	listing, err := o.List(o.t.Context(), s, 0, 0, nil)
 	must.Succeed(o.t, err)
-	return listing.Letters
+	return listing.DeadLetters
 }
 
 func (o operator) names(options ...string) deadletters.Names {
@@ -105,7 +105,7 @@ func fill(w *world.World, kind string, n int, reason string) []string {
 	return ids
 }
 
-func idsOf(letters []deadletters.Letter) (ids []string) {
+func idsOf(letters []deadletters.Summary) (ids []string) {
 	for _, l := range letters {
 		ids = append(ids, l.ID)
 	}

@@ -4,21 +4,20 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"sort"
+	"slices"
 	"time"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters/letter"
-	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 
-// Letter is a dead letter in a list. Equal copies are one Letter.
-type Letter struct {
+// Summary describes a dead letter in a list. Equal copies share one Summary.
+type Summary struct {
 	Name     Name      `json:"name"`
 	ID       string    `json:"id"` // "" if it has none; shortened beyond 512 bytes
 	Reason   string    `json:"reason"`
-	Status   int       `json:"status,omitempty"`   // of the last HTTP answer; 0 if there was none
+	Status   int       `json:"status,omitempty"`   // of the last HTTP response; 0 if there was none
 	Attempts int       `json:"attempts,omitempty"` // 0 if unknown
 	DeadAt   time.Time `json:"dead_at,omitzero"`
 	Cause    string    `json:"cause"`            // the response's first line or title, or else the error
@@ -27,66 +26,115 @@ type Letter struct {
 	Copies   int       `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them
 }
 
-func describe(l republish.DeadLetter) Letter {
-	return Letter{
-		Name: letter.NameOf(l), ID: republish.Shorten(l.ID), Reason: l.Reason, Status: letter.Status(l), Attempts: int(max(l.Attempts, 0)),
-		DeadAt: l.DeadAt.UTC(), Cause: letter.Cause(l), Group: letter.KindOf(l).Key(), Size: len(l.Body),
+func summarize(dead republish.DeadLetter) Summary {
+	return Summary{
+		Name:     letter.NameOf(dead),
+		ID:       republish.Shorten(dead.ID),
+		Reason:   dead.Reason,
+		Status:   letter.Status(dead),
+		Attempts: int(max(dead.Attempts, 0)), // -1 means unknown
+		DeadAt:   dead.DeadAt.UTC(),
+		Cause:    letter.Cause(dead),
+		Group:    letter.KindOf(dead).Key(),
+		Size:     len(dead.Body),
 	}
 }
 
-// Listing is a part of the selected dead letters, oldest first.
+// Listing is one page of the selected dead letters, oldest first.
 type Listing struct {
-	Letters []Letter `json:"letters"`
-	Total   int      `json:"total"` // all that are selected
-	Reading
+	DeadLetters []Summary `json:"letters"`
+	Total       int       `json:"total"` // all that are selected
+	Scan
 }
 
-// List returns up to limit selected dead letters, after the oldest offset ones. The limit 0 returns all.
+// List returns up to limit selected dead letters, oldest first, after skipping offset of them. The limit 0 returns all.
 // It reads the whole queue, and its memory grows with offset+limit.
-func (q *Queue) List(ctx context.Context, s Selector, offset, limit int, watch Watch) (Listing, error) {
+func (q *Queue) List(
+	ctx context.Context, selector Selector, offset, limit int, onProgress ProgressFunc,
+) (Listing, error) {
 	if offset < 0 || limit < 0 {
 		return Listing{}, answer.Usagef("the offset and the limit of a list must be 0 or more")
 	}
-	oldest, copies := []Letter{}, map[Name]int32{}
-	trim := func() {
-		sort.Slice(oldest, func(i, j int) bool {
-			a, b := &oldest[i], &oldest[j]
-			return cmp.Or(a.DeadAt.Compare(b.DeadAt), bytes.Compare(a.Name[:], b.Name[:])) < 0
-		})
-		if limit > 0 && len(oldest)-offset > limit {
-			oldest = oldest[:offset+limit]
-		}
+
+	collector := pageCollector{
+		offset: offset,
+		limit:  limit,
+		oldest: []Summary{},
+		copies: map[Name]int32{},
 	}
-	reading, err := q.look(ctx, s, 0, watch, func(l republish.DeadLetter) error {
-		name := letter.NameOf(l)
-		if copies[name]++; copies[name] > 1 {
-			return nil
-		}
-		if oldest = append(oldest, describe(l)); limit > 0 && len(oldest)/2-offset > limit {
-			trim()
-		}
+	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		collector.add(dead)
 		return nil
 	})
-	trim()
-	page := oldest[min(offset, len(oldest)):]
-	for i := range page {
-		page[i].Copies = int(copies[page[i].Name])
-	}
-	return Listing{Letters: page, Total: len(copies), Reading: reading}, err
+
+	return Listing{
+		DeadLetters: collector.page(),
+		Total:       len(collector.copies),
+		Scan:        scan,
+	}, err
 }
 
-// Select returns the names of the selected dead letters, for an action.
-func (q *Queue) Select(ctx context.Context, s Selector, watch Watch) (Names, Reading, error) {
+// pageCollector finds one page of a list among dead letters that arrive in any order.
+type pageCollector struct {
+	offset int
+	limit  int // 0 is unlimited
+
+	oldest []Summary      // includes all that can be on the page or before it
+	copies map[Name]int32 // how often each name was seen
+}
+
+// add counts a dead letter, and makes it a candidate for the page unless it is a copy.
+func (c *pageCollector) add(dead republish.DeadLetter) {
+	name := letter.NameOf(dead)
+	c.copies[name]++
+	if c.copies[name] > 1 {
+		return
+	}
+
+	c.oldest = append(c.oldest, summarize(dead))
+
+	// Sorting is costly, so let the candidates grow to twice the number that is needed.
+	if c.isBeyondPage(len(c.oldest) / 2) {
+		c.sortAndTrim()
+	}
+}
+
+// isBeyondPage reports whether the nth oldest dead letter comes after the end of the page.
+func (c *pageCollector) isBeyondPage(n int) bool {
+	return c.limit > 0 && n-c.offset > c.limit
+}
+
+// sortAndTrim sorts the candidates by time and then by name, and drops those after the end of the page.
+func (c *pageCollector) sortAndTrim() {
+	slices.SortFunc(c.oldest, func(a, b Summary) int {
+		return cmp.Or(a.DeadAt.Compare(b.DeadAt), bytes.Compare(a.Name[:], b.Name[:]))
+	})
+
+	if c.isBeyondPage(len(c.oldest)) {
+		c.oldest = c.oldest[:c.offset+c.limit]
+	}
+}
+
+// page returns the dead letters of the page, with the number of their copies. Call it after the last add.
+func (c *pageCollector) page() []Summary {
+	c.sortAndTrim()
+
+	start := min(c.offset, len(c.oldest))
+	summaries := c.oldest[start:]
+	for i := range summaries {
+		summaries[i].Copies = int(c.copies[summaries[i].Name])
+	}
+
+	return summaries
+}
+
+// Select returns the names of the selected dead letters, which an action then takes.
+func (q *Queue) Select(ctx context.Context, selector Selector, onProgress ProgressFunc) (Names, Scan, error) {
 	names := Names{}
-	reading, err := q.look(ctx, s, 0, watch, func(l republish.DeadLetter) error {
-		names[letter.NameOf(l)] = true
+	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		names[letter.NameOf(dead)] = true
 		return nil
 	})
-	return names, reading, err
-}
 
-// look shows the first limit selected dead letters to see, copies too, and changes nothing. The limit 0 shows all.
-func (q *Queue) look(ctx context.Context, s Selector, limit int, watch Watch, see func(republish.DeadLetter) error) (Reading, error) {
-	visit := func(l republish.DeadLetter) (reader.Step, error) { return reader.Keep(), see(l) }
-	return q.read(ctx, &reader.Pass{Plan: reader.Plan{ReadOnly: true, Limit: limit, Selects: s.Matches, Visit: visit}}, watch)
+	return names, scan, err
 }

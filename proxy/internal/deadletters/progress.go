@@ -6,26 +6,48 @@ import (
 	"rabbitonce/proxy/answer"
 )
 
-// watcher joins the counts of a pass with the alarms, which come from the publisher's goroutine.
-type watcher struct {
-	watch Watch
-
-	mu  sync.Mutex
-	now Progress
+// Progress says how far a call has come.
+type Progress struct {
+	Read    int    // messages read so far
+	Total   int    // messages in the dead-letter queue; 0 if unknown
+	Changed int    // dead letters that an action has handled
+	Waiting string // why the broker blocks the call, or ""
 }
 
-func (w *watcher) set(read, total, changed int) {
-	w.update(func(p *Progress) { p.Read, p.Total, p.Changed = read, total, changed })
+// ProgressFunc receives the progress about once a second, never concurrently and never after the call has returned.
+// It may be nil.
+type ProgressFunc func(Progress)
+
+// progressReporter combines the counts of a pass with the broker's alarms, which come from the publisher's goroutine.
+type progressReporter struct {
+	onProgress ProgressFunc
+
+	mu      sync.Mutex // also held while onProgress runs
+	current Progress
 }
 
-func (w *watcher) setAlarm(err error) {
-	w.update(func(p *Progress) { p.Waiting = answer.ErrText(err) })
+// setCounts updates the counts and reports the progress.
+func (r *progressReporter) setCounts(read, total, changed int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.current.Read = read
+	r.current.Total = total
+	r.current.Changed = changed
+	r.reportLocked()
 }
 
-func (w *watcher) update(change func(*Progress)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if change(&w.now); w.watch != nil {
-		w.watch(w.now)
+// setAlarm reports why the broker blocks publishers or, for nil, that the block has ended.
+func (r *progressReporter) setAlarm(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.current.Waiting = answer.ErrText(err)
+	r.reportLocked()
+}
+
+func (r *progressReporter) reportLocked() {
+	if r.onProgress != nil {
+		r.onProgress(r.current)
 	}
 }

@@ -15,9 +15,10 @@ import (
 	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/republish"
 )
 
-// The vocabulary of package letter.
+// Types of package letter that callers need.
 type (
 	Name     = letter.Name
 	Names    = letter.Names
@@ -28,102 +29,144 @@ type (
 // ParseName reads the text of a Name, or returns a UsageError.
 func ParseName(text string) (Name, error) { return letter.ParseName(text) }
 
-// Options are for Open. The zero value is valid.
+// How long a call waits for another reader of the dead-letter queue to end.
+const (
+	otherReaderTimeout         = 3 * time.Second
+	otherReaderTimeoutForDepth = otherReaderTimeout / 10
+)
+
+// HeldNotice explains Scan.Held to the operator.
+const HeldNotice = reader.HeldNotice
+
+// ErrInterrupted is wrapped by the error of a call whose context has ended.
+var ErrInterrupted = reader.ErrInterrupted
+
+// Options configure Open. The zero value is valid.
 type Options struct {
 	From  string       // overrides DEADLETTER_QUEUE
-	Log   *slog.Logger // gets one line for each dead letter that an action changes; nil: none
-	Store *dedup.Store // nil: a call that needs records connects by the settings
+	Log   *slog.Logger // gets one line for each dead letter that an action changes; may be nil
+	Store *dedup.Store // if nil, a call that needs records opens the configured store
 }
 
-// Queue is the dead letters of one source queue. It is safe for concurrent use: its calls take turns, so keep one for each queue.
+// Queue gives access to the dead letters of one source queue. It is safe for concurrent use. Its calls read the
+// dead-letter queue one at a time, so use a single Queue for each source queue.
 type Queue struct {
-	cfg   *config.Config
-	queue config.Queue
-	log   *slog.Logger
-	store *dedup.Store
-	turn  wait.Semaphore
+	cfg      *config.Config
+	settings config.Queue // of the source queue
+	log      *slog.Logger
+	store    *dedup.Store
+	passLock wait.Semaphore // held during a pass
 }
 
-// Open returns the dead letters of queue, one of cfg.Queues, or a UsageError. It does no I/O, and there is nothing to close.
-func Open(cfg *config.Config, queue config.Queue, o Options) (*Queue, error) {
-	queue, err := reader.Locate(queue, o.From, answer.OnCommandLine)
+// Open returns the dead letters of queue, one of cfg.Queues, or a UsageError. It does no I/O, and there is nothing to
+// close.
+func Open(cfg *config.Config, queue config.Queue, options Options) (*Queue, error) {
+	queue, err := reader.Locate(queue, options.From, answer.OnCommandLine)
 	if err != nil {
 		return nil, err
 	}
-	return &Queue{cfg: cfg, queue: queue, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), store: o.Store, turn: make(wait.Semaphore, 1)}, nil
+
+	return &Queue{
+		cfg:      cfg,
+		settings: queue,
+		log:      cmp.Or(options.Log, slog.New(slog.DiscardHandler)),
+		store:    options.Store,
+		passLock: make(wait.Semaphore, 1),
+	}, nil
 }
 
 // Name returns the name of the source queue.
-func (q *Queue) Name() string { return q.queue.Name }
+func (q *Queue) Name() string { return q.settings.Name }
 
 // DeadLetterQueue returns the name of the queue that is read.
-func (q *Queue) DeadLetterQueue() string { return q.queue.DeadLetterQueue }
+func (q *Queue) DeadLetterQueue() string { return q.settings.DeadLetterQueue }
 
-// ReturnWarning says why the broker may drop a message that fails again after Retry or Edit, or returns "". Show it beforehand.
+// ReturnWarning says why the broker may drop a message that fails again after Retry or Edit, or returns "".
+// Show the warning before those actions.
 func (q *Queue) ReturnWarning(ctx context.Context) string {
-	return policy.ReturnWarning(ctx, q.cfg, &q.queue)
+	return policy.ReturnWarning(ctx, q.cfg, &q.settings)
 }
 
-// Progress is the state of a call.
-type Progress struct {
-	Read, Total int    // messages of the dead-letter queue; Total is 0 if unknown
-	Changed     int    // by an action
-	Waiting     string // why the broker blocks the call, or ""
-}
-
-// Watch is told the progress about once a second, never concurrently and never after the call has returned. It may be nil.
-type Watch func(Progress)
-
-// Reading describes one pass over the dead-letter queue.
-type Reading struct {
-	Read        int  `json:"read"`
-	OtherQueues int  `json:"other_queues"` // of Read: they belong to another or an unknown queue
-	Arrived     int  `json:"arrived"`      // dead-lettered during the pass, and left out
-	Held        bool `json:"held"`         // another reader holds dead letters, which are left out. Show HeldNotice, never "none"
-}
-
-// HeldNotice explains Reading.Held.
-const HeldNotice = reader.HeldNotice
-
-// patience is how long a call waits for another reader to end.
-const patience = 3 * time.Second
-
-// ErrInterrupted is in the error of a call whose context has ended.
-var ErrInterrupted = reader.ErrInterrupted
-
-// read runs a pass when it is the call's turn. A missing dead-letter queue is an empty one.
-func (q *Queue) read(ctx context.Context, pass *reader.Pass, watch Watch) (Reading, error) {
-	if q.turn.Take(ctx) != nil {
-		return Reading{}, ErrInterrupted
-	}
-	defer q.turn.Release()
-	progress := watcher{watch: watch}
-	pass.Queue, pass.Alarm, pass.Patience = q.queue, progress.setAlarm, patience
-	pass.Progress = func(time.Duration) { progress.set(pass.LookedAt, pass.Letters, pass.Settled) }
-	err := pass.Run(ctx, q.cfg)
-	if errors.Is(err, reader.ErrNoQueue) && q.isConfigured() {
-		err = nil
-	}
-	return Reading{Read: pass.LookedAt, OtherQueues: pass.OtherQueues, Arrived: pass.DiedSince, Held: pass.OtherReader}, err
-}
-
-// isConfigured reports whether the dead-letter queue is one that is declared with the first dead letter.
-func (q *Queue) isConfigured() bool {
-	configured, err := q.cfg.QueueNamed(q.queue.Name)
-	return err == nil && configured.DeadLetterQueue == q.queue.DeadLetterQueue
-}
-
-// Depth counts the ready messages of the dead-letter queue without reading them. That includes copies and those of other queues.
-// held is Reading.Held.
+// Depth counts the ready messages of the dead-letter queue without reading them. The count includes copies and the dead
+// letters of other source queues. held is true if another reader may hold further messages.
 func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
-	source, _, err := reader.Connect(q.cfg, q.queue).OpenSource(ctx, q.queue.DeadLetterQueue)
-	if broker.HasCode(err, broker.NotFound) && q.isConfigured() {
+	source, _, err := reader.Connect(q.cfg, q.settings).OpenSource(ctx, q.settings.DeadLetterQueue)
+	if broker.HasCode(err, broker.NotFound) && q.isDeclaredOnDemand() {
 		return 0, false, nil
 	}
 	if err != nil {
 		return 0, false, err
 	}
 	defer source.Abort()
-	defer context.AfterFunc(ctx, source.Abort)()
-	return source.Announce(ctx, patience/10)
+
+	cancelAbort := context.AfterFunc(ctx, source.Abort)
+	defer cancelAbort()
+
+	return source.Announce(ctx, otherReaderTimeoutForDepth)
+}
+
+// Scan says how much of the dead-letter queue a pass has covered.
+type Scan struct {
+	Read        int `json:"read"`
+	OtherQueues int `json:"other_queues"` // how many of Read belong to another or an unknown queue
+	Arrived     int `json:"arrived"`      // dead-lettered during the pass, and left out
+
+	// Held is true if another reader holds dead letters, which the pass has not seen. Show HeldNotice then, and never
+	// say that there are no dead letters.
+	Held bool `json:"held"`
+}
+
+// noLimit makes browse read the whole queue.
+const noLimit = 0
+
+// browse calls visit for the first limit selected dead letters, copies included. It leaves all of them in the queue.
+func (q *Queue) browse(
+	ctx context.Context, selector Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
+) (Scan, error) {
+	plan := reader.Plan{
+		ReadOnly: true,
+		Limit:    limit,
+		Selects:  selector.Matches,
+		Visit: func(dead republish.DeadLetter) (reader.Step, error) {
+			return reader.Keep(), visit(dead)
+		},
+	}
+
+	return q.runPass(ctx, plan, onProgress)
+}
+
+// runPass waits until no other call of q reads the dead-letter queue, and then makes one pass over it.
+func (q *Queue) runPass(ctx context.Context, plan reader.Plan, onProgress ProgressFunc) (Scan, error) {
+	if err := q.passLock.Take(ctx); err != nil {
+		return Scan{}, ErrInterrupted
+	}
+	defer q.passLock.Release()
+
+	progress := progressReporter{onProgress: onProgress}
+	pass := &reader.Pass{Plan: plan}
+	pass.Queue = q.settings
+	pass.OtherReaderTimeout = otherReaderTimeout
+	pass.Alarm = progress.setAlarm
+	pass.Progress = func(time.Duration) {
+		progress.setCounts(pass.LookedAt, pass.Total, pass.Settled)
+	}
+
+	err := pass.Run(ctx, q.cfg)
+	if errors.Is(err, reader.ErrNoQueue) && q.isDeclaredOnDemand() {
+		err = nil // nothing was dead-lettered yet
+	}
+
+	return Scan{
+		Read:        pass.LookedAt,
+		OtherQueues: pass.OtherQueues,
+		Arrived:     pass.Arrived,
+		Held:        pass.OtherReader,
+	}, err
+}
+
+// isDeclaredOnDemand reports whether q reads the configured dead-letter queue. rabbitonce declares that queue with the
+// first dead letter, so it counts as empty while it is missing.
+func (q *Queue) isDeclaredOnDemand() bool {
+	configured, err := q.cfg.QueueNamed(q.settings.Name)
+	return err == nil && configured.DeadLetterQueue == q.settings.DeadLetterQueue
 }

@@ -19,7 +19,7 @@ import (
 	"rabbitonce/proxy/redrive"
 )
 
-func TestFortyDeadLettersAreUnderstoodAndMended(t *testing.T) {
+func TestFortyDeadLettersAreUnderstoodAndHandled(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0"}}, func(t *testing.T, w *world.World) {
 		w.Handle(func(r world.Request) world.Reply {
 			switch {
@@ -44,7 +44,7 @@ func TestFortyDeadLettersAreUnderstoodAndMended(t *testing.T) {
 		must.Succeed(t, err)
 		var rows []string
 		for _, g := range overview.Groups {
-			rows = append(rows, fmt.Sprint(g.Letters, " ", g.Reason, " ", g.Status, " ", g.Cause))
+			rows = append(rows, fmt.Sprint(g.Count, " ", g.Reason, " ", g.Status, " ", g.Cause))
 		}
 		must.Equal(t, "groups", []string{"27 rejected 422 unknown customer *", "12 rejected 410 No tests & trials", "1 rejected 400 bad currency in *"}, rows)
 		w.Want("the body", o.show("text=euro").Body.Text, "{\n  \"currency\": \"EURO\"\n}")
@@ -97,7 +97,7 @@ func TestReadingChangesNothing(t *testing.T) {
 func TestListHasPagesAndCountsCopies(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		o := newOperator(t, w, "operator")
-		w.Want("without a queue", o.list(), []deadletters.Letter{})
+		w.Want("without a queue", o.list(), []deadletters.Summary{})
 		fill(w, "quorum", 0, "")
 		for i := 50; i > 0; i-- {
 			w.PublishTo(world.DeadLetterQueue, stored(i, fmt.Sprint(i), "", nil))
@@ -105,8 +105,8 @@ func TestListHasPagesAndCountsCopies(t *testing.T) {
 		w.PublishTo(world.DeadLetterQueue, stored(4, "4", "", nil), stored(4, "4", "", amqp.Table{"x-rabbitonce-queue": "billing"}))
 		page, err := o.List(t.Context(), deadletters.Selector{}, 3, 2, nil)
 		must.Succeed(t, err)
-		w.Want("the page", idsOf(page.Letters), []string{"4", "5"})
-		w.Want("copies, total, others", []int{page.Letters[0].Copies, page.Letters[1].Copies, page.Total, page.OtherQueues}, []int{2, 1, 50, 1})
+		w.Want("the page", idsOf(page.DeadLetters), []string{"4", "5"})
+		w.Want("copies, total, others", []int{page.DeadLetters[0].Copies, page.DeadLetters[1].Copies, page.Total, page.OtherQueues}, []int{2, 1, 50, 1})
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/deadletters/letter"
@@ -18,75 +19,106 @@ const storeTimeout = 10 * time.Second
 
 var errMemoryStore = errors.New("with DEDUP_STORE=memory, only the running process can access the records")
 
-// records is the store for the time of one call.
-type records struct {
-	queue config.Queue
-	store *dedup.Store
-	err   error // why there is no store
-	close func()
+// recordStore gives one call access to the records of a queue.
+type recordStore struct {
+	queue     config.Queue
+	store     *dedup.Store
+	ownsStore bool  // the store was opened for this call
+	err       error // why there is no store
 }
 
-func (q *Queue) openRecords() records {
-	r := records{queue: q.queue, store: q.store, close: func() {}}
-	switch {
-	case r.store != nil:
-	case q.cfg.Dedup.Store == dedup.StoreMemory:
-		r.err = errMemoryStore
-	default:
-		if r.store, r.err = config.OpenStore(q.cfg); r.err == nil {
-			r.close = func() { _ = r.store.Close() }
-		}
+// openRecords uses the store of Options, or else opens the configured store. If there is none, each lookup reports why.
+// The caller must close the result.
+func (q *Queue) openRecords() recordStore {
+	if q.store != nil {
+		return recordStore{queue: q.settings, store: q.store}
 	}
-	return r
-}
-
-// sighting is what the store knows about the ID of a dead letter. Without an ID it is the zero value.
-type sighting struct {
-	dedup.Sighting
-	id  id.ID
-	err error
-}
-
-func (s sighting) everUnknown() bool { return s.Found && s.Record.EverUnknown }
-
-func (s sighting) in(state dedup.State) bool { return s.Found && s.Record.State == state }
-
-// isOf reports whether the record was written for the body of l.
-func (s sighting) isOf(l republish.DeadLetter) bool {
-	return s.Found && s.Record.Fingerprint == id.FingerprintOf(letter.Original(l).Body)
-}
-
-func (r records) look(ctx context.Context, l republish.DeadLetter) sighting {
-	if l.ID == "" {
-		return sighting{}
+	if q.cfg.Dedup.Store == dedup.StoreMemory {
+		return recordStore{queue: q.settings, err: errMemoryStore}
 	}
-	s := sighting{id: identify(r.queue.Dedup, republish.Envelope(letter.Original(l))), err: r.err}
-	if s.err == nil {
-		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-		defer cancel()
-		s.Sighting, s.err = r.store.Look(ctx, id.Key(r.queue.Dedup.Prefix, r.queue.Dedup.Consumer, s.id))
+
+	store, err := config.OpenStore(q.cfg)
+	return recordStore{
+		queue:     q.settings,
+		store:     store,
+		ownsStore: err == nil,
+		err:       err,
 	}
-	return s
 }
 
-// describe returns the record as inspect shows it, or nil.
-func (r records) describe(ctx context.Context, l republish.DeadLetter, seen sighting) *inspect.RecordInfo {
-	query, err := inspect.NewQuery(r.queue, l.ID, r.queue.Dedup.Place(seen.id), answer.OnCommandLine)
-	if !seen.Found || err != nil {
+func (r recordStore) close() {
+	if r.ownsStore {
+		_ = r.store.Close()
+	}
+}
+
+// lookUp reads the record of a dead letter's ID. For a dead letter without an ID, it returns the zero value.
+func (r recordStore) lookUp(ctx context.Context, dead republish.DeadLetter) recordLookup {
+	if dead.ID == "" {
+		return recordLookup{}
+	}
+
+	messageID := identify(r.queue.Dedup, letter.Original(dead))
+	if r.err != nil {
+		return recordLookup{id: messageID, err: r.err}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+
+	key := id.Key(r.queue.Dedup.Prefix, r.queue.Dedup.Consumer, messageID)
+	sighting, err := r.store.Look(ctx, key)
+	return recordLookup{Sighting: sighting, id: messageID, err: err}
+}
+
+// describe returns the record as the inspect command shows it, or nil if there is none or it cannot be read.
+func (r recordStore) describe(ctx context.Context, dead republish.DeadLetter, stored recordLookup) *inspect.RecordInfo {
+	source := r.queue.Dedup.Place(stored.id)
+	query, err := inspect.NewQuery(r.queue, dead.ID, source, answer.OnCommandLine)
+	if !stored.Found || err != nil {
 		return nil
 	}
+
 	query.Store = r.store
-	if found, _ := query.Records(ctx); len(found) > 0 {
-		return &found[0]
+	found, _ := query.Records(ctx)
+	if len(found) == 0 {
+		return nil
 	}
-	return nil
+
+	return &found[0]
+}
+
+// recordLookup is what the store knows about the ID of a dead letter.
+type recordLookup struct {
+	dedup.Sighting
+	id  id.ID
+	err error // why the store could not be asked
+}
+
+// everUnknown reports whether there is a record, and one of its attempts had an unknown outcome.
+func (l recordLookup) everUnknown() bool { return l.Found && l.Record.EverUnknown }
+
+// hasState reports whether there is a record in the given state.
+func (l recordLookup) hasState(state dedup.State) bool { return l.Found && l.Record.State == state }
+
+// hasBodyOf reports whether there is a record, and it was written for the body of this dead letter.
+func (l recordLookup) hasBodyOf(dead republish.DeadLetter) bool {
+	return l.Found && l.Record.Fingerprint == fingerprint(dead)
+}
+
+// fingerprint returns the fingerprint of the body that the message had before it was dead-lettered.
+func fingerprint(dead republish.DeadLetter) id.Fingerprint {
+	return id.FingerprintOf(letter.Original(dead).Body)
 }
 
 // identify returns the ID under which a message is claimed. Its Value is "" if there is none.
-func identify(cfg dedup.QueueConfig, e id.Envelope) id.ID {
-	found, ok := cfg.IDFrom.Identify(e)
+func identify(cfg dedup.QueueConfig, message *broker.Delivery) id.ID {
+	envelope := republish.Envelope(message)
+
+	found, ok := cfg.IDFrom.Identify(envelope)
 	if !ok && cfg.OnMissingID == dedup.MissingHash {
-		return id.Hash(e)
+		return id.Hash(envelope)
 	}
+
 	return found
 }

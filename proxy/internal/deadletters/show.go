@@ -15,50 +15,73 @@ type Field = letter.Field
 
 // Detail is one dead letter in full.
 type Detail struct {
-	Letter
-	Properties []Field             `json:"properties"` // of the original message, with its exchange and routing key
-	Headers    []Field             `json:"headers"`    // of the original message, by name
-	Response   string              `json:"response"`   // the first 1 KiB of the service's last answer
-	Error      string              `json:"error"`
-	LeftOut    string              `json:"left_out,omitempty"` // names of headers that did not fit into the dead letter
-	Body       Body                `json:"body"`
-	Record     *inspect.RecordInfo `json:"record"`                   // nil if there is none, or NoRecord is set
-	NoRecord   string              `json:"record_problem,omitempty"` // why the store could not be asked
-	Edit       EditRule            `json:"edit"`
-	CanBeDone  bool                `json:"can_be_done"` // MarkDone applies
+	Summary
+	Properties []Field `json:"properties"` // of the original message, with its exchange and routing key
+	Headers    []Field `json:"headers"`    // of the original message, sorted by name
+	Response   string  `json:"response"`   // the first 1 KiB of the service's last response
+	Error      string  `json:"error"`
+	LeftOut    string  `json:"left_out,omitempty"` // names of headers that did not fit into the dead letter
+	Body       Body    `json:"body"`
+
+	Record        *inspect.RecordInfo `json:"record"`                   // nil if there is none, or after a problem
+	RecordProblem string              `json:"record_problem,omitempty"` // why the store could not be asked
+
+	Edit      EditRule `json:"edit"`
+	CanBeDone bool     `json:"can_be_done"` // MarkDone would accept it
 }
 
-// Show returns a dead letter, or a NotFoundError. It reads the queue only as far as needed.
-func (q *Queue) Show(ctx context.Context, name Name, watch Watch) (Detail, error) {
+// Show returns a dead letter with its record, or a NotFoundError. It reads the queue only as far as needed.
+func (q *Queue) Show(ctx context.Context, name Name, onProgress ProgressFunc) (Detail, error) {
+	const limit = 1
+	selector := Selector{Names: Names{name: true}}
+
 	var found *republish.DeadLetter
-	reading, err := q.look(ctx, Selector{Names: Names{name: true}}, 1, watch, func(l republish.DeadLetter) error {
-		found = &l
+	scan, err := q.browse(ctx, selector, limit, onProgress, func(dead republish.DeadLetter) error {
+		found = &dead
 		return nil
 	})
 	if err != nil {
 		return Detail{}, err
 	}
 	if found == nil {
-		return Detail{}, q.notFound("the dead letter "+name.String()+" is", reading)
+		return Detail{}, q.notFound("the dead letter "+name.String()+" is", scan)
 	}
-	l := *found
-	d := Detail{
-		Letter: describe(l), Properties: letter.Properties(l), Headers: letter.Headers(l), Body: letter.BodyOf(l),
-		Response: letter.Note(l, "response"), Error: letter.Note(l, "error"), LeftOut: letter.Note(l, "left-out"),
-	}
-	records := q.openRecords()
-	defer records.close()
-	seen := records.look(ctx, l)
-	d.Record, d.NoRecord = records.describe(ctx, l, seen), answer.ErrText(seen.err)
-	d.Edit, d.CanBeDone = q.editRule(l, seen), q.refuseDone(l, seen) == nil
-	return d, nil
+
+	return q.describe(ctx, *found), nil
 }
 
-// notFound returns the error for what is missing, such as "3 dead letters are".
-func (q *Queue) notFound(subject string, r Reading) error {
-	if r.Held {
-		return answer.NotFoundError{Text: fmt.Sprintf("%s not available in %s: %s", subject, q.queue.DeadLetterQueue, HeldNotice)}
+// describe returns the content of a dead letter, its record, and the actions that the record allows.
+func (q *Queue) describe(ctx context.Context, dead republish.DeadLetter) Detail {
+	detail := Detail{
+		Summary:    summarize(dead),
+		Properties: letter.Properties(dead),
+		Headers:    letter.Headers(dead),
+		Body:       letter.BodyOf(dead),
+		Response:   letter.Annotation(dead, "response"),
+		Error:      letter.Annotation(dead, "error"),
+		LeftOut:    letter.Annotation(dead, "left-out"),
 	}
-	return answer.NotFoundError{Text: fmt.Sprintf("%s not in %s: already handled, or dead-lettered again under a new name. List them again",
-		subject, q.queue.DeadLetterQueue)}
+
+	records := q.openRecords()
+	defer records.close()
+
+	stored := records.lookUp(ctx, dead)
+	detail.Record = records.describe(ctx, dead, stored)
+	detail.RecordProblem = answer.ErrText(stored.err)
+	detail.Edit = q.editRule(dead, stored)
+	detail.CanBeDone = q.checkCanBeDone(dead, stored) == nil
+
+	return detail
+}
+
+// notFound returns the error for missing dead letters. subject begins its text, as in "3 of the dead letters are".
+func (q *Queue) notFound(subject string, scan Scan) error {
+	if scan.Held {
+		text := fmt.Sprintf("%s not available in %s: %s", subject, q.settings.DeadLetterQueue, HeldNotice)
+		return answer.NotFoundError{Text: text}
+	}
+
+	text := fmt.Sprintf("%s not in %s: already handled, or dead-lettered again under a new name. List them again",
+		subject, q.settings.DeadLetterQueue)
+	return answer.NotFoundError{Text: text}
 }

@@ -110,7 +110,7 @@ func TestInvalidLinesSayWhy(t *testing.T) {
 		`{"a":"b"}`: "list of [name, value]", `[["a",7]]`: "needs its type", `[["a",{"int8":"300"}]]`: "int8", `[["a",{"int":"1"}]]`: "no type",
 		`[["` + strings.Repeat("n", 256) + `",true]]`: "255 bytes", `[],"format":2`: `"format": 1`,
 	} {
-		_, err := parse([]byte(`{"format":1,"body":"","headers":` + headers + `}`))
+		_, err := parseLine([]byte(`{"format":1,"body":"","headers":` + headers + `}`))
 		must.Contain(t, answer.ErrText(err), why)
 	}
 }

@@ -1,13 +1,10 @@
 package archive
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -15,7 +12,10 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-const format = 1
+const (
+	formatVersion = 1        // the member "format" of every line
+	bufferSize    = 64 << 10 // for reading and for writing
+)
 
 // line is one dead letter as the broker delivers it.
 type line struct {
@@ -48,114 +48,109 @@ type properties struct {
 	Timestamp       *int64 `json:"timestamp,omitempty"` // Unix seconds
 }
 
-// Writer writes an export. Each write to its destination has only whole lines.
-type Writer struct {
-	to    io.Writer
-	lines bytes.Buffer
-}
-
-// NewWriter returns a Writer, which needs a Flush at the end.
-func NewWriter(to io.Writer) *Writer { return &Writer{to: to} }
-
-// Write adds a dead letter, without the counters of its queue.
-func (w *Writer) Write(l republish.DeadLetter) error {
-	headers := maps.Clone(l.Headers)
-	delete(headers, "x-delivery-count")
-	delete(headers, "x-acquired-count")
-	out := line{
-		Format: format, Name: letter.NameOf(l).String(), Queue: l.Queue, ID: l.ID, Reason: l.Reason, Body: new(text(l.Body)),
+// newLine converts a dead letter to a line, except for its headers.
+func newLine(dead republish.DeadLetter) line {
+	exported := line{
+		Format: formatVersion,
+		Name:   letter.NameOf(dead).String(),
+		Queue:  dead.Queue,
+		ID:     dead.ID,
+		Reason: dead.Reason,
+		Body:   new(text(dead.Body)),
 		Properties: properties{
-			MessageID: text(l.MessageId), CorrelationID: text(l.CorrelationId), Type: text(l.Type), ContentType: text(l.ContentType),
-			ContentEncoding: text(l.ContentEncoding), ReplyTo: text(l.ReplyTo), Expiration: text(l.Expiration), UserID: text(l.UserId),
-			AppID: text(l.AppId), DeliveryMode: l.DeliveryMode, Priority: l.Priority,
+			MessageID:       text(dead.MessageId),
+			CorrelationID:   text(dead.CorrelationId),
+			Type:            text(dead.Type),
+			ContentType:     text(dead.ContentType),
+			ContentEncoding: text(dead.ContentEncoding),
+			ReplyTo:         text(dead.ReplyTo),
+			Expiration:      text(dead.Expiration),
+			UserID:          text(dead.UserId),
+			AppID:           text(dead.AppId),
+			DeliveryMode:    dead.DeliveryMode,
+			Priority:        dead.Priority,
 		},
 	}
-	if !l.Timestamp.IsZero() {
-		out.Properties.Timestamp = new(l.Timestamp.Unix())
+
+	if !dead.Timestamp.IsZero() {
+		exported.Properties.Timestamp = new(dead.Timestamp.Unix())
 	}
-	if !l.DeadAt.IsZero() {
-		out.DeadAt = republish.FormatTime(l.DeadAt)
+	if !dead.DeadAt.IsZero() {
+		exported.DeadAt = republish.FormatTime(dead.DeadAt)
 	}
-	var err error
-	if out.Headers, err = marshal(encodeTable(headers)); err == nil {
-		err = newEncoder(&w.lines).Encode(out)
-	}
-	if err != nil {
-		return fmt.Errorf("export the dead letter %s: %w", out.Name, err)
-	}
-	if w.lines.Len() < 64<<10 {
-		return nil
-	}
-	return w.Flush()
+
+	return exported
 }
 
-// Flush writes the remaining lines.
-func (w *Writer) Flush() error {
-	if _, err := w.lines.WriteTo(w.to); err != nil {
-		return fmt.Errorf("write the export: %w", err)
+// parseLine validates one line of an export, and returns the dead letter as the broker delivered it.
+func parseLine(raw []byte) (*broker.Delivery, error) {
+	var parsed line
+	if err := json.Unmarshal(raw, &parsed); err != nil {
+		return nil, err
 	}
+
+	if parsed.Format != formatVersion || parsed.Body == nil {
+		return nil, fmt.Errorf(`it needs "format": %d and a "body"`, formatVersion)
+	}
+	if err := parsed.Properties.checkLengths(); err != nil {
+		return nil, err
+	}
+
+	headers, err := decodeTable(parsed.Headers)
+	if err != nil {
+		return nil, fmt.Errorf("headers: %w", err)
+	}
+
+	return parsed.Properties.newDelivery(headers, *parsed.Body), nil
+}
+
+// checkLengths returns an error if a property is too long for AMQP.
+func (p properties) checkLengths() error {
+	shortStrings := []text{
+		p.MessageID, p.CorrelationID, p.Type, p.ContentType, p.ContentEncoding,
+		p.ReplyTo, p.Expiration, p.UserID, p.AppID,
+	}
+	for _, value := range shortStrings {
+		if len(value) > maxShortString {
+			return fmt.Errorf("a property has more than %d bytes", maxShortString)
+		}
+	}
+
 	return nil
 }
 
-// Reader reads an export.
-type Reader struct {
-	Line int // the number of the last line read
-
-	from *bufio.Reader
-}
-
-// NewReader returns a Reader.
-func NewReader(from io.Reader) *Reader { return &Reader{from: bufio.NewReaderSize(from, 64<<10)} }
-
-// Read returns the next dead letter, or io.EOF. It skips blank lines.
-func (r *Reader) Read() (*broker.Delivery, error) {
-	for {
-		raw, err := r.from.ReadBytes('\n')
-		r.Line++
-		switch isBlank := len(bytes.TrimSpace(raw)) == 0; {
-		case err != nil && (isBlank || !errors.Is(err, io.EOF)):
-			return nil, err
-		case !isBlank:
-			return parse(raw)
-		}
-	}
-}
-
-func parse(raw []byte) (*broker.Delivery, error) {
-	var in line
-	if err := json.Unmarshal(raw, &in); err != nil {
-		return nil, err
-	}
-	if in.Format != format || in.Body == nil {
-		return nil, fmt.Errorf(`it needs "format": %d and a "body"`, format)
-	}
-	p := in.Properties
-	for _, short := range []text{p.MessageID, p.CorrelationID, p.Type, p.ContentType, p.ContentEncoding, p.ReplyTo, p.Expiration, p.UserID, p.AppID} {
-		if len(short) > maxShortString {
-			return nil, fmt.Errorf("a property has more than %d bytes", maxShortString)
-		}
-	}
-	d := &broker.Delivery{
-		MessageId: string(p.MessageID), CorrelationId: string(p.CorrelationID), Type: string(p.Type), ContentType: string(p.ContentType),
-		ContentEncoding: string(p.ContentEncoding), ReplyTo: string(p.ReplyTo), Expiration: string(p.Expiration), UserId: string(p.UserID),
-		AppId: string(p.AppID), DeliveryMode: p.DeliveryMode, Priority: p.Priority, Body: *in.Body,
+// newDelivery returns a delivery with these properties.
+func (p properties) newDelivery(headers broker.Table, body []byte) *broker.Delivery {
+	delivery := &broker.Delivery{
+		MessageId:       string(p.MessageID),
+		CorrelationId:   string(p.CorrelationID),
+		Type:            string(p.Type),
+		ContentType:     string(p.ContentType),
+		ContentEncoding: string(p.ContentEncoding),
+		ReplyTo:         string(p.ReplyTo),
+		Expiration:      string(p.Expiration),
+		UserId:          string(p.UserID),
+		AppId:           string(p.AppID),
+		DeliveryMode:    p.DeliveryMode,
+		Priority:        p.Priority,
+		Headers:         headers,
+		Body:            body,
 	}
 	if p.Timestamp != nil {
-		d.Timestamp = time.Unix(*p.Timestamp, 0)
+		delivery.Timestamp = time.Unix(*p.Timestamp, 0)
 	}
-	var err error
-	if d.Headers, err = decodeTable(in.Headers); err != nil {
-		return nil, fmt.Errorf("headers: %w", err)
-	}
-	return d, nil
+
+	return delivery
 }
 
+// newEncoder returns a JSON encoder that does not escape <, > and &.
 func newEncoder(to io.Writer) *json.Encoder {
 	encoder := json.NewEncoder(to)
 	encoder.SetEscapeHTML(false)
 	return encoder
 }
 
+// marshal is like json.Marshal, but does not escape <, > and &.
 func marshal(value any) ([]byte, error) {
 	var b bytes.Buffer
 	err := newEncoder(&b).Encode(value)

@@ -20,10 +20,12 @@ const maxShortString = 255
 // text is any bytes: a JSON string if they are UTF-8, and otherwise {"base64": "..."}.
 type text []byte
 
+// notUTF8 is the JSON object for a text that a JSON string cannot hold.
 type notUTF8 struct {
 	Base64 []byte `json:"base64"`
 }
 
+// MarshalJSON writes a JSON string if t is UTF-8, and otherwise {"base64": "..."}.
 func (t text) MarshalJSON() ([]byte, error) {
 	if utf8.Valid(t) {
 		return marshal(string(t))
@@ -31,19 +33,24 @@ func (t text) MarshalJSON() ([]byte, error) {
 	return marshal(notUTF8{t})
 }
 
+// UnmarshalJSON accepts a JSON string or {"base64": "..."}.
 func (t *text) UnmarshalJSON(raw []byte) error {
 	if raw[0] == '"' {
-		s, err := decode[string](raw)
-		*t = text(s)
+		plain, err := decode[string](raw)
+		*t = text(plain)
 		return err
 	}
+
 	encoded, err := decode[notUTF8](raw)
-	if *t = encoded.Base64; err != nil || len(*t) == 0 {
+	*t = encoded.Base64
+	if err != nil || len(*t) == 0 {
 		return errors.New(`a text must be a string or {"base64": "..."}`)
 	}
+
 	return nil
 }
 
+// encodeTable converts an AMQP table to [name, value] pairs, sorted by name.
 func encodeTable(t broker.Table) [][2]any {
 	pairs := [][2]any{}
 	for _, name := range slices.Sorted(maps.Keys(t)) {
@@ -52,22 +59,22 @@ func encodeTable(t broker.Table) [][2]any {
 	return pairs
 }
 
-// encodeValue writes numbers as strings, which other JSON tools do not round.
+// encodeValue converts an AMQP value to a JSON value from which decodeValue can restore its exact type.
+// Numbers become strings, so that other JSON tools do not round them.
 func encodeValue(value any) any {
-	typed := func(name string, v any) any { return map[string]any{name: v} }
 	switch v := value.(type) {
 	case nil, bool:
 		return v
 	case string:
 		return text(v)
 	case []byte:
-		return typed("bytes", text(v))
+		return withType("bytes", text(v))
 	case time.Time:
-		return typed("timestamp", fmt.Sprint(v.Unix()))
+		return withType("timestamp", fmt.Sprint(v.Unix()))
 	case broker.Decimal:
-		return typed("decimal", [2]int32{v.Value, int32(v.Scale)})
+		return withType("decimal", [2]int32{v.Value, int32(v.Scale)})
 	case broker.Table:
-		return typed("table", encodeTable(v))
+		return withType("table", encodeTable(v))
 	case []any:
 		elements := make([]any, len(v))
 		for i, element := range v {
@@ -75,68 +82,95 @@ func encodeValue(value any) any {
 		}
 		return elements
 	case float32:
-		if v != v {
-			return typed("nan32", fmt.Sprint(math.Float32bits(v)))
+		if math.IsNaN(float64(v)) {
+			return withType("nan32", fmt.Sprint(math.Float32bits(v)))
 		}
 	case float64:
 		if math.IsNaN(v) {
-			return typed("nan64", fmt.Sprint(math.Float64bits(v)))
+			return withType("nan64", fmt.Sprint(math.Float64bits(v)))
 		}
 	}
-	return typed(fmt.Sprintf("%T", value), fmt.Sprint(value))
+
+	// Every other number is named by its Go type, as in {"int32": "7"}.
+	return withType(fmt.Sprintf("%T", value), fmt.Sprint(value))
 }
 
+// withType returns the JSON object {typeName: value}.
+func withType(typeName string, value any) any {
+	return map[string]any{typeName: value}
+}
+
+// decode parses JSON as a value of type T.
 func decode[T any](raw []byte) (value T, err error) {
 	err = json.Unmarshal(raw, &value)
 	return value, err
 }
 
+// decodeTable restores an AMQP table from a JSON list of [name, value] pairs.
 func decodeTable(raw []byte) (broker.Table, error) {
+	isNoPair := func(pair []json.RawMessage) bool { return len(pair) != 2 }
 	pairs, err := decode[[][]json.RawMessage](raw)
-	if err != nil || slices.ContainsFunc(pairs, func(pair []json.RawMessage) bool { return len(pair) != 2 }) {
+	if err != nil || slices.ContainsFunc(pairs, isNoPair) {
 		return nil, errors.New("a table must be a list of [name, value]")
 	}
+
 	table := make(broker.Table, len(pairs))
 	for _, pair := range pairs {
 		name, err := decode[text](pair[0])
 		if err != nil || len(name) > maxShortString {
 			return nil, fmt.Errorf("a name must be a text of at most %d bytes", maxShortString)
 		}
-		if table[string(name)], err = decodeValue(pair[1]); err != nil {
+
+		value, err := decodeValue(pair[1])
+		if err != nil {
 			return nil, fmt.Errorf("%q: %w", name, err)
 		}
+		table[string(name)] = value
 	}
+
 	return table, nil
 }
 
+// decodeValue restores the AMQP value that encodeValue has converted. raw must be valid JSON.
 func decodeValue(raw json.RawMessage) (any, error) {
 	switch raw[0] {
-	case 'n', 't', 'f', '"':
+	case 'n', 't', 'f', '"': // null, true, false or a string
 		return decode[any](raw)
 	case '[':
-		elements, err := decode[[]json.RawMessage](raw)
-		values := make([]any, len(elements))
-		for i := 0; i < len(values) && err == nil; i++ {
-			values[i], err = decodeValue(elements[i])
-		}
-		return values, err
+		return decodeArray(raw)
 	}
-	if typed, err := decode[map[string]json.RawMessage](raw); err == nil && len(typed) == 1 {
-		for name, value := range typed {
-			return decodeTyped(name, value)
-		}
+
+	// Anything else must be an object with a single member, whose name is the type.
+	object, err := decode[map[string]json.RawMessage](raw)
+	if err != nil || len(object) != 1 {
+		return nil, errors.New(`a number needs its type, as in {"int32": "7"}`)
 	}
-	return nil, errors.New(`a number needs its type, as in {"int32": "7"}`)
+
+	typeName := slices.Collect(maps.Keys(object))[0]
+	return decodeTyped(typeName, object[typeName])
 }
 
-func decodeTyped(name string, raw json.RawMessage) (any, error) {
-	switch name {
-	case "base64":
-		b, err := decode[[]byte](raw)
-		return string(b), err
+// decodeArray restores an AMQP array. It stops at the first invalid element.
+func decodeArray(raw json.RawMessage) ([]any, error) {
+	elements, err := decode[[]json.RawMessage](raw)
+
+	values := make([]any, len(elements))
+	for i := 0; i < len(values) && err == nil; i++ {
+		values[i], err = decodeValue(elements[i])
+	}
+
+	return values, err
+}
+
+// decodeTyped restores the AMQP value that was written as {typeName: raw}.
+func decodeTyped(typeName string, raw json.RawMessage) (any, error) {
+	switch typeName {
+	case "base64": // a string that is not UTF-8
+		content, err := decode[[]byte](raw)
+		return string(content), err
 	case "bytes":
-		t, err := decode[text](raw)
-		return []byte(t), err
+		content, err := decode[text](raw)
+		return []byte(content), err
 	case "table":
 		return decodeTable(raw)
 	case "decimal":
@@ -146,13 +180,16 @@ func decodeTyped(name string, raw json.RawMessage) (any, error) {
 		}
 		return broker.Decimal{Value: parts[0], Scale: uint8(parts[1])}, nil
 	}
+
 	digits, err := decode[string](raw)
 	if err != nil {
-		return nil, fmt.Errorf("the value of %q must be in quotes", name)
+		return nil, fmt.Errorf("the value of %q must be in quotes", typeName)
 	}
-	return decodeNumber(name, digits)
+
+	return decodeNumber(typeName, digits)
 }
 
+// decodeNumber parses digits as a value of the named type. For a NaN, the digits are its bit pattern.
 func decodeNumber(name, digits string) (any, error) {
 	raw := []byte(digits)
 	switch name {

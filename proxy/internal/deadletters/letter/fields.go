@@ -19,87 +19,100 @@ type Field struct {
 	Value string `json:"value"`
 }
 
-// Note returns a text that rabbitonce added to the dead letter, by its header's name without the prefix.
-func Note(l republish.DeadLetter, name string) string {
-	text, _ := l.Headers[republish.HeaderPrefix+name].(string)
+// Annotation returns the text of a header that rabbitonce added to the dead letter, or "". name is without the prefix.
+func Annotation(dead republish.DeadLetter, name string) string {
+	text, _ := dead.Headers[republish.HeaderPrefix+name].(string)
 	return text
 }
 
 // Status returns the HTTP status of the last answer, or 0.
-func Status(l republish.DeadLetter) int {
-	status, _ := l.Headers[republish.HeaderPrefix+"status"].(int64)
+func Status(dead republish.DeadLetter) int {
+	status, _ := dead.Headers[republish.HeaderPrefix+"status"].(int64)
 	return int(status)
 }
 
-// Properties returns the properties that the original message had.
-func Properties(l republish.DeadLetter) []Field {
-	m := Original(l)
-	all := []Field{
-		{"exchange", m.Exchange},
-		{"routing_key", m.RoutingKey},
-		{"message_id", m.MessageId},
-		{"correlation_id", m.CorrelationId},
-		{"type", m.Type},
-		{"content_type", m.ContentType},
-		{"content_encoding", m.ContentEncoding},
-		{"reply_to", m.ReplyTo},
-		{"expiration", m.Expiration},
-		{"user_id", m.UserId},
-		{"app_id", m.AppId},
+// Properties returns the exchange, the routing key and the properties of the original message, if they are set.
+func Properties(dead republish.DeadLetter) []Field {
+	original := Original(dead)
+	fields := []Field{
+		{"exchange", original.Exchange},
+		{"routing_key", original.RoutingKey},
+		{"message_id", original.MessageId},
+		{"correlation_id", original.CorrelationId},
+		{"type", original.Type},
+		{"content_type", original.ContentType},
+		{"content_encoding", original.ContentEncoding},
+		{"reply_to", original.ReplyTo},
+		{"expiration", original.Expiration},
+		{"user_id", original.UserId},
+		{"app_id", original.AppId},
 	}
-	if m.Priority != 0 {
-		all = append(all, Field{"priority", strconv.Itoa(int(m.Priority))})
+
+	if original.Priority != 0 {
+		fields = append(fields, Field{"priority", strconv.Itoa(int(original.Priority))})
 	}
-	if !m.Timestamp.IsZero() {
-		all = append(all, Field{"timestamp", valueText(m.Timestamp)})
+	if !original.Timestamp.IsZero() {
+		fields = append(fields, Field{"timestamp", formatValue(original.Timestamp)})
 	}
-	return slices.DeleteFunc(all, func(f Field) bool { return f.Value == "" })
+
+	return slices.DeleteFunc(fields, func(f Field) bool { return f.Value == "" })
 }
 
-// Headers returns the headers that the original message had, by name.
-func Headers(l republish.DeadLetter) []Field {
-	all, plain := []Field{}, republish.PlainHeaders(l.Original().Headers)
-	for _, name := range slices.Sorted(maps.Keys(plain)) {
+// Headers returns the headers of the original message, sorted by name. It leaves out those that rabbitonce added.
+func Headers(dead republish.DeadLetter) []Field {
+	headers := republish.PlainHeaders(dead.Original().Headers)
+
+	fields := []Field{}
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		if !strings.HasPrefix(name, republish.HeaderPrefix) {
-			all = append(all, Field{name, valueText(plain[name])})
+			fields = append(fields, Field{name, formatValue(headers[name])})
 		}
 	}
-	return all
+
+	return fields
 }
 
-func valueText(value any) string {
+// formatValue formats the value of a header or a property. Tables and arrays are shown as JSON.
+func formatValue(value any) string {
 	switch v := value.(type) {
 	case time.Time:
 		return v.UTC().Format(time.RFC3339)
+
 	case []byte:
 		if utf8.Valid(v) {
 			return string(v)
 		}
 		return fmt.Sprintf("%#x", v)
+
 	case map[string]any, []any, nil:
 		var text strings.Builder
 		encoder := json.NewEncoder(&text)
 		encoder.SetEscapeHTML(false)
-		if encoder.Encode(readable(v)) == nil { // it refuses NaN
+
+		err := encoder.Encode(bytesToText(v)) // fails for NaN, which JSON does not have
+		if err == nil {
 			return strings.TrimSpace(text.String())
 		}
 	}
+
 	return fmt.Sprint(value)
 }
 
-// readable replaces the bytes within a table or an array, which JSON would encode in base64.
-func readable(value any) any {
+// bytesToText replaces every byte slice within value by text, because JSON would encode it in base64. It changes tables
+// and arrays in place, so value must be a copy, as republish.PlainHeaders returns.
+func bytesToText(value any) any {
 	switch v := value.(type) {
 	case []byte:
-		return valueText(v)
-	case map[string]any: // PlainHeaders has copied it
+		return formatValue(v)
+	case map[string]any:
 		for name, field := range v {
-			v[name] = readable(field)
+			v[name] = bytesToText(field)
 		}
 	case []any:
 		for i, element := range v {
-			v[i] = readable(element)
+			v[i] = bytesToText(element)
 		}
 	}
+
 	return value
 }

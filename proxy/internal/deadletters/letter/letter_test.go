@@ -88,14 +88,14 @@ func TestBodies(t *testing.T) {
 	pack := func(packing, content string) string { return string(Body{Unpacked: packing}.Pack([]byte(content))) }
 	deep := strings.Repeat("[", 5000) + strings.Repeat("]", 5000)
 	for body, want := range map[string]Body{
-		"":                                 {Form: FormText},
-		"x^2":                              {Form: FormText, Text: "x^2"},
-		`{"n":1.10}`:                       {Form: FormJSON, Text: "{\n  \"n\": 1.10\n}"},
-		deep:                               {Form: FormJSON, Text: deep},
-		"\x00\xff":                         {Form: FormHex, Text: "00000000  00 ff" + strings.Repeat(" ", 45) + "|..|\n"},
-		pack("gzip", "[]"):                 {Form: FormJSON, Text: "[]", Unpacked: "gzip"},
-		pack("deflate", "plain"):           {Form: FormText, Text: "plain", Unpacked: "deflate"},
-		"a" + strings.Repeat("ü", maxText): {Form: FormText, Text: "a" + strings.Repeat("ü", maxText/2-1), Cut: true},
+		"":                                      {Format: FormatText},
+		"x^2":                                   {Format: FormatText, Text: "x^2"},
+		`{"n":1.10}`:                            {Format: FormatJSON, Text: "{\n  \"n\": 1.10\n}"},
+		deep:                                    {Format: FormatJSON, Text: deep},
+		"\x00\xff":                              {Format: FormatHex, Text: "00000000  00 ff" + strings.Repeat(" ", 45) + "|..|\n"},
+		pack("gzip", "[]"):                      {Format: FormatJSON, Text: "[]", Unpacked: "gzip"},
+		pack("deflate", "plain"):                {Format: FormatText, Text: "plain", Unpacked: "deflate"},
+		"a" + strings.Repeat("ü", maxTextBytes): {Format: FormatText, Text: "a" + strings.Repeat("ü", maxTextBytes/2-1), Truncated: true},
 	} {
 		got := BodyOf(sample(body, nil))
 		got.Content, got.Size = nil, 0

@@ -15,20 +15,29 @@ type Name [6]byte
 // Names is a set of names.
 type Names map[Name]bool
 
-// NameOf hashes the source queue, ID, reason, time and body of l. Without an ID, its headers and routing tell it from others too.
-func NameOf(l republish.DeadLetter) Name {
+// NameOf returns the name of a dead letter: a hash of its source queue, ID, reason, time and body. If it has no ID,
+// its routing and headers are hashed too, to tell it from other messages.
+func NameOf(dead republish.DeadLetter) Name {
 	hash := sha256.New()
-	_, _ = fmt.Fprintf(hash, "%q %q %q %d.%d ", l.Queue, l.ID, l.Reason, l.DeadAt.Unix(), l.DeadAt.Nanosecond())
-	if l.ID == "" {
-		m := l.Original()
-		_, _ = fmt.Fprintf(hash, "%q %q %q %q %v ", m.Exchange, m.RoutingKey, m.Type, m.CorrelationId, m.Headers)
+	_, _ = fmt.Fprintf(hash, "%q %q %q %d.%d ",
+		dead.Queue, dead.ID, dead.Reason, dead.DeadAt.Unix(), dead.DeadAt.Nanosecond())
+
+	if dead.ID == "" {
+		original := dead.Original()
+		_, _ = fmt.Fprintf(hash, "%q %q %q %q %v ",
+			original.Exchange, original.RoutingKey, original.Type, original.CorrelationId, original.Headers)
 	}
-	hash.Write(l.Body)
+
+	hash.Write(dead.Body)
 	return Name(hash.Sum(nil))
 }
 
-// MayBeTwins reports whether dead letters with the name of l can be different messages. The broker's time has only seconds.
-func MayBeTwins(l republish.DeadLetter) bool { return l.ID == "" && (l.ByBroker || l.DeadAt.IsZero()) }
+// HasAmbiguousName reports whether another dead letter with the same name could be a different message, not a copy.
+// That is so if neither an ID nor a precise time tells them apart.
+func HasAmbiguousName(dead republish.DeadLetter) bool {
+	lacksPreciseTime := dead.ByBroker || dead.DeadAt.IsZero() // the broker's time has only seconds
+	return dead.ID == "" && lacksPreciseTime
+}
 
 // ParseName reads the text of a Name, or returns a UsageError.
 func ParseName(text string) (Name, error) {
@@ -39,6 +48,7 @@ func ParseName(text string) (Name, error) {
 	return Name(raw), nil
 }
 
+// String returns the name as 12 hexadecimal digits.
 func (n Name) String() string { return hex.EncodeToString(n[:]) }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -12,10 +12,13 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Option is a condition of a Selector, as a flag or a query parameter. Help is in the syntax of package flag.
-type Option struct{ Name, Help string }
+// Option is a condition of a Selector, as a flag or a query parameter.
+type Option struct {
+	Name string
+	Help string // in the syntax of package flag
+}
 
-// Options lists what Selector.Set takes.
+// Options lists the conditions that Selector.Set accepts.
 func Options() []Option {
 	return []Option{
 		{"reason", "select only these `reasons`, comma-separated: " + strings.Join(republish.RedriveReasons(), ", ")},
@@ -30,13 +33,16 @@ func Options() []Option {
 	}
 }
 
+// groupKey matches a result of Kind.Key.
 var groupKey = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
-// Set adds the condition of one of Options. Lists grow with each call. The error does not name the option.
+// Set parses text as the value of one of Options, and adds that condition. An option that takes a list can be set
+// repeatedly, which extends the list. The error does not name the option.
 func (s *Selector) Set(option, text string) (err error) {
 	if text == "" { // an unset variable in a script must not select everything
 		return errors.New("it is empty")
 	}
+
 	switch option {
 	case "id-contains":
 		s.IDPart = text
@@ -47,44 +53,65 @@ func (s *Selector) Set(option, text string) (err error) {
 	case "until":
 		s.Until, err = parseTime(text)
 	default:
-		var entries []string
-		entries, err = SplitList(text)
-		for i := 0; i < len(entries) && err == nil; i++ {
-			err = s.add(option, entries[i])
-		}
+		err = s.addList(option, text)
 	}
+
 	return err
 }
 
-func (s *Selector) add(option, entry string) error {
+// addList adds the entries of a comma-separated list to an option. It stops at the first invalid entry.
+func (s *Selector) addList(option, list string) error {
+	entries, err := SplitList(list)
+	if err != nil {
+		return err
+	}
+
+	for _, entry := range entries {
+		if err := s.addEntry(option, entry); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// addEntry adds one value to an option that takes a list. After an error, the selector may hold the invalid value.
+func (s *Selector) addEntry(option, entry string) error {
 	switch option {
 	case "reason":
 		s.Reasons = append(s.Reasons, entry)
 		return CheckReason(entry)
+
 	case "id":
 		s.IDs = append(s.IDs, entry)
+		return nil
+
 	case "status":
 		status, err := strconv.Atoi(entry)
 		if err != nil || status < 100 || status > 999 {
 			return fmt.Errorf("%q is not an HTTP status, such as 422", entry)
 		}
 		s.Statuses = append(s.Statuses, status)
+		return nil
+
 	case "group":
 		if !groupKey.MatchString(entry) {
 			return fmt.Errorf("%q is not a group: use the 8 digits that the list of groups shows", entry)
 		}
 		s.Groups = append(s.Groups, entry)
+		return nil
+
 	case "name":
-		name, err := ParseName(entry)
 		if s.Names == nil {
 			s.Names = Names{}
 		}
+		name, err := ParseName(entry)
 		s.Names[name] = true
 		return err
+
 	default:
 		return errors.New("there is no such option")
 	}
-	return nil
 }
 
 // CheckReason fails for a reason that no dead letter can have.
@@ -97,27 +124,41 @@ func CheckReason(reason string) error {
 
 // SplitList splits a comma-separated list. A comma within an entry is written \,.
 func SplitList(text string) (entries []string, err error) {
-	const escaped = "\x00" // cannot occur in a command-line argument
-	for part := range strings.SplitSeq(strings.ReplaceAll(text, `\,`, escaped), ",") {
-		if part == "" {
+	// Hide the escaped commas from the split, behind a byte that cannot occur in a command-line argument.
+	const placeholder = "\x00"
+	text = strings.ReplaceAll(text, `\,`, placeholder)
+
+	for entry := range strings.SplitSeq(text, ",") {
+		if entry == "" {
 			return nil, errors.New("an entry of the list is empty")
 		}
-		entries = append(entries, strings.ReplaceAll(part, escaped, ","))
+		entries = append(entries, strings.ReplaceAll(entry, placeholder, ","))
 	}
+
 	return entries, nil
 }
 
+// parseTime parses a time, a date, or an age such as 90m or 7d, which is counted back from now.
 func parseTime(text string) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil && t.Year() >= 1970 {
-			return t, nil
+		parsed, err := time.Parse(layout, text)
+		if err == nil && parsed.Year() >= 1970 {
+			return parsed, nil
 		}
 	}
-	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+
+	age, err := time.ParseDuration(text)
+	if err == nil && age >= 0 {
 		return time.Now().Add(-age), nil
 	}
-	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 14); err == nil && strings.HasSuffix(text, "d") {
+
+	const dayBits = 14 // allows about 45 years
+	digits, inDays := strings.CutSuffix(text, "d")
+	days, err := strconv.ParseUint(digits, 10, dayBits)
+	if err == nil && inDays {
 		return time.Now().Add(-time.Duration(days) * 24 * time.Hour), nil
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time: use 2026-03-01T09:00:00Z, 2026-03-01, or an age such as 90m or 7d", text)
+
+	return time.Time{}, fmt.Errorf(
+		"%q is not a time: use 2026-03-01T09:00:00Z, 2026-03-01, or an age such as 90m or 7d", text)
 }

@@ -3,7 +3,6 @@ package letter
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -11,45 +10,85 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// mentions reports whether text occurs in what a stranger wrote into l. Our times and tokens would match a number by chance.
-func mentions(l republish.DeadLetter, text string) bool {
-	text = strings.ToLower(text)
-	spellings := [][]byte{[]byte(text)}
-	if escaped := asInJSON(text); escaped != text {
-		spellings = append(spellings, []byte(escaped))
-	}
-	has := func(s string) bool { return containsLower([]byte(s), spellings) }
-	m := Original(l)
-	return slices.ContainsFunc([]string{l.ID, Note(l, "response"), Note(l, "error"), m.MessageId, m.CorrelationId, m.Type, m.RoutingKey}, has) ||
-		slices.ContainsFunc(Headers(l), func(f Field) bool { return has(f.Value) }) ||
-		containsLower(unpack(m).Content, spellings)
-}
+// containsText reports whether text occurs in the message, the service's response or the error, ignoring case.
+// The times and tokens that rabbitonce added are not searched, because they would match a number by chance.
+func containsText(dead republish.DeadLetter, text string) bool {
+	term := newSearchTerm(text)
+	original := Original(dead)
 
-// asInJSON spells text as PHP's json_encode does.
-func asInJSON(text string) string {
-	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(text)) {
-		switch {
-		case unit >= utf8.RuneSelf:
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		case unit == '/':
-			b.WriteString(`\/`)
-		default:
-			b.WriteByte(byte(unit))
-		}
+	values := []string{
+		dead.ID,
+		Annotation(dead, "response"),
+		Annotation(dead, "error"),
+		original.MessageId,
+		original.CorrelationId,
+		original.Type,
+		original.RoutingKey,
 	}
-	return b.String()
-}
-
-// containsLower searches content in lower case, in overlapping windows, so that a large body is not copied.
-func containsLower(content []byte, spellings [][]byte) bool {
-	const step = 64 << 10
-	overlap := utf8.UTFMax * len(spellings[len(spellings)-1])
-	for start := 0; start < len(content); start += step {
-		window := bytes.ToLower(content[start:min(start+step+overlap, len(content))])
-		if slices.ContainsFunc(spellings, func(s []byte) bool { return bytes.Contains(window, s) }) {
+	for _, value := range values {
+		if term.occursIn([]byte(value)) {
 			return true
 		}
 	}
+
+	for _, header := range Headers(dead) {
+		if term.occursIn([]byte(header.Value)) {
+			return true
+		}
+	}
+
+	return term.occursIn(unpack(original).Content)
+}
+
+// searchTerm is a text to search for.
+type searchTerm struct {
+	spellings [][]byte // in lower case; the longest is last
+}
+
+// newSearchTerm returns a term that matches text both as it is typed and as it is escaped in JSON.
+func newSearchTerm(text string) searchTerm {
+	text = strings.ToLower(text)
+	spellings := [][]byte{[]byte(text)}
+
+	if escaped := escapeLikePHP(text); escaped != text {
+		spellings = append(spellings, []byte(escaped))
+	}
+
+	return searchTerm{spellings: spellings}
+}
+
+// occursIn reports whether content contains the term, ignoring case. It converts one window at a time to lower case,
+// so that a large body is not copied whole. The windows overlap, so that a match across a boundary is found.
+func (t searchTerm) occursIn(content []byte) bool {
+	const windowSize = 64 << 10
+	longest := t.spellings[len(t.spellings)-1]
+	overlap := utf8.UTFMax * len(longest)
+
+	for start := 0; start < len(content); start += windowSize {
+		window := bytes.ToLower(firstBytes(content[start:], windowSize+overlap))
+		for _, spelling := range t.spellings {
+			if bytes.Contains(window, spelling) {
+				return true
+			}
+		}
+	}
+
 	return false
+}
+
+// escapeLikePHP escapes slashes and characters outside ASCII, as PHP's json_encode does.
+func escapeLikePHP(text string) string {
+	var escaped strings.Builder
+	for _, unit := range utf16.Encode([]rune(text)) {
+		switch {
+		case unit >= utf8.RuneSelf:
+			fmt.Fprintf(&escaped, `\u%04x`, unit)
+		case unit == '/':
+			escaped.WriteString(`\/`)
+		default:
+			escaped.WriteByte(byte(unit))
+		}
+	}
+
+	return escaped.String()
 }

@@ -23,21 +23,59 @@ type Selector struct {
 
 // IsZero reports whether s has no condition.
 func (s Selector) IsZero() bool {
-	return len(s.Reasons)+len(s.Statuses)+len(s.IDs)+len(s.IDPart)+len(s.Text)+len(s.Groups) == 0 &&
-		s.Since.IsZero() && s.Until.IsZero() && s.Names == nil
+	return len(s.Reasons) == 0 &&
+		len(s.Statuses) == 0 &&
+		len(s.IDs) == 0 &&
+		s.IDPart == "" &&
+		s.Since.IsZero() &&
+		s.Until.IsZero() &&
+		s.Text == "" &&
+		len(s.Groups) == 0 &&
+		s.Names == nil
 }
 
-// Matches reports whether s selects l.
-func (s Selector) Matches(l republish.DeadLetter) bool {
-	return anyOrOneOf(s.Reasons, l.Reason) && anyOrOneOf(s.Statuses, Status(l)) &&
-		(len(s.IDs) == 0 || l.ID != "" && slices.Contains(s.IDs, l.ID)) && strings.Contains(l.ID, s.IDPart) &&
-		(s.Since.IsZero() || !l.DeadAt.Before(s.Since)) &&
-		(s.Until.IsZero() || !l.DeadAt.IsZero() && l.DeadAt.Before(s.Until)) &&
-		(s.Names == nil || s.Names[NameOf(l)]) &&
-		(len(s.Groups) == 0 || slices.Contains(s.Groups, KindOf(l).Key())) &&
-		(s.Text == "" || mentions(l, s.Text))
+// Matches reports whether a dead letter meets all conditions of s.
+func (s Selector) Matches(dead republish.DeadLetter) bool {
+	if !isAllowed(s.Reasons, dead.Reason) || !isAllowed(s.Statuses, Status(dead)) {
+		return false
+	}
+	if !s.matchesID(dead.ID) || !s.matchesTime(dead.DeadAt) {
+		return false
+	}
+
+	// The remaining conditions hash or search the message, so they come last.
+	if s.Names != nil && !s.Names[NameOf(dead)] {
+		return false
+	}
+	if len(s.Groups) > 0 && !slices.Contains(s.Groups, KindOf(dead).Key()) {
+		return false
+	}
+
+	return s.Text == "" || containsText(dead, s.Text)
 }
 
-func anyOrOneOf[T comparable](allowed []T, value T) bool {
+// matchesID applies IDs and IDPart. A list of IDs never selects a message that has no ID.
+func (s Selector) matchesID(messageID string) bool {
+	if len(s.IDs) > 0 && messageID == "" {
+		return false
+	}
+
+	return isAllowed(s.IDs, messageID) && strings.Contains(messageID, s.IDPart)
+}
+
+// matchesTime applies Since and Until. An unknown time, which is zero, meets neither condition.
+func (s Selector) matchesTime(deadAt time.Time) bool {
+	if !s.Since.IsZero() && deadAt.Before(s.Since) {
+		return false
+	}
+	if s.Until.IsZero() {
+		return true
+	}
+
+	return !deadAt.IsZero() && deadAt.Before(s.Until)
+}
+
+// isAllowed reports whether value is in the list. An empty list allows every value.
+func isAllowed[T comparable](allowed []T, value T) bool {
 	return len(allowed) == 0 || slices.Contains(allowed, value)
 }

@@ -10,145 +10,210 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// Dead letters that stay are held unacknowledged until the run ends, so that they are read only once and keep their position.
-// A long run must move them to the end of their queue before the broker's acknowledgement timeout, so it keeps them in memory.
-// Beyond these limits, it moves them at once.
+// Dead letters that stay in the queue are held unacknowledged until the pass ends, so that they are read only once and
+// keep their position. A long pass must move them to the end of the queue before the broker's acknowledgement timeout,
+// so it keeps them in memory. Beyond these limits, it moves them at once.
 const (
 	MaxHeld      = 2000
 	MaxHeldBytes = 4 << 20
 	maxHeldTime  = 10 * time.Minute // well below the default timeout
 )
 
-// MaxBatchBytes bounds the dead letters that are moved together.
+// MaxBatchBytes bounds the size of the dead letters that are moved together.
 const MaxBatchBytes = 1 << 20
 
-// letterList is dead letters in memory.
-type letterList struct {
-	letters []republish.DeadLetter
-	bytes   int
+// buffer is a list of dead letters that knows how much memory they take.
+type buffer struct {
+	deadLetters []republish.DeadLetter
+	bytes       int
 }
 
-func (s *letterList) add(l republish.DeadLetter) {
-	s.letters = append(s.letters, l)
-	s.bytes += broker.Footprint(l.Delivery)
+func (b *buffer) add(dead republish.DeadLetter) {
+	b.deadLetters = append(b.deadLetters, dead)
+	b.bytes += broker.Footprint(dead.Delivery)
 }
 
-type heldLetters struct {
-	letterList
-	since   time.Time
-	expired bool // maxHeldTime has passed: no further dead letter is held
+// fits reports whether the buffer would stay within maxBytes if dead were added.
+func (b *buffer) fits(dead republish.DeadLetter, maxBytes int) bool {
+	return b.bytes+broker.Footprint(dead.Delivery) <= maxBytes
 }
 
-// takeExpired gives up all dead letters once maxHeldTime has passed, before the broker closes the channel.
-func (h *heldLetters) takeExpired() (letters []republish.DeadLetter) {
-	if len(h.letters) > 0 && time.Since(h.since) >= maxHeldTime {
-		letters, *h = h.letters, heldLetters{expired: true}
+// heldDeadLetters remembers the unacknowledged dead letters that a pass must move if it lasts too long.
+type heldDeadLetters struct {
+	buffer  buffer
+	since   time.Time // when the first was added
+	expired bool      // maxHeldTime has passed: no further dead letter is held
+}
+
+// tryAdd adds a dead letter. It returns false if the limit on time, number or size does not allow that.
+func (h *heldDeadLetters) tryAdd(dead republish.DeadLetter) bool {
+	count := len(h.buffer.deadLetters)
+	if h.expired || count >= MaxHeld || !h.buffer.fits(dead, MaxHeldBytes) {
+		return false
 	}
-	return letters
-}
 
-// IsShort reports whether n dead letters take so little time at this rate that a pass ends long before maxHeldTime.
-func IsShort(n int, rate float64) bool { return rate == 0 || float64(n)/rate < time.Minute.Seconds() }
-
-// tryHold holds l, unless a limit is reached or the broker could drop l when it is returned once more.
-func (p *Pass) tryHold(l republish.DeadLetter) bool {
-	h := &p.held
-	switch {
-	case broker.DeliveryCount(l.Delivery) >= broker.ReturnsLimit:
-		return false
-	case (p.ReadOnly || p.Short) && !l.DeadAt.After(p.start): // new dead letters are limited, so that the run ends
-		return true
-	case h.expired || len(h.letters) >= MaxHeld || h.bytes+broker.Footprint(l.Delivery) > MaxHeldBytes:
-		return false
-	case len(h.letters) == 0:
+	if count == 0 {
 		h.since = time.Now()
 	}
-	h.add(l)
+	h.buffer.add(dead)
 	return true
 }
 
-// followsMoved reports whether a dead letter that stays must be moved to remain behind those that were. That keeps the order only
-// if the run reads the whole queue.
-func (p *Pass) followsMoved() bool { return p.Limit == 0 && p.MovedToEnd > 0 }
+// takeExpired removes and returns all dead letters once maxHeldTime has passed, and returns nil before that.
+// The caller must move them before the broker closes the channel.
+func (h *heldDeadLetters) takeExpired() []republish.DeadLetter {
+	deadLetters := h.buffer.deadLetters
+	if len(deadLetters) == 0 || time.Since(h.since) < maxHeldTime {
+		return nil
+	}
 
-// keep holds or moves dead letters that stay.
-func (p *Pass) keep(abortCtx context.Context, letters ...republish.DeadLetter) error {
-	for _, l := range letters {
-		if p.kept++; !p.followsMoved() && p.tryHold(l) {
-			continue
+	*h = heldDeadLetters{expired: true}
+	return deadLetters
+}
+
+// IsShort reports whether a pass that handles n dead letters at this rate per second ends long before maxHeldTime.
+// The rate 0 is unlimited.
+func IsShort(n int, rate float64) bool {
+	return rate == 0 || float64(n)/rate < time.Minute.Seconds()
+}
+
+// survivesReturn reports whether a delivery can return to its queue once more without risking a delivery limit.
+func survivesReturn(delivery *broker.Delivery) bool {
+	return broker.DeliveryCount(delivery) < broker.ReturnsLimit
+}
+
+// tryHold leaves a dead letter unacknowledged, so that it returns to its place when the pass ends. It returns false if
+// the dead letter must be moved instead: a limit is reached, or the broker could drop it on its return.
+func (p *Pass) tryHold(dead republish.DeadLetter) bool {
+	if !survivesReturn(dead.Delivery) {
+		return false
+	}
+
+	// A quick pass never has to move what it holds, so it need not remember it. New arrivals always count towards
+	// the limits, so that the pass ends.
+	isQuick := p.ReadOnly || p.Short
+	if isQuick && !p.arrivedDuringPass(dead) {
+		return true
+	}
+
+	return p.held.tryAdd(dead)
+}
+
+func (p *Pass) arrivedDuringPass(dead republish.DeadLetter) bool {
+	return dead.DeadAt.After(p.start)
+}
+
+// mustMoveToKeepOrder reports whether all further dead letters that stay must follow those that were moved to the end
+// of the queue. That restores the order only if the pass reads the whole queue.
+func (p *Pass) mustMoveToKeepOrder() bool {
+	return p.Limit == 0 && p.MovedToEnd > 0
+}
+
+// keep leaves dead letters in their queue. It holds them if possible, and otherwise moves them to the end in batches.
+func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLetter) error {
+	for _, dead := range deadLetters {
+		p.kept++
+
+		if !p.mustMoveToKeepOrder() {
+			held := p.tryHold(dead)
+			if held {
+				continue
+			}
 		}
-		if p.toMove.bytes+broker.Footprint(l.Delivery) > MaxBatchBytes { // a large one goes alone: the broker may refuse its size
+
+		// A large dead letter gets a batch of its own, because the broker may refuse its size.
+		if !p.toMove.fits(dead, MaxBatchBytes) {
 			if err := p.moveToEnd(abortCtx); err != nil {
 				return err
 			}
 		}
-		p.toMove.add(l)
+		p.toMove.add(dead)
 	}
-	if p.toMove.bytes < MaxBatchBytes && p.MovedToEnd > 0 { // the first goes alone: if moving fails, few others are returned
-		return nil
+
+	// The first move does not wait for a full batch. If moving fails, only few dead letters are then returned.
+	isFirstMove := p.MovedToEnd == 0
+	if isFirstMove || p.toMove.bytes >= MaxBatchBytes {
+		return p.moveToEnd(abortCtx)
 	}
-	return p.moveToEnd(abortCtx)
+
+	return nil
 }
 
-// keepUnread takes what was read ahead when a run ends early. Its return counts towards a delivery limit like any other.
-func (p *Pass) keepUnread(abortCtx context.Context) (moveErr error) {
+// keepReadAhead keeps the deliveries that were read ahead when a pass ends early, because their return counts towards a
+// delivery limit like any other. Once a move has failed, it only counts the remaining deliveries.
+func (p *Pass) keepReadAhead(abortCtx context.Context) error {
+	var moveErr error
 	for {
-		d, err := p.source.TakeAhead()
-		if d == nil || err != nil {
+		delivery, err := p.source.TakeAhead()
+		if delivery == nil || err != nil {
 			return errors.Join(moveErr, err)
 		}
-		if p.unacked++; moveErr == nil {
-			moveErr = p.keepUnlisted(abortCtx, d)
+
+		p.unacked++
+		if moveErr == nil {
+			moveErr = p.keepUnvisited(abortCtx, delivery)
 		}
 	}
 }
 
-// keepUnlisted keeps a dead letter that the run does not look at.
-func (p *Pass) keepUnlisted(abortCtx context.Context, d *broker.Delivery) error {
-	if broker.DeliveryCount(d) < broker.ReturnsLimit {
+// keepUnvisited keeps a dead letter that the pass has received but does not visit. Nothing needs to be done unless its
+// return to the queue could exceed a delivery limit.
+func (p *Pass) keepUnvisited(abortCtx context.Context, delivery *broker.Delivery) error {
+	if survivesReturn(delivery) {
 		return nil
 	}
-	return p.keep(abortCtx, republish.ReadDeadLetter(d, republish.Identifier(p.Queue.Dedup)))
+
+	dead := republish.ReadDeadLetter(delivery, republish.Identifier(p.Queue.Dedup))
+	return p.keep(abortCtx, dead)
 }
 
-// flushAcks reads on until closing the source loses no ack. That takes at most two dead letters.
+// flushAcks makes sure that closing the source loses no ack. A quorum queue's channel may hold acks back until the next
+// read, so flushAcks reads and keeps further dead letters, at most two.
 func (p *Pass) flushAcks(abortCtx context.Context) error {
 	for !p.source.CanClose() {
-		d, ok, err := p.source.Take()
+		delivery, ok, err := p.source.Take()
 		if err != nil {
 			return fmt.Errorf("the last acknowledgements may be lost, which leaves copies: %w", err)
 		}
 		if !ok {
 			continue
 		}
+
 		p.unacked++
-		if err := errors.Join(p.keepUnlisted(abortCtx, d), p.moveToEnd(abortCtx)); err != nil {
+		keepErr := p.keepUnvisited(abortCtx, delivery)
+		moveErr := p.moveToEnd(abortCtx)
+		if err := errors.Join(keepErr, moveErr); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
-// moveToEnd publishes p.toMove to the dead-letter queue, and then acknowledges the originals.
+// moveToEnd publishes copies of the batch p.toMove to the dead-letter queue, and then acknowledges the originals.
 func (p *Pass) moveToEnd(abortCtx context.Context) error {
-	letters := p.toMove.letters
-	if len(letters) == 0 {
+	batch := p.toMove.deadLetters
+	if len(batch) == 0 {
 		return nil
 	}
-	p.toMove = letterList{}
-	copies := make([]broker.Publishing, len(letters))
-	for i, l := range letters {
-		copies[i] = l.Moved()
+	p.toMove = buffer{}
+
+	copies := make([]broker.Publishing, len(batch))
+	for i, dead := range batch {
+		copies[i] = dead.Moved()
 	}
 	if err := p.publisher.PublishAll(abortCtx, p.Queue.DeadLetterQueue, copies); err != nil {
-		return fmt.Errorf("%d dead letter(s) stay where they are, and may have a copy at the end of the queue: %w", len(letters), err)
+		return fmt.Errorf("%d dead letter(s) stay where they are, and may have a copy at the end of the queue: %w",
+			len(batch), err)
 	}
-	for _, l := range letters {
-		if err := p.source.Ack(l.DeliveryTag); err != nil {
+
+	for _, dead := range batch {
+		if err := p.source.Ack(dead.DeliveryTag); err != nil {
 			return fmt.Errorf("acknowledge dead letters that now have a copy at the end of the queue: %w", err)
 		}
 		p.unacked--
 		p.MovedToEnd++
 	}
+
 	return nil
 }

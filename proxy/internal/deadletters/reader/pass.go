@@ -25,44 +25,43 @@ var (
 	ErrNoQueue = errors.New("it is declared with the first dead letter. If dead letters go elsewhere, set DEADLETTER_QUEUE")
 )
 
-// Pass is one run over a dead-letter queue.
+// Pass reads a dead-letter queue once. The caller sets Plan, calls Run, and finds the result in Counts.
 type Pass struct {
 	Plan
 	Counts
 
-	source    Source
-	publisher Publisher
-	counters
-	start   time.Time
-	toMove  letterList
-	held    heldLetters
-	results chan publishResult // has room for all publishes in flight
-	next    time.Time          // when the rate allows the next publish
-	ticks   <-chan time.Time
+	source        Source
+	publisher     Publisher
+	start         time.Time
+	progressTicks <-chan time.Time
+
+	selected int // dead letters that count towards Plan.Limit
+	unacked  int // deliveries that the pass has received and not acknowledged
+
+	// The dead letters that stay in the queue.
+	kept          int // held or moved
+	skippedInARow int // since the last one that left the queue
+	held          heldDeadLetters
+	toMove        buffer // the next batch for moveToEnd
+
+	// The dead letters that leave the queue.
+	inFlight     int                // publishes without a result
+	results      chan publishResult // has capacity for all publishes in flight
+	nextAllowed  time.Time          // when the rate allows the next one to leave
+	stuck        int                // compressed dead letters that could not be put back
+	lastStuckErr error
 }
 
 // Counts is what a pass has done so far.
 type Counts struct {
-	Letters     int // queue length at the start
+	Total       int // the length of the queue at the start
 	LookedAt    int
-	Settled     int // put back or removed
-	OtherQueues int // skipped: from another or an unknown queue
-	NotSelected int
-	DiedSince   int  // skipped: dead-lettered during the pass
-	MovedToEnd  int  // of those that stay
+	Settled     int  // put back or removed
+	OtherQueues int  // skipped: from another or an unknown queue
+	NotSelected int  // skipped: refused by Plan.Selects
+	Arrived     int  // skipped: dead-lettered during the pass
+	MovedToEnd  int  // still in the queue, but not in their old place
 	OtherReader bool // another client held dead letters, which the pass has not seen
-}
-
-// counters track the dead letters of a pass.
-type counters struct {
-	selected int // dead letters that count towards the limit
-	inFlight int // publishes without a result
-	unacked  int
-	skipped  int // in a row
-	kept     int // held or moved
-
-	stuck    int   // compressed ones that could not be put back
-	whyStuck error // of the last of them
 }
 
 // Source is the dead-letter queue. Deliveries that are not acknowledged return to it after the pass.
@@ -74,13 +73,14 @@ type Source interface {
 	CanClose() bool // false if an ack could be lost before the next Take
 }
 
-// Publisher returns once the broker has confirmed the message. It is safe for concurrent use.
+// Publisher publishes messages and waits until the broker has confirmed them. It is safe for concurrent use.
 type Publisher interface {
 	Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error
 	PublishAll(ctx context.Context, queue string, batch []broker.Publishing) error
 }
 
-// Connect returns a broker whose suggested set_permissions command does not revoke the access to the dead letters of q.
+// Connect returns the broker through which to read the dead letters of q. After a permission error, a broker suggests a
+// set_permissions command. This one includes the dead-letter queue, so that the command does not revoke access to it.
 func Connect(cfg *config.Config, q config.Queue) *broker.Broker {
 	b := broker.New(cfg)
 	b.Grants = func() broker.Grants { return broker.NeededGrants(cfg).Redriving(q.DeadLetterQueue) }
@@ -91,46 +91,74 @@ func Connect(cfg *config.Config, q config.Queue) *broker.Broker {
 func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	abortCtx, release := WithGrace(ctx)
 	defer release()
-	from, to := p.Queue.DeadLetterQueue, p.Queue.Name
-	b := Connect(cfg, p.Queue)
-	src, ready, err := b.OpenSource(ctx, from)
+
+	client := Connect(cfg, p.Queue)
+	source, ready, err := client.OpenSource(ctx, p.Queue.DeadLetterQueue)
 	if err != nil {
-		return explainMissing(err, from, ErrNoQueue)
+		return explainMissing(err, p.Queue.DeadLetterQueue, ErrNoQueue)
 	}
-	publisher := publish.New(b)
+	p.Total = ready
+
+	publisher := publish.New(client)
 	publisher.Alarm = p.Alarm
 	defer publisher.Close()
-	stop := context.AfterFunc(abortCtx, src.Abort) // an unresponsive broker must not block an interrupted command
-	defer stop()
-	if p.Letters = ready; p.NeedsQueue {
-		err = explainMissing(broker.CheckQueue(src.Conn, to, broker.AccessWrite), to, errors.New("create it first, nothing was put back"))
-	}
-	if err == nil {
-		p.Letters, p.OtherReader, err = src.Announce(ctx, p.Patience)
-	}
-	if err == nil {
-		err = explainMissing(p.Transfer(ctx, abortCtx, src, publisher), to, errors.New("it was deleted during the run. The remaining dead letters stay"))
-	}
-	switch closeErr := src.Close(abortCtx, p.unacked); {
-	case err == nil && closeErr != nil:
-		return fmt.Errorf("the last acknowledgements may be lost, which leaves messages in both queues; run it again: %w", closeErr)
-	case err != nil && !errors.Is(err, ErrInterrupted):
+
+	// An unresponsive broker must not block an interrupted command.
+	cancelAbort := context.AfterFunc(abortCtx, source.Abort)
+	defer cancelAbort()
+
+	err = p.checkAndTransfer(ctx, abortCtx, source, publisher)
+	closeErr := source.Close(abortCtx, p.unacked)
+
+	switch {
+	case errors.Is(err, ErrInterrupted):
+		return err
+	case err != nil:
 		return fmt.Errorf("stopped, nothing is lost, and it can be run again: %w", err)
+	case closeErr != nil:
+		return fmt.Errorf("the last acknowledgements may be lost, which leaves messages in both queues; run it again: %w",
+			closeErr)
+	default:
+		return nil
 	}
-	return err
 }
 
-// WithGrace returns a context that ends InterruptGrace after ctx, or on release.
+// checkAndTransfer checks the destination queue if the plan needs it, gives another reader time to end, and then
+// handles the dead letters.
+func (p *Pass) checkAndTransfer(ctx, abortCtx context.Context, source *broker.Source, publisher Publisher) (err error) {
+	destination := p.Queue.Name
+	if p.NeedsQueue {
+		if err := broker.CheckQueue(source.Conn, destination, broker.AccessWrite); err != nil {
+			return explainMissing(err, destination, errors.New("create it first, nothing was put back"))
+		}
+	}
+
+	p.Total, p.OtherReader, err = source.Announce(ctx, p.OtherReaderTimeout)
+	if err != nil {
+		return err
+	}
+
+	err = p.Transfer(ctx, abortCtx, source, publisher)
+	return explainMissing(err, destination, errors.New("it was deleted during the run. The remaining dead letters stay"))
+}
+
+// WithGrace returns a context that ends InterruptGrace after ctx has ended, or when release is called.
 func WithGrace(ctx context.Context) (abortCtx context.Context, release func()) {
 	abortCtx, abort := context.WithCancelCause(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
+
+	stopWatching := context.AfterFunc(ctx, func() {
 		_ = backoff.Sleep(abortCtx, InterruptGrace)
 		abort(ErrInterrupted)
 	})
-	return abortCtx, func() { stop(); abort(nil) }
+
+	return abortCtx, func() {
+		stopWatching()
+		abort(nil)
+	}
 }
 
-// explainMissing replaces the error for a missing queue, whose usual remedy is meant for a consumer.
+// explainMissing gives the error for a missing queue another remedy, because the usual one is meant for a consumer.
+// It returns any other error, and nil, unchanged.
 func explainMissing(err error, queue string, remedy error) error {
 	if broker.HasCode(err, broker.NotFound) {
 		return fmt.Errorf("the queue %s does not exist: %w", queue, remedy)

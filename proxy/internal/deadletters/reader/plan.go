@@ -1,7 +1,6 @@
 package reader
 
 import (
-	"cmp"
 	"math"
 	"time"
 
@@ -19,19 +18,27 @@ const (
 
 // Plan says what a pass does. Its functions are called by the goroutine of Run, except Alarm.
 type Plan struct {
-	Queue      config.Queue  // from Locate
-	NeedsQueue bool          // fail at once if the source queue is missing
-	ReadOnly   bool          // Visit keeps every dead letter
-	Short      bool          // see IsShort
-	Limit      int           // of visits; 0 is unlimited
-	Rate       float64       // of dead letters that leave, per second; 0 is unlimited and does not keep the order
-	Patience   time.Duration // how long to wait for another reader to end
+	Queue      config.Queue // the result of Locate
+	NeedsQueue bool         // fail at once if the source queue is missing
+	ReadOnly   bool         // promises that Visit keeps every dead letter
+	Short      bool         // promises that the pass ends soon: see IsShort
+	Limit      int          // the most dead letters to visit; 0 is unlimited
 
-	Selects  func(republish.DeadLetter) bool          // is asked for the dead letters of Queue that are older than the pass
-	Visit    func(republish.DeadLetter) (Step, error) // an error keeps the dead letter and ends the pass
-	Done     func(republish.DeadLetter)               // the dead letter has left
-	Progress func(elapsed time.Duration)              // once a second
-	Alarm    func(error)                              // the broker blocks publishers, or for nil no longer does
+	// Rate is how many dead letters may leave the queue per second. 0 is unlimited and does not keep the order.
+	Rate float64
+	// OtherReaderTimeout is how long to wait for another reader of the queue to end.
+	OtherReaderTimeout time.Duration
+
+	// Selects reports whether to visit a dead letter. It sees only those of Queue that are older than the pass.
+	Selects func(republish.DeadLetter) bool
+	// Visit decides what becomes of a selected dead letter. An error keeps the dead letter and ends the pass.
+	Visit func(republish.DeadLetter) (Step, error)
+	// Done is called when a dead letter has left the queue.
+	Done func(republish.DeadLetter)
+	// Progress is called once a second.
+	Progress func(elapsed time.Duration)
+	// Alarm is called with an error when the broker blocks publishers, and with nil when the block ends.
+	Alarm func(error)
 }
 
 // Step is what becomes of a dead letter.
@@ -46,24 +53,34 @@ func Keep() Step { return Step{} }
 // Remove deletes the dead letter, once all that were put back before it are confirmed.
 func Remove() Step { return Step{remove: true} }
 
-// PutBack publishes the message of l to the source queue, and then removes the dead letter. l may be the result of Replaced.
-func PutBack(l republish.DeadLetter) Step { return Step{putBack: &l} }
+// PutBack publishes the message to the source queue, and then removes its dead letter. To send a changed message,
+// pass the result of DeadLetter.Replaced.
+func PutBack(dead republish.DeadLetter) Step { return Step{putBack: &dead} }
 
-// Locate returns q with the dead-letter queue to read, which from overrides, or a UsageError.
+// Locate returns q with DeadLetterQueue set to the queue to read: from, or the configured queue if from is "".
+// It returns a UsageError if there is no such queue, or if it is the source queue itself.
 func Locate(q config.Queue, from string, syntax answer.Syntax) (config.Queue, error) {
-	switch q.DeadLetterQueue = cmp.Or(from, q.DeadLetterQueue); q.DeadLetterQueue {
+	if from != "" {
+		q.DeadLetterQueue = from
+	}
+
+	switch q.DeadLetterQueue {
 	case "":
-		return q, answer.Usagef("with DEADLETTER_MODE=reject, the broker routes the dead letters: name their queue with %sfrom", syntax.Prefix)
+		return q, answer.Usagef(
+			"with DEADLETTER_MODE=reject, the broker routes the dead letters: name their queue with %sfrom", syntax.Prefix)
 	case q.Name:
 		return q, answer.Usagef("%sfrom: %q is the destination of the redrive", syntax.Prefix, q.Name)
+	default:
+		return q, nil
 	}
-	return q, nil
 }
 
 // CheckRate returns a UsageError for an invalid Plan.Rate.
 func CheckRate(rate float64, syntax answer.Syntax) error {
-	if math.IsNaN(rate) || math.IsInf(rate, 0) || rate != 0 && rate < minRate {
+	tooLow := rate != 0 && rate < minRate
+	if tooLow || math.IsNaN(rate) || math.IsInf(rate, 0) {
 		return answer.Usagef("%srate: %v is out of range: use at least %v per second, or 0", syntax.Prefix, rate, minRate)
 	}
+
 	return nil
 }

@@ -28,11 +28,11 @@ func (s *stand) letters(action string, args ...string) string {
 	return got.out
 }
 
-func (s *stand) listLetters(args ...string) []deadletters.Letter {
+func (s *stand) listLetters(args ...string) []deadletters.Summary {
 	s.Helper()
 	var listing deadletters.Listing
 	s.Must(json.Unmarshal([]byte(s.letters("list", append(args, "--json", "--limit", "0")...)), &listing))
-	return listing.Letters
+	return listing.DeadLetters
 }
 
 // forBothDeadLetterQueues runs a test with a classic dead-letter queue, and with a quorum queue under a delivery limit of 2.

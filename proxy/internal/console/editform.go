@@ -1,0 +1,145 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/deadletters"
+)
+
+// The height of the editor, in lines.
+const (
+	minEditorRows = 4
+	maxEditorRows = 24
+)
+
+// editSection shows the editor, or explains why the dead letter cannot be edited here.
+func (p *deadLetterPage) editSection(lastAction *actionResult) g.Node {
+	rule := p.detail.Edit
+	if rule.Refusal != "" {
+		return sideNote("It cannot be corrected: " + answer.Sentence(rule.Refusal))
+	}
+
+	// A body that is not editable can still be sent unchanged under a new ID.
+	if p.editor.editable || rule.NewID != "" {
+		return p.editForm(lastAction)
+	}
+
+	return h.P(h.Class("aside"),
+		g.Text("This body is too large for the editor, or is not plain text. "+
+			"Download it, and send a corrected file with "),
+		h.Code(g.Text(p.queue.editCommand(p.detail.Name))),
+		g.Text("."),
+	)
+}
+
+// editForm shows the editor, collapsed. After a failed edit, it is open and has the text that the operator typed.
+func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
+	text := p.editor.text
+	editFailed := lastAction != nil && lastAction.draft != nil
+	if editFailed {
+		text = *lastAction.draft
+	}
+
+	rule := p.detail.Edit
+	label := "Correct and retry"
+	effect := "It is sent under the same ID, and this dead letter is removed."
+	if rule.NewID != "" {
+		label = "Send under a new ID"
+		effect = "It is sent under the ID " + rule.NewID + " (" + rule.Place + "), and this dead letter is removed."
+	}
+
+	form := h.Form(h.Method("post"), h.Action(p.url("/edit")),
+		hiddenFields("layout", p.editor.layout, "shown", digest(p.editor.text)),
+		g.If(p.editor.editable, bodyTextArea(text)),
+		warningBox(p.returnWarning),
+		warningBox(rule.Caution),
+		g.If(len(rule.Risks) > 0, risksCheckBox()),
+		buttonRow(
+			h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Send")),
+			h.Small(g.Text(effect)),
+		),
+	)
+
+	return h.Details(h.ID("editor"), g.If(editFailed, g.Attr("open")),
+		h.Summary(h.Class("button"), g.Text(label)),
+		form,
+	)
+}
+
+// bodyTextArea returns the field in which the operator edits the body. Its height follows the text, within limits.
+func bodyTextArea(text string) g.Node {
+	rows := strings.Count(text, "\n") + 2 // all lines, and a spare one
+	rows = max(rows, minEditorRows)
+	rows = min(rows, maxEditorRows)
+
+	return h.Textarea(
+		h.Name("body"),
+		h.Aria("label", "Corrected body"),
+		g.Attr("spellcheck", "false"),
+		h.Rows(strconv.Itoa(rows)),
+		g.Text("\n"+text), // HTML drops a first line break
+	)
+}
+
+// risksCheckBox makes the operator accept the risks that the page shows above the editor.
+func risksCheckBox() g.Node {
+	return h.P(h.Label(
+		h.Input(h.Type("checkbox"), h.Name("confirmed"), h.Value("1"), h.Required()),
+		g.Text(" I have read the warning above, and want this message processed as a new event"),
+	))
+}
+
+// editCommand returns the command line that replaces the body of a dead letter with a file.
+func (q *queue) editCommand(name deadletters.Name) string {
+	options := []string{"--file", "FILE"}
+
+	from := q.deadLetters.DeadLetterQueue()
+	if from != q.DeadLetterQueue { // the console does not read the configured queue
+		options = append(options, "--from", from)
+	}
+
+	return answer.Command("dead-letters edit", []string{q.Name, name.String()}, options...)
+}
+
+// startEdit sends the corrected message from the editor's form. If that fails, the browser returns to the editor.
+func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
+	q, name, err := c.requestedDeadLetter(r)
+	if err != nil {
+		return err
+	}
+
+	draft := crlfToLF(r.PostForm.Get("body"))
+	correction := deadletters.Correction{
+		Body:      editedBody(r.PostForm),
+		Confirmed: r.PostForm.Has("confirmed"),
+	}
+
+	edit := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
+		edited, err := q.deadLetters.Edit(ctx, name, correction, onProgress)
+		if edited.Changed == 0 {
+			return &actionResult{
+				title:   "The dead letter was not replaced",
+				err:     err,
+				nextURL: q.deadLetterURL("/letter", name),
+				draft:   &draft,
+			}
+		}
+
+		return &actionResult{
+			title:   "Sent " + answer.DisplayID(edited.ID) + " to " + q.Name,
+			notes:   edited.Notes,
+			err:     err,
+			nextURL: q.listURL(),
+		}
+	}
+
+	_, err = c.startAction(w, r, "Sending the corrected message", edit)
+	return err
+}

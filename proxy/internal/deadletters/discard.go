@@ -1,0 +1,52 @@
+package deadletters
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/republish"
+)
+
+// Backup receives the export that precedes a deletion. *os.File implements it.
+type Backup interface {
+	io.Writer
+	Sync() error
+}
+
+// Discard deletes dead letters. Unless backup is nil, it first exports them, and deletes only what the backup holds.
+func (q *Queue) Discard(ctx context.Context, names Names, backup Backup, onProgress ProgressFunc) (Result, error) {
+	discard := action{name: "discard", names: names}
+	deletable := names
+
+	if backup != nil && len(names) > 0 {
+		saved, scan, err := q.writeBackup(ctx, names, backup, onProgress)
+		if err != nil {
+			return Result{Scan: scan}, fmt.Errorf("nothing was discarded, because the backup is incomplete: %w", err)
+		}
+
+		deletable = saved
+		discard.sawOtherReader = scan.Held
+	}
+
+	discard.decide = func(dead republish.DeadLetter) (reader.Step, error) {
+		if !deletable[letter.NameOf(dead)] {
+			return reader.Keep(), refusef("it is not in the backup, because another reader held it: discard it again")
+		}
+		return reader.Remove(), nil
+	}
+
+	return q.runAction(ctx, discard, onProgress)
+}
+
+// writeBackup exports dead letters and syncs the backup. It returns the names that it has saved.
+func (q *Queue) writeBackup(ctx context.Context, names Names, to Backup, onProgress ProgressFunc) (Names, Scan, error) {
+	saved, scan, err := q.Export(ctx, Selector{Names: names}, to, onProgress)
+	if err != nil {
+		return nil, scan, err
+	}
+
+	return saved, scan, to.Sync()
+}

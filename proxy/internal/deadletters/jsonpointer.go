@@ -1,0 +1,70 @@
+package deadletters
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"rabbitonce/dedup/id"
+)
+
+// setJSON returns body with value at a JSON pointer such as /order/id, and changes no other byte. It adds missing
+// members to objects. If the pointer leads to no such place, it returns body unchanged.
+func setJSON(body []byte, pointer string, value []byte) []byte {
+	if old, start := findJSON(body, pointer); old != nil {
+		return slices.Concat(body[:start], value, body[start+len(old):])
+	}
+
+	// The member is missing, so add it to its parent.
+	lastSlash := strings.LastIndex(pointer, "/")
+	if lastSlash < 0 {
+		return body
+	}
+	parentPointer := pointer[:lastSlash]
+	member := jsonMember(pointer[lastSlash+1:], value)
+
+	parent, start := findJSON(body, parentPointer)
+	if parent == nil {
+		newParent := slices.Concat([]byte("{"), member, []byte("}"))
+		return setJSON(body, parentPointer, newParent)
+	}
+	if parent[0] != '{' {
+		return body
+	}
+
+	hasOtherMembers := bytes.TrimSpace(parent[1:])[0] != '}'
+	if hasOtherMembers {
+		member = append(member, ',')
+	}
+
+	afterBrace := start + 1
+	return slices.Concat(body[:afterBrace], member, body[afterBrace:])
+}
+
+// jsonMember returns "name":value. segment is the name as a JSON pointer writes it, with ~1 for / and ~0 for ~.
+func jsonMember(segment string, value []byte) []byte {
+	name := strings.NewReplacer("~1", "/", "~0", "~").Replace(segment)
+	quoted, _ := json.Marshal(name)
+
+	return slices.Concat(quoted, []byte(":"), value)
+}
+
+// findJSON returns the value at a JSON pointer and its offset in body, or nil. The pointer "" is the whole document.
+func findJSON(body []byte, pointer string) (value []byte, start int) {
+	part, err := id.ParsePart(pointer)
+	if err != nil && pointer != "" {
+		return nil, 0
+	}
+
+	// The value is a slice of body, so its offset is that of the byte with the same address.
+	if value, ok := part.Of(body); ok {
+		for i := range body {
+			if &body[i] == &value[0] {
+				return value, i
+			}
+		}
+	}
+
+	return nil, 0
+}

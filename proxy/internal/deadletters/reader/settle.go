@@ -1,0 +1,186 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/republish"
+)
+
+// MaxInFlight is the number of concurrent publishes when there is no rate limit.
+const MaxInFlight = 4
+
+// publishResult says whether the broker has confirmed the message of a dead letter that is put back.
+type publishResult struct {
+	dead republish.DeadLetter
+	err  error
+}
+
+// putBackOrRemove carries out a step that takes a dead letter out of its queue, as soon as the rate allows.
+func (p *Pass) putBackOrRemove(ctx, abortCtx context.Context, dead republish.DeadLetter, step Step) error {
+	p.skippedInARow = 0
+
+	// Pending moves must not wait for the rate.
+	if err := p.moveToEnd(abortCtx); err != nil {
+		return err
+	}
+	if err := p.waitForRate(ctx); err != nil {
+		return p.keepAfterError(abortCtx, dead, err)
+	}
+
+	if step.remove {
+		return p.remove(ctx, abortCtx, dead)
+	}
+	return p.putBack(ctx, abortCtx, *step.putBack)
+}
+
+// remove deletes a dead letter. It first waits for all publishes, because dead may be a copy of one of those messages.
+func (p *Pass) remove(ctx, abortCtx context.Context, dead republish.DeadLetter) error {
+	if err := p.waitForPublishes(ctx); err != nil {
+		return p.keepAfterError(abortCtx, dead, err)
+	}
+
+	return p.settle(publishResult{dead: dead})
+}
+
+// putBack starts to publish the message of a dead letter. handleNextEvent receives the result and sends the ack.
+func (p *Pass) putBack(ctx, abortCtx context.Context, dead republish.DeadLetter) error {
+	if republish.IsCompressed(dead.Delivery) {
+		return p.putBackCompressed(abortCtx, dead)
+	}
+
+	p.inFlight++
+	go func() {
+		err := p.publishToSourceQueue(abortCtx, dead)
+		p.results <- publishResult{dead: dead, err: err}
+	}()
+
+	if len(dead.Body) > MaxBatchBytes { // keep only one large body in memory at a time
+		return p.waitForPublishes(ctx)
+	}
+	return nil
+}
+
+// putBackCompressed publishes the original body of a dead letter that rabbitonce compressed. If the body is damaged or
+// still too large for the broker, the dead letter stays and the pass continues.
+func (p *Pass) putBackCompressed(abortCtx context.Context, dead republish.DeadLetter) error {
+	decompressed, err := dead.Decompressed()
+	if err != nil {
+		return p.keepStuck(abortCtx, dead, err)
+	}
+
+	err = p.publishToSourceQueue(abortCtx, decompressed)
+	if errors.Is(err, publish.ErrTooLarge) {
+		return p.keepStuck(abortCtx, dead, err)
+	}
+
+	return p.settle(publishResult{dead: dead, err: err})
+}
+
+// keepStuck keeps a dead letter that cannot be put back. Transfer reports the cause when the pass ends.
+func (p *Pass) keepStuck(abortCtx context.Context, dead republish.DeadLetter, cause error) error {
+	p.stuck++
+	p.lastStuckErr = fmt.Errorf("%s: %w", answer.DisplayID(dead.ID), cause)
+	return p.keep(abortCtx, dead)
+}
+
+func (p *Pass) publishToSourceQueue(abortCtx context.Context, dead republish.DeadLetter) error {
+	return p.publisher.Publish(abortCtx, broker.Destination{Queue: p.Queue.Name}, dead.Redriven())
+}
+
+// waitForPublishes handles events until no publish is in flight.
+func (p *Pass) waitForPublishes(ctx context.Context) error {
+	for p.inFlight > 0 {
+		if err := p.handleNextEvent(ctx, nil); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// waitForRate handles events until the rate allows the next dead letter to leave the queue.
+func (p *Pass) waitForRate(ctx context.Context) error {
+	if p.Rate == 0 {
+		return nil
+	}
+
+	timer := time.After(time.Until(p.nextAllowed))
+	for {
+		if err := p.handleNextEvent(ctx, timer); err != nil {
+			return err
+		}
+		if !time.Now().Before(p.nextAllowed) {
+			break
+		}
+	}
+
+	interval := time.Duration(float64(time.Second) / p.Rate)
+	p.nextAllowed = time.Now().Add(interval)
+	return nil
+}
+
+// waitForSlot handles events until another publish may start. With a rate limit there is one publish at a time, which
+// keeps the order.
+func (p *Pass) waitForSlot(ctx context.Context) error {
+	slots := 1
+	if p.Rate == 0 {
+		slots = MaxInFlight
+	}
+
+	for p.inFlight >= slots {
+		if err := p.handleNextEvent(ctx, nil); err != nil {
+			return err
+		}
+	}
+
+	// Report the progress and notice an interruption even if there was no need to wait.
+	select {
+	case <-p.progressTicks:
+		p.Progress(time.Since(p.start))
+	default:
+	}
+	if ctx.Err() != nil {
+		return ErrInterrupted
+	}
+
+	return nil
+}
+
+// handleNextEvent waits until a publish ends, a progress report is due, timer fires or ctx ends. timer may be nil.
+func (p *Pass) handleNextEvent(ctx context.Context, timer <-chan time.Time) error {
+	select {
+	case result := <-p.results:
+		p.inFlight--
+		return p.settle(result)
+	case <-p.progressTicks:
+		p.Progress(time.Since(p.start))
+		return nil
+	case <-timer:
+		return nil
+	case <-ctx.Done():
+		return ErrInterrupted
+	}
+}
+
+// settle acknowledges a dead letter, unless publishing its message failed.
+func (p *Pass) settle(result publishResult) error {
+	dead := result.dead
+	if result.err != nil {
+		return fmt.Errorf("dead letter %s stays where it is: %w", answer.DisplayID(dead.ID), result.err)
+	}
+
+	if err := p.source.Ack(dead.DeliveryTag); err != nil {
+		return fmt.Errorf("acknowledge dead letter %s, which is now in both queues: %w", answer.DisplayID(dead.ID), err)
+	}
+
+	p.unacked--
+	p.Settled++
+	p.Done(dead)
+	return nil
+}
