@@ -145,11 +145,11 @@
  * UNKNOWN_FREES (within_cap): a request without an answer frees its slot, although its job may be running.
  * NO_LAST_WORD (stays_dead): a granted claim ignores the memo of a deleted dead record.
  *   A job reports "reject". One copy of its message is dead-lettered and the record deleted. The other copy starts the job again.
- * NO_ROSTER (within_cap): a restarted replica counts a job only from its next report.
+ * NO_INDEX (within_cap): a restarted replica counts a job only from its next report.
  * LISTS_LATE (within_cap): the POST does not wait for its entry in the job index. The replica is killed between the two.
  * STARTS_UNREAD (within_cap), DRAINS_UNREAD (drained): a restarted replica starts a job, or answers a drain, before it has read its job index.
  * COUNTS_ANY (settles): a replica counts every job that reports to it. Its drain waits for another's job.
- * TRUSTS_ROSTER (settles): the job index decides whose a job is, instead of the token. It names a key that another replica has claimed since.
+ * TRUSTS_INDEX (settles): the job index decides whose a job is, instead of the token. It names a key that another replica has claimed since.
  * NO_SWEEP (settles): only a report frees a slot. Jobs that die or report to another replica use up the slots.
  * DRAIN_REQUESTS (drained): the drain waits for requests, but not for jobs.
  * DRAIN_STOPS_SWEEP (settles): a draining replica stops reading the records of its jobs. The drain never answers.

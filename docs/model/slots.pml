@@ -26,7 +26,7 @@ hidden byte i;
 #else
 #define OWN(m) true
 #endif
-#if defined(COUNTS_ANY) || defined(TRUSTS_ROSTER)
+#if defined(COUNTS_ANY) || defined(TRUSTS_INDEX)
 #define LOADS(m) true
 #else
 #define LOADS(m) OWN(m)
@@ -127,7 +127,7 @@ init {
        skip }
   :: atomic { !loaded ->
        printf("0: reads its job index, and the records that it names\n");
-#ifndef NO_ROSTER
+#ifndef NO_INDEX
        for (i : 0 .. IDS - 1) { slot[i] = (slot[i] || (listed[i] && held[i] && LOADS(i))) }
 #endif
        loaded = 1 }

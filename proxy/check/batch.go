@@ -22,14 +22,14 @@ func postDryBatch(
 // judgeDryBatch turns the results of the dry batch and of its only entry into a finding.
 func judgeDryBatch(subject findingSubject, batch, entry forward.Result) finding {
 	if errors.Is(entry.Err, batchcodec.ErrNotListed) {
-		return subject.fail("the handler does not understand batches: "+answer.ErrText(entry.Err), batchcodec.Remedy)
+		return subject.fail("the handler does not understand batches: "+answer.ErrText(entry.Err), batchcodec.NotListedRemedy)
 	}
 
 	if batch.Outcome != forward.Done {
 		verdict := judgeDryRequest(subject, entry)
 		verdict.Message = "not known whether the handler understands batches: " + verdict.Message
 		if batch.Outcome == forward.Fail || batch.Outcome == forward.Reject {
-			verdict.Remedy = batchcodec.OrUnset + verdict.Remedy
+			verdict.Remedy = batchcodec.UnsetBatchHint + verdict.Remedy
 		}
 		return verdict
 	}

@@ -8,24 +8,24 @@ import (
 
 // sendOutageProbe sends the probe with which the process detects an outage behind a proxy. It returns an empty result
 // if no proxy can be in front of the service.
-func sendOutageProbe(ctx context.Context, probe *proxyprobe.Probe) proxyprobe.Finding {
+func sendOutageProbe(ctx context.Context, probe *proxyprobe.Probe) proxyprobe.Result {
 	if !probe.MayPassProxy() {
-		return proxyprobe.Finding{}
+		return proxyprobe.Result{}
 	}
 
 	probe.FindProxy(ctx)
-	return probe.Look(ctx)
+	return probe.Run(ctx)
 }
 
 // judgeOutageProbe says whether an outage behind a proxy would be noticed. It returns nil if there is no sign of a
 // proxy. A service that seems down is only a warning, because the proxy may route the probe differently from messages.
-func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result proxyprobe.Finding) []finding {
+func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result proxyprobe.Result) []finding {
 	switch {
-	case result.Sight == proxyprobe.Down:
+	case result.State == proxyprobe.Down:
 		return []finding{subject.warn("the probe finds the service down ("+result.Text+")", proxyprobe.DownRemedy)}
 	case result.Proxy == "":
 		return nil
-	case result.Sight == proxyprobe.Up:
+	case result.State == proxyprobe.Up:
 		return []finding{subject.ok("the probe reaches the service through %s, so an outage will be noticed (%s)",
 			result.Proxy, result.Text)}
 	}
@@ -35,5 +35,5 @@ func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result pr
 	if setting := probe.DeadLettersAtOnce(); setting != "" {
 		problem += ". With " + setting + ", it would dead-letter messages that never reached the service"
 	}
-	return []finding{subject.warn(problem, result.BlindRemedy())}
+	return []finding{subject.warn(problem, result.ProxyOnlyRemedy())}
 }

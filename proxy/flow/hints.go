@@ -78,7 +78,7 @@ func (f Failure) requestHint() string {
 
 	switch {
 	case errors.Is(f.err, batchcodec.ErrNotListed):
-		return batchcodec.Remedy
+		return batchcodec.NotListedRemedy
 	case unlisted2xx:
 		return unlistedHint
 	case errors.Is(f.err, forward.ErrFailText):

@@ -23,14 +23,14 @@ var (
 	errSharedKey     = fmt.Errorf("%w: another message of the batch has the same key", ErrNotListed)
 )
 
-// Remedy says what to do about ErrNotListed.
-const Remedy = `with FORWARD_BATCH, the service gets a JSON list, and must answer [{"key":"...","outcome":"done"}] ` +
+// NotListedRemedy says what to do about ErrNotListed.
+const NotListedRemedy = `with FORWARD_BATCH, the service gets a JSON list, and must answer [{"key":"...","outcome":"done"}] ` +
 	"with each key and nothing else in the body, not even a warning of PHP's display_errors. " +
 	"If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS. " +
 	"If the handler expects single messages, unset FORWARD_BATCH"
 
-// OrUnset precedes the remedy for a failure of a service that has not listed a success yet.
-const OrUnset = "if the service expects single messages, unset FORWARD_BATCH. Otherwise: "
+// UnsetBatchHint precedes the remedy for a failure of a service that has not listed a success yet.
+const UnsetBatchHint = "if the service expects single messages, unset FORWARD_BATCH. Otherwise: "
 
 // maxExcerpt matches the limit that package forward sets on the excerpt for a single message.
 const maxExcerpt = 1 << 10

@@ -105,8 +105,8 @@ func (p *Probe) FindProxy(ctx context.Context) {
 	_, _ = p.ask(ctx, http.MethodGet, forward.MissingPath)
 }
 
-// Look probes the service once and returns the result.
-func (p *Probe) Look(ctx context.Context) Finding {
+// Run probes the service once and returns the result.
+func (p *Probe) Run(ctx context.Context) Result {
 	if !p.MayPassProxy() {
 		return p.probeFastCGI(ctx)
 	}
@@ -131,7 +131,7 @@ func (p *Probe) method() string {
 }
 
 // probePath requests the probe's path within Timeout, and classifies the answer or the failure.
-func (p *Probe) probePath(ctx context.Context) Finding {
+func (p *Probe) probePath(ctx context.Context) Result {
 	requestCtx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 
@@ -148,13 +148,13 @@ func (p *Probe) probePath(ctx context.Context) Finding {
 	if err != nil {
 		switch {
 		case ctx.Err() != nil:
-			return Finding{Sight: Nothing, Text: request + " was interrupted"}
+			return Result{State: Inconclusive, Text: request + " was interrupted"}
 		case errors.Is(requestCtx.Err(), context.DeadlineExceeded):
-			return Finding{Sight: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
+			return Result{State: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
 		case p.UsesHealthPath():
-			return Finding{Sight: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
+			return Result{State: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
 		default: // hardened servers hang up on unknown methods
-			return Finding{Sight: Nothing, Text: fmt.Sprintf("%s failed: %v", request, err)}
+			return Result{State: Inconclusive, Text: fmt.Sprintf("%s failed: %v", request, err)}
 		}
 	}
 
@@ -175,13 +175,13 @@ func (p *Probe) ask(ctx context.Context, method, path string) (proxies.Answer, e
 }
 
 // classify returns what the answer to a probe says about the service. request names the probe in the result's text.
-func (p *Probe) classify(request string, answer proxies.Answer) Finding {
+func (p *Probe) classify(request string, answer proxies.Answer) Result {
 	text := fmt.Sprintf("%s is answered %d", request, answer.Status)
 	fromProxy := answer.IsProxysOwn()
 
 	serviceSent503 := answer.Status == http.StatusServiceUnavailable && !fromProxy
 	if IsGatewayError(answer.Status) && !serviceSent503 {
-		return Finding{Sight: Down, Text: text, Behind: true}
+		return Result{State: Down, Text: text, ReportedByProxy: true}
 	}
 
 	if p.UsesHealthPath() {
@@ -189,16 +189,16 @@ func (p *Probe) classify(request string, answer proxies.Answer) Finding {
 			return unhealthyResult(text, answer, err)
 		}
 		if answer.IsCached() {
-			return Finding{Sight: Blind, Text: text + " from a cache", Cached: true}
+			return Result{State: ProxyOnly, Text: text + " from a cache", Cached: true}
 		}
 	} else if serviceSent503 && !p.handlerRefusesProbe() {
-		return Finding{Sight: Down, Text: text}
+		return Result{State: Down, Text: text}
 	}
 
 	if fromProxy {
-		return Finding{Sight: Blind, Text: text}
+		return Result{State: ProxyOnly, Text: text}
 	}
-	return Finding{Sight: Up, Text: text}
+	return Result{State: Up, Text: text}
 }
 
 // handlerRefusesProbe reports whether a healthy handler may answer 503 to a request without Delivery-Report or
@@ -207,7 +207,7 @@ func (p *Probe) handlerRefusesProbe() bool { return p.cfg.LongWork() || p.cfg.Ba
 
 // unhealthyResult returns the result for a health path that answered with the wrong status. It extends text with
 // details of the answer and with statusErr, which names the expected statuses.
-func unhealthyResult(text string, answer proxies.Answer, statusErr error) Finding {
+func unhealthyResult(text string, answer proxies.Answer, statusErr error) Result {
 	is2xx := answer.Status/100 == 2
 	mediaType := MediaType(answer.Header.Get("Content-Type"))
 	if is2xx && mediaType != "" {
@@ -217,10 +217,10 @@ func unhealthyResult(text string, answer proxies.Answer, statusErr error) Findin
 		text += " from a cache"
 	}
 
-	return Finding{
-		Sight:    Down,
-		Text:     text + ", " + statusErr.Error(),
-		Stranger: is2xx,
+	return Result{
+		State:         Down,
+		Text:          text + ", " + statusErr.Error(),
+		Unexpected2xx: is2xx,
 	}
 }
 

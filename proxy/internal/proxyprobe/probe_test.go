@@ -39,12 +39,12 @@ func TestTheProbeAsksForASibling(t *testing.T) {
 		"unix:/run/a.sock:/api/hook":         "/api/rabbitonce-no-such-path",
 	} {
 		s := &fixedServer{target: target, answer: proxies.Answer{Status: 404}}
-		NewProbe(s, &forward.Config{}).Look(t.Context())
+		NewProbe(s, &forward.Config{}).Run(t.Context())
 		must.Equal(t, target, "PROBE "+want, strings.Join(s.asked, ","))
 	}
 	for _, target := range []string{"fastcgi://127.0.0.1:9000/app/hook.php", "fastcgi+unix:/run/php.sock:/app/hook.php"} {
 		s := &fixedServer{target: target}
-		NewProbe(s, &forward.Config{URL: target}).Look(t.Context())
+		NewProbe(s, &forward.Config{URL: target}).Run(t.Context())
 		must.Equal(t, "requests that could run "+target, 0, len(s.asked))
 	}
 }
@@ -69,18 +69,18 @@ func TestWhoseAnswerItIs(t *testing.T) {
 	for name, c := range map[string]struct {
 		status int
 		header string
-		want   Sight
+		want   State
 		behind bool
 	}{
 		"a framework's 404":       {404, "Server=nginx", Up, false},
-		"error_page from a file":  {404, `Server=nginx,Etag="65a1-1f"`, Blind, false},
+		"error_page from a file":  {404, `Server=nginx,Etag="65a1-1f"`, ProxyOnly, false},
 		"a service's weak ETag":   {404, `Server=nginx,Etag=W/"9-1f"`, Up, false},
-		"Apache's ErrorDocument":  {501, "Server=Apache/2.4", Blind, false},
+		"Apache's ErrorDocument":  {501, "Server=Apache/2.4", ProxyOnly, false},
 		"a service's 501":         {501, "Server=nginx", Up, false},
-		"Caddy's file server":     {405, "Server=Caddy,Content-Length=0", Blind, false},
+		"Caddy's file server":     {405, "Server=Caddy,Content-Length=0", ProxyOnly, false},
 		"Node's 400 behind Caddy": {400, "Server=Caddy,Content-Length=0", Up, false},
 		"a 404 through Caddy":     {404, "Server=Caddy,Content-Length=0,Via=1.1 Caddy", Up, false},
-		"Envoy without a route":   {404, "Server=istio-envoy,Content-Length=0", Blind, false},
+		"Envoy without a route":   {404, "Server=istio-envoy,Content-Length=0", ProxyOnly, false},
 		"a 404 through Envoy":     {404, "Server=envoy,Content-Length=0,X-Envoy-Upstream-Service-Time=1", Up, false},
 		"a service's own 503":     {503, "Server=gunicorn", Down, false},
 		"Caddy without upstreams": {503, "Server=Caddy,Content-Length=0", Down, true},
@@ -91,9 +91,9 @@ func TestWhoseAnswerItIs(t *testing.T) {
 			name, value, _ := strings.Cut(field, "=")
 			s.answer.Header.Add(name, value)
 		}
-		f := NewProbe(s, &forward.Config{}).Look(t.Context())
-		if f.Sight != c.want || f.Behind != c.behind {
-			t.Errorf("%s: %+v, want sight %d, behind %t", name, f, c.want, c.behind)
+		f := NewProbe(s, &forward.Config{}).Run(t.Context())
+		if f.State != c.want || f.ReportedByProxy != c.behind {
+			t.Errorf("%s: %+v, want state %d, behind %t", name, f, c.want, c.behind)
 		}
 	}
 }

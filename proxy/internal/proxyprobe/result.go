@@ -8,20 +8,20 @@ const (
 		"such as an empty /health.php (not the handler)"
 )
 
-// Sight is the state of the service, as far as a probe shows it.
-type Sight uint8
+// State is the state of the service, as far as a probe shows it.
+type State uint8
 
 // The states that a probe can report.
 const (
-	Nothing Sight = iota // the probe was interrupted, or the connection failed
-	Up                   // something other than a known page of a web server answered
-	Blind                // the proxy answered without asking the service
-	Down                 // the service is unavailable or unhealthy
+	Inconclusive State = iota // the probe was interrupted, or the connection failed
+	Up                        // something other than a known page of a web server answered
+	ProxyOnly                 // the proxy answered without asking the service
+	Down                      // the service is unavailable or unhealthy
 )
 
-// Finding is the result of a probe.
-type Finding struct {
-	Sight Sight
+// Result is what one probe found out.
+type Result struct {
+	State State
 	Proxy string // the name of the web server, if any answer has shown it
 	Text  string // the request and its answer, without secrets
 
@@ -29,17 +29,17 @@ type Finding struct {
 	// correct servers accept it on any path.
 	MadeUpStatus int
 
-	// Behind says that a proxy reports the service as Down. Otherwise the service may have answered, or nothing did.
-	Behind bool
-	// Stranger says that the state is Down because the health path got a 2xx that FORWARD_HEALTH_STATUS does not list.
-	Stranger bool
-	// Cached says that the state is Blind because a cache answered.
+	// ReportedByProxy says that a proxy reports the service as Down. Otherwise the service may have answered, or nothing did.
+	ReportedByProxy bool
+	// Unexpected2xx says that the state is Down because the health path got a 2xx that FORWARD_HEALTH_STATUS does not list.
+	Unexpected2xx bool
+	// Cached says that the state is ProxyOnly because a cache answered.
 	Cached bool
 }
 
-// BlindRemedy returns the advice for a probe that only reached a proxy or a cache.
-func (f Finding) BlindRemedy() string {
-	if f.Cached {
+// ProxyOnlyRemedy returns the advice for a probe that only reached a proxy or a cache.
+func (r Result) ProxyOnlyRemedy() string {
+	if r.Cached {
 		return "answer the health path with Cache-Control: no-store, and empty the cache"
 	}
 	return "if a service runs behind it, " + HealthRemedy

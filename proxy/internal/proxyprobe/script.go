@@ -24,11 +24,11 @@ func (p *Probe) CheckScript(ctx context.Context) error {
 
 // probeFastCGI tests the health path, if there is one, and then the script. Both are needed, because php-fpm answers
 // its ping.path even if the script is gone.
-func (p *Probe) probeFastCGI(ctx context.Context) Finding {
+func (p *Probe) probeFastCGI(ctx context.Context) Result {
 	if p.UsesHealthPath() {
 		result := p.probePath(ctx)
-		if result.Sight == Down {
-			result.Behind = false // with FastCGI there is no proxy
+		if result.State == Down {
+			result.ReportedByProxy = false // with FastCGI there is no proxy
 			return result
 		}
 	}
@@ -36,9 +36,9 @@ func (p *Probe) probeFastCGI(ctx context.Context) Finding {
 	err := p.CheckScript(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return Finding{Sight: Nothing, Text: "the probe was interrupted"}
+		return Result{State: Inconclusive, Text: "the probe was interrupted"}
 	case err != nil:
-		return Finding{Sight: Down, Text: err.Error()}
+		return Result{State: Down, Text: err.Error()}
 	}
-	return Finding{Sight: Up}
+	return Result{State: Up}
 }

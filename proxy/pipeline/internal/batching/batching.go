@@ -195,9 +195,9 @@ func (h *Handler) AddStatus(s *status.Queue) {
 
 	// A service that has never succeeded may not understand batches. Add that to the brake's hint.
 	brakedFromStart := s.Brake != nil && !h.everSucceeded.Load()
-	if brakedFromStart && s.Brake.Hint != batchcodec.Remedy {
+	if brakedFromStart && s.Brake.Hint != batchcodec.NotListedRemedy {
 		brake := *s.Brake
-		brake.Hint = batchcodec.OrUnset + brake.Hint
+		brake.Hint = batchcodec.UnsetBatchHint + brake.Hint
 		s.Brake = &brake
 	}
 }

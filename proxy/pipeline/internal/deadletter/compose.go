@@ -25,8 +25,8 @@ func Compose(
 	headers := msg.Headers
 
 	// These may be left from an earlier dead letter or a wait queue.
-	delete(headers, message.KnownHeader)
-	delete(headers, message.VerdictHeader)
+	delete(headers, message.OutcomesKnownHeader)
+	delete(headers, message.PendingDeadLetterHeader)
 	delete(headers, prefix+"left-out")
 	delete(headers, prefix+"status")
 
@@ -40,7 +40,7 @@ func Compose(
 	republish.SetOrClear(headers, prefix+"error", republish.Shorten(info.Problem))
 	republish.SetOrClear(headers, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
 	if info.OutcomesKnown {
-		republish.SetOrClear(headers, message.KnownHeader, info.DeadID)
+		republish.SetOrClear(headers, message.OutcomesKnownHeader, info.DeadID)
 	}
 	if info.Status != 0 {
 		headers[prefix+"status"] = int64(info.Status)

@@ -47,7 +47,7 @@ func (r *refusedMessage) wait(
 	m := r.message
 	m.MarkBegun()           // the message must not expire before it is dead-lettered
 	m.Job.Following = false // avoids the work queue, which would deliver a copy again at once
-	firstRefused := m.SetVerdict(dead)
+	firstRefused := m.SetPendingDeadLetter(dead)
 
 	refusedFor := time.Since(firstRefused)
 	publishingDownFor := time.Since(r.publisher.State.Status().Since)

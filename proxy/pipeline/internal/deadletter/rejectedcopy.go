@@ -19,7 +19,7 @@ func rejectedCopy(queue string, d *broker.Delivery, fixedKey bool) broker.Publis
 	msg := republish.Copy(d, prefix)
 	headers := msg.Headers
 
-	delete(headers, message.VerdictHeader)
+	delete(headers, message.PendingDeadLetterHeader)
 
 	// A redrive restores the route from x-death. Only a former dead letter of rabbitonce is restored from these headers.
 	_, wasOurDeadLetter := headers[prefix+"queue"]

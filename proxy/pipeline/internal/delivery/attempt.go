@@ -57,7 +57,7 @@ func (a *Attempt) Run(work Work) message.Next {
 	a.work = work
 
 	if err := a.acquireLockAndSlot(); err != nil {
-		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
+		return d.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}
 
 	hasBody := m.Position.RequireBody(m) // an ordered message may have freed its body during the wait
@@ -138,7 +138,7 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	case StepDeadLetter:
 		return a.Recorder.deadLetter(decision.Reason, nil)
 	default: // StepWait: another holder has the claim, or the retry is not due
-		d.Telemetry.Busy(a.Message, a.Claim)
+		d.Telemetry.DuplicateWaits(a.Message, a.Claim)
 		return retry.AsDuplicate(d.Cfg, a.Message, a.Claim)
 	}
 }

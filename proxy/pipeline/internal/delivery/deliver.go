@@ -90,7 +90,7 @@ func (d *Deliverer) identify(arrival *message.Arrival) *message.Message {
 	}
 
 	messageID, placeholder, found := d.Cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
-	d.Telemetry.Placeholder("DEDUP_ID_FROM", placeholder)
+	d.Telemetry.WarnOfPlaceholder("DEDUP_ID_FROM", placeholder)
 	if found {
 		d.setID(m, messageID)
 	}
@@ -122,10 +122,10 @@ func (d *Deliverer) beforeFirstAttempt(drainCtx context.Context, m *message.Mess
 		}
 	}
 
-	if pending := m.Verdict(); pending != nil {
+	if pending := m.PendingDeadLetter(); pending != nil {
 		return d.publishPendingDeadLetter(drainCtx, m, pending)
 	}
-	delete(m.Headers, message.VerdictHeader) // if present, it is unreadable or left from before a redrive
+	delete(m.Headers, message.PendingDeadLetterHeader) // if present, it is unreadable or left from before a redrive
 
 	mayStart := m.Position.Await(drainCtx, m)
 	if !mayStart {

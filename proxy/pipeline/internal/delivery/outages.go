@@ -98,7 +98,7 @@ func (s *Sender) afterNotAdmitted(err error) message.Next {
 	m := a.Message
 
 	if !errors.Is(err, errPostponed) {
-		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
+		return d.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}
 	a.releaseSlots()
 

@@ -27,7 +27,7 @@ func (s *Sender) sendUnclaimed() message.Next {
 	}
 
 	if err := a.slot.Admit(a.DrainCtx); err != nil {
-		return d.Waits.WithoutSlot(a.DrainCtx, m, err)
+		return d.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}
 
 	m.Unclaimed.Attempts++

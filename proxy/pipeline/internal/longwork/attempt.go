@@ -84,7 +84,7 @@ func (w *jobWork) replaceLostRecord() message.Next {
 // may extend the other holder's claim for hours.
 func (w *jobWork) followOtherClaim() message.Next {
 	m := w.attempt.Message
-	w.handler.Telemetry.Busy(m, w.attempt.Claim)
+	w.handler.Telemetry.DuplicateWaits(m, w.attempt.Claim)
 
 	m.Job.Following = true
 	return message.WaitHere(m.Polls.Next())

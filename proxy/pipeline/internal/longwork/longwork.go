@@ -97,7 +97,7 @@ func (h *Handler) Handle(a *delivery.Attempt) message.Next {
 		return h.passOn(a.DrainCtx, m)
 	}
 	if err != nil {
-		return h.Waits.WithoutSlot(a.DrainCtx, m, err)
+		return h.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}
 
 	return a.Run(&jobWork{handler: h, attempt: a, slot: slot})

@@ -125,14 +125,14 @@ func (m *Message) DeadID() string {
 	return deadID
 }
 
-// KnownHeader marks a dead letter none of whose requests had an unknown outcome. Its value is the dead-id. An older
+// OutcomesKnownHeader marks a dead letter none of whose requests had an unknown outcome. Its value is the dead-id. An older
 // replica copies the header into a later dead letter, where it then does not match.
-const KnownHeader = republish.HeaderPrefix + "outcomes-known"
+const OutcomesKnownHeader = republish.HeaderPrefix + "outcomes-known"
 
 // RedrivenInDoubt reports whether the message is a redriven dead letter that may have had an unknown outcome.
 func (m *Message) RedrivenInDoubt() bool {
 	deadID := m.DeadID()
-	return deadID != "" && m.Headers[KnownHeader] != deadID
+	return deadID != "" && m.Headers[OutcomesKnownHeader] != deadID
 }
 
 // LogID returns the ID as logs show it.

@@ -97,7 +97,7 @@ func (m *Message) restoreJob() {
 func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore bool) {
 	// In reject mode the broker dead-letters our own copy, so a redriven message may still carry that copy's state.
 	if DeadLetteredFrom(queue, d.Headers) {
-		delete(d.Headers, VerdictHeader)
+		delete(d.Headers, PendingDeadLetterHeader)
 		delete(d.Headers, unclaimedHeader)
 	}
 

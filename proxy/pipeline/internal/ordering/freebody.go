@@ -55,7 +55,7 @@ func mustKeepBody(m *message.Message) bool {
 	if m.Expiry != message.ExpiryNone {
 		return true
 	}
-	return m.Job.Following || m.Unclaimed.Attempts > 0 || m.Verdict() != nil
+	return m.Job.Following || m.Unclaimed.Attempts > 0 || m.PendingDeadLetter() != nil
 }
 
 // bodyOffer checks periodically whether the body of a waiting message should be freed.

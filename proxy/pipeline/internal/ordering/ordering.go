@@ -47,7 +47,7 @@ func (o *Order) Join(drainCtx context.Context, d *broker.Delivery) message.Posit
 	var key string
 	if !o.Cfg.Ordering.Strict() {
 		found, placeholder, _ := o.Cfg.Ordering.Keys.Search(republish.Envelope(d))
-		o.Telemetry.Placeholder("ORDERING", placeholder)
+		o.Telemetry.WarnOfPlaceholder("ORDERING", placeholder)
 		key = found.Value
 	}
 

@@ -61,14 +61,14 @@ func (w *Watch) checkService(ctx context.Context) error {
 		return err
 	}
 
-	finding := w.probe.Look(ctx)
-	answeredByOther := finding.Behind || finding.Stranger
+	probed := w.probe.Run(ctx)
+	answeredByOther := probed.ReportedByProxy || probed.Unexpected2xx
 	if !answeredByOther {
 		return err
 	}
 
-	w.applyFinding(finding)
-	return problemOf(finding)
+	w.applyResult(probed)
+	return problemOf(probed)
 }
 
 // rememberAddressError stores the result of checkAddress, and reports whether it differs from the previous result.

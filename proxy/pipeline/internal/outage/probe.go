@@ -23,7 +23,7 @@ func (w *Watch) IsDown(ctx context.Context) bool {
 // probeAfterAnswer probes after an answer that an outage could explain. If the probe after the previous answer passed,
 // it skips this probe and returns Up. A proxy that alternates between a working backend and a dead backend would
 // otherwise send every probe to the first, and every message to the second.
-func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) proxyprobe.State {
 	w.mu.Lock()
 	skip := w.probeJustPassed && w.outage == nil && w.probe.MayPassProxy()
 	w.probeJustPassed = false
@@ -43,12 +43,12 @@ func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) prox
 }
 
 // probeIfUseful probes the service, unless an outage is already known or the probe has proved wrong.
-func (w *Watch) probeIfUseful(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+func (w *Watch) probeIfUseful(ctx context.Context, trigger probeTrigger) proxyprobe.State {
 	if w.inOutage() {
 		return proxyprobe.Down
 	}
 	if w.trustInProbe() == ignored {
-		return proxyprobe.Nothing
+		return proxyprobe.Inconclusive
 	}
 
 	result := w.probeNow(ctx, trigger)
@@ -61,28 +61,28 @@ func (w *Watch) probeIfUseful(ctx context.Context, trigger probeTrigger) proxypr
 }
 
 // probeNow probes the service, and begins or ends an outage accordingly. Only one probe runs at a time. If another
-// probe began while the caller waited for its turn, that probe's finding is used.
-func (w *Watch) probeNow(ctx context.Context, trigger probeTrigger) proxyprobe.Sight {
+// probe began while the caller waited for its turn, that probe's result is used.
+func (w *Watch) probeNow(ctx context.Context, trigger probeTrigger) proxyprobe.State {
 	calledAt := time.Now()
 	if err := w.probeLock.Take(ctx); err != nil {
-		return proxyprobe.Nothing
+		return proxyprobe.Inconclusive
 	}
 	defer w.probeLock.Release()
 
-	canReuse := w.lastProbeBegan.After(calledAt) && w.lastFinding.Sight != proxyprobe.Nothing
+	canReuse := w.lastProbeBegan.After(calledAt) && w.lastResult.State != proxyprobe.Inconclusive
 	if !canReuse {
 		w.lastProbeBegan = time.Now()
-		w.lastFinding = w.probe.Look(ctx)
+		w.lastResult = w.probe.Run(ctx)
 	}
 
-	finding := w.lastFinding
-	if trigger == plainDeferral && w.isMisrouted(finding) {
-		return proxyprobe.Nothing
+	probed := w.lastResult
+	if trigger == plainDeferral && w.isMisrouted(probed) {
+		return proxyprobe.Inconclusive
 	}
-	if finding.Sight == proxyprobe.Blind {
-		w.reportProxyOnly(finding)
+	if probed.State == proxyprobe.ProxyOnly {
+		w.reportProxyOnly(probed)
 	}
 
-	w.applyFinding(finding)
-	return finding.Sight
+	w.applyResult(probed)
+	return probed.State
 }

@@ -94,7 +94,7 @@ func (w *Watch) testProbe(ctx context.Context) {
 	}
 	defer w.tests.Release()
 
-	finding := w.probe.Look(ctx)
+	probed := w.probe.Run(ctx)
 	if ctx.Err() != nil {
 		return
 	}
@@ -102,31 +102,31 @@ func (w *Watch) testProbe(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	switch finding.Sight {
+	switch probed.State {
 	case proxyprobe.Up:
-		if finding.Proxy != "" || w.trust == ignored {
+		if probed.Proxy != "" || w.trust == ignored {
 			w.log.Info("the probe reaches the service through its proxy: an outage will be noticed",
-				"proxy", finding.Proxy, "probe", finding.Text)
+				"proxy", probed.Proxy, "probe", probed.Text)
 		}
 		w.trust = trusted
 	case proxyprobe.Down:
-		w.doubtProbeLocked(finding)
+		w.doubtProbeLocked(probed)
 	default:
-		w.reportProxyOnly(finding)
+		w.reportProxyOnly(probed)
 	}
 }
 
 // doubtProbeLocked lowers the trust in a probe that has failed a test. The probe is ignored only after its second
 // failure, because the service may have stopped just before the first.
-func (w *Watch) doubtProbeLocked(finding proxyprobe.Finding) {
+func (w *Watch) doubtProbeLocked(probed proxyprobe.Result) {
 	switch w.trust {
 	case untested:
 		w.log.Warn("the probe finds the service down behind its proxy",
-			"proxy", finding.Proxy, "probe", finding.Text, "hint", proxyprobe.DownRemedy)
+			"proxy", probed.Proxy, "probe", probed.Text, "hint", proxyprobe.DownRemedy)
 		w.trust = doubted
 		w.doubtedAt = time.Now()
 	case doubted:
-		w.ignoreProbeLocked(problemOf(finding))
+		w.ignoreProbeLocked(problemOf(probed))
 	}
 }
 
@@ -141,21 +141,21 @@ func (w *Watch) ignoreProbeLocked(problem error) {
 
 // isMisrouted reports whether a probe has probably failed because the proxy routes it to the wrong backend, and not
 // because of an outage. It applies when the service itself seems to have just deferred a message.
-func (w *Watch) isMisrouted(finding proxyprobe.Finding) bool {
+func (w *Watch) isMisrouted(probed proxyprobe.Result) bool {
 	switch w.trustInProbe() {
 	case untested:
-		return finding.Behind
+		return probed.ReportedByProxy
 	case doubted:
-		return finding.Sight == proxyprobe.Down
+		return probed.State == proxyprobe.Down
 	default:
 		return false
 	}
 }
 
 // reportProxyOnly warns, only once, that the probe reaches the proxy but not the service.
-func (w *Watch) reportProxyOnly(finding proxyprobe.Finding) {
+func (w *Watch) reportProxyOnly(probed proxyprobe.Result) {
 	w.warnProxyOnly.Do(func() {
 		w.log.Warn("the probe gets no further than the web server: an outage behind it would go unnoticed",
-			"proxy", finding.Proxy, "probe", finding.Text, "hint", finding.BlindRemedy())
+			"proxy", probed.Proxy, "probe", probed.Text, "hint", probed.ProxyOnlyRemedy())
 	})
 }

@@ -53,7 +53,7 @@ type Watch struct {
 
 	probeLock      wait.Semaphore // allows one probe at a time, and guards the next two fields
 	lastProbeBegan time.Time
-	lastFinding    proxyprobe.Finding
+	lastResult     proxyprobe.Result
 
 	mu               sync.Mutex
 	outage           *outage   // nil while the service is believed to be up
@@ -109,27 +109,27 @@ func (o *outage) scheduleTrial() {
 	}
 }
 
-// applyFinding begins, updates or ends an outage according to a probe's finding. It does not open the gate, which
+// applyResult begins, updates or ends an outage according to a probe's result. It does not open the gate, which
 // opens after its own next probe.
-func (w *Watch) applyFinding(finding proxyprobe.Finding) {
+func (w *Watch) applyResult(probed proxyprobe.Result) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	probeTellsNothing := finding.Sight == proxyprobe.Nothing || w.trust == ignored
+	probeTellsNothing := probed.State == proxyprobe.Inconclusive || w.trust == ignored
 	endsOnlyByTrial := w.outage != nil && w.outage.presumed
 	if probeTellsNothing || endsOnlyByTrial {
 		return
 	}
 
 	switch {
-	case finding.Sight != proxyprobe.Down:
+	case probed.State != proxyprobe.Down:
 		w.outage = nil
 		w.lastSeenUp = time.Now()
 		w.trust = trusted
 	case w.outage != nil:
-		w.outage.problem = problemOf(finding)
+		w.outage.problem = problemOf(probed)
 	default:
-		w.beginOutageLocked(problemOf(finding))
+		w.beginOutageLocked(problemOf(probed))
 	}
 }
 
@@ -193,13 +193,13 @@ func (e explainedError) Error() string { return e.text }
 func (e explainedError) Why() string   { return e.why }
 
 // problemOf returns the error that operators see for a failed probe.
-func problemOf(finding proxyprobe.Finding) error {
+func problemOf(probed proxyprobe.Result) error {
 	switch {
-	case finding.Behind:
-		return explainedError{text: "the service is down behind its proxy: " + finding.Text, why: status.WhyBehindProxy}
-	case finding.Stranger:
-		return explainedError{text: "something other than your service answers: " + finding.Text, why: status.WhyStranger}
+	case probed.ReportedByProxy:
+		return explainedError{text: "the service is down behind its proxy: " + probed.Text, why: status.WhyBehindProxy}
+	case probed.Unexpected2xx:
+		return explainedError{text: "something other than your service answers: " + probed.Text, why: status.WhyStranger}
 	default:
-		return errors.New(finding.Text)
+		return errors.New(probed.Text)
 	}
 }

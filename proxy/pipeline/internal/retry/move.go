@@ -135,7 +135,7 @@ func (mv *Mover) Move(ctx context.Context, m *message.Message, step time.Duratio
 // mayLeaveOrderedQueue reports whether a message may move under ORDERING, where a move would lose its position. Only a
 // message that is owed a dead letter has no position to lose, and only the wait queue of ReturnStep takes it.
 func mayLeaveOrderedQueue(m *message.Message, step time.Duration) bool {
-	return step == config.ReturnStep && !m.Position.MayLackBody() && m.Verdict() != nil
+	return step == config.ReturnStep && !m.Position.MayLackBody() && m.PendingDeadLetter() != nil
 }
 
 // recordResult updates State and the cooldown after a move. An interrupted move changes neither.

@@ -138,9 +138,9 @@ func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay tim
 	}
 }
 
-// WithoutSlot returns what follows when the wait for a worker slot has failed with err. A message that the brake has
+// AfterSlotError returns what follows when the wait for a worker slot has failed with err. A message that the brake has
 // held too long moves to a wait queue if it can, before the broker's consumer timeout takes it back.
-func (w *Waits) WithoutSlot(drainCtx context.Context, m *message.Message, err error) message.Next {
+func (w *Waits) AfterSlotError(drainCtx context.Context, m *message.Message, err error) message.Next {
 	if errors.Is(err, flow.ErrHeldBack) {
 		return message.Again()
 	}

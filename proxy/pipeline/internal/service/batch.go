@@ -47,7 +47,7 @@ func (s *Service) PostBatch(
 
 	overall, results = send(abortCtx, requests)
 
-	s.telemetry.CountSharedRequest(results, time.Since(inFlight.Since))
+	s.telemetry.CountBatchRequest(results, time.Since(inFlight.Since))
 	s.InFlight.Remove(inFlight)
 	for i, entry := range entries {
 		tracing.EndPost(spans[i], results[i])

@@ -133,9 +133,9 @@ func (t *Telemetry) CountRequest(outcome forward.Outcome, took time.Duration) {
 	t.metrics.requests[outcome].Observe(took.Seconds())
 }
 
-// CountSharedRequest records the request of a batch under the worst outcome of its messages, so that even a single
+// CountBatchRequest records the request of a batch under the worst outcome of its messages, so that even a single
 // unknown outcome triggers an alert. The outcomes of the other messages only add to the totals of Counts.
-func (t *Telemetry) CountSharedRequest(results []forward.Result, took time.Duration) {
+func (t *Telemetry) CountBatchRequest(results []forward.Result, took time.Duration) {
 	worst := results[0].Outcome
 	for _, res := range results[1:] {
 		if severity(res.Outcome) > severity(worst) {

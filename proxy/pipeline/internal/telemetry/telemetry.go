@@ -104,9 +104,9 @@ func (t *Telemetry) JobEnded(m *message.Message, attempt int, outcome forward.Ou
 	}
 }
 
-// Placeholder warns that the message field which a setting names holds a placeholder such as "undefined". It warns once
+// WarnOfPlaceholder warns that the message field which a setting names holds a placeholder such as "undefined". It warns once
 // for each setting and value, and ignores an empty value.
-func (t *Telemetry) Placeholder(setting, value string) {
+func (t *Telemetry) WarnOfPlaceholder(setting, value string) {
 	if value == "" {
 		return
 	}
@@ -148,9 +148,9 @@ func (t *Telemetry) warnOnceOfRebus(m *message.Message) {
 	}
 }
 
-// Busy counts and lists a duplicate that has to wait, because its record is claimed or its retry is not due yet. It
+// DuplicateWaits counts and lists a duplicate that has to wait, because its record is claimed or its retry is not due yet. It
 // does so once for each message.
-func (t *Telemetry) Busy(m *message.Message, claim dedup.Claim) {
+func (t *Telemetry) DuplicateWaits(m *message.Message, claim dedup.Claim) {
 	kind := DuplicateBusy
 	why := failure.Busy
 	if claim.Verdict == dedup.Waiting {

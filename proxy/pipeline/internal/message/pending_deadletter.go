@@ -21,7 +21,7 @@ type DeadLetter struct {
 	FirstSeen  time.Time
 	KeepRecord bool // the dead record must stay, as after an unknown outcome
 
-	OutcomesKnown bool // see KnownHeader; set when the dead letter is published
+	OutcomesKnown bool // see OutcomesKnownHeader; set when the dead letter is published
 }
 
 // Cause returns the reason as text, with the status of the last response if there was a response.
@@ -29,17 +29,17 @@ func (l DeadLetter) Cause() string {
 	return failure.Failure{Kind: failure.Unsent, Reason: l.Reason, Status: l.Status}.String()
 }
 
-// VerdictHeader holds the pending dead letter of a message after the broker has refused that dead letter. As a header,
+// PendingDeadLetterHeader holds the pending dead letter of a message after the broker has refused that dead letter. As a header,
 // it follows the message into every wait queue.
 //
 // The record cannot serve for this. It may be gone when the message returns, and it never has the service's response.
 // A conflict or a message without an ID has no dead record at all.
-const VerdictHeader = republish.HeaderPrefix + "parked-verdict"
+const PendingDeadLetterHeader = republish.HeaderPrefix + "parked-verdict"
 
-// verdict is a dead letter that has yet to be published. Its JSON is a stored format. Older replicas ignore it, and
+// storedDeadLetter is a dead letter that has yet to be published. Its JSON is a stored format. Older replicas ignore it, and
 // rely on the record.
-type verdict struct {
-	// MessageFirstSeen ties the verdict to Message.FirstSeen, which every redrive changes. An older replica leaves the
+type storedDeadLetter struct {
+	// MessageFirstSeen ties the dead letter to Message.FirstSeen, which every redrive changes. An older replica leaves the
 	// header in its dead letter, and the redriven message must still be processed.
 	MessageFirstSeen time.Time `json:"of"`
 	FirstRefused     time.Time `json:"refused"`
@@ -54,15 +54,15 @@ type verdict struct {
 	KeepRecord bool      `json:"keep_record,omitempty"`
 }
 
-// SetVerdict stores a dead letter that the broker has refused in the message's headers, unless one is stored already.
+// SetPendingDeadLetter stores a dead letter that the broker has refused in the message's headers, unless one is stored already.
 // It returns the time of the first refusal.
-func (m *Message) SetVerdict(deadLetter DeadLetter) (firstRefused time.Time) {
-	if existing := m.readVerdict(); existing != nil {
+func (m *Message) SetPendingDeadLetter(deadLetter DeadLetter) (firstRefused time.Time) {
+	if existing := m.readPending(); existing != nil {
 		return existing.FirstRefused
 	}
 
 	now := time.Now()
-	text, err := json.Marshal(verdict{
+	text, err := json.Marshal(storedDeadLetter{
 		MessageFirstSeen: m.FirstSeen,
 		FirstRefused:     now,
 		Reason:           deadLetter.Reason.String(),
@@ -81,18 +81,18 @@ func (m *Message) SetVerdict(deadLetter DeadLetter) (firstRefused time.Time) {
 	if m.Headers == nil {
 		m.Headers = broker.Table{}
 	}
-	m.Headers[VerdictHeader] = string(text)
+	m.Headers[PendingDeadLetterHeader] = string(text)
 	return now
 }
 
-// Verdict returns the dead letter that SetVerdict has stored and that has yet to be published, or nil.
-func (m *Message) Verdict() *DeadLetter {
-	stored := m.readVerdict()
+// PendingDeadLetter returns the dead letter that SetPendingDeadLetter has stored and that has yet to be published, or nil.
+func (m *Message) PendingDeadLetter() *DeadLetter {
+	stored := m.readPending()
 	if stored == nil {
 		return nil
 	}
 
-	reason, _ := dedup.ParseReason(stored.Reason) // readVerdict has checked it
+	reason, _ := dedup.ParseReason(stored.Reason) // readPending has checked it
 	return &DeadLetter{
 		Reason:     reason,
 		DeadID:     stored.DeadID,
@@ -105,14 +105,14 @@ func (m *Message) Verdict() *DeadLetter {
 	}
 }
 
-// readVerdict decodes VerdictHeader. It returns nil if the header is missing, unreadable, or left from before a redrive.
-func (m *Message) readVerdict() *verdict {
-	text, ok := m.Headers[VerdictHeader].(string)
+// readPending decodes PendingDeadLetterHeader. It returns nil if the header is missing, unreadable, or left from before a redrive.
+func (m *Message) readPending() *storedDeadLetter {
+	text, ok := m.Headers[PendingDeadLetterHeader].(string)
 	if !ok {
 		return nil
 	}
 
-	stored := new(verdict)
+	stored := new(storedDeadLetter)
 	if err := json.Unmarshal([]byte(text), stored); err != nil {
 		return nil
 	}
