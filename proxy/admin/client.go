@@ -51,6 +51,7 @@ func Call(ctx context.Context, environ []string, timeout time.Duration, method, 
 
 	code, response, err := client.do(ctx, method, path, content)
 	if err != nil {
+		// If ctx has ended, its cause explains more than the request's error.
 		return firstError(context.Cause(ctx), err)
 	}
 
@@ -66,6 +67,7 @@ func Call(ctx context.Context, environ []string, timeout time.Duration, method, 
 func (c *client) responseError(code int, body []byte) error {
 	var failure answer.Error
 	err := json.Unmarshal(body, &failure)
+	// Every error of the admin API is JSON with a text, so anything else comes from another server.
 	if err != nil || failure.Error == "" {
 		return fmt.Errorf("the server at %s (ADMIN_ADDR) is not this program: %d %s", c.address, code, http.StatusText(code))
 	}
@@ -105,7 +107,8 @@ type HealthClient struct{ *client }
 
 // OpenHealth returns a client for the HEALTH_ADDR in environ.
 func OpenHealth(environ []string) (HealthClient, error) {
-	c, err := newClient("HEALTH_ADDR", config.HealthAddr(environ), "")
+	const noToken = ""
+	c, err := newClient("HEALTH_ADDR", config.HealthAddr(environ), noToken)
 	return HealthClient{c}, err
 }
 

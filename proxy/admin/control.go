@@ -48,8 +48,8 @@ func (a *api) pause(r *request) (any, error) {
 	return QueueAnswer{Queue: r.queue.Status()}, nil
 }
 
-// resume ends every pause of a queue, and skips the brake's current wait. With release_brake=true it also turns the
-// brake off.
+// resume ends every pause of a queue. If the brake slows the queue after repeated failures, the next message is tried
+// at once. With release_brake=true the brake is also turned off.
 func (a *api) resume(r *request) (any, error) {
 	var releaseBrake bool
 	if err := r.option("release_brake", &releaseBrake); err != nil {

@@ -43,13 +43,15 @@ func redactResponses(snapshots []status.Snapshot) {
 	}
 }
 
-// mayReadResponses reports whether the client may see the service's responses. It may if the admin API is open without
-// a token and the request comes directly from this host, as from a local browser or kubectl port-forward.
+// mayReadResponses reports whether the client may see the service's responses, which can contain payload. The client
+// must be able to get them from the admin API anyway: that API needs no token, and the request comes directly from this
+// host, as from a local browser or kubectl port-forward.
 func mayReadResponses(cfg config.AdminConfig, r *http.Request) bool {
 	if cfg.AdminToken != "" || adminIsOff(cfg) {
 		return false
 	}
 
+	// A proxy on this host would make a remote client look local.
 	proxyHeaders := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 	for _, name := range proxyHeaders {
 		if r.Header.Get(name) != "" {

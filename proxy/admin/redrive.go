@@ -41,7 +41,7 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 		return err
 	}
 
-	run, err := redrive.Prepare(r.queue.Config(), options, answer.OnHTTP)
+	prepared, err := redrive.Prepare(r.queue.Config(), options, answer.OnHTTP)
 	if err != nil {
 		return err
 	}
@@ -53,12 +53,13 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 	defer stopWatchingProcess()
 
 	a.process.Log.Info("redrive on request",
-		"queue", run.Report.Queue, "from", run.Report.DeadLetterQueue, "dry_run", options.DryRun, "delete", options.Delete)
+		"queue", prepared.Report.Queue, "from", prepared.Report.DeadLetterQueue,
+		"dry_run", options.DryRun, "delete", options.Delete)
 
 	lines := &lineWriter{w: r.w, status: http.StatusOK}
-	err = run.Run(ctx, a.process.Cfg, &redrive.Output{Out: lines, Notes: io.Discard, JSON: true})
+	err = prepared.Run(ctx, a.process.Cfg, &redrive.Output{Out: lines, Notes: io.Discard, JSON: true})
 
-	lastLine := redrive.Answer{Summary: &run.Report}
+	lastLine := redrive.Answer{Summary: &prepared.Report}
 	if err != nil {
 		lastLine.Error = err.Error()
 		lines.status = statusOf(err) // takes effect only if no line has been sent yet
@@ -108,6 +109,7 @@ func readRedriveOptions(r *request) (*redrive.Options, error) {
 
 // selector builds a selector from the body's filters. A query option replaces the filter of the same name.
 func (r *redriveRequest) selector(query url.Values) (selector letter.Selector, err error) {
+	// These filters take a single value.
 	for _, name := range []string{"id_contains", "since", "until", "text"} {
 		if len(query[name]) > 1 {
 			return selector, answer.Usagef("%s is given more than once", name)
@@ -121,6 +123,7 @@ func (r *redriveRequest) selector(query url.Values) (selector letter.Selector, e
 			return selector, answer.Usagef("%s: the list is empty", name)
 		}
 
+		// The selector knows its filters by their command-line flags.
 		flagName := strings.ReplaceAll(name, "_", "-")
 		for _, value := range values {
 			if err := selector.Set(flagName, value); err != nil {

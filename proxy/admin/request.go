@@ -25,7 +25,7 @@ type request struct {
 
 // handle turns a handler of the admin API into an http.HandlerFunc that accepts only the named query options.
 // The handler's result or error is sent as JSON. If both are nil, the handler has written the response itself.
-func (a *api) handle(handler func(*request) (any, error), options ...string) http.HandlerFunc {
+func (a *api) handle(handler func(*request) (any, error), allowedOptions ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, raw *http.Request) {
 		queue, err := a.findQueue(raw)
 		if err != nil {
@@ -33,7 +33,7 @@ func (a *api) handle(handler func(*request) (any, error), options ...string) htt
 			return
 		}
 
-		values, err := parseOptions(raw.URL.RawQuery, options)
+		options, err := parseOptions(raw.URL.RawQuery, allowedOptions)
 		if err != nil {
 			writeError(w, err)
 			return
@@ -43,7 +43,7 @@ func (a *api) handle(handler func(*request) (any, error), options ...string) htt
 			Request: raw,
 			w:       w,
 			queue:   queue,
-			options: values,
+			options: options,
 		})
 		if err != nil {
 			writeError(w, err)

@@ -17,7 +17,8 @@ import (
 // ctx ends when the shutdown begins.
 func serveSidecar(ctx context.Context, p *process.Process) (stop func(), err error) {
 	publishes := p.Outbound != nil
-	if !p.Cfg.NeedsSidecar() {
+	needsListener := p.Cfg.NeedsSidecar()
+	if !needsListener {
 		if publishes { // the outbox needs the publisher, but no listener
 			return runPublisher(ctx, p), nil
 		}
@@ -28,6 +29,7 @@ func serveSidecar(ctx context.Context, p *process.Process) (stop func(), err err
 	if err != nil {
 		return nil, err
 	}
+	// Without a token, anyone who reaches the listener can publish.
 	if publishes && p.Cfg.Publish.Token == "" && !boundIP(listener).IsLoopback() {
 		_ = listener.Close()
 		return nil, fmt.Errorf("SIDECAR_ADDR: %s is %s, which is not a loopback address: set PUBLISH_TOKEN",
@@ -72,7 +74,8 @@ func servePublishing(ctx context.Context, listener net.Listener, handler http.Ha
 	return func() {
 		startGracePeriod()
 		timeLeft := time.Until(exitDeadline) - broker.CloseTimeout // leave time to disconnect
-		stopServerWithin(min(publishTimeout+time.Second, timeLeft))
+		timeToAnswer := publishTimeout + time.Second
+		stopServerWithin(min(timeToAnswer, timeLeft))
 		stopPublisher()
 	}
 }

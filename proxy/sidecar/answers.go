@@ -71,13 +71,13 @@ func writeSuccess(w http.ResponseWriter, response success) {
 	_, _ = w.Write(body) // fails only if the client is gone
 	_ = http.NewResponseController(w).Flush()
 
-	// The broker confirms many messages at once. Yield, so that their responses go out before the server looks for
-	// this client's next request, which cannot be there yet. That gains 4% on a fast machine, nothing on a slow one.
+	// The broker confirms many messages at once. Yield, so that the other handlers can respond first: this client's
+	// next request cannot have arrived yet. Yielding gains 4% on a fast machine, nothing on a slow one.
 	runtime.Gosched()
 }
 
 // writeFailure sends the response to a failed publish. It tells the client whether the message may have been published.
-func writeFailure(w http.ResponseWriter, id string, failure *outbound.Failure) {
+func writeFailure(w http.ResponseWriter, messageID string, failure *outbound.Failure) {
 	answer := answers[failure.Reason]
 	response := problem{
 		Status:    answer.code,
@@ -88,7 +88,7 @@ func writeFailure(w http.ResponseWriter, id string, failure *outbound.Failure) {
 
 	if answer.outcome == unknown {
 		response.Published = "unknown"
-		response.MessageID = id // if the ID was generated, the client needs it for its retry
+		response.MessageID = messageID // if the ID was generated, the client needs it for its retry
 	}
 	response.write(w)
 }

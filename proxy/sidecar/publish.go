@@ -55,7 +55,8 @@ func (p *Publishing) ShareMemory(memory *semaphore.Weighted) { p.memory = memory
 // serve handles a publish request. path is the escaped EXCHANGE/KEY. p is nil if PUBLISH_TO is not set.
 func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) {
 	if p == nil {
-		writeFailure(w, "", outbound.Failf(publishrequest.NotAllowed, "publishing is off: set PUBLISH_TO"))
+		const noMessageID = ""
+		writeFailure(w, noMessageID, outbound.Failf(publishrequest.NotAllowed, "publishing is off: set PUBLISH_TO"))
 		return
 	}
 
@@ -97,7 +98,7 @@ func (p *Publishing) readHead(
 	if code == http.StatusUnauthorized {
 		return &outbound.Message{}, outbound.Failf(badToken, "%v", err)
 	}
-	if err != nil {
+	if err != nil { // the guard's other refusals are of requests that may come from a web page
 		return &outbound.Message{}, outbound.Failf(webPage, "%v", err)
 	}
 
@@ -109,7 +110,8 @@ func (p *Publishing) readHead(
 	if r.Method != http.MethodPost {
 		return message, outbound.Failf(wrongMethod, "publish with POST")
 	}
-	// A direct reply-to address may contain a slash: it is base64, so refusing that would fail only some replies.
+	// Allow an unescaped slash in a direct reply-to address. Such an address is base64 and only sometimes has a slash,
+	// so replies would otherwise fail at random.
 	if strings.Contains(rawKey, "/") && !message.IsDirectReply() {
 		return message, outbound.Failf(outbound.Invalid, "the path must be /publish/EXCHANGE/KEY: write / in a name as %%2F")
 	}
@@ -117,12 +119,13 @@ func (p *Publishing) readHead(
 		return message, outbound.Failf(outbound.Invalid, "the only option is ?%s", unroutedOK)
 	}
 
-	return publishrequest.Message(&p.cfg, exchange, key, r.Header, nil)
+	var noBodyYet []byte
+	return publishrequest.Message(&p.cfg, exchange, key, r.Header, noBodyYet)
 }
 
 // publish reads the request's body into the message, and sends the message to the broker.
 func (p *Publishing) publish(r *http.Request, message *outbound.Message) *outbound.Failure {
-	body, waited, failure := p.readBody(r)
+	body, waitedForMemory, failure := p.readBody(r)
 	if failure != nil {
 		return failure
 	}
@@ -130,7 +133,7 @@ func (p *Publishing) publish(r *http.Request, message *outbound.Message) *outbou
 	message.Body = body
 
 	// Ignore cancellation: a client that closes only its sending side cancels the context, but still awaits a response.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), p.cfg.Timeout-waited)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), p.cfg.Timeout-waitedForMemory)
 	defer cancel()
 
 	// Publish a copy, because a write that hangs still reads its message after Publish has returned.

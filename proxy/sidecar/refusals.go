@@ -52,8 +52,8 @@ func NewRefusals(registerer prometheus.Registerer, log *slog.Logger) *Refusals {
 	}
 }
 
-// note counts a report if code is a refusal, and logs each cause at most once per refusalLogInterval.
-// key is the key of the job's record, or empty if unknown. A nil Refusals does nothing.
+// note counts a service's report about a job if the HTTP status code refuses that report. It logs each cause at most
+// once per refusalLogInterval. key is the key of the job's record, or empty if unknown. A nil Refusals does nothing.
 func (r *Refusals) note(ctx context.Context, code int, key string) {
 	cause, refused := refusalCauses[code]
 	if r == nil || !refused {
@@ -62,13 +62,13 @@ func (r *Refusals) note(ctx context.Context, code int, key string) {
 	r.total.WithLabelValues(cause).Inc()
 
 	r.mu.Lock()
-	due := time.Since(r.loggedAt[code]) >= refusalLogInterval
-	if due {
+	shouldLog := time.Since(r.loggedAt[code]) >= refusalLogInterval
+	if shouldLog {
 		r.loggedAt[code] = time.Now()
 	}
 	r.mu.Unlock()
 
-	if !due {
+	if !shouldLog {
 		return
 	}
 

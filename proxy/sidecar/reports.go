@@ -37,7 +37,7 @@ func (h *Handler) serveReport(w http.ResponseWriter, r *http.Request, path strin
 	code, key := h.recordReport(r, path)
 	h.Refusals.note(r.Context(), code, key)
 
-	// Most clients read the response only after they have sent everything. The server's read timeout limits this.
+	// Most clients read the response only after they have sent everything. The server's read timeout ends the wait.
 	_, _ = io.Copy(io.Discard, r.Body)
 
 	if code != http.StatusNoContent {
@@ -50,6 +50,7 @@ func (h *Handler) serveReport(w http.ResponseWriter, r *http.Request, path strin
 // recordReport validates a report and hands it to the queue that owns the job. It returns the status of the response
 // and the key of the job's record, which is empty if the path names no attempt.
 func (h *Handler) recordReport(r *http.Request, path string) (code int, key string) {
+	// The path is ATTEMPT/WORD, such as ATTEMPT/done. The encoded attempt is also the report's credential.
 	secret, word, _ := strings.Cut(path, "/")
 	attempt, validAttempt := dedup.ParseAttempt(secret)
 	note := readNote(r.Body, secret)

@@ -47,6 +47,7 @@ func newTelemetry(targets config.PublishTargets, registry prometheus.Registerer,
 		Help: "Answered publish requests.",
 	}, []string{"exchange", "outcome"})
 
+	// A request for an exchange outside PUBLISH_TO can only be refused.
 	counts := map[string]map[outcome]prometheus.Counter{
 		unlistedExchange: {refused: total.WithLabelValues(unlistedExchange, string(refused))},
 	}
@@ -76,7 +77,7 @@ func (t *telemetry) begin() time.Time {
 // gets a success, which with ?unrouted=ok can happen despite a failure.
 func (t *telemetry) end(began time.Time, message *outbound.Message, failure *outbound.Failure, succeeded bool) {
 	exchange := message.Exchange
-	if t.counts[exchange] == nil {
+	if t.counts[exchange] == nil { // not in PUBLISH_TO
 		exchange = unlistedExchange
 	}
 
@@ -100,13 +101,13 @@ func (t *telemetry) end(began time.Time, message *outbound.Message, failure *out
 // warnOfFailure logs a failed publish, unless the same reason was logged within warnInterval.
 func (t *telemetry) warnOfFailure(exchange, id string, failure *outbound.Failure) {
 	t.mu.Lock()
-	due := time.Since(t.warnedAt[failure.Reason]) >= warnInterval
-	if due {
+	shouldLog := time.Since(t.warnedAt[failure.Reason]) >= warnInterval
+	if shouldLog {
 		t.warnedAt[failure.Reason] = time.Now()
 	}
 	t.mu.Unlock()
 
-	if due {
+	if shouldLog {
 		t.log.Warn("a publish failed",
 			"exchange", exchange, "id", id, "reason", string(failure.Reason), "error", failure.Detail)
 	}

@@ -16,8 +16,8 @@ const DeadLetterRemedy = "rabbitonce console shows them by cause in a browser, w
 	"In a terminal, rabbitonce dead-letters QUEUE does that. " +
 	"If the reason is unknown-outcome, first check whether the service did the work."
 
-// deadLetters returns a notice if the dead-letter queue holds messages. If its depth is unknown, it returns a notice if
-// this replica has dead-lettered messages recently.
+// deadLetters returns a notice if the dead-letter queue holds messages. If the depth of that queue is unknown, this
+// replica's recent dead letters decide instead.
 func deadLetters(s Snapshot) *Notice {
 	notice := &Notice{
 		Meanwhile: "The dead-letter queue keeps each message with its reason.",

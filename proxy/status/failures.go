@@ -22,9 +22,9 @@ func brakeOn(s Snapshot) *Notice {
 		brake.InARow, brake.Last, Clock(brake.Next))
 
 	// Quote the service's response to the latest failure with the same cause.
-	i := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })
-	if i >= 0 && s.Failures[i].Response != "" {
-		details += "; response: " + s.Failures[i].Response
+	latest := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })
+	if latest >= 0 && s.Failures[latest].Response != "" {
+		details += "; response: " + s.Failures[latest].Response
 	}
 
 	return &Notice{

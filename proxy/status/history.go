@@ -73,11 +73,12 @@ type queueHistory struct {
 	deltas [tallyLength]*[HistoryLength]uint32
 }
 
-// sample reads the counters and stores their increase at this index of the rings.
+// sample reads the counters, and stores each counter's increase since the previous sample at index slot of its ring
+// buffer.
 func (q *queueHistory) sample(slot int) {
 	counts := q.read()
 	for tally, count := range counts {
-		if count == 0 {
+		if count == 0 { // allocate no ring for an unused counter
 			continue
 		}
 		if q.deltas[tally] == nil {
@@ -163,6 +164,7 @@ func (h *History) Recent(queue int) Recent {
 func (h *History) addUnsampledLocked(recent *Recent, queue *queueHistory) {
 	// The rates so far cover sampledSeconds. The updated rates also cover the time since the latest sample.
 	sampledSeconds := float64(min(h.taken, samplesPerRate)) * HistoryStep.Seconds()
+	// Count at least one step, so that a few messages just after the start do not show as a huge rate.
 	totalSeconds := max(sampledSeconds+h.sinceLatestSampleLocked().Seconds(), HistoryStep.Seconds())
 
 	for tally, count := range queue.read() {
@@ -182,7 +184,7 @@ func (h *History) addUnsampledLocked(recent *Recent, queue *queueHistory) {
 		if *newestBar == 0 {
 			*newestBar = float64(unsampled) / HistoryStep.Seconds()
 		}
-		recent.Known = max(recent.Known, 1)
+		recent.Known = max(recent.Known, 1) // the number of bars with data
 	}
 }
 
@@ -204,17 +206,18 @@ func (h *History) sampledLocked(queue int) Recent {
 
 	h.fillBarsLocked(&recent, queue)
 
-	first := max(h.taken-samplesPerRate, 0)
-	last := h.taken - 1
-	recent.LastMinute = h.sumLocked(queue, first, last)
+	firstSample := max(h.taken-samplesPerRate, 0)
+	lastSample := h.taken - 1
+	recent.LastMinute = h.sumLocked(queue, firstSample, lastSample)
 	for tally, count := range recent.LastMinute {
-		recent.Rates[tally] = float64(count) / h.secondsLocked(first, last)
+		recent.Rates[tally] = float64(count) / h.secondsLocked(firstSample, lastSample)
 	}
 	return recent
 }
 
-// fillBarsLocked sets Bars, Sums and Known from the samples, of which there must be at least one.
-// Bar n always begins with sample n*samplesPerBar, so a finished bar moves left without changing its height.
+// fillBarsLocked fills in the bar chart of a queue's activity: recent.Bars, Sums and Known. At least one sample must
+// have been taken. Bar n always begins with sample n*samplesPerBar, so a finished bar moves left without changing its
+// height.
 func (h *History) fillBarsLocked(recent *Recent, queue int) {
 	newestSample := h.taken - 1
 	newestBar := newestSample / samplesPerBar
@@ -248,12 +251,12 @@ func (h *History) Forecast(queue int, retention time.Duration) float64 {
 		return 0
 	}
 
-	first := h.oldestSampleLocked()
-	last := h.taken - 1
-	counts := h.sumLocked(queue, first, last)
+	firstSample := h.oldestSampleLocked()
+	lastSample := h.taken - 1
+	counts := h.sumLocked(queue, firstSample, lastSample)
 
 	records := counts[TallyDone] + counts[TallyDeadLetters]
-	recordsPerSecond := float64(records) / h.secondsLocked(first, last)
+	recordsPerSecond := float64(records) / h.secondsLocked(firstSample, lastSample)
 	return recordsPerSecond * retention.Seconds() * RecordBytes
 }
 
@@ -272,7 +275,7 @@ func (h *History) sumLocked(queue, first, last int) Counts {
 }
 
 // secondsLocked returns the time that the samples from first to last cover, which is never zero.
-// It is longer than planned if the process was suspended.
+// That time is longer than planned if the process was suspended.
 func (h *History) secondsLocked(first, last int) float64 {
 	// A sample covers the time since the previous sample, or since the start.
 	var start time.Duration

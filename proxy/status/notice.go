@@ -126,7 +126,8 @@ func Notices(s Snapshot) []Notice {
 		notice.Name = condition.Name
 		notice.Severity = condition.severity
 
-		// These notices normally say that messages wait in the queue, which is untrue if the queue is missing.
+		// The notices of a stopped queue say that messages wait in it, which is untrue if the queue is missing.
+		// The broker's notice has its own text for that case.
 		if condition.severity == SeverityStopped && condition.Name != ConditionBroker && s.queueIsMissing() {
 			notice.Meanwhile = "The queue does not exist. " +
 				"Any messages that it had are gone, and those published to it now are lost."

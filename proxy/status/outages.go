@@ -61,7 +61,7 @@ func serviceDown(s Snapshot) *Notice {
 	}
 
 	switch s.Service.Why {
-	case WhyStranger:
+	case WhyStranger: // the health path got an unexpected 2xx
 		return otherServerAnswers(s)
 	case WhyPresumed:
 		return s.Service.ifDown(Notice{
@@ -143,6 +143,7 @@ func (s Snapshot) consumerIsHeldBack() bool {
 
 	waitsForStore := !s.Store.Up && !s.GoesOnWithoutStore
 	hasOtherCause := !s.Service.Up || waitsForStore || s.Table.holdsQueue() || s.Refused != ""
+	// The broker is not at fault if the consumer has never started, or was stopped because the service is down.
 	noBrokerFailure := s.Consumer.Pending() || s.Consumer.Why == broker.EndServiceDown.String()
 	return hasOtherCause && noBrokerFailure
 }
@@ -209,14 +210,15 @@ func waitQueuePublishingDown(s Snapshot) *Notice {
 	})
 }
 
-// workQueueDown returns a notice if the work queue has no consumer although the source queue is running.
+// workQueueDown returns a notice if the work queue, which holds the messages of running jobs, has no consumer although
+// the source queue is running.
 func workQueueDown(s Snapshot) *Notice {
 	if s.Jobs == nil || s.Jobs.Consumer.Pending() {
 		return nil
 	}
 
 	sourceStopped := len(s.Paused) > 0 || !s.Consumer.Up || !s.Service.Up
-	if sourceStopped {
+	if sourceStopped { // another notice explains that
 		return nil
 	}
 

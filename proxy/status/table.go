@@ -56,15 +56,15 @@ func longTransaction(s Snapshot) *Notice {
 		return nil
 	}
 
-	where := "information_schema.innodb_trx"
-	if len(s.Table.PIDs) > 0 {
-		where = "pg_stat_activity or pg_prepared_xacts (pid " + strings.Join(s.Table.PIDs, ", ") + ")"
+	systemView := "information_schema.innodb_trx" // MariaDB and MySQL
+	if len(s.Table.PIDs) > 0 {                    // only PostgreSQL reports PIDs
+		systemView = "pg_stat_activity or pg_prepared_xacts (pid " + strings.Join(s.Table.PIDs, ", ") + ")"
 	}
 
 	return &Notice{
 		What:      "an open transaction in the service's table delays messages",
 		Meanwhile: "Messages with an unknown outcome wait for its end, and are dead-lettered after RETRY_MAX_AGE.",
-		Remedy:    "Find the transaction in " + where + ". End it if its client is gone.",
+		Remedy:    "Find the transaction in " + systemView + ". End it if its client is gone.",
 		Since:     s.Table.OpenSince,
 	}
 }

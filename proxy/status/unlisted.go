@@ -44,9 +44,9 @@ func unlistedAnswers(s Snapshot) *Notice {
 		return nil
 	}
 
-	said := fmt.Sprint("status ", unlisted.Status)
+	answered := fmt.Sprint("status ", unlisted.Status)
 	if unlisted.ContentType != "" {
-		said += " (" + unlisted.ContentType + ")"
+		answered += " (" + unlisted.ContentType + ")"
 	}
 
 	return &Notice{
@@ -56,7 +56,7 @@ func unlistedAnswers(s Snapshot) *Notice {
 		Remedy: "Answer a status of FORWARD_STATUS_DONE after the commit; in PHP, look for output before the status is set. " +
 			"If a login or maintenance page answered instead, have FORWARD_HEALTH_PATH answer 204 behind the same login, " +
 			"and set FORWARD_HEALTH_STATUS=204: such a page then holds the queue.",
-		Said:  said + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
+		Said:  answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
 		Since: unlisted.Since,
 	}
 }

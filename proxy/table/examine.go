@@ -9,7 +9,7 @@ const probeKey = "72616262-6974-4f6e-8365-70726f626521"
 // Examine checks the user's rights and the table's columns and index, and tries a lookup. The error is a [Problem].
 func (t *Table) Examine(ctx context.Context) (warnings []Problem, err error) {
 	err = t.pool.withConnection(ctx, t.config, func(ctx context.Context, conn *connection) error {
-		delete(conn.schemas, t.layout) // makes look examine the table again
+		delete(conn.schemas, t.layout) // without a cached schema, t.look examines the table again
 		if _, err := t.look(ctx, conn, probeKey, &Watch{}); err != nil {
 			return err
 		}
@@ -24,7 +24,7 @@ func (t *Table) Examine(ctx context.Context) (warnings []Problem, err error) {
 func (t *Table) examine(ctx context.Context, conn *connection) error {
 	reader := readerOf(conn.db)
 
-	// Try a read first. Its error says why a table or a column is unavailable, which the catalogue does not.
+	// Try a read first. Unlike the catalogue, a failed read says why a table or a column is unavailable.
 	if _, err := reader.read(ctx, t.layout, t.rowOf(probeKey)); err != nil {
 		return err
 	}

@@ -86,6 +86,7 @@ func (m mySQL) describe(ctx context.Context, layout layout) (*tableSchema, error
 
 	// The index may exist but be hidden: MariaDB lists an index only to a user with rights on all its columns.
 	if !schema.preventsDuplicates(layout) {
+		// This query fails if the user lacks the right to read any of the columns.
 		_, err := m.conn.Query(ctx, "SELECT * FROM "+table+" LIMIT 0")
 		schema.mayHideIndexes = err != nil
 	}

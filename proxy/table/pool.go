@@ -96,6 +96,7 @@ func (p *Pool) withConnection(ctx context.Context, cfg Config, do connectionFunc
 		if err == nil {
 			return nil
 		}
+		// A failure on a new connection is final. If ctx has ended, its cause is returned below instead.
 		if !reused && ctx.Err() == nil {
 			return err
 		}

@@ -95,7 +95,8 @@ func (p postgres) read(ctx context.Context, layout layout, want row) (seen readi
 		}
 
 		seen.serverStart = lock.serverStart
-		if lock.transaction != "" {
+		if lock.transaction != "" { // without writers, the query returns one row that has no transaction
+			// A prepared transaction has no process, and so no pid.
 			seen.writers = append(seen.writers, Writer{Transaction: lock.transaction, PID: cmp.Or(lock.pid, "prepared")})
 		}
 	}
@@ -112,8 +113,8 @@ func (p postgres) read(ctx context.Context, layout layout, want row) (seen readi
 // security can hide rows.
 func (p postgres) describe(ctx context.Context, layout layout) (*tableSchema, error) {
 	table := p.conn.Table(layout.schema, layout.table)
-	otherKind, kindErr := p.conn.Query(ctx, postgresOtherKind, table)
-	security, securityErr := p.conn.Query(ctx, postgresHidesRows, table)
+	nonTableKind, kindErr := p.conn.Query(ctx, postgresOtherKind, table)
+	rowSecurity, securityErr := p.conn.Query(ctx, postgresHidesRows, table)
 	columns, columnsErr := p.conn.Query(ctx, postgresColumns, table)
 	indexes, indexesErr := p.conn.Query(ctx, postgresIndexes, table)
 	unlogged, unloggedErr := p.conn.Query(ctx, postgresUnlogged, table)
@@ -122,10 +123,10 @@ func (p postgres) describe(ctx context.Context, layout layout) (*tableSchema, er
 		return nil, firstErr
 	}
 
-	if len(otherKind) > 0 {
-		return nil, notATable(table, otherKind[0][0])
+	if len(nonTableKind) > 0 {
+		return nil, notATable(table, nonTableKind[0][0])
 	}
-	if err := checkRowSecurity(table, security[0]); err != nil { // an aggregate always has one row
+	if err := checkRowSecurity(table, rowSecurity[0]); err != nil { // an aggregate always has one row
 		return nil, err
 	}
 

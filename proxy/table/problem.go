@@ -47,6 +47,7 @@ func (t *Table) explain(err error) error {
 		return Problem{Cause: err.Error(), Remedy: remedyServer}
 	}
 
+	// The remedy's SQL depends on the dialect and the schema in the URL.
 	target := t.config.database()
 	target.URL = target.CurrentURL()
 	location, _ := target.Locate() // if the URL is invalid, dbErr already says so
@@ -85,18 +86,19 @@ func remedy(err *database.Error, location database.Location, layout layout) stri
 	return err.Remedy
 }
 
-// postgresDeniedRemedy names the right that the user lacks. That is a right on the catalogue if the server's error
-// text, cause, mentions a system table or function, and otherwise tableGrant.
+// postgresDeniedRemedy names the right that the user lacks. cause is the server's error text. If cause mentions a
+// system table or function, the remedy grants a right on that object. Otherwise the remedy is tableGrant.
 func postgresDeniedRemedy(cause, table, tableGrant string) string {
-	object := catalogueName.FindString(cause)
-	if object == "" || object == table {
+	systemObject := catalogueName.FindString(cause)
+	if systemObject == "" || systemObject == table { // the service's own table may be named pg_...
 		return tableGrant + ", and GRANT USAGE on the schema"
 	}
 
 	right := "SELECT ON"
-	if object == "pg_lock_status" || strings.Contains(cause, "function") {
+	// pg_lock_status is the function behind pg_locks. Test its name too, because cause may not be in English.
+	if systemObject == "pg_lock_status" || strings.Contains(cause, "function") {
 		right = "EXECUTE ON FUNCTION"
 	}
 	return fmt.Sprintf("a look needs it to see open transactions and indexes: GRANT %s pg_catalog.%s",
-		right, object) + toUser
+		right, systemObject) + toUser
 }

@@ -56,8 +56,8 @@ func (s *tableSchema) preventsDuplicates(layout layout) bool {
 	return false
 }
 
-// indexRemedy tells the operator what to do about a missing unique index. It advises adding an index only if that
-// cannot refuse the rows of another consumer, which would then skip its work.
+// indexRemedy tells the operator what to do about a missing unique index. A new index could refuse the rows of another
+// consumer, which would then skip its work. So the remedy advises a new index only where that cannot happen.
 func (s *tableSchema) indexRemedy(layout layout) string {
 	const (
 		risk         = "a narrower index would make one consumer skip the work for a key that another has stored"
@@ -66,14 +66,14 @@ func (s *tableSchema) indexRemedy(layout layout) string {
 	)
 
 	table, columns := layout.printed(s.location)
-	wider := s.findIndex(func(i index) bool {
+	widerIndex := s.findIndex(func(i index) bool {
 		return i.contains(layout.keyColumn) || i.hasExpression() // an expression may use the key
 	})
 
 	switch {
-	case wider != nil:
+	case widerIndex != nil:
 		return fmt.Sprintf("keep the index %s as it is: %s. %s. "+
-			"A table that is partitioned by date cannot have such an index", wider.name, risk, alternatives)
+			"A table that is partitioned by date cannot have such an index", widerIndex.name, risk, alternatives)
 	case layout.queueColumn == "":
 		return "add one only if no other consumer stores keys in this table: " + risk + ". " + alternatives
 	case s.mayHideIndexes:
@@ -107,12 +107,12 @@ func (s *tableSchema) columnWarnings(column column, layout layout, queue string)
 	}
 
 	var causes []string
-	limited := column.length > 0
-	if limited && column.length < neededLength {
+	hasLengthLimit := column.length > 0
+	if hasLengthLimit && column.length < neededLength {
 		causes = append(causes, fmt.Sprintf("column %s holds %d characters, but %s: "+
 			"a longer value fails, or is cut and then taken for a duplicate of another with the same beginning",
 			column.name, column.length, whyNeeded))
-	} else if limited {
+	} else if hasLengthLimit {
 		advisedLength = column.length // long enough already
 	}
 
@@ -139,14 +139,14 @@ func (s *tableSchema) columnRemedy(column column, length int) string {
 // sharingWarnings returns a warning if the key alone is unique although several consumers seem to use the table.
 // sharedWith is another queue that uses the table, or empty.
 func (s *tableSchema) sharingWarnings(layout layout, sharedWith string) []Problem {
-	keyOnly := s.findIndex(func(i index) bool {
+	keyOnlyIndex := s.findIndex(func(i index) bool {
 		return len(i.columns) == 1 && i.contains(layout.keyColumn) && !i.partial
 	})
-	if keyOnly == nil {
+	if keyOnlyIndex == nil {
 		return nil
 	}
 
-	wider := s.findIndex(func(i index) bool {
+	widerIndex := s.findIndex(func(i index) bool {
 		return len(i.columns) > 1 && i.contains(layout.keyColumn)
 	})
 
@@ -154,15 +154,15 @@ func (s *tableSchema) sharingWarnings(layout layout, sharedWith string) []Proble
 	switch {
 	case sharedWith != "":
 		evidence = "queue " + sharedWith + " uses the same table"
-	case wider != nil:
-		evidence = "the index " + wider.name + " is made for several consumers"
+	case widerIndex != nil:
+		evidence = "the index " + widerIndex.name + " is made for several consumers"
 	default:
 		return nil
 	}
 
 	return []Problem{{
 		Cause: fmt.Sprintf("the index %s allows each key once, but %s: "+
-			"if two consumers get the same message, only one does its work", keyOnly.name, evidence),
+			"if two consumers get the same message, only one does its work", keyOnlyIndex.name, evidence),
 		Remedy: "give each queue its own table, or replace that index by a unique index of the key and RabbitMQ-Queue, " +
 			"and name both columns in FORWARD_TABLE",
 	}}

@@ -84,6 +84,7 @@ func (t *Table) look(ctx context.Context, conn *connection, key string, watch *W
 	if slices.ContainsFunc(seen.committed, matches) {
 		return Done, nil
 	}
+	// PostgreSQL shows only which transactions write to the table. MariaDB and MySQL show the uncommitted rows.
 	if len(watch.Writers) > 0 || slices.ContainsFunc(seen.uncommitted, matches) {
 		return Open, nil
 	}

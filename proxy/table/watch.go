@@ -32,6 +32,7 @@ func (w *Watch) update(serverStart int64, current []Writer) {
 		return
 	}
 
+	// Also keep a transaction that was recovered after a crash: it may be a tracked transaction under a new name.
 	w.Writers = slices.DeleteFunc(current, func(writer Writer) bool {
 		return !writer.wasRecovered() && !w.tracks(writer.Transaction)
 	})

@@ -22,8 +22,9 @@ type Address struct {
 var errURL = errors.New("is not a valid URL like http://rabbitmq:15672 or https://user:password@rabbitmq:15671: " +
 	"percent-encode special characters in the user name and password")
 
-// ParseURL parses RABBITMQ_MANAGEMENT_URL. It accepts the address of the management page as a browser shows it, the
-// address of its API, and an address that ends in the vhost, which KEDA reads from a variable of the same name.
+// ParseURL parses RABBITMQ_MANAGEMENT_URL. It accepts the address of the management page as a browser shows it, or the
+// address of the API. The address may also end in the vhost, because the autoscaler KEDA reads that form from a
+// variable of the same name.
 func ParseURL(raw, vhost string) (Address, error) {
 	u, err := url.Parse(raw)
 	if err != nil {

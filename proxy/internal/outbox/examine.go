@@ -60,6 +60,7 @@ func (t *table) connect(ctx context.Context) (err error) {
 
 	t.conn, err = target.Connect(ctx)
 	if err != nil {
+		// We cannot ask for the user's name, but MariaDB and MySQL may quote it in their refusal.
 		t.names.user = refusedAccount.FindString(err.Error())
 		return err
 	}
@@ -82,8 +83,8 @@ func (t *table) connect(ctx context.Context) (err error) {
 	return t.examine(ctx)
 }
 
-// examine checks the table's schema, and then our rights, by running each kind of statement so that it matches no
-// row. A relay that may take rows but not delete them would publish them for ever.
+// examine checks the table's schema and our rights. To test the rights, it runs each kind of statement so that no row
+// matches. Without this test, a relay that may take rows but not delete them would publish them for ever.
 func (t *table) examine(ctx context.Context) error {
 	schema, err := t.sql.describe(ctx)
 	if err != nil {
@@ -95,10 +96,12 @@ func (t *table) examine(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := t.sql.take(ctx, 0, 0); err != nil {
+	const noRows, noLease = 0, 0
+	if _, err := t.sql.take(ctx, noRows, noLease); err != nil {
 		return err
 	}
 
+	// The row is marked as postponed, because rescheduling any other row needs a failure to store.
 	absent := []*row{{seq: -1, version: "no such row", postponed: true}}
 	if err := t.sql.reschedule(ctx, absent); err != nil {
 		return err

@@ -43,6 +43,7 @@ func (t *table) changeSkippingBlocked(ctx context.Context, rows []*row, change c
 		}
 	}
 
+	// One blocked row fails the whole statement, and would hold up all the others.
 	if isLockTimeout(err) || isConstraintViolation(err) {
 		return changeOneByOne(ctx, rows, change)
 	}

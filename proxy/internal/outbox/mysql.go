@@ -49,8 +49,8 @@ func (m mySQL) describe(ctx context.Context) (tableSchema, error) {
 	return m.readSchema(ctx)
 }
 
-// readSchema queries information_schema in one statement. Each field of the result is true if a row there matches
-// the field's condition.
+// readSchema reads the table's schema from information_schema. One statement counts the matching rows for every check
+// below, and a check's field becomes true if its count is not 0.
 func (m mySQL) readSchema(ctx context.Context) (tableSchema, error) {
 	const countMatches = "(SELECT count(*) FROM information_schema.%s " +
 		"WHERE table_schema = coalesce(nullif(?, ''), database()) AND table_name = ? AND %s)"
@@ -139,9 +139,10 @@ func (m mySQL) remove(ctx context.Context, rows []*row) error {
 	return err
 }
 
-// reschedule updates due_at, attempts and error in the table o from the list of rows d.
-// A due_at that lies beyond the lease is kept, because another writer must have set it.
+// reschedule makes each row due after its delay, and updates its attempts and error. A due_at that lies beyond the
+// lease is kept, because another writer must have set it.
 func (m mySQL) reschedule(ctx context.Context, rows []*row) error {
+	// o is the outbox table and d the list of rows. d.fewer is the refunded attempts, and d.why the error text.
 	const assignments = " SET o.due_at = " +
 		"if(o.due_at > now(6) + INTERVAL d.lease MICROSECOND, o.due_at, now(6) + INTERVAL d.delay MICROSECOND), " +
 		"o.attempts = o.attempts - d.fewer, " +

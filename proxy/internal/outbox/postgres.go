@@ -52,9 +52,9 @@ func (p *postgres) describe(ctx context.Context) (tableSchema, error) {
 	return tableSchema{
 		transactional: true,
 		absoluteTime:  scan.next() == "timestamp with time zone",
-		seqIndexed:    scan.next() != "0",
+		seqIndexed:    scan.next() != "0", // the number of indexes
 		dueIndexed:    scan.next() != "0",
-		seqNullable:   scan.next() == "f",
+		seqNullable:   scan.next() == "f", // the cell says whether the column is NOT NULL
 		dueNullable:   scan.next() == "f",
 	}, nil
 }
@@ -79,11 +79,12 @@ func (p *postgres) describeStatement() string {
 }
 
 // postgresColumns returns the expressions that read a row from a database with this encoding.
-// If the payload's type is altered later, they either stay correct or fail.
+// If the payload's type is altered later, the expressions either stay correct or fail, but never misread.
 func postgresColumns(encoding string, payloadIsBytea bool) columns {
 	c := columns{
-		version:     fmt.Sprintf(postgresVersion, "pg_current_xact_id()::xid"),
-		digest:      "''",
+		version: fmt.Sprintf(postgresVersion, "pg_current_xact_id()::xid"),
+		digest:  "''", // not needed: every update changes the version
+		// 256 is one more than AMQP allows, so a name that is too long is still refused.
 		id:          "left(id::text, 256)",
 		exchange:    "left(exchange::text, 256)",
 		key:         "left(routing_key::text, 256)",
@@ -172,9 +173,10 @@ func (p *postgres) remove(ctx context.Context, rows []*row) error {
 	return err
 }
 
-// reschedule updates due_at, attempts and error of the rows that still have the version that was taken (d.mark in
-// the statement). The values are passed as one array per column.
+// reschedule makes each row due after its delay, and updates its attempts and error. It skips rows that have changed
+// since they were taken.
 func (p *postgres) reschedule(ctx context.Context, rows []*row) error {
+	// d is built from one array per column: mark is the version taken, undo the refunded attempts, why the error text.
 	const format = `UPDATE %s o
 		SET due_at = now() + d.delay * interval '1 millisecond', attempts = attempts - d.undo, ` +
 		`error = coalesce(nullif(d.why, ''), error)

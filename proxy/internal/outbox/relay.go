@@ -124,12 +124,13 @@ func (r *Relay) Run(ctx context.Context) {
 			if repeated || database.KindOf(err) != database.Conflict {
 				r.telemetry.database.Down(err)
 			}
-			if repeated && r.finishing() {
+			if repeated && r.finishing() { // do not delay the shutdown: the rows stay in the table
 				return
 			}
 
-			r.nextPoll = time.Time{} // poll in the next step
-			r.sleep(ctx, retryDelay.Next(), nil)
+			r.nextPoll = time.Time{}        // poll in the next step
+			var ignoreResults <-chan result // a result must not shorten the delay
+			r.sleep(ctx, retryDelay.Next(), ignoreResults)
 			continue
 		}
 
@@ -150,6 +151,7 @@ func (r *Relay) Finish(ctx context.Context) {
 	// Stop taking rows early enough for the last ones to be confirmed, but use at least half of the time.
 	deadline, _ := ctx.Deadline()
 	timeForLastRows := min(r.cfg.Timeout+time.Second, time.Until(deadline)/2)
+	// Run takes no row after this time.
 	r.finish <- deadline.Add(-timeForLastRows)
 
 	select {
@@ -185,6 +187,7 @@ func (r *Relay) step(ctx context.Context) error {
 		return err
 	}
 
+	// During a shutdown, the relay takes rows without polling first.
 	timeToPoll := !r.finishing() && !time.Now().Before(r.nextPoll)
 	if timeToPoll {
 		if err := r.poll(ctx); err != nil {
@@ -294,9 +297,9 @@ func (r *Relay) removeConfirmed(ctx context.Context) error {
 // waitForWork returns when there is an outcome to record, or it is time to poll.
 func (r *Relay) waitForWork(ctx context.Context) {
 	pause := time.Until(r.nextPoll)
-	if len(r.done) > 0 {
+	if len(r.done) > 0 { // outcomes are ready to be recorded
 		pause = 0
-	} else if r.finishing() {
+	} else if r.finishing() { // polling has stopped, so nextPoll is stale
 		pause = r.cfg.Outbox.Poll
 	}
 	r.sleep(ctx, pause, r.results)

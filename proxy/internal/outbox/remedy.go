@@ -161,10 +161,12 @@ func (n names) explain(err error) Problem {
 
 // remedy tells the operator what to do about a database error.
 func (n names) remedy(err *database.Error) string {
+	// The remedy for this error includes a GRANT, which needs the user's name.
 	knownUserLacksAccess := err.Code == mySQLDatabaseAccessDenied && n.user != ""
 
 	switch {
 	case err.Kind == database.Denied && n.dialect == database.PostgreSQL:
+		// Unlike MySQL, PostgreSQL reports a missing table separately, so the grants are enough.
 		return runAsOwner + n.grants()
 	case err.Kind == database.NoTable, err.Kind == database.Denied, knownUserLacksAccess:
 		return "correct PUBLISH_TABLE or the database in PUBLISH_TABLE_URL, or, " + runAsOwner + n.definition()

@@ -92,7 +92,7 @@ func (r *row) message(cfg *config.Publish) (*outbound.Message, *outbound.Failure
 	if len(r.id) > maxID {
 		return nil, outbound.Failf(outbound.Invalid, "the column id has more than %d bytes: shorten it", maxID)
 	}
-	header.Set("Idempotency-Key", url.PathEscape(r.id))
+	header.Set("Idempotency-Key", url.PathEscape(r.id)) // publishrequest percent-decodes header values
 
 	return publishrequest.Message(cfg, r.destination.exchange, r.destination.key, header, []byte(r.payload))
 }

@@ -16,6 +16,9 @@ const (
 	maxDoublings = 6 // enough to reach lastRetry
 )
 
+// dueAtOnce is the delay of a postponed row that may be taken again immediately.
+const dueAtOnce time.Duration = 0
+
 // result is the broker's answer to a row.
 type result struct {
 	row     *row
@@ -52,14 +55,15 @@ func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err er
 	switch {
 	case sizeFailure != nil:
 		r.fail(row, sizeFailure)
-	case stallDelay > 0:
+	case stallDelay > 0: // the destination has stopped confirming, and another row is testing it
 		r.postpone(row, stallDelay)
 	case time.Until(row.leaseEnd) < r.cfg.Timeout: // the lease could expire before the confirm
-		r.postpone(row, 0)
+		r.postpone(row, dueAtOnce)
 	case row.isLarge():
 		return r.dispatchLarge(ctx, row)
 	default:
-		r.send(ctx, row, 0) // a small row reserves no memory
+		const reservedBytes = 0 // only large rows reserve memory
+		r.send(ctx, row, reservedBytes)
 	}
 	return true, nil
 }
@@ -67,7 +71,8 @@ func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err er
 // dispatchLarge reserves memory for a large row, reads its content from the table and sends it.
 // It returns false if the row must keep waiting, because memory is short or the read failed.
 func (r *Relay) dispatchLarge(ctx context.Context, row *row) (dispatched bool, err error) {
-	reservedBytes := min(row.size(), r.cfg.BodyMemory()) // headers can exceed a tiny budget
+	// With its headers, a row can exceed the whole budget. Without the cap it would never get its memory.
+	reservedBytes := min(row.size(), r.cfg.BodyMemory())
 	acquired := r.memory.TryAcquire(reservedBytes)
 	if !acquired {
 		return false, nil
@@ -110,6 +115,7 @@ func (r *Relay) send(ctx context.Context, row *row, reservedBytes int64) {
 		failure := r.publisher.Publish(ctx, message)
 		r.memory.Release(reservedBytes)
 
+		// The status includes the time of its last change, so even a brief outage makes the two differ.
 		stayedUp := !statusBefore.Down() && *statusBefore == *r.publisher.Status()
 		r.results <- result{row: row, failure: failure, connectionStayedUp: stayedUp}
 	})
@@ -124,6 +130,7 @@ func (r *Relay) handleResult(result result) {
 		reason = result.failure.Reason
 	}
 
+	// A timeout on a working connection points to a stalled destination, which then gets only one row at a time.
 	timedOut := reason == outbound.NoConfirm || reason == outbound.NoRoom
 	if timedOut && result.connectionStayedUp {
 		r.stalls.noteMissingConfirm(result.row)
@@ -134,8 +141,8 @@ func (r *Relay) handleResult(result result) {
 	switch reason {
 	case "": // confirmed
 		r.markDone(result.row)
-	case outbound.BrokerAway, outbound.BrokerBlocked:
-		r.postpone(result.row, 0)
+	case outbound.BrokerAway, outbound.BrokerBlocked: // not sent, so the attempt does not count
+		r.postpone(result.row, dueAtOnce)
 	default:
 		r.fail(result.row, result.failure)
 	}
@@ -144,7 +151,7 @@ func (r *Relay) handleResult(result result) {
 // fail marks a row as failed, to be retried after a delay that doubles with each attempt.
 //
 // The delay has jitter. The broker refuses some rows by closing the channel, which also fails the other rows on that
-// channel, so these rows must not be retried together.
+// channel. If they were all retried together, they would all fail again.
 func (r *Relay) fail(row *row, failure *outbound.Failure) {
 	earlierAttempts := max(row.attempts-1, 0)
 	doublings := min(earlierAttempts, maxDoublings)

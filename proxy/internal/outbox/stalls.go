@@ -34,7 +34,8 @@ func (s stalls) noteSent(r *row) {
 	}
 }
 
-// noteMissingConfirm marks the row's destination as stalled. If the row was the probe, the next row may be sent.
+// noteMissingConfirm marks the row's destination as stalled. A stalled destination gets one row at a time, the probe.
+// If r was that probe, the next row may now be sent.
 func (s stalls) noteMissingConfirm(r *row) {
 	existing := s[r.destination]
 	if existing == nil {

@@ -18,8 +18,8 @@ type capacity struct {
 	admittedBytes int64
 }
 
-// Admit calls publish, unless a message of this size could be lost in the queue or push another message out of it.
-// In that case it returns the reason.
+// Admit calls publish if the queue can safely take a message of this size. If the message could be lost there, or could
+// push out an older message, Admit returns an error that says why.
 func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func() error) error {
 	verdict := g.Verdict()
 	if err := verdict.Refusal(Publishing, queue); err != nil {
@@ -40,6 +40,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 	if err != nil {
 		return err
 	}
+	// Refuse with the danger that describes the exceeded limit. If there is room, exceededKey is "" and matches none.
 	for _, danger := range verdict.Dangers {
 		if danger.Queue == queue && danger.Key == exceededKey {
 			return fmt.Errorf("the queue %s seems full: redrive or delete dead letters, or change its limit, because %w",
@@ -61,7 +62,7 @@ func (c *capacity) reserve(ctx context.Context, queue string, limits Limits, siz
 	}
 
 	depth := int64(depths[queue])
-	if depth == 0 {
+	if depth == 0 { // the dead letters admitted so far are gone
 		c.admittedCount = 0
 		c.admittedBytes = 0
 	}

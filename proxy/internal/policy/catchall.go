@@ -10,23 +10,26 @@ import (
 // A retried message has the source queue's name as its routing key. If a topic exchange matches that key only by "#",
 // the dead letter arrives somewhere, but misses the queue that gets all other dead letters.
 func (f *dangerFinder) checkCatchAll() {
+	// Only a dead letter that is known to arrive matters here. checkRoutable reports those that are dropped.
 	if f.reading.routeOf(f.queue, f.queue.Name).arrives != Yes {
 		return
 	}
 
-	afterRetry := f.followedBy(f.queue.Name)
+	followedAfterRetry := f.followedBy(f.queue.Name)
 
+	// Collect the destinations that dead letters reach ordinarily, but not after a retry.
 	var missed []binding
 	for _, usual := range f.followedByEveryPublishedKey() {
-		reachedAfterRetry := slices.ContainsFunc(afterRetry, usual.hasSameDestination)
+		reachedAfterRetry := slices.ContainsFunc(followedAfterRetry, usual.hasSameDestination)
 		if !reachedAfterRetry && !f.leadsStraightBack(usual) {
 			missed = append(missed, usual)
 		}
 	}
 
+	// Only a "#" binding to somewhere other than the source queue counts as a catch-all.
 	isDeliberate := func(b binding) bool { return b.Key != "#" || b.leadsToQueue(f.queue.Name) }
 	for _, b := range missed {
-		followed := bindingsStartingAt(b.Source, afterRetry)
+		followed := bindingsStartingAt(b.Source, followedAfterRetry)
 		onlyCatchAll := len(followed) > 0 && !slices.ContainsFunc(followed, isDeliberate)
 		if onlyCatchAll {
 			f.reportCatchAll(b.Source, followed, bindingsStartingAt(b.Source, missed))
@@ -54,8 +57,8 @@ func (f *dangerFinder) followedBy(key string) []binding {
 	return t.followed
 }
 
-// followedByEveryPublishedKey returns the bindings to those destinations that a dead letter reaches with any of the
-// publishers' routing keys.
+// followedByEveryPublishedKey returns the bindings to those destinations that a dead letter always reaches, whichever
+// of the publishers' routing keys it has.
 func (f *dangerFinder) followedByEveryPublishedKey() []binding {
 	publishedKeys := f.reading.likelyKeys(f.queue)[1:] // the first key is the queue's name
 	if len(publishedKeys) == 0 {

@@ -61,12 +61,12 @@ func newClient(cfg *config.Config) (*client, error) {
 		address.Password = login.Password
 	}
 
-	files := cfg.TLSFiles()
+	tlsFiles := cfg.TLSFiles()
 	isBrokerHost := slices.ContainsFunc(endpoints, func(e config.Endpoint) bool { return e.Host == address.Hostname })
 	if !isBrokerHost {
-		files.ServerName = "" // the configured server name is valid only for the broker's hosts
+		tlsFiles.ServerName = "" // the configured server name is valid only for the broker's hosts
 	}
-	tlsConfig, err := files.Load("")
+	tlsConfig, err := tlsFiles.Load("")
 	if err != nil {
 		return nil, err
 	}
@@ -95,13 +95,13 @@ func newHTTPClient(cfg *config.Config, tlsConfig *tls.Config) *http.Client {
 }
 
 // policies returns the vhost's policies of one kind, sorted and compiled by [prepare].
-// A paged response is a JSON object and therefore an error: a partial list must never be taken for the whole.
 func (c *client) policies(ctx context.Context, kind policyKind) ([]Policy, error) {
 	path := "policies/" + c.vhost
 	if kind == operatorPolicy {
 		path = "operator-" + path
 	}
 
+	// A paged response is a JSON object, and fails to decode into a list. So a page is never taken for the whole.
 	var list []Policy
 	isIncomplete := func(p Policy) bool { return p.Name == "" || p.Definition == nil }
 	plausible := func() bool { return list != nil && !slices.ContainsFunc(list, isIncomplete) }

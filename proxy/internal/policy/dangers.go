@@ -70,7 +70,8 @@ func (f *dangerFinder) checkDelayedRetry() {
 	f.refuse(danger, Ordering, "The queue is not processed")
 }
 
-// checkConsumerTimeout warns of a consumer timeout that is less than twice the time for which a message can be held.
+// checkConsumerTimeout warns if the broker's consumer timeout leaves too little margin. The timeout should be at least
+// twice as long as the process can hold a message.
 func (f *dangerFinder) checkConsumerTimeout(cfg *config.Queue) {
 	timeout, ok := f.queue.numberSetting(keyConsumerTimeout)
 	if !ok || timeout.duration() >= 2*config.LongestHold {
@@ -120,7 +121,7 @@ func (f *dangerFinder) checkDeadLetterQueue() {
 	f.checkDeadLetterTTL()
 
 	var mitigation string
-	if f.limits.Checked && !f.guessed { // see Guard.Admit
+	if f.limits.Checked && !f.guessed { // Guard.Admit holds dead letters back only if the limit is known for certain
 		mitigation = ". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time"
 	}
 	f.checkDeadLetterOverflow(mitigation)
@@ -146,7 +147,8 @@ func (f *dangerFinder) checkDeadLetterTTL() {
 
 	remedy := f.adviseRemoving(ttl)
 
-	// If DEADLETTER_QUEUE has its own dead-letter exchange, the TTL may be intended. That route is not read.
+	// If DEADLETTER_QUEUE has its own dead-letter exchange, the TTL may be meant to pass dead letters on.
+	// We do not read where that exchange leads, so the remedy leaves the choice to the operator.
 	_, hasExchange := f.queue.deadLetterTarget()
 	if hasExchange && f.role == roleDeadLetters {
 		if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) {
@@ -194,11 +196,12 @@ func (f *dangerFinder) checkWaitQueue(maxAge time.Duration) {
 func (f *dangerFinder) waitQueueExpiresTooSoon(expiry, maxAge time.Duration) bool {
 	ttlMillis, _ := toNumber(f.queue.argument(keyTTL))
 	waitTime := time.Duration(ttlMillis) * time.Millisecond
-	if expiry <= 2*waitTime {
+	if expiry <= 2*waitTime { // too little margin for even one wait
 		return true
 	}
 
-	// A queue that cannot be kept alive is still used if it outlasts maxAge. Waiting in the process is a risk too:
+	// Even if the process cannot restart the expiry, a queue that outlasts maxAge (RETRY_MAX_AGE) is still used.
+	// The alternative, waiting in the process, is a risk too:
 	// each consumer timeout counts towards a message's delivery limit.
 	return f.cannotRefresh() && expiry <= maxAge
 }
@@ -260,6 +263,7 @@ func (f *dangerFinder) warn(cause setting, effect, remedy string) {
 // refuse adds a danger that forbids a use of the queue. meanwhile says what happens to the messages instead.
 // If the rules are unchecked or guessed, it only warns: a wrong refusal could stop a sound setup permanently.
 func (f *dangerFinder) refuse(danger Danger, use Use, meanwhile string) {
+	// Even without the management API, a probe over AMQP can show that the dead-letter target is missing.
 	provenByProbe := use == Rejecting && f.queue.TargetMissing
 	checked := f.reading != nil || provenByProbe
 	if checked && !f.guessed {
@@ -290,7 +294,7 @@ func (f *dangerFinder) describeSetting(s setting) string {
 	argument := f.queue.argument(s.key)
 
 	value := strconv.Quote(s.text)
-	isNumber := len(f.queue.numberSources(s.key)) > 0 || s.key == keyDeliveryLimit // that key has a default
+	isNumber := len(f.queue.numberSources(s.key)) > 0 || s.key == keyDeliveryLimit // its default is a number too
 	if isNumber {
 		value = strconv.FormatInt(s.number, 10)
 	}
@@ -300,11 +304,11 @@ func (f *dangerFinder) describeSetting(s setting) string {
 		return fmt.Sprintf("%s sets %s %s, and its pattern may match the queue %s", s.policy.title(), s.key, value, queue)
 	case s.policy != nil:
 		return fmt.Sprintf("%s sets %s %s on the queue %s", s.policy.title(), s.key, value, queue)
-	case argument == "":
+	case argument == "": // %v would print nothing
 		return fmt.Sprintf(`the queue %s was declared with x-%s ""`, queue, s.key)
 	case argument != nil:
 		return fmt.Sprintf("the queue %s was declared with x-%s %v", queue, s.key, argument)
-	case f.reading == nil:
+	case f.reading == nil: // policies have not been read
 		return fmt.Sprintf("the queue %s has the broker's default %s of %s, unless a policy changes it", queue, s.key, value)
 	}
 	return fmt.Sprintf("the queue %s has the broker's default %s of %s", queue, s.key, value)

@@ -51,7 +51,7 @@ func (e exchange) matches(b binding, key string) bool {
 	case typeTopic:
 		return matchesTopic(b.Key, key)
 	}
-	return e.Type == typeFanout
+	return e.Type == typeFanout // a fanout matches every key; the rules of other types are unknown
 }
 
 // matchesTopic reports whether a routing key matches the pattern of a topic binding, in which * stands for one word
@@ -65,7 +65,7 @@ func matchesTopic(pattern, key string) bool {
 
 	for _, part := range topicWords(pattern) {
 		next := make([]bool, len(matched))
-		next[0] = part == "#" && matched[0]
+		next[0] = part == "#" && matched[0] // only # can match no word
 
 		for i, word := range words {
 			if part == "#" {
@@ -99,7 +99,8 @@ func hasWildcard(pattern string) bool {
 // is none. certain is false if several policies may apply and they disagree.
 func (r *Reading) alternateOf(name string) (alternate string, certain bool) {
 	if argument, ok := r.exchanges[name].Arguments[keyAlternate].(string); ok {
-		return argument, argument != "" // "" names the default exchange, which is not traced as an alternate
+		// We do not trace the default exchange as an alternate, so its effect is uncertain.
+		return argument, argument != defaultExchange
 	}
 
 	policies, _ := candidates(r.policies, name, (*Policy).appliesToExchanges) // never empty
@@ -115,8 +116,8 @@ func (r *Reading) alternateOf(name string) (alternate string, certain bool) {
 	return alternates[0], allAgree
 }
 
-// certainKeys returns the routing keys that messages of a source queue are known to have: first the queue's name, which
-// a wait queue or a redrive gives them, and then the literal keys of its bindings.
+// certainKeys returns the routing keys that messages of a source queue are known to have. The first is the queue's
+// name, which a message has after a retry or a redrive. The literal keys of the queue's bindings follow. r may be nil.
 func (r *Reading) certainKeys(queue string) []string {
 	keys := []string{queue}
 	if r == nil {
@@ -124,9 +125,9 @@ func (r *Reading) certainKeys(queue string) []string {
 	}
 
 	for _, b := range r.bindingsTo[queue] {
-		kind := r.exchanges[b.Source].Type
-		literalTopic := kind == typeTopic && !hasWildcard(b.Key)
-		if kind == typeDirect || literalTopic {
+		exchangeType := r.exchanges[b.Source].Type
+		literalTopic := exchangeType == typeTopic && !hasWildcard(b.Key)
+		if exchangeType == typeDirect || literalTopic {
 			keys = appendUnique(keys, b.Key)
 		}
 	}

@@ -24,10 +24,11 @@ type death struct {
 	exchanges []string // it was published to one of these
 }
 
-// checkFirstDeath applies checkFirstDeathAt to each headers exchange that a retried message passes as a dead letter.
+// checkFirstDeath warns of headers exchanges that may drop the dead letter of a retried message, because a retry
+// changes the x-first-death headers.
 func (f *dangerFinder) checkFirstDeath(cfg *config.Queue) {
 	t := tracer{reading: f.reading, source: f.queue}
-	t.trace(f.queue.Name)
+	t.trace(f.queue.Name) // a retried message has the queue's name as its routing key
 
 	var exchanges []string
 	for arrival := range t.visited {
@@ -51,7 +52,7 @@ func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
 	}
 
 	bindings := f.reading.bindingsFrom[exchange]
-	usual := f.matchedWithoutRetry(bindings)
+	usualBindings := f.matchedWithoutRetry(bindings)
 
 	var unboundWaitQueues []string
 	for _, wait := range broker.WaitQueues(cfg) {
@@ -60,7 +61,8 @@ func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
 			unboundWaitQueues = append(unboundWaitQueues, wait.Queue)
 		}
 	}
-	if len(usual) == 0 || len(unboundWaitQueues) == 0 {
+	// There is no danger if no binding relies on these headers, or if every wait queue has a binding too.
+	if len(usualBindings) == 0 || len(unboundWaitQueues) == 0 {
 		return
 	}
 
@@ -68,7 +70,7 @@ func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
 		"so the broker can drop its dead letter", exchange, lastDeathExchange)
 	remedy := fmt.Sprintf("bind %s to the exchange %s once for each of %s, "+
 		"with only the arguments x-match=all-with-x and %s=that name, and keep its other bindings",
-		f.nameDestinations(usual), exchange, quoteAll(unboundWaitQueues, ", "), firstDeathQueue)
+		f.nameDestinations(usualBindings), exchange, quoteAll(unboundWaitQueues, ", "), firstDeathQueue)
 	f.warn(f.queue.exchangeSetting(), effect, remedy)
 }
 
@@ -89,12 +91,13 @@ func (f *dangerFinder) matchedWithoutRetry(bindings []binding) []binding {
 	return matched
 }
 
-// isSelectedBy reports whether a binding of a headers exchange filters for this death's queue, or for nothing but its
-// reason and exchange. A binding that also filters for other headers may be meant for another service's messages.
+// isSelectedBy reports whether a binding of a headers exchange is meant for this dead letter. The binding must either
+// name the dead letter's queue, or filter only by a matching reason or exchange. Any other binding may be meant for
+// another service's messages.
 func (d death) isSelectedBy(b binding) bool {
 	filter, _ := b.Arguments.(map[string]any)
 	match, _ := filter["x-match"].(string)
-	if !strings.HasSuffix(match, "-with-x") { // the broker then ignores headers that start with "x-"
+	if !strings.HasSuffix(match, "-with-x") { // without this suffix, the broker ignores headers that start with "x-"
 		return false
 	}
 	if filter[firstDeathQueue] == d.queue {

@@ -59,7 +59,8 @@ func (g *Guard) learnPolicies(reading *Reading) {
 	g.update(func() {
 		g.reading = reading
 
-		// Prefer the API's view of the dead-letter queue: AMQP shows that queue only while its expiry is refreshed.
+		// Forget what AMQP has shown of the dead-letter queue, so that the management API's view applies.
+		// The view from AMQP can be stale: it is updated only when the process restarts that queue's expiry.
 		if reading.Knows(g.queue.DeadLetterQueue) {
 			delete(g.broker.Queues, g.queue.DeadLetterQueue)
 		}
@@ -112,6 +113,7 @@ func (g *Guard) update(change func()) {
 			g.reportEnded(danger)
 		}
 	}
+	// Compare texts here, so that a danger is logged again if its value changes.
 	for _, danger := range current.Dangers {
 		if !slices.ContainsFunc(previous.Dangers, danger.sameText) {
 			g.reportBegun(danger)

@@ -28,6 +28,7 @@ type Limits struct {
 }
 
 // limitsOf returns the lowest limits among all the rules that may be in force on a queue.
+// reading is nil if policies are unchecked. guessed says that a policy's pattern could not be evaluated.
 func limitsOf(reading *Reading, possible []queueRules, guessed bool) Limits {
 	limits := Limits{
 		Checked:         reading != nil,
@@ -43,6 +44,7 @@ func limitsOf(reading *Reading, possible []queueRules, guessed bool) Limits {
 
 	for _, rules := range possible {
 		limits.lowerTo(rules)
+		// Expired messages count as kept only if every set of rules may keep them.
 		limits.DeadLetters = limits.DeadLetters && reading.routeOf(rules, rules.Name).mayStay
 	}
 	return limits

@@ -86,19 +86,20 @@ func (p *Policy) has(key string) bool { return p != nil && p.Definition[key] != 
 // candidates returns the policies that may be in force on the named queue or exchange. A nil element stands for "no
 // policy", so the result is never empty. list must be sorted by [prepare]; eligible selects the policies to consider.
 //
-// There are several candidates if priorities are tied, or if a pattern cannot be evaluated. guessed reports the latter.
+// There are several candidates if priorities are tied, or if a pattern cannot be evaluated.
+// guessed is true if there is such a pattern.
 func candidates(list []Policy, name string, eligible func(*Policy) bool) (possible []*Policy, guessed bool) {
 	var matched *Policy
 	for i := range list {
 		policy := &list[i]
 		if matched != nil && policy.Priority < matched.Priority {
-			break
+			break // the match outranks all remaining policies
 		}
 		if !eligible(policy) {
 			continue
 		}
 
-		if policy.matcher == nil {
+		if policy.matcher == nil { // Go cannot evaluate the pattern, so it may match
 			possible = append(possible, policy)
 			guessed = true
 		} else if policy.matcher.MatchString(name) {
@@ -108,7 +109,7 @@ func candidates(list []Policy, name string, eligible func(*Policy) bool) (possib
 	}
 
 	if matched == nil {
-		possible = append(possible, nil)
+		possible = append(possible, nil) // perhaps no policy applies
 	}
 	return possible, guessed
 }

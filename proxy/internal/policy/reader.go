@@ -124,7 +124,7 @@ func (r *Reader) Run(ctx context.Context) {
 	successes := 0
 	for ctx.Err() == nil {
 		if successes%roundsPerQueueRead == 0 {
-			cached = nil // fetch the queues again
+			cached = nil // fetch the queues again, in case one has been redeclared
 		}
 
 		reading, err := r.updateGuards(ctx, cached)
@@ -133,7 +133,8 @@ func (r *Reader) Run(ctx context.Context) {
 			successes++
 		}
 
-		if ctx.Err() == nil {
+		if ctx.Err() == nil { // an error during the shutdown is no outage
+			// r.problem is nil until report has recorded a failure.
 			firstAttemptFailed := successes == 0 && r.problem.Load() == nil
 			if firstAttemptFailed {
 				r.warnOfUncheckedRejects()
@@ -190,16 +191,16 @@ func (r *Reader) warnOfUncheckedRejects() {
 func (r *Reader) report(err error) {
 	if err != nil {
 		r.up.Set(0)
-		previous := r.problem.Swap(new(err.Error()))
-		if previous == nil {
+		previousProblem := r.problem.Swap(new(err.Error()))
+		if previousProblem == nil {
 			r.log.Warn(unreadable, "error", err.Error())
 		}
 		return
 	}
 
 	r.up.Set(1)
-	previous := r.problem.Swap(nil)
-	if previous != nil {
+	previousProblem := r.problem.Swap(nil)
+	if previousProblem != nil {
 		r.log.Info("policies can be read again")
 	}
 }

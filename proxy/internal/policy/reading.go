@@ -75,7 +75,8 @@ func (r *Reading) readQueuesOf(ctx context.Context, api *client, source *config.
 		return err
 	}
 
-	// The broker's version decides which policies apply, but is unknown here. Read the routes for both cases.
+	// Which policies apply to a classic queue changed with versionClassicLeaderLocator. The broker's version is
+	// unknown here, so read the routes for the versions before and since that change.
 	for _, version := range []int{versionClassicLeaderLocator - 1, versionClassicLeaderLocator} {
 		possible, _ := r.rulesOf(Declared{Name: source.Name}, version)
 		for _, rules := range possible {
@@ -149,34 +150,37 @@ func (r *Reading) rulesOf(queue Declared, version int) (possible []queueRules, g
 		return []queueRules{{Declared: queue, version: version}}, false
 	}
 
-	answer := r.queues[queue.Name]
-	typeChanged := answer != nil && queue.Type != "" && queue.Type != answer.Type
-	if answer == nil || typeChanged {
+	fromAPI := r.queues[queue.Name]
+	// Another type means that the queue has been declared again since the reading.
+	typeChanged := fromAPI != nil && queue.Type != "" && queue.Type != fromAPI.Type
+	if fromAPI == nil || typeChanged {
 		return r.matchRules(queue, version)
 	}
 
-	queue.Type = answer.Type
+	queue.Type = fromAPI.Type
 	if queue.Arguments == nil {
 		queue.Declaration = broker.Declaration{
-			Durable:    answer.Durable,
-			AutoDelete: answer.AutoDelete,
-			Arguments:  answer.Arguments,
+			Durable:    fromAPI.Durable,
+			AutoDelete: fromAPI.AutoDelete,
+			Arguments:  fromAPI.Arguments,
 		}
 	}
 
-	policy, policyFound := findPolicy(r.policies, answer.Policy)
-	operator, operatorFound := findPolicy(r.operatorPolicies, answer.OperatorPolicy)
-	brokerNamedPolicies := answer.Effective != nil && policyFound && operatorFound
+	// Prefer the policies that the broker names for the queue to matching the patterns ourselves.
+	policy, policyFound := findPolicy(r.policies, fromAPI.Policy)
+	operator, operatorFound := findPolicy(r.operatorPolicies, fromAPI.OperatorPolicy)
+	brokerNamedPolicies := fromAPI.Effective != nil && policyFound && operatorFound
 	if !brokerNamedPolicies {
 		return r.matchRules(queue, version)
 	}
 
-	return []queueRules{{
+	certain := queueRules{
 		Declared:       queue,
 		version:        version,
 		policy:         policy,
 		operatorPolicy: operator,
-	}}, false
+	}
+	return []queueRules{certain}, false
 }
 
 // matchRules matches the queue's name against the policies' patterns. It returns rules for each combination of a policy

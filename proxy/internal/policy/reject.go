@@ -25,7 +25,7 @@ func (v *Verdict) route(key string) route {
 
 // RejectRefusal returns why a message with this routing key must not be rejected, or nil.
 func (v *Verdict) RejectRefusal(key string) error {
-	if v.awaitsReading {
+	if v.awaitsReading { // policies are still unread, and only a policy could set a dead-letter exchange
 		return unreadExchangeDanger(v.sources[0].Name)
 	}
 	if v.Routes(key) != No {
@@ -72,7 +72,7 @@ func ProbeTarget(conn *broker.Connection, declaration broker.Declaration) Answer
 		err = broker.CheckExchange(conn, target.Exchange)
 	case hasTarget && target.Key != "":
 		err = broker.CheckQueue(conn, target.Key, broker.AccessRead)
-	default:
+	default: // no dead-letter exchange, or the target depends on each message's routing key
 		return Unknown
 	}
 
@@ -118,7 +118,8 @@ func readBriefly(ctx context.Context, cfg *config.Config, queue *config.Queue) *
 
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
-	reading, _ := read(ctx, cfg, []config.Queue{*queue}, nil)
+	var noEarlierReading *Reading
+	reading, _ := read(ctx, cfg, []config.Queue{*queue}, noEarlierReading)
 	return reading
 }
 

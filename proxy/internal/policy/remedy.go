@@ -38,6 +38,7 @@ func (f *dangerFinder) adviseRedeclaring() string {
 // adviseOwnPolicy returns the remedy for a setting in a policy that other queues may share. difference says how the
 // queue's own policy must differ from the shared policy.
 func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) string {
+	// Our own quorum queues need no policy, so it is enough to exclude them from the policy that sets the key.
 	isOurQueue := f.role == roleWait || f.role == roleDeadLetters
 	needsNoPolicy := isOurQueue && f.queue.Type == broker.TypeQuorum
 	if needsNoPolicy && s.policy.has(s.key) {
@@ -66,7 +67,7 @@ func (f *dangerFinder) adviseRemoving(s setting) string {
 	shared := !s.policy.isOnlyFor(f.queue.Name)
 
 	switch {
-	case shared && len(otherKeys) == 0:
+	case shared && len(otherKeys) == 0: // a copy without the key would be empty
 		return f.adviseNarrowing()
 	case shared:
 		return f.adviseOwnPolicy(s, "no "+s.key)

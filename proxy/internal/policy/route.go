@@ -58,8 +58,8 @@ func (r route) plus(other route) route {
 	}
 }
 
-// worstRoute calls routeUnder for all rules that may be in force, and combines the worst properties of those routes.
-// If the rules are guessed, the message is never reported as certainly lost.
+// worstRoute calls routeUnder for each set of rules that may be in force, and combines the worst properties of those
+// routes. guessed says that the rules may not apply at all, so the message is never reported as certainly lost.
 func worstRoute(possible []queueRules, guessed bool, routeUnder func(queueRules) route) route {
 	worst := route{arrives: Yes, mayStay: true}
 	for _, rules := range possible {
@@ -135,7 +135,7 @@ func (t *tracer) trace(key string) route {
 	return route{arrives: No, gap: &gap{
 		exchange: target.Exchange,
 		key:      target.keyFor(key),
-		missing:  target.Exchange != defaultExchange,
+		missing:  target.Exchange != defaultExchange, // with the default exchange, a queue is missing instead
 	}}
 }
 
@@ -172,7 +172,7 @@ func (t *tracer) byQueueName(sender queueRules, key string) route {
 	case Yes:
 		return t.toQueue(sender, key, key)
 	case No:
-		return route{arrives: No, gap: &gap{key: key}}
+		return route{arrives: No, gap: &gap{exchange: defaultExchange, key: key}}
 	default:
 		t.needQueue(key)
 		return unknownRoute()
@@ -190,6 +190,7 @@ func (t *tracer) byBindings(sender queueRules, name, key string) route {
 	}
 
 	exchange := t.reading.exchanges[name]
+	// Without bindings, the exchange's type does not matter: nothing can match.
 	if !exchange.routesByKey() && len(bindings) > 0 {
 		return t.byUnknownRule(sender, name, key)
 	}
@@ -223,7 +224,8 @@ func (t *tracer) byUnknownRule(sender queueRules, name, key string) route {
 		return unknownRoute()
 	}
 
-	// Only a loss at a gap is certain. Even a return to the source queue may be fine, because a plugin may delay it.
+	// A loss is certain only at a gap, where a later exchange has no destination for the message.
+	// Even a direct return to the source queue may be fine, because a plugin may delay the message.
 	onward := t.alongBinding(sender, first, key)
 	certainlyLost := onward.arrives == No && onward.gap != nil
 	if !certainlyLost {
@@ -239,7 +241,7 @@ func (t *tracer) unmatched(sender queueRules, name, key string) route {
 	gapHere := &gap{
 		exchange: name,
 		key:      key,
-		missing:  t.reading.exchanges != nil && !listed,
+		missing:  t.reading.exchanges != nil && !listed, // nil: the list of exchanges is unknown
 		unbound:  len(t.reading.bindingsFrom[name]) == 0,
 	}
 	if gapHere.missing {
@@ -254,7 +256,8 @@ func (t *tracer) unmatched(sender queueRules, name, key string) route {
 		return route{arrives: No, gap: gapHere}
 	}
 
-	// If the alternate loses the message too, report the gap here: the new binding belongs beside the existing ones.
+	// If the alternate loses the message too, blame this exchange, provided that it has bindings.
+	// The remedy then advises a new binding beside the existing ones.
 	onward := t.toExchange(sender, alternate, key)
 	if onward.arrives == No && !gapHere.unbound {
 		onward.gap = gapHere
@@ -299,12 +302,14 @@ func (t *tracer) throughQueue(reached destination, key string) route {
 	ttl, hasTTL := reached.queue.numberSetting(keyTTL)
 
 	reached.onward = route{arrives: No}
+	// Only a TTL or a length limit makes the queue dead-letter the message by itself.
 	if hasTTL || len(reached.queue.lengthLimits()) > 0 {
 		reached.onward = t.fromQueue(reached.queue, key)
 	}
 	t.destinations = append(t.destinations, reached)
 
-	// A short TTL that leads to a gap is a delay queue that loses the message. A long TTL counts as keeping it.
+	// If an exchange drops what expires here (a gap), the TTL decides. With a short TTL, this is a delay queue that
+	// loses the message. With a long TTL, the queue counts as keeping the message for an operator.
 	passesOn := hasTTL && reached.onward.arrives != No
 	isBrokenDelayQueue := hasTTL && reached.onward.gap != nil && ttl.duration() < longestDelay
 	if passesOn || isBrokenDelayQueue {

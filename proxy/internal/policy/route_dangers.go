@@ -41,15 +41,15 @@ func (f *dangerFinder) checkDeadLettering(cfg *config.Queue) {
 }
 
 // checkSourceLimits warns of a TTL or a length limit on the source queue, unless the dead-letter exchange keeps the
-// messages that it removes.
+// messages that expire or overflow.
 func (f *dangerFinder) checkSourceLimits() {
 	keys := f.reading.certainKeys(f.queue.Name)
 	isLost := func(key string) bool { return !f.reading.routeOf(f.queue, key).mayStay }
-	i := slices.IndexFunc(keys, isLost)
-	if i < 0 {
+	firstLost := slices.IndexFunc(keys, isLost)
+	if firstLost < 0 {
 		return
 	}
-	effectSuffix, remedyPrefix := f.explainNotKept(keys[i])
+	effectSuffix, remedyPrefix := f.explainNotKept(keys[firstLost])
 
 	if ttl, ok := f.queue.numberSetting(keyTTL); ok {
 		effect := fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun", ttl.duration())
@@ -73,10 +73,10 @@ func (f *dangerFinder) explainNotKept(key string) (effectSuffix, remedyPrefix st
 	case route.returns:
 		effectSuffix += ": " + f.describeCycle()
 		remedyPrefix = ""
-	case route.gap != nil:
+	case route.gap != nil: // an exchange has no destination for the key
 		effectSuffix += fmt.Sprintf(" if its routing key is %q", key)
 		remedyPrefix = f.adviseClosingGap(*route.gap, []string{route.gap.key}) + ". Or "
-	case f.reading == nil:
+	case f.reading == nil: // policies have not been read
 		effectSuffix += ", unless a policy sets one"
 		remedyPrefix = "set RABBITMQ_MANAGEMENT_URL to have that checked. If there is none, " + remedyPrefix
 	}
@@ -99,26 +99,26 @@ func (f *dangerFinder) describeCycle() string {
 // checkRoutable reports the places where the broker drops dead letters with one of these routing keys.
 // Keys that the same exchange drops are reported together. rejectMode is true with DEADLETTER_MODE=reject.
 func (f *dangerFinder) checkRoutable(keys []string, rejectMode bool) {
-	var gaps []gap                   // one for each exchange
-	dropped := map[string][]string{} // the keys, by exchange
+	var gaps []gap                       // one for each exchange
+	droppedKeys := map[string][]string{} // by exchange
 	for _, key := range keys {
 		route := f.reading.routeOf(f.queue, key)
 		if route.arrives != No {
 			continue
 		}
-		if route.gap == nil {
+		if route.gap == nil { // no exchange is to blame: a cycle, or no dead-letter exchange at all
 			f.reportNoRoute(route, rejectMode)
 			continue
 		}
 
-		if dropped[route.gap.exchange] == nil {
+		if droppedKeys[route.gap.exchange] == nil {
 			gaps = append(gaps, *route.gap)
 		}
-		dropped[route.gap.exchange] = appendUnique(dropped[route.gap.exchange], route.gap.key)
+		droppedKeys[route.gap.exchange] = appendUnique(droppedKeys[route.gap.exchange], route.gap.key)
 	}
 
 	for _, g := range gaps {
-		f.reportGap(g, dropped[g.exchange], rejectMode)
+		f.reportGap(g, droppedKeys[g.exchange], rejectMode)
 	}
 }
 
@@ -127,6 +127,7 @@ func (f *dangerFinder) checkRoutable(keys []string, rejectMode bool) {
 func (f *dangerFinder) reportGap(gap gap, keys []string, rejectMode bool) {
 	target, _ := f.queue.deadLetterTarget()
 	targetRoutesNothing := gap.exchange == target.Exchange && gap.routesNothing()
+	// With a dead-letter routing key (HasKey), all dead letters take the same route.
 	affectsEveryMessage := target.HasKey || targetRoutesNothing
 
 	cause := gap.describe(keys)
@@ -152,6 +153,7 @@ func (f *dangerFinder) reportGap(gap gap, keys []string, rejectMode bool) {
 func (f *dangerFinder) reportNoRoute(route route, rejectMode bool) {
 	exchange, hasExchange := f.queue.textSetting(keyExchange)
 	if !rejectMode {
+		// The checks of the queue's limits warn of a missing exchange, or of a route back to the source queue.
 		if hasExchange && !route.returns {
 			f.warn(exchange, "that leads to no queue, so the broker drops what it dead-letters", f.adviseAddingExchange())
 		}
@@ -191,10 +193,10 @@ func (f *dangerFinder) noExchangeDanger() Danger {
 	unsupported := unsupportedKeys(f.queue.Type, f.queue.version)
 	for _, policy := range f.reading.policies {
 		wouldSetExchange := policy.has(keyExchange) && policy.matcher != nil && policy.matcher.MatchString(f.queue.Name)
-		i := slices.IndexFunc(unsupported, policy.has)
-		if wouldSetExchange && i >= 0 {
+		firstUnsupported := slices.IndexFunc(unsupported, policy.has)
+		if wouldSetExchange && firstUnsupported >= 0 {
 			danger.Remedy += fmt.Sprintf(". A %s queue skips all of %s, because it has %s",
-				f.queue.Type, policy.title(), unsupported[i])
+				f.queue.Type, policy.title(), unsupported[firstUnsupported])
 		}
 	}
 	return danger
@@ -241,7 +243,8 @@ func (f *dangerFinder) checkDestination(reached destination, cfg *config.Queue) 
 
 		if reached.onward.arrives == No { // no further queue gets what this queue removes
 			destinationFinder.checkDestinationTTL(reached.onward.gap, f)
-			destinationFinder.checkDeadLetterOverflow("")
+			const noMitigation = ""
+			destinationFinder.checkDeadLetterOverflow(noMitigation)
 		}
 	}
 
@@ -275,7 +278,7 @@ func (f *dangerFinder) checkDestinationExpiry() {
 func (f *dangerFinder) checkDestinationTTL(gap *gap, source *dangerFinder) {
 	ttl, hasTTL := f.queue.numberSetting(keyTTL)
 	if !hasTTL || gap == nil {
-		f.checkDeadLetterTTL()
+		f.checkDeadLetterTTL() // the general warning, if there is a TTL
 		return
 	}
 
@@ -307,7 +310,7 @@ func (g gap) describe(keys []string) string {
 }
 
 // adviseClosingGap returns the advice that gives these routing keys a destination, ordinarily by new bindings.
-// Those divert no message from another queue, because the exchange drops these keys at present.
+// Such bindings divert no message from another queue, because the exchange drops these keys at present.
 func (f *dangerFinder) adviseClosingGap(gap gap, keys []string) string {
 	target, _ := f.queue.deadLetterTarget()
 	if target.isQueueNamedByMessage() {
@@ -324,6 +327,7 @@ func (f *dangerFinder) adviseClosingGap(gap gap, keys []string) string {
 			f.usualDestination(gap.exchange), gap.exchange, withKeys)
 	}
 
+	// Without a dead-letter routing key, each message keeps its own key, and we may not know all of those.
 	if gap.routesNothing() && !target.HasKey {
 		remedy += ". Bind the queue with every other key that publishers use, too"
 	}

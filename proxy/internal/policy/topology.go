@@ -19,7 +19,8 @@ func (r *Reading) readRoutes(ctx context.Context, api *client, source queueRules
 	if err := r.readSourceBindings(ctx, api, source.Name); err != nil {
 		return err
 	}
-	if target.isQueueNamedByMessage() { // the default exchange's bindings list all queues
+	// A dead letter's routing key can name any queue here. The default exchange's bindings show which queues exist.
+	if target.isQueueNamedByMessage() {
 		if err := r.readBindingsFrom(ctx, api, defaultExchange); err != nil {
 			return err
 		}
@@ -103,7 +104,7 @@ func (r *Reading) queueExists(source, name string) Answer {
 	switch {
 	case listed(name):
 		return Yes
-	case listed(source):
+	case listed(source): // the list can be trusted, and lacks the queue
 		return No
 	}
 	return Unknown

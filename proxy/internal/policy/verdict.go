@@ -88,6 +88,7 @@ func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 	_, hasTarget := v.DeadLetterTarget()
 	v.awaitsReading = known.HasAPI && v.reading == nil && !hasTarget
 
+	// Until AMQP has shown the queue, its arguments may still turn out to name an exchange.
 	_, seenOverAMQP := known.Queues[cfg.Name]
 	if seenOverAMQP && v.awaitsReading && cfg.DeadLetterMode == config.DeadLetterByReject {
 		v.Dangers = append(v.Dangers, unreadExchangeDanger(cfg.Name))
@@ -98,7 +99,8 @@ func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 func (v *Verdict) addDeadLetterQueue(name string, known Broker) {
 	queue := known.declared(name)
 
-	// Judge a queue that has not been seen yet as the process will declare it.
+	// Judge a queue that has not been seen yet as the process will declare it: from RabbitMQ 4.0 on, with the
+	// default delivery limit turned off.
 	unseen := queue.Type == "" && !v.reading.Knows(name)
 	if unseen && known.Version >= version4 {
 		queue.Declaration = broker.Declaration{

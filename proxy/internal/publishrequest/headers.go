@@ -28,18 +28,20 @@ func (r *request) addHeader(name string, value any) error {
 		return nil
 	}
 
-	// The broker routes by CC and BCC, in capitals only (https://www.rabbitmq.com/docs/sender-selected). A delivery
-	// has been routed already, so its copy loses them. A service that sets them expects routing, and is refused.
-	routes := name == "CC" || name == "BCC"
-	if r.copiesDelivery && routes {
+	// The broker routes by CC and BCC, in capitals only (https://www.rabbitmq.com/docs/sender-selected).
+	// If the service has only copied them from a delivery that it received, they have done their work: drop them.
+	brokerRoutesByIt := name == "CC" || name == "BCC"
+	if r.copiesDelivery && brokerRoutesByIt {
 		return nil
 	}
+
+	// A service that sets them itself, in any letter case, expects routing and must learn that there is none.
 	meantToRoute := lower == "cc" || lower == "bcc"
 	if !r.copiesDelivery && meantToRoute {
 		return errors.New("CC and BCC would route past PUBLISH_TO: leave them out, and publish once for each key")
 	}
 
-	nameMissing := name == "" && !r.copiesDelivery
+	nameMissing := name == "" && !r.copiesDelivery // a delivery's header may have an empty name
 	if nameMissing || len(name) > maxShortString {
 		return fmt.Errorf("a name must have 1 to %d bytes", maxShortString)
 	}
@@ -68,8 +70,9 @@ func (r *request) addJSONHeaders(text string) error {
 		return errors.New(`must be one JSON object, like {"tenantId": 7}`)
 	}
 
+	const topLevel = 1
 	for name, member := range object {
-		value, err := fieldValue(member, 1)
+		value, err := fieldValue(member, topLevel)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ func (r *request) readProperty(name, text string) error {
 		return nil
 	case "idempotency-key":
 		if r.copiesDelivery {
-			text = shortID(text)
+			text = shortID(text) // a delivery's key can be too long for message_id
 		}
 	}
 
@@ -74,7 +74,8 @@ func (r *request) applyAlternativeID(generatesKeys bool) error {
 	}
 
 	// A service may publish several events for one delivery, and they must not share that delivery's ID. So the header
-	// is ignored in a copy of a delivery. It is also ignored if keys are generated: it may have been copied by itself.
+	// is ignored in a copy of a delivery.
+	// If we generate keys, the header is ignored too: the service may have copied just this header from a delivery.
 	if r.copiesDelivery || generatesKeys {
 		return nil
 	}
@@ -87,13 +88,14 @@ func (r *request) applyAlternativeID(generatesKeys bool) error {
 }
 
 // applyAlternativeEncoding uses RabbitMQ-Content-Encoding as the message's encoding, unless Content-Type or
-// Content-Encoding contradicts it. A service that has changed those has a new body, which the encoding that it copied
-// from a delivery does not describe.
+// Content-Encoding contradicts that header. A contradiction means that the service copied the header from a delivery,
+// but sends a new body.
 func (r *request) applyAlternativeEncoding() error {
 	if r.alternativeEncoding == "" {
 		return nil
 	}
 
+	// If the service wrote the header itself and sent no Content-Encoding, there is nothing to contradict.
 	isOnlyEncoding := r.message.ContentEncoding == "" && !r.copiesDelivery
 	if !isOnlyEncoding && !r.encodingAgrees() {
 		return nil
@@ -129,6 +131,7 @@ func (r *request) encodingCameFromCelery() bool {
 		return false
 	}
 
+	// alternativeEncoding holds the delivery's AMQP property. Check that it would not have produced a Content-Encoding.
 	_, encodingFromProperty := forward.SentContent(r.message.ContentType, r.alternativeEncoding)
 	return encodingFromProperty == ""
 }
@@ -149,10 +152,10 @@ func parsePriority(text string) (uint8, error) {
 	return uint8(n), nil
 }
 
-// parseTimestamp parses Unix seconds or RFC 3339. It accepts a time before 1970 only in a copy of a delivery, whose
-// publisher wrote a negative number.
+// parseTimestamp parses Unix seconds or RFC 3339. A time before 1970 is accepted only if the service copied it from a
+// delivery (copiesDelivery), because the original publisher may have written a negative number.
 func parseTimestamp(text string, copiesDelivery bool) (time.Time, error) {
-	const secondsBits = 36 // too few for a time in milliseconds
+	const secondsBits = 36 // small enough to refuse a current time that is given in milliseconds
 
 	if seconds, err := strconv.ParseUint(text, 10, secondsBits); err == nil {
 		return time.Unix(int64(seconds), 0), nil

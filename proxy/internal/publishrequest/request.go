@@ -43,6 +43,7 @@ func readHeaders(header http.Header, message *outbound.Message, generatesKeys bo
 		copiesDelivery: byName["rabbitmq-queue"] != nil, // every delivery has this header
 	}
 
+	// Trace headers come last, so that the service's own trace replaces a trace copied from a delivery.
 	for _, name := range slices.SortedFunc(maps.Keys(byName), traceLast) {
 		if err := r.readHeader(name, byName[name]); err != nil {
 			return fmt.Errorf("header %.80s: %w", name, err)
@@ -95,6 +96,7 @@ func (r *request) readHeader(name string, values []string) error {
 	case "rabbitmq-queue", "rabbitmq-exchange", "rabbitmq-redelivered":
 		return nil
 	case "rabbitmq-routing-key":
+		// Do not silently ignore a key that the service has put here instead of into the path.
 		meantToRoute := !r.copiesDelivery && r.message.Key == "" && strings.Join(values, "") != ""
 		if meantToRoute {
 			return errors.New("does not route: put the key into the path, /publish/EXCHANGE/KEY")

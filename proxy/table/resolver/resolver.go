@@ -50,7 +50,7 @@ func New(t Table, queue string, log *slog.Logger, metrics promauto.Factory) *Res
 
 	up := r.registerMetrics(queue, metrics)
 	r.gate = flow.NewGate(flow.NewDependency("table", log, up), r.examine)
-	r.gate.Timeout += table.Timeout
+	r.gate.Timeout += table.Timeout // so that an examination reaches its own timeout first
 	return r
 }
 
@@ -95,8 +95,8 @@ type Outcome struct {
 	SilentSince  int64  // in milliseconds; a job that reports again changes it, and may have begun another transaction
 }
 
-// Resolve looks the outcome up in the table, and polls for a while if a transaction is open.
-// If it returns Open or NotKnown, the caller is expected to ask again in about retryIn.
+// Resolve asks the service's table whether the requests with an unknown outcome did their work. It polls for a while if
+// a transaction is open. After Open or NotKnown, the caller is expected to ask again in about retryIn.
 func (r *Resolver) Resolve(ctx context.Context, outcome Outcome, retryIn time.Duration) (table.Finding, error) {
 	entry := r.waiting.get(outcome)
 	finding, err := r.poll(ctx, outcome, &entry)
@@ -106,7 +106,7 @@ func (r *Resolver) Resolve(ctx context.Context, outcome Outcome, retryIn time.Du
 		r.waiting.remove(outcome)
 	case ctx.Err() != nil:
 		return table.NotKnown, context.Cause(ctx)
-	default:
+	default: // still unresolved: keep the entry for the next call
 		entry.finding = finding
 		r.waiting.put(outcome, entry, retryIn)
 	}
@@ -139,14 +139,15 @@ func (r *Resolver) poll(ctx context.Context, outcome Outcome, entry *waitEntry) 
 			return finding, err
 		}
 
-		// The watch can date from an earlier call, whose time counts too.
+		// watch.Began includes earlier calls for this outcome. A restart of the database resets it, so check began too.
 		polledEnough := time.Since(entry.watch.Began) >= pollFor || time.Since(began) >= pollFor
 		if polledEnough || r.waiting.anyLongRunning(entry.watch.Writers) {
 			return finding, err
 		}
 
 		entry.finding = finding
-		r.waiting.put(outcome, *entry, 0) // so that /status counts the message as waiting
+		const dueNow = 0
+		r.waiting.put(outcome, *entry, dueNow) // so that /status counts the message as waiting
 		if err := backoff.Sleep(ctx, delays.Next()); err != nil {
 			return table.NotKnown, err
 		}

@@ -109,7 +109,7 @@ func (l *waitList) summary() status.Table {
 		if time.Since(entry.due) > overdueAfter { // another replica may have resolved the message
 			continue
 		}
-		if entry.finding == table.NotKnown {
+		if entry.finding == table.NotKnown { // the lookup failed
 			summary.AwaitDatabase++
 			continue
 		}
