@@ -10,6 +10,8 @@ package deadletter
 //       delivery/decide.go. The record, the dead letter and the ack follow from that. decideOutcome also serves batches,
 //       requests without a claim, and jobs that report a failure or deferral. Unknown outcomes are decided in
 //       delivery/timeout_and_lookup.go.
+//     - When the store refuses the claim, as for a conflict: decideClaim in delivery/decide.go.
+//     - For the backup of a message that the broker may drop: backup.go in this package.
 //     - Before a claim: add a method like deadLetterMissingID in delivery/deadletter.go, and call it from Attempt.Run.
 //
 //  3. Explain it to operators. A test fails while one of these lacks the reason:
@@ -22,8 +24,8 @@ package deadletter
 //     Failure.Cause in proxy/internal/failure.
 //
 //  5. If a plain redrive would be unsafe or useless, add a caution in proxy/internal/deadletters/cautions.go. That
-//     package, the console, proxy/redrive and proxy/status give special treatment to ReasonUnknownOutcome and
-//     ReasonConflict, which a reason of the same kind needs too.
+//     package, the console, proxy/redrive, proxy/status, proxy/command/inspect.go and telemetry/failures.go give
+//     special treatment to ReasonUnknownOutcome or ReasonConflict, which a reason of the same kind needs too.
 //
 // Nothing else lists the reasons. The x-rabbitonce-reason header, the log, the spans, dead_letters_total, /status and
 // the --reason option get them from dedup/reason.go, and every store keeps any number.
