@@ -55,7 +55,8 @@ func locateProcessing(q config.Queue, record dedup.Record, now time.Time) string
 	}
 }
 
-// locateJob explains where a claimed message is if the service may accept it as a job.
+// locateJob explains where a claimed message is on a queue with jobs: work that the service accepts first
+// and reports on later.
 func locateJob(q config.Queue, record dedup.Record, now time.Time) string {
 	where := "in " + config.WorkQueueName(q.Name) + " or " + q.Name
 
@@ -109,7 +110,7 @@ func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record) str
 	if q.DeadLetterMode == config.DeadLetterByReject {
 		retry = "put it back from the queue of the dead-letter exchange"
 		discard = "delete the dead letter"
-		if record.EverUnknown {
+		if record.EverUnknown { // the record is kept, and would dead-letter the message again
 			forgetCommand := answer.Command("forget", []string{q.Name, printableOr(messageID, "ID")})
 			retry = fmt.Sprintf("run `%s`, then %s", forgetCommand, retry)
 		}

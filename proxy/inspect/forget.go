@@ -14,7 +14,7 @@ type ForgetOptions struct {
 	Done  bool // delete the record even if the message has succeeded
 }
 
-// Forget deletes the record and returns its last content. It tries again if the record changes between reading and
+// Forget deletes the record and returns its last content. Forget tries again if the record changes between reading and
 // deleting. Errors are those of package answer, or of the store.
 func (q *Query) Forget(ctx context.Context, o ForgetOptions) (RecordInfo, error) {
 	const maxTries = 10
@@ -31,11 +31,12 @@ func (q *Query) Forget(ctx context.Context, o ForgetOptions) (RecordInfo, error)
 
 // tryForget reads the record and deletes it. If the record changes in between, deleted is false and err is nil.
 func (q *Query) tryForget(ctx context.Context, options ForgetOptions) (info RecordInfo, deleted bool, err error) {
-	found, err := q.findEntries(ctx, ", so there is nothing to forget")
+	const notFoundSuffix = ", so there is nothing to forget"
+	found, err := q.findEntries(ctx, notFoundSuffix)
 	if err != nil {
 		return RecordInfo{}, false, err
 	}
-	if len(found) > 1 {
+	if len(found) > 1 { // each source in DEDUP_ID_FROM has its own key
 		return RecordInfo{}, false, answer.Usagef("message ID %s has more than one record. Select one with %s:\n%s",
 			answer.Printable(q.ID), q.syntax.Source, listKeys(found))
 	}
@@ -55,7 +56,7 @@ func (q *Query) tryForget(ctx context.Context, options ForgetOptions) (info Reco
 
 // forgetRefusal says why an entry must not be deleted with these options. It returns "" if the entry may be deleted.
 func (q *Query) forgetRefusal(stored entry, info RecordInfo, options ForgetOptions) string {
-	if stored.foreign {
+	if stored.foreign { // another program wrote the value
 		return "nothing was deleted: " + info.Where + ". To do: " + info.ToDo
 	}
 
@@ -98,9 +99,9 @@ func decideForget(sighting dedup.Sighting, options ForgetOptions) permission {
 	return mayForget
 }
 
-// AfterForget explains the consequences of deleting a record. was is the result of Forget.
-func AfterForget(q config.Queue, was RecordInfo) (text string) {
-	switch was.State {
+// AfterForget explains the consequences of deleting a record. forgotten is the result of Forget.
+func AfterForget(q config.Queue, forgotten RecordInfo) (text string) {
+	switch forgotten.State {
 	case dedup.StateProcessing.String():
 		renewalInterval := q.Dedup.Lease / 3 // the replica notices the deletion when it renews its lease
 		text = "The next delivery is claimed as new. The replica that holds the message aborts its request within " +
@@ -115,7 +116,7 @@ func AfterForget(q config.Queue, was RecordInfo) (text string) {
 			") stays until it is redriven or deleted."
 	}
 
-	if was.EverUnknown {
+	if forgotten.EverUnknown {
 		text += " The unknown outcome is forgotten too: the next request is NOT flagged Delivery-Outcome-Unknown."
 	}
 

@@ -59,7 +59,8 @@ func NewQuery(queue config.Queue, messageID, source string, syntax answer.Syntax
 
 // Records describes all records of the ID. If there are none, it returns an empty slice and a NotFoundError.
 func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
-	found, err := q.findEntries(ctx, "")
+	const noNotFoundSuffix = ""
+	found, err := q.findEntries(ctx, noNotFoundSuffix)
 	if err != nil {
 		return []RecordInfo{}, err
 	}
@@ -76,8 +77,8 @@ func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
 }
 
 // findEntries reads every key under which the ID can be recorded, and returns those that exist. If none does, it
-// returns a NotFoundError, with consequence added to its first sentence.
-func (q *Query) findEntries(ctx context.Context, consequence string) ([]entry, error) {
+// returns a NotFoundError, with notFoundSuffix added to its first sentence.
+func (q *Query) findEntries(ctx context.Context, notFoundSuffix string) ([]entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 
@@ -101,7 +102,7 @@ func (q *Query) findEntries(ctx context.Context, consequence string) ([]entry, e
 	marker := q.readLossMarker(ctx)
 	reasons := explainNoRecord(q.Queue, q.ID) + lossReason(marker, q.Queue.Dedup.Retention)
 	text := fmt.Sprintf("nothing is recorded for message ID %s in queue %s%s. Keys checked:\n%s%s",
-		answer.Printable(q.ID), q.Queue.Name, consequence, listKeys(absent), reasons)
+		answer.Printable(q.ID), q.Queue.Name, notFoundSuffix, listKeys(absent), reasons)
 	return nil, answer.NotFoundError{Text: text}
 }
 

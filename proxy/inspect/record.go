@@ -82,7 +82,7 @@ func (r *RecordInfo) setCommonFields(q config.Queue, sighting dedup.Sighting) {
 	r.FirstClaimed = optionalTime(record.FirstClaimed)
 	r.LeaseUntil = optionalTime(record.LeaseUntil)
 	r.RequestDeadline = optionalTime(record.Deadline)
-	if sighting.Left > 0 {
+	if sighting.Left > 0 { // the store has told the record's remaining lifetime
 		r.Expires = optionalTime(sighting.Now.Add(sighting.Left))
 	}
 }
@@ -107,7 +107,7 @@ func (r *RecordInfo) setStateFields(q config.Queue, sighting dedup.Sighting) {
 		r.DeadID = record.DeadID
 		r.DeadAt = optionalTime(record.At)
 		r.ToDo = deadLetterRemedy(q, r.ID, record)
-		if sighting.Now.Before(record.NotBefore) {
+		if sighting.Now.Before(record.NotBefore) { // an earlier request may still be running
 			r.NotBefore = optionalTime(record.NotBefore)
 		}
 	}
@@ -135,7 +135,7 @@ func optionalTime(t time.Time) *time.Time {
 func lastOutcome(record dedup.Record) string {
 	switch record.State {
 	case dedup.StateDone:
-		if record.Status == 0 {
+		if record.Status == 0 { // no HTTP status, as when an operator has marked the message as done
 			return "done"
 		}
 		return fmt.Sprintf("done, HTTP status %d", record.Status)
@@ -158,7 +158,7 @@ func lastOutcome(record dedup.Record) string {
 func outcomesSoFar(record dedup.Record) []string {
 	finished := record.Attempts
 	if record.State == dedup.StateProcessing {
-		finished--
+		finished-- // the current attempt has no outcome yet
 	}
 	failed := finished - record.Deferred - record.Unknown
 

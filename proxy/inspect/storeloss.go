@@ -35,6 +35,7 @@ func lossReason(marker dedup.Marker, retention time.Duration) string {
 		return "\n  - It may have been processed, but " + text + "."
 	}
 
+	// The store has kept its data since marker.Since. A record from before the retention has expired anyway.
 	keptAllRecords := time.Since(marker.Since) >= retention
 	if keptAllRecords {
 		return ""

@@ -15,7 +15,7 @@ func (r RecordInfo) Text(q config.Queue) string {
 	fmt.Fprintf(&out.text, "queue %s, message ID %s (%s)\n", r.Queue, answer.Printable(r.ID), r.Source)
 
 	out.field("state", r.State)
-	if r.State != stateForeign {
+	if r.State != stateForeign { // a value that another program wrote has no attempts
 		r.writeAttempts(out)
 	}
 	r.writeTimeline(out, q)
@@ -45,16 +45,18 @@ func (r RecordInfo) writeAttempts(out *fieldWriter) {
 
 // writeTimeline writes the times that the record has, from its first claim to its expiry.
 func (r RecordInfo) writeTimeline(out *fieldWriter, q config.Queue) {
-	out.timeField("first claimed", r.FirstClaimed, "")
+	const noSuffix = ""
+
+	out.timeField("first claimed", r.FirstClaimed, noSuffix)
 	if r.HeldBy != "" {
 		out.field("held by", "replica "+r.HeldBy+` (the name in its /status and its log line "started")`)
 	}
-	out.timeField("lease until", r.LeaseUntil, "")
+	out.timeField("lease until", r.LeaseUntil, noSuffix)
 	out.timeField("request until", r.RequestDeadline, " at the latest")
 
-	out.timeField("not before", r.NotBefore, "")
-	out.timeField("done", r.DoneAt, "")
-	out.timeField("dead", r.DeadAt, "")
+	out.timeField("not before", r.NotBefore, noSuffix)
+	out.timeField("done", r.DoneAt, noSuffix)
+	out.timeField("dead", r.DeadAt, noSuffix)
 	out.field("dead-id", r.DeadID)
 
 	retention := config.ShortDuration(q.Dedup.Retention)

@@ -16,12 +16,12 @@ const (
 	minBarHeight = 2 // so that even the smallest rate is visible
 )
 
-// chart draws rates as bars, oldest first. known is the number of rates since the start of the process. The time
-// before the start is shaded grey.
-func chart(label string, rates []float64, known int) g.Node {
+// chart draws rates as bars, oldest first. Only the last barsSinceStart of them were measured. The earlier bars are
+// from before the start of the process, and their area is shaded grey.
+func chart(label string, rates []float64, barsSinceStart int) g.Node {
 	var shading g.Node
-	if beforeStart := len(rates) - known; beforeStart > 0 {
-		rectangle := fmt.Sprintf("M0 0H%dV%dH0z", beforeStart, chartHeight)
+	if beforeStart := len(rates) - barsSinceStart; beforeStart > 0 {
+		rectangle := fmt.Sprintf("M0 0H%dV%dH0z", beforeStart, chartHeight) // an SVG path with this width and height
 		shading = g.El("path", h.Class("before"), g.Attr("d", rectangle))
 	}
 

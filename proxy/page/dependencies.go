@@ -13,7 +13,7 @@ import (
 
 // dependencies shows the state of everything that the process depends on.
 func (v *view) dependencies() g.Node {
-	var ofQueues g.Group
+	var ofQueues g.Group // stays empty in a process that only publishes
 	if len(v.queues) > 0 {
 		ofQueues = g.Group{v.storeDependency(), v.brokerDependency(), v.servicesDependency()}
 	}

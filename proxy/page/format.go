@@ -11,7 +11,7 @@ func formatRate(perSecond float64) string {
 	perMinute := round(60 * perSecond)
 
 	switch {
-	case perSecond >= 99.5:
+	case perSecond >= 99.5: // rounds to 100 or more
 		return format.Number(round(perSecond)) + "/s"
 	case perSecond >= 1:
 		return strconv.FormatFloat(perSecond, 'f', 1, 64) + "/s"

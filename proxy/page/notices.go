@@ -26,18 +26,18 @@ func (v *view) noticeSection(notice noticeGroup) g.Node {
 // remedyParagraph says what to do about a notice. A remedy that names a queue is shown for the first affected queue.
 func remedyParagraph(notice noticeGroup) g.Node {
 	remedy := notice.RemedyFor(notice.queues[0])
-	namesQueue := remedy != notice.Remedy
+	isQueueSpecific := remedy != notice.Remedy
 	prose := strings.TrimSuffix(remedy, notice.Command) // the command is shown as code
 
 	return labelledParagraph("What to do", prose,
 		g.If(notice.Command != "", h.Code(g.Text(notice.Command))),
-		g.If(namesQueue && len(notice.queues) > 1, g.Text(" Do the same for the other affected queues.")),
+		g.If(isQueueSpecific && len(notice.queues) > 1, g.Text(" Do the same for the other affected queues.")),
 	)
 }
 
 // queueNames lists the first queues that a notice affects, or says that it affects all.
 func (v *view) queueNames(names []string) g.Node {
-	if len(names) > 1 && len(names) == len(v.queues) {
+	if len(names) > 1 && len(names) == len(v.queues) { // a single queue is shown by its name
 		return g.Textf("all %d queues", len(names))
 	}
 

@@ -20,7 +20,7 @@ const (
 // outboxProblem returns the worst problem of the outbox. Its severity is SeverityOK if there is none.
 func (v *view) outboxProblem() status.Notice {
 	outbox := v.process.Outbox
-	if outbox == nil || outbox.Database.Pending() {
+	if outbox == nil || outbox.Database.Pending() { // not configured, or the database has not answered yet
 		return status.Notice{Severity: status.SeverityOK}
 	}
 

@@ -57,7 +57,7 @@ func (v *view) render(w io.Writer) error {
 	severity, headline := v.headline()
 
 	body := h.Body(h.Data("now", status.Clock(v.now)),
-		// The script fills these two paragraphs.
+		// page.js fills these paragraphs: a warning that the page is out of date, and changes for screen readers.
 		h.P(h.ID("age"), h.Role("alert"), g.Attr("hidden")),
 		h.P(h.ID("spoken"), h.Role("status"), h.Class("sr-only")),
 

@@ -44,7 +44,7 @@ func queueFigures(q queueView) g.Group {
 	}
 
 	figures = append(figures, figure(format.Number(q.Waiting), "waiting here"))
-	if q.Depth != nil {
+	if q.Depth != nil { // the length of the queue is known
 		figures = append(figures, figure(format.Number(*q.Depth), "in RabbitMQ"))
 	}
 	if q.DeadLettersWaiting != nil && *q.DeadLettersWaiting > 0 {
@@ -73,7 +73,7 @@ func (v *view) queueFacts(q queueView) g.Node {
 		definition("Consumer", v.upOrDown(q.Consumer)),
 		definition("Service", v.upOrDown(q.Service)),
 	}
-	if q.Table != nil {
+	if q.Table != nil { // the service's table, in which unknown outcomes are looked up
 		facts = append(facts, definition("Table", v.tableText(q.Table)))
 	}
 

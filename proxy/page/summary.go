@@ -24,20 +24,21 @@ func (v *view) headline() (status.Severity, string) {
 	case v.hasQueueProblem():
 		return v.queueProblemHeadline()
 	default:
-		return status.SeverityOK, v.impact()
+		return status.SeverityOK, v.queueStatesText()
 	}
 }
 
 // queueProblemHeadline names the cause of the worst notice, such as "The service of orders answers 500".
 // There must be at least one notice.
 func (v *view) queueProblemHeadline() (status.Severity, string) {
-	worst := v.notices[0]
+	worst := v.notices[0] // sorted worst first
 
 	affected := worst.queues[0]
 	if len(worst.queues) > 1 {
 		affected = format.Plural(len(worst.queues), "queue")
 	}
 
+	// Name the affected queues: within the sentence if it is about their service, or else after it unless all are affected.
 	text := cmp.Or(worst.Cause, worst.What)
 	if rest, isAboutService := strings.CutPrefix(text, "the service "); isAboutService {
 		text = "the service of " + affected + " " + rest
@@ -72,15 +73,16 @@ func (v *view) subheading() string {
 		return "No new messages are taken, and waiting ones went back to their queues. " +
 			"Requests in flight finish within SHUTDOWN_GRACE."
 	case v.hasQueueProblem():
-		return v.impact() + ". " + v.activity()
+		return v.queueStatesText() + ". " + v.activity()
 	default:
 		return v.activity()
 	}
 }
 
-// impact says how many queues are in the worst state, such as "2 of 5 queues are stopped". It needs at least one queue.
-func (v *view) impact() string {
-	worstState := v.queues[0].stateText()
+// queueStatesText says how many queues are in the worst state, such as "2 of 5 queues are stopped".
+// There must be at least one queue.
+func (v *view) queueStatesText() string {
+	worstState := v.queues[0].stateText() // sorted worst first
 	affected := countFunc(v.queues, func(q queueView) bool { return q.stateText() == worstState })
 	total := len(v.queues)
 
@@ -100,7 +102,7 @@ func (v *view) impact() string {
 func (v *view) activity() string {
 	period := "in the last 15 minutes."
 	uptime := v.now.Sub(v.process.Started)
-	if uptime < status.HistoryLength*status.HistoryStep {
+	if uptime < status.HistoryLength*status.HistoryStep { // the 15 minutes that v.recent covers
 		period = "since the start " + format.Duration(uptime) + " ago."
 	}
 

@@ -89,7 +89,7 @@ func (v *view) addQueue(snapshot *status.Snapshot) {
 			q.severity = notice.Severity
 			q.summary = q.stateText() + ": " + cmp.Or(notice.Cause, notice.What)
 		}
-		if notice.Said != "" {
+		if notice.Said != "" { // the text of the error behind the notice
 			q.errors = append(q.errors, notice.Said)
 		}
 	}

@@ -85,7 +85,8 @@ func formatChoices(bodies []bodyInfo, syntax answer.Syntax) string {
 	return strings.Join(choices, " or ")
 }
 
-// findBodies fills r.bodies by a dry run of the deletion. It fails if an ID has several bodies.
+// findBodies makes a dry run of the deletion, and saves the bodies of the selected dead letters in r.bodies.
+// It fails if an ID has several bodies: those are different messages, and the operator must choose one.
 func (r *Redrive) findBodies(ctx context.Context, cfg *config.Config) error {
 	options := r.options
 	options.DryRun = true
@@ -99,6 +100,6 @@ func (r *Redrive) findBodies(ctx context.Context, cfg *config.Config) error {
 		return nil
 	}
 
-	r.Report.Letters = dryRun.Report.Letters
+	r.Report.Letters = dryRun.Report.Letters // the report shows the queue's length even if the run ends here
 	return err
 }

@@ -51,7 +51,7 @@ func newListEntry(dead republish.DeadLetter) listEntry {
 		Response: answer.FirstLine(letter.Annotation(dead, "response")),
 	}
 
-	if dead.Attempts >= 0 {
+	if dead.Attempts >= 0 { // -1 means unknown
 		entry.Attempts = &dead.Attempts
 	}
 	if !dead.DeadAt.IsZero() {
@@ -91,7 +91,7 @@ func (o *Output) printDeadLetter(dead republish.DeadLetter) error {
 
 // printProgress prints the counts so far and the average rate.
 func (o *Output) printProgress(report *Report, elapsed time.Duration) {
-	if report.DryRun || report.delete {
+	if report.DryRun || report.isDeletion { // nothing is put back
 		rate := float64(report.LookedAt) / elapsed.Seconds()
 		o.notef("%s: %d of %d looked at, %.0f a second", report.Queue, report.LookedAt, report.Letters, rate)
 		return

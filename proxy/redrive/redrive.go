@@ -51,7 +51,7 @@ func newRun(q config.Queue, options Options, syntax answer.Syntax) *Redrive {
 // finish.
 func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) error {
 	r.out = out
-	if !r.options.Delete {
+	if !r.options.Delete { // the warning is about messages that are put back and fail again
 		r.Report.Warning = policy.ReturnWarning(ctx, cfg, &r.queue)
 		out.printWarning(r.Report.Warning)
 	}
@@ -62,7 +62,7 @@ func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) erro
 
 	searchedWholeQueue := err == nil && !pass.LimitReached()
 	if searchedWholeQueue {
-		r.Report.IDsNotFound = r.Report.pendingIDs
+		r.Report.IDsNotFound = r.Report.unseenIDs
 	}
 	if missing := len(r.Report.IDsNotFound); missing > 0 {
 		text := fmt.Sprintf("%d of the IDs were not found in %s", missing, r.queue.DeadLetterQueue)
@@ -87,13 +87,14 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 		return err
 	}
 
-	// The dry run of a deletion has now collected the bodies, and fails if they are ambiguous.
+	// If this pass was the dry run of a deletion, it has filled r.bodies, and no ID may have several.
+	// After any other pass, the check finds nothing.
 	return r.bodies.checkUnambiguous(r.syntax)
 }
 
 // newPass returns a pass over the dead-letter queue that carries out the options and reports to r.out.
 func (r *Redrive) newPass() *reader.Pass {
-	idCount := len(r.options.IDs)
+	idCount := len(r.options.IDs) // 0 selects every ID, so the length of the pass is unknown
 
 	pass := &reader.Pass{Plan: reader.Plan{
 		Queue:      r.queue,
@@ -104,7 +105,7 @@ func (r *Redrive) newPass() *reader.Pass {
 		Rate:       r.options.Rate,
 		Selects:    r.selects,
 		Visit:      r.visit,
-		Done:       r.count,
+		Done:       r.addToReport,
 		Alarm:      r.out.printAlarm,
 	}}
 	pass.Progress = func(elapsed time.Duration) {
@@ -131,9 +132,9 @@ func (r *Redrive) selects(dead republish.DeadLetter) bool {
 func (r *Redrive) visit(dead republish.DeadLetter) (reader.Step, error) {
 	if r.options.DryRun {
 		if r.options.Delete {
-			r.bodies.add(dead)
+			r.bodies.add(dead) // a deletion is refused if an ID has several bodies
 		}
-		r.count(dead)
+		r.addToReport(dead)
 
 		err := r.out.printDeadLetter(dead)
 		return reader.Keep(), err
@@ -145,4 +146,6 @@ func (r *Redrive) visit(dead republish.DeadLetter) (reader.Step, error) {
 	return reader.PutBack(dead), nil
 }
 
-func (r *Redrive) count(dead republish.DeadLetter) { r.Report.count(dead, r.queue.Dedup.Retention) }
+func (r *Redrive) addToReport(dead republish.DeadLetter) {
+	r.Report.count(dead, r.queue.Dedup.Retention)
+}

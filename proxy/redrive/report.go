@@ -44,8 +44,8 @@ type Report struct {
 	Warning         string         `json:"warning,omitempty"` // why the broker may drop a message that is dead-lettered again
 	Error           string         `json:"error,omitempty"`
 
-	pendingIDs []string // those of Options.IDs that were not counted yet; never nil, so that JSON shows a list
-	delete     bool
+	unseenIDs  []string // those of Options.IDs that were not counted yet; never nil, so that JSON shows a list
+	isDeletion bool
 }
 
 func newReport(queue, deadLetterQueue string, options Options) Report {
@@ -55,8 +55,8 @@ func newReport(queue, deadLetterQueue string, options Options) Report {
 		DryRun:          options.DryRun,
 		ByReason:        map[string]int{},
 		IDsNotFound:     []string{},
-		pendingIDs:      append([]string{}, options.IDs...),
-		delete:          options.Delete,
+		unseenIDs:       append([]string{}, options.IDs...),
+		isDeletion:      options.Delete,
 	}
 }
 
@@ -74,9 +74,9 @@ func (r *Report) copyCounts(counts reader.Counts) {
 // keeps a record.
 func (r *Report) count(dead republish.DeadLetter, retention time.Duration) {
 	r.ByReason[dead.Reason]++
-	r.pendingIDs = slices.DeleteFunc(r.pendingIDs, func(id string) bool { return id == dead.ID })
+	r.unseenIDs = slices.DeleteFunc(r.unseenIDs, func(id string) bool { return id == dead.ID })
 
-	if r.delete {
+	if r.isDeletion {
 		r.Deleted++
 		return
 	}
@@ -85,7 +85,9 @@ func (r *Report) count(dead republish.DeadLetter, retention time.Duration) {
 	// Count the cases about which the summary warns.
 	if dead.Reason == dedup.ReasonUnknownOutcome.String() {
 		r.UnknownOutcome++
-		if !dead.DeadAt.IsZero() && time.Since(dead.DeadAt) > retention {
+
+		recordExpired := !dead.DeadAt.IsZero() && time.Since(dead.DeadAt) > retention
+		if recordExpired {
 			r.RecordsExpired++
 		}
 	}
@@ -114,7 +116,7 @@ func (r *Report) writeText(w io.Writer) {
 func (r *Report) writeTotals(w io.Writer) {
 	verb := "put back to " + r.Queue
 	handled := r.PutBack
-	if r.delete {
+	if r.isDeletion {
 		verb = "deleted"
 		handled = r.Deleted
 	}
@@ -139,7 +141,7 @@ func (r *Report) writeCautions(w io.Writer) {
 	writeCountIfAny(w, "of these, older than DEDUP_RETENTION", r.RecordsExpired,
 		"; the record has expired, so the next POST is not flagged")
 
-	if !r.delete {
+	if !r.isDeletion { // unlike the other counts here, ByReason includes deleted dead letters
 		writeCountIfAny(w, "conflict", r.ByReason[dedup.ReasonConflict.String()],
 			"; another message used the ID first, so they are refused again while the first record exists "+
 				"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. "+

@@ -27,7 +27,7 @@ func fullReport() *Report {
 	} {
 		r.count(l, 2*time.Hour)
 	}
-	r.IDsNotFound = r.pendingIDs
+	r.IDsNotFound = r.unseenIDs
 	return &r
 }
 

@@ -268,7 +268,7 @@ func TestRedriveDeletes(t *testing.T) {
 	letters := lettersFrom("orders", "a", "b", "c", "b")
 	letters[3].Body = []byte("came after the survey")
 	r, s, p := newRedrive(letters...)
-	r.options.IDs, r.options.Delete, r.Report.delete = []string{"b"}, true, true
+	r.options.IDs, r.options.Delete, r.Report.isDeletion = []string{"b"}, true, true
 	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]})
 	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	var text strings.Builder

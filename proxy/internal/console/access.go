@@ -96,6 +96,7 @@ func (a access) admit(w http.ResponseWriter) {
 // fromAnotherOrigin reports whether the browser says that a foreign page has made the request. That includes a page on
 // another port of this host, against which a SameSite cookie does not protect.
 func fromAnotherOrigin(r *http.Request) bool {
+	// "none" means that the user made the request, for example from the address bar.
 	site := r.Header.Get("Sec-Fetch-Site")
 	if site != "" && site != "none" && site != "same-origin" {
 		return true

@@ -35,7 +35,7 @@ func (c *Console) startPlan(w http.ResponseWriter, r *http.Request) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.taskID != "" {
+	if p.taskID != "" { // already started
 		http.Redirect(w, r, withQuery("/action", "task", p.taskID), http.StatusSeeOther)
 		return nil
 	}
@@ -114,7 +114,7 @@ func (c *Console) lastActionResult(r *http.Request) *actionResult {
 	return t.result
 }
 
-// banner shows the result at the top of a page. It returns nil if r is nil.
+// banner shows the result at the top of a page. It returns nil if r is nil, as on a page that follows no action.
 func (r *actionResult) banner() g.Node {
 	if r == nil {
 		return nil

@@ -68,6 +68,7 @@ func (c *Console) createPlan(
 	page.count = len(names)
 	page.scan = scan
 
+	// Grouping by cause reads the queue a second time, so a long queue is confirmed without groups.
 	var groupsErr error
 	if len(names) > 0 && scan.Read <= maxForSecondPass {
 		page.overview, groupsErr = deadLetters.Groups(ctx, deadletters.Selector{Names: names}, onProgress)
@@ -96,7 +97,7 @@ func (p *confirmPage) screen(*actionResult) screen {
 		reason := g.Text("They were handled, or dead-lettered again under new names.")
 		content.title = "These dead letters are not available"
 		content.body = g.Group{
-			heading(markWarning, content.title, g.If(!p.scan.Held, reason)),
+			heading(markWarning, content.title, g.If(!p.scan.Held, reason)), // Held: another reader may have them
 			scanNotes(p.scan),
 			buttonRow(primaryButton(p.queue.listURL(), "Back to the queue")),
 		}
@@ -107,7 +108,7 @@ func (p *confirmPage) screen(*actionResult) screen {
 	content.body = g.Group{
 		heading(markQuestion, content.title, g.Text(p.action.effect)),
 		p.warnings(),
-		g.If(p.overview.Total > 0, groupList(p.overview, nil)),
+		g.If(p.overview.Total > 0, groupList(p.overview, nil)), // nil: without links and buttons
 		p.form(),
 	}
 	return content
@@ -129,6 +130,7 @@ func (p *confirmPage) warnings() g.Node {
 func (p *confirmPage) unknownOutcomeWarning() string {
 	const advice = ": the service may have done the work, so check there first"
 
+	// The reasons come from the groups, which are missing for a long queue and limited in number.
 	allReasonsKnown := p.overview.Total == p.count && p.overview.Ungrouped == 0
 	if !allReasonsKnown {
 		return "any with the reason unknown-outcome are included" + advice

@@ -93,7 +93,7 @@ func (c *Console) Serve(ctx context.Context, listener net.Listener) error {
 	err := c.supervise(ctx, serveErr)
 
 	_ = server.Close()
-	if !errors.Is(err, errLowMemory) {
+	if !errors.Is(err, errLowMemory) { // with low memory, there is no time to wait for the task
 		c.tasks.close()
 	}
 
@@ -101,10 +101,10 @@ func (c *Console) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 // supervise blocks until the console must end: ctx has ended, the server has failed, the console is idle, or memory is
-// low. It returns nil only in the first case.
+// low. The result is nil only if ctx has ended.
 func (c *Console) supervise(ctx context.Context, serveErr <-chan error) error {
 	interval := time.Minute
-	if c.container != nil {
+	if c.container != nil { // there is a memory limit to watch
 		interval = memoryInterval
 	}
 
@@ -120,7 +120,7 @@ func (c *Console) supervise(ctx context.Context, serveErr <-chan error) error {
 			return fmt.Errorf("serve the console: %w", err)
 
 		case now := <-ticks:
-			if c.tasks.running() != nil {
+			if c.tasks.running() != nil { // a running task counts as use
 				c.lastUsed.Store(now.UnixNano())
 			}
 

@@ -47,7 +47,7 @@ func (c *Console) showDeadLetter(w http.ResponseWriter, r *http.Request) error {
 
 		page := &deadLetterPage{queue: q, detail: detail, editor: editorFor(detail.Body)}
 		page.detail.Body.Content = nil // the task keeps the page, and must not keep a large body in memory
-		if detail.Edit.Refusal == "" {
+		if detail.Edit.Refusal == "" { // only the editor shows this warning
 			page.returnWarning = q.deadLetters.ReturnWarning(ctx)
 		}
 
@@ -151,7 +151,7 @@ func (p *deadLetterPage) propertiesCard() g.Node {
 		{Name: "name", Value: detail.Name.String()},
 		{Name: "dead at", Value: formatTime(detail.DeadAt) + " UTC"},
 	}
-	if detail.Attempts > 0 {
+	if detail.Attempts > 0 { // 0 means unknown
 		properties = append(properties, deadletters.Field{Name: "attempts", Value: strconv.Itoa(detail.Attempts)})
 	}
 	properties = append(properties, detail.Properties...)

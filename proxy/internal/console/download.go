@@ -36,6 +36,7 @@ func (a *attachment) Write(p []byte) (int, error) {
 		a.response.Header().Set("Content-Disposition", disposition)
 	}
 
+	// A stalled download must end, because it keeps dead letters from other readers.
 	_ = http.NewResponseController(a.response).SetWriteDeadline(time.Now().Add(stallTimeout))
 	return a.response.Write(p)
 }
@@ -67,7 +68,7 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request, q *queue, nam
 		panic(http.ErrAbortHandler)
 	}
 
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // removes the deadline that attachment.Write has set
 	return t.err
 }
 
@@ -114,6 +115,7 @@ func (c *Console) downloadExport(
 			return err
 		}
 
+		// What another reader holds does not matter if every wanted name was exported.
 		wanted := selected.selector.Names
 		knownComplete := wanted != nil && len(names) >= len(wanted)
 		if scan.Held && !knownComplete {

@@ -55,6 +55,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 		effect = "It is sent under the ID " + rule.NewID + " (" + rule.Place + "), and this dead letter is removed."
 	}
 
+	// With the hidden fields, editedBody restores the body's layout and recognises an unchanged text.
 	form := h.Form(h.Method("post"), h.Action(p.url("/edit")),
 		hiddenFields("layout", p.editor.layout, "shown", digest(p.editor.text)),
 		g.If(p.editor.editable, bodyTextArea(text)),

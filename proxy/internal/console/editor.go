@@ -36,7 +36,7 @@ func editorFor(body deadletters.Body) editor {
 
 	content := string(body.Content)
 	isJSON := body.Format == letter.FormatJSON
-	if !isJSON && hasMixedLineBreaks(content) {
+	if !isJSON && hasMixedLineBreaks(content) { // a browser makes all line breaks alike, which is harmless only in JSON
 		return editor{}
 	}
 
@@ -64,7 +64,9 @@ func editorFor(body deadletters.Body) editor {
 // if the operator has not changed the text, so that the original bytes are sent.
 func editedBody(form url.Values) []byte {
 	text := crlfToLF(form.Get("body"))
-	if !form.Has("body") || digest(text) == form.Get("shown") {
+	hasTextArea := form.Has("body")
+	shownDigest := form.Get("shown")
+	if !hasTextArea || digest(text) == shownDigest {
 		return nil
 	}
 
@@ -72,7 +74,7 @@ func editedBody(form url.Values) []byte {
 	case layoutOneLine:
 		var compact bytes.Buffer
 		err := json.Compact(&compact, []byte(text))
-		if err == nil { // Edit reports invalid JSON
+		if err == nil { // invalid JSON is passed on as typed, and deadletters.Queue.Edit refuses it
 			return compact.Bytes()
 		}
 	case layoutCRLF:

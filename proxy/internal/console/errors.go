@@ -11,8 +11,11 @@ import (
 	"rabbitonce/proxy/internal/deadletters"
 )
 
-// errorScreen explains an error, with a button to retryURL unless that is "". For a busyError, it shows the progress of
-// the running task instead.
+// noRetryURL makes errorScreen leave out the button "Try again".
+const noRetryURL = ""
+
+// errorScreen explains an error, with a button to retryURL if there is one. For a busyError, the screen shows the
+// progress of the running task instead.
 func errorScreen(err error, retryURL string) screen {
 	if busy, ok := errors.AsType[busyError](err); ok {
 		return progressScreen(busy.running, busy.running.resultURL())
@@ -66,7 +69,7 @@ func describeError(err error) errorDescription {
 		description.statusCode = http.StatusBadRequest
 	case errors.As(err, new(answer.RefusedError)):
 		description.statusCode = http.StatusConflict
-	default:
+	default: // the broker or the store has failed
 		description.mark = markStopped
 		description.statusCode = http.StatusBadGateway
 	}

@@ -15,7 +15,8 @@ import (
 // maxGroups is the most groups that a page shows.
 const maxGroups = 50
 
-// groupList shows the largest groups. Their links and buttons narrow the selection parent; if it is nil, there are none.
+// groupList shows the largest groups. parent is the selection that was grouped, from which each group's link
+// and buttons are derived. With a nil parent, the groups have no links or buttons.
 func groupList(overview deadletters.Overview, parent *selection) g.Node {
 	shown := overview.Groups[:min(len(overview.Groups), maxGroups)]
 

@@ -26,7 +26,7 @@ type screen struct {
 
 	// For a page that shows the result of a read.
 	readAt  time.Time
-	address string
+	address string // the page's URL, for the link "Read again"
 }
 
 // render writes a whole page: the top bar, the result of the action that led to the page, and the content.
@@ -62,7 +62,7 @@ func (c *Console) topBar(content screen) g.Node {
 
 // searchBox returns the form that searches one queue, or all queues if queueName is "".
 func (c *Console) searchBox(queueName, text string) g.Node {
-	if len(c.queues) == 1 {
+	if len(c.queues) == 1 { // searching all queues is searching this one
 		queueName = c.queues[0].Name
 	}
 

@@ -54,7 +54,7 @@ func (c *Console) showList(w http.ResponseWriter, r *http.Request) error {
 		showGroups: selected.selector.IsZero() && !r.Form.Has("page"),
 	}
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-		if text := selected.selector.Text; text != "" {
+		if text := selected.selector.Text; text != "" { // the search text may be a message ID
 			page.records = c.searchRecords(ctx, selected.queue, text)
 		}
 
@@ -85,7 +85,7 @@ func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc
 	p.rows = listing.DeadLetters
 	p.total = listing.Total
 	p.scan = listing.Scan
-	p.scan.Held = listing.Held || p.overview.Held
+	p.scan.Held = listing.Held || p.overview.Held // another reader held dead letters during either pass
 
 	return err
 }
@@ -111,7 +111,7 @@ func (p *listPage) screen(*actionResult) screen {
 
 	if len(p.rows) > 0 {
 		body = append(body, p.tableForm())
-	} else if p.total > 0 {
+	} else if p.total > 0 { // only the groups were read, or the page is beyond the end
 		body = append(body, buttonRow(button(p.pageURL(1), "List the oldest")))
 	}
 
@@ -157,7 +157,7 @@ func (p *listPage) emptyHeadline(location g.Node) (icon mark, title string, subt
 		noRecord := len(p.records.found) == 0 && p.records.problem == ""
 		subtitle = g.If(noRecord, g.Text("No record has this ID either."))
 		return markQuestion, "No dead letter contains “" + selector.Text + "”", subtitle
-	case !selector.IsZero():
+	case !selector.IsZero(): // a group or names were selected
 		return markOK, "These dead letters are gone", nil
 	default:
 		return markOK, "No dead letters are waiting", location
@@ -205,7 +205,7 @@ func tickedButtons() g.Node {
 	)
 }
 
-// scanNotes says which messages a pass has left out.
+// scanNotes says which messages a read of the dead-letter queue has left out.
 func scanNotes(scan deadletters.Scan) g.Node {
 	arrived := format.Number(scan.Arrived) + " more arrived during the read: read again to see them"
 	otherQueues := fmt.Sprintf("Not shown: %s of other or unknown queues.", format.Plural(scan.OtherQueues, "message"))

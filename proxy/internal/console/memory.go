@@ -44,7 +44,7 @@ func findContainer(files fs.FS) *container {
 	const unlimited = 1 << 60 // version 1 reports a huge number if there is no limit
 
 	for _, layout := range cgroupLayouts {
-		text, _ := fs.ReadFile(files, layout.limitFile)
+		text, _ := fs.ReadFile(files, layout.limitFile) // a missing file fails to parse, as does version 2's "max"
 		limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 		if err == nil && limit < unlimited {
 			return &container{files: files, layout: layout, limit: limit}
@@ -54,7 +54,7 @@ func findContainer(files fs.FS) *container {
 	return nil
 }
 
-// checkMemory returns errLowMemory if less than memoryReserve is left. c may be nil.
+// checkMemory returns errLowMemory if less than memoryReserve is left. A nil c means that there is no limit.
 func (c *container) checkMemory() error {
 	if c == nil {
 		return nil

@@ -82,7 +82,8 @@ func (p *plan) setExported(names deadletters.Names) {
 	p.exported = names
 }
 
-// execute applies the plan's action to names, which may be fewer than the plan has. Only a retry uses rate.
+// execute applies the plan's action to names: all of the plan's, or for a discard only the exported ones.
+// rate is in dead letters per second, and only a retry uses it.
 func (p *plan) execute(
 	ctx context.Context, names deadletters.Names, rate float64, onProgress deadletters.ProgressFunc,
 ) *actionResult {
@@ -94,7 +95,8 @@ func (p *plan) execute(
 	case doneAction:
 		result, err = p.queue.deadLetters.MarkDone(ctx, names, onProgress)
 	case discardAction:
-		result, err = p.queue.deadLetters.Discard(ctx, names, nil, onProgress) // the download replaces a backup
+		var noBackup deadletters.Backup // the operator has downloaded an export, or has declined to
+		result, err = p.queue.deadLetters.Discard(ctx, names, noBackup, onProgress)
 	}
 
 	notes := result.Notes

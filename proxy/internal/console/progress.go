@@ -70,7 +70,7 @@ func cancelForm(t *task, next string) g.Node {
 func progressText(progress deadletters.Progress) string {
 	text := "Waiting for the broker"
 	if progress.Read > 0 {
-		total := max(progress.Total, progress.Read)
+		total := max(progress.Total, progress.Read) // Total is 0 if unknown
 		text = fmt.Sprintf("%s of %s read", format.Number(progress.Read), format.Number(total))
 	}
 
@@ -109,6 +109,7 @@ func (c *Console) cancelTask(w http.ResponseWriter, r *http.Request) error {
 	next := "/"
 	if t := c.tasks.byID(r.Form.Get("task")); t != nil {
 		t.cancel()
+		// "after" names the previous action, whose result must still be shown.
 		next = withQuery(t.resultURL(), "after", r.Form.Get("after"))
 	}
 

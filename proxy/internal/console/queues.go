@@ -18,18 +18,18 @@ import (
 
 // queuesPage is the first page. It lists all queues with the number of their dead letters.
 type queuesPage struct {
-	depths       []queueDepth // largest first
-	total        int
-	incomplete   bool           // some dead letters could not be counted
-	sourceQueues map[string]int // for each dead-letter queue, how many source queues use it
+	depths            []queueDepth // largest first
+	total             int
+	incomplete        bool           // some dead letters could not be counted
+	sourceQueueCounts map[string]int // for each dead-letter queue, how many source queues use it
 }
 
 // queueDepth is the length of one queue's dead-letter queue.
 type queueDepth struct {
-	queue   *queue
-	waiting int
-	held    bool // another reader may hold more
-	err     error
+	queue          *queue
+	waiting        int
+	hasOtherReader bool // which may hold dead letters that are not counted
+	err            error
 }
 
 // showQueues shows the first page.
@@ -39,12 +39,12 @@ func (c *Console) showQueues(w http.ResponseWriter, r *http.Request) error {
 
 // countDeadLetters asks the broker for the length of each dead-letter queue, without reading any message.
 func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-	page := &queuesPage{sourceQueues: map[string]int{}}
+	page := &queuesPage{sourceQueueCounts: map[string]int{}}
 
 	for i, q := range c.queues {
 		depth := queueDepth{queue: q, err: q.openErr}
 		if q.openErr == nil {
-			depth.waiting, depth.held, depth.err = q.deadLetters.Depth(ctx)
+			depth.waiting, depth.hasOtherReader, depth.err = q.deadLetters.Depth(ctx)
 			if affectsAllQueues(ctx, depth.err) {
 				return nil, errors.Join(depth.err, ctx.Err())
 			}
@@ -59,7 +59,7 @@ func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.P
 	return page.screen, nil
 }
 
-// affectsAllQueues reports whether, after reading one queue has ended with err, the other queues need not be tried.
+// affectsAllQueues reports whether err, the result of reading one queue, makes it pointless to read the others.
 // Only a missing permission or a missing queue is specific to one queue.
 func affectsAllQueues(ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
@@ -73,10 +73,10 @@ func affectsAllQueues(ctx context.Context, err error) bool {
 	return reason != broker.EndPermission && reason != broker.EndQueueMissing
 }
 
-// computeTotals derives the other fields of p from the depths.
+// computeTotals adds up the dead letters of all queues, and notes whether some could not be counted.
 func (p *queuesPage) computeTotals() {
 	for _, depth := range p.depths {
-		if depth.err != nil || depth.held {
+		if depth.err != nil || depth.hasOtherReader {
 			p.incomplete = true
 		}
 		if depth.err != nil {
@@ -84,8 +84,8 @@ func (p *queuesPage) computeTotals() {
 		}
 
 		name := depth.queue.deadLetters.DeadLetterQueue()
-		p.sourceQueues[name]++
-		if p.sourceQueues[name] == 1 { // count a shared dead-letter queue once
+		p.sourceQueueCounts[name]++
+		if p.sourceQueueCounts[name] == 1 { // count a shared dead-letter queue once
 			p.total += depth.waiting
 		}
 	}
@@ -130,17 +130,17 @@ func (p *queuesPage) row(depth queueDepth) g.Node {
 
 	deadLetterQueue := depth.queue.deadLetters.DeadLetterQueue()
 	caption := deadLetterQueue
-	if p.sourceQueues[deadLetterQueue] > 1 {
+	if p.sourceQueueCounts[deadLetterQueue] > 1 {
 		caption += ", counted for all queues that share it"
 	}
 
 	rowMark := markOK
 	count := "none"
-	if depth.waiting > 0 || depth.held {
+	if depth.waiting > 0 || depth.hasOtherReader {
 		rowMark = markWarning
 		count = format.Number(depth.waiting)
 	}
-	if depth.held {
+	if depth.hasOtherReader {
 		count += " or more"
 		caption += ": " + deadletters.HeldNotice
 	}

@@ -30,6 +30,7 @@ func (c *Console) readAndShow(w http.ResponseWriter, r *http.Request, title stri
 	finished := t.await(r.Context(), progressDelay)
 	switch {
 	case !finished:
+		// "after" names the previous action, whose result must still be shown.
 		next := withQuery(t.resultURL(), "after", r.Form.Get("after"))
 		c.render(w, r, progressScreen(t, next))
 	case t.err != nil:
@@ -64,6 +65,7 @@ func (c *Console) findRead(r *http.Request, address string) *task {
 
 	recent := c.tasks.reusable(address)
 	isReload := r.Form.Has("again") || r.Header.Get("Cache-Control") != "" // a browser's reload has that header
+	// A reload asks for fresh content, which a read that is still running will bring.
 	if isReload && recent != nil && recent.isDone() {
 		return nil
 	}

@@ -19,7 +19,7 @@ const maxRequestBytes = 2 << 20
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 
-	statusPage := page.Routes(nil)
+	statusPage := page.Routes(nil) // only its assets are used, which need no status
 	mux.Handle("GET /page.css", statusPage["/page.css"])
 	mux.Handle("GET /icon.svg", statusPage["/icon.svg"])
 	mux.Handle("GET /console.css", serveAsset("console.css", "text/css; charset=utf-8"))
@@ -52,12 +52,12 @@ func (c *Console) handler(handle func(http.ResponseWriter, *http.Request) error)
 		r.Body = http.MaxBytesReader(w, r.Body, maxRequestBytes)
 		if err := r.ParseForm(); err != nil {
 			invalid := answer.Usagef("the request is invalid, or larger than %d MiB: %v", maxRequestBytes>>20, err)
-			c.render(w, r, errorScreen(invalid, ""))
+			c.render(w, r, errorScreen(invalid, noRetryURL))
 			return
 		}
 
 		if err := handle(w, r); err != nil {
-			c.render(w, r, errorScreen(err, ""))
+			c.render(w, r, errorScreen(err, noRetryURL))
 		}
 	}
 }

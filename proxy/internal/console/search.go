@@ -68,7 +68,8 @@ func (c *Console) searchQueues(ctx context.Context, text string, onProgress dead
 		}
 
 		if q.openErr == nil {
-			result.listing, result.err = q.deadLetters.List(ctx, selector, 0, hitsPerQueue, onProgress)
+			const offset = 0
+			result.listing, result.err = q.deadLetters.List(ctx, selector, offset, hitsPerQueue, onProgress)
 			if affectsAllQueues(ctx, result.err) {
 				return nil, errors.Join(result.err, ctx.Err())
 			}

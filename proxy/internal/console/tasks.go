@@ -65,7 +65,7 @@ func (t *task) execute(ctx context.Context, previous *task, run func(context.Con
 	t.ended = time.Now()
 
 	if t.wasSlow() {
-		debug.FreeOSMemory() // the sidecar may share the memory limit
+		debug.FreeOSMemory() // return what a long task has used: the sidecar may share the memory limit
 	}
 }
 
@@ -131,7 +131,8 @@ type taskRunner struct {
 	closed bool
 }
 
-// start runs t in the background. It cancels a running read, and returns a busyError during a download or an action.
+// start runs t in the background. A running read is cancelled for t. A running download or action must not be
+// interrupted, so the result is then a busyError.
 func (r *taskRunner) start(t *task, run func(context.Context) error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -200,7 +201,7 @@ func (r *taskRunner) reusable(url string) *task {
 	defer r.mu.Unlock()
 
 	for _, t := range slices.Backward(r.recent) {
-		if t.kind == actionTask { // all earlier reads are stale
+		if t.kind == actionTask { // an action changes the queue, so all earlier reads are stale
 			return nil
 		}
 		if t.url != url {

@@ -11,7 +11,8 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// maxNamesInShortPass is the most dead letters that an action may change and still count as a short pass.
+// maxNamesInShortPass is the most dead letters that an action may change and still count as a short pass
+// (reader.Plan.Short).
 const maxNamesInShortPass = 2000
 
 // Result is what an action has done. Equal copies count once.
@@ -38,8 +39,8 @@ type action struct {
 // runAction applies an action in one pass over the queue. The error includes the first refusal, and a NotFoundError if
 // some names are not in the queue.
 func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFunc) (Result, error) {
-	wanted := len(act.names)
-	if wanted == 0 {
+	nameCount := len(act.names)
+	if nameCount == 0 {
 		return Result{}, nil
 	}
 
@@ -47,7 +48,7 @@ func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFu
 	plan := reader.Plan{
 		Rate:       act.rate,
 		NeedsQueue: act.publishes,
-		Short:      wanted <= maxNamesInShortPass && reader.IsShort(wanted, act.rate),
+		Short:      nameCount <= maxNamesInShortPass && reader.IsShort(nameCount, act.rate),
 		Selects:    Selector{Names: act.names}.Matches,
 		Visit:      run.visit,
 		Done:       run.countChange,
@@ -60,8 +61,8 @@ func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFu
 		Refused: len(run.refused),
 		Scan:    scan,
 	}
-	if err == nil && len(run.found) < wanted {
-		result.NotFound = wanted - len(run.found)
+	if err == nil && len(run.found) < nameCount { // only a complete pass shows that a name is missing
+		result.NotFound = nameCount - len(run.found)
 		err = q.notFound(fmt.Sprintf("%d of the dead letters are", result.NotFound), scan)
 	}
 

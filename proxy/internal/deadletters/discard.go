@@ -16,7 +16,8 @@ type Backup interface {
 	Sync() error
 }
 
-// Discard deletes dead letters. Unless backup is nil, it first exports them, and deletes only what the backup holds.
+// Discard deletes dead letters. With a backup, they are exported first, and only the exported ones are deleted.
+// backup may be nil.
 func (q *Queue) Discard(ctx context.Context, names Names, backup Backup, onProgress ProgressFunc) (Result, error) {
 	discard := action{name: "discard", names: names}
 	deletable := names

@@ -11,8 +11,9 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// MarkDone is for dead letters with an unknown outcome whose work the service has done. It records the success, so that
-// later duplicates are skipped, and then removes the dead letter. It refuses all other dead letters.
+// MarkDone records a success for each dead letter, so that later duplicates are skipped, and then removes the dead
+// letter. Use it when the outcome was unknown, and the operator has found that the service did the work.
+// A dead letter that cannot have succeeded is refused.
 func (q *Queue) MarkDone(ctx context.Context, names Names, onProgress ProgressFunc) (Result, error) {
 	records := q.openRecords()
 	defer records.close()
@@ -67,7 +68,7 @@ func (q *Queue) checkCanBeDone(dead republish.DeadLetter, stored recordLookup) e
 		return stored.err
 	case hasReason(dead, dedup.ReasonConflict):
 		return refusef("it is a conflict: another message had its ID first. %s", failure.ConflictAdvice)
-	case recordHasOtherBody && q.comparesBodies():
+	case recordHasOtherBody && q.comparesBodies(): // with DEDUP_ON_CONFLICT=duplicate, the body does not matter
 		return refusef("the record of its ID belongs to a message with another body. Discard it if its work was done")
 	case !mayHaveSucceeded:
 		return refusef("no unknown outcome is known for it (its reason is %s). Retry, edit or discard it", dead.Reason)

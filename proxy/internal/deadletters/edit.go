@@ -72,7 +72,7 @@ type editRun struct {
 // decide replaces the first dead letter by the corrected message, and removes its copies. A problem with the operator's
 // input does not end the pass: it is saved in inputErr, and the dead letter stays.
 func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader.Step, error) {
-	if r.sent {
+	if r.sent { // dead has the same name as the dead letter that was just replaced
 		if letter.HasAmbiguousName(dead) {
 			return reader.Keep(), refusef("one was sent, but another has the same name and no ID, " +
 				"and may be a different message. Retry or discard it")
@@ -87,7 +87,7 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 		return reader.Keep(), nil
 	}
 
-	if !corrected.isRepeat {
+	if !corrected.isRepeat { // after an interrupted edit, the record belongs to the corrected message and must stay
 		if err := r.checkAndForgetRecord(ctx, dead, stored); err != nil {
 			return reader.Keep(), err
 		}
@@ -98,14 +98,14 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 		return reader.Keep(), nil
 	}
 
-	identify := republish.Identifier(r.queue.settings.Dedup)
+	idOf := republish.Identifier(r.queue.settings.Dedup)
 	r.sent = true
-	r.sentID = identify(republish.Envelope(corrected.message))
+	r.sentID = idOf(republish.Envelope(corrected.message))
 	return reader.PutBack(dead.Replaced(corrected.message)), nil
 }
 
-// checkAndForgetRecord returns an error if a dead letter must not be edited. Otherwise it deletes the dead record, which
-// would make the changed body a conflict. The record stays if the message gets a new ID.
+// checkAndForgetRecord returns an error if a dead letter must not be edited. Otherwise it deletes the record of the
+// ID, because a changed body under a recorded ID is a conflict. The record stays if the message gets a new ID.
 func (r *editRun) checkAndForgetRecord(ctx context.Context, dead republish.DeadLetter, stored recordLookup) error {
 	if err := r.queue.checkEditable(dead, stored); err != nil {
 		return err
@@ -153,11 +153,13 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 		message.Body = oldBody.Pack(body)
 	}
 
+	// If an interrupted edit has sent this body under the old ID, a new ID would repeat the work.
 	isRepeat := isRepeatedEdit(dead, stored, message.Body)
 	if needsNewID(dead, stored) && !isRepeat {
 		return q.replacementWithNewID(dead, stored, &message)
 	}
 
+	// The ID must stay, unless it is a hash of the content, which changes with every edit.
 	editedID := identify(q.settings.Dedup, &message)
 	if editedID.Value != dead.ID && !q.bothIDsAreHashes(editedID, dead) {
 		return replacement{}, answer.Usagef("nothing was sent: the new body changes the ID from %s to %s, "+
@@ -193,7 +195,7 @@ func isRepeatedEdit(dead republish.DeadLetter, stored recordLookup, body []byte)
 }
 
 // replacementWithNewID gives message a new ID, unless the operator has written one into its body.
-// The risks in the result are valid even after an error.
+// Even with an error, the result has the risks that the operator must be told.
 func (q *Queue) replacementWithNewID(
 	dead republish.DeadLetter, stored recordLookup, message *broker.Delivery,
 ) (replacement, error) {

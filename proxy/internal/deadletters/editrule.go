@@ -54,10 +54,11 @@ func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRul
 	return EditRule{}
 }
 
-// newIDRule returns the EditRule for a dead letter that needs a new ID. It tries the ID on the unchanged message.
+// newIDRule returns the EditRule for a dead letter that needs a new ID. To learn the place and the risks of that ID,
+// it builds a replacement with the unchanged body, which is not sent.
 func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup) EditRule {
 	trial, err := q.replacementWithNewID(dead, stored, letter.Original(dead))
-	if err != nil {
+	if err != nil { // no refusal, because the operator can still write an ID into the body
 		return EditRule{Caution: err.Error(), Risks: trial.risks}
 	}
 
@@ -77,7 +78,8 @@ func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup) EditRu
 // no record tells. A message that was dead-lettered for a missing ID or a conflict was not sent.
 func (q *Queue) mayHaveUnrecordedAttempts(dead republish.DeadLetter) bool {
 	if dead.ID == "" { // it never had a record
-		return !hasReason(dead, dedup.ReasonMissingID) && dead.Attempts != 1
+		hadOnlyOneAttempt := dead.Attempts == 1 // whose outcome the dead letter itself tells
+		return !hasReason(dead, dedup.ReasonMissingID) && !hadOnlyOneAttempt
 	}
 
 	recordExpired := isOlderThan(dead, q.settings.Dedup.Retention)
@@ -120,9 +122,9 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 		return refusef("a message with its ID is being processed. Try again when that has ended")
 
 	case errors.Is(stored.err, errMemoryStore):
-		return nil // if the running process has a dead record, it treats the changed message as a conflict
+		return nil // safe without the record: if the running process has one, the changed body is a conflict
 
 	default:
-		return stored.err
+		return stored.err // nil if the store could be read
 	}
 }

@@ -57,6 +57,7 @@ func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress Progre
 		return nil
 	})
 
+	// Largest first.
 	slices.SortFunc(collector.groups, func(a, b Group) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key))
 	})
@@ -77,7 +78,8 @@ type groupCollector struct {
 	ungrouped int
 }
 
-// add counts a dead letter in the group of its kind, and creates the group if necessary. It ignores copies.
+// add counts a dead letter in the group for its reason, status and cause, and creates the group if necessary.
+// A copy, which has the name of an earlier dead letter, is ignored.
 func (c *groupCollector) add(dead republish.DeadLetter) {
 	name := letter.NameOf(dead)
 	if c.seen[name] {

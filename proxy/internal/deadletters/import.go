@@ -28,7 +28,7 @@ type Imported struct {
 // Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can
 // be repeated. At an invalid line it returns a UsageError; the lines before that are imported.
 func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressFunc) (Imported, error) {
-	present, err := q.countCopies(ctx, onProgress)
+	copiesInQueue, err := q.countCopies(ctx, onProgress)
 	if err != nil {
 		return Imported{}, err
 	}
@@ -39,13 +39,13 @@ func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressF
 	defer publisher.Close()
 
 	run := importer{
-		target:    q,
-		present:   present,
-		publisher: publisher,
-		progress:  progress,
+		target:          q,
+		unmatchedCopies: copiesInQueue,
+		publisher:       publisher,
+		progress:        progress,
 	}
 	err = run.importLines(ctx, archive.NewReader(from))
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil { // the error is only a consequence of the cancellation
 		err = ErrInterrupted
 	}
 
@@ -69,11 +69,11 @@ func (q *Queue) countCopies(ctx context.Context, onProgress ProgressFunc) (map[N
 
 // importer publishes the dead letters of an export in batches.
 type importer struct {
-	target    *Queue
-	publisher *publish.Publisher
-	progress  *progressReporter
-	present   map[Name]int32 // the copies in the queue that no line has matched yet
-	result    Imported
+	target          *Queue
+	publisher       *publish.Publisher
+	progress        *progressReporter
+	unmatchedCopies map[Name]int32 // the copies in the queue that no line has matched yet
+	result          Imported
 
 	batch      []republish.DeadLetter
 	batchBytes int
@@ -116,8 +116,8 @@ func (i *importer) importLines(ctx context.Context, lines *archive.Reader) error
 // add puts a dead letter into the batch unless the queue already has it, and flushes a batch that is full.
 func (i *importer) add(ctx context.Context, dead republish.DeadLetter) error {
 	name := letter.NameOf(dead)
-	if i.present[name] > 0 {
-		i.present[name]--
+	if i.unmatchedCopies[name] > 0 { // each copy in the queue stands for one line of the export
+		i.unmatchedCopies[name]--
 		i.result.Present++
 		return nil
 	}
@@ -125,6 +125,7 @@ func (i *importer) add(ctx context.Context, dead republish.DeadLetter) error {
 	i.batch = append(i.batch, dead)
 	i.batchBytes += broker.Footprint(dead.Delivery)
 
+	// The first dead letter is published alone, which declares the dead-letter queue if it is missing.
 	if i.isFirstBatch() || i.batchBytes >= importBatchBytes {
 		return i.flush(ctx)
 	}
@@ -166,7 +167,7 @@ func (i *importer) flush(ctx context.Context) error {
 	}
 
 	queue := i.target.DeadLetterQueue()
-	if i.isFirstBatch() { // it has one message, and declares a missing queue
+	if i.isFirstBatch() { // a single message; unlike PublishAll, Publish declares a missing queue
 		err = i.publisher.Publish(ctx, broker.DeadLetterQueue(queue), messages[0])
 	} else {
 		err = i.publisher.PublishAll(ctx, queue, messages)

@@ -10,7 +10,7 @@ import (
 )
 
 // setJSON returns body with value at a JSON pointer such as /order/id, and changes no other byte. It adds missing
-// members to objects. If the pointer leads to no such place, it returns body unchanged.
+// members to objects. If that is impossible, because a parent is not an object, body is returned unchanged.
 func setJSON(body []byte, pointer string, value []byte) []byte {
 	if old, start := findJSON(body, pointer); old != nil {
 		return slices.Concat(body[:start], value, body[start+len(old):])
@@ -25,7 +25,7 @@ func setJSON(body []byte, pointer string, value []byte) []byte {
 	member := jsonMember(pointer[lastSlash+1:], value)
 
 	parent, start := findJSON(body, parentPointer)
-	if parent == nil {
+	if parent == nil { // the parent is missing too
 		newParent := slices.Concat([]byte("{"), member, []byte("}"))
 		return setJSON(body, parentPointer, newParent)
 	}
@@ -53,7 +53,7 @@ func jsonMember(segment string, value []byte) []byte {
 // findJSON returns the value at a JSON pointer and its offset in body, or nil. The pointer "" is the whole document.
 func findJSON(body []byte, pointer string) (value []byte, start int) {
 	part, err := id.ParsePart(pointer)
-	if err != nil && pointer != "" {
+	if err != nil && pointer != "" { // for "", the zero part selects the whole document
 		return nil, 0
 	}
 

@@ -57,10 +57,10 @@ func (q *Queue) List(
 	}
 
 	collector := pageCollector{
-		offset: offset,
-		limit:  limit,
-		oldest: []Summary{},
-		copies: map[Name]int32{},
+		offset:     offset,
+		limit:      limit,
+		candidates: []Summary{},
+		copies:     map[Name]int32{},
 	}
 	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
 		collector.add(dead)
@@ -69,7 +69,7 @@ func (q *Queue) List(
 
 	return Listing{
 		DeadLetters: collector.page(),
-		Total:       len(collector.copies),
+		Total:       len(collector.copies), // one entry for each name, so equal copies count once
 		Scan:        scan,
 	}, err
 }
@@ -79,8 +79,8 @@ type pageCollector struct {
 	offset int
 	limit  int // 0 is unlimited
 
-	oldest []Summary      // includes all that can be on the page or before it
-	copies map[Name]int32 // how often each name was seen
+	candidates []Summary      // includes all that can be on the page or before it
+	copies     map[Name]int32 // how often each name was seen
 }
 
 // add counts a dead letter, and makes it a candidate for the page unless it is a copy.
@@ -91,10 +91,10 @@ func (c *pageCollector) add(dead republish.DeadLetter) {
 		return
 	}
 
-	c.oldest = append(c.oldest, summarize(dead))
+	c.candidates = append(c.candidates, summarize(dead))
 
 	// Sorting is costly, so let the candidates grow to twice the number that is needed.
-	if c.isBeyondPage(len(c.oldest) / 2) {
+	if c.isBeyondPage(len(c.candidates) / 2) {
 		c.sortAndTrim()
 	}
 }
@@ -106,12 +106,12 @@ func (c *pageCollector) isBeyondPage(n int) bool {
 
 // sortAndTrim sorts the candidates by time and then by name, and drops those after the end of the page.
 func (c *pageCollector) sortAndTrim() {
-	slices.SortFunc(c.oldest, func(a, b Summary) int {
+	slices.SortFunc(c.candidates, func(a, b Summary) int {
 		return cmp.Or(a.DeadAt.Compare(b.DeadAt), bytes.Compare(a.Name[:], b.Name[:]))
 	})
 
-	if c.isBeyondPage(len(c.oldest)) {
-		c.oldest = c.oldest[:c.offset+c.limit]
+	if c.isBeyondPage(len(c.candidates)) {
+		c.candidates = c.candidates[:c.offset+c.limit]
 	}
 }
 
@@ -119,8 +119,8 @@ func (c *pageCollector) sortAndTrim() {
 func (c *pageCollector) page() []Summary {
 	c.sortAndTrim()
 
-	start := min(c.offset, len(c.oldest))
-	summaries := c.oldest[start:]
+	start := min(c.offset, len(c.candidates))
+	summaries := c.candidates[start:]
 	for i := range summaries {
 		summaries[i].Copies = int(c.copies[summaries[i].Name])
 	}

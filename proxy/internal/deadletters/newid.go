@@ -18,7 +18,8 @@ import (
 // newID returns the ID under which an edit sends a dead letter that cannot keep its own. The ID is derived from the
 // dead letter's name, so that a repeated edit is a duplicate. It is a UUID, which fits every database column for IDs.
 func newID(dead republish.DeadLetter) string {
-	// Conflicts with the same ID and body are one message, so their time and reason must not change the name.
+	// Conflicts with the same ID and body are one message and must get the same new ID. The name is a hash that
+	// includes the time and the reason, so give both a fixed value.
 	if dead.ID != "" {
 		dead.DeadAt = time.Time{}
 		dead.Reason = dedup.ReasonConflict.String()
@@ -75,7 +76,7 @@ func withID(message broker.Delivery, place, value string) *broker.Delivery {
 		message.CorrelationId = value
 	case "header":
 		headers := broker.Table{}
-		maps.Copy(headers, message.Headers)
+		maps.Copy(headers, message.Headers) // the caller's message shares the old map
 		headers[name] = value
 		message.Headers = headers
 	case "json":
@@ -95,7 +96,7 @@ func valueAt(message *broker.Delivery, place string) string {
 	case "correlation-id":
 		value = message.CorrelationId
 	case "header":
-		value = fmt.Sprint(message.Headers[name])
+		value = fmt.Sprint(message.Headers[name]) // a missing header gives "<nil>", which counts as a placeholder
 		if raw, ok := message.Headers[name].([]byte); ok {
 			value = string(raw)
 		}

@@ -92,7 +92,7 @@ func (q *Queue) ReturnWarning(ctx context.Context) string {
 func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
 	source, _, err := reader.Connect(q.cfg, q.settings).OpenSource(ctx, q.settings.DeadLetterQueue)
 	if broker.HasCode(err, broker.NotFound) && q.isDeclaredOnDemand() {
-		return 0, false, nil
+		return 0, false, nil // nothing was dead-lettered yet
 	}
 	if err != nil {
 		return 0, false, err
@@ -102,6 +102,7 @@ func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
 	cancelAbort := context.AfterFunc(ctx, source.Abort)
 	defer cancelAbort()
 
+	// Announce makes this reader known, waits briefly for another reader to end, and counts the messages.
 	return source.Announce(ctx, otherReaderTimeoutForDepth)
 }
 

@@ -27,7 +27,7 @@ type recordStore struct {
 	err       error // why there is no store
 }
 
-// openRecords uses the store of Options, or else opens the configured store. If there is none, each lookup reports why.
+// openRecords uses the store of Options, or else opens the configured store. A failure to open it is reported by lookUp.
 // The caller must close the result.
 func (q *Queue) openRecords() recordStore {
 	if q.store != nil {
@@ -80,7 +80,7 @@ func (r recordStore) describe(ctx context.Context, dead republish.DeadLetter, st
 	}
 
 	query.Store = r.store
-	found, _ := query.Records(ctx)
+	found, _ := query.Records(ctx) // at most one, because the query names the ID's source
 	if len(found) == 0 {
 		return nil
 	}

@@ -23,6 +23,7 @@ func (q *Queue) Retry(ctx context.Context, names Names, rate float64, onProgress
 	sent := Names{}
 	decide := func(dead republish.DeadLetter) (reader.Step, error) {
 		name := letter.NameOf(dead)
+		// Dead letters without an ID and a precise time can share a name and yet be different messages.
 		isCopy := sent[name] && !letter.HasAmbiguousName(dead)
 		if isCopy {
 			return reader.Remove(), nil

@@ -86,7 +86,7 @@ func (f Failure) withStatus(what fmt.Stringer) string {
 // Cause names the problem behind a series of failures like f. It returns "" if f points to no particular problem.
 func (f Failure) Cause() string {
 	switch {
-	case f.Status != 0 && f.Kind != Job:
+	case f.Status != 0 && f.Kind != Job: // a job ends with a report, not with a response
 		return fmt.Sprint("the service answers ", f.Status)
 	case f.Kind == Job && f.Outcome == forward.Unknown:
 		return "the service does not report on its jobs"

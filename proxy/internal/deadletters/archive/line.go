@@ -48,7 +48,7 @@ type properties struct {
 	Timestamp       *int64 `json:"timestamp,omitempty"` // Unix seconds
 }
 
-// newLine converts a dead letter to a line, except for its headers.
+// newLine converts a dead letter to a line of an export. The caller adds the headers, whose encoding can fail.
 func newLine(dead republish.DeadLetter) line {
 	exported := line{
 		Format: formatVersion,

@@ -43,7 +43,7 @@ func (t *text) UnmarshalJSON(raw []byte) error {
 
 	encoded, err := decode[notUTF8](raw)
 	*t = encoded.Base64
-	if err != nil || len(*t) == 0 {
+	if err != nil || len(*t) == 0 { // an object without "base64" decodes to nothing, without an error
 		return errors.New(`a text must be a string or {"base64": "..."}`)
 	}
 
@@ -81,7 +81,7 @@ func encodeValue(value any) any {
 			elements[i] = encodeValue(element)
 		}
 		return elements
-	case float32:
+	case float32: // a NaN is written as its bits, which the text "NaN" would lose
 		if math.IsNaN(float64(v)) {
 			return withType("nan32", fmt.Sprint(math.Float32bits(v)))
 		}
@@ -190,9 +190,9 @@ func decodeTyped(typeName string, raw json.RawMessage) (any, error) {
 }
 
 // decodeNumber parses digits as a value of the named type. For a NaN, the digits are its bit pattern.
-func decodeNumber(name, digits string) (any, error) {
+func decodeNumber(typeName, digits string) (any, error) {
 	raw := []byte(digits)
-	switch name {
+	switch typeName {
 	case "int8":
 		return decode[int8](raw)
 	case "uint8":
@@ -222,5 +222,5 @@ func decodeNumber(name, digits string) (any, error) {
 		bits, err := decode[uint64](raw)
 		return math.Float64frombits(bits), err
 	}
-	return nil, fmt.Errorf("there is no type %q", name)
+	return nil, fmt.Errorf("there is no type %q", typeName)
 }

@@ -100,7 +100,7 @@ func indentJSON(text []byte) ([]byte, bool) {
 // nestingDepth returns how deeply the objects and arrays of valid JSON are nested.
 func nestingDepth(text []byte) int {
 	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
+	decoder.UseNumber() // a number too large for a float64 must not end the loop early
 
 	var depth, deepest int
 	for {

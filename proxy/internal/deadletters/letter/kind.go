@@ -57,11 +57,11 @@ func fullCause(dead republish.DeadLetter) string {
 	text = strings.TrimSpace(text)
 
 	switch {
-	case strings.HasPrefix(text, "<"):
+	case strings.HasPrefix(text, "<"): // HTML
 		if match := htmlTitle.FindStringSubmatch(text); match != nil {
 			text = html.UnescapeString(match[1])
 		}
-	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
+	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["): // JSON
 		if titles := joinJSONTitles(text); titles != "" {
 			text = titles
 		}

@@ -29,7 +29,7 @@ func NameOf(dead republish.DeadLetter) Name {
 	}
 
 	hash.Write(dead.Body)
-	return Name(hash.Sum(nil))
+	return Name(hash.Sum(nil)) // the first 6 bytes
 }
 
 // HasAmbiguousName reports whether another dead letter with the same name could be a different message, not a copy.

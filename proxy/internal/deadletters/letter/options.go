@@ -152,10 +152,11 @@ func parseTime(text string) (time.Time, error) {
 		return time.Now().Add(-age), nil
 	}
 
-	const dayBits = 14 // allows about 45 years
-	digits, inDays := strings.CutSuffix(text, "d")
+	// time.ParseDuration has no unit for days.
+	const dayBits = 14 // limits the age to about 45 years, so that the duration cannot overflow
+	digits, hasDaySuffix := strings.CutSuffix(text, "d")
 	days, err := strconv.ParseUint(digits, 10, dayBits)
-	if err == nil && inDays {
+	if err == nil && hasDaySuffix {
 		return time.Now().Add(-time.Duration(days) * 24 * time.Hour), nil
 	}
 

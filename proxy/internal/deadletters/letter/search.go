@@ -62,7 +62,7 @@ func newSearchTerm(text string) searchTerm {
 func (t searchTerm) occursIn(content []byte) bool {
 	const windowSize = 64 << 10
 	longest := t.spellings[len(t.spellings)-1]
-	overlap := utf8.UTFMax * len(longest)
+	overlap := utf8.UTFMax * len(longest) // a character can have more bytes before it is converted
 
 	for start := 0; start < len(content); start += windowSize {
 		window := bytes.ToLower(firstBytes(content[start:], windowSize+overlap))

@@ -89,8 +89,8 @@ func (p *Pass) tryHold(dead republish.DeadLetter) bool {
 		return false
 	}
 
-	// A quick pass never has to move what it holds, so it need not remember it. New arrivals always count towards
-	// the limits, so that the pass ends.
+	// p.held lists the dead letters to move before the broker's acknowledgement timeout, which a quick pass does not
+	// reach. New arrivals are listed anyway: without the limits of p.held, they could keep the pass from ending.
 	isQuick := p.ReadOnly || p.Short
 	if isQuick && !p.arrivedDuringPass(dead) {
 		return true
@@ -109,7 +109,8 @@ func (p *Pass) mustMoveToKeepOrder() bool {
 	return p.Limit == 0 && p.MovedToEnd > 0
 }
 
-// keep leaves dead letters in their queue. It holds them if possible, and otherwise moves them to the end in batches.
+// keep leaves dead letters in their queue. If possible, they are held unacknowledged and so keep their place.
+// Otherwise they are moved to the end of the queue in batches.
 func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLetter) error {
 	for _, dead := range deadLetters {
 		p.kept++
@@ -130,7 +131,8 @@ func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLette
 		p.toMove.add(dead)
 	}
 
-	// The first move does not wait for a full batch. If moving fails, only few dead letters are then returned.
+	// The first move does not wait for a full batch. If the broker refuses moves, the pass then ends before it has
+	// read many dead letters, whose return to the queue would count towards a delivery limit.
 	isFirstMove := p.MovedToEnd == 0
 	if isFirstMove || p.toMove.bytes >= MaxBatchBytes {
 		return p.moveToEnd(abortCtx)
@@ -139,8 +141,9 @@ func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLette
 	return nil
 }
 
-// keepReadAhead keeps the deliveries that were read ahead when a pass ends early, because their return counts towards a
-// delivery limit like any other. Once a move has failed, it only counts the remaining deliveries.
+// keepReadAhead keeps the deliveries that were requested in advance, but not visited because the pass ended early.
+// A delivery that could exceed a delivery limit by returning is moved to the end of the queue.
+// Once a move has failed, the remaining deliveries are only counted.
 func (p *Pass) keepReadAhead(abortCtx context.Context) error {
 	var moveErr error
 	for {
@@ -175,7 +178,7 @@ func (p *Pass) flushAcks(abortCtx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("the last acknowledgements may be lost, which leaves copies: %w", err)
 		}
-		if !ok {
+		if !ok { // the queue is empty, but the read still counts for CanClose
 			continue
 		}
 

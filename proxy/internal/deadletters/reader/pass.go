@@ -124,7 +124,7 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 }
 
 // checkAndTransfer checks the destination queue if the plan needs it, gives another reader time to end, and then
-// handles the dead letters.
+// handles the dead letters. The end of ctx stops the reading, and the end of abortCtx also cancels the publishes.
 func (p *Pass) checkAndTransfer(ctx, abortCtx context.Context, source *broker.Source, publisher Publisher) (err error) {
 	destination := p.Queue.Name
 	if p.NeedsQueue {
@@ -133,6 +133,7 @@ func (p *Pass) checkAndTransfer(ctx, abortCtx context.Context, source *broker.So
 		}
 	}
 
+	// Announce makes this reader known, waits for another reader to end, and counts the messages.
 	p.Total, p.OtherReader, err = source.Announce(ctx, p.OtherReaderTimeout)
 	if err != nil {
 		return err
@@ -147,7 +148,7 @@ func WithGrace(ctx context.Context) (abortCtx context.Context, release func()) {
 	abortCtx, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 
 	stopWatching := context.AfterFunc(ctx, func() {
-		_ = backoff.Sleep(abortCtx, InterruptGrace)
+		_ = backoff.Sleep(abortCtx, InterruptGrace) // release ends the sleep early
 		abort(ErrInterrupted)
 	})
 

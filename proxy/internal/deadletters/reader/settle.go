@@ -25,7 +25,7 @@ type publishResult struct {
 func (p *Pass) putBackOrRemove(ctx, abortCtx context.Context, dead republish.DeadLetter, step Step) error {
 	p.skippedInARow = 0
 
-	// Pending moves must not wait for the rate.
+	// Skipped dead letters that are to be moved to the end of the queue must not wait for the rate.
 	if err := p.moveToEnd(abortCtx); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (p *Pass) publishToSourceQueue(abortCtx context.Context, dead republish.Dea
 // waitForPublishes handles events until no publish is in flight.
 func (p *Pass) waitForPublishes(ctx context.Context) error {
 	for p.inFlight > 0 {
-		if err := p.handleNextEvent(ctx, nil); err != nil {
+		if err := p.handleNextEvent(ctx, noTimer); err != nil {
 			return err
 		}
 	}
@@ -106,7 +106,7 @@ func (p *Pass) waitForPublishes(ctx context.Context) error {
 
 // waitForRate handles events until the rate allows the next dead letter to leave the queue.
 func (p *Pass) waitForRate(ctx context.Context) error {
-	if p.Rate == 0 {
+	if p.Rate == 0 { // unlimited
 		return nil
 	}
 
@@ -115,7 +115,9 @@ func (p *Pass) waitForRate(ctx context.Context) error {
 		if err := p.handleNextEvent(ctx, timer); err != nil {
 			return err
 		}
-		if !time.Now().Before(p.nextAllowed) {
+
+		isDue := !time.Now().Before(p.nextAllowed) // the event may not have been the timer
+		if isDue {
 			break
 		}
 	}
@@ -129,12 +131,12 @@ func (p *Pass) waitForRate(ctx context.Context) error {
 // keeps the order.
 func (p *Pass) waitForSlot(ctx context.Context) error {
 	slots := 1
-	if p.Rate == 0 {
+	if p.Rate == 0 { // unlimited
 		slots = MaxInFlight
 	}
 
 	for p.inFlight >= slots {
-		if err := p.handleNextEvent(ctx, nil); err != nil {
+		if err := p.handleNextEvent(ctx, noTimer); err != nil {
 			return err
 		}
 	}
@@ -152,7 +154,11 @@ func (p *Pass) waitForSlot(ctx context.Context) error {
 	return nil
 }
 
-// handleNextEvent waits until a publish ends, a progress report is due, timer fires or ctx ends. timer may be nil.
+// noTimer never fires.
+var noTimer <-chan time.Time
+
+// handleNextEvent waits until a publish ends, a progress report is due, timer fires or ctx ends.
+// After a confirmed publish, it acknowledges the dead letter.
 func (p *Pass) handleNextEvent(ctx context.Context, timer <-chan time.Time) error {
 	select {
 	case result := <-p.results:

@@ -33,7 +33,7 @@ func (p *Pass) Transfer(ctx, abortCtx context.Context, from Source, to Publisher
 	err := errors.Join(readErr, keepErr, moveErr)
 
 	for p.inFlight > 0 {
-		publishErr := p.handleNextEvent(context.WithoutCancel(ctx), nil)
+		publishErr := p.handleNextEvent(context.WithoutCancel(ctx), noTimer)
 		err = errors.Join(err, publishErr)
 	}
 
@@ -66,7 +66,7 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !ok {
+		if !ok { // no message is ready
 			if p.LookedAt < p.Total { // another reader has taken the rest
 				p.OtherReader = true
 			}
@@ -74,7 +74,7 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 		}
 
 		p.unacked++
-		if p.Total == 0 {
+		if p.Total == 0 { // the reported length was wrong: add the messages behind this first delivery
 			toRead += int(delivery.MessageCount)
 		}
 
@@ -88,7 +88,7 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 }
 
 // prepareRead waits until another publish may start, moves the dead letters that were held for too long, and requests
-// the next of the remaining ones from the broker.
+// further dead letters from the broker. remaining is how many the pass has yet to read.
 func (p *Pass) prepareRead(ctx, abortCtx context.Context, remaining int) error {
 	if err := p.waitForSlot(ctx); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (p *Pass) handleDeadLetter(ctx, abortCtx context.Context, dead republish.De
 	}
 
 	p.countLookedAt()
-	if dead.Queue != p.Queue.Name {
+	if dead.Queue != p.Queue.Name { // several source queues can share a dead-letter queue
 		p.OtherQueues++
 		return p.skip(abortCtx, dead)
 	}
@@ -133,8 +133,8 @@ func (p *Pass) handleDeadLetter(ctx, abortCtx context.Context, dead republish.De
 	return p.putBackOrRemove(ctx, abortCtx, dead, step)
 }
 
-// skipArrival skips a message that was dead-lettered during the pass. If it were put back, a message with a priority
-// could fail and come first again and again.
+// skipArrival skips a message that was dead-lettered during the pass. Otherwise a message with a high priority
+// could loop: be put back, fail, and return to the front of the dead-letter queue.
 func (p *Pass) skipArrival(abortCtx context.Context, dead republish.DeadLetter) error {
 	p.Arrived++
 
@@ -167,14 +167,17 @@ func (p *Pass) keepAfterError(abortCtx context.Context, dead republish.DeadLette
 }
 
 // readAhead requests as many dead letters as were skipped in a row, so that a long run of skipped ones is read quickly.
-// Once any dead letter stays in the queue, it requests at least one, because only dead letters that were read ahead
-// return in order.
+// remaining is how many the pass has yet to read.
+//
+// Only dead letters that were read ahead return to the queue in order. So at least one is requested, unless every
+// dead letter so far has left the queue.
 func (p *Pass) readAhead(abortCtx context.Context, remaining int) error {
-	if p.kept == 0 && !p.ReadOnly {
+	someStayInQueue := p.kept > 0 || p.ReadOnly
+	if !someStayInQueue {
 		return nil
 	}
 
-	// The last dead letter is requested alone and after all moves, because reading it flushes their acks.
+	// The last dead letter is requested alone and after all moves, because that read flushes the acks of the moves.
 	if remaining == 1 {
 		if err := p.moveToEnd(abortCtx); err != nil {
 			return err
@@ -182,7 +185,7 @@ func (p *Pass) readAhead(abortCtx context.Context, remaining int) error {
 	}
 	count := min(p.skippedInARow, remaining-1, maxReadAhead)
 
-	// If one of them is selected, its ack waits until all are handled. A low rate must not make that wait long.
+	// Acks wait until all requested dead letters are handled. A low rate must not make that wait long.
 	if p.Rate > 0 && !p.ReadOnly {
 		allowedByRate := readAheadSeconds * p.Rate
 		count = int(min(float64(count), allowedByRate))
