@@ -53,7 +53,7 @@ func (r requesterProbe) check(ctx context.Context, m *Message) *Failure {
 func (r requesterProbe) exists(ctx context.Context, address string) (bool, error) {
 	var declareErr error
 	err := r.broker.WithConnection(ctx, func(conn *broker.Connection) { declareErr = declarePassively(conn, address) })
-	if err == nil {
+	if err == nil { // otherwise the call may still be writing declareErr
 		err = declareErr
 	}
 
@@ -71,9 +71,10 @@ func (r requesterProbe) exists(ctx context.Context, address string) (bool, error
 // isUnknownAddress reports whether err is the broker's answer to a reply address that is gone or malformed.
 func isUnknownAddress(err error) bool {
 	reply, ok := errors.AsType[*broker.AMQPError](err)
-	if !ok || !reply.Server {
+	if !ok || reply == nil || !reply.Server {
 		return false
 	}
+	// RabbitMQ 3.10 answers a malformed address with an internal error.
 	return reply.Code == broker.NotFound || reply.Code == internalError
 }
 
