@@ -66,7 +66,8 @@ func New(cfg *config.Config) *Broker {
 	}
 	b.slot = newPoolSlot(b, forConsuming)
 
-	unlimited := NewMemory(math.MaxInt64, 1)
+	const anyPrefetch = 1
+	unlimited := NewMemory(math.MaxInt64, anyPrefetch)
 	b.UseMemory(unlimited)
 	return b
 }

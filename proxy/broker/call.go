@@ -20,8 +20,8 @@ func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error 
 // callAndUnlock runs f on the queue's connection, and then releases callLock, which the caller has taken.
 //
 // Only closing the connection interrupts a request to the broker. So if ctx ends, an unshared connection is closed. On
-// a shared connection f is left to finish in the background, followed by undo. Both end with the connection at the
-// latest.
+// a shared connection f is left to finish in the background, followed by undo. f and undo end with the connection at
+// the latest.
 func (b *Broker) callAndUnlock(ctx context.Context, f func(*connHandle), undo func()) error {
 	handle, err := b.ensureConnected(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 		return previous, nil
 	}
 
-	// A queue that may have broken its last connection gets a private connection. It returns to the pool when the
+	// A queue that may have broken its last connection gets a private connection. The queue returns to the pool when the
 	// private connection ends for another reason.
 	slot := b.slot
 	if previous != nil && previous.conn.mayBeBrokenBy(b.queue) {
@@ -79,7 +79,7 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 
 	allocator := b.window.allocator
 	if slot.purpose != forConsuming {
-		allocator = nil
+		allocator = nil // only a session takes large bodies
 	}
 
 	handle, err := slot.join(ctx, allocator)

@@ -23,6 +23,9 @@ const (
 	returnToQueue = true  // requeue
 )
 
+// generatedTag makes the library choose a consumer tag.
+const generatedTag = ""
+
 // WithChannel runs f on a temporary channel, because the broker closes the channel of an operation that it refuses.
 func WithChannel(conn *Connection, f func(*Channel) error) error {
 	ch, err := conn.Channel()

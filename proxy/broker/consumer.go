@@ -36,7 +36,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	}
 
 	b.window.configured = prefetch
-	b.window.allocator.Clear()
+	b.window.allocator.Clear() // drop the bodies that the previous session never received
 	if err := b.window.awaitMemoryForSession(ctx); err != nil {
 		b.callLock.Release()
 		return nil, err

@@ -6,7 +6,7 @@ import (
 )
 
 // CountQueue counts ready messages and consumers. RabbitMQ up to 4.2 requires no permission for this, and later
-// versions accept any permission on the queue. If the broker refuses, the error recommends the permission needed, which
+// versions accept any permission on the queue. If the broker refuses, the error recommends `needed`: a permission that
 // the process must have anyway.
 func CountQueue(conn *Connection, queue string, needed Access) (messages, consumers int, err error) {
 	err = WithChannel(conn, func(ch *Channel) error {
@@ -19,7 +19,7 @@ func CountQueue(conn *Connection, queue string, needed Access) (messages, consum
 }
 
 // countReady returns how many messages are ready in a queue. If the broker refuses, the error names the queue and
-// recommends the permission needed.
+// recommends the permission given as `needed`.
 func countReady(conn *Connection, queue string, needed Access) (ready int, err error) {
 	err = WithChannel(conn, func(ch *Channel) error {
 		state, err := inspectQueue(ch, queue)

@@ -65,6 +65,7 @@ func (d *Declaration) adopt(difference Difference) (learned bool) {
 		learned = d.AutoDelete != enabled
 		d.AutoDelete = enabled
 	default:
+		// Any other name is an argument. A second report about an argument reveals nothing new.
 		learned = !d.Has(difference.Name) && difference.Current != nil
 		d.Arguments[difference.Name] = difference.Current
 	}
@@ -121,8 +122,9 @@ func ParseDifference(err error) (Difference, bool) {
 		return Difference{}, false
 	}
 
-	current, ok := parseValue(match[2])
-	return Difference{Name: match[1], Current: current}, ok
+	name, currentText := match[1], match[2]
+	current, ok := parseValue(currentText)
+	return Difference{Name: name, Current: current}, ok
 }
 
 // parseValue parses a value as the broker prints it: "'true'", "the value '5' of type 'long'", or "none" for nil.

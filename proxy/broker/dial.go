@@ -36,11 +36,11 @@ const (
 // Dial connects to the first host that accepts the login.
 func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error) {
 	if purpose != ForKeepAlive {
-		return b.dial(ctx, purpose, nil)
+		return b.dial(ctx, purpose, nil) // nil: not pooled
 	}
 
-	// A pooled connection survives a message that cannot be decoded. So it can return the message in a way that does not
-	// count towards the delivery limit.
+	// A keep-alive connection is set up like a pooled one, which survives a message that cannot be decoded. So the caller
+	// can return the message in a way that does not count towards the delivery limit.
 	pooled, err := b.dialPooled(ctx, purpose)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (b *Broker) dialHost(
 // watchSocket wraps a socket so that it detects a dead broker. The broker has timeout to send its first bytes, and then
 // loginTimeout for the rest of the handshake.
 func watchSocket(socket net.Conn, address string, purpose Purpose, timeout time.Duration) *wire.HeartbeatConn {
-	watchWrites := purpose == forConsuming
+	watchWrites := purpose == forConsuming // a publisher's writes may stall for a whole broker alarm
 	watched := wire.NewHeartbeatConn(socket, address, wire.SilenceLimit(wire.Heartbeat), watchWrites)
 
 	watched.OnFirstRead = func() { _ = watched.SetDeadline(time.Now().Add(loginTimeout)) }
@@ -156,13 +156,13 @@ func watchSocket(socket net.Conn, address string, purpose Purpose, timeout time.
 func wrapForPurpose(conn net.Conn, purpose Purpose, pooled *wire.Consumers) net.Conn {
 	switch purpose {
 	case ForPublishing:
-		return conn
+		return conn // dead letters and retries need neither layer
 	case ForService:
 		return wire.NewBatchConn(conn)
 	case ForKeepAlive:
 		return wire.NewFrameConn(conn, bodies.Discarding(), pooled)
 	default:
-		return wire.NewFrameConn(conn, nil, pooled)
+		return wire.NewFrameConn(conn, nil, pooled) // nil: no default allocator
 	}
 }
 

@@ -69,7 +69,7 @@ func ChannelEnd(notice *AMQPError) error {
 	switch {
 	case notice == nil:
 		return errorf(endNetwork, "connection closed")
-	case !notice.Server && strings.Contains(notice.Reason, amqp.ErrSyntax.Reason):
+	case !notice.Server && strings.Contains(notice.Reason, amqp.ErrSyntax.Reason): // the library's parser failed
 		return ErrUndecodable
 	}
 	return Explain(notice)
@@ -88,7 +88,7 @@ func ExplainOn(needed Access, err error) error {
 		return err
 	case reply == amqp.ErrChannelMax:
 		return errorf(endLimit, "all channels that the broker's channel_max allows on one connection are in use")
-	case !reply.Server:
+	case !reply.Server: // the library raised the error, not the broker
 		return errorf(endNetwork, "connection lost: %s", reply.Reason)
 	}
 

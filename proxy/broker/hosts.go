@@ -14,7 +14,7 @@ type hostOrder struct {
 	failed sync.Map // by address, a bool: the latest dial failed
 }
 
-// order shuffles the hosts to spread replicas over them, and puts those last whose latest dial failed.
+// order shuffles the hosts to spread replicas over them, and puts a host last if its latest dial failed.
 func (o *hostOrder) order(endpoints []config.Endpoint) []config.Endpoint {
 	var healthy, failing []config.Endpoint
 

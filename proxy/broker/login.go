@@ -60,13 +60,13 @@ func loginError(err error, login config.Login, overTLS bool) error {
 			// The library reports a lost connection as a refused login. A real refusal comes from the server.
 			return errorf(endNetwork, "connection lost during the login")
 		}
-		err = errors.New(reply.Reason)
+		err = errors.New(reply.Reason) // the library's own error: keep only its text
 	}
 
 	switch {
 	case wire.IsAlert(err):
 		return errorf(endTLS, "%w; %s", err, alertHint(err))
-	case overTLS:
+	case overTLS: // a connection reset may have overtaken the broker's TLS alert
 		return errorf(endTLS, "connection lost before the login: %w; %s", err, lostAlertHint)
 	case isAMQP:
 		return errorf(endNetwork,

@@ -61,7 +61,7 @@ func (w *prefetchWindow) reportAfterTimeout(size int64) (end func()) {
 		cancelled := timer.Stop()
 		if !cancelled {
 			reporting.Wait()
-			w.report(nil)
+			w.report(nil) // the shortage is over
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (w *prefetchWindow) tryReserve() bool {
 		w.lowered = max(int(prefetch), 1)
 	}
 
-	messages := int64(max(w.lowered, 1))
+	messages := int64(max(w.lowered, 1)) // lowered is 0 if the prefetch was not lowered
 	size := min(messages*w.wait.largestSize, w.allocator.Limits.Max)
 	return w.allocator.Reserve(size)
 }
@@ -115,15 +115,16 @@ func (w *prefetchWindow) endWait() {
 	w.wait = memoryWait{}
 }
 
-// awaitMemoryForSession waits, before a session starts, for the memory that the previous session lacked or shed.
+// awaitMemoryForSession waits, before a session starts, for the memory that the previous session lacked, or gave up
+// with Shed.
 func (w *prefetchWindow) awaitMemoryForSession(ctx context.Context) error {
 	shedSize := w.allocator.UsageAtShed.Swap(0)
 	if shedSize > 0 {
 		w.addToWait(shedSize)
 	}
 
-	// A session that starts without the memory skips the same messages again. Allow that only if they stay within
-	// ReturnsLimit.
+	// A session that starts without the memory skips the same messages again. Allow such a start only if their delivery
+	// count stays below ReturnsLimit.
 	mayGoOn := w.wait.unordered && w.wait.maxDeliveryCount+1 < ReturnsLimit
 	w.wait.goesOn = false
 	if err := w.awaitMemory(ctx, mayGoOn); err != nil {

@@ -43,7 +43,7 @@ func NeededGrants(cfg *config.Config) Grants {
 	var grants Grants
 
 	if !cfg.PublishesOnly() {
-		grants.write = []string{config.DefaultExchange}
+		grants.write = []string{config.DefaultExchange} // for retries and dead letters
 	}
 	for _, target := range cfg.Publish.To {
 		grants.write = append(grants.write, target.Exchange)
@@ -62,7 +62,7 @@ func NeededGrants(cfg *config.Config) Grants {
 
 		for _, wait := range WaitQueues(&queue) {
 			grants.configure = append(grants.configure, wait.Queue)
-			grants.read = append(grants.read, wait.Queue)
+			grants.read = append(grants.read, wait.Queue) // needed to declare a queue with a dead-letter exchange
 		}
 	}
 

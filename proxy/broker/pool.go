@@ -86,7 +86,7 @@ func (s *poolSlot) join(ctx context.Context, allocator *bodies.Allocator) (*conn
 		if !closed && !conn.isFull() {
 			return conn.addQueue(allocator), nil
 		}
-		if closed && !s.brokenBefore {
+		if closed && !s.brokenBefore { // remember a break by a queue: after a second one, all queues are blamed
 			s.brokenBefore = causedByQueue(conn.closeNotice())
 		}
 	}
@@ -99,7 +99,7 @@ func (s *poolSlot) join(ctx context.Context, allocator *bodies.Allocator) (*conn
 
 	conn, err := s.dialer.dialPooled(ctx, s.purpose)
 	if err != nil {
-		if ctx.Err() == nil {
+		if ctx.Err() == nil { // this caller's cancellation is no error for the others
 			s.lastDialErr.Store(&err)
 		}
 		return nil, err

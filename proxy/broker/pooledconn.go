@@ -64,7 +64,8 @@ func (c *pooledConn) addQueue(allocator *bodies.Allocator) *connHandle {
 	return &connHandle{conn: c, tagPrefix: tagPrefix}
 }
 
-// mayBeBrokenBy reports whether the queue may have caused the end of this connection, which must be closed.
+// mayBeBrokenBy reports whether the queue may have caused the end of this connection. Call it only after the connection
+// has closed.
 //
 // If the broker names another queue, this queue is not blamed, but only at the first break. Otherwise many failing
 // queues would, one after another, use up the delivery limit of a healthy queue's messages.
@@ -86,11 +87,11 @@ func (c *pooledConn) mayBeBrokenBy(queue string) bool {
 // operator. RabbitMQ does that, for example, when a consumer cannot start because its quorum queue has no majority.
 func causedByQueue(notice *AMQPError) bool {
 	switch {
-	case notice == nil:
+	case notice == nil: // this process closed the connection
 		return false
 	case notice.Server:
 		return notice.Code != amqp.ConnectionForced
-	default:
+	default: // the library closed the connection
 		return EndReasonOf(ChannelEnd(notice)) == endUndecodable
 	}
 }

@@ -64,7 +64,7 @@ func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 	window := c.window
 	d.Body, size = window.allocator.Redeem(d.Body)
 
-	if DeliveryCount(d) < ReturnsLimit {
+	if DeliveryCount(d) < ReturnsLimit { // not suspected of crashing the process, so stop taking messages singly
 		window.start = startFinished
 	}
 
@@ -75,7 +75,7 @@ func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 	}
 
 	switch {
-	case d.Body != nil || size == 0:
+	case d.Body != nil || size == 0: // an empty body may be nil without having been skipped
 		window.noteAttached(size)
 		return size, Fits
 	case size > window.allocator.Limits.Max:
@@ -100,6 +100,7 @@ func (c *Consumer) LowerPrefetch(d *Delivery) {
 		return
 	}
 
+	// The current prefetch has proved too high, so lower it by at least a quarter.
 	fitting := window.allocator.Limits.Shared / window.wait.largestSize
 	threeQuarters := int64(c.prefetch) * 3 / 4
 	prefetch := min(fitting, threeQuarters, int64(window.prefetch()))
@@ -111,7 +112,7 @@ func (w *prefetchWindow) prefetch() int {
 	switch {
 	case w.start == startSingly:
 		return 1
-	case w.wait.goesOn || w.lowered == 0:
+	case w.wait.goesOn || w.lowered == 0: // a lowered prefetch applies only after the wait for memory
 		return w.configured
 	default:
 		return min(w.lowered, w.configured)
@@ -124,7 +125,7 @@ func (w *prefetchWindow) noteBacklog(ready int) {
 		return
 	}
 
-	if w.cautious.Load() && ready > 1 {
+	if w.cautious.Load() && ready > 1 { // a lone message that crashes the process harms no other
 		w.start = startSingly
 	} else {
 		w.start = startFinished
@@ -142,7 +143,7 @@ func (w *prefetchWindow) noteSkipped(d *Delivery, size int64) {
 // noteAttached counts a body that fitted into memory. It raises a lowered prefetch after a streak of smaller bodies
 // that is so long that no requeued large message can still follow.
 func (w *prefetchWindow) noteAttached(size int64) {
-	if w.lowered == 0 || w.wait.isActive() {
+	if w.lowered == 0 || w.wait.isActive() { // nothing to raise, or memory is still short
 		return
 	}
 
@@ -156,14 +157,15 @@ func (w *prefetchWindow) noteAttached(size int64) {
 	}
 
 	w.streak++
-	if w.streak <= w.configured || w.requeued > 0 {
+	largeMayFollow := w.streak <= w.configured || w.requeued > 0
+	if largeMayFollow {
 		return
 	}
 
 	w.streak = 0
 	w.lowered = w.streakPrefetch
 	if w.lowered == w.configured {
-		w.lowered = 0
+		w.lowered = 0 // no longer lowered
 	}
 }
 

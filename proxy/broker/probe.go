@@ -12,6 +12,7 @@ import (
 // deletes an auto-delete queue.
 
 // IsRabbitMQ reports whether the broker is known to refuse probes. No other broker may be sent a probe.
+// Consumer.IsStream is an exception.
 func IsRabbitMQ(conn *Connection) bool {
 	product, _ := conn.Properties["product"].(string)
 	return strings.Contains(product, "RabbitMQ")
@@ -58,17 +59,18 @@ func QueueType(conn *Connection, queue string) (string, error) {
 	if match := queueTypePattern.FindStringSubmatch(err.Error()); match != nil {
 		return match[1], nil
 	}
-	return "", nil
+	return "", nil // the refusal names no type
 }
 
-// tryConsumer starts a consumer with these arguments on a temporary channel. It returns nil if the broker accepts it.
+// tryConsumer starts a consumer with these arguments on a temporary channel. Nil means that the broker accepted the
+// consumer.
 func tryConsumer(conn *Connection, queue string, arguments Table) error {
 	return WithChannel(conn, func(ch *Channel) error {
 		if err := setPrefetch(ch, 1); err != nil { // required by streams
 			return Explain(err)
 		}
 
-		_, err := consume(ch, queue, "", arguments)
+		_, err := consume(ch, queue, generatedTag, arguments)
 		return err
 	})
 }

@@ -116,7 +116,7 @@ func (b *readAheadBatch) next() (*Delivery, bool) {
 		case delivery, ok := <-b.deliveries:
 			return delivery, ok
 		case <-time.After(batchTimeout):
-			b.cancel()
+			b.cancel() // keep waiting: the consumer's end closes deliveries
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (s *Source) endBatch() error {
 	deferredAcks := s.batch.deferredAcks
 	s.batch = nil
 
-	// All earlier acks are applied: starting the consumer passed them on to the queue, and its end followed them.
+	// The queue has applied all earlier acks: the channel passed them on when the consumer started, ahead of the cancel.
 	s.acks = unappliedAcks{}
 
 	for _, tag := range deferredAcks {

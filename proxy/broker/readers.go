@@ -30,6 +30,7 @@ func (s *Source) Announce(ctx context.Context, timeout time.Duration) (ready int
 		}
 
 		readers, leave := s.joinReaders()
+		// A quorum queue counts its readers as consumers. For a classic queue, readers includes this Source.
 		others = state.Consumers > 0 || readers > 1
 		mayWait := time.Now().Before(deadline) && ctx.Err() == nil
 		if !others || !mayWait {
@@ -46,6 +47,7 @@ func (s *Source) Announce(ctx context.Context, timeout time.Duration) (ready int
 func (s *Source) joinReaders() (readers int, leave func()) {
 	const maxTries = 3
 
+	// Readers are counted as the consumers of an empty marker queue. A quorum queue counts its readers itself.
 	marker := s.queue + readersSuffix
 	if len(marker) > maxQueueNameLength || s.isQuorum() {
 		return 0, func() {}
@@ -78,7 +80,7 @@ func consumeMarkerQueue(ch *Channel, name string) (consumers int, err error) {
 		return 0, err
 	}
 
-	if _, err := ch.Consume(name, "", autoAck, notExclusive, includeLocal, awaitReply, nil); err != nil {
+	if _, err := ch.Consume(name, generatedTag, autoAck, notExclusive, includeLocal, awaitReply, nil); err != nil {
 		return 0, err
 	}
 

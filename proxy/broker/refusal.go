@@ -81,10 +81,10 @@ func (r *Refusal) Remedy() string {
 // Refusals collects the refusals of one user, grouped by permission.
 type Refusals []Refusal
 
-// Add records err if it refuses access to a queue or exchange, and reports whether it does.
+// Add records err if it refuses access to a queue or exchange, and reports whether err was recorded.
 func (r *Refusals) Add(err error) bool {
 	added := refusalOf(err)
-	if added == nil || len(added.Names) == 0 {
+	if added == nil || len(added.Names) == 0 { // without names, the whole vhost is refused
 		return false
 	}
 

@@ -84,7 +84,7 @@ func (s *Source) Take() (d *Delivery, ok bool, err error) {
 		return nil, false, s.readError(err)
 	}
 
-	s.acks.afterCall()
+	s.acks.afterCall() // a get makes the channel pass on the acks that it held back
 	return &taken, ok, nil
 }
 
@@ -123,8 +123,8 @@ func (s *Source) Close(ctx context.Context, unacked int) error {
 	}
 	awaitRequeue := s.watchRequeue(unacked)
 
-	// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. Before, it counts like closing
-	// the channel and changes the order. A classic queue puts messages back in place either way.
+	// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. In earlier versions a nack counts
+	// like closing the channel and changes the order. A classic queue puts messages back in place either way.
 	if VersionNumber(ServerVersion(s.Conn)) >= version4_3 {
 		err := s.ch.Nack(0, allUpToTag, returnToQueue) // tag 0 stands for all deliveries
 		if err == nil {

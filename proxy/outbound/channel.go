@@ -63,7 +63,7 @@ func newChannel(conn *connection, route route) *channel {
 	}
 }
 
-// run opens the channel as soon as channel_max allows, writes the messages of its requests, and closes it.
+// run opens the channel as soon as channel_max allows, writes the messages of its requests, and closes the channel.
 func (c *channel) run() {
 	permits := c.conn.permits
 
@@ -79,7 +79,7 @@ func (c *channel) run() {
 
 	if err := c.open(); err != nil {
 		if c.conn.amqp.IsClosed() {
-			c.retire(notWritten)
+			c.retire(notWritten) // the requests may try the next connection
 		} else {
 			c.retire(Failf(NoRoom, "%v", err))
 		}
@@ -118,6 +118,7 @@ func (c *channel) writeRequests() {
 	}
 	usable = c.awaitFirstConfirm(answered)
 
+	// While one confirm is missing, the library keeps all later confirms in memory. Closing the channel frees them.
 	for usable && c.unconfirmed.overtaking() < maxOvertaking {
 		_, usable = c.writeNext()
 	}
@@ -140,7 +141,7 @@ func (c *channel) writeNext() (answered <-chan struct{}, usable bool) {
 }
 
 // nextRequest waits for a request. It reports false if the channel has ended, has been idle for too long, or is idle
-// while another channel needs its permit.
+// while another channel needs its permit (its place within the broker's channel_max).
 func (c *channel) nextRequest() (request, bool) {
 	// A waiting request takes precedence over handing the permit over.
 	select {
@@ -209,7 +210,7 @@ func (c *channel) awaitConfirm(sent *sentMessage, confirm publishconn.Confirm) {
 	sent.result <- sent.verdict(acked)
 
 	select {
-	case c.confirmed <- struct{}{}:
+	case c.confirmed <- struct{}{}: // tell nextRequest that the channel may be idle now
 	default:
 	}
 }
@@ -244,7 +245,8 @@ func (c *channel) close() {
 	failUnconfirmed(c.unconfirmed.messages, c.notice)
 }
 
-// allowLastConfirms waits for PUBLISH_TIMEOUT if messages are unconfirmed. After that no request waits for a confirm.
+// allowLastConfirms waits for PUBLISH_TIMEOUT if messages are unconfirmed. After that time no request waits for a
+// confirm.
 func (c *channel) allowLastConfirms() {
 	if c.unconfirmed.isEmpty() {
 		return

@@ -66,7 +66,7 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 	}
 
 	ch := c.channelFor(m)
-	if ch == nil {
+	if ch == nil { // the connection has ended
 		return notWritten
 	}
 
@@ -79,7 +79,7 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 	case <-interrupted:
 		return notWritten
 	case <-ctx.Done():
-		if !ch.hasPermit.Load() {
+		if !ch.hasPermit.Load() { // the channel still waits for a place within channel_max
 			return c.permits.exhaustedFailure()
 		}
 		return notWritten
@@ -96,7 +96,7 @@ func awaitResult(ctx context.Context, result <-chan *Failure, interrupted <-chan
 		case failure := <-result:
 			return failure
 		case <-interrupted:
-			interrupted = nil
+			interrupted = nil // start the grace period only once
 			graceOver = time.After(alarmGrace)
 		case <-graceOver:
 			return Failf(NoConfirm,

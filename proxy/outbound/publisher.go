@@ -109,7 +109,7 @@ func (p *Publisher) serve(ctx context.Context, dialed *publishconn.Conn) {
 		}
 	})
 
-	if ctx.Err() == nil {
+	if ctx.Err() == nil { // a shutdown is no outage
 		notice := <-closed
 		p.setState(status.PublishingAway, nil, broker.ChannelEnd(notice))
 	}
@@ -124,7 +124,7 @@ func (p *Publisher) setState(name string, conn *connection, problem error) {
 		conn:     conn,
 		replaced: make(chan struct{}),
 	}
-	if previous.status.State == name {
+	if previous.status.State == name { // only the problem may have changed
 		next.status.Since = previous.status.Since
 	}
 
@@ -162,6 +162,7 @@ func (p *Publisher) Publish(ctx context.Context, m *Message) *Failure {
 			continue
 		}
 
+		// A direct reply is sent only if its requester is still there.
 		if failure := p.requesters.check(ctx, m); failure != nil {
 			return failure
 		}

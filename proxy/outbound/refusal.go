@@ -66,7 +66,7 @@ func failUnconfirmed(messages []*sentMessage, notice *broker.AMQPError) {
 // findRefused returns the last message that matches the broker's refusal, or nil. Only that message is certainly
 // unpublished: an earlier one may have passed just before the exchange or the permission was removed.
 func findRefused(messages []*sentMessage, reason Reason, notice *broker.AMQPError) *sentMessage {
-	if len(messages) == 1 {
+	if len(messages) == 1 { // the refusal can be about no other message
 		return messages[0]
 	}
 

@@ -34,7 +34,7 @@ func (s channelSemaphore) acquire(timeout time.Duration) bool {
 	case s.taken <- struct{}{}:
 		return true
 	case s.handovers <- handedOver:
-		<-handedOver
+		<-handedOver // wait until the idle channel has closed
 		return true
 	case <-time.After(timeout):
 		return false

@@ -37,7 +37,7 @@ func (m *sentMessage) verdict(acked bool) *Failure {
 	switch {
 	case !acked:
 		return Failf(Nacked, "a queue refused the message, because it is full or down; other queues may have taken it")
-	case m.directReply: // the return of a direct reply means nothing
+	case m.directReply: // RabbitMQ 3.10 returns a direct reply even if it has delivered it
 		return nil
 	case m.maybeReturned && m.delayed: // https://github.com/rabbitmq/rabbitmq-delayed-message-exchange/issues/7
 		return Failf(UnroutedDelayed, "no queue took the message yet, "+

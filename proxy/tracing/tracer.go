@@ -205,7 +205,7 @@ func EndPost(span trace.Span, result forward.Result) {
 	}
 
 	span.SetAttributes(attribute.String("rabbitonce.outcome", result.Outcome.String()))
-	if result.Status != 0 {
+	if result.Status != 0 { // 0: there was no response
 		span.SetAttributes(attribute.Int("http.response.status_code", result.Status))
 	}
 
@@ -215,7 +215,7 @@ func EndPost(span trace.Span, result forward.Result) {
 		span.SetStatus(codes.Error, result.Err.Error())
 	case result.Status >= http.StatusBadRequest:
 		span.SetAttributes(attribute.String("error.type", strconv.Itoa(result.Status)))
-		span.SetStatus(codes.Error, "")
+		span.SetStatus(codes.Error, "") // the status code needs no description
 	}
 
 	span.End()

@@ -124,7 +124,7 @@ func (u *uploader) upload(ctx context.Context, batch []*spans.ResourceSpans) err
 	pauses := backoff.Backoff{First: time.Second, Last: maxUploadPause}
 	for attempt := 1; ; attempt++ {
 		retryAfter, retryable, sendErr := u.send(ctx, body)
-		if !retryable || attempt == uploadTries {
+		if !retryable || attempt == uploadTries { // a success is not retryable either
 			return sendErr
 		}
 
@@ -156,8 +156,8 @@ func (u *uploader) send(ctx context.Context, body []byte) (retryAfter time.Durat
 	if err != nil {
 		return 0, true, err
 	}
-	defer response.Body.Close() //nolint:errcheck // it was read
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseBytes))
+	defer response.Body.Close()                                                 //nolint:errcheck // it was read
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseBytes)) // so that the connection can be reused
 
 	if response.StatusCode >= http.StatusOK && response.StatusCode < http.StatusMultipleChoices {
 		return 0, false, nil

@@ -67,7 +67,7 @@ func (c *keepaliveConsumer) run(ctx, firstTry context.Context, endFirstTry func(
 		}
 		endFirstTry()
 
-		if time.Since(began) > delays.Last {
+		if time.Since(began) > delays.Last { // the try lasted long, so this is a new failure
 			delays.Reset()
 		}
 		_ = backoff.Sleep(ctx, delays.Next())
@@ -89,8 +89,8 @@ func (c *keepaliveConsumer) connectAndConsume(ctx context.Context, onSubscribed 
 }
 
 // consume keeps a consumer on the queue until an error occurs. It returns each message by closing the message's
-// channel, but only after the next consumer has started. With a single active consumer, that also activates another
-// consumer.
+// channel, but only after the next consumer has started. With a single active consumer, closing the channel also
+// activates another consumer.
 func (c *keepaliveConsumer) consume(ctx context.Context, conn *broker.Connection, onSubscribed func()) error {
 	const prefetch = 1
 
@@ -126,7 +126,7 @@ func (c *keepaliveConsumer) holdOne(ctx context.Context, deliveries <-chan broke
 			}
 
 			hold := holdTime
-			if c.idle() {
+			if c.idle() { // this process could not handle the message now, so save traffic
 				hold = idleHoldTime
 			}
 			returnDue = time.After(hold)

@@ -29,7 +29,7 @@ func readFacts(conn *broker.Connection, queue string, known *Facts) (*Facts, err
 
 	queueType, err := broker.QueueType(conn, queue)
 	facts.Type = queueType
-	if queueType != broker.TypeClassic && queueType != broker.TypeQuorum {
+	if queueType != broker.TypeClassic && queueType != broker.TypeQuorum { // a stream, or unknown
 		return facts, err
 	}
 

@@ -88,6 +88,8 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (*brok
 		return nil, err
 	}
 
+	// Begin with a single message, so that a crash does not use up the delivery limit of a whole prefetch. Only quorum
+	// queues have that limit. On an ordered queue, a message that is returned alone would lose its place.
 	if k.Facts().Type == broker.TypeQuorum && !k.opts.Queue.Ordering.Enabled() {
 		k.StartCautiously()
 	}
@@ -106,7 +108,7 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (*brok
 	return consumer, nil
 }
 
-// Start keeps the queues alive until stop is called, which must follow the last session.
+// Start keeps the queues alive until stop is called. Call stop only after the last session.
 func (k *Keeper) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
@@ -182,8 +184,8 @@ func (k *Keeper) withStartLock(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// protect reads the queue's facts if they are stale, and starts a keepalive consumer if the queue lacks one. It fails
-// only without a connection. The caller holds startLock.
+// protect reads the queue's facts (type and declaration) if they are stale, and starts a keepalive consumer if the
+// queue lacks one. It fails only without a connection. The caller holds startLock.
 func (k *Keeper) protect(ctx context.Context, why occasion) error {
 	if k.factsFresh.Load() && !k.lacksKeepalive() {
 		return nil
@@ -208,7 +210,8 @@ func (k *Keeper) protect(ctx context.Context, why occasion) error {
 		k.opts.Guard.Learn(state.facts.declared(k.opts.Queue.Name), state.facts.Version)
 	}
 
-	// An auto-delete queue that never had a consumer is safer without one.
+	// An auto-delete queue that never had a consumer is safer without a keepalive consumer, whose end would delete the
+	// queue.
 	inUse := why == forSession || state.consumers > 0
 	if k.factsFresh.Load() && k.needsKeepalive() && inUse {
 		k.startKeepalive(ctx)
@@ -245,7 +248,7 @@ func (k *Keeper) inspect(conn *broker.Connection) *queueState {
 // needsKeepalive reports whether the source queue should have a keepalive consumer.
 func (k *Keeper) needsKeepalive() bool {
 	facts := k.Facts()
-	if facts.Type != broker.TypeClassic {
+	if facts.Type != broker.TypeClassic { // only a classic queue can be auto-delete
 		return false
 	}
 

@@ -66,7 +66,7 @@ func (r *refresher) refreshIfDue(ctx context.Context) {
 		}
 	}
 
-	// A shorter expiry that has only now become known may have been running for long, so it is due at once.
+	// A shorter expiry that has only now become known may have been running for long, so a refresh is due at once.
 	due := interval < r.interval || time.Since(r.lastRefresh) >= interval
 	r.interval = interval
 
@@ -120,7 +120,7 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 	}
 
 	ready, consumers, err := r.count(conn, queue)
-	if err != nil || consumers > 0 {
+	if err != nil || consumers > 0 { // a queue with a consumer does not expire
 		return
 	}
 
@@ -131,7 +131,7 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 
 	version := broker.VersionNumber(broker.ServerVersion(conn))
 	method := r.keeper.opts.Guard.Verdict().Limits[queue].Refresh(version)
-	if method == policy.RefreshIfEmpty && ready > 0 {
+	if method == policy.RefreshIfEmpty && ready > 0 { // a consumer would use up the messages' delivery limit
 		return
 	}
 
@@ -174,7 +174,7 @@ func (r *refresher) probeQuorum(conn *broker.Connection, queue string) bool {
 	return facts.Type == broker.TypeQuorum
 }
 
-// consumeBriefly starts a consumer, waits for the expected number of deliveries, and cancels the consumer. It returns
+// consumeBriefly starts a consumer, waits for the expected number of deliveries, and cancels the consumer. It requeues
 // the deliveries with a nack, because closing the channel would count towards the delivery limit in every version.
 func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh, expected, prefetch int) {
 	arguments := broker.Table{}
@@ -194,7 +194,7 @@ func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh
 	if err := ch.Cancel(consumerTag, awaitReply); err != nil {
 		return
 	}
-	for delivery := range deliveries {
+	for delivery := range deliveries { // those that arrived before the cancel took effect
 		lastTag = delivery.DeliveryTag
 	}
 
@@ -211,7 +211,7 @@ func awaitDeliveries(deliveries <-chan broker.Delivery, count int) (lastTag uint
 	for range count {
 		select {
 		case delivery := <-deliveries:
-			lastTag = max(lastTag, delivery.DeliveryTag)
+			lastTag = max(lastTag, delivery.DeliveryTag) // a closed channel yields tag 0
 		case <-timeout:
 			return lastTag
 		}

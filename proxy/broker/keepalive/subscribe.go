@@ -26,7 +26,8 @@ func subscribe(
 		return nil, nil, broker.ExplainOn(broker.AccessRead, err)
 	}
 
-	if err := ch.Qos(prefetch, 0, perConsumer); err != nil {
+	const noByteLimit = 0
+	if err := ch.Qos(prefetch, noByteLimit, perConsumer); err != nil {
 		return nil, nil, broker.ExplainOn(broker.AccessRead, err)
 	}
 

@@ -121,8 +121,8 @@ func (c *connection) publish(to broker.Destination, message broker.Publishing, g
 }
 
 // priorityDelaysExpiry reports whether a message with a priority would make others overstay in a wait queue. The quorum
-// queues of RabbitMQ 4.0 to 4.2 expire only the message that is next by priority. Earlier ones have no priorities, and
-// later ones look at each priority. version is the broker's VersionNumber.
+// queues of RabbitMQ 4.0 to 4.2 expire only the message that is next by priority. Earlier versions have no priorities,
+// and later ones look at each priority. version is the broker's VersionNumber.
 func priorityDelaysExpiry(to broker.Destination, version int) bool {
 	const (
 		version4_0 = 400
@@ -141,7 +141,7 @@ func (c *connection) publishOnce(to broker.Destination, message broker.Publishin
 	}
 
 	// A queue that has just been declared can lose confirmed messages: see SettlingTime.
-	mayBeNew := to.Arguments != nil
+	mayBeNew := to.Arguments != nil // without arguments the queue is never declared
 	remaining := SettlingTime - time.Since(knownSince)
 	if mayBeNew && remaining > 0 {
 		select {
@@ -191,7 +191,8 @@ func (c *connection) ensureQueue(to broker.Destination) (time.Time, error) {
 	}
 
 	declare := func() error { return c.declare(to) }
-	if err := c.withinChannelMax(nil, declare); err != nil {
+	var neverGiveUp <-chan struct{}
+	if err := c.withinChannelMax(neverGiveUp, declare); err != nil {
 		return time.Time{}, err
 	}
 
@@ -226,7 +227,8 @@ func (c *connection) acquireChannel() (channel, error) {
 	for {
 		ch := c.popIdleChannel()
 		if ch == nil {
-			return c.openChannel(1)
+			const inFlight = 1
+			return c.openChannel(inFlight)
 		}
 
 		if ch.reusable() {

@@ -55,8 +55,8 @@ func New(b *broker.Broker) *Publisher {
 	return p
 }
 
-// Publish puts m into a queue, and declares the queue if it is missing. Nil means that the broker has confirmed the
-// message. After an error the broker may still have received the message.
+// Publish puts m into a queue, and declares a missing queue unless to.Arguments is nil. A nil error means that the
+// broker has confirmed the message. After an error the broker may still have received the message.
 func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker.Publishing) error {
 	send := func(c *connection, giveUp <-chan struct{}) error { return c.publish(to, m, giveUp) }
 	if err := p.publish(ctx, to.Queue, send); err != nil {
@@ -66,7 +66,7 @@ func (p *Publisher) Publish(ctx context.Context, to broker.Destination, m broker
 }
 
 // PublishAll puts messages into an existing queue, in order, without waiting for each confirm. Nil means that the
-// broker has confirmed them all. After an error it may have any of them.
+// broker has confirmed them all. After an error the queue may have any of them.
 func (p *Publisher) PublishAll(ctx context.Context, queue string, batch []broker.Publishing) error {
 	send := func(c *connection, giveUp <-chan struct{}) error { return c.publishAll(queue, batch, giveUp) }
 	if err := p.publish(ctx, queue, send); err != nil {
@@ -104,6 +104,7 @@ func (p *Publisher) publish(ctx context.Context, queue string, send sendFunc) er
 
 	started := p.goUnlessClosed(func() {
 		defer slots.Release()
+		// Close timedOut after confirmTimeout, not counting the time during a broker alarm.
 		p.work.Go(func() { conn.alarm.TimeOut(confirmTimeout, done, timedOut) })
 
 		err := send(conn, timedOut)
@@ -138,7 +139,7 @@ func (p *Publisher) FrameSize(ctx context.Context) (int, error) {
 }
 
 // Prepare declares a queue in the background, so that a later Publish need not wait for SettlingTime. It ignores
-// errors, which that Publish reports.
+// errors, which the later Publish reports.
 func (p *Publisher) Prepare(ctx context.Context, to broker.Destination) {
 	slots := p.slotsOf(to.Queue)
 	p.goUnlessClosed(func() {

@@ -77,7 +77,7 @@ func (s *Session) finishRenewal() error {
 	}
 
 	s.renewal.active = false
-	s.renewal.vacated = 0
+	s.renewal.vacated = 0 // earlier deliveries do not count against the new prefetch
 
 	err := s.Consumer.Subscribe()
 	s.deliveries = s.Consumer.Deliveries

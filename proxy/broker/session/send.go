@@ -63,10 +63,10 @@ func (s *sender) armTimer() {
 }
 
 // ackFinished sends one ack for all finished deliveries before the first delivery in flight. The finished deliveries
-// behind that one are acked singly if they are many, or have waited without progress. Otherwise they wait for the
-// timer.
+// behind the delivery in flight are acked singly if they are many, or have waited without progress. Otherwise they wait
+// for the timer.
 func (s *sender) ackFinished(timing ackTiming) error {
-	if len(s.batcher.pinned) > 0 { // an ack with `multiple` would cover the pinned deliveries too
+	if len(s.batcher.pinned) > 0 { // an ack with `multiple` would also cover deliveries that must stay unsettled
 		if err := s.ackSingles(); err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func (s *sender) requeuePinned(tags []uint64) error {
 
 // send sends a command. During a drain that has used up its single commands, it defers the command to commit instead.
 func (s *sender) send(cmd command) error {
-	if s.budget != nil {
+	if s.budget != nil { // the session is draining
 		if s.budget.singlesLeft == 0 {
 			s.budget.deferCommand(cmd)
 			return nil
@@ -203,8 +203,8 @@ func (s *sender) finish(toRequeue []uint64) error {
 		return err
 	}
 
-	// If no cancel began this drain, the broker may still hold acks back, and would drop them with the channel. Give it
-	// time to apply them. The records in the store cover an ack that is dropped anyway.
+	// If no cancel began this drain, the broker may still hold acks back, and would drop them with the channel. Give the
+	// broker time to apply them. The records in the store cover an ack that is dropped anyway.
 	if s.budget == nil {
 		time.Sleep(s.burst.closeDelay(time.Now()))
 	}

@@ -119,6 +119,7 @@ func (s *Session) loop(drainCtx, handlerCtx context.Context, start startFunc) er
 			}
 
 		case settlement := <-s.Settled:
+			// Cancel before any requeue, or the broker would deliver the message here again.
 			if err := s.cancelIfDraining(drainCtx); err != nil {
 				return s.Consumer.EndCause()
 			}
@@ -195,7 +196,7 @@ func (s *Session) isStream(d *broker.Delivery) bool {
 // receive attaches the body of a delivery and dispatches it. If the body did not fit into memory, the session keeps the
 // delivery instead.
 func (s *Session) receive(ctx context.Context, d *broker.Delivery, start startFunc) error {
-	if s.skipped.stopsLaterDeliveries {
+	if s.skipped.stopsLaterDeliveries { // on an ordered queue, d must not overtake a skipped delivery
 		s.Consumer.DropBody(d)
 		return nil
 	}
@@ -213,8 +214,8 @@ func (s *Session) receive(ctx context.Context, d *broker.Delivery, start startFu
 		}
 	}
 
-	// During a cautious start, the next message may come after trialTime. A message at ArrivalLimit gets no such timer,
-	// because it leaves for a wait queue first.
+	// While the consumer starts with one message at a time, the next message may come after trialTime. A message at
+	// ArrivalLimit gets no such timer, because it leaves for a wait queue first.
 	s.renewal.trialEnd = nil
 	if s.Consumer.StartsSingly() && broker.DeliveryCount(d) < broker.ArrivalLimit {
 		s.renewal.trialEnd = time.After(trialTime)
@@ -253,8 +254,9 @@ func (s *Session) returnsLimit() int64 {
 	return s.Limits().ReturnsLimit()
 }
 
-// cancelIfDraining cancels the consumer once drainCtx has ended. This must precede any requeue, or the broker would
-// deliver the message here again. The call blocks Run, because the library allows one call on a channel at a time.
+// cancelIfDraining cancels the consumer once drainCtx has ended. The cancel must precede any requeue, or the broker
+// would deliver the message here again. The call blocks Run, because the library allows one call on a channel at a
+// time.
 //
 // An ordered session does not cancel: the broker would at once give the following messages to the next consumer
 // (https://www.rabbitmq.com/docs/consumers#single-active-consumer). Nor does it requeue single messages, which a quorum
@@ -291,7 +293,7 @@ func (s *Session) end(drainCtx context.Context, lost error) error {
 	s.Lost = lost
 	s.startDrain(ErrEnded)
 	s.renewal.waiter.Wait()
-	s.observer.CountSetAside(0)
+	s.observer.CountSetAside(0) // closing the channel requeues what was set aside
 
 	renews := errors.Is(context.Cause(drainCtx), ErrRenew)
 	if renews {

@@ -25,9 +25,10 @@ func (s *Session) setAside(tag uint64) error {
 }
 
 // vacate notes that a delivery will stay unsettled for long. Once such deliveries take up half of the prefetch, an
-// unordered session replaces its consumer, because they do not count against the prefetch of a new consumer.
+// unordered session replaces its consumer, because those deliveries do not count against the prefetch of a new
+// consumer.
 func (s *Session) vacate(tag uint64) error {
-	s.sender.batcher.pin(tag)
+	s.sender.batcher.pin(tag) // no batched ack may cover it
 	s.renewal.vacated++
 
 	if s.aside.recallDue == nil {
@@ -35,7 +36,8 @@ func (s *Session) vacate(tag uint64) error {
 	}
 
 	prefetch, _ := s.Consumer.Prefetch()
-	if s.Ordered || 2*s.renewal.vacated < prefetch {
+	belowHalf := 2*s.renewal.vacated < prefetch
+	if s.Ordered || belowHalf {
 		return nil
 	}
 	return s.beginRenewal()

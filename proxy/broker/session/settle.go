@@ -78,7 +78,7 @@ func (s *Session) settleNow(tag uint64, action Action) bool {
 // ack can wait for more of them.
 func (s *Session) settleAll(settlement Settlement) error {
 	// Let runnable handlers finish first, so that one ack can cover many. Together with the yield after a POST, this
-	// saves 4% of the CPU in the benchmark. Neither yield shows alone.
+	// saves 4% of the CPU in the benchmark. Neither yield has a measurable effect alone.
 	runtime.Gosched()
 
 	for more := true; more; {
@@ -127,7 +127,8 @@ func (s *Session) settleOne(settlement Settlement) error {
 		s.inFlight--
 		s.Handled = true
 
-		// A Reject is never batched, because RejectNow always sets Sent.
+		// A Reject is never batched, because RejectNow always sets Sent. A pinned delivery (one that was kept for long)
+		// must be settled singly.
 		canBatch := settlement.Sent == nil && !s.sender.batcher.isPinned(tag)
 		if canBatch {
 			s.sender.batcher.finish(tag)

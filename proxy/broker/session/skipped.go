@@ -26,7 +26,7 @@ func (s *Session) keepSkipped(d *broker.Delivery, fit broker.Fit) error {
 		return s.setAside(d.DeliveryTag)
 	}
 
-	s.sender.batcher.pin(d.DeliveryTag)
+	s.sender.batcher.pin(d.DeliveryTag) // no batched ack may cover it
 	s.skipped.tags = append(s.skipped.tags, d.DeliveryTag)
 
 	if s.Ordered {
@@ -45,7 +45,7 @@ func (s *Session) keepSkipped(d *broker.Delivery, fit broker.Fit) error {
 // The next session has the same prefetch. A quorum queue redelivers in the order of return, so a session that took and
 // returned only some of the messages would change their order.
 func (s *Session) endOrderedAfterSkip() {
-	if !s.skipped.stopsLaterDeliveries || len(s.skipped.tags) == 0 {
+	if !s.skipped.stopsLaterDeliveries || len(s.skipped.tags) == 0 { // no tags: the body never fits, and is set aside
 		return
 	}
 

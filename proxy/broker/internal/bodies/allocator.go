@@ -74,13 +74,14 @@ func (a *Allocator) Allocate(bodyLength, messageSize int64) []byte {
 
 	isReserved := own != nil && messageSize <= own.size
 	if !isReserved {
-		fits := memory.tryToFitLocked(a, messageSize, own, 0)
+		const noGCInterval = 0 // collect garbage however recent the last collection is
+		fits := memory.tryToFitLocked(a, messageSize, own, noGCInterval)
 		if !fits {
 			return nil
 		}
 	}
 
-	if own != nil {
+	if own != nil { // the message uses up part of the reservation
 		own.size -= messageSize
 		if own.size <= 0 {
 			memory.removeReservationLocked(own)
@@ -90,7 +91,7 @@ func (a *Allocator) Allocate(bodyLength, messageSize int64) []byte {
 	return memory.addLocked(a, bodyLength, messageSize)
 }
 
-// AppendToken keeps body until Redeem, and appends its token to dst. body is nil if it was skipped.
+// AppendToken keeps body until Redeem, and appends its token to dst. body is nil if it did not fit into memory.
 func (a *Allocator) AppendToken(dst, body []byte, messageSize int64) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -105,8 +106,8 @@ func (a *Allocator) AppendToken(dst, body []byte, messageSize int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(messageSize))
 }
 
-// Redeem exchanges a token for its body, which is nil if it was skipped. If delivered is an ordinary body and not a
-// token, Redeem returns it unchanged.
+// Redeem exchanges a token (the stand-in that the AMQP library delivers) for the large body, which is nil if it did not
+// fit into memory. If delivered is an ordinary body and not a token, Redeem returns it unchanged.
 func (a *Allocator) Redeem(delivered []byte) (body []byte, messageSize int64) {
 	isToken := len(delivered) == TokenSize && bytes.HasPrefix(delivered, a.Secret[:])
 	if !isToken {

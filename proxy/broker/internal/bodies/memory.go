@@ -102,9 +102,11 @@ func (m *Memory) addLocked(owner *Allocator, bodyLength, messageSize int64) []by
 func (m *Memory) tryToFitLocked(owner *Allocator, size int64, own *reservation, gcInterval time.Duration) bool {
 	fits := func() bool {
 		needed := size + m.reservedForOthersLocked(own)
+		// Beyond the shared limit, fitsLocked still admits an owner that holds nothing yet.
 		return m.used+needed <= m.limits.Shared || m.fitsLocked(owner, needed, allAllocations)
 	}
 
+	// Forget collected bodies, to make room or to keep the list short.
 	if !fits() || len(m.allocations) > m.pruneAt {
 		m.pruneLocked()
 	}
@@ -119,7 +121,8 @@ func (m *Memory) tryToFitLocked(owner *Allocator, size int64, own *reservation, 
 }
 
 // fitsLocked reports whether size bytes fit beside the allocations up to the serial number lastSerial. An owner that
-// holds none of these may exceed Limits.Shared, so that one queue that fills the shared part does not stop the others.
+// holds none of these allocations may exceed Limits.Shared, so that one queue that fills the shared part does not stop
+// the others.
 func (m *Memory) fitsLocked(owner *Allocator, size int64, lastSerial uint64) bool {
 	total := size
 	limit := m.limits.Max

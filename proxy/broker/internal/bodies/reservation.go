@@ -31,7 +31,7 @@ const (
 	inUse                             // the owner's next bodies draw on the memory
 )
 
-// IsShort reports whether a queue is waiting for memory.
+// IsShort reports whether a queue waits for memory or holds a reservation.
 func (m *Memory) IsShort() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -46,7 +46,8 @@ func (m *Memory) IsWanted(body []byte, minWait time.Duration) bool {
 	defer m.mu.Unlock()
 
 	isStarving := func(r *reservation) bool { return r.state == requested && time.Since(r.since) >= minWait }
-	if cap(body) == 0 || !slices.ContainsFunc(m.reservations, isStarving) {
+	neverAllocated := cap(body) == 0
+	if neverAllocated || !slices.ContainsFunc(m.reservations, isStarving) {
 		return false
 	}
 
@@ -117,7 +118,8 @@ func (a *Allocator) CancelReservation() {
 // reservation, or nil.
 //
 // A granted reservation always counts. A request counts only if it is ahead of own, and fits beside the bodies that
-// are older than the request. Until it fits, holding up other queues gains nothing, and those bodies may stay for long.
+// are older than the request. Until the request fits, holding up other queues gains nothing, and those bodies may stay
+// for long.
 func (m *Memory) reservedForOthersLocked(own *reservation) int64 {
 	var reserved int64
 	isAhead := true
@@ -126,7 +128,7 @@ func (m *Memory) reservedForOthersLocked(own *reservation) int64 {
 		switch {
 		case other == own:
 			isAhead = false
-		case other.state != requested:
+		case other.state != requested: // granted or in use
 			reserved += other.size
 		case isAhead && m.fitsLocked(other.owner, other.size, other.lastSerial):
 			reserved += other.size

@@ -96,7 +96,7 @@ func (c *BatchConn) flushUntil(closed <-chan struct{}) {
 			return
 		}
 
-		if previousWrites >= busyWrites {
+		if previousWrites >= busyWrites { // on a busy connection, expect as large a batch again
 			c.awaitWrites(previousWrites, closed)
 		}
 		c.yieldToWriters()
@@ -143,8 +143,8 @@ func (c *BatchConn) pendingWrites() int {
 	return c.writes
 }
 
-// yieldToWriters lets other goroutines run for as long as that brings further writes. The yield does not show in speed,
-// but without it no batch begins: 200 ready writes then take about 200 system calls, instead of at most 50.
+// yieldToWriters lets other goroutines run for as long as that brings further writes. The yield gains no measurable
+// speed, but without it no batch begins: 200 ready writes then take about 200 system calls, instead of at most 50.
 func (c *BatchConn) yieldToWriters() {
 	for range batchYields {
 		runtime.Gosched()

@@ -19,6 +19,9 @@ const (
 	tableOverhead = 352
 )
 
+// topLevel is the nesting depth of the header table itself.
+const topLevel = 0
+
 // The property flags of a content header.
 const (
 	flagContentType     = 1 << 15
@@ -50,7 +53,8 @@ var fixedSizes = [256]uint8{
 // the memory that the decoded headers need, and whether the library can decode them.
 func translateProperties(payload []byte) (decodedSize int64, decodable bool) {
 	offset, ok := findHeaderTable(payload)
-	if offset == 0 || !ok {
+	hasTable := offset != 0
+	if !hasTable || !ok {
 		return 0, ok
 	}
 
@@ -60,7 +64,7 @@ func translateProperties(payload []byte) (decodedSize int64, decodable bool) {
 	}
 
 	decodedSize = int64(len(table))
-	decodable = translateFields(table, typeTable, 0, &decodedSize)
+	decodable = translateFields(table, typeTable, topLevel, &decodedSize)
 	return decodedSize, decodable
 }
 
@@ -72,6 +76,7 @@ func findHeaderTable(payload []byte) (offset int, ok bool) {
 	}
 
 	flags := binary.BigEndian.Uint16(payload[flagsOffset:])
+	// With a further word of flags, the properties would not begin at propertiesOffset.
 	if flags&flagHeaders == 0 || flags&flagMoreFlags != 0 {
 		return 0, true
 	}
@@ -116,7 +121,7 @@ func translateFields(fields []byte, containerType byte, depth int, decodedSize *
 		fields = rest
 	}
 
-	return len(fields) == 0
+	return len(fields) == 0 // what is left exceeds MaxElements
 }
 
 // translateValue changes type L to type l in the first value of data, including nested values. It returns what follows
@@ -129,7 +134,7 @@ func translateValue(data []byte, depth int, decodedSize *int64) (rest []byte, ok
 	fieldType := data[0]
 	switch fieldType {
 	case 'L':
-		data[0] = 'l'
+		data[0] = 'l' // both are signed 64-bit integers, but the library knows only l
 
 	case typeString, typeBytes:
 		_, rest, ok = cutLongString(data[1:])
@@ -144,7 +149,7 @@ func translateValue(data []byte, depth int, decodedSize *int64) (rest []byte, ok
 	}
 
 	size := int(fixedSizes[fieldType])
-	if size == 0 || len(data) < size {
+	if size == 0 || len(data) < size { // an unknown type, or a truncated value
 		return nil, false
 	}
 	return data[size:], true

@@ -13,7 +13,7 @@ const (
 	firstBufferSize = 2 << 10 // enough for a quiet queue
 	busyBufferSize  = 32 << 10
 
-	// maxBufferedFrame is the size from which a frame passes unchanged. The negotiated frame size is much smaller.
+	// maxBufferedFrame is the size from which a frame is not buffered whole. The negotiated frame size is much smaller.
 	maxBufferedFrame = 1 << 20
 )
 
@@ -113,6 +113,7 @@ func (c *FrameConn) nextFrame() error {
 	case frameType == contentBody && c.partial[channel] != nil:
 		return c.readBodyFrame(channel, int64(payloadSize))
 
+	// On a pooled connection, only basic.deliver tells which queue the following content belongs to.
 	case frameType == methodFrame && c.pooled != nil && payloadSize < maxBufferedFrame:
 		if err := c.fill(frameSize); err != nil {
 			return err
@@ -140,6 +141,7 @@ func (c *FrameConn) editContentHeader(channel uint16, payloadSize int) error {
 
 	payload := c.peekPayload(payloadSize)
 	headersSize, decodable := translateProperties(payload)
+	// Only a pooled connection gets a substitute, because its end would hit other queues too.
 	if !decodable && c.pooled != nil {
 		return c.substituteHeader(channel, frameSize)
 	}
@@ -204,7 +206,7 @@ func (c *FrameConn) fill(n int) error {
 
 	read, err := io.ReadAtLeast(c.Conn, c.buffer[c.end:], n-buffered)
 	c.end += read
-	if err == io.EOF && c.end > c.begin {
+	if err == io.EOF && c.end > c.begin { // the connection ended inside a frame
 		return io.ErrUnexpectedEOF
 	}
 	return err

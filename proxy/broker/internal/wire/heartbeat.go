@@ -85,7 +85,7 @@ func (c *HeartbeatConn) Read(p []byte) (int, error) {
 	c.extendDeadline(&c.readDeadline, c.Conn.SetReadDeadline)
 	n, err := c.Conn.Read(p)
 
-	if n == 0 && c.timedOut(err) {
+	if n == 0 && c.timedOut(err) { // this process may have been suspended, so look once more
 		c.grantGrace(&c.readDeadline, c.Conn.SetReadDeadline)
 		n, err = c.Conn.Read(p)
 		if n == 0 && c.timedOut(err) {
@@ -128,7 +128,7 @@ func (c *HeartbeatConn) Write(p []byte) (int, error) {
 			inGrace = false
 		case inGrace:
 			return written, c.timeoutError("the broker took no data")
-		default:
+		default: // the first timeout without progress
 			c.grantGrace(&c.writeDeadline, c.Conn.SetWriteDeadline)
 			inGrace = true
 		}

@@ -32,16 +32,18 @@ type partialBody struct {
 // After true, the caller must drop the content header: divertBody has inserted a replacement.
 func (c *FrameConn) divertBody(channel uint16, header []byte, headersSize int64) bool {
 	allocator := c.allocatorOf(channel)
-	if allocator == nil || len(header) < flagsOffset {
+	hasBodySize := len(header) >= flagsOffset
+	if allocator == nil || !hasBodySize {
 		return false
 	}
-	delete(c.partial, channel)
+	delete(c.partial, channel) // a new message replaces an unfinished one
 
 	// The headers count towards the size, but never push a message over the maximum.
 	length := int64(binary.BigEndian.Uint64(header[bodySizeOffset:]))
 	withHeaders := min(length+headersSize, allocator.Limits.Max)
 	messageSize := max(length, withHeaders)
-	if length < 0 || messageSize < allocator.Limits.LargeSize {
+	overflowed := length < 0
+	if overflowed || messageSize < allocator.Limits.LargeSize {
 		return false
 	}
 
@@ -89,7 +91,7 @@ func (c *FrameConn) readBodyFrame(channel uint16, payloadSize int64) error {
 	c.begin += frameHeaderSize
 
 	var err error
-	if body.bytes == nil {
+	if body.bytes == nil { // the body does not fit into memory
 		_, err = io.CopyN(io.Discard, rawReader{c}, payloadSize)
 	} else {
 		_, err = io.ReadFull(rawReader{c}, body.bytes[body.received:body.received+payloadSize])
@@ -117,7 +119,7 @@ func (c *FrameConn) readBodyFrame(channel uint16, payloadSize int64) error {
 func (c *FrameConn) finishBody(channel uint16) {
 	body := c.partial[channel]
 	delete(c.partial, channel)
-	if body.allocator.Discard {
+	if body.allocator.Discard { // the library was told that the body is empty
 		return
 	}
 
@@ -130,7 +132,8 @@ func (c *FrameConn) finishBody(channel uint16) {
 // malformed, it returns payload itself.
 func stripHeaders(payload []byte) []byte {
 	offset, ok := findHeaderTable(payload)
-	if offset == 0 || !ok {
+	hasTable := offset != 0
+	if !hasTable || !ok {
 		return payload
 	}
 
@@ -150,8 +153,8 @@ func essentialFields(table []byte) (kept []byte, decodable bool) {
 	var ignoredSize int64
 
 	for len(table) > 0 {
-		name, value, _ := cutShortString(table)
-		rest, ok := translateValue(value, 0, &ignoredSize) // only to find the end of the value
+		name, value, _ := cutShortString(table)                   // a malformed name leaves nil, which translateValue refuses
+		rest, ok := translateValue(value, topLevel, &ignoredSize) // only to find the end of the value
 		if !ok {
 			return nil, false
 		}

@@ -33,11 +33,12 @@ func (c *FrameConn) substituteHeader(channel uint16, frameSize int) error {
 	}
 
 	payload = binary.BigEndian.AppendUint16(payload, flagMessageID)
-	payload = append(payload, bodies.SecretSize)
+	payload = append(payload, bodies.SecretSize) // the length of the ID
 	payload = append(payload, secret[:]...)
 
-	diverted := c.divertBody(channel, payload, 0)
-	if !diverted {
+	const headersSize = 0 // the substitute has no header table
+	diverted := c.divertBody(channel, payload, headersSize)
+	if !diverted { // otherwise divertBody has inserted the header
 		c.insertHeader(channel, payload)
 	}
 	return nil
