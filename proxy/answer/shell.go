@@ -38,7 +38,8 @@ func ShellQuote(word string) string {
 	var escaped strings.Builder
 	for _, c := range []byte(word) {
 		printableASCII := c >= ' ' && c <= '~'
-		if !printableASCII || c == '\'' || c == '\\' {
+		specialInQuotes := c == '\'' || c == '\\'
+		if !printableASCII || specialInQuotes {
 			fmt.Fprintf(&escaped, `\%03o`, c)
 		} else {
 			escaped.WriteByte(c)

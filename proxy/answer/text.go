@@ -59,6 +59,7 @@ func FirstLine(response string) string {
 	if len(line) > maxLength {
 		line = line[:maxLength] + "..."
 	}
+	// The response may be binary, and the cut may have split a character.
 	return strings.ToValidUTF8(line, "?")
 }
 

@@ -20,7 +20,7 @@ var (
 // summarizePage returns the title of a web page. If the title is missing or generic, it adds the page's text.
 // It returns "" if response is not a web page.
 func summarizePage(response string) string {
-	const genericTitle = "Error" // of every error page of Express
+	const genericTitle = "Error" // the Express framework gives every error page this title
 
 	if !pageStart.MatchString(response) {
 		return ""

@@ -19,7 +19,8 @@ func postDryBatch(
 	return judgeDryBatch(subject, batch, entries[0]), batch
 }
 
-// judgeDryBatch turns the results of the dry batch and of its only entry into a finding.
+// judgeDryBatch turns the result of a test batch (--dry-request) into a finding. batch is the result of the whole
+// request, and entry is the result of its only message.
 func judgeDryBatch(subject findingSubject, batch, entry forward.Result) finding {
 	if errors.Is(entry.Err, batchcodec.ErrNotListed) {
 		return subject.fail("the handler does not understand batches: "+answer.ErrText(entry.Err), batchcodec.NotListedRemedy)
@@ -28,6 +29,7 @@ func judgeDryBatch(subject findingSubject, batch, entry forward.Result) finding 
 	if batch.Outcome != forward.Done {
 		verdict := judgeDryRequest(subject, entry)
 		verdict.Message = "not known whether the handler understands batches: " + verdict.Message
+		// A handler that expects single messages may have refused the batch's format.
 		if batch.Outcome == forward.Fail || batch.Outcome == forward.Reject {
 			verdict.Remedy = batchcodec.UnsetBatchHint + verdict.Remedy
 		}

@@ -31,7 +31,8 @@ func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	findings := inParallel(checks)
 
 	for _, f := range findings {
-		if f.refusedUser != "" {
+		lacksPermission := f.refusedUser != ""
+		if lacksPermission {
 			grant := broker.NeededGrants(cfg).Remedy(cfg.Vhost(), f.refusedUser)
 			return append(findings, findingSubject("permissions").info("to grant all required permissions %s", grant))
 		}
@@ -93,6 +94,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 	}
 
 	findings := inParallel(checks)
+	// A timeout closes the connection, so the checks' own errors do not name the real cause.
 	if ctx.Err() != nil {
 		findings = append(findings, subject.failWith(context.Cause(ctx)))
 	}

@@ -99,8 +99,8 @@ func inParallel(checks []checkFunc) []finding {
 
 const invalidConfig = "not checked: the configuration is invalid"
 
-// blameEnvFile replaces the problems about missing settings with readErr, the reason why the settings file could not be
-// read: that file probably holds them. If readErr is nil, it returns problems unchanged.
+// blameEnvFile replaces the problems about missing settings with readErr, because those settings are probably in the
+// file that could not be read. If readErr is nil, problems is returned unchanged.
 func blameEnvFile(problems []string, readErr error) []string {
 	if readErr == nil {
 		return problems
@@ -126,13 +126,13 @@ func checkConfig(cfg *config.Config, problems []string) (findings []finding) {
 	}
 
 	for _, problem := range problems {
-		findings = append(findings, subject.fail(problem, ""))
+		findings = append(findings, subject.fail(problem, noRemedy))
 	}
 	for _, note := range cfg.Notes {
 		findings = append(findings, subject.info("%s", note))
 	}
 	for _, warning := range cfg.Warnings {
-		findings = append(findings, subject.warn(warning, ""))
+		findings = append(findings, subject.warn(warning, noRemedy))
 	}
 	return findings
 }

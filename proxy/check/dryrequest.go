@@ -17,7 +17,8 @@ import (
 	"rabbitonce/proxy/internal/batchcodec"
 )
 
-// sendDryRequest POSTs body and reports what the response would mean for a real message.
+// sendDryRequest POSTs body as a test message (--dry-request), and reports what the response would mean for a real
+// message.
 func sendDryRequest(
 	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte,
 ) finding {
@@ -28,7 +29,7 @@ func sendDryRequest(
 		Body:           body,
 		Diagnose:       true,
 		MessageID:      "rabbitonce-check",
-		IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(), // random
+		IdempotencyKey: "rabbitonce-check-" + dedup.NewDeadID(), // NewDeadID serves only as random text
 	}
 
 	post := postDryRequest
@@ -37,11 +38,12 @@ func sendDryRequest(
 	}
 	verdict, result := post(ctx, subject, client, request)
 
+	// The dry request has no URL for reports, so a service that runs jobs is right to turn it down.
 	if queue.Forward.LongWork() && result.Status == http.StatusServiceUnavailable {
 		verdict = subject.info("the dry request was answered 503, as a service with long work should: " +
 			"it has no Delivery-Report")
 	}
-	if result.Status != 0 {
+	if answered := result.Status != 0; answered {
 		verdict.Message += " (" + describeBody(result.ContentType, string(result.Excerpt), client.Redact) + ")"
 	}
 	return verdict
@@ -109,8 +111,8 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 }
 
 // dryRemedy returns the advice for a dry request that did not succeed. If the result points to a particular cause,
-// advice for that cause replaces or extends the general one.
-func dryRemedy(result forward.Result, general string) string {
+// advice for that cause replaces or extends generalAdvice.
+func dryRemedy(result forward.Result, generalAdvice string) string {
 	is2xx := result.Status/100 == 2
 	unlistedSuccess := is2xx && result.Outcome == forward.Unknown && result.Err == nil // not in FORWARD_STATUS_DONE
 
@@ -123,15 +125,14 @@ func dryRemedy(result forward.Result, general string) string {
 	case hasSpecificHint(result):
 		return flow.ResponseHint(result)
 	case result.Status == http.StatusBadRequest:
-		return general + ". " + forward.HostHint
+		return generalAdvice + ". " + forward.HostHint
 	case result.Status == http.StatusUnprocessableEntity:
-		return general + ". In Rails, 422 may come from CSRF protection: exempt the route from it"
+		return generalAdvice + ". In Rails, 422 may come from CSRF protection: exempt the route from it"
 	}
-	return general
+	return generalAdvice
 }
 
-// hasSpecificHint reports whether flow.ResponseHint, which the running process shows, names a particular cause for
-// this result.
+// hasSpecificHint reports whether flow.ResponseHint names a particular cause for result, rather than general advice.
 func hasSpecificHint(result forward.Result) bool {
 	const statusPageExpired = 419 // Laravel's answer to a missing CSRF token
 
@@ -176,5 +177,6 @@ func judgeDryRequest(subject findingSubject, result forward.Result) finding {
 		remedy := dryRemedy(result, "check that the service answers within FORWARD_TIMEOUT")
 		return subject.fail(summary+": the outcome of a message would be unknown", remedy)
 	}
+	// The request did not reach the service.
 	return subject.fail(summary, "start the service, or correct FORWARD_URL")
 }

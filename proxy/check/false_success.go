@@ -14,7 +14,7 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 }
 
 // suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
-// It advises this for messages first, and for the health path once messages are protected.
+// The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
 func suggest204(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
 	if countsAsSuccess(client, cfg, http.StatusOK) {
 		return []finding{subject.info("any 200 counts as success, even a login or error page: " +
@@ -30,9 +30,9 @@ func suggest204(subject findingSubject, client *forward.Client, cfg *forward.Con
 }
 
 // describeMissingPath describes the response to the request for forward.MissingPath.
-func describeMissingPath(status int, empty bool) string {
+func describeMissingPath(status int, emptyBody bool) string {
 	text := fmt.Sprintf("a path that cannot exist (%s) is answered %d", forward.MissingPath, status)
-	if empty {
+	if emptyBody {
 		text += " with an empty body"
 	}
 	return text

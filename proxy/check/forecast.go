@@ -10,7 +10,7 @@ import (
 )
 
 // forecastMemory estimates the space that records need at rate messages a second, and warns if that exceeds the
-// servers' maxmemory. If rate is 0, it reports the rate that fits, or without a limit the need at one message a second.
+// servers' maxmemory. A rate of 0 means that the operator gave no --rate.
 func forecastMemory(cfg *config.Config, servers []dedup.Server, rate float64) []finding {
 	retention := longestRetention(cfg.Queues)
 	nothingKnown := len(servers) == 0 && rate == 0
@@ -27,6 +27,7 @@ func forecastMemory(cfg *config.Config, servers []dedup.Server, rate float64) []
 	bytesAtRateOne := retention.Seconds() * status.RecordBytes
 	factors := fmt.Sprintf("DEDUP_RETENTION %s x %d bytes a record", config.ShortDuration(retention), status.RecordBytes)
 
+	// Without a rate, report the highest rate that fits. If memory is unlimited too, give an example.
 	if rate == 0 && limit == 0 {
 		return []finding{subject.info("1 message a second x %s = %s; use --rate for your own forecast",
 			factors, megabytes(int64(bytesAtRateOne)))}

@@ -30,7 +30,7 @@ func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, fin
 
 	policies, err := policy.Read(ctx, cfg)
 	if err != nil {
-		return nil, subject.warn("could not be read, so they are unchecked: "+err.Error(), "")
+		return nil, subject.warn("could not be read, so they are unchecked: "+err.Error(), noRemedy)
 	}
 	return policies, subject.ok("read from the management API")
 }
@@ -78,17 +78,18 @@ func (c *queueCheck) checkDangers() (findings []finding) {
 		findings = append(findings, c.subjectOf(name).warn(message, remedy))
 	}
 
-	known := policy.Broker{
+	brokerFacts := policy.Broker{
 		Vhost:   c.cfg.Vhost(),
 		Version: c.version,
 		Queues:  c.declared,
 		HasAPI:  c.cfg.ManagementURL != "",
 	}
-	verdict := policy.Judge(c.policies, &c.queue, known)
+	verdict := policy.Judge(c.policies, &c.queue, brokerFacts)
 
 	for _, danger := range verdict.Dangers {
 		subject := c.subjectOf(danger.Queue)
-		if danger.Refused != 0 {
+		processWouldRefuse := danger.Refused != 0
+		if processWouldRefuse {
 			findings = append(findings, subject.fail(danger.What, danger.Remedy))
 		} else {
 			findings = append(findings, subject.warn(danger.What, danger.Remedy))

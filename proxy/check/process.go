@@ -30,7 +30,8 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (fi
 	return findings
 }
 
-// judgeQueueState turns the losses and notices that the running process reports for a queue into findings.
+// judgeQueueState turns what the running process reports about a queue into findings: its losses (wait and
+// dead-letter queues that disappeared) and its notices (current conditions, such as a pause).
 func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []finding) {
 	subject := findingSubject("process of " + queue)
 
@@ -44,7 +45,7 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	}
 
 	for _, loss := range state.Losses {
-		findings = append(findings, subject.warn(loss, ""))
+		findings = append(findings, subject.warn(loss, noRemedy))
 	}
 	for _, notice := range notices {
 		if needsAttention(notice) {
@@ -56,8 +57,8 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	return findings
 }
 
-// describeNotice returns a notice's headline and its error in one line. Some errors begin with the headline, which is
-// not repeated.
+// describeNotice returns a notice's headline (What) and its error text (Said) in one line. If the error text begins
+// with the headline, that repetition is left out.
 func describeNotice(n status.Notice) string {
 	if n.Said == "" {
 		return n.What

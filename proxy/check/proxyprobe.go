@@ -30,6 +30,7 @@ func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result pr
 			result.Proxy, result.Text)}
 	}
 
+	// Only the proxy has answered, so the state of the service is unknown.
 	problem := "the probe gets no further than " + result.Proxy + " (" + result.Text +
 		"), so an outage behind it would go unnoticed"
 	if setting := probe.DeadLettersAtOnce(); setting != "" {

@@ -39,9 +39,10 @@ func checkPublishing(ctx context.Context, client *broker.Broker) finding {
 // tryPublishing publishes empty, unroutable messages to the default exchange and waits for the broker to return them.
 func tryPublishing(ctx context.Context, conn *broker.Connection) error {
 	const (
-		noWait    = false
-		mandatory = true // makes the broker return an unroutable message
-		immediate = false
+		defaultExchange = ""
+		noWait          = false
+		mandatory       = true // makes the broker return an unroutable message
+		immediate       = false
 	)
 
 	blocked := conn.NotifyBlocked(make(chan broker.Blocking, blockedBuffer))
@@ -59,7 +60,7 @@ func tryPublishing(ctx context.Context, conn *broker.Connection) error {
 	// Publish twice, because during an alarm the broker may block the connection only after the first message.
 	for range 2 {
 		randomKey := "rabbitonce.check." + dedup.NewDeadID()
-		err := channel.PublishWithContext(ctx, "", randomKey, mandatory, immediate, broker.Publishing{})
+		err := channel.PublishWithContext(ctx, defaultExchange, randomKey, mandatory, immediate, broker.Publishing{})
 		if err != nil {
 			return broker.Explain(err)
 		}

@@ -33,7 +33,8 @@ func (c *queueCheck) run() []finding {
 	}
 
 	for _, f := range c.checkWaitQueues() {
-		// An ordered queue needs a wait queue only for dead letters that the broker refuses.
+		// An ordered queue needs a wait queue only for dead letters that the broker refuses,
+		// so a failure is lowered to a warning.
 		if c.queue.Ordering.Enabled() && f.Level == levelFail {
 			f.Level = levelWarn
 			f.Message += ", so dead letters that the broker refuses can fill the prefetch"
@@ -83,8 +84,8 @@ func (c *queueCheck) checkSource() []finding {
 	return slices.Concat([]finding{summary}, details, adviseOtherConsumers(subject, consumers))
 }
 
-// adviseOtherConsumers explains how returned messages differ, if the queue has consumers. It is not a warning, because
-// AMQP does not show whether they are replicas of this program or a team's own consumers.
+// adviseOtherConsumers explains, if a queue has consumers, how a message has changed when it returns to the queue. The
+// finding is not a warning, because AMQP does not show whether those consumers are only replicas of this program.
 func adviseOtherConsumers(subject findingSubject, consumers int) []finding {
 	if consumers == 0 {
 		return nil
@@ -122,12 +123,12 @@ func (c *queueCheck) readDeclaration(queue, queueType string) (broker.Declaratio
 	return declaration, err
 }
 
-// checkMissingSource checks a source queue that does not exist. It fails with notFound, unless the process is
+// checkMissingSource checks a source queue that does not exist. It fails with notFoundErr, unless the process is
 // configured and allowed to declare the queue.
-func (c *queueCheck) checkMissingSource(subject findingSubject, notFound error) (findings []finding) {
+func (c *queueCheck) checkMissingSource(subject findingSubject, notFoundErr error) (findings []finding) {
 	name := c.queue.Name
 
-	problem := notFound
+	problem := notFoundErr
 	if c.cfg.Declares(name) {
 		problem = c.probeDeclare(name, broker.SourceArguments(c.cfg, c.queue))
 	}

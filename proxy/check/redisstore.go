@@ -11,7 +11,8 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// checkRedisStore is checkStore for Redis and Valkey. It examines the servers even if the probe fails.
+// checkRedisStore checks that Redis or Valkey accepts claims. Even if not, it examines each server's settings. rate is
+// the expected number of messages a second, or 0 if unknown.
 func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) (findings []finding) {
 	probeErr := store.Probe(ctx, config.ProbeKey(cfg))
 	if probeErr != nil {
@@ -37,8 +38,10 @@ func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store
 
 // adviseServer describes one Redis server, and reports whatever could make it refuse claims or lose records.
 func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config) []finding {
+	const tripsPerMessage = "two"
+
 	findings := []finding{subject.ok("%s", describeServer(server))}
-	findings = append(findings, adviseTiming(subject, server, "two")...)
+	findings = append(findings, adviseTiming(subject, server, tripsPerMessage)...)
 	if !server.Told { // the server did not answer INFO
 		return append(findings, subject.info(
 			"cannot read version, role, persistence and memory without the +info permission (optional)"))
@@ -73,6 +76,7 @@ func adviseMemory(subject findingSubject, server dedup.Server) (findings []findi
 
 	doubled := 2 * max(server.UsedMemory, server.MaxMemory)
 	remedy := memoryRemedy(server, doubled)
+	// A full server that evicts still accepts claims, so it gets only the warning.
 	if !evicts && server.UsedMemory >= server.MaxMemory {
 		return append(findings, subject.fail("its memory is full, so it refuses claims", remedy))
 	}

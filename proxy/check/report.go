@@ -73,15 +73,18 @@ type finding struct {
 	refusedUser string // the broker user that lacks a permission, if that is the finding
 }
 
+// noRemedy is the remedy of a finding whose message says all that is known.
+const noRemedy = ""
+
 // findingSubject names what a finding is about, such as "queue orders". Its methods create a finding of each level.
 type findingSubject string
 
 func (s findingSubject) ok(format string, args ...any) finding {
-	return s.newFinding(levelOK, fmt.Sprintf(format, args...), "")
+	return s.newFinding(levelOK, fmt.Sprintf(format, args...), noRemedy)
 }
 
 func (s findingSubject) info(format string, args ...any) finding {
-	return s.newFinding(levelInfo, fmt.Sprintf(format, args...), "")
+	return s.newFinding(levelInfo, fmt.Sprintf(format, args...), noRemedy)
 }
 
 func (s findingSubject) warn(message, remedy string) finding {
@@ -95,7 +98,7 @@ func (s findingSubject) fail(message, remedy string) finding {
 // failWith returns a failure for an error whose text includes the remedy. If the broker has refused access, the finding
 // also carries the user's name, so that checkBroker can print the command that grants the permissions.
 func (s findingSubject) failWith(err error) finding {
-	failure := s.fail(err.Error(), "")
+	failure := s.fail(err.Error(), noRemedy)
 	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
 		failure.refusedUser = brokerErr.Refused.User
 	}

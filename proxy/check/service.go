@@ -39,6 +39,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 
 	routeFindings, err := checkRoute(ctx, subject, client, cfg)
 	if err != nil {
+		// The port is wrong, so the earlier findings are not about the service.
 		return []finding{subject.failWith(err)}
 	}
 	findings = append(findings, routeFindings...)
@@ -98,7 +99,8 @@ func checkRoute(
 		}
 	}
 
-	// The outage probe can reveal a catch-all page that covers only the handler's folder, or only *.php.
+	// The outage probe may also request a made-up path. Its status can reveal a catch-all page that covers only the
+	// handler's folder, or only *.php.
 	probe := proxyprobe.NewProbe(client, cfg)
 	result := sendOutageProbe(ctx, probe)
 	if falseSuccess == "" && countsAsSuccess(client, cfg, result.MadeUpStatus) {

@@ -10,7 +10,8 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// checkSQLStore is checkStore for DEDUP_STORE=sql. If the table is not set up, the remedy includes the SQL for that.
+// checkSQLStore checks that the database of DEDUP_STORE=sql accepts claims. If the table is not set up, the remedy
+// includes the setup SQL. rate is the expected number of messages a second, or 0 if unknown.
 func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) []finding {
 	report, err := probeSQLStore(ctx, cfg, store)
 	if dbErr, ok := errors.AsType[*database.Error](err); ok && claimtable.NeedsSetup(dbErr) {
@@ -30,7 +31,8 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 		subject.ok("%s %s, primary, %s", report.Product, report.Version, describeTiming(server)),
 	}
 
-	findings = append(findings, adviseTiming(subject, server, "four")...)
+	const tripsPerMessage = "four"
+	findings = append(findings, adviseTiming(subject, server, tripsPerMessage)...)
 	for _, warning := range report.Warnings {
 		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}

@@ -40,8 +40,8 @@ func checkStore(ctx context.Context, cfg *config.Config, rate float64) []finding
 	switch {
 	case cfg.Dedup.Store == dedup.StoreMemory:
 		advice := store.Advise(ctx)
-		return []finding{storeSubject.warn(strings.Join(advice, "; "), "")}
-	case dedup.TableOf(store) != nil:
+		return []finding{storeSubject.warn(strings.Join(advice, "; "), noRemedy)}
+	case dedup.TableOf(store) != nil: // only a SQL store has a table
 		return checkSQLStore(ctx, cfg, store, rate)
 	default:
 		return checkRedisStore(ctx, cfg, store, rate)

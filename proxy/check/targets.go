@@ -53,7 +53,7 @@ func isQueueMissing(conn *broker.Connection, queue string) bool {
 
 // probeTarget tests a target without delivering anything: it publishes a message with an invalid expiration, and
 // returns the error with which the broker closes the channel. The broker checks the permission and the exchange before
-// the expiration, so that refusal shows whether both are in order. err is set if the broker sent no refusal.
+// the expiration, so the refusal shows whether both are valid. err is set if the broker sent no refusal.
 //
 // A passive declare is no alternative, because it needs the configure permission on RabbitMQ 4.3.
 func probeTarget(
@@ -70,7 +70,7 @@ func probeTarget(
 	}
 	closed := channel.NotifyClose(make(chan *broker.AMQPError, 1))
 
-	// A body makes an alarm visible: during one, the broker does not read the body.
+	// The probe has a body to reveal a memory or disk alarm, during which the broker stops reading at the body.
 	probe := broker.Publishing{Expiration: "none", Body: []byte("check")}
 	exchange := outbound.WireName(target.Exchange)
 	if _, err := channel.PublishWithDeferredConfirm(exchange, target.Key, mandatory, immediate, probe); err != nil {
@@ -85,7 +85,8 @@ func probeTarget(
 		}
 	}
 
-	if refusal == nil || !refusal.Server {
+	closedByBroker := refusal != nil && refusal.Server
+	if !closedByBroker {
 		return nil, fmt.Errorf("the broker did not answer a test message: %w", broker.ChannelEnd(refusal))
 	}
 	return refusal, nil
@@ -100,6 +101,7 @@ func judgeTarget(subject findingSubject, target config.PublishTarget, refusal *b
 	case refusal.Code == broker.NotFound:
 		return subject.fail("the exchange does not exist", "declare it, or correct PUBLISH_TO")
 	case outbound.RefusesKey(refusal) && target.IsPattern():
+		// The probe's key was the pattern itself, so real keys may still be allowed.
 		return subject.warn("a topic permission refuses some of these keys",
 			"compare PUBLISH_TO with rabbitmqctl list_topic_permissions")
 	}

@@ -49,17 +49,17 @@ func (c *queueCheck) probeWaitQueues(subject findingSubject) (results waitQueueR
 		_, differs := broker.ParseDifference(err)
 
 		switch {
-		case err == nil:
+		case err == nil: // the queue exists and matches
 			results.anyExists = true
 			results.usable = append(results.usable, c.describeWaitQueue(name))
-		case errors.Is(err, broker.ErrNotDeclared):
+		case errors.Is(err, broker.ErrNotDeclared): // the queue is missing, and may be declared
 			results.usable = append(results.usable, name+" (when first needed)")
 		case differs:
 			message := name + " was declared differently: " + err.Error()
 			remedy := "delete it when it is empty by " + c.countCommand() + "; it will be recreated"
 			results.failures = append(results.failures, subject.fail(message, remedy))
 		default:
-			isRefusal := results.refusals.Add(err)
+			isRefusal := results.refusals.Add(err) // keeps only errors about permissions
 			if !isRefusal {
 				results.failures = append(results.failures, subject.failWith(fmt.Errorf("%s: %w", name, err)))
 			}

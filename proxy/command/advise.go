@@ -27,13 +27,13 @@ func advise(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	current, err := client.Status(ctx)
+	processStatus, err := client.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("advise: query the running process: %w", err)
 	}
 
 	name := c.args[0]
-	for _, queue := range current.Queues {
+	for _, queue := range processStatus.Queues {
 		if queue.Name == name {
 			return printAdvice(c, queue)
 		}
@@ -41,7 +41,8 @@ func advise(ctx context.Context, c *invocation) error {
 	return fmt.Errorf("advise: the running process does not consume the queue %s", answer.Printable(name))
 }
 
-// printAdvice prints a queue's advice, with a row for each possible ID source. It fails if the queue is not observed.
+// printAdvice prints a queue's advice, with a row for each possible ID source. It fails unless the queue runs
+// with DEDUP_MODE=observe.
 func printAdvice(c *invocation, queue status.Queue) error {
 	name := answer.Printable(queue.Name)
 	advice := queue.Advice

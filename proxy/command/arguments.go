@@ -69,7 +69,7 @@ func (c Command) checkArgumentCount(count int) error {
 	switch {
 	case required <= count && count <= allowed:
 		return nil
-	case c.actions != nil && count > allowed:
+	case c.actions != nil && count > allowed: // the extra argument may be a misspelt or misplaced subcommand
 		return fmt.Errorf("write %s ACTION %s, with one of the actions below", c.Name, c.Arguments)
 	case optional > 0:
 		return fmt.Errorf("%s takes %d to %d argument(s), not %d", c.Name, required, allowed, count)

@@ -78,6 +78,7 @@ func Execute(ctx context.Context, version string, args, environ []string, stdout
 		stderr:  answer.EscapingWriter{To: stderr},
 	}
 
+	// Neither "rabbitonce" nor "rabbitonce --env-file FILE" names a command.
 	if len(args) == 0 || strings.HasPrefix(args[0], "--env-file") {
 		args = append([]string{"run"}, args...)
 	}
@@ -106,7 +107,7 @@ func Execute(ctx context.Context, version string, args, environ []string, stdout
 }
 
 // chooseSubcommand returns the subcommand that the first positional argument names, and args without that argument.
-// If it names none, chooseSubcommand returns c and args unchanged.
+// If there is no such subcommand, it returns c and args unchanged.
 func (c Command) chooseSubcommand(args []string) (Command, []string) {
 	if c.actions == nil {
 		return c, args
@@ -116,11 +117,11 @@ func (c Command) chooseSubcommand(args []string) (Command, []string) {
 	flags, _ := c.declareFlags(new(invocation))
 	_ = flags.Parse(args)
 	fullName := c.Name + " " + flags.Arg(0)
-	position := len(args) - flags.NArg()
+	nameIndex := len(args) - flags.NArg()
 
 	for _, subcommand := range c.actions {
 		if subcommand.Name == fullName {
-			return subcommand, slices.Concat(args[:position], args[position+1:])
+			return subcommand, slices.Concat(args[:nameIndex], args[nameIndex+1:])
 		}
 	}
 	return c, args

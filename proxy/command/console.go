@@ -44,8 +44,9 @@ Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments o
 	}
 }
 
-// runConsole opens the store and a loopback listener, and serves the console on it. from is the value of --from.
-func runConsole(ctx context.Context, c *invocation, port int, from string) error {
+// runConsole opens the store and a loopback listener, and serves the console on it. fromQueue (--from) names the
+// queue that holds the dead letters, or is "" for DEADLETTER_QUEUE.
+func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) error {
 	const maxPort = 65535
 	if port < 0 || port > maxPort {
 		return answer.Usagef("--port: %d is not a port: use 1 to 65535, or 0 for a free one", port)
@@ -57,7 +58,7 @@ func runConsole(ctx context.Context, c *invocation, port int, from string) error
 	}
 	options := console.Options{
 		Queues: queues,
-		From:   from,
+		From:   fromQueue,
 		Log:    slog.New(slog.NewTextHandler(c.stderr, nil)),
 	}
 
@@ -85,8 +86,9 @@ func serveConsole(
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	context.AfterFunc(ctx, stop)   // a second signal ends the process at once
-	signal.Ignore(syscall.SIGPIPE) // an action must end cleanly even if the terminal is gone
+	signal.Ignore(syscall.SIGPIPE) // a retry or discard must end cleanly even if the terminal is gone
 
+	// Keep the heap small, because the console may share its container's memory with the sidecar.
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(consoleGCPercent)
 	}

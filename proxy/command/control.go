@@ -50,7 +50,7 @@ func printPauses(c *invocation, queues ...status.Queue) {
 	}
 }
 
-// queueStateText describes a queue's pauses, its brake and its running jobs.
+// queueStateText describes a queue's pauses, its brake (the slowdown after many failures) and its running jobs.
 func queueStateText(queue status.Queue) string {
 	var reasons []string
 	for _, pause := range queue.Paused {

@@ -30,24 +30,24 @@ func copyRecords(ctx context.Context, c *invocation) error {
 		return err
 	}
 
-	from, err := openStoreAs(cfg, dedup.StoreRedis)
+	redisStore, err := openStoreAs(cfg, dedup.StoreRedis)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = from.Close() }()
+	defer func() { _ = redisStore.Close() }()
 
-	to, err := openStoreAs(cfg, dedup.StoreSQL)
+	sqlStore, err := openStoreAs(cfg, dedup.StoreSQL)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = to.Close() }()
+	defer func() { _ = sqlStore.Close() }()
 
 	var prefixes []string
 	for _, queue := range cfg.Queues {
 		prefixes = append(prefixes, queue.Dedup.Prefix)
 	}
 
-	counts, err := dedup.Copy(ctx, from, to, prefixes...)
+	counts, err := dedup.Copy(ctx, redisStore, sqlStore, prefixes...)
 	total := counts.Copied + counts.Kept
 	if err != nil {
 		return fmt.Errorf("copy-records: stopped after %d record(s), and may be repeated: %w", total, err)

@@ -78,7 +78,8 @@ type deadLetterCall struct {
 // deadLetterAction runs an action of dead-letters, once its queue is open.
 type deadLetterAction func(context.Context, *deadLetterCall) error
 
-// withQueue declares the option --from. It returns an action that opens the queue's dead letters in call, and calls run.
+// withQueue declares the option --from, and wraps run in an action. That action opens the dead letters of the queue
+// that the first argument names, stores them in call.queue, and passes call to run.
 func withQueue(flags *flag.FlagSet, call *deadLetterCall, run deadLetterAction) action {
 	flags.StringVar(&call.from, "from", "", fromUsage)
 
@@ -97,7 +98,7 @@ func withQueue(flags *flag.FlagSet, call *deadLetterCall, run deadLetterAction) 
 			return err
 		}
 
-		signal.Ignore(syscall.SIGPIPE) // after "| head", a pass must still end cleanly
+		signal.Ignore(syscall.SIGPIPE) // after "| head", reading the queue must still end cleanly
 		return run(ctx, call)
 	}
 }
@@ -106,7 +107,8 @@ func withQueue(flags *flag.FlagSet, call *deadLetterCall, run deadLetterAction) 
 // selects a dead letter by its name.
 func withSelector(flags *flag.FlagSet, run deadLetterAction) action {
 	call := new(deadLetterCall)
-	declareSelector(flags, &call.selector, nil)
+	var noOverrides map[string]flag.Value
+	declareSelector(flags, &call.selector, noOverrides)
 
 	return withQueue(flags, call, func(ctx context.Context, c *deadLetterCall) error {
 		if len(c.args) > 1 {
@@ -119,7 +121,8 @@ func withSelector(flags *flag.FlagSet, run deadLetterAction) action {
 	})
 }
 
-// declareSelector declares the options that fill selector. An option that is named in overrides sets that value instead.
+// declareSelector declares the options that fill selector. If overrides has an entry for an option's name, the option
+// fills that entry instead of selector.
 func declareSelector(flags *flag.FlagSet, selector *deadletters.Selector, overrides map[string]flag.Value) {
 	for _, option := range letter.Options() {
 		if value, ok := overrides[option.Name]; ok {
@@ -189,7 +192,7 @@ func (c *deadLetterCall) commandFor(action string, options ...string) string {
 	return answer.Command("dead-letters "+action, arguments, options...)
 }
 
-// reportSkipped prints which messages a pass has left out. It returns an error if another reader held dead letters,
+// reportSkipped prints which messages a scan has left out. It returns an error if another reader held dead letters,
 // because the result is then incomplete.
 func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 	if scan.OtherQueues > 0 {
@@ -208,7 +211,7 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 }
 
 // selectNames reads the names of the selected dead letters, and sets c.incompleteErr if another reader holds some.
-// Finding none is an error, unless the operator has selected all and the queue is known to have none.
+// An empty result is an error if it is incomplete, or if the operator gave a condition that nothing matches.
 func (c *deadLetterCall) selectNames(ctx context.Context) (deadletters.Names, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
@@ -241,7 +244,8 @@ func (c *deadLetterCall) selectOne(ctx context.Context) (deadletters.Detail, err
 	return c.queue.Show(ctx, name, c.printProgress)
 }
 
-// selectOneName returns the name of the only selected dead letter. It reads the queue unless the operator gave the name.
+// selectOneName returns the name of the only selected dead letter. If the selector is just one name, the queue is not
+// read.
 func (c *deadLetterCall) selectOneName(ctx context.Context) (name deadletters.Name, err error) {
 	if c.selector.IsZero() {
 		return name, answer.Usagef("give the NAME of a dead letter, or select one with an option. List them: %s",

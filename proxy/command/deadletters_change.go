@@ -51,7 +51,7 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 	if err == nil {
 		err = c.incompleteErr
 	}
-	missing := len(c.selector.Names) - len(names)
+	missing := len(c.selector.Names) - len(names) // 0 or less if the operator gave no names
 	if err == nil && missing > 0 {
 		result.NotFound = missing
 		err = answer.NotFoundError{Text: fmt.Sprintf("%d of the names were not found", missing)}
@@ -107,7 +107,7 @@ func (c *deadLetterCall) confirm(question string) error {
 	switch {
 	case reply == "y" || reply == "yes":
 		return nil
-	case reply == "" && err != nil:
+	case reply == "" && err != nil: // standard input has ended, as in a script
 		c.printNote("") // ends the line of the question
 		return errors.New("nothing was changed, because there was no answer: add --yes")
 	default:
@@ -183,7 +183,7 @@ func setupDiscardAction(flags *flag.FlagSet) action {
 				return deadletters.Result{}, answer.Usagef("give either --backup or --no-backup")
 			}
 			if *noBackup || len(names) == 0 {
-				return c.queue.Discard(ctx, names, nil, c.printProgress)
+				return c.queue.Discard(ctx, names, nil /* no backup */, c.printProgress)
 			}
 
 			return discardWithBackup(ctx, c, names, *backupPath)

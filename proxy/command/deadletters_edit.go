@@ -68,7 +68,8 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 		}
 	}
 
-	// A file is tried despite a refusal, because it may repeat an interrupted edit. Queue.Edit decides.
+	// With --file, the operator may be repeating an interrupted edit. So try even if the dead letter seems
+	// uneditable, and let Queue.Edit decide.
 	if o.file != "" {
 		body, err := readInput(o.file)
 		if err != nil {
@@ -94,8 +95,8 @@ func (o *editOptions) editAndSend(ctx context.Context, c *deadLetterCall, detail
 		err = o.send(ctx, c, detail, body)
 	}
 
-	changed := body != nil && !bytes.Equal(body, detail.Body.Content)
-	if err != nil && changed {
+	hasEdits := body != nil && !bytes.Equal(body, detail.Body.Content)
+	if err != nil && hasEdits {
 		command := c.commandFor("edit", detail.Name.String(), "--file", draftPath)
 		return fmt.Errorf("%w\nYour version is kept. To send it: %s", err, command)
 	}
@@ -112,8 +113,8 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 	case unchanged && keepsID:
 		command := c.commandFor("retry", detail.Name.String())
 		return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + command)
-	case unchanged:
-		body = nil // keeps the original bytes
+	case unchanged: // only the ID changes
+		body = nil // tells Queue.Edit to keep the original bytes
 	case len(body) == 0:
 		return answer.Usagef("nothing was sent, because the new body is empty")
 	}
@@ -145,7 +146,8 @@ func sendCorrection(
 	defer stop()
 
 	edited, err := c.queue.Edit(ctx, name, correction, c.printProgress)
-	if edited.Changed == 0 {
+	sent := edited.Changed > 0
+	if !sent {
 		return err
 	}
 
@@ -159,7 +161,8 @@ func (c *deadLetterCall) runEditor(
 	ctx context.Context, detail deadletters.Detail,
 ) (body []byte, draftPath string, err error) {
 	editor := cmp.Or(c.getenv("VISUAL"), c.getenv("EDITOR"))
-	if editor == "" || detail.Body.Format == letter.FormatHex {
+	isBinary := detail.Body.Format == letter.FormatHex
+	if editor == "" || isBinary {
 		return nil, "", answer.Usagef(
 			"editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s",
 			c.commandFor("show", detail.Name.String(), "--save-body", "body"),
@@ -187,11 +190,12 @@ func (c *deadLetterCall) runEditor(
 	return body, draftPath, err
 }
 
-// openInEditor runs an editor on a file and waits for it. It uses a shell, because editor may have arguments, as for git.
+// openInEditor runs an editor on a file and waits for it to exit. A shell is used because editor may include
+// arguments, such as "code --wait".
 func openInEditor(ctx context.Context, editor, path string) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "sh", path)
 	cmd.Stdin = os.Stdin
-	cmd.Stdout = os.Stderr
+	cmd.Stdout = os.Stderr // standard output is for the command's result
 	cmd.Stderr = os.Stderr
 
 	return cmd.Run()

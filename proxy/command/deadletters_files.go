@@ -31,7 +31,7 @@ func exportAction() Command {
 // runExport exports the selected dead letters to a new file, or to standard output if path is "".
 func runExport(ctx context.Context, c *deadLetterCall, path string) error {
 	if path == "" {
-		var stdout io.Writer = c
+		var stdout io.Writer = c // writing to the call prints to standard output
 		count, err := writeExport(ctx, c, stdout)
 		c.printNote(fmt.Sprintf("exported: %d", count))
 		return err
@@ -48,7 +48,7 @@ func runExport(ctx context.Context, c *deadLetterCall, path string) error {
 	return errors.Join(exportErr, closeErr, printErr)
 }
 
-// writeExport writes the selected dead letters, and returns their number without copies.
+// writeExport writes the selected dead letters, and returns their number. Equal copies count once.
 func writeExport(ctx context.Context, c *deadLetterCall, to io.Writer) (int, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()

@@ -25,7 +25,7 @@ func groupsAction() Command {
 	}
 }
 
-// printGroups reads the selected dead letters and prints their groups.
+// printGroups reads the selected dead letters and prints their counts by cause.
 func printGroups(ctx context.Context, c *deadLetterCall) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
@@ -108,7 +108,8 @@ func printList(ctx context.Context, c *deadLetterCall, limit int) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 
-	listing, err := c.queue.List(ctx, c.selector, 0, limit, c.printProgress)
+	const offset = 0
+	listing, err := c.queue.List(ctx, c.selector, offset, limit, c.printProgress)
 	if err != nil {
 		return err
 	}
@@ -234,7 +235,7 @@ func fieldLines(fields []deadletters.Field) (text string) {
 	return text
 }
 
-// recordText describes the record of a dead letter in a few words.
+// recordText describes in a few words what the store holds for a dead letter's message ID.
 func recordText(detail deadletters.Detail) string {
 	switch {
 	case detail.RecordProblem != "":

@@ -45,7 +45,8 @@ func (c *invocation) addSettingsFromFile(command, packagedPath string) error {
 
 // needsPackagedFile reports whether a command without --env-file should read the packaged settings file at path.
 func (c *invocation) needsPackagedFile(command, path string) bool {
-	// run never reads the file unasked, so that a second sidecar cannot start on the first one's queues by accident.
+	// "run" never reads the file unasked, so that a second sidecar cannot start on the first one's queues by accident.
+	// "version" needs no settings.
 	if command == "run" || command == "version" {
 		return false
 	}
@@ -55,7 +56,8 @@ func (c *invocation) needsPackagedFile(command, path string) bool {
 
 	// A complete environment describes another sidecar, whose DEDUP_PREFIX must not come from this file.
 	_, err := config.Load(c.environ, c.version)
-	return err != nil
+	environmentIncomplete := err != nil
+	return environmentIncomplete
 }
 
 // addCredentialFiles takes unset URL settings from their files in dir, if those exist. A systemd unit may pass these
@@ -73,6 +75,7 @@ func (c *invocation) addCredentialFiles(dir string) {
 }
 
 // readNamedFile adds the variables of --env-file to c.environ, and records the file's warnings.
+// packagedPath is the settings file that the system packages install.
 func (c *invocation) readNamedFile(packagedPath string) error {
 	content, err := os.ReadFile(c.envFile)
 	if err != nil {

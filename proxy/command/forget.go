@@ -41,7 +41,7 @@ func forget(
 ) error {
 	deleted, err := store.Forget(ctx, options)
 	if err != nil {
-		printErr := c.printResult(map[string]any{"forgotten": false, "problem": err.Error()}, "")
+		printErr := c.printResult(map[string]any{"forgotten": false, "problem": err.Error()}, noText)
 		return errors.Join(err, printErr)
 	}
 

@@ -43,7 +43,7 @@ Exit code 0 if there is a record; 1 if there is none or the store is unreachable
 }
 
 // inspectMessage prints the records of one message ID, and what the running process knows of that message.
-// If there is no record, it still prints the latter, and then returns the NotFoundError.
+// If there is no record, it still prints what the process knows, and then returns the NotFoundError.
 func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, store recordStore) error {
 	records, err := store.Records(ctx)
 	_, notFound := errors.AsType[answer.NotFoundError](err)
@@ -67,7 +67,8 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 
 // addReplicaState adds the message's request in flight, its job and its last failure, if a running process knows them.
 func addReplicaState(ctx context.Context, environ []string, result *admin.RecordsAnswer) {
-	// The timeout is short, because this information is optional. The process may spend half of it on the broker.
+	// The timeout is short, because this information is optional. The process may spend half of that time
+	// waiting for the broker.
 	const timeout = time.Second
 
 	var state admin.FailuresAnswer
@@ -76,7 +77,7 @@ func addReplicaState(ctx context.Context, environ []string, result *admin.Record
 		return
 	}
 
-	shortID := pipeline.ShortID(result.ID) // as the process lists it
+	shortID := pipeline.ShortID(result.ID) // the process shortens long IDs in its lists
 	for _, request := range state.Requests {
 		if request.ID == shortID {
 			result.Request = &request
@@ -108,8 +109,8 @@ func printReplicaState(c *invocation, result admin.RecordsAnswer, now time.Time)
 	}
 }
 
-// lastTryText describes the last failure of a message ID. A conflict gets its own explanation, because the failure then
-// belongs to a different message than the record does.
+// lastTryText describes the last failure of a message ID. A conflict (the same ID with another body) gets its own
+// explanation, because the failure and the record then belong to different messages.
 func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := answer.RelativeTime(last.At, now)
 	reason, unpublished := strings.CutSuffix(last.Why, status.UnpublishedSuffix)

@@ -36,7 +36,10 @@ func (c *invocation) Write(b []byte) (int, error) {
 
 func (c *invocation) printf(format string, args ...any) { _, _ = fmt.Fprintf(c, format, args...) }
 
-// printResult prints value with --json, and text without.
+// noText is the text of a result that is printed only with --json.
+const noText = ""
+
+// printResult prints value as JSON if --json is given, and otherwise text.
 func (c *invocation) printResult(value any, text string) (err error) {
 	if c.json {
 		return answer.PrintJSON(c, value)

@@ -40,7 +40,7 @@ const sourceUsage = "look only under this entry of DEDUP_ID_FROM: " +
 	"message-id, correlation-id, header:NAME, json:/POINTER, hash"
 
 // withQuery builds the query for the arguments QUEUE ID, and calls use with it and the store that holds its records.
-// It closes the store afterwards. source is the value of --source.
+// It closes the store afterwards. source (--source) limits the query to one entry of DEDUP_ID_FROM.
 func withQuery(c *invocation, source string, use func(*inspect.Query, recordStore) error) error {
 	cfg, queue, err := c.loadQueue()
 	if err != nil {

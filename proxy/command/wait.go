@@ -49,7 +49,7 @@ func waitReady(ctx context.Context, c *invocation, timeout time.Duration, proces
 	missing := client.Missing(ctx, processOnly)
 	for len(missing) > 0 {
 		if err := backoff.Sleep(ctx, pollInterval); err != nil {
-			break
+			break // the time is up
 		}
 
 		latest := client.Missing(ctx, processOnly)
@@ -66,7 +66,7 @@ func waitReady(ctx context.Context, c *invocation, timeout time.Duration, proces
 	}
 	if len(missing) > 0 {
 		notReady := fmt.Errorf("not ready within %v:\n  %s", timeout, strings.Join(missing, "\n  "))
-		printErr := c.printResult(result, "")
+		printErr := c.printResult(result, noText)
 		return errors.Join(notReady, printErr)
 	}
 	return c.printResult(result, "ready after "+took+"\n")

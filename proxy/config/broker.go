@@ -112,10 +112,10 @@ func (c *BrokerConfig) Login(endpoint Endpoint) (Login, error) {
 		"a user name needs one, unless RABBITMQ_TLS_CERT_FILE is the login")
 }
 
-// ReloadBroker is like Reload, but reads only the broker's settings, so that a problem with another setting does not
-// prevent a connection.
+// ReloadBroker reads the broker's settings again, to pick up changed secret files. It ignores all other settings, so
+// that their problems do not prevent a connection.
 func (c *Config) ReloadBroker() (cfg BrokerConfig, err error) {
-	if c.environ == nil {
+	if c.environ == nil { // c did not come from Load, so there is nothing to read again
 		return c.BrokerConfig, nil
 	}
 

@@ -46,7 +46,8 @@ func ParseBrokerURL(raw string) ([]Endpoint, error) {
 	hostsStart := strings.LastIndexByte(authority, '@') + 1 // 0 without credentials
 	userInfo := authority[:hostsStart]
 	hosts := authority[hostsStart:]
-	if strings.Count(userInfo, "@") > 1 && strings.Contains(userInfo, ",") {
+	repeatsUser := strings.Count(userInfo, "@") > 1 && strings.Contains(userInfo, ",") // as in user@one,user@two
+	if repeatsUser {
 		return nil, errors.New("gives the user more than once: write user and password once, before the first host, " +
 			"like amqp://user:password@one:5672,two:5672/vhost (a comma or @ in them is percent-encoded)")
 	}

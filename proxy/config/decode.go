@@ -28,17 +28,17 @@ func (e *environment) decode(target any) {
 			return
 		}
 
-		failed := e.lastLookup
-		if isOTelVariable(failed) {
-			e.warn(failed, "%s; the value is ignored", decodeProblem(err))
+		failedVariable := e.lastLookup // envconfig stopped at the variable that it read last
+		if isOTelVariable(failedVariable) {
+			e.warn(failedVariable, "%s; the value is ignored", decodeProblem(err))
 		} else {
-			e.problem(failed, "%s", decodeProblem(err))
+			e.problem(failedVariable, "%s", decodeProblem(err))
 		}
 
-		if e.invalid[failed] {
+		if e.invalid[failedVariable] {
 			return // skipping the variable did not help
 		}
-		e.invalid[failed] = true
+		e.invalid[failedVariable] = true // Lookup skips the variable in the next round
 	}
 }
 

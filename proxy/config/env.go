@@ -49,8 +49,8 @@ func (e *environment) candidates(name string) []string {
 	return []string{"RABBITONCE_" + e.prefix + name, e.prefix + name, "RABBITONCE_" + name, name}
 }
 
-// Lookup returns the value of a setting from the first of its variables that is set and valid, and remembers that
-// variable in e.lastLookup. It implements envconfig.Lookuper.
+// Lookup implements envconfig.Lookuper. Several variables can give a setting, such as RABBITONCE_NAME and NAME. Lookup
+// returns the value of the first that is set and valid, and stores that variable's name in e.lastLookup.
 func (e *environment) Lookup(name string) (string, bool) {
 	for _, candidate := range e.candidates(name) {
 		value, found := e.readVariable(candidate)

@@ -34,8 +34,8 @@ func ParseEnvFile(text string) (environ, warnings []string) {
 			rest = afterValue
 		}
 
-		skipped, rest, _ := strings.Cut(rest, "\n")
-		if !isBlankOrComment(skipped) {
+		restOfLine, rest, _ := strings.Cut(rest, "\n")
+		if !isBlankOrComment(restOfLine) {
 			warning := fmt.Sprintf("line %d is ignored: write NAME=value, without `export` or a byte order mark", line)
 			warnings = append(warnings, warning)
 		}

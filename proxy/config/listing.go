@@ -39,6 +39,8 @@ var (
 // ListSettings returns the settings in the order and with the descriptions of docs/configuration.md, and with their
 // values in environ. With onlySet, it leaves out the settings that have no value there.
 func ListSettings(environ []string, onlySet bool) []Setting {
+	const allQueues = ""
+
 	env := newEnvironment(environ)
 	var cfg Config
 	env.decode(&cfg) // only for the queue names
@@ -52,7 +54,7 @@ func ListSettings(environ []string, onlySet bool) []Setting {
 			Default:  stripMarkdown(row[2]),
 			Meaning:  stripMarkdown(row[3]),
 			PerQueue: row[4] == "yes",
-			Set:      env.describeValue(name, "", types[name]),
+			Set:      env.describeValue(name, allQueues, types[name]),
 		}
 
 		for _, queue := range cfg.QueueNames {
@@ -102,9 +104,9 @@ func (e *environment) describeValue(name, queue string, fieldType reflect.Type) 
 const redacted = "***"
 
 // withoutSecrets hides secrets, and the credentials that headers and URLs can contain.
-func withoutSecrets(name, value string, kind reflect.Type) string {
+func withoutSecrets(name, value string, fieldType reflect.Type) string {
 	switch {
-	case kind == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
+	case fieldType == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
 		return redacted
 	case strings.HasSuffix(name, "_URL"), strings.HasSuffix(name, "_ENDPOINT"):
 		return urlWithoutSecrets(value)

@@ -87,7 +87,10 @@ func (c *Config) loadProcess(env *environment) {
 	} else if len(c.QueueNames) == 0 {
 		env.report(errors.New("QUEUES: is required: the queues to consume, comma-separated (to only publish, " +
 			"set PUBLISH_TO instead)"))
-		c.loadQueue(env, "queue", "") // a placeholder, so that problems of the common queue settings are reported too
+
+		// Load a placeholder queue, so that problems of the common queue settings are reported too.
+		const noPrefix = ""
+		c.loadQueue(env, "queue", noPrefix)
 	}
 
 	env.report(c.validate()...)
@@ -178,8 +181,8 @@ func (c *Config) findSharedTables() {
 	}
 }
 
-// checkShutdownGrace warns if a request can outlast the shutdown. The defaults allow that (a pod has 30 seconds, and
-// most requests are short), so the warning appears only if the operator has set one of the two values.
+// checkShutdownGrace warns if a request can outlast the shutdown, but only if the operator has set SHUTDOWN_GRACE or
+// FORWARD_TIMEOUT. The defaults accept this risk, because a pod has 30 seconds to stop and most requests are short.
 func (c *Config) checkShutdownGrace(env *environment) {
 	const settleTime = 5 * time.Second // to record and acknowledge the last results
 

@@ -6,8 +6,8 @@ import (
 	"rabbitonce/proxy/internal/management"
 )
 
-// checkManagement clears an unusable RABBITMQ_MANAGEMENT_URL. That is only a warning, because messages are processed
-// without the management API, and other programs in the pod use the same variable.
+// checkManagement clears an unusable RABBITMQ_MANAGEMENT_URL and adds a warning. The process still starts, because it
+// works without the management API, and the variable may be meant for another program in the pod.
 func (c *Config) checkManagement(env *environment) {
 	endpoints, err := ParseBrokerURL(c.RabbitMQURL.Reveal())
 	if c.ManagementURL == "" || err != nil { // BrokerConfig.Validate reports err

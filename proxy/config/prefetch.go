@@ -44,17 +44,17 @@ func (q *Queue) defaultPrefetch() int {
 func (q *Queue) prefetchLimit() (limit int, formula string) {
 	slots := q.Forward.Concurrency
 	requestsPerSlot := int(LongestHold / q.Forward.Timeout)
-	limit = max(slots, slots*requestsPerSlot)
+	limit = max(slots, slots*requestsPerSlot) // at least one delivery for each worker slot
 	formula = "PREFETCH / FORWARD_CONCURRENCY x FORWARD_TIMEOUT"
 
-	allowedByRate := q.Forward.Rate * LongestHold.Seconds()
+	allowedByRate := q.Forward.Rate * LongestHold.Seconds() // 0 if the rate is unlimited
 	if allowedByRate > 0 && allowedByRate < float64(limit) {
 		limit = max(1, int(allowedByRate))
 		formula = "PREFETCH / FORWARD_RATE"
 	}
 
 	// Count on full batches. If messages must be sent singly after all, the pipeline limits how long they wait.
-	// It does not do so for ordered messages.
+	// Ordered messages have no such time limit, so their prefetch must not count on batches.
 	if q.Forward.Batch > 1 && !q.Ordering.Enabled() {
 		limit *= q.Forward.Batch
 		formula += " / FORWARD_BATCH"
@@ -66,7 +66,7 @@ func (q *Queue) prefetchLimit() (limit int, formula string) {
 // FORWARD_BATCH was set. Ordered queues are exempt, because fitPrefetch keeps their prefetch low.
 func (c *Config) checkBatchPrefetch(q *Queue) {
 	needed := min(q.Forward.Concurrency*q.Forward.Batch, maxPrefetch)
-	tooLow := q.Prefetch > 0 && q.Prefetch < needed
+	tooLow := q.Prefetch > 0 && q.Prefetch < needed // 0 is unset
 	if tooLow && !q.Ordering.Enabled() {
 		c.warnf("PREFETCH of queue %s is %d, so its batches cannot fill: unset it for %d",
 			q.Name, q.Prefetch, q.defaultPrefetch())

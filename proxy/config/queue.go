@@ -20,7 +20,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 
 	q.DeadLetterQueue = strings.ReplaceAll(q.DeadLetterQueue, "{queue}", name)
 	if q.DeadLetterMode == DeadLetterByReject {
-		q.DeadLetterQueue = ""
+		q.DeadLetterQueue = "" // the broker's dead-letter exchange decides where dead letters go
 		c.warnOfUncheckedReject(&q)
 	}
 	c.warnOfUnusedHealthStatus(&q)
@@ -43,7 +43,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 		c.explainOrdering(&q)
 	}
 	if q.Ordering.Strict() && q.Forward.Concurrency > 1 {
-		q.Forward.Concurrency = 1
+		q.Forward.Concurrency = 1 // ORDERING=queue allows one message at a time
 	}
 
 	c.fitPrefetch(&q)

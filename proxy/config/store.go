@@ -12,7 +12,7 @@ import (
 // OpenStore opens the claim store. The credentials are reloaded for each new connection.
 func OpenStore(c *Config, options ...dedup.Option) (*dedup.Store, error) {
 	cfg := c.Dedup
-	cfg.Credentials = func(context.Context) (string, string, error) {
+	cfg.Credentials = func(context.Context) (username, password string, err error) {
 		current, err := c.reloadStore()
 		if err != nil {
 			return "", "", fmt.Errorf("read credentials again: %w", err)
@@ -27,10 +27,10 @@ func OpenStore(c *Config, options ...dedup.Option) (*dedup.Store, error) {
 	return store, nil
 }
 
-// reloadStore is like Reload, but reads only the store's settings, so that a problem with another setting does not
-// prevent a connection.
+// reloadStore reads the store's settings again, to pick up changed secret files. It ignores all other settings, so
+// that their problems do not prevent a connection.
 func (c *Config) reloadStore() (cfg dedup.Config, err error) {
-	if c.environ == nil {
+	if c.environ == nil { // c did not come from Load, so there is nothing to read again
 		return c.Dedup, nil
 	}
 
@@ -46,7 +46,7 @@ func (c *Config) reloadStore() (cfg dedup.Config, err error) {
 // checkStoreURL remembers the file that DEDUP_URL came from, if any, and warns if the store does not use the URL.
 func (c *Config) checkStoreURL(env *environment) {
 	file, set := env.lookupFile("DEDUP_URL")
-	if !set || c.Dedup.URL == "" { // the URL was cleared if the process only publishes
+	if !set || c.Dedup.URL == "" { // checkPublish has cleared the URL if the process only publishes
 		return
 	}
 

@@ -114,7 +114,7 @@ func (t PublishTarget) covers(key string) bool {
 	switch {
 	case !t.IsPattern():
 		return t.Key == key
-	case t.Exchange == DefaultExchange:
+	case t.Exchange == DefaultExchange: // its only pattern is amq.*
 		return strings.HasPrefix(key, BrokerNamedPrefix)
 	}
 	return t.Key == key || matchTopic(topicWords(t.Key), topicWords(key))
@@ -149,7 +149,7 @@ func matchTopic(pattern, words []string) bool {
 		case patternLeft && matchWord(pattern[at.pattern], words[at.word]):
 			at.pattern++
 			at.word++
-		case sawHash:
+		case sawHash: // a mismatch: let the latest # take one more word, and try again from there
 			afterHash.word++
 			at = afterHash
 		default:

@@ -20,10 +20,10 @@ func (e *environment) readVariable(name string) (value string, found bool) {
 	switch {
 	case set && fileSet:
 		e.problem(name, "is set, and so is %s_FILE: keep one of the two", name)
-	case set && inQuotes(value) && !isCredential(name):
+	case set && inQuotes(value) && !isCredential(name): // quotes may be part of a password
 		e.problem(name, "the value is in quotes: remove them (unlike a shell, "+
 			"`docker run --env-file` and `env $(cat FILE)` keep them)")
-		value = value[1 : len(value)-1]
+		value = value[1 : len(value)-1] // so that the quotes cause no further problem
 	case fileSet:
 		var err error
 		value, err = readValueFile(name, file)

@@ -150,12 +150,12 @@ func (c *Traces) Settings() (*TraceSettings, error) {
 }
 
 // otlpVariable returns the name and value of the variable for traces if it is set, otherwise of the general one.
-func otlpVariable[T comparable](what string, general, traces T) (name string, value T) {
+func otlpVariable[T comparable](suffix string, general, traces T) (name string, value T) {
 	var zero T
 	if traces != zero {
-		return "OTEL_EXPORTER_OTLP_TRACES_" + what, traces
+		return "OTEL_EXPORTER_OTLP_TRACES_" + suffix, traces
 	}
-	return "OTEL_EXPORTER_OTLP_" + what, general
+	return "OTEL_EXPORTER_OTLP_" + suffix, general
 }
 
 // endpointURL returns the URL that receives spans: TracesEndpoint as it is, or else Endpoint plus /v1/traces.

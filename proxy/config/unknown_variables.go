@@ -37,6 +37,7 @@ var exampleURLs = map[string]string{
 func (c *Config) checkUnknownVariables(env *environment, queueByPrefix map[string]string) {
 	allSettings := typesByName(ProcessVariables(), QueueVariables())
 	queueSettings := typesByName(QueueVariables())
+	// QUEUE_ORDERS_EU_ must be tried before QUEUE_ORDERS_, which would match too.
 	longestFirst := func(a, b string) int { return len(b) - len(a) }
 	queuePrefixes := slices.SortedFunc(maps.Keys(queueByPrefix), longestFirst)
 
@@ -46,11 +47,13 @@ func (c *Config) checkUnknownVariables(env *environment, queueByPrefix map[strin
 		if forOneQueue {
 			allowed = queueSettings
 		}
-		if allowed[setting] != nil || allowed[strings.TrimSuffix(setting, "_FILE")] != nil {
+		isAllowed := allowed[setting] != nil || allowed[strings.TrimSuffix(setting, "_FILE")] != nil
+		if isAllowed {
 			continue
 		}
 
-		if allSettings[setting] != nil {
+		isProcessSetting := allSettings[setting] != nil
+		if isProcessSetting {
 			env.problem(name, "%s applies to the whole process and cannot be set for one queue", setting)
 		} else if ownPrefix.MatchString(name) && !setByKubelet(name, env.vars[name]) {
 			c.warnf("%s is not a variable of this program%s", name, suggestName(setting, allSettings, queuePrefixes))

@@ -16,7 +16,8 @@ func (c *Config) hasLongWork() bool {
 // the same across restarts, because jobs outlive the process. It then consists of the host name, which a pod, container
 // or machine keeps, and SIDECAR_ADDR, which differs between the processes of one host.
 func (c *Config) Holder() dedup.Holder {
-	hasStableAddress := c.Hostname != "" && !strings.HasSuffix(c.SidecarAddr, ":0")
+	hasRandomPort := strings.HasSuffix(c.SidecarAddr, ":0")
+	hasStableAddress := c.Hostname != "" && !hasRandomPort
 	if c.hasLongWork() && hasStableAddress {
 		return dedup.NamedHolder(c.Hostname + " " + c.SidecarAddr)
 	}
@@ -57,8 +58,8 @@ func (q *Queue) WorkPrefetch() int {
 	return min(2*q.Forward.WorkConcurrency+workHeadroom, maxPrefetch)
 }
 
-// validateWork returns the conflicts between long work and the queue's other settings. sources is QUEUES.
-func (q *Queue) validateWork(sources Names) (problems errorList) {
+// validateWork returns the conflicts between long work (FORWARD_WORK_MAX) and the queue's other settings.
+func (q *Queue) validateWork(consumedQueues Names) (problems errorList) {
 	const maxWorkConcurrency = maxPrefetch / 2 // WorkPrefetch doubles it
 
 	if q.Forward.WorkMax >= q.Retry.MaxAge {
@@ -85,7 +86,7 @@ func (q *Queue) validateWork(sources Names) (problems errorList) {
 	}
 
 	workQueue := WorkQueueName(q.Name)
-	if slices.Contains(sources, workQueue) || q.DeadLetterQueue == workQueue {
+	if slices.Contains(consumedQueues, workQueue) || q.DeadLetterQueue == workQueue {
 		problems.addf("FORWARD_WORK_MAX: needs the queue %q for running jobs: "+
 			"remove that name from QUEUES and DEADLETTER_QUEUE", workQueue)
 	}

@@ -21,6 +21,7 @@ func Check(w http.ResponseWriter, r *http.Request, variable string, token secure
 	}
 
 	// With DNS rebinding, a web page reaches a loopback address under its own host name.
+	// A token keeps such a page out, so the host matters only if no token is set.
 	if token == "" && !isLoopbackHost(r.Host) {
 		return http.StatusForbidden, fmt.Errorf("the Host header %.255q is not a loopback name: "+
 			"use 127.0.0.1 or localhost, or set %s", r.Host, variable)
@@ -45,7 +46,7 @@ func hasToken(r *http.Request, token secure.Secret) bool {
 // isLoopbackHost reports whether a Host header, with or without a port, names localhost or a loopback address.
 func isLoopbackHost(hostPort string) bool {
 	host, _, err := net.SplitHostPort(hostPort)
-	if err != nil {
+	if err != nil { // no port; an IPv6 address is still in brackets
 		host = strings.TrimSuffix(strings.TrimPrefix(hostPort, "["), "]")
 	}
 	return config.IsLoopback(host)

@@ -46,9 +46,9 @@ func utf16Order(content []byte) binary.ByteOrder {
 	switch {
 	case len(content) < 2:
 		return nil
-	case content[0] == 0xff && content[1] == 0xfe, content[1] == 0:
+	case content[0] == 0xff && content[1] == 0xfe, content[1] == 0: // the mark FF FE, or the high byte second
 		return binary.LittleEndian
-	case content[0] == 0xfe && content[1] == 0xff, content[0] == 0:
+	case content[0] == 0xfe && content[1] == 0xff, content[0] == 0: // the mark FE FF, or the high byte first
 		return binary.BigEndian
 	}
 	return nil

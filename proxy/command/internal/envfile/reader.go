@@ -131,7 +131,7 @@ func (r *reader) readOtherLine(line string) error {
 	switch {
 	case comment.MatchString(line):
 		return nil
-	case bareName.MatchString(line): // Docker takes the value from the environment, which applies here anyway
+	case bareName.MatchString(line): // NAME without "=" is Docker's way to take the value from the environment
 		if kindOf(line) != notASetting && r.environ[line] == "" {
 			r.warn(lineNumber, line+" has no value, here or in the environment")
 		}
@@ -177,7 +177,8 @@ func (r *reader) readAssignment(value *valueScanner) error {
 		}
 	}
 
-	// Without export, the line itself does not show which syntax is meant. A part of the store's keys is never guessed.
+	// Without export, the line itself does not show which syntax is meant. Do not guess for a value that
+	// becomes part of the store's keys: a wrong guess would hide existing records.
 	syntaxGuessed := r.syntax == shellSyntax && !value.exported
 	if value.kind == keyPart && syntaxGuessed && !value.matchesSystemd(source) {
 		value.refuse("systemd and a shell read this differently, and the wrong value would hide existing records: " +
@@ -198,9 +199,10 @@ func (r *reader) assign(value *valueScanner) error {
 	}
 
 	text := value.text.String()
+	startsWithTypographicQuote := strings.IndexAny(text, "“„‘") == 0
 	if !utf8.ValidString(text) {
 		value.warn("the value is not UTF-8, and its bytes are used as they are: save the file as UTF-8")
-	} else if strings.IndexAny(text, "“„‘") == 0 {
+	} else if startsWithTypographicQuote {
 		value.warn("typographic quotes are part of the value: use straight ones")
 	}
 

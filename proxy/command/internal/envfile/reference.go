@@ -75,14 +75,15 @@ func (v *valueScanner) scanDollar() error {
 		return nil
 	}
 
-	conventional := upperCaseName && ref.braced
-	clearReference := setInFile || conventional
+	// In the shell's syntax, a clear reference was expanded above. In systemd's, it shows that the syntax is wrong.
+	bracedUpperCase := upperCaseName && ref.braced // as in ${HOME}
+	clearReference := setInFile || bracedUpperCase
 	if clearReference && v.kind != notASetting {
 		return errNotSystemd
 	}
 
-	startsWithName := upperCaseName && v.text.Len() == 0
-	if setInEnvironment || startsWithName {
+	valueStartsWithName := upperCaseName && v.text.Len() == 0
+	if setInEnvironment || valueStartsWithName {
 		v.warn(literalDollarWarning)
 	}
 	v.copyByte()
@@ -108,6 +109,7 @@ func (v *valueScanner) checkUnsupportedExpansion() {
 // value.
 func (v *valueScanner) expand(ref reference) {
 	if problem := v.reader.unreadable[ref.name]; problem != "" {
+		// The referenced variable may have inherited its problem. Do not repeat the prefix.
 		rootCause := strings.TrimPrefix(problem, dependsOnPrefix)
 		v.refuse(dependsOnPrefix + rootCause)
 		return

@@ -30,15 +30,15 @@ func (f File) SystemdDifferences(content []byte) (differences []string) {
 	}
 
 	for _, name := range slices.SortedFunc(maps.Keys(intended), byLineThenName) {
-		value, set := fromSystemd[name]
+		systemdValue, systemdSetsIt := fromSystemd[name]
 
 		var message string
 		switch {
-		case !utf8.ValidString(value):
+		case !utf8.ValidString(systemdValue):
 			message = "systemd refuses a file with a value that is not UTF-8: save it as UTF-8"
-		case kindOf(name) == notASetting || value == intended[name]:
+		case kindOf(name) == notASetting || systemdValue == intended[name]:
 			continue
-		case set:
+		case systemdSetsIt:
 			message = "systemd reads another value for " + name +
 				": write " + name + "='value', without export, comment or variables"
 		default:

@@ -49,6 +49,7 @@ const escapeLength = 2
 
 // scan reads the value into v.text, and consumes any comment after it.
 func (v *valueScanner) scan() error {
+	// In a path such as C:\certs\ca.pem, backslashes are not escapes.
 	isWindowsPath := strings.HasSuffix(v.name, "_FILE") && windowsPath.MatchString(v.input.rest)
 
 	for {
@@ -133,6 +134,7 @@ func (v *valueScanner) scanComment() (ended bool, err error) {
 		return true, nil
 	}
 
+	// A number, keyword or address never contains " #", and a closing quote shows where a value was meant to end.
 	isQuotedSetting := v.kind != notASetting && v.isWhollyQuoted()
 	if v.kind == fixedSyntax || isQuotedSetting {
 		return true, errNotSystemd
@@ -167,7 +169,8 @@ func (v *valueScanner) checkTextAfterQuote(afterBlank bool) error {
 	}
 
 	spansLines := v.input.line > v.startLine
-	if spansLines && !v.exported && !v.input.startsWith("#") {
+	commentFollows := v.input.startsWith("#")
+	if spansLines && !v.exported && !commentFollows {
 		return v.errorf("the quote is closed only within line %d: close it at the value's end", v.input.line)
 	}
 
@@ -230,7 +233,7 @@ func (v *valueScanner) scanQuotedEscape() {
 
 	escaped := escape[1:]
 	switch {
-	case strings.ContainsAny(escaped, "\"\\`$"):
+	case strings.ContainsAny(escaped, "\"\\`$"): // the characters that are special within double quotes
 		v.text.WriteString(escaped)
 	case separatesHeaders && v.reader.syntax == shellSyntax:
 		v.text.WriteByte('\n')

@@ -27,14 +27,17 @@ func (r *reader) readWindows(line string) *valueScanner {
 		// Groups 1 and 2 are those of set "NAME=value", groups 3 and 4 those of set NAME=value.
 		name := cmp.Or(match[1], match[3])
 		value := r.newValueScanner(name)
-		value.readCmd(match[2], match[4])
+		quotedText := match[2]
+		plainText := match[4]
+		value.readCmd(quotedText, plainText)
 		return value
 	}
 
 	match := powerShellSet.FindStringSubmatch(line)
 	name := match[1]
 	value := r.newValueScanner(name)
-	value.readPowerShell(match[2])
+	rightSide := match[2]
+	value.readPowerShell(rightSide)
 	return value
 }
 
