@@ -56,13 +56,13 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer stopWatch()
 
 	// On return, the features finish first, then the limiter stops, and then the handlers finish.
-	var features sync.WaitGroup
+	var runningFeatures sync.WaitGroup
 	defer q.source.Handlers.Wait()
 	defer q.loop.Limiter.Stop()
-	defer features.Wait()
+	defer runningFeatures.Wait()
 
 	for _, f := range *q.features {
-		features.Go(func() { f.Run(abortCtx, drainCtx) })
+		runningFeatures.Go(func() { f.Run(abortCtx, drainCtx) })
 	}
 	q.loop.Run(abortCtx, drainCtx, q.source)
 }
@@ -91,7 +91,7 @@ func (q *Queue) OfferReports(baseURL string) *jobs.Tracker {
 	}
 
 	q.longWork.ReportBase = baseURL + jobs.ReportPath
-	return q.longWork.Jobs
+	return q.longWork.Tracker
 }
 
 // Jobs lists the running jobs of this process, oldest first.
@@ -100,7 +100,7 @@ func (q *Queue) Jobs() []status.Job {
 		return nil
 	}
 
-	running := q.longWork.Jobs.List()
+	running := q.longWork.Tracker.List()
 	for i := range running {
 		running[i].ID = ShortID(running[i].ID)
 	}
@@ -115,7 +115,7 @@ func (q *Queue) WaitJobs(ctx context.Context) error {
 	}
 
 	// After a restart, the tracker first has to find the jobs that are still running.
-	tracker := q.longWork.Jobs
+	tracker := q.longWork.Tracker
 	if err := tracker.AwaitKnown(ctx); err != nil {
 		return err
 	}

@@ -39,11 +39,12 @@ func (q *Queue) Status() status.Queue {
 		SetAside: q.source.Oversized.Count(),
 	}
 	if len(requests) > 0 {
-		s.Oldest = &requests[0].Since
+		s.Oldest = &requests[0].Since // the list is sorted oldest first
 	}
 
 	memory := q.source.Oversized.State.Status()
-	if !memory.Up && len(s.Paused) == 0 {
+	waitsForMemory := !memory.Up && len(s.Paused) == 0 // a paused queue waits for its resume instead
+	if waitsForMemory {
 		s.Memory = &memory
 	}
 

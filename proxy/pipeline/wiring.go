@@ -137,7 +137,7 @@ func (w *wiring) addOutageWatch() {
 	if !canProbe {
 		return
 	}
-	if w.shared.probeTests == nil {
+	if w.shared.probeTests == nil { // the first queue creates the semaphore for all queues
 		w.shared.probeTests = make(wait.Semaphore, maxConcurrentProbeTests)
 	}
 

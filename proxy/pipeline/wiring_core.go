@@ -28,7 +28,8 @@ func (w *wiring) addCore() {
 
 	w.memory = w.shared.Memory
 	if w.memory == nil {
-		w.memory = broker.NewMemory(math.MaxInt64, 1) // no limit
+		const noLimit, anyPrefetch = math.MaxInt64, 1
+		w.memory = broker.NewMemory(noLimit, anyPrefetch)
 	}
 
 	// The limiter is built below, before the telemetry first calls this function.
@@ -137,7 +138,8 @@ func (w *wiring) newOversizedTracker() *oversized.Tracker {
 	}
 }
 
-// newDeliverer returns a deliverer without features. They replace its Handler and Outages, and set its Resolver.
+// newDeliverer returns a deliverer without features. Features later replace its Handler and Outages, and set its
+// Resolver.
 func (w *wiring) newDeliverer() *delivery.Deliverer {
 	memoBase := id.MemoBase(w.cfg.Dedup.Prefix, w.cfg.Dedup.Consumer)
 	completer := &delivery.Completer{

@@ -58,10 +58,10 @@ func (b *batch) add(e *entry) bool {
 
 	b.entries = append(b.entries, e)
 	if len(b.entries) == 1 {
-		b.flushTimer.Reset(flushDelay)
+		b.flushTimer.Reset(flushDelay) // the delay runs from the first entry
 	}
 
-	b.countDownLocked()
+	b.decrementPendingLocked()
 	return true
 }
 
@@ -70,11 +70,11 @@ func (b *batch) dropOut() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	b.countDownLocked()
+	b.decrementPendingLocked()
 }
 
-// countDownLocked notes that one entry is no longer pending. The last entry completes the batch.
-func (b *batch) countDownLocked() {
+// decrementPendingLocked notes that one entry is no longer pending. The last entry completes the batch.
+func (b *batch) decrementPendingLocked() {
 	b.pending--
 	if b.pending == 0 {
 		close(b.complete)
@@ -151,19 +151,20 @@ func (b *batch) send(abortCtx context.Context, entries []*entry) {
 		e.cause = cause
 	}
 
-	summary, index := resultForBrake(overall, results)
-	if !isDone(summary) {
-		h.serviceHealthy.Store(false)
+	representative, index := resultForBrake(overall, results)
+	if !isDone(representative) {
+		h.serviceHealthy.Store(false) // messages are sent alone until a message succeeds
 	}
-	if !cause.IsOutage() {
-		if shouldShrink(summary, results) {
+	if !cause.IsOutage() { // an outage says nothing about the batch's size or its messages
+		if shouldShrink(representative, results) {
 			h.limit.halve(len(results))
 		}
-		h.Limiter.RecordResponseTo(requests[index].Message.Shape, summary, began)
+		h.Limiter.RecordResponseTo(requests[index].Message.Shape, representative, began)
 	}
 
-	if errors.Is(results[0].Err, batchcodec.ErrRefused) {
-		b.logRefusal(summary.Status, len(entries))
+	batchRefused := errors.Is(results[0].Err, batchcodec.ErrRefused) // a refusal is the same for every message
+	if batchRefused {
+		b.logRefusal(representative.Status, len(entries))
 	}
 }
 
@@ -208,8 +209,8 @@ func resultForBrake(overall forward.Result, results []forward.Result) (result fo
 }
 
 // shouldShrink reports whether a batch of several messages has reached the service and mostly failed.
-func shouldShrink(summary forward.Result, results []forward.Result) bool {
-	return len(results) > 1 && mostlyFailed(results) && summary.Outcome != forward.Unreachable
+func shouldShrink(representative forward.Result, results []forward.Result) bool {
+	return len(results) > 1 && mostlyFailed(results) && representative.Outcome != forward.Unreachable
 }
 
 func isDone(result forward.Result) bool { return result.Outcome == forward.Done }

@@ -74,7 +74,7 @@ func New(opts Options, plain service.Transport, metrics promauto.Factory) *Handl
 		limit: sizeLimit{
 			maximum:     settings.Batch,
 			current:     settings.Batch,
-			slowRequest: settings.Timeout / 2,
+			slowRequest: settings.Timeout / 2, // slower requests are too near the timeout for batches to grow
 		},
 	}
 
@@ -117,8 +117,8 @@ func entrySize(m *message.Message) int {
 
 // acquireForFirst waits for a worker slot for the first entry of a wait list, and removes the entry from the list.
 //
-// If other entries can join the first, it starts a batch, which owns the worker slot, and returns the entry itself as
-// its delivery.Slot. Otherwise it returns the worker slot, and the message is sent alone.
+// If other entries can join the first, a batch starts and owns the worker slot. The returned Slot is then the first
+// entry. Otherwise the worker slot itself is returned, and the message is sent alone.
 func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince time.Time) (delivery.Slot, error) {
 	ctx, cancel := h.slotWaitContext(first.attempt, waitingSince)
 	defer cancel()
@@ -129,7 +129,8 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 		return nil, err
 	}
 
-	if waiting == &h.alone || h.sendsSingly() {
+	mustGoAlone := waiting == &h.alone || h.sendsAllAlone()
+	if mustGoAlone {
 		waiting.remove(first)
 		return &slot, nil
 	}
@@ -138,7 +139,7 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 	formed := waiting.formBatch(first, h.limit.get(), func(size int) *batch {
 		return newBatch(h, slot, size)
 	})
-	if formed == nil {
+	if formed == nil { // no other entry has joined
 		return &slot, nil
 	}
 
@@ -159,9 +160,9 @@ func (h *Handler) slotWaitContext(a *delivery.Attempt, waitingSince time.Time) (
 	return context.WithTimeoutCause(a.DrainCtx, max(untilOverdue, restOfMinimumWait), flow.ErrHeldTooLong)
 }
 
-// sendsSingly reports whether all messages are sent alone at present. That keeps a wrong setting, a bad release or an
+// sendsAllAlone reports whether all messages are sent alone at present. That keeps a wrong setting, a bad release or an
 // outage from affecting many messages.
-func (h *Handler) sendsSingly() bool {
+func (h *Handler) sendsAllAlone() bool {
 	return !h.serviceHealthy.Load() || !h.Limiter.AtFullSpeed()
 }
 
@@ -187,13 +188,14 @@ func (h *Handler) AddStatus(s *status.Queue) {
 		Limit:    h.Cfg.Forward.Batch,
 		Requests: h.transport.requests.Load(),
 		Messages: h.transport.messages.Load(),
-		Singly:   h.sendsSingly(),
+		Singly:   h.sendsAllAlone(),
 	}
 	if limit := h.limit.get(); limit < s.Batches.Limit {
 		s.Batches.LoweredTo = limit
 	}
 
-	// A service that has never succeeded may not understand batches. Add that to the brake's hint.
+	// A service that has never succeeded may not understand batches. Say so in the brake's hint, unless the hint is
+	// already about batches.
 	brakedFromStart := s.Brake != nil && !h.everSucceeded.Load()
 	if brakedFromStart && s.Brake.Hint != batchcodec.NotListedRemedy {
 		brake := *s.Brake

@@ -30,7 +30,7 @@ type entry struct {
 	element *list.Element
 	batch   *batch // nil while the entry waits, and if its message is sent alone
 
-	decided bool // the entry has been offered to its batch, or has dropped out
+	leftPending bool // the entry has been offered to its batch, or has dropped out
 
 	// From batch.add until the next wake, the batch's goroutine owns these fields and the attempt:
 	request *forward.Request
@@ -58,8 +58,8 @@ func (e *entry) AcquireSlot(waitingSince time.Time) (delivery.Slot, error) {
 	return e.handler.acquireForFirst(waiting, e, waitingSince)
 }
 
-// Act sends a claimed message in its batch, if it has one. It leaves every other case to the plain attempt. It
-// implements delivery.Work.
+// Act sends a claimed message in its batch. A decision that needs no request, or a message without a batch, is left to
+// the plain attempt. Act implements delivery.Work.
 func (e *entry) Act(decision delivery.Decision) message.Next {
 	a := e.attempt
 
@@ -96,19 +96,19 @@ func mayFailBatch(record *dedup.Record) bool {
 func (e *entry) sendInBatch() message.Next {
 	request, err := e.attempt.Sender.NewRequest()
 	if err != nil {
-		e.RecordFailure(flow.Failure{})
+		e.RecordFailure(flow.Failure{}) // only turns batching off, so it needs no details
 		e.Release()
 		return e.attempt.Recorder.RecordAnswer(forward.Result{Outcome: forward.Reject, Err: err})
 	}
 
 	e.request = request
-	e.decided = true
+	e.leftPending = true
 	added := e.batch.add(e)
-	if !added {
+	if !added { // the batch was flushed without this entry
 		return e.retryAlone()
 	}
 
-	<-e.wake
+	<-e.wake // the batch has now either sent the entry or left it out
 	if !e.sent {
 		return e.retryAlone()
 	}
@@ -142,8 +142,8 @@ func (*entry) AfterInconclusiveLookup(retryLater message.Next) message.Next { re
 
 // Release drops out of the batch, if the batch still expects this entry. It implements delivery.Work and delivery.Slot.
 func (e *entry) Release() {
-	if e.batch != nil && !e.decided {
-		e.decided = true
+	if e.batch != nil && !e.leftPending {
+		e.leftPending = true
 		e.batch.dropOut()
 	}
 }

@@ -50,11 +50,11 @@ func (l *waitList) remove(e *entry) {
 }
 
 // formBatch removes the first entry from the list, together with as many of the following entries as fit into a batch.
-// It assigns them to a batch made by create, and wakes them. It returns nil if no entry joins the first.
+// These entries are assigned to a batch made by create. If no entry joins the first, formBatch returns nil.
 func (l *waitList) formBatch(first *entry, maxEntries int, create func(size int) *batch) *batch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	defer l.wakeFirstLocked() // the first of those that remain
+	defer l.wakeFirstLocked() // on return, another entry heads the list
 
 	size := l.batchSizeLocked(first, maxEntries)
 	l.entries.Remove(first.element)

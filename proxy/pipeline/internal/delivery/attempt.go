@@ -24,11 +24,11 @@ type Attempt struct {
 	Sender   Sender
 	Recorder Recorder
 
-	deliverer *Deliverer
-	work      Work
-	slot      Slot // points to ownSlot, unless the work has provided another slot
-	ownSlot   flow.Slot
-	locked    bool // the attempt holds the duplicate lock of its message
+	deliverer          *Deliverer
+	work               Work
+	slot               Slot // points to ownSlot, unless the work has provided another slot
+	ownSlot            flow.Slot
+	holdsDuplicateLock bool
 }
 
 // newAttempt returns an attempt that holds nothing yet.
@@ -70,7 +70,7 @@ func (a *Attempt) Run(work Work) message.Next {
 		return a.Recorder.deadLetterMissingID()
 	}
 
-	d.prepareRescue(a.AbortCtx, m)
+	d.prepareRescue(a.AbortCtx, m) // in case a shutdown interrupts a message that can expire
 	if !hasID {
 		return a.Sender.sendUnclaimed()
 	}
@@ -95,7 +95,7 @@ func (a *Attempt) acquireLockAndSlot() error {
 		if err := a.deliverer.locks.lock(a.DrainCtx, m); err != nil {
 			return err
 		}
-		a.locked = true
+		a.holdsDuplicateLock = true
 	}
 
 	// A message that has waited for nothing else has been waiting for its slot since it was received.
@@ -103,7 +103,7 @@ func (a *Attempt) acquireLockAndSlot() error {
 	if !m.IsEntering() {
 		waitingSince = time.Now()
 	}
-	defer m.MarkEntered()
+	defer m.MarkEntered() // after this wait, the consumer may start another delivery
 
 	slot, err := a.work.AcquireSlot(waitingSince)
 	if err != nil {
@@ -136,7 +136,7 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	case StepConflict:
 		return a.Recorder.deadLetterConflict(decision.Reason)
 	case StepDeadLetter:
-		return a.Recorder.deadLetter(decision.Reason, nil)
+		return a.Recorder.deadLetter(decision.Reason, nil) // no result: nothing was POSTed
 	default: // StepWait: another holder has the claim, or the retry is not due
 		d.Telemetry.DuplicateWaits(a.Message, a.Claim)
 		return retry.AsDuplicate(d.Cfg, a.Message, a.Claim)
@@ -149,7 +149,7 @@ func (a *Attempt) rules() rules {
 
 	r := rulesOf(d.Cfg)
 	r.redriven = d.Resolver.Provisional() && a.Message.RedrivenInDoubt() && d.Cfg.Dedup.Mode != dedup.ModeObserve
-	r.notDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
+	r.foundNotDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
 	r.cause = a.Sender.cause
 	return r
 }
@@ -173,7 +173,7 @@ func (a *Attempt) close() {
 	a.releaseSlots()
 	dropLease(a.Claim.Lease)
 
-	if a.locked {
+	if a.holdsDuplicateLock {
 		a.deliverer.locks.unlock(a.Message.Key)
 	}
 }

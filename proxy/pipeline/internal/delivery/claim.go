@@ -19,7 +19,7 @@ const (
 	claimsPerWarning = 10
 )
 
-var errUnclaimed = errors.New("the store is down, and the queue continues without it")
+var errContinueUnclaimed = errors.New("the store is down, and the queue continues without it")
 
 // Deadline returns how long after a claim no other POST may begin, even if this process dies. With long work it
 // includes FORWARD_SILENCE, because nothing is written to the store when the service accepts a job.
@@ -52,7 +52,7 @@ func (c *claimer) claimAndAct() message.Next {
 	}
 
 	observeOnly := a.deliverer.Cfg.Dedup.Mode == dedup.ModeObserve
-	if observeOnly && !m.Job.Following {
+	if observeOnly && !m.Job.Following { // a message that follows a job waits for that job's outcome instead
 		return a.Sender.sendDespiteVerdict()
 	}
 	return a.work.Act(decision)
@@ -64,11 +64,12 @@ func (c *claimer) afterFailedClaim(err error) message.Next {
 	d := a.deliverer
 
 	switch {
-	case errors.Is(err, errUnclaimed):
+	case errors.Is(err, errContinueUnclaimed):
 		return a.Sender.sendUnclaimed()
-	case errors.Is(err, dedup.ErrForeignRecord):
+	case errors.Is(err, dedup.ErrForeignRecord): // the key holds another program's data
 		d.Log.Warn("a message cannot be claimed", "id", a.Message.LogID(), "error", err.Error())
-		d.Telemetry.Failures.Add(a.Message, 0, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
+		const attempts = 0 // nothing was sent, so there is no response either
+		d.Telemetry.Failures.Add(a.Message, attempts, failure.Failure{Kind: failure.ForeignKey}, nil, retry.ForeignKeyDelay)
 		return message.Wait(retry.ForeignKeyDelay)
 	default:
 		return a.Sender.afterNotAdmitted(err)
@@ -79,36 +80,36 @@ func (c *claimer) afterFailedClaim(err error) message.Next {
 // token, so that the store recognises a claim whose reply was lost. It also claims again if a granted claim has become
 // too old for a POST.
 //
-// The error is errUnclaimed, dedup.ErrForeignRecord, flow.ErrHeldBack, errPostponed or the cause of DrainCtx. After an
-// error no lease is held.
+// The error is errContinueUnclaimed, dedup.ErrForeignRecord, flow.ErrHeldBack, errPostponed or the cause of DrainCtx.
+// After an error no lease is held.
 func (c *claimer) claim() (Decision, error) {
 	a := c.attempt
 	records := a.deliverer.Records
 	request := c.request()
-	held := a.Claim.Lease // the latest granted lease; nil at first, unless a lookup came before
+	heldLease := a.Claim.Lease // the latest granted lease; nil at first, unless a lookup came before
 
 	if records.Optional && !records.Gate.IsOpen() {
-		dropLease(held)
-		return Decision{}, errUnclaimed
+		dropLease(heldLease)
+		return Decision{}, errContinueUnclaimed
 	}
 
 	for claims := 1; ; claims++ {
 		decision, claimErr := c.claimOnce(request)
 		if a.Claim.Lease != nil {
-			held = a.Claim.Lease
+			heldLease = a.Claim.Lease
 		}
 		if claimErr != nil {
-			if err := c.awaitStore(claimErr, held); err != nil {
+			if err := c.awaitStore(claimErr, heldLease); err != nil {
 				return Decision{}, err
 			}
 			continue
 		}
 
 		if foundUnfinishedWork(a.Claim) {
-			a.Message.MarkBegun()
+			a.Message.MarkBegun() // the message must no longer expire
 		}
-		if err := c.admit(decision.Step, held); err != nil {
-			c.abandon(held, nil)
+		if err := c.admit(decision.Step, heldLease); err != nil {
+			c.abandon(heldLease, nil) // no claim error: the store has answered
 			return Decision{}, err
 		}
 
@@ -156,19 +157,19 @@ func (c *claimer) claimOnce(request dedup.ClaimRequest) (Decision, error) {
 
 	pastLastAttempt := countedAttempts(a.Claim.Record) > rules.retry.MaxAttempts
 	if decision.Step == StepDeadLetter && pastLastAttempt {
-		return c.decideWithExtraAttempt(rules)
+		return c.decideWithExtraAttempt(rules) // the store may hold a grant of one more attempt
 	}
 	return decision, nil
 }
 
 // awaitStore handles a claim that failed with claimErr, usually by waiting until the store is up again. It returns nil
-// if the caller should claim again. Otherwise it gives up the held lease, which may be nil.
-func (c *claimer) awaitStore(claimErr error, held *dedup.Lease) error {
+// if the caller should claim again. Otherwise it gives up heldLease, which may be nil.
+func (c *claimer) awaitStore(claimErr error, heldLease *dedup.Lease) error {
 	a := c.attempt
 	records := a.deliverer.Records
 
-	if errors.Is(claimErr, dedup.ErrForeignRecord) {
-		dropLease(held)
+	if errors.Is(claimErr, dedup.ErrForeignRecord) { // the store is up, and only this key is unusable
+		dropLease(heldLease)
 		return claimErr
 	}
 
@@ -176,8 +177,8 @@ func (c *claimer) awaitStore(claimErr error, held *dedup.Lease) error {
 	if storeFailed {
 		records.Gate.Close(claimErr)
 		if records.Optional && a.DrainCtx.Err() == nil {
-			dropLease(held)
-			return errUnclaimed
+			dropLease(heldLease)
+			return errContinueUnclaimed
 		}
 
 		endWait := a.deliverer.Waits.Begin(a.Message)
@@ -186,22 +187,22 @@ func (c *claimer) awaitStore(claimErr error, held *dedup.Lease) error {
 	}
 
 	if a.DrainCtx.Err() != nil {
-		c.abandon(held, claimErr)
+		c.abandon(heldLease, claimErr)
 		return context.Cause(a.DrainCtx)
 	}
 	return nil
 }
 
 // admit waits until the step that follows a claim may start. It fails if the queue is draining, or if the step needs
-// a request that must not be sent now. held is the latest granted lease, or nil.
-func (c *claimer) admit(step Step, held *dedup.Lease) error {
+// a request that must not be sent now. heldLease is the latest granted lease, or nil.
+func (c *claimer) admit(step Step, heldLease *dedup.Lease) error {
 	a := c.attempt
 	if a.DrainCtx.Err() != nil {
 		return context.Cause(a.DrainCtx)
 	}
 
 	if a.Claim.Lease == nil {
-		dropLease(held) // the latest claim was refused, so the record is no longer ours
+		dropLease(heldLease) // the latest claim was refused, so the record is no longer ours
 	}
 
 	switch step {
@@ -219,14 +220,14 @@ func (c *claimer) admit(step Step, held *dedup.Lease) error {
 }
 
 // abandon releases a claim that is no longer needed. If no lease is held but the claim failed with claimErr, the store
-// may have granted it all the same, so it is released by its token.
-func (c *claimer) abandon(held *dedup.Lease, claimErr error) {
+// may have granted the claim all the same. Such a claim is released by its token.
+func (c *claimer) abandon(heldLease *dedup.Lease, claimErr error) {
 	a := c.attempt
 	records := a.deliverer.Records
 
 	switch {
-	case held != nil:
-		records.release(a.AbortCtx, held)
+	case heldLease != nil:
+		records.release(a.AbortCtx, heldLease)
 	case claimErr != nil:
 		records.releaseUnanswered(a.Message, c.request())
 	}

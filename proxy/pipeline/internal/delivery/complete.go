@@ -14,8 +14,8 @@ import (
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// maxLateSuccesses limits how many successes of a queue wait for the store to come back.
-const maxLateSuccesses = 10_000
+// maxUnrecordedSuccesses limits how many successes of a queue wait for the store to come back.
+const maxUnrecordedSuccesses = 10_000
 
 // Completer ends the deliveries of one queue. It records successes, and settles every delivery (settle.go).
 type Completer struct {
@@ -29,7 +29,7 @@ type Completer struct {
 	// BeforeClear, if not nil, is called ClearDelay before a dead record is deleted. If it fails, the record stays.
 	BeforeClear func(ctx context.Context, key string, fingerprint id.Fingerprint, deadLetter *message.DeadLetter) error
 
-	lateSuccesses atomic.Int64 // successes without a claim that are not recorded yet
+	unrecordedSuccesses atomic.Int64 // successes without a claim that are not recorded yet
 }
 
 // recordAndAck records a success and only then acks, so that a crash in between causes a duplicate that is recognised,
@@ -44,7 +44,7 @@ func (c *Completer) recordAndAck(a *Attempt, status int) {
 		return
 	}
 
-	c.Handlers.enter() // finishSuccess leaves
+	c.Handlers.enter() // a pause or a shutdown now waits until finishSuccess has run
 	c.Records.Store.SucceedThen(a.Claim.Lease, status, m.Fingerprint, message.RecordTimeout, func(err error) {
 		// This runs in a goroutine of the store, which must not block on retries, or on a log whose reader has stalled.
 		mayBlock := err != nil || c.Log.Enabled(a.AbortCtx, slog.LevelDebug)
@@ -72,7 +72,8 @@ func (c *Completer) finishSuccess(a *Attempt, status int, writeErr error) {
 		mayRetry := c.awaitNextWrite(a.AbortCtx, writeErr, &delays)
 
 		mustAckNow := !mayRetry || a.Claim.Lease.Left() <= 0
-		if mustAckNow && outcome != message.Unrecorded {
+		alreadyAcked := outcome == message.Unrecorded
+		if mustAckNow && !alreadyAcked {
 			outcome = message.Unrecorded
 			c.ackUnrecorded(m, writeErr)
 		}
@@ -116,7 +117,7 @@ func (c *Completer) ackUnrecorded(m *message.Message, writeErr error) {
 func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 	m := a.Message
 	c.CountSuccess(m.Key)
-	if m.Key != "" {
+	if m.Key != "" { // a message without an ID has no record
 		c.recordLate(a.AbortCtx, m.Key, m.Fingerprint, status)
 	}
 
@@ -124,18 +125,18 @@ func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 	c.settle(m, message.Ack(message.Done))
 }
 
-// recordLate records a success in the background, as soon as the store is up. Successes beyond maxLateSuccesses, and
+// recordLate records a success in the background, as soon as the store is up. Successes beyond maxUnrecordedSuccesses, and
 // those still pending at shutdown, stay unrecorded.
 func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint id.Fingerprint, status int) {
-	pending := c.lateSuccesses.Add(1)
-	if pending > maxLateSuccesses {
-		c.lateSuccesses.Add(-1)
+	pending := c.unrecordedSuccesses.Add(1)
+	if pending > maxUnrecordedSuccesses {
+		c.unrecordedSuccesses.Add(-1)
 		c.Telemetry.CountUnrecorded()
 		return
 	}
 
 	c.Handlers.Go(func() {
-		defer c.lateSuccesses.Add(-1)
+		defer c.unrecordedSuccesses.Add(-1)
 
 		delays := message.StoreBackoff()
 		for {

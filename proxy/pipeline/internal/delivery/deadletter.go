@@ -28,7 +28,7 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 
 	outcomeUnknown := result != nil && result.Outcome == forward.Unknown
 	deadLetter := r.newDeadLetter(reason, result)
-	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown
+	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
@@ -109,7 +109,7 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 		return retry.AfterLookup(d.Cfg, a.Message)
 	}
 
-	if !dead.FromOwnJob {
+	if !dead.FromOwnJob { // the delivery that started the job is no duplicate
 		d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
 	}
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
@@ -139,7 +139,7 @@ func (r *Recorder) replaceDeadWithDone() message.Next {
 }
 
 // deadLetterConflict dead-letters a message whose ID was already used with a different body. The record belongs to the
-// other message, and stays as it is.
+// earlier message, and stays as it is.
 func (r *Recorder) deadLetterConflict(reason dedup.Reason) message.Next {
 	a := r.attempt
 	d := a.deliverer

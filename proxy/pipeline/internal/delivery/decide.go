@@ -61,8 +61,8 @@ type rules struct {
 	longWork   bool
 
 	// Facts about one claim, set only with a provisional resolver:
-	redriven bool // the message is a redriven dead letter, whose record of an unknown outcome may have expired
-	notDone  bool // the resolver has found the work not done
+	redriven     bool // the message is a redriven dead letter, whose record of an unknown outcome may have expired
+	foundNotDone bool // the resolver has found the work not done
 
 	cause Cause // how Outages has explained the answer
 }
@@ -109,12 +109,12 @@ func decideClaim(claim dedup.Claim, r rules) Decision {
 // it, so that a message that crashes the process is not retried forever.
 func decideGranted(record dedup.Record, r rules) Decision {
 	mayBeDone := record.EverUnknown || r.redriven
-	if mayBeDone && r.onUnknown.Asks() && !r.notDone {
+	if mayBeDone && r.onUnknown.Asks() && !r.foundNotDone {
 		return Decision{Step: StepLookup}
 	}
 
 	repeatForbidden := record.Unknown > 0 && r.onUnknown == forward.UnknownDeadLetter
-	tooManyUnknown := record.Unknown > r.unknownMax && !r.notDone
+	tooManyUnknown := record.Unknown > r.unknownMax && !r.foundNotDone // "not done" leaves no outcome in doubt
 	if repeatForbidden || tooManyUnknown {
 		return deadLetterFor(dedup.ReasonUnknownOutcome)
 	}
@@ -128,7 +128,7 @@ func decideGranted(record dedup.Record, r rules) Decision {
 // givesUpSilentJob reports whether a claim has taken over a job that stopped reporting, and the limits forbid another
 // POST. Such a job ends as a timeout does in decideUnknown. planned is the step that decideGranted has chosen.
 func givesUpSilentJob(claim dedup.Claim, planned Step, r rules) bool {
-	if planned == StepLookup {
+	if planned == StepLookup { // a resolver is asked even past the limits
 		return false
 	}
 
@@ -174,7 +174,9 @@ func decideDeferred(record dedup.Record, requestedDelay time.Duration, tooOld bo
 		decision.Delay.Requested = true
 		return decision
 	}
-	return retryAfter(dedup.WaitDeferred, r.retry.Backoff.Step(record.Deferred+1))
+
+	deferrals := record.Deferred + 1 // the record does not count this deferral yet
+	return retryAfter(dedup.WaitDeferred, r.retry.Backoff.Step(deferrals))
 }
 
 // decideFailed decides what follows a failed POST: a retry, unless the message is out of attempts or too old.

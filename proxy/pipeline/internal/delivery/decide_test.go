@@ -133,7 +133,7 @@ func TestNotDoneHoldsForOneClaim(t *testing.T) {
 		"a redrive in between":      {&dedup.Record{Attempts: 4, FirstClaimed: time.Unix(1, 0)}, StepLookup},
 	} {
 		rec := dedup.Record{Attempts: 4, Unknown: 3, EverUnknown: true}
-		r := rules{retry: config.Retry{MaxAttempts: 4}, onUnknown: forward.UnknownTable, notDone: isSameClaim(c.looked, &rec)}
+		r := rules{retry: config.Retry{MaxAttempts: 4}, onUnknown: forward.UnknownTable, foundNotDone: isSameClaim(c.looked, &rec)}
 		if got := decideGranted(rec, r).Step; got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

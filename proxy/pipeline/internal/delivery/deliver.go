@@ -45,8 +45,8 @@ type Deliverer struct {
 	Outages     Outages
 	Completer   *Completer
 
-	locks      duplicateLocks
-	preparedAt atomic.Int64 // Unix time at which prepareRescue last declared its queues
+	locks            duplicateLocks
+	rescuePreparedAt atomic.Int64 // Unix time at which prepareRescue last declared its queues
 }
 
 // Deliver makes attempts at one delivery until it can be settled, and settles it. Once drainCtx has ended, it starts
@@ -68,7 +68,7 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 			next = d.Waits.Wait(drainCtx, m, next)
 		}
 	}
-	m.MarkEntered()
+	m.MarkEntered() // lets the consumer start another delivery, if no attempt has done so
 
 	if next.Kind == message.KindRequeue {
 		held := m.Position.Hold(drainCtx, m, arrival)
@@ -157,7 +157,7 @@ func (d *Deliverer) publishPendingDeadLetter(
 	drainCtx context.Context, m *message.Message, pending *message.DeadLetter,
 ) message.Next {
 	m.Position.Leave()
-	m.MarkBegun()
+	m.MarkBegun() // the message must not expire before its dead letter is published
 
 	d.hashMissingID(m)
 	if m.Key == "" {

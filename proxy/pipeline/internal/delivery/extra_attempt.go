@@ -19,8 +19,8 @@ func (s *Sender) setCause(cause Cause) {
 	a := s.attempt
 	s.cause = cause
 
-	strangerUsedAttempt := cause == CauseStranger && a.Claim.Lease != nil && !s.IsExempt()
-	if !strangerUsedAttempt {
+	pageUsedUpAttempt := cause == CauseStranger && a.Claim.Lease != nil && !s.IsExempt()
+	if !pageUsedUpAttempt {
 		return
 	}
 
@@ -38,8 +38,8 @@ func (c *claimer) grantExtraAttempt() {
 	nextAttempt := attemptName(a.Claim.Record, countedAttempts(a.Claim.Record)+1)
 
 	_, err := d.Records.write(a.AbortCtx, func(ctx context.Context) (dedup.Settlement, error) {
-		err := d.Memos.Put(ctx, extraAttemptMemo(a.Message.Key), nextAttempt, d.Cfg.Dedup.Retention)
-		return dedup.Applied, err
+		err := d.Memos.Put(ctx, extraAttemptMemoName(a.Message.Key), nextAttempt, d.Cfg.Dedup.Retention)
+		return dedup.Applied, err // write expects a settlement, but a memo has no lease to lose
 	})
 	if err != nil {
 		d.Log.Debug("an extra attempt could not be recorded", "id", a.Message.LogID(), "error", err.Error())
@@ -54,7 +54,7 @@ func (c *claimer) decideWithExtraAttempt(r rules) (Decision, error) {
 	ctx, cancel := message.RecordContext()
 	defer cancel()
 
-	memos, err := a.deliverer.Memos.Read(ctx, extraAttemptMemo(a.Message.Key))
+	memos, err := a.deliverer.Memos.Read(ctx, extraAttemptMemoName(a.Message.Key))
 	if err != nil {
 		return Decision{}, err
 	}
@@ -67,8 +67,8 @@ func (c *claimer) decideWithExtraAttempt(r rules) (Decision, error) {
 	return decideClaim(a.Claim, r), nil
 }
 
-// extraAttemptMemo returns the name of the memo that grants an extra attempt to the record with this key.
-func extraAttemptMemo(key string) string {
+// extraAttemptMemoName returns the name of the memo that grants an extra attempt to the record with this key.
+func extraAttemptMemoName(key string) string {
 	return fmt.Sprintf("extra:%.16x", sha256.Sum256([]byte(key)))
 }
 

@@ -42,10 +42,10 @@ func (d *Deliverer) returnToBroker(drainCtx context.Context, m *message.Message)
 	moved := false
 
 	switch {
-	case m.Expiry == message.ExpiryBegun:
+	case m.Expiry == message.ExpiryBegun: // work has begun on a message that can expire
 		moved = d.rescueFromExpiry(m, interruption)
 	case d.shouldMove(m, interruption):
-		ctx, cancel := finalContext()
+		ctx, cancel := finalPublishContext()
 		defer cancel()
 		moved = d.Waits.Move(ctx, m, config.ReturnStep)
 	}
@@ -62,7 +62,7 @@ func (d *Deliverer) shouldMove(m *message.Message, interruption error) bool {
 		return false // the broker has already taken the delivery back
 	}
 	if errors.Is(interruption, message.ErrConsumerTimeout) {
-		return true
+		return true // a delivery that has waited this long leaves through a wait queue
 	}
 
 	nearDeliveryLimit := broker.DeliveryCount(m.Delivery) >= d.Guard.Verdict().Source.ReturnsLimit()
@@ -71,8 +71,10 @@ func (d *Deliverer) shouldMove(m *message.Message, interruption error) bool {
 }
 
 // rescueFromExpiry copies an unfinished message to a wait queue, because the broker deletes a requeued message that
-// has expired. It does so even if the session has ended: the original may already be deleted. Where the message can
-// still expire, it also writes a backup to the dead-letter queue. It reports whether the wait queue has the copy.
+// has expired. The copy is made even if the session has ended: the original may already be deleted.
+//
+// A message that can still expire also gets a backup in the dead-letter queue. moved says whether the wait queue has
+// the copy.
 func (d *Deliverer) rescueFromExpiry(m *message.Message, interruption error) (moved bool) {
 	moved = publishLastCopy(func(ctx context.Context) bool {
 		return d.Waits.Move(ctx, m, d.Waits.ShortestStep())
@@ -80,6 +82,7 @@ func (d *Deliverer) rescueFromExpiry(m *message.Message, interruption error) (mo
 
 	needsBackup := d.DeadLetters.RequeueNeedsBackup(m)
 	if moved {
+		// The copy can expire after its return to the source queue, if no replica is consuming by then.
 		stillConsuming := errors.Is(interruption, message.ErrConsumerTimeout)
 		needsBackup = d.DeadLetters.MoveNeedsBackup() && !stillConsuming
 	}
@@ -97,9 +100,9 @@ func (d *Deliverer) rescueFromExpiry(m *message.Message, interruption error) (mo
 	return moved
 }
 
-// finalContext returns the context for one publish of an interrupted delivery. Only its timeout ends it, so that it
+// finalPublishContext returns the context for one publish of an interrupted delivery. Only its timeout ends it, so that it
 // also works after a shutdown has cut a POST off.
-func finalContext() (context.Context, context.CancelFunc) {
+func finalPublishContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), finalMoveTimeout)
 }
 
@@ -109,7 +112,7 @@ func publishLastCopy(publishCopy func(context.Context) bool) bool {
 	const tries = 2
 
 	for range tries {
-		ctx, cancel := finalContext()
+		ctx, cancel := finalPublishContext()
 		published := publishCopy(ctx)
 		timedOut := ctx.Err() != nil
 		cancel()
@@ -128,15 +131,15 @@ func (d *Deliverer) prepareRescue(abortCtx context.Context, m *message.Message) 
 		return
 	}
 
-	last := d.preparedAt.Load()
+	last := d.rescuePreparedAt.Load()
 	isDue := time.Since(time.Unix(last, 0)) >= prepareInterval
-	wonTurn := isDue && d.preparedAt.CompareAndSwap(last, time.Now().Unix()) // against concurrent deliveries
+	wonTurn := isDue && d.rescuePreparedAt.CompareAndSwap(last, time.Now().Unix()) // against concurrent deliveries
 	if !wonTurn {
 		return
 	}
 
 	ordered := d.Cfg.Ordering.Enabled()
-	if !ordered {
+	if !ordered { // an ordered message never moves to a wait queue
 		d.Publisher.Prepare(abortCtx, broker.WaitQueue(d.Cfg.Name, d.Waits.ShortestStep()))
 	}
 

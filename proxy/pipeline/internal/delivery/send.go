@@ -58,13 +58,13 @@ func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward
 	if err != nil {
 		result = forward.Result{Outcome: forward.Reject, Err: err}
 	} else {
-		a.slot.StartRequest()
+		a.slot.StartRequest() // counts against FORWARD_RATE
 		result = post(a.AbortCtx, a.Message, request)
 	}
 
 	cause := d.Outages.Explain(a.DrainCtx, result, began)
 	s.setCause(cause)
-	if !cause.IsOutage() {
+	if !cause.IsOutage() { // an outage is not the message's fault, so the brake ignores the answer
 		d.Limiter.RecordResponseTo(a.Message.Shape, result, began)
 	}
 	a.releaseSlots()

@@ -38,7 +38,8 @@ func (c *Completer) reject(m *message.Message, next message.Next) {
 		return
 	}
 
-	c.Telemetry.DeadLettered(m, *next.Dead, "")
+	const unknownQueue = "" // the broker routes the dead letter
+	c.Telemetry.DeadLettered(m, *next.Dead, unknownQueue)
 	c.Telemetry.Settled(m, next.Outcome)
 
 	if hasRecordToClear(next.Dead) {
@@ -55,6 +56,7 @@ func (c *Completer) ackOrRequeue(m *message.Message, next message.Next) {
 
 	switch {
 	case hasRecordToClear(next.Dead):
+		// Delete the dead record only after the ack, because a redelivery must still find the record.
 		acked := m.Session.AckNow(m.DeliveryTag)
 		if acked {
 			c.clearRecord(m, next.Dead)
@@ -77,16 +79,16 @@ func hasRecordToClear(deadLetter *message.DeadLetter) bool {
 // record stays if the session is lost before then, or if BeforeClear fails.
 func (c *Completer) clearRecord(m *message.Message, deadLetter *message.DeadLetter) {
 	// The goroutine gets copies, so that it does not keep the message in memory.
-	settledOn := m.Session
+	settlingSession := m.Session
 	key := m.Key
 	fingerprint := m.Fingerprint
 	logID := m.LogID()
 
 	c.Handlers.Go(func() {
-		err := c.runBeforeClear(key, fingerprint, deadLetter)
+		err := c.runBeforeClear(key, fingerprint, deadLetter) // handled after the delay
 
-		sessionLost := awaitClearDelay(settledOn)
-		if sessionLost {
+		sessionLost := awaitClearDelay(settlingSession)
+		if sessionLost { // the settlement may be lost too, and a redelivery must find the record
 			return
 		}
 

@@ -34,7 +34,7 @@ func (r *Records) markWaiting(
 	settlement, err := r.write(abortCtx, func(ctx context.Context) (dedup.Settlement, error) {
 		return r.Store.Wait(ctx, lease, delay, class)
 	})
-	return writeError(settlement, err)
+	return errorUnlessApplied(settlement, err)
 }
 
 // markDead ends a claim, and records that the message is dead-lettered. It returns nil if the write took effect.
@@ -44,7 +44,7 @@ func (r *Records) markDead(
 	settlement, err := r.write(abortCtx, func(ctx context.Context) (dedup.Settlement, error) {
 		return r.Store.Bury(ctx, lease, reason, deadID, outcomeUnknown)
 	})
-	return writeError(settlement, err)
+	return errorUnlessApplied(settlement, err)
 }
 
 // release ends a claim, and restores the record to what the claim found. A failure is only logged.
@@ -85,7 +85,7 @@ func (r *Records) write(
 
 		r.Gate.Close(err)
 		if err := backoff.Sleep(abortCtx, delays.Next()); err != nil {
-			lastTry = true
+			lastTry = true // abortCtx has ended
 		}
 	}
 }
@@ -102,8 +102,8 @@ func isStoreFailure(err error) bool {
 	return err != nil && !errors.Is(err, dedup.ErrForeignRecord)
 }
 
-// writeError combines the two results of a write under a lease. It returns nil only if the write took effect.
-func writeError(settlement dedup.Settlement, err error) error {
+// errorUnlessApplied combines the two results of a write under a lease. It returns nil only if the write took effect.
+func errorUnlessApplied(settlement dedup.Settlement, err error) error {
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,9 @@ import (
 // The record already counts this attempt, but not its outcome.
 func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 	if r.exemptsUnknown(record) && !tooOld {
-		// Exempt outcomes are recorded as deferrals. Add the first unknown outcome and the current one.
-		backoffStep := record.Deferred + 2
+		// The outcome may be due to an outage, so it is recorded as a deferral and uses up no attempt.
+		const uncountedOutcomes = 2 // record.Deferred lacks the first unknown outcome and the current outcome
+		backoffStep := record.Deferred + uncountedOutcomes
 		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
 		decision.Exempt = true
 		return decision
@@ -40,9 +41,9 @@ func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 		return deadLetterFor(dedup.ReasonUnknownOutcome)
 	}
 
-	getsExtraAttempt := r.cause == CauseStranger // see extra_attempt.go
+	getsExtraAttempt := r.cause == CauseStranger // a page has answered in the service's place: see extra_attempt.go
 	lastAttempt := countedAttempts(record) >= r.retry.MaxAttempts && !getsExtraAttempt
-	tooManyUnknown := record.Unknown+1 > r.unknownMax
+	tooManyUnknown := record.Unknown+1 > r.unknownMax // including this outcome
 	limitReached := tooManyUnknown || lastAttempt || tooOld
 	if limitReached && !r.onUnknown.Asks() { // a resolver is asked even past the limits
 		return deadLetterFor(dedup.ReasonUnknownOutcome)
@@ -114,8 +115,8 @@ func (l *lookup) ask() (forward.Finding, error) {
 	ctx, cancel := context.WithCancelCause(a.AbortCtx)
 	defer cancel(nil)
 
-	_ = lease.AfterLost(func() { cancel(service.ErrLeaseLost) })
-	defer lease.AfterLost(nil) // removes the callback
+	_ = lease.AfterLost(func() { cancel(service.ErrLeaseLost) }) // also runs if the lease is already lost
+	defer lease.AfterLost(nil)                                   // removes the callback
 
 	return a.deliverer.Resolver.Resolve(ctx, a.DrainCtx, Question{
 		Message:     a.Message,
@@ -137,7 +138,7 @@ func (l *lookup) afterNeverDone() message.Next {
 	}
 
 	ctx, cancel := message.RecordContext()
-	settlement, err := records.Store.Clear(ctx, a.Claim.Lease)
+	settlement, err := records.Store.Clear(ctx, a.Claim.Lease) // resets the record's unknown outcomes
 	cancel()
 
 	if isStoreFailure(err) {
@@ -145,7 +146,7 @@ func (l *lookup) afterNeverDone() message.Next {
 		a.ReleaseClaim() // restores what the claim found, even if the write did arrive
 		return message.Again()
 	}
-	if err := writeError(settlement, err); err != nil {
+	if err := errorUnlessApplied(settlement, err); err != nil {
 		return a.Recorder.afterFailedWrite(err)
 	}
 
@@ -160,7 +161,7 @@ func (l *lookup) afterFoundDone() message.Next {
 
 	if a.Claim.Record.EverUnknown {
 		d.logFoundDone(a.Message)
-	} else {
+	} else { // without an unknown outcome on record, only a redrive leads to a lookup
 		d.Log.Info("a redriven message was found to be done, and is not sent",
 			"id", a.Message.LogID(), "by", string(d.Cfg.Forward.OnUnknown))
 	}
@@ -182,7 +183,7 @@ func (l *lookup) afterInconclusive(finding forward.Finding, lookupErr error) mes
 	a.releaseSlots()
 
 	interrupted := a.DrainCtx.Err() != nil || a.AbortCtx.Err() != nil || a.Claim.Lease.Left() <= 0
-	if finding == forward.NoService && !interrupted {
+	if finding == forward.NoService && !interrupted { // unreachable: the next attempt waits for the service's gate
 		d.Service.Gate.Close(lookupErr)
 		a.ReleaseClaim()
 		return message.Again()
@@ -190,7 +191,7 @@ func (l *lookup) afterInconclusive(finding forward.Finding, lookupErr error) mes
 
 	tooOld := lookupAge(m, a.Claim) > d.Cfg.Retry.MaxAge
 	if tooOld && serviceAnswered && !interrupted {
-		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, nil)
+		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, nil) // no result: nothing was POSTed
 	}
 
 	retryLater := retry.AfterLookup(d.Cfg, m)

@@ -18,7 +18,7 @@ func (s *Sender) sendUnclaimed() message.Next {
 	a := s.attempt
 	d := a.deliverer
 	m := a.Message
-	a.Claim = dedup.Claim{}
+	a.Claim = dedup.Claim{} // forgets any claim that was refused or released
 
 	if remaining := time.Until(m.DueAt); remaining > 0 {
 		// A wait queue has returned the message early. Cap the wait: DueAt is from a header, which a publisher can set.
@@ -73,6 +73,7 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 		return r.deadLetterUnclaimed(decision.Reason, result)
 	}
 
+	// Only StepRetry is left.
 	switch decision.recordedClass() {
 	case dedup.WaitDeferred:
 		m.Unclaimed.Deferred++
@@ -89,7 +90,7 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 }
 
 // sendDespiteVerdict implements DEDUP_MODE=observe for a message whose claim would not have led to a POST. It releases
-// the claim if it was granted, counts the message if it is a duplicate, and sends it without a claim.
+// a granted claim, counts a duplicate, and sends the message without a claim.
 func (s *Sender) sendDespiteVerdict() message.Next {
 	a := s.attempt
 	d := a.deliverer

@@ -15,7 +15,7 @@ import (
 type jobWork struct {
 	handler *Handler
 	attempt *delivery.Attempt
-	slot    *jobs.Slot // the job slot; nil if none was free
+	jobSlot *jobs.Slot // nil if none was free
 }
 
 // AcquireSlot waits for a worker slot, as a plain attempt does.
@@ -36,9 +36,10 @@ func (w *jobWork) Act(decision delivery.Decision) message.Next {
 		}
 	}
 
-	// The claim may have replaced that of a silent job. A lookup may still release it, but these steps are final.
+	// The claim may have taken over a job that stopped reporting. Only a POST or a dead letter makes the takeover final:
+	// after a lookup, the claim may still be released.
 	if decision.Step == delivery.StepPost || decision.Step == delivery.StepDeadLetter {
-		h.Jobs.TookOver(a.Claim)
+		h.Tracker.TookOver(a.Claim)
 	}
 
 	if w.isJobRecordLost() {
@@ -97,10 +98,10 @@ func (w *jobWork) start() message.Next {
 	a := w.attempt
 	m := a.Message
 
-	if w.slot == nil {
-		w.slot = h.Jobs.TryReserve()
+	if w.jobSlot == nil {
+		w.jobSlot = h.Tracker.TryReserve()
 	}
-	if w.slot == nil {
+	if w.jobSlot == nil {
 		a.ReleaseClaim()
 		m.Job.NeedsSlot = true
 		return message.Again()
@@ -108,7 +109,8 @@ func (w *jobWork) start() message.Next {
 
 	result := a.Sender.Send(w.post)
 
-	// A lost answer may have been "accepted". An answer that is exempt from the limits is retried as usual.
+	// A lost answer may have been "accepted", so its job is followed too. The exception is an exempt answer, which may
+	// be due to an outage and is retried as usual.
 	jobMayRun := result.Outcome == forward.Accepted || result.Outcome == forward.Unknown
 	if !jobMayRun || a.Sender.IsExempt() {
 		return a.Recorder.RecordAnswer(result)
@@ -126,11 +128,11 @@ func (w *jobWork) post(abortCtx context.Context, m *message.Message, request *fo
 	h := w.handler
 	request.ReportURL = h.ReportBase + w.attempt.Claim.Lease.Attempt().Encode()
 
-	w.slot.Begin(m.ID.Value, w.attempt.Claim)
+	w.jobSlot.Begin(m.ID.Value, w.attempt.Claim)
 	result := h.Service.Post(abortCtx, m, request)
-	w.slot.Answered(result.Outcome)
+	w.jobSlot.Answered(result.Outcome)
 
-	reported, contradicts := w.slot.Contradicts(result.Outcome)
+	reported, contradicts := w.jobSlot.Contradicts(result.Outcome)
 	if contradicts {
 		h.Log.Warn("the service reported one outcome and answered another: a success counts, otherwise the report",
 			"id", m.LogID(), "reported", string(reported), "status", result.Status,
@@ -155,13 +157,13 @@ func (w *jobWork) AfterInconclusiveLookup(retryLater message.Next) message.Next 
 }
 
 // Release frees the job slot, unless a request has begun under it.
-func (w *jobWork) Release() { w.slot.Release() }
+func (w *jobWork) Release() { w.jobSlot.Release() }
 
 // endByRecord acks or dead-letters a delivery whose record is done or dead.
 func (h *Handler) endByRecord(a *delivery.Attempt, record dedup.Record) message.Next {
 	return a.Recorder.EndByRecord(delivery.FinalRecord{
 		Record:     record,
 		FromOwnJob: a.Message.Job.Attempt == record.Attempts,
-		Report:     h.Jobs.Note(record.DeadID),
+		Report:     h.Tracker.Note(record.DeadID),
 	})
 }

@@ -13,8 +13,8 @@ import (
 const (
 	// moveRetryDelay is the time between tries to move a delivery that is overdue for another queue.
 	moveRetryDelay = time.Second
-	// crowdedTurn is how long a delivery follows its record while other messages may be waiting in the work queue.
-	crowdedTurn = 5 * time.Second
+	// turnWhenCrowded is how long a delivery follows its record while other messages may be waiting in the work queue.
+	turnWhenCrowded = 5 * time.Second
 	// maxSilencePeriods limits the stay of a delivery from the work queue, in multiples of FORWARD_SILENCE. Like the
 	// polls, moves thus become more frequent if FORWARD_SILENCE is under a minute.
 	maxSilencePeriods = 10
@@ -27,7 +27,7 @@ const (
 // its record has expired.
 func (h *Handler) follow(a *delivery.Attempt) message.Next {
 	m := a.Message
-	watch := h.Jobs.Watch(m.Key)
+	watch := h.Tracker.Watch(m.Key)
 	defer watch.Stop()
 
 	follower := h.newFollower(m)
@@ -42,15 +42,15 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 			}
 
 		case <-follower.refreshDue:
-			h.Jobs.Refresh(m.Key)
+			h.Tracker.Refresh(m.Key)
 
 		case <-follower.turnEnds:
-			follower.turnEnds = time.After(crowdedTurn)
-			if h.WorkQueue.isPrefetchFull() {
+			follower.turnEnds = time.After(turnWhenCrowded)
+			if h.WorkQueue.isPrefetchFull() { // other messages may be waiting for a place
 				follower.moveNow()
 			}
 
-		case <-follower.evicted:
+		case <-follower.evicted: // the source queue needs its prefetch
 			follower.evicted = nil // handle the eviction only once
 			follower.moveNow()
 
@@ -99,24 +99,24 @@ func decideFollowed(stored dedup.Sighting, m *message.Message) (step delivery.St
 // follower holds the timers of a delivery that follows a job. They limit how long it takes up a place in a prefetch.
 // A channel is nil while it does not apply.
 type follower struct {
-	handler    *Handler
-	refreshDue <-chan time.Time // read the record again: it may be claimed by now
-	moveDue    <-chan time.Time // move to the end of the work queue
-	turnEnds   <-chan time.Time // move early if the work queue's prefetch is full
-	evicted    <-chan struct{}  // move early, because the source queue needs its prefetch
-	endWait    func()
-	retrying   bool // the follower is counted in Handler.retrying
+	handler           *Handler
+	refreshDue        <-chan time.Time // read the record again: it may be claimed by now
+	moveDue           <-chan time.Time // move to the end of the work queue
+	turnEnds          <-chan time.Time // move early if the work queue's prefetch is full
+	evicted           <-chan struct{}  // move early, because the source queue needs its prefetch
+	endWait           func()
+	countedAsRetrying bool // in Handler.retrying
 }
 
-// newFollower starts the timers of a delivery. A delivery from the source queue may stay for RETRY_HOLD, and one from
-// the work queue for up to maxUnacked. The caller must call end.
+// newFollower starts the timers of a delivery. A delivery from the source queue may stay for RETRY_HOLD. A delivery
+// from the work queue may stay for up to maxUnacked. The caller must call end.
 func (h *Handler) newFollower(m *message.Message) *follower {
 	if m.Job.InWorkQueue {
 		maxStay := min(maxUnacked, maxSilencePeriods*h.Cfg.Forward.Silence)
 		return &follower{
 			handler:  h,
 			moveDue:  time.After(maxStay - time.Since(m.Received)),
-			turnEnds: time.After(crowdedTurn),
+			turnEnds: time.After(turnWhenCrowded),
 			endWait:  func() {},
 		}
 	}
@@ -150,14 +150,14 @@ func (f *follower) onRecord(a *delivery.Attempt, stored dedup.Sighting) (next me
 		return f.handler.endByRecord(a, stored.Record), true
 	}
 
-	if stored.Record.State == dedup.StateWaiting && !f.retrying {
+	if stored.Record.State == dedup.StateWaiting && !f.countedAsRetrying {
 		mayStay := f.countAsRetrying()
-		if !mayStay {
+		if !mayStay { // too many retries already fill the work queue's prefetch
 			return message.Wait(delay), true
 		}
 	}
 
-	f.refreshDue = time.After(delay + retry.ClockSlack)
+	f.refreshDue = time.After(delay + retry.ClockSlack) // read the record again when it may be claimed
 	return message.Next{}, false
 }
 
@@ -165,7 +165,7 @@ func (f *follower) onRecord(a *delivery.Attempt, stored dedup.Sighting) (next me
 // may fill half of the work queue's prefetch. Further retries wait like those of any queue, so that they do not block
 // the messages of running jobs.
 func (f *follower) countAsRetrying() (mayStay bool) {
-	f.retrying = true
+	f.countedAsRetrying = true
 	retrying := f.handler.retrying.Add(1)
 
 	return retrying <= int64(f.handler.Cfg.Forward.WorkConcurrency)
@@ -176,7 +176,7 @@ func (f *follower) moveNow() { f.moveDue = time.After(0) }
 
 // end stops counting the delivery as retrying and as waiting.
 func (f *follower) end() {
-	if f.retrying {
+	if f.countedAsRetrying {
 		f.handler.retrying.Add(-1)
 	}
 	f.endWait()

@@ -44,7 +44,7 @@ type Options struct {
 // Handler is the delivery.Handler of a queue with FORWARD_WORK_MAX.
 type Handler struct {
 	Options
-	Jobs       *jobs.Tracker
+	Tracker    *jobs.Tracker
 	ReportBase string // the URL in Delivery-Report, without the part that names the attempt; set before Run
 
 	memos    dedup.Memos
@@ -73,7 +73,7 @@ func New(opts Options, metrics promauto.Factory) *Handler {
 		trackerOptions.Lookup = opts.Service.Lookup
 	}
 
-	h.Jobs = jobs.New(trackerOptions)
+	h.Tracker = jobs.New(trackerOptions)
 	return h
 }
 
@@ -93,28 +93,28 @@ func (h *Handler) Handle(a *delivery.Attempt) message.Next {
 	}
 
 	slot, err := h.awaitSlot(a.DrainCtx, m)
-	if errors.Is(err, jobs.ErrRoomElsewhere) {
+	if errors.Is(err, jobs.ErrRoomElsewhere) { // another replica has a free job slot
 		return h.passOn(a.DrainCtx, m)
 	}
 	if err != nil {
 		return h.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}
 
-	return a.Run(&jobWork{handler: h, attempt: a, slot: slot})
+	return a.Run(&jobWork{handler: h, attempt: a, jobSlot: slot})
 }
 
 // Run tracks jobs and consumes the work queue until drainCtx ends.
 func (h *Handler) Run(abortCtx, drainCtx context.Context) {
 	var tracking sync.WaitGroup
 	defer tracking.Wait()
-	tracking.Go(func() { h.Jobs.Run(drainCtx) })
+	tracking.Go(func() { h.Tracker.Run(drainCtx) })
 
 	h.WorkQueue.run(abortCtx, drainCtx)
 }
 
 // AddStatus adds the jobs' part of /status.
 func (h *Handler) AddStatus(s *status.Queue) {
-	s.Jobs = h.Jobs.Status()
+	s.Jobs = h.Tracker.Status()
 	s.Jobs.Consumer = h.WorkQueue.State.Status()
 }
 
@@ -132,9 +132,9 @@ func (h *Handler) decideReport(result forward.Result, record dedup.Record, now t
 // canStartJobs reports whether this replica could start a job that another replica passes on. It is false for every
 // replica of a queue with a single active consumer, because the standby replicas are not meant to start work.
 func (h *Handler) canStartJobs() bool {
-	working := !h.WorkQueue.Loop.Idle() && h.Limiter.Brake() == nil
+	ableToWork := !h.WorkQueue.Loop.Idle() && h.Limiter.Brake() == nil
 	consuming := h.WorkQueue.State.Status().Up && h.Source.State.Status().Up
-	if !working || !consuming {
+	if !ableToWork || !consuming {
 		return false
 	}
 

@@ -22,7 +22,7 @@ func (h *Handler) awaitSlot(drainCtx context.Context, m *message.Message) (*jobs
 	knownToNeedSlot := m.Job.NeedsSlot // set by the previous attempt
 	m.Job.NeedsSlot = false
 
-	slot := h.Jobs.TryReserve()
+	slot := h.Tracker.TryReserve()
 	if slot != nil {
 		return slot, nil
 	}
@@ -34,10 +34,11 @@ func (h *Handler) awaitSlot(drainCtx context.Context, m *message.Message) (*jobs
 	defer endWait()
 
 	untilOverdue := maxUnacked - time.Since(m.Received)
-	ctx, cancel := context.WithTimeoutCause(drainCtx, max(untilOverdue, moveRetryDelay), flow.ErrHeldTooLong)
+	maxWait := max(untilOverdue, moveRetryDelay) // an overdue delivery pauses between its tries to move
+	ctx, cancel := context.WithTimeoutCause(drainCtx, maxWait, flow.ErrHeldTooLong)
 	defer cancel()
 
-	return h.Jobs.Reserve(ctx, m.FirstSeen)
+	return h.Tracker.Reserve(ctx, m.FirstSeen)
 }
 
 // mayHaveRecord asks the store whether the message has a record. It also reports true if the store fails.

@@ -75,6 +75,7 @@ func (h *Handler) WriteTombstone(
 	}
 
 	now := time.Now().UnixMilli()
+	// parseTombstone reads the fields in this order.
 	text := fmt.Sprintln(now, uint64(fingerprint), uint8(deadLetter.Reason), deadLetter.DeadID, deadLetter.Attempts)
 	return h.memos.Put(ctx, tombstoneName(key), text, h.Cfg.Dedup.Retention)
 }
@@ -107,10 +108,10 @@ func (h *Handler) checkTombstone(a *delivery.Attempt) (next message.Next, ended 
 // needsTombstoneCheck reports whether a message may have missed a dead record that would have stopped it.
 func (h *Handler) needsTombstoneCheck(m *message.Message) bool {
 	if m.Job.Following {
-		return true
+		return true // a follower reads the record only now and then
 	}
 
-	wouldHaveFoundRecord := time.Since(m.FirstSeen) < delivery.ClearDelay
+	wouldHaveFoundRecord := time.Since(m.FirstSeen) < delivery.ClearDelay // a dead record stays at least that long
 	sentInAnyCase := h.Cfg.Dedup.Mode == dedup.ModeObserve
 	return !wouldHaveFoundRecord && !sentInAnyCase
 }

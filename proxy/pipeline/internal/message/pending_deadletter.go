@@ -54,8 +54,8 @@ type storedDeadLetter struct {
 	KeepRecord bool      `json:"keep_record,omitempty"`
 }
 
-// SetPendingDeadLetter stores a dead letter that the broker has refused in the message's headers, unless one is stored already.
-// It returns the time of the first refusal.
+// SetPendingDeadLetter stores a dead letter that the broker has refused in the message's headers. It never replaces an
+// earlier pending dead letter, and returns the time of the first refusal.
 func (m *Message) SetPendingDeadLetter(deadLetter DeadLetter) (firstRefused time.Time) {
 	if existing := m.readPending(); existing != nil {
 		return existing.FirstRefused

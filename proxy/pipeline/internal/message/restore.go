@@ -73,7 +73,7 @@ func (m *Message) restoreUnclaimed(text string) {
 	m.Unclaimed.Deferred = int(min(deferred, attempts))
 	m.Unclaimed.Unknown = int(unknown)
 	m.DueAt = time.UnixMilli(dueMillis)
-	m.Counted = true
+	m.Counted = true // a retry must not count as a duplicate
 }
 
 // restoreJob reads from republish.JobHeader whether the message follows a job, and which attempt started that job.
@@ -85,10 +85,11 @@ func (m *Message) restoreJob() {
 		m.Job.Attempt = int(attempt)
 	}
 
+	// A duplicate in the work queue follows the job too. A message that was only passed on has no job yet.
 	waitsInWorkQueue := m.Job.InWorkQueue && attempt != notStarted
 	if startedJob || waitsInWorkQueue {
 		m.Job.Following = true
-		m.Counted = true
+		m.Counted = true // the copy must not count as another duplicate
 	}
 }
 
@@ -101,13 +102,13 @@ func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore 
 		delete(d.Headers, unclaimedHeader)
 	}
 
-	firstSeen, delayed := republish.RestoreDelayed(d)
-	if !delayed {
+	firstSeen, fromWaitQueue := republish.RestoreDelayed(d)
+	if !fromWaitQueue {
 		firstSeen = time.Now()
 	}
 
 	redriven := RestoreRedriven(queue, d)
-	return firstSeen, redriven || delayed || d.Redelivered
+	return firstSeen, redriven || fromWaitQueue || d.Redelivered
 }
 
 // RestoreRedriven reports whether d is a redriven dead letter of the queue, and if so restores its exchange and routing

@@ -41,7 +41,8 @@ func jsonFields(body []byte) []string {
 	}
 
 	fields := map[string]struct{}{}
-	addFields(fields, 0, "", root)
+	const rootDepth, rootPath = 0, ""
+	addFields(fields, rootDepth, rootPath, root)
 	return slices.Sorted(maps.Keys(fields))
 }
 

@@ -32,8 +32,8 @@ func (p *position) OfferBody(m *message.Message) (withdraw func()) {
 	return p.offerBody(m, 2*p.order.Cfg.Retry.Hold)
 }
 
-// offerBody frees the message's body as soon as some queue has been waiting for memory for wantedFor. The offer ends
-// when withdraw is called.
+// offerBody frees the message's body once another message needs the memory. wantedFor is how long some queue must
+// have been waiting for memory. The offer ends when withdraw is called.
 func (p *position) offerBody(m *message.Message, wantedFor time.Duration) (withdraw func()) {
 	if broker.Footprint(m.Delivery) < minOfferedSize || mustKeepBody(m) {
 		return func() {}
@@ -42,7 +42,7 @@ func (p *position) offerBody(m *message.Message, wantedFor time.Duration) (withd
 	p.bodyOffered = true
 	offer := &bodyOffer{position: p, message: m, wantedFor: wantedFor}
 
-	offer.mu.Lock()
+	offer.mu.Lock() // check must not run before offer.timer is set
 	defer offer.mu.Unlock()
 
 	offer.timer = time.AfterFunc(offerInterval, offer.check)
@@ -69,7 +69,8 @@ type bodyOffer struct {
 	withdrawn bool
 }
 
-// check frees the body if its memory is wanted and can be fetched again. Otherwise it schedules the next check.
+// check frees the body if its memory is wanted, and a new session could fetch the body again. Otherwise it
+// schedules the next check.
 func (b *bodyOffer) check() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -84,7 +85,7 @@ func (b *bodyOffer) check() {
 		return
 	}
 
-	b.message.Session.Consumer.Shed(b.message.Delivery)
+	b.message.Session.Consumer.Shed(b.message.Delivery) // frees the body and the headers
 	b.position.bodyFreed = true
 }
 
@@ -107,7 +108,7 @@ func (o *Order) mayReplaceSession() bool {
 
 	facts := o.Keeper.Facts()
 	declarationUnknown := facts.Arguments == nil
-	mayBeAutoDelete := declarationUnknown && facts.Type != broker.TypeQuorum
+	mayBeAutoDelete := declarationUnknown && facts.Type != broker.TypeQuorum // a quorum queue is never auto-delete
 	return !facts.AutoDelete && !mayBeAutoDelete
 }
 

@@ -50,6 +50,7 @@ func (o *Order) handOverWhenStalled(ctx context.Context, s *consumer.Session) {
 			return
 		}
 
+		// While a policy of the broker forbids ORDERING, the held deliveries must stay here.
 		returnBreaksOrder := o.Loop.Guard.OrderingRefusal() != nil && !o.waitLists.isEmpty()
 		if returnBreaksOrder {
 			continue
@@ -58,7 +59,7 @@ func (o *Order) handOverWhenStalled(ctx context.Context, s *consumer.Session) {
 		switch {
 		case o.Loop.Pause.IsPaused():
 			o.tryHandOver(ctx, s, flow.ErrPaused, lastAbleToWork)
-		case !o.Loop.Idle():
+		case !o.Loop.Idle(): // nothing keeps the queue from working
 			lastAbleToWork = time.Now()
 			o.announceIfStandby(ctx, s)
 		case time.Since(lastAbleToWork) >= o.Cfg.Retry.Hold:
@@ -92,8 +93,8 @@ func (o *Order) mayHandOver(ctx context.Context, s *consumer.Session) bool {
 		return false
 	}
 
-	if o.brokerHidesStandbys() {
-		nothingToReturn := o.waitLists.isEmpty()
+	if o.brokerHidesStandbys() { // the count of consumers below may miss a waiting replica
+		nothingToReturn := o.waitLists.isEmpty() // then a needless hand-over uses up no delivery limit
 		if nothingToReturn || o.standbyExists(ctx) {
 			return true
 		}
@@ -112,7 +113,7 @@ func (o *Order) mayReturn() bool {
 		return true
 	}
 
-	noneNearLimit := o.waitLists.nearLimit.Load() == 0
+	noneNearLimit := o.waitLists.nearLimitCount.Load() == 0
 	limitLeavesReserve := limits.Returns > 2*broker.ReturnsLimit
 	return noneNearLimit && limitLeavesReserve
 }

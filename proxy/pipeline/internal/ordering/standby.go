@@ -33,7 +33,7 @@ func (o *Order) brokerHidesStandbys() bool {
 
 // announceIfStandby writes an announcement if this replica may be a standby that the broker does not count.
 func (o *Order) announceIfStandby(ctx context.Context, s *consumer.Session) {
-	mayBeHiddenStandby := o.brokerHidesStandbys() && s.Deliveries.Load() == 0
+	mayBeHiddenStandby := o.brokerHidesStandbys() && s.Deliveries.Load() == 0 // a standby gets no deliveries
 	if !mayBeHiddenStandby {
 		return
 	}
@@ -41,7 +41,8 @@ func (o *Order) announceIfStandby(ctx context.Context, s *consumer.Session) {
 	ctx, cancel := context.WithTimeout(ctx, standbyInterval)
 	defer cancel()
 
-	// The error is ignored, because the store's gate reports an outage.
+	// The announcement is a short-lived record of a success. The error is ignored, because the store's
+	// gate reports an outage.
 	const noFingerprint = 0
 	_ = o.Store.Succeed(ctx, o.standbyKey(), message.NoStatus, noFingerprint, announcementTTL)
 	o.announcedAt.Store(new(time.Now()))

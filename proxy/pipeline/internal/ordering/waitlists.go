@@ -8,7 +8,7 @@ import (
 // waitLists keeps one wait list of deliveries for each ordering key. The lists outlive sessions: a message that is in
 // a POST when its session ends keeps its position, and its redelivery waits behind it.
 type waitLists struct {
-	nearLimit atomic.Int64 // counts the entries whose nearLimit is set
+	nearLimitCount atomic.Int64 // counts the entries whose nearLimit is set
 
 	mu    sync.Mutex
 	tails map[string]*entry // the last entry of each list, by ordering key
@@ -44,7 +44,7 @@ func (w *waitLists) join(key string, nearLimit bool) *entry {
 		w.tails = map[string]*entry{}
 	}
 	if nearLimit {
-		w.nearLimit.Add(1)
+		w.nearLimitCount.Add(1)
 	}
 
 	joined := &entry{
@@ -64,13 +64,13 @@ func (w *waitLists) join(key string, nearLimit bool) *entry {
 }
 
 // leave gives up the entry's place. If the entry is the head of its list, the next waiting entry may start. Otherwise
-// it is only marked, so that no later entry overtakes the head. It may be called more than once.
+// the entry is only marked, so that no later entry overtakes the head. leave may be called more than once.
 func (e *entry) leave() {
 	e.lists.mu.Lock()
 	defer e.lists.mu.Unlock()
 
 	if e.nearLimit && !e.hasLeft {
-		e.lists.nearLimit.Add(-1)
+		e.lists.nearLimitCount.Add(-1)
 	}
 	e.hasLeft = true
 

@@ -7,13 +7,15 @@ import (
 	"rabbitonce/proxy/internal/proxyprobe"
 )
 
-// ProbeGate is the probe of the service's gate. During an outage it keeps the gate closed, except while a trial is due.
-// Without a health path it never begins an outage, because a wrong probe would then delay every start.
+// ProbeGate is the probe of the service's gate. During an outage it keeps the gate closed, except while a trial is due:
+// one message that tests the service.
+//
+// Without a health path ProbeGate never begins an outage, because a wrong probe would then delay every start.
 func (w *Watch) ProbeGate(ctx context.Context) error {
 	w.recheckOutage(ctx)
 
 	trialDue, problem := w.outageState()
-	if problem == nil {
+	if problem == nil { // no outage is known
 		return w.checkService(ctx)
 	}
 	if !trialDue {
@@ -26,26 +28,26 @@ func (w *Watch) ProbeGate(ctx context.Context) error {
 	return flow.OnTrial(problem)
 }
 
-// recheckOutage probes whether the current outage has ended, unless that outage is only presumed. If the probe still
+// recheckOutage probes whether the current outage has ended, unless no probe has seen that outage. If the probe still
 // fails although the service has answered a trial, the probe is wrong and is ignored from now on.
 func (w *Watch) recheckOutage(ctx context.Context) {
 	w.mu.Lock()
 	foundByProbe := w.outage != nil && !w.outage.presumed
-	trialAnswered := foundByProbe && w.outage.contradicted
+	trialAnswered := foundByProbe && w.outage.trialAnswered
 	w.mu.Unlock()
 
 	if !foundByProbe {
 		return
 	}
 
-	result := w.probeNow(ctx, anyDoubt)
+	result := w.probeNow(ctx, generalDoubt)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if result == proxyprobe.Down && trialAnswered && w.outage != nil {
+	if result == proxyprobe.Down && trialAnswered && w.outage != nil { // the outage may have ended during the probe
 		w.ignoreProbeLocked(w.outage.problem)
-		w.requestTest()
+		w.requestProbeTest()
 	}
 }
 
@@ -55,7 +57,7 @@ func (w *Watch) checkService(ctx context.Context) error {
 	err := w.checkAddress(ctx)
 	changed := w.rememberAddressError(err)
 	if err == nil {
-		return w.probe.CheckScript(ctx)
+		return w.probe.CheckScript(ctx) // a FastCGI address can answer although its script is missing
 	}
 	if !changed || !w.probe.UsesHealthPath() {
 		return err

@@ -11,18 +11,18 @@ import (
 type probeTrigger uint8
 
 const (
-	anyDoubt      probeTrigger = iota // every reason but the following
+	generalDoubt  probeTrigger = iota // every reason but the following
 	plainDeferral                     // a 503 that is no known page of a proxy, and so may come from the service
 )
 
 // IsDown reports whether the service is down. It probes, unless an outage is already known.
 func (w *Watch) IsDown(ctx context.Context) bool {
-	return w.probeIfUseful(ctx, anyDoubt) == proxyprobe.Down
+	return w.probeIfUseful(ctx, generalDoubt) == proxyprobe.Down
 }
 
 // probeAfterAnswer probes after an answer that an outage could explain. If the probe after the previous answer passed,
 // it skips this probe and returns Up. A proxy that alternates between a working backend and a dead backend would
-// otherwise send every probe to the first, and every message to the second.
+// otherwise send every probe to the working backend, and every message to the dead backend.
 func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) proxyprobe.State {
 	w.mu.Lock()
 	skip := w.probeJustPassed && w.outage == nil && w.probe.MayPassProxy()
@@ -76,6 +76,7 @@ func (w *Watch) probeNow(ctx context.Context, trigger probeTrigger) proxyprobe.S
 	}
 
 	probed := w.lastResult
+	// The service itself seems to have just deferred a message, so a failed probe may have gone to the wrong backend.
 	if trigger == plainDeferral && w.isMisrouted(probed) {
 		return proxyprobe.Inconclusive
 	}

@@ -12,17 +12,19 @@ import (
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// recently is how long after a sign of life from the service a message's last attempt needs no probe first.
-const recently = time.Second
+// signOfLifeTTL is how long after a sign of life from the service a message's last attempt needs no probe first.
+const signOfLifeTTL = time.Second
 
-// Admits reports whether a message may be sent now. During an outage it admits only one message as a trial when that
-// is due, and closes the gate again. It may probe before an attempt whose failure would dead-letter the message.
+// Admits reports whether a message may be sent now. During an outage, one message at a time is admitted as a trial
+// of the service, and the gate closes behind that message.
+//
+// Admits may probe before an attempt whose failure would dead-letter the message.
 func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
 	lastRetry := state.LastChance && !state.First
 	checkHealthFirst := state.LastChance && w.probe.UsesHealthPath()
 	deservesProbe := lastRetry || checkHealthFirst
 	if deservesProbe && w.mayHaveMissedOutage() {
-		w.probeNow(ctx, anyDoubt)
+		w.probeNow(ctx, generalDoubt) // sets w.outage if the service is down
 	}
 
 	w.mu.Lock()
@@ -34,6 +36,8 @@ func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
 
 	trialDue := w.isTrialDueLocked()
 	if trialDue {
+		// A failed trial would dead-letter this message. But only a trial can end a presumed outage, so there any
+		// message serves.
 		if lastRetry && !w.outage.presumed {
 			return false // the gate stays open, so that a message with attempts left becomes the trial
 		}
@@ -49,13 +53,13 @@ func (w *Watch) mayHaveMissedOutage() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	return w.trust != ignored && w.outage == nil && time.Since(w.lastSeenUp) >= recently
+	return w.trust != ignored && w.outage == nil && time.Since(w.lastSeenUp) >= signOfLifeTTL
 }
 
 // Explain returns the likely cause of the answer to a request that started at began. If an outage could explain the
 // answer, it probes the service.
 func (w *Watch) Explain(ctx context.Context, result forward.Result, began time.Time) delivery.Cause {
-	mayNameProxy := result.Server != "" || result.Outcome != forward.Done
+	mayNameProxy := result.Server != "" || result.Outcome != forward.Done // in its Server header, or on an error page
 	if mayNameProxy {
 		w.probe.Recognise(result.Server, result.Excerpt)
 	}
@@ -86,15 +90,16 @@ func (w *Watch) isSuspect(result forward.Result) bool {
 	case w.probe.MayPassProxy():
 		return gatewayError
 	default: // FastCGI
-		return forward.FastCGIHint(result.Err) != ""
+		isFastCGIError := forward.FastCGIHint(result.Err) != ""
+		return isFastCGIError
 	}
 }
 
 // explainSuspect probes the service after an answer that an outage could explain, and returns the likely cause.
 func (w *Watch) explainSuspect(ctx context.Context, result forward.Result) delivery.Cause {
-	trigger := anyDoubt
+	trigger := generalDoubt
 	if result.Outcome == forward.Defer && !proxies.IsStockPage(result.Excerpt) {
-		trigger = plainDeferral
+		trigger = plainDeferral // no proxy's own page, so the service itself may have answered
 	}
 
 	probeResult := w.probeAfterAnswer(ctx, trigger)
@@ -112,7 +117,7 @@ func (w *Watch) explainSuspect(ctx context.Context, result forward.Result) deliv
 	}
 
 	wouldDeadLetterAll := w.probe.DeadLettersAtOnce() != ""
-	if wouldDeadLetterAll && ctx.Err() == nil {
+	if wouldDeadLetterAll && ctx.Err() == nil { // an interrupted probe is no sign of an outage
 		w.presumeOutage()
 		return delivery.CauseOutage
 	}
@@ -142,14 +147,14 @@ func (w *Watch) noteAnswer(result forward.Result, began time.Time) {
 	w.probeJustPassed = false
 	w.considerTestLocked(result, began)
 
-	wasTrial := w.outage != nil && began.Sub(w.outage.since) >= firstTrial
+	wasTrial := w.outage != nil && began.Sub(w.outage.since) >= firstTrialAfter // only trials are sent that late
 	if !wasTrial {
 		return
 	}
 
 	if w.outage.presumed {
 		w.outage = nil
-	} else if !w.probe.IsConclusive() {
-		w.outage.contradicted = true
+	} else if !w.probe.IsConclusive() { // a conclusive probe is never doubted
+		w.outage.trialAnswered = true
 	}
 }

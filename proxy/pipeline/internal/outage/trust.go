@@ -33,7 +33,7 @@ func (w *Watch) Run(_, drainCtx context.Context) {
 		w.testProbe(drainCtx)
 	}
 	if w.probe.IsConclusive() {
-		return
+		return // no answer can contradict such a probe
 	}
 
 	for {
@@ -59,20 +59,20 @@ func (w *Watch) retestWhileIgnored(ctx context.Context) {
 func (w *Watch) considerTestLocked(result forward.Result, began time.Time) {
 	// The first test waits until a proxy is known. A service that is reached directly gains nothing from the test, and
 	// the probe might run its handler.
-	if !w.testRequested && w.probe.Proxy() != "" {
-		w.testRequested = true
-		w.requestTest()
+	if !w.firstTestRequested && w.probe.Proxy() != "" {
+		w.firstTestRequested = true
+		w.requestProbeTest()
 	}
 
 	// A success after a failed test calls for the second test.
 	succeeded := result.Outcome == forward.Done || result.Outcome == forward.Accepted
 	if w.trust == doubted && succeeded && !began.Before(w.doubtedAt) {
-		w.requestTest()
+		w.requestProbeTest()
 	}
 }
 
-// requestTest makes Run test the probe. It does not block.
-func (w *Watch) requestTest() {
+// requestProbeTest makes Run test the probe. It does not block.
+func (w *Watch) requestProbeTest() {
 	select {
 	case w.testDue <- struct{}{}:
 	default:
@@ -89,10 +89,10 @@ func (w *Watch) trustInProbe() trust {
 // testProbe probes a service that was just seen working, and logs whether an outage would be noticed. It updates the
 // trust in the probe, and never begins an outage.
 func (w *Watch) testProbe(ctx context.Context) {
-	if err := w.tests.Take(ctx); err != nil {
+	if err := w.testSlots.Take(ctx); err != nil {
 		return
 	}
-	defer w.tests.Release()
+	defer w.testSlots.Release()
 
 	probed := w.probe.Run(ctx)
 	if ctx.Err() != nil {
@@ -104,7 +104,8 @@ func (w *Watch) testProbe(ctx context.Context) {
 
 	switch probed.State {
 	case proxyprobe.Up:
-		if probed.Proxy != "" || w.trust == ignored {
+		worthLogging := probed.Proxy != "" || w.trust == ignored // a proxy is involved, or a warning no longer holds
+		if worthLogging {
 			w.log.Info("the probe reaches the service through its proxy: an outage will be noticed",
 				"proxy", probed.Proxy, "probe", probed.Text)
 		}

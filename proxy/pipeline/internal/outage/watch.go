@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// firstTrial is how long an outage lasts before the first trial. Each later trial comes when the outage has lasted
+	// firstTrialAfter is how long an outage lasts before the first trial. Each later trial comes when the outage has lasted
 	// twice as long.
-	firstTrial = time.Minute
+	firstTrialAfter = time.Minute
 	// maxPresumedPause limits the time between two trials if nothing else can end the outage.
 	maxPresumedPause = 5 * time.Minute
 )
@@ -46,7 +46,7 @@ type Watch struct {
 	gate          *flow.Gate
 	checkAddress  func(context.Context) error
 	log           *slog.Logger
-	tests         wait.Semaphore
+	testSlots     wait.Semaphore
 	testDue       chan struct{}
 	unlistedTotal prometheus.Counter
 	warnProxyOnly sync.Once
@@ -55,15 +55,15 @@ type Watch struct {
 	lastProbeBegan time.Time
 	lastResult     proxyprobe.Result
 
-	mu               sync.Mutex
-	outage           *outage   // nil while the service is believed to be up
-	lastSeenUp       time.Time // when the service was last seen working
-	probeJustPassed  bool      // the latest answer was followed by a probe, which passed
-	lastAddressError string    // the latest error of checkAddress, or ""
-	trust            trust
-	testRequested    bool // the first test of the probe has been requested
-	doubtedAt        time.Time
-	unlisted         *status.Unlisted
+	mu                 sync.Mutex
+	outage             *outage   // nil while the service is believed to be up
+	lastSeenUp         time.Time // when the service was last seen working
+	probeJustPassed    bool      // the latest answer was followed by a probe, which passed
+	lastAddressError   string    // the latest error of checkAddress, or ""
+	trust              trust
+	firstTestRequested bool // the first test of the probe has been requested
+	doubtedAt          time.Time
+	unlisted           *status.Unlisted
 }
 
 // NewWatch returns a Watch. Before the gate runs, the caller must make [Watch.ProbeGate] the gate's probe, and add
@@ -75,7 +75,7 @@ func NewWatch(opts Options) *Watch {
 		gate:          opts.Gate,
 		checkAddress:  opts.CheckAddress,
 		log:           opts.Log,
-		tests:         opts.Tests,
+		testSlots:     opts.Tests,
 		testDue:       make(chan struct{}, 1),
 		unlistedTotal: opts.Unlisted,
 		probeLock:     make(wait.Semaphore, 1),
@@ -89,23 +89,23 @@ func NewWatch(opts Options) *Watch {
 
 // outage is a period in which the service is believed to be down.
 type outage struct {
-	problem   error
-	since     time.Time
-	nextTrial time.Duration // how long the outage must have lasted for the next trial
+	problem        error
+	since          time.Time
+	nextTrialAfter time.Duration // how long the outage must have lasted for the next trial
 
-	presumed     bool // no probe has seen the outage, so no probe can see its end
-	contradicted bool // the service has answered a trial
+	presumed      bool // no probe has seen the outage, so no probe can see its end
+	trialAnswered bool // the service has answered a trial
 }
 
 // scheduleTrial sets the time of the next trial, by doubling it until it lies in the future.
 func (o *outage) scheduleTrial() {
 	lasted := time.Since(o.since)
-	for o.nextTrial <= lasted {
-		o.nextTrial *= 2
+	for o.nextTrialAfter <= lasted {
+		o.nextTrialAfter *= 2
 	}
 
 	if o.presumed {
-		o.nextTrial = min(o.nextTrial, lasted+maxPresumedPause)
+		o.nextTrialAfter = min(o.nextTrialAfter, lasted+maxPresumedPause)
 	}
 }
 
@@ -151,7 +151,7 @@ func (w *Watch) presumeOutage() {
 
 // beginOutageLocked notes the start of an outage, and closes the service's gate.
 func (w *Watch) beginOutageLocked(problem error) {
-	w.outage = &outage{problem: problem, since: time.Now(), nextTrial: firstTrial}
+	w.outage = &outage{problem: problem, since: time.Now(), nextTrialAfter: firstTrialAfter}
 	w.gate.Close(problem)
 }
 
@@ -180,7 +180,7 @@ func (w *Watch) isTrialDueLocked() bool {
 	if w.probe.IsConclusive() && !w.outage.presumed {
 		return false
 	}
-	return time.Since(w.outage.since) >= w.outage.nextTrial
+	return time.Since(w.outage.since) >= w.outage.nextTrialAfter
 }
 
 // explainedError is a problem for which the status page has its own notice.

@@ -32,11 +32,12 @@ func (s *Service) PostBatch(
 	for i, entry := range entries {
 		requests[i] = entry.Request
 		spans[i] = s.tracer.StartPost(entry.Message.Span, entry.Request, s.spanTarget)
-		if spans[i] != nil {
+		if spans[i] != nil { // nil without tracing
 			spans[i].SetAttributes(attribute.Int("messaging.batch.message_count", len(entries)))
 		}
 	}
 
+	// The batch is listed under its first message.
 	inFlight := &message.Request{
 		ID:      entries[0].Message.ID.Value,
 		Since:   time.Now(),

@@ -13,7 +13,7 @@ import (
 // A login page answers "done" for every ID. So that finding counts only if two control lookups of made-up IDs, one
 // before it and one after it, get 404. One control is not enough: the page may appear or vanish between two requests.
 func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error) {
-	controlErr := s.Transport.ProbeLookup(ctx, UnknownID())
+	controlErr := s.Transport.ProbeLookup(ctx, UnknownID()) // matters only if the finding is "done"
 
 	finding, err := s.Transport.Lookup(ctx, id)
 	if finding == forward.NeverDone {

@@ -122,7 +122,7 @@ func (s *Service) Post(abortCtx context.Context, m *message.Message, request *fo
 // unreachable.
 func (s *Service) noteResult(abortCtx context.Context, m *message.Message, result forward.Result) {
 	if result.Outcome != forward.Unreachable {
-		m.MarkBegun()
+		m.MarkBegun() // the message must no longer expire
 		return
 	}
 
