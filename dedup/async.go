@@ -18,8 +18,8 @@ func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout
 	req.op = succeedOperation(lease.key, status, fp, lease.retention)
 	req.onDone = s.async.onDone
 
-	// If neither another claim nor a report can have changed the record, Redis may overwrite it without reading it.
-	// It then needs the record's creation time from us.
+	// If neither another claim nor a job's report can have changed the record, Redis may overwrite the record unread.
+	// Passing the record's creation time allows that shortcut: see isPlain.
 	alreadyLost := lease.expectOwnResult(FoundDone)
 	if !alreadyLost && !lease.acceptsReports {
 		req.op.created = lease.created

@@ -116,21 +116,21 @@ func (r *record) showsClaimBy(token Token, tokenDeadID deadID) bool {
 	return r.heldBy(token) || r.isDeadWith(tokenDeadID) || r.previous.showsClaimBy(token, tokenDeadID)
 }
 
-// showsReportOn reports whether the record looks as if a job's report had ended a claim. claim is the record as that
-// claim wrote it.
-func (r *record) showsReportOn(claim *record) bool {
+// showsReportOn reports whether the record looks as if a job's report had ended a claim. granted is the record as
+// that claim wrote it.
+func (r *record) showsReportOn(granted *record) bool {
 	if r == nil {
 		return false
 	}
 
 	if r.state == StateWaiting {
 		// A record with fewer attempts is older than the claim, which means that the store lost the claim.
-		return r.attempts >= claim.attempts
+		return r.attempts >= granted.attempts
 	}
-	if r.state == StateDone || r.isDeadWith(claim.token.deadID()) {
+	if r.state == StateDone || r.isDeadWith(granted.token.deadID()) {
 		return true
 	}
 
 	// The retry may have begun already. Then the report's result is the previous record.
-	return r.previous.showsReportOn(claim)
+	return r.previous.showsReportOn(granted)
 }

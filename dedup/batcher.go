@@ -43,8 +43,8 @@ func (r *request) fail(err error) {
 }
 
 // batcher lets concurrent operations share round trips (group commit). A request is sent at once if no batch is in
-// flight. Otherwise it waits until that batch returns, but at most slowAfter, so that one slow batch does not block the
-// others.
+// flight. Otherwise it waits until that batch returns, but at most slowAfter (unless maxInFlight batches are running),
+// so that one slow batch does not block the others.
 //
 // The auto-pipelining of go-redis is no substitute: it cannot send one WAIT for a batch, or withdraw a call that is not
 // sent yet. The cost of the batcher is a goroutine switch for an operation that comes alone.
@@ -178,7 +178,7 @@ func (b *batcher) work() {
 	defer idleTimer.Stop()
 
 	for {
-		batch := b.nextBatch(nil)
+		batch := b.nextBatch(nil) // no previous batch to reuse
 		for len(batch) > 0 {
 			b.runBatch(batch)
 			batch = b.nextBatch(batch)
@@ -235,6 +235,7 @@ func (b *batcher) retireWorker() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	// Sending a wakeup lowers the count, so 0 means that every waiting worker has a wakeup coming.
 	if b.idleWorkers == 0 {
 		return false
 	}

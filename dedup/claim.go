@@ -56,7 +56,7 @@ func (v Verdict) String() string {
 }
 
 // Claim asks for the right to process an ID. After an error the claim may have been granted, so retry with the same
-// token. That is also true if the context was cancelled, so prefer a context that outlives a graceful shutdown.
+// token. A cancelled call may have been granted too, so prefer a context that outlives a graceful shutdown.
 //
 // Repeating a granted claim verifies that the lease still holds, and returns the same Lease with renewed times.
 // After a failed Wait, Bury or Release use a new token, because the failed call may still take effect and end the new
@@ -82,7 +82,8 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	}
 
 	verdict := verdictByCode[result.code]
-	if verdict == 0 || result.record == nil {
+	unknownCode := verdict == 0
+	if unknownCode || result.record == nil {
 		return Claim{}, fmt.Errorf("claim: unexpected reply %q", result.code)
 	}
 

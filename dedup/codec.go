@@ -190,8 +190,8 @@ func parseRecord(data string, now int64) (*record, error) {
 	return rec, nil
 }
 
-// parsePrevious decodes the record that a claim has replaced. Undos never nest, so that record must not have an undo
-// or a previous record of its own.
+// parsePrevious decodes the record that a claim has replaced. Only the latest claim can be undone, so the replaced
+// record must not have an undo or a previous record of its own.
 func parsePrevious(data string, now int64) (*record, error) {
 	previous, err := parseWithoutPrevious(data, now)
 	if err != nil {
@@ -213,7 +213,7 @@ func parseWithoutPrevious(data string, now int64) (*record, error) {
 		return nil, errCorrupt
 	}
 
-	tag := data[0] | lowerCaseBit
+	tag := data[0] | lowerCaseBit // the state's letter, in lower case
 	rec := &record{
 		everUnknown:  data[0] < 'a', // the tag is in upper case
 		firstClaimed: readTime(data[firstClaimedOffset:], now),

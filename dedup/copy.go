@@ -95,7 +95,7 @@ func (c *copier) copyNode(ctx context.Context, node *redis.Client, prefix string
 			}
 		}
 
-		if nextCursor == 0 {
+		if nextCursor == 0 { // the scan is complete
 			return nil
 		}
 		cursor = nextCursor
@@ -171,7 +171,7 @@ func readCopyItems(ctx context.Context, node *redis.Client, keys []string) ([]*c
 
 	commands := execPipeline(ctx, pipeline)
 	for _, command := range commands {
-		if err := command.Err(); err != nil && err != redis.Nil {
+		if err := command.Err(); err != nil && err != redis.Nil { // redis.Nil: the key has gone since the scan
 			return nil, err
 		}
 	}
@@ -243,8 +243,8 @@ func (i *copyItem) replaces(found claimtable.Value, now int64) bool {
 	return err != nil || i.record.supersedes(existing)
 }
 
-// supersedes reports whether r has come further than another record of the same ID. A success counts most, then an
-// unknown outcome, so that neither is forgotten.
+// supersedes reports whether r has come further than another record of the same ID. Neither a success nor an unknown
+// outcome may be forgotten, so these are compared first.
 func (r *record) supersedes(other *record) bool {
 	switch {
 	case other.state == StateDone:

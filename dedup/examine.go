@@ -11,8 +11,8 @@ type Server struct {
 	RoundTrip time.Duration // the fastest of several
 	Ahead     time.Duration // its clock minus ours, accurate to about half a round trip
 
-	Told         bool   // INFO succeeded; otherwise the fields below are zero
-	Product      string // Redis or Valkey
+	Told         bool   // Redis only: INFO succeeded and filled in the fields below
+	Product      string // such as Redis or Valkey; SQL sets Product and Version while Told is false
 	Version      string
 	Role         string // master or slave
 	Replicas     int    // connected replicas
@@ -33,7 +33,7 @@ func (s *Store) Probe(ctx context.Context, key string) error {
 	if s.isSQL() {
 		// In a database, a claim that no standby confirmed is still stored. The next probe would find that claim, and
 		// pass without writing. So each probe gets a random key.
-		key += ":" + NewDeadID()
+		key += ":" + NewDeadID() // used only as random text
 	}
 
 	ttl := time.Minute.Milliseconds() // of the record that an interrupted probe leaves behind
@@ -67,7 +67,8 @@ func (s *Store) Probe(ctx context.Context, key string) error {
 // Advise returns warnings about the store's setup. It skips checks that the Redis user has no permission for.
 func (s *Store) Advise(ctx context.Context) []string { return s.backend.warnings(ctx) }
 
-// Examine describes each primary; the memory store has none. It needs +time, and +info for everything but the times.
+// Examine describes each primary; the memory store has none.
+// A Redis user needs the permission +time, and +info for everything but the times.
 func (s *Store) Examine(ctx context.Context) ([]Server, error) {
 	servers, err := s.backend.examine(ctx)
 	return servers, wrap("examine store", err)

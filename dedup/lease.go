@@ -27,14 +27,14 @@ type Lease struct {
 	acceptsReports bool    // see ClaimRequest.Reports
 	renewer        *renewer
 
-	mu             sync.Mutex
-	end            time.Time // by the local monotonic clock
-	deadline       time.Time // of the HTTP request, by the same clock
-	renewal        renewalState
-	state          leaseState
-	afterOwnResult Settlement    // what a renewal finds after the holder's result; 0 until that result is sent
-	lost           chan struct{} // created on demand by Lost
-	onLost         func()        // may be nil
+	mu              sync.Mutex
+	end             time.Time // by the local monotonic clock
+	deadline        time.Time // of the HTTP request, by the same clock
+	renewal         renewalState
+	state           leaseState
+	expectedRefusal Settlement    // what a renewal finds after the holder's result; 0 until that result is sent
+	lost            chan struct{} // created on demand by Lost
+	onLost          func()        // may be nil
 }
 
 // renewalState tracks the renewals of one lease.
@@ -128,14 +128,14 @@ func (l *Lease) Drop() {
 	l.renewer.untrack(l)
 }
 
-// expectOwnResult notes that the holder is about to write its result. A renewal that reaches the store after that
-// write gets the settlement renewalFinds, which must not be counted as a lost lease.
-// It reports whether the lease was already lost.
-func (l *Lease) expectOwnResult(renewalFinds Settlement) (alreadyLost bool) {
+// expectOwnResult notes that the holder is about to write its result. After that write, the store refuses renewals
+// with the given settlement. Such a refusal must not be counted as a lost lease.
+// The method reports whether the lease was already lost.
+func (l *Lease) expectOwnResult(refusal Settlement) (alreadyLost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	l.afterOwnResult = renewalFinds
+	l.expectedRefusal = refusal
 	return l.state == leaseLost
 }
 

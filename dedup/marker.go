@@ -97,8 +97,8 @@ type markerHistory struct {
 	seen map[string]markerValue // the value that this process last wrote, by key
 }
 
-// renewLocked renews one marker key through write, and remembers the new value. write gets the value that this process
-// last saw, to compare it with the store's, and returns the text that it stored.
+// renewLocked renews one marker key by calling write, and remembers the new value.
+// write must compare lastSeen with the store's value to detect a loss, and return the text that it stored.
 func (h *markerHistory) renewLocked(key string, write func(lastSeen markerValue) (text string, err error)) error {
 	sentAt := time.Now()
 	lastSeen := h.seen[key]

@@ -40,17 +40,17 @@ func (m Memos) Read(ctx context.Context, names ...string) (texts []string, err e
 	return texts, firstError(errs)
 }
 
-// Put sets a memo for the time keep.
+// Put sets a memo that expires after the duration keep.
 func (m Memos) Put(ctx context.Context, name, text string, keep time.Duration) error {
-	_, err := m.change(ctx, name, &memoChange{mode: memoPut, text: text}, keep)
+	_, err := m.send(ctx, name, &memoChange{mode: memoPut, text: text}, keep)
 	return err
 }
 
-// Replace sets a memo to text if its current text is expected, and reports whether it did. It also succeeds if the
+// Replace sets a memo to text if its current text equals expected, and reports whether it did. It also succeeds if the
 // memo has the new text already, so that the call can be repeated after a lost reply.
 func (m Memos) Replace(ctx context.Context, name, expected, text string, keep time.Duration) (replaced bool, err error) {
 	change := &memoChange{mode: memoReplace, expected: expected, text: text}
-	found, err := m.change(ctx, name, change, keep)
+	found, err := m.send(ctx, name, change, keep)
 	if err != nil {
 		return false, err
 	}
@@ -58,8 +58,8 @@ func (m Memos) Replace(ctx context.Context, name, expected, text string, keep ti
 	return change.appliesTo(found), nil
 }
 
-// change sends a change to the store, and returns the text that the memo had before.
-func (m Memos) change(ctx context.Context, name string, change *memoChange, keep time.Duration) (string, error) {
+// send applies a change in the store, and returns the text that the memo had before.
+func (m Memos) send(ctx context.Context, name string, change *memoChange, keep time.Duration) (string, error) {
 	size := max(len(change.text), len(change.expected))
 	if size > MaxMemo {
 		return "", fmt.Errorf("memo: %d bytes exceed the limit of %d", size, MaxMemo)
@@ -90,14 +90,15 @@ const (
 	memoReplace
 )
 
-// appliesTo reports whether to change a memo whose current text is found. If so, the backend stores c.text, or deletes
-// the key if c.text is empty. In either case the backend replies with found.
+// appliesTo reports whether to change a memo that has the text found. If so, the backend stores c.text, or deletes
+// the key if c.text is empty. The backend always replies with the text that it found.
 func (c *memoChange) appliesTo(found string) bool {
 	switch c.mode {
 	case memoPut:
 		return true
 	case memoReplace:
-		return found == c.expected || found == c.text
+		alreadyReplaced := found == c.text // by an earlier call whose reply was lost
+		return found == c.expected || alreadyReplaced
 	default: // memoRead
 		return false
 	}

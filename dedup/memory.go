@@ -101,7 +101,7 @@ func (m *memoryBackend) writeLocked(op *operation, rec *record, now int64) {
 
 	expires := now + op.retention
 	if op.kind == opWait {
-		expires = rec.notBefore + op.retention // the record must outlive the wait
+		expires = rec.notBefore + op.retention // the retention begins when the retry is due
 	}
 	m.entries[op.key] = entry{value: rec.encode(), expires: expires}
 }

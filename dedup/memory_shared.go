@@ -18,7 +18,7 @@ type Way func(ctx context.Context, trip func()) error
 // Written is one change of a record.
 type Written struct {
 	Key    string
-	Token  Token   // of the claim that made the change; zero for a success
+	Token  Token   // of the claim that made the change; zero for Succeed
 	Record *Record // nil if it was deleted
 	At     time.Time
 }

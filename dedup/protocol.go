@@ -38,7 +38,7 @@ func decideClaim(found *record, op *operation, now int64) decision {
 		return changed(codeClaimed, fresh)
 	}
 
-	// The holder repeats its claim: renew the times, and count no attempt.
+	// The holder repeats its claim, after a lost reply or to verify its lease: renew the times, and count no attempt.
 	if found.heldBy(op.token) {
 		repeated := *found
 		repeated.leaseUntil = max(found.leaseUntil, now+op.lease)
@@ -46,6 +46,7 @@ func decideClaim(found *record, op *operation, now int64) decision {
 		return changed(codeClaimed, &repeated)
 	}
 
+	// Before looking at the state: for a different body, "done" would ack work that never ran.
 	if op.compare && found.fingerprint != op.fingerprint {
 		return unchanged(codeConflict, found)
 	}
@@ -67,7 +68,7 @@ func decideNextAttempt(found *record, op *operation, now int64) decision {
 		if !isRedrive {
 			return unchanged(codeDead, found)
 		}
-		if now < found.notBefore {
+		if now < found.notBefore { // a request with an unknown outcome may still be running
 			return unchanged(codeWaiting, found)
 		}
 		claimed.resetForRedrive(now)
@@ -95,11 +96,12 @@ func decideNextAttempt(found *record, op *operation, now int64) decision {
 // decideSucceed marks a record done, whatever its state and whoever holds it.
 func decideSucceed(found *record, op *operation, now int64) decision {
 	if found.isDone() {
-		return changed(codeDone, found) // keep the first success, but write it again
+		// Keep the first success, but write it again: a retry must wait for the replicas, which confirm only writes.
+		return changed(codeDone, found)
 	}
 
 	var done *record
-	if found == nil {
+	if found == nil { // the claim's record is gone, but the success still counts
 		done = &record{state: StateDone, attempts: 1, firstClaimed: now}
 	} else {
 		done = found.withState(StateDone)
@@ -143,7 +145,7 @@ func decideForget(found *record, op *operation) decision {
 // decideForHolder decides the operations that require the token of the claim that holds the record.
 func decideForHolder(found *record, op *operation, now int64) decision {
 	// Marking a record dead again needs no token, and only restarts the retention.
-	// It happens after a lost reply, and in KeepDead.
+	// The repeat comes from a retry after a lost reply, or from KeepDead.
 	if op.kind == opMarkDead && found.isDeadWith(op.deadID) {
 		return changed(codeApplied, found)
 	}
@@ -273,7 +275,7 @@ func (r *record) withState(state State) *record {
 	}
 }
 
-// setClaim makes the claim op the holder of the record.
+// setClaim gives the record to the claim that op asks for.
 func (r *record) setClaim(op *operation, now int64) {
 	r.state = StateProcessing
 	r.token = op.token

@@ -113,7 +113,8 @@ func (b *redisBackend) runOnNode(ctx context.Context, node *redis.Client, batch 
 func (b *redisBackend) runOnServer(ctx context.Context, server *redis.Client, batch []*request) (healthy bool) {
 	plain, scripted := splitPlain(batch)
 
-	// The script goes first: it runs the renewals, and a renewal after a plain success would lose the lease.
+	// The script goes first, because it runs the renewals. A renewal that came after the SET of a success would find
+	// the record done, and lose the lease.
 	scriptHealthy := b.runScript(ctx, server, b.replicas, scripted)
 	if len(plain) == 0 {
 		return scriptHealthy
@@ -158,7 +159,7 @@ func (b *redisBackend) followRedirects(ctx context.Context, batch []*request) {
 	}
 }
 
-// read returns a key's value, with the clock of the same server. For a user without +pttl, the ttl is 0.
+// read returns a key's value, with the clock of the same server. Without the permission +pttl, the ttl is 0.
 func (b *redisBackend) read(ctx context.Context, key string) (rawRecord, error) {
 	server, err := b.primaryForKey(ctx, key)
 	if err != nil {
@@ -188,7 +189,7 @@ func (b *redisBackend) read(ctx context.Context, key string) (rawRecord, error) 
 		value: value.Val(),
 		found: true,
 		now:   now,
-		ttl:   max(0, ttl.Val()),
+		ttl:   max(0, ttl.Val()), // PTTL is negative for a key without an expiry
 	}
 	return raw, withRemedy(value.Err())
 }

@@ -62,6 +62,7 @@ func (r clockReading) estimate(at time.Time) int64 {
 func isAccurate(estimate, actual int64, roundTrip time.Duration) bool {
 	const maxAhead = time.Second
 
+	// The estimate is for the time of sending, and the server read its clock up to a round trip later.
 	tooFarBehind := actual-estimate > milliseconds(roundTrip)
 	tooFarAhead := estimate-actual > milliseconds(maxAhead)
 	return !tooFarBehind && !tooFarAhead

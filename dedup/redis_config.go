@@ -43,7 +43,7 @@ func redisOptions(cfg Config) (*redisSettings, error) {
 		UniversalOptions: fixedRedisOptions(),
 		network:          parsed.Network,
 	}
-	if parsed.TLSConfig != nil {
+	if parsed.TLSConfig != nil { // the scheme is rediss://
 		settings.tls = cfg.tlsFiles()
 		settings.tls.Unverified = parsed.TLSConfig.InsecureSkipVerify
 	}
@@ -76,7 +76,7 @@ func fixedRedisOptions() redis.UniversalOptions {
 	return redis.UniversalOptions{
 		// No hidden retries: the caller decides whether to retry, with the same token.
 		MaxRetries:    disabled,
-		DialerRetries: 1,
+		DialerRetries: 1, // counts the first try
 		MaxRedirects:  maxRedirects,
 
 		ContextTimeoutEnabled: true,
@@ -183,7 +183,7 @@ func isValidHost(text string) bool {
 func (c *Config) checkTopology(redisURL *url.URL, hosts []string) error {
 	usesSentinel := c.RedisSentinelMaster != ""
 	multiNode := c.RedisCluster || usesSentinel
-	database := strings.Trim(redisURL.Path, "/") + redisURL.Query().Get("db") // either place can name it
+	database := strings.Trim(redisURL.Path, "/") + redisURL.Query().Get("db") // written as /1 or as ?db=1
 
 	switch {
 	case c.RedisCluster && usesSentinel:

@@ -34,7 +34,8 @@ func (b *redisBackend) warnings(ctx context.Context) (warnings []string) {
 		mu.Lock()
 		defer mu.Unlock()
 
-		if policy != "" && policy != "noeviction" {
+		policyKnown := policy != ""
+		if policyKnown && policy != "noeviction" {
 			warnings = append(warnings, fmt.Sprintf(evictionWarning, policy))
 		}
 		if appendOnly == "0" || appendOnly == "no" { // INFO says 0, and CONFIG GET says no

@@ -37,14 +37,14 @@ func (b *redisBackend) renewMarkers(ctx context.Context, prefixes []string) (Mar
 			return b.client.Eval(ctx, markerSource, []string{key}, args...).Text()
 		})
 		errs = append(errs, err)
-		marker.merge(b.markers.seen[key])
+		marker.merge(b.markers.seen[key]) // after an error, the value of the last renewal
 	}
 
 	return marker, withRemedy(firstError(errs))
 }
 
-// markersToRenewLocked returns the distinct marker keys of the prefixes, as far as they are known despite an error.
-// It includes every key that was renewed before, whose slot may have moved to a primary that has another marker.
+// markersToRenewLocked returns the distinct marker keys of the prefixes. After an error the list may be incomplete.
+// Keys that were renewed before stay in the list, even if their slot has moved to a primary with another marker.
 func (b *redisBackend) markersToRenewLocked(ctx context.Context, prefixes []string) ([]string, error) {
 	keys := slices.Collect(maps.Keys(b.markers.seen))
 

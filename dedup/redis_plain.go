@@ -13,9 +13,9 @@ import (
 func (op *operation) isPlain() bool {
 	switch op.kind {
 	case opClaim:
-		return !op.hasDeadID // not a redrive
+		return !op.hasDeadID // a redrive expects a dead record, which only the script can reopen
 	case opSucceed:
-		return op.created != 0 // our claim created the record, and still holds it
+		return op.created != 0 // our claim created the record, and is not known to be lost
 	default:
 		return false
 	}
@@ -59,7 +59,7 @@ func (b *redisBackend) runPlain(
 	queueSets(ctx, pipeline, batch, estimatedNow)
 	wait := waitCommand(ctx, b.replicas, batch)
 	if wait != nil {
-		_ = pipeline.Process(ctx, wait)
+		_ = pipeline.Process(ctx, wait) // only queues the command
 	}
 	commands := execPipeline(ctx, pipeline)
 
@@ -82,7 +82,7 @@ func (b *redisBackend) runPlain(
 func queueSets(ctx context.Context, pipeline redis.Pipeliner, batch []*request, now int64) {
 	payloads := make([]byte, 0, processingSize*len(batch))
 	for _, req := range batch {
-		// Decide as if the key had no record. A success only has to keep the time at which its claim created one.
+		// Decide as if the key had no record. Of the real record, a success needs only the time of its creation.
 		decision := decide(nil, &req.op, now)
 		if req.op.created != 0 {
 			decision.record.firstClaimed = req.op.created
@@ -120,15 +120,15 @@ func checkSets(batch []*request, sets []redis.Cmder, timesAccurate bool) (needSc
 
 		setNX, isClaim := sets[i].(*redis.BoolCmd)
 		if !isClaim {
-			continue
+			continue // a success is written unconditionally, and has no lease to get wrong
 		}
 
 		keyExisted := !setNX.Val()
 		if keyExisted {
 			needScript = append(needScript, req)
 		} else if !timesAccurate {
-			// Delete the record and claim again. Until then a duplicate can take the claim over, and is then flagged
-			// needlessly.
+			// The stored times are unreliable, so delete the record and claim again. If a duplicate takes the claim
+			// over in between, its request is needlessly flagged as following an unknown outcome.
 			needScript = append(needScript, releaseRequest(&req.op), req)
 		}
 	}

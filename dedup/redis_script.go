@@ -49,7 +49,7 @@ func (b *redisBackend) runScript(ctx context.Context, server executor, replicas 
 func (b *redisBackend) eval(
 	ctx context.Context, server executor, replicas int, batch []*request, command, script string,
 ) (scriptMissing []*request, healthy bool) {
-	groups := b.splitByCommand(batch)
+	groups := b.splitIntoCalls(batch)
 	commands := make([]redis.Cmder, len(groups), len(groups)+1) // one more for WAIT
 	for i, group := range groups {
 		commands[i] = redis.NewSliceCmd(ctx, scriptCommand(command, script, group)...)
@@ -108,11 +108,11 @@ func execute(ctx context.Context, server executor, commands []redis.Cmder) {
 	execPipeline(ctx, pipeline)
 }
 
-// splitByCommand splits a batch into groups, each of which becomes one call of the script.
+// splitIntoCalls splits a batch into groups, each of which becomes one call of the script.
 //
 // A single call is cheapest, but in a cluster all keys of a call must share a slot. There, only consecutive requests
 // on the same key stay together, so that nothing can run between them.
-func (b *redisBackend) splitByCommand(batch []*request) [][]*request {
+func (b *redisBackend) splitIntoCalls(batch []*request) [][]*request {
 	if b.cluster == nil {
 		return [][]*request{batch}
 	}

@@ -58,7 +58,8 @@ func (r *renewer) track(req *ClaimRequest, sentAt time.Time, granted *record) *L
 	}
 	r.leases[req.Token] = lease
 
-	if r.nextCheck.IsZero() || lease.renewal.dueAt.Before(r.nextCheck) {
+	wouldMissRenewal := r.nextCheck.IsZero() || lease.renewal.dueAt.Before(r.nextCheck)
+	if wouldMissRenewal {
 		r.wake()
 	}
 	return lease
@@ -143,7 +144,7 @@ func (r *renewer) checkLease(lease *Lease, now time.Time) (next time.Time, held 
 		return time.Time{}, false
 	}
 
-	// The reply to a renewal wakes the renewer. Until it arrives, only the expiry needs a check.
+	// The reply to a renewal wakes the renewer. Until the reply arrives, only the expiry needs a check.
 	if lease.renewal.inFlight {
 		return lostAt, true
 	}
@@ -198,7 +199,7 @@ func (r *renewer) applyRenewal(lease *Lease, renewal *request, sentAt time.Time)
 
 // endRefusedLocked ends a lease whose renewal the store refused. The caller must hold lease.mu.
 func (r *renewer) endRefusedLocked(lease *Lease, refusal reply, sentAt time.Time) {
-	endedByHolder := settlementByCode[refusal.code] == lease.afterOwnResult
+	endedByHolder := settlementByCode[refusal.code] == lease.expectedRefusal
 	if endedByHolder {
 		// The renewal merely ran after the holder's own result, so the metrics count no loss.
 		lease.markLostLocked()
@@ -207,7 +208,8 @@ func (r *renewer) endRefusedLocked(lease *Lease, refusal reply, sentAt time.Time
 
 	endedByReport := lease.acceptsReports && refusal.record.showsReportOn(lease.granted)
 	if endedByReport {
-		// The lease is not lost, so a running request may finish. It has no time left, so no request may begin.
+		// The service's own report ended the claim. Do not mark the lease lost, so that a running HTTP request may
+		// finish. Leave the lease no time, so that no new request begins.
 		lease.state = leaseDropped
 		lease.end = sentAt
 		return

@@ -67,6 +67,7 @@ func (s *Store) ReportDone(ctx context.Context, job Job) (Receipt, error) {
 	result, err := s.do(ctx, op)
 	receipt, err := job.receipt(result, err)
 
+	// receipt calls every done record superseded. For a report of success, that record means a repeat.
 	alreadyDone := receipt.Verdict == ReportSuperseded && receipt.Record.State == StateDone
 	if alreadyDone {
 		receipt.Verdict = ReportRepeated
@@ -79,6 +80,7 @@ func (s *Store) ReportReject(ctx context.Context, job Job) (Receipt, error) {
 	reject := func(Record, time.Time) Retry { return Retry{Reason: ReasonRejected} }
 	receipt, err := s.ReportRetry(ctx, job, reject)
 
+	// Every dead record gives ReportExpired. If this job's own rejection wrote the record, the report is a repeat.
 	alreadyRejected := receipt.Verdict == ReportExpired &&
 		receipt.Record.Reason == ReasonRejected &&
 		receipt.Record.DeadID == job.Token.DeadID()
@@ -88,18 +90,18 @@ func (s *Store) ReportReject(ctx context.Context, job Job) (Receipt, error) {
 	return receipt, err
 }
 
-// ReportRetry records a failure or a deferral. If the job holds the claim, decide chooses what follows from the record
-// and the store's clock.
+// ReportRetry records a failure or a deferral. If the job holds the claim, choose gets the record and the store's
+// clock, and says what happens next.
 //
 // Reading and writing are separate steps. That is safe, because the write checks the token again, and the counters do
 // not change while a job holds the claim.
-func (s *Store) ReportRetry(ctx context.Context, job Job, decide func(rec Record, now time.Time) Retry) (Receipt, error) {
+func (s *Store) ReportRetry(ctx context.Context, job Job, choose func(rec Record, now time.Time) Retry) (Receipt, error) {
 	found, err := s.do(ctx, job.operation(opRead))
 	if err != nil || !found.record.heldBy(job.Token) {
 		return job.receipt(found, err)
 	}
 
-	retry := decide(found.record.export(), time.UnixMilli(found.now))
+	retry := choose(found.record.export(), time.UnixMilli(found.now))
 	op := job.operation(opWait)
 	op.delay = milliseconds(retry.Delay)
 	op.class = retry.Class
@@ -110,8 +112,8 @@ func (s *Store) ReportRetry(ctx context.Context, job Job, decide func(rec Record
 
 	result, err := s.do(ctx, op)
 
-	// A takeover may have marked the record dead since the read. It uses the job's dead-id, so only the reason shows
-	// that this report was not recorded.
+	// A takeover may have marked the record dead since the read. The takeover uses the job's dead-id too, so only the
+	// reason shows that this report was not recorded.
 	markedDeadByTakeover := result.record.isDeadWith(op.deadID) && result.record.reason != op.reason
 	if markedDeadByTakeover {
 		result.code = codeNotOurs
@@ -159,7 +161,8 @@ func (j Job) verdict(result reply) ReportVerdict {
 		return ReportExpired
 	}
 
-	// A takeover sets everUnknown, and clears the flag once its lookup has found no job.
+	// After a takeover, a lookup asks the service whether the job is still running. The takeover sets everUnknown,
+	// and clears the flag once the lookup has found no job.
 	lookupInProgress := j.Lookup && current.takenFrom(j.Token) && current.everUnknown
 	if lookupInProgress {
 		return ReportPostponed

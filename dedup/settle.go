@@ -138,7 +138,7 @@ func (s *Store) Undead(ctx context.Context, key, deadID string) error {
 // endClaim runs an operation that ends a claim. It drops the lease after any reply: either the claim has ended now,
 // or the claim was already lost. After an error the lease continues.
 func (s *Store) endClaim(ctx context.Context, lease *Lease, op operation) (Settlement, error) {
-	lease.expectOwnResult(NotOurs)
+	lease.expectOwnResult(NotOurs) // what a renewal gets once the claim has ended
 
 	settlement, err := s.settle(ctx, op)
 	if err != nil {

@@ -119,7 +119,8 @@ func (b *sqlBackend) close() error {
 func (b *sqlBackend) keepClean(ctx context.Context, report func(error)) {
 	for {
 		err := b.table.Clean(ctx)
-		if ctx.Err() == nil && report != nil {
+		shuttingDown := ctx.Err() != nil // an interrupted cleaning has not failed
+		if !shuttingDown && report != nil {
 			report(wrap("clean the table", err))
 		}
 

@@ -27,7 +27,7 @@ func (b *sqlBackend) renewMarkers(ctx context.Context, prefixes []string) (Marke
 			return b.writeMarker(ctx, key, lastSeen)
 		})
 		errs = append(errs, err)
-		marker.merge(b.markers.seen[key])
+		marker.merge(b.markers.seen[key]) // after an error, the value of the last renewal
 	}
 
 	return marker, firstError(errs)
@@ -52,7 +52,7 @@ func (b *sqlBackend) writeMarker(ctx context.Context, key string, lastSeen marke
 func nextMarkerText(found, lastSeen markerValue, now int64) string {
 	var lossCause string
 	switch {
-	case lastSeen.created > 0 && found.created != lastSeen.created:
+	case lastSeen.created > 0 && found.created != lastSeen.created: // the marker we saw is gone, or was created anew
 		lossCause = "emptied"
 	case found.count < lastSeen.count:
 		lossCause = "rolled-back"

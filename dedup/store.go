@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// ErrClosed is returned by every operation after Close.
+// ErrClosed is returned by every batched operation after Close.
 var ErrClosed = errors.New("the claim store is closed")
 
 // ErrForeignRecord is wrapped by the error of an operation whose key holds garbage or another program's data.

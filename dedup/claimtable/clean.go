@@ -38,7 +38,7 @@ func (t *Table) Clean(ctx context.Context) error {
 			return err
 		}
 
-		took := max(time.Since(start), time.Millisecond)
+		took := max(time.Since(start), time.Millisecond) // never 0: nextDeleteLimit divides by it
 		limit = nextDeleteLimit(limit, took)
 
 		select {
@@ -102,6 +102,6 @@ func (c *tableConn) deleteExpiredMySQL(ctx context.Context, limit int, now int64
 	}
 
 	condition, args := c.idCondition(ids)
-	args = append(args, now-sweepStep)
+	args = append(args, now-sweepStep) // a row that is due expired at least one step ago: see sweepOf
 	return c.Exec(ctx, "DELETE FROM "+c.table+" WHERE "+condition+" AND expires <= ?", args...)
 }

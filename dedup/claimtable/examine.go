@@ -149,7 +149,7 @@ func (c *tableConn) examinePostgres(ctx context.Context, report *Report) error {
 	}
 
 	report.Product = "PostgreSQL"
-	report.Version, _, _ = strings.Cut(settings.version, " ")
+	report.Version, _, _ = strings.Cut(settings.version, " ") // drops a suffix such as " (Debian ...)"
 	settings.addWarnings(report, qualifiedName(c.Location))
 	return nil
 }
@@ -218,7 +218,7 @@ func (c *tableConn) examineMySQL(ctx context.Context, report *Report) error {
 	if strings.Contains(settings.version, "MariaDB") {
 		report.Product = "MariaDB"
 	}
-	report.Version, _, _ = strings.Cut(settings.version, "-")
+	report.Version, _, _ = strings.Cut(settings.version, "-") // drops a suffix such as "-MariaDB"
 	settings.addWarnings(report, qualifiedName(c.Location))
 	return nil
 }

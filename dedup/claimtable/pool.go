@@ -22,7 +22,7 @@ func (p *idlePool) take() *tableConn {
 	conn := p.conns[last]
 	p.conns = p.conns[:last]
 
-	conn.sentWrite = false
+	conn.sentWrite = false // the flag covers one use of the connection
 	return conn
 }
 

@@ -77,7 +77,7 @@ func (t *Table) Setup(ctx context.Context) string {
 	location := t.location()
 	user, statements := t.planSetup(ctx, location)
 	if user == "" {
-		user = "rabbitonce"
+		user = "rabbitonce" // a placeholder, because the server did not name the user
 	}
 
 	grant := fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s", qualifiedName(location), user)
@@ -176,7 +176,7 @@ func (t *Table) Create(ctx context.Context) (created bool, err error) {
 	}
 
 	config := t.config
-	config.Timeout = 0 // the default, which is longer than statementTimeout
+	config.Timeout = 0 // selects the default of package database, which is longer than statementTimeout
 	conn, err := config.Connect(ctx)
 	if err != nil {
 		return false, err

@@ -108,6 +108,7 @@ func (c *tableConn) runRound(ctx context.Context, steps []*Step) (unfinished []*
 		return unfinished, err // the next round's read shows which changes were stored
 	}
 
+	// Every change was stored. Only the steps that waited for another step on their row are left.
 	wasWritten := func(step *Step) bool { return !step.sent.isZero() }
 	return slices.DeleteFunc(unfinished, wasWritten), nil
 }

@@ -61,8 +61,8 @@ func (t *Table) withConn(ctx context.Context, do func(*tableConn) error) error {
 // runWithReconnect calls do with an idle connection, if there is any. The server may have closed that connection, so
 // after a failure do is called once more, with a new connection.
 //
-// There is no second call after a write, because a write that was given up can be visible without having reached a
-// synchronous standby.
+// There is no second call once a write was sent. A write that failed for us can be visible on the primary without
+// having reached a synchronous standby, and the second call would take it for stored.
 func (t *Table) runWithReconnect(ctx context.Context, do func(*tableConn) error) error {
 	conn := t.idle.take()
 	if conn == nil {
@@ -102,7 +102,8 @@ func (t *Table) connect(ctx context.Context) (*tableConn, error) {
 		return nil, err
 	}
 
-	conn := &tableConn{Conn: dbConn, table: dbConn.Table("", Name)}
+	const schemaOfURL = ""
+	conn := &tableConn{Conn: dbConn, table: dbConn.Table(schemaOfURL, Name)}
 	if err := conn.checkUniqueKey(ctx); err != nil {
 		conn.Close()
 		return nil, err
@@ -123,8 +124,8 @@ func (c *tableConn) checkUniqueKey(ctx context.Context) error {
 		return err
 	}
 
-	const columnName = 4 // the position of Column_name in a row of SHOW INDEX
-	hasOtherColumn := slices.ContainsFunc(keyColumns, func(cells []string) bool { return cells[columnName] != "id" })
+	const columnNameIndex = 4 // the position of Column_name in a row of SHOW INDEX
+	hasOtherColumn := slices.ContainsFunc(keyColumns, func(cells []string) bool { return cells[columnNameIndex] != "id" })
 	if len(keyColumns) == 0 || hasOtherColumn {
 		return &database.Error{
 			Kind:  database.Invalid,

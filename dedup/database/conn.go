@@ -183,9 +183,9 @@ func (c *Conn) Exec(ctx context.Context, statement string, args ...any) (changed
 	return changed, nil
 }
 
-// Transaction commits the statements that do runs on c, or none if do fails. mode is SQL that begins with an isolation
-// level, such as "READ COMMITTED" or "READ UNCOMMITTED, READ ONLY". If this process freezes during the transaction, the
-// server ends the session and its locks.
+// Transaction commits the statements that the function do runs on c, or rolls them back if do fails.
+// mode is SQL that begins with an isolation level, such as "READ COMMITTED" or "READ UNCOMMITTED, READ ONLY".
+// If this process freezes during the transaction, the server ends the session and its locks.
 func (c *Conn) Transaction(ctx context.Context, mode string, do func() error) error {
 	statements := c.driver.transactionSQL(mode, c.config.serverTimeout())
 

@@ -176,7 +176,7 @@ func classifyPostgres(serverErr *pgconn.PgError, atLogin bool) (kind Kind, remed
 			return Login, "allow this host and user in pg_hba.conf; if it has only a hostssl line, " + remedyTLS
 		}
 		return Login, remedyLogin
-	case "42704": // undefined_object
+	case "42704": // undefined_object; at the login, a setting that the server does not know
 		if atLogin {
 			return Login, "remove that parameter from {URL}"
 		}
@@ -188,7 +188,7 @@ func classifyPostgres(serverErr *pgconn.PgError, atLogin bool) (kind Kind, remed
 		return Unavailable, remedyLogin + ", and PgBouncer's log"
 	}
 
-	return classifyState(serverErr.Code)
+	return classifySQLState(serverErr.Code)
 }
 
 // classifyMySQL returns the kind and the remedy for an error that MariaDB or MySQL sent. The two share their error
@@ -228,11 +228,11 @@ func classifyMySQL(serverErr *mysql.MySQLError, withoutTLS bool) (kind Kind, rem
 		return Invalid, remedyInvalid
 	}
 
-	return classifyState(string(serverErr.SQLState[:]))
+	return classifySQLState(string(serverErr.SQLState[:]))
 }
 
-// classifyState returns the kind and the remedy for an error by its class: the first two characters of its SQLSTATE.
-func classifyState(sqlState string) (kind Kind, remedy string) {
+// classifySQLState returns the kind and the remedy for an error by its class: the first two characters of its SQLSTATE.
+func classifySQLState(sqlState string) (kind Kind, remedy string) {
 	const (
 		dataException       = "22"
 		constraintViolation = "23"

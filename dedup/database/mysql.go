@@ -91,7 +91,7 @@ func (s *mysqlServer) open(ctx context.Context) (dialectConn, error) {
 		return conn, plainErr
 	}
 	if s.tlsMode == tlsDisable {
-		return nil, errors.Join(plainErr, errWithoutTLS)
+		return nil, errors.Join(plainErr, errWithoutTLS) // the URL forbids a try with TLS
 	}
 
 	conn, tlsErr := openMySQL(ctx, s.encrypted, s.timeout)
@@ -136,11 +136,11 @@ func openMySQL(ctx context.Context, config *mysql.Config, timeout time.Duration)
 // The server needs a timeout of its own: MySQL does not notice that the client of a waiting statement has gone, and by
 // default lets the statement wait for a year.
 func (m mysqlConn) configure(ctx context.Context, timeout time.Duration) error {
-	version, err := m.query(ctx, "SELECT version()", nil)
+	versionRows, err := m.query(ctx, "SELECT version()", nil)
 	if err != nil {
 		return err
 	}
-	isMariaDB := strings.Contains(fmt.Sprint(version), "MariaDB")
+	isMariaDB := strings.Contains(fmt.Sprint(versionRows), "MariaDB")
 
 	seconds := int(timeout.Seconds())
 	statementTimeout := fmt.Sprintf("max_execution_time = %d", timeout.Milliseconds()) // limits only a SELECT

@@ -25,9 +25,9 @@ type parameters []parameter
 
 var parameterName = regexp.MustCompile(`^[\w.\[\]-]{1,100}$`)
 
-// hiddenParameter matches a parameter that follows a wrong separator, and so is read as part of the previous value.
-// There, a demand for TLS would be lost, and a password could be printed.
-var hiddenParameter = regexp.MustCompile(`[?;][\w.-]+=`)
+// embeddedParameter matches a parameter that follows a wrong separator, and so is read as part of the previous value.
+// Inside that value, a demand for TLS would be lost, and a password could be printed.
+var embeddedParameter = regexp.MustCompile(`[?;][\w.-]+=`)
 
 // parseQuery decodes the parameters of a URL. With plusIsBlank, a + stands for a blank, as it does in JDBC.
 func parseQuery(query string, plusIsBlank bool) (parameters, error) {
@@ -52,7 +52,7 @@ func parseQuery(query string, plusIsBlank bool) (parameters, error) {
 }
 
 // parseParameter decodes one name=value pair. It returns errSeparator if the value seems to contain another parameter,
-// unless the value is a password.
+// unless the value is a password, which may contain anything.
 func parseParameter(pair string) (parameter, error) {
 	rawName, rawValue, hasValue := strings.Cut(pair, "=")
 	name, nameOK := percentDecode(rawName)
@@ -62,7 +62,7 @@ func parseParameter(pair string) (parameter, error) {
 	}
 
 	param := parameter{name: name, value: value}
-	if param.key() != "password" && hiddenParameter.MatchString(rawValue) {
+	if param.key() != "password" && embeddedParameter.MatchString(rawValue) {
 		return parameter{}, errSeparator
 	}
 	return param, nil
@@ -135,7 +135,7 @@ func (t *target) applyPostgresOption(param parameter) error {
 		t.schema = param.value
 	case key == "currentschema" && plainName.MatchString(param.value):
 		// A search path of one unquoted name is used as the schema, because PgBouncer would refuse search_path.
-		t.schema = strings.ToLower(param.value)
+		t.schema = strings.ToLower(param.value) // as PostgreSQL folds an unquoted name
 	case key == "currentschema", key == "schemasearchpath", key == "searchpath":
 		t.passToLibpq("search_path", param.value)
 	case key == "applicationname":
@@ -194,7 +194,7 @@ func (o *hostOverrides) setSocket(path string, dialect Dialect) error {
 	return nil
 }
 
-// overrideHosts lets the parameters host and port replace the hosts and ports before the URL's path, as libpq does.
+// overrideHosts lets the parameters host and port replace the URL's own host:port list, as libpq does.
 // Either parameter can appear without the other.
 func (t *target) overrideHosts(overrides hostOverrides) error {
 	// Separate the ports from the hosts, so that each list can be replaced alone.

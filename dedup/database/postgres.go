@@ -36,7 +36,7 @@ func postgresOpener(config Config, target target, host host) (openFunc, error) {
 		driverConfig.RuntimeParams["application_name"] = "rabbitonce"
 	}
 	driverConfig.RuntimeParams["client_encoding"] = "UTF8"
-	driverConfig.ValidateConnect = refuseStandby // whatever PGTARGETSESSIONATTRS says
+	driverConfig.ValidateConnect = refuseStandby // replaces any check that PGTARGETSESSIONATTRS has chosen
 	driverConfig.OnNotice = flagUnconfirmedCommit
 	if config.Dial != nil {
 		driverConfig.DialFunc = config.Dial.DialContext

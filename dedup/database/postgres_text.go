@@ -85,11 +85,11 @@ func decodeEscapedBytea(text []byte) (value []byte) {
 		case rest[0] != '\\':
 			value = append(value, rest[0])
 			i++
-		case len(rest) >= octalEscapeSize && rest[1] != '\\':
+		case len(rest) >= octalEscapeSize && rest[1] != '\\': // \ooo
 			number, _ := strconv.ParseUint(string(rest[1:octalEscapeSize]), 8, 8)
 			value = append(value, byte(number))
 			i += octalEscapeSize
-		default:
+		default: // \\
 			value = append(value, '\\')
 			i += len(`\\`)
 		}

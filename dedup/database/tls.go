@@ -60,6 +60,7 @@ func (o *tlsOptions) resolve(dialect Dialect) {
 	}
 
 	hasClientCertificate := o.cert != "" || o.key != ""
+	// A client certificate needs TLS. PostgreSQL's driver tries TLS by default, but MySQL is first tried without.
 	if dialect == MySQL && hasClientCertificate {
 		o.imply(tlsRequire)
 	}
@@ -98,11 +99,12 @@ func (o *tlsOptions) applyImpliedMode(dialect Dialect) {
 	case o.mode < tlsRequire: // no parameter says how far to verify
 		o.mode = o.implied
 		if dialect == PostgreSQL {
+			// Our mode will override PGSSLMODE in the driver, so it must not be weaker.
 			fromEnvironment := tlsModes[normalize(os.Getenv("PGSSLMODE"))]
 			o.demand(fromEnvironment)
 		}
 
-	case o.ca != "":
+	case o.ca != "": // TLS is demanded already, and a CA file asks for verification
 		o.demand(tlsVerifyCA)
 	}
 }

@@ -78,7 +78,7 @@ func (t *target) applyTLSParameter(param parameter) error {
 
 	case "sslrootcert", "sslca", "serversslcert":
 		t.tls.ca = param.value
-		knownToLibpq := key == "sslrootcert" && t.dialect == PostgreSQL // then the driver decides what it implies
+		knownToLibpq := key == "sslrootcert" && t.dialect == PostgreSQL // the driver decides how far to verify
 		if !knownToLibpq {
 			t.tls.imply(tlsVerifyCA)
 		}
@@ -108,7 +108,7 @@ func holdsByDefault(key, value string) bool {
 		return strings.Contains(value, "tlsv1.2") // Go speaks TLS 1.2 and later
 	case "trustservercertificate":
 		return value == "false"
-	case "sslcompression":
+	case "sslcompression": // asks for neither encryption nor verification
 		return true
 	default:
 		return false
@@ -158,7 +158,7 @@ func (t *target) turnTLSOn(key string) {
 	forMySQLConnectorJ := key == "usessl" && !strings.Contains(t.scheme, "mariadb")
 
 	switch {
-	case key == "tls":
+	case key == "tls": // Go's MySQL driver, which verifies fully
 		t.tls.demand(tlsVerifyFull)
 	case forLibpq, forMySQLConnectorJ: // these clients encrypt, but do not verify
 		t.tls.imply(tlsRequire)

@@ -77,7 +77,7 @@ func (h host) address(dialect Dialect) string {
 
 // hasValidName reports whether the name is a socket, a host name or an IP address.
 func (h host) hasValidName() bool {
-	withoutZone, _, _ := strings.Cut(h.name, "%")
+	withoutZone, _, _ := strings.Cut(h.name, "%") // an IPv6 address may have a zone, as in fe80::1%eth0
 	return h.isSocket() || plainName.MatchString(h.name) || net.ParseIP(withoutZone) != nil
 }
 
@@ -95,7 +95,7 @@ func (h host) hasValidPort() bool {
 // hosts, and passwords with [ ] { } ^.
 //
 // Errors of a connection quote the host and the database. So parseURL refuses every URL in which part of a password
-// could be taken for either.
+// could be taken for a host or a database.
 func parseURL(text string) (target, error) {
 	if text == "" {
 		return target{}, errEmpty
@@ -110,6 +110,7 @@ func parseURL(text string) (target, error) {
 
 	params, err := parseQuery(parts.query, parsed.isJDBC())
 	queryMayBePassword := strings.Contains(parts.query, "@") // as in user:pass?word@host
+	// The advice about separators would mislead if the query is really the rest of a password.
 	if errors.Is(err, errSeparator) && !queryMayBePassword {
 		return target{}, err
 	}
@@ -255,7 +256,7 @@ func parseHosts(list string) (hosts []host, err error) {
 func splitHost(text string) host {
 	whole := host{name: text}
 
-	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") { // an IPv6 address without a port
 		return host{name: text[1 : len(text)-1]}
 	}
 
