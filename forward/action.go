@@ -27,6 +27,7 @@ func parseAction(header http.Header) action {
 		}
 	}
 
+	// An unknown word beside a known one may have meant another outcome.
 	if a.unknownWord && a.outcome != Unknown {
 		a.contradictory = true
 	}

@@ -116,6 +116,7 @@ func (p *post) classifyAnswer(status int, header http.Header, body []byte) Resul
 
 // applyBodyRules corrects the result of a complete answer by its body, and adds the excerpt. FORWARD_FAIL_TEXT makes
 // the outcome Fail, and a proxy's ambiguous 503 page makes it Unknown.
+// header is nil for a simple answer, which has no header that affects the outcome.
 func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Result {
 	failTextAt := p.client.findFailText(result.Status, body)
 	if failTextAt >= 0 && p.failTextApplies(result.Outcome, header) {

@@ -13,6 +13,7 @@ const noLength = -1
 // which net/http then parses.
 func parseSimpleAnswer(text []byte) (status int, body []byte, ok bool) {
 	status, rest, ok := cutStatusLine(text)
+	// A 1xx is not final, and a 304 has no body, whatever its Content-Length says.
 	if !ok || status < http.StatusOK || status == http.StatusNotModified {
 		return 0, nil, false
 	}
@@ -100,6 +101,7 @@ func cutLine(text []byte) (line, rest []byte, ok bool) {
 }
 
 // parseNumber parses one to five decimal digits.
+// Longer numbers are refused, so that an overflow never counts.
 func parseNumber(text []byte) (n int, ok bool) {
 	const maxDigits = 5
 

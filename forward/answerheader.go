@@ -35,7 +35,7 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 
 		response, err := readNextHeader(conn, buffered, needBody)
 		if err != nil {
-			if conn.timedOut {
+			if conn.timedOut { // the parser may report a timeout as a malformed answer
 				return nil, os.ErrDeadlineExceeded
 			}
 			return nil, err
@@ -44,7 +44,7 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 			continue
 		}
 
-		if len(conn.header) > largeAnswerHeader {
+		if len(conn.header) > largeAnswerHeader { // closing the connection frees its copy of the header
 			response.Close = true
 		}
 		return response, nil
@@ -53,6 +53,7 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 
 // readNextHeader parses a status line and its headers with net/http. It keeps a copy of the bytes, starting with those
 // already buffered, so that it can parse a malformed answer again with a more tolerant parser.
+// needBody says that the outcome depends on the body.
 func readNextHeader(conn *conn, buffered []byte, needBody bool) (*http.Response, error) {
 	conn.header = append(conn.header[:0], buffered...)
 	conn.copying = true
@@ -81,8 +82,8 @@ func isFinal(status int) bool {
 }
 
 // readMalformedHeader reads an answer that net/http refuses. The service has stated its result, and ignoring it would
-// repeat the work. The headers must still be complete, because Delivery-Action may be the last one. The connection
-// cannot be reused.
+// repeat the work. The headers must still be complete, because Delivery-Action may come last. The connection
+// cannot be reused. needBody says that the outcome depends on the body.
 func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error) {
 	status, header, err := scanHeader(in)
 	for err == nil && !isFinal(status) {
@@ -96,6 +97,7 @@ func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error
 	if !endKnown && needBody && is2xx(status) {
 		return nil, errors.New("cannot search the answer for FORWARD_FAIL_TEXT: its Content-Length is invalid")
 	}
+	// Keep the announcement of this trailer, so that an answer that ends without it is noticed.
 	if mentions(header["Trailer"], actionHeader) {
 		framing += "Trailer: " + actionHeader + "\r\n"
 	}
@@ -166,7 +168,7 @@ func bodyFraming(status int, header http.Header, body *bufio.Reader) (line strin
 		return "Transfer-Encoding: chunked\r\n", true
 	}
 
-	lengths := slices.Compact(header["Content-Length"])
+	lengths := slices.Compact(header["Content-Length"]) // the same length may be repeated
 	if len(lengths) == 0 {
 		return "", true // the body ends with the connection
 	}

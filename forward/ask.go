@@ -10,7 +10,7 @@ import (
 // Ask sends a request without a body to the server of FORWARD_URL, for a path with an optional query. It returns the
 // status, the headers and, unless the status is 2xx, the first KiB of the body.
 func (c *Client) Ask(ctx context.Context, method, path string) (status int, header http.Header, body []byte, err error) {
-	requestURL, err := healthURL(*c.target.url, path)
+	requestURL, err := healthURL(*c.target.url, path) // any path follows the rules of the health path
 	if err != nil {
 		return 0, nil, nil, err
 	}

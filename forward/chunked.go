@@ -27,17 +27,17 @@ func lacksChunks(in *bufio.Reader) bool {
 		if isHexDigit(c) {
 			continue
 		}
-		if i == 0 {
+		if i == 0 { // not a single digit
 			isStatusLine := c == 'H' && peekEquals(in, "HTTP/1.")
 			return !isStatusLine
 		}
-		if c != ' ' && c != '\t' {
+		if c != ' ' && c != '\t' { // blanks may follow the size
 			endsChunkSize := c == '\r' || c == ';'
 			return !endsChunkSize
 		}
 	}
 
-	return true
+	return true // no chunk size fills the whole buffer
 }
 
 // peekEquals reports whether the next bytes of in are text, without consuming them.

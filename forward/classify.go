@@ -80,7 +80,7 @@ func (t *statusTable) classify(status int, header http.Header, now time.Time) (O
 	case action.outcome != Unknown:
 		outcome = action.outcome
 	case status == http.StatusRequestEntityTooLarge && t.defer413 && header.Get("Retry-After") != "":
-		outcome = Defer
+		outcome = Defer // Retry-After marks a 413 as temporary (RFC 9110, 15.5.14)
 	}
 
 	if outcome != Defer {
@@ -95,10 +95,10 @@ func defaultOutcome(status int) Outcome {
 	case http.StatusConflict, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		return Defer
 	case statusClientClosed, http.StatusBadGateway, http.StatusGatewayTimeout:
-		return Unknown
+		return Unknown // a proxy may have passed the request on
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
 		http.StatusMethodNotAllowed, http.StatusRequestTimeout, http.StatusMisdirectedRequest:
-		return Fail
+		return Fail // unlike other 4xx, these do not blame the message
 	}
 
 	switch {

@@ -77,8 +77,9 @@ type Result struct {
 	Status int
 	// RetryAfter is the delay that the service requested for a deferred message: 0 for none, at most an hour.
 	RetryAfter time.Duration
-	// Excerpt is the start of the answer's body, at most 1 KiB. If FORWARD_FAIL_TEXT comes late in the body, it starts
-	// there. With FastCGI, it also has PHP's errors unless the request succeeded.
+	// Excerpt is the start of the answer's body, at most 1 KiB unless Request.Diagnose or Request.Batch is set.
+	// If FORWARD_FAIL_TEXT comes late in the body, the excerpt starts there.
+	// With FastCGI, the excerpt also has PHP's errors unless the request succeeded.
 	Excerpt []byte
 	// ContentType is that of the answer. It may be missing for the success of a single message, except with
 	// Request.Diagnose and in the client's first complete answer.

@@ -69,7 +69,7 @@ func (c *conn) isStale() bool {
 }
 
 // hasUnread reports whether the reader or the TLS layer has buffered data, which peek cannot see.
-// It overwrites the read deadline.
+// A TLS connection that was closed or broken counts, too. The check overwrites the read deadline.
 func (c *conn) hasUnread() bool {
 	if c.reader.Buffered() > 0 {
 		return true
@@ -105,7 +105,7 @@ func (c *conn) watch(ctx context.Context) (usable bool) {
 
 // Read implements io.Reader. It enforces readLimit, copies a header that is being parsed, and remembers a timeout.
 func (c *conn) Read(p []byte) (int, error) {
-	if c.readLimit <= 0 {
+	if c.readLimit <= 0 { // the limit is lifted before an answer's body is read
 		return 0, errHeaderSize
 	}
 
@@ -153,7 +153,7 @@ func newPeek(socket net.Conn) func() socketState {
 		raw, _ = withDescriptor.SyscallConn()
 	}
 
-	// All calls share these two, so that no call allocates.
+	// All calls share state and updateState, so that no call allocates.
 	var state socketState
 	updateState := func(fd uintptr) { state = peekSocket(fd) }
 

@@ -43,11 +43,12 @@ func contentHeaders(amqpType, amqpEncoding string, body []byte, fallback string)
 	return withCharset(contentType, charset), encoding
 }
 
-// withCharset adds charset to a content type that declares none. In both cases, other names for UTF-8 become "utf-8",
-// which is what servers expect.
+// withCharset adds charset to a content type that declares none. Whether added or declared, any other name for UTF-8
+// becomes "utf-8", which is what servers expect.
 func withCharset(contentType, charset string) string {
 	start, end := findCharset(contentType)
-	if start < end {
+	declaresCharset := start < end
+	if declaresCharset {
 		declared := strings.Trim(contentType[start:end], `"`)
 		if !strings.EqualFold(declared, "utf-8") && meansUTF8(contentType, declared) {
 			return contentType[:start] + "utf-8" + contentType[end:]
@@ -129,7 +130,7 @@ func parseContentEncoding(property string) (encoding, charset string) {
 
 	if separator := strings.IndexAny(name, ",:"); separator >= 0 {
 		charset = webCharset(strings.TrimSpace(name[separator+1:]))
-		if charset == "" {
+		if charset == "" { // not Spring's format, so the first part cannot be trusted alone
 			return "", ""
 		}
 		name = name[:separator]
@@ -198,7 +199,11 @@ func isForm(body []byte) bool {
 			return false
 		}
 
-		if !isFormText(name, "[]") || !isFormText(value, "!'(),/:@") {
+		const (
+			alsoInName  = "[]"       // as in items[0]
+			alsoInValue = "!'(),/:@" // some encoders leave these unescaped
+		)
+		if !isFormText(name, alsoInName) || !isFormText(value, alsoInValue) {
 			return false
 		}
 	}

@@ -122,7 +122,7 @@ func parseCustomHeaders(text, queue string) ([]customHeader, error) {
 		}
 
 		reason := whyReserved(strings.ToLower(name))
-		if reason != "" && !isConnectionClose(name, value) {
+		if reason != "" && !isConnectionClose(name, value) { // "Connection: close" is how operators disable reuse
 			return nil, fmt.Errorf("FORWARD_HEADERS sets %s, which %s", name, reason)
 		}
 
@@ -144,7 +144,8 @@ func parseCustomHeaders(text, queue string) ([]customHeader, error) {
 // newCustomHeader parses and validates the value of one header in FORWARD_HEADERS.
 func newCustomHeader(name, value, queue string) (customHeader, error) {
 	parsed, unknownNames := parseTemplate(value, queue, encodeValue)
-	if slices.ContainsFunc(unknownNames, placeholderName.MatchString) {
+	hasMisspelledPlaceholder := slices.ContainsFunc(unknownNames, placeholderName.MatchString)
+	if hasMisspelledPlaceholder { // other text in braces, such as JSON, is allowed
 		return customHeader{}, fmt.Errorf("FORWARD_HEADERS: %s %w", name, errPlaceholder)
 	}
 	if !fieldValue.MatchString(parsed.sample()) {

@@ -39,6 +39,7 @@ func (t *target) configureDialing(cfg *Config) {
 		return
 	}
 
+	// Only a lookup depends on the answer's body, which it searches for FORWARD_FAIL_TEXT.
 	searchesFailText := t.variable == lookupVariable && cfg.FailText != ""
 	t.transport = oneShot{target: t, needBody: searchesFailText}
 }

@@ -12,8 +12,8 @@
 // byte. The Transport of net/http retries in more cases, so this package does not use it.
 //
 // A failed request is Unreachable only if no byte of it was handed to the operating system, or if the port provably
-// refuses plain HTTP (tlsport.go). Every other request without a complete answer is Unknown, because the service may
-// have done the work.
+// refuses plain HTTP (tlsport.go) or speaks another protocol (wrongport.go). Every other request without a complete
+// answer is Unknown, because the service may have done the work.
 //
 // # Life cycle and goroutines
 //

@@ -56,7 +56,7 @@ func (fastCGI) writeBody(conn *conn, body []byte) error { return fastcgi.WriteBo
 // readAnswer reads and classifies the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
 // into the log. A FastCGI connection is never reusable.
 func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
-	conn.readLimit = math.MaxInt
+	conn.readLimit = math.MaxInt // ReadAnswer has its own limits
 	answer, err := fastcgi.ReadAnswer(conn.reader, p.request.answerLimit())
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)
@@ -101,7 +101,7 @@ func (r *Result) applyPHPProblem(answer *fastcgi.Answer) {
 		r.Outcome = Fail
 		r.Err = problem
 	case problem == fastcgi.ErrFatal && is2xx(answer.Status):
-		r.override(Unknown, problem)
+		r.override(Unknown, problem) // the script may have died before or after its work
 	}
 }
 

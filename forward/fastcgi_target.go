@@ -48,7 +48,7 @@ func (t *target) parseFastCGI(raw, queue string) error {
 	} else {
 		err = t.parseHTTP(withoutScript, queue)
 	}
-	if err == errURLSyntax || err == errURLSocket {
+	if err == errURLSyntax || err == errURLSocket { // show how to write a FastCGI URL instead
 		return errURLFastCGI
 	}
 	if err != nil {

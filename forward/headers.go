@@ -40,6 +40,7 @@ func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time
 // writeHeaders writes the headers that describe the message, and those of FORWARD_HEADERS.
 // It returns how many were too large to send.
 func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request, deadline time.Time) (dropped int) {
+	// The static headers name the client's queue, but a queue named in the request takes precedence.
 	fromOtherQueue := r.Queue != "" && r.Queue != c.queue
 	for _, header := range headers.static {
 		if fromOtherQueue && header.name == queueHeader {

@@ -54,7 +54,7 @@ func (c *Client) refreshHeaders() {
 	}
 
 	err := c.loadHeadersFile()
-	if err != nil && !file.failing {
+	if err != nil && !file.failing { // warn only of the first failure in a row
 		c.warnings.log.Warn("FORWARD_HEADERS_FILE cannot be used: keeping the previous headers", "error", err.Error())
 	}
 	file.readAt = time.Now()

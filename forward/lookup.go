@@ -103,7 +103,7 @@ func (c *Client) classifyLookupError(ctx context.Context, err error) Finding {
 	case dialFailed && c.lookup.sameServer(c.target):
 		return NoService
 	case errors.Is(err, fastcgi.ErrScript), errors.Is(err, fastcgi.ErrFatal):
-		return NotKnown
+		return NotKnown // php-fpm answered, but the script did not choose the status
 	default:
 		return NoAnswer
 	}
@@ -139,7 +139,7 @@ func (c *Client) newLookupRequest(ctx context.Context, lookupURL *url.URL) *http
 
 	if !c.lookup.sameServer(c.target) {
 		request.Host = lookupURL.Host
-		if request.Header.Get("Authorization") == c.target.auth {
+		if request.Header.Get("Authorization") == c.target.auth { // another value comes from FORWARD_HEADERS
 			request.Header.Del("Authorization")
 		}
 	}
@@ -150,8 +150,8 @@ func (c *Client) newLookupRequest(ctx context.Context, lookupURL *url.URL) *http
 	return request
 }
 
-// ProbeLookup looks up an ID that no message has and expects 404. A service that reports it as done would cause lost
-// messages.
+// ProbeLookup looks up an ID that no message has and expects 404. A service that reports such an ID as done would
+// cause lost messages.
 func (c *Client) ProbeLookup(ctx context.Context, id string) error {
 	if c.lookup == nil || c.config.OnUnknown != UnknownLookup {
 		return nil

@@ -28,6 +28,7 @@ type notFoundPages struct {
 // For a made-up ID, it also remembers who answered.
 func (c *Client) checkNotFound(answer proxies.Answer, kind idKind) error {
 	isStockPage := proxies.IsStockPage(answer.Body)
+	// The service used to send its own 404, so a web server's built-in page suggests that the route is gone.
 	if isStockPage && c.notFound.fromService.Load() {
 		return errStock404
 	}

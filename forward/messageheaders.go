@@ -81,9 +81,9 @@ func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageH
 
 	// HTTP header names ignore case, so AMQP names that differ only in case cannot become separate headers.
 	names := slices.Sorted(maps.Keys(table))
-	spellings := make(map[string]int, len(names))
+	spellingCounts := make(map[string]int, len(names))
 	for _, name := range names {
-		spellings[strings.ToLower(name)]++
+		spellingCounts[strings.ToLower(name)]++
 	}
 
 	separateCount := 0
@@ -94,7 +94,7 @@ func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageH
 		switch {
 		case isText && isTraceHeader(name) && isLegalValue(text):
 			headers = append(headers, messageHeader{name: name, value: text})
-		case separateCount < maxSeparateHeaders && isPlainName(name) && spellings[strings.ToLower(name)] == 1:
+		case separateCount < maxSeparateHeaders && isPlainName(name) && spellingCounts[strings.ToLower(name)] == 1:
 			separateCount++
 			headers = append(headers, messageHeader{name: headerPrefix + name, value: encodeValue(valueText(value))})
 		default:
@@ -108,7 +108,7 @@ func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageH
 
 // dropLargest removes the largest headers until the rest fit into maxMessageHeaderBytes. It keeps the order.
 func dropLargest(headers []messageHeader) (kept []messageHeader, dropped int) {
-	total := len(jsonHeader) + len(": {}\r\n")
+	total := len(jsonHeader) + len(": {}\r\n") // reserved even if no header is a JSON member
 	for i := range headers {
 		total += headers[i].size()
 	}

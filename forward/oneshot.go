@@ -32,14 +32,14 @@ func (o oneShot) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := readFinalHeader(conn, o.needBody)
 	if err != nil {
 		conn.abort()
-		if err == ErrNotHTTP || err == errTLSAlert {
+		if err == ErrNotHTTP || err == errTLSAlert { // these point to a wrong port, which a write error would hide
 			return nil, err
 		}
 		firstErr := cmp.Or(writeErr, redactQuotes(err))
 		return nil, preferContextCause(ctx, firstErr)
 	}
 
-	conn.readLimit = math.MaxInt
+	conn.readLimit = math.MaxInt // the caller limits the body
 	response.Body = &oneShotBody{
 		body:    response.Body,
 		conn:    conn,

@@ -15,7 +15,7 @@ func peekSocket(fd uintptr) socketState {
 			return socketHasData
 		case err == syscall.EAGAIN:
 			return socketIdle
-		case err != syscall.EINTR:
+		case err != syscall.EINTR: // the end of the stream or a failure; an interrupted call is repeated
 			return socketClosed
 		}
 	}

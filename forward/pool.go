@@ -34,9 +34,9 @@ type pool struct {
 	timer      *time.Timer   // calls closeExpired; nil if no call is pending
 }
 
-// get takes an idle connection from the pool, or returns nil if none may be used. It picks the newest, so that surplus
-// connections expire. Until the service has proved that it keeps connections alive, it picks the oldest instead, and
-// only after that connection's quarantine.
+// get takes an idle connection from the pool, or returns nil if there is none or the chosen one may not be used.
+// It chooses the newest, so that surplus connections expire. Until the service has proved that it keeps connections
+// alive, get chooses the oldest instead, and only after its quarantine: a wait to see whether the service closes it.
 func (p *pool) get() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -96,6 +96,7 @@ func (p *post) send(ctx context.Context) (result Result, retry bool) {
 	result, began, reusable := p.roundTrip(ctx, conn)
 	leaseHeld := p.unwatchLease()
 
+	// A lost lease or an ended context interrupts the connection asynchronously, which could hit the next request.
 	interruptMayBePending := !leaseHeld || ctx.Err() != nil
 	if interruptMayBePending || !reusable {
 		conn.abort()
@@ -223,7 +224,8 @@ func (p *post) checkAllowed(ctx context.Context) error {
 		}
 	}
 
-	if !time.Now().Before(p.deadline) {
+	deadlinePassed := !time.Now().Before(p.deadline)
+	if deadlinePassed {
 		return ErrTimeout
 	}
 	return nil

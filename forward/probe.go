@@ -140,7 +140,7 @@ func healthURL(service url.URL, path string) (*url.URL, error) {
 		return nil, errHealthPath
 	}
 
-	parsed, err := url.Parse(path)
+	parsed, err := url.Parse(path) // finds a host if the path starts with //
 	if err != nil || parsed.Host != "" || !isLegalQuery(parsed.RawQuery) {
 		return nil, errHealthPath
 	}

@@ -22,7 +22,7 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 		secrets = append(secrets, urlSecrets(c.lookup.url, c.lookup.auth)...)
 	}
 	if c.health != nil {
-		secrets = append(secrets, urlSecrets(c.health, "")...)
+		secrets = append(secrets, urlSecrets(c.health, "")...) // a health path has no credentials of its own
 	}
 
 	for _, header := range custom {
@@ -35,6 +35,7 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 		}
 	}
 
+	// Replacing a short secret first would leave visible the rest of a longer secret that contains it.
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	return slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < minSecret })
 }

@@ -123,7 +123,8 @@ func (c *Config) outcomes() statusTable {
 	for _, list := range c.statusLists() {
 		defaultsReplaced[list.outcome] = len(list.statuses) > 0
 	}
-	if c.Batches() { // the list in the answer proves success, and a configured 204 could not carry that list
+	// A batch is confirmed by the answer's body. FORWARD_STATUS_DONE=204 would leave no status that can have a body.
+	if c.Batches() {
 		defaultsReplaced[Done] = false
 	}
 
@@ -139,6 +140,7 @@ func (c *Config) outcomes() statusTable {
 		table.byStatus[status-lowestStatus] = outcome
 	}
 
+	// Retry-After defers a 413, and a proxy's page can make a 503 unknown, unless the settings say otherwise.
 	_, lists413 := c.listedOutcome(http.StatusRequestEntityTooLarge)
 	table.defer413 = !lists413 && !defaultsReplaced[Defer]
 	_, table.lists503 = c.listedOutcome(http.StatusServiceUnavailable)

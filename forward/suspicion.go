@@ -34,7 +34,8 @@ func (c *Client) newDetector() *suspicious.Detector {
 	}
 }
 
-// reportIfSuspicious fills in the rest of a complete answer, and reports it if the detector finds fault with it.
+// reportIfSuspicious adds the facts of the request and its result to answer, and reports an answer that may hide
+// lost work.
 // The success of a batch is not examined, because only the list in its body confirms messages.
 func (p *post) reportIfSuspicious(result *Result, answer *suspicious.Answer) {
 	action := parseAction(answer.Header)

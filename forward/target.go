@@ -235,7 +235,7 @@ func (t *target) sameServer(other *target) bool {
 
 // String names the target in logs and errors, without credentials and query.
 func (t *target) String() string {
-	if t.php != nil && !t.php.script.Routed {
+	if t.php != nil && !t.php.script.Routed { // the URL ends with the script, which the origin includes
 		return t.origin()
 	}
 	if t.fixedURI != "" {

@@ -38,6 +38,7 @@ var errTLSAlert = fmt.Errorf("%w, but a TLS alert", ErrNotHTTP)
 
 // checkPlainHTTP returns an error if the port of an http:// URL says that it requires TLS. It sends a request of its
 // own, because the answer to a message may only be quoting that message.
+// The finding is remembered for Probe.
 func (c *Client) checkPlainHTTP(ctx context.Context) error {
 	if c.target.url.Scheme != "http" {
 		return nil

@@ -77,7 +77,7 @@ func (b *chunkedBody) readTrailer() (ended bool) {
 		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			return false
 		}
-		startsLine = err == nil
+		startsLine = err == nil // after ErrBufferFull, the next part continues this line
 	}
 
 	return false

@@ -78,6 +78,7 @@ func (w *warnings) checkDaprStatus(header http.Header, body []byte) {
 		return
 	}
 
+	// A cheap search spares most answers the regular expression. A handler that sends Delivery-Action needs no warning.
 	hasDaprWord := bytes.Contains(body, []byte(`RETRY"`)) || bytes.Contains(body, []byte(`DROP"`))
 	if !hasDaprWord || requestedOutcome(header) != Unknown {
 		return

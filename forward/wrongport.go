@@ -54,7 +54,7 @@ func (c *Client) detectWrongPort(ctx context.Context, result *Result) error {
 		return nil
 	}
 
-	if result.Outcome == Unknown {
+	if result.Outcome == Unknown { // the request was sent, but got no status
 		return c.wrongPortError(ctx, result.Err)
 	}
 	return nil
@@ -92,7 +92,7 @@ func (c *Client) rememberHTTP() {
 
 // checkProtocol probes the port of an http:// URL that has never answered in HTTP. err says what seems wrong with it.
 // proven says that the port certainly speaks TLS or another protocol, so that no request can have reached a service.
-// Probe then fails until that has changed.
+// After such a proof, Probe fails until a new check no longer gives it.
 func (c *Client) checkProtocol(ctx context.Context) (proven bool, err error) {
 	if c.target.url.Scheme != "http" || c.spokeHTTP.Load() {
 		return false, nil
@@ -101,7 +101,7 @@ func (c *Client) checkProtocol(ctx context.Context) (proven bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 
-	answer, reached := c.firstBytes(ctx, "PROBE")
+	answer, reached := c.fetchFirstBytes(ctx, "PROBE") // an invented method, so that no handler should run
 	if !reached {
 		return false, nil
 	}
@@ -139,13 +139,13 @@ func (c *Client) identifyProtocol(ctx context.Context, answer []byte) (proven bo
 // sharesPortWithHTTP reports whether the port answers a GET in HTTP. Servers like cmux pass the known methods to HTTP,
 // and everything else to gRPC or TLS.
 func (c *Client) sharesPortWithHTTP(ctx context.Context) bool {
-	answer, _ := c.firstBytes(ctx, http.MethodGet)
+	answer, _ := c.fetchFirstBytes(ctx, http.MethodGet)
 	return bytes.HasPrefix(answer, []byte("HTTP/"))
 }
 
-// firstBytes sends a minimal request and returns the start of the answer.
+// fetchFirstBytes sends a minimal request and returns the start of the answer.
 // reached is false if the port neither answered nor closed the connection.
-func (c *Client) firstBytes(ctx context.Context, method string) (answer []byte, reached bool) {
+func (c *Client) fetchFirstBytes(ctx context.Context, method string) (answer []byte, reached bool) {
 	socket, err := c.target.dial(ctx)
 	if err != nil {
 		return nil, false

@@ -32,7 +32,8 @@ func advise(messages uint64, contentRepeats matches, facts []PlaceFacts) Advice 
 	duplicates := suspectedDuplicates(messages, contentRepeats, facts)
 	candidates := findCandidates(messages, facts)
 	if len(candidates) == 0 {
-		if len(facts) > 0 && facts[0].Verdict == PlaceFits {
+		bestHasUniqueValues := len(facts) > 0 && facts[0].Verdict == PlaceFits
+		if bestHasUniqueValues { // but they may identify something other than the message
 			advice.Text = explainDoubtful(facts[0], duplicates.total())
 		} else {
 			advice.Verdict = None
@@ -87,6 +88,7 @@ func findObjection(messages uint64, duplicates matches, candidates []PlaceFacts)
 		return fmt.Sprintf(conflictsText, best.Place, best.Conflicts)
 	}
 
+	// If any apparent message ID misses duplicates, the publisher may create a new ID when it resends.
 	for _, candidate := range candidates {
 		missesDuplicates := duplicates.exceeds(candidate.matches)
 		if missesDuplicates {

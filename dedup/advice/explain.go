@@ -24,7 +24,7 @@ const (
 )
 
 // explainLate returns a warning to append to the advice if IDs come back at long intervals, and otherwise "".
-// It applies to every verdict, because a queue of scheduled jobs may never have enough messages for advice.
+// The warning applies to every verdict, because a queue of scheduled jobs may never have enough messages for advice.
 func explainLate(facts []PlaceFacts, configuredPlace string) string {
 	const warning = ". In %s, an ID came back after %d minutes or more, %d time(s). " +
 		"If a schedule sends the same ID for each run, " +
@@ -55,6 +55,7 @@ func explainUse(messages uint64, facts PlaceFacts) string {
 }
 
 // explainDoubtful describes a place whose values are unique so far but may not identify the message.
+// repeated counts the suspected duplicates.
 func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 	const mayBeEntity = "may identify an entity, such as an order: " +
 		"it is safe only if this queue never gets two messages for one entity"
@@ -66,6 +67,7 @@ func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 			"it is safe only if each message gets a new one and this queue gets no replies"
 	case facts.overlaps != "":
 		text += "overlaps with " + facts.overlaps + " and " + mayBeEntity
+		// Named like a message ID even without a framework's conventions, but its values do not qualify.
 	case !facts.ownID && hasMessageIDName(facts.Place, nil):
 		text += "is short enough to collide if a counter restarts, two publishers count, or it is a customer number: " +
 			"it is safe only if none of that can happen"

@@ -49,6 +49,7 @@ func hasIDName(place string) bool {
 	if transportName.MatchString(name) {
 		return false
 	}
+	// The original spelling matches orderId, and the lower-case spelling ORDER_ID.
 	return idName.MatchString(name) || idName.MatchString(strings.ToLower(name))
 }
 
@@ -84,6 +85,7 @@ func hasEntityName(place string, frameworkPlaces []string) bool {
 // isOwnID reports whether the candidate's value is long enough to identify the message, and is no timestamp. Parts of
 // the value that also occur in a field about an entity, such as a customer number, do not count towards the length.
 // overlaps is the place of such a field, or "".
+// frameworkPlaces are the places where the publisher's framework is known to put the message ID.
 func isOwnID(candidate field, fields []field, frameworkPlaces []string) (own bool, overlaps string) {
 	if valueAt(fields, "header:NServiceBus.CorrelationId") != "" {
 		frameworkPlaces = append(frameworkPlaces, "correlation-id") // a copy of that header, so not about an entity
@@ -125,6 +127,7 @@ func frameworkIDPlaces(fields []field) []string {
 
 	for _, format := range jobFormats {
 		hasJobName := valueAt(fields, format.namePlace) != ""
+		// These frameworks repeat the job's ID as the correlation ID.
 		if hasJobName && valueAt(fields, format.idPlace) == valueAt(fields, "correlation-id") {
 			return []string{format.idPlace, "correlation-id"}
 		}

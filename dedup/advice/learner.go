@@ -23,8 +23,8 @@ const (
 // Learner collects statistics on the places of a queue's messages, in about 100 KB per place. It is safe for concurrent
 // use.
 type Learner struct {
-	configured string // the first entry of DEDUP_ID_FROM
-	started    time.Time
+	configuredPlace string // the first entry of DEDUP_ID_FROM
+	started         time.Time
 
 	mu       sync.Mutex
 	messages uint64
@@ -35,10 +35,10 @@ type Learner struct {
 // NewLearner returns a Learner for a queue with the given DEDUP_ID_FROM.
 func NewLearner(from id.Sources) *Learner {
 	return &Learner{
-		configured: from.First(),
-		started:    time.Now(),
-		contents:   newPlaceStats(),
-		places:     map[string]*placeStats{},
+		configuredPlace: from.First(),
+		started:         time.Now(),
+		contents:        newPlaceStats(),
+		places:          map[string]*placeStats{},
 	}
 }
 
@@ -119,7 +119,7 @@ func (l *Learner) Advice() Advice {
 	slices.SortFunc(facts, l.comparePlaces)
 
 	advice := advise(l.messages, l.contents.repeats, facts)
-	advice.Text += explainLate(facts, l.configured)
+	advice.Text += explainLate(facts, l.configuredPlace)
 	return advice
 }
 
@@ -136,7 +136,7 @@ func (l *Learner) comparePlaces(a, b PlaceFacts) int {
 // rank orders places with the same verdict, lowest first: the current setting, and then the others by how likely they
 // are meant for a message ID.
 func (l *Learner) rank(place string) int {
-	if place == l.configured {
+	if place == l.configuredPlace {
 		return -1
 	}
 	kind, _, _ := strings.Cut(place, ":")

@@ -49,7 +49,8 @@ func fieldsOf(e *id.Envelope) []field {
 	}
 
 	if object, ok := decodeObject(e.Body); ok {
-		walkObject(object, "json:", 1, add)
+		const topLevel = 1
+		walkObject(object, "json:", topLevel, add)
 	}
 	return fields
 }
@@ -62,7 +63,7 @@ func decodeObject(body []byte) (map[string]any, bool) {
 	}
 
 	var wholeDocument id.Part
-	document, valid := wholeDocument.Of(body)
+	document, valid := wholeDocument.Of(body) // validates the JSON and skips a byte order mark
 	if !valid {
 		return nil, false
 	}

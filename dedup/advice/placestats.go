@@ -46,7 +46,8 @@ func (p *placeStats) add(value, content uint64, minute uint16) {
 		count:   min(earlier.count+1, maxOccurrences),
 		minute:  minute,
 	}
-	if earlier.count > 0 {
+	seenBefore := earlier.count > 0
+	if seenBefore {
 		p.countMatch(earlier, latest, inWindow)
 	}
 

@@ -46,7 +46,7 @@ func parseSource(entry string) (finder, error) {
 
 	// Names may contain any text, so the whole entry can also be the name of a single header or field.
 	// If a message has a value under that name, the value takes precedence.
-	findWhole, _ := parsePlace(entry)
+	findWhole, _ := parsePlace(entry) // nil if the entry is not valid as one place
 
 	return func(e *Envelope) (string, bool) {
 		if findWhole != nil {

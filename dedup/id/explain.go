@@ -50,7 +50,7 @@ func valueOf(place string, e *Envelope) (string, bool) {
 func explainPlace(place string, e *Envelope) string {
 	value, found := valueOf(place, e)
 	kind, name, _ := strings.Cut(place, ":")
-	isUnsetProperty := name == "" && value == "" // message-id and correlation-id count as found even then
+	isUnsetProperty := name == "" && value == "" // message-id and correlation-id count as found even if empty
 
 	switch {
 	case IsPlaceholder(value):

@@ -28,7 +28,7 @@ const (
 // consumer, and the ID may contain anything.
 func Key(prefix, consumer string, id ID) string {
 	var from string
-	if id.Source != "" {
+	if id.Source != "" { // only a fallback source is named
 		from = fromMarker
 	}
 

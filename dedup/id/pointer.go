@@ -25,7 +25,8 @@ func ParsePart(text string) (Part, error) {
 
 	tokens := strings.Split(text[1:], "/")
 	for i, token := range tokens {
-		if strings.Contains(escapeRemover.Replace(token), "~") {
+		hasStrayTilde := strings.Contains(escapeRemover.Replace(token), "~")
+		if hasStrayTilde {
 			return Part{}, errors.New("in a JSON pointer ~ is written ~0 and / is written ~1")
 		}
 		tokens[i] = unescaper.Replace(token)

@@ -45,6 +45,7 @@ func ReadAnswer(in io.Reader, limit int) (Answer, error) {
 		Stderr: stderr.start,
 		Fatal:  stderr.fatal,
 	}
+	// In the body only a complete report counts, because a script may print text that begins like a report.
 	if answer.Fatal == nil && body.reportComplete {
 		answer.Fatal = body.fatal
 	}

@@ -119,7 +119,7 @@ func (r *Request) appendDerived(b []byte) []byte {
 // itself answer a message with 200. The usual values of these settings therefore travel as PATH.INFO. php-fpm ignores
 // that name, and PHP turns it into PATH_INFO in $_SERVER.
 func (r *Request) pathInfoName(route string) string {
-	isHealthCheck := r.Script.name != ""
+	isHealthCheck := r.Script.name != "" // only Script.Serving sets the name
 	if !isHealthCheck && (route == "/ping" || route == "/status") {
 		return "PATH.INFO"
 	}

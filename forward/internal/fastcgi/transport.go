@@ -55,7 +55,8 @@ func (t *Transport) Find(ctx context.Context, script Script) error {
 	if err != nil {
 		return err
 	}
-	if answer.Status != http.StatusNotFound || len(answer.Body) > 0 {
+	isPHPFPM := answer.Status == http.StatusNotFound && len(answer.Body) == 0
+	if !isPHPFPM {
 		return errors.ErrUnsupported
 	}
 
@@ -82,7 +83,8 @@ func (t *Transport) send(ctx context.Context, request *Request) (Answer, error) 
 	stopWatching := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stopWatching()
 
-	_, _ = conn.Write(AppendBody(head, nil)) // if this fails, the read fails too, with a better error
+	withEmptyBody := AppendBody(head, nil)
+	_, _ = conn.Write(withEmptyBody) // if this fails, the read fails too, with a better error
 	answer, err := ReadAnswer(bufio.NewReader(conn), t.MaxBody)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)

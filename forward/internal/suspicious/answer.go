@@ -105,6 +105,7 @@ func (a *Answer) hasEarlyOutput() bool {
 
 	warning := []byte("headers already sent")
 	displayed := a.displaysPHPError() && bytes.Contains(a.Body, warning)
+	// A stray blank line or byte order mark may have sent the headers before the script could accept the job.
 	blankInsteadOfJob := a.JobOffered && len(a.Body) > 0 && len(a.text()) == 0
 
 	return displayed || blankInsteadOfJob || bytes.Contains(a.Stderr, warning)

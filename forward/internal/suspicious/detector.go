@@ -56,6 +56,7 @@ func (d *Detector) compareWithBaseline(a *Answer) Kind {
 	became200 := d.observeStatus(a.Status)
 
 	switch {
+	// A handler may answer with a page, so a page alone is not suspicious.
 	case isPage && (becamePage || d.MissingRoute || a.isLoginOrFile()):
 		return webPage
 	case becameProxyAnswer:
@@ -69,6 +70,7 @@ func (d *Detector) compareWithBaseline(a *Answer) Kind {
 // observeStatus learns from the status of a success. It returns true for a 200 from a service whose first successes
 // were all 204. A later run of 204s proves nothing, because a handler may answer 204 for duplicates.
 func (d *Detector) observeStatus(status int) (unusual bool) {
+	// A 200 is expected if FORWARD_STATUS_DONE allows it, or if the first successes were not all 204.
 	if d.ListsDone || d.mixedStatuses.Load() {
 		return false
 	}
@@ -90,7 +92,8 @@ type baseline struct {
 	streak atomic.Int32 // successes in a row without the trait, up to baselineSize
 }
 
-// observe counts a success. Once baselineSize successes in a row have lacked the trait, any that has it is unusual.
+// observe counts a success. After baselineSize successes in a row without the trait, a success with the trait is
+// unusual.
 func (b *baseline) observe(hasTrait bool) (unusual bool) {
 	if b.streak.Load() >= baselineSize {
 		return hasTrait

@@ -109,6 +109,7 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 	}
 
 	inconclusive := whole.Outcome == forward.Unknown || whole.Outcome == forward.Unreachable
+	// Delivery-Action: defer speaks for all messages, and a batch of one cannot be half done.
 	appliesToEachMessage := inconclusive || batchSize == 1 || whole.Requested == forward.Defer
 	if appliesToEachMessage {
 		return result
@@ -116,7 +117,7 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 
 	if isRefusal(&whole) { // send the message again at once, alone
 		result.Outcome = forward.Defer
-		result.RetryAfter = time.Millisecond
+		result.RetryAfter = time.Millisecond // 0 would mean that no delay was requested
 		result.Err = ErrRefused
 		return result
 	}

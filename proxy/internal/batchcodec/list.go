@@ -44,8 +44,8 @@ func readList(body []byte) (*outcomeList, error) {
 		Outcome entryOutcome
 	}
 	err := json.Unmarshal(list.text, &entries)
-	if err != nil || entries == nil {
-		if len(body) >= forward.MaxBatchAnswer {
+	if err != nil || entries == nil { // JSON null decodes without an error
+		if len(body) >= forward.MaxBatchAnswer { // reading stopped at this limit
 			return list, errTooLarge
 		}
 		return list, errNoList
@@ -85,8 +85,8 @@ func ListsOutcomes(answer []byte) bool {
 	return false
 }
 
-// apply writes what the list says about key into result. The outcome of result must be Unknown, and stays so unless the
-// list gives one valid outcome.
+// apply writes what the list says about key into result. The caller passes a result with the outcome Unknown, which
+// changes only if the list gives one valid outcome.
 func (l *outcomeList) apply(key string, result *forward.Result) {
 	listed, found := l.byKey[key]
 	if !found {

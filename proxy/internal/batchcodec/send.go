@@ -21,8 +21,8 @@ type Sender struct {
 	buffers sync.Pool // of *[]byte
 }
 
-// Send POSTs one or more messages as a batch. whole is the result of the request, regardless of the list in its answer,
-// and each has the result of every message, in order.
+// Send POSTs one or more messages as a batch. whole is the result of the request, regardless of the list in its answer.
+// each[i] is the result of messages[i].
 func (s *Sender) Send(ctx context.Context, messages []*forward.Request) (whole forward.Result, each []forward.Result) {
 	buffer, _ := s.buffers.Get().(*[]byte)
 	if buffer == nil {
@@ -40,8 +40,8 @@ func (s *Sender) Send(ctx context.Context, messages []*forward.Request) (whole f
 	return whole, each
 }
 
-// newBatchRequest returns the request that carries messages, which are encoded in body. It needs the permit of every
-// message, and ends with the shortest timeout or the loss of any lease.
+// newBatchRequest returns the request that carries messages, which are encoded in body. The request needs the permit
+// of every message, and ends with the shortest timeout or the loss of any lease.
 func newBatchRequest(messages []*forward.Request, body []byte) *forward.Request {
 	timeout := messages[0].Timeout
 	for _, message := range messages {

@@ -96,7 +96,7 @@ func (p *Probe) Proxy() string {
 
 // FindProxy learns the proxy from a GET, for a caller that has no answers to messages.
 func (p *Probe) FindProxy(ctx context.Context) {
-	if p.IsConclusive() {
+	if p.IsConclusive() { // with a health path or FastCGI, the probe does not depend on the proxy
 		return
 	}
 
@@ -142,7 +142,7 @@ func (p *Probe) probePath(ctx context.Context) Result {
 		answer, err = p.ask(requestCtx, method, p.path)
 	}
 
-	path, _, _ := strings.Cut(p.path, "?")
+	path, _, _ := strings.Cut(p.path, "?") // the query may contain secrets
 	request := method + " " + p.origin + path
 
 	if err != nil {
@@ -179,6 +179,7 @@ func (p *Probe) classify(request string, answer proxies.Answer) Result {
 	text := fmt.Sprintf("%s is answered %d", request, answer.Status)
 	fromProxy := answer.IsProxysOwn()
 
+	// Of the gateway errors, only a 503 is taken for the service's own answer, unless a proxy evidently wrote it.
 	serviceSent503 := answer.Status == http.StatusServiceUnavailable && !fromProxy
 	if IsGatewayError(answer.Status) && !serviceSent503 {
 		return Result{State: Down, Text: text, ReportedByProxy: true}
@@ -191,7 +192,7 @@ func (p *Probe) classify(request string, answer proxies.Answer) Result {
 		if answer.IsCached() {
 			return Result{State: ProxyOnly, Text: text + " from a cache", Cached: true}
 		}
-	} else if serviceSent503 && !p.handlerRefusesProbe() {
+	} else if serviceSent503 && !p.healthyHandlerMaySend503() {
 		return Result{State: Down, Text: text}
 	}
 
@@ -201,15 +202,16 @@ func (p *Probe) classify(request string, answer proxies.Answer) Result {
 	return Result{State: Up, Text: text}
 }
 
-// handlerRefusesProbe reports whether a healthy handler may answer 503 to a request without Delivery-Report or
-// Delivery-Batch.
-func (p *Probe) handlerRefusesProbe() bool { return p.cfg.LongWork() || p.cfg.Batches() }
+// healthyHandlerMaySend503 reports whether a healthy handler may answer 503 to a probe, which lacks
+// Delivery-Report and Delivery-Batch.
+func (p *Probe) healthyHandlerMaySend503() bool { return p.cfg.LongWork() || p.cfg.Batches() }
 
 // unhealthyResult returns the result for a health path that answered with the wrong status. It extends text with
 // details of the answer and with statusErr, which names the expected statuses.
 func unhealthyResult(text string, answer proxies.Answer, statusErr error) Result {
 	is2xx := answer.Status/100 == 2
 	mediaType := MediaType(answer.Header.Get("Content-Type"))
+	// A 2xx looks healthy, so show its type: text/html points to a login or maintenance page.
 	if is2xx && mediaType != "" {
 		text += " (" + mediaType + ")"
 	}

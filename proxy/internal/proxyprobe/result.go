@@ -13,10 +13,10 @@ type State uint8
 
 // The states that a probe can report.
 const (
-	Inconclusive State = iota // the probe was interrupted, or the connection failed
+	Inconclusive State = iota // the probe was interrupted, or its connection failed and there is no health path
 	Up                        // something other than a known page of a web server answered
 	ProxyOnly                 // the proxy answered without asking the service
-	Down                      // the service is unavailable or unhealthy
+	Down                      // the service is unavailable or unhealthy, or the connection for a health path failed
 )
 
 // Result is what one probe found out.

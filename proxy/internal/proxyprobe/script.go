@@ -8,7 +8,7 @@ import (
 )
 
 // CheckScript returns an error, with its remedy, if a FastCGI URL evidently leads to no script. The script does not
-// run. A pool that is busy or unreachable proves nothing about the script.
+// run. A php-fpm that is busy or unreachable proves nothing about the script.
 func (p *Probe) CheckScript(ctx context.Context) error {
 	if !p.cfg.FastCGI() {
 		return nil
@@ -16,7 +16,7 @@ func (p *Probe) CheckScript(ctx context.Context) error {
 
 	err := p.server.ProbeScript(ctx)
 	hint := forward.FastCGIHint(err)
-	if hint == "" {
+	if hint == "" { // no error, or an error that is not specific to FastCGI
 		return nil
 	}
 	return fmt.Errorf("%s: %s", p.server.Target(), hint)
