@@ -35,7 +35,7 @@ type failureStreak struct {
 }
 
 // add extends the streak by f, and reports whether bad messages are a likelier cause of f than the service.
-func (s *failureStreak) add(f Failure, now time.Time) (badMessages bool) {
+func (s *failureStreak) add(f Failure, now time.Time) (blamesMessages bool) {
 	if s.length == 0 && f.wasCutOff() {
 		s.cutOffAt = now
 	}
@@ -92,7 +92,7 @@ func (l *Limiter) RecordResponse(res forward.Result, began time.Time) {
 // RecordResponseTo is like [Limiter.RecordResponse], but also learns which kinds of messages succeed and which fail.
 // shape computes a value that is equal for messages of one kind. It may be nil.
 func (l *Limiter) RecordResponseTo(shape func() uint64, res forward.Result, began time.Time) {
-	useShapes := shape != nil && l.throttle.brakeAfter > 0
+	useShapes := shape != nil && l.throttle.brakeAfter > 0 // shapes serve only the brake
 
 	switch res.Outcome {
 	case forward.Done:
@@ -103,10 +103,11 @@ func (l *Limiter) RecordResponseTo(shape func() uint64, res forward.Result, bega
 	case forward.Accepted:
 		l.throttle.recordAccepted()
 		return
-	case forward.Unreachable:
+	case forward.Unreachable: // the service's gate pauses the queue instead
 		return
 	}
 
+	// A service that asks to slow down is not failing, so that does not count towards the brake.
 	if !asksToSlowDown(res) {
 		failure := failureOf(res, began)
 		if useShapes && contentCanCause(res) {
@@ -201,8 +202,8 @@ func (l *Limiter) Hint() string {
 	return ""
 }
 
-// recordSuccess ends the streak of failures and advances the ramp. It reports whether it turned the brake off, in which
-// case the ramp starts again.
+// recordSuccess ends the streak of failures and advances the ramp. The ramp is the gradual rise in the number of worker
+// slots. If the brake was on, the success releases it, and the ramp starts again.
 func (t *throttle) recordSuccess() (brakeReleased bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -260,7 +261,7 @@ func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 	if t.ignoresLocked(f) {
 		return false
 	}
-	badMessages := t.streak.add(f, now)
+	blamesMessages := t.streak.add(f, now)
 
 	if t.brake == nil {
 		if !t.shouldBrakeLocked() {
@@ -279,19 +280,19 @@ func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 		return brakeEngaged
 	}
 
-	if badMessages {
+	if blamesMessages {
 		t.streak.evidence.shortPauses++
 		t.brake.until = now.Add(shortPause)
 	} else {
 		t.brake.until = now.Add(t.brake.waits.Next())
 	}
-	t.grantLocked()
+	t.grantLocked() // sets the timer that grants a slot when the wait ends
 	return brakeEngaged
 }
 
 // ignoresLocked reports whether f does not count towards the brake.
 func (t *throttle) ignoresLocked(f Failure) bool {
-	if t.exemption != nil && t.exemption.covers(f) {
+	if t.exemption != nil && t.exemption.covers(f) { // an operator has released the brake for such failures
 		return true
 	}
 
@@ -306,6 +307,7 @@ func (t *throttle) shouldBrakeLocked() bool {
 		return false
 	}
 
+	// A short streak is enough in these two cases, because they point to a wrong setting.
 	failsFromTheStart := !t.hasSucceeded && t.streak.length >= brakeEarly
 	failsWithoutRequests := t.streak.unsent >= brakeEarly
 	return t.streak.length >= t.brakeAfter || failsFromTheStart || failsWithoutRequests
@@ -320,7 +322,8 @@ func (t *throttle) holdsBack() bool {
 	if t.brake == nil {
 		return false
 	}
-	return t.inUse > 1 || t.brake.isWaiting(time.Now())
+	otherSlotsInUse := t.inUse > 1
+	return otherSlotsInUse || t.brake.isWaiting(time.Now())
 }
 
 // skipBrakeWait ends the brake's current wait. It returns false if no wait is running.

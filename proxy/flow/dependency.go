@@ -108,7 +108,7 @@ func (d *Dependency) Down(err error) {
 // problemLogInterval has passed since the last line.
 func (d *Dependency) logProblemLocked(problem, why string) {
 	outageBegins := d.state.Up
-	if outageBegins || len(d.loggedKinds) > maxLoggedKinds {
+	if outageBegins || len(d.loggedKinds) > maxLoggedKinds { // the limit keeps the list small in a long outage
 		d.loggedKinds = nil
 	}
 

@@ -86,14 +86,15 @@ func (g *Gate) Run(ctx context.Context) {
 			if err := g.waitClosed(ctx); err != nil {
 				return
 			}
-			if g.wasStable.Load() {
+			if g.wasStable.Load() { // a dependency that fails again at once keeps its long delays
 				delays.Reset()
 			}
 		}
 
 		delay := delays.Next()
 		if isDownBehindProxy(probeErr) && time.Since(began) > maxProbeDelay {
-			// The probe was slow: HAProxy takes three seconds to give up. Work must still resume within five.
+			// Work must resume within five seconds of the service's return. Behind HAProxy, a failing probe alone takes
+			// three seconds, so the delay has to be shorter.
 			delay /= 2
 		}
 		_ = backoff.Sleep(ctx, delay)
@@ -102,7 +103,7 @@ func (g *Gate) Run(ctx context.Context) {
 
 // applyProbeResult opens or closes the gate after a probe. It ignores a failure if ctx has ended.
 func (g *Gate) applyProbeResult(ctx context.Context, probeErr error) {
-	_, onTrial := errors.AsType[trialError](probeErr)
+	_, onTrial := errors.AsType[trialError](probeErr) // the probe may be wrong, so real work is let through
 	if probeErr == nil || onTrial {
 		g.open(probeErr)
 	} else if ctx.Err() == nil {
@@ -118,8 +119,8 @@ func isDownBehindProxy(err error) bool {
 	return errors.As(err, &cause) && cause.Why() == status.WhyBehindProxy
 }
 
-// Watch pings the dependency while the gate is open, until ctx ends. It notices an outage when there is no work that
-// would. ping should be cheaper than the probe.
+// Watch pings the dependency while the gate is open, until ctx ends. The pings reveal an outage even while no work uses
+// the dependency. ping should be cheaper than the probe.
 func (g *Gate) Watch(ctx context.Context, ping func(context.Context) error) {
 	for g.Wait(ctx) == nil {
 		if err := backoff.Sleep(ctx, watchInterval); err != nil {
@@ -129,7 +130,7 @@ func (g *Gate) Watch(ctx context.Context, ping func(context.Context) error) {
 		pingCtx, cancel := context.WithTimeout(ctx, g.Timeout)
 		pingErr := ping(pingCtx)
 		cancel()
-		if pingErr == nil || !g.IsOpen() {
+		if pingErr == nil || !g.IsOpen() { // no outage, or the outage is known already
 			continue
 		}
 

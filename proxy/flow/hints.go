@@ -73,7 +73,7 @@ func (f Failure) requestHint() string {
 	}
 
 	is2xx := f.Status/100 == 2
-	unlisted2xx := is2xx && f.Outcome == forward.Unknown && f.err == nil
+	unlisted2xx := is2xx && f.Outcome == forward.Unknown && f.err == nil // not listed in FORWARD_STATUS_DONE
 	connectionBroke := f.Status == 0 && f.err != nil && !errors.Is(f.err, forward.ErrTimeout)
 
 	switch {
@@ -99,7 +99,7 @@ func (f Failure) requestHint() string {
 // statusHint returns the hint for the HTTP status of a failed request.
 func (f Failure) statusHint() string {
 	switch f.Status {
-	case 0:
+	case 0: // no response
 		return "the service sends no complete response: " +
 			"check its log, and set FORWARD_TIMEOUT longer than the service's own timeout"
 

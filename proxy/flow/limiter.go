@@ -111,10 +111,11 @@ func (l *Limiter) Acquire(ctx context.Context, waitingSince time.Time) (Slot, er
 			l.throttle.release()
 			return Slot{}, err
 		}
-		slot := Slot{limiter: l, hasTurn: l.pacer.interval > 0}
+		rateIsLimited := l.pacer.interval > 0
+		slot := Slot{limiter: l, hasTurn: rateIsLimited}
 
 		// Start again if the brake came on during the wait for the pacer, or a gate closed during any wait.
-		braked := slot.hasTurn && l.throttle.holdsBack()
+		braked := rateIsLimited && l.throttle.holdsBack()
 		gatesOpen := l.opts.Service.IsOpen() && !l.BlockedByStore()
 		if !braked && gatesOpen && ctx.Err() == nil {
 			return slot, nil

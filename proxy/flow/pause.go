@@ -80,7 +80,7 @@ func (p *Pause) End(reasons ...status.PauseReason) (ended []status.PauseReason) 
 	}
 
 	close(p.resumed)
-	if !p.stopped && isClosed(p.drained) {
+	if !p.stopped && isClosed(p.drained) { // a stopped queue stays drained
 		p.drained = make(chan struct{}) // the next pause has to drain again
 	}
 	return ended

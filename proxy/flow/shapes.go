@@ -114,7 +114,7 @@ type evidence struct {
 }
 
 // add records a failure, and reports whether it points to bad messages, so that the brake's next pause may be short.
-func (e *evidence) add(f Failure) (badMessages bool) {
+func (e *evidence) add(f Failure) (blamesMessages bool) {
 	if !f.unfamiliar {
 		e.serviceFailures++
 		return false
@@ -124,5 +124,6 @@ func (e *evidence) add(f Failure) (badMessages bool) {
 	failedBefore := e.unfamiliarShapes.contains(f.shape)
 	e.unfamiliarShapes.add(f.shape)
 
-	return failedBefore && e.serviceFailures < brakeEarly && e.shortPauses < maxShortPauses
+	serviceIsSuspect := e.serviceFailures >= brakeEarly
+	return failedBefore && !serviceIsSuspect && e.shortPauses < maxShortPauses
 }

@@ -71,7 +71,7 @@ func (t *throttle) acquire(ctx context.Context, waitingSince time.Time) error {
 	}
 
 	limit, _ := t.limitLocked()
-	if t.waiting.Len() == 0 && t.inUse < limit {
+	if t.waiting.Len() == 0 && t.inUse < limit { // a free slot, and no earlier waiter to overtake
 		t.inUse++
 		t.mu.Unlock()
 		return nil
@@ -174,7 +174,7 @@ func (t *throttle) grantLocked() {
 	limit, risesIn := t.limitLocked()
 	for t.waiting.Len() > 0 && t.inUse < limit {
 		t.inUse++
-		t.wakeOldestLocked(nil)
+		t.wakeOldestLocked(nil) // no error: the waiter has the slot
 	}
 	for t.waiting.Len() > 0 && t.heldTooLongLocked(t.oldestLocked().since) {
 		t.wakeOldestLocked(ErrHeldTooLong)
@@ -218,7 +218,8 @@ func (t *throttle) limitLocked() (limit int, risesIn time.Duration) {
 	}
 
 	// Until a success shows that the settings work, only a few messages are put at risk.
-	if !t.hasSucceeded && t.brakeAfter > 0 {
+	brakeIsEnabled := t.brakeAfter > 0
+	if !t.hasSucceeded && brakeIsEnabled {
 		unprovenLimit := max(unprovenSlots-t.streak.length, 1)
 		if limit >= unprovenLimit {
 			return unprovenLimit, 0

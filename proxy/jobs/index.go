@@ -87,8 +87,8 @@ func (x *jobIndex) writeMissingRows(ctx context.Context) {
 	}
 }
 
-// writeRow adds a job to the index in the store. A failure holds nothing up: run tries again, and after a restart a job
-// without a row still counts from its next report.
+// writeRow adds a job to the index in the store. A failed write is ignored, because jobIndex.run repeats it. Even a job
+// without a row is counted again after a restart, from its next report.
 func (x *jobIndex) writeRow(ctx context.Context, attempt dedup.Attempt) {
 	row := x.assignRow(attempt)
 	if row == noRow {
@@ -204,7 +204,7 @@ func (x *jobIndex) inherit(ctx context.Context, seen dedup.Sighting, row int) {
 	t := x.tracker
 
 	attempt := x.attemptOfJob(seen)
-	if attempt.Key == "" {
+	if attempt.Key == "" { // the record shows no job
 		return
 	}
 	responsible := t.liveness.ownOrAdopt(ctx, attempt.Owner())
@@ -231,10 +231,11 @@ func (x *jobIndex) inherit(ctx context.Context, seen dedup.Sighting, row int) {
 // job of the earlier attempt may still be running.
 func (x *jobIndex) attemptOfJob(seen dedup.Sighting) dedup.Attempt {
 	opts := &x.tracker.opts
+	thisReplica := opts.Holder
 	holding, takenOver := seen.Attempts()
 
 	heldForLookup := opts.Lookup != nil && seen.Record.EverUnknown && takenOver.Key != ""
-	if heldForLookup && holding.Owner() != opts.Holder && takenOver.Owner() == opts.Holder {
+	if heldForLookup && holding.Owner() != thisReplica && takenOver.Owner() == thisReplica {
 		return takenOver
 	}
 	return holding

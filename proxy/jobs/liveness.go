@@ -31,10 +31,10 @@ type liveness struct {
 
 func livenessMemoName(owner dedup.Holder) string { return "replica:" + owner.String() }
 
-// run renews this replica's memo and those of the adopted owners, until ctx ends. It warns once if another running
-// replica has the same name.
+// run renews the memos (expiring values in the store) which show that this replica is running, and whose jobs it has
+// adopted. It warns once if another running replica has the same name, and returns when ctx ends.
 func (l *liveness) run(ctx context.Context) {
-	written := false // until then, the memo may be left from the previous process
+	wroteOwnMemo := false // before the first write, a foreign memo may be left from the previous process
 	warned := false
 
 	var delay time.Duration // the first round starts at once
@@ -42,7 +42,7 @@ func (l *liveness) run(ctx context.Context) {
 		delay = maxPollInterval
 		roundCtx, cancel := context.WithTimeout(ctx, storeTimeout)
 
-		if written && !warned && l.isNameShared(roundCtx) {
+		if wroteOwnMemo && !warned && l.isNameShared(roundCtx) {
 			warned = true
 			l.log.Warn("another replica has the same host name and SIDECAR_ADDR: each may count the other's jobs",
 				"hint", "give each its own host name")
@@ -50,7 +50,7 @@ func (l *liveness) run(ctx context.Context) {
 
 		err := l.memos.Put(roundCtx, livenessMemoName(l.self), ownerPrefix+l.processID, livenessTTL)
 		if err == nil {
-			written = true
+			wroteOwnMemo = true
 		}
 
 		l.renewAdoptions(roundCtx)
@@ -82,7 +82,7 @@ func (l *liveness) adopt(ctx context.Context, owner dedup.Holder) (adopted bool,
 }
 
 // renewAdoptions renews the memos of the owners whose jobs this replica has adopted. If an owner has returned, this
-// replica stops counting its jobs.
+// replica stops counting that owner's jobs.
 func (l *liveness) renewAdoptions(ctx context.Context) {
 	owners := map[dedup.Holder]bool{}
 	for attempt := range l.tracker.runningJobs() {

@@ -29,7 +29,7 @@ func inferOutcome(claimed dedup.Record, seen dedup.Sighting) outcome {
 		return outcomeLost
 	case current.State == dedup.StateDone:
 		return outcomeDone
-	case current.Unknown > claimed.Unknown:
+	case current.Unknown > claimed.Unknown: // an unknown outcome has been counted since the claim
 		return outcomeSilent
 	case current.Reason == dedup.ReasonRejected:
 		return outcomeReject
@@ -63,7 +63,7 @@ func (t *Tracker) reconcile(attempt dedup.Attempt, claimed dedup.Record, seen de
 	}
 
 	t.update(attempt, func(job *trackedJob) {
-		if job.lookupAt.IsZero() {
+		if job.lookupAt.IsZero() { // no lookup is scheduled yet
 			job.lookupAt = time.Now()
 		}
 	})
@@ -73,12 +73,13 @@ func (t *Tracker) reconcile(attempt dedup.Attempt, claimed dedup.Record, seen de
 // Options.Ended if it says something new about the service. It reports whether this process tracked the job.
 func (t *Tracker) endUnreported(attempt dedup.Attempt, result outcome) (tracked bool) {
 	notify := func(job *trackedJob) {
-		// An unanswered request has been counted already. An inherited job may have died with the previous process.
+		// A request without an answer has already been counted as an unknown outcome.
+		// A job from before the restart may have died with the previous process.
 		silenceIsExpected := job.unanswered || job.inherited
 		if result == outcomeSilent && silenceIsExpected {
 			return
 		}
-		if result == outcomeLost {
+		if result == outcomeLost { // an outage or a missing record does not show how the work went
 			return
 		}
 
@@ -107,7 +108,7 @@ func (t *Tracker) end(attempt dedup.Attempt, result outcome, notify func(*tracke
 	}
 	t.update(attempt, func(*trackedJob) { t.removeLocked(attempt) })
 
-	if result == outcomeSilent || result == outcomeLost {
+	if result == outcomeSilent || result == outcomeLost { // another replica may notice the same ending
 		t.announceOnce(attempt, job, result)
 	} else {
 		t.metrics.observeDuration(job, result)

@@ -167,8 +167,8 @@ func (t *Tracker) applyReport(ctx context.Context, report *Report, messageID str
 		ending.RetryIn = receipt.Record.NotBefore.Sub(receipt.Now)
 	}
 
-	t.opts.Ended(ending) // before the slot is freed, so that the brake applies to the message that gets it
-	t.end(report.Attempt, outcome(report.Word), nil)
+	t.opts.Ended(ending)                             // before the slot is freed, so that the brake applies to the message that gets it
+	t.end(report.Attempt, outcome(report.Word), nil) // no callback: Ended has just been called
 }
 
 // noteUntrackedWorking starts to count an unknown job that has reported Working, if this replica owns or adopts it.

@@ -15,7 +15,7 @@ const telemetryTimeout = 200 * time.Millisecond
 // another replica too, because that replica may have died together with the job.
 func (t *Tracker) TookOver(claim dedup.Claim) {
 	attempt, record := claim.Lease.TakenOver()
-	if attempt.Key == "" {
+	if attempt.Key == "" { // the claim took nothing over
 		return
 	}
 
@@ -42,6 +42,7 @@ func (t *Tracker) announceOnce(attempt dedup.Attempt, job *trackedJob, result ou
 	}
 
 	t.metrics.observeDuration(job, result)
+	// A job whose request got no answer has already been counted as an unknown outcome.
 	if result == outcomeSilent && !job.unanswered && t.opts.Silent != nil {
 		t.opts.Silent(job.Job)
 	}

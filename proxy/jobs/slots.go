@@ -55,7 +55,7 @@ func (t *Tracker) Reserve(ctx context.Context, firstSeen time.Time) (*Slot, erro
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	// Both may have happened, so the list decides: a waiter that is still in it has got nothing.
+	// ctx may have ended just as the waiter was served. Only a waiter that is still listed has got nothing.
 	if i := slices.Index(t.waiters, w); i >= 0 {
 		t.waiters = slices.Delete(t.waiters, i, i+1)
 		return nil, context.Cause(ctx)
@@ -124,7 +124,7 @@ func BeforeRequest(cfg *config.Queue, claim dedup.Claim) (context.Context, conte
 
 // Contradicts checks whether the service has reported one outcome for the slot's job, to any replica, and then answered
 // the request with another. If so, it returns the reported outcome and true.
-func (s *Slot) Contradicts(answer forward.Outcome) (reported Word, ok bool) {
+func (s *Slot) Contradicts(answer forward.Outcome) (reported Word, contradicts bool) {
 	if answer == forward.Accepted || answer == forward.Unknown || answer == forward.Unreachable {
 		return "", false // these answers say nothing about how the work ended
 	}

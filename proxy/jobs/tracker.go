@@ -192,12 +192,12 @@ func (t *Tracker) endJobsOnOutages(ctx context.Context) {
 		if err := t.opts.Service.Wait(ctx); err != nil {
 			return
 		}
-		if err := t.opts.Service.WaitOutage(ctx, 0); err != nil {
+		if err := t.opts.Service.WaitOutage(ctx, 0); err != nil { // 0: an outage of any length
 			return
 		}
 
 		for attempt := range t.runningJobs() {
-			t.end(attempt, outcomeLost, nil)
+			t.end(attempt, outcomeLost, nil) // no callback: Options.Ended is not told of lost jobs
 		}
 	}
 }

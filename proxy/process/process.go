@@ -125,7 +125,7 @@ func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) 
 		}
 		p.Queues = append(p.Queues, queue)
 
-		if settings.Forward.LongWork() && p.Refusals == nil { // all queues with long work share it
+		if settings.Forward.LongWork() && p.Refusals == nil { // all queues with long work share one Refusals
 			p.Refusals = sidecar.NewRefusals(p.Registry, p.Log)
 		}
 		if settings.DeadLetterQueue != "" {

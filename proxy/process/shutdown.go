@@ -113,7 +113,7 @@ func (p *Process) stopWork(running *tasks, budget shutdownBudget) {
 	running.drain(pipeline.ErrDraining)
 	drained := waitAtMost(&running.work, budget.drain)
 	if drained {
-		running.abort(pipeline.ErrGraceOver) // ends whatever else still uses that context
+		running.abort(pipeline.ErrGraceOver) // no request is left, but other goroutines may use the abort context
 		return
 	}
 

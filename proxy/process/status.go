@@ -17,7 +17,7 @@ func (p *Process) Status() status.Status {
 		Version:  p.Cfg.Version,
 		Replica:  p.Holder.String(),
 		Started:  p.started.UTC(),
-		Queues:   []status.Queue{},
+		Queues:   []status.Queue{}, // not nil, which would be null in JSON
 	}
 
 	for _, component := range p.components {

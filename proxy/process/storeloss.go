@@ -78,7 +78,7 @@ func (w *lossWatch) run(ctx context.Context, store *flow.Gate) {
 
 		// Sleep for markInterval, or until an outage begins.
 		intervalCtx, cancel := context.WithTimeout(ctx, markInterval)
-		_ = store.WaitOutage(intervalCtx, 0)
+		_ = store.WaitOutage(intervalCtx, 0) // 0: an outage of any length
 		cancel()
 	}
 }
@@ -115,7 +115,7 @@ func (w *lossWatch) recordLoss(marker dedup.Marker) {
 		return
 	}
 
-	if marker.Cause == "evicted" {
+	if marker.Cause == "evicted" { // a full server evicts keys all the time
 		if time.Since(w.evictionLoggedAt) < evictionLogInterval {
 			return
 		}

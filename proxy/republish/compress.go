@@ -24,12 +24,12 @@ const (
 
 var errWrongSize = errors.New("its size differs from " + sizeHeader)
 
-// Compress returns a copy of d whose body is gzipped to less than room bytes. It returns nil if the body does not
+// Compress returns a copy of d whose body is gzipped to less than maxBytes. It returns nil if the body does not
 // shrink that far.
 //
 // The copy's content encoding is gzip, so that other consumers see a correct label. That rules out a body with an
 // encoding of its own, for which Compress returns nil too.
-func Compress(d *broker.Delivery, room int) *broker.Delivery {
+func Compress(d *broker.Delivery, maxBytes int) *broker.Delivery {
 	if hasEncodedBody(d) {
 		return nil
 	}
@@ -37,7 +37,7 @@ func Compress(d *broker.Delivery, room int) *broker.Delivery {
 	// Measure first, because a growing buffer needs several times the memory.
 	var size byteCounter
 	writeGzip(&size, d.Body)
-	if int(size) >= min(room, len(d.Body)) {
+	if int(size) >= min(maxBytes, len(d.Body)) {
 		return nil
 	}
 
@@ -69,8 +69,8 @@ func IsCompressed(d *broker.Delivery) bool {
 	return d.ContentEncoding == "gzip" && d.Headers[sizeHeader] != nil
 }
 
-// decompress returns a copy of d in which Compress is undone. It returns d itself if d is not compressed, and also
-// together with an error.
+// decompress returns a copy of d in which Compress is undone. If d is not compressed, it returns d itself. If the
+// body is damaged, it returns d and an error.
 func decompress(d *broker.Delivery) (*broker.Delivery, error) {
 	if !IsCompressed(d) {
 		return d, nil

@@ -36,7 +36,8 @@ type DeadLetter struct {
 // ReadDeadLetter parses a delivery from a dead-letter queue. The headers of rabbitonce win over the broker's x-death,
 // because a dead letter that expired into another dead-letter queue still belongs to its source queue.
 func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadLetter {
-	dead := DeadLetter{Delivery: d, Attempts: -1}
+	const unknownAttempts = -1
+	dead := DeadLetter{Delivery: d, Attempts: unknownAttempts}
 	_, dead.LeftOut = d.Headers[HeaderPrefix+"left-out"]
 
 	death := latestDeath(d.Headers)

@@ -40,16 +40,16 @@ func HeaderRoom(p broker.Publishing, frameSize int) int {
 		p.ContentType, p.ContentEncoding, p.CorrelationId, p.ReplyTo, p.Expiration, p.MessageId, p.Type, p.UserId, p.AppId,
 	}
 
-	room := frameSize - frameOverhead - deliveryReserve
+	maxBytes := frameSize - frameOverhead - deliveryReserve
 	for _, property := range textProperties {
-		room -= shortLengthSize + len(property)
+		maxBytes -= shortLengthSize + len(property)
 	}
-	return room
+	return maxBytes
 }
 
-// fits reports whether the headers of a new copy are few enough, and take at most room bytes.
-func fits(headers broker.Table, room int) bool {
-	return len(headers) <= maxHeaders && TableSize(headers) <= room
+// fits reports whether the headers of a new copy are few enough, and take at most maxBytes.
+func fits(headers broker.Table, maxBytes int) bool {
+	return len(headers) <= maxHeaders && TableSize(headers) <= maxBytes
 }
 
 // staysDecodable reports whether the AMQP library can read a message with this many headers, after a queue has added
@@ -60,8 +60,8 @@ func staysDecodable(headerCount int) bool {
 
 // FitsFrame reports whether the headers of p can be published and read again.
 func FitsFrame(p broker.Publishing, frameSize int) bool {
-	room := HeaderRoom(p, frameSize) + deliveryReserve // p may use the reserve
-	return staysDecodable(len(p.Headers)) && TableSize(p.Headers) <= room
+	maxBytes := HeaderRoom(p, frameSize) + deliveryReserve // p may use the reserve
+	return staysDecodable(len(p.Headers)) && TableSize(p.Headers) <= maxBytes
 }
 
 // FitsWaitQueue reports whether p can still be decoded when it returns from a wait queue. By then the broker has added
@@ -110,21 +110,21 @@ func fieldSize(value any) int {
 	}
 }
 
-// FitHeaders drops headers until the table fits into room bytes and has few enough entries: the response, then the
+// FitHeaders drops headers until the table fits into maxBytes and has few enough entries: the response, then the
 // error, then the message's original headers, largest first. It returns the names of the dropped original headers, and
 // lists them in x-rabbitonce-left-out.
-func FitHeaders(headers broker.Table, room int) (leftOut []string) {
+func FitHeaders(headers broker.Table, maxBytes int) (leftOut []string) {
 	// The round with the empty name tests whether the table fits as it is.
 	for _, name := range []string{"", "response", "error"} {
 		delete(headers, HeaderPrefix+name)
-		if fits(headers, room) {
+		if fits(headers, maxBytes) {
 			return nil
 		}
 	}
 
-	for !fits(headers, room) {
+	for !fits(headers, maxBytes) {
 		name := largestOriginalHeader(headers)
-		if name == "" {
+		if name == "" { // no original header is left
 			break
 		}
 

@@ -24,7 +24,7 @@ func (l DeadLetter) Redriven() broker.Publishing {
 
 	// A message with too many headers would stop the source queue. rabbitonce's own dead letters never have that many.
 	if !staysDecodable(len(msg.Headers)) {
-		FitHeaders(msg.Headers, math.MaxInt)
+		FitHeaders(msg.Headers, math.MaxInt) // limits only the number of headers, not their size
 	}
 	return msg
 }
@@ -59,7 +59,7 @@ func (l DeadLetter) Moved() broker.Publishing {
 
 	const addedHeaders = 2 // user-id and priority
 	if !staysDecodable(len(msg.Headers) + addedHeaders) {
-		return msg // with them, the dead letter could not be read again
+		return msg // with two more headers, the dead letter could not be read again
 	}
 
 	if l.UserId != "" {

@@ -26,10 +26,10 @@ type Intake struct {
 	addWaiting     func(int64)
 	onEntered      func() // handlerEntered, bound once for all deliveries
 
-	mu       sync.Mutex
-	backlog  []message.Arrival
-	head     int // index of the first delivery in backlog that no handler has taken
-	entering int // handlers that wait for their first worker slot
+	mu           sync.Mutex
+	backlog      []message.Arrival
+	firstUntaken int // index of the first delivery in backlog that no handler has taken
+	entering     int // handlers that wait for their first worker slot
 }
 
 // NewIntake returns an empty intake that calls handle for each delivery. It reports every change in the length of its
@@ -47,9 +47,9 @@ func (in *Intake) Add(arrival message.Arrival) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 
-	if in.head > len(in.backlog)/2 { // most entries have been taken: reuse their space
-		in.backlog = slices.Delete(in.backlog, 0, in.head)
-		in.head = 0
+	if in.firstUntaken > len(in.backlog)/2 { // most entries have been taken: reuse their space
+		in.backlog = slices.Delete(in.backlog, 0, in.firstUntaken)
+		in.firstUntaken = 0
 	}
 
 	in.backlog = append(in.backlog, arrival)
@@ -69,7 +69,7 @@ func (in *Intake) handlerEntered() {
 // startHandlersLocked starts handlers for the backlog until minEntering of them wait for their first worker slot. This
 // also empties the backlog of a session that has ended, because the end of a session ends those waits.
 func (in *Intake) startHandlersLocked() {
-	for in.entering < minEntering && in.head < len(in.backlog) {
+	for in.entering < minEntering && in.firstUntaken < len(in.backlog) {
 		arrival := in.popLocked()
 		in.startGoroutine(func() {
 			for more := true; more; {
@@ -86,7 +86,7 @@ func (in *Intake) pop() (message.Arrival, bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 
-	if in.entering >= maxEntering || in.head == len(in.backlog) {
+	if in.entering >= maxEntering || in.firstUntaken == len(in.backlog) {
 		return message.Arrival{}, false
 	}
 	return in.popLocked(), true
@@ -94,9 +94,9 @@ func (in *Intake) pop() (message.Arrival, bool) {
 
 // popLocked takes the oldest delivery from the backlog, which must not be empty, and counts its handler as entering.
 func (in *Intake) popLocked() message.Arrival {
-	arrival := in.backlog[in.head]
-	in.backlog[in.head] = message.Arrival{} // lets the garbage collector free the message
-	in.head++
+	arrival := in.backlog[in.firstUntaken]
+	in.backlog[in.firstUntaken] = message.Arrival{} // lets the garbage collector free the message
+	in.firstUntaken++
 
 	in.entering++
 	in.addWaiting(-1)

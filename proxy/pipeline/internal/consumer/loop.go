@@ -106,7 +106,8 @@ func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, queue Queue, d
 			return
 		}
 
-		wasStable := time.Since(began) > delays.Last
+		wasStable := time.Since(began) > delays.Last // the session outlasted the longest delay
+		// An outage of the service needs no growing delay, because waitReady waits for the service.
 		if wasStable || errors.Is(err, message.ErrServiceDown) {
 			delays.Reset()
 		}

@@ -30,7 +30,7 @@ func (u *Unordered) Deliver(arrival message.Arrival) {
 	}
 
 	drainCtx := arrival.DrainCtx
-	if timeout < 2*config.LongestHold {
+	if timeout < 2*config.LongestHold { // the longest usual wait would take more than half of the timeout
 		deadline := arrival.Received.Add(timeout / 2)
 
 		var cancel context.CancelFunc

@@ -50,7 +50,7 @@ func (q *Source) Watch(ctx context.Context, s *Session) {
 // consumerSeemsLost asks the broker about the queue of a session that gets no deliveries. It reports whether the queue
 // is missing, or has messages that the session should have got. deliveries is the session's count before the call.
 func (q *Source) consumerSeemsLost(ctx context.Context, s *Session, deliveries uint64) bool {
-	if q.Waits.Count() > 0 || q.Handlers.InFlight.Busy() {
+	if q.Waits.Count() > 0 || q.Handlers.InFlight.Busy() { // unsettled deliveries may fill the prefetch
 		return false
 	}
 	if q.Oversized.Memory.IsShort() { // the session may have cancelled its consumer until memory is free
@@ -75,7 +75,7 @@ func (q *Source) consumerSeemsLost(ctx context.Context, s *Session, deliveries u
 // WatchWhileIdle checks regularly, until stop is called, whether the queue has been deleted or is back. It checks only
 // while the queue is idle, when no session would notice.
 func (q *Source) WatchWhileIdle(ctx context.Context) (stop func()) {
-	// Cancelling a check can close the connection, so only stop does that, after the last session.
+	// Cancelling a check can close the connection, so the checks outlive ctx. stop follows the last session.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	var running sync.WaitGroup
@@ -118,7 +118,7 @@ func (q *Source) reportExistence(queueErr error) {
 		return
 	}
 
-	// The queue is still idle, so the status returns to the cause of that.
+	// The queue is still idle, so the status shows again why it is idle.
 	if q.Loop.Pause.IsPaused() {
 		q.State.Suspend()
 	} else {

@@ -84,7 +84,7 @@ func (p *Publisher) publishWithRetries(
 ) message.Next {
 	refused := refusedMessage{publisher: p, message: m}
 	defer refused.endWait()
-	defer p.Oversized.EndProbe(m) // handleTooLarge may begin a probe
+	defer p.Oversized.EndProbe(m) // handleTooLarge may choose m to keep testing the broker's size limit
 
 	try := func() (message.Next, error) { return p.tryDeadLetterQueue(drainCtx, m, dead) }
 	if p.inRejectMode() {
@@ -130,7 +130,8 @@ func (p *Publisher) tryDeadLetterQueue(
 	}
 
 	if p.Oversized.IsProbe(m) {
-		// This message was too large before, so the broker's limit has been raised. Requeue those that were set aside.
+		// This message was too large before, so the broker's limit has been raised.
+		// Requeue the other oversized messages, which were set aside.
 		m.Session.Recall()
 	}
 

@@ -18,8 +18,8 @@ import (
 //
 // For RETRY_HOLD, the refusal counts as temporary. After that, the message waits like a retry, so that such messages
 // do not fill the prefetch and stop the queue: first in the pool of waiting deliveries, and in a wait queue once the
-// pool evicts it or it has been here for retry.MaxLocalWait. It carries its verdict in a header, and returns only to be
-// dead-lettered.
+// pool evicts it or it has been here for retry.MaxLocalWait. It carries its pending dead letter in
+// message.PendingDeadLetterHeader, and returns only to be dead-lettered.
 //
 // If the wait queue refuses too, the message stays in the prefetch. Taking more messages would expose them all to the
 // consumer timeout, and so to the delivery limit.
@@ -51,7 +51,7 @@ func (r *refusedMessage) wait(
 
 	refusedFor := time.Since(firstRefused)
 	publishingDownFor := time.Since(r.publisher.State.Status().Since)
-	if max(refusedFor, publishingDownFor) < r.publisher.Cfg.Retry.Hold {
+	if max(refusedFor, publishingDownFor) < r.publisher.Cfg.Retry.Hold { // the refusal may be temporary
 		_ = backoff.Sleep(drainCtx, delay)
 		return false
 	}
@@ -74,8 +74,9 @@ func (r *refusedMessage) reportRefusal(err error) {
 	r.publisher.State.Down(err)
 }
 
-// moveOrSleep moves the message to the wait queue with this TTL, if it must leave this process or the pool evicts it
-// within delay. Otherwise, or if the move fails, it returns false when delay is over or drainCtx ends.
+// moveOrSleep moves the message to the wait queue with this TTL, if the message must leave this process or is evicted
+// from the pool of waiting deliveries within delay. Without a successful move, moveOrSleep returns false when delay is
+// over or drainCtx ends.
 func (r *refusedMessage) moveOrSleep(drainCtx context.Context, ttl, delay time.Duration) (moved bool) {
 	elapsed := time.After(delay)
 
@@ -105,7 +106,8 @@ func (r *refusedMessage) moveOrSleep(drainCtx context.Context, ttl, delay time.D
 	return false
 }
 
-// mustLeave reports whether the message must move to a wait queue even though the pool has room for it.
+// mustLeave reports whether the message must move to a wait queue even though the pool of waiting deliveries
+// has not evicted it.
 func (r *refusedMessage) mustLeave() bool {
 	m := r.message
 
@@ -113,6 +115,7 @@ func (r *refusedMessage) mustLeave() bool {
 	risksConsumerTimeout := time.Since(m.Received) > retry.MaxLocalWait
 	// The pool only protects the prefetch of the source queue.
 	blocksWorkQueue := m.Job.InWorkQueue
+	// After a request without a claim, the message keeps its position in the order: see refusedMessage.wait.
 	blocksSuccessors := r.publisher.Cfg.Ordering.Enabled() && m.Unclaimed.Attempts > 0
 
 	return risksConsumerTimeout || m.ExpiresInACrash() || blocksWorkQueue || blocksSuccessors
@@ -138,7 +141,7 @@ func (r *refusedMessage) waitQueueTTL(refusedFor time.Duration) time.Duration {
 }
 
 // extendDeadRecord keeps the message's dead record from expiring before the dead letter is published. Without the
-// record, a redelivery would be sent to the service again, because it lacks the verdict header.
+// record, a redelivery would be sent to the service again, because it lacks message.PendingDeadLetterHeader.
 func (r *refusedMessage) extendDeadRecord(deadID string) {
 	hasDeadRecord := r.message.Key != "" && deadID != ""
 	if !hasDeadRecord || !r.publisher.StoreGate.IsOpen() {

@@ -68,14 +68,15 @@ func (r *rejection) try(drainCtx context.Context, dead message.DeadLetter) (mess
 	if !needsCopy(verdict, r.message) {
 		return settlement(message.KindReject, dead), rejectErr
 	}
-	if time.Now().Before(r.nextCopyAt) {
+	if time.Now().Before(r.nextCopyAt) { // a nacked copy still reaches the exchange's other queues, so repeat it rarely
 		return message.Requeue(), r.lastNack
 	}
 
 	copyErr := r.publisher.publishCopy(drainCtx, verdict, r.message)
 	switch {
 	case copyErr == nil:
-		r.publisher.Telemetry.DeadLettered(r.message, dead, "")
+		const unknownQueue = "" // the exchange chooses the queue
+		r.publisher.Telemetry.DeadLettered(r.message, dead, unknownQueue)
 		return settlement(message.KindAck, dead), nil
 
 	case errors.Is(copyErr, publish.ErrNacked):
@@ -140,7 +141,7 @@ func (p *Publisher) publishCopy(drainCtx context.Context, verdict *policy.Verdic
 	}
 
 	keys := []string{m.RoutingKey}
-	if target.HasKey {
+	if target.HasKey { // the queue has a dead-letter-routing-key
 		keys = []string{target.Key}
 	} else if target.Exchange != "" && verdict.Routes(m.Delivered.Key) == policy.Unknown {
 		// A reject might have reached a queue by the delivered key, so that key is the second choice.
@@ -156,12 +157,12 @@ func (p *Publisher) checkCopy(verdict *policy.Verdict, m *message.Message) error
 		return fmt.Errorf("%w: no dead-letter exchange is known", errNoCopy)
 	}
 
-	// Such a setup may rely on a dead-letter-routing-key in a policy that was not read.
+	// A queue that dead-letters to the message's own exchange may rely on a dead-letter-routing-key in an unread policy.
 	if target.Exchange == m.Exchange && !target.HasKey {
 		return fmt.Errorf("%w: it came from that exchange, so every subscriber would get it again", errNoCopy)
 	}
 
-	// A publish would not reveal this: a delay queue could confirm the copy and drop it later.
+	// Check the route before publishing, because a delay queue could confirm the copy and drop it later.
 	if checkReject(verdict, message.RoutingKeysOf(m.Delivery)) != nil {
 		return fmt.Errorf("%w: it would be dropped", errNoCopy)
 	}

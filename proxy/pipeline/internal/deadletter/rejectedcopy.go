@@ -36,8 +36,8 @@ func rejectedCopy(queue string, d *broker.Delivery, fixedKey bool) broker.Publis
 	}
 
 	headers["x-death"] = deathsAfterReject(queue, d)
-	death := map[string]string{"exchange": d.Exchange, "queue": queue, "reason": "rejected"}
-	for name, value := range death {
+	deathFields := map[string]string{"exchange": d.Exchange, "queue": queue, "reason": "rejected"}
+	for name, value := range deathFields {
 		headers["x-last-death-"+name] = value
 		if headers["x-first-death-"+name] == nil {
 			headers["x-first-death-"+name] = value

@@ -27,7 +27,7 @@ func (p *Publisher) publishOrCompress(drainCtx context.Context, m *message.Messa
 		return firstErr
 	}
 
-	p.compressing.Lock()
+	p.compressing.Lock() // keeps only one compressed copy in memory at a time
 	defer p.compressing.Unlock()
 	if drainCtx.Err() != nil {
 		return context.Cause(drainCtx)
@@ -90,6 +90,7 @@ func (p *Publisher) probeOrSetAside(m *message.Message, err error) message.Next 
 		m.Position.Leave()              // the message is dead, so its successors need not wait
 	}
 
+	// The probe ends if the memory of its body is needed, or its session must soon requeue the delivery.
 	if p.Oversized.Memory.IsShort() || time.Since(m.Received) > maxProbeTime {
 		return setAside
 	}

@@ -89,12 +89,12 @@ func (t *Tracker) Count() int {
 // CheckReturns returns an error if an ordered queue must stop, because its messages are close to the delivery limit.
 // Call it after the queue has returned all its messages to fetch a skipped body again.
 //
-// It goes by the skipped message, since no message behind it has been returned more often. A lower prefetch would save
-// returns, but would put the order at risk.
+// The check uses the skipped message's delivery count, since no later message has been returned more often. A lower
+// prefetch would save returns, but would put the order at risk.
 func (t *Tracker) CheckReturns(limit int64) error {
 	returns := t.skippedReturns.Swap(0)
 
-	spare := max(minSpareReturns, limit/5)
+	spare := max(minSpareReturns, limit/5) // returns that are kept for a standby replica and a restart
 	stopAt := max(1, limit-spare)
 	limitIsLifted := returns-1 > limit // the message outlived the limit, so an unchecked policy has lifted it
 	if returns < stopAt || limitIsLifted {
@@ -115,7 +115,7 @@ type observer struct {
 // BodySkipped logs that a body was not read for lack of memory, and notes its delivery count for CheckReturns.
 func (o *observer) BodySkipped(d *broker.Delivery, size int64, fit broker.Fit) {
 	t := o.tracker
-	t.skippedReturns.Store(broker.DeliveryCount(d) + 1)
+	t.skippedReturns.Store(broker.DeliveryCount(d) + 1) // including the requeue that follows
 
 	if fit == broker.FitsNever {
 		t.Log.Error("a message is too large for the memory limit and was set aside: raise the limit and GOMEMLIMIT",

@@ -75,8 +75,8 @@ func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.
 
 	m.Job.Following = false // no job is running, and the work queue would deliver a copy again at once
 	if step == 0 && m.ExpiresInACrash() {
-		// A wait queue protects the message from its own expiration. Under a queue's TTL it would be safer here,
-		// because the returning copy can expire in a backlog.
+		// A wait queue protects the message from its own expiration. A TTL of the source queue is no reason to
+		// move, because the returning copy could expire in a backlog.
 		step = w.ShortestStep()
 	}
 
@@ -124,7 +124,7 @@ func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay tim
 
 		case <-evicted:
 			step := w.StepFor(time.Until(due))
-			if step == 0 {
+			if step == 0 { // the remaining delay is too short for the other wait queues
 				step = w.cfg.Retry.Hold // the message returns at most RETRY_HOLD late
 			}
 			moved := w.TryMove(drainCtx, m, step)
@@ -141,7 +141,7 @@ func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay tim
 // AfterSlotError returns what follows when the wait for a worker slot has failed with err. A message that the brake has
 // held too long moves to a wait queue if it can, before the broker's consumer timeout takes it back.
 func (w *Waits) AfterSlotError(drainCtx context.Context, m *message.Message, err error) message.Next {
-	if errors.Is(err, flow.ErrHeldBack) {
+	if errors.Is(err, flow.ErrHeldBack) { // the brake came on or the service went down: wait for a new slot
 		return message.Again()
 	}
 	if !errors.Is(err, flow.ErrHeldTooLong) { // the wait was interrupted

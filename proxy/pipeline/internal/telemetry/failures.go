@@ -125,7 +125,8 @@ func (f *Failures) List() []status.RecentFailure {
 // program's data count as unclaimable, and all others as retrying.
 func (f *Failures) Due(now time.Time) (retrying, unclaimable int) {
 	for _, entry := range f.List() {
-		if entry.Next == nil || now.After(entry.Next.Add(OverdueAfter)) {
+		retryIsExpected := entry.Next != nil && !now.After(entry.Next.Add(OverdueAfter))
+		if !retryIsExpected {
 			continue
 		}
 

@@ -139,7 +139,7 @@ func (t *Telemetry) CountBatchRequest(results []forward.Result, took time.Durati
 	worst := results[0].Outcome
 	for _, res := range results[1:] {
 		if severity(res.Outcome) > severity(worst) {
-			t.extraOutcomes.count(worst)
+			t.extraOutcomes.count(worst) // no longer the worst, so CountRequest will not count it
 			worst = res.Outcome
 		} else {
 			t.extraOutcomes.count(res.Outcome)

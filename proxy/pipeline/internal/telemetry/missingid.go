@@ -40,7 +40,7 @@ func (t *Telemetry) MissingID(m *message.Message) {
 
 	state := t.WithoutID()
 	level := slog.LevelWarn
-	if state.Chosen { // the operator has asked for this
+	if state.Chosen { // the operator has set DEDUP_ON_MISSING_ID=forward
 		level = slog.LevelInfo
 	}
 

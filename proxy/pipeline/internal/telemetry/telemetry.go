@@ -160,7 +160,8 @@ func (t *Telemetry) DuplicateWaits(m *message.Message, claim dedup.Claim) {
 
 	counted := t.CountDuplicateOnce(m, kind)
 	if counted {
-		t.Failures.Add(m, claim.Record.Attempts, failure.Failure{Kind: why}, nil, claim.Wait)
+		var noResponse []byte
+		t.Failures.Add(m, claim.Record.Attempts, failure.Failure{Kind: why}, noResponse, claim.Wait)
 	}
 }
 
