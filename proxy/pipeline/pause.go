@@ -23,7 +23,8 @@ func (w *wiring) addPauseCauses() {
 	w.addPauseCause("store", loop.Limiter.BlockedByStore)
 
 	// There is no consumer: the connection or channel was lost, access was refused, or the queue is missing or a stream.
-	// The loop retries forever. It gives up only on a message that cannot be decoded.
+	// The loop retries forever. It gives up only on a message that cannot be decoded, and when the oversized
+	// messages of an ordered queue near the delivery limit.
 	w.addPauseCause("broker", func() bool { return !w.queue.source.State.Status().Up && !loop.Pause.IsPaused() })
 
 	// FORWARD_BRAKE_AFTER messages failed in a row. Three failures are enough before the first success, or if they needed

@@ -100,7 +100,7 @@ func decideFollowed(stored dedup.Sighting, m *message.Message) (step delivery.St
 // A channel is nil while it does not apply.
 type follower struct {
 	handler           *Handler
-	refreshDue        <-chan time.Time // read the record again: it may be claimed by now
+	refreshDue        <-chan time.Time // read the record again: it may be claimable by now
 	moveDue           <-chan time.Time // move to the end of the work queue
 	turnEnds          <-chan time.Time // move early if the work queue's prefetch is full
 	evicted           <-chan struct{}  // move early, because the source queue needs its prefetch
