@@ -72,7 +72,7 @@ func (c *channel) run() {
 		c.retire(permits.exhaustedFailure())
 		return
 	}
-	defer func() { permits.release(c.successor) }()
+	defer func() { permits.release(c.successor) }() // by then another channel may have asked for the permit
 
 	c.hasPermit.Store(true)
 	c.idleTicks = time.Tick(idleTime)
@@ -97,7 +97,8 @@ func (c *channel) open() (err error) {
 		return err
 	}
 
-	// The second listener keeps the library from reading a confirm until the return before it has been handled.
+	// The library hands each returned message to both listeners before it reads on. It therefore waits at barrier
+	// until we have handled the return, and cannot report that message's confirm too early.
 	returns := c.amqp.NotifyReturn(make(chan broker.Returned))
 	barrier := c.amqp.NotifyReturn(make(chan broker.Returned))
 
@@ -150,11 +151,11 @@ func (c *channel) nextRequest() (request, bool) {
 	default:
 	}
 
-	ticks := 0
+	idleTicks := 0
 	for {
-		var handovers <-chan handover // nil while confirms are outstanding
+		var handovers <-chan handover // stays nil, and so never fires, while confirms are outstanding
 		if c.unconfirmed.isEmpty() {
-			if ticks >= idleTicksToClose {
+			if idleTicks >= idleTicksToClose {
 				return request{}, false
 			}
 			handovers = c.conn.permits.handovers
@@ -165,7 +166,7 @@ func (c *channel) nextRequest() (request, bool) {
 			return req, true
 		case <-c.confirmed: // check again whether the channel is idle
 		case <-c.idleTicks:
-			ticks++
+			idleTicks++
 		case successor := <-handovers:
 			c.successor = successor
 			return request{}, false
@@ -206,7 +207,7 @@ func (c *channel) awaitConfirm(sent *sentMessage, confirm publishconn.Confirm) {
 	}
 
 	c.unconfirmed.remove(sent)
-	<-c.slots
+	<-c.slots // make room for another unconfirmed message
 	sent.result <- sent.verdict(acked)
 
 	select {

@@ -70,7 +70,7 @@ func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) 
 	message.Body = nil
 	message.Headers = nil
 
-	succeeded := failure == nil || clientAccepts(r, failure)
+	succeeded := failure == nil || isAcceptedUnrouted(r, failure)
 	p.telemetry.end(began, message, failure, succeeded)
 
 	if !succeeded {
@@ -81,8 +81,8 @@ func (p *Publishing) serve(w http.ResponseWriter, r *http.Request, path string) 
 	writeSuccess(w, success{MessageID: message.MessageId, Routed: failure == nil})
 }
 
-// clientAccepts reports whether the failure is that no queue took the message, and the request has ?unrouted=ok.
-func clientAccepts(r *http.Request, failure *outbound.Failure) bool {
+// isAcceptedUnrouted reports whether the failure is that no queue took the message, and the request has ?unrouted=ok.
+func isAcceptedUnrouted(r *http.Request, failure *outbound.Failure) bool {
 	isUnrouted := answers[failure.Reason].code == http.StatusUnprocessableEntity
 	return isUnrouted && r.URL.RawQuery == unroutedOK
 }
@@ -103,7 +103,7 @@ func (p *Publishing) readHead(
 	}
 
 	rawExchange, rawKey, _ := strings.Cut(path, "/")
-	exchange, _ := url.PathUnescape(rawExchange) // EscapedPath is always valid
+	exchange, _ := url.PathUnescape(rawExchange) // cannot fail: net/http has escaped the path
 	key, _ := url.PathUnescape(rawKey)
 	message := &outbound.Message{Exchange: exchange, Key: key}
 
@@ -133,10 +133,12 @@ func (p *Publishing) publish(r *http.Request, message *outbound.Message) *outbou
 	message.Body = body
 
 	// Ignore cancellation: a client that closes only its sending side cancels the context, but still awaits a response.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), p.cfg.Timeout-waitedForMemory)
+	uncancelled := context.WithoutCancel(r.Context())
+	timeLeft := p.cfg.Timeout - waitedForMemory
+	ctx, cancel := context.WithTimeout(uncancelled, timeLeft)
 	defer cancel()
 
-	// Publish a copy, because a write that hangs still reads its message after Publish has returned.
+	// Publish a copy: the caller clears the original, while a hanging write may still be reading the message.
 	messageCopy := *message
 	return p.publisher.Publish(ctx, &messageCopy)
 }

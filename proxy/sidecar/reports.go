@@ -53,7 +53,7 @@ func (h *Handler) recordReport(r *http.Request, path string) (code int, key stri
 	// The path is ATTEMPT/WORD, such as ATTEMPT/done. The encoded attempt is also the report's credential.
 	secret, word, _ := strings.Cut(path, "/")
 	attempt, validAttempt := dedup.ParseAttempt(secret)
-	note := readNote(r.Body, secret)
+	note := readNote(r.Body, secret) // the body as text, with the secret removed
 	report := &jobs.Report{Attempt: attempt, Word: jobs.Word(word), Note: note}
 
 	switch {

@@ -47,7 +47,7 @@ func (c Config) SameTable(other Config) bool {
 		return false
 	}
 
-	// This shortcut avoids locate, which reads the certificates that the URLs name.
+	// Try the cheap comparison first: locate reads certificate files.
 	if c.URL == other.URL && layout.schema == otherLayout.schema {
 		return true
 	}

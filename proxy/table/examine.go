@@ -10,6 +10,8 @@ const probeKey = "72616262-6974-4f6e-8365-70726f626521"
 func (t *Table) Examine(ctx context.Context) (warnings []Problem, err error) {
 	err = t.pool.withConnection(ctx, t.config, func(ctx context.Context, conn *connection) error {
 		delete(conn.schemas, t.layout) // without a cached schema, t.look examines the table again
+
+		// Only the error matters, not whether the made-up key is found.
 		if _, err := t.look(ctx, conn, probeKey, &Watch{}); err != nil {
 			return err
 		}

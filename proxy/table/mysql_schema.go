@@ -72,7 +72,8 @@ func (m mySQL) describe(ctx context.Context, layout layout) (*tableSchema, error
 		return nil, firstErr
 	}
 
-	engine := strings.Join(slices.Concat(engines...), ", ") // ordinarily a single cell
+	engineNames := slices.Concat(engines...) // ordinarily one row with one cell
+	engine := strings.Join(engineNames, ", ")
 	if engine != "InnoDB" {
 		return nil, m.engineProblem(layout, engine)
 	}
@@ -106,8 +107,8 @@ func (m mySQL) engineProblem(layout layout, engine string) Problem {
 	}
 }
 
-// mysqlIndexWarnings warns of unique indexes that cover too short a prefix of the key or the queue, or that hash the
-// key. indexes holds the rows of mysqlIndexes.
+// mysqlIndexWarnings warns of two kinds of unique index: one that compares only the beginning of a column, and one
+// that hashes the key. indexes holds the rows of mysqlIndexes.
 func mysqlIndexWarnings(layout layout, indexes []row) (warnings []Problem) {
 	remedy := fmt.Sprintf("give the key the type varchar(%d) and the queue varchar(%d), both COLLATE ascii_bin, "+
 		"and replace the index by an ordinary unique index of the same columns, whole", keyLength, queueLength)

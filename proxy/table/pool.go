@@ -71,17 +71,19 @@ func (p *Pool) withConnection(ctx context.Context, cfg Config, do connectionFunc
 	// Read the URL's file once, so that a connection is pooled under the URL that it was dialled with.
 	target := cfg.database()
 	target.URL = target.CurrentURL()
-	target.URLFile = ""
+	target.URLFile = "" // do not read the file again
 
 	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, errTimeout)
 	defer cancel()
 
+	// Each URL has one connection, which its callers use in turn.
 	urlLock := p.lockFor(target.URL)
 	if err := urlLock.Take(ctx); err != nil {
 		return err
 	}
 	defer urlLock.Release()
 
+	// p.inUse limits the connections of all URLs together.
 	if err := p.inUse.Take(ctx); err != nil {
 		return err
 	}

@@ -80,8 +80,8 @@ func parsePostgresLock(cells row) postgresLock {
 	}
 }
 
-// read lists the transactions that are writing the table, and then searches the committed rows. Each query is its own
-// transaction, so that at any isolation level the snapshot of the rows is taken after the locks were read.
+// read lists the transactions that are writing the table, and then searches the committed rows. In this order, a
+// writer that commits in between is seen by the search. The two queries share no transaction, and so no snapshot.
 func (p postgres) read(ctx context.Context, layout layout, want row) (seen reading, err error) {
 	locks, err := p.conn.Query(ctx, postgresWriters, p.conn.Table(layout.schema, layout.table))
 	if err != nil {
@@ -124,7 +124,8 @@ func (p postgres) describe(ctx context.Context, layout layout) (*tableSchema, er
 	}
 
 	if len(nonTableKind) > 0 {
-		return nil, notATable(table, nonTableKind[0][0])
+		kind := nonTableKind[0][0] // such as "view"
+		return nil, notATable(table, kind)
 	}
 	if err := checkRowSecurity(table, rowSecurity[0]); err != nil { // an aggregate always has one row
 		return nil, err
@@ -142,7 +143,7 @@ func (p postgres) describe(ctx context.Context, layout layout) (*tableSchema, er
 
 // checkRowSecurity returns a Problem if rows can be hidden from the user. cells is the row of postgresHidesRows.
 func checkRowSecurity(table string, cells row) error {
-	hidesRows := cells[0] != "f"
+	hidesRows := cells[0] != "f" // PostgreSQL's false
 	user := cells[1]
 	if !hidesRows {
 		return nil

@@ -56,8 +56,8 @@ func (s *tableSchema) preventsDuplicates(layout layout) bool {
 	return false
 }
 
-// indexRemedy tells the operator what to do about a missing unique index. A new index could refuse the rows of another
-// consumer, which would then skip its work. So the remedy advises a new index only where that cannot happen.
+// indexRemedy tells the operator what to do about a missing unique index. It advises a new index only where that is
+// safe: if two consumers share the table, a unique key would make one of them take the other's row for its own.
 func (s *tableSchema) indexRemedy(layout layout) string {
 	const (
 		risk         = "a narrower index would make one consumer skip the work for a key that another has stored"

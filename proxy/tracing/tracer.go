@@ -37,7 +37,7 @@ const Conventions = "https://opentelemetry.io/schemas/1.45.0"
 
 // New returns a Tracer that has not started to export, or nil if tracing is off.
 func New(cfg *config.Traces, version string, log *slog.Logger) *Tracer {
-	settings, _ := cfg.Settings() // config.Load turns the error into a warning
+	settings, _ := cfg.Settings() // config.Load has already reported the error
 	if settings == nil {
 		return nil
 	}

@@ -100,6 +100,7 @@ func (u *uploader) UploadTraces(ctx context.Context, batch []*spans.ResourceSpan
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
+	// ctx belongs to this one export. u.abortCtx ends all exports, at the end of a shutdown.
 	stop := context.AfterFunc(u.abortCtx, cancel)
 	defer stop()
 
@@ -130,7 +131,7 @@ func (u *uploader) upload(ctx context.Context, batch []*spans.ResourceSpans) err
 
 		pause := max(retryAfter, pauses.Next())
 		if err := backoff.Sleep(ctx, pause); err != nil {
-			return sendErr
+			return sendErr // says more than the cancellation in err
 		}
 	}
 }

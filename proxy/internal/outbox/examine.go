@@ -48,7 +48,7 @@ func (t *table) connect(ctx context.Context) (err error) {
 	// Read the URL's file once, so that Locate and Connect use the same URL.
 	target := t.cfg.Database()
 	target.URL = target.CurrentURL()
-	target.URLFile = ""
+	target.URLFile = "" // do not read the file again
 
 	location, _ := target.Locate() // Connect reports the error
 	schema, name := t.cfg.Names()
@@ -101,7 +101,7 @@ func (t *table) examine(ctx context.Context) error {
 		return err
 	}
 
-	// The row is marked as postponed, because rescheduling any other row needs a failure to store.
+	// This row matches nothing in the table. reschedule accepts only postponed and failed rows.
 	absent := []*row{{seq: -1, version: "no such row", postponed: true}}
 	if err := t.sql.reschedule(ctx, absent); err != nil {
 		return err

@@ -17,13 +17,13 @@ type postgres struct {
 	strictIsolation bool
 }
 
-// postgresVersion formats the expression for a row's version from the ID of the transaction that wrote the row.
+// rowVersionFormat formats the expression for a row's version from the ID of the transaction that wrote the row.
 // Every UPDATE changes that ID, so no digest is needed.
-const postgresVersion = "%s::text || '/' || " +
+const rowVersionFormat = "%s::text || '/' || " +
 	"coalesce(encode(convert_to(left(id::text, 256), getdatabaseencoding()), 'hex'), '')"
 
 // storedVersion is the expression for the current version of a row in the table with the alias o.
-var storedVersion = fmt.Sprintf(postgresVersion, "o.xmin")
+var storedVersion = fmt.Sprintf(rowVersionFormat, "o.xmin")
 
 // limitLockWait is a condition that is always true. It sets its statement's lock timeout without a further statement.
 var limitLockWait = fmt.Sprintf("(SELECT set_config('lock_timeout', '%d', true)) IS NOT NULL", lockWait.Milliseconds())
@@ -40,7 +40,7 @@ func (p *postgres) describe(ctx context.Context) (tableSchema, error) {
 	if err != nil {
 		return tableSchema{}, err
 	}
-	scan := scanner{cells: cells[0]}
+	scan := scanner{cells: cells[0]} // PostgreSQL writes booleans as t and f
 
 	isolation := scan.next()
 	p.strictIsolation = isolation == "serializable" || isolation == "repeatable read"
@@ -79,10 +79,12 @@ func (p *postgres) describeStatement() string {
 }
 
 // postgresColumns returns the expressions that read a row from a database with this encoding.
-// If the payload's type is altered later, the expressions either stay correct or fail, but never misread.
+// They test the payload's type in SQL, because that type can be altered while the relay is connected.
 func postgresColumns(encoding string, payloadIsBytea bool) columns {
+	const ownTransactionID = "pg_current_xact_id()::xid" // a take updates the row, and so becomes its last writer
+
 	c := columns{
-		version: fmt.Sprintf(postgresVersion, "pg_current_xact_id()::xid"),
+		version: fmt.Sprintf(rowVersionFormat, ownTransactionID),
 		digest:  "''", // not needed: every update changes the version
 		// 256 is one more than AMQP allows, so a name that is too long is still refused.
 		id:          "left(id::text, 256)",

@@ -120,8 +120,8 @@ func (r *Relay) Run(ctx context.Context) {
 			consecutiveErrors++
 			repeated := consecutiveErrors > 1
 
-			// A single conflict between transactions is not an outage.
-			if repeated || database.KindOf(err) != database.Conflict {
+			singleDeadlock := !repeated && database.KindOf(err) == database.Conflict
+			if !singleDeadlock {
 				r.telemetry.database.Down(err)
 			}
 			if repeated && r.finishing() { // do not delay the shutdown: the rows stay in the table
@@ -321,9 +321,9 @@ func (r *Relay) sleep(ctx context.Context, duration time.Duration, results <-cha
 	case result := <-results:
 		r.handleResult(result)
 		return true
-	case deadline := <-r.finish:
+	case deadline := <-r.finish: // a shutdown has begun
 		r.takeDeadline = deadline
-		r.rowsDue = true // a finishing relay takes rows without polling first
+		r.rowsDue = true // no more polls follow, so assume that rows are due
 	case <-time.After(duration):
 	case <-ctx.Done():
 	}

@@ -116,7 +116,8 @@ func (r *Relay) send(ctx context.Context, row *row, reservedBytes int64) {
 		r.memory.Release(reservedBytes)
 
 		// The status includes the time of its last change, so even a brief outage makes the two differ.
-		stayedUp := !statusBefore.Down() && *statusBefore == *r.publisher.Status()
+		statusAfter := r.publisher.Status()
+		stayedUp := !statusBefore.Down() && *statusBefore == *statusAfter
 		r.results <- result{row: row, failure: failure, connectionStayedUp: stayedUp}
 	})
 }

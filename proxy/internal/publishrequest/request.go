@@ -40,7 +40,7 @@ func readHeaders(header http.Header, message *outbound.Message, generatesKeys bo
 	message.Headers = broker.Table{}
 	r := request{
 		message:        message,
-		copiesDelivery: byName["rabbitmq-queue"] != nil, // every delivery has this header
+		copiesDelivery: byName["rabbitmq-queue"] != nil, // rabbitonce sets this header when it forwards a delivery
 	}
 
 	// Trace headers come last, so that the service's own trace replaces a trace copied from a delivery.
@@ -153,7 +153,7 @@ func asUTF8(text string) string {
 	}
 
 	runes := make([]rune, len(text))
-	for i := range len(text) {
+	for i := range len(text) { // in Latin-1, each byte is its own code point
 		runes[i] = rune(text[i])
 	}
 	return string(runes)

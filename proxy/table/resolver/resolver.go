@@ -50,7 +50,7 @@ func New(t Table, queue string, log *slog.Logger, metrics promauto.Factory) *Res
 
 	up := r.registerMetrics(queue, metrics)
 	r.gate = flow.NewGate(flow.NewDependency("table", log, up), r.examine)
-	r.gate.Timeout += table.Timeout // so that an examination reaches its own timeout first
+	r.gate.Timeout += table.Timeout // the gate must wait longer than r.examine can take
 	return r
 }
 
@@ -139,8 +139,9 @@ func (r *Resolver) poll(ctx context.Context, outcome Outcome, entry *waitEntry) 
 			return finding, err
 		}
 
-		// watch.Began includes earlier calls for this outcome. A restart of the database resets it, so check began too.
-		polledEnough := time.Since(entry.watch.Began) >= pollFor || time.Since(began) >= pollFor
+		polledInAllCalls := time.Since(entry.watch.Began) // starts again if the database restarts
+		polledInThisCall := time.Since(began)
+		polledEnough := polledInAllCalls >= pollFor || polledInThisCall >= pollFor
 		if polledEnough || r.waiting.anyLongRunning(entry.watch.Writers) {
 			return finding, err
 		}

@@ -63,7 +63,8 @@ func (l *waitList) put(outcome Outcome, entry waitEntry, retryIn time.Duration) 
 	now := time.Now()
 	_, known := l.entries[outcome]
 	if !known {
-		maps.DeleteFunc(l.entries, func(_ Outcome, other waitEntry) bool { return now.Sub(other.due) > forgetAfter })
+		isStale := func(_ Outcome, other waitEntry) bool { return now.Sub(other.due) > forgetAfter }
+		maps.DeleteFunc(l.entries, isStale)
 	}
 
 	entry.due = now.Add(retryIn)
