@@ -43,7 +43,9 @@ func sendDryRequest(
 		verdict = subject.info("the dry request was answered 503, as a service with long work should: " +
 			"it has no Delivery-Report")
 	}
-	if answered := result.Status != 0; answered {
+
+	answered := result.Status != 0
+	if answered {
 		verdict.Message += " (" + describeBody(result.ContentType, string(result.Excerpt), client.Redact) + ")"
 	}
 	return verdict
@@ -110,6 +112,9 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 	return subject.ok("%s", message)
 }
 
+const unlistedSuccessRemedy = "check that FORWARD_URL names the handler, and that it answers a status of FORWARD_STATUS_DONE. " +
+	"In PHP, look for output before the status is set"
+
 // dryRemedy returns the advice for a dry request that did not succeed. If the result points to a particular cause,
 // advice for that cause replaces or extends generalAdvice.
 func dryRemedy(result forward.Result, generalAdvice string) string {
@@ -120,8 +125,7 @@ func dryRemedy(result forward.Result, generalAdvice string) string {
 	case unlistedSuccess && bytes.HasPrefix(result.Excerpt, byteOrderMark):
 		return byteOrderMarkRemedy
 	case unlistedSuccess:
-		return "check that FORWARD_URL names the handler, and that it answers a status of FORWARD_STATUS_DONE. " +
-			"In PHP, look for output before the status is set"
+		return unlistedSuccessRemedy
 	case hasSpecificHint(result):
 		return flow.ResponseHint(result)
 	case result.Status == http.StatusBadRequest:

@@ -13,18 +13,22 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 	return client.OutcomeOf(status) == forward.Done && !cfg.Batches()
 }
 
+const require204FromHandler = "any 200 counts as success, even a login or error page: " +
+	"let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+
+const require204FromHealthPath = "a login or maintenance page would cause dead letters. " +
+	"To hold the queue instead, let FORWARD_HEALTH_PATH answer 204, and then set FORWARD_HEALTH_STATUS=204"
+
 // suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
 // The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
 func suggest204(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
 	if countsAsSuccess(client, cfg, http.StatusOK) {
-		return []finding{subject.info("any 200 counts as success, even a login or error page: " +
-			"let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204")}
+		return []finding{subject.info(require204FromHandler)}
 	}
 
 	pagePassesForHealthy := cfg.CheckHealthStatus(http.StatusOK) == nil
 	if pagePassesForHealthy {
-		return []finding{subject.info("a login or maintenance page would cause dead letters. " +
-			"To hold the queue instead, let FORWARD_HEALTH_PATH answer 204, and then set FORWARD_HEALTH_STATUS=204")}
+		return []finding{subject.info(require204FromHealthPath)}
 	}
 	return nil
 }

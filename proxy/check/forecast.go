@@ -24,21 +24,21 @@ func forecastMemory(cfg *config.Config, servers []dedup.Server, rate float64) []
 	}
 
 	limit := totalMemoryLimit(servers)
-	bytesAtRateOne := retention.Seconds() * status.RecordBytes
+	bytesAtOnePerSecond := retention.Seconds() * status.RecordBytes
 	factors := fmt.Sprintf("DEDUP_RETENTION %s x %d bytes a record", config.ShortDuration(retention), status.RecordBytes)
 
 	// Without a rate, report the highest rate that fits. If memory is unlimited too, give an example.
 	if rate == 0 && limit == 0 {
 		return []finding{subject.info("1 message a second x %s = %s; use --rate for your own forecast",
-			factors, megabytes(int64(bytesAtRateOne)))}
+			factors, megabytes(int64(bytesAtOnePerSecond)))}
 	}
 	if rate == 0 {
-		maxRate := float64(limit) / bytesAtRateOne
+		maxRate := float64(limit) / bytesAtOnePerSecond
 		return []finding{subject.info("maxmemory %s is enough for %.3g message(s) a second (%s); use --rate to compare",
 			megabytes(limit), maxRate, factors)}
 	}
 
-	needed := int64(rate * bytesAtRateOne)
+	needed := int64(rate * bytesAtOnePerSecond)
 	message := fmt.Sprintf("%g a second x %s = %s", rate, factors, megabytes(needed))
 	if limit > 0 && needed > limit {
 		message += ", but maxmemory is " + megabytes(limit) + "; a full server refuses claims"

@@ -35,6 +35,10 @@ func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, fin
 	return policies, subject.ok("read from the management API")
 }
 
+const uncheckedBindingsFormat = "the broker's dead letters go to the exchange %s, " +
+	"and are dropped unless a queue is bound to it; %s. This shows the bindings: " +
+	"rabbitmqctl list_bindings -p %s source_name routing_key destination_name"
+
 // probeDeadLetterExchange checks the source queue's dead-letter exchange over AMQP, if the management API was not read.
 // It records a missing exchange in c.declared, for checkDangers to report. AMQP does not show bindings, so for an
 // existing exchange the finding tells the operator which binding to look for.
@@ -60,9 +64,7 @@ func (c *queueCheck) probeDeadLetterExchange() []finding {
 	}
 
 	subject := findingSubject("queue " + name)
-	return []finding{subject.info("the broker's dead letters go to the exchange %s, "+
-		"and are dropped unless a queue is bound to it; %s. This shows the bindings: "+
-		"rabbitmqctl list_bindings -p %s source_name routing_key destination_name",
+	return []finding{subject.info(uncheckedBindingsFormat,
 		exchange, bindingHint, answer.ShellQuote(c.cfg.Vhost()))}
 }
 

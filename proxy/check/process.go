@@ -30,8 +30,8 @@ func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (fi
 	return findings
 }
 
-// judgeQueueState turns what the running process reports about a queue into findings: its losses (wait and
-// dead-letter queues that disappeared) and its notices (current conditions, such as a pause).
+// judgeQueueState turns what the running process reports about a queue into findings.
+// A loss is a wait queue or dead-letter queue that has disappeared. A notice is a current condition, such as a pause.
 func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []finding) {
 	subject := findingSubject("process of " + queue)
 

@@ -207,10 +207,14 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 			"the user %s may not read it, which `rabbitonce redrive` requires. To allow that too %s", user, grant))
 	}
 	if queueType == broker.TypeClassic || queueType == broker.TypeQuorum {
-		_, _ = c.readDeclaration(name, queueType) // records the queue for checkDangers
+		// Called only to store the declaration in c.declared, where checkDangers looks for it.
+		_, _ = c.readDeclaration(name, queueType)
 	}
 	return findings
 }
+
+const consumerTimeoutAdvice = "with ORDERING, a message stays unacknowledged while it is retried. " +
+	"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"
 
 // adviseOrdering says what ORDERING needs of the broker: a single active consumer and a long consumer timeout.
 func adviseOrdering(subject findingSubject, declaration broker.Declaration) (findings []finding) {
@@ -221,6 +225,5 @@ func adviseOrdering(subject findingSubject, declaration broker.Declaration) (fin
 		findings = append(findings, subject.warn(message, remedy))
 	}
 
-	return append(findings, subject.info("with ORDERING, a message stays unacknowledged while it is retried. "+
-		"The broker's consumer_timeout (default: 30 minutes) should be longer than RETRY_MAX_AGE"))
+	return append(findings, subject.info(consumerTimeoutAdvice))
 }

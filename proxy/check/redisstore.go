@@ -69,13 +69,14 @@ func adviseMemory(subject findingSubject, server dedup.Server) (findings []findi
 		findings = append(findings, subject.warn(message, configRemedy(server, "maxmemory-policy", "noeviction")))
 	}
 
-	almostFull := server.MaxMemory > 0 && server.UsedMemory > server.MaxMemory/10*9
+	ninetyPercent := server.MaxMemory / 10 * 9
+	almostFull := server.MaxMemory > 0 && server.UsedMemory > ninetyPercent
 	if !almostFull {
 		return findings
 	}
 
-	doubled := 2 * max(server.UsedMemory, server.MaxMemory)
-	remedy := memoryRemedy(server, doubled)
+	suggestedLimit := 2 * max(server.UsedMemory, server.MaxMemory)
+	remedy := memoryRemedy(server, suggestedLimit)
 	// A full server that evicts still accepts claims, so it gets only the warning.
 	if !evicts && server.UsedMemory >= server.MaxMemory {
 		return append(findings, subject.fail("its memory is full, so it refuses claims", remedy))
@@ -104,7 +105,7 @@ func adviseDurability(subject findingSubject, server dedup.Server, waitReplicas 
 // describeServer summarizes a Redis server in one line. If the server did not answer INFO, only its timing is known.
 func describeServer(server dedup.Server) string {
 	timing := describeTiming(server)
-	if !server.Told {
+	if !server.Told { // INFO was refused
 		return timing
 	}
 

@@ -99,8 +99,8 @@ func checkRoute(
 		}
 	}
 
-	// The outage probe may also request a made-up path. Its status can reveal a catch-all page that covers only the
-	// handler's folder, or only *.php.
+	// Some catch-all pages cover only the handler's folder or only *.php, so the probe above misses them.
+	// The outage probe may request such a path, which gives a second chance to notice them.
 	probe := proxyprobe.NewProbe(client, cfg)
 	result := sendOutageProbe(ctx, probe)
 	if falseSuccess == "" && countsAsSuccess(client, cfg, result.MadeUpStatus) {

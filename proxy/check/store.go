@@ -22,7 +22,7 @@ const (
 // checkStore checks that the store accepts claims, and how its servers are configured. rate is the expected number of
 // messages a second, or 0 if unknown.
 func checkStore(ctx context.Context, cfg *config.Config, rate float64) []finding {
-	// Unlike cfg.PublishesOnly, this condition also holds if PUBLISH_TO is invalid.
+	// A process that only publishes needs no store. cfg.PublishesOnly would miss one whose PUBLISH_TO is invalid.
 	onlyPublishes := len(cfg.Queues) == 0 && cfg.Dedup.Store == dedup.StoreMemory
 	if onlyPublishes {
 		return nil

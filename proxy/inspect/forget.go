@@ -88,8 +88,7 @@ func decideForget(sighting dedup.Sighting, options ForgetOptions) permission {
 		return needsDone
 	}
 
-	// After an unknown outcome, the request may still run until its deadline. NotBefore of a waiting or dead record is
-	// never earlier than that deadline.
+	// A request with an unknown outcome may still be running. It has passed its deadline by record.NotBefore.
 	earlierRequestMayRun := record.EverUnknown && sighting.Now.Before(record.NotBefore)
 	mayBeInFlight := sighting.Live() || earlierRequestMayRun
 	if mayBeInFlight && !options.Force {

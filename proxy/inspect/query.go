@@ -59,8 +59,8 @@ func NewQuery(queue config.Queue, messageID, source string, syntax answer.Syntax
 
 // Records describes all records of the ID. If there are none, it returns an empty slice and a NotFoundError.
 func (q *Query) Records(ctx context.Context) ([]RecordInfo, error) {
-	const noNotFoundSuffix = ""
-	found, err := q.findEntries(ctx, noNotFoundSuffix)
+	const noSuffix = "" // for the text of the NotFoundError
+	found, err := q.findEntries(ctx, noSuffix)
 	if err != nil {
 		return []RecordInfo{}, err
 	}

@@ -35,7 +35,8 @@ func lossReason(marker dedup.Marker, retention time.Duration) string {
 		return "\n  - It may have been processed, but " + text + "."
 	}
 
-	// The store has kept its data since marker.Since. A record from before the retention has expired anyway.
+	// The store has lost nothing since marker.Since. If that is longer ago than the retention, any record that it
+	// lost earlier would have expired by now.
 	keptAllRecords := time.Since(marker.Since) >= retention
 	if keptAllRecords {
 		return ""

@@ -38,11 +38,12 @@ func (v *view) queueProblemHeadline() (status.Severity, string) {
 		affected = format.Plural(len(worst.queues), "queue")
 	}
 
-	// Name the affected queues: within the sentence if it is about their service, or else after it unless all are affected.
 	text := cmp.Or(worst.Cause, worst.What)
-	if rest, isAboutService := strings.CutPrefix(text, "the service "); isAboutService {
+	rest, isAboutService := strings.CutPrefix(text, "the service ")
+	affectsAllQueues := len(worst.queues) >= len(v.queues)
+	if isAboutService {
 		text = "the service of " + affected + " " + rest
-	} else if len(worst.queues) < len(v.queues) {
+	} else if !affectsAllQueues {
 		text += " (" + affected + ")"
 	}
 
@@ -56,12 +57,12 @@ func (v *view) queueProblemHeadline() (status.Severity, string) {
 
 // hasQueueProblem reports whether the worst notice of the queues is at least a warning.
 func (v *view) hasQueueProblem() bool {
-	return len(v.notices) > 0 && v.notices[0].Severity >= status.SeverityWarning
+	return len(v.notices) > 0 && isWorse(v.notices[0].Severity, status.SeverityInfo)
 }
 
 // isWorseThanQueues reports whether a problem of this severity is worse than every problem of a queue.
 func (v *view) isWorseThanQueues(severity status.Severity) bool {
-	return !v.hasQueueProblem() || severity > v.notices[0].Severity
+	return !v.hasQueueProblem() || isWorse(severity, v.notices[0].Severity)
 }
 
 // subheading returns the text below the headline, which says what the process is doing.

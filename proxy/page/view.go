@@ -85,7 +85,7 @@ func (v *view) addQueue(snapshot *status.Snapshot) {
 	for _, notice := range status.Notices(*snapshot) {
 		v.addNotice(snapshot.Name, notice)
 
-		if notice.Severity > q.severity {
+		if isWorse(notice.Severity, q.severity) {
 			q.severity = notice.Severity
 			q.summary = q.stateText() + ": " + cmp.Or(notice.Cause, notice.What)
 		}
@@ -152,3 +152,6 @@ func countFunc[T any](items []T, matches func(T) bool) int {
 
 	return count
 }
+
+// isWorse reports whether severity a affects a queue more than b.
+func isWorse(a, b status.Severity) bool { return a > b }

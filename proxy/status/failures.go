@@ -10,6 +10,14 @@ import (
 
 // The conditions in this file are messages that fail or hang.
 
+const brakeCommands = " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
+	"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
+	"If the messages themselves are at fault and may be dead-lettered, " +
+	"rabbitonce resume QUEUE --release-brake lets them pass."
+
+const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
+	"dead-letter the whole queue. The first success releases the brake."
+
 // brakeOn returns a notice if the queue processes one message at a time because too many failed in a row.
 func brakeOn(s Snapshot) *Notice {
 	brake := s.Brake
@@ -28,16 +36,12 @@ func brakeOn(s Snapshot) *Notice {
 	}
 
 	return &Notice{
-		What:  "the brake is on: too many messages failed in a row",
-		Cause: cause,
-		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
-			"dead-letter the whole queue. The first success releases the brake.",
-		Remedy: answer.Sentence(brake.Hint) + " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
-			"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
-			"If the messages themselves are at fault and may be dead-lettered, " +
-			"rabbitonce resume QUEUE --release-brake lets them pass.",
-		Said:  details,
-		Since: brake.Since,
+		What:      "the brake is on: too many messages failed in a row",
+		Cause:     cause,
+		Meanwhile: brakeEffect,
+		Remedy:    answer.Sentence(brake.Hint) + brakeCommands,
+		Said:      details,
+		Since:     brake.Since,
 	}
 }
 
@@ -67,6 +71,10 @@ func unclaimableMessages(s Snapshot) *Notice {
 	}
 }
 
+const hangingRemedy = "Check the service for a lock, a full pool or a slow database. " +
+	"rabbitonce inspect QUEUE lists the requests in flight. " +
+	"If the work really takes this long, increase FORWARD_CONCURRENCY."
+
 // hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
 func hangingRequests(s Snapshot) *Notice {
 	const hangingAfter = 30 * time.Second
@@ -80,14 +88,16 @@ func hangingRequests(s Snapshot) *Notice {
 		What: "the service accepts requests but does not answer them",
 		Meanwhile: "Other messages wait for a free slot. " +
 			"A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
-		Remedy: "Check the service for a lock, a full pool or a slow database. " +
-			"rabbitonce inspect QUEUE lists the requests in flight. " +
-			"If the work really takes this long, increase FORWARD_CONCURRENCY.",
-		Since: *s.Oldest,
+		Remedy: hangingRemedy,
+		Since:  *s.Oldest,
 	}
 }
 
 func (s Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDone] > 0 }
+
+const retriesRemedy = "rabbitonce inspect QUEUE lists them with their reasons. " +
+	"If the service failed or deferred them (5xx, 429, 503), " +
+	"check its log. Messages of a killed replica are retried automatically after the request timeout."
 
 // onlyRetries returns a notice if messages wait for a retry and none succeeds. The brake has its own notice.
 func onlyRetries(s Snapshot) *Notice {
@@ -98,9 +108,7 @@ func onlyRetries(s Snapshot) *Notice {
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
-		Remedy: "rabbitonce inspect QUEUE lists them with their reasons. " +
-			"If the service failed or deferred them (5xx, 429, 503), " +
-			"check its log. Messages of a killed replica are retried automatically after the request timeout.",
+		Remedy:    retriesRemedy,
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil }
@@ -110,17 +118,19 @@ func onlyRetries(s Snapshot) *Notice {
 	return notice
 }
 
+const setAsideEffect = "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +
+	"A delivery limit may drop them " +
+	"in the end. Other messages are processed, unless ORDERING makes them wait."
+
 // setAsideMessages returns a notice if messages are too large for the memory limit or for a dead letter.
 func setAsideMessages(s Snapshot) *Notice {
 	if s.SetAside == 0 {
 		return nil
 	}
 	return &Notice{
-		What: "messages are too large and have been set aside",
-		Meanwhile: "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +
-			"A delivery limit may drop them " +
-			"in the end. Other messages are processed, unless ORDERING makes them wait.",
-		Remedy: "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
+		What:      "messages are too large and have been set aside",
+		Meanwhile: setAsideEffect,
+		Remedy:    "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
 	}
 }
 

@@ -16,7 +16,7 @@ func storeDown(s Snapshot) *Notice {
 	if s.Store.Up || s.GoesOnWithoutStore {
 		return nil
 	}
-	if s.Store.Pending() {
+	if s.Store.Pending() { // no answer since the start
 		return s.Store.pendingNotice("the store ("+s.StoreName()+")", s.storeSetting())
 	}
 
@@ -54,9 +54,26 @@ const WhyBehindProxy = "behind-proxy"
 // WhyPresumed is the Why of a service that is presumed down, because the probe does not get past its proxy.
 const WhyPresumed = "presumed"
 
+const presumedDownEffect = "Messages wait in the queue, because each would become a dead letter. " +
+	"One is sent as a trial after a minute, " +
+	"and then at most 5 minutes apart. The queue resumes when the service answers a trial."
+
+const presumedDownRemedy = "Start the service if it is down. " +
+	"To resume within seconds and without trials, " + proxyprobe.HealthRemedy + "."
+
+const downBehindProxyEffect = "Messages wait in the queue. " +
+	"Without FORWARD_HEALTH_PATH, one is sent as a trial after 1, 2, 4 and more minutes, " +
+	"and uses an attempt."
+
+const downBehindProxyRemedy = "Start the service, and the queue resumes within seconds. If it is running, read the proxy's log. " +
+	"If you have no health path, " + proxyprobe.HealthRemedy + "."
+
+const unreachableRemedy = "Check the service and its log, then FORWARD_URL and FORWARD_HEALTH_PATH. " +
+	"The queue resumes within about 2 seconds after the service is back."
+
 // serviceDown returns a notice if the service is down. The text depends on how the outage was detected.
 func serviceDown(s Snapshot) *Notice {
-	if s.Service.Pending() {
+	if s.Service.Pending() { // no answer since the start
 		return s.Service.pendingNotice("the service", "FORWARD_URL")
 	}
 
@@ -65,29 +82,22 @@ func serviceDown(s Snapshot) *Notice {
 		return otherServerAnswers(s)
 	case WhyPresumed:
 		return s.Service.ifDown(Notice{
-			What: "the service may be down behind its proxy",
-			Meanwhile: "Messages wait in the queue, because each would become a dead letter. " +
-				"One is sent as a trial after a minute, " +
-				"and then at most 5 minutes apart. The queue resumes when the service answers a trial.",
-			Remedy: "Start the service if it is down. " +
-				"To resume within seconds and without trials, " + proxyprobe.HealthRemedy + ".",
+			What:      "the service may be down behind its proxy",
+			Meanwhile: presumedDownEffect,
+			Remedy:    presumedDownRemedy,
 		})
 	case WhyBehindProxy:
 		return s.Service.ifDown(Notice{
-			What: "the service is down behind its proxy",
-			Meanwhile: "Messages wait in the queue. " +
-				"Without FORWARD_HEALTH_PATH, one is sent as a trial after 1, 2, 4 and more minutes, " +
-				"and uses an attempt.",
-			Remedy: "Start the service, and the queue resumes within seconds. If it is running, read the proxy's log. " +
-				"If you have no health path, " + proxyprobe.HealthRemedy + ".",
+			What:      "the service is down behind its proxy",
+			Meanwhile: downBehindProxyEffect,
+			Remedy:    downBehindProxyRemedy,
 		})
 	}
 
 	return s.Service.ifDown(Notice{
 		What:      "the service cannot be reached",
 		Meanwhile: "Messages go back to the queue and wait there. No attempt is used up and nothing is dead-lettered.",
-		Remedy: "Check the service and its log, then FORWARD_URL and FORWARD_HEALTH_PATH. " +
-			"The queue resumes within about 2 seconds after the service is back.",
+		Remedy:    unreachableRemedy,
 	})
 }
 
@@ -114,7 +124,7 @@ func consumerDown(s Snapshot) *Notice {
 		if s.consumerIsHeldBack() {
 			return nil
 		}
-		if s.Consumer.Pending() {
+		if s.Consumer.Pending() { // no answer since the start
 			return s.Consumer.pendingNotice("the broker", "RABBITMQ_URL")
 		}
 	}
@@ -189,13 +199,15 @@ func memoryShort(s Snapshot) *Notice {
 	})
 }
 
+const unpublishedDeadLettersEffect = "Dead letters wait in this process or in a wait queue, and are not sent to the service again. " +
+	"Other messages are " +
+	"processed, unless the wait queue refuses too and the waiting ones fill the prefetch."
+
 // deadLetterPublishingDown returns a notice if the broker does not accept dead letters.
 func deadLetterPublishingDown(s Snapshot) *Notice {
 	return s.DeadLetters.ifDown(Notice{
-		What: "dead letters cannot be published",
-		Meanwhile: "Dead letters wait in this process or in a wait queue, and are not sent to the service again. " +
-			"Other messages are " +
-			"processed, unless the wait queue refuses too and the waiting ones fill the prefetch.",
+		What:      "dead letters cannot be published",
+		Meanwhile: unpublishedDeadLettersEffect,
 		Remedy: "The broker's error names the cause: " +
 			"a missing or full dead-letter queue, a permission, or an alarm (memory, disk).",
 	})
@@ -238,7 +250,8 @@ func (d Dependency) ifDown(notice Notice) *Notice {
 	}
 
 	notice.Since = d.Since
-	if !d.Pending() {
+	hasError := !d.Pending() // a dependency that has not answered yet has none
+	if hasError {
 		notice.Said = d.Problem
 	}
 	return &notice

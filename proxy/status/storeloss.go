@@ -15,6 +15,9 @@ type StoreLoss struct {
 // problems for days.
 const storeLossShownFor = time.Hour
 
+const storeLossRemedy = "Unless the service stores each Idempotency-Key, " +
+	"avoid replays and look for work that was done twice. For settings that prevent a loss, run rabbitonce check."
+
 // storeLostRecords returns a notice if the store has lost records within storeLossShownFor.
 func storeLostRecords(s Snapshot) *Notice {
 	if s.StoreLoss == nil || time.Since(s.StoreLoss.At) > storeLossShownFor {
@@ -31,13 +34,14 @@ func storeLostRecords(s Snapshot) *Notice {
 		causes["rolled-back"] = "The database lost its latest writes in a crash, a failover or a restore. "
 	}
 
+	cause := cmp.Or(causes[s.StoreLoss.Cause], "Read the store's log. ")
+
 	return &Notice{
 		What: "the store (" + s.StoreName() + ") lost records",
 		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, " +
 			"and is not flagged. " +
 			"This notice ends an hour after the loss.",
-		Remedy: cmp.Or(causes[s.StoreLoss.Cause], "Read the store's log. ") + "Unless the service stores each Idempotency-Key, " +
-			"avoid replays and look for work that was done twice. For settings that prevent a loss, run rabbitonce check.",
-		Since: s.StoreLoss.At,
+		Remedy: cause + storeLossRemedy,
+		Since:  s.StoreLoss.At,
 	}
 }

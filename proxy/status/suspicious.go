@@ -7,6 +7,9 @@ import (
 	"rabbitonce/proxy/answer"
 )
 
+const missingWorkRemedy = " If the work of a message is missing, delete its record with the command forget and its option --done, " +
+	"and publish it again."
+
 // suspiciousAnswers returns a notice if successful responses look wrong. It counts every kind of suspicion, but
 // explains only the first, which is the most significant.
 func suspiciousAnswers(s Snapshot) *Notice {
@@ -24,8 +27,7 @@ func suspiciousAnswers(s Snapshot) *Notice {
 		What:      first.What,
 		Meanwhile: "Processing continues. Messages may have been acknowledged without their work; the log names their IDs.",
 		Remedy: answer.Sentence(first.Remedy) +
-			" If the work of a message is missing, delete its record with the command forget and its option --done, " +
-			"and publish it again.",
+			missingWorkRemedy,
 		Said:  strings.Join(counts, "; "),
 		Since: first.Since,
 	}

@@ -28,7 +28,7 @@ func tableNotExamined(s Snapshot) *Notice {
 	switch {
 	case !s.Table.holdsQueue():
 		return nil
-	case s.Table.Database.Pending():
+	case s.Table.Database.Pending(): // no answer since the start
 		return s.Table.Database.pendingNotice("the service's database", "FORWARD_TABLE_URL")
 	}
 	return s.Table.Database.ifDown(Notice{

@@ -19,6 +19,10 @@ type Unlisted struct {
 	Last        time.Time `json:"last"`
 }
 
+const otherServerRemedy = "Look for a login page, a maintenance page or a fallback route. " +
+	"The queue resumes within seconds after it is gone. " +
+	"If this is your health path's own answer, correct that path or FORWARD_HEALTH_STATUS."
+
 // otherServerAnswers returns a notice if something other than the service, such as a login page, answers at its
 // address.
 func otherServerAnswers(s Snapshot) *Notice {
@@ -29,13 +33,15 @@ func otherServerAnswers(s Snapshot) *Notice {
 		What: "waiting: something other than your service answers",
 		Meanwhile: "Messages wait in the queue. Those that got this answer have an unknown outcome, " +
 			"and follow FORWARD_ON_UNKNOWN.",
-		Remedy: "Look for a login page, a maintenance page or a fallback route. " +
-			"The queue resumes within seconds after it is gone. " +
-			"If this is your health path's own answer, correct that path or FORWARD_HEALTH_STATUS.",
-		Said:  s.Service.Problem + "; since " + Clock(s.Service.Since) + s.quote2xx(),
-		Since: s.Service.Since,
+		Remedy: otherServerRemedy,
+		Said:   s.Service.Problem + "; since " + Clock(s.Service.Since) + s.quote2xx(),
+		Since:  s.Service.Since,
 	}
 }
+
+const unlistedStatusRemedy = "Answer a status of FORWARD_STATUS_DONE after the commit; in PHP, look for output before the status is set. " +
+	"If a login or maintenance page answered instead, have FORWARD_HEALTH_PATH answer 204 behind the same login, " +
+	"and set FORWARD_HEALTH_STATUS=204: such a page then holds the queue."
 
 // unlistedAnswers returns a notice if the service has recently answered a 2xx that FORWARD_STATUS_DONE does not list.
 func unlistedAnswers(s Snapshot) *Notice {
@@ -53,11 +59,9 @@ func unlistedAnswers(s Snapshot) *Notice {
 		What: fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done),
 		Meanwhile: "These outcomes are unknown. " +
 			"By default, each message is sent again and finally dead-lettered, even if its work was done.",
-		Remedy: "Answer a status of FORWARD_STATUS_DONE after the commit; in PHP, look for output before the status is set. " +
-			"If a login or maintenance page answered instead, have FORWARD_HEALTH_PATH answer 204 behind the same login, " +
-			"and set FORWARD_HEALTH_STATUS=204: such a page then holds the queue.",
-		Said:  answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
-		Since: unlisted.Since,
+		Remedy: unlistedStatusRemedy,
+		Said:   answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
+		Since:  unlisted.Since,
 	}
 }
 

@@ -22,8 +22,8 @@ func Plural[N int | int64](n N, noun string) string {
 	return Number(n) + " " + noun + "s"
 }
 
-// Duration formats d with at most two units, such as "3 h 5 min". It leaves out a second unit that is zero, the
-// seconds from ten minutes on, and the hours from a week on.
+// Duration formats d with at most two units, such as "3 h 5 min". The smaller unit is left out if it is zero.
+// From ten minutes on, seconds are left out. From a week on, hours are left out.
 func Duration(d time.Duration) string {
 	days := int(d.Hours()) / 24
 	hours := int(d.Hours()) % 24

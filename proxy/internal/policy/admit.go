@@ -73,10 +73,12 @@ func (c *capacity) reserve(ctx context.Context, queue string, limits Limits, siz
 		meanSize = c.admittedBytes / c.admittedCount
 	}
 
+	estimatedBytes := depth * meanSize
+
 	switch {
 	case depth >= limits.MaxLength:
 		return keyMaxLength, nil
-	case depth*meanSize+size > limits.MaxBytes:
+	case estimatedBytes+size > limits.MaxBytes:
 		return keyMaxBytes, nil
 	}
 

@@ -26,12 +26,9 @@ func (f *dangerFinder) checkCatchAll() {
 		}
 	}
 
-	// Only a "#" binding to somewhere other than the source queue counts as a catch-all.
-	isDeliberate := func(b binding) bool { return b.Key != "#" || b.leadsToQueue(f.queue.Name) }
 	for _, b := range missed {
 		followed := bindingsStartingAt(b.Source, followedAfterRetry)
-		onlyCatchAll := len(followed) > 0 && !slices.ContainsFunc(followed, isDeliberate)
-		if onlyCatchAll {
+		if f.areAllCatchAll(followed) {
 			f.reportCatchAll(b.Source, followed, bindingsStartingAt(b.Source, missed))
 			return
 		}
@@ -74,4 +71,14 @@ func (f *dangerFinder) followedByEveryPublishedKey() []binding {
 		})
 	}
 	return common
+}
+
+// areAllCatchAll reports whether there are bindings, and each has the key "#" and leads away from the source queue.
+func (f *dangerFinder) areAllCatchAll(bindings []binding) bool {
+	for _, b := range bindings {
+		if b.Key != "#" || b.leadsToQueue(f.queue.Name) {
+			return false
+		}
+	}
+	return len(bindings) > 0
 }

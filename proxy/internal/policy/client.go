@@ -66,7 +66,9 @@ func newClient(cfg *config.Config) (*client, error) {
 	if !isBrokerHost {
 		tlsFiles.ServerName = "" // the configured server name is valid only for the broker's hosts
 	}
-	tlsConfig, err := tlsFiles.Load("")
+
+	const noHost = "" // net/http takes the server name from the URL
+	tlsConfig, err := tlsFiles.Load(noHost)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +103,7 @@ func (c *client) policies(ctx context.Context, kind policyKind) ([]Policy, error
 		path = "operator-" + path
 	}
 
-	// A paged response is a JSON object, and fails to decode into a list. So a page is never taken for the whole.
+	// The response must be the complete list. A paged response would be a JSON object, which fails to decode here.
 	var list []Policy
 	isIncomplete := func(p Policy) bool { return p.Name == "" || p.Definition == nil }
 	plausible := func() bool { return list != nil && !slices.ContainsFunc(list, isIncomplete) }

@@ -97,8 +97,8 @@ func (f *dangerFinder) checkSourceDeliveryLimit(ordered bool) {
 
 	switch {
 	case ordered:
-		// An ordered message cannot escape the limit through a wait queue, and a closed channel counts as a return in
-		// every version of the broker.
+		// Any limit is a danger here. A wait queue would reset the delivery count, but ordered messages never enter
+		// one. Each closed channel raises the count, in every version of the broker.
 		effect := "with ORDERING, each restart, crash, lost connection and lack of memory for a body " +
 			"returns all held messages, until the broker drops or dead-letters them"
 		f.warn(limit, effect, f.adviseNoDeliveryLimit(limit))
@@ -128,7 +128,8 @@ func (f *dangerFinder) checkDeadLetterQueue() {
 
 	f.checkExpiry("the queue and its dead letters")
 
-	// A policy that has not been read may lift the broker's default limit, but not a limit in an argument.
+	// Warn only of a limit that is certainly in force. An unread policy may lift the broker's default limit.
+	// No policy can lift a limit that the queue was declared with.
 	limit, hasLimit := f.queue.deliveryLimit()
 	limitIsCertain := f.limits.Checked || f.queue.argument(keyDeliveryLimit) != nil
 	if hasLimit && limitIsCertain {

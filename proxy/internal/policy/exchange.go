@@ -99,8 +99,8 @@ func hasWildcard(pattern string) bool {
 // is none. certain is false if several policies may apply and they disagree.
 func (r *Reading) alternateOf(name string) (alternate string, certain bool) {
 	if argument, ok := r.exchanges[name].Arguments[keyAlternate].(string); ok {
-		// We do not trace the default exchange as an alternate, so its effect is uncertain.
-		return argument, argument != defaultExchange
+		isTraceable := argument != defaultExchange // the default exchange is not traced as an alternate
+		return argument, isTraceable
 	}
 
 	policies, _ := candidates(r.policies, name, (*Policy).appliesToExchanges) // never empty

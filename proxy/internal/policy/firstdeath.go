@@ -43,6 +43,9 @@ func (f *dangerFinder) checkFirstDeath(cfg *config.Queue) {
 	}
 }
 
+const bindWaitQueuesFormat = "bind %s to the exchange %s once for each of %s, " +
+	"with only the arguments x-match=all-with-x and %s=that name, and keep its other bindings"
+
 // checkFirstDeathAt warns if a headers exchange recognises the source queue's dead letters by their x-first-death
 // headers. After a retry those headers name a wait queue, so the dead letter may match no binding.
 func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
@@ -68,8 +71,7 @@ func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
 
 	effect := fmt.Sprintf("the exchange %s is bound by x-first-death-* or %s, which change once a message has waited, "+
 		"so the broker can drop its dead letter", exchange, lastDeathExchange)
-	remedy := fmt.Sprintf("bind %s to the exchange %s once for each of %s, "+
-		"with only the arguments x-match=all-with-x and %s=that name, and keep its other bindings",
+	remedy := fmt.Sprintf(bindWaitQueuesFormat,
 		f.nameDestinations(usualBindings), exchange, quoteAll(unboundWaitQueues, ", "), firstDeathQueue)
 	f.warn(f.queue.exchangeSetting(), effect, remedy)
 }

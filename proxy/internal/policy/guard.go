@@ -38,7 +38,9 @@ func NewGuard(queue *config.Queue, vhost string, log *slog.Logger) *Guard {
 		broker:  Broker{Vhost: vhost, Queues: map[string]Declared{}},
 		changed: make(chan struct{}),
 	}
-	g.verdict.Store(Judge(nil, queue, g.broker))
+
+	var noReading *Reading
+	g.verdict.Store(Judge(noReading, queue, g.broker))
 	return g
 }
 

@@ -45,7 +45,10 @@ func limitsOf(reading *Reading, possible []queueRules, guessed bool) Limits {
 	for _, rules := range possible {
 		limits.lowerTo(rules)
 		// Expired messages count as kept only if every set of rules may keep them.
-		limits.DeadLetters = limits.DeadLetters && reading.routeOf(rules, rules.Name).mayStay
+		expired := reading.routeOf(rules, rules.Name)
+		if !expired.mayStay {
+			limits.DeadLetters = false
+		}
 	}
 	return limits
 }

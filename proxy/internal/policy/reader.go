@@ -134,8 +134,8 @@ func (r *Reader) Run(ctx context.Context) {
 		}
 
 		if ctx.Err() == nil { // an error during the shutdown is no outage
-			// r.problem is nil until report has recorded a failure.
-			firstAttemptFailed := successes == 0 && r.problem.Load() == nil
+			failedBefore := r.problem.Load() != nil
+			firstAttemptFailed := successes == 0 && !failedBefore
 			if firstAttemptFailed {
 				r.warnOfUncheckedRejects()
 			}
@@ -147,7 +147,7 @@ func (r *Reader) Run(ctx context.Context) {
 		if successes == 0 {
 			delay = startupDelay.Next()
 		}
-		_ = backoff.Sleep(ctx, delay)
+		_ = backoff.Sleep(ctx, delay) // fails only if ctx has ended, which ends the loop
 	}
 }
 

@@ -119,7 +119,7 @@ func readBriefly(ctx context.Context, cfg *config.Config, queue *config.Queue) *
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	var noEarlierReading *Reading
-	reading, _ := read(ctx, cfg, []config.Queue{*queue}, noEarlierReading)
+	reading, _ := read(ctx, cfg, []config.Queue{*queue}, noEarlierReading) // nil after an error
 	return reading
 }
 

@@ -89,7 +89,10 @@ func (f *dangerFinder) adviseDeleting(policy *Policy) string {
 		return "delete the policy, since that is its only key. " +
 			"The queue then gets the next policy that matches, so look at that one first"
 	}
-	return "delete the policy, since that is its only key: " + policy.rabbitmqctl("clear", f.vhost, nil, policy.Name)
+
+	var noOptions []string
+	command := policy.rabbitmqctl("clear", f.vhost, noOptions, policy.Name)
+	return "delete the policy, since that is its only key: " + command
 }
 
 // adviseChanging returns the advice to give a setting another value, in the argument or the policy that it comes from.
@@ -129,10 +132,7 @@ func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) string {
 	// The limit is the broker's default, which a policy must override.
 	policyUnknown := f.reading == nil || f.guessed
 	if policyUnknown {
-		return `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; ` +
-			"a second policy would replace the first" +
-			". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority" +
-			". This shows the policy: rabbitmqctl list_queues -p " + answer.ShellQuote(f.vhost) + " name policy"
+		return liftLimitInUnknownPolicy + answer.ShellQuote(f.vhost) + " name policy"
 	}
 
 	if f.queue.policy == nil {
@@ -146,8 +146,10 @@ func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) string {
 		return "the queue has no policy, so create one: " + newPolicy.setCommand(f.vhost, definition)
 	}
 
-	limit.policy = f.queue.policy // add the key to the policy in force
-	return f.adviseChanging(limit, unlimitedDeliveries)
+	// Advise adding the key to the policy in force.
+	limitInPolicy := limit
+	limitInPolicy.policy = f.queue.policy
+	return f.adviseChanging(limitInPolicy, unlimitedDeliveries)
 }
 
 // title names the policy in a sentence.
@@ -175,18 +177,26 @@ func (p *Policy) setCommand(vhost string, definition map[string]any) string {
 
 // rabbitmqctl returns a quoted shell command for this kind of policy. verb is "set" or "clear".
 func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...string) string {
+	subcommand := verb + "_policy"
 	if p.kind == operatorPolicy {
-		verb += "_operator"
+		subcommand = verb + "_operator_policy"
 	}
 
 	looksLikeOption := func(argument string) bool { return strings.HasPrefix(argument, "-") }
+	var endOfOptions []string
 	if slices.ContainsFunc(arguments, looksLikeOption) {
-		options = append(options, "--")
+		endOfOptions = []string{"--"}
 	}
 
-	command := "rabbitmqctl " + verb + "_policy -p"
-	for _, word := range slices.Concat([]string{vhost}, options, arguments) {
+	command := "rabbitmqctl " + subcommand + " -p"
+	for _, word := range slices.Concat([]string{vhost}, options, endOfOptions, arguments) {
 		command += " " + answer.ShellQuote(word)
 	}
 	return command
 }
+
+// liftLimitInUnknownPolicy ends within a command, which the caller completes.
+const liftLimitInUnknownPolicy = `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; ` +
+	"a second policy would replace the first" +
+	". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority" +
+	". This shows the policy: rabbitmqctl list_queues -p "

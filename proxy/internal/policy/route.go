@@ -64,10 +64,10 @@ func worstRoute(possible []queueRules, guessed bool, routeUnder func(queueRules)
 	worst := route{arrives: Yes, mayStay: true}
 	for _, rules := range possible {
 		candidate := routeUnder(rules)
-		worst.arrives = min(worst.arrives, candidate.arrives) // No < Unknown < Yes
+		worst.arrives = moreDoubtful(worst.arrives, candidate.arrives)
 		worst.mayStay = worst.mayStay && candidate.mayStay
 		worst.returns = worst.returns || candidate.returns
-		worst.gap = cmp.Or(worst.gap, candidate.gap)
+		worst.gap = cmp.Or(worst.gap, candidate.gap) // keeps the first gap
 	}
 
 	if guessed && worst.arrives == No {
@@ -308,10 +308,13 @@ func (t *tracer) throughQueue(reached destination, key string) route {
 	}
 	t.destinations = append(t.destinations, reached)
 
-	// If an exchange drops what expires here (a gap), the TTL decides. With a short TTL, this is a delay queue that
-	// loses the message. With a long TTL, the queue counts as keeping the message for an operator.
 	passesOn := hasTTL && reached.onward.arrives != No
-	isBrokenDelayQueue := hasTTL && reached.onward.gap != nil && ttl.duration() < longestDelay
+
+	// A long TTL leaves an operator time to act, so only a short TTL counts as losing the message.
+	isDelayQueue := hasTTL && ttl.duration() < longestDelay
+	expiredAreDropped := reached.onward.gap != nil
+	isBrokenDelayQueue := isDelayQueue && expiredAreDropped
+
 	if passesOn || isBrokenDelayQueue {
 		return reached.onward
 	}
@@ -324,3 +327,6 @@ func (t *tracer) needQueue(name string) {
 		t.unreadQueues = appendUnique(t.unreadQueues, name)
 	}
 }
+
+// moreDoubtful returns the answer that comes first in the order No, Unknown, Yes.
+func moreDoubtful(a, b Answer) Answer { return min(a, b) }

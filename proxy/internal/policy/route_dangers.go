@@ -34,7 +34,8 @@ func (f *dangerFinder) checkDeadLettering(cfg *config.Queue) {
 	_, hasTTL := f.queue.numberSetting(keyTTL)
 	reliesOnExchange := hasTTL || len(f.queue.dropHeadLimits()) > 0 || rejectMode
 	for _, reached := range f.reading.traceAll(f.queue).destinations {
-		if reliesOnExchange || reached.onward.gap != nil {
+		hasBrokenRoute := reached.onward.gap != nil
+		if reliesOnExchange || hasBrokenRoute {
 			f.checkDestination(reached, cfg)
 		}
 	}
