@@ -132,8 +132,8 @@ func restoreHeaders(headers broker.Table) {
 	}
 }
 
-// latestDeath returns the x-death entry that x-last-death-queue and -reason name (RabbitMQ 3.13 and later), or else the
-// first entry, which is the latest. It returns nil if there is none.
+// latestDeath returns the latest entry of x-death, or nil if there is none. Since RabbitMQ 3.13, the x-last-death
+// headers identify that entry. Without them, it is the first entry.
 func latestDeath(headers broker.Table) broker.Table {
 	deaths, _ := headers["x-death"].([]any)
 	if len(deaths) == 0 {

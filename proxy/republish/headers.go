@@ -105,17 +105,18 @@ func fieldSize(value any) int {
 		return typeTagSize + 2
 	case int32, uint32, float32, int:
 		return typeTagSize + 4
-	default: // 64-bit numbers and timestamps, and decimals, which need only 5
+	default: // a 64-bit number or a timestamp; the 5 bytes of a decimal are counted as 8 too
 		return typeTagSize + 8
 	}
 }
 
-// FitHeaders drops headers until the table fits into maxBytes and has few enough entries: the response, then the
-// error, then the message's original headers, largest first. It returns the names of the dropped original headers, and
-// lists them in x-rabbitonce-left-out.
+// FitHeaders drops headers until the table fits into maxBytes and has few enough entries. It first drops our own
+// response and error headers. Then it drops the message's original headers, largest first.
+//
+// It returns the names of the dropped original headers, and lists them in x-rabbitonce-left-out.
 func FitHeaders(headers broker.Table, maxBytes int) (leftOut []string) {
-	// The round with the empty name tests whether the table fits as it is.
-	for _, name := range []string{"", "response", "error"} {
+	const nothing = "" // the first round tests whether the table fits as it is
+	for _, name := range []string{nothing, "response", "error"} {
 		delete(headers, HeaderPrefix+name)
 		if fits(headers, maxBytes) {
 			return nil

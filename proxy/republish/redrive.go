@@ -49,8 +49,8 @@ func (l DeadLetter) Imported() broker.Publishing {
 	return msg
 }
 
-// Moved returns the message that moves the dead letter to the tail of its own queue. The user-id and routing headers
-// are stashed as in Copy. So is the priority, which would put the message ahead of others
+// Moved returns a copy of the dead letter, for publishing to the tail of the queue that it is in. The user-id and
+// routing headers are stashed as in Copy. The priority is stashed too, because it would put the copy ahead of others
 // (https://www.rabbitmq.com/docs/priority).
 func (l DeadLetter) Moved() broker.Publishing {
 	msg := baseCopy(l.Delivery, HeaderPrefix)

@@ -145,7 +145,8 @@ func (b *batch) send(abortCtx context.Context, entries []*entry) {
 	began := time.Now()
 	overall, results := h.Service.PostBatch(abortCtx, requests, h.transport.send)
 
-	cause := h.Outages.Explain(entries[0].attempt.DrainCtx, resultForOutages(overall, results), began)
+	drainCtx := entries[0].attempt.DrainCtx // a pause or shutdown ends any probe that Explain makes
+	cause := h.Outages.Explain(drainCtx, resultForOutages(overall, results), began)
 	for i, e := range entries {
 		e.result = results[i]
 		e.cause = cause
@@ -193,9 +194,8 @@ func resultForOutages(overall forward.Result, results []forward.Result) forward.
 	return results[0]
 }
 
-// resultForBrake returns the result and the index of the message that represent a batch for the brake. That message is
-// the first that succeeded, or else the first of all. If the request as a whole did not succeed, its overall result is
-// returned, because the brake needs the status by which a service asks to slow down.
+// resultForBrake chooses one message to represent a batch for the brake, and returns its result and index. It chooses
+// the first message that succeeded. If none did, it chooses the first message.
 func resultForBrake(overall forward.Result, results []forward.Result) (result forward.Result, index int) {
 	index = slices.IndexFunc(results, isDone)
 	if index < 0 {
@@ -203,7 +203,7 @@ func resultForBrake(overall forward.Result, results []forward.Result) (result fo
 	}
 
 	if !isDone(overall) {
-		return overall, index
+		return overall, index // the whole request failed, and its status may ask the brake to slow down
 	}
 	return results[index], index
 }

@@ -136,9 +136,9 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 	}
 
 	runtime.Gosched() // lets deliveries that have arrived together reach the wait list
-	formed := waiting.formBatch(first, h.limit.get(), func(size int) *batch {
-		return newBatch(h, slot, size)
-	})
+
+	createBatch := func(size int) *batch { return newBatch(h, slot, size) }
+	formed := waiting.formBatch(first, h.limit.get(), createBatch)
 	if formed == nil { // no other entry has joined
 		return &slot, nil
 	}

@@ -74,7 +74,7 @@ func (e *entry) Act(decision delivery.Decision) message.Next {
 	}
 
 	switch {
-	case e.batch == nil:
+	case e.batch == nil: // the message has a worker slot of its own
 		return a.Act(decision)
 	case mustGoAlone:
 		return e.retryAlone()
@@ -131,7 +131,7 @@ func (e *entry) recordAnswer() message.Next {
 
 	next := e.attempt.Recorder.RecordBatchAnswer(e.result, e.cause)
 	if batchRefused && next.Kind == message.KindWait {
-		// The record shows only a deferral, so a copy from a wait queue would join a batch again. Wait in this process.
+		// Wait in this process. A trip through a wait queue would lose Message.Alone, and the retry would join a batch.
 		return message.WaitHere(next.Delay + retry.ClockSlack)
 	}
 	return next

@@ -24,7 +24,7 @@ func (l *waitList) await(ctx context.Context, e *entry) error {
 		return nil
 	}
 
-	endWait := e.handler.Waits.Begin(e.attempt.Message)
+	endWait := e.handler.Waits.Begin(e.attempt.Message) // counts the delivery as waiting
 	defer endWait()
 
 	select {

@@ -42,7 +42,8 @@ func (p *Publisher) BackUp(ctx context.Context, m *message.Message) bool {
 		// This mode has no queue for backups. The operator has vouched for the queue's dead-letter exchange, which is
 		// trusted until the broker shows otherwise.
 		verdict := p.Guard.Verdict()
-		return !verdict.Source.Checked && checkReject(verdict, m.Delivered) == nil
+		policiesUnread := !verdict.Source.Checked
+		return policiesUnread && checkReject(verdict, m.Delivered) == nil
 	}
 	if ctx.Err() != nil {
 		return false

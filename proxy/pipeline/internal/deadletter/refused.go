@@ -56,8 +56,9 @@ func (r *refusedMessage) wait(
 		return false
 	}
 
-	if m.Unclaimed.Attempts == 0 { // the message is never sent again, so its successors need not wait
-		m.Position.Leave()
+	neverSentAgain := m.Unclaimed.Attempts == 0
+	if neverSentAgain {
+		m.Position.Leave() // under ORDERING, its successors need not wait
 	}
 	if r.waiter == nil {
 		r.waiter = r.publisher.Waits.JoinPool(m)
@@ -74,16 +75,15 @@ func (r *refusedMessage) reportRefusal(err error) {
 	r.publisher.State.Down(err)
 }
 
-// moveOrSleep moves the message to the wait queue with this TTL, if the message must leave this process or is evicted
-// from the pool of waiting deliveries within delay. Without a successful move, moveOrSleep returns false when delay is
-// over or drainCtx ends.
+// moveOrSleep waits for delay, or until drainCtx ends. If the message has to leave this process before then, it is moved
+// to the wait queue with this TTL, and moveOrSleep returns true at once.
 func (r *refusedMessage) moveOrSleep(drainCtx context.Context, ttl, delay time.Duration) (moved bool) {
 	elapsed := time.After(delay)
 
 	r.shouldMove = r.shouldMove || r.mustLeave()
 	if !r.shouldMove {
 		select {
-		case <-r.waiter.Evicted:
+		case <-r.waiter.Evicted: // too many deliveries wait in this process
 			r.shouldMove = true
 			r.waiter.Leave()
 		case <-elapsed:
@@ -99,6 +99,7 @@ func (r *refusedMessage) moveOrSleep(drainCtx context.Context, ttl, delay time.D
 		return true
 	}
 
+	// The move failed. Wait for the rest of the delay.
 	select {
 	case <-elapsed:
 	case <-drainCtx.Done():

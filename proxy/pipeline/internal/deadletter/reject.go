@@ -167,7 +167,8 @@ func (p *Publisher) checkCopy(verdict *policy.Verdict, m *message.Message) error
 		return fmt.Errorf("%w: it would be dropped", errNoCopy)
 	}
 
-	// Every try could add a copy (https://github.com/rabbitmq/rabbitmq-delayed-message-exchange#limitations).
+	// A delayed exchange reports even a message that it keeps as unroutable, so each retry could add a copy
+	// (https://github.com/rabbitmq/rabbitmq-delayed-message-exchange#limitations).
 	if m.Headers["x-delay"] != nil && verdict.Routes(m.RoutingKey) != policy.Yes {
 		return fmt.Errorf("%w: it has x-delay, and a delayed exchange does not say whether it routes a message", errNoCopy)
 	}

@@ -12,8 +12,8 @@ import (
 // (https://www.rabbitmq.com/docs/dlx#effects). fixedKey says that the queue has a dead-letter-routing-key, which
 // replaces CC too.
 //
-// The copy gets no dead-id. With a dead-id, a retry loop behind the exchange would reopen the record of an unknown
-// outcome.
+// The copy gets no dead-id, because a dead-id permits a redrive. If the exchange routed the copy back to the queue, a
+// message with an unknown outcome would then be sent again without an operator's decision.
 func rejectedCopy(queue string, d *broker.Delivery, fixedKey bool) broker.Publishing {
 	const prefix = republish.HeaderPrefix
 	msg := republish.Copy(d, prefix)

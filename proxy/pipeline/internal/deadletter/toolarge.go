@@ -73,8 +73,8 @@ func (p *Publisher) handleTooLarge(m *message.Message, dead message.DeadLetter, 
 	return settlement(message.KindReject, dead)
 }
 
-// probeOrSetAside sets aside a message whose dead letter is too large. One such message of the queue is kept as a
-// probe instead: it gets Again, so that its next publishes show when the broker's limit has been raised.
+// probeOrSetAside handles a message whose dead letter is too large for the broker. The queue's first such message
+// becomes the probe: its publish is retried, to notice when the broker's limit is raised. All others are set aside.
 func (p *Publisher) probeOrSetAside(m *message.Message, err error) message.Next {
 	setAside := message.Next{Kind: message.KindSetAside, Outcome: message.Returned}
 

@@ -31,7 +31,8 @@ type Attempt struct {
 	holdsDuplicateLock bool
 }
 
-// newAttempt returns an attempt that holds nothing yet.
+// newAttempt returns an attempt that holds nothing yet. The end of drainCtx keeps its request from starting, and the
+// end of abortCtx cuts a running request off.
 func newAttempt(abortCtx, drainCtx context.Context, d *Deliverer, m *message.Message) *Attempt {
 	a := &Attempt{
 		Message:   m,
@@ -98,9 +99,10 @@ func (a *Attempt) acquireLockAndSlot() error {
 		a.holdsDuplicateLock = true
 	}
 
-	// A message that has waited for nothing else has been waiting for its slot since it was received.
+	// The wait for a slot counts from the message's arrival, unless the message has waited for something else since.
 	waitingSince := m.Received
-	if !m.IsEntering() {
+	waitedBefore := !m.IsEntering()
+	if waitedBefore {
 		waitingSince = time.Now()
 	}
 	defer m.MarkEntered() // after this wait, the consumer may start another delivery
@@ -148,7 +150,8 @@ func (a *Attempt) rules() rules {
 	d := a.deliverer
 
 	r := rulesOf(d.Cfg)
-	r.redriven = d.Resolver.Provisional() && a.Message.RedrivenInDoubt() && d.Cfg.Dedup.Mode != dedup.ModeObserve
+	checksRedrives := d.Resolver.Provisional() && d.Cfg.Dedup.Mode != dedup.ModeObserve
+	r.redriven = checksRedrives && a.Message.RedrivenInDoubt()
 	r.foundNotDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
 	r.cause = a.Sender.cause
 	return r

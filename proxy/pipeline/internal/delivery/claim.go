@@ -52,7 +52,8 @@ func (c *claimer) claimAndAct() message.Next {
 	}
 
 	observeOnly := a.deliverer.Cfg.Dedup.Mode == dedup.ModeObserve
-	if observeOnly && !m.Job.Following { // a message that follows a job waits for that job's outcome instead
+	awaitsRunningJob := m.Job.Following
+	if observeOnly && !awaitsRunningJob {
 		return a.Sender.sendDespiteVerdict()
 	}
 	return a.work.Act(decision)
@@ -88,7 +89,8 @@ func (c *claimer) claim() (Decision, error) {
 	request := c.request()
 	heldLease := a.Claim.Lease // the latest granted lease; nil at first, unless a lookup came before
 
-	if records.Optional && !records.Gate.IsOpen() {
+	continuesWithoutStore := records.Optional && !records.Gate.IsOpen()
+	if continuesWithoutStore {
 		dropLease(heldLease)
 		return Decision{}, errContinueUnclaimed
 	}

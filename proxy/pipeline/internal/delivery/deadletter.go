@@ -83,6 +83,7 @@ func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Resu
 		return message.Succeed(message.NoStatus)
 	}
 
+	// The resolver cannot tell yet.
 	const outcomeUnknown = false // this attempt's own POST was answered
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, dedup.NewDeadID(), outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)

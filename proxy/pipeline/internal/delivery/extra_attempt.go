@@ -13,13 +13,14 @@ import (
 // unknown outcome has to be recorded as an attempt, because that is what flags the repeats. So if that attempt was the
 // last, a memo in the store grants one more. A replica that does not find the memo dead-letters the message.
 
-// setCause notes how Outages has explained the answer. If a page that answers in the service's place has used up the
-// message's last attempt, setCause grants an extra attempt.
+// setCause notes the likely cause of the answer. If a login or maintenance page has answered in place of the service
+// (CauseStranger), and that was the message's last attempt, setCause grants an extra attempt.
 func (s *Sender) setCause(cause Cause) {
 	a := s.attempt
 	s.cause = cause
 
-	pageUsedUpAttempt := cause == CauseStranger && a.Claim.Lease != nil && !s.IsExempt()
+	answeredByPage := cause == CauseStranger
+	pageUsedUpAttempt := answeredByPage && a.Claim.Lease != nil && !s.IsExempt() // an exempt answer costs no attempt
 	if !pageUsedUpAttempt {
 		return
 	}

@@ -133,9 +133,13 @@ func (d *Deliverer) prepareRescue(abortCtx context.Context, m *message.Message) 
 
 	last := d.rescuePreparedAt.Load()
 	isDue := time.Since(time.Unix(last, 0)) >= prepareInterval
-	wonTurn := isDue && d.rescuePreparedAt.CompareAndSwap(last, time.Now().Unix()) // against concurrent deliveries
-	if !wonTurn {
+	if !isDue {
 		return
+	}
+
+	isFirst := d.rescuePreparedAt.CompareAndSwap(last, time.Now().Unix())
+	if !isFirst {
+		return // a concurrent delivery declares the queues
 	}
 
 	ordered := d.Cfg.Ordering.Enabled()

@@ -30,8 +30,8 @@ import (
 func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 	if r.exemptsUnknown(record) && !tooOld {
 		// The outcome may be due to an outage, so it is recorded as a deferral and uses up no attempt.
-		const uncountedOutcomes = 2 // record.Deferred lacks the first unknown outcome and the current outcome
-		backoffStep := record.Deferred + uncountedOutcomes
+		earlierRetries := record.Deferred + 1 // the first unknown outcome was not recorded as a deferral
+		backoffStep := earlierRetries + 1
 		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
 		decision.Exempt = true
 		return decision
@@ -107,7 +107,8 @@ func (l *lookup) run() message.Next {
 	}
 }
 
-// ask asks the resolver about the requests before this attempt. The call is cut off if the lease is lost.
+// ask asks the resolver about the requests before this attempt. The call is cut off if the lease is lost or
+// AbortCtx ends. The resolver also gets DrainCtx, so that it can stop waiting as soon as a pause or shutdown begins.
 func (l *lookup) ask() (forward.Finding, error) {
 	a := l.attempt
 	lease := a.Claim.Lease

@@ -11,9 +11,10 @@ import (
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
-// sendUnclaimed makes an attempt without a claim. That happens with DEDUP_ON_MISSING_ID=forward, with
-// DEDUP_ON_STORE_DOWN=forward, and with DEDUP_MODE=observe if the verdict would have stopped the message. The store
-// does not count such attempts, so Message.Unclaimed does.
+// sendUnclaimed makes an attempt without a claim, and counts it in Message.Unclaimed instead of the store. It serves:
+//   - a message without an ID, under DEDUP_ON_MISSING_ID=forward;
+//   - any message while the store is down, under DEDUP_ON_STORE_DOWN=forward;
+//   - a message that its record would have stopped, under DEDUP_MODE=observe.
 func (s *Sender) sendUnclaimed() message.Next {
 	a := s.attempt
 	d := a.deliverer

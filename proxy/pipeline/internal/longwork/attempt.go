@@ -109,8 +109,8 @@ func (w *jobWork) start() message.Next {
 
 	result := a.Sender.Send(w.post)
 
-	// A lost answer may have been "accepted", so its job is followed too. The exception is an exempt answer, which may
-	// be due to an outage and is retried as usual.
+	// After an unknown outcome, the service may have accepted the job, so the message waits for reports too. But an
+	// answer that points to an outage (IsExempt) is retried like that of a plain request.
 	jobMayRun := result.Outcome == forward.Accepted || result.Outcome == forward.Unknown
 	if !jobMayRun || a.Sender.IsExempt() {
 		return a.Recorder.RecordAnswer(result)
@@ -118,7 +118,9 @@ func (w *jobWork) start() message.Next {
 
 	m.Job.Following = true
 	m.Job.Attempt = a.Claim.Record.Attempts
-	h.Telemetry.Posted(m, m.Job.Attempt, result, "follow")
+
+	const nextStep = "follow"
+	h.Telemetry.Posted(m, m.Job.Attempt, result, nextStep)
 	h.Telemetry.Failures.Forget(m.Key)
 	return message.Again()
 }

@@ -23,8 +23,8 @@ const (
 // follow watches the record of a job until the message can be settled or claimed again. When the delivery has used its
 // place in the prefetch for long enough, it moves to the end of the work queue, and its copy continues.
 //
-// Following needs neither a slot nor the service. So the outcome of a job is never stuck behind other messages until
-// its record has expired.
+// follow waits for no slot and does not need the service. Such a wait could outlast the record, and the job's outcome
+// would be lost.
 func (h *Handler) follow(a *delivery.Attempt) message.Next {
 	m := a.Message
 	watch := h.Tracker.Watch(m.Key)
@@ -86,7 +86,7 @@ func decideFollowed(stored dedup.Sighting, m *message.Message) (step delivery.St
 	case record.State == dedup.StateProcessing:
 		untilClaimEnds := record.BusyUntil().Sub(stored.Now)
 		delay = max(untilClaimEnds, time.Until(m.Job.NextLookup))
-	default:
+	default: // a retry or a redrive may not be due yet
 		delay = record.NotBefore.Sub(stored.Now)
 	}
 

@@ -91,7 +91,9 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 	}
 	if arrival.InWorkQueue {
 		m.Job.InWorkQueue = true
-		m.Delivered = RoutingKeys{Key: queue.Name} // a reject takes the message to the source queue first
+
+		// If this delivery is rejected, the broker returns it to the source queue with that queue's name as its key.
+		m.Delivered = RoutingKeys{Key: queue.Name}
 	}
 
 	m.takeStateHeaders(queue)

@@ -75,7 +75,7 @@ func (m *Message) SetPendingDeadLetter(deadLetter DeadLetter) (firstRefused time
 		KeepRecord:       deadLetter.KeepRecord,
 	})
 	if err != nil {
-		return now // only a time that a publisher has forged cannot be encoded
+		return now // encoding fails only for an out-of-range time, which must come from a forged header
 	}
 
 	if m.Headers == nil {
@@ -118,7 +118,7 @@ func (m *Message) readPending() *storedDeadLetter {
 	}
 
 	_, knownReason := dedup.ParseReason(stored.Reason)
-	redrivenSince := !stored.MessageFirstSeen.Equal(m.FirstSeen)
+	redrivenSince := !stored.MessageFirstSeen.Equal(m.FirstSeen) // a redrive resets FirstSeen
 	if !knownReason || redrivenSince {
 		return nil
 	}

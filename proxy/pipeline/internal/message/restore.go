@@ -38,7 +38,7 @@ func (m *Message) WaitingCopy() broker.Publishing {
 	switch {
 	case m.Job.Following:
 		msg.Headers[republish.JobHeader] = int64(m.Job.Attempt)
-		msg.Priority = 0 // so that the messages of running jobs take turns
+		msg.Priority = 0 // otherwise high priorities would keep other jobs' messages at the back of the work queue
 	case m.Job.PassedOn:
 		msg.Headers[republish.JobHeader] = int64(notStarted)
 	}
@@ -93,8 +93,10 @@ func (m *Message) restoreJob() {
 	}
 }
 
-// Restore undoes what a wait queue or the dead-letter queue has changed in a delivery. It returns when the message
-// first arrived, which is now unless it comes from a wait queue, and whether it has been delivered before.
+// Restore undoes what a wait queue or the dead-letter queue has changed in a delivery.
+//
+// firstSeen is the time of the message's first arrival if it comes from a wait queue, and otherwise now. seenBefore
+// reports whether the message has been delivered before.
 func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore bool) {
 	// In reject mode the broker dead-letters our own copy, so a redriven message may still carry that copy's state.
 	if DeadLetteredFrom(queue, d.Headers) {

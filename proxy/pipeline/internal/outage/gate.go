@@ -28,8 +28,10 @@ func (w *Watch) ProbeGate(ctx context.Context) error {
 	return flow.OnTrial(problem)
 }
 
-// recheckOutage probes whether the current outage has ended, unless no probe has seen that outage. If the probe still
-// fails although the service has answered a trial, the probe is wrong and is ignored from now on.
+// recheckOutage probes whether the current outage has ended. It skips a presumed outage, which no probe can see.
+//
+// If the probe still fails although the service has answered a trial message, the probe is wrong and is ignored from
+// now on.
 func (w *Watch) recheckOutage(ctx context.Context) {
 	w.mu.Lock()
 	foundByProbe := w.outage != nil && !w.outage.presumed
@@ -51,8 +53,10 @@ func (w *Watch) recheckOutage(ctx context.Context) {
 	}
 }
 
-// checkService checks the service while no outage is known. If the health path fails with a new error, it also probes
-// whether a proxy or a page answers in the service's place, which begins an outage.
+// checkService checks the service while no outage is known.
+//
+// If the health path fails with a new error, a probe finds out who has answered. An outage begins if that was a proxy,
+// or a login or maintenance page.
 func (w *Watch) checkService(ctx context.Context) error {
 	err := w.checkAddress(ctx)
 	changed := w.rememberAddressError(err)

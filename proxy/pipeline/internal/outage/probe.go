@@ -20,9 +20,10 @@ func (w *Watch) IsDown(ctx context.Context) bool {
 	return w.probeIfUseful(ctx, generalDoubt) == proxyprobe.Down
 }
 
-// probeAfterAnswer probes after an answer that an outage could explain. If the probe after the previous answer passed,
-// it skips this probe and returns Up. A proxy that alternates between a working backend and a dead backend would
-// otherwise send every probe to the working backend, and every message to the dead backend.
+// probeAfterAnswer probes the service after an answer that an outage could explain.
+//
+// After a probe that passed, it skips one probe and returns Up. That keeps messages and probes from strictly
+// alternating: a round-robin proxy could then send all probes to a working backend, and all messages to a dead one.
 func (w *Watch) probeAfterAnswer(ctx context.Context, trigger probeTrigger) proxyprobe.State {
 	w.mu.Lock()
 	skip := w.probeJustPassed && w.outage == nil && w.probe.MayPassProxy()

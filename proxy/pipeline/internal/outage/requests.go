@@ -36,9 +36,10 @@ func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
 
 	trialDue := w.isTrialDueLocked()
 	if trialDue {
-		// A failed trial would dead-letter this message. But only a trial can end a presumed outage, so there any
-		// message serves.
-		if lastRetry && !w.outage.presumed {
+		// Spare a message on its last retry, because a failed trial would dead-letter it. A presumed outage spares no
+		// message, because nothing but a trial can end it.
+		spareMessage := lastRetry && !w.outage.presumed
+		if spareMessage {
 			return false // the gate stays open, so that a message with attempts left becomes the trial
 		}
 		w.outage.scheduleTrial()
@@ -147,7 +148,8 @@ func (w *Watch) noteAnswer(result forward.Result, began time.Time) {
 	w.probeJustPassed = false
 	w.considerTestLocked(result, began)
 
-	wasTrial := w.outage != nil && began.Sub(w.outage.since) >= firstTrialAfter // only trials are sent that late
+	// An outage stops ordinary requests, so a request that began well into the outage was a trial.
+	wasTrial := w.outage != nil && began.Sub(w.outage.since) >= firstTrialAfter
 	if !wasTrial {
 		return
 	}

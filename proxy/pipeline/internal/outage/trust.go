@@ -23,9 +23,10 @@ const (
 	ignored        // the probe failed both before and after the service answered a message
 )
 
-// Run tests whether the probe reaches the service. The first test is at the start if a health path may pass a proxy,
-// and otherwise once an answer shows a proxy. The test is repeated whenever answers to messages contradict the probe.
-// Run returns when drainCtx ends, or earlier if the probe is conclusive.
+// Run tests whether the probe reaches the service, until drainCtx ends. It tests:
+//   - at the start, if the probe uses a health path that may be behind a proxy;
+//   - when an answer first reveals a proxy;
+//   - whenever the answers to messages contradict the probe.
 func (w *Watch) Run(_, drainCtx context.Context) {
 	if w.probe.UsesHealthPath() && w.probe.MayPassProxy() {
 		if err := w.gate.Wait(drainCtx); err != nil {

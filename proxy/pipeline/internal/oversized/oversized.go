@@ -46,8 +46,8 @@ func (t *Tracker) Attach(b *broker.Broker) session.Observer {
 	return &observer{tracker: t}
 }
 
-// noteMemoryWait keeps State down while any body waits for memory. It is called with a cause when a wait has lasted,
-// and with nil when that wait ends.
+// noteMemoryWait keeps State down while any body waits for memory. Each long wait calls it twice: first with its
+// cause, and with nil when it ends.
 func (t *Tracker) noteMemoryWait(cause error) {
 	if cause != nil {
 		t.memoryWaits.Add(1)
@@ -96,7 +96,10 @@ func (t *Tracker) CheckReturns(limit int64) error {
 
 	spare := max(minSpareReturns, limit/5) // returns that are kept for a standby replica and a restart
 	stopAt := max(1, limit-spare)
-	limitIsLifted := returns-1 > limit // the message outlived the limit, so an unchecked policy has lifted it
+
+	// If the message has survived more returns than the limit allows, a policy that we have not read has lifted it.
+	survivedReturns := returns - 1 // the latest return has only just happened
+	limitIsLifted := survivedReturns > limit
 	if returns < stopAt || limitIsLifted {
 		return nil
 	}

@@ -30,7 +30,8 @@ func NewTable(cfg *config.Queue, pool *table.Pool, log *slog.Logger, metrics pro
 	return &Table{cfg: cfg, reader: resolver.New(keys, cfg.Name, log, metrics)}, nil
 }
 
-// Resolve looks for the message's key in the table. It gives up when either context ends.
+// Resolve looks for the message's key in the table. It gives up when ctx ends (the lease is lost, or requests are cut
+// off), and also when drainCtx ends (a pause or shutdown begins).
 func (t *Table) Resolve(ctx, drainCtx context.Context, question delivery.Question) (forward.Finding, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -62,7 +63,8 @@ func outcomeOf(question delivery.Question) resolver.Outcome {
 	}
 
 	if question.Requests == 0 {
-		// Each claim of a redriven message resets FirstClaimed until a request is sent, so use the dead-id instead.
+		// This is a redriven message that has not been sent yet. Its FirstClaimed changes with every claim, so only
+		// its dead-id stays the same between questions.
 		outcome.DeadID = question.Message.DeadID()
 	} else {
 		outcome.FirstClaimed = question.Record.FirstClaimed.UnixMilli()

@@ -22,8 +22,8 @@ type BatchEntry struct {
 // each message.
 type SendBatch func(ctx context.Context, messages []*forward.Request) (overall forward.Result, results []forward.Result)
 
-// PostBatch is like Post for several messages in one request, which send makes. The request is listed and measured
-// once, but each message gets a span in its own trace.
+// PostBatch calls send to POST several messages in one request. The status page and the metrics show one request, but
+// each message gets a span in its own trace.
 func (s *Service) PostBatch(
 	abortCtx context.Context, entries []BatchEntry, send SendBatch,
 ) (overall forward.Result, results []forward.Result) {

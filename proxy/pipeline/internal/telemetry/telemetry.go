@@ -52,6 +52,8 @@ func New(cfg *config.Queue, log *slog.Logger, r *Registry, nextAttempt func(due 
 		missingIDs:  missingIDs{cfg: &cfg.Dedup},
 	}
 
+	// Arm the warnings that are logged once. Rebus reuses the ID of a deferred message, which therefore looks like a
+	// duplicate unless the ID includes the count of deferrals.
 	idIncludesDeferrals := strings.Contains(cfg.Dedup.IDFrom.String(), rebusDeferrals)
 	t.warnOfRebus.Store(!idIncludesDeferrals)
 	t.warnOf202.Store(cfg.Forward.LongWork())
@@ -123,7 +125,8 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	if outcome == message.Done {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
 	}
-	if outcome == message.Duplicate && m.Headers[rebusDeferrals] != nil {
+	skippedRebusDeferral := outcome == message.Duplicate && m.Headers[rebusDeferrals] != nil
+	if skippedRebusDeferral {
 		t.warnOnceOfRebus(m)
 	}
 
