@@ -18,10 +18,10 @@ func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout
 	req.op = succeedOperation(lease.key, status, fp, lease.retention)
 	req.onDone = s.async.onDone
 
-	// If neither another claim nor a job's report can have changed the record, Redis may overwrite the record unread.
-	// Passing the record's creation time allows that shortcut: see isPlain.
 	alreadyLost := lease.expectOwnResult(FoundDone)
-	if !alreadyLost && !lease.acceptsReports {
+	recordUnchanged := !alreadyLost && !lease.acceptsReports
+	if recordUnchanged {
+		// With the creation time, Redis can write the done record without reading the old one: see isPlain.
 		req.op.created = lease.created
 	}
 

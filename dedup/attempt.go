@@ -116,8 +116,8 @@ func (r *record) showsClaimBy(token Token, tokenDeadID deadID) bool {
 	return r.heldBy(token) || r.isDeadWith(tokenDeadID) || r.previous.showsClaimBy(token, tokenDeadID)
 }
 
-// showsReportOn reports whether the record looks as if a job's report had ended a claim. granted is the record as
-// that claim wrote it.
+// showsReportOn reports whether r holds a result that a job may have reported: waiting, done or dead.
+// granted is the earlier record that the job's claim wrote.
 func (r *record) showsReportOn(granted *record) bool {
 	if r == nil {
 		return false

@@ -196,7 +196,7 @@ func (b *batcher) work() {
 		if retired {
 			return
 		}
-		<-b.wakeup // sent just before the worker could retire
+		<-b.wakeup // retiring failed because a wakeup was sent meanwhile
 	}
 }
 

@@ -59,8 +59,9 @@ func (v Verdict) String() string {
 // token. A cancelled call may have been granted too, so prefer a context that outlives a graceful shutdown.
 //
 // Repeating a granted claim verifies that the lease still holds, and returns the same Lease with renewed times.
-// After a failed Wait, Bury or Release use a new token, because the failed call may still take effect and end the new
-// claim.
+//
+// Use a new token if a call that ends the claim has failed. That call may still reach the store, where it would end a
+// later claim with the same token.
 func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	op := operation{
 		kind:        opClaim,

@@ -214,8 +214,9 @@ func parseWithoutPrevious(data string, now int64) (*record, error) {
 	}
 
 	tag := data[0] | lowerCaseBit // the state's letter, in lower case
+	isUpperCase := data[0] < 'a'  // upper case marks a record that has had an unknown outcome
 	rec := &record{
-		everUnknown:  data[0] < 'a', // the tag is in upper case
+		everUnknown:  isUpperCase,
 		firstClaimed: readTime(data[firstClaimedOffset:], now),
 		fingerprint:  id.Fingerprint(readUint(data[fingerprintOffset:headSize])),
 	}

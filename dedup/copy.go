@@ -23,7 +23,7 @@ type Copied struct {
 	Live   int `json:"live"` // copied or kept records whose message may be in flight
 }
 
-// Copy copies the records and memos of these values of DEDUP_PREFIX from Redis into a table, with their remaining
+// Copy copies the records and memos under the given key prefixes from Redis into a table, with their remaining
 // lifetimes. If both stores have a record of an ID, the record that has come further wins. So Copy may be repeated,
 // and never undoes a success. The Redis user needs +scan and +pttl.
 func Copy(ctx context.Context, from, to *Store, prefixes ...string) (Copied, error) {
@@ -80,7 +80,10 @@ var globCharacter = regexp.MustCompile(`[*?\[\]\\]`)
 // copyNode scans one server for the keys of a prefix, and copies them page by page.
 func (c *copier) copyNode(ctx context.Context, node *redis.Client, prefix string) error {
 	const pageSize = 500
-	escapedPrefix := globCharacter.ReplaceAllString(id.ConsumerBase(prefix, ""), `\$0`)
+	const anyConsumer = ""
+
+	keyStart := id.ConsumerBase(prefix, anyConsumer)
+	escapedPrefix := globCharacter.ReplaceAllString(keyStart, `\$0`) // puts a backslash before each match
 
 	var cursor uint64
 	for {

@@ -31,9 +31,10 @@ func (s *Store) Ping(ctx context.Context) error { return wrap("ping store", s.ba
 // its queues.
 func (s *Store) Probe(ctx context.Context, key string) error {
 	if s.isSQL() {
-		// In a database, a claim that no standby confirmed is still stored. The next probe would find that claim, and
-		// pass without writing. So each probe gets a random key.
-		key += ":" + NewDeadID() // used only as random text
+		// A probe that fails for lack of a standby still leaves its claim on the primary. A second probe of that key
+		// would find it busy, write nothing, and so pass. A random suffix makes every probe write.
+		randomSuffix := NewDeadID()
+		key += ":" + randomSuffix
 	}
 
 	ttl := time.Minute.Milliseconds() // of the record that an interrupted probe leaves behind

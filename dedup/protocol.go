@@ -46,7 +46,7 @@ func decideClaim(found *record, op *operation, now int64) decision {
 		return changed(codeClaimed, &repeated)
 	}
 
-	// Before looking at the state: for a different body, "done" would ack work that never ran.
+	// Compare the bodies first. Otherwise a different message that reuses a done ID would be skipped as a duplicate.
 	if op.compare && found.fingerprint != op.fingerprint {
 		return unchanged(codeConflict, found)
 	}
@@ -96,7 +96,8 @@ func decideNextAttempt(found *record, op *operation, now int64) decision {
 // decideSucceed marks a record done, whatever its state and whoever holds it.
 func decideSucceed(found *record, op *operation, now int64) decision {
 	if found.isDone() {
-		// Keep the first success, but write it again: a retry must wait for the replicas, which confirm only writes.
+		// Write the first success again, unchanged. This call may be a retry because the store's replicas did not
+		// confirm the first write, and they can confirm only a new write.
 		return changed(codeDone, found)
 	}
 

@@ -113,8 +113,8 @@ func (b *redisBackend) runOnNode(ctx context.Context, node *redis.Client, batch 
 func (b *redisBackend) runOnServer(ctx context.Context, server *redis.Client, batch []*request) (healthy bool) {
 	plain, scripted := splitPlain(batch)
 
-	// The script goes first, because it runs the renewals. A renewal that came after the SET of a success would find
-	// the record done, and lose the lease.
+	// Renewals are scripted and successes are plain, so the script goes first. In the other order, a renewal could
+	// find its record done already, and report its lease as lost.
 	scriptHealthy := b.runScript(ctx, server, b.replicas, scripted)
 	if len(plain) == 0 {
 		return scriptHealthy
@@ -151,7 +151,8 @@ func (b *redisBackend) followRedirects(ctx context.Context, batch []*request) {
 
 	b.cluster.ReloadState(ctx)
 
-	// The cluster client does not reveal which node WAIT would have to go to, so no replica can confirm these writes.
+	// Waiting for replicas needs the node that took the write, which the cluster client does not reveal.
+	// So run without waiting, and then fail the requests that needed a confirmation.
 	const noReplicas = 0
 	b.runScript(ctx, b.cluster, noReplicas, redirected)
 	if b.replicas > 0 {

@@ -27,6 +27,8 @@ const (
 // warnings describes the primaries' settings that can lose records. Each warning appears once.
 func (b *redisBackend) warnings(ctx context.Context) (warnings []string) {
 	var mu sync.Mutex // the primaries are asked concurrently
+
+	// The error is ignored: a primary that cannot be asked gives no warning.
 	_ = b.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
 		policy := serverSetting(ctx, node, "memory", "maxmemory_policy", "maxmemory-policy")
 		appendOnly := serverSetting(ctx, node, "persistence", "aof_enabled", "appendonly")
@@ -106,7 +108,7 @@ func examineServer(ctx context.Context, node *redis.Client) (Server, error) {
 // parseInfo fills in the fields that come from the reply to INFO.
 func (s *Server) parseInfo(info string) {
 	fields := parseInfoFields(info)
-	s.Told = true
+	s.Told = true // the server has answered INFO
 
 	// Valkey also reports the redis_version that it is compatible with.
 	if version := fields["valkey_version"]; version != "" {

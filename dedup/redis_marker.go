@@ -100,6 +100,8 @@ func (b *redisBackend) checkEvictionsLocked(ctx context.Context) (evicted bool) 
 	}
 
 	var mu sync.Mutex // the primaries are asked concurrently
+
+	// The error is ignored: a primary that cannot be asked now is asked again by the next call.
 	_ = b.forEachPrimary(ctx, func(ctx context.Context, node *redis.Client) error {
 		info, err := node.Info(ctx, "stats").Result()
 

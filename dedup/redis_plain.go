@@ -82,7 +82,8 @@ func (b *redisBackend) runPlain(
 func queueSets(ctx context.Context, pipeline redis.Pipeliner, batch []*request, now int64) {
 	payloads := make([]byte, 0, processingSize*len(batch))
 	for _, req := range batch {
-		// Decide as if the key had no record. Of the real record, a success needs only the time of its creation.
+		// The stored record is not read, so decide as if there were none. A success then gets the time of its claim
+		// from the operation.
 		decision := decide(nil, &req.op, now)
 		if req.op.created != 0 {
 			decision.record.firstClaimed = req.op.created
@@ -127,8 +128,7 @@ func checkSets(batch []*request, sets []redis.Cmder, timesAccurate bool) (needSc
 		if keyExisted {
 			needScript = append(needScript, req)
 		} else if !timesAccurate {
-			// The stored times are unreliable, so delete the record and claim again. If a duplicate takes the claim
-			// over in between, its request is needlessly flagged as following an unknown outcome.
+			// The stored times are unreliable, so delete the record and claim again.
 			needScript = append(needScript, releaseRequest(&req.op), req)
 		}
 	}

@@ -58,8 +58,12 @@ func (s *Store) ReportWorking(ctx context.Context, job Job) (Receipt, error) {
 	return job.receipt(result, err)
 }
 
-// ReportDone records a success if the attempt holds the claim, held the claim that was taken over, or led to the dead
-// record (see Lease.DeadID). Like Succeed, it fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
+// ReportDone records a job's success in any of these cases:
+//   - The job holds the claim.
+//   - The current claim was taken over from the job.
+//   - The record is dead because of the job's attempt (see Lease.DeadID).
+//
+// Like Succeed, it fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
 func (s *Store) ReportDone(ctx context.Context, job Job) (Receipt, error) {
 	op := job.operation(opFinish)
 	op.waitForReplicas = true
@@ -67,7 +71,7 @@ func (s *Store) ReportDone(ctx context.Context, job Job) (Receipt, error) {
 	result, err := s.do(ctx, op)
 	receipt, err := job.receipt(result, err)
 
-	// receipt calls every done record superseded. For a report of success, that record means a repeat.
+	// job.receipt gives ReportSuperseded for a record that was done already. Here that means a repeated report.
 	alreadyDone := receipt.Verdict == ReportSuperseded && receipt.Record.State == StateDone
 	if alreadyDone {
 		receipt.Verdict = ReportRepeated
@@ -112,8 +116,8 @@ func (s *Store) ReportRetry(ctx context.Context, job Job, choose func(rec Record
 
 	result, err := s.do(ctx, op)
 
-	// A takeover may have marked the record dead since the read. The takeover uses the job's dead-id too, so only the
-	// reason shows that this report was not recorded.
+	// Since the read, another replica may have taken the claim over and marked the record dead under the same dead-id.
+	// The store then mistakes our write for a repeat and answers "applied", but the record has the other's reason.
 	markedDeadByTakeover := result.record.isDeadWith(op.deadID) && result.record.reason != op.reason
 	if markedDeadByTakeover {
 		result.code = codeNotOurs

@@ -99,7 +99,7 @@ func (s *Store) KeepDead(ctx context.Context, key, deadID string, keep time.Dura
 	_, err := s.settle(ctx, operation{
 		kind:      opMarkDead,
 		key:       key,
-		token:     NewToken(), // a new token holds no claim, so it cannot end one
+		token:     NewToken(), // matches no claim, so a record that is being processed stays unchanged
 		deadID:    parsed,
 		retention: retentionMillis(keep),
 	})

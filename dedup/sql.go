@@ -41,8 +41,8 @@ func TableOf(store *Store) *claimtable.Table {
 // isSQL reports whether the store keeps its records in a database.
 func (s *Store) isSQL() bool { return TableOf(s) != nil }
 
-// run executes each request as one atomic step on the table. A step copies its row into a scratch memoryBackend,
-// applies the operation there, and returns the resulting entry as the row's new value.
+// run executes each request as one atomic step on the table. To reuse the protocol code of memoryBackend, a step
+// copies its row into a scratch backend, applies the operation there, and returns the result as the row's new value.
 func (b *sqlBackend) run(ctx context.Context, batch []*request) {
 	scratch := memoryBackend{entries: map[string]entry{}} // needs no lock: only this goroutine uses it
 

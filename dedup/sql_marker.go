@@ -22,7 +22,7 @@ func (b *sqlBackend) renewMarkers(ctx context.Context, prefixes []string) (Marke
 	var marker Marker
 	var errs []error
 	for _, prefix := range prefixes {
-		key := id.MarkerKey(prefix, 0)
+		key := id.MarkerKey(prefix, 0) // only a Redis cluster has further markers
 		err := b.markers.renewLocked(key, func(lastSeen markerValue) (string, error) {
 			return b.writeMarker(ctx, key, lastSeen)
 		})

@@ -60,6 +60,8 @@ func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 	const mayBeEntity = "may identify an entity, such as an order: " +
 		"it is safe only if this queue never gets two messages for one entity"
 
+	namedLikeMessageID := hasMessageIDName(facts.Place, nil) // nil: without any framework's conventions
+
 	text := facts.Place + " differs whenever the content differs, but "
 	switch {
 	case facts.Place == "correlation-id":
@@ -67,8 +69,7 @@ func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 			"it is safe only if each message gets a new one and this queue gets no replies"
 	case facts.overlaps != "":
 		text += "overlaps with " + facts.overlaps + " and " + mayBeEntity
-		// Named like a message ID even without a framework's conventions, but its values do not qualify.
-	case !facts.ownID && hasMessageIDName(facts.Place, nil):
+	case namedLikeMessageID && !facts.ownID:
 		text += "is short enough to collide if a counter restarts, two publishers count, or it is a customer number: " +
 			"it is safe only if none of that can happen"
 	default:

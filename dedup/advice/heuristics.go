@@ -87,14 +87,16 @@ func hasEntityName(place string, frameworkPlaces []string) bool {
 // overlaps is the place of such a field, or "".
 // frameworkPlaces are the places where the publisher's framework is known to put the message ID.
 func isOwnID(candidate field, fields []field, frameworkPlaces []string) (own bool, overlaps string) {
-	if valueAt(fields, "header:NServiceBus.CorrelationId") != "" {
-		frameworkPlaces = append(frameworkPlaces, "correlation-id") // a copy of that header, so not about an entity
+	nonEntityPlaces := frameworkPlaces
+	fromNServiceBus := valueAt(fields, "header:NServiceBus.CorrelationId") != ""
+	if fromNServiceBus { // which puts a message ID into correlation-id
+		nonEntityPlaces = append(nonEntityPlaces, "correlation-id")
 	}
 
 	uniqueLength := 0
 	for _, number := range candidate.numbers {
 		entityIndex := slices.IndexFunc(fields, func(other field) bool {
-			return slices.Contains(other.numbers, number) && hasEntityName(other.place, frameworkPlaces)
+			return slices.Contains(other.numbers, number) && hasEntityName(other.place, nonEntityPlaces)
 		})
 		if entityIndex >= 0 {
 			overlaps = fields[entityIndex].place

@@ -58,7 +58,9 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 	l.messages++
 
 	minute := uint16(time.Since(l.started) / time.Minute)
-	l.contents.add(content, content, minute) // repeated content is counted like the repeated value of a place
+
+	// To count repeated content, treat it as one more place, whose value is the content itself.
+	l.contents.add(content, content, minute)
 
 	for _, field := range fields {
 		stats := l.trackPlaceLocked(field.place)

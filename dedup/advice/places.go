@@ -118,7 +118,7 @@ func contentHash(e *id.Envelope) uint64 {
 
 	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
 		if isTypeHeader(name) {
-			text, _ := id.HeaderText(e.Headers[name])
+			text, _ := id.HeaderText(e.Headers[name]) // empty unless it is a string or an integer
 			_, _ = hash.WriteString(text + "\x00")
 		}
 	}

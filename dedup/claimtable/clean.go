@@ -83,15 +83,17 @@ func (c *tableConn) deleteExpired(ctx context.Context, limit int) (removed int64
 		return c.deleteExpiredMySQL(ctx, limit, now)
 	}
 
+	currentSweep := now / sweepStep // the column sweep says in which interval a row is due for removal
 	dueIDs := "SELECT id FROM " + c.table + " WHERE sweep <= $1 ORDER BY sweep LIMIT $2 FOR UPDATE SKIP LOCKED"
 	statement := "DELETE FROM " + c.table + " WHERE id = ANY(ARRAY(" + dueIDs + ")) AND expires <= $3"
-	return c.Exec(ctx, statement, now/sweepStep, limit, now)
+	return c.Exec(ctx, statement, currentSweep, limit, now)
 }
 
 // deleteExpiredMySQL selects the rows that are due for removal, and then deletes them by ID. A DELETE by the column
 // sweep would also lock the gaps of that column's index, where new rows go.
 func (c *tableConn) deleteExpiredMySQL(ctx context.Context, limit int, now int64) (removed int64, err error) {
-	due, err := c.Query(ctx, "SELECT id FROM "+c.table+" WHERE sweep <= ? LIMIT ?", now/sweepStep, limit)
+	currentSweep := now / sweepStep // the column sweep says in which interval a row is due for removal
+	due, err := c.Query(ctx, "SELECT id FROM "+c.table+" WHERE sweep <= ? LIMIT ?", currentSweep, limit)
 	if err != nil || len(due) == 0 {
 		return 0, err
 	}
@@ -101,7 +103,9 @@ func (c *tableConn) deleteExpiredMySQL(ctx context.Context, limit int, now int64
 		copy(ids[i][:], cells[0])
 	}
 
+	// Test the expiry too, which spares a row that was written again since the SELECT.
+	latestDueExpiry := now - sweepStep
 	condition, args := c.idCondition(ids)
-	args = append(args, now-sweepStep) // a row that is due expired at least one step ago: see sweepOf
+	args = append(args, latestDueExpiry)
 	return c.Exec(ctx, "DELETE FROM "+c.table+" WHERE "+condition+" AND expires <= ?", args...)
 }

@@ -123,13 +123,19 @@ type postgresSettings struct {
 
 // examinePostgres adds the product, version and warnings of a PostgreSQL server to the report.
 func (c *tableConn) examinePostgres(ctx context.Context, report *Report) error {
-	const query = "SELECT current_setting('server_version'), " +
-		"current_setting('synchronous_commit'), current_setting('fsync'),\n" +
-		"relpersistence, quote_ident(session_user), quote_ident(current_database()),\n" +
-		"(SELECT count(*) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0] " +
-		"WHERE indrelid = c.oid AND attname = 'sweep'),\n" +
-		"current_setting('synchronous_standby_names')\n" +
-		"FROM pg_class c WHERE oid = $1::regclass"
+	const countSweepIndexes = `SELECT count(*) FROM pg_index
+		JOIN pg_attribute first_column ON attrelid = indrelid AND attnum = indkey[0]
+		WHERE indrelid = claims.oid AND first_column.attname = 'sweep'`
+	const query = `SELECT
+		current_setting('server_version'),
+		current_setting('synchronous_commit'),
+		current_setting('fsync'),
+		claims.relpersistence,
+		quote_ident(session_user),
+		quote_ident(current_database()),
+		(` + countSweepIndexes + `),
+		current_setting('synchronous_standby_names')
+		FROM pg_class claims WHERE oid = $1::regclass`
 
 	rows, err := c.Query(ctx, query, c.table)
 	if err != nil || len(rows) == 0 {
@@ -193,11 +199,17 @@ type mysqlSettings struct {
 // examineMySQL adds the product, version and warnings of a MariaDB or MySQL server to the report.
 func (c *tableConn) examineMySQL(ctx context.Context, report *Report) error {
 	const isOurTable = "table_schema = database() AND table_name = '" + Name + "'"
-	const query = "SELECT version(), @@global.innodb_flush_log_at_trx_commit, engine,\n" +
-		"(SELECT count(*) FROM information_schema.statistics WHERE " + isOurTable +
-		" AND column_name = 'sweep' AND seq_in_index = 1),\n" +
-		"@@global.log_bin + 0, @@global.sync_binlog\n" +
-		"FROM information_schema.tables WHERE " + isOurTable
+	const countSweepIndexes = "SELECT count(*) FROM information_schema.statistics WHERE " + isOurTable +
+		" AND column_name = 'sweep' AND seq_in_index = 1"
+	const logBinAsNumber = "@@global.log_bin + 0"
+	const query = `SELECT
+		version(),
+		@@global.innodb_flush_log_at_trx_commit,
+		engine,
+		(` + countSweepIndexes + `),
+		` + logBinAsNumber + `,
+		@@global.sync_binlog
+		FROM information_schema.tables WHERE ` + isOurTable
 
 	rows, err := c.Query(ctx, query)
 	if err != nil || len(rows) == 0 {

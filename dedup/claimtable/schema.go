@@ -24,8 +24,8 @@ func NeedsSetup(err error) bool {
 	return dbErr.Kind == database.NoTable || dbErr.Kind == database.Denied || dbErr.Code == noRightInDatabase
 }
 
-// createStatements returns the statements that create the table and its index. The index is given no name, because a
-// renamed table would keep that name in use.
+// createStatements returns the statements that create the table and its index. The server chooses the index's name:
+// a fixed name could still be taken by the index of an earlier table that was renamed.
 func createStatements(location database.Location) []string {
 	// The numbers come first, so that they need no padding.
 	const numberColumns = "expires bigint NOT NULL, version bigint NOT NULL, sweep bigint NOT NULL"
@@ -136,10 +136,13 @@ func currentMySQLAccount(ctx context.Context, conn *database.Conn) string {
 func planPostgresSetup(
 	ctx context.Context, conn *database.Conn, location database.Location,
 ) (user string, statements []string) {
-	const query = "SELECT quote_ident(current_user), " +
-		"(SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = $1),\n" +
-		"EXISTS (SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace " +
-		"WHERE relname = $2 AND (nspname = $1 OR $3 AND pg_table_is_visible(c.oid)))"
+	const (
+		selectUsage    = "SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = $1"
+		inSchemaOrPath = "nspname = $1 OR ($3 AND pg_table_is_visible(c.oid))"
+		selectTable    = "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace " +
+			"WHERE relname = $2 AND (" + inSchemaOrPath + ")"
+		query = "SELECT quote_ident(current_user), (" + selectUsage + "), EXISTS (" + selectTable + ")"
+	)
 
 	schema := cmp.Or(location.Schema, "public")
 	usesSearchPath := location.Schema == ""

@@ -60,9 +60,9 @@ func (c *tableConn) readStatement(ids []rowID) (statement string, args []any) {
 	}
 
 	condition, args := c.idCondition(ids)
-	statement = "SELECT id, version, expires, record, NULL FROM " + c.table + " WHERE " + condition +
-		" UNION ALL SELECT NULL, NULL, " + clock + ", NULL, " + role
-	return statement, args
+	tableRows := "SELECT id, version, expires, record, NULL FROM " + c.table + " WHERE " + condition
+	serverRow := "SELECT NULL, NULL, " + clock + ", NULL, " + role // see readResult for the columns
+	return tableRows + " UNION ALL " + serverRow, args
 }
 
 // readResult is one result row of readStatement: a row of the table, or the row that describes the server.
@@ -183,11 +183,14 @@ func postgresUpsert(table string, changes []change, now int64) upsert {
 		sweeps[i] = sweepOf(row.value.Expires, now)
 	}
 
-	sql := "INSERT INTO " + table + " AS t (id, record, version, expires, sweep) " +
-		"SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[])\n" +
+	const (
+		rowsFromArrays     = "SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[])"
+		unchangedSinceRead = "t.version = excluded.version - 1" // t is the stored row, excluded the new one
+	)
+	sql := "INSERT INTO " + table + " AS t (id, record, version, expires, sweep) " + rowsFromArrays + "\n" +
 		"ON CONFLICT (id) DO UPDATE " +
 		"SET record = excluded.record, version = excluded.version, expires = excluded.expires, sweep = excluded.sweep\n" +
-		"WHERE t.version = excluded.version - 1"
+		"WHERE " + unchangedSinceRead
 
 	return upsert{
 		sql:          sql,
@@ -211,14 +214,16 @@ func mysqlUpsert(table string, changes []change, now int64) upsert {
 		}
 	}
 
+	const unchangedSinceRead = "version = VALUES(version) - 1" // VALUES gives a column of the new row
+
 	// Each assignment tests the version, and sees the assignments before it. So version must be assigned last.
 	statement.sql = "INSERT INTO " + table + " (id, record, version, expires, sweep) VALUES " +
 		repeatWithCommas("(?, ?, ?, ?, ?)", len(changes)) +
 		" ON DUPLICATE KEY UPDATE\n" +
-		"record = IF(version = VALUES(version) - 1, VALUES(record), record), " +
-		"expires = IF(version = VALUES(version) - 1, VALUES(expires), expires),\n" +
-		"sweep = IF(version = VALUES(version) - 1, VALUES(sweep), sweep), " +
-		"version = IF(version = VALUES(version) - 1, VALUES(version), version)"
+		"record = IF(" + unchangedSinceRead + ", VALUES(record), record), " +
+		"expires = IF(" + unchangedSinceRead + ", VALUES(expires), expires),\n" +
+		"sweep = IF(" + unchangedSinceRead + ", VALUES(sweep), sweep), " +
+		"version = IF(" + unchangedSinceRead + ", VALUES(version), version)"
 
 	return statement
 }

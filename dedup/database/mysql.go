@@ -82,7 +82,7 @@ type mysqlServer struct {
 // open connects with TLS if the URL asks for it. Otherwise it connects without TLS, and tries TLS after a refused
 // login: MySQL's own clients use TLS unasked, so the URL of a user with REQUIRE SSL need not mention TLS.
 func (s *mysqlServer) open(ctx context.Context) (dialectConn, error) {
-	if s.tlsMode >= tlsPrefer {
+	if s.tlsMode.triesTLSFirst() {
 		return openMySQL(ctx, s.encrypted, s.timeout)
 	}
 
@@ -207,16 +207,16 @@ func explainErrSkip(err error) error {
 func mysqlValues(args []any) []driver.NamedValue {
 	values := make([]driver.NamedValue, len(args))
 	for i, arg := range args {
+		values[i] = driver.NamedValue{Ordinal: i + 1, Value: arg}
+
 		switch typed := arg.(type) {
 		case int:
-			arg = int64(typed)
+			values[i].Value = int64(typed)
 		case []byte:
 			if typed == nil { // the driver would write NULL
-				arg = []byte{}
+				values[i].Value = []byte{}
 			}
 		}
-
-		values[i] = driver.NamedValue{Ordinal: i + 1, Value: arg}
 	}
 
 	return values
@@ -239,8 +239,8 @@ func cellsAsText(cells []driver.Value) []string {
 	return row
 }
 
-// transactionSQL returns the statements around a transaction. They shorten wait_timeout only until the transaction
-// ends, because the server logs each idle session that it closes.
+// transactionSQL returns the statements around a transaction. A short wait_timeout makes the server close
+// the session if we freeze. It is restored afterwards, or the server would close and log every idle connection.
 func (mysqlConn) transactionSQL(mode string, timeout time.Duration) transactionSQL {
 	const restoreTimeout = "SET wait_timeout = DEFAULT"
 

@@ -173,8 +173,8 @@ type hostOverrides struct {
 }
 
 // setSocket makes a socket the only host. An empty path changes nothing, and a relative path is an error.
-func (o *hostOverrides) setSocket(path string, dialect Dialect) error {
-	path = strings.Trim(path, "()") // Prisma allows parentheses
+func (o *hostOverrides) setSocket(value string, dialect Dialect) error {
+	path := strings.Trim(value, "()") // Prisma allows parentheses
 	if path == "" {
 		return nil
 	}

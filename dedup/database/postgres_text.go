@@ -86,7 +86,8 @@ func decodeEscapedBytea(text []byte) (value []byte) {
 			value = append(value, rest[0])
 			i++
 		case len(rest) >= octalEscapeSize && rest[1] != '\\': // \ooo
-			number, _ := strconv.ParseUint(string(rest[1:octalEscapeSize]), 8, 8)
+			digits := string(rest[1:octalEscapeSize])
+			number, _ := strconv.ParseUint(digits, 8, 8) // the server writes only valid digits
 			value = append(value, byte(number))
 			i += octalEscapeSize
 		default: // \\

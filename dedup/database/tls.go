@@ -74,7 +74,7 @@ func (o *tlsOptions) resolve(dialect Dialect) {
 		o.applyImpliedMode(dialect)
 	}
 
-	// With a CA file, libpq would verify the certificate even in the mode require.
+	// The URL waives verification, so drop the CA file: libpq verifies whenever it has one.
 	if o.unverified && o.mode == tlsRequire {
 		o.ca = ""
 	}
@@ -96,7 +96,7 @@ func (o *tlsOptions) applyImpliedMode(dialect Dialect) {
 	case o.unverified:
 		o.demand(tlsRequire)
 
-	case o.mode < tlsRequire: // no parameter says how far to verify
+	case o.mode.allowsPlaintext(): // no parameter says how far to verify
 		o.mode = o.implied
 		if dialect == PostgreSQL {
 			// Our mode will override PGSSLMODE in the driver, so it must not be weaker.
@@ -126,7 +126,7 @@ func (o *tlsOptions) mysqlConfig(serverName string) (*tls.Config, error) {
 		ServerName:         serverName,
 		RootCAs:            rootCAs,
 		Certificates:       certificates,
-		InsecureSkipVerify: o.mode < tlsVerifyFull,
+		InsecureSkipVerify: o.mode != tlsVerifyFull,
 	}
 
 	// crypto/tls has no option to verify the chain but not the host name.
@@ -183,3 +183,9 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 	return err
 }
+
+// triesTLSFirst reports whether the mode is prefer or stricter.
+func (m tlsMode) triesTLSFirst() bool { return m >= tlsPrefer }
+
+// allowsPlaintext reports whether the mode accepts a connection without TLS.
+func (m tlsMode) allowsPlaintext() bool { return m < tlsRequire }

@@ -109,8 +109,9 @@ func parseURL(text string) (target, error) {
 	parsed := target{scheme: parts.scheme, dialect: dialect}
 
 	params, err := parseQuery(parts.query, parsed.isJDBC())
-	queryMayBePassword := strings.Contains(parts.query, "@") // as in user:pass?word@host
-	// The advice about separators would mislead if the query is really the rest of a password.
+
+	// In user:pass?word@host, the apparent query is the rest of a password. errSeparator's advice would mislead there.
+	queryMayBePassword := strings.Contains(parts.query, "@")
 	if errors.Is(err, errSeparator) && !queryMayBePassword {
 		return target{}, err
 	}

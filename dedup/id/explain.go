@@ -51,6 +51,7 @@ func explainPlace(place string, e *Envelope) string {
 	value, found := valueOf(place, e)
 	kind, name, _ := strings.Cut(place, ":")
 	isUnsetProperty := name == "" && value == "" // message-id and correlation-id count as found even if empty
+	isZeroNumber := !found && value != ""        // every other value that is not found is empty
 
 	switch {
 	case IsPlaceholder(value):
@@ -59,7 +60,7 @@ func explainPlace(place string, e *Envelope) string {
 		return "the value is blank"
 	case found:
 		return ""
-	case value != "": // only the number 0 has a text without counting as found
+	case isZeroNumber:
 		return "the number 0 alone counts as unset"
 	case kind == "header":
 		return explainHeader(e.Headers, name)
@@ -130,7 +131,8 @@ func explainChild(parent []byte, token string) string {
 		var members map[string]struct{}
 		_ = json.Unmarshal(parent, &members) // keeps the keys, whatever the types of their values
 
-		if _, ok := members[token]; ok { // an existing key is refused only if it is duplicated
+		// If the key exists and yet selected nothing, it must be a duplicate.
+		if _, exists := members[token]; exists {
 			return fmt.Sprintf("the key `%s` occurs twice", token)
 		}
 		return explainCase(members, token)

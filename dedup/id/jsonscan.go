@@ -50,7 +50,8 @@ func member(object []byte, key string) (value []byte, found bool) {
 // there is no such element. "-" and indexes with leading zeros select nothing (RFC 6901, section 4).
 func element(array []byte, token string) ([]byte, bool) {
 	index, err := strconv.Atoi(token)
-	if err != nil || strconv.Itoa(index) != token || index < 0 {
+	isCanonical := strconv.Itoa(index) == token // false for 01 and +1
+	if err != nil || !isCanonical || index < 0 {
 		return nil, false
 	}
 

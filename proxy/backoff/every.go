@@ -11,7 +11,7 @@ import (
 //
 // running.Wait blocks until ctx has ended and the last call of f has returned.
 func Every(ctx context.Context, pause time.Duration, running *sync.WaitGroup, f func()) {
-	// The channel is the timer's lock: a goroutine takes the timer out to use it, and then puts it back.
+	// The channel serves as a lock around the timer and f: receiving the timer locks, and sending it back unlocks.
 	idleTimer := make(chan *time.Timer, 1)
 
 	tick := func() {
@@ -30,6 +30,6 @@ func Every(ctx context.Context, pause time.Duration, running *sync.WaitGroup, f 
 
 		timer := <-idleTimer // waits for a running call of f
 		timer.Stop()
-		idleTimer <- timer
+		idleTimer <- timer // a tick that has fired already may be waiting for it
 	})
 }

@@ -25,7 +25,8 @@ func ParseEnvFile(text string) (environ, warnings []string) {
 		rest := text
 		if match := assignment.FindStringSubmatch(text); match != nil {
 			name := match[1]
-			value, afterValue, closed := cutEnvValue(strings.TrimPrefix(text, match[0]))
+			afterEquals := strings.TrimPrefix(text, match[0])
+			value, afterValue, closed := cutEnvValue(afterEquals)
 			if !closed {
 				warning := fmt.Sprintf("line %d: the quote in the value of %s is never closed", line, name)
 				return environ, append(warnings, warning)
@@ -34,15 +35,15 @@ func ParseEnvFile(text string) (environ, warnings []string) {
 			rest = afterValue
 		}
 
-		restOfLine, rest, _ := strings.Cut(rest, "\n")
+		restOfLine, nextLines, _ := strings.Cut(rest, "\n")
 		if !isBlankOrComment(restOfLine) {
 			warning := fmt.Sprintf("line %d is ignored: write NAME=value, without `export` or a byte order mark", line)
 			warnings = append(warnings, warning)
 		}
 
-		consumed := text[:len(text)-len(rest)]
+		consumed := strings.TrimSuffix(text, nextLines)
 		line += strings.Count(consumed, "\n") // a value can span several lines
-		text = rest
+		text = nextLines
 	}
 	return environ, warnings
 }

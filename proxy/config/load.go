@@ -29,7 +29,7 @@ func Load(environ []string, version string) (*Config, error) {
 
 	cfg.Version = version
 	cfg.environ = func() []string { return environ }
-	cfg.Hostname, _ = os.Hostname()
+	cfg.Hostname, _ = os.Hostname() // stays empty if the system has none
 	return cfg, nil
 }
 

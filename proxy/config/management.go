@@ -9,9 +9,13 @@ import (
 // checkManagement clears an unusable RABBITMQ_MANAGEMENT_URL and adds a warning. The process still starts, because it
 // works without the management API, and the variable may be meant for another program in the pod.
 func (c *Config) checkManagement(env *environment) {
-	endpoints, err := ParseBrokerURL(c.RabbitMQURL.Reveal())
-	if c.ManagementURL == "" || err != nil { // BrokerConfig.Validate reports err
+	if c.ManagementURL == "" {
 		return
+	}
+
+	endpoints, err := ParseBrokerURL(c.RabbitMQURL.Reveal())
+	if err != nil {
+		return // BrokerConfig.Validate reports the error
 	}
 
 	if err := c.validateManagementURL(endpoints[0]); err != nil {

@@ -53,8 +53,8 @@ func (q *Queue) prefetchLimit() (limit int, formula string) {
 		formula = "PREFETCH / FORWARD_RATE"
 	}
 
-	// Count on full batches. If messages must be sent singly after all, the pipeline limits how long they wait.
-	// Ordered messages have no such time limit, so their prefetch must not count on batches.
+	// A request carries a whole batch, which raises the limit. That is safe with half-empty batches too, because the
+	// pipeline limits how long a message waits. It does not do so for ordered messages, so they keep the lower limit.
 	if q.Forward.Batch > 1 && !q.Ordering.Enabled() {
 		limit *= q.Forward.Batch
 		formula += " / FORWARD_BATCH"

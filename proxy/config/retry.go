@@ -81,9 +81,10 @@ func (l Ladder) longestStep() time.Duration {
 // wait queue, which also serves Retry-After when the ladder has few or long steps.
 const ReturnStep = 30 * time.Second
 
-// WaitSteps returns the delays that need a wait queue, sorted and without repeats. A step of ladder needs a queue only
-// if it exceeds hold, the longest wait inside the process. ReturnStep always has a queue. So does hold itself, for
-// deliveries that must free their prefetch slot.
+// WaitSteps returns the delays that need a wait queue, sorted and without repeats. They are:
+//   - ReturnStep
+//   - hold, the longest wait inside the process, for a delivery that must free its prefetch slot
+//   - each step of ladder that is longer than hold
 func WaitSteps(ladder Ladder, hold time.Duration) []time.Duration {
 	steps := []time.Duration{ReturnStep, hold}
 	for _, step := range ladder {

@@ -41,6 +41,9 @@ func (e *environment) readVariable(name string) (value string, found bool) {
 // readValueFile reads the value of the named variable from file, without trailing line ends.
 func readValueFile(name, file string) (string, error) {
 	content, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
 	text := string(content)
 
 	isUTF16 := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
@@ -49,7 +52,7 @@ func readValueFile(name, file string) (string, error) {
 	}
 
 	text = strings.TrimRight(text, "\r\n")
-	return trimValue(name, text), err
+	return trimValue(name, text), nil
 }
 
 // emptyFileNote returns a remark to append to a setting's problem if the setting's file is empty, and "" otherwise.

@@ -52,6 +52,7 @@ func (c *Config) checkUnknownVariables(env *environment, queueByPrefix map[strin
 			continue
 		}
 
+		// A known setting gets here only if it has a queue's prefix and is not a queue setting.
 		isProcessSetting := allSettings[setting] != nil
 		if isProcessSetting {
 			env.problem(name, "%s applies to the whole process and cannot be set for one queue", setting)
