@@ -60,7 +60,7 @@ func Call(ctx context.Context, environ []string, timeout time.Duration, method, 
 			return nil
 		}
 	}
-	return client.responseError(code, response)
+	return client.responseError(code, response) // also for a 200 whose body cannot be decoded
 }
 
 // responseError converts a failed or unreadable response of the admin API to an error for the command line.
@@ -78,12 +78,12 @@ func (c *client) responseError(code int, body []byte) error {
 	case http.StatusBadRequest:
 		return answer.UsageError{Text: failure.Error}
 	case http.StatusUnauthorized:
-		ourToken := "another one"
+		tokenDescription := "another one"
 		if c.token == "" {
-			ourToken = "none"
+			tokenDescription = "none"
 		}
 		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: "+
-			"give it the environment of the process", ourToken)
+			"give it the environment of the process", tokenDescription)
 	}
 	return errors.New(failure.Error)
 }

@@ -40,7 +40,7 @@ func (a *api) pause(r *request) (any, error) {
 	r.queue.Pause(status.PauseAdmin)
 
 	if wait {
-		clearDeadlines(r.w)
+		clearDeadlines(r.w) // the wait may outlast the server's timeouts
 		if err := r.queue.Pauses().WaitDrained(r.Context()); err != nil {
 			return nil, err
 		}
@@ -67,7 +67,7 @@ func (a *api) resume(r *request) (any, error) {
 
 // drain pauses all queues, and responds when nothing is in flight.
 func (a *api) drain(r *request) (any, error) {
-	clearDeadlines(r.w)
+	clearDeadlines(r.w) // the wait may outlast the server's timeouts
 
 	for _, queue := range a.process.Queues {
 		queue.Pause(status.PauseDrain)

@@ -104,7 +104,7 @@ func (a *api) newQuery(r *request) (*inspect.Query, error) {
 		return nil, err
 	}
 
-	id, _ := pathValue(r.Request, "id")
+	id, _ := pathValue(r.Request, "id") // every route that leads here has an {id}
 	query, err := inspect.NewQuery(r.queue.Config(), id, source, answer.OnHTTP)
 	if err != nil {
 		return nil, err

@@ -60,11 +60,11 @@ func mayReadResponses(cfg config.AdminConfig, r *http.Request) bool {
 	}
 
 	// Not every loopback address counts: Istio's proxy connects from 127.0.0.6.
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr)
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // an unreadable address does not count as local
 	ip := net.IP(peer.Addr().AsSlice())
 	peerIsLocal := ip.Equal(net.IPv4(127, 0, 0, 1)) || ip.Equal(net.IPv6loopback)
 
-	// Checking the Host header rules out DNS rebinding.
+	// A web page can point its own host name at 127.0.0.1 (DNS rebinding), so the Host header must be local too.
 	requested := url.URL{Host: r.Host}
 	return peerIsLocal && config.IsLoopback(requested.Hostname())
 }

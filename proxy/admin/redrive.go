@@ -46,7 +46,9 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 		return err
 	}
 
-	clearDeadlines(r.w)
+	clearDeadlines(r.w) // a redrive may outlast the server's timeouts
+
+	// ctx ends with the request or with the process, whichever ends first.
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	stopWatchingProcess := context.AfterFunc(processCtx, cancel)

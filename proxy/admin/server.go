@@ -80,6 +80,7 @@ func (s *Server) serveHealth() (stop func(), err error) {
 }
 
 // serveAdmin serves ADMIN_ADDR in the background until stop is called. If the admin API is off, stop does nothing.
+// POST /quit calls quit.
 func (s *Server) serveAdmin(ctx context.Context, quit func()) (stop func(), err error) {
 	cfg := s.process.Cfg.AdminConfig
 	if adminIsOff(cfg) {

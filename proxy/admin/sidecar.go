@@ -66,7 +66,7 @@ func servePublishing(ctx context.Context, listener net.Listener, handler http.Ha
 	stopServerWithin := startServer(server, listener)
 	stopPublisher := runPublisher(ctx, p)
 
-	// The grace period starts when ctx ends or stop is called, whichever comes first.
+	// SHUTDOWN_GRACE counts from the end of ctx. If stop is called before that, it counts from that call.
 	var exitDeadline time.Time
 	startGracePeriod := sync.OnceFunc(func() { exitDeadline = time.Now().Add(p.Cfg.ShutdownGrace) })
 	context.AfterFunc(ctx, startGracePeriod)
@@ -74,8 +74,8 @@ func servePublishing(ctx context.Context, listener net.Listener, handler http.Ha
 	return func() {
 		startGracePeriod()
 		timeLeft := time.Until(exitDeadline) - broker.CloseTimeout // leave time to disconnect
-		timeToAnswer := publishTimeout + time.Second
-		stopServerWithin(min(timeToAnswer, timeLeft))
+		longestRequest := publishTimeout + time.Second             // the second is for writing the response
+		stopServerWithin(min(longestRequest, timeLeft))
 		stopPublisher()
 	}
 }

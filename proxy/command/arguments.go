@@ -63,13 +63,14 @@ func parseInterspersed(flags *flag.FlagSet, args []string) (positional []string,
 // checkArgumentCount compares the number of positional arguments with the command's usage line, such as "QUEUE [ID]".
 func (c Command) checkArgumentCount(count int) error {
 	allowed := len(strings.Fields(c.Arguments))
-	optional := strings.Count(c.Arguments, "[")
+	optional := strings.Count(c.Arguments, "[") // each optional argument is in brackets
 	required := allowed - optional
+	hasSubcommands := c.actions != nil
 
 	switch {
 	case required <= count && count <= allowed:
 		return nil
-	case c.actions != nil && count > allowed: // the extra argument may be a misspelt or misplaced subcommand
+	case hasSubcommands && count > allowed: // the extra argument may be a misspelt or misplaced subcommand
 		return fmt.Errorf("write %s ACTION %s, with one of the actions below", c.Name, c.Arguments)
 	case optional > 0:
 		return fmt.Errorf("%s takes %d to %d argument(s), not %d", c.Name, required, allowed, count)

@@ -109,7 +109,8 @@ func Execute(ctx context.Context, version string, args, environ []string, stdout
 // chooseSubcommand returns the subcommand that the first positional argument names, and args without that argument.
 // If there is no such subcommand, it returns c and args unchanged.
 func (c Command) chooseSubcommand(args []string) (Command, []string) {
-	if c.actions == nil {
+	hasSubcommands := c.actions != nil
+	if !hasSubcommands {
 		return c, args
 	}
 
@@ -117,7 +118,7 @@ func (c Command) chooseSubcommand(args []string) (Command, []string) {
 	flags, _ := c.declareFlags(new(invocation))
 	_ = flags.Parse(args)
 	fullName := c.Name + " " + flags.Arg(0)
-	nameIndex := len(args) - flags.NArg()
+	nameIndex := len(args) - flags.NArg() // the position of flags.Arg(0) in args
 
 	for _, subcommand := range c.actions {
 		if subcommand.Name == fullName {

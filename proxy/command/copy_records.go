@@ -8,6 +8,10 @@ import (
 	"rabbitonce/proxy/config"
 )
 
+const incompleteCopyFormat = "copy-records: %d message(s) may still be in flight, so the copy is incomplete: " +
+	"run rabbitonce drain on every replica, or wait until the claims of stopped replicas and their jobs have " +
+	"ended, then copy again"
+
 func copyRecordsCommand() Command {
 	return Command{
 		Name:  "copy-records",
@@ -48,7 +52,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 	}
 
 	counts, err := dedup.Copy(ctx, redisStore, sqlStore, prefixes...)
-	total := counts.Copied + counts.Kept
+	total := counts.Copied + counts.Kept // Kept counts the records that the table already had
 	if err != nil {
 		return fmt.Errorf("copy-records: stopped after %d record(s), and may be repeated: %w", total, err)
 	}
@@ -62,9 +66,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 	}
 
 	if counts.Live > 0 {
-		return fmt.Errorf("copy-records: %d message(s) may still be in flight, so the copy is incomplete: "+
-			"run rabbitonce drain on every replica, or wait until the claims of stopped replicas and their jobs have "+
-			"ended, then copy again", counts.Live)
+		return fmt.Errorf(incompleteCopyFormat, counts.Live)
 	}
 	return nil
 }

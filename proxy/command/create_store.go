@@ -66,6 +66,6 @@ func createAndProbeTable(ctx context.Context, cfg *config.Config, store *dedup.S
 	if err := store.Probe(ctx, config.ProbeKey(cfg)); err != nil {
 		return created, err
 	}
-	_, err = store.Examine(ctx)
+	_, err = store.Examine(ctx) // only a failure matters here, not the description of the server
 	return created, err
 }

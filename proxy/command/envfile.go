@@ -54,7 +54,8 @@ func (c *invocation) needsPackagedFile(command, path string) bool {
 		return false
 	}
 
-	// A complete environment describes another sidecar, whose DEDUP_PREFIX must not come from this file.
+	// If the environment is a valid configuration by itself, it belongs to a different sidecar than the file does.
+	// Adding the file's settings, such as DEDUP_PREFIX, would make the command look at the wrong records.
 	_, err := config.Load(c.environ, c.version)
 	environmentIncomplete := err != nil
 	return environmentIncomplete

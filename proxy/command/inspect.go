@@ -67,8 +67,8 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 
 // addReplicaState adds the message's request in flight, its job and its last failure, if a running process knows them.
 func addReplicaState(ctx context.Context, environ []string, result *admin.RecordsAnswer) {
-	// The timeout is short, because this information is optional. The process may spend half of that time
-	// waiting for the broker.
+	// This information is optional, so the timeout is short and a failure is ignored.
+	// The process may need half a second to ask the broker.
 	const timeout = time.Second
 
 	var state admin.FailuresAnswer

@@ -97,7 +97,7 @@ func printNoFailures(c *invocation, state admin.FailuresAnswer) {
 	qualifier := ""
 	someListed := len(state.Requests) > 0 || len(state.Jobs) > 0 || state.Nameless > 0
 	if someListed {
-		qualifier = "other "
+		qualifier = "other " // than those that were printed above
 	}
 
 	mayHaveUntriedMessages := len(state.Notices) > 0 || state.Waiting > 0

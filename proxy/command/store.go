@@ -68,5 +68,6 @@ func withQuery(c *invocation, source string, use func(*inspect.Query, recordStor
 	}
 	defer func() { _ = query.Store.Close() }()
 
-	return use(query, query) // with an open store, the query is its own recordStore
+	var directAccess recordStore = query // a query with an open store can read and delete its records itself
+	return use(query, directAccess)
 }

@@ -95,9 +95,9 @@ func (x *jobIndex) writeRow(ctx context.Context, attempt dedup.Attempt) {
 		return
 	}
 
-	// A row outlasts two jobs, so that it does not expire while a later row is in use.
+	// The row is kept for twice the longest job. An empty page ends the index, so early expiry could hide later rows.
 	longestJob := x.tracker.opts.Queue.Retry.MaxAge + x.tracker.opts.Deadline
-	shortKey := attempt.Key[len(x.keyPrefix()):]
+	shortKey := attempt.Key[len(x.keyPrefix()):] // readPage puts the prefix back
 	if err := x.tracker.memos.Put(ctx, x.rowName(row), shortKey, 2*longestJob); err != nil {
 		return
 	}
@@ -185,7 +185,7 @@ func (x *jobIndex) readPage(ctx context.Context, firstRow int) (rows []int, keys
 	}
 
 	shortKeys, err := x.tracker.memos.Read(ctx, names...)
-	if isStoreFailure(err) {
+	if isStoreFailure(err) { // an error that concerns a single row only leaves that row empty
 		return nil, nil, err
 	}
 
@@ -235,7 +235,8 @@ func (x *jobIndex) attemptOfJob(seen dedup.Sighting) dedup.Attempt {
 	holding, takenOver := seen.Attempts()
 
 	heldForLookup := opts.Lookup != nil && seen.Record.EverUnknown && takenOver.Key != ""
-	if heldForLookup && holding.Owner() != thisReplica && takenOver.Owner() == thisReplica {
+	takenFromThisReplica := holding.Owner() != thisReplica && takenOver.Owner() == thisReplica
+	if heldForLookup && takenFromThisReplica {
 		return takenOver
 	}
 	return holding

@@ -34,7 +34,8 @@ func livenessMemoName(owner dedup.Holder) string { return "replica:" + owner.Str
 // run renews the memos (expiring values in the store) which show that this replica is running, and whose jobs it has
 // adopted. It warns once if another running replica has the same name, and returns when ctx ends.
 func (l *liveness) run(ctx context.Context) {
-	wroteOwnMemo := false // before the first write, a foreign memo may be left from the previous process
+	// Until our first write, the memo may still be that of this replica's previous process, which is no name clash.
+	wroteOwnMemo := false
 	warned := false
 
 	var delay time.Duration // the first round starts at once
@@ -92,7 +93,8 @@ func (l *liveness) renewAdoptions(ctx context.Context) {
 
 	for owner := range owners {
 		adopted, err := l.adopt(ctx, owner)
-		if err == nil && !adopted {
+		adoptionRefused := err == nil && !adopted // after an error, the next round tries again
+		if adoptionRefused {
 			l.tracker.removeJobsOf(owner)
 		}
 	}

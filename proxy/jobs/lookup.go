@@ -11,8 +11,8 @@ import (
 
 // lookUpSilentJobs asks the service about each silent job once per FORWARD_SILENCE, until ctx ends.
 //
-// The answer only decides about the job's slot. The lookup that decides about the message is made under a claim, by the
-// replica that holds the message. During a drain, there may be no such replica.
+// These lookups only free job slots. What happens to a job's message is decided by a separate lookup, in the replica
+// that holds the message. Slots cannot wait for that lookup, because during a drain no replica may hold the message.
 func (t *Tracker) lookUpSilentJobs(ctx context.Context) {
 	for backoff.Sleep(ctx, t.pollInterval()) == nil {
 		for attempt, job := range t.runningJobs() {
@@ -24,11 +24,12 @@ func (t *Tracker) lookUpSilentJobs(ctx context.Context) {
 	}
 }
 
-// lookUp asks the service about a silent job. It ends the job, or schedules another lookup if it may still be running.
+// lookUp asks the service about a job that has stopped reporting. It ends the job, or schedules another lookup if the
+// job may still be running.
 func (t *Tracker) lookUp(ctx context.Context, attempt dedup.Attempt, silent *trackedJob) {
 	cfg := &t.opts.Queue.Forward
 
-	finding, _ := t.opts.Lookup(ctx, silent.ID)
+	finding, _ := t.opts.Lookup(ctx, silent.ID) // the finding also covers a failed lookup
 	outOfTime := finding != forward.StillWorking && time.Since(silent.Since) > cfg.WorkMax
 
 	switch {

@@ -19,8 +19,8 @@ const (
 	outcomeLost   outcome = "lost"   // the service was unreachable, or the record is gone
 )
 
-// inferOutcome returns how a job ended that no longer holds its record, for example because it reported to another
-// replica. It compares the record at the job's claim with the record as it is seen now.
+// inferOutcome works out how a job ended without a report to this process. The job may have reported to another
+// replica, for example. claimed is the record when the job began, and seen is the record now.
 func inferOutcome(claimed dedup.Record, seen dedup.Sighting) outcome {
 	current := seen.Record
 
@@ -42,6 +42,7 @@ func inferOutcome(claimed dedup.Record, seen dedup.Sighting) outcome {
 
 // reconcile updates a job from a fresh reading of its record, and ends the job if its attempt is over. If the queue
 // uses lookups, a silent job is looked up before it is ended.
+// claimed is the record when the job began.
 func (t *Tracker) reconcile(attempt dedup.Attempt, claimed dedup.Record, seen dedup.Sighting) {
 	holdsRecord := seen.HeldBy(attempt.Token)
 	if holdsRecord && seen.Live() { // the job is running, and needs no lookup
@@ -56,8 +57,9 @@ func (t *Tracker) reconcile(attempt dedup.Attempt, claimed dedup.Record, seen de
 		return
 	}
 
-	mayStillRun := holdsRecord || seen.Record.EverUnknown
-	if t.opts.Lookup == nil || !mayStillRun {
+	usesLookups := t.opts.Lookup != nil
+	mayStillRun := holdsRecord || seen.Record.EverUnknown // EverUnknown: an unknown outcome is unresolved
+	if !usesLookups || !mayStillRun {
 		t.endUnreported(attempt, outcomeSilent)
 		return
 	}
@@ -96,7 +98,7 @@ func (t *Tracker) endUnreported(attempt dedup.Attempt, result outcome) (tracked 
 
 // end frees a job's slot and records its duration, at most once. It reports whether this process tracked the job.
 //
-// notify may be nil. It is called before the slot is freed, so that the brake applies to the message that gets the slot.
+// notify may be nil. It runs before the slot is freed, so that a failure can slow the queue before the next job starts.
 func (t *Tracker) end(attempt dedup.Attempt, result outcome, notify func(*trackedJob)) (tracked bool) {
 	job, tracked := t.markEnding(attempt)
 	if job == nil { // not tracked, or another goroutine is ending it

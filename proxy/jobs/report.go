@@ -71,7 +71,8 @@ func (t *Tracker) Report(ctx context.Context, report *Report) (code int, ours bo
 		return 0, false
 	}
 
-	// Keep the note first, because the dead letter may be published before the store's reply arrives here.
+	// The note is the report's body, which goes into the message's dead letter. Save it before writing to the store:
+	// another goroutine may publish that dead letter before the store's reply arrives here.
 	deadID := report.Attempt.Token.DeadID()
 	removeNote := t.notes.add(deadID, report.Note)
 
@@ -96,8 +97,8 @@ func (t *Tracker) Report(ctx context.Context, report *Report) (code int, ours bo
 	return code, true
 }
 
-// storeReport writes a report to its job's record. It continues when the service hangs up, because the store may have
-// the report already.
+// storeReport writes a report to its job's record. It ignores the cancellation of ctx, which means that the service
+// has hung up: the write may already have happened, and the caller needs its result.
 func (t *Tracker) storeReport(ctx context.Context, report *Report) (dedup.Receipt, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
@@ -167,7 +168,8 @@ func (t *Tracker) applyReport(ctx context.Context, report *Report, messageID str
 		ending.RetryIn = receipt.Record.NotBefore.Sub(receipt.Now)
 	}
 
-	t.opts.Ended(ending)                             // before the slot is freed, so that the brake applies to the message that gets it
+	// Report the ending before freeing the slot, so that a failure can slow the queue before the next job starts.
+	t.opts.Ended(ending)
 	t.end(report.Attempt, outcome(report.Word), nil) // no callback: Ended has just been called
 }
 

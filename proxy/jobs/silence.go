@@ -11,8 +11,8 @@ import (
 // waiting.
 const telemetryTimeout = 200 * time.Millisecond
 
-// TookOver ends and announces the silent job that a claim has taken over, if there is one. It announces the job of
-// another replica too, because that replica may have died together with the job.
+// TookOver handles a claim that has replaced the expired claim of a job: it ends that job, and announces that the job
+// stopped reporting. It also announces another replica's job, because that replica may have died with the job.
 func (t *Tracker) TookOver(claim dedup.Claim) {
 	attempt, record := claim.Lease.TakenOver()
 	if attempt.Key == "" { // the claim took nothing over
@@ -35,7 +35,7 @@ func (t *Tracker) announceOnce(attempt dedup.Attempt, job *trackedJob, result ou
 	defer cancel()
 
 	memoName := "silent:" + attempt.Token.DeadID()
-	uniqueText := dedup.NewDeadID()
+	uniqueText := dedup.NewDeadID() // used only as a random text, which tells the two writers apart
 	won, err := t.memos.Replace(ctx, memoName, noMemo, uniqueText, t.opts.Queue.Dedup.Retention)
 	if err == nil && !won {
 		return

@@ -60,7 +60,7 @@ func (t *Tracker) Reserve(ctx context.Context, firstSeen time.Time) (*Slot, erro
 		t.waiters = slices.Delete(t.waiters, i, i+1)
 		return nil, context.Cause(ctx)
 	}
-	if w.passedOn {
+	if w.passedOn { // another replica has offered a free slot
 		return nil, ErrRoomElsewhere
 	}
 	return &Slot{tracker: t}, nil
@@ -98,7 +98,7 @@ func (t *Tracker) grantLocked() {
 func (s *Slot) Begin(messageID string, claim dedup.Claim) {
 	s.attempt = claim.Lease.Attempt()
 	s.claimed = claim.Record
-	s.spent = true
+	s.spent = true // so that Release does not free the slot
 
 	t := s.tracker
 	t.mu.Lock()
@@ -145,7 +145,8 @@ func (s *Slot) Contradicts(answer forward.Outcome) (reported Word, contradicts b
 	}
 
 	reported = Word(inferOutcome(s.claimed, seen))
-	return reported, seen.Found && reported.outcome() != answer
+	contradicts = seen.Found && reported.outcome() != answer
+	return reported, contradicts
 }
 
 // Answered records the outcome of the slot's request. The job keeps the slot if the service accepted it, or if the

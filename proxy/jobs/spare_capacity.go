@@ -57,7 +57,8 @@ func (c *spareCapacity) exchangeOffers(ctx context.Context) {
 	t.mu.Unlock()
 
 	ownOffer := c.formatOffer(freeSlots)
-	if ownOffer == noMemo && !c.offered && waiters == 0 {
+	hasOffer := ownOffer != noMemo
+	if !hasOffer && !c.offered && waiters == 0 {
 		return // nothing to offer, withdraw or pass on
 	}
 
@@ -66,10 +67,11 @@ func (c *spareCapacity) exchangeOffers(ctx context.Context) {
 		return
 	}
 	storedOffer := texts[0]
-	c.offered = ownOffer != noMemo
+	c.offered = hasOffer
 
 	offeredSlots, offeredBy := parseOffer(storedOffer)
-	if offeredBy != "" && offeredBy != t.processID {
+	otherProcessOffers := offeredBy != "" && offeredBy != t.processID
+	if otherProcessOffers {
 		t.passOnWaiters(offeredSlots)
 	} else if storedOffer != ownOffer {
 		_, _ = t.memos.Replace(ctx, offerMemoName, storedOffer, ownOffer, offerTTL)

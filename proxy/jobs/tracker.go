@@ -220,7 +220,7 @@ func (t *Tracker) runningJobs() map[dedup.Attempt]trackedJob {
 func (t *Tracker) jobFromRecord(attempt dedup.Attempt, record dedup.Record, storeNow time.Time) *trackedJob {
 	messageID, _ := id.InKey(attempt.Key, t.opts.Queue.Dedup.Prefix, t.opts.Queue.Dedup.Consumer)
 
-	// The job's age is the part of its claim's deadline that has been used up.
+	// The record does not hold the job's start, but its deadline was set to opts.Deadline after that start.
 	deadlineLeft := record.Deadline.Sub(storeNow)
 	age := t.opts.Deadline - deadlineLeft
 

@@ -18,7 +18,7 @@ func logCleaning(log *slog.Logger) func(error) {
 		}
 
 		failuresInARow++
-		if failuresInARow%logEvery == firstLogged {
+		if failuresInARow%logEvery == firstLogged { // failures 3, 63, 123 and so on
 			log.Warn("expired records cannot be removed, so the store's table grows", "error", err)
 		}
 	}

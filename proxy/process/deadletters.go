@@ -122,6 +122,7 @@ func (w *deadLetterWatch) takeDue(trigger readTrigger) (due []string) {
 
 // recordDepths stores the result of reading the named queues. A queue that the broker's answer lacks counts as refused.
 // If the broker gave no answer, the last depth is kept, because an outage removes no dead letter.
+// ctx is the context of the reading: if it has ended, the answer may be incomplete.
 func (w *deadLetterWatch) recordDepths(ctx context.Context, names []string, depths map[string]int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -172,5 +173,6 @@ func (q *watchedQueue) interval(trigger readTrigger) time.Duration {
 	}
 
 	doublings := min(q.refusals, maxAbsentDoublings)
-	return min(deadLetterInterval<<doublings, maxAbsentInterval)
+	doubledInterval := deadLetterInterval << doublings
+	return min(doubledInterval, maxAbsentInterval)
 }

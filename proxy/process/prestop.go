@@ -125,7 +125,7 @@ func (s *preStop) awaitRestart(ctx context.Context) {
 	for _, queue := range s.queues {
 		watches.Go(func() {
 			if err := queue.ServiceGate().WaitRestart(untilRestart); err == nil {
-				cancel()
+				cancel() // ends the sleep below, and the other watches
 			}
 		})
 	}

@@ -63,7 +63,7 @@ func (p *heapPacer) adjust() {
 		debug.SetGCPercent(percent)
 	}
 
-	// Nothing refers to p, so the next collection runs its finalizer.
+	// p is garbage once this call returns. The next collection therefore runs this finalizer, which calls adjust again.
 	runtime.SetFinalizer(p, (*heapPacer).adjust)
 }
 

@@ -111,7 +111,8 @@ func (w *lossWatch) recordLoss(marker dedup.Marker) {
 	}
 
 	w.latest.Store(&status.StoreLoss{At: marker.Lost.UTC(), Cause: marker.Cause})
-	if w.current() == nil { // the lost records would have expired by now
+	tooOldToMatter := w.current() == nil // the lost records would have expired by now
+	if tooOldToMatter {
 		return
 	}
 

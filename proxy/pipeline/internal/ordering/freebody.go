@@ -32,8 +32,8 @@ func (p *position) OfferBody(m *message.Message) (withdraw func()) {
 	return p.offerBody(m, 2*p.order.Cfg.Retry.Hold)
 }
 
-// offerBody frees the message's body once another message needs the memory. wantedFor is how long some queue must
-// have been waiting for memory. The offer ends when withdraw is called.
+// offerBody allows the message's body to be freed until withdraw is called. A timer frees the body if some queue has
+// been waiting for memory for at least wantedFor.
 func (p *position) offerBody(m *message.Message, wantedFor time.Duration) (withdraw func()) {
 	if broker.Footprint(m.Delivery) < minOfferedSize || mustKeepBody(m) {
 		return func() {}
@@ -80,7 +80,8 @@ func (b *bodyOffer) check() {
 	}
 
 	order := b.position.order
-	if !order.Memory.IsWanted(b.message.Body, b.wantedFor) || !order.mayReplaceSession() {
+	shouldFree := order.Memory.IsWanted(b.message.Body, b.wantedFor) && order.mayReplaceSession()
+	if !shouldFree {
 		b.timer.Reset(offerInterval)
 		return
 	}

@@ -24,6 +24,7 @@ func (o *Order) Watch(ctx context.Context, s *consumer.Session) {
 // reportPauses shows each pause in the status, and marks it as drained, while the session stays open.
 func (o *Order) reportPauses(ctx context.Context) {
 	for {
+		// Wait for the next pause.
 		untilPause, cancel := o.Loop.Pause.During(ctx)
 		<-untilPause.Done()
 		cancel()
@@ -71,7 +72,7 @@ func (o *Order) handOverWhenStalled(ctx context.Context, s *consumer.Session) {
 // tryHandOver ends a stalled session with cause if another replica can take over. It also ends the session of an
 // auto-delete queue before the broker's consumer timeout does, because that timeout would delete the queue.
 func (o *Order) tryHandOver(ctx context.Context, s *consumer.Session, cause error, lastAbleToWork time.Time) {
-	// A failure of the store is no reason to hand over, because all replicas share the store.
+	// A pause or an outage of the service may affect only this replica. An outage of the shared store affects all.
 	othersCanWork := o.Loop.Pause.IsPaused() || !o.Loop.Service.IsOpen()
 	if othersCanWork && o.mayHandOver(ctx, s) {
 		s.Drain(cause)
@@ -79,7 +80,7 @@ func (o *Order) tryHandOver(ctx context.Context, s *consumer.Session, cause erro
 	}
 
 	if time.Since(lastAbleToWork) > config.LongestHold {
-		keptAlive := o.Keeper.Bridge(ctx) // false unless the queue is auto-delete
+		keptAlive := o.Keeper.Bridge(ctx) // starts a keepalive consumer, but only on an auto-delete queue
 		if keptAlive {
 			s.Drain(cause)
 		}

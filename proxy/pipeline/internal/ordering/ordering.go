@@ -45,8 +45,9 @@ type Order struct {
 // a key share the key "", as do all deliveries under ORDERING=queue.
 func (o *Order) Join(drainCtx context.Context, d *broker.Delivery) message.Position {
 	var key string
-	if !o.Cfg.Ordering.Strict() {
-		found, placeholder, _ := o.Cfg.Ordering.Keys.Search(republish.Envelope(d))
+	ordersByKey := !o.Cfg.Ordering.Strict()
+	if ordersByKey {
+		found, placeholder, _ := o.Cfg.Ordering.Keys.Search(republish.Envelope(d)) // found is empty without a key
 		o.Telemetry.WarnOfPlaceholder("ORDERING", placeholder)
 		key = found.Value
 	}

@@ -33,7 +33,8 @@ func (p *position) Await(drainCtx context.Context, m *message.Message) bool {
 
 	_ = p.order.Loop.Guard.AwaitOrdering(drainCtx) // drainCtx is checked below
 
-	// Check the session too: its end reaches the contexts of its deliveries one after another.
+	// When a session ends, its deliveries are cancelled one by one. drainCtx may not be cancelled yet, so ask the
+	// session as well.
 	if drainCtx.Err() != nil || p.sessionErr() != nil {
 		return false
 	}
@@ -45,6 +46,8 @@ func (p *position) Leave() { p.entry.leave() }
 
 // Hold keeps a delivery that a pause has interrupted in its position, and starts it again when the pause or the session
 // ends. It returns false, and does nothing, after any other interruption.
+//
+// arrival.DrainCtx ends with the session. drainCtx also ends at a pause.
 func (p *position) Hold(drainCtx context.Context, m *message.Message, arrival message.Arrival) bool {
 	sessionDrains := arrival.DrainCtx.Err() != nil
 	if sessionDrains || !errors.Is(context.Cause(drainCtx), flow.ErrPaused) {
