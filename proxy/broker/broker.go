@@ -66,7 +66,8 @@ func New(cfg *config.Config) *Broker {
 	}
 	b.slot = newPoolSlot(b, forConsuming)
 
-	const anyPrefetch = 1
+	// Memory for large bodies is unlimited until the caller sets a limit with UseMemory.
+	const anyPrefetch = 1 // without a limit, the prefetch makes no difference
 	unlimited := NewMemory(math.MaxInt64, anyPrefetch)
 	b.UseMemory(unlimited)
 	return b

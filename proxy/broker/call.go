@@ -20,8 +20,8 @@ func (b *Broker) WithConnection(ctx context.Context, f func(*Connection)) error 
 // callAndUnlock runs f on the queue's connection, and then releases callLock, which the caller has taken.
 //
 // Only closing the connection interrupts a request to the broker. So if ctx ends, an unshared connection is closed. On
-// a shared connection f is left to finish in the background, followed by undo. f and undo end with the connection at
-// the latest.
+// a shared connection the call is abandoned: f finishes in the background, and then undo cleans up what f has created.
+// Neither outlives the connection.
 func (b *Broker) callAndUnlock(ctx context.Context, f func(*connHandle), undo func()) error {
 	handle, err := b.ensureConnected(ctx)
 	if err != nil {
@@ -36,8 +36,8 @@ func (b *Broker) callAndUnlock(ctx context.Context, f func(*connHandle), undo fu
 
 		f(handle)
 		select {
-		case finished <- struct{}{}:
-		case <-abandoned:
+		case finished <- struct{}{}: // the caller takes the result
+		case <-abandoned: // the caller has returned
 			undo()
 		}
 	}()
@@ -70,8 +70,8 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 		return previous, nil
 	}
 
-	// A queue that may have broken its last connection gets a private connection. The queue returns to the pool when the
-	// private connection ends for another reason.
+	// If this queue may have made the broker close the last connection, connect it apart from the pool, where it cannot
+	// harm other queues. b.slot stays unchanged, so a later reconnect can return to the pool.
 	slot := b.slot
 	if previous != nil && previous.conn.mayBeBrokenBy(b.queue) {
 		slot = newPoolSlot(b, slot.purpose)

@@ -38,7 +38,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	b.window.configured = prefetch
 	b.window.allocator.Clear() // drop the bodies that the previous session never received
 	if err := b.window.awaitMemoryForSession(ctx); err != nil {
-		b.callLock.Release()
+		b.callLock.Release() // on all other paths, callAndUnlock releases it
 		return nil, err
 	}
 
@@ -178,11 +178,11 @@ func (c *Consumer) EndCause() error {
 		select {
 		case notice := <-c.Closed:
 			return ChannelEnd(notice)
-		case _, ok := <-cancelled:
-			if ok {
+		case _, brokerCancelled := <-cancelled:
+			if brokerCancelled {
 				return errCancelled
 			}
-			cancelled = nil // the AMQP channel has ended, and Closed has the reason
+			cancelled = nil // closed without a cancel, so wait for the close notice
 		case <-timeout:
 			return errConsumerGone
 		}

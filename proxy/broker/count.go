@@ -36,7 +36,7 @@ func countReady(conn *Connection, queue string, needed Access) (ready int, err e
 // QueueDepths returns how many messages are ready in each queue. It omits queues that it could not read before ctx
 // ended.
 //
-// It declares passively, which the read permission of a consumer allows. It uses a connection of its own, because the
+// It needs only the read permission, which a consumer has anyway. It uses a connection of its own, because the
 // broker answers some refusals, such as a channel limit, by closing the connection.
 func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]int {
 	conn, err := b.Dial(ctx, "status")

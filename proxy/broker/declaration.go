@@ -39,8 +39,8 @@ func inferDeclaration(queueType string, compare func(Declaration) error) (Declar
 
 	for range maxDifferences {
 		err := compare(guess)
-		difference, ok := ParseDifference(err)
-		if !ok {
+		difference, differs := ParseDifference(err)
+		if !differs { // the guess is right, or the comparison has failed
 			return guess, err
 		}
 
@@ -65,8 +65,10 @@ func (d *Declaration) adopt(difference Difference) (learned bool) {
 		learned = d.AutoDelete != enabled
 		d.AutoDelete = enabled
 	default:
-		// Any other name is an argument. A second report about an argument reveals nothing new.
-		learned = !d.Has(difference.Name) && difference.Current != nil
+		// Any other name is an argument.
+		alreadyKnown := d.Has(difference.Name)
+		queueHasArgument := difference.Current != nil
+		learned = queueHasArgument && !alreadyKnown
 		d.Arguments[difference.Name] = difference.Current
 	}
 
@@ -122,7 +124,9 @@ func ParseDifference(err error) (Difference, bool) {
 		return Difference{}, false
 	}
 
-	name, currentText := match[1], match[2]
+	name := match[1]
+	currentText := match[2]
+
 	current, ok := parseValue(currentText)
 	return Difference{Name: name, Current: current}, ok
 }
@@ -135,7 +139,8 @@ func parseValue(text string) (value any, ok bool) {
 
 	match := typedValue.FindStringSubmatch(text)
 	if match == nil {
-		return nil, text == "none"
+		isAbsent := text == "none" // any other text is unreadable
+		return nil, isAbsent
 	}
 
 	literal := match[1]

@@ -39,8 +39,8 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 		return b.dial(ctx, purpose, nil) // nil: not pooled
 	}
 
-	// A keep-alive connection is set up like a pooled one, which survives a message that cannot be decoded. So the caller
-	// can return the message in a way that does not count towards the delivery limit.
+	// A keep-alive connection may receive an undecodable message. That would close an ordinary connection, which counts
+	// towards the message's delivery limit. A pooled connection stays open, so the caller can requeue the message.
 	pooled, err := b.dialPooled(ctx, purpose)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (b *Broker) dialHost(
 	socket, err := b.dialTCP(ctx, endpoint.Address(), timeout)
 	if err != nil {
 		if cause := contextCause(ctx); cause != nil {
-			err = cause
+			err = cause // the dial failed only because ctx ended
 		}
 		return nil, NewError(endUnreachable, err)
 	}
@@ -131,7 +131,7 @@ func (b *Broker) dialHost(
 			err = secured.Alert() // the library may report only that the connection is closed
 		}
 
-		_ = socket.Close() // first, so that no layer above the socket waits
+		_ = socket.Close() // first, or closing the transport could block on a last write
 		_ = transport.Close()
 		return nil, interruptionOr(ctx, loginError(err, login, endpoint.TLS))
 	}

@@ -78,7 +78,8 @@ func ChannelEnd(notice *AMQPError) error {
 // Explain turns an AMQPError into an Error. It returns any other error unchanged.
 func Explain(err error) error { return ExplainOn("", err) }
 
-// ExplainOn is Explain for an operation that needs a permission: RabbitMQ up to 3.11 does not say which one is missing.
+// ExplainOn turns an AMQPError into an Error with a reason and a hint. If the broker refused access, the hint
+// recommends the needed permission, because RabbitMQ up to 3.11 does not say which permission is missing.
 func ExplainOn(needed Access, err error) error {
 	_, alreadyExplained := errors.AsType[*Error](err)
 	reply, isAMQP := errors.AsType[*AMQPError](err)
@@ -110,6 +111,7 @@ func HasCode(err error, code int) bool {
 // (rabbit_access_control, rabbit_amqqueue, rabbit_channel, rabbit_queue_type and rabbit_reader in
 // https://github.com/rabbitmq/rabbitmq-server/tree/main/deps/rabbit/src).
 func replyReason(reply *AMQPError) EndReason {
+	// says reports whether the reply contains all of the phrases.
 	says := func(phrases ...string) bool { return containsAll(reply.Reason, phrases) }
 
 	switch {

@@ -20,7 +20,8 @@ func (o *hostOrder) order(endpoints []config.Endpoint) []config.Endpoint {
 
 	for _, i := range rand.Perm(len(endpoints)) {
 		endpoint := endpoints[i]
-		if failed, ok := o.failed.Load(endpoint.Address()); ok && failed.(bool) {
+		failed, wasDialled := o.failed.Load(endpoint.Address())
+		if wasDialled && failed.(bool) {
 			failing = append(failing, endpoint)
 		} else {
 			healthy = append(healthy, endpoint)

@@ -80,8 +80,9 @@ func (w *prefetchWindow) tryReserve() bool {
 	return w.allocator.Reserve(size)
 }
 
-// awaitMemory polls until memory is reserved for the skipped messages, and then ends the wait. With mayGoOn it returns
-// after memoryWaitTimeout at the latest: the wait then stays active, and is marked with goesOn.
+// awaitMemory polls until memory is reserved for the skipped messages, and then ends the wait. If mayGoOn is set, it
+// also returns after memoryWaitTimeout without the memory. It then sets goesOn, which means that the queue goes on with
+// other messages while the skipped messages keep waiting.
 func (w *prefetchWindow) awaitMemory(ctx context.Context, mayGoOn bool) error {
 	if !w.wait.isActive() {
 		return nil
@@ -115,8 +116,8 @@ func (w *prefetchWindow) endWait() {
 	w.wait = memoryWait{}
 }
 
-// awaitMemoryForSession waits, before a session starts, for the memory that the previous session lacked, or gave up
-// with Shed.
+// awaitMemoryForSession waits, before a session starts, until there is memory for the messages of the previous session.
+// That session either skipped their bodies, or freed ("shed") them for another queue.
 func (w *prefetchWindow) awaitMemoryForSession(ctx context.Context) error {
 	shedSize := w.allocator.UsageAtShed.Swap(0)
 	if shedSize > 0 {
@@ -125,7 +126,8 @@ func (w *prefetchWindow) awaitMemoryForSession(ctx context.Context) error {
 
 	// A session that starts without the memory skips the same messages again. Allow such a start only if their delivery
 	// count stays below ReturnsLimit.
-	mayGoOn := w.wait.unordered && w.wait.maxDeliveryCount+1 < ReturnsLimit
+	survivesAnotherReturn := w.wait.maxDeliveryCount+1 < ReturnsLimit
+	mayGoOn := w.wait.unordered && survivesAnotherReturn
 	w.wait.goesOn = false
 	if err := w.awaitMemory(ctx, mayGoOn); err != nil {
 		return err

@@ -86,14 +86,18 @@ func (s *poolSlot) join(ctx context.Context, allocator *bodies.Allocator) (*conn
 		if !closed && !conn.isFull() {
 			return conn.addQueue(allocator), nil
 		}
-		if closed && !s.brokenBefore { // remember a break by a queue: after a second one, all queues are blamed
+
+		// Remember whether an error of some queue closed the connection. pooledConn.mayBeBrokenBy needs that next time.
+		if closed && !s.brokenBefore {
 			s.brokenBefore = causedByQueue(conn.closeNotice())
 		}
 	}
 
 	// Share the error of a dial that failed while this caller waited for the lock. Otherwise each caller would wait for
 	// the timeouts of all callers before it.
-	if dialErr := s.lastDialErr.Load(); dialErr != errBeforeWait {
+	dialErr := s.lastDialErr.Load()
+	failedDuringWait := dialErr != errBeforeWait
+	if failedDuringWait {
 		return nil, *dialErr
 	}
 

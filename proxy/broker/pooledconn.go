@@ -67,8 +67,9 @@ func (c *pooledConn) addQueue(allocator *bodies.Allocator) *connHandle {
 // mayBeBrokenBy reports whether the queue may have caused the end of this connection. Call it only after the connection
 // has closed.
 //
-// If the broker names another queue, this queue is not blamed, but only at the first break. Otherwise many failing
-// queues would, one after another, use up the delivery limit of a healthy queue's messages.
+// A blamed queue gets a connection of its own. The first time that a shared connection breaks, only the queue that the
+// broker names is blamed. From the second time on, all its queues are blamed and thus separated, because each break
+// counts towards the delivery limit of the healthy queues' messages too.
 func (c *pooledConn) mayBeBrokenBy(queue string) bool {
 	notice := c.closeNotice()
 	if !causedByQueue(notice) {

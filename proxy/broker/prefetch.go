@@ -68,10 +68,11 @@ func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
 		window.start = startFinished
 	}
 
+	// Count down the requeued messages that have yet to arrive again.
 	if d.Redelivered {
 		window.requeued = max(0, window.requeued-1)
 	} else {
-		window.requeued = 0 // requeued messages come before new ones
+		window.requeued = 0 // the broker delivers requeued messages first, so none is left
 	}
 
 	switch {
@@ -112,7 +113,9 @@ func (w *prefetchWindow) prefetch() int {
 	switch {
 	case w.start == startSingly:
 		return 1
-	case w.wait.goesOn || w.lowered == 0: // a lowered prefetch applies only after the wait for memory
+	case w.lowered == 0: // not lowered
+		return w.configured
+	case w.wait.goesOn: // the large messages still wait for memory, and the others need no lower prefetch
 		return w.configured
 	default:
 		return min(w.lowered, w.configured)
@@ -140,13 +143,14 @@ func (w *prefetchWindow) noteSkipped(d *Delivery, size int64) {
 	w.streak = 0
 }
 
-// noteAttached counts a body that fitted into memory. It raises a lowered prefetch after a streak of smaller bodies
-// that is so long that no requeued large message can still follow.
+// noteAttached counts a body that fitted into memory. After a streak of smaller bodies, it raises a lowered prefetch.
+// The streak must be longer than the configured prefetch, so that no requeued large message can still follow.
 func (w *prefetchWindow) noteAttached(size int64) {
 	if w.lowered == 0 || w.wait.isActive() { // nothing to raise, or memory is still short
 		return
 	}
 
+	// streakPrefetch is the prefetch that the largest body of the streak allows.
 	fitting := w.prefetchThatFits(size)
 	if w.streak == 0 || fitting < w.streakPrefetch {
 		w.streakPrefetch = fitting

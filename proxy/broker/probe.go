@@ -46,7 +46,8 @@ func QueueType(conn *Connection, queue string) (string, error) {
 
 	// Second probe: only a stream accepts an offset, and the refusal of any other queue names its type. It is sent only
 	// after a refusal in RabbitMQ's wording, because a broker that merely calls itself RabbitMQ may ignore the offset.
-	if refusesArgument(err, "x-priority") && !queueTypePattern.MatchString(err.Error()) {
+	refusedWithoutType := refusesArgument(err, "x-priority") && !queueTypePattern.MatchString(err.Error())
+	if refusedWithoutType {
 		err = tryConsumer(conn, queue, Table{StreamOffset: "next"})
 		if err == nil {
 			return TypeStream, nil
@@ -114,7 +115,7 @@ func WouldDeclare(conn *Connection, queue string, arguments Table) error {
 	}
 
 	err := compareDeclaration(conn, queue, Declaration{Durable: true, Arguments: arguments})
-	if refusesArgument(err, guardArgument) {
+	if refusesArgument(err, guardArgument) { // the broker checks this invalid argument only when it would create a queue
 		return ErrNotDeclared
 	}
 	return ExplainOn(AccessToDeclare(arguments), err)

@@ -127,7 +127,8 @@ func (s *Source) endBatch() error {
 	deferredAcks := s.batch.deferredAcks
 	s.batch = nil
 
-	// The queue has applied all earlier acks: the channel passed them on when the consumer started, ahead of the cancel.
+	// No earlier ack is pending any more. The channel passed them all to the queue when the consumer started, and the
+	// queue has since answered the cancel, which came after them.
 	s.acks = unappliedAcks{}
 
 	for _, tag := range deferredAcks {

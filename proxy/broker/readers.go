@@ -30,8 +30,10 @@ func (s *Source) Announce(ctx context.Context, timeout time.Duration) (ready int
 		}
 
 		readers, leave := s.joinReaders()
-		// A quorum queue counts its readers as consumers. For a classic queue, readers includes this Source.
-		others = state.Consumers > 0 || readers > 1
+		hasConsumers := state.Consumers > 0 // a quorum queue counts its readers as consumers
+		hasOtherReaders := readers > 1      // of a classic queue; one reader is this Source
+		others = hasConsumers || hasOtherReaders
+
 		mayWait := time.Now().Before(deadline) && ctx.Err() == nil
 		if !others || !mayWait {
 			return state.Messages, others, nil

@@ -27,10 +27,11 @@ func parseRefusal(text string, needed Access) *Refusal {
 	if match := refusedResource.FindStringSubmatch(text); match != nil {
 		named := Access(match[1])
 		resourceType := match[2]
+		resourceName := match[3]
 
 		return &Refusal{
 			needed: missingAccess(named, needed, resourceType),
-			Names:  []string{match[3]},
+			Names:  []string{resourceName},
 			vhost:  match[4],
 			User:   match[5],
 		}

@@ -126,7 +126,8 @@ func (s *Source) Close(ctx context.Context, unacked int) error {
 	// Since RabbitMQ 4.3 a nack does not count towards a quorum queue's delivery limit. In earlier versions a nack counts
 	// like closing the channel and changes the order. A classic queue puts messages back in place either way.
 	if VersionNumber(ServerVersion(s.Conn)) >= version4_3 {
-		err := s.ch.Nack(0, allUpToTag, returnToQueue) // tag 0 stands for all deliveries
+		const allDeliveries = 0 // as a delivery tag
+		err := s.ch.Nack(allDeliveries, allUpToTag, returnToQueue)
 		if err == nil {
 			awaitRequeue(ctx) // before closing, because the channel may hold nacks back
 			return s.closeChannel()

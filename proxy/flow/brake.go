@@ -280,7 +280,7 @@ func (t *throttle) recordFailure(f Failure) (brakeEngaged bool) {
 		return brakeEngaged
 	}
 
-	if blamesMessages {
+	if blamesMessages { // the service is probably fine, so a short wait is enough
 		t.streak.evidence.shortPauses++
 		t.brake.until = now.Add(shortPause)
 	} else {

@@ -52,7 +52,7 @@ func (f Failure) String() string { return f.description().String() }
 // description converts f to the type that the status shows to operators.
 func (f Failure) description() failure.Failure {
 	switch {
-	case f.Reason != 0:
+	case f.Reason != 0: // only a message that failed without a request has a Reason
 		return failure.Failure{Kind: failure.Unsent, Reason: f.Reason}
 	case f.OfJob:
 		return failure.Failure{Kind: failure.Job, Outcome: f.Outcome, Status: f.Status}

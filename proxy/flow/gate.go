@@ -61,6 +61,7 @@ func NewGate(d *Dependency, probe func(context.Context) error) *Gate {
 		opened:     make(chan struct{}),
 	}
 
+	// This context is only a signal: it is done while the gate is closed.
 	g.closed, g.markClosed = context.WithCancel(context.Background())
 	g.markClosed()
 	return g
@@ -92,7 +93,8 @@ func (g *Gate) Run(ctx context.Context) {
 		}
 
 		delay := delays.Next()
-		if isDownBehindProxy(probeErr) && time.Since(began) > maxProbeDelay {
+		slowProbeBehindProxy := isDownBehindProxy(probeErr) && time.Since(began) > maxProbeDelay
+		if slowProbeBehindProxy {
 			// Work must resume within five seconds of the service's return. Behind HAProxy, a failing probe alone takes
 			// three seconds, so the delay has to be shorter.
 			delay /= 2
@@ -161,7 +163,7 @@ func (g *Gate) Close(err error) {
 	}
 
 	g.wasStable.Store(time.Since(g.openedAt) > stableAfter)
-	g.opened = make(chan struct{})
+	g.opened = make(chan struct{}) // the signal for the end of this outage
 	g.isOpen.Store(false)
 	g.markClosed()
 }
@@ -267,7 +269,7 @@ func (g *Gate) WaitRestart(ctx context.Context) error {
 	for g.Wait(ctx) == nil && !g.Dependency.Status().Up {
 		_ = backoff.Sleep(ctx, restartProbeInterval)
 	}
-	return g.Wait(ctx)
+	return g.Wait(ctx) // fails if the loops stopped because ctx ended
 }
 
 // signals returns the channels on which to wait for the gate to be closed or open.

@@ -78,7 +78,7 @@ func (g *goodShapes) reserveSample(now time.Time) bool {
 		return false
 	}
 
-	// Idle time saves up at most sampleBurst samples.
+	// While nextSample lags behind the clock, samples may follow at once. Limit such a burst to sampleBurst samples.
 	earliest := now.Add(-sampleBurst * sampleInterval)
 	if g.nextSample.Before(earliest) {
 		g.nextSample = earliest
@@ -115,7 +115,7 @@ type evidence struct {
 
 // add records a failure, and reports whether it points to bad messages, so that the brake's next pause may be short.
 func (e *evidence) add(f Failure) (blamesMessages bool) {
-	if !f.unfamiliar {
+	if !f.unfamiliar { // nothing sets the message apart from those that succeeded, so suspect the service
 		e.serviceFailures++
 		return false
 	}

@@ -220,7 +220,7 @@ func (t *throttle) limitLocked() (limit int, risesIn time.Duration) {
 	// Until a success shows that the settings work, only a few messages are put at risk.
 	brakeIsEnabled := t.brakeAfter > 0
 	if !t.hasSucceeded && brakeIsEnabled {
-		unprovenLimit := max(unprovenSlots-t.streak.length, 1)
+		unprovenLimit := max(unprovenSlots-t.streak.length, 1) // each failure takes a slot away, but not the last
 		if limit >= unprovenLimit {
 			return unprovenLimit, 0
 		}

@@ -50,8 +50,9 @@ func (c *keepaliveConsumer) stop() {
 	c.running.Wait()
 }
 
-// run consumes until ctx ends, and starts again after each failure. It warns only if the first try fails to start a
-// consumer, that is, before firstTry has ended.
+// run consumes until ctx ends, and starts again after each failure. It warns only if the first try fails.
+//
+// firstTry is only a signal: endFirstTry ends it as soon as the first consumer has started or has failed to start.
 func (c *keepaliveConsumer) run(ctx, firstTry context.Context, endFirstTry func()) {
 	delays := backoff.Backoff{First: 100 * time.Millisecond, Last: 5 * time.Second}
 
@@ -59,7 +60,8 @@ func (c *keepaliveConsumer) run(ctx, firstTry context.Context, endFirstTry func(
 		began := time.Now()
 		err := c.connectAndConsume(ctx, endFirstTry)
 
-		if firstTry.Err() == nil {
+		firstTryFailed := firstTry.Err() == nil
+		if firstTryFailed {
 			c.warn(Risk{
 				What:   "the second consumer that keeps an auto-delete queue alive could not start",
 				Remedy: err.Error(),
@@ -109,14 +111,14 @@ func (c *keepaliveConsumer) consume(ctx context.Context, conn *broker.Connection
 
 		previous := ch
 		ch, deliveries, err = subscribe(conn, c.queue, prefetch, broker.Table{})
-		_ = previous.Close() // the next consumer notices a lost connection
+		_ = previous.Close() // requeues the held message; the next consumer notices a lost connection
 	}
 	return err
 }
 
 // holdOne waits for a message, and then until it is time to return the message.
 func (c *keepaliveConsumer) holdOne(ctx context.Context, deliveries <-chan broker.Delivery) error {
-	var returnDue <-chan time.Time
+	var returnDue <-chan time.Time // nil until a message has arrived
 
 	for {
 		select {

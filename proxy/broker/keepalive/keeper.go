@@ -99,7 +99,8 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (*brok
 		return nil, err
 	}
 
-	// Broker.Consume may have just declared the queue. An error here is a lost connection, which the session notices.
+	// Protect again, because Broker.Consume may have just declared the queue. An error here is a lost connection, which
+	// the session notices by itself.
 	_ = k.protect(ctx, forSession)
 	if k.factsFresh.Load() && !k.needsKeepalive() {
 		k.stopKeepalive()
@@ -110,7 +111,7 @@ func (k *Keeper) Consume(ctx context.Context, queue string, prefetch int) (*brok
 
 // Start keeps the queues alive until stop is called. Call stop only after the last session.
 func (k *Keeper) Start(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // only stop ends the work, not the end of ctx
 	var running sync.WaitGroup
 
 	refresher := newRefresher(k)
@@ -200,7 +201,7 @@ func (k *Keeper) protect(ctx context.Context, why occasion) error {
 		return nil // the queue is missing or inaccessible
 	}
 
-	if state.consumers == 0 { // a keepalive consumer, if there is one, has lost its queue
+	if state.consumers == 0 { // a keepalive consumer that the broker does not count is dead
 		k.stopKeepalive()
 	}
 
@@ -210,8 +211,8 @@ func (k *Keeper) protect(ctx context.Context, why occasion) error {
 		k.opts.Guard.Learn(state.facts.declared(k.opts.Queue.Name), state.facts.Version)
 	}
 
-	// An auto-delete queue that never had a consumer is safer without a keepalive consumer, whose end would delete the
-	// queue.
+	// The broker deletes an auto-delete queue only after it has had a consumer. So the keepalive consumer must not be
+	// the first consumer of an unused queue.
 	inUse := why == forSession || state.consumers > 0
 	if k.factsFresh.Load() && k.needsKeepalive() && inUse {
 		k.startKeepalive(ctx)

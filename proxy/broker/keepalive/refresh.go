@@ -66,8 +66,9 @@ func (r *refresher) refreshIfDue(ctx context.Context) {
 		}
 	}
 
-	// A shorter expiry that has only now become known may have been running for long, so a refresh is due at once.
-	due := interval < r.interval || time.Since(r.lastRefresh) >= interval
+	// Refresh at once if the expiry has turned out shorter than assumed, because most of it may be over already.
+	expiryShortened := interval < r.interval
+	due := expiryShortened || time.Since(r.lastRefresh) >= interval
 	r.interval = interval
 
 	if due && anyCanExpire {
@@ -107,14 +108,15 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 	prefetch := 1
 
 	if queue == source.Name && source.Ordering.Enabled() {
-		// Keep the order. Take a whole prefetch, because fewer messages would return behind those that were returned
-		// before. Hold off new sessions, which would overtake the messages.
+		// A quorum queue redelivers messages in the order of their return, and a session may have returned a whole
+		// prefetch. Taking and returning only the first of those messages would put it behind the others.
 		prefetch = source.Prefetch
 
+		// Keep a new session from starting meanwhile, because it would overtake the messages that are held here.
 		select {
 		case r.keeper.startLock <- struct{}{}:
 			defer r.keeper.startLock.Release()
-		case <-time.After(deliveryTimeout): // Consume holds the lock while it waits for memory
+		case <-time.After(deliveryTimeout): // go on without the lock: Consume may hold it through a long wait for memory
 		case <-ctx.Done():
 		}
 	}
@@ -135,7 +137,8 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 		return
 	}
 
-	consumeBriefly(conn, queue, method, min(ready, prefetch), prefetch)
+	expectedDeliveries := min(ready, prefetch)
+	consumeBriefly(conn, queue, method, expectedDeliveries, prefetch)
 }
 
 // count counts a queue's ready messages and consumers. It tells the Keeper if a wait or dead-letter queue that had
@@ -160,7 +163,7 @@ func (r *refresher) count(conn *broker.Connection, queue string) (ready, consume
 // each time, because a brief consumer would delete a queue that has been declared again as auto-delete.
 func (r *refresher) probeQuorum(conn *broker.Connection, queue string) bool {
 	known, ok := r.facts[queue]
-	if !ok { // a wait queue, which only rabbitonce declares
+	if !ok { // a wait queue, which rabbitonce always declares as a quorum queue
 		return true
 	}
 
@@ -199,7 +202,7 @@ func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh
 	}
 
 	if lastTag > 0 {
-		// This is a single command, which the channel passes to the queue before it closes.
+		// Use one nack for all: a closing channel may drop some of many commands, but passes a single command on.
 		_ = ch.Nack(lastTag, allUpToTag, returnToQueue)
 	}
 }

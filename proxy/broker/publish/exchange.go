@@ -14,7 +14,8 @@ var ErrNoBinding = errors.New("the broker returned the message, because no bindi
 // PublishToExchange sends m to an existing exchange. Nil means that at least one queue has the message. After
 // ErrNacked, at least one queue has refused the message, and the other queues have it.
 func (p *Publisher) PublishToExchange(ctx context.Context, exchange, key string, m broker.Publishing) error {
-	err := p.publish(ctx, "exchange "+exchange, func(c *connection, giveUp <-chan struct{}) error {
+	slotsName := "exchange " + exchange // an exchange has its own limit of messages in flight, like a queue
+	err := p.publish(ctx, slotsName, func(c *connection, giveUp <-chan struct{}) error {
 		return c.send(exchange, key, m, giveUp)
 	})
 

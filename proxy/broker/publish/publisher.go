@@ -154,7 +154,7 @@ func (p *Publisher) Prepare(ctx context.Context, to broker.Destination) {
 		if err != nil {
 			return
 		}
-		_, _ = conn.ensureQueue(to)
+		_, _ = conn.ensureQueue(to) // a later Publish tries again, and reports the error
 	})
 }
 
@@ -220,7 +220,8 @@ func (p *Publisher) connect(ctx context.Context) (*connection, error) {
 		return latest, nil
 	}
 
-	if latest != nil { // a late notice of the old connection must not clear an alarm of the new one
+	// Wait until the old connection's notices are handled, or a late notice could clear an alarm of the new connection.
+	if latest != nil {
 		if err := wait.For(ctx, latest.ended); err != nil {
 			return nil, err
 		}

@@ -157,9 +157,9 @@ func (s *sender) commit() error {
 	s.budget.deferred = nil
 	s.budget.due = nil
 
-	// Group by action, because the broker merges adjacent commands with the same action. Descending order puts the acks
-	// last: an ack with `multiple` would cover a delivery whose nack has not been sent.
-	slices.SortStableFunc(commands, func(a, b command) int { return cmp.Compare(b.action, a.action) })
+	// Group by action, because the broker merges adjacent commands with the same action. The acks must go last: an ack
+	// with `multiple` would cover a delivery whose nack has not been sent.
+	slices.SortStableFunc(commands, byActionAcksLast)
 
 	err := s.consumer.Transact(func() error {
 		for _, cmd := range commands {
@@ -180,6 +180,9 @@ func (s *sender) commit() error {
 	}
 	return nil
 }
+
+// byActionAcksLast sorts commands by descending action. Ack has the lowest value.
+func byActionAcksLast(a, b command) int { return cmp.Compare(b.action, a.action) }
 
 // commitBeforeAbort commits at once and allows further early commits, because a shutdown may close the connection
 // before the session ends.
@@ -205,7 +208,8 @@ func (s *sender) finish(toRequeue []uint64) error {
 
 	// If no cancel began this drain, the broker may still hold acks back, and would drop them with the channel. Give the
 	// broker time to apply them. The records in the store cover an ack that is dropped anyway.
-	if s.budget == nil {
+	consumerWasCancelled := s.budget != nil
+	if !consumerWasCancelled {
 		time.Sleep(s.burst.closeDelay(time.Now()))
 	}
 

@@ -95,6 +95,7 @@ func (s *Session) Run(drainCtx context.Context, start func(context.Context, *bro
 }
 
 // loop handles one event after another until the session has drained. If the session is lost, it returns the cause.
+// The end of drainCtx begins the drain. handlerCtx is for the handlers, and also ends when the session is lost.
 func (s *Session) loop(drainCtx, handlerCtx context.Context, start startFunc) error {
 	// These two signals are set to nil after they have fired.
 	drain := drainCtx.Done()
@@ -208,14 +209,16 @@ func (s *Session) receive(ctx context.Context, d *broker.Delivery, start startFu
 	}
 
 	// AttachBody may have changed the wanted prefetch, which takes a new consumer.
-	if current, wanted := s.Consumer.Prefetch(); current != wanted {
+	current, wanted := s.Consumer.Prefetch()
+	if current != wanted {
 		if err := s.beginRenewal(); err != nil {
 			return err
 		}
 	}
 
-	// While the consumer starts with one message at a time, the next message may come after trialTime. A message at
-	// ArrivalLimit gets no such timer, because it leaves for a wait queue first.
+	// After a restart the prefetch may be 1, in case a message crashes the process. If the process survives this
+	// message for trialTime, a new consumer fetches the next. A message at ArrivalLimit needs no such timer, because it
+	// is not processed but moved to a wait queue.
 	s.renewal.trialEnd = nil
 	if s.Consumer.StartsSingly() && broker.DeliveryCount(d) < broker.ArrivalLimit {
 		s.renewal.trialEnd = time.After(trialTime)
@@ -232,7 +235,8 @@ func (s *Session) dispatch(ctx context.Context, d *broker.Delivery, start startF
 	s.inFlight++
 
 	// A delivery at the limit of returns gets a handler even during a drain, because it must go through a wait queue.
-	if ctx.Err() == nil || broker.DeliveryCount(d) >= s.returnsLimit() {
+	draining := ctx.Err() != nil
+	if !draining || broker.DeliveryCount(d) >= s.returnsLimit() {
 		start(ctx, d)
 		return nil
 	}

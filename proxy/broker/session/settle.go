@@ -127,9 +127,10 @@ func (s *Session) settleOne(settlement Settlement) error {
 		s.inFlight--
 		s.Handled = true
 
-		// A Reject is never batched, because RejectNow always sets Sent. A pinned delivery (one that was kept for long)
-		// must be settled singly.
-		canBatch := settlement.Sent == nil && !s.sender.batcher.isPinned(tag)
+		// A settlement is sent singly if its handler waits for it, which includes every Reject, or if the delivery is
+		// pinned (kept for long).
+		handlerWaits := settlement.Sent != nil
+		canBatch := !handlerWaits && !s.sender.batcher.isPinned(tag)
 		if canBatch {
 			s.sender.batcher.finish(tag)
 			return nil

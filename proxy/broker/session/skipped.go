@@ -32,8 +32,10 @@ func (s *Session) keepSkipped(d *broker.Delivery, fit broker.Fit) error {
 	if s.Ordered {
 		return nil // endOrderedAfterSkip will end the session
 	}
-	if s.Consumer.GoesOn() {
-		return nil // pollMemory is already waiting for free memory
+
+	alreadyWaitsForMemory := s.Consumer.GoesOn()
+	if alreadyWaitsForMemory {
+		return nil // pollMemory will replace the consumer
 	}
 
 	s.Consumer.LowerPrefetch(d)

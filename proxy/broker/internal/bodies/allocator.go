@@ -67,9 +67,11 @@ func (a *Allocator) Allocate(bodyLength, messageSize int64) []byte {
 		return nil
 	}
 
+	// The queue may have reserved memory for messages that it skipped. They are requeued only once the reservation is
+	// in use, so until then no other message may draw on it.
 	own := memory.reservationLocked(a)
 	if own != nil && own.state != inUse {
-		own = nil // the reservation is for a message that has yet to be requeued
+		own = nil
 	}
 
 	isReserved := own != nil && messageSize <= own.size
@@ -91,7 +93,8 @@ func (a *Allocator) Allocate(bodyLength, messageSize int64) []byte {
 	return memory.addLocked(a, bodyLength, messageSize)
 }
 
-// AppendToken keeps body until Redeem, and appends its token to dst. body is nil if it did not fit into memory.
+// AppendToken stores a large body, and appends to dst a short token that Redeem later exchanges for that body. body is
+// nil if it did not fit into memory.
 func (a *Allocator) AppendToken(dst, body []byte, messageSize int64) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()

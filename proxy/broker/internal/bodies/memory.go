@@ -39,6 +39,7 @@ func Divide(limit int64, prefetch int) Limits {
 	forSmallMessages := limit / 8
 	forLargeMessages := limit / 2
 
+	// A message is large if a whole prefetch of that size would exceed the memory for small messages.
 	largeSize := forSmallMessages / int64(max(prefetch, 1))
 	largeSize = max(largeSize, minLargeSize)
 	largeSize = min(largeSize, maxLargeSize)
@@ -128,12 +129,12 @@ func (m *Memory) fitsLocked(owner *Allocator, size int64, lastSerial uint64) boo
 	limit := m.limits.Max
 
 	for _, allocated := range m.allocations {
-		if allocated.serial > lastSerial {
+		if allocated.serial > lastSerial { // the list is sorted by serial number
 			break
 		}
 
 		total += allocated.size
-		if allocated.owner == owner {
+		if allocated.owner == owner { // the owner holds memory already, so the lower limit applies
 			limit = m.limits.Shared
 		}
 	}

@@ -59,7 +59,8 @@ func (m *Memory) IsWanted(body []byte, minWait time.Duration) bool {
 
 	usage := m.usageByOwnerLocked()
 	held := usage[m.allocations[i].owner]
-	return held*int64(len(usage)) >= m.used // held >= average, without rounding
+	queues := int64(len(usage))
+	return held*queues >= m.used // the same as held >= m.used/queues, but without rounding
 }
 
 // Reserve adds the queue to the wait list, unless it waits already, and reports whether size bytes are now reserved for
@@ -70,7 +71,8 @@ func (a *Allocator) Reserve(size int64) bool {
 	defer memory.mu.Unlock()
 
 	own := memory.reservationLocked(a)
-	if own == nil || own.state == inUse { // start again at the end of the list
+	isOnWaitList := own != nil && own.state != inUse
+	if !isOnWaitList { // drop what is left of an earlier reservation, and join the end of the list
 		memory.removeReservationLocked(own)
 		own = &reservation{owner: a, since: time.Now(), lastSerial: memory.lastSerial}
 		memory.reservations = append(memory.reservations, own)
@@ -117,9 +119,9 @@ func (a *Allocator) CancelReservation() {
 // reservedForOthersLocked returns how many bytes a queue must leave free for other queues. own is the queue's
 // reservation, or nil.
 //
-// A granted reservation always counts. A request counts only if it is ahead of own, and fits beside the bodies that
-// are older than the request. Until the request fits, holding up other queues gains nothing, and those bodies may stay
-// for long.
+// A granted reservation always counts. A reservation that is only requested counts if it is ahead of own in the wait
+// list, and only bodies newer than itself are in its way. While older bodies block the request, which may take long,
+// keeping memory free for it would not help.
 func (m *Memory) reservedForOthersLocked(own *reservation) int64 {
 	var reserved int64
 	isAhead := true

@@ -64,7 +64,7 @@ func (c *BatchConn) Write(p []byte) (int, error) {
 
 	select {
 	case c.written <- struct{}{}:
-	default:
+	default: // the flusher has a wake-up pending already
 	}
 
 	if len(p) > c.buffer.Available() { // the buffer will flush itself, which begins a new batch
@@ -109,10 +109,10 @@ func (c *BatchConn) flush() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	_ = c.buffer.Flush() // the buffer keeps the error, and a broken socket fails Read too
+	_ = c.buffer.Flush() // the next Write returns the error, and a broken socket fails Read too
 
 	select {
-	case <-c.written: // a pending token stands for a write that was just flushed
+	case <-c.written: // discard a pending wake-up, because its write has just been flushed
 	default:
 	}
 

@@ -55,7 +55,7 @@ func translateProperties(payload []byte) (decodedSize int64, decodable bool) {
 	offset, ok := findHeaderTable(payload)
 	hasTable := offset != 0
 	if !hasTable || !ok {
-		return 0, ok
+		return 0, ok // a header without a table is decodable, a malformed header is not
 	}
 
 	table, _, ok := cutLongString(payload[offset:])
@@ -76,8 +76,9 @@ func findHeaderTable(payload []byte) (offset int, ok bool) {
 	}
 
 	flags := binary.BigEndian.Uint16(payload[flagsOffset:])
-	// With a further word of flags, the properties would not begin at propertiesOffset.
-	if flags&flagHeaders == 0 || flags&flagMoreFlags != 0 {
+	hasTable := flags&flagHeaders != 0
+	hasMoreFlags := flags&flagMoreFlags != 0 // the properties would then not begin at propertiesOffset
+	if !hasTable || hasMoreFlags {
 		return 0, true
 	}
 
@@ -121,7 +122,8 @@ func translateFields(fields []byte, containerType byte, depth int, decodedSize *
 		fields = rest
 	}
 
-	return len(fields) == 0 // what is left exceeds MaxElements
+	withinMaxElements := len(fields) == 0
+	return withinMaxElements
 }
 
 // translateValue changes type L to type l in the first value of data, including nested values. It returns what follows
@@ -148,6 +150,7 @@ func translateValue(data []byte, depth int, decodedSize *int64) (rest []byte, ok
 		return rest, translateFields(fields, fieldType, depth+1, decodedSize)
 	}
 
+	// All remaining types have a fixed size, which includes the type's own byte.
 	size := int(fixedSizes[fieldType])
 	if size == 0 || len(data) < size { // an unknown type, or a truncated value
 		return nil, false

@@ -141,7 +141,7 @@ func (c *FrameConn) editContentHeader(channel uint16, payloadSize int) error {
 
 	payload := c.peekPayload(payloadSize)
 	headersSize, decodable := translateProperties(payload)
-	// Only a pooled connection gets a substitute, because its end would hit other queues too.
+	// The library closes the connection at an undecodable header. Prevent that where other queues may share it.
 	if !decodable && c.pooled != nil {
 		return c.substituteHeader(channel, frameSize)
 	}

@@ -38,11 +38,12 @@ func (c *FrameConn) divertBody(channel uint16, header []byte, headersSize int64)
 	}
 	delete(c.partial, channel) // a new message replaces an unfinished one
 
-	// The headers count towards the size, but never push a message over the maximum.
 	length := int64(binary.BigEndian.Uint64(header[bodySizeOffset:]))
+	overflowed := length < 0 // the announced length does not fit into an int64
+
+	// The headers count towards the size, but never push a message over the maximum.
 	withHeaders := min(length+headersSize, allocator.Limits.Max)
-	messageSize := max(length, withHeaders)
-	overflowed := length < 0
+	messageSize := max(length, withHeaders) // the body alone may exceed the maximum
 	if overflowed || messageSize < allocator.Limits.LargeSize {
 		return false
 	}
@@ -51,8 +52,8 @@ func (c *FrameConn) divertBody(channel uint16, header []byte, headersSize int64)
 	body.bytes = allocator.Allocate(length, messageSize)
 	c.partial[channel] = body
 
-	header = body.rewriteHeader(header)
-	c.insertHeader(channel, header)
+	replacement := body.rewriteHeader(header)
+	c.insertHeader(channel, replacement)
 
 	if length == 0 { // no body frame follows
 		c.finishBody(channel)

@@ -66,7 +66,8 @@ type Loop struct {
 	Blockers []Blocker
 }
 
-// Run consumes queue until drainCtx ends and the last session has settled its deliveries.
+// Run consumes queue until drainCtx ends and the last session has settled its deliveries. The end of abortCtx cuts
+// off the requests that are still in flight.
 func (l *Loop) Run(abortCtx, drainCtx context.Context, queue Queue) {
 	delays := backoff.Backoff{First: firstReconnectDelay, Last: maxReconnectDelay}
 	for drainCtx.Err() == nil {
@@ -80,6 +81,7 @@ func (l *Loop) Run(abortCtx, drainCtx context.Context, queue Queue) {
 }
 
 // runUntilPaused runs one session after another, with a delay between them, until the queue is paused or drainCtx ends.
+// The end of drainCtx stops new work; the later end of abortCtx cuts off the requests in flight.
 func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, queue Queue, delays *backoff.Backoff) {
 	untilPause, cancel := l.Pause.During(drainCtx)
 	defer cancel()
@@ -112,11 +114,12 @@ func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, queue Queue, d
 			delays.Reset()
 		}
 		delay := queue.Ended(err, handled, delays)
-		_ = backoff.Sleep(untilPause, delay)
+		_ = backoff.Sleep(untilPause, delay) // if this is interrupted, waitReady fails next
 	}
 }
 
 // runSession passes the deliveries of a session to queue until the session ends. It returns the cause, never nil.
+// The end of drainCtx stops new work; the later end of abortCtx cuts off the requests in flight.
 func runSession(abortCtx, drainCtx context.Context, queue Queue, s *session.Session) error {
 	s.HurryOn(abortCtx.Done())
 

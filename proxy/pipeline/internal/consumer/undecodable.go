@@ -41,7 +41,7 @@ func (u *undecodable) sessionEnded(err error, handled bool) time.Duration {
 		return 0
 	}
 
-	if !u.isolating {
+	if !u.isolating { // the first time: go on at once, with one message at a time, to single the message out
 		u.isolating = true
 		return 0
 	}

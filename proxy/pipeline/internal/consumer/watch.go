@@ -69,13 +69,16 @@ func (q *Source) consumerSeemsLost(ctx context.Context, s *Session, deliveries u
 	if !hasUndelivered {
 		return false
 	}
-	return consumers < q.Keeper.OwnConsumers() || expectsDelivery
+
+	ownConsumerMissing := consumers < q.Keeper.OwnConsumers()
+	return ownConsumerMissing || expectsDelivery
 }
 
 // WatchWhileIdle checks regularly, until stop is called, whether the queue has been deleted or is back. It checks only
 // while the queue is idle, when no session would notice.
 func (q *Source) WatchWhileIdle(ctx context.Context) (stop func()) {
-	// Cancelling a check can close the connection, so the checks outlive ctx. stop follows the last session.
+	// Cancelling a check can close the connection, which a session may still need. So the end of ctx does not cancel
+	// the checks. Only stop does, which the caller calls after the last session.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
 	var running sync.WaitGroup

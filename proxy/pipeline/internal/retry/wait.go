@@ -61,7 +61,8 @@ func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.
 	withdrawOffer := m.Position.OfferBody(m) // under ORDERING, a waiting message may give up its body's memory
 	defer withdrawOffer()
 
-	if next.Nominal == 0 { // the store lacks the message's state, so it waits in this process
+	stateIsOnlyLocal := next.Nominal == 0 // the store lacks the message's state, so a move would lose it
+	if stateIsOnlyLocal {
 		return w.waitHere(drainCtx, m, next.Delay, next.Movable)
 	}
 
@@ -73,7 +74,9 @@ func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.
 		}
 	}
 
-	m.Job.Following = false // no job is running, and the work queue would deliver a copy again at once
+	// No job is running any more. With this flag set, a move would go to the work queue, which delivers without delay.
+	m.Job.Following = false
+
 	if step == 0 && m.ExpiresInACrash() {
 		// A wait queue protects the message from its own expiration. A TTL of the source queue is no reason to
 		// move, because the returning copy could expire in a backlog.
