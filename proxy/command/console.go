@@ -26,15 +26,17 @@ const (
 	consoleGCPercent = 50
 )
 
+const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
+Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
+Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.
+Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments or configuration.`
+
 func consoleCommand() Command {
 	return Command{
 		Name:      "console",
 		Arguments: "[QUEUE]",
 		Short:     "see, correct, retry and discard dead letters in a browser",
-		Long: `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
-Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
-Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.
-Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments or configuration.`,
+		Long:      consoleHelp,
 		setup: func(flags *flag.FlagSet) action {
 			port := flags.Int("port", defaultConsolePort, "listen on this `port`; 0 takes a free one")
 			from := flags.String("from", "", fromUsage)
@@ -96,7 +98,7 @@ func serveConsole(
 	server := console.New(cfg, options)
 	url := server.URL(listener.Addr())
 	text := "Open this in a browser. Ctrl-C ends the console.\n\n  " + url + "\n\n"
-	_ = c.printResult(map[string]string{"url": url}, text)
+	_ = c.printResult(map[string]string{"url": url}, text) // a closed output must not end the console
 
 	err := server.Serve(ctx, listener)
 	if errors.Is(err, console.ErrIdle) {

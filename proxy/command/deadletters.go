@@ -174,12 +174,13 @@ func (c *deadLetterCall) printReturnWarning(ctx context.Context) {
 }
 
 // commandFor returns the command line for another action on the same queue, to suggest it to the operator.
-// If the first of the options does not begin with --, it is the action's argument, such as a name.
-func (c *deadLetterCall) commandFor(action string, options ...string) string {
+// If the first of the words does not begin with --, it is the action's argument, such as a name.
+func (c *deadLetterCall) commandFor(action string, words ...string) string {
 	arguments := []string{c.queue.Name()}
-	if len(options) > 0 && !strings.HasPrefix(options[0], "--") {
-		arguments = append(arguments, options[0])
-		options = options[1:]
+	options := words
+	if len(words) > 0 && !strings.HasPrefix(words[0], "--") {
+		arguments = append(arguments, words[0])
+		options = words[1:]
 	}
 
 	if c.from != "" {
@@ -268,7 +269,8 @@ func (c *deadLetterCall) selectOneName(ctx context.Context) (name deadletters.Na
 			len(names), c.commandFor("list"))
 	}
 
-	return slices.Collect(maps.Keys(names))[0], nil
+	onlyName := slices.Collect(maps.Keys(names))[0] // an empty selection was an error above
+	return onlyName, nil
 }
 
 // isSingleName reports whether selector has exactly one name and no other condition.

@@ -18,17 +18,19 @@ import (
 	"rabbitonce/proxy/internal/deadletters/letter"
 )
 
+const editHelp = "Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. " +
+	"The message keeps its ID. After an unknown outcome\n" +
+	"it is refused. A conflict, or a message without an ID, is sent under a new ID, " +
+	"in the place that DEDUP_ID_FROM names.\n" +
+	"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value."
+
 func editAction() Command {
 	return Command{
 		Name:      "edit",
 		Arguments: "QUEUE [NAME]",
 		Short:     "correct the body of a dead letter, and retry it",
-		Long: "Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. " +
-			"The message keeps its ID. After an unknown outcome\n" +
-			"it is refused. A conflict, or a message without an ID, is sent under a new ID, " +
-			"in the place that DEDUP_ID_FROM names.\n" +
-			"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.",
-		setup: setupEditAction,
+		Long:      editHelp,
+		setup:     setupEditAction,
 	}
 }
 

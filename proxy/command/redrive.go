@@ -11,18 +11,20 @@ import (
 	"rabbitonce/proxy/redrive"
 )
 
-func redriveCommand() Command {
-	return Command{
-		Name:      "redrive",
-		Arguments: "QUEUE",
-		Short:     "put the dead letters of a queue back into the queue",
-		Long: `Publishes each dead letter of QUEUE to QUEUE, oldest first, and acknowledges it once the broker has confirmed the copy.
+const redriveHelp = `Publishes each dead letter of QUEUE to QUEUE, oldest first, and acknowledges it once the broker has confirmed the copy.
 Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or belong to other queues, stay.
 Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
 The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
 --id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
-Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid or ambiguous arguments.`,
+Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid or ambiguous arguments.`
+
+func redriveCommand() Command {
+	return Command{
+		Name:      "redrive",
+		Arguments: "QUEUE",
+		Short:     "put the dead letters of a queue back into the queue",
+		Long:      redriveHelp,
 		setup: func(flags *flag.FlagSet) action {
 			options := declareRedriveFlags(flags)
 			return func(ctx context.Context, c *invocation) error { return redriveQueue(ctx, c, options) }
@@ -35,7 +37,10 @@ func declareRedriveFlags(flags *flag.FlagSet) *redrive.Options {
 	options := new(redrive.Options)
 
 	flags.StringVar(&options.From, "from", "", fromUsage)
-	declareSelector(flags, &options.Selector, map[string]flag.Value{"reason": &options.Reasons, "id": &options.IDs})
+
+	// --reason and --id have their own fields in Options. The other selecting flags fill options.Selector.
+	ownFields := map[string]flag.Value{"reason": &options.Reasons, "id": &options.IDs}
+	declareSelector(flags, &options.Selector, ownFields)
 	flags.StringVar(&options.Body, "body", "", "select only bodies whose SHA-256 begins with these 12 `digits`")
 	flags.IntVar(&options.Limit, "limit", 0, "at most `N` dead letters, 0 for all")
 

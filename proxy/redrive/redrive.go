@@ -29,12 +29,12 @@ func Prepare(q config.Queue, o *Options, syntax answer.Syntax) (*Redrive, error)
 		return nil, err
 	}
 
-	q, err := reader.Locate(q, o.From, syntax)
+	located, err := reader.Locate(q, o.From, syntax)
 	if err != nil {
 		return nil, err
 	}
 
-	return newRun(q, *o, syntax), nil
+	return newRun(located, *o, syntax), nil
 }
 
 func newRun(q config.Queue, options Options, syntax answer.Syntax) *Redrive {
@@ -87,8 +87,7 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 		return err
 	}
 
-	// If this pass was the dry run of a deletion, it has filled r.bodies, and no ID may have several.
-	// After any other pass, the check finds nothing.
+	// The dry run of a deletion fails if it has found several bodies for one ID.
 	return r.bodies.checkUnambiguous(r.syntax)
 }
 

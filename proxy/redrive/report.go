@@ -133,19 +133,21 @@ func (r *Report) writeTotals(w io.Writer) {
 	writeCountIfAny(w, "moved to the end of "+r.DeadLetterQueue, r.MovedToEnd, " of those that stay")
 }
 
+const unknownOutcomeNote = "; the service may have processed them. " +
+	"The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten"
+
+const conflictNote = "; another message used the ID first, so they are refused again while the first record exists " +
+	"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. " +
+	"If one returns, compare it with the first. " + failure.ConflictAdvice
+
 // writeCautions warns of messages that were put back, but may not be processed as the operator expects.
 func (r *Report) writeCautions(w io.Writer) {
-	writeCountIfAny(w, "unknown outcome", r.UnknownOutcome,
-		"; the service may have processed them. "+
-			"The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten")
+	writeCountIfAny(w, "unknown outcome", r.UnknownOutcome, unknownOutcomeNote)
 	writeCountIfAny(w, "of these, older than DEDUP_RETENTION", r.RecordsExpired,
 		"; the record has expired, so the next POST is not flagged")
 
 	if !r.isDeletion { // unlike the other counts here, ByReason includes deleted dead letters
-		writeCountIfAny(w, "conflict", r.ByReason[dedup.ReasonConflict.String()],
-			"; another message used the ID first, so they are refused again while the first record exists "+
-				"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. "+
-				"If one returns, compare it with the first. "+failure.ConflictAdvice)
+		writeCountIfAny(w, "conflict", r.ByReason[dedup.ReasonConflict.String()], conflictNote)
 	}
 
 	forgetCommand := answer.Command("forget", []string{r.Queue, "ID"})

@@ -87,7 +87,8 @@ func (a access) admit(w http.ResponseWriter) {
 		SameSite: http.SameSiteStrictMode,
 	})
 
-	// After a click in a web terminal, an HTTP redirect would still count as cross-site and lack the cookie.
+	// Use a refresh instead of an HTTP redirect. If the link was clicked on another site, such as a web terminal,
+	// the browser would follow a redirect without the SameSite cookie.
 	refresh := h.Meta(g.Attr("http-equiv", "refresh"), h.Content("0; url=/"))
 	link := h.A(h.Href("/"), g.Text("Open the console"))
 	writeHTML(w, http.StatusOK, head("Console", refresh), h.Body(h.Main(link)))

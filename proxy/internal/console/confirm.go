@@ -40,7 +40,7 @@ func (c *Console) showConfirmation(w http.ResponseWriter, r *http.Request) error
 	}
 
 	// The previous page sends either the number of dead letters that it showed, or the names that were ticked.
-	shown, _ := strconv.Atoi(r.Form.Get("seen"))
+	shown, _ := strconv.Atoi(r.Form.Get("seen")) // 0 if it is missing
 	page := &confirmPage{
 		action:   action,
 		queue:    selected.queue,

@@ -64,8 +64,10 @@ func (c *Console) findRead(r *http.Request, address string) *task {
 	}
 
 	recent := c.tasks.reusable(address)
-	isReload := r.Form.Has("again") || r.Header.Get("Cache-Control") != "" // a browser's reload has that header
-	// A reload asks for fresh content, which a read that is still running will bring.
+
+	// A reload needs fresh content, so it may join a running read, but not reuse a finished one.
+	isBrowserReload := r.Header.Get("Cache-Control") != ""
+	isReload := r.Form.Has("again") || isBrowserReload
 	if isReload && recent != nil && recent.isDone() {
 		return nil
 	}

@@ -92,6 +92,12 @@ func needsNewID(dead republish.DeadLetter, stored recordLookup) bool {
 	return dead.ID == "" || isConflict(dead, stored)
 }
 
+const overtakenUnknownRefusal = "an outcome was unknown, and a different body has used its ID since. " +
+	"Check in the service: if its work was done, discard it. Otherwise publish it again with a new ID"
+
+const unknownOutcomeRefusal = "an outcome was unknown, so the service may have processed the original body. " +
+	"Check in the service, then mark it as done or retry it unchanged"
+
 // checkEditable returns a RefusedError if sending a changed body could repeat the work of a dead letter. If the record
 // could not be read, it returns the store's error.
 func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) error {
@@ -111,12 +117,10 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 		return refusef("a message with its ID and body has succeeded since. Discard it")
 
 	case endedUnknown && conflict:
-		return refusef("an outcome was unknown, and a different body has used its ID since. " +
-			"Check in the service: if its work was done, discard it. Otherwise publish it again with a new ID")
+		return refusef(overtakenUnknownRefusal)
 
 	case endedUnknown || recordedUnknown:
-		return refusef("an outcome was unknown, so the service may have processed the original body. " +
-			"Check in the service, then mark it as done or retry it unchanged")
+		return refusef(unknownOutcomeRefusal)
 
 	case stored.hasState(dedup.StateProcessing) || stored.hasState(dedup.StateWaiting):
 		return refusef("a message with its ID is being processed. Try again when that has ended")

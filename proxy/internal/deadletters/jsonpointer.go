@@ -33,7 +33,8 @@ func setJSON(body []byte, pointer string, value []byte) []byte {
 		return body
 	}
 
-	hasOtherMembers := bytes.TrimSpace(parent[1:])[0] != '}'
+	restOfParent := bytes.TrimSpace(parent[1:]) // after its opening brace
+	hasOtherMembers := restOfParent[0] != '}'
 	if hasOtherMembers {
 		member = append(member, ',')
 	}
@@ -57,12 +58,15 @@ func findJSON(body []byte, pointer string) (value []byte, start int) {
 		return nil, 0
 	}
 
-	// The value is a slice of body, so its offset is that of the byte with the same address.
-	if value, ok := part.Of(body); ok {
-		for i := range body {
-			if &body[i] == &value[0] {
-				return value, i
-			}
+	value, found := part.Of(body)
+	if !found {
+		return nil, 0
+	}
+
+	// value shares its memory with body. Find the byte of body at which value begins, by comparing addresses.
+	for i := range body {
+		if &body[i] == &value[0] {
+			return value, i
 		}
 	}
 

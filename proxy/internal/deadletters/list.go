@@ -94,7 +94,8 @@ func (c *pageCollector) add(dead republish.DeadLetter) {
 	c.candidates = append(c.candidates, summarize(dead))
 
 	// Sorting is costly, so let the candidates grow to twice the number that is needed.
-	if c.isBeyondPage(len(c.candidates) / 2) {
+	hasTwiceTheNeeded := c.isBeyondPage(len(c.candidates) / 2)
+	if hasTwiceTheNeeded {
 		c.sortAndTrim()
 	}
 }

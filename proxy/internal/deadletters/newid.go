@@ -20,12 +20,13 @@ import (
 func newID(dead republish.DeadLetter) string {
 	// Conflicts with the same ID and body are one message and must get the same new ID. The name is a hash that
 	// includes the time and the reason, so give both a fixed value.
+	normalized := dead
 	if dead.ID != "" {
-		dead.DeadAt = time.Time{}
-		dead.Reason = dedup.ReasonConflict.String()
+		normalized.DeadAt = time.Time{}
+		normalized.Reason = dedup.ReasonConflict.String()
 	}
 
-	sum := sha256.Sum256([]byte("dead letter " + letter.NameOf(dead).String()))
+	sum := sha256.Sum256([]byte("dead letter " + letter.NameOf(normalized).String()))
 	sum[6] = sum[6]&0x0f | 0x80 // UUID version 8
 	sum[8] = sum[8]&0x3f | 0x80 // the standard UUID variant
 

@@ -61,14 +61,14 @@ type Queue struct {
 // Open returns the dead letters of queue, one of cfg.Queues, or a UsageError. It does no I/O, and there is nothing to
 // close.
 func Open(cfg *config.Config, queue config.Queue, options Options) (*Queue, error) {
-	queue, err := reader.Locate(queue, options.From, answer.OnCommandLine)
+	settings, err := reader.Locate(queue, options.From, answer.OnCommandLine)
 	if err != nil {
 		return nil, err
 	}
 
 	return &Queue{
 		cfg:      cfg,
-		settings: queue,
+		settings: settings,
 		log:      cmp.Or(options.Log, slog.New(slog.DiscardHandler)),
 		store:    options.Store,
 		passLock: make(wait.Semaphore, 1),

@@ -43,12 +43,16 @@ func decodeUTF16(content []byte, order binary.ByteOrder) string {
 // utf16Order returns the byte order of UTF-16 content, or nil for any other encoding. Without a byte order mark, it
 // relies on the first character being ASCII, whose high byte is zero.
 func utf16Order(content []byte) binary.ByteOrder {
-	switch {
-	case len(content) < 2:
+	if len(content) < 2 {
 		return nil
-	case content[0] == 0xff && content[1] == 0xfe, content[1] == 0: // the mark FF FE, or the high byte second
+	}
+
+	littleEndianMark := content[0] == 0xff && content[1] == 0xfe
+	bigEndianMark := content[0] == 0xfe && content[1] == 0xff
+	switch {
+	case littleEndianMark || content[1] == 0:
 		return binary.LittleEndian
-	case content[0] == 0xfe && content[1] == 0xff, content[0] == 0: // the mark FE FF, or the high byte first
+	case bigEndianMark || content[0] == 0:
 		return binary.BigEndian
 	}
 	return nil

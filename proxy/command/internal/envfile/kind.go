@@ -41,7 +41,8 @@ func kindOf(name string) kind {
 	return fixedSyntax
 }
 
-// isSetting reports whether name is a setting of this program, with or without RABBITONCE_, a queue's prefix and _FILE.
+// isSetting reports whether name is a setting of this program.
+// The name may have the prefix RABBITONCE_ or that of a queue, and it may have the suffix _FILE.
 func isSetting(name string) bool {
 	for _, setting := range settings {
 		prefix, found := strings.CutSuffix(name, setting.Name)

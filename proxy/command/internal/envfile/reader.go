@@ -156,6 +156,9 @@ func (r *reader) readOtherLine(line string) error {
 	return nil // a shell option sets no value
 }
 
+const problemAmbiguousKeyPart = "systemd and a shell read this differently, and the wrong value would hide existing records: " +
+	"write the value alone in single quotes, or begin the line with export for the shell's meaning"
+
 // readAssignment scans the value that follows NAME=, checks it and assigns it.
 func (r *reader) readAssignment(value *valueScanner) error {
 	if value.exported && r.syntax == systemdSyntax {
@@ -181,8 +184,7 @@ func (r *reader) readAssignment(value *valueScanner) error {
 	// becomes part of the store's keys: a wrong guess would hide existing records.
 	syntaxGuessed := r.syntax == shellSyntax && !value.exported
 	if value.kind == keyPart && syntaxGuessed && !value.matchesSystemd(source) {
-		value.refuse("systemd and a shell read this differently, and the wrong value would hide existing records: " +
-			"write the value alone in single quotes, or begin the line with export for the shell's meaning")
+		value.refuse(problemAmbiguousKeyPart)
 	}
 	return r.assign(value)
 }

@@ -75,7 +75,7 @@ func (v *valueScanner) scanDollar() error {
 		return nil
 	}
 
-	// In the shell's syntax, a clear reference was expanded above. In systemd's, it shows that the syntax is wrong.
+	// systemd expands no variables, so a clear reference shows that the file is written for a shell.
 	bracedUpperCase := upperCaseName && ref.braced // as in ${HOME}
 	clearReference := setInFile || bracedUpperCase
 	if clearReference && v.kind != notASetting {
@@ -116,12 +116,12 @@ func (v *valueScanner) expand(ref reference) {
 	}
 
 	text, set := v.reader.lookUp(ref.name)
-	emptyMeansUnset := strings.HasPrefix(ref.operator, ":")
+	emptyMeansUnset := strings.HasPrefix(ref.operator, ":") // as in ${NAME:-default}
 	if emptyMeansUnset && text == "" {
 		set = false
 	}
 
-	hasDefault := strings.HasSuffix(ref.operator, "-")
+	hasDefault := strings.HasSuffix(ref.operator, "-") // as in ${NAME-default}
 	switch {
 	case v.text.Len()+len(text) > maxValueLength:
 		v.refuse("the value is longer than 128 KiB: look for a variable that refers to itself")

@@ -174,11 +174,7 @@ func decodeTyped(typeName string, raw json.RawMessage) (any, error) {
 	case "table":
 		return decodeTable(raw)
 	case "decimal":
-		parts, err := decode[[]int32](raw)
-		if err != nil || len(parts) != 2 || parts[1] < 0 || parts[1] > math.MaxUint8 {
-			return nil, errors.New("a decimal must be [value, scale]")
-		}
-		return broker.Decimal{Value: parts[0], Scale: uint8(parts[1])}, nil
+		return decodeDecimal(raw)
 	}
 
 	digits, err := decode[string](raw)
@@ -187,6 +183,24 @@ func decodeTyped(typeName string, raw json.RawMessage) (any, error) {
 	}
 
 	return decodeNumber(typeName, digits)
+}
+
+// decodeDecimal restores an AMQP decimal from [value, scale].
+func decodeDecimal(raw json.RawMessage) (any, error) {
+	errInvalid := errors.New("a decimal must be [value, scale]")
+
+	parts, err := decode[[]int32](raw)
+	if err != nil || len(parts) != 2 {
+		return nil, errInvalid
+	}
+
+	value := parts[0]
+	scale := parts[1]
+	if scale < 0 || scale > math.MaxUint8 {
+		return nil, errInvalid
+	}
+
+	return broker.Decimal{Value: value, Scale: uint8(scale)}, nil
 }
 
 // decodeNumber parses digits as a value of the named type. For a NaN, the digits are its bit pattern.

@@ -89,8 +89,8 @@ func (p *Pass) tryHold(dead republish.DeadLetter) bool {
 		return false
 	}
 
-	// p.held lists the dead letters to move before the broker's acknowledgement timeout, which a quick pass does not
-	// reach. New arrivals are listed anyway: without the limits of p.held, they could keep the pass from ending.
+	// A quick pass ends before the broker's acknowledgement timeout, so it can hold any number of dead letters.
+	// New arrivals are always limited, because an endless stream of them would keep the pass from ending.
 	isQuick := p.ReadOnly || p.Short
 	if isQuick && !p.arrivedDuringPass(dead) {
 		return true
@@ -111,7 +111,7 @@ func (p *Pass) mustMoveToKeepOrder() bool {
 
 // keep leaves dead letters in their queue. If possible, they are held unacknowledged and so keep their place.
 // Otherwise they are moved to the end of the queue in batches.
-func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLetter) error {
+func (p *Pass) keep(publishCtx context.Context, deadLetters ...republish.DeadLetter) error {
 	for _, dead := range deadLetters {
 		p.kept++
 
@@ -124,7 +124,7 @@ func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLette
 
 		// A large dead letter gets a batch of its own, because the broker may refuse its size.
 		if !p.toMove.fits(dead, MaxBatchBytes) {
-			if err := p.moveToEnd(abortCtx); err != nil {
+			if err := p.moveToEnd(publishCtx); err != nil {
 				return err
 			}
 		}
@@ -135,7 +135,7 @@ func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLette
 	// read many dead letters, whose return to the queue would count towards a delivery limit.
 	isFirstMove := p.MovedToEnd == 0
 	if isFirstMove || p.toMove.bytes >= MaxBatchBytes {
-		return p.moveToEnd(abortCtx)
+		return p.moveToEnd(publishCtx)
 	}
 
 	return nil
@@ -144,7 +144,7 @@ func (p *Pass) keep(abortCtx context.Context, deadLetters ...republish.DeadLette
 // keepReadAhead keeps the deliveries that were requested in advance, but not visited because the pass ended early.
 // A delivery that could exceed a delivery limit by returning is moved to the end of the queue.
 // Once a move has failed, the remaining deliveries are only counted.
-func (p *Pass) keepReadAhead(abortCtx context.Context) error {
+func (p *Pass) keepReadAhead(publishCtx context.Context) error {
 	var moveErr error
 	for {
 		delivery, err := p.source.TakeAhead()
@@ -154,25 +154,25 @@ func (p *Pass) keepReadAhead(abortCtx context.Context) error {
 
 		p.unacked++
 		if moveErr == nil {
-			moveErr = p.keepUnvisited(abortCtx, delivery)
+			moveErr = p.keepUnvisited(publishCtx, delivery)
 		}
 	}
 }
 
 // keepUnvisited keeps a dead letter that the pass has received but does not visit. Nothing needs to be done unless its
 // return to the queue could exceed a delivery limit.
-func (p *Pass) keepUnvisited(abortCtx context.Context, delivery *broker.Delivery) error {
+func (p *Pass) keepUnvisited(publishCtx context.Context, delivery *broker.Delivery) error {
 	if survivesReturn(delivery) {
 		return nil
 	}
 
 	dead := republish.ReadDeadLetter(delivery, republish.Identifier(p.Queue.Dedup))
-	return p.keep(abortCtx, dead)
+	return p.keep(publishCtx, dead)
 }
 
 // flushAcks makes sure that closing the source loses no ack. A quorum queue's channel may hold acks back until the next
 // read, so flushAcks reads and keeps further dead letters, at most two.
-func (p *Pass) flushAcks(abortCtx context.Context) error {
+func (p *Pass) flushAcks(publishCtx context.Context) error {
 	for !p.source.CanClose() {
 		delivery, ok, err := p.source.Take()
 		if err != nil {
@@ -183,8 +183,8 @@ func (p *Pass) flushAcks(abortCtx context.Context) error {
 		}
 
 		p.unacked++
-		keepErr := p.keepUnvisited(abortCtx, delivery)
-		moveErr := p.moveToEnd(abortCtx)
+		keepErr := p.keepUnvisited(publishCtx, delivery)
+		moveErr := p.moveToEnd(publishCtx)
 		if err := errors.Join(keepErr, moveErr); err != nil {
 			return err
 		}
@@ -194,7 +194,7 @@ func (p *Pass) flushAcks(abortCtx context.Context) error {
 }
 
 // moveToEnd publishes copies of the batch p.toMove to the dead-letter queue, and then acknowledges the originals.
-func (p *Pass) moveToEnd(abortCtx context.Context) error {
+func (p *Pass) moveToEnd(publishCtx context.Context) error {
 	batch := p.toMove.deadLetters
 	if len(batch) == 0 {
 		return nil
@@ -205,7 +205,7 @@ func (p *Pass) moveToEnd(abortCtx context.Context) error {
 	for i, dead := range batch {
 		copies[i] = dead.Moved()
 	}
-	if err := p.publisher.PublishAll(abortCtx, p.Queue.DeadLetterQueue, copies); err != nil {
+	if err := p.publisher.PublishAll(publishCtx, p.Queue.DeadLetterQueue, copies); err != nil {
 		return fmt.Errorf("%d dead letter(s) stay where they are, and may have a copy at the end of the queue: %w",
 			len(batch), err)
 	}

@@ -89,7 +89,7 @@ func Connect(cfg *config.Config, q config.Queue) *broker.Broker {
 
 // Run makes the pass over its own connections. When ctx ends, publishes in flight get a short time to finish.
 func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
-	abortCtx, release := WithGrace(ctx)
+	publishCtx, release := WithGrace(ctx) // ends InterruptGrace later than ctx
 	defer release()
 
 	client := Connect(cfg, p.Queue)
@@ -104,11 +104,11 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	defer publisher.Close()
 
 	// An unresponsive broker must not block an interrupted command.
-	cancelAbort := context.AfterFunc(abortCtx, source.Abort)
+	cancelAbort := context.AfterFunc(publishCtx, source.Abort)
 	defer cancelAbort()
 
-	err = p.checkAndTransfer(ctx, abortCtx, source, publisher)
-	closeErr := source.Close(abortCtx, p.unacked)
+	err = p.checkAndTransfer(ctx, publishCtx, source, publisher)
+	closeErr := source.Close(publishCtx, p.unacked)
 
 	switch {
 	case errors.Is(err, ErrInterrupted):
@@ -124,8 +124,10 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 }
 
 // checkAndTransfer checks the destination queue if the plan needs it, gives another reader time to end, and then
-// handles the dead letters. The end of ctx stops the reading, and the end of abortCtx also cancels the publishes.
-func (p *Pass) checkAndTransfer(ctx, abortCtx context.Context, source *broker.Source, publisher Publisher) (err error) {
+// handles the dead letters. The end of readCtx stops the reading, and the end of publishCtx also cancels the publishes.
+func (p *Pass) checkAndTransfer(
+	readCtx, publishCtx context.Context, source *broker.Source, publisher Publisher,
+) (err error) {
 	destination := p.Queue.Name
 	if p.NeedsQueue {
 		if err := broker.CheckQueue(source.Conn, destination, broker.AccessWrite); err != nil {
@@ -134,25 +136,25 @@ func (p *Pass) checkAndTransfer(ctx, abortCtx context.Context, source *broker.So
 	}
 
 	// Announce makes this reader known, waits for another reader to end, and counts the messages.
-	p.Total, p.OtherReader, err = source.Announce(ctx, p.OtherReaderTimeout)
+	p.Total, p.OtherReader, err = source.Announce(readCtx, p.OtherReaderTimeout)
 	if err != nil {
 		return err
 	}
 
-	err = p.Transfer(ctx, abortCtx, source, publisher)
+	err = p.Transfer(readCtx, publishCtx, source, publisher)
 	return explainMissing(err, destination, errors.New("it was deleted during the run. The remaining dead letters stay"))
 }
 
 // WithGrace returns a context that ends InterruptGrace after ctx has ended, or when release is called.
-func WithGrace(ctx context.Context) (abortCtx context.Context, release func()) {
-	abortCtx, abort := context.WithCancelCause(context.WithoutCancel(ctx))
+func WithGrace(ctx context.Context) (publishCtx context.Context, release func()) {
+	publishCtx, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 
 	stopWatching := context.AfterFunc(ctx, func() {
-		_ = backoff.Sleep(abortCtx, InterruptGrace) // release ends the sleep early
+		_ = backoff.Sleep(publishCtx, InterruptGrace) // release ends the sleep early
 		abort(ErrInterrupted)
 	})
 
-	return abortCtx, func() {
+	return publishCtx, func() {
 		stopWatching()
 		abort(nil)
 	}

@@ -22,75 +22,78 @@ type publishResult struct {
 }
 
 // putBackOrRemove carries out a step that takes a dead letter out of its queue, as soon as the rate allows.
-func (p *Pass) putBackOrRemove(ctx, abortCtx context.Context, dead republish.DeadLetter, step Step) error {
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) putBackOrRemove(readCtx, publishCtx context.Context, dead republish.DeadLetter, step Step) error {
 	p.skippedInARow = 0
 
 	// Skipped dead letters that are to be moved to the end of the queue must not wait for the rate.
-	if err := p.moveToEnd(abortCtx); err != nil {
+	if err := p.moveToEnd(publishCtx); err != nil {
 		return err
 	}
-	if err := p.waitForRate(ctx); err != nil {
-		return p.keepAfterError(abortCtx, dead, err)
+	if err := p.waitForRate(readCtx); err != nil {
+		return p.keepAfterError(publishCtx, dead, err)
 	}
 
 	if step.remove {
-		return p.remove(ctx, abortCtx, dead)
+		return p.remove(readCtx, publishCtx, dead)
 	}
-	return p.putBack(ctx, abortCtx, *step.putBack)
+	return p.putBack(readCtx, publishCtx, *step.putBack)
 }
 
 // remove deletes a dead letter. It first waits for all publishes, because dead may be a copy of one of those messages.
-func (p *Pass) remove(ctx, abortCtx context.Context, dead republish.DeadLetter) error {
-	if err := p.waitForPublishes(ctx); err != nil {
-		return p.keepAfterError(abortCtx, dead, err)
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) remove(readCtx, publishCtx context.Context, dead republish.DeadLetter) error {
+	if err := p.waitForPublishes(readCtx); err != nil {
+		return p.keepAfterError(publishCtx, dead, err)
 	}
 
 	return p.settle(publishResult{dead: dead})
 }
 
 // putBack starts to publish the message of a dead letter. handleNextEvent receives the result and sends the ack.
-func (p *Pass) putBack(ctx, abortCtx context.Context, dead republish.DeadLetter) error {
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) putBack(readCtx, publishCtx context.Context, dead republish.DeadLetter) error {
 	if republish.IsCompressed(dead.Delivery) {
-		return p.putBackCompressed(abortCtx, dead)
+		return p.putBackCompressed(publishCtx, dead)
 	}
 
 	p.inFlight++
 	go func() {
-		err := p.publishToSourceQueue(abortCtx, dead)
+		err := p.publishToSourceQueue(publishCtx, dead)
 		p.results <- publishResult{dead: dead, err: err}
 	}()
 
 	if len(dead.Body) > MaxBatchBytes { // keep only one large body in memory at a time
-		return p.waitForPublishes(ctx)
+		return p.waitForPublishes(readCtx)
 	}
 	return nil
 }
 
 // putBackCompressed publishes the original body of a dead letter that rabbitonce compressed. If the body is damaged or
 // still too large for the broker, the dead letter stays and the pass continues.
-func (p *Pass) putBackCompressed(abortCtx context.Context, dead republish.DeadLetter) error {
+func (p *Pass) putBackCompressed(publishCtx context.Context, dead republish.DeadLetter) error {
 	decompressed, err := dead.Decompressed()
 	if err != nil {
-		return p.keepStuck(abortCtx, dead, err)
+		return p.keepStuck(publishCtx, dead, err)
 	}
 
-	err = p.publishToSourceQueue(abortCtx, decompressed)
+	err = p.publishToSourceQueue(publishCtx, decompressed)
 	if errors.Is(err, publish.ErrTooLarge) {
-		return p.keepStuck(abortCtx, dead, err)
+		return p.keepStuck(publishCtx, dead, err)
 	}
 
 	return p.settle(publishResult{dead: dead, err: err})
 }
 
 // keepStuck keeps a dead letter that cannot be put back. Transfer reports the cause when the pass ends.
-func (p *Pass) keepStuck(abortCtx context.Context, dead republish.DeadLetter, cause error) error {
+func (p *Pass) keepStuck(publishCtx context.Context, dead republish.DeadLetter, cause error) error {
 	p.stuck++
 	p.lastStuckErr = fmt.Errorf("%s: %w", answer.DisplayID(dead.ID), cause)
-	return p.keep(abortCtx, dead)
+	return p.keep(publishCtx, dead)
 }
 
-func (p *Pass) publishToSourceQueue(abortCtx context.Context, dead republish.DeadLetter) error {
-	return p.publisher.Publish(abortCtx, broker.Destination{Queue: p.Queue.Name}, dead.Redriven())
+func (p *Pass) publishToSourceQueue(publishCtx context.Context, dead republish.DeadLetter) error {
+	return p.publisher.Publish(publishCtx, broker.Destination{Queue: p.Queue.Name}, dead.Redriven())
 }
 
 // waitForPublishes handles events until no publish is in flight.

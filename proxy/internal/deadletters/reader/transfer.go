@@ -16,28 +16,28 @@ const (
 	readAheadSeconds = 5
 )
 
-// Transfer handles the dead letters and waits for all publishes. The end of ctx stops the reading. The end of abortCtx
+// Transfer handles the dead letters and waits for all publishes. The end of readCtx stops the reading. The end of publishCtx
 // also cancels the publishes.
-func (p *Pass) Transfer(ctx, abortCtx context.Context, from Source, to Publisher) error {
+func (p *Pass) Transfer(readCtx, publishCtx context.Context, from Source, to Publisher) error {
 	p.source = from
 	p.publisher = to
 	p.start = time.Now()
 	p.progressTicks = time.Tick(time.Second)
 	p.results = make(chan publishResult, MaxInFlight)
 
-	readErr := p.readQueue(ctx, abortCtx)
+	readErr := p.readQueue(readCtx, publishCtx)
 
 	// Finish with everything that was received, even after an error.
-	keepErr := p.keepReadAhead(abortCtx)
-	moveErr := p.moveToEnd(abortCtx)
+	keepErr := p.keepReadAhead(publishCtx)
+	moveErr := p.moveToEnd(publishCtx)
 	err := errors.Join(readErr, keepErr, moveErr)
 
 	for p.inFlight > 0 {
-		publishErr := p.handleNextEvent(context.WithoutCancel(ctx), noTimer)
+		publishErr := p.handleNextEvent(context.WithoutCancel(readCtx), noTimer)
 		err = errors.Join(err, publishErr)
 	}
 
-	flushErr := p.flushAcks(abortCtx)
+	flushErr := p.flushAcks(publishCtx)
 	err = errors.Join(err, flushErr)
 
 	if p.stuck > 0 {
@@ -50,7 +50,8 @@ func (p *Pass) Transfer(ctx, abortCtx context.Context, from Source, to Publisher
 
 // readQueue takes and handles one dead letter after another. It looks at no more than the queue had at the start, so
 // that the pass always ends.
-func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) readQueue(readCtx, publishCtx context.Context) error {
 	identify := republish.Identifier(p.Queue.Dedup)
 
 	// Read at least once: a quorum queue also reports the length 0 when it has no leader or is busy.
@@ -58,7 +59,7 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 	toRead := max(p.Total, 1)
 
 	for p.LookedAt < toRead && !p.LimitReached() {
-		if err := p.prepareRead(ctx, abortCtx, toRead-p.LookedAt); err != nil {
+		if err := p.prepareRead(readCtx, publishCtx, toRead-p.LookedAt); err != nil {
 			return err
 		}
 
@@ -79,7 +80,7 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 		}
 
 		dead := republish.ReadDeadLetter(delivery, identify)
-		if err := p.handleDeadLetter(ctx, abortCtx, dead); err != nil {
+		if err := p.handleDeadLetter(readCtx, publishCtx, dead); err != nil {
 			return err
 		}
 	}
@@ -89,53 +90,55 @@ func (p *Pass) readQueue(ctx, abortCtx context.Context) error {
 
 // prepareRead waits until another publish may start, moves the dead letters that were held for too long, and requests
 // further dead letters from the broker. remaining is how many the pass has yet to read.
-func (p *Pass) prepareRead(ctx, abortCtx context.Context, remaining int) error {
-	if err := p.waitForSlot(ctx); err != nil {
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) prepareRead(readCtx, publishCtx context.Context, remaining int) error {
+	if err := p.waitForSlot(readCtx); err != nil {
 		return err
 	}
 
 	expired := p.held.takeExpired()
-	if err := p.keep(abortCtx, expired...); err != nil {
+	if err := p.keep(publishCtx, expired...); err != nil {
 		return err
 	}
 
-	return p.readAhead(abortCtx, remaining)
+	return p.readAhead(publishCtx, remaining)
 }
 
 // LimitReached reports whether the pass has visited Plan.Limit dead letters, and so may not have read the whole queue.
 func (p *Pass) LimitReached() bool { return p.Limit > 0 && p.selected >= p.Limit }
 
 // handleDeadLetter visits a dead letter if the plan selects it, and otherwise skips it.
-func (p *Pass) handleDeadLetter(ctx, abortCtx context.Context, dead republish.DeadLetter) error {
+// An interrupt ends readCtx at once, and publishCtx after a grace period.
+func (p *Pass) handleDeadLetter(readCtx, publishCtx context.Context, dead republish.DeadLetter) error {
 	if p.arrivedDuringPass(dead) {
-		return p.skipArrival(abortCtx, dead)
+		return p.skipArrival(publishCtx, dead)
 	}
 
 	p.countLookedAt()
 	if dead.Queue != p.Queue.Name { // several source queues can share a dead-letter queue
 		p.OtherQueues++
-		return p.skip(abortCtx, dead)
+		return p.skip(publishCtx, dead)
 	}
 	if !p.Selects(dead) {
 		p.NotSelected++
-		return p.skip(abortCtx, dead)
+		return p.skip(publishCtx, dead)
 	}
 
 	p.selected++
 	step, err := p.Visit(dead)
 	if err != nil {
-		return p.keepAfterError(abortCtx, dead, err)
+		return p.keepAfterError(publishCtx, dead, err)
 	}
 	if step == Keep() {
-		return p.skip(abortCtx, dead)
+		return p.skip(publishCtx, dead)
 	}
 
-	return p.putBackOrRemove(ctx, abortCtx, dead, step)
+	return p.putBackOrRemove(readCtx, publishCtx, dead, step)
 }
 
 // skipArrival skips a message that was dead-lettered during the pass. Otherwise a message with a high priority
 // could loop: be put back, fail, and return to the front of the dead-letter queue.
-func (p *Pass) skipArrival(abortCtx context.Context, dead republish.DeadLetter) error {
+func (p *Pass) skipArrival(publishCtx context.Context, dead republish.DeadLetter) error {
 	p.Arrived++
 
 	held := p.tryHold(dead)
@@ -145,7 +148,7 @@ func (p *Pass) skipArrival(abortCtx context.Context, dead republish.DeadLetter) 
 
 	// A moved dead letter may be read again. Counting it makes sure that the pass ends.
 	p.countLookedAt()
-	return p.skip(abortCtx, dead)
+	return p.skip(publishCtx, dead)
 }
 
 // countLookedAt counts one dead letter, and raises the total if the broker reported too few.
@@ -155,23 +158,23 @@ func (p *Pass) countLookedAt() {
 }
 
 // skip leaves a dead letter in its queue, and counts it for readAhead.
-func (p *Pass) skip(abortCtx context.Context, dead republish.DeadLetter) error {
+func (p *Pass) skip(publishCtx context.Context, dead republish.DeadLetter) error {
 	p.skippedInARow++
-	return p.keep(abortCtx, dead)
+	return p.keep(publishCtx, dead)
 }
 
 // keepAfterError leaves a dead letter in its queue because of cause. It returns cause, joined with any further error.
-func (p *Pass) keepAfterError(abortCtx context.Context, dead republish.DeadLetter, cause error) error {
-	keepErr := p.keep(abortCtx, dead)
+func (p *Pass) keepAfterError(publishCtx context.Context, dead republish.DeadLetter, cause error) error {
+	keepErr := p.keep(publishCtx, dead)
 	return errors.Join(cause, keepErr)
 }
 
 // readAhead requests as many dead letters as were skipped in a row, so that a long run of skipped ones is read quickly.
 // remaining is how many the pass has yet to read.
 //
-// Only dead letters that were read ahead return to the queue in order. So at least one is requested, unless every
-// dead letter so far has left the queue.
-func (p *Pass) readAhead(abortCtx context.Context, remaining int) error {
+// The broker keeps the order of returned dead letters only if they were read ahead. So whenever some stay in the
+// queue, at least one is requested.
+func (p *Pass) readAhead(publishCtx context.Context, remaining int) error {
 	someStayInQueue := p.kept > 0 || p.ReadOnly
 	if !someStayInQueue {
 		return nil
@@ -179,11 +182,13 @@ func (p *Pass) readAhead(abortCtx context.Context, remaining int) error {
 
 	// The last dead letter is requested alone and after all moves, because that read flushes the acks of the moves.
 	if remaining == 1 {
-		if err := p.moveToEnd(abortCtx); err != nil {
+		if err := p.moveToEnd(publishCtx); err != nil {
 			return err
 		}
 	}
-	count := min(p.skippedInARow, remaining-1, maxReadAhead)
+
+	allButLast := remaining - 1
+	count := min(p.skippedInARow, allButLast, maxReadAhead)
 
 	// Acks wait until all requested dead letters are handled. A low rate must not make that wait long.
 	if p.Rate > 0 && !p.ReadOnly {
