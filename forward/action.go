@@ -27,8 +27,9 @@ func parseAction(header http.Header) action {
 		}
 	}
 
-	// An unknown word beside a known one may have meant another outcome.
-	if a.unknownWord && a.outcome != Unknown {
+	// In "done, fial", the misspelled word may contradict the valid one.
+	hasValidWord := a.outcome != Unknown
+	if a.unknownWord && hasValidWord {
 		a.contradictory = true
 	}
 	if a.contradictory {
@@ -46,9 +47,9 @@ func (a *action) add(word string) {
 
 	named := outcomeNamed(word)
 	switch {
-	case named == Unknown:
+	case named == Unknown: // the word names no outcome
 		a.unknownWord = true
-	case a.outcome == Unknown:
+	case a.outcome == Unknown: // this is the first valid word
 		a.outcome = named
 	case a.outcome != named:
 		a.contradictory = true

@@ -24,19 +24,20 @@ const (
 // An ordinary success that arrives in one piece is parsed in the read buffer, without allocating.
 func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = maxAnswerHeader
-	_, _ = conn.reader.Peek(1) // waits for data; after an error readFullAnswer fails
-	buffered, _ := conn.reader.Peek(conn.reader.Buffered())
+	conn.awaitData()
+	buffered := conn.buffered()
 
 	status, body, isSimple := parseSimpleAnswer(buffered)
 	if !isSimple || p.needsHeader(status) {
 		return p.readFullAnswer(ctx, conn)
 	}
 
+	// needsHeader is true for every status that is not a success, so this answer is one.
 	rawHeader := buffered[:len(buffered)-len(body)]
 	result = p.applyBodyRules(Result{Outcome: Done, Status: status}, nil, body)
 	p.reportIfSuspicious(&result, &suspicious.Answer{RawHeader: rawHeader, Body: body})
 
-	_, _ = conn.reader.Discard(len(buffered))
+	_, _ = conn.reader.Discard(len(buffered)) // discarding buffered data cannot fail
 	return result, !conn.hasUnread()
 }
 
@@ -99,6 +100,8 @@ func (p *post) classifyAnswer(status int, header http.Header, body []byte) Resul
 	if is3xx(status) {
 		result.Location = p.client.redactLocation(header.Get("Location"))
 	}
+
+	// These headers show whether a proxy answered. An ordinary success does without them.
 	if result.Outcome != Done || p.needsHeader(status) {
 		result.ContentType = header.Get("Content-Type")
 		result.Server = strings.Join(slices.Concat(header["Server"], header["Via"]), " ")

@@ -27,7 +27,8 @@ func parseSimpleAnswer(text []byte) (status int, body []byte, ok bool) {
 		announcesNoBody := length == noLength || length == 0
 		return status, nil, announcesNoBody && len(body) == 0
 	}
-	return status, body, len(body) == length
+	bodyComplete := len(body) == length
+	return status, body, bodyComplete
 }
 
 // cutStatusLine parses a first line like "HTTP/1.1 200 OK", and returns the text after it.
@@ -100,8 +101,7 @@ func cutLine(text []byte) (line, rest []byte, ok bool) {
 	return line, text[end+1:], true
 }
 
-// parseNumber parses one to five decimal digits.
-// Longer numbers are refused, so that an overflow never counts.
+// parseNumber parses one to five decimal digits. ok is false for longer numbers, which could overflow.
 func parseNumber(text []byte) (n int, ok bool) {
 	const maxDigits = 5
 

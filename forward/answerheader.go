@@ -25,10 +25,10 @@ var postRequest = &http.Request{Method: http.MethodPost}
 // readFinalHeader reads the status line and headers of the final answer, skipping interim (1xx) answers. needBody says
 // that the outcome depends on the body. The caller must not close the body, because closing reads it to the end.
 func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
-	_, _ = conn.reader.Peek(1) // waits for data; an error comes again below
+	conn.awaitData()
 
 	for {
-		buffered, _ := conn.reader.Peek(conn.reader.Buffered())
+		buffered := conn.buffered()
 		if isTLSAlert(buffered) {
 			return nil, errTLSAlert
 		}
@@ -44,7 +44,8 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 			continue
 		}
 
-		if len(conn.header) > largeAnswerHeader { // closing the connection frees its copy of the header
+		// The connection keeps a copy of the header. A large copy would waste memory in the pool.
+		if len(conn.header) > largeAnswerHeader {
 			response.Close = true
 		}
 		return response, nil
@@ -56,7 +57,7 @@ func readFinalHeader(conn *conn, needBody bool) (*http.Response, error) {
 // needBody says that the outcome depends on the body.
 func readNextHeader(conn *conn, buffered []byte, needBody bool) (*http.Response, error) {
 	conn.header = append(conn.header[:0], buffered...)
-	conn.copying = true
+	conn.copying = true // conn.Read now appends to conn.header
 	response, err := http.ReadResponse(conn.reader, postRequest)
 	malformed := err != nil
 	if !malformed && claimsChunks(response.StatusCode, response.TransferEncoding) {
@@ -103,16 +104,16 @@ func readMalformedHeader(in *bufio.Reader, needBody bool) (*http.Response, error
 	}
 
 	// Put a minimal valid header before the body, so that net/http can read the body.
-	repaired := strings.NewReader(fmt.Sprintf("HTTP/1.1 %d\r\n%s\r\n", status, framing))
-	in = bufio.NewReader(io.MultiReader(repaired, in))
-	response, err := http.ReadResponse(in, postRequest)
+	validHeader := strings.NewReader(fmt.Sprintf("HTTP/1.1 %d\r\n%s\r\n", status, framing))
+	repaired := bufio.NewReader(io.MultiReader(validHeader, in))
+	response, err := http.ReadResponse(repaired, postRequest)
 	if err != nil {
 		return nil, err
 	}
 
 	response.Header = header
 	response.Close = true
-	tolerateTrailer(response, in)
+	tolerateTrailer(response, repaired)
 	return response, nil
 }
 
@@ -149,12 +150,13 @@ func scanStatusLine(in *bufio.Reader) (int, error) {
 	}
 
 	if match := statusLine.FindStringSubmatch(line); match != nil {
-		status, _ := strconv.Atoi(match[1])
+		status, _ := strconv.Atoi(match[1]) // the pattern matches only digits
 		return status, readErr
 	}
 
 	const prefix = "HTTP/"
-	startsLikeHTTP := strings.HasPrefix(line, prefix) || strings.HasPrefix(prefix, line)
+	endsWithinPrefix := strings.HasPrefix(prefix, line) // such as "HT"
+	startsLikeHTTP := strings.HasPrefix(line, prefix) || endsWithinPrefix
 	if readErr != nil && startsLikeHTTP {
 		return 0, readErr
 	}

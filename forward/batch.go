@@ -34,7 +34,7 @@ func (c *Config) checkBatch() (problems []error) {
 	const remedy = ", but one request carries several messages with FORWARD_BATCH: " +
 		"use no placeholder but {queue}, and read the value from each entry"
 
-	target, err := newTarget("FORWARD_URL", c.URL, sampleQueue)
+	target, err := newTarget("FORWARD_URL", c.URL, sampleQueue) // Validate reports the error
 	if err == nil && len(target.placeholders()) > 0 {
 		problems = append(problems, errors.New("FORWARD_URL has a placeholder for a value of the message"+remedy))
 	}

@@ -5,6 +5,7 @@ import "strings"
 // charsets maps the names that programming languages use, without separators, to the names that the web uses.
 var charsets = buildCharsets()
 
+// buildCharsets maps spellings of character sets, in lower case and without separators, to their names on the web.
 func buildCharsets() map[string]string {
 	names := map[string]string{
 		"ascii":   "us-ascii",

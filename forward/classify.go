@@ -77,7 +77,7 @@ func (t *statusTable) classify(status int, header http.Header, now time.Time) (O
 	switch {
 	case action.contradictory:
 		outcome = Unknown
-	case action.outcome != Unknown:
+	case action.outcome != Unknown: // Delivery-Action names an outcome
 		outcome = action.outcome
 	case status == http.StatusRequestEntityTooLarge && t.defer413 && header.Get("Retry-After") != "":
 		outcome = Defer // Retry-After marks a 413 as temporary (RFC 9110, 15.5.14)

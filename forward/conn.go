@@ -68,7 +68,7 @@ func (c *conn) isStale() bool {
 	return state == socketClosed
 }
 
-// hasUnread reports whether the reader or the TLS layer has buffered data, which peek cannot see.
+// hasUnread reports whether the reader or the TLS layer has buffered data, which the socket no longer shows.
 // A TLS connection that was closed or broken counts, too. The check overwrites the read deadline.
 func (c *conn) hasUnread() bool {
 	if c.reader.Buffered() > 0 {
@@ -85,10 +85,10 @@ func (c *conn) hasUnread() bool {
 	return n > 0 || !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// watch arranges to interrupt the connection when ctx ends. The watch outlasts the request, because most requests share
-// one context. If a previously watched context has ended, watch closes the connection and returns false.
+// watch arranges to interrupt the connection when ctx ends, and stops watching the previous request's context.
+// If that context has already interrupted the connection, watch closes the connection and returns false.
 func (c *conn) watch(ctx context.Context) (usable bool) {
-	if c.watched == ctx.Done() {
+	if c.watched == ctx.Done() { // the usual case: the previous request had the same context
 		return true
 	}
 
@@ -105,7 +105,7 @@ func (c *conn) watch(ctx context.Context) (usable bool) {
 
 // Read implements io.Reader. It enforces readLimit, copies a header that is being parsed, and remembers a timeout.
 func (c *conn) Read(p []byte) (int, error) {
-	if c.readLimit <= 0 { // the limit is lifted before an answer's body is read
+	if c.readLimit <= 0 { // only headers are read with a limit
 		return 0, errHeaderSize
 	}
 
@@ -166,4 +166,15 @@ func newPeek(socket net.Conn) func() socketState {
 		}
 		return state
 	}
+}
+
+// awaitData blocks until the reader has data. It ignores an error, because the next read fails too.
+func (c *conn) awaitData() {
+	_, _ = c.reader.Peek(1)
+}
+
+// buffered returns the data in the reader's buffer, without consuming it.
+func (c *conn) buffered() []byte {
+	data, _ := c.reader.Peek(c.reader.Buffered()) // peeking at buffered data cannot fail
+	return data
 }

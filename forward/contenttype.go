@@ -130,7 +130,7 @@ func parseContentEncoding(property string) (encoding, charset string) {
 
 	if separator := strings.IndexAny(name, ",:"); separator >= 0 {
 		charset = webCharset(strings.TrimSpace(name[separator+1:]))
-		if charset == "" { // not Spring's format, so the first part cannot be trusted alone
+		if charset == "" { // as in "gzip, br", where "gzip" alone would be wrong
 			return "", ""
 		}
 		name = name[:separator]
@@ -194,7 +194,7 @@ func startsLikeJSON(body []byte) bool {
 func isForm(body []byte) bool {
 	for pair := range bytes.SplitSeq(body, []byte("&")) {
 		name, value, ok := bytes.Cut(pair, []byte("="))
-		mayBeBase64 := len(name)+len("=") == len(body) // the only "=" ends the body, like padding
+		mayBeBase64 := len(pair) == len(body) && len(value) == 0 // the whole body is like "YWI="
 		if !ok || len(name) == 0 || mayBeBase64 {
 			return false
 		}

@@ -45,7 +45,7 @@ func (f fastCGI) encode(p *post, uri string) (dropped int, err error) {
 		return 0, fmt.Errorf("cannot build the request for this message: %w", err)
 	}
 
-	if len(p.largeBody) == 0 {
+	if len(p.largeBody) == 0 { // a large body is sent separately
 		p.head = fastcgi.AppendBody(p.head, p.request.Body)
 	}
 	return dropped, nil
@@ -106,7 +106,7 @@ func (r *Result) applyPHPProblem(answer *fastcgi.Answer) {
 }
 
 // addPHPErrors returns the excerpt for a failed request: PHP's fatal error if there is one, and otherwise the given
-// excerpt followed by stderr. If these two do not fit into maxExcerpt, each may use at least half of it.
+// excerpt followed by stderr. The result has at most maxExcerpt bytes.
 func (p *post) addPHPErrors(excerpt []byte, answer *fastcgi.Answer) []byte {
 	if answer.Fatal != nil {
 		return p.redactedExcerpt(answer.Fatal)
@@ -117,6 +117,7 @@ func (p *post) addPHPErrors(excerpt []byte, answer *fastcgi.Answer) []byte {
 		return excerpt
 	}
 
+	// Shorten the excerpt to make room for stderr, but not below half of maxExcerpt.
 	spaceLeft := maxExcerpt - len(stderr) - len("\n")
 	limit := max(spaceLeft, maxExcerpt/2)
 	if len(excerpt) > limit {

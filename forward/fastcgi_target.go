@@ -35,7 +35,7 @@ func isFastCGI(raw string) bool {
 func (t *target) parseFastCGI(raw, queue string) error {
 	server, pathAndQuery, isUnix := splitFastCGIURL(raw)
 	fullPath, _, _ := strings.Cut(pathAndQuery, "?")
-	query := pathAndQuery[len(fullPath):]
+	query := strings.TrimPrefix(pathAndQuery, fullPath) // with its "?"
 
 	script, requestPath, err := fastcgi.SplitPath(fullPath)
 	if err != nil {
@@ -84,8 +84,9 @@ func (t *target) newPHPPool(script fastcgi.Script) *phpPool {
 	}
 	scriptURL := url.URL{Path: script.File}
 
+	// The path of a probe may select another script, such as health.php. A lookup always runs the same script.
 	scriptFor := script.Serving
-	if t.variable == lookupVariable { // a lookup target gets no requests for other paths
+	if t.variable == lookupVariable {
 		scriptFor = func(string) fastcgi.Script { return script }
 	}
 

@@ -136,9 +136,12 @@ func SentContent(contentType, contentEncoding string) (typ, encoding string) {
 // idempotencyKey turns an ID into a legal header value. An ID that is too long is replaced by its digest.
 func idempotencyKey(id string) string {
 	key := encodeValue(id)
+
+	// An ID that starts with "sha256:" could equal the digest of another ID, so escape its colon.
 	if rest, ok := strings.CutPrefix(key, digestPrefix); ok {
-		key = "sha256%3A" + rest // so that no ID collides with the digest of another
+		key = "sha256%3A" + rest
 	}
+
 	if len(key) <= maxKey {
 		return key
 	}

@@ -100,7 +100,7 @@ func (c *Client) classifyLookupError(ctx context.Context, err error) Finding {
 	dialFailed := isOpErr && opErr.Op == "dial" && ctx.Err() == nil
 
 	switch {
-	case dialFailed && c.lookup.sameServer(c.target):
+	case dialFailed && c.lookup.sameServer(c.target): // the service itself is down
 		return NoService
 	case errors.Is(err, fastcgi.ErrScript), errors.Is(err, fastcgi.ErrFatal):
 		return NotKnown // php-fpm answered, but the script did not choose the status
@@ -139,7 +139,10 @@ func (c *Client) newLookupRequest(ctx context.Context, lookupURL *url.URL) *http
 
 	if !c.lookup.sameServer(c.target) {
 		request.Host = lookupURL.Host
-		if request.Header.Get("Authorization") == c.target.auth { // another value comes from FORWARD_HEADERS
+
+		// An Authorization header from FORWARD_HEADERS stays.
+		hasForwardURLLogin := request.Header.Get("Authorization") == c.target.auth
+		if hasForwardURLLogin {
 			request.Header.Del("Authorization")
 		}
 	}

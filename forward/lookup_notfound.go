@@ -25,7 +25,7 @@ type notFoundPages struct {
 }
 
 // checkNotFound returns an error if a lookup's 404 cannot be trusted to mean "not done".
-// For a made-up ID, it also remembers who answered.
+// For a made-up ID, it also remembers whether the service or its web server sent the 404.
 func (c *Client) checkNotFound(answer proxies.Answer, kind idKind) error {
 	isStockPage := proxies.IsStockPage(answer.Body)
 	// The service used to send its own 404, so a web server's built-in page suggests that the route is gone.
@@ -33,7 +33,7 @@ func (c *Client) checkNotFound(answer proxies.Answer, kind idKind) error {
 		return errStock404
 	}
 
-	if kind == madeUpID { // this 404 cannot be outdated, even in a cache
+	if kind == madeUpID { // a made-up ID is never done, so even a cached 404 is right
 		c.rememberNotFound(isStockPage)
 		return nil
 	}

@@ -90,11 +90,12 @@ func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageH
 	for _, name := range names {
 		value := table[name]
 		text, isText := value.(string)
+		hasOneSpelling := spellingCounts[strings.ToLower(name)] == 1
 
 		switch {
 		case isText && isTraceHeader(name) && isLegalValue(text):
 			headers = append(headers, messageHeader{name: name, value: text})
-		case separateCount < maxSeparateHeaders && isPlainName(name) && spellingCounts[strings.ToLower(name)] == 1:
+		case separateCount < maxSeparateHeaders && isPlainName(name) && hasOneSpelling:
 			separateCount++
 			headers = append(headers, messageHeader{name: headerPrefix + name, value: encodeValue(valueText(value))})
 		default:

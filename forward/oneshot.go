@@ -22,7 +22,7 @@ func (o oneShot) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, preferContextCause(ctx, err)
 	}
-	conn.watch(ctx)
+	conn.watch(ctx) // cannot fail on a new connection
 
 	// Read even after a failed write: the server may have answered before it closed.
 	request.Close = true

@@ -15,7 +15,9 @@ func peekSocket(fd uintptr) socketState {
 			return socketHasData
 		case err == syscall.EAGAIN:
 			return socketIdle
-		case err != syscall.EINTR: // the end of the stream or a failure; an interrupted call is repeated
+		case err == syscall.EINTR:
+			continue
+		default: // the end of the stream, or a failure
 			return socketClosed
 		}
 	}

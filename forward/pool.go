@@ -35,8 +35,9 @@ type pool struct {
 }
 
 // get takes an idle connection from the pool, or returns nil if there is none or the chosen one may not be used.
-// It chooses the newest, so that surplus connections expire. Until the service has proved that it keeps connections
-// alive, get chooses the oldest instead, and only after its quarantine: a wait to see whether the service closes it.
+//
+// Some services close a connection just after their answer. Until the service has proved that it does not, each
+// connection is quarantined: it stays unused until the service has had time to close it.
 func (p *pool) get() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -45,12 +46,13 @@ func (p *pool) get() *conn {
 		return nil
 	}
 
-	i := len(p.idle) - 1
+	i := len(p.idle) - 1 // the newest, so that surplus connections expire
 	if !p.keepsAlive {
-		i = 0
+		i = 0 // the oldest, whose quarantine ends first
 	}
 	conn := p.idle[i]
 
+	// The quarantine ends after a fixed time, or sooner if the service has meanwhile answered enough other requests.
 	idleFor := time.Since(conn.idleSince)
 	serviceActiveFor := p.active - conn.activeAtPut
 	inQuarantine := !p.keepsAlive && idleFor < quarantine && serviceActiveFor < quarantineActive
@@ -73,11 +75,13 @@ func (p *pool) put(conn *conn) {
 
 	// An answer on a reused connection proves that the service keeps connections alive. A connection pooled before the
 	// last reset proves nothing: a reloading service closes its connections one by one.
-	if !p.keepsAlive && conn.idleSince.After(p.lastReset) {
+	reusedSinceReset := conn.idleSince.After(p.lastReset) // idleSince is zero for a new connection
+	if reusedSinceReset {
 		p.keepsAlive = true
 	}
 
-	// Each answer shows that the service was running for a moment, which shortens the quarantine of idle connections.
+	// p.active sums the time in which the service was certainly running; get uses it. An answer vouches for the time
+	// since the previous answer, up to activePerAnswer.
 	now := time.Now()
 	p.active += min(now.Sub(p.lastAnswer), activePerAnswer)
 	p.lastAnswer = now

@@ -50,7 +50,7 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 
 	result, retry := p.send(ctx)
 	if retry { // a pooled connection was dead, and nothing was sent
-		result, _ = p.send(ctx)
+		result, _ = p.send(ctx) // only one retry
 	}
 
 	if err := c.detectWrongPort(ctx, &result); err != nil {
@@ -104,12 +104,14 @@ func (p *post) send(ctx context.Context) (result Result, retry bool) {
 		p.releaseConn(conn, &result)
 	}
 
-	closedByService := reused && result.Status == 0 && !conn.timedOut
+	answered := result.Status != 0
+	closedByService := reused && !answered && !conn.timedOut
 	if closedByService { // the service has probably closed the idle connections, too
 		p.client.pool.reset()
 	}
 
-	retry = !began && reused && ctx.Err() == nil && !p.permitRefused
+	stillAllowed := ctx.Err() == nil && !p.permitRefused
+	retry = !began && reused && stillAllowed
 	return result, retry
 }
 
@@ -141,6 +143,7 @@ func (p *post) releaseConn(conn *conn, result *Result) {
 // connect opens a new connection that is interrupted when ctx ends.
 // It gives up at the request's deadline, or when the lease is lost.
 func (p *post) connect(ctx context.Context) (*conn, error) {
+	// dialCtx limits only the dialing. The connection watches ctx, because it outlives this function.
 	dialCtx, cancel := context.WithDeadlineCause(ctx, p.deadline, ErrTimeout)
 	defer cancel()
 
@@ -188,7 +191,7 @@ func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began,
 		return result, true, reusable
 	}
 
-	// The answer cannot be there yet. Letting other requests run first usually saves one of two reads.
+	// A read right after the write would find no data, and waste a system call. So let other goroutines run first.
 	runtime.Gosched()
 
 	// Read even after a failed write: the service may have answered before it closed, for example with 413.

@@ -85,7 +85,7 @@ func (c *Client) ProbeMissingPath(ctx context.Context) (status int, empty bool, 
 		return 0, false, c.explainMissingPathError(ctx, err)
 	}
 
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxExcerpt))
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxExcerpt)) // a partial body is enough
 	_ = response.Body.Close()
 
 	if missingURL.Scheme == "http" && tlsRefusals.Match(body) {

@@ -123,7 +123,8 @@ func (c *Config) outcomes() statusTable {
 	for _, list := range c.statusLists() {
 		defaultsReplaced[list.outcome] = len(list.statuses) > 0
 	}
-	// A batch is confirmed by the answer's body. FORWARD_STATUS_DONE=204 would leave no status that can have a body.
+	// The answer to a batch lists its results in the body, and a 204 has no body. So for batches, the other 2xx stay
+	// successes even with FORWARD_STATUS_DONE=204.
 	if c.Batches() {
 		defaultsReplaced[Done] = false
 	}

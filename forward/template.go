@@ -88,7 +88,7 @@ func (t template) fillPath(r *Request) (string, error) {
 		value := r.placeholderValue(name)
 
 		err := checkSegment(name, value)
-		if hint := r.caseHint(name); hint != "" { // only an empty value has a hint, so err is set
+		if hint := r.caseHint(name); err != nil && hint != "" {
 			err = fmt.Errorf("%w; %s", err, hint)
 		}
 		if firstErr == nil {

@@ -37,7 +37,7 @@ func (r *Result) suggestsTLSPort() bool {
 var errTLSAlert = fmt.Errorf("%w, but a TLS alert", ErrNotHTTP)
 
 // checkPlainHTTP returns an error if the port of an http:// URL says that it requires TLS. It sends a request of its
-// own, because the answer to a message may only be quoting that message.
+// own: in the answer to a message, such words could be an echo of that message's body.
 // The finding is remembered for Probe.
 func (c *Client) checkPlainHTTP(ctx context.Context) error {
 	if c.target.url.Scheme != "http" {
@@ -56,6 +56,7 @@ func (c *Client) checkPlainHTTP(ctx context.Context) error {
 	stopWatching := interruptWhenDone(ctx, socket)
 	defer stopWatching()
 
+	// A TLS server may hang up at any point, so ignore errors and examine whatever has arrived.
 	_, _ = fmt.Fprintf(socket, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", MissingPath, c.headers.Load().encodedHost)
 	answer, _ := io.ReadAll(io.LimitReader(socket, maxTLSRefusal))
 

@@ -49,7 +49,10 @@ func (b *chunkedBody) Read(p []byte) (n int, err error) {
 	ended := b.readTrailer()
 	if !ended {
 		b.response.Close = true
-		if values, announced := b.response.Trailer[actionHeader]; announced && len(values) == 0 {
+
+		// net/http lists an announced trailer field without values until it arrives.
+		values, announced := b.response.Trailer[actionHeader]
+		if announced && len(values) == 0 {
 			b.err = errActionCutOff
 		}
 	}

@@ -38,10 +38,8 @@ func (w *warnings) warnOnce(warned *atomic.Bool, message string, attributes ...a
 // checkJSONType warns of a JSON body with another content type. Express, for example, then passes an empty object to
 // the handler.
 func (w *warnings) checkJSONType(contentType string, body []byte) {
-	if strings.Contains(contentType, "json") || w.warnedJSONType.Load() {
-		return
-	}
-	if !startsLikeJSON(body) || strings.Contains(contentType, "JSON") {
+	declaresJSON := strings.Contains(contentType, "json") || strings.Contains(contentType, "JSON")
+	if declaresJSON || w.warnedJSONType.Load() || !startsLikeJSON(body) {
 		return
 	}
 

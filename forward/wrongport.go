@@ -92,7 +92,7 @@ func (c *Client) rememberHTTP() {
 
 // checkProtocol probes the port of an http:// URL that has never answered in HTTP. err says what seems wrong with it.
 // proven says that the port certainly speaks TLS or another protocol, so that no request can have reached a service.
-// After such a proof, Probe fails until a new check no longer gives it.
+// The client remembers proven, and Probe fails while it is true.
 func (c *Client) checkProtocol(ctx context.Context) (proven bool, err error) {
 	if c.target.url.Scheme != "http" || c.spokeHTTP.Load() {
 		return false, nil
@@ -107,7 +107,7 @@ func (c *Client) checkProtocol(ctx context.Context) (proven bool, err error) {
 	}
 
 	proven, err = c.identifyProtocol(ctx, answer)
-	if proven && c.sharesPortWithHTTP(ctx) {
+	if proven && c.sharesPortWithHTTP(ctx) { // some servers offer HTTP and another protocol on one port
 		c.rememberHTTP()
 		proven = false
 		err = nil
@@ -156,11 +156,12 @@ func (c *Client) fetchFirstBytes(ctx context.Context, method string) (answer []b
 	defer stopWatching()
 
 	// Redis hangs up when it sees a Host header, and only HTTP/1.0 allows a request without one.
-	_, _ = fmt.Fprintf(socket, "%s %s HTTP/1.0\r\n\r\n", method, MissingPath)
+	_, _ = fmt.Fprintf(socket, "%s %s HTTP/1.0\r\n\r\n", method, MissingPath) // the port may answer despite an error
 
 	answer = make([]byte, maxFirstBytes)
 	n, err := socket.Read(answer)
-	return answer[:n], !errors.Is(err, os.ErrDeadlineExceeded)
+	timedOut := errors.Is(err, os.ErrDeadlineExceeded)
+	return answer[:n], !timedOut
 }
 
 // wrongPortError returns an error if the failure of a request is explained by a port that does not speak plain HTTP.

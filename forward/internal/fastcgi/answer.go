@@ -32,6 +32,7 @@ func ReadAnswer(in io.Reader, limit int) (Answer, error) {
 	status, header, err := readHeader(headerReader)
 
 	// Read the body even after a malformed header, so that the script can finish.
+	// headerReader has read ahead into the body. Neither Peek nor Write can fail here.
 	bodyStart, _ := headerReader.Peek(headerReader.Buffered())
 	_, _ = body.Write(bodyStart)
 	if _, copyErr := io.Copy(&body, stdout); copyErr != nil {
@@ -45,7 +46,7 @@ func ReadAnswer(in io.Reader, limit int) (Answer, error) {
 		Stderr: stderr.start,
 		Fatal:  stderr.fatal,
 	}
-	// In the body only a complete report counts, because a script may print text that begins like a report.
+	// A script may print "Fatal error" itself. So in the body, only PHP's complete error message counts.
 	if answer.Fatal == nil && body.reportComplete {
 		answer.Fatal = body.fatal
 	}
@@ -81,7 +82,7 @@ func readHeader(in *bufio.Reader) (status int, header http.Header, err error) {
 		return 0, nil, ErrMalformed.because(errStatus)
 	}
 
-	status, _ = strconv.Atoi(match[1])
+	status, _ = strconv.Atoi(match[1]) // the pattern matches only digits
 	header.Del("Status")
 	return status, header, nil
 }

@@ -45,8 +45,8 @@ type fatalScanner struct {
 	window         []byte // the latest bytes, in which a marker or reportEnd may have begun
 }
 
-// Write searches the next part of the stream, first for a marker that begins a report and then for the report's end.
-// It never fails.
+// Write searches the next part of the stream for PHP's report of a fatal error: first for the marker that begins
+// it, and then for its end. It never fails.
 func (s *fatalScanner) Write(p []byte) (int, error) {
 	s.start = s.appendUpToLimit(s.start, p)
 	s.window = append(s.window, p...)

@@ -93,7 +93,8 @@ func paramName(header string) string {
 	return "HTTP_" + name
 }
 
-// appendDerived appends the parameters that say nothing new, but that scripts expect from a web server.
+// appendDerived appends the parameters that are constant or follow from the others.
+// Scripts expect them, because web servers send them.
 func (r *Request) appendDerived(b []byte) []byte {
 	scheme := "http"
 	if r.isSecure() {

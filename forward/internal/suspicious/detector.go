@@ -55,9 +55,11 @@ func (d *Detector) compareWithBaseline(a *Answer) Kind {
 	becameProxyAnswer := d.proxyAnswers.observe(a.isEmpty200FromProxy())
 	became200 := d.observeStatus(a.Status)
 
+	// A handler may answer with a page, so a page is suspicious only with a second sign.
+	unexpectedPage := isPage && (becamePage || d.MissingRoute || a.isLoginOrFile())
+
 	switch {
-	// A handler may answer with a page, so a page alone is not suspicious.
-	case isPage && (becamePage || d.MissingRoute || a.isLoginOrFile()):
+	case unexpectedPage:
 		return webPage
 	case becameProxyAnswer:
 		return proxyAnswer
@@ -68,7 +70,8 @@ func (d *Detector) compareWithBaseline(a *Answer) Kind {
 }
 
 // observeStatus learns from the status of a success. It returns true for a 200 from a service whose first successes
-// were all 204. A later run of 204s proves nothing, because a handler may answer 204 for duplicates.
+// were all 204. Only the first baselineSize successes count: a handler that answers 200 for new work may later answer
+// 204 for many duplicates in a row.
 func (d *Detector) observeStatus(status int) (unusual bool) {
 	// A 200 is expected if FORWARD_STATUS_DONE allows it, or if the first successes were not all 204.
 	if d.ListsDone || d.mixedStatuses.Load() {
@@ -95,7 +98,7 @@ type baseline struct {
 // observe counts a success. After baselineSize successes in a row without the trait, a success with the trait is
 // unusual.
 func (b *baseline) observe(hasTrait bool) (unusual bool) {
-	if b.streak.Load() >= baselineSize {
+	if b.streak.Load() >= baselineSize { // the baseline is complete, and no longer changes
 		return hasTrait
 	}
 

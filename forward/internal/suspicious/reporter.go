@@ -51,7 +51,7 @@ func (r *Reporter) Report(kind Kind, id string) {
 	defer r.mu.Unlock()
 
 	tally := r.tallies[kind]
-	if !tally.isRecent() {
+	if !tally.isRecent() { // the first answer of this kind, or the first after a long time
 		tally = newTally(kind)
 		r.tallies[kind] = tally
 	}

@@ -40,16 +40,18 @@ func excerpt(text []byte) []byte { return bytes.Clone(text[:min(len(text), maxEx
 
 // split derives the result of each message from the result of the whole batch, whose Excerpt must be the entire body.
 func split(whole forward.Result, messages []*forward.Request) []forward.Result {
+	// Each message starts with the result that applies if the answer does not list it.
 	unlisted := unlistedResult(whole, len(messages))
 	results := make([]forward.Result, len(messages))
 	for i := range results {
 		results[i] = unlisted
 	}
 
+	inconclusive := unlisted.Outcome == forward.Unknown || unlisted.Outcome == forward.Unreachable
 	switch {
 	case whole.Outcome == forward.Done:
 		applyList(whole.Excerpt, messages, results)
-	case unlisted.Outcome != forward.Unknown && unlisted.Outcome != forward.Unreachable:
+	case !inconclusive:
 		// The status or Delivery-Action says that nothing was done, but the body may disagree.
 		markContradictions(whole.Excerpt, messages, results)
 	}
@@ -115,7 +117,7 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 		return result
 	}
 
-	if isRefusal(&whole) { // send the message again at once, alone
+	if isRefusal(&whole) { // the service refused the whole batch, so send this message again at once, alone
 		result.Outcome = forward.Defer
 		result.RetryAfter = time.Millisecond // 0 would mean that no delay was requested
 		result.Err = ErrRefused

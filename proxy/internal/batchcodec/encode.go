@@ -145,9 +145,9 @@ func appendString[T string | []byte](b []byte, text T) []byte {
 		copied = i + 1
 
 		if short := strings.IndexByte(shortEscaped, c); short >= 0 {
-			b = append(b, '\\', shortEscapeCodes[short])
+			b = append(b, '\\', shortEscapeCodes[short]) // such as \n
 		} else {
-			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&0x0f])
+			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&0x0f]) // such as \u001f
 		}
 	}
 

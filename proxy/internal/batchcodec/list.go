@@ -133,7 +133,7 @@ func (k *entryKey) UnmarshalJSON(text []byte) error {
 	}
 
 	hasEscapes := bytes.IndexByte(text, '\\') >= 0
-	if isNull || hasEscapes {
+	if isNull || hasEscapes { // only these need the slower JSON decoder
 		return json.Unmarshal(text, (*string)(k))
 	}
 

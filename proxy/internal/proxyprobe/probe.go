@@ -147,9 +147,9 @@ func (p *Probe) probePath(ctx context.Context) Result {
 
 	if err != nil {
 		switch {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil: // the caller gave up
 			return Result{State: Inconclusive, Text: request + " was interrupted"}
-		case errors.Is(requestCtx.Err(), context.DeadlineExceeded):
+		case errors.Is(requestCtx.Err(), context.DeadlineExceeded): // the probe's own time limit
 			return Result{State: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
 		case p.UsesHealthPath():
 			return Result{State: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
@@ -179,7 +179,7 @@ func (p *Probe) classify(request string, answer proxies.Answer) Result {
 	text := fmt.Sprintf("%s is answered %d", request, answer.Status)
 	fromProxy := answer.IsProxysOwn()
 
-	// Of the gateway errors, only a 503 is taken for the service's own answer, unless a proxy evidently wrote it.
+	// A 502 or 504 always counts as a proxy's report of an outage. A 503 may also come from the service itself.
 	serviceSent503 := answer.Status == http.StatusServiceUnavailable && !fromProxy
 	if IsGatewayError(answer.Status) && !serviceSent503 {
 		return Result{State: Down, Text: text, ReportedByProxy: true}
