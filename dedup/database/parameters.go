@@ -29,6 +29,10 @@ var parameterName = regexp.MustCompile(`^[\w.\[\]-]{1,100}$`)
 // Inside that value, a demand for TLS would be lost, and a password could be printed.
 var embeddedParameter = regexp.MustCompile(`[?;][\w.-]+=`)
 
+// formEncodedOptions matches a value of options with a + where only a blank makes sense: after -c, or before the next
+// option. Form encoders write blanks that way.
+var formEncodedOptions = regexp.MustCompile(`^-c\+|\+-[c-]`)
+
 // parseQuery decodes the parameters of a URL. With plusIsBlank, a + stands for a blank, as it does in JDBC.
 func parseQuery(query string, plusIsBlank bool) (parameters, error) {
 	if plusIsBlank {
@@ -55,6 +59,10 @@ func parseQuery(query string, plusIsBlank bool) (parameters, error) {
 // unless the value is a password, which may contain anything.
 func parseParameter(pair string) (parameter, error) {
 	rawName, rawValue, hasValue := strings.Cut(pair, "=")
+	if rawName == "options" && formEncodedOptions.MatchString(rawValue) {
+		rawValue = strings.ReplaceAll(rawValue, "+", "%20")
+	}
+
 	name, nameOK := percentDecode(rawName)
 	value, valueOK := percentDecode(rawValue)
 	if !hasValue || !nameOK || !valueOK || !parameterName.MatchString(name) {
@@ -80,7 +88,7 @@ var clientOnly = regexp.MustCompile(`^(charset|(client)?encoding|serverversion|p
 	`(max|min)(conn|pool|idle|open|threads|overflow|size).*|(socket|checkout|idle|command)?timeout|reapingfrequency|` +
 	`reconnect|advisorylocks|prepared?(statement|threshold).*|(statement|description)cache.*|` +
 	`defaultqueryexecmode|binaryparameters|preferquerymode|stringtype|uselibpqcompat|fallbackapplicationname|` +
-	`loadbalancehosts|targetsessionattrs|asyncfallback|xmigrations.*)$`)
+	`loadbalancehosts|targetsessionattrs|asyncfallback|prepare|querytimeout|max|min|workaround|xmigrations.*)$`)
 
 // applyParameters applies the parameters that say where and how to connect. They override the rest of the URL.
 // Parameters that only tune the service's own client are ignored.

@@ -18,9 +18,10 @@ var (
 	errScheme    = errors.New("has an unsupported scheme: write " + exampleURL + " (also for MariaDB)")
 	errMalformed = errors.New("is malformed: write " + exampleURL +
 		", and percent-encode @ / ? # % & in user and password")
-	errSeparator = errors.New("has ? or ; between two parameters: write &")
-	errNoUser    = errors.New("names no user: write " + exampleURL + ", or add the parameters user and password")
-	errSocket    = errors.New("names a socket by a relative path: write the path from /")
+	errSeparator  = errors.New("has ? or ; between two parameters: write &")
+	errNoUser     = errors.New("names no user: write " + exampleURL + ", or add the parameters user and password")
+	errNoDatabase = errors.New("names no database: write " + exampleURL)
+	errSocket     = errors.New("names a socket by a relative path: write the path from /")
 )
 
 // A scheme may name a driver, as in postgresql+psycopg2, or a JDBC mode, as in jdbc:mariadb:sequential.
@@ -197,7 +198,7 @@ func (t *target) applyParts(parts urlParts) (err error) {
 
 	user, userOK := percentDecode(rawUser)
 	password, passwordOK := percentDecode(rawPassword)
-	database, databaseOK := percentDecode(parts.path)
+	database, databaseOK := percentDecode(strings.TrimSuffix(parts.path, "/"))
 	hosts, hostsOK := percentDecode(rawHosts)
 	if !userOK || !passwordOK || !databaseOK || !hostsOK {
 		return errMalformed
@@ -221,7 +222,7 @@ func (t *target) checkComplete() error {
 	}
 
 	if t.database == "" {
-		return errMalformed
+		return errNoDatabase
 	}
 	if t.user == "" {
 		return errNoUser

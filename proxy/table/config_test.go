@@ -17,7 +17,7 @@ func TestURLs(t *testing.T) {
 		"":                                                         "is required",
 		"sqlserver://u:hunter2@db/orders":                          "FORWARD_ON_UNKNOWN=lookup",
 		"u:hunter2@tcp(db)/orders":                                 "unsupported scheme",
-		"postgres://u:hunter2@db":                                  "malformed",
+		"postgres://u:hunter2@db":                                  "names no database",
 		"postgres://u:x@hunter2@db/orders":                         "percent-encode",
 		"postgres://u:1/hunter2@db/orders":                         "percent-encode",
 		"postgres://u:1#hunter2@db/orders":                         "percent-encode",
