@@ -6,5 +6,5 @@
 // Each statement is its own transaction, so a frozen process holds no lock, and a pooler may send each statement to
 // another session.
 //
-// Reads ignore expired rows, so no result depends on [Table.Clean]. The package starts no goroutine.
+// Reads ignore expired rows, so no result depends on [Table.Clean]. Logins run in goroutines, which [Table.Close] ends.
 package claimtable

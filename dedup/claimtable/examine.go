@@ -16,6 +16,7 @@ type Report struct {
 	RoundTrip time.Duration // of a read; the fastest of several
 	Ahead     time.Duration // the server's clock minus ours
 	Warnings  []Warning
+	TLS       bool // the connection is encrypted
 }
 
 // Warning is a setting that loses rows or keeps them from being cleaned.
@@ -77,8 +78,18 @@ func (c *tableConn) examine(ctx context.Context, report *Report) error {
 		return err
 	}
 
+	var err error
+	report.TLS, err = c.UsesTLS(ctx)
+	if err != nil {
+		return err
+	}
+
 	// This deletes nothing, but fails without the right to delete.
-	_, err := c.Exec(ctx, "DELETE FROM "+c.table+" WHERE 1 = 0")
+	_, err = c.Exec(ctx, "DELETE FROM "+c.table+" WHERE 1 = 0")
+	if database.KindOf(err) == database.Denied {
+		report.warn("the user may not delete expired records, so the store's table grows",
+			"give an administrator the SQL that rabbitonce check prints")
+	}
 	return err
 }
 
@@ -118,6 +129,7 @@ type postgresSettings struct {
 	quotedUser            string
 	quotedDatabase        string
 	hasSweepIndex         bool
+	maySetConfig          bool // so writes override synchronous_commit = off: see flushCommit
 	hasSynchronousStandby bool
 }
 
@@ -134,7 +146,8 @@ func (c *tableConn) examinePostgres(ctx context.Context, report *Report) error {
 		quote_ident(session_user),
 		quote_ident(current_database()),
 		(` + countSweepIndexes + `),
-		current_setting('synchronous_standby_names')
+		current_setting('synchronous_standby_names'),
+		claims.relnamespace::regnamespace
 		FROM pg_class claims WHERE oid = $1::regclass`
 
 	rows, err := c.Query(ctx, query, c.table)
@@ -152,11 +165,13 @@ func (c *tableConn) examinePostgres(ctx context.Context, report *Report) error {
 		quotedDatabase:        cells[5],
 		hasSweepIndex:         cells[6] != "0",
 		hasSynchronousStandby: cells[7] != "",
+		maySetConfig:          c.maySetConfig,
 	}
+	quotedSchema := cells[8]
 
 	report.Product = "PostgreSQL"
 	report.Version, _, _ = strings.Cut(settings.version, " ") // drops a suffix such as " (Debian ...)"
-	settings.addWarnings(report, qualifiedName(c.Location))
+	settings.addWarnings(report, quotedSchema+"."+Name)
 	return nil
 }
 
@@ -165,12 +180,14 @@ func (s postgresSettings) addWarnings(report *Report, table string) {
 	commitRemedy := "run ALTER ROLE " + s.quotedUser + " IN DATABASE " + s.quotedDatabase +
 		" SET synchronous_commit = on; then restart rabbitonce"
 
-	if s.synchronousCommit == "off" {
+	if s.synchronousCommit == "off" && !s.maySetConfig {
 		report.warn("with synchronous_commit = off, a crash of the database"+losesRecords, commitRemedy)
 	}
-	if s.synchronousCommit == "local" && s.hasSynchronousStandby {
-		report.warn("with synchronous_commit = local, no commit waits for the standby, so a failover"+losesRecords,
-			commitRemedy)
+
+	skipsStandby := s.synchronousCommit == "off" || s.synchronousCommit == "local"
+	if skipsStandby && s.hasSynchronousStandby {
+		cause := "with synchronous_commit = " + s.synchronousCommit + ", no commit waits for the standby, so a failover"
+		report.warn(cause+losesRecords, commitRemedy)
 	}
 	if s.fsync == "off" {
 		report.warn("with fsync = off, a crash of the database's machine"+losesRecords,

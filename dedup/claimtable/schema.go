@@ -1,7 +1,6 @@
 package claimtable
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,41 +73,49 @@ func (t *Table) location() database.Location {
 
 // Setup returns the SQL, on one line, with which an administrator creates the table and lets the URL's user use it.
 func (t *Table) Setup(ctx context.Context) string {
-	location := t.location()
-	user, statements := t.planSetup(ctx, location)
-	if user == "" {
-		user = "rabbitonce" // a placeholder, because the server did not name the user
-	}
-
-	grant := fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s", qualifiedName(location), user)
-	statements = append(statements, grant)
-
-	return strings.Join(statements, "; ") + ";"
+	return strings.Join(t.planSetup(ctx), "; ") + ";"
 }
 
-// planSetup asks the server what is missing. It returns the URL's user as GRANT names it, or "" if that is unknown,
-// and the statements that must run before the GRANT. In doubt, it assumes that the table is missing.
-func (t *Table) planSetup(ctx context.Context, location database.Location) (user string, statements []string) {
+// planSetup asks the server what is missing, and returns the statements that add it. In doubt, it assumes that the
+// table is missing.
+func (t *Table) planSetup(ctx context.Context) []string {
 	conn, err := t.config.Connect(ctx)
 	if err != nil {
-		return refusedAccount(err, location.Dialect), createStatements(location)
+		location := t.location()
+		return createAndGrant(location, refusedAccount(err, location.Dialect))
 	}
 	defer conn.Close()
 
-	if location.Dialect == database.MySQL {
-		return currentMySQLAccount(ctx, conn), createStatements(location)
+	if conn.Dialect == database.MySQL {
+		return createAndGrant(conn.Location, currentMySQLAccount(ctx, conn))
 	}
-	return planPostgresSetup(ctx, conn, location)
+
+	statements, err := planPostgresSetup(ctx, conn)
+	if err != nil {
+		return createAndGrant(conn.Location, placeholderUser)
+	}
+	return statements
+}
+
+// placeholderUser stands in the setup's SQL if the server does not name the user.
+const placeholderUser = "rabbitonce"
+
+func createAndGrant(location database.Location, quotedUser string) []string {
+	return append(createStatements(location), grantStatement(location, quotedUser))
+}
+
+func grantStatement(location database.Location, quotedUser string) string {
+	return "GRANT SELECT, INSERT, UPDATE, DELETE ON " + qualifiedName(location) + " TO " + quotedUser
 }
 
 var refusedAccountPattern = regexp.MustCompile(`for user '(.*)'@'(.*)' to database`)
 
 // refusedAccount returns the quoted user@host that MariaDB or MySQL names when it denies access to a database.
-// It returns "" for any other error.
+// It returns placeholderUser for any other error.
 func refusedAccount(loginErr error, dialect database.Dialect) string {
 	match := refusedAccountPattern.FindStringSubmatch(loginErr.Error())
 	if match == nil {
-		return ""
+		return placeholderUser
 	}
 
 	user := match[1]
@@ -116,11 +123,11 @@ func refusedAccount(loginErr error, dialect database.Dialect) string {
 	return dialect.Quote(user) + "@" + dialect.Quote(host)
 }
 
-// currentMySQLAccount returns the quoted user@host of a connection, or "" if the query fails.
+// currentMySQLAccount returns the quoted user@host of a connection, or placeholderUser if the query fails.
 func currentMySQLAccount(ctx context.Context, conn *database.Conn) string {
 	rows, err := conn.Query(ctx, "SELECT current_user()")
 	if err != nil {
-		return ""
+		return placeholderUser
 	}
 
 	account := rows[0][0]
@@ -131,46 +138,6 @@ func currentMySQLAccount(ctx context.Context, conn *database.Conn) string {
 	return database.MySQL.Quote(user) + "@" + database.MySQL.Quote(host)
 }
 
-// planPostgresSetup returns the connection's quoted user, and the statements for what is missing: the schema, the
-// right to use the schema, and the table. If the query fails, the user is "" and only the table counts as missing.
-func planPostgresSetup(
-	ctx context.Context, conn *database.Conn, location database.Location,
-) (user string, statements []string) {
-	const (
-		selectUsage    = "SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = $1"
-		inSchemaOrPath = "nspname = $1 OR ($3 AND pg_table_is_visible(c.oid))"
-		selectTable    = "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace " +
-			"WHERE relname = $2 AND (" + inSchemaOrPath + ")"
-		query = "SELECT quote_ident(current_user), (" + selectUsage + "), EXISTS (" + selectTable + ")"
-	)
-
-	schema := cmp.Or(location.Schema, "public")
-	usesSearchPath := location.Schema == ""
-	rows, err := conn.Query(ctx, query, schema, Name, usesSearchPath)
-	if err != nil {
-		return "", createStatements(location)
-	}
-
-	cells := rows[0]
-	user = cells[0]
-	schemaExists := cells[1] != "" // otherwise the privilege is NULL
-	mayUseSchema := cells[1] == "t"
-	tableExists := cells[2] == "t"
-
-	quotedSchema := location.Dialect.Quote(schema)
-	if !schemaExists {
-		statements = append(statements, "CREATE SCHEMA "+quotedSchema)
-	}
-	if !mayUseSchema {
-		statements = append(statements, "GRANT USAGE ON SCHEMA "+quotedSchema+" TO "+user)
-	}
-	if !tableExists {
-		statements = append(statements, createStatements(location)...)
-	}
-
-	return user, statements
-}
-
 // Create creates the table as the URL's user, unless it exists.
 func (t *Table) Create(ctx context.Context) (created bool, err error) {
 	_, _, err = t.Read(ctx, "") // any key shows whether the table can be read
@@ -179,7 +146,7 @@ func (t *Table) Create(ctx context.Context) (created bool, err error) {
 	}
 
 	config := t.config
-	config.Timeout = 0 // selects the default of package database, which is longer than statementTimeout
+	config.Timeout = 0 // selects the default of package database, which is longer than replyTimeout
 	conn, err := config.Connect(ctx)
 	if err != nil {
 		return false, err
@@ -194,7 +161,25 @@ func (t *Table) Create(ctx context.Context) (created bool, err error) {
 		}
 		return nil
 	})
-	return err == nil, err
+	if createdByAnother(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("create the table, the store's only step that needs a transaction: %w", err)
+	}
+	return true, nil
+}
+
+// createdByAnother reports whether PostgreSQL refused CREATE TABLE because another process was faster.
+func createdByAnother(err error) bool {
+	const (
+		duplicateTable     = "42P07"
+		duplicateRowType   = "42710"
+		duplicateInCatalog = "23505"
+	)
+
+	dbErr, ok := errors.AsType[*database.Error](err)
+	return ok && (dbErr.Code == duplicateTable || dbErr.Code == duplicateRowType || dbErr.Code == duplicateInCatalog)
 }
 
 // mayBeMissing reports whether the error of a read can mean that the table does not exist. A denied read counts only

@@ -155,7 +155,7 @@ func (c *tableConn) write(ctx context.Context, changes []change, now int64) (all
 	if c.Dialect == database.MySQL {
 		statement = mysqlUpsert(c.table, changes, now)
 	} else {
-		statement = postgresUpsert(c.table, changes, now)
+		statement = c.postgresUpsert(changes, now)
 	}
 
 	c.sentWrite = true
@@ -167,8 +167,14 @@ func (c *tableConn) write(ctx context.Context, changes []change, now int64) (all
 	return affected == statement.wantAffected, nil
 }
 
+// flushCommit is a condition that is always true. As a side effect, it makes the statement's commit wait for the disk
+// even with synchronous_commit = off. The setting ends with the statement, so a pooler passes it to no other client.
+const flushCommit = `(SELECT CASE current_setting('synchronous_commit')
+	WHEN 'off' THEN set_config('synchronous_commit', 'local', true) IS NOT NULL
+	ELSE true END)`
+
 // postgresUpsert returns the statement that writes changes to PostgreSQL. It passes one array for each column.
-func postgresUpsert(table string, changes []change, now int64) upsert {
+func (c *tableConn) postgresUpsert(changes []change, now int64) upsert {
 	ids := make([][]byte, len(changes))
 	texts := make([][]byte, len(changes))
 	versions := make([]int64, len(changes))
@@ -187,7 +193,12 @@ func postgresUpsert(table string, changes []change, now int64) upsert {
 		rowsFromArrays     = "SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[])"
 		unchangedSinceRead = "t.version = excluded.version - 1" // t is the stored row, excluded the new one
 	)
-	sql := "INSERT INTO " + table + " AS t (id, record, version, expires, sweep) " + rowsFromArrays + "\n" +
+	newRows := rowsFromArrays
+	if c.maySetConfig {
+		newRows += " WHERE " + flushCommit
+	}
+
+	sql := "INSERT INTO " + c.table + " AS t (id, record, version, expires, sweep) " + newRows + "\n" +
 		"ON CONFLICT (id) DO UPDATE " +
 		"SET record = excluded.record, version = excluded.version, expires = excluded.expires, sweep = excluded.sweep\n" +
 		"WHERE " + unchangedSinceRead

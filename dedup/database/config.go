@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,6 +25,11 @@ type Config struct {
 	URLFile string
 	// Timeout limits connecting and each statement; 0 is 10 seconds.
 	Timeout time.Duration
+	// PatientLogin applies Timeout to each reply of a login, and not to connecting as a whole. A login takes up to a
+	// dozen round trips, which a short Timeout would not allow a distant server.
+	PatientLogin bool
+	// PreferWritable passes over a PostgreSQL primary whose sessions are read-only, unless every host refuses writes.
+	PreferWritable bool
 	// Dial, if set, opens the network connections.
 	Dial interface {
 		DialContext(ctx context.Context, network, address string) (net.Conn, error)
@@ -55,6 +61,19 @@ func (c Config) CurrentURL() secure.Secret {
 // timeout returns how long we wait for a connection or a statement.
 func (c Config) timeout() time.Duration { return cmp.Or(c.Timeout, defaultTimeout) }
 
+// connectTimeout returns the connect_timeout of a PostgreSQL URL, or 0 if it has none.
+func (c Config) connectTimeout() time.Duration {
+	target, _ := parseURL(c.CurrentURL().Reveal()) // Connect reports an invalid URL
+
+	for _, param := range target.libpq {
+		if param.name == "connect_timeout" {
+			seconds, _ := strconv.Atoi(param.value) // the driver refuses any other text
+			return time.Duration(seconds) * time.Second
+		}
+	}
+	return 0
+}
+
 // serverTimeout returns the time limit that the server enforces: the next whole second above our own timeout.
 // Our timeout thus expires first, so that every dialect reports a timeout in the same way.
 func (c Config) serverTimeout() time.Duration {
@@ -65,6 +84,7 @@ func (c Config) serverTimeout() time.Duration {
 type server struct {
 	address string
 	open    openFunc
+	replies *replyWatch // nil without Config.PatientLogin
 }
 
 // openFunc connects and logs in to one server.
@@ -86,13 +106,20 @@ func (c Config) servers(url secure.Secret) (Location, []server, error) {
 	servers := make([]server, len(target.hosts))
 	addresses := make([]string, len(target.hosts))
 	for i, host := range target.hosts {
-		open, err := newOpener(c, target, host)
+		hostConfig := c
+		var replies *replyWatch
+		if c.PatientLogin {
+			replies = newReplyWatch(c)
+			hostConfig.Dial = replies
+		}
+
+		open, err := newOpener(hostConfig, target, host)
 		if err != nil {
 			return Location{}, nil, fmt.Errorf("%s: %w", c.Variable, err)
 		}
 
 		addresses[i] = host.address(target.dialect)
-		servers[i] = server{address: addresses[i], open: open}
+		servers[i] = server{address: addresses[i], open: open, replies: replies}
 	}
 
 	location := Location{

@@ -3,7 +3,6 @@ package database
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -38,9 +37,29 @@ type Conn struct {
 	driver dialectConn
 }
 
-// Connect returns a connection to the first host that is a primary. The hosts share the timeout, so a host that does
-// not answer leaves time for the next.
+// Connect returns a connection to the first host that is a primary. A host that does not answer leaves time for the
+// next.
 func (c Config) Connect(ctx context.Context) (*Conn, error) {
+	conn, err := c.tryHosts(ctx, c.timeout())
+
+	// A longer connect_timeout applies only in a second round, so that a dead host does not delay a failover by it.
+	if c.PatientLogin && TimedOut(err) && c.connectTimeout() > c.timeout() {
+		conn, err = c.tryHosts(ctx, c.connectTimeout())
+	}
+
+	// A user whose sessions are read-only everywhere may still read from the primary.
+	allRefuseWrites := KindOf(err) == Replica
+	if c.PreferWritable && allRefuseWrites {
+		forReading := c
+		forReading.PreferWritable = false
+		return forReading.Connect(ctx)
+	}
+
+	return conn, err
+}
+
+// tryHosts tries the hosts in order, until one is a primary. The hosts share the timeout, unless c.PatientLogin is set.
+func (c Config) tryHosts(ctx context.Context, timeout time.Duration) (*Conn, error) {
 	location, servers, err := c.servers(c.CurrentURL())
 	if err != nil {
 		return nil, &Error{
@@ -51,15 +70,21 @@ func (c Config) Connect(ctx context.Context) (*Conn, error) {
 		}
 	}
 
-	ctx, cancel := withTimeout(ctx, c.timeout())
-	defer cancel()
+	deadline := time.Now().Add(timeout)
+	if callerDeadline, ok := ctx.Deadline(); ok && callerDeadline.Before(deadline) {
+		deadline = callerDeadline
+	}
 
 	var failures []*Error
 	for i, server := range servers {
-		conn := &Conn{Location: location, config: c}
-		hostsLeft := len(servers) - i
+		limit := timeout
+		if !c.PatientLogin && len(servers) > 1 {
+			hostsLeft := len(servers) - i
+			limit = time.Until(deadline) / time.Duration(hostsLeft)
+		}
 
-		failure := conn.openSharingTimeout(ctx, server, hostsLeft)
+		conn := &Conn{Location: location, config: c}
+		failure := conn.openWithin(ctx, server, limit)
 		if failure == nil {
 			return conn, nil
 		}
@@ -74,15 +99,12 @@ func (c Config) Connect(ctx context.Context) (*Conn, error) {
 func (c Config) Primaries(ctx context.Context) []string {
 	location, servers, _ := c.servers(c.CurrentURL()) // an invalid URL has no servers
 
-	ctx, cancel := withTimeout(ctx, c.timeout())
-	defer cancel()
-
 	addresses := make([]string, len(servers)) // stays empty for a server that fails
 	var wg sync.WaitGroup
 	for i, server := range servers {
 		wg.Go(func() {
 			conn := &Conn{Location: location, config: c}
-			if err := conn.open(ctx, server); err != nil {
+			if err := conn.openWithin(ctx, server, c.timeout()); err != nil {
 				return
 			}
 
@@ -95,16 +117,14 @@ func (c Config) Primaries(ctx context.Context) []string {
 	return slices.DeleteFunc(addresses, func(address string) bool { return address == "" })
 }
 
-// openSharingTimeout is like open, but divides the time until the deadline of ctx equally among the hosts that are
-// left to try. hostsLeft includes this server.
-func (c *Conn) openSharingTimeout(ctx context.Context, server server, hostsLeft int) *Error {
-	if hostsLeft == 1 {
-		return c.open(ctx, server)
+// openWithin is open with a time limit: for each reply with Config.PatientLogin, and otherwise for the whole login.
+func (c *Conn) openWithin(ctx context.Context, server server, limit time.Duration) *Error {
+	withLimit := withTimeout
+	if c.config.PatientLogin {
+		withLimit = server.replies.untilSilent
 	}
 
-	deadline, _ := ctx.Deadline()
-	share := time.Until(deadline) / time.Duration(hostsLeft)
-	ctx, cancel := withTimeout(ctx, share)
+	ctx, cancel := withLimit(ctx, limit)
 	defer cancel()
 
 	return c.open(ctx, server)
@@ -147,8 +167,7 @@ func (c *Conn) checkPrimary(ctx context.Context) *Error {
 
 // withTimeout is like context.WithTimeout, with a cause that says how long the database was given.
 func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	cause := fmt.Errorf("the database did not answer within %v", timeout.Round(100*time.Millisecond))
-	return context.WithTimeoutCause(ctx, timeout, cause)
+	return context.WithTimeoutCause(ctx, timeout, noAnswerWithin(timeout))
 }
 
 // Query runs one statement, and returns its rows as text. NULL is empty, and a binary column has its bytes. Outside

@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -35,7 +36,8 @@ type Error struct {
 	Cause  string // what went wrong
 	Remedy string // what an operator can do about it
 
-	err error
+	err                error
+	tooManyConnections bool
 }
 
 func (e *Error) Error() string { return e.Cause + ": " + e.Remedy }
@@ -51,6 +53,21 @@ func KindOf(err error) Kind {
 	return ""
 }
 
+var errNoAnswer = errors.New("the database did not answer")
+
+func noAnswerWithin(limit time.Duration) error {
+	return fmt.Errorf("%w within %v", errNoAnswer, limit.Round(100*time.Millisecond))
+}
+
+// TimedOut reports whether err says that the database did not answer within Config.Timeout.
+func TimedOut(err error) bool { return errors.Is(err, errNoAnswer) }
+
+// TooManyConnections reports whether a login was refused because of a limit on open connections.
+func TooManyConnections(err error) bool {
+	dbErr, ok := errors.AsType[*Error](err)
+	return ok && dbErr.tooManyConnections
+}
+
 // In remedies, {URL} stands for Config.Variable.
 const (
 	remedyServer  = "check that the database is running and the table is not locked, then host, port and TLS in {URL}"
@@ -63,6 +80,9 @@ const (
 	remedyRepeat  = "none is needed unless it keeps happening: then look for other writers of the table"
 	remedyCrowded = "close other connections, or raise the limit of the server or of the user of {URL}"
 	remedyTLS     = "turn TLS on with sslmode=verify-full in {URL}"
+	remedyQuota   = "lift the hourly quotas of the user of {URL}: " +
+		"ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0"
+	remedyPoolMode = "set pool_mode = transaction in PgBouncer, or name the database's own host and port in {URL}"
 )
 
 // newError converts a driver's error into an Error with a kind, a cause and a remedy. The cause is the server's
@@ -102,6 +122,7 @@ func (c *Conn) newError(ctx context.Context, err error) *Error {
 		result.err = contextErr
 	}
 
+	result.tooManyConnections = result.Remedy == remedyCrowded
 	result.Remedy = strings.ReplaceAll(result.Remedy, "{URL}", c.config.Variable)
 	return result
 }
@@ -136,7 +157,7 @@ func joinFailures(servers []server, failures []*Error) *Error {
 // expected. So any other failure, such as a refused login, comes first, then an unavailable host, then a replica.
 func mostRelevant(failures []*Error) *Error {
 	for _, failure := range failures {
-		if failure.Kind != Unavailable && failure.Kind != Replica {
+		if !failure.isExpectedOfSomeHost() {
 			return failure
 		}
 	}
@@ -148,6 +169,12 @@ func mostRelevant(failures []*Error) *Error {
 	}
 
 	return failures[0]
+}
+
+// isExpectedOfSomeHost reports whether the host is a replica or seems to be down.
+func (e *Error) isExpectedOfSomeHost() bool {
+	seemsDown := e.Kind == Unavailable && !e.tooManyConnections
+	return seemsDown || e.Kind == Replica
 }
 
 // classifyPostgres returns the kind and the remedy for an error that PostgreSQL or PgBouncer sent.
@@ -181,14 +208,24 @@ func classifyPostgres(serverErr *pgconn.PgError, atLogin bool) (kind Kind, remed
 			return Login, "remove that parameter from {URL}"
 		}
 	case "08P01": // PgBouncer uses this code for all its errors
-		if strings.Contains(serverErr.Message, "unsupported startup parameter") {
-			return Login, "PgBouncer refuses it: " +
-				"remove options and similar parameters from {URL}, and unset PGOPTIONS"
-		}
-		return Unavailable, remedyLogin + ", and PgBouncer's log"
+		return classifyPgBouncer(serverErr.Message)
 	}
 
 	return classifySQLState(serverErr.Code)
+}
+
+// classifyPgBouncer returns the kind and the remedy for an error message of PgBouncer.
+func classifyPgBouncer(message string) (kind Kind, remedy string) {
+	switch {
+	case strings.Contains(message, "unsupported startup parameter"):
+		return Login, "PgBouncer refuses it: remove options and similar parameters from {URL}, and unset PGOPTIONS"
+	case strings.Contains(message, "no more connections allowed"):
+		return Unavailable, remedyCrowded
+	case strings.Contains(message, "statement pooling mode"):
+		return Unavailable, remedyPoolMode
+	default:
+		return Unavailable, remedyLogin + ", and PgBouncer's log"
+	}
 }
 
 // classifyMySQL returns the kind and the remedy for an error that MariaDB or MySQL sent. The two share their error
@@ -205,8 +242,13 @@ func classifyMySQL(serverErr *mysql.MySQLError, withoutTLS bool) (kind Kind, rem
 		return Conflict, remedyRepeat
 	case 1290, 1792, 1836: // read_only, a read-only transaction, innodb_read_only
 		return Replica, remedyPrimary
-	case 1040, 1203, 1226: // too many connections, or a limit of the user
+	case 1040, 1203: // too many connections
 		return Unavailable, remedyCrowded
+	case 1226: // a limit of the user, which the message names
+		if strings.Contains(serverErr.Message, "max_user_connections") {
+			return Unavailable, remedyCrowded
+		}
+		return Unavailable, remedyQuota
 	case 1044: // no right on anything in the database
 		return Login, remedyLogin + ", and that the user has a right in that database"
 	case mysqlAccessDenied:

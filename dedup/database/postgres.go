@@ -36,7 +36,7 @@ func postgresOpener(config Config, target target, host host) (openFunc, error) {
 		driverConfig.RuntimeParams["application_name"] = "rabbitonce"
 	}
 	driverConfig.RuntimeParams["client_encoding"] = "UTF8"
-	driverConfig.ValidateConnect = refuseStandby // replaces any check that PGTARGETSESSIONATTRS has chosen
+	driverConfig.ValidateConnect = config.refuseStandby // replaces any check that PGTARGETSESSIONATTRS has chosen
 	driverConfig.OnNotice = flagUnconfirmedCommit
 	if config.Dial != nil {
 		driverConfig.DialFunc = config.Dial.DialContext
@@ -76,8 +76,14 @@ var errStandby = errors.New("the server is a standby")
 
 // refuseStandby returns errStandby unless the server is a primary. The driver calls it while connecting, and so can go
 // on to the next address of a host name that has several.
-func refuseStandby(ctx context.Context, conn *pgconn.PgConn) error {
-	rows, err := postgresConn{conn: conn}.query(ctx, "SELECT pg_is_in_recovery()", nil)
+// With c.PreferWritable, a read-only session counts as a standby too.
+func (c Config) refuseStandby(ctx context.Context, conn *pgconn.PgConn) error {
+	query := "SELECT pg_is_in_recovery()"
+	if c.PreferWritable {
+		query += " OR current_setting('transaction_read_only') = 'on'"
+	}
+
+	rows, err := postgresConn{conn: conn}.query(ctx, query, nil)
 	if err != nil {
 		return err
 	}

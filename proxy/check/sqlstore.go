@@ -15,7 +15,8 @@ import (
 func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) []finding {
 	report, err := probeSQLStore(ctx, cfg, store)
 	if dbErr, ok := errors.AsType[*database.Error](err); ok && claimtable.NeedsSetup(dbErr) {
-		const remedy = "check the database's name, then run rabbitonce create-store, " +
+		const remedy = "check the database's name; " + claimtable.RestoreFirst + " of creating it; " +
+			"otherwise run rabbitonce create-store, " +
 			"or have an administrator run this in the database of DEDUP_URL: "
 		setupSQL := dedup.TableOf(store).Setup(ctx)
 		return []finding{storeSubject.fail(dbErr.Cause, remedy+setupSQL)}
@@ -24,11 +25,16 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 		return []finding{storeSubject.failWith(err)}
 	}
 
+	transport := "without TLS"
+	if report.TLS {
+		transport = "with TLS"
+	}
+
 	subject := findingSubject("store " + report.Hosts)
 	server := dedup.Server{RoundTrip: report.RoundTrip, Ahead: report.Ahead}
 	findings := []finding{
 		storeSubject.ok(acceptsClaims),
-		subject.ok("%s %s, primary, %s", report.Product, report.Version, describeTiming(server)),
+		subject.ok("%s %s, primary, %s, %s", report.Product, report.Version, describeTiming(server), transport),
 	}
 
 	const tripsPerMessage = "four"
@@ -41,6 +47,10 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 
 // probeSQLStore tests that the store accepts claims, and then examines its database.
 func probeSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store) (claimtable.Report, error) {
+	// The ping logs in, which can take longer than a claim may.
+	if err := store.Ping(ctx); err != nil {
+		return claimtable.Report{}, err
+	}
 	if err := store.Probe(ctx, config.ProbeKey(cfg)); err != nil {
 		return claimtable.Report{}, err
 	}

@@ -111,7 +111,8 @@ backend_weight1 = 1
 }
 
 // StartPgBouncer returns a pooler in transaction mode. It knows the users postgres and ReaderName.
-func StartPgBouncer(ctx context.Context, to *Postgres) (*SQLServer, error) {
+// Each of more is a line that overrides a setting.
+func StartPgBouncer(ctx context.Context, to *Postgres, more ...string) (*SQLServer, error) {
 	return startSQLServer(ctx, "pgbouncer", "postgres://postgres@%s/postgres", func(s *SQLServer) (string, []string, error) {
 		users := fmt.Appendf(nil, "\"postgres\" \"\"\n%q %q\n", ReaderName, ReaderPassword)
 		settings := fmt.Appendf(nil, `[databases]
@@ -126,6 +127,9 @@ pool_mode = transaction
 server_round_robin = 1
 server_reset_query_always = 1
 `, to.port.number, s.port.number)
+		for _, line := range more {
+			settings = fmt.Appendln(settings, line)
+		}
 		path, args := to.account.wrap("/usr/sbin/pgbouncer", "pgbouncer.ini")
 		return path, args, errors.Join(os.WriteFile(filepath.Join(s.dir, "users"), users, 0o600),
 			os.WriteFile(filepath.Join(s.dir, "pgbouncer.ini"), settings, 0o600), to.account.own(s.dir))

@@ -160,7 +160,17 @@ func TestTLS(t *testing.T) {
 		verifying := s.url + either(s, "?sslmode=verify-full", "?tls=true")
 		s.url = verifying + "&sslrootcert=" + authority.File
 		s.soonFinds("a", table.NotDone)
+		s.Must(s.inbox.CreateClaims(s.Ctx))
+		if lines := s.checkStore(); !strings.Contains(lines, "with TLS") {
+			s.Error(lines)
+		}
+
 		s.url = verifying
 		s.refuses("certificate", "TLS")
+
+		s.url = s.inbox.ReaderURL(s.inbox.Addr) + "?sslmode=disable"
+		if lines := s.checkStore(); !strings.Contains(lines, "without TLS") {
+			s.Error(lines)
+		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"rabbitonce/dedup"
@@ -155,7 +156,94 @@ func TestStoreWarnsOfWhatLosesRecords(t *testing.T) {
 		fixture.New(t).CloseAtEnd(&durable)
 		s = newStoreTest(t, &durable, testkit.PostgreSQL)
 		s.exec("ALTER TABLE rabbitonce_claims SET UNLOGGED; DROP INDEX rabbitonce_claims_sweep_idx")
+		s.exec("REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC") // so that the store cannot override the setting
 		s.followWarnings("synchronous_commit = off", "unlogged", "sweep has no index")
 		must.Omit(t, s.checkStore(), "fsync")
+	})
+}
+
+func TestStoreSetupFollowsTheUsersSearchPath(t *testing.T) {
+	t.Parallel()
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
+	s.exec("ALTER ROLE rabbitonce IN DATABASE " + s.inbox.Name + ` SET search_path = "Odd, ""one"`)
+	s.followSetup()
+	s.exec(`REVOKE USAGE ON SCHEMA "Odd, ""one" FROM rabbitonce`)
+	s.followSetup()
+	s.exec(`ALTER TABLE "Odd, ""one".rabbitonce_claims SET UNLOGGED`)
+	_, remedy, _ := strings.Cut(s.checkStore(), "run ALTER TABLE")
+	must.Contain(t, remedy, `"Odd, ""one".rabbitonce_claims SET LOGGED`)
+
+	s.exec("CREATE SCHEMA app")
+	s.url += "?options=-c+search_path%3Dmissing,App"
+	s.followSetup()
+	s.exec("SELECT FROM app.rabbitonce_claims")
+}
+
+func TestStoreSetupAddsAPolicyUnderRowSecurity(t *testing.T) {
+	t.Parallel()
+	s := newStoreTest(t, &shared, testkit.PostgreSQL)
+	s.succeeds(s.claimStore(), "k")
+	s.exec("ALTER TABLE rabbitonce_claims ENABLE ROW LEVEL SECURITY")
+	s.followSetup()
+	s.exec("REVOKE DELETE ON rabbitonce_claims FROM rabbitonce")
+	s.followSetup()
+	s.claims(s.claimStore(), claimOf("k"), dedup.Done)
+}
+
+func TestStoreIsCreatedBySeveralAtOnce(t *testing.T) {
+	onBoth(t, func(s *inboxTest) {
+		s.exec(either(s, "GRANT CREATE ON SCHEMA public", "GRANT ALL ON "+s.inbox.Name+".*") + " TO rabbitonce")
+
+		var commands sync.WaitGroup
+		var beforeCreate []*testkit.Barrier
+		for range 4 {
+			proxy := s.viaProxy()
+			beforeCreate = append(beforeCreate, proxy.Barrier(testkit.ToServer, testkit.Contains("CREATE TABLE")))
+			environ := []string{"DEDUP_URL=" + s.url + "?sslmode=disable"}
+			commands.Go(func() {
+				var out bytes.Buffer
+				if code := command.Execute(s.Ctx, "test", []string{"create-store"}, environ, &out, &out); code != 0 {
+					s.Errorf("exit code %d: %s", code, &out)
+				}
+			})
+		}
+
+		defer commands.Wait()
+		for _, barrier := range beforeCreate {
+			defer barrier.Release()
+			s.Must(barrier.Wait(s.Ctx))
+		}
+	})
+}
+
+func TestStoreIsCreatedByTheSQLOfTheManual(t *testing.T) {
+	onBoth(t, func(s *inboxTest) {
+		s.exec(s.manual("docs/sql-store.md", "## The table"))
+		must.Contain(s, s.createStore(0), "exists and is ready")
+		must.Omit(s, s.checkStore(), "fail store", "sweep")
+	})
+}
+
+func TestStoreNeedsATransactionOnlyToCreateItsTable(t *testing.T) {
+	t.Parallel()
+	s := newInboxTest(t, &shared, testkit.PostgreSQL)
+	s.exec("GRANT CREATE ON SCHEMA public TO rabbitonce")
+	pooler, err := testkit.StartPgBouncer(s.Ctx, s.inbox.Postgres, "pool_mode = statement")
+	s.Must(err)
+	s.CloseAtEnd(pooler)
+
+	s.url = s.inbox.ReaderURL(pooler.Addr)
+	must.Contain(t, s.createStore(1), "only step that needs a transaction", "the database's own host and port")
+	s.url = s.inbox.ReaderURL(s.inbox.Addr)
+	s.createStore(0)
+	s.url = s.inbox.ReaderURL(pooler.Addr)
+	must.Contain(t, s.createStore(0), "exists and is ready")
+}
+
+func TestStoreAdvisesARestoreBeforeANewTable(t *testing.T) {
+	onBoth(t, func(s *inboxTest) {
+		const advice = "stop all replicas and restore it"
+		must.Contain(s, s.claimStore().Ping(s.Ctx).Error(), advice)
+		must.Contain(s, s.checkStore(), advice)
 	})
 }
