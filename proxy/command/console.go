@@ -28,6 +28,7 @@ const (
 
 const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
 Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
+Saves the original of a corrected dead letter in the current folder, if it can.
 Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.
 Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments or configuration.`
 
@@ -59,9 +60,10 @@ func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) 
 		return err
 	}
 	options := console.Options{
-		Queues: queues,
-		From:   fromQueue,
-		Log:    slog.New(slog.NewTextHandler(c.stderr, nil)),
+		Queues:        queues,
+		From:          fromQueue,
+		SaveOriginals: true,
+		Log:           slog.New(slog.NewTextHandler(c.stderr, nil)),
 	}
 
 	if cfg.Dedup.Store != dedup.StoreMemory { // a memory store exists only inside the running process

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"os/signal"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ const (
 
 	deadLettersExitCodes = `
 Needs the environment of the rabbitonce process, but not the process. It is safe to interrupt, and to run again.
+Reading a quorum queue can republish dead letters to its end, to protect them from a delivery limit.
 Exit code 0; 1 after a failure, a refusal or an interruption, or if dead letters were not found or another reader holds some;
 2 for invalid arguments or configuration.`
 )
@@ -72,7 +74,7 @@ type deadLetterCall struct {
 	from     string // the option --from
 	selector deadletters.Selector
 
-	incompleteErr error // set by selectNames if another reader holds dead letters
+	incompleteErr error // set by readSelection if another reader holds dead letters
 }
 
 // deadLetterAction runs an action of dead-letters, once its queue is open.
@@ -136,12 +138,22 @@ func declareSelector(flags *flag.FlagSet, selector *deadletters.Selector, overri
 	}
 }
 
-// untilSignal returns a context that ends with the first SIGINT or SIGTERM. After that signal, or after stop, the
-// default handling is restored, so a further signal ends the process at once.
+// untilSignal returns a context that ends with the first SIGINT, SIGTERM or SIGHUP. After that signal, or after stop,
+// the default handling is restored, so a further signal ends the process at once.
 func untilSignal(ctx context.Context) (_ context.Context, stop func()) {
-	ctx, stop = signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop = signal.NotifyContext(ctx, append(endSignals(), syscall.SIGINT)...)
 	context.AfterFunc(ctx, stop)
 	return ctx, stop
+}
+
+// endSignals returns the signals, other than Ctrl-C, that end a command. A closed terminal sends SIGHUP, which must
+// stay ignored under nohup.
+func endSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{syscall.SIGTERM}
+	}
+
+	return []os.Signal{syscall.SIGTERM, syscall.SIGHUP}
 }
 
 // printProgress prints a line such as "orders: 1200 of 5000 read, 40 handled" to standard error.
@@ -167,7 +179,11 @@ func (c *deadLetterCall) printNote(text string) { _, _ = fmt.Fprintln(c.stderr, 
 
 // printReturnWarning warns if the broker may drop a message that is sent back to its queue and fails again.
 func (c *deadLetterCall) printReturnWarning(ctx context.Context) {
-	warning := c.queue.ReturnWarning(ctx)
+	c.printWarning(c.queue.ReturnWarning(ctx))
+}
+
+// printWarning prints a warning to standard error, unless it is "".
+func (c *deadLetterCall) printWarning(warning string) {
 	if warning != "" {
 		c.printNote("warning: " + warning)
 	}
@@ -211,24 +227,24 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 	return nil
 }
 
-// selectNames reads the names of the selected dead letters, and sets c.incompleteErr if another reader holds some.
+// readSelection finds the selected dead letters, and sets c.incompleteErr if another reader holds some.
 // An empty result is an error if it is incomplete, or if the operator gave a condition that nothing matches.
-func (c *deadLetterCall) selectNames(ctx context.Context) (deadletters.Names, error) {
+func (c *deadLetterCall) readSelection(ctx context.Context) (deadletters.Selection, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 
-	names, scan, err := c.queue.Select(ctx, c.selector, c.printProgress)
+	selected, scan, err := c.queue.Select(ctx, c.selector, c.printProgress)
 	c.incompleteErr = c.reportSkipped(scan)
 
 	switch {
 	case err != nil:
-		return nil, err
-	case len(names) == 0 && c.incompleteErr != nil:
-		return nil, c.incompleteErr
-	case len(names) == 0 && !c.selector.IsZero():
-		return nil, answer.NotFoundError{Text: "no dead letter is selected. List them: " + c.commandFor("list")}
+		return selected, err
+	case selected.Count == 0 && c.incompleteErr != nil:
+		return selected, c.incompleteErr
+	case selected.Count == 0 && !c.selector.IsZero():
+		return selected, answer.NotFoundError{Text: "no dead letter is selected. List them: " + c.commandFor("list")}
 	default:
-		return names, nil
+		return selected, nil
 	}
 }
 
@@ -255,10 +271,11 @@ func (c *deadLetterCall) selectOneName(ctx context.Context) (name deadletters.Na
 
 	names := c.selector.Names
 	if !isSingleName(c.selector) {
-		names, err = c.selectNames(ctx)
+		selected, err := c.readSelection(ctx)
 		if err != nil {
 			return name, err
 		}
+		names = selected.Names
 	}
 
 	if c.incompleteErr != nil { // the other reader may hold the dead letter that the operator means

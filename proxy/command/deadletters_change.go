@@ -6,10 +6,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/url"
 	"os"
+	"slices"
 	"strings"
-	"time"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
@@ -19,7 +18,8 @@ import (
 type bulkAction struct {
 	resultLabel string // such as "retried"
 	question    string // a format for the count and the queue; "" if the action needs no confirmation
-	run         func(context.Context, *deadLetterCall, deadletters.Names) (deadletters.Result, error)
+	warning     string // printed before the question
+	run         func(context.Context, *deadLetterCall, deadletters.Selection) (deadletters.Result, error)
 
 	all bool // the option --all
 	yes bool // the option --yes
@@ -37,7 +37,7 @@ func (b *bulkAction) declare(flags *flag.FlagSet) action {
 
 // selectAndRun applies the action to the selected dead letters, and prints the result even after an error.
 func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error {
-	names, err := b.selectAndConfirm(ctx, c)
+	selected, err := b.selectAndConfirm(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -45,43 +45,54 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 
-	result, err := b.run(ctx, c, names)
+	result, err := b.run(ctx, c, selected)
 
 	// The command also fails if the selection may have missed dead letters that the operator meant.
 	if err == nil {
 		err = c.incompleteErr
 	}
-	missing := len(c.selector.Names) - len(names) // 0 or less if the operator gave no names
-	if err == nil && missing > 0 {
-		result.NotFound = missing
-		err = answer.NotFoundError{Text: fmt.Sprintf("%d of the names were not found", missing)}
+	missing := missingFrom(selected, c.selector)
+	if len(missing) > 0 && c.incompleteErr == nil {
+		result.NotFound += len(missing)
+		err = errors.Join(err, answer.NotFoundError{Text: "not found: " + strings.Join(missing, ", ")})
 	}
 
 	printErr := c.printResult(result, b.resultText(result))
 	return errors.Join(err, printErr)
 }
 
-// selectAndConfirm returns the names of the selected dead letters, after asking the operator if the action needs that.
-func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (deadletters.Names, error) {
-	hasSelection := !c.selector.IsZero()
-	if hasSelection == b.all { // both or neither
-		return nil, answer.Usagef("either select dead letters, with a NAME or an option such as --group, or give --all")
+// missingFrom returns the IDs and names that selector asks for, but that no selected dead letter has.
+func missingFrom(selected deadletters.Selection, selector deadletters.Selector) (missing []string) {
+	for _, id := range selected.MissingIDs {
+		missing = append(missing, answer.DisplayID(id))
 	}
-
-	names, err := c.selectNames(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	mustAsk := b.question != "" && !b.yes && len(names) > 0
-	if mustAsk {
-		question := fmt.Sprintf(b.question, len(names), c.queue.Name())
-		if err := c.confirm(question); err != nil {
-			return nil, err
+	for name := range selector.Names {
+		if !selected.Names[name] {
+			missing = append(missing, name.String())
 		}
 	}
 
-	return names, nil
+	slices.Sort(missing)
+	return missing
+}
+
+// selectAndConfirm returns the selected dead letters, after asking the operator if the action needs that.
+func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (deadletters.Selection, error) {
+	hasSelection := !c.selector.IsZero()
+	if hasSelection == b.all { // both or neither
+		return deadletters.Selection{}, answer.Usagef(
+			"either select dead letters, with a NAME or an option such as --group, or give --all")
+	}
+
+	selected, err := c.readSelection(ctx)
+	mustAsk := b.question != "" && !b.yes && selected.Count > 0
+	if err != nil || !mustAsk {
+		return selected, err
+	}
+
+	c.printWarning(b.warning)
+	question := fmt.Sprintf(b.question, selected.Count, c.queue.Name())
+	return selected, c.confirm(ctx, question)
 }
 
 // resultText formats the result of the action for a terminal.
@@ -99,12 +110,18 @@ func (b *bulkAction) resultText(result deadletters.Result) string {
 }
 
 // confirm asks a question on the terminal, and returns an error unless the operator answers yes.
-func (c *deadLetterCall) confirm(question string) error {
+func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+
 	_, _ = fmt.Fprint(c.stderr, question, " [y/N] ")
-	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
+	line, err := readLine(ctx)
 	reply := strings.ToLower(strings.TrimSpace(line))
 
 	switch {
+	case ctx.Err() != nil:
+		c.printNote("") // ends the line of the question
+		return errors.New("interrupted: nothing was changed")
 	case reply == "y" || reply == "yes":
 		return nil
 	case reply == "" && err != nil: // standard input has ended, as in a script
@@ -112,6 +129,25 @@ func (c *deadLetterCall) confirm(question string) error {
 		return errors.New("nothing was changed, because there was no answer: add --yes")
 	default:
 		return errors.New("nothing was changed")
+	}
+}
+
+// readLine reads a line from standard input, or returns when ctx ends. The read itself cannot be cancelled, and then
+// ends with the process.
+func readLine(ctx context.Context) (string, error) {
+	var line string
+	readErr := make(chan error, 1)
+	go func() {
+		var err error
+		line, err = bufio.NewReader(os.Stdin).ReadString('\n')
+		readErr <- err
+	}()
+
+	select {
+	case err := <-readErr:
+		return line, err
+	case <-ctx.Done():
+		return "", ctx.Err()
 	}
 }
 
@@ -131,9 +167,10 @@ func setupRetryAction(flags *flag.FlagSet) action {
 
 	retry := bulkAction{
 		resultLabel: "retried",
-		run: func(ctx context.Context, c *deadLetterCall, names deadletters.Names) (deadletters.Result, error) {
+		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			c.printReturnWarning(ctx)
-			return c.queue.Retry(ctx, names, *rate, c.printProgress)
+			c.printWarning(selected.RetryWarning())
+			return c.queue.Retry(ctx, selected.Names, *rate, c.printProgress)
 		},
 	}
 	return retry.declare(flags)
@@ -151,11 +188,16 @@ func doneAction() Command {
 }
 
 func setupDoneAction(flags *flag.FlagSet) action {
+	force := flags.Bool("force", false, "also if the record of the unknown outcome was forgotten or lost")
+
 	markDone := bulkAction{
 		resultLabel: "marked as done",
 		question:    "Has the service done the work of %d dead letter(s) of %s?",
-		run: func(ctx context.Context, c *deadLetterCall, names deadletters.Names) (deadletters.Result, error) {
-			return c.queue.MarkDone(ctx, names, c.printProgress)
+		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
+			if *force {
+				return c.queue.ForceDone(ctx, selected.Names, c.printProgress)
+			}
+			return c.queue.MarkDone(ctx, selected.Names, c.printProgress)
 		},
 	}
 	return markDone.declare(flags)
@@ -177,16 +219,17 @@ func setupDiscardAction(flags *flag.FlagSet) action {
 
 	discard := bulkAction{
 		resultLabel: "discarded",
+		warning:     "their work is discarded: these messages will not be processed",
 		question:    "Discard %d dead letter(s) of %s?",
-		run: func(ctx context.Context, c *deadLetterCall, names deadletters.Names) (deadletters.Result, error) {
+		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			if *noBackup && *backupPath != "" {
 				return deadletters.Result{}, answer.Usagef("give either --backup or --no-backup")
 			}
-			if *noBackup || len(names) == 0 {
-				return c.queue.Discard(ctx, names, nil /* no backup */, c.printProgress)
+			if *noBackup || selected.Count == 0 {
+				return c.queue.Discard(ctx, selected.Names, nil /* no backup */, c.printProgress)
 			}
 
-			return discardWithBackup(ctx, c, names, *backupPath)
+			return discardWithBackup(ctx, c, selected.Names, *backupPath)
 		},
 	}
 	return discard.declare(flags)
@@ -197,11 +240,10 @@ func discardWithBackup(
 	ctx context.Context, c *deadLetterCall, names deadletters.Names, path string,
 ) (deadletters.Result, error) {
 	if path == "" {
-		timestamp := time.Now().UTC().Format("20060102T150405.000Z")
-		path = fmt.Sprintf("%s-discarded-%s.jsonl", url.QueryEscape(c.queue.Name()), timestamp)
+		path = c.queue.BackupName("discarded")
 	}
 
-	backup, err := createNewFile(path)
+	backup, err := deadletters.CreateFile(path)
 	if err != nil {
 		return deadletters.Result{}, fmt.Errorf(
 			"nothing was discarded: %w. Choose another place with --backup FILE, or give --no-backup", err)
@@ -213,5 +255,6 @@ func discardWithBackup(
 	}
 
 	closeErr := backup.Close()
+	removeIfEmpty(path)
 	return result, errors.Join(err, closeErr)
 }

@@ -9,20 +9,18 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/deadletters/letter"
 )
 
 const editHelp = "Opens the body in VISUAL or EDITOR, unless --file or --keep-body is given. " +
 	"The message keeps its ID. After an unknown outcome\n" +
 	"it is refused. A conflict, or a message without an ID, is sent under a new ID, " +
 	"in the place that DEDUP_ID_FROM names.\n" +
-	"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value."
+	"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.\n" +
+	"Saves the original dead letter in the current folder, if it can. import restores it."
 
 func editAction() Command {
 	return Command{
@@ -36,9 +34,11 @@ func editAction() Command {
 
 // editOptions holds the options of the action edit.
 type editOptions struct {
-	file     string
-	keepBody bool
-	yes      bool
+	file       string
+	keepBody   bool
+	yes        bool
+	backupPath string
+	noBackup   bool
 }
 
 func setupEditAction(flags *flag.FlagSet) action {
@@ -47,6 +47,9 @@ func setupEditAction(flags *flag.FlagSet) action {
 	flags.BoolVar(&options.keepBody, "keep-body", false,
 		"change nothing but the ID of a conflict or a message without one")
 	flags.BoolVar(&options.yes, "yes", false, "do not ask")
+	flags.StringVar(&options.backupPath, "backup", "",
+		"save the original in this new `FILE`, or send nothing (default QUEUE-edited-TIME.jsonl, if possible)")
+	flags.BoolVar(&options.noBackup, "no-backup", false, "do not save the original")
 
 	return withSelector(flags, options.run)
 }
@@ -55,6 +58,9 @@ func setupEditAction(flags *flag.FlagSet) action {
 func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 	if o.keepBody && o.file != "" {
 		return answer.Usagef("give either --file or --keep-body")
+	}
+	if o.noBackup && o.backupPath != "" {
+		return answer.Usagef("give either --backup or --no-backup")
 	}
 
 	detail, err := c.selectOne(ctx)
@@ -73,11 +79,7 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 	// With --file, the operator may be repeating an interrupted edit. So try even if the dead letter seems
 	// uneditable, and let Queue.Edit decide.
 	if o.file != "" {
-		body, err := readInput(o.file)
-		if err != nil {
-			return err
-		}
-		return o.send(ctx, c, detail, body)
+		return o.sendFile(ctx, c, detail)
 	}
 
 	if refusal != "" {
@@ -89,39 +91,82 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 	return o.editAndSend(ctx, c, detail)
 }
 
-// editAndSend opens the body in the operator's editor and sends the result. If a changed body cannot be sent, its
-// temporary file is kept, so that the operator's work is not lost.
+// sendFile sends the body that the option --file names.
+func (o *editOptions) sendFile(ctx context.Context, c *deadLetterCall, detail deadletters.Detail) error {
+	content, err := readInput(o.file)
+	if err != nil {
+		return err
+	}
+
+	body := trimAddedLineBreak(content, detail.Body)
+	if len(body) < len(content) {
+		c.printNote("The file's last line break is left out, because the original has none. To add one, write two.")
+	}
+
+	return o.send(ctx, c, detail, body)
+}
+
+// editAndSend opens the body in the operator's editor and sends the result, if it was changed. If a changed body is not
+// sent, its temporary file is kept, so that the operator's work is not lost.
 func (o *editOptions) editAndSend(ctx context.Context, c *deadLetterCall, detail deadletters.Detail) error {
-	body, draftPath, err := c.runEditor(ctx, detail)
-	if err == nil {
+	draftPath, err := c.createDraft(detail)
+	if err != nil {
+		return err
+	}
+
+	editorErr := runEditor(ctx, c.editor(), draftPath)
+	content, err := os.ReadFile(draftPath)
+	if err != nil {
+		return errors.Join(editorErr, fmt.Errorf("nothing was sent: %w", err))
+	}
+
+	body := trimAddedLineBreak(content, detail.Body)
+	changed := !bytes.Equal(body, detail.Body.Content)
+	switch {
+	case editorErr != nil:
+		err = editorErr
+	case !changed:
+		err = c.unchangedError(detail)
+	default:
 		err = o.send(ctx, c, detail, body)
 	}
 
-	hasEdits := body != nil && !bytes.Equal(body, detail.Body.Content)
-	if err != nil && hasEdits {
+	if err != nil && changed {
 		command := c.commandFor("edit", detail.Name.String(), "--file", draftPath)
 		return fmt.Errorf("%w\nYour version is kept. To send it: %s", err, command)
 	}
 
-	_ = os.Remove(draftPath) // there may be no file
+	_ = os.Remove(draftPath) // a file that is left does not fail the edit
 	return err
+}
+
+// unchangedError says that nothing was sent, and names the command that sends the body as it is.
+func (c *deadLetterCall) unchangedError(detail deadletters.Detail) error {
+	command := c.commandFor("retry", detail.Name.String())
+	if detail.Edit.NewID != "" {
+		command = c.commandFor("edit", detail.Name.String(), "--keep-body")
+	}
+
+	return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + command)
 }
 
 // send replaces the dead letter by a message with this body. If that needs a risky new ID, it asks the operator first.
 func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadletters.Detail, body []byte) error {
 	unchanged := bytes.Equal(body, detail.Body.Content)
 	keepsID := detail.ID != "" && detail.Edit.NewID == ""
-	switch {
-	case unchanged && keepsID:
-		command := c.commandFor("retry", detail.Name.String())
-		return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + command)
-	case unchanged: // only the ID changes
-		body = nil // tells Queue.Edit to keep the original bytes
-	case len(body) == 0:
-		return answer.Usagef("nothing was sent, because the new body is empty")
+	if unchanged && keepsID {
+		return c.unchangedError(detail)
 	}
 
-	err := sendCorrection(ctx, c, detail.Name, deadletters.Correction{Body: body, Confirmed: o.yes})
+	correction := deadletters.Correction{Confirmed: o.yes, BackupRequired: o.backupPath != ""}
+	if !unchanged { // otherwise only the ID changes
+		correction.Body = body
+	}
+	if !o.noBackup {
+		correction.BackupPath = cmp.Or(o.backupPath, c.queue.BackupName("edited"))
+	}
+
+	err := sendCorrection(ctx, c, detail.Name, correction)
 	unconfirmed, needsConfirmation := errors.AsType[deadletters.UnconfirmedError](err)
 	if !needsConfirmation {
 		return err
@@ -133,11 +178,12 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 			c.printNote(answer.Sentence(risk))
 		}
 	}
-	if err := c.confirm("Process it as a new event, under a new ID?"); err != nil {
+	if err := c.confirm(ctx, "Process it as a new event, under a new ID?"); err != nil {
 		return err
 	}
 
-	return sendCorrection(ctx, c, detail.Name, deadletters.Correction{Body: body, Confirmed: true})
+	correction.Confirmed = true
+	return sendCorrection(ctx, c, detail.Name, correction)
 }
 
 // sendCorrection calls Queue.Edit once, and prints the result if the message was sent.
@@ -148,6 +194,10 @@ func sendCorrection(
 	defer stop()
 
 	edited, err := c.queue.Edit(ctx, name, correction, c.printProgress)
+	for _, note := range edited.Notes {
+		c.printNote(note)
+	}
+
 	sent := edited.Changed > 0
 	if !sent {
 		return err
@@ -156,62 +206,6 @@ func sendCorrection(
 	text := fmt.Sprintf("sent to %s with the ID %s\n", c.queue.Name(), answer.DisplayID(edited.ID))
 	printErr := c.printResult(edited, text)
 	return errors.Join(err, printErr)
-}
-
-// runEditor lets the operator change the body in a temporary file. The caller removes the file, also after an error.
-func (c *deadLetterCall) runEditor(
-	ctx context.Context, detail deadletters.Detail,
-) (body []byte, draftPath string, err error) {
-	editor := cmp.Or(c.getenv("VISUAL"), c.getenv("EDITOR"))
-	isBinary := detail.Body.Format == letter.FormatHex
-	if editor == "" || isBinary {
-		return nil, "", answer.Usagef(
-			"editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s",
-			c.commandFor("show", detail.Name.String(), "--save-body", "body"),
-			c.commandFor("edit", detail.Name.String(), "--file", "body"))
-	}
-
-	draft, err := os.CreateTemp("", "rabbitonce-*."+detail.Body.Format)
-	if err != nil {
-		return nil, "", fmt.Errorf("create a file for the editor: %w; set TMPDIR, or use --file", err)
-	}
-	draftPath = draft.Name()
-	if err := writeAndClose(draft, detail.Body.Content); err != nil {
-		return nil, draftPath, err
-	}
-
-	if err := openInEditor(ctx, editor, draftPath); err != nil {
-		return nil, draftPath, fmt.Errorf("nothing was sent, because the editor %q failed: %w", editor, err)
-	}
-
-	body, err = os.ReadFile(draftPath)
-	if !bytes.HasSuffix(detail.Body.Content, []byte("\n")) {
-		body = bytes.TrimSuffix(body, []byte("\n")) // editors add a final line break
-	}
-
-	return body, draftPath, err
-}
-
-// openInEditor runs an editor on a file and waits for it to exit. A shell is used because editor may include
-// arguments, such as "code --wait".
-func openInEditor(ctx context.Context, editor, path string) error {
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "sh", path)
-	cmd.Stdin = os.Stdin
-	cmd.Stdout = os.Stderr // standard output is for the command's result
-	cmd.Stderr = os.Stderr
-
-	return cmd.Run()
-}
-
-// getenv returns the value of a variable in the command's environment, or "".
-func (c *deadLetterCall) getenv(name string) string {
-	for _, setting := range c.environ {
-		if value, ok := strings.CutPrefix(setting, name+"="); ok {
-			return value
-		}
-	}
-
-	return ""
 }
 
 // readInput reads a whole file, or standard input for the path "-".

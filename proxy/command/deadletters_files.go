@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/deadletters"
 )
 
 func exportAction() Command {
@@ -18,13 +18,21 @@ func exportAction() Command {
 		Arguments: "QUEUE",
 		Short:     "write dead letters as JSON Lines",
 		Long:      "Each line has every byte, property and header type of one dead letter. Changes nothing.",
-		setup: func(flags *flag.FlagSet) action {
-			path := flags.String("output", "", "write to this new `FILE` instead of standard output")
+		setup:     setupExportAction,
+	}
+}
 
-			return withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
-				return runExport(ctx, c, *path)
-			})
-		},
+func setupExportAction(flags *flag.FlagSet) action {
+	path := flags.String("output", "", "write to this new `FILE` instead of standard output")
+	export := withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
+		return runExport(ctx, c, *path)
+	})
+
+	return func(ctx context.Context, c *invocation) error {
+		if *path == "" {
+			c.written = true // standard output is the export, so --json must not add an error to it
+		}
+		return export(ctx, c)
 	}
 }
 
@@ -37,13 +45,17 @@ func runExport(ctx context.Context, c *deadLetterCall, path string) error {
 		return err
 	}
 
-	file, err := createNewFile(path)
+	file, err := deadletters.CreateFile(path)
 	if err != nil {
 		return err
 	}
 
 	count, exportErr := writeExport(ctx, c, file)
 	closeErr := file.Close()
+	if exportErr != nil {
+		removeIfEmpty(path)
+	}
+
 	printErr := c.printResult(map[string]int{"exported": count}, fmt.Sprintf("exported: %d\n", count))
 	return errors.Join(exportErr, closeErr, printErr)
 }
@@ -53,9 +65,9 @@ func writeExport(ctx context.Context, c *deadLetterCall, to io.Writer) (int, err
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 
-	names, scan, err := c.queue.Export(ctx, c.selector, to, c.printProgress)
+	exported, scan, err := c.queue.Export(ctx, c.selector, to, c.printProgress)
 	incompleteErr := c.reportSkipped(scan)
-	return len(names), errors.Join(err, incompleteErr)
+	return exported.Count, errors.Join(err, incompleteErr)
 }
 
 func importAction() Command {
@@ -103,27 +115,9 @@ func openInput(path string) (io.ReadCloser, error) {
 	return file, nil
 }
 
-// createNewFile creates a file for payloads, which only its owner can read. It never replaces an existing file, which
-// could be the only copy of discarded dead letters.
-func createNewFile(path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("create a new file: %w", err)
-	}
-
-	// Sync the directory, where the system allows that, so that the file's name survives a crash.
-	directory, err := os.Open(filepath.Dir(path))
-	if err == nil {
-		_ = directory.Sync()
-		_ = directory.Close()
-	}
-
-	return file, nil
-}
-
 // writeNewFile writes content to a file that must not exist yet.
 func writeNewFile(path string, content []byte) error {
-	file, err := createNewFile(path)
+	file, err := deadletters.CreateFile(path)
 	if err != nil {
 		return err
 	}
@@ -135,4 +129,12 @@ func writeAndClose(file *os.File, content []byte) error {
 	_, writeErr := file.Write(content)
 	closeErr := file.Close()
 	return errors.Join(writeErr, closeErr)
+}
+
+// removeIfEmpty removes a new file to which nothing was written, so that the next try can use its name.
+func removeIfEmpty(path string) {
+	info, err := os.Stat(path)
+	if err == nil && info.Size() == 0 {
+		_ = os.Remove(path) // the next try reports a file that is left
+	}
 }

@@ -149,7 +149,7 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 	}
 	err := c.printTable(rows)
 
-	if more := listing.Total - len(listing.DeadLetters); more > 0 {
+	if more := listing.Rows - len(listing.DeadLetters); more > 0 {
 		c.printf("and %d more: --limit 0 lists all\n", more)
 	}
 	c.printf("\nShow one: %s\n", c.commandFor("show", listing.DeadLetters[0].Name.String()))

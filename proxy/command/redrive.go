@@ -17,7 +17,8 @@ Needs the environment of the rabbitonce process, but neither the process nor the
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
 The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
 --id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
-Exit code 0; 1 after an interruption or a failure, or if an --id was not found; 2 for invalid or ambiguous arguments.`
+Exit code 0; 1 after an interruption or a failure, if an --id was not found, or if another reader holds dead letters;
+2 for invalid or ambiguous arguments.`
 
 func redriveCommand() Command {
 	return Command{

@@ -101,5 +101,6 @@ func (r *Redrive) findBodies(ctx context.Context, cfg *config.Config) error {
 	}
 
 	r.Report.Letters = dryRun.Report.Letters // the report shows the queue's length even if the run ends here
+	r.Report.Held = dryRun.Report.Held
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/deadletters/reader"
@@ -21,6 +22,8 @@ type Redrive struct {
 	queue   config.Queue
 	out     *Output
 	bodies  bodiesByID // what a deletion selects, as found by a dry run
+
+	warnedOfRepeat bool
 }
 
 // Prepare returns a redrive that is ready to run, or a UsageError.
@@ -58,19 +61,28 @@ func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) erro
 
 	pass := r.newPass()
 	err := r.runPass(ctx, cfg, pass)
-	r.Report.Held = pass.OtherReader
-
-	searchedWholeQueue := err == nil && !pass.LimitReached()
-	if searchedWholeQueue {
-		r.Report.IDsNotFound = r.Report.unseenIDs
-	}
-	if missing := len(r.Report.IDsNotFound); missing > 0 {
-		text := fmt.Sprintf("%d of the IDs were not found in %s", missing, r.queue.DeadLetterQueue)
-		err = answer.NotFoundError{Text: text}
+	if err == nil && !pass.LimitReached() {
+		err = r.checkComplete()
 	}
 
 	r.Report.Error = answer.ErrText(err)
 	return err
+}
+
+// checkComplete returns an error if a pass over the whole queue may have missed selected dead letters. It adds the IDs
+// that are certainly not in the queue to the report.
+func (r *Redrive) checkComplete() error {
+	if r.Report.Held {
+		return answer.RefusedError{Text: reader.HeldNotice}
+	}
+
+	r.Report.IDsNotFound = r.Report.unseenIDs
+	if missing := len(r.Report.IDsNotFound); missing > 0 {
+		text := fmt.Sprintf("%d of the IDs were not found in %s", missing, r.queue.DeadLetterQueue)
+		return answer.NotFoundError{Text: text}
+	}
+
+	return nil
 }
 
 // runPass runs the pass and copies its counts to the report. Before a deletion, it finds the bodies to delete.
@@ -107,6 +119,7 @@ func (r *Redrive) newPass() *reader.Pass {
 		Done:       r.addToReport,
 		Alarm:      r.out.printAlarm,
 	}}
+	pass.OtherReaderTimeout = reader.DefaultOtherReaderTimeout
 	pass.Progress = func(elapsed time.Duration) {
 		r.Report.copyCounts(pass.Counts)
 		r.out.printProgress(&r.Report, elapsed)
@@ -141,6 +154,11 @@ func (r *Redrive) visit(dead republish.DeadLetter) (reader.Step, error) {
 
 	if r.options.Delete {
 		return reader.Remove(), nil
+	}
+
+	if dead.Reason == dedup.ReasonUnknownOutcome.String() && !r.warnedOfRepeat {
+		r.warnedOfRepeat = true
+		r.out.printWarning("messages with an unknown outcome are put back too, which can repeat the work")
 	}
 	return reader.PutBack(dead), nil
 }

@@ -68,6 +68,7 @@ func (r *Report) copyCounts(counts reader.Counts) {
 	r.NotSelected = counts.NotSelected
 	r.DiedSince = counts.Arrived
 	r.MovedToEnd = counts.MovedToEnd
+	r.Held = counts.OtherReader
 }
 
 // count adds a dead letter that was put back or deleted, or would be in a dry run. retention is how long the store

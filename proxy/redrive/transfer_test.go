@@ -305,3 +305,14 @@ func TestSelection(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedDeletionDoesNotClaimASecondQueue(t *testing.T) {
+	r, s, _ := newRedrive(lettersFrom("orders", "a")...)
+	r.options.Delete = true
+	r.bodies.add(republish.ReadDeadLetter(&s.ready[0], republish.Identifier(r.queue.Dedup)))
+	s.ackFail = errors.New("closed")
+
+	problem := fmt.Sprint(r.transfer(t.Context(), t.Context()))
+	must.Contain(t, problem, "may still be in its queue")
+	must.Omit(t, problem, "both queues")
+}

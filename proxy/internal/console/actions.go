@@ -21,8 +21,8 @@ type actionResult struct {
 	title   string
 	notes   []string
 	err     error
-	nextURL string  // the page above which the result is shown
-	draft   *string // the editor's text, if it was not sent
+	nextURL string // the page above which the result is shown
+	draft   *draft // set if an edit was not sent
 }
 
 // startPlan starts a plan that the operator has confirmed. A second click starts nothing, and leads to the same action.
@@ -49,19 +49,19 @@ func (c *Console) startPlan(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// Discard only what was exported, unless the operator has chosen to do without an export.
-	names := p.names
+	selected := p.selected
 	if p.action == discardAction && !r.PostForm.Has("unsaved") {
-		if p.exported == nil {
+		if p.exported.Count == 0 {
 			return answer.RefusedError{Text: "nothing was discarded: " +
 				"go back and download the export first, or tick “Discard without an export”"}
 		}
-		names = p.exported
+		selected = p.exported
 	}
 
 	run := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
-		return p.execute(ctx, names, float64(rate), onProgress)
+		return p.execute(ctx, selected, float64(rate), onProgress)
 	}
-	p.taskID, err = c.startAction(w, r, withCount(p.action.progressTitle, len(names)), run)
+	p.taskID, err = c.startAction(w, r, withCount(p.action.progressTitle, selected.Count), run)
 	return err
 }
 

@@ -96,7 +96,7 @@ func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 		v := visit(t, w)
 		page := v.open(v.open(ordersPage).link("a")).wants(200, "Send under a new ID", "may have succeeded", "the same event, discard")
 		address := page.find(`action="(/edit[^"]+)"`)
-		form := []string{"body", "body of a", "shown", page.field("shown")}
+		form := []string{"body", "body of a"}
 
 		v.settle(v.post(address, form...)).wants(200, "needs your confirmation")
 		time.Sleep(time.Minute)

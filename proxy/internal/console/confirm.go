@@ -21,11 +21,12 @@ type confirmPage struct {
 	expected int // how many dead letters the previous page showed; 0 if unknown
 
 	// Set by Console.createPlan.
-	planID        string
-	count         int
-	scan          deadletters.Scan
-	overview      deadletters.Overview // zero if the queue is too long for a second pass
-	returnWarning string               // for a retry: see deadletters.Queue.ReturnWarning
+	planID   string
+	count    int
+	refused  int      // selected, but left out of the plan
+	cautions []string // what the action would refuse, repeat or risk; may include empty texts
+	scan     deadletters.Scan
+	overview deadletters.Overview // zero if the queue is too long for a second pass
 }
 
 // showConfirmation creates a plan for the selected dead letters, and asks the operator to confirm it.
@@ -59,31 +60,50 @@ func (c *Console) createPlan(
 	ctx context.Context, page *confirmPage, selector deadletters.Selector, onProgress deadletters.ProgressFunc,
 ) error {
 	deadLetters := page.queue.deadLetters
-	names, scan, err := deadLetters.Select(ctx, selector, onProgress)
+	selected, scan, err := page.readSelection(ctx, selector, onProgress)
 	if err != nil {
 		return err
 	}
 
 	page.planID = rand.Text()
-	page.count = len(names)
+	page.count = selected.Count
 	page.scan = scan
 
 	// Grouping by cause reads the queue a second time, so a long queue is confirmed without groups.
 	var groupsErr error
-	if len(names) > 0 && scan.Read <= maxForSecondPass {
-		page.overview, groupsErr = deadLetters.Groups(ctx, deadletters.Selector{Names: names}, onProgress)
+	if selected.Count > 0 && scan.Read <= maxForSecondPass {
+		page.overview, groupsErr = deadLetters.Groups(ctx, deadletters.Selector{Names: selected.Names}, onProgress)
 	}
 	if page.action == retryAction {
-		page.returnWarning = deadLetters.ReturnWarning(ctx)
+		page.cautions = []string{selected.RetryWarning(), deadLetters.ReturnWarning(ctx)}
 	}
 
 	c.plans.add(&plan{
-		id:     page.planID,
-		action: page.action,
-		queue:  page.queue,
-		names:  names,
+		id:       page.planID,
+		action:   page.action,
+		queue:    page.queue,
+		selected: selected,
 	})
 	return groupsErr
+}
+
+// readSelection returns the dead letters for the plan. It leaves out those that cannot be marked as done, and adds the
+// reasons to the page.
+func (p *confirmPage) readSelection(
+	ctx context.Context, selector deadletters.Selector, onProgress deadletters.ProgressFunc,
+) (deadletters.Selection, deadletters.Scan, error) {
+	if p.action != doneAction {
+		return p.queue.deadLetters.Select(ctx, selector, onProgress)
+	}
+
+	preview, scan, err := p.queue.deadLetters.PreviewDone(ctx, selector, onProgress)
+	p.refused = preview.Refused.Count
+	p.cautions = preview.Refusals
+	if unexplained := p.refused - len(preview.Refusals); unexplained > 0 {
+		p.cautions = append(p.cautions, format.Number(unexplained)+" more cannot be marked as done")
+	}
+
+	return preview.Accepted, scan, err
 }
 
 // screen shows the question with its warnings, or says that no dead letter is left to act on.
@@ -91,6 +111,16 @@ func (p *confirmPage) screen(*actionResult) screen {
 	content := screen{
 		searchQueue: p.queue.Name,
 		breadcrumbs: []g.Node{p.queue.link()},
+	}
+
+	if p.count == 0 && p.refused > 0 {
+		content.title = withCount("%s cannot be marked as done", p.refused)
+		content.body = g.Group{
+			heading(markWarning, content.title, nil),
+			p.warnings(),
+			buttonRow(primaryButton(p.queue.listURL(), "Back to the queue")),
+		}
+		return content
 	}
 
 	if p.count == 0 {
@@ -116,37 +146,13 @@ func (p *confirmPage) screen(*actionResult) screen {
 
 // warnings shows what the operator must know before confirming.
 func (p *confirmPage) warnings() g.Node {
-	countChanged := p.expected > 0 && p.expected != p.count
+	countChanged := p.expected > 0 && p.expected != p.count+p.refused
 
 	return g.Group{
 		g.If(countChanged, warningBox("the number has changed: the list that you saw had "+format.Number(p.expected))),
 		g.If(p.scan.Held, warningBox(deadletters.HeldNotice)),
-		g.If(p.action == retryAction, warningBox(p.unknownOutcomeWarning())),
-		warningBox(p.returnWarning),
+		g.Map(p.cautions, warningBox),
 	}
-}
-
-// unknownOutcomeWarning warns that a retry may repeat work. It is "" if no dead letter has the reason unknown-outcome.
-func (p *confirmPage) unknownOutcomeWarning() string {
-	const advice = ": the service may have done the work, so check there first"
-
-	// The reasons come from the groups, which are missing for a long queue and limited in number.
-	allReasonsKnown := p.overview.Total == p.count && p.overview.Ungrouped == 0
-	if !allReasonsKnown {
-		return "any with the reason unknown-outcome are included" + advice
-	}
-
-	unknown := 0
-	for _, group := range p.overview.Groups {
-		if isUnknownOutcome(group.Reason) {
-			unknown += group.Count
-		}
-	}
-	if unknown == 0 {
-		return ""
-	}
-
-	return "the outcome of " + format.Plural(unknown, "message") + " is unknown" + advice
 }
 
 // form returns the form that starts the plan, with the options of its action.

@@ -30,6 +30,8 @@ type Options struct {
 	From   string       // overrides DEADLETTER_QUEUE
 	Log    *slog.Logger // gets a line for each dead letter that is changed
 	Store  *dedup.Store // if nil, records cannot be looked up
+
+	SaveOriginals bool // before an edit, try to export the dead letter to the current folder
 }
 
 // Console serves the web pages for the dead letters of some queues.
@@ -39,6 +41,8 @@ type Console struct {
 	store  *dedup.Store
 	tasks  taskRunner
 	plans  planStore
+
+	saveOriginals bool
 
 	container *container   // nil without a memory limit
 	lastUsed  atomic.Int64 // when the last request came or task ran, in Unix nanoseconds
@@ -54,9 +58,10 @@ type queue struct {
 // New returns a console that has not connected to anything.
 func New(cfg *config.Config, options Options) *Console {
 	c := &Console{
-		access:    newAccess(),
-		store:     options.Store,
-		container: findContainer(os.DirFS(cgroupRoot)),
+		access:        newAccess(),
+		store:         options.Store,
+		saveOriginals: options.SaveOriginals,
+		container:     findContainer(os.DirFS(cgroupRoot)),
 	}
 
 	for _, settings := range options.Queues {

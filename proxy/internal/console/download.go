@@ -94,7 +94,7 @@ func (c *Console) sendPlanExport(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	selected := selection{queue: p.queue, selector: deadletters.Selector{Names: p.names}}
+	selected := selection{queue: p.queue, selector: deadletters.Selector{Names: p.selected.Names}}
 	exported, err := c.downloadExport(w, r, selected)
 	if err != nil {
 		return err
@@ -104,28 +104,28 @@ func (c *Console) sendPlanExport(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// downloadExport streams an export to the browser and returns the names in it. It fails if there is nothing to export,
+// downloadExport streams an export to the browser and returns what it contains. It fails if there is nothing to export,
 // or if another reader may hold some of the selected dead letters.
 func (c *Console) downloadExport(
 	w http.ResponseWriter, r *http.Request, selected selection,
-) (exported deadletters.Names, err error) {
+) (exported deadletters.Selection, err error) {
 	write := func(ctx context.Context, file io.Writer, onProgress deadletters.ProgressFunc) error {
-		names, scan, err := selected.queue.deadLetters.Export(ctx, selected.selector, file, onProgress)
+		written, scan, err := selected.queue.deadLetters.Export(ctx, selected.selector, file, onProgress)
 		if err != nil {
 			return err
 		}
 
 		// What another reader holds does not matter if every wanted name was exported.
 		wanted := selected.selector.Names
-		knownComplete := wanted != nil && len(names) >= len(wanted)
+		knownComplete := wanted != nil && len(written.Names) >= len(wanted)
 		if scan.Held && !knownComplete {
 			return answer.RefusedError{Text: deadletters.HeldNotice}
 		}
-		if len(names) == 0 {
+		if written.Count == 0 {
 			return answer.NotFoundError{Text: "there is nothing to export: these dead letters are gone"}
 		}
 
-		exported = names
+		exported = written
 		return http.NewResponseController(w).Flush()
 	}
 
@@ -149,11 +149,11 @@ func (c *Console) sendExportProgress(w http.ResponseWriter, r *http.Request) err
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.exported == nil {
+	if p.exported.Count == 0 {
 		return writeJSON(w, map[string]any{"text": "No complete export yet."})
 	}
 
-	count := format.Plural(len(p.exported), "dead letter")
+	count := format.Plural(p.exported.Count, "dead letter")
 	return writeJSON(w, map[string]any{
 		"done": true,
 		"text": "Exported " + count + ". Check that your browser has saved the file.",

@@ -19,11 +19,33 @@ const (
 	maxEditorRows = 24
 )
 
+const reformatWarning = "an edit here also changes line breaks or escapes elsewhere in the body. " +
+	"The JSON values stay the same. To keep every other byte, use rabbitonce dead-letters edit"
+
+// draft is the editor's text of an edit that was not sent.
+type draft struct {
+	text      string
+	searchURL string // lists the dead letters with the same ID; "" if there is no ID
+}
+
+// draftSection shows what the operator has typed, on a page that has no editor for it. It is nil without a draft.
+func (r *actionResult) draftSection() g.Node {
+	if r == nil || r.draft == nil || r.draft.text == "" {
+		return nil
+	}
+
+	return h.Section(h.Class("card"),
+		h.H2(g.Text("Your version")),
+		preformatted("Your version", r.draft.text),
+		g.If(r.draft.searchURL != "", buttonRow(button(r.draft.searchURL, "Find dead letters with this ID"))),
+	)
+}
+
 // editSection shows the editor, or explains why the dead letter cannot be edited here.
 func (p *deadLetterPage) editSection(lastAction *actionResult) g.Node {
 	rule := p.detail.Edit
 	if rule.Refusal != "" {
-		return sideNote("It cannot be corrected: " + answer.Sentence(rule.Refusal))
+		return g.Group{sideNote("It cannot be corrected: " + answer.Sentence(rule.Refusal)), lastAction.draftSection()}
 	}
 
 	// A body that is not editable can still be sent unchanged under a new ID.
@@ -44,7 +66,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 	text := p.editor.text
 	editFailed := lastAction != nil && lastAction.draft != nil
 	if editFailed {
-		text = *lastAction.draft
+		text = lastAction.draft.text
 	}
 
 	rule := p.detail.Edit
@@ -55,10 +77,9 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 		effect = "It is sent under the ID " + rule.NewID + " (" + rule.Place + "), and this dead letter is removed."
 	}
 
-	// With the hidden fields, editedBody restores the body's layout and recognises an unchanged text.
-	form := h.Form(h.Method("post"), h.Action(p.url("/edit")),
-		hiddenFields("layout", p.editor.layout, "shown", digest(p.editor.text)),
+	form := h.Form(h.Method("post"), h.Action(withQuery(p.url("/edit"), "id", p.detail.ID)),
 		g.If(p.editor.editable, bodyTextArea(text)),
+		g.If(p.editor.reformats, warningBox(reformatWarning)),
 		warningBox(p.returnWarning),
 		warningBox(rule.Caution),
 		g.If(len(rule.Risks) > 0, risksCheckBox()),
@@ -116,10 +137,17 @@ func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	draft := crlfToLF(r.PostForm.Get("body"))
-	correction := deadletters.Correction{
-		Body:      editedBody(r.PostForm),
-		Confirmed: r.PostForm.Has("confirmed"),
+	typed := &draft{text: crlfToLF(r.PostForm.Get("body"))}
+	if id := r.Form.Get("id"); id != "" {
+		typed.searchURL = withQuery(q.listURL(), "text", id)
+	}
+
+	correction := deadletters.Correction{Confirmed: r.PostForm.Has("confirmed")}
+	if r.PostForm.Has("body") { // otherwise only the ID changes
+		correction.Revise = func(body deadletters.Body) []byte { return editorFor(body).bodyFor(typed.text) }
+	}
+	if c.saveOriginals {
+		correction.BackupPath = q.deadLetters.BackupName("edited")
 	}
 
 	edit := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
@@ -129,7 +157,7 @@ func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
 				title:   "The dead letter was not replaced",
 				err:     err,
 				nextURL: q.deadLetterURL("/letter", name),
-				draft:   &draft,
+				draft:   typed,
 			}
 		}
 

@@ -32,6 +32,7 @@ type listPage struct {
 	records  recordSearch // if the search text is a message ID
 	overview deadletters.Overview
 	rows     []deadletters.Summary
+	allRows  int // of all pages
 	total    int
 	scan     deadletters.Scan
 }
@@ -83,6 +84,7 @@ func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc
 
 	listing, err := deadLetters.List(ctx, p.selection.selector, p.offset(), pageSize, onProgress)
 	p.rows = listing.DeadLetters
+	p.allRows = listing.Rows
 	p.total = listing.Total
 	p.scan = listing.Scan
 	p.scan.Held = listing.Held || p.overview.Held // another reader held dead letters during either pass
@@ -171,12 +173,15 @@ func (p *listPage) tableForm() g.Node {
 
 	title := "Oldest first"
 	var pager g.Node
-	if p.total > pageSize {
+	if p.allRows > pageSize {
 		title = fmt.Sprintf("%s to %s of %s, oldest first",
-			format.Number(first), format.Number(last), format.Number(p.total))
+			format.Number(first), format.Number(last), format.Number(p.allRows))
+
+		hasNewer := last < p.allRows
 		pager = buttonRow(
 			g.If(p.number > 1, button(p.pageURL(p.number-1), "Older")),
-			g.If(last < p.total, button(p.pageURL(p.number+1), "Newer")),
+			g.If(hasNewer && p.number < maxPages, button(p.pageURL(p.number+1), "Newer")),
+			g.If(hasNewer && p.number == maxPages, h.Small(g.Text("To see newer ones, search, or open a group."))),
 		)
 	}
 

@@ -35,7 +35,8 @@ var (
 		confirmTitle:  "Discard %s",
 		progressTitle: "Discarding %s",
 		resultTitle:   "Discarded %s",
-		effect:        "Only an export can bring a discarded message back, with rabbitonce dead-letters import.",
+		effect: "Their work is discarded: these messages will not be processed. " +
+			"Only an export can bring a discarded message back, with rabbitonce dead-letters import.",
 	}
 	doneAction = bulkAction{
 		name:          "done",
@@ -65,42 +66,42 @@ func withCount(title string, count int) string {
 
 // plan is an action that waits for the operator's confirmation. It applies to these names, whatever arrives meanwhile.
 type plan struct {
-	id     string
-	action bulkAction
-	queue  *queue
-	names  deadletters.Names
+	id       string
+	action   bulkAction
+	queue    *queue
+	selected deadletters.Selection
 
-	mu       sync.Mutex        // guards the following fields
-	exported deadletters.Names // what the last complete download contained; nil before the first
-	taskID   string            // set once the plan is confirmed
+	mu       sync.Mutex            // guards the following fields
+	exported deadletters.Selection // what the last complete download contained; empty before the first
+	taskID   string                // set once the plan is confirmed
 }
 
-func (p *plan) setExported(names deadletters.Names) {
+func (p *plan) setExported(selected deadletters.Selection) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.exported = names
+	p.exported = selected
 }
 
-// execute applies the plan's action to names: all of the plan's, or for a discard only the exported ones.
+// execute applies the plan's action to selected: all of the plan's, or for a discard only the exported ones.
 // rate is in dead letters per second, and only a retry uses it.
 func (p *plan) execute(
-	ctx context.Context, names deadletters.Names, rate float64, onProgress deadletters.ProgressFunc,
+	ctx context.Context, selected deadletters.Selection, rate float64, onProgress deadletters.ProgressFunc,
 ) *actionResult {
 	var result deadletters.Result
 	var err error
 	switch p.action {
 	case retryAction:
-		result, err = p.queue.deadLetters.Retry(ctx, names, rate, onProgress)
+		result, err = p.queue.deadLetters.Retry(ctx, selected.Names, rate, onProgress)
 	case doneAction:
-		result, err = p.queue.deadLetters.MarkDone(ctx, names, onProgress)
+		result, err = p.queue.deadLetters.MarkDone(ctx, selected.Names, onProgress)
 	case discardAction:
 		var noBackup deadletters.Backup // the operator has downloaded an export, or has declined to
-		result, err = p.queue.deadLetters.Discard(ctx, names, noBackup, onProgress)
+		result, err = p.queue.deadLetters.Discard(ctx, selected.Names, noBackup, onProgress)
 	}
 
 	notes := result.Notes
-	if untouched := len(p.names) - len(names); untouched > 0 {
+	if untouched := p.selected.Count - selected.Count; untouched > 0 {
 		notes = append(notes, format.Number(untouched)+" were not in the export, and were not touched")
 	}
 

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
+	g "maragu.dev/gomponents"
+
 	"rabbitonce/proxy/internal/deadletters"
 )
 
@@ -34,7 +36,9 @@ func (c *Console) readAndShow(w http.ResponseWriter, r *http.Request, title stri
 		next := withQuery(t.resultURL(), "after", r.Form.Get("after"))
 		c.render(w, r, progressScreen(t, next))
 	case t.err != nil:
-		c.render(w, r, errorScreen(t.err, address))
+		content := errorScreen(t.err, address)
+		content.body = g.Group{content.body, c.lastActionResult(r).draftSection()}
+		c.render(w, r, content)
 	default:
 		content := t.view(c.lastActionResult(r))
 		content.readAt = t.ended
@@ -59,7 +63,7 @@ func pageAddress(r *http.Request) string {
 // findRead returns an existing task that can answer a request for the page at address, or nil if a new read is needed.
 func (c *Console) findRead(r *http.Request, address string) *task {
 	requested := c.tasks.byID(r.Form.Get("task"))
-	if requested != nil && requested.url == address {
+	if requested != nil && requested.isReadOf(address) {
 		return requested
 	}
 

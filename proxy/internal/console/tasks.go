@@ -69,6 +69,9 @@ func (t *task) execute(ctx context.Context, previous *task, run func(context.Con
 	}
 }
 
+// isReadOf reports whether t reads the page at url. A download has the URL of a page too, but nothing to show there.
+func (t *task) isReadOf(url string) bool { return t.kind == readTask && t.url == url }
+
 // wasSlow reports whether a task that has ended took longer than slowRead.
 func (t *task) wasSlow() bool { return t.ended.Sub(t.began) > slowRead }
 
@@ -195,7 +198,7 @@ func (r *taskRunner) byID(id string) *task {
 	return nil
 }
 
-// reusable returns the latest task for a URL if it is still running or has a reusable result. Otherwise it returns nil.
+// reusable returns the latest read of a URL if it is still running or has a reusable result. Otherwise it returns nil.
 func (r *taskRunner) reusable(url string) *task {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -204,7 +207,7 @@ func (r *taskRunner) reusable(url string) *task {
 		if t.kind == actionTask { // an action changes the queue, so all earlier reads are stale
 			return nil
 		}
-		if t.url != url {
+		if !t.isReadOf(url) {
 			continue
 		}
 

@@ -15,7 +15,7 @@ import (
 // (reader.Plan.Short).
 const maxNamesInShortPass = 2000
 
-// Result is what an action has done. Equal copies count once.
+// Result is what an action has done. It counts as a Selection does.
 type Result struct {
 	Changed  int      `json:"changed"`
 	Refused  int      `json:"refused"`         // they stay, and the error is a RefusedError with the first reason
@@ -34,6 +34,8 @@ type action struct {
 
 	// decide says what becomes of one dead letter. A RefusedError keeps that dead letter. Other errors end the pass.
 	decide func(republish.DeadLetter) (reader.Step, error)
+	// onOther, if not nil, is called for each dead letter that is not in names.
+	onOther func(Name, republish.DeadLetter)
 }
 
 // runAction applies an action in one pass over the queue. The error includes the first refusal, and a NotFoundError if
@@ -49,7 +51,7 @@ func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFu
 		Rate:       act.rate,
 		NeedsQueue: act.publishes,
 		Short:      nameCount <= maxNamesInShortPass && reader.IsShort(nameCount, act.rate),
-		Selects:    Selector{Names: act.names}.Matches,
+		Selects:    run.selects,
 		Visit:      run.visit,
 		Done:       run.countChange,
 	}
@@ -57,8 +59,8 @@ func (q *Queue) runAction(ctx context.Context, act action, onProgress ProgressFu
 	scan.Held = scan.Held || act.sawOtherReader
 
 	result := Result{
-		Changed: len(run.changed),
-		Refused: len(run.refused),
+		Changed: run.changed.Count,
+		Refused: run.refused.Count,
 		Scan:    scan,
 	}
 	if err == nil && len(run.found) < nameCount { // only a complete pass shows that a name is missing
@@ -75,19 +77,28 @@ type actionRun struct {
 	action action
 
 	found        Names
-	changed      Names
-	refused      Names
+	changed      Selection
+	refused      Selection
 	firstRefusal error
 }
 
 func newActionRun(q *Queue, act action) *actionRun {
 	return &actionRun{
-		queue:   q,
-		action:  act,
-		found:   Names{},
-		changed: Names{},
-		refused: Names{},
+		queue:  q,
+		action: act,
+		found:  Names{},
 	}
+}
+
+// selects reports whether the action applies to a dead letter. It passes all others to action.onOther.
+func (r *actionRun) selects(dead republish.DeadLetter) bool {
+	name := letter.NameOf(dead)
+	selected := r.action.names[name]
+	if !selected && r.action.onOther != nil {
+		r.action.onOther(name, dead)
+	}
+
+	return selected
 }
 
 // visit lets the action decide about a dead letter. It notes a refusal instead of returning it, so the pass continues.
@@ -101,7 +112,7 @@ func (r *actionRun) visit(dead republish.DeadLetter) (reader.Step, error) {
 		return step, err
 	}
 
-	r.refused[name] = true
+	r.refused.add(dead)
 	if r.firstRefusal == nil {
 		r.firstRefusal = refusef("the dead letter %s stays: %v", name, err)
 	}
@@ -111,13 +122,10 @@ func (r *actionRun) visit(dead republish.DeadLetter) (reader.Step, error) {
 
 // countChange counts and logs a dead letter that has left the queue, once for all its copies.
 func (r *actionRun) countChange(dead republish.DeadLetter) {
-	name := letter.NameOf(dead)
-	if r.changed[name] {
-		return
+	counts := r.changed.add(dead)
+	if counts {
+		r.queue.logChange(r.action.name, dead)
 	}
-
-	r.changed[name] = true
-	r.queue.logChange(r.action.name, dead)
 }
 
 func (q *Queue) logChange(action string, dead republish.DeadLetter) {

@@ -222,7 +222,7 @@ func TestRetrySendsOneOfEqualCopies(t *testing.T) {
 		w.PublishTo(world.DeadLetterQueue, stored(0, "", "", nil), twin, stored(0, "", "", nil), twin)
 		o := newOperator(t, w, "operator")
 		result, err := o.Retry(t.Context(), o.names(), 0, nil)
-		w.Want("the result", []any{result.Changed, len(result.Notes), err}, []any{2, 1, nil})
+		w.Want("the result", []any{result.Changed, len(result.Notes), err}, []any{3, 1, nil})
 		w.WantQueue(world.Queue, 3, 0)
 		w.WantDeadLetters()
 	})

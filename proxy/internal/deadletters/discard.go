@@ -49,5 +49,5 @@ func (q *Queue) writeBackup(ctx context.Context, names Names, to Backup, onProgr
 		return nil, scan, err
 	}
 
-	return saved, scan, to.Sync()
+	return saved.Names, scan, to.Sync()
 }

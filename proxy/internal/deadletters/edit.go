@@ -1,9 +1,7 @@
 package deadletters
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -20,6 +18,21 @@ import (
 type Correction struct {
 	Body      []byte // replaces Body.Content, and is compressed if the original was; nil keeps it
 	Confirmed bool   // the operator accepts EditRule.Risks
+
+	// Revise, if not nil, computes Body from the dead letter's present body.
+	Revise func(Body) []byte
+
+	BackupPath     string // a new file for the original dead letter; "" writes none
+	BackupRequired bool   // send nothing if that file cannot be written
+}
+
+// bodyFor returns the new body of a dead letter, or nil to keep its body.
+func (c Correction) bodyFor(dead republish.DeadLetter) []byte {
+	if c.Revise != nil {
+		return c.Revise(letter.BodyOf(dead))
+	}
+
+	return c.Body
 }
 
 // UnconfirmedError says that Edit has changed nothing, because it needs Correction.Confirmed.
@@ -31,31 +44,46 @@ func (UnconfirmedError) Error() string {
 
 // Edited is the result of Edit.
 type Edited struct {
-	ID string `json:"id"` // under which the message was sent
+	ID     string `json:"id"`               // under which the message was sent
+	Backup string `json:"backup,omitempty"` // the file with the original dead letter
 	Result
 }
 
 // Edit corrects and retries a dead letter: it sends the message with another body, and removes the dead letter after
 // the broker's confirm. If the edit is repeated with the same body, the second message is a duplicate.
 //
-// It returns a UsageError if the new body breaks the JSON or changes the ID, and a RefusedError or an UnconfirmedError
+// It returns a UsageError if the new body is spoiled or changes the ID, and a RefusedError or an UnconfirmedError
 // as the EditRule predicts.
 func (q *Queue) Edit(ctx context.Context, name Name, correction Correction, onProgress ProgressFunc) (Edited, error) {
 	records := q.openRecords()
 	defer records.close()
 
 	run := editRun{queue: q, records: records, correction: correction}
+	duplicates := newDuplicateFinder()
 	edit := action{
 		name:      "edit",
 		names:     Names{name: true},
 		publishes: true,
+		onOther:   duplicates.add,
 		decide: func(dead republish.DeadLetter) (reader.Step, error) {
 			return run.decide(ctx, dead)
 		},
 	}
 
 	result, err := q.runAction(ctx, edit, onProgress)
-	return Edited{ID: run.sentID, Result: result}, errors.Join(run.inputErr, err)
+	result.Notes = run.notes
+	if run.replaced != nil {
+		if warning := duplicates.warning(*run.replaced); warning != "" {
+			result.Notes = append(result.Notes, warning)
+		}
+	}
+
+	edited := Edited{
+		ID:     run.sentID,
+		Backup: run.savedIn,
+		Result: result,
+	}
+	return edited, errors.Join(run.inputErr, err)
 }
 
 // editRun is the state of one call of Edit, which may find several copies of its dead letter.
@@ -64,15 +92,17 @@ type editRun struct {
 	records    recordStore
 	correction Correction
 
-	sent     bool
+	replaced *republish.DeadLetter // nil until the corrected message is sent
 	sentID   string
+	savedIn  string
+	notes    []string
 	inputErr error // what the operator must correct or confirm before trying again
 }
 
 // decide replaces the first dead letter by the corrected message, and removes its copies. A problem with the operator's
 // input does not end the pass: it is saved in inputErr, and the dead letter stays.
 func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader.Step, error) {
-	if r.sent { // dead has the same name as the dead letter that was just replaced
+	if r.replaced != nil { // dead has the same name as the dead letter that was just replaced
 		if letter.HasAmbiguousName(dead) {
 			return reader.Keep(), refusef("one was sent, but another has the same name and no ID, " +
 				"and may be a different message. Retry or discard it")
@@ -81,7 +111,7 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 	}
 
 	stored := r.records.lookUp(ctx, dead)
-	corrected, err := r.queue.newReplacement(dead, stored, r.correction.Body)
+	corrected, err := r.queue.newReplacement(dead, stored, r.correction.bodyFor(dead))
 	r.inputErr = err
 	if r.inputErr != nil {
 		return reader.Keep(), nil
@@ -98,10 +128,36 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 		return reader.Keep(), nil
 	}
 
+	r.inputErr = r.saveOriginal(dead)
+	if r.inputErr != nil {
+		return reader.Keep(), nil
+	}
+
 	idOf := republish.Identifier(r.queue.settings.Dedup)
-	r.sent = true
+	r.replaced = &dead
 	r.sentID = idOf(republish.Envelope(corrected.message))
 	return reader.PutBack(dead.Replaced(corrected.message)), nil
+}
+
+// saveOriginal writes the backup, if the operator wants one. A failure is an error only if the backup is required.
+func (r *editRun) saveOriginal(dead republish.DeadLetter) error {
+	path := r.correction.BackupPath
+	if path == "" {
+		return nil
+	}
+
+	err := exportToFile(path, dead)
+	switch {
+	case err == nil:
+		r.savedIn = path
+		r.notes = append(r.notes, "The original is saved in "+path)
+	case r.correction.BackupRequired:
+		return fmt.Errorf("nothing was sent: %w. Choose another place for the backup", err)
+	default:
+		r.notes = append(r.notes, "The original was not saved: "+err.Error())
+	}
+
+	return nil
 }
 
 // checkAndForgetRecord returns an error if a dead letter must not be edited. Otherwise it deletes the record of the
@@ -147,7 +203,7 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 	message := *letter.Original(dead)
 	if body != nil {
 		oldBody := letter.BodyOf(dead)
-		if err := checkStillJSON(oldBody, body); err != nil {
+		if err := checkNewBody(&message, oldBody, body); err != nil {
 			return replacement{}, err
 		}
 		message.Body = oldBody.Pack(body)
@@ -168,20 +224,6 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 	}
 
 	return replacement{message: &message, isRepeat: isRepeat}, nil
-}
-
-// checkStillJSON returns a UsageError if the old body is JSON and the new body is not.
-func checkStillJSON(oldBody Body, newBody []byte) error {
-	if oldBody.Format != letter.FormatJSON {
-		return nil
-	}
-
-	text := bytes.TrimPrefix(newBody, []byte(letter.ByteOrderMark))
-	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
-		return answer.Usagef("nothing was sent: the body was JSON, and the new one is not: %v", err)
-	}
-
-	return nil
 }
 
 // isRepeatedEdit reports whether the record shows that an interrupted edit has already sent this body. The record of a

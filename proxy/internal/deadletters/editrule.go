@@ -77,6 +77,9 @@ func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup) EditRu
 // mayHaveUnrecordedAttempts reports whether the service may have received earlier requests for a dead letter, of which
 // no record tells. A message that was dead-lettered for a missing ID or a conflict was not sent.
 func (q *Queue) mayHaveUnrecordedAttempts(dead republish.DeadLetter) bool {
+	if dead.ID == "" && hadRecord(dead) { // the current DEDUP_ID_FROM does not find that record
+		return true
+	}
 	if dead.ID == "" { // it never had a record
 		hadOnlyOneAttempt := dead.Attempts == 1 // whose outcome the dead letter itself tells
 		return !hasReason(dead, dedup.ReasonMissingID) && !hadOnlyOneAttempt

@@ -6,21 +6,20 @@ import (
 	"io"
 
 	"rabbitonce/proxy/internal/deadletters/archive"
-	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
-// Export writes the selected dead letters as JSON Lines, copies included, and returns their names. It changes nothing.
+// Export writes the selected dead letters as JSON Lines, copies included, and returns them. It changes nothing.
 func (q *Queue) Export(
 	ctx context.Context, selector Selector, to io.Writer, onProgress ProgressFunc,
-) (Names, Scan, error) {
-	names := Names{}
+) (Selection, Scan, error) {
+	var exported Selection
 	writer := archive.NewWriter(to)
 	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
-		names[letter.NameOf(dead)] = true
+		exported.add(dead)
 		return writer.Write(dead)
 	})
 
 	flushErr := writer.Flush() // even after an error, so that the output has all that was read
-	return names, scan, cmp.Or(err, flushErr)
+	return exported, scan, cmp.Or(err, flushErr)
 }

@@ -50,7 +50,6 @@ func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress Progre
 	collector := groupCollector{
 		groups:  []Group{},
 		indexOf: map[letter.Kind]int{},
-		seen:    Names{},
 	}
 	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
 		collector.add(dead)
@@ -64,7 +63,7 @@ func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress Progre
 
 	return Overview{
 		Groups:    collector.groups,
-		Total:     len(collector.seen),
+		Total:     collector.seen.Count,
 		Ungrouped: collector.ungrouped,
 		Scan:      scan,
 	}, err
@@ -74,18 +73,17 @@ func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress Progre
 type groupCollector struct {
 	groups    []Group
 	indexOf   map[letter.Kind]int // into groups
-	seen      Names
+	seen      Selection
 	ungrouped int
 }
 
 // add counts a dead letter in the group for its reason, status and cause, and creates the group if necessary.
-// A copy, which has the name of an earlier dead letter, is ignored.
+// A copy of an earlier dead letter is ignored.
 func (c *groupCollector) add(dead republish.DeadLetter) {
-	name := letter.NameOf(dead)
-	if c.seen[name] {
+	counts := c.seen.add(dead)
+	if !counts {
 		return
 	}
-	c.seen[name] = true
 
 	kind := letter.KindOf(dead)
 	index, exists := c.indexOf[kind]
@@ -102,7 +100,7 @@ func (c *groupCollector) add(dead republish.DeadLetter) {
 			Reason:  kind.Reason,
 			Status:  kind.Status,
 			Cause:   kind.Cause,
-			Example: name,
+			Example: letter.NameOf(dead),
 		})
 	}
 

@@ -43,7 +43,8 @@ func summarize(dead republish.DeadLetter) Summary {
 // Listing is one page of the selected dead letters, oldest first.
 type Listing struct {
 	DeadLetters []Summary `json:"letters"`
-	Total       int       `json:"total"` // all that are selected
+	Total       int       `json:"total"` // all that are selected, counted as in a Selection
+	Rows        int       `json:"-"`     // of all pages together: one for each name
 	Scan
 }
 
@@ -69,7 +70,8 @@ func (q *Queue) List(
 
 	return Listing{
 		DeadLetters: collector.page(),
-		Total:       len(collector.copies), // one entry for each name, so equal copies count once
+		Total:       collector.total,
+		Rows:        len(collector.copies),
 		Scan:        scan,
 	}, err
 }
@@ -81,13 +83,19 @@ type pageCollector struct {
 
 	candidates []Summary      // includes all that can be on the page or before it
 	copies     map[Name]int32 // how often each name was seen
+	total      int
 }
 
 // add counts a dead letter, and makes it a candidate for the page unless it is a copy.
 func (c *pageCollector) add(dead republish.DeadLetter) {
 	name := letter.NameOf(dead)
 	c.copies[name]++
-	if c.copies[name] > 1 {
+
+	isFirst := c.copies[name] == 1
+	if isFirst || letter.HasAmbiguousName(dead) {
+		c.total++
+	}
+	if !isFirst {
 		return
 	}
 
@@ -127,15 +135,4 @@ func (c *pageCollector) page() []Summary {
 	}
 
 	return summaries
-}
-
-// Select returns the names of the selected dead letters, which an action then takes.
-func (q *Queue) Select(ctx context.Context, selector Selector, onProgress ProgressFunc) (Names, Scan, error) {
-	names := Names{}
-	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
-		names[letter.NameOf(dead)] = true
-		return nil
-	})
-
-	return names, scan, err
 }

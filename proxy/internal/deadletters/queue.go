@@ -31,7 +31,7 @@ func ParseName(text string) (Name, error) { return letter.ParseName(text) }
 
 // How long a call waits for another reader of the dead-letter queue to end.
 const (
-	otherReaderTimeout         = 3 * time.Second
+	otherReaderTimeout         = reader.DefaultOtherReaderTimeout
 	otherReaderTimeoutForDepth = otherReaderTimeout / 10
 )
 
@@ -146,6 +146,7 @@ func (q *Queue) runPass(ctx context.Context, plan reader.Plan, onProgress Progre
 	progress := progressReporter{onProgress: onProgress}
 	pass := &reader.Pass{Plan: plan}
 	pass.Queue = q.settings
+	pass.CannotLoop = true // actions select by name, and a new dead letter has a new name
 	pass.OtherReaderTimeout = otherReaderTimeout
 	pass.Alarm = progress.setAlarm
 	pass.Progress = func(time.Duration) {

@@ -122,3 +122,9 @@ func identify(cfg dedup.QueueConfig, message *broker.Delivery) id.ID {
 
 	return found
 }
+
+// hadRecord reports whether the process that wrote a dead letter also wrote a record for it. In a dead letter of the
+// broker, a dead-id is only left from an earlier retry.
+func hadRecord(dead republish.DeadLetter) bool {
+	return !dead.ByBroker && letter.Annotation(dead, "dead-id") != ""
+}

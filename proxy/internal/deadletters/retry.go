@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
@@ -20,16 +19,13 @@ func (q *Queue) Retry(ctx context.Context, names Names, rate float64, onProgress
 	}
 
 	var cautions retryCautions
-	sent := Names{}
+	var sent Selection
 	decide := func(dead republish.DeadLetter) (reader.Step, error) {
-		name := letter.NameOf(dead)
-		// Dead letters without an ID and a precise time can share a name and yet be different messages.
-		isCopy := sent[name] && !letter.HasAmbiguousName(dead)
+		isCopy := !sent.add(dead)
 		if isCopy {
 			return reader.Remove(), nil
 		}
 
-		sent[name] = true
 		cautions.add(dead, q.settings.Dedup.Retention)
 		return reader.PutBack(dead), nil
 	}

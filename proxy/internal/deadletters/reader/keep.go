@@ -78,14 +78,18 @@ func IsShort(n int, rate float64) bool {
 }
 
 // survivesReturn reports whether a delivery can return to its queue once more without risking a delivery limit.
-func survivesReturn(delivery *broker.Delivery) bool {
-	return broker.DeliveryCount(delivery) < broker.ReturnsLimit
+func (p *Pass) survivesReturn(delivery *broker.Delivery) bool {
+	if broker.DeliveryCount(delivery) < broker.ReturnsLimit {
+		return true
+	}
+
+	return p.hasNoDeliveryLimit != nil && p.hasNoDeliveryLimit()
 }
 
 // tryHold leaves a dead letter unacknowledged, so that it returns to its place when the pass ends. It returns false if
 // the dead letter must be moved instead: a limit is reached, or the broker could drop it on its return.
 func (p *Pass) tryHold(dead republish.DeadLetter) bool {
-	if !survivesReturn(dead.Delivery) {
+	if !p.survivesReturn(dead.Delivery) {
 		return false
 	}
 
@@ -99,7 +103,13 @@ func (p *Pass) tryHold(dead republish.DeadLetter) bool {
 	return p.held.tryAdd(dead)
 }
 
+// arrivedDuringPass reports whether a dead letter must be treated as newer than the pass. A date in the future comes
+// from a clock that is ahead, so such a dead letter may be of any age. It counts as new if it could loop.
 func (p *Pass) arrivedDuringPass(dead republish.DeadLetter) bool {
+	if dead.DeadAt.After(time.Now()) {
+		return !p.CannotLoop
+	}
+
 	return dead.DeadAt.After(p.start)
 }
 
@@ -162,7 +172,7 @@ func (p *Pass) keepReadAhead(publishCtx context.Context) error {
 // keepUnvisited keeps a dead letter that the pass has received but does not visit. Nothing needs to be done unless its
 // return to the queue could exceed a delivery limit.
 func (p *Pass) keepUnvisited(publishCtx context.Context, delivery *broker.Delivery) error {
-	if survivesReturn(delivery) {
+	if p.survivesReturn(delivery) {
 		return nil
 	}
 

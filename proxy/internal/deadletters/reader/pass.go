@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/policy"
 )
 
 // InterruptGrace is how long publishes in flight may take after an interruption.
@@ -35,8 +37,11 @@ type Pass struct {
 	start         time.Time
 	progressTicks <-chan time.Time
 
-	selected int // dead letters that count towards Plan.Limit
-	unacked  int // deliveries that the pass has received and not acknowledged
+	hasNoDeliveryLimit func() bool // asks the management API at the first call; nil if there is no broker to ask
+
+	heldArrivals int // read, but not counted in LookedAt
+	selected     int // dead letters that count towards Plan.Limit
+	unacked      int // deliveries that the pass has received and not acknowledged
 
 	// The dead letters that stay in the queue.
 	kept          int // held or moved
@@ -99,8 +104,13 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	}
 	p.Total = ready
 
+	p.hasNoDeliveryLimit = sync.OnceValue(func() bool {
+		version := broker.VersionNumber(broker.ServerVersion(source.Conn))
+		return policy.DeadLetterReturnsUnlimited(ctx, cfg, &p.Queue, version)
+	})
+
 	publisher := publish.New(client)
-	publisher.Alarm = p.Alarm
+	publisher.Alarm = p.reportAlarm
 	defer publisher.Close()
 
 	// An unresponsive broker must not block an interrupted command.
@@ -116,11 +126,24 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	case err != nil:
 		return fmt.Errorf("stopped, nothing is lost, and it can be run again: %w", err)
 	case closeErr != nil:
-		return fmt.Errorf("the last acknowledgements may be lost, which leaves messages in both queues; run it again: %w",
-			closeErr)
+		return fmt.Errorf("the last acknowledgements may be lost, which leaves handled dead letters in their queue; "+
+			"run it again: %w", closeErr)
 	default:
 		return nil
 	}
+}
+
+const readingPublishesAdvice = "Reading republishes dead letters to protect them from a delivery limit. " +
+	"If their queue has none, set RABBITMQ_MANAGEMENT_URL and run this again"
+
+// reportAlarm passes the start or end of a broker alarm to the plan. For a pass that only reads, it adds the remedy.
+func (p *Pass) reportAlarm(alarm error) {
+	if alarm != nil && p.ReadOnly {
+		p.Alarm(fmt.Errorf("%w. %s", alarm, readingPublishesAdvice))
+		return
+	}
+
+	p.Alarm(alarm)
 }
 
 // checkAndTransfer checks the destination queue if the plan needs it, gives another reader time to end, and then

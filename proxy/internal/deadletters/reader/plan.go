@@ -12,6 +12,8 @@ import (
 const (
 	// DefaultRate is the usual Plan.Rate.
 	DefaultRate = 100
+	// DefaultOtherReaderTimeout is the usual Plan.OtherReaderTimeout.
+	DefaultOtherReaderTimeout = 3 * time.Second
 	// minRate is one message in five minutes: the broker closes a channel that holds a delivery for half an hour.
 	minRate = 1.0 / 300
 )
@@ -24,6 +26,9 @@ type Plan struct {
 	Short      bool         // promises that the pass ends soon: see IsShort
 	Limit      int          // the most dead letters to visit; 0 is unlimited
 
+	// CannotLoop promises that a message that is put back and dead-lettered again is not selected again. The pass can
+	// then also visit dead letters that are dated in the future, by a clock that is ahead.
+	CannotLoop bool
 	// Rate is how many dead letters may leave the queue per second. 0 is unlimited and does not keep the order.
 	Rate float64
 	// OtherReaderTimeout is how long to wait for another reader of the queue to end.

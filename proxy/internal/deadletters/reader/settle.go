@@ -47,7 +47,11 @@ func (p *Pass) remove(readCtx, publishCtx context.Context, dead republish.DeadLe
 		return p.keepAfterError(publishCtx, dead, err)
 	}
 
-	return p.settle(publishResult{dead: dead})
+	if err := p.acknowledge(dead); err != nil {
+		return fmt.Errorf("remove dead letter %s, which may still be in its queue: %w", answer.DisplayID(dead.ID), err)
+	}
+
+	return nil
 }
 
 // putBack starts to publish the message of a dead letter. handleNextEvent receives the result and sends the ack.
@@ -184,8 +188,17 @@ func (p *Pass) settle(result publishResult) error {
 		return fmt.Errorf("dead letter %s stays where it is: %w", answer.DisplayID(dead.ID), result.err)
 	}
 
-	if err := p.source.Ack(dead.DeliveryTag); err != nil {
+	if err := p.acknowledge(dead); err != nil {
 		return fmt.Errorf("acknowledge dead letter %s, which is now in both queues: %w", answer.DisplayID(dead.ID), err)
+	}
+
+	return nil
+}
+
+// acknowledge takes a dead letter out of its queue and counts it.
+func (p *Pass) acknowledge(dead republish.DeadLetter) error {
+	if err := p.source.Ack(dead.DeliveryTag); err != nil {
+		return err
 	}
 
 	p.unacked--

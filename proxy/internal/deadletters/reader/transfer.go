@@ -68,7 +68,7 @@ func (p *Pass) readQueue(readCtx, publishCtx context.Context) error {
 			return err
 		}
 		if !ok { // no message is ready
-			if p.LookedAt < p.Total { // another reader has taken the rest
+			if p.LookedAt+p.heldArrivals < p.Total { // another reader has taken the rest
 				p.OtherReader = true
 			}
 			return nil
@@ -143,6 +143,7 @@ func (p *Pass) skipArrival(publishCtx context.Context, dead republish.DeadLetter
 
 	held := p.tryHold(dead)
 	if held {
+		p.heldArrivals++
 		return nil
 	}
 

@@ -35,6 +35,7 @@ func startConsole(t *testing.T, browser *chromium, env map[string]string) *opera
 	var printed []string
 	var err error
 	options := testkit.ProgramOptions{Name: "console", Path: shared.Binary.Path, Args: []string{"console", "--port", "0"}, Env: env, LogPath: o.log}
+	options.Dir = filepath.Dir(o.log) // the console saves originals there
 	o.program, err = testkit.StartProgram(o.Ctx, options, func() error {
 		text, _ := os.ReadFile(o.log)
 		if printed = printedURL.FindStringSubmatch(string(text)); printed == nil {

@@ -133,6 +133,7 @@ func (s *stand) execute(settings env, args ...string) commanded {
 // process prepares a program with exactly these settings.
 func (s *stand) process(settings env, program string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(s.Ctx, program, args...)
+	c.Dir = s.TempDir() // commands write their backups there
 	c.Env = []string{}
 	for name, value := range settings {
 		c.Env = append(c.Env, name+"="+value)

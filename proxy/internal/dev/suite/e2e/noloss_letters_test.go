@@ -128,7 +128,9 @@ func TestNoLossWhileAnotherReaderHoldsDeadLetters(t *testing.T) {
 			ready, _, err := s.Client.Depth(s.Dead)
 			return ready >= 2, err
 		})
-		s.letters("retry", "--id", "a,b")
+		if got := s.run(nil, "dead-letters", "retry", s.Queue, "--id", "a,b"); got.code != 0 {
+			must.Contain(s, got.notes, "not found: a\n") // the killed redrive has put it back
+		}
 		s.start()
 		s.Answered("a", "b")
 		s.Settled()

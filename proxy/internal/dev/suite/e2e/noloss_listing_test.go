@@ -88,7 +88,11 @@ func TestNoLossInListingsAtOnce(t *testing.T) {
 	for _, flags := range [][]string{{"--dry-run"}, {"--reason", "conflict"}} {
 		both.Go(func() {
 			for range 3 {
-				s.redrive(flags...)
+				got := s.redriveWith(nil, append([]string{s.Queue}, flags...)...)
+				if got.code != 0 {
+					must.Equal(t, "exit code", 1, got.code)
+					must.Contain(t, got.notes, "another reader holds")
+				}
 			}
 		})
 	}

@@ -70,12 +70,16 @@ func (s *stage) listOnce(queue string, flags []string) error {
 	ctx, cancel := within()
 	defer cancel()
 	code, err := process.Wait(ctx)
-	if code != 0 { // as when the broker has just started, and the queue has no leader
+
+	// Meeting another listing excuses no copy. That notice is in the summary, and is repeated if it is the only error.
+	onlyMetAnother := strings.Count(process.Logs.Text(), "another reader holds") == 2
+	failed := code != 0 && !onlyMetAnother
+	if failed { // as when the broker has just started, and the queue has no leader
 		s.logf("a listing of %s ended with exit code %d:\n%s", queue, code, process.Logs.Tail(3))
 	}
 	s.listings.mu.Lock()
 	defer s.listings.mu.Unlock()
-	s.listings.done = append(s.listings.done, check.Listing{Queue: queue, Failed: code != 0})
+	s.listings.done = append(s.listings.done, check.Listing{Queue: queue, Failed: failed})
 	// A listing is meant to show the response, which is an entry with batches, but no body or secret.
 	printed := strings.NewReplacer("response: "+echo, "", fmt.Sprintf(`response: {"error":%q`, echo), "").Replace(process.Logs.Text())
 	return errors.Join(err, alarmIn("a listing of "+queue, process, printed), process.Close())

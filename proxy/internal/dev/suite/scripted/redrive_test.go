@@ -96,7 +96,11 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 
 		var both sync.WaitGroup
 		for range 2 {
-			both.Go(func() { report, _ := w.Redrive(redrive.Options{}); w.Want("the error", report.Error, "") })
+			both.Go(func() {
+				if report, _ := w.Redrive(redrive.Options{}); report.Error != "" {
+					w.WantText("the error", report.Error, "another reader holds")
+				}
+			})
 		}
 		both.Wait()
 		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(idsInQueue(w, world.Queue))), slices.Sorted(slices.Values(all)))

@@ -1,0 +1,77 @@
+package deadletters_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/redrive"
+)
+
+const withManagement = "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress
+
+func TestAnAlarmDoesNotStopReadingAQueueWithoutADeliveryLimit(t *testing.T) {
+	world.Run(t, world.Options{Broker: fakebroker.Options{Version: "3.10.8"}}, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 5, "")
+		o := newOperator(t, w, "operator")
+		o.list()
+		names := o.names()
+		w.Broker.SetAlarm(true)
+		defer w.Broker.SetAlarm(false)
+
+		var waiting string
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, _ = o.Groups(ctx, deadletters.Selector{}, func(p deadletters.Progress) { waiting += p.Waiting })
+		w.WantText("the remedy", waiting, "blocks publishers", "RABBITMQ_MANAGEMENT_URL")
+
+		ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		informed := operatorWith(t, w, w.Config("informed", withManagement))
+		result, err := informed.Discard(ctx, names, new(memoryBackup), nil)
+		must.Succeed(t, err)
+		w.Want("discarded", result.Changed, 5)
+	})
+}
+
+func TestReadingStaysWithinALimitThatTheManagementAPIShows(t *testing.T) {
+	for version, policy := range map[string]map[string]any{
+		"3.10.8": {"delivery-limit": 2},
+		"4.0.5":  {"max-length": 100}, // the default delivery limit applies
+	} {
+		options := world.Options{Broker: fakebroker.Options{Version: version}}
+		world.RunCase(t, version, options, func(t *testing.T, w *world.World) {
+			w.Broker.SetPolicy(fakebroker.Policy{Name: "all", Pattern: ".*", Definition: policy})
+			ids := fill(w, "quorum", 3, "")
+
+			o := operatorWith(t, w, w.Config("operator", withManagement))
+			for range 25 {
+				w.Want("the list", idsOf(o.list()), ids)
+			}
+		})
+	}
+}
+
+func TestARedriveFailsWhileAnotherReaderHoldsDeadLetters(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		fill(w, "classic", 3, "")
+		slow := newOperator(t, w, "slow")
+		names := slow.names("id=a-1,a-2")
+		go func() { _, _ = slow.Retry(t.Context(), names, 1.0/59, nil) }()
+		w.Until(10 * time.Second)
+
+		held := []string{"a-0"}
+		for _, options := range []redrive.Options{{}, {DryRun: true}, {IDs: held}, {IDs: held, Delete: true}} {
+			report, err := w.Redrive(options)
+			wantError[answer.RefusedError](t, err, "another reader holds")
+			w.Want("held and not found", []any{report.Held, len(report.IDsNotFound)}, []any{true, 0})
+		}
+
+		w.Until(2 * time.Minute)
+	})
+}

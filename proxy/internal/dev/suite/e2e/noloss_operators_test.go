@@ -1,0 +1,154 @@
+package e2e
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp/cmpopts"
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+var (
+	operatorSteps = flag.Int("operators.steps", 12, "how many commands each of two operators runs")
+	operatorSeed  = flag.Uint64("operators.seed", 1, "chooses those commands and their signals")
+)
+
+// Two operators read at once, and their commands are interrupted at random. Only a kill may leave a copy.
+// A kill uses up a delivery, so there are no kills under a delivery limit.
+func TestNoLossWhileTwoOperatorsLook(t *testing.T) {
+	t.Parallel()
+
+	t.Run("interrupts", func(t *testing.T) {
+		t.Parallel()
+		forBothDeadLetterQueues(t, func(s *stand) {
+			copies := s.lookAsTwoOperators(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+			must.Equal(s, "copies", 0, copies)
+		})
+	})
+
+	t.Run("kills", func(t *testing.T) {
+		t.Parallel()
+		s := newStand(t, nil)
+		if s.hasDefaultLimit() {
+			s.redeclare(s.Dead, s.Client.DeclareQuorum, amqp.Table{"x-delivery-limit": int64(-1)})
+		}
+
+		t.Logf("%d copies", s.lookAsTwoOperators(syscall.SIGINT, syscall.SIGKILL, syscall.SIGKILL))
+	})
+}
+
+// lookAsTwoOperators wants every dead letter unchanged after both have looked. It returns the number of extra copies.
+func (s *stand) lookAsTwoOperators(signals ...syscall.Signal) int {
+	want := s.publishVariedDeadLetters(150)
+
+	var operators sync.WaitGroup
+	for operator := range uint64(2) {
+		random := rand.New(rand.NewPCG(*operatorSeed, operator))
+		operators.Go(func() { s.lookAtRandom(random, signals) })
+	}
+	operators.Wait()
+
+	s.Until("all dead letters are back", func() (bool, error) {
+		ready, consumers, err := s.Client.Depth(s.Dead)
+		return consumers == 0 && ready >= len(want), err
+	})
+	s.WantReady(s.Queue, 0)
+
+	left := s.Drain(s.Dead)
+	seen := map[string]bool{}
+	for _, delivery := range left {
+		seen[delivery.MessageId] = true
+		must.Equal(s, delivery.MessageId, want[delivery.MessageId], asPublished(delivery), cmpopts.EquateEmpty())
+	}
+
+	must.Equal(s, "different dead letters", len(want), len(seen))
+	return len(left) - len(want)
+}
+
+// publishVariedDeadLetters publishes dead letters with every type of header and every property that a replica leaves
+// on them. It returns them by ID.
+func (s *stand) publishVariedDeadLetters(count int) map[string]amqp.Publishing {
+	byID := map[string]amqp.Publishing{}
+	var all []amqp.Publishing
+
+	for i, id := range fixture.IDs("order", count) {
+		dead := everyProperty(id)
+		dead.Headers = deadLetter(s.Queue, id, headerValues()).Headers
+		dead.Priority = uint8(i % 2)
+		dead.UserId = ""
+		dead.Expiration = ""
+
+		byID[id] = dead
+		all = append(all, dead)
+	}
+
+	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, all...))
+	return byID
+}
+
+// asPublished removes the counters of deliveries. It also restores the priority, which a move puts into a header.
+func asPublished(delivery amqp.Delivery) amqp.Publishing {
+	message := fixture.PublishingOf(delivery)
+	if priority, moved := message.Headers["x-rabbitonce-priority"].(uint8); moved {
+		message.Priority = priority
+	}
+
+	for _, name := range []string{"x-delivery-count", "x-acquired-count", "x-rabbitonce-priority"} {
+		delete(message.Headers, name)
+	}
+
+	return message
+}
+
+// lookAtRandom runs commands that must change nothing. Two of three get a signal, at a random moment within the time
+// that the last undisturbed command took.
+func (s *stand) lookAtRandom(random *rand.Rand, signals []syscall.Signal) {
+	var usualTime time.Duration
+
+	for step := range *operatorSteps {
+		id := fmt.Sprint("order-", 1+random.IntN(100))
+		choices := [][]string{
+			{"groups"}, {"list"}, {"list", "--text", id}, {"show", "--id", id}, {"edit", "--id", id}, {"discard", "--all"},
+		}
+		choice := choices[random.IntN(len(choices))]
+		editor := []string{"true", "false"}[random.IntN(2)]
+
+		args := append([]string{"dead-letters", choice[0], s.Queue}, choice[1:]...)
+		settings := s.Settings(env{"ADMIN_ADDR": "none", "EDITOR": editor, "TMPDIR": s.TempDir()})
+		command := s.process(settings, shared.Binary.Path, args...)
+		var notes bytes.Buffer
+		command.Stderr = &notes
+
+		began := time.Now()
+		if err := command.Start(); err != nil {
+			s.Error(err)
+			return
+		}
+
+		if step%3 == 0 {
+			_ = command.Wait()
+			usualTime = time.Since(began)
+		} else {
+			signal := signals[random.IntN(len(signals))]
+			delay := time.Duration(random.Float64() * float64(usualTime))
+			timer := time.AfterFunc(delay, func() { _ = command.Process.Signal(signal) })
+			_ = command.Wait()
+			timer.Stop()
+		}
+
+		s.Logf("%v: %v: %s", choice, command.ProcessState, &notes)
+		must.Omit(s, notes.String(), "DATA RACE", "panic:")
+		if command.ProcessState.ExitCode() == 2 {
+			s.Errorf("%v is invalid", choice)
+		}
+	}
+}

@@ -1,0 +1,23 @@
+package policy
+
+import (
+	"context"
+	"slices"
+
+	"rabbitonce/proxy/config"
+)
+
+// DeadLetterReturnsUnlimited reports whether the management API shows that a queue's dead-letter queue has no delivery
+// limit. It is false if the API is not configured or does not answer. version is the broker's VersionNumber.
+func DeadLetterReturnsUnlimited(ctx context.Context, cfg *config.Config, queue *config.Queue, version int) bool {
+	reading := readBriefly(ctx, cfg, queue)
+	if !reading.Knows(queue.DeadLetterQueue) || version == versionUnknown {
+		return false
+	}
+
+	// The API takes some seconds to name a new policy for a queue, so also match the patterns.
+	named, _ := reading.rulesOf(Declared{Name: queue.DeadLetterQueue}, version)
+	matched, guessed := reading.matchRules(named[0].Declared, version)
+
+	return limitsOf(reading, slices.Concat(named, matched), guessed).Unlimited()
+}
