@@ -28,6 +28,7 @@ type Arrival struct {
 	FirstSeen   time.Time
 	Position    Position
 	Expiry      Expiry
+	Interrupted *Message // the message of this arrival before a pause interrupted it; usually nil
 	InWorkQueue bool
 	OnEntered   func() // called by Message.MarkEntered; may be nil
 }
@@ -97,6 +98,11 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 	}
 
 	m.takeStateHeaders(queue)
+	if earlier := arrival.Interrupted; earlier != nil {
+		m.Unclaimed = earlier.Unclaimed
+		m.DueAt = earlier.DueAt
+		m.Lookups = earlier.Lookups
+	}
 	return m
 }
 

@@ -59,6 +59,7 @@ func (p *position) Hold(drainCtx context.Context, m *message.Message, arrival me
 		m.Span.End()
 	}
 	arrival.Expiry = m.Expiry
+	arrival.Interrupted = m
 
 	order := p.order
 	endWait := order.Waits.Begin(m)
