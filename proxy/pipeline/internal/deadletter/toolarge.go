@@ -40,7 +40,8 @@ func (p *Publisher) publishOrCompress(drainCtx context.Context, m *message.Messa
 		return firstErr
 	}
 
-	err := p.publishOnce(drainCtx, &message.Message{Delivery: compressed, ID: m.ID}, dead)
+	smaller := &message.Message{Delivery: compressed, ID: m.ID, Unclaimed: m.Unclaimed}
+	err := p.publishOnce(drainCtx, smaller, dead)
 	if errors.Is(err, publish.ErrTooLarge) {
 		return firstErr
 	}
