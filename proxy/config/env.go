@@ -72,14 +72,24 @@ func (e *environment) lookupFile(name string) (path string, set bool) {
 	return e.vars[e.lastLookup+"_FILE"], true
 }
 
-// isSet reports whether a setting is given, for all queues or for one.
-func (e *environment) isSet(setting string) bool {
-	for name := range e.vars {
-		if strings.HasSuffix(strings.TrimSuffix(name, "_FILE"), setting) {
+// isSet reports whether a variable is given, with or without RABBITONCE_ and _FILE.
+func (e *environment) isSet(name string) bool {
+	for _, variable := range []string{name, "RABBITONCE_" + name} {
+		if e.vars[variable] != "" || e.vars[variable+"_FILE"] != "" {
 			return true
 		}
 	}
 	return false
+}
+
+// appliesTo reports whether a setting is given for all queues, or for one of these.
+func (e *environment) appliesTo(queues []string, setting string) bool {
+	for _, queue := range queues {
+		if e.isSet(queuePrefix(queue) + setting) {
+			return true
+		}
+	}
+	return e.isSet(setting)
 }
 
 // problem records a mistake in the named variable, which prevents the start. A mistake in an OpenTelemetry variable is

@@ -126,6 +126,10 @@ func urlWithoutSecrets(text string) string {
 		return redacted // a password may have been parsed as another part
 	}
 
+	if u.User != nil && u.Scheme == "" {
+		return redacted
+	}
+
 	shown, query, _ := strings.Cut(text, "?")
 	if u.User != nil {
 		_, afterScheme, _ := strings.Cut(shown, "://")

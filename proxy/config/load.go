@@ -162,7 +162,7 @@ func (c *Config) checkDeadLetterCycles(env *environment) {
 // checkUnusedTable warns if FORWARD_TABLE_URL is set although no queue reads the service's table.
 func (c *Config) checkUnusedTable(env *environment) {
 	used := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Forward.OnUnknown == forward.UnknownTable })
-	if !used && env.isSet("FORWARD_TABLE_URL") {
+	if !used && env.appliesTo(c.QueueNames, "FORWARD_TABLE_URL") {
 		c.warnf("FORWARD_TABLE_URL is set, but no queue reads the table: set FORWARD_ON_UNKNOWN=table")
 	}
 }
@@ -191,7 +191,7 @@ func (c *Config) checkShutdownGrace(env *environment) {
 		longestTimeout = max(longestTimeout, q.Forward.Timeout)
 	}
 
-	setByOperator := env.isSet("SHUTDOWN_GRACE") || env.isSet("FORWARD_TIMEOUT")
+	setByOperator := env.isSet("SHUTDOWN_GRACE") || env.appliesTo(c.QueueNames, "FORWARD_TIMEOUT")
 	if setByOperator && c.ShutdownGrace < longestTimeout {
 		c.warnf("SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: "+
 			"a slow POST can be cut off at shutdown, which leaves its outcome unknown: "+
