@@ -61,10 +61,20 @@ func (s *Server) Run(ctx context.Context) error {
 
 	close(s.listening)
 	s.process.Log.Info("started", "version", s.process.Cfg.Version, "replica", s.process.Holder.String(),
-		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(s.process.Queues))
+		"health", s.healthAddr, "admin", s.adminAddr, "queues", len(s.process.Queues),
+		"status_page", statusPageURL(s.healthAddr))
 
 	s.process.Run(ctx)
 	return nil
+}
+
+// statusPageURL returns the URL at which a browser on this host finds the status page.
+func statusPageURL(healthAddr string) string {
+	host, port, _ := net.SplitHostPort(healthAddr) // a listener's address always has both
+	if net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return "http://" + net.JoinHostPort(host, port) + "/"
 }
 
 // serveHealth serves HEALTH_ADDR in the background until stop is called.

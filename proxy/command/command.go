@@ -86,7 +86,7 @@ func Execute(ctx context.Context, version string, args, environ []string, stdout
 	name := strings.TrimPrefix(args[0], "--") // allows --help and --version
 	if name == "help" || name == "h" || name == "-h" {
 		if len(args) == 1 {
-			_, _ = fmt.Fprint(call.stdout, usage())
+			_, _ = fmt.Fprint(call.stdout, introduction, usage())
 			return ExitOK
 		}
 

@@ -3,7 +3,10 @@ package command
 import (
 	"context"
 	"flag"
+	"fmt"
+	"strings"
 
+	"rabbitonce/docs"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 )
@@ -30,8 +33,27 @@ func printSettings(c *invocation, settings []config.Setting) error {
 		return answer.PrintJSON(c, map[string]any{"variables": settings})
 	}
 
+	headings := headingsBySetting()
+	lastHeading := ""
 	for _, setting := range settings {
+		if heading := headings[setting.Name]; heading != lastHeading {
+			_, _ = fmt.Fprintf(c, "# %s\n\n", heading)
+			lastHeading = heading
+		}
 		setting.Print(c)
 	}
 	return nil
+}
+
+// headingsBySetting returns, for the name of each setting, its heading in docs/configuration.md.
+func headingsBySetting() map[string]string {
+	headings := map[string]string{}
+	for section := range strings.SplitSeq(docs.Configuration, "\n## ") {
+		heading, text, _ := strings.Cut(section, "\n")
+		for _, row := range config.SettingRow.FindAllStringSubmatch(text, -1) {
+			name := row[1]
+			headings[name] = heading
+		}
+	}
+	return headings
 }

@@ -83,7 +83,8 @@ func (d *Dependency) Up() {
 	}
 
 	downFor := time.Since(d.state.Since).Round(time.Millisecond)
-	d.log.Info("up", "part", d.name, "after", downFor.String())
+	firstTry := d.state.Problem == status.NotReachedYet
+	d.log.Info(upMessage(d.name, firstTry), "part", d.name, "after", downFor.String())
 
 	d.state = status.Dependency{Up: true, Since: time.Now()}
 	d.gauge.Set(1)

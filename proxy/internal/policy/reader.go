@@ -108,7 +108,7 @@ func (r *Reader) Warnings() []string {
 // Without RABBITMQ_MANAGEMENT_URL it only logs that policies are unchecked.
 func (r *Reader) Run(ctx context.Context) {
 	if !r.hasAPI() {
-		r.log.Info(Unchecked)
+		r.log.Info("policies are unchecked: to have the broker's policies checked, set RABBITMQ_MANAGEMENT_URL")
 		return
 	}
 

@@ -36,6 +36,8 @@ type Telemetry struct {
 	retryLog      Throttle
 	missingIDs    missingIDs
 
+	loggedFirstSuccess sync.Once
+
 	// These warnings are logged only once.
 	loggedPlaceholders sync.Map    // stays small, because package id knows only a few placeholders
 	warnOf202          atomic.Bool // set with long work, until the warning is logged
@@ -124,6 +126,7 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	t.metrics.deliveries[outcome].Inc()
 	if outcome == message.Done {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
+		t.logFirstSuccess(m)
 	}
 	skippedRebusDeferral := outcome == message.Duplicate && m.Headers[rebusDeferrals] != nil
 	if skippedRebusDeferral {
@@ -138,6 +141,13 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	if t.log.Enabled(context.Background(), slog.LevelDebug) {
 		t.log.Debug("settled", "id", m.LogID(), "fate", outcome.String(), "took", time.Since(m.Received).String())
 	}
+}
+
+// logFirstSuccess shows that the whole way from the queue to the service works. Only its first call logs.
+func (t *Telemetry) logFirstSuccess(m *message.Message) {
+	t.loggedFirstSuccess.Do(func() {
+		t.log.Info("the first message succeeded: LOG_LEVEL=debug logs every message", "id", m.LogID())
+	})
 }
 
 // warnOnceOfRebus warns that a message which the Rebus library sent back for later was taken for a duplicate.
@@ -182,7 +192,10 @@ func (t *Telemetry) CountDuplicateOnce(m *message.Message, kind Duplicate) (coun
 // DeadLettered counts, lists and logs a dead letter that the broker has accepted, and marks its span as failed.
 func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, deadLetterQueue string) {
 	reason := dead.Reason.String()
-	t.metrics.deadLetters[dead.Reason].Inc()
+	// A dead record that a newer version wrote can have a reason for which this version has no counter.
+	if counter := t.metrics.deadLetters[dead.Reason]; counter != nil {
+		counter.Inc()
+	}
 
 	if m.Span != nil {
 		m.Span.SetAttributes(

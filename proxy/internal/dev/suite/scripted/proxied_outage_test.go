@@ -135,7 +135,8 @@ func TestTrialsDoubleAndLeaveTheServiceDown(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				r.WantMetric(serviceUp, 0)
 			}
-			w.WantLogged(1, "up", "part=service")
+			w.WantLogged(1, "posting messages to the service")
+			w.WantLogged(0, "up", "part=service")
 			posts := f.times("POST")
 			w.Want("requests: one before, four in flight, and the trials", len(posts), 5+trials)
 			for i, at := range posts[min(5, len(posts)):] {

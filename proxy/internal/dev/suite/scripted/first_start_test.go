@@ -1,0 +1,21 @@
+package scripted
+
+import (
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+func TestHealthyStartSaysWhatItDoes(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Start("first")
+		w.Until(time.Minute)
+
+		w.WantLogged(1, "connected to the store")
+		w.WantLogged(1, "posting messages to the service", "queue="+world.Queue)
+		w.WantLogged(1, "consuming the queue", "queue="+world.Queue)
+		w.WantLogged(0, "up")
+		w.WantLogged(0, "waiting")
+	})
+}
