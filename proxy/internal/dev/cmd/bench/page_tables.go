@@ -25,21 +25,21 @@ var pageTables = []pageTable{
 		{"default settings", "growth-queues", "1", programRabbitonce},
 		{"default settings, 200 queues", "growth-queues", "200", programRabbitonce},
 		{"concurrency 64", "standard", "", programRabbitonce},
-		{"the same, for a plain Go consumer without deduplication", "standard", "", programBaseline},
-		{"the same, with claims in PostgreSQL", "stores", "PostgreSQL", programRabbitonce},
-		{"the same, beside a million records", "stores", "PostgreSQL, 1,000,000 records", programRabbitonce},
-		{"the same, with claims in MariaDB", "stores", "MariaDB", programRabbitonce},
+		{"concurrency 64, a plain Go consumer without deduplication", "standard", "", programBaseline},
+		{"concurrency 64, PostgreSQL", "stores", "PostgreSQL", programRabbitonce},
+		{"concurrency 64, PostgreSQL with a million records", "stores", "PostgreSQL, 1,000,000 records", programRabbitonce},
+		{"concurrency 64, MariaDB", "stores", "MariaDB", programRabbitonce},
 		{"batches of 100", "batch-instant", "", programRabbitonce},
 		{"php-fpm that takes 10 ms a request", "batch-php", "", programSingly},
-		{"the same, with batches of 100", "batch-php", "", programRabbitonce},
+		{"php-fpm that takes 10 ms a request, batches of 100", "batch-php", "", programRabbitonce},
 		{"an empty queue", "idle", "", programRabbitonce},
 		{"publishing, 16 requests at once", "publish", "", programRabbitonce},
 		{"an outbox in PostgreSQL, rows of 500 bytes", "outbox", "no delayed rows", programRabbitonce},
 	}},
 	{"Delay", []measure{medianLatency, tailLatency}, []pageRow{
 		{"from publishing to the POST, at 100 messages a second", "batch-lone", "", programSingly},
-		{"the same, with batches on", "batch-lone", "", programRabbitonce},
-		{"the same at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
+		{"from publishing to the POST, at 100 a second, with batches", "batch-lone", "", programRabbitonce},
+		{"from publishing to the POST, at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
 		{"from an outbox row's commit to its deletion", "outbox", "no delayed rows", programRabbitonce},
 	}},
 	{"Dead letters", []measure{commandTime, peak}, []pageRow{
@@ -66,7 +66,7 @@ func generated(all []outcome) string {
 			}
 		}
 		if len(rows) > 0 {
-			fmt.Fprintf(&text, "## %s\n\n%s\n", t.title, table(append(header, "scenario (rounds)"), rows))
+			fmt.Fprintf(&text, "## %s\n\n%s\n", t.title, table(append(header, "to repeat: `SCENARIO=`"), rows))
 		}
 	}
 	return text.String() + "Measured on " + strings.Join(machines, "; and on ") + ".\n"
@@ -93,7 +93,7 @@ func (r pageRow) cells(o outcome, f figures, measures []measure) []string {
 		}
 		cells = append(cells, cell)
 	}
-	return append(cells, fmt.Sprintf("`%s` (%d)", o.Name, o.Rounds))
+	return append(cells, "`"+o.Name+"`")
 }
 
 // table renders a Markdown table.

@@ -61,7 +61,7 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	must.Succeed(t, err)
 	must.Contain(t, string(text),
 		"# Benchmarks\n\n"+generatedBegin, generatedEnd+"\n\nThe end.\n", "on 64 cores", "on 2 cores, a CPU",
-		"| concurrency 64 | 1,200 | 1200.0 | 1200.0 | `standard` (3) |", "200 queues | 3,000 |", "| an empty queue |  |  | 1000.0 |")
+		"| concurrency 64 | 1,200 | 1200.0 | 1200.0 | `standard` |", "200 queues | 3,000 |", "| an empty queue |  |  | 1000.0 |")
 	must.Omit(t, string(text), "\nold\n", "broken", "growth-records")
 	for _, shown := range pageTables {
 		for _, row := range shown.rows {
