@@ -14,13 +14,27 @@ const MaxMemo = 255
 type Memos struct {
 	store *Store
 	base  string
+
+	replicated bool // writes wait for DEDUP_WAIT_REPLICAS
 }
 
 // NewMemos returns the memos whose keys begin with base: see id.MemoBase.
 func NewMemos(store *Store, base string) Memos { return Memos{store: store, base: base} }
 
+// Replicated returns the same memos, but their writes fail unless DEDUP_WAIT_REPLICAS confirm them.
+func (m Memos) Replicated() Memos {
+	m.replicated = true
+	return m
+}
+
 // Read returns the text of each named memo, and the first error. The reads share round trips.
 func (m Memos) Read(ctx context.Context, names ...string) (texts []string, err error) {
+	texts, _, err = m.ReadWithClock(ctx, names...)
+	return texts, err
+}
+
+// ReadWithClock is like Read, and also returns the time of the server that has the first memo.
+func (m Memos) ReadWithClock(ctx context.Context, names ...string) (texts []string, now time.Time, err error) {
 	ops := make([]operation, len(names))
 	for i, name := range names {
 		ops[i] = operation{
@@ -37,7 +51,11 @@ func (m Memos) Read(ctx context.Context, names ...string) (texts []string, err e
 		texts[i] = replies[i].memo
 		errs[i] = m.store.countAndWrap(&ops[i], errs[i])
 	}
-	return texts, firstError(errs)
+
+	if len(replies) > 0 {
+		now = time.UnixMilli(replies[0].now)
+	}
+	return texts, now, firstError(errs)
 }
 
 // Put sets a memo that expires after the duration keep.
@@ -49,13 +67,22 @@ func (m Memos) Put(ctx context.Context, name, text string, keep time.Duration) e
 // Replace sets a memo to text if its current text equals expected, and reports whether it did. It also succeeds if the
 // memo has the new text already, so that the call can be repeated after a lost reply.
 func (m Memos) Replace(ctx context.Context, name, expected, text string, keep time.Duration) (replaced bool, err error) {
+	current, err := m.CompareAndSwap(ctx, name, expected, text, keep)
+	return err == nil && current == text, err
+}
+
+// CompareAndSwap is like Replace, but returns the text that the memo has afterwards.
+func (m Memos) CompareAndSwap(ctx context.Context, name, expected, text string, keep time.Duration) (string, error) {
 	change := &memoChange{mode: memoReplace, expected: expected, text: text}
 	found, err := m.send(ctx, name, change, keep)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 
-	return change.appliesTo(found), nil
+	if change.appliesTo(found) {
+		return text, nil
+	}
+	return found, nil
 }
 
 // send applies a change in the store, and returns the text that the memo had before.
@@ -70,6 +97,8 @@ func (m Memos) send(ctx context.Context, name string, change *memoChange, keep t
 		key:       m.base + name,
 		retention: retentionMillis(keep),
 		memo:      change,
+
+		waitForReplicas: m.replicated,
 	})
 	return result.memo, err
 }

@@ -210,11 +210,13 @@ components:
       properties:
         state: {type: string, description: "consuming, publishing (without queues), waiting (something is missing), paused (every queue) or draining"}
         queues: {type: array, items: {$ref: '#/components/schemas/QueueStatus'}}
+        notes: {type: array, items: {type: string}, description: "after a drain: requests that may still be running, and how the broker can delete waiting messages"}
     Queue:
       type: object
       required: [queue]
       properties:
         queue: {$ref: '#/components/schemas/QueueStatus'}
+        notes: {type: array, items: {type: string}, description: "after a pause: what it does not stop"}
     QueueStatus:
       description: "One queue in this replica, with the settings in effect"
       type: object
@@ -324,7 +326,9 @@ components:
       type: object
       required: [why, since]
       properties:
-        why: {type: string, description: "admin, drain or pre-stop"}
+        why: {type: string, description: "admin, drain, pre-stop or all-replicas; no route of this API ends the last"}
+        until: {type: string, format: date-time, description: "only for all-replicas with --for"}
+        reason: {type: string, description: "only for all-replicas with --reason"}
         since: {type: string, format: date-time}
     WithoutID:
       type: object

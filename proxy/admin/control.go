@@ -17,12 +17,14 @@ type api struct {
 // QueueAnswer is the response to pause and resume.
 type QueueAnswer struct {
 	Queue status.Queue `json:"queue"`
+	Notes []string     `json:"notes,omitempty"` // what a pause does not stop
 }
 
 // QueuesAnswer is the response of /queues and /drain.
 type QueuesAnswer struct {
 	State  string         `json:"state"`
 	Queues []status.Queue `json:"queues"`
+	Notes  []string       `json:"notes,omitempty"` // what a drain does not stop
 }
 
 func (a *api) listQueues(*request) (any, error) {
@@ -45,11 +47,11 @@ func (a *api) pause(r *request) (any, error) {
 			return nil, err
 		}
 	}
-	return QueueAnswer{Queue: r.queue.Status()}, nil
+	return QueueAnswer{Queue: r.queue.Status(), Notes: r.queue.PauseNotes()}, nil
 }
 
-// resume ends every pause of a queue. If the brake slows the queue after repeated failures, the next message is tried
-// at once. With release_brake=true the brake is also turned off.
+// resume ends this replica's own pauses of a queue. If the brake slows the queue after repeated failures, the next
+// message is tried at once. With release_brake=true the brake is also turned off.
 func (a *api) resume(r *request) (any, error) {
 	var releaseBrake bool
 	if err := r.option("release_brake", &releaseBrake); err != nil {
@@ -76,7 +78,14 @@ func (a *api) drain(r *request) (any, error) {
 		return nil, err
 	}
 
-	return a.listQueues(r)
+	current := a.process.Status()
+	response := QueuesAnswer{State: current.State, Queues: current.Queues}
+	for _, queue := range a.process.Queues {
+		for _, note := range queue.DrainNotes() {
+			response.Notes = append(response.Notes, "queue "+queue.Config().Name+": "+note)
+		}
+	}
+	return response, nil
 }
 
 // undoDrain resumes the queues that are not also paused for another reason.

@@ -61,6 +61,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 		func() []finding { return checkConfig(cfg, blameEnvFile(problems, options.EnvFileErr)) },
 		func() []finding { return checkBroker(ctx, cfg) },
 		func() []finding { return checkStore(ctx, cfg, options.Rate) },
+		func() []finding { return checkReplicas(ctx, cfg) },
 		func() []finding { return checkOutbox(ctx, cfg.Publish.Outbox) },
 	}
 	for _, queue := range cfg.Queues {

@@ -59,6 +59,7 @@ func Commands() []Command {
 		pauseCommand(),
 		resumeCommand(),
 		drainCommand(),
+		replicasCommand(),
 		logLevelCommand(),
 		waitCommand(),
 		healthcheckCommand(),

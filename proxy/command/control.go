@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -16,11 +17,28 @@ import (
 const controlExitCodes = "\nExit code 0 on success; 1 if the process is unreachable; " +
 	"2 for invalid arguments or configuration."
 
-// controlQueue POSTs to an admin route of the queue that the first argument names, and prints the queue's new state.
-func controlQueue(ctx context.Context, c *invocation, timeout time.Duration, route string) error {
+// controlQueue POSTs to an admin route of the queue that the first argument names, and prints and returns the queue's
+// new state.
+func controlQueue(ctx context.Context, c *invocation, timeout time.Duration, route string) (status.Queue, error) {
+	var response admin.QueueAnswer
 	path := admin.QueuePath(c.args[0]) + route
-	printText := func(response admin.QueueAnswer) { printPauses(c, response.Queue) }
-	return callAdmin(ctx, c, timeout, http.MethodPost, path, nil, printText)
+	if err := admin.Call(ctx, c.environ, timeout, http.MethodPost, path, nil, &response); err != nil {
+		return status.Queue{}, err
+	}
+
+	if c.json {
+		return response.Queue, answer.PrintJSON(c, response)
+	}
+	printPauses(c, response.Queue)
+	printNotes(c.stderr, response.Notes)
+	return response.Queue, nil
+}
+
+// printNotes prints each note on a line of its own.
+func printNotes(out io.Writer, notes []string) {
+	for _, note := range notes {
+		_, _ = fmt.Fprintf(out, "note: %s\n", answer.Escape(note))
+	}
 }
 
 // callAdmin calls the admin API and prints its response, as JSON or with printText.
@@ -54,7 +72,7 @@ func printPauses(c *invocation, queues ...status.Queue) {
 func queueStateText(queue status.Queue) string {
 	var reasons []string
 	for _, pause := range queue.Paused {
-		reasons = append(reasons, fmt.Sprintf("%s since %s", pause.Why, pause.Since.Format(time.RFC3339)))
+		reasons = append(reasons, pause.Why+" "+pause.Detail())
 	}
 
 	state := "not paused"

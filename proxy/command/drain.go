@@ -11,7 +11,7 @@ import (
 func drainCommand() Command {
 	return Command{
 		Name:  "drain",
-		Short: "stop consuming all queues and wait until no request is in flight",
+		Short: "stop consuming all queues in one replica, and wait until it has no request in flight",
 		Long: `Calls the process at ADMIN_ADDR and returns when every request and every accepted job is finished and recorded. The process keeps
 running, with /readyz at 503, until SIGTERM, "rabbitonce drain --undo", or "rabbitonce resume QUEUE" for each queue. A restart resumes.
 Exit code 0 once drained; 1 if the process is unreachable, a queue was resumed meanwhile, or --timeout expired (the queues stay
@@ -21,7 +21,11 @@ paused); 2 for invalid arguments or configuration.`,
 			undo := flags.Bool("undo", false, "resume the queues, except those that were paused individually")
 
 			return func(ctx context.Context, c *invocation) error {
-				printText := func(response admin.QueuesAnswer) { printPauses(c, response.Queues...) }
+				printText := func(response admin.QueuesAnswer) {
+					printPauses(c, response.Queues...)
+					printNotes(c.stderr, response.Notes)
+				}
+
 				if *undo {
 					return callAdmin(ctx, c, admin.CallTimeout, http.MethodDelete, "/drain", nil, printText)
 				}

@@ -3,28 +3,85 @@ package command
 import (
 	"context"
 	"flag"
+	"fmt"
+	"time"
+	"unicode/utf8"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/replicas"
 )
 
 func pauseCommand() Command {
 	return Command{
 		Name:      "pause",
 		Arguments: "QUEUE",
-		Short:     "stop consuming a queue until it is resumed",
+		Short:     "stop consuming a queue until it is resumed, in one replica or in all",
 		Long: `Calls the process at ADMIN_ADDR. Requests in flight finish and are recorded and acknowledged; waiting deliveries return to
-the queue. Other replicas keep consuming, and a restart ends the pause.` + controlExitCodes,
+the queue. Other replicas keep consuming, and a restart ends the pause.
+With --all-replicas, writes the pause to the store instead, where it outlasts restarts and applies to new replicas too.
+That needs the environment of the rabbitonce process, but no running process. Repeating it replaces --reason and --for.
+Exit code 0 on success; 1 if the process or the store is unreachable, --force is needed, or --wait fails or finds consumers
+that do not obey; 2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {
-			wait := flags.Bool("wait", false, "wait until the queue has no request in flight")
-			timeout := flags.Duration("timeout", 0,
+			var options replicas.PauseOptions
+			allReplicas := flags.Bool("all-replicas", false, "pause every replica that shares the store")
+			flags.BoolVar(&options.Wait, "wait", false,
+				"wait until the queue has no request in flight; with --all-replicas, also no job")
+			flags.DurationVar(&options.Timeout, "timeout", 0,
 				"with --wait: maximum time to wait, 0 for no limit. The queue stays paused after a timeout")
+			flags.StringVar(&options.Reason, "reason", "",
+				"with --all-replicas: a `TEXT` for the status page, the log and the alert")
+			flags.Func("for", "with --all-replicas: resume after this `DURATION`, such as 2h", func(text string) (err error) {
+				options.For, err = time.ParseDuration(text)
+				if err == nil && options.For < time.Second {
+					return answer.Usagef("must be at least 1s")
+				}
+				return err
+			})
+			flags.BoolVar(&options.Force, "force", false,
+				"with --all-replicas: pause even if a TTL or a length limit can delete messages meanwhile")
 
 			return func(ctx context.Context, c *invocation) error {
-				if *wait {
-					return controlQueue(ctx, c, *timeout, "/pause?wait=true")
+				if *allReplicas {
+					return pauseAllReplicas(ctx, c, options)
 				}
-				return controlQueue(ctx, c, admin.CallTimeout, "/pause")
+				return pauseOneReplica(ctx, c, options)
 			}
 		},
 	}
+}
+
+// pauseOneReplica pauses a queue in the process at ADMIN_ADDR.
+func pauseOneReplica(ctx context.Context, c *invocation, options replicas.PauseOptions) error {
+	if options.Reason != "" || options.For != 0 || options.Force {
+		return answer.Usagef("--reason, --for and --force need --all-replicas")
+	}
+
+	timeout := admin.CallTimeout
+	route := "/pause"
+	if options.Wait {
+		timeout = options.Timeout
+		route += "?wait=true"
+	}
+
+	_, err := controlQueue(ctx, c, timeout, route)
+	return err
+}
+
+// pauseAllReplicas pauses a queue through the store. It prints the progress of --wait on stderr.
+func pauseAllReplicas(ctx context.Context, c *invocation, options replicas.PauseOptions) error {
+	reason := options.Reason
+	isOneLine := utf8.ValidString(reason) && answer.OneLine(reason) == reason
+	if len(reason) > replicas.MaxReason || !isOneLine {
+		return answer.Usagef("--reason must be one line of text, of at most %d bytes", replicas.MaxReason)
+	}
+	if options.Timeout < 0 {
+		return answer.Usagef("--timeout must not be negative")
+	}
+
+	options.Progress = func(line string) { _, _ = fmt.Fprintln(c.stderr, line) }
+	return controlAllReplicas(c, func(operator *replicas.Operator) (*replicas.Report, error) {
+		return operator.Pause(ctx, options)
+	})
 }

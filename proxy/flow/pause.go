@@ -22,8 +22,7 @@ var (
 // Pause keeps a queue paused on request (operator, drain, preStop) while at least one reason remains. pipeline/pause.go
 // lists the causes of a pause that are not requests.
 //
-// A pause is kept in memory, so a restart resumes the queue. In the store, a pause that its operator has forgotten
-// would survive every deployment.
+// A pause is kept in memory, so a restart resumes the queue. Only the pause of all replicas returns from the store.
 type Pause struct {
 	mu      sync.Mutex
 	reasons map[status.PauseReason]time.Time            // when each reason was added

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/wait"
 )
 
@@ -97,8 +98,9 @@ func (x *jobIndex) writeRow(ctx context.Context, attempt dedup.Attempt) {
 
 	// The row is kept for twice the longest job. An empty page ends the index, so early expiry could hide later rows.
 	longestJob := x.tracker.opts.Queue.Retry.MaxAge + x.tracker.opts.Deadline
-	shortKey := attempt.Key[len(x.keyPrefix()):] // readPage puts the prefix back
-	if err := x.tracker.memos.Put(ctx, x.rowName(row), shortKey, 2*longestJob); err != nil {
+	shortKey := attempt.Key[len(x.keyPrefix()):] // readIndexPage puts the prefix back
+	name := indexRowName(x.tracker.opts.Holder.String(), row)
+	if err := x.tracker.memos.Put(ctx, name, shortKey, 2*longestJob); err != nil {
 		return
 	}
 
@@ -133,9 +135,9 @@ func (x *jobIndex) markInUseLocked(row int) {
 	x.rowInUse[row] = true
 }
 
-// rowName returns the name of the memo that holds a row.
-func (x *jobIndex) rowName(row int) string {
-	return "job:" + x.tracker.opts.Holder.String() + ":" + strconv.Itoa(row)
+// indexRowName returns the name of the memo that holds a row of a replica's index.
+func indexRowName(replica string, row int) string {
+	return "job:" + replica + ":" + strconv.Itoa(row)
 }
 
 // keyPrefix returns the beginning of all record keys of the queue. Rows leave it out, because a memo has little room.
@@ -160,7 +162,8 @@ func (x *jobIndex) loadPage(ctx context.Context, firstRow int) (hasRows bool, er
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 
-	rows, keys, err := x.readPage(ctx, firstRow)
+	opts := &x.tracker.opts
+	rows, keys, err := readIndexPage(ctx, opts.Store, opts.Queue, opts.Holder.String(), firstRow)
 	if err != nil {
 		return false, err
 	}
@@ -177,14 +180,19 @@ func (x *jobIndex) loadPage(ctx context.Context, firstRow int) (hasRows bool, er
 	return len(keys) > 0, firstErr
 }
 
-// readPage returns the numbers of the rows that exist in one page of the index, and the record key in each.
-func (x *jobIndex) readPage(ctx context.Context, firstRow int) (rows []int, keys []string, err error) {
+// readIndexPage returns the numbers of the rows that exist in one page of a replica's index, and the record key in each.
+func readIndexPage(
+	ctx context.Context, store *dedup.Store, queue *config.Queue, replica string, firstRow int,
+) (rows []int, keys []string, err error) {
+	memos := dedup.NewMemos(store, id.MemoBase(queue.Dedup.Prefix, queue.Dedup.Consumer))
+	keyPrefix := id.ConsumerBase(queue.Dedup.Prefix, queue.Dedup.Consumer)
+
 	names := make([]string, indexPageSize)
 	for i := range names {
-		names[i] = x.rowName(firstRow + i)
+		names[i] = indexRowName(replica, firstRow+i)
 	}
 
-	shortKeys, err := x.tracker.memos.Read(ctx, names...)
+	shortKeys, err := memos.Read(ctx, names...)
 	if isStoreFailure(err) { // an error that concerns a single row only leaves that row empty
 		return nil, nil, err
 	}
@@ -192,7 +200,7 @@ func (x *jobIndex) readPage(ctx context.Context, firstRow int) (rows []int, keys
 	for i, shortKey := range shortKeys {
 		if shortKey != noMemo {
 			rows = append(rows, firstRow+i)
-			keys = append(keys, x.keyPrefix()+shortKey)
+			keys = append(keys, keyPrefix+shortKey)
 		}
 	}
 	return rows, keys, nil

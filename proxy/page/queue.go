@@ -29,6 +29,7 @@ func (v *view) queueDetails(q queueView) g.Node {
 		countsTable(q.Name, q.Recent, q.Counts),
 		deadLetterTable(q.Reasons),
 		v.queueFacts(q),
+		v.replicaTable(q.Replicas),
 		g.Map(q.errors, errorQuote),
 	)
 }

@@ -34,9 +34,14 @@ func (w *wiring) addPauseCauses() {
 	// A pause was requested. `rabbitonce pause` and `rabbitonce drain` last until the operator resumes. The preStop
 	// hook's pause lasts until the service has restarted or five minutes have passed. POSTs in flight finish and the
 	// other deliveries return to the broker, as at shutdown.
-	for _, reason := range status.PauseReasons() {
+	for _, reason := range []status.PauseReason{status.PauseDrain, status.PausePreStop, status.PauseAllReplicas} {
 		w.addPauseCause(reason.String(), func() bool { return loop.Pause.Has(reason) })
 	}
+
+	// The pause of all replicas also counts as "admin". Alert rules that do not know its label would report an outage.
+	w.addPauseCause(status.PauseAdmin.String(), func() bool {
+		return loop.Pause.Has(status.PauseAdmin) || loop.Pause.Has(status.PauseAllReplicas)
+	})
 }
 
 // addPauseCause registers one series of queue_paused, which is 1 while applies reports true.

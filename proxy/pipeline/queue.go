@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -34,6 +35,7 @@ type Queue struct {
 	loop      *consumer.Loop
 	source    *consumer.Source
 	deliverer *delivery.Deliverer
+	member    *replicas.Member
 	features  *[]feature        // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler // nil without FORWARD_WORK_MAX
 }
@@ -48,6 +50,9 @@ type feature interface {
 // the POSTs in flight.
 func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.loop.Pause.MarkStopped()
+
+	stopMember := q.member.Start()
+	defer stopMember()
 
 	stopKeeper := q.source.Keeper.Start(abortCtx)
 	defer stopKeeper()

@@ -24,7 +24,7 @@ func (q *Queue) Status() status.Queue {
 		DeadLetters: dependencies.DeadLetters.Status(),
 		WaitQueues:  dependencies.WaitQueues.Status(),
 
-		Paused:             q.loop.Pause.Status(),
+		Paused:             q.pauseStatus(),
 		Brake:              q.loop.Limiter.Brake(),
 		Hint:               q.loop.Limiter.Hint(),
 		GoesOnWithoutStore: q.deliverer.Records.Optional,

@@ -79,6 +79,8 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	if cfg.Ordering.Enabled() {
 		w.addOrdering()
 	}
+	w.addMember()
+
 	if cfg.Forward.LongWork() {
 		w.addLongWork()
 	}

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,11 +16,23 @@ const (
 	depthMaxAge   = 15 * time.Second       // longer than the page's reload interval, so a slow reading shows next time
 )
 
-// PageSnapshots is like Snapshots, but first asks the broker for the depths of the queues. Only the page and inspect
-// call it, so polling /status costs the broker nothing.
+// PageSnapshots is like Snapshots, but first asks the broker for the depths of the queues, and the store for their
+// replicas. Only the page and inspect call it, so polling /status costs those servers nothing.
 func (p *Process) PageSnapshots() (status.Status, []status.Snapshot) {
+	replicas := make([][]status.Replica, len(p.Queues))
+
+	var readings sync.WaitGroup
+	for i, queue := range p.Queues {
+		readings.Go(func() { replicas[i] = queue.Replicas() })
+	}
 	p.depths.refresh()
-	return p.Snapshots()
+	readings.Wait()
+
+	current, snapshots := p.Snapshots()
+	for i := range snapshots {
+		snapshots[i].Replicas = replicas[i]
+	}
+	return current, snapshots
 }
 
 // depthReader asks the broker how many messages wait in each queue. See broker.Broker.QueueDepths.

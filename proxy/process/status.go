@@ -159,7 +159,9 @@ func (p *Process) NotReady() []string {
 
 	check(config.ReadyStore, "store", p.StoreGate.Dependency)
 	for _, queue := range p.Queues {
-		check(config.ReadyBroker, "consumer of queue "+queue.Config().Name, queue.Dependencies().Consumer)
+		if !queue.Pauses().Has(status.PauseAllReplicas) { // that pause would make every pod unready at once
+			check(config.ReadyBroker, "consumer of queue "+queue.Config().Name, queue.Dependencies().Consumer)
+		}
 		check(config.ReadyService, "service of queue "+queue.Config().Name, queue.Dependencies().Service)
 	}
 	return reasons

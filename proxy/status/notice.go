@@ -31,6 +31,7 @@ type Snapshot struct {
 	Failures []RecentFailure // latest first
 	Vhost    string
 	Ordered  bool
+	Replicas []Replica // nil unless they were read for the page
 }
 
 // Notice explains a condition of a queue to an operator who does not know rabbitonce.

@@ -10,15 +10,20 @@ import (
 type Pause struct {
 	Why   string    `json:"why"` // a PauseReason
 	Since time.Time `json:"since"`
+
+	// Only for PauseAllReplicas:
+	Until  time.Time `json:"until,omitzero"`   // from --for
+	Reason string    `json:"reason,omitempty"` // from --reason
 }
 
 // PauseReason is the request that paused a queue: `why` in /status and in the metric queue_paused.
 type PauseReason uint8
 
 const (
-	PauseAdmin   PauseReason = iota // POST /queues/{queue}/pause
-	PauseDrain                      // POST /drain
-	PausePreStop                    // GET /drain on HEALTH_ADDR
+	PauseAdmin       PauseReason = iota // POST /queues/{queue}/pause
+	PauseDrain                          // POST /drain
+	PausePreStop                        // GET /drain on HEALTH_ADDR
+	PauseAllReplicas                    // rabbitonce pause --all-replicas, through the store
 )
 
 // pauseTexts describes each PauseReason.
@@ -38,9 +43,14 @@ var pauseTexts = [...]struct{ name, what, remedy string }{
 		what:   "the service is about to stop (GET /drain)",
 		remedy: "it resumes by itself when the service has restarted, or after 5 minutes",
 	},
+	PauseAllReplicas: {
+		name:   "all-replicas",
+		what:   "paused on all replicas",
+		remedy: "run rabbitonce resume QUEUE --all-replicas",
+	},
 }
 
-// PauseReasons lists all values.
+// PauseReasons lists the reasons that apply to one replica: all but PauseAllReplicas.
 func PauseReasons() []PauseReason { return []PauseReason{PauseAdmin, PauseDrain, PausePreStop} }
 
 func (r PauseReason) String() string { return pauseTexts[r].name }
@@ -55,10 +65,15 @@ func PausedText(queue string, reasons []PauseReason) string {
 	return strings.Join(parts, "; ")
 }
 
-// pausedOnRequest returns a notice if the queue is paused. Of several pauses, it describes the first.
+// pausedOnRequest returns a notice if the queue is paused. Of several pauses, it describes that of all replicas,
+// or else the first.
 func pausedOnRequest(s Snapshot) *Notice {
 	if len(s.Paused) == 0 {
 		return nil
+	}
+
+	if pause := FindPause(s.Paused, PauseAllReplicas); pause != nil {
+		return allReplicasNotice(pause)
 	}
 
 	pause := s.Paused[0]

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/status"
 )
 
 // standbyInterval is how often a session that cannot process its deliveries looks for a replica that could.
@@ -72,9 +73,7 @@ func (o *Order) handOverWhenStalled(ctx context.Context, s *consumer.Session) {
 // tryHandOver ends a stalled session with cause if another replica can take over. It also ends the session of an
 // auto-delete queue before the broker's consumer timeout does, because that timeout would delete the queue.
 func (o *Order) tryHandOver(ctx context.Context, s *consumer.Session, cause error, lastAbleToWork time.Time) {
-	// A pause or an outage of the service may affect only this replica. An outage of the shared store affects all.
-	othersCanWork := o.Loop.Pause.IsPaused() || !o.Loop.Service.IsOpen()
-	if othersCanWork && o.mayHandOver(ctx, s) {
+	if o.shouldEndSession(ctx, s) {
 		s.Drain(cause)
 		return
 	}
@@ -85,6 +84,19 @@ func (o *Order) tryHandOver(ctx context.Context, s *consumer.Session, cause erro
 			s.Drain(cause)
 		}
 	}
+}
+
+// shouldEndSession reports whether a stalled replica should give up its place as a consumer.
+func (o *Order) shouldEndSession(ctx context.Context, s *consumer.Session) bool {
+	// While all replicas are paused, passing deliveries around would only use up their delivery limit. So the holder
+	// keeps them, and the others leave in order to get none. Only a quorum queue has such a limit.
+	if o.Loop.Pause.Has(status.PauseAllReplicas) {
+		return o.Keeper.Facts().Type == broker.TypeQuorum && o.waitLists.isEmpty()
+	}
+
+	// Any other pause, or an outage of the service, may affect only this replica. An outage of the store affects all.
+	othersCanWork := o.Loop.Pause.IsPaused() || !o.Loop.Service.IsOpen()
+	return othersCanWork && o.mayHandOver(ctx, s)
 }
 
 // mayHandOver reports whether the deliveries can safely return to the broker, and another replica may be there to take

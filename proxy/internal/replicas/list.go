@@ -1,0 +1,126 @@
+package replicas
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+)
+
+const (
+	brokerTimeout = 10 * time.Second
+	pollInterval  = 500 * time.Millisecond
+
+	// rowLag is how long a replica may need to write a change of its consumers to its row.
+	rowLag = 2 * readInterval
+
+	forCommands broker.Purpose = "replicas"
+)
+
+// ListAll calls [Operator.List] for several queues, and returns the reports in their order.
+func ListAll(ctx context.Context, cfg *config.Config, queues []config.Queue, store *dedup.Store) ([]*Report, error) {
+	const maxConnections = 8 // each running call has its own connection to the broker
+
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(maxConnections)
+
+	reports := make([]*Report, len(queues))
+	for i := range queues {
+		calls.Go(func() (err error) {
+			reports[i], err = NewOperator(cfg, &queues[i], store).List(ctx)
+			return err
+		})
+	}
+
+	err := calls.Wait()
+	return reports, err
+}
+
+// List reports the pause, the replicas, and the broker's other consumers. It fails only if the store does.
+func (o *Operator) List(ctx context.Context) (*Report, error) {
+	everyRow := func(row) bool { return true }
+	return o.list(ctx, everyRow)
+}
+
+// list is like List, but believes the consumer counts only of the live rows for which isCurrent is true.
+func (o *Operator) list(ctx context.Context, isCurrent func(row) bool) (*Report, error) {
+	found, err := o.registry.readAll(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("the replicas cannot be read from the store: %w", err)
+	}
+
+	var others int
+	countErr := o.withBroker(ctx, func(ctx context.Context, conn *broker.Connection) (err error) {
+		others, err = o.countOthers(ctx, conn, &found, isCurrent)
+		return err
+	})
+
+	report := o.newReport(found)
+	if countErr != nil {
+		report.Notes = []string{"the broker's consumers could not be counted: " + countErr.Error()}
+	} else {
+		report.OtherConsumers = &others
+	}
+	report.Notes = append(report.Notes, rowNotes(found, others)...)
+	return report, nil
+}
+
+// countOthers returns how many of the broker's consumers belong to no registered replica. A row can be a little out of
+// date, so a surplus counts only if it lasts for rowLag. found is updated with each new reading.
+func (o *Operator) countOthers(
+	ctx context.Context, conn *broker.Connection, found *reading, isCurrent func(row) bool,
+) (int, error) {
+	began := time.Now()
+	for {
+		_, others, err := broker.CountQueue(conn, o.queue.Name, broker.AccessRead)
+		if err != nil {
+			return 0, err
+		}
+
+		live := found.liveRows()
+		for _, row := range live {
+			if isCurrent(row) {
+				others -= row.activity.Consumers
+			}
+		}
+
+		if others <= 0 { // negative if the broker does not count standby consumers
+			return 0, nil
+		}
+		if len(live) == 0 || time.Since(began) >= rowLag {
+			return others, nil
+		}
+
+		if err := backoff.Sleep(ctx, pollInterval); err != nil {
+			return 0, err
+		}
+		latest, err := o.registry.readAll(ctx)
+		if err != nil {
+			return 0, err
+		}
+		*found = latest
+	}
+}
+
+// withBroker calls use with a new connection. The connection closes after brokerTimeout, which ends any call on it.
+func (o *Operator) withBroker(ctx context.Context, use func(context.Context, *broker.Connection) error) error {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+
+	conn, err := broker.New(o.cfg).Dial(ctx, forCommands)
+	if err != nil {
+		return err
+	}
+	defer broker.Disconnect(conn)
+
+	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	defer stop()
+
+	return use(ctx, conn)
+}

@@ -1,0 +1,167 @@
+package replicas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/status"
+)
+
+// Operator carries out the commands for all replicas of one queue.
+type Operator struct {
+	cfg      *config.Config
+	queue    *config.Queue
+	store    *dedup.Store
+	registry registry
+}
+
+// NewOperator returns an Operator. It does not connect.
+func NewOperator(cfg *config.Config, queue *config.Queue, store *dedup.Store) *Operator {
+	return &Operator{
+		cfg:      cfg,
+		queue:    queue,
+		store:    store,
+		registry: newRegistry(store, queue),
+	}
+}
+
+// Report is the result of a command.
+type Report struct {
+	Queue    string           `json:"queue"`
+	Pause    *status.Pause    `json:"pause"` // nil unless all replicas are paused
+	Replicas []status.Replica `json:"replicas"`
+	// OtherConsumers counts the broker's consumers that belong to none of Replicas. It is nil if they were not counted.
+	OtherConsumers *int     `json:"other_consumers"`
+	Drained        bool     `json:"drained,omitempty"` // --wait has succeeded
+	Notes          []string `json:"notes,omitempty"`
+
+	Now time.Time `json:"-"` // by the store's clock
+}
+
+func (o *Operator) newReport(found reading) *Report {
+	return &Report{
+		Queue:    o.queue.Name,
+		Pause:    found.pause.statusAt(found.now),
+		Replicas: found.replicas(),
+		Now:      found.now,
+	}
+}
+
+// Running counts the replicas that have neither stopped nor fallen silent.
+func (r *Report) Running() int {
+	running := 0
+	for _, replica := range r.Replicas {
+		if state := State(replica.State); state != stopped && state != silent {
+			running++
+		}
+	}
+	return running
+}
+
+// PauseOptions are the flags of the pause command.
+type PauseOptions struct {
+	Reason  string
+	For     time.Duration // 0: until the queue is resumed
+	Force   bool
+	Wait    bool
+	Timeout time.Duration // of the wait; 0 for no limit
+
+	Progress func(line string) // is told what the wait is waiting for; may be nil
+}
+
+// Pause pauses all replicas. An error says whether the pause is stored. The report may be set despite an error.
+func (o *Operator) Pause(ctx context.Context, opts PauseOptions) (*Report, error) {
+	risks := o.readRisks(ctx)
+	if len(risks.losses) > 0 && !opts.Force {
+		return nil, fmt.Errorf("nothing was changed, because a pause can lose messages:\n  %s\nAdd --force to pause anyway",
+			strings.Join(risks.losses, "\n  "))
+	}
+
+	stored, err := o.write(ctx, func(found reading) pause { return nextPause(found, opts) })
+	if err != nil {
+		return nil, err
+	}
+
+	var report *Report
+	if opts.Wait {
+		report, err = newWaiter(o, stored, opts).run(ctx)
+	} else {
+		report, err = o.List(ctx)
+	}
+
+	if report != nil {
+		report.Notes = append(report.Notes, risks.losses...)
+		report.Notes = append(report.Notes, risks.cautions...)
+		report.Notes = append(report.Notes, clocksNote(o.queue, stored.pause.since))
+		report.Notes = append(report.Notes, continuingNotes(o.cfg, o.queue)...)
+	}
+	if err != nil && !errors.Is(err, errPauseChanged) {
+		return report, fmt.Errorf("the pause is stored, but %w", err)
+	}
+	return report, err
+}
+
+// nextPause returns the pause that a command asks for. A repeated command keeps the start of the running pause.
+func nextPause(found reading, opts PauseOptions) pause {
+	next := pause{paused: true, since: found.now, reason: opts.Reason}
+	if found.pause.holdsAt(found.now) {
+		next.since = found.pause.since
+	}
+	if opts.For > 0 {
+		next.until = found.now.Add(opts.For)
+	}
+	return next
+}
+
+// Resume ends the pause of all replicas. It writes even if the store shows no pause, because the store may have lost
+// a pause that the replicas still know.
+func (o *Operator) Resume(ctx context.Context) (*Report, error) {
+	notPaused := func(reading) pause { return pause{} }
+	if _, err := o.write(ctx, notPaused); err != nil {
+		return nil, err
+	}
+
+	found, err := o.registry.readAll(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("the queue is resumed, but its replicas cannot be listed: %w", err)
+	}
+	return o.newReport(found), nil
+}
+
+// write stores the result of change under a new generation. It returns the state of the memos after the write.
+func (o *Operator) write(ctx context.Context, change func(reading) pause) (reading, error) {
+	const unchanged = "nothing was changed, because the store failed: %w"
+
+	for {
+		found, err := o.registry.read(ctx)
+		if err != nil {
+			return reading{}, fmt.Errorf(unchanged, err)
+		}
+
+		// A wait notices a loss of data by the members memo, so that memo must exist even without replicas.
+		const noRow = 0
+		found.members, err = o.registry.raiseMembers(ctx, found, noRow)
+		if err != nil {
+			return reading{}, fmt.Errorf(unchanged, err)
+		}
+
+		// With the time as generation, this command also outranks commands that the store has lost.
+		next := change(found)
+		next.generation = max(found.now.UnixMilli(), found.pause.generation+1)
+
+		current, err := o.registry.memos.Replicated().CompareAndSwap(ctx, pauseMemo, found.pauseText, next.text(), longestLife)
+		if err != nil {
+			return reading{}, fmt.Errorf("the change may or may not be stored, so repeat the command: %w", err)
+		}
+		if current == next.text() {
+			found.pause = next
+			found.pauseText = current
+			return found, nil
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package pipeline
+
+import (
+	"context"
+	"sync/atomic"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/pipeline/internal/consumer"
+	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/service"
+	"rabbitonce/proxy/status"
+)
+
+// addMember registers the queue among its replicas, and makes it obey their common pause. It wraps what addOutageWatch
+// and addOrdering have set. It must precede addBatches, which takes over the transport.
+func (w *wiring) addMember() {
+	queue := w.queue
+
+	sessions := &sessionCounter{Order: queue.source.Order}
+	queue.source.Order = sessions
+
+	member := replicas.NewMember(replicas.Options{
+		Cfg:           w.shared.Cfg,
+		Queue:         w.cfg,
+		Log:           w.log,
+		Metrics:       w.metrics.Factory,
+		Name:          w.shared.Holder.String(),
+		Store:         w.shared.Store,
+		StoreGate:     w.shared.StoreGate,
+		StoreOptional: w.records.Optional,
+		Pause:         queue.loop.Pause,
+		Activity:      func() replicas.Activity { return queue.activity(sessions) },
+	})
+	queue.member = member
+
+	// Without a recent reading of the pause, no session opens, attempts wait, and finally no request starts.
+	queue.loop.Blockers = append(queue.loop.Blockers, member)
+	queue.deliverer.Outages = &memberAdmission{Outages: queue.deliverer.Outages, member: member}
+	w.service.Transport = &gatedTransport{Transport: w.service.Transport, gate: &member.Gate}
+}
+
+// activity describes the queue for its row in the store.
+func (q *Queue) activity(sessions *sessionCounter) replicas.Activity {
+	hasSession := sessions.open.Load() > 0
+	hasDeliveries := q.source.Handlers.InFlight.Busy()
+	isPaused := q.loop.Pause.IsPaused()
+
+	activity := replicas.Activity{
+		Jobs:      len(q.Jobs()), // counted after the deliveries, because a delivery may be starting a job
+		Consumers: q.source.Keeper.OwnConsumers(),
+	}
+	if !hasSession && !hasDeliveries { // the broker may count a cancelled consumer until its deliveries are settled
+		activity.Consumers-- // leaves the keepalive consumer, if there is one
+	}
+
+	switch {
+	case isPaused && hasDeliveries:
+		activity.State = replicas.Pausing
+	case isPaused:
+		activity.State = replicas.Paused
+	case !hasSession || q.loop.Idle():
+		activity.State = replicas.Waiting
+	case q.loop.Limiter.Brake() != nil:
+		activity.State = replicas.Braked
+	default:
+		activity.State = replicas.Consuming
+	}
+	return activity
+}
+
+// pauseStatus lists the requested pauses. The pause of all replicas has its details from the store.
+func (q *Queue) pauseStatus() []status.Pause {
+	pauses := q.loop.Pause.Status()
+
+	listed := status.FindPause(pauses, status.PauseAllReplicas)
+	stored := q.member.Pause()
+	if listed != nil && stored != nil {
+		*listed = *stored
+	}
+	return pauses
+}
+
+// Replicas lists the replicas that serve the queue. It returns nil if the store does not answer quickly.
+func (q *Queue) Replicas() []status.Replica { return q.member.List() }
+
+// DrainNotes tells an operator what can go wrong although this replica has stopped the queue.
+func (q *Queue) DrainNotes() []string { return q.member.DrainNotes(q.loop.Guard.Verdict()) }
+
+// PauseNotes is like DrainNotes, and also says what a pause of this replica does not stop.
+func (q *Queue) PauseNotes() []string { return append(q.DrainNotes(), q.member.LocalPauseNotes()...) }
+
+// sessionCounter wraps a queue's Order to count the open sessions.
+type sessionCounter struct {
+	consumer.Order
+	open atomic.Int32
+}
+
+func (c *sessionCounter) Watch(ctx context.Context, s *consumer.Session) {
+	c.open.Add(1)
+	context.AfterFunc(ctx, func() { c.open.Add(-1) })
+
+	c.Order.Watch(ctx, s)
+}
+
+// memberAdmission wraps a queue's Outages to postpone the attempts whose requests the gate would refuse.
+type memberAdmission struct {
+	delivery.Outages
+	member *replicas.Member
+}
+
+func (a *memberAdmission) Admits(ctx context.Context, state delivery.RetryState) bool {
+	return a.member.Admits(ctx) && a.Outages.Admits(ctx, state)
+}
+
+// gatedTransport wraps a queue's Transport to send only the requests that the gate permits.
+type gatedTransport struct {
+	service.Transport
+	gate *replicas.Gate
+}
+
+// Post asks the gate before connecting. That is late enough, because the request's timeout also starts here.
+func (t *gatedTransport) Post(ctx context.Context, request *forward.Request) forward.Result {
+	began, permitted := t.gate.Enter()
+	if !permitted {
+		return forward.Result{Outcome: forward.Unreachable, Err: notPermittedError{}}
+	}
+
+	result := t.Transport.Post(ctx, request)
+	if result.Outcome == forward.Unknown {
+		t.gate.LeaveUnanswered(began)
+	} else {
+		t.gate.Leave()
+	}
+	return result
+}
+
+// notPermittedError is the gate's refusal. It is handled like a lost lease, which says nothing about the service.
+type notPermittedError struct{}
+
+func (notPermittedError) Error() string {
+	return "all replicas are paused, or the pause cannot be read"
+}
+func (notPermittedError) Unwrap() error { return service.ErrLeaseLost }
