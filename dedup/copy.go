@@ -231,19 +231,26 @@ func (i *copyItem) apply(found claimtable.Value, now int64) claimtable.Value {
 	return claimtable.Value{Text: i.text, Expires: now + i.ttl.Milliseconds()}
 }
 
-// replaces reports whether to write the item over the value found in the table. A memo only fills an empty key.
-// A record also replaces an invalid value, and a record that it supersedes.
+// replaces reports whether to write the item over the value found in the table. A memo only fills an empty key,
+// but a newer pause replaces an older one. A record also replaces an invalid value, and a record that it supersedes.
 func (i *copyItem) replaces(found claimtable.Value, now int64) bool {
 	keyIsEmpty := found.Expires == 0
 	if keyIsEmpty {
 		return true
 	}
 	if i.isMemo() {
-		return false
+		isPause := strings.HasSuffix(i.key, "%memo:pause")
+		return isPause && pauseGeneration(i.text) > pauseGeneration(found.Text)
 	}
 
 	existing, err := parseRecord(found.Text, now)
 	return err != nil || i.record.supersedes(existing)
+}
+
+// pauseGeneration returns the first field of the memo that pauses all replicas. It grows with each pause and resume.
+func pauseGeneration(text string) (generation int64) {
+	_, _ = fmt.Sscan(text, &generation) // an unreadable memo counts as the oldest
+	return generation
 }
 
 // supersedes reports whether r has come further than another record of the same ID. Neither a success nor an unknown

@@ -631,6 +631,57 @@ tests:
       - eval_time: 74m
         alertname: RabbitoncePaused
         exp_alerts: []
+  - name: 'RabbitoncePaused (all replicas): once for the queue, and not with --for'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="orders", why="admin"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="orders", why="all-replicas"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_pause_since_timestamp_seconds{job="rabbitonce", instance="a:8085", queue="orders", reason="migration"}'
+        values: '_ 60x70 stale'
+      - series: 'rabbitonce_queue_pause_until_timestamp_seconds{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0 0x70 0x5'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="b:8085", queue="orders", why="admin"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="b:8085", queue="orders", why="all-replicas"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_pause_since_timestamp_seconds{job="rabbitonce", instance="b:8085", queue="orders", reason="migration"}'
+        values: '_ 60x70 stale'
+      - series: 'rabbitonce_queue_pause_until_timestamp_seconds{job="rabbitonce", instance="b:8085", queue="orders"}'
+        values: '0 0x70 0x5'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="timed", why="admin"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="timed", why="all-replicas"}'
+        values: '0 1x70 0x5'
+      - series: 'rabbitonce_queue_pause_since_timestamp_seconds{job="rabbitonce", instance="a:8085", queue="timed", reason="migration"}'
+        values: '_ 60x70 stale'
+      - series: 'rabbitonce_queue_pause_until_timestamp_seconds{job="rabbitonce", instance="a:8085", queue="timed"}'
+        values: '0 9000x70 0x5'
+      - series: 'rabbitonce_waiting{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '5x76'
+      - series: 'rabbitonce_posts_in_flight{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x76'
+      - series: 'rabbitonce_deliveries_total{job="rabbitonce", instance="a:8085", queue="orders", outcome="done"}'
+        values: '7x76'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: RabbitoncePaused
+        exp_alerts: []
+      - eval_time: 62m
+        alertname: RabbitoncePaused
+        exp_alerts:
+          - exp_labels: {why: 'all-replicas', reason: 'migration', job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Queue orders has been paused for an hour'
+              description: 'The queue orders has been paused on all replicas for 1h 1m 0s. Reason: migration.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md'
+      - eval_time: 62m
+        alertname: RabbitonceStuck
+        exp_alerts: []
+      - eval_time: 74m
+        alertname: RabbitoncePaused
+        exp_alerts: []
   - name: 'RabbitoncePaused (drain)'
     interval: 1m
     input_series:

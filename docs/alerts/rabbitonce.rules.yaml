@@ -48,6 +48,7 @@ groups:
         expr: |
           sum by (job, instance, queue) (rabbitonce_waiting + rabbitonce_posts_in_flight) > 0
             and sum by (job, instance, queue) (increase(rabbitonce_deliveries_total{outcome!="returned"}[15m])) == 0
+            unless on (job, instance, queue) rabbitonce_queue_paused{why=~"admin|drain|pre-stop"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -181,10 +182,20 @@ groups:
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceLeaseLost.md
 
       - alert: RabbitoncePaused
-        expr: rabbitonce_queue_paused{why=~"admin|drain|pre-stop"} == 1
+        # A pause of all replicas raises one alert for the queue, and none if it ends by itself.
+        expr: |
+          (
+            rabbitonce_queue_paused{why=~"admin|drain|pre-stop"} == 1
+              unless on (job, instance, queue) rabbitonce_queue_paused{why="all-replicas"} == 1
+          ) or label_replace(
+            time() - max by (job, queue, reason) (
+              rabbitonce_queue_pause_since_timestamp_seconds > 0
+                unless on (job, instance, queue) rabbitonce_queue_pause_until_timestamp_seconds > 0
+            ), "why", "all-replicas", "", ""
+          )
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Queue {{ $labels.queue }} has been paused for an hour
-          description: 'An operator or a hook asked {{ $labels.instance }} to pause the queue {{ $labels.queue }} ({{ $labels.why }}) over an hour ago.'
+          description: '{{ if eq $labels.why "all-replicas" }}The queue {{ $labels.queue }} has been paused on all replicas for {{ $value | humanizeDuration }}. Reason: {{ or $labels.reason "none given" }}.{{ else }}An operator or a hook asked {{ $labels.instance }} to pause the queue {{ $labels.queue }} ({{ $labels.why }}) over an hour ago.{{ end }}'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitoncePaused.md

@@ -45,6 +45,7 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 				}
 				return nil
 			})
+			time.Sleep(1500 * time.Millisecond) // so that no reading of the pause falls among the claims
 			w.StartAdjusted("first", func(cfg *config.Config) { cfg.Dedup.Memory = func() *dedup.Memory { return slowStore } })
 			w.Publish("filler")
 			w.Until(10 * time.Second)
