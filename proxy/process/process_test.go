@@ -19,7 +19,8 @@ import (
 	"rabbitonce/proxy/pipeline"
 )
 
-// TestMemoryOfAnIdleQueue counts the live heap and the stacks, including the fake broker's channels. It is not parallel for that reason.
+// TestMemoryOfAnIdleQueue counts the live heap and the goroutines, including the fake broker's. It is not parallel for that
+// reason. The bytes of the stacks are left out, because their fragmentation depends on the machine's load.
 func TestMemoryOfAnIdleQueue(t *testing.T) {
 	fake, service := fakebroker.New(fakebroker.Options{}), httptest.NewServer(nil)
 	defer fake.Close()
@@ -40,16 +41,17 @@ func TestMemoryOfAnIdleQueue(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	running.Go(func() { p.Run(ctx) })
-	each := 0
-	err = testkit.Poll(ctx, 100*time.Millisecond, func() (bool, error) { // each collection shrinks the stacks further
+	each, goroutines := 0, 0
+	err = testkit.Poll(ctx, 100*time.Millisecond, func() (bool, error) { // the work of the start ends gradually
 		if slices.ContainsFunc(p.Queues, func(q *pipeline.Queue) bool { return !q.Dependencies().Consumer.Status().Up }) {
 			return false, nil
 		}
 		p.History.Sample()
 		each = (liveMemory() - before) / len(names)
-		return each < 60_000, nil
+		goroutines = runtime.NumGoroutine() / len(names)
+		return each < 45_000 && goroutines <= 4, nil
 	})
-	if t.Logf("%d bytes for each queue", each); err != nil {
+	if t.Logf("%d bytes and %d goroutines for each queue", each, goroutines); err != nil {
 		t.Error(err)
 	}
 }
@@ -58,8 +60,5 @@ func liveMemory() int {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	if testkit.RaceEnabled { // the detector enlarges stacks
-		return int(m.HeapAlloc)
-	}
-	return int(m.HeapAlloc + m.StackInuse)
+	return int(m.HeapAlloc)
 }
