@@ -30,7 +30,9 @@ const (
 	laterRejectHint = "the service rejects these messages, although it accepted earlier ones: " +
 		"its response shows whether the messages or a change of the service are the cause"
 	credentialsHint = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
-	gatewayHint     = "a proxy in front of the service gets no response from it: " +
+	blockedHostHint = "If the service refuses the host name, as Rails does outside config.hosts, " +
+		"set Host in FORWARD_HEADERS"
+	gatewayHint = "a proxy in front of the service gets no response from it: " +
 		"check the service and the proxy's timeout. " +
 		"If the service is down, the probe has missed that: " + proxyprobe.HealthRemedy
 
@@ -111,7 +113,7 @@ func (f Failure) statusHint() string {
 	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return credentialsHint
 	case http.StatusForbidden:
-		return credentialsHint + ". Or, as in Django and Spring, " + csrfHint
+		return credentialsHint + ". Or, as in Django and Spring, " + csrfHint + ". " + blockedHostHint
 
 	case http.StatusBadRequest:
 		return rejectHint + ". " + forward.HostHint
