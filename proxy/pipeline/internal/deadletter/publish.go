@@ -13,7 +13,6 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/publish"
-	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/failure"
@@ -141,7 +140,7 @@ func (p *Publisher) tryDeadLetterQueue(
 
 // publishOnce composes the dead letter, publishes it to DEADLETTER_QUEUE and waits for the broker's confirm.
 func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, dead message.DeadLetter) error {
-	ctx, cancel := confirmContext(drainCtx)
+	ctx, cancel := retry.ConfirmContext(drainCtx, confirmGrace)
 	defer cancel()
 
 	frameSize, err := p.Broker.FrameSize(ctx)
@@ -175,24 +174,4 @@ func mayHaveUnknownOutcome(m *message.Message, dead message.DeadLetter) bool {
 // settlement returns the ack or reject that ends a dead-lettered delivery.
 func settlement(kind message.Kind, dead message.DeadLetter) message.Next {
 	return message.Next{Kind: kind, Outcome: message.DeadLettered, Dead: &dead}
-}
-
-// confirmContext returns the context in which to wait for a confirm. It ends confirmGrace after drainCtx. If the
-// session is lost, it ends at once, because the delivery can no longer be acked anyway.
-func confirmContext(drainCtx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(drainCtx))
-
-	stopWatching := context.AfterFunc(drainCtx, func() {
-		cause := context.Cause(drainCtx)
-		if errors.Is(cause, session.ErrEnded) {
-			cancel(cause)
-			return
-		}
-		time.AfterFunc(confirmGrace, func() { cancel(cause) })
-	})
-
-	return ctx, func() {
-		stopWatching()
-		cancel(nil)
-	}
 }

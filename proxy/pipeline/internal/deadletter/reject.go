@@ -127,7 +127,7 @@ func (p *Publisher) publishCopy(drainCtx context.Context, verdict *policy.Verdic
 	}
 	target, _ := verdict.DeadLetterTarget() // checkCopy has found that it is known
 
-	ctx, cancel := confirmContext(drainCtx)
+	ctx, cancel := retry.ConfirmContext(drainCtx, confirmGrace)
 	defer cancel()
 
 	frameSize, err := p.Broker.FrameSize(ctx)

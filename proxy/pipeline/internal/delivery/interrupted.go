@@ -20,6 +20,7 @@ import (
 //   - A claim under which nothing was sent is released, so it uses up no attempt.
 //   - A dead letter that is being published gets two more seconds for its confirm. Without a confirm, the message's
 //     next consumer publishes the dead letter.
+//   - A move to a wait queue that has begun gets up to five more seconds.
 //   - Every other wait ends, and the delivery is requeued, unless returnToBroker finds a requeue unsafe. Under
 //     ORDERING, a pause holds the delivery instead.
 

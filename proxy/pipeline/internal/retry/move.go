@@ -26,6 +26,10 @@ const (
 	maxCooldown   = 30 * time.Second
 )
 
+// ErrBrakeChanged interrupts the deliveries of a replica that leaves them to other consumers because of its brake, or
+// that goes back to its full prefetch afterwards.
+var ErrBrakeChanged = errors.New("the consumer is being replaced because of the brake")
+
 // Publisher publishes to dead-letter and wait queues.
 type Publisher interface {
 	// Publish returns nil only after the broker has confirmed the message.
@@ -83,14 +87,18 @@ func (mv *Mover) TryMove(drainCtx context.Context, m *message.Message, step time
 }
 
 // TryMoveWithin moves the message to the wait queue whose TTL is step, and reports whether the broker confirmed the
-// copy within timeout. It does not try if the move is likely to fail.
+// copy within timeout. It does not try if the move is likely to fail. A move that has begun may finish after the end
+// of drainCtx.
 func (mv *Mover) TryMoveWithin(drainCtx context.Context, m *message.Message, step, timeout time.Duration) (moved bool) {
 	m.MarkEntered() // lets other deliveries start during the wait for the confirm
 	if mv.isCoolingDown() || drainCtx.Err() != nil || mv.publisher.IsBlocked() {
 		return false
 	}
 
-	ctx, cancel := context.WithTimeoutCause(drainCtx, timeout, fmt.Errorf("no confirm within %v", timeout))
+	confirmCtx, cancelConfirm := ConfirmContext(drainCtx, moveTimeout)
+	defer cancelConfirm()
+
+	ctx, cancel := context.WithTimeoutCause(confirmCtx, timeout, fmt.Errorf("no confirm within %v", timeout))
 	defer cancel()
 
 	return mv.Move(ctx, m, step)
@@ -165,6 +173,7 @@ func (mv *Mover) recordResult(err error) {
 func isInterruption(err error) bool {
 	return errors.Is(err, session.ErrEnded) ||
 		errors.Is(err, flow.ErrPaused) ||
+		errors.Is(err, ErrBrakeChanged) ||
 		errors.Is(err, publish.ErrClosing) ||
 		errors.Is(err, message.ErrDraining) ||
 		errors.Is(err, message.ErrServiceDown) ||

@@ -120,7 +120,7 @@ func TestAResumeEndsTheBrakesPause(t *testing.T) {
 func TestAPauseNeitherWaitsForTheBrakeNorReleasesIt(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := startBraked(w)
-		wantAnsweredAt(w, r.Admin(pauseAndWait), "1s")
+		wantAnsweredAt(w, r.Admin(pauseAndWait), "2s") // when the failed messages are in their new wait queue
 		w.Until(time.Minute)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 0)
 		r.WantMetric(brakeMetric, 1)
