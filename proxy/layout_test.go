@@ -51,7 +51,9 @@ func TestImportsPointOneWay(t *testing.T) {
 // The code of one delivery knows its features by interfaces only.
 func TestOnlyTheWiringImportsFeatures(t *testing.T) {
 	const parts = "proxy/pipeline/internal/"
-	features := []string{parts + "batching", parts + "longwork", parts + "ordering", parts + "outage", parts + "resolve"}
+	features := []string{
+		parts + "batching", parts + "failover", parts + "longwork", parts + "ordering", parts + "outage", parts + "resolve",
+	}
 	forbidden := append([]string{"proxy/jobs", "proxy/table", "proxy/table/resolver"}, features...)
 	for name, file := range productFiles(t) {
 		if !strings.HasPrefix(name, parts) || slices.Contains(features, path.Dir(name)) {

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/demotion"
 	"rabbitonce/proxy/internal/wait"
 )
 
@@ -47,6 +48,7 @@ type Broker struct {
 	version string                              // of this program, for the broker's connection list
 	connect config.Dialer                       // nil: TCP
 	hosts   hostOrder
+	demoted *demotion.List // shared by the process
 	window  prefetchWindow
 
 	queue    string // as the broker's errors name it
@@ -62,6 +64,7 @@ func New(cfg *config.Config) *Broker {
 		config:   cfg.ReloadBroker,
 		version:  cfg.Version,
 		connect:  cfg.BrokerDialer(),
+		demoted:  cfg.DemotedHosts(),
 		callLock: make(wait.Semaphore, 1),
 	}
 	b.slot = newPoolSlot(b, forConsuming)

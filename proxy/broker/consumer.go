@@ -26,6 +26,7 @@ type Consumer struct {
 	tag           string
 	subscriptions int           // how many consumers have been started on this channel
 	cancelled     <-chan string // receives the tag when the broker cancels the consumer
+	counting      sharedCount
 }
 
 // Consume starts a consumer on a queue. If the previous session ran out of memory for its messages, Consume first waits
@@ -128,8 +129,11 @@ func (c *Consumer) Address() string {
 	if c == nil {
 		return ""
 	}
-	return c.conn.RemoteAddr().String()
+	return HostOf(c.conn)
 }
+
+// IsConnected reports whether the consumer's connection is open, even if its channel is closed.
+func (c *Consumer) IsConnected() bool { return !c.conn.IsClosed() }
 
 // Ack acknowledges one delivery. If multiple is set, it acknowledges all deliveries up to tag.
 func (c *Consumer) Ack(tag uint64, multiple bool) error { return c.ch.Ack(tag, multiple) }

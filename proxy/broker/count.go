@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"sync"
 )
 
 // CountQueue counts ready messages and consumers. RabbitMQ up to 4.2 requires no permission for this, and later
@@ -59,23 +60,62 @@ func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]in
 	return depths
 }
 
-// Count counts the ready messages and the consumers of the consumer's queue. Any goroutine may call it.
+// Count counts the ready messages and the consumers of the consumer's queue. Any goroutine may call it. Calls that
+// overlap share one question to the broker, so a broker that does not answer ties up only one channel.
 func (c *Consumer) Count(ctx context.Context) (ready, consumers int, err error) {
-	type result struct {
-		ready     int
-		consumers int
-		err       error
+	c.counting.mu.Lock()
+	if c.counting.latest == nil || c.counting.latest.isDone() {
+		c.counting.latest = startCount(c.conn, c.queue)
 	}
+	count := c.counting.latest
+	c.counting.mu.Unlock()
 
-	done := make(chan result, 1)
+	return count.await(ctx)
+}
+
+// CountQueueContext is like [CountQueue], but returns when ctx ends. The call then keeps its channel until the broker
+// answers or conn ends.
+func CountQueueContext(ctx context.Context, conn *Connection, queue string) (ready, consumers int, err error) {
+	return startCount(conn, queue).await(ctx)
+}
+
+// sharedCount holds the latest count of a consumer's queue.
+type sharedCount struct {
+	mu     sync.Mutex
+	latest *pendingCount // may be nil
+}
+
+// pendingCount is a count that runs in the background. Its results may be read once done is closed.
+type pendingCount struct {
+	done      chan struct{}
+	ready     int
+	consumers int
+	err       error
+}
+
+func startCount(conn *Connection, queue string) *pendingCount {
+	count := &pendingCount{done: make(chan struct{})}
+
 	go func() { // ends with the connection at the latest
-		ready, consumers, err := CountQueue(c.conn, c.queue, AccessRead)
-		done <- result{ready: ready, consumers: consumers, err: err}
+		defer close(count.done)
+		count.ready, count.consumers, count.err = CountQueue(conn, queue, AccessRead)
 	}()
+	return count
+}
 
+func (p *pendingCount) isDone() bool {
 	select {
-	case counted := <-done:
-		return counted.ready, counted.consumers, counted.err
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *pendingCount) await(ctx context.Context) (ready, consumers int, err error) {
+	select {
+	case <-p.done:
+		return p.ready, p.consumers, p.err
 	case <-ctx.Done():
 		return 0, 0, context.Cause(ctx)
 	}

@@ -50,14 +50,9 @@ func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error)
 
 // dial reads the settings again and tries one host after another. pooled is nil unless the connection is for a pool.
 func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consumers) (*Connection, error) {
-	cfg, err := b.config()
+	cfg, endpoints, err := b.readSettings()
 	if err != nil {
-		return nil, NewError(endSettings, err)
-	}
-
-	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
-	if err != nil {
-		return nil, errorf(endSettings, "RABBITMQ_URL: %w", err)
+		return nil, err
 	}
 
 	timeout := connectTimeout
@@ -65,8 +60,11 @@ func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consume
 		timeout = FailoverTimeout
 	}
 
+	ordered := b.hosts.order(endpoints)
+	b.putDemotedLast(ordered)
+
 	var failures dialFailures
-	for _, endpoint := range b.hosts.order(endpoints) {
+	for _, endpoint := range ordered {
 		conn, err := b.dialHost(ctx, &cfg, endpoint, purpose, timeout, pooled)
 		b.hosts.recordDial(endpoint, err)
 		if err == nil {
@@ -80,6 +78,20 @@ func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consume
 	}
 
 	return nil, failures.combine()
+}
+
+// readSettings reads the broker's settings again, and parses the hosts in RABBITMQ_URL.
+func (b *Broker) readSettings() (config.BrokerConfig, []config.Endpoint, error) {
+	cfg, err := b.config()
+	if err != nil {
+		return cfg, nil, NewError(endSettings, err)
+	}
+
+	endpoints, err := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal())
+	if err != nil {
+		return cfg, nil, errorf(endSettings, "RABBITMQ_URL: %w", err)
+	}
+	return cfg, endpoints, nil
 }
 
 // DialHost connects to one host and logs in.

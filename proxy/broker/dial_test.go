@@ -17,6 +17,7 @@ import (
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/demotion"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
@@ -106,7 +107,8 @@ func dialOnce(t *testing.T, cfg config.BrokerConfig, reach time.Duration) error 
 // silentHosts returns a broker whose hosts accept connections and never answer. It works in virtual time.
 func silentHosts(url string) *Broker {
 	return &Broker{
-		config: func() (config.BrokerConfig, error) { return config.BrokerConfig{RabbitMQURL: secure.Secret(url)}, nil },
+		demoted: new(demotion.List),
+		config:  func() (config.BrokerConfig, error) { return config.BrokerConfig{RabbitMQURL: secure.Secret(url)}, nil },
 		connect: func(context.Context, string, time.Duration) (net.Conn, error) {
 			ours, theirs := net.Pipe()
 			go readAll(theirs)

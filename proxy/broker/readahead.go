@@ -170,5 +170,11 @@ func (b *Broker) pacedBy(backlog *wire.Backlog) *Broker {
 		conn, err := b.dialTCP(ctx, address, timeout)
 		return backlog.Pace(conn), err
 	}
-	return &Broker{config: b.config, version: b.version, connect: connect}
+
+	return &Broker{
+		config:  b.config,
+		version: b.version,
+		connect: connect,
+		demoted: b.demoted,
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/secure"
+	"rabbitonce/proxy/internal/demotion"
 )
 
 // BrokerConfig says how to connect to RabbitMQ. It is reloaded for each connection, so that credentials can be rotated.
@@ -132,7 +133,18 @@ func (c *Config) ReloadBroker() (cfg BrokerConfig, err error) {
 type Dialer func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error)
 
 // SetBrokerDialer replaces TCP, for example with a simulated network.
-func (c *Config) SetBrokerDialer(d Dialer) { c.dialer = d }
+func (c *Config) SetBrokerDialer(d Dialer) {
+	c.dialer = d
+	c.demoted = new(demotion.List) // the hosts of another network
+}
 
 // BrokerDialer returns the replacement for TCP, or nil.
 func (c *Config) BrokerDialer() Dialer { return c.dialer }
+
+// DemotedHosts returns the broker's hosts that all connections with this configuration try last.
+func (c *Config) DemotedHosts() *demotion.List {
+	if c.demoted == nil { // c did not come from Load or Parse
+		return new(demotion.List)
+	}
+	return c.demoted
+}

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/dedup/secure"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/demotion"
 	"rabbitonce/proxy/table"
 )
 
@@ -70,6 +71,7 @@ type Config struct {
 
 	environ func() []string // for reloads; a function, so that printing a Config shows no secret
 	dialer  Dialer
+	demoted *demotion.List
 	level   *slog.LevelVar
 }
 

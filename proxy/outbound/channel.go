@@ -206,6 +206,10 @@ func (c *channel) awaitConfirm(sent *sentMessage, confirm publishconn.Confirm) {
 		return // the library also reports a closed channel as a nack; close gives the message a result
 	}
 
+	if acked {
+		c.conn.amqp.Watchdog.NoteConfirm()
+	}
+
 	c.unconfirmed.remove(sent)
 	<-c.slots // make room for another unconfirmed message
 	sent.result <- sent.verdict(acked)

@@ -73,7 +73,11 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 	result := make(chan *Failure, 1)
 	select {
 	case ch.requests <- request{message: m, result: result}:
-		return awaitResult(ctx, result, interrupted)
+		failure := awaitResult(ctx, result, interrupted)
+		if failure != nil && (failure.Reason == NoConfirm || failure.Reason == Nacked) {
+			c.amqp.Watchdog.NoteFailure()
+		}
+		return failure
 	case <-ch.retired:
 		return ch.retiredResult
 	case <-interrupted:

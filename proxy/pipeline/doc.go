@@ -6,7 +6,7 @@
 //   - consumer opens sessions and starts handlers.
 //   - delivery takes one delivery from claim to ack. Start reading there.
 //   - message, service, retry, deadletter, oversized and telemetry are what a delivery uses.
-//   - ordering, longwork, batching, outage and resolve are features. Only this package imports them.
+//   - ordering, longwork, batching, outage, failover and resolve are features. Only this package imports them.
 //
 // A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the
 // broker confirmed a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject.

@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/internal/wait"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/failover"
 	"rabbitonce/proxy/pipeline/internal/longwork"
 	"rabbitonce/proxy/pipeline/internal/ordering"
 	"rabbitonce/proxy/pipeline/internal/outage"
@@ -46,7 +47,8 @@ type Shared struct {
 	Pool      broker.Pool
 	Policies  *policy.Reader // nil if policies are not checked
 
-	probeTests wait.Semaphore // see outage.Options
+	probeTests wait.Semaphore    // see outage.Options
+	cluster    *failover.Cluster // nil if RABBITMQ_URL has one host
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
@@ -91,6 +93,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		return nil, fmt.Errorf("open table of queue %s: %w", cfg.Name, err)
 	}
 
+	w.addFailover()
 	w.addMetrics()
 	return queue, nil
 }

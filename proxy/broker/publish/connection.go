@@ -35,6 +35,7 @@ type connection struct {
 	frameSize int
 	version   int // the broker's VersionNumber
 	alarm     *publishconn.Alarm
+	watchdog  *publishconn.Watchdog
 	ended     chan struct{} // closed after the last notice of the connection was handled
 	broken    atomic.Bool   // a write has failed
 
@@ -54,15 +55,16 @@ type knownQueue struct {
 	since time.Time // zero: not seen yet, or deleted
 }
 
-func newConnection(alarm *publishconn.Alarm, channelMax int) *connection {
+func newConnection(alarm *publishconn.Alarm, watchdog *publishconn.Watchdog, channelMax int) *connection {
 	maxIdle := min(maxIdleChannels, channelMax/4)
 
 	return &connection{
-		alarm:   alarm,
-		ended:   make(chan struct{}),
-		inUse:   make(chan struct{}, channelMax-maxIdle),
-		maxIdle: maxIdle,
-		queues:  map[string]*knownQueue{},
+		alarm:    alarm,
+		watchdog: watchdog,
+		ended:    make(chan struct{}),
+		inUse:    make(chan struct{}, channelMax-maxIdle),
+		maxIdle:  maxIdle,
+		queues:   map[string]*knownQueue{},
 	}
 }
 
@@ -84,7 +86,7 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 		return nil, err
 	}
 
-	conn := newConnection(dialed.Alarm, int(dialed.Config.ChannelMax))
+	conn := newConnection(dialed.Alarm, dialed.Watchdog, int(dialed.Config.ChannelMax))
 	conn.frameSize = dialed.FrameSize
 	conn.version = broker.VersionNumber(broker.ServerVersion(dialed.Connection))
 
@@ -93,6 +95,28 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 	conn.isClosed = dialed.IsClosed
 	conn.disconnect = dialed.Disconnect
 	return conn, nil
+}
+
+// timeOut closes timedOut after confirmTimeout, unless done is closed first. Time during a broker alarm does not count.
+// It tells the watchdog itself, because the publish may be stuck in a call to the broker.
+func (c *connection) timeOut(done <-chan struct{}, timedOut chan struct{}) {
+	c.alarm.TimeOut(confirmTimeout, done, timedOut)
+
+	select {
+	case <-timedOut:
+		c.watchdog.NoteFailure()
+	default:
+	}
+}
+
+// noteResult tells the watchdog of a confirm, or of a refusal that a node without a majority can cause.
+func (c *connection) noteResult(err error) {
+	switch {
+	case err == nil:
+		c.watchdog.NoteConfirm()
+	case errors.Is(err, ErrNacked), broker.IsQueueDown(err):
+		c.watchdog.NoteFailure()
+	}
 }
 
 // closeIfBroken closes the connection after a failed write, so that the next publish connects again. The AMQP library

@@ -104,10 +104,10 @@ func (p *Publisher) publish(ctx context.Context, queue string, send sendFunc) er
 
 	started := p.goUnlessClosed(func() {
 		defer slots.Release()
-		// Close timedOut after confirmTimeout, not counting the time during a broker alarm.
-		p.work.Go(func() { conn.alarm.TimeOut(confirmTimeout, done, timedOut) })
+		p.work.Go(func() { conn.timeOut(done, timedOut) })
 
 		err := send(conn, timedOut)
+		conn.noteResult(err)
 		conn.closeIfBroken(err)
 
 		result <- err

@@ -42,7 +42,8 @@ func newFakeBroker(t *testing.T) (*fakeBroker, *Publisher) {
 
 func (b *fakeBroker) dial(context.Context) (*connection, error) {
 	f := &fakeConn{notices: make(chan broker.Blocking, 1), dead: make(chan struct{})}
-	l := newConnection(publishconn.NewAlarm(f.notices), 2047)
+	alarm := publishconn.NewAlarm(f.notices)
+	l := newConnection(alarm, publishconn.NewWatchdog(alarm, func() {}), 2047)
 	l.openChannel = func(int) (channel, error) {
 		b.mu.Lock()
 		defer b.mu.Unlock()

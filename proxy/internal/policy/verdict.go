@@ -46,7 +46,8 @@ type Broker struct {
 	Version int                 // the VersionNumber; 0 if unknown
 	Queues  map[string]Declared // by name; may lack any
 
-	HasAPI bool // RABBITMQ_MANAGEMENT_URL is set, so a reading is expected
+	HasAPI         bool // RABBITMQ_MANAGEMENT_URL is set, so a reading is expected
+	OtherConsumers bool // the source queue is ordered, and has consumers outside this process
 }
 
 // declared returns what AMQP has shown of a queue, which may be nothing but its name.
@@ -81,7 +82,12 @@ func Judge(reading *Reading, cfg *config.Queue, known Broker) *Verdict {
 func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 	queue := known.declared(cfg.Name)
 	v.sources, _ = v.reading.rulesOf(queue, known.Version)
-	v.addQueue(queue, roleSource, known, func(f *dangerFinder) { f.checkSource(cfg) })
+	v.addQueue(queue, roleSource, known, func(f *dangerFinder) {
+		f.checkSource(cfg)
+		if known.OtherConsumers {
+			f.checkOtherConsumers()
+		}
+	})
 	v.Source = v.Limits[cfg.Name]
 
 	// If no argument names a dead-letter exchange, rejects wait for the first reading to show whether a policy does.

@@ -29,6 +29,8 @@ import (
 //   - The outbox takes no new rows, and postpones the rows that got BrokerBlocked (internal/outbox).
 //   - Publishing is reported as blocked in the log, the metrics, /status and the status page.
 //
+// Neither publisher leaves its host because of an alarm (Watchdog).
+//
 // The check command reads the notices on its own connections, and reports an alarm as a failure (check/publishing.go,
 // check/targets.go).
 //
@@ -58,6 +60,12 @@ func NewAlarm(notices <-chan broker.Blocking) *Alarm {
 
 // Active reports whether the broker blocks the connection now.
 func (a *Alarm) Active() bool { return a.state.Load().active }
+
+// wasActiveSince reports whether the broker has blocked the connection at any time since start.
+func (a *Alarm) wasActiveSince(start time.Time) bool {
+	state := a.state.Load()
+	return state.active || state.clearedAt.After(start)
+}
 
 // Cleared returns a channel that is closed when the current alarm ends. Without an alarm it is closed already.
 func (a *Alarm) Cleared() <-chan struct{} { return a.state.Load().cleared }

@@ -12,7 +12,8 @@ import (
 type Conn struct {
 	*broker.Connection
 	Alarm     *Alarm
-	FrameSize int // the limit for a message's properties and headers together
+	Watchdog  *Watchdog // closes the connection if publishing stalls and there is another host
+	FrameSize int       // the limit for a message's properties and headers together
 }
 
 // Dial connects for broker.ForPublishing or broker.ForService.
@@ -23,9 +24,18 @@ func Dial(ctx context.Context, b *broker.Broker, purpose broker.Purpose) (*Conn,
 	}
 
 	notices := conn.NotifyBlocked(make(chan broker.Blocking, 1))
+	alarm := NewAlarm(notices)
+
+	leaveHost := func() {
+		if !conn.IsClosed() && len(b.Hosts()) > 1 {
+			b.LeaveHost(conn)
+		}
+	}
+
 	return &Conn{
 		Connection: conn,
-		Alarm:      NewAlarm(notices),
+		Alarm:      alarm,
+		Watchdog:   NewWatchdog(alarm, leaveHost),
 		FrameSize:  cmp.Or(conn.Config.FrameSize, broker.DefaultFrameSize),
 	}, nil
 }

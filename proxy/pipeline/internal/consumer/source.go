@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -54,14 +55,25 @@ type Source struct {
 	Intake    *Intake
 	Order     Order
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
+	Progress  Progress
 
+	yielding       atomic.Bool // the brake is on, and the replica leaves the messages to other consumers: see braked.go
 	undecodable    undecodable // owned by the goroutine of Loop.Run
 	logFirstReturn sync.Once   // for the first message that returns from a wait queue or a redrive
 }
 
 // Open implements Queue. It starts a consumer on the source queue, and returns its session.
 func (q *Source) Open(ctx context.Context) (*session.Session, error) {
+	fetchSingly, err := q.awaitBrake(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	prefetch := q.undecodable.prefetch(q.Cfg.Prefetch)
+	if fetchSingly {
+		prefetch = 1
+	}
+
 	consumer, err := q.Keeper.Consume(ctx, q.Cfg.Name, prefetch)
 	if err != nil {
 		return nil, err
@@ -113,6 +125,10 @@ func (q *Source) Receive(arrival message.Arrival) {
 
 // Ended implements Queue. It reports that a session ended with err, and returns the wait before the next session.
 func (q *Source) Ended(err error, handled bool, delays *backoff.Backoff) time.Duration {
+	if errors.Is(err, retry.ErrBrakeChanged) {
+		return 0 // the session ended on purpose, and Open waits for the brake
+	}
+
 	if errors.Is(err, session.ErrRenew) {
 		// The session ended on purpose. The next one starts at once, unless the delivery limit is near.
 		if err := q.Oversized.CheckReturns(q.Limits().Returns); err != nil {

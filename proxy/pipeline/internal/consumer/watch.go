@@ -19,9 +19,24 @@ const (
 	existenceInterval = 5 * time.Second
 )
 
-// Watch implements Queue. It ends the session if two checks in a row suggest that the broker has lost the consumer
-// without sending basic.cancel.
+// Watch implements Queue. It starts the background checks of a session.
 func (q *Source) Watch(ctx context.Context, s *Session) {
+	q.Progress.Track(s)
+	q.watchForLostConsumer(ctx, s)
+	q.watchReachability(ctx, s)
+
+	if q.Cfg.Ordering.Enabled() {
+		q.watchOrderedConsumers(ctx, s)
+	} else {
+		q.watchBrake(ctx, s)
+	}
+
+	q.Order.Watch(ctx, s)
+}
+
+// watchForLostConsumer ends the session if two checks in a row suggest that the broker has lost the consumer
+// without sending basic.cancel.
+func (q *Source) watchForLostConsumer(ctx context.Context, s *Session) {
 	var deliveries uint64 // as of the latest check
 	check := func() (lost bool) {
 		previous := deliveries
@@ -43,8 +58,6 @@ func (q *Source) Watch(ctx context.Context, s *Session) {
 			s.Drain(broker.ErrConsumerLost)
 		}
 	})
-
-	q.Order.Watch(ctx, s)
 }
 
 // consumerSeemsLost asks the broker about the queue of a session that gets no deliveries. It reports whether the queue

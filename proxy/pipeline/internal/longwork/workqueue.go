@@ -27,6 +27,7 @@ type WorkQueue struct {
 	State     *flow.Dependency
 	Observer  session.Observer
 	Handlers  *delivery.Handlers
+	Progress  consumer.Progress
 
 	handling atomic.Int64 // counts the deliveries whose handler is running
 }
@@ -68,7 +69,10 @@ func (q *WorkQueue) Open(ctx context.Context) (*session.Session, error) {
 }
 
 // Watch ends the session when the service has been down for RETRY_HOLD.
-func (q *WorkQueue) Watch(ctx context.Context, s *consumer.Session) { q.Order.Watch(ctx, s) }
+func (q *WorkQueue) Watch(ctx context.Context, s *consumer.Session) {
+	q.Progress.Track(s)
+	q.Order.Watch(ctx, s)
+}
 
 // Receive starts a handler for a delivery at once. It bypasses the source queue's intake, whose backlog may be waiting
 // for the brake.

@@ -52,7 +52,7 @@ func (c *connection) takeOnChannel(f frame) {
 		c.send(f.channel, channelCloseOK, nil)
 	case m == channelCloseOK && ch.closing:
 		delete(c.channels, f.channel)
-	case ch.closing:
+	case ch.closing, c.ignores(m):
 	default:
 		err := ch.handle(m, d)
 		if err == nil {
@@ -170,10 +170,11 @@ func (ch *channel) declare(d *decoder) error {
 	if err != nil {
 		return err
 	}
+	counts := ch.conn.countsOf(q)
 	ch.send(queueDeclareOK, func(e *encoder) {
 		e.shortstr(q.name)
-		e.long(uint32(q.readyCount()))
-		e.long(uint32(q.consumerCount()))
+		e.long(uint32(counts.ready))
+		e.long(uint32(counts.consumers))
 	})
 	return nil
 }

@@ -21,6 +21,9 @@ type consumer struct {
 }
 
 func (c *consumer) hasRoom() bool {
+	if c.channel.conn.cutOffNode() != nil {
+		return false
+	}
 	return !c.noCredit && (c.noAck || c.prefetch == 0 || c.unacked < c.prefetch)
 }
 

@@ -76,6 +76,13 @@ func (ch *channel) publish(c *content) error {
 		return nil
 	}
 
+	if node := ch.conn.cutOffNode(); node != nil {
+		if node.partition.Nacks {
+			answer(basicNack)()
+		}
+		return nil
+	}
+
 	// One full queue causes a nack, but the others still get the message.
 	routed := len(targets)
 	targets = slices.DeleteFunc(targets, func(q *queue) bool { return q.refuses(&message{body: c.body}) })

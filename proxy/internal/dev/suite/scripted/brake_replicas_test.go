@@ -1,0 +1,123 @@
+package scripted
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const brakeYields = "the brake is on: leaving the messages to the queue's other consumers"
+
+// breakServiceOf answers 500 to the replicas whose names begin with prefix, until repair is called.
+func breakServiceOf(w *world.World, prefix string) (repair func()) {
+	var repaired atomic.Bool
+	w.Handle(func(r world.Request) world.Reply {
+		if strings.HasPrefix(r.Replica, prefix) && !repaired.Load() {
+			return world.Reply{Status: http.StatusInternalServerError}
+		}
+		return world.Reply{Status: http.StatusOK, Delay: 50 * time.Millisecond}
+	})
+	return func() { repaired.Store(true) }
+}
+
+func countSuccesses(w *world.World) (successes int) {
+	for _, request := range w.Requests() {
+		if request.Status == http.StatusOK {
+			successes++
+		}
+	}
+	return successes
+}
+
+func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		repair := breakServiceOf(w, "broken")
+		broken := w.Start("broken")
+		healthy := w.Start("healthy")
+		time.Sleep(time.Second)
+
+		w.Publish(world.IDs("burst", 200)...)
+		time.Sleep(10 * time.Second)
+		w.Want("successes", countSuccesses(w), 200)
+		broken.WantMetric(brakeMetric, 1)
+
+		for _, id := range world.IDs("later", 400) {
+			w.Publish(id)
+			time.Sleep(time.Second)
+			if held := broken.Status().Queues[0].Waiting; held > 1 {
+				t.Fatalf("the braked replica holds %d messages", held)
+			}
+		}
+		time.Sleep(time.Minute)
+		w.Want("successes", countSuccesses(w), 600)
+		w.WantLogged(1, brakeYields)
+		w.WantLogged(0, "waiting")
+
+		repair()
+		healthy.Stop()
+		broken.WantAdmin(resumeRequest, http.StatusOK)
+		w.Publish(world.IDs("repaired", 400)...)
+		time.Sleep(10 * time.Second) // one at a time would take 20 s
+		w.Want("successes", countSuccesses(w), 1000)
+		w.WantFinished()
+	})
+}
+
+func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
+	for _, version := range []string{"3.10.8", "4.0.5", "4.3.0"} {
+		options := world.Options{
+			Broker:    fakebroker.Options{Version: version},
+			Arguments: amqp.Table{"x-delivery-limit": int64(3)},
+			Environ:   []string{"RETRY_MAX_ATTEMPTS=100"},
+		}
+		world.RunCase(t, version, options, func(t *testing.T, w *world.World) {
+			repair := breakServiceOf(w, "broken")
+			for _, name := range world.IDs("broken", 3) {
+				w.Start(name)
+			}
+			w.Publish(world.IDs("order", 100)...)
+
+			time.Sleep(time.Hour)
+			if requests := len(w.Requests()); requests > 3*25 {
+				t.Errorf("%d requests in an hour under the brake", requests)
+			}
+
+			repair()
+			time.Sleep(20 * time.Minute)
+			w.Want("successes", countSuccesses(w), 100)
+			w.WantFinished()
+		})
+	}
+}
+
+func TestABrakedReplicaKeepsItsMessagesWhenItIsAlone(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		breakServiceOf(w, "broken")
+		w.Start("broken")
+		w.Publish(world.IDs("order", 100)...)
+
+		for range 300 {
+			time.Sleep(time.Second)
+			w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
+		}
+		w.WantLogged(0, brakeYields)
+	})
+}
+
+func TestTheHintFor403NamesTheHostHeader(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Status: http.StatusForbidden}))
+		r := w.Start("first")
+		w.Publish("a", "b", "c")
+
+		time.Sleep(time.Second)
+		r.WantState("waiting", "credentials", "CSRF", "config.hosts", "set Host in FORWARD_HEADERS")
+	})
+}

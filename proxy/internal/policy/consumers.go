@@ -1,0 +1,37 @@
+package policy
+
+// LearnOtherConsumers updates the verdict with whether the source queue has consumers outside this process.
+func (g *Guard) LearnOtherConsumers(present bool) {
+	g.mu.Lock()
+	unchanged := g.broker.OtherConsumers == present
+	g.mu.Unlock()
+
+	if !unchanged {
+		g.update(func() { g.broker.OtherConsumers = present })
+	}
+}
+
+// HasSingleActiveConsumer reports whether the source queue is known to deliver to one consumer at a time.
+func (v *Verdict) HasSingleActiveConsumer() bool {
+	return len(v.sources) > 0 && v.sources[0].hasSingleActiveConsumer() // no policy can change this argument
+}
+
+func (d Declared) hasSingleActiveConsumer() bool {
+	singleActive, _ := d.Arguments["x-single-active-consumer"].(bool)
+	return singleActive
+}
+
+// checkOtherConsumers warns if an ordered queue is known to deliver to its other consumers too.
+func (f *dangerFinder) checkOtherConsumers() {
+	declarationKnown := f.queue.Arguments != nil
+	if !declarationKnown || f.queue.hasSingleActiveConsumer() {
+		return
+	}
+
+	f.found = append(f.found, Danger{
+		Queue:  f.queue.Name,
+		Key:    "consumers",
+		What:   "the queue " + f.queue.Name + " has other consumers and no single active consumer, which breaks ORDERING",
+		Remedy: "run one replica and no other consumer, or " + Redeclare + "with x-single-active-consumer",
+	})
+}

@@ -1,0 +1,52 @@
+package consumer
+
+import (
+	"sync"
+)
+
+// Progress counts the deliveries of a queue over all its sessions. It is safe for concurrent use.
+type Progress struct {
+	mu      sync.Mutex
+	latest  *Session // nil before the first session
+	earlier uint64   // the deliveries of the sessions before latest
+}
+
+// Track adds a session. The previous session must have ended.
+func (p *Progress) Track(s *Session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.latest != nil {
+		p.earlier += p.latest.Deliveries.Load()
+	}
+	p.latest = s
+}
+
+// Deliveries returns how many deliveries the queue has received.
+func (p *Progress) Deliveries() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.latest == nil {
+		return 0
+	}
+	return p.earlier + p.latest.Deliveries.Load()
+}
+
+// isConnected reports whether the connection of the latest session is still open.
+func (p *Progress) isConnected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return p.latest != nil && p.latest.Consumer.IsConnected()
+}
+
+// MoveCouldBreakOrder reports whether an ordered queue has to stay on a broker node that is cut off. The rest of the
+// cluster takes back that node's deliveries only when it has noticed the cut, which can take a minute. Until then a
+// consumer on another node would overtake them, unless the queue has a single active consumer.
+func (q *Source) MoveCouldBreakOrder() bool {
+	if !q.Cfg.Ordering.Enabled() || q.Loop.Guard.Verdict().HasSingleActiveConsumer() {
+		return false
+	}
+	return q.Progress.isConnected() // otherwise this connection has had no consumer
+}
