@@ -45,8 +45,13 @@ func tableRows(t *testing.T, heading string) [][]string {
 func TestDocsOutcomes(t *testing.T) {
 	documented := map[int]string{}
 	var names []string
+	var other4xx string
 	for _, row := range tableRows(t, "## Your answer decides") {
 		names = append(names, row[0])
+		if row[1] == "other 4xx" {
+			other4xx = row[0]
+			continue
+		}
 		for _, status := range parseStatuses(t, row[1]) {
 			if before, twice := documented[status]; twice {
 				t.Errorf("status %d is documented as %s and %s", status, before, row[0])
@@ -55,6 +60,9 @@ func TestDocsOutcomes(t *testing.T) {
 		}
 	}
 	for status := 100; status <= 599; status++ {
+		if documented[status] == "" && is4xx(status) {
+			documented[status] = other4xx
+		}
 		outcome, _ := Classify(status, http.Header{}, time.Now())
 		if documented[status] != outcome.String() {
 			t.Errorf("status %d is documented as %q, the code says %s", status, documented[status], outcome)

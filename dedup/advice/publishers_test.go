@@ -175,8 +175,6 @@ func pythonMessages() []publisherMessage {
 			`"timelimit": [null, null], "taskset": null, "chord": null}`),
 	}
 	return []publisherMessage{
-		{"Celery", "correlation-id", celery2, publisherUUID},
-		{"Celery", "correlation-id", celery1, publisherUUID},
 		{"Celery", "header:id", celery2, publisherUUID},
 		{"Celery", "json:/id", celery1, publisherUUID},
 	}
@@ -192,7 +190,6 @@ func phpMessages() []publisherMessage {
 			`"id":"` + publisherUUID + `"}`),
 	}
 	return []publisherMessage{
-		{"Laravel queue", "correlation-id", laravel, publisherUUID},
 		{"Laravel queue", "json:/id", laravel, publisherUUID},
 		{"Symfony Messenger", "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "messages",
@@ -246,7 +243,7 @@ func clientMessages() []publisherMessage {
 		{"AMQP 1.0 clients", both, id.Envelope{Headers: map[string]any{"x-message-id": long}}, long},
 		{"AMQP 1.0 clients", both, id.Envelope{Headers: map[string]any{"x-message-id": []byte{0xff, 0x00, 0x01}}}, "\xff\x00\x01"},
 	}
-	for _, client := range []string{"Java client", "pika", "php-amqplib", "amqplib", "RabbitMQ.Client", "amqp091-go"} {
+	for _, client := range []string{"Java client", "Bunny, Sneakers", "pika", "php-amqplib", "amqplib", "RabbitMQ.Client", "amqp091-go"} {
 		messages = append(messages, publisherMessage{client, "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "orders", RoutingKey: "order.placed", Body: []byte(`{"orderId":42}`),
 		}, publisherUUID})

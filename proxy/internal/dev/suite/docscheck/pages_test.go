@@ -49,6 +49,10 @@ func (s *manualSetup) try(t *testing.T, b block, env map[string]string) {
 	if b.mark == mendingMark {
 		return // testMending runs it
 	}
+	if strings.HasPrefix(b.page, "docs/recipes/") {
+		leaveOut(b.place(), "make examples and make e2e run the recipes")
+		return
+	}
 	switch b.language {
 	case "sh":
 		s.shell(t, b, b.text, env)

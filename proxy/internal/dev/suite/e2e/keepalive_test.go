@@ -164,7 +164,8 @@ func TestDeclaredQueueIsExplained(t *testing.T) {
 		t.Fatal("the broker accepted another declaration")
 	}
 	reason, _, _ := strings.Cut(refusal.Reason, " '")
-	must.Contain(t, doctest.Read(t, "docs/quickstart.md"), fmt.Sprint(refusal.Code, " ", reason), "x-queue-type: quorum")
+	must.Contain(t, doctest.Read(t, "docs/message-ids.md"), fmt.Sprint(refusal.Code, " ", reason))
+	must.Contain(t, doctest.Read(t, "docs/quickstart.md"), "x-queue-type: quorum")
 	s.Must(s.Client.DeclareQuorum(s.Queue, nil))
 }
 

@@ -207,6 +207,13 @@ func (p *phpShop) write(name, text string) {
 	p.stand.Must(os.WriteFile(filepath.Join(p.folder, name), []byte(text), 0o600))
 }
 
+// writeFromRecipe saves the code that the recipe for plain PHP shows under a heading.
+func (p *phpShop) writeFromRecipe(name, heading string) {
+	_, code, _ := strings.Cut(doctest.Section(p.stand, "docs/recipes/php.md", heading), "```php\n")
+	code, _, _ = strings.Cut(code, "```")
+	p.write(name, "<?php\n"+code)
+}
+
 // breakScripts makes these scripts, and no others, fail for orders that begin with "failing" or "invalid".
 func (p *phpShop) breakScripts(names ...string) { p.write("broken", fmt.Sprint(names)) }
 

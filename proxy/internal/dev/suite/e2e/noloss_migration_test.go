@@ -31,8 +31,8 @@ func TestNoLossInFollowingTheMigrationGuide(t *testing.T) {
 
 	// 1. Bind your dead-letter exchange. 2. Add an HTTP handler.
 	guide.run(guide.next("sh"), nil)
-	shop.write("process.php", "<?php\n"+guide.next("php"))
-	shop.write("orders.php", "<?php\n"+guide.next("php"))
+	shop.writeFromRecipe("process.php", "## The inbox")
+	shop.writeFromRecipe("orders.php", "## The route")
 	must.Equal(t, "the answer to a GET", http.StatusMethodNotAllowed, shop.get("/orders.php"))
 	stopConsumer := shop.startConsumer()
 	orders.publishWithResends()

@@ -36,9 +36,13 @@ const orders = "orders" // the exchange
 // without a leader for ever, see SettlingTime in proxy/broker/publish.
 var waits = []time.Duration{5 * time.Second, 30 * time.Second}
 
-// declare makes a contender's queues.
+// declare makes a contender's queues, and binds them to the exchange.
 func declare(client *testkit.Client, queue string) error {
-	err := errors.Join(client.DeclareExchange(orders, "fanout"), client.DeclareSource(queue, nil), client.DeclareQuorum(queue+".dead", nil), client.Bind(queue, "", orders))
+	return errors.Join(declareQueues(client, queue), client.DeclareExchange(orders, "fanout"), client.Bind(queue, "", orders))
+}
+
+func declareQueues(client *testkit.Client, queue string) error {
+	err := errors.Join(client.DeclareSource(queue, nil), client.DeclareQuorum(queue+".dead", nil))
 	for _, wait := range waits {
 		err = errors.Join(err, client.DeclareQuorum(fmt.Sprintf("%s.wait.%v", queue, wait), amqp.Table{
 			"x-message-ttl": wait.Milliseconds(), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue,
@@ -51,20 +55,28 @@ func declare(client *testkit.Client, queue string) error {
 // newContender returns a contender whose sidecar is at work. Of its settings, those of the file are what the example is about.
 func newContender(t *testing.T, name string, service *service, redis *testkit.Redis, file string, more map[string]string) *contender {
 	t.Helper()
+	c := prepareContender(t, name, service, redis)
+	origin, _ := service.urls(c.way.Addr)
+	maps.Copy(c.env, settings(t, file, origin))
+	maps.Copy(c.env, more)
+	must.Succeed(t, c.start())
+	must.Succeed(t, c.replica.WaitReady(t.Context()))
+	return c
+}
+
+// prepareContender returns a contender with the common settings, whose sidecar has not started.
+func prepareContender(t *testing.T, name string, service *service, redis *testkit.Redis) *contender {
+	t.Helper()
 	way := fixture.New(t).StartFaultProxy(service.addr, testkit.Raw)
 	c := &contender{name: name, service: service, way: way}
 	t.Cleanup(func() { c.close(t) })
-	origin, url := service.urls(way.Addr)
+	_, url := service.urls(way.Addr)
 	c.env = map[string]string{
 		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": redis.URL, "QUEUES": name, "FORWARD_URL": url, "FORWARD_STATUS_DONE": "204",
 		// Short times make the takeover from a killed process quick. Kills never use up the attempts.
 		"FORWARD_TIMEOUT": "5s", "DEDUP_LEASE": "5s", "RETRY_BACKOFF": "200ms,1s",
 		"RETRY_MAX_ATTEMPTS": "1000", "FORWARD_UNKNOWN_MAX": "1000", "FORWARD_BRAKE_AFTER": "0",
 	}
-	maps.Copy(c.env, settings(t, file, origin))
-	maps.Copy(c.env, more)
-	must.Succeed(t, c.start())
-	must.Succeed(t, c.replica.WaitReady(t.Context()))
 	return c
 }
 

@@ -7,6 +7,9 @@
 //
 // TestABatchCommitsExactlyWhatItListsAsDone and TestAFailedPHPScriptIsNeverASuccess add failing work to copies of the examples.
 //
+// TestRecipes runs the applications of docs/recipes on their frameworks: first single messages, then ORDERS orders under a
+// lost answer, a failing commit, a login page and kills.
+//
 // TestSymfony runs a Symfony application behind php-fpm, without a web server.
 //
 // TestOneInvoiceAnOrder sends ORDERS orders (default 2000) through rabbitonce to all services, while it kills sidecars,

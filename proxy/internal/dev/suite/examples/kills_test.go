@@ -35,6 +35,33 @@ type stage struct {
 	forgetful  *testkit.Redis // comes back empty
 	contenders []*contender
 	kills      map[string]int // by kind; read when chaos has ended
+
+	messages func(n int) []testkit.Message // what to publish for the n-th order
+}
+
+// newStage starts the servers for a test with kills.
+func newStage(t *testing.T) *stage {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+
+	forgetful, err := testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true})
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, forgetful.Close()) })
+
+	return &stage{
+		t:         t,
+		ctx:       ctx,
+		postgres:  startPostgres(t),
+		forgetful: forgetful,
+		kills:     map[string]int{},
+		messages:  func(n int) []testkit.Message { return []testkit.Message{orderMessage(n)} },
+	}
+}
+
+// isChosen reports whether the expression in EXAMPLES matches a name.
+func isChosen(name string) bool {
+	return regexp.MustCompile("^(" + cmp.Or(os.Getenv("EXAMPLES"), ".*") + ")$").MatchString(name)
 }
 
 // entrant is an example with the settings of its sidecar, and what has to hold for its invoices in the end.
@@ -68,23 +95,16 @@ func entrants() []entrant {
 // TestOneInvoiceAnOrder: under kills of everything, each order has exactly one invoice. EXAMPLES chooses entrants by an expression.
 func TestOneInvoiceAnOrder(t *testing.T) {
 	n := ordersWanted(t)
-	chosen := regexp.MustCompile("^(" + cmp.Or(os.Getenv("EXAMPLES"), ".*") + "|unprotected)$")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	s := &stage{t: t, ctx: ctx, postgres: startPostgres(t), kills: map[string]int{}}
-	var err error
-	s.forgetful, err = testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true})
-	must.Succeed(t, err)
-	t.Cleanup(func() { must.Succeed(t, s.forgetful.Close()) })
+	s := newStage(t)
 	judges := map[*contender]func(*stage, *contender, int){}
 	for _, e := range entrants() {
-		if chosen.MatchString(e.name) {
+		if isChosen(e.name) || e.name == "unprotected" {
 			judges[s.enter(e)] = e.judge
 		}
 	}
 
 	s.loseAnswers()
-	s.underKills(func() error { return publish(ctx, 2, n) })
+	s.underKills(func() error { return s.publish(2, n) })
 	s.settle(n)
 	t.Logf("%d orders, killed: %v", n, s.kills)
 	for _, c := range s.contenders {
@@ -136,9 +156,12 @@ func (s *stage) loseAnswers() {
 		if c.service.root != "" {
 			answer = "Content-" // PHP writes "type" and scripts "Type"
 		}
+		if c.env["FORWARD_HEALTH_PATH"] != "" {
+			answer = " 204" // the frameworks of the recipes send no content type with it
+		}
 		answers = append(answers, c.way.Barrier(testkit.ToClient, testkit.Contains(answer)))
 	}
-	must.Succeed(s.t, publish(s.ctx, 1, 1))
+	must.Succeed(s.t, s.publish(1, 1))
 	for i, c := range s.contenders {
 		s.await("the first answer of "+c.name, func() bool { return s.isAnswerLost(c, answers[i]) })
 		must.Succeed(s.t, c.restart())
@@ -286,7 +309,9 @@ func (s *stage) busy(n int) string {
 	}
 	for line := range strings.Lines(counts) {
 		name, count, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		if count != "0" && !strings.HasSuffix(name, ".dead") {
+		source, _, _ := strings.Cut(name, ".")
+		isOurs := slices.ContainsFunc(s.contenders, func(c *contender) bool { return c.name == source })
+		if isOurs && count != "0" && !strings.HasSuffix(name, ".dead") {
 			return fmt.Sprintf("%s messages in %s", count, name)
 		}
 	}

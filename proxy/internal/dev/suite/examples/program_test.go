@@ -104,6 +104,7 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 	env["DATABASE_URL"] = "jdbc:postgresql://" + net.JoinHostPort(env["PGHOST"], env["PGPORT"]) + "/" + database + "?user=" + env["PGUSER"]
 	env["ConnectionStrings__Orders"] = fmt.Sprintf("Host=%s;Port=%s;Username=%s;Database=%s", env["PGHOST"], env["PGPORT"], env["PGUSER"], database)
 	maps.Copy(env, map[string]string{"PATH": os.Getenv("PATH"), "HOME": dir, "TMPDIR": dir, "LANG": "C.UTF-8", "PORT": port, "PYTHONDONTWRITEBYTECODE": "1", "PHP_CLI_SERVER_WORKERS": "4"})
+	env["MESSAGE_TOKEN"] = "change-me"
 	path, args := l.run(t, source, addr)
 	s := &service{addr: addr, options: testkit.ProgramOptions{
 		Name: database, Path: path, Args: args, Env: env, Dir: dir, LogPath: filepath.Join(dir, "log"),

@@ -28,7 +28,7 @@ func orderMessage(n int) testkit.Message {
 }
 
 // publish sends the orders from..to, each tenth twice, and what was not confirmed again, until all are confirmed.
-func publish(ctx context.Context, from, to int) error {
+func (s *stage) publish(from, to int) error {
 	var client *testkit.Client
 	defer func() {
 		if client != nil {
@@ -40,19 +40,19 @@ func publish(ctx context.Context, from, to int) error {
 		due := min(to, next+most-1, from+int(perSecond*time.Since(began).Seconds()))
 		var batch []testkit.Message
 		for n := next; n <= due; n++ {
-			batch = append(batch, orderMessage(n))
+			batch = append(batch, s.messages(n)...)
 			if n%10 == 0 {
-				batch = append(batch, orderMessage(n))
+				batch = append(batch, s.messages(n)...)
 			}
 		}
-		err := send(ctx, &client, batch)
+		err := send(s.ctx, &client, batch)
 		if err == nil {
 			next = due + 1
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("publish order %d: %w (%v)", next, ctx.Err(), err)
+		case <-s.ctx.Done():
+			return fmt.Errorf("publish order %d: %w (%v)", next, s.ctx.Err(), err)
 		}
 	}
 	return nil

@@ -1,0 +1,5 @@
+<?php
+
+return [
+    'message_token' => env('MESSAGE_TOKEN'),
+];

@@ -1,0 +1,3 @@
+class Invoice < ActiveRecord::Base
+  validates :order_id, :amount, presence: true
+end

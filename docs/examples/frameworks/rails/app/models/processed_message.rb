@@ -1,0 +1,24 @@
+class ProcessedMessage < ActiveRecord::Base
+  self.primary_key = :message_id
+
+  #: (String?, String) { () -> void } -> void
+  def self.once(id, queue)
+    transaction do
+      yield if id.blank? || remember(id, queue)
+      connection.execute("SELECT 1") # fails if the work has swallowed an SQL error
+      finished = true
+    rescue ActiveRecord::Rollback
+      raise "the work was rolled back" # Rails would hide this
+    ensure
+      raise "the work was left early" unless finished || $! # Rails would commit the ID
+    end
+  end
+
+  #: (String, String) -> bool
+  def self.remember(id, queue)
+    transaction(requires_new: true) { create!(message_id: id, consumer_name: queue, processed_at: Time.current) }
+    true
+  rescue ActiveRecord::RecordNotUnique
+    false
+  end
+end

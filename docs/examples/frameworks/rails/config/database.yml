@@ -1,0 +1,5 @@
+production:
+  adapter: postgresql
+  database: <%= ENV["PGDATABASE"] %>
+  variables:
+    statement_timeout: 40s

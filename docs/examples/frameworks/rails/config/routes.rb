@@ -1,0 +1,4 @@
+Rails.application.routes.draw do
+  post "messages/orders", to: "messages#orders"
+  get "messages/health", to: "messages#health"
+end

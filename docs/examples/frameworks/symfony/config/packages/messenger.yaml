@@ -1,0 +1,5 @@
+framework:
+  messenger:
+    buses:
+      messenger.bus.default:
+        middleware: [doctrine_transaction, App\Inbox]

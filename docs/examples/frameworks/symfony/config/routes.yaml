@@ -1,0 +1,7 @@
+messages_orders:
+  path: /messages/orders
+  methods: POST
+  controller: App\Controller\MessageController::orders
+messages_health:
+  path: /messages/health
+  controller: App\Controller\MessageController::health

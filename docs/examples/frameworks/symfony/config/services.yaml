@@ -1,0 +1,17 @@
+services:
+  _defaults: { autowire: true, autoconfigure: true }
+
+  App\Controller\MessageController:
+    arguments: { $token: '%env(MESSAGE_TOKEN)%' }
+
+  App\Inbox: ~
+  App\PlaceOrderHandler: ~
+
+  # In your application, DoctrineBundle defines these.
+  App\Doctrine: ~
+  Doctrine\DBAL\Connection:
+    factory: [Doctrine\DBAL\DriverManager, getConnection]
+    arguments: [{ driver: pdo_pgsql, dbname: '%env(PGDATABASE)%', user: '%env(PGUSER)%' }]
+  messenger.middleware.doctrine_transaction:
+    class: Symfony\Bridge\Doctrine\Messenger\DoctrineTransactionMiddleware
+    arguments: ['@App\Doctrine']

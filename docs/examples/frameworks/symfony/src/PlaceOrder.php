@@ -1,0 +1,8 @@
+<?php
+
+namespace App;
+
+class PlaceOrder
+{
+    public function __construct(public string $orderId, public ?float $amount) {}
+}
