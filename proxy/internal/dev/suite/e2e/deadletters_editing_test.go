@@ -174,8 +174,8 @@ func TestDeadLetterActionsReportTruly(t *testing.T) {
 	inTerminals(t, map[string]func(terminal){
 		"done notices other settings": func(s terminal) {
 			s.add("a", "", "body", unknownSince(time.Now()))
-			s.enter("DEDUP_ID_FROM=header:other "+run+"done $Q --all --yes --force", "DEDUP_ID_FROM=header:other", "exit 1")
 			s.enter(run+"done $Q --all --yes", "DEDUP_PREFIX", "--force", "exit 1")
+			s.enter("DEDUP_ID_FROM=header:other "+run+"done $Q --all --yes --force", "DEDUP_ID_FROM=header:other", "exit 1")
 			s.enter(run+"done $Q --all --yes --force", "marked as done: 1", "exit 0")
 		},
 		"equal messages without IDs all count": func(s terminal) {
