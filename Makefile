@@ -143,8 +143,7 @@ examples: ## test the example services under crashes (ORDERS=2000, EXAMPLES=rege
 
 outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB (TEST=regexp)
 	@.ci/install
-	@.ci/install databases
-	@.ci/install php-pgsql psycopg
+	@.ci/install outbox
 	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/dev/suite/outbox
 
 page: ## test the status page in a browser; screenshots go to .cache/page

@@ -591,6 +591,38 @@ tests:
       - eval_time: 22m
         alertname: RabbitonceOutboxStuck
         exp_alerts: []
+  - name: 'RabbitonceOutboxUnrouted'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_outbox_table_rows{job="shop", instance="a:8085", state="unrouted"}'
+        values: '300x30'
+      - series: 'rabbitonce_outbox_rows_total{job="shop", instance="a:8085", outcome="failed"}'
+        values: '0+300x30'
+      - series: 'rabbitonce_outbox_oldest_seconds{job="shop", instance="a:8085", state="failing"}'
+        values: '0x14 60+60x15'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: RabbitonceOutboxUnrouted
+        exp_alerts: []
+      - eval_time: 14m
+        alertname: RabbitonceOutboxUnrouted
+        exp_alerts:
+          - exp_labels: {job: 'shop', severity: 'warning'}
+            exp_annotations:
+              summary: 'No queue takes some rows of the outbox'
+              description: 'The outbox of shop has at least 300 unrouted rows.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceOutboxUnrouted.md'
+      - eval_time: 14m
+        alertname: RabbitonceOutboxStuck
+        exp_alerts: []
+      - eval_time: 28m
+        alertname: RabbitonceOutboxStuck
+        exp_alerts:
+          - exp_labels: {job: 'shop', severity: 'critical'}
+            exp_annotations:
+              summary: 'Rows of the outbox are not published'
+              description: 'For 10 minutes the outbox of shop could not be used, was over a minute behind, or had rows that fail.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceOutboxStuck.md'
   - name: 'RabbitonceUnclaimable'
     interval: 1m
     input_series:

@@ -96,7 +96,11 @@ groups:
           count by (job) (
             rabbitonce_outbox_up == 0
             or rabbitonce_outbox_lag_seconds > 60
-            or increase(rabbitonce_outbox_rows_total{outcome="failed"}[3m]) > 0
+            or rabbitonce_outbox_oldest_seconds{state="failing"} > 60
+            or (
+              increase(rabbitonce_outbox_rows_total{outcome="failed"}[3m]) > 0
+              unless on (job) rabbitonce_outbox_table_rows{state="unrouted"} > 0
+            )
           )
         for: 10m
         labels: {severity: critical}
@@ -104,6 +108,15 @@ groups:
           summary: Rows of the outbox are not published
           description: 'For 10 minutes the outbox of {{ $labels.job }} could not be used, was over a minute behind, or had rows that fail.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceOutboxStuck.md
+
+      - alert: RabbitonceOutboxUnrouted
+        expr: max by (job) (rabbitonce_outbox_table_rows{state="unrouted"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No queue takes some rows of the outbox
+          description: 'The outbox of {{ $labels.job }} has at least {{ $value }} unrouted rows.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceOutboxUnrouted.md
 
       # Every replica reports the same dangers. While policies cannot be read, a new one would go unseen.
       - alert: RabbitoncePolicyDanger

@@ -19,13 +19,16 @@ func checkOutbox(ctx context.Context, cfg config.Outbox) []finding {
 		return []finding{subject.info(invalidConfig)}
 	}
 
-	warnings, err := outbox.Examine(ctx, cfg)
+	report, err := outbox.Examine(ctx, cfg)
 	if problem, failed := errors.AsType[outbox.Problem](err); failed {
 		return []finding{subject.fail(problem.Cause, problem.Remedy)}
 	}
 
-	findings := []finding{subject.ok("%s is on a primary, and its rows can be taken and deleted", cfg.Table)}
-	for _, warning := range warnings {
+	findings := []finding{subject.ok("%s is on a primary, and its rows can be taken and deleted: %v", cfg.Table, report.Rows)}
+	if len(report.Triggers) > 0 {
+		findings = append(findings, subject.info("the table has these triggers and rules: %q", report.Triggers))
+	}
+	for _, warning := range report.Warnings {
 		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}
 	return findings

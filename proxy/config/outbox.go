@@ -19,6 +19,8 @@ type Outbox struct {
 	URLFile string
 	// Table is the table's name, or schema.name.
 	Table string `env:"PUBLISH_TABLE, default=outbox"`
+	// IDColumn is the column that holds the message's ID. Empty means id.
+	IDColumn string `env:"PUBLISH_TABLE_ID_COLUMN, default=id"`
 	// Poll is the pause while no row is due.
 	Poll time.Duration `env:"PUBLISH_TABLE_POLL, default=100ms"`
 }
@@ -32,6 +34,8 @@ func (o Outbox) Database() database.Config {
 }
 
 var outboxTable = regexp.MustCompile(`^(?:([\pL\pN_$-]+)\.)?([\pL\pN_$-]+)$`)
+
+var outboxColumn = regexp.MustCompile(`^[\pL\pN_$-]*$`)
 
 // Names splits Table. schema may be empty, and name is empty if Table is invalid.
 func (o Outbox) Names() (schema, name string) {
@@ -53,6 +57,9 @@ func (o Outbox) Validate() []error {
 	if _, name := o.Names(); name == "" {
 		problems.addf("PUBLISH_TABLE: the value is not a table: " +
 			"write its name without quotes, like outbox or shop.outbox; a URL belongs in PUBLISH_TABLE_URL")
+	}
+	if !outboxColumn.MatchString(o.IDColumn) {
+		problems.addf("PUBLISH_TABLE_ID_COLUMN: the value is not a column: write its name without quotes, like message_id")
 	}
 	if o.Poll < time.Millisecond || o.Poll > maxPoll {
 		problems.addf("PUBLISH_TABLE_POLL: %v is out of range: 1ms to 30s", o.Poll)

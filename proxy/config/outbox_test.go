@@ -21,6 +21,8 @@ func TestOutboxRefusals(t *testing.T) {
 		"PUBLISH_TABLE_URL=oracle://a:hunter2@db/shop":      "PUBLISH_TABLE_URL: ",
 		"PUBLISH_TABLE=a;b":                                 "is not a table",
 		"PUBLISH_TABLE=postgres://a:hunter2@db/shop":        "is not a table",
+		"PUBLISH_TABLE_ID_COLUMN=a;b":                       "is not a column",
+		"PUBLISH_TABLE_UNROUTED_OK=true":                    "is not EXCHANGE/KEY",
 		"PUBLISH_TABLE_POLL=0s":                             "1ms to 30s",
 		"PUBLISH_TABLE_URL= SIDECAR_ADDR=none":              "none is only for",
 		consuming + "FORWARD_WORK_MAX=1h SIDECAR_ADDR=none": "none is only for",

@@ -27,6 +27,8 @@ type Publish struct {
 	Linger time.Duration `env:"PUBLISH_LINGER, default=0s"`
 
 	Outbox Outbox
+	// OutboxUnroutedOK lists the targets whose outbox rows are discarded if no queue takes them. Default: none.
+	OutboxUnroutedOK PublishTargets `env:"PUBLISH_TABLE_UNROUTED_OK"`
 }
 
 // Enabled reports whether the service may publish anything.

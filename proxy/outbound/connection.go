@@ -55,8 +55,8 @@ func newConnection(conn *publishconn.Conn, timeout time.Duration) *connection {
 }
 
 // publish hands m to its channel and waits for the result. After notWritten the caller may try again. interrupted is
-// closed when the connection is blocked or lost.
-func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan struct{}) *Failure {
+// closed when the connection is blocked or lost. queued is called when the channel has accepted m.
+func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan struct{}, queued func()) *Failure {
 	maxSize := republish.HeaderRoom(m.Publishing, c.amqp.FrameSize)
 	size := republish.TableSize(m.Headers)
 	if size > maxSize { // the broker would close the whole connection
@@ -73,6 +73,8 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 	result := make(chan *Failure, 1)
 	select {
 	case ch.requests <- request{message: m, result: result}:
+		queued()
+
 		failure := awaitResult(ctx, result, interrupted)
 		if failure != nil && (failure.Reason == NoConfirm || failure.Reason == Nacked) {
 			c.amqp.Watchdog.NoteFailure()

@@ -148,6 +148,13 @@ func (p *Publisher) Status() *status.Publishing {
 
 // Publish sends m at most once, and returns nil if the broker routed and confirmed it before ctx ended.
 func (p *Publisher) Publish(ctx context.Context, m *Message) *Failure {
+	return p.PublishInOrder(ctx, m, func() {})
+}
+
+// PublishInOrder is like Publish, and calls queued whenever a channel accepts m for writing. A message that is published
+// to the same exchange after that call follows m, unless the channel fails. On the default exchange, this holds for
+// messages to the same queue.
+func (p *Publisher) PublishInOrder(ctx context.Context, m *Message, queued func()) *Failure {
 	for {
 		current := p.state.Load()
 		if failure := p.reasonToGiveUp(ctx, &current.status); failure != nil {
@@ -168,7 +175,7 @@ func (p *Publisher) Publish(ctx context.Context, m *Message) *Failure {
 		}
 
 		// Try again only if the message was certainly not sent.
-		result := current.conn.publish(ctx, m, current.replaced)
+		result := current.conn.publish(ctx, m, current.replaced, queued)
 		if result != notWritten {
 			return result
 		}

@@ -34,6 +34,16 @@ func (v *view) outboxProblem() status.Notice {
 		}
 	}
 
+	if rows := outbox.Rows; rows != nil && rows.Failing.Count+rows.Unrouted.Count > 0 {
+		return status.Notice{
+			Severity:  status.SeverityWarning,
+			What:      "Rows of the outbox fail",
+			Said:      rows.String(),
+			Remedy:    "Each row's column error has the cause and the remedy. The log names the rows that cannot be updated.",
+			Meanwhile: "Failed rows are tried again at least once a minute. Other rows are published.",
+		}
+	}
+
 	lastFailure := outbox.LastFailure
 	if lastFailure != nil && v.now.Sub(lastFailure.At) < recentOutboxFailure {
 		return status.Notice{
@@ -96,5 +106,11 @@ func (v *view) outboxDependency() g.Node {
 	}
 
 	text := fmt.Sprintf("%s, %s published", v.upOrDown(outbox.Database), format.Number(outbox.Published))
+	if outbox.Discarded > 0 {
+		text += ", " + format.Number(outbox.Discarded) + " discarded as unrouted"
+	}
+	if outbox.Rows != nil {
+		text += "; in the table: " + outbox.Rows.String()
+	}
 	return definition("Outbox", text, icon(v.outboxProblem().Severity))
 }

@@ -21,6 +21,9 @@ func TestOutboxOnThePage(t *testing.T) {
 		{status.Outbox{Database: downWith(status.NotReachedYet, "")}, "The queue is consumed", "has not answered yet"},
 		{status.Outbox{Database: downWith("refused", "")}, "The outbox table cannot be used", "refused"},
 		{status.Outbox{Database: up, LastFailure: failedAt(3590)}, "A row of the outbox failed", "unrouted"},
+		{status.Outbox{Database: up, Rows: &status.OutboxRows{Unrouted: status.OutboxGroup{Count: 300}}}, "Rows of the outbox fail", "300 unrouted"},
+		{status.Outbox{Database: up, Rows: &status.OutboxRows{Later: 50, NextDueSeconds: 5 * 3600}}, "The queue is consumed", "50 due later (next in 5"},
+		{status.Outbox{Database: up, Discarded: 3}, "The queue is consumed", "3 discarded"},
 		{status.Outbox{Database: up, LagSeconds: 120}, "behind", "add replicas"},
 	} {
 		s := allWell()

@@ -1,14 +1,18 @@
 package outbox
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
 // columns holds a dialect's SQL expression for each field of [row]. Each can yield NULL, except version and digest.
+// The expressions call the table o.
 type columns struct {
+	seq     string // the name of the table's key column
 	version string
 	digest  string
 
@@ -17,11 +21,13 @@ type columns struct {
 	exchange string
 	key      string
 
-	attempts    string
 	headers     string
 	headersSize string
 	payload     string
 	payloadSize string
+	errorText   string
+
+	errorLength int // how many characters may be written to the column error
 }
 
 // size returns the expression for the bytes of headers and payload.
@@ -29,33 +35,42 @@ func (c columns) size() string {
 	return fmt.Sprintf("coalesce(%s, 0) + coalesce(%s, 0)", c.headersSize, c.payloadSize)
 }
 
-// selectList returns the expressions whose values parseRows reads. The content of a large row is selected as NULL.
-func (c columns) selectList() string {
-	list := []string{"seq", c.version, c.id, c.exchange, c.key, c.attempts, c.headersSize, c.payloadSize}
+// noContent is the maxContent that selects the content of no row.
+const noContent = -1
+
+// selectList returns the expressions whose values parseRows reads. The content of a row with more than maxContent bytes
+// is selected as NULL.
+func (c columns) selectList(maxContent int) string {
+	list := []string{c.seq, c.version, c.id, c.exchange, c.key, c.errorText, "attempts", c.headersSize, c.payloadSize}
 	for _, content := range []string{c.headers, c.payload, c.digest} {
-		list = append(list, fmt.Sprintf("CASE WHEN %s <= %d THEN %s END", c.size(), maxSmallRow, content))
+		list = append(list, fmt.Sprintf("CASE WHEN %s <= %d THEN %s END", c.size(), maxContent, content))
 	}
 	return strings.Join(list, ", ")
 }
 
-// parseRows converts a query result with the columns of [columns.selectList] to rows.
-func parseRows(result [][]string) ([]*row, error) {
+// sampleStatement returns the statement that selects the columns of [countedRow], for the first rows that are due and
+// the first that are not. secondsUntilDue and now are the dialect's expressions.
+func (c columns) sampleStatement(table, secondsUntilDue, now string) string {
+	firstRows := func(condition string) string {
+		return fmt.Sprintf("(SELECT %s, %s, attempts, %s FROM %s WHERE %s ORDER BY due_at LIMIT %d)",
+			c.seq, secondsUntilDue, c.errorText, table, condition, maxCounted)
+	}
+	return firstRows("due_at <= "+now) + " UNION ALL " + firstRows("due_at > "+now)
+}
+
+// parseRows converts a query result with the columns of [columns.selectList] to rows, sorted by key.
+func parseRows(result [][]string) []*row {
 	rows := make([]*row, len(result))
 	for i, cells := range result {
 		scan := &scanner{cells: cells}
-		seq, err := strconv.ParseInt(scan.next(), 10, 64)
-		if err != nil {
-			return nil, Problem{
-				Cause:  "the column seq has a value that is no bigint",
-				Remedy: "make it the table's numeric primary key",
-			}
-		}
 
-		r := &row{seq: seq}
+		r := &row{}
+		r.seq, _ = strconv.ParseInt(scan.next(), 10, 64) // the row was selected by this number
 		r.version = scan.next()
 		r.id = scan.next()
 		r.destination.exchange = scan.next()
 		r.destination.key = scan.next()
+		r.history = parseHistory(scan.next())
 
 		// These cells hold a number or NULL, which is read as 0.
 		r.attempts, _ = strconv.Atoi(scan.next())
@@ -65,13 +80,31 @@ func parseRows(result [][]string) ([]*row, error) {
 		r.scanContent(scan)
 		rows[i] = r
 	}
-	return rows, nil
+
+	slices.SortFunc(rows, func(a, b *row) int { return cmp.Compare(a.seq, b.seq) })
+	return rows
+}
+
+// parseKeys reads the key in the first cell of each row.
+func parseKeys(result [][]string) ([]int64, error) {
+	keys := make([]int64, len(result))
+	for i, cells := range result {
+		key, err := strconv.ParseInt(cells[0], 10, 64)
+		if err != nil {
+			return nil, Problem{
+				Cause:  "the table's key has a value that is no bigint",
+				Remedy: "make seq the table's numeric primary key",
+			}
+		}
+		keys[i] = key
+	}
+	return keys, nil
 }
 
 // scanContent reads the row's content from the next three cells.
 func (r *row) scanContent(scan *scanner) {
 	r.headers = scan.next()
-	r.payload = scan.next()
+	r.payload = []byte(scan.next())
 	r.digest = scan.next()
 }
 
@@ -88,19 +121,19 @@ func parsePoll(cells []string) pollResult {
 	scan := scanner{cells: cells}
 	return pollResult{
 		replicaTest: scan.next(),
-		rowSecurity: scan.next() == "1",
-		due:         scan.next() == "1",
-		lag:         parseLag(scan.next()),
+		rowSecurity: scan.nextBool(),
+		due:         scan.nextBool(),
+		lag:         max(parseSeconds(scan.next()), 0), // due_at can be in the future
 	}
 }
 
-// parseLag converts the oldest row's lag from seconds to a duration. It returns 0 if no row is due.
-func parseLag(text string) time.Duration {
-	const maxLag = 100 * 365 * 24 * time.Hour
+// parseSeconds converts the distance to a due_at to a duration. NULL is 0, and infinity is a century.
+func parseSeconds(text string) time.Duration {
+	const century = 100 * 365 * 24 * time.Hour
 
-	seconds, _ := strconv.ParseFloat(text, 64) // text is empty if the table has no rows
-	seconds = max(seconds, 0)                  // due_at can be in the future
-	seconds = min(seconds, maxLag.Seconds())   // due_at can be -infinity
+	seconds, _ := strconv.ParseFloat(text, 64)
+	seconds = max(seconds, -century.Seconds())
+	seconds = min(seconds, century.Seconds())
 	return time.Duration(seconds * float64(time.Second))
 }
 
@@ -112,4 +145,10 @@ func (s *scanner) next() string {
 	cell := s.cells[0]
 	s.cells = s.cells[1:]
 	return cell
+}
+
+// nextBool returns the next cell as a boolean of either dialect. NULL is false.
+func (s *scanner) nextBool() bool {
+	cell := s.next()
+	return cell == "t" || cell == "1"
 }

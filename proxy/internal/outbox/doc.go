@@ -2,12 +2,16 @@
 //
 // Every replica runs a [Relay] on one connection. It takes due rows by moving their due_at ahead, and commits that
 // lease before it publishes, so it holds no lock while it waits for the broker. There is no leader and no owner: the
-// rows of a replica that dies become due again. A row can therefore be published twice, always with its column id as
-// message_id. Rows are not ordered.
+// rows of a replica that dies become due again. A row can therefore be published twice, always with the same ID.
 //
-// Keeping an order would mean taking only the oldest row of each key, and every take would then scan all waiting rows.
-// Taking the rows above the last number seen would skip those that commit late. The relay polls, because LISTEN hears
-// nothing behind PgBouncer, and NOTIFY would serialise the service's commits.
+// A relay takes rows in the order of their keys (take.go), and writes those of one exchange in that order (routes.go).
+// A failed row is overtaken. Preventing that would make every take scan all waiting rows. Taking only the rows above
+// the last key seen would skip those that commit late. The relay polls, because LISTEN hears nothing behind PgBouncer,
+// and NOTIFY would serialise the service's commits.
+//
+// The table belongs to an application, whose triggers and constraints can refuse any statement for a single row. A
+// refused statement is repeated with half of its rows until that row is found. What replicas must know about a failed
+// row is stored in its column error (history.go).
 //
 // The goroutine of [Relay.Run] owns the connection and all rows, except that each row in flight has a goroutine that
 // waits for its confirm. Run waits for them.

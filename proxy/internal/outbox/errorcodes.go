@@ -2,7 +2,7 @@ package outbox
 
 import (
 	"errors"
-	"strings"
+	"regexp"
 
 	"rabbitonce/dedup/database"
 )
@@ -10,17 +10,15 @@ import (
 // PostgreSQL's SQLSTATE codes.
 const (
 	postgresLockNotAvailable = "55P03"
-	postgresConstraintClass  = "23" // the prefix of all integrity constraint violations
+	postgresRaisedException  = "P0001"
 )
 
 // MariaDB's and MySQL's error numbers.
 const (
-	mySQLDatabaseAccessDenied    = "1044"
-	mySQLSyntaxError             = "1064"
-	mySQLLockWaitTimeout         = "1205"
-	mySQLRowIsReferenced         = "1217"
-	mySQLRowIsReferencedDetailed = "1451"
-	mySQLStatementLogImpossible  = "1665" // InnoDB cannot log statements at READ COMMITTED
+	mySQLDatabaseAccessDenied   = "1044"
+	mySQLSyntaxError            = "1064"
+	mySQLLockWaitTimeout        = "1205"
+	mySQLStatementLogImpossible = "1665" // InnoDB cannot log statements at READ COMMITTED
 )
 
 // isLockTimeout reports whether a statement gave up waiting for a lock.
@@ -33,14 +31,31 @@ func isLockTimeout(err error) bool {
 	return dbErr.Code == postgresLockNotAvailable || dbErr.Code == mySQLLockWaitTimeout
 }
 
-// isConstraintViolation reports whether a constraint, such as a foreign key, refused a statement.
-func isConstraintViolation(err error) bool {
+// serverTrouble matches the codes of errors that depend on the server's state, and say nothing about a row.
+var serverTrouble = regexp.MustCompile(`^(` +
+	`(08|25|53|57|58)...` + // PostgreSQL: connection, transaction state, resources, cancelled, input and output
+	`|1021|1037|1041|1114|1180|1226` + // MariaDB and MySQL: disk, memory, a failed commit, a user's limit
+	`|1053|1317|1927|1969|3024|4031` + // MariaDB and MySQL: shutdown, killed, timed out
+	`)$`)
+
+// isRefusal reports whether a working server rejected a statement, which then had no effect.
+// A trigger can raise any code, so every code counts that is not known to mean something else.
+func isRefusal(err error) bool {
 	dbErr, ok := errors.AsType[*database.Error](err)
-	if !ok || dbErr.Kind != database.Invalid {
+	if !ok || dbErr.Code == "" {
 		return false
 	}
 
-	return strings.HasPrefix(dbErr.Code, postgresConstraintClass) ||
-		dbErr.Code == mySQLRowIsReferenced ||
-		dbErr.Code == mySQLRowIsReferencedDetailed
+	switch dbErr.Kind {
+	case database.Conflict, database.Replica, database.Login:
+		return false
+	default:
+		return !isLockTimeout(err) && !serverTrouble.MatchString(dbErr.Code)
+	}
+}
+
+// causeOf returns the server's own words for an error that isRefusal accepts.
+func causeOf(refusal error) string {
+	dbErr, _ := errors.AsType[*database.Error](refusal)
+	return dbErr.Cause
 }

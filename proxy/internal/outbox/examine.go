@@ -3,32 +3,64 @@ package outbox
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"regexp"
+	"strings"
+	"time"
 
 	"rabbitonce/dedup/database"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/status"
 )
 
-// tableSchema is what the database's catalogue says about the table.
-type tableSchema struct {
-	transactional bool
-	absoluteTime  bool // due_at does not depend on a session's time zone
-	seqIndexed    bool
-	dueIndexed    bool
-	seqNullable   bool
-	dueNullable   bool
+// Report describes a table that can be used.
+type Report struct {
+	Rows     *status.OutboxRows
+	Triggers []string // the names of the table's triggers and rules
+	Warnings []Problem
 }
 
-// Examine checks the table's columns, indexes and rights, and changes no row. The error is a [Problem].
-func Examine(ctx context.Context, cfg config.Outbox) (warnings []Problem, err error) {
-	t := &table{cfg: cfg}
+// Examine checks the table's columns, indexes and rights, and counts its rows. It changes no row.
+// The error is a [Problem].
+func Examine(ctx context.Context, cfg config.Outbox) (Report, error) {
+	var report Report
+	t := newTable(cfg, func(warning Problem) { report.Warnings = append(report.Warnings, warning) })
 	defer t.close()
 
 	// The first poll connects and examines the table.
 	if _, _, err := t.poll(ctx); err != nil {
-		return nil, t.names.explain(err)
+		return Report{}, t.names.explain(err)
 	}
-	return t.warnings, nil
+	rows, err := t.count(ctx)
+	if err != nil {
+		return Report{}, t.names.explain(err)
+	}
+
+	report.Rows = rows
+	report.Triggers = t.triggers
+	report.Warnings = append(report.Warnings, t.names.rowWarnings(rows)...)
+	return report, nil
+}
+
+// rowWarnings warns of rows that fail, and of rows that have waited for long.
+func (n names) rowWarnings(rows *status.OutboxRows) (warnings []Problem) {
+	const longWait = 10 * time.Minute
+
+	if rows.Failing.Count+rows.Unrouted.Count > 0 {
+		query := fmt.Sprintf("SELECT %s, error FROM %s WHERE error IS NOT NULL;", n.keyColumn, n.printedTable())
+		warnings = append(warnings, Problem{
+			Cause:  "rows have failed",
+			Remedy: "to see each row's cause and remedy, run: " + query,
+		})
+	}
+
+	if rows.Waiting.OldestSeconds > longWait.Seconds() {
+		warnings = append(warnings, Problem{
+			Cause:  "a row has been due for more than ten minutes",
+			Remedy: "start rabbitonce, or read its status page and its log, which names each row that cannot be updated",
+		})
+	}
+	return warnings
 }
 
 // refusedAccount matches the account in MariaDB's and MySQL's refusal of a user who has no right in the database yet.
@@ -53,9 +85,10 @@ func (t *table) connect(ctx context.Context) (err error) {
 	location, _ := target.Locate() // Connect reports the error
 	schema, name := t.cfg.Names()
 	t.names = names{
-		dialect: location.Dialect,
-		schema:  cmp.Or(schema, location.Schema),
-		name:    name,
+		dialect:  location.Dialect,
+		schema:   cmp.Or(schema, location.Schema),
+		name:     name,
+		idColumn: idColumn(t.cfg),
 	}
 
 	t.conn, err = target.Connect(ctx)
@@ -67,10 +100,11 @@ func (t *table) connect(ctx context.Context) (err error) {
 
 	var userQuery string
 	if location.Dialect == database.MySQL {
-		t.sql = mySQL{conn: t.conn, names: t.names}
+		t.names.idColumn = strings.ToLower(t.names.idColumn) // these servers ignore the case of a column's name
+		t.sql = &mySQL{conn: t.conn, names: &t.names}
 		userQuery = mySQLUserQuery
 	} else {
-		t.sql = &postgres{conn: t.conn, table: t.names.table()}
+		t.sql = &postgres{conn: t.conn, names: &t.names, table: t.names.table()}
 		userQuery = postgresUserQuery
 	}
 
@@ -83,28 +117,41 @@ func (t *table) connect(ctx context.Context) (err error) {
 	return t.examine(ctx)
 }
 
-// examine checks the table's schema and our rights. To test the rights, it runs each kind of statement so that no row
-// matches. Without this test, a relay that may take rows but not delete them would publish them for ever.
+// examine checks the table's schema and our rights, and reports the schema's weaknesses to t.warn.
 func (t *table) examine(ctx context.Context) error {
 	schema, err := t.sql.describe(ctx)
 	if err != nil {
 		return err
 	}
+	t.names.keyColumn = schema.keyColumn()
+	t.triggers = schema.triggers
 
-	t.warnings, err = t.names.checkSchema(schema)
-	if err != nil {
+	if err := t.names.checkSchema(schema); err != nil {
 		return err
 	}
-
-	const noRows, noLease = 0, 0
-	if _, err := t.sql.take(ctx, noRows, noLease); err != nil {
-		return err
+	for _, warning := range t.names.schemaWarnings(schema) {
+		t.warn(warning)
 	}
 
+	return t.tryStatements(ctx)
+}
+
+// tryStatements runs each statement that changes the table, in a way that matches no row.
+// A relay that may take rows but not delete them thus takes none.
+func (t *table) tryStatements(ctx context.Context) error {
 	// This row matches nothing in the table. reschedule accepts only postponed and failed rows.
 	absent := []*row{{seq: -1, version: "no such row", postponed: true}}
-	if err := t.sql.reschedule(ctx, absent); err != nil {
+
+	const noRows, noLease = 0, 0
+	if _, err := t.sql.take(ctx, keysOf(absent), noRows, noLease); err != nil {
 		return err
 	}
-	return t.sql.remove(ctx, absent)
+	if _, err := t.sql.reschedule(ctx, absent); err != nil {
+		return err
+	}
+	_, err := t.sql.remove(ctx, absent)
+	return err
 }
+
+// idColumn returns the name of the column that holds the message's ID.
+func idColumn(cfg config.Outbox) string { return cmp.Or(cfg.IDColumn, "id") }

@@ -45,6 +45,7 @@ type scene struct {
 	seq          int64
 	calls        map[string][]time.Duration // by method of the table
 	broken       map[string]error           // likewise
+	countError   error
 	pollTakes    time.Duration
 	connection   status.Publishing
 	answer       func(ctx context.Context, m *outbound.Message) *outbound.Failure
@@ -123,11 +124,12 @@ func (s *scene) Status() (state *status.Publishing) {
 	return state
 }
 
-func (s *scene) Publish(ctx context.Context, m *outbound.Message) *outbound.Failure {
+func (s *scene) PublishInOrder(ctx context.Context, m *outbound.Message, queued func()) *outbound.Failure {
 	s.locked(func() {
 		s.sent, s.flying = append(s.sent, sending{m.MessageId, time.Since(s.began)}), s.flying+1
 		s.most = max(s.most, s.flying)
 	})
+	queued()
 	defer s.locked(func() { s.flying-- })
 	time.Sleep(time.Millisecond)
 	if s.answer == nil {
@@ -168,7 +170,7 @@ func (s *scene) poll(ctx context.Context) (due bool, lag time.Duration, err erro
 	return due, lag, err
 }
 
-func (s *scene) take(ctx context.Context, n int, lease time.Duration) (rows []*row, err error) {
+func (s *scene) take(ctx context.Context, n int, lease time.Duration) (rows []*row, more bool, err error) {
 	err = s.call(ctx, "take", func() {
 		slices.SortStableFunc(s.rows, func(a, b *storedRow) int { return a.due.Compare(b.due) })
 		for _, r := range s.rows {
@@ -178,19 +180,19 @@ func (s *scene) take(ctx context.Context, n int, lease time.Duration) (rows []*r
 			}
 		}
 	})
-	return rows, err
+	return rows, len(rows) == n, err
 }
 
-func (s *scene) read(ctx context.Context, r *row) (found bool, err error) {
+func (s *scene) read(ctx context.Context, r *row) (found bool, _ *outbound.Failure, err error) {
 	err = s.call(ctx, "read", func() { found = s.indexLocked(r) >= 0 })
-	return found, err
+	return found, nil, err
 }
 
 func (s *scene) indexLocked(r *row) int {
 	return slices.IndexFunc(s.rows, func(stored *storedRow) bool { return stored.seq == r.seq })
 }
 
-func (s *scene) remove(ctx context.Context, rows []*row) ([]*row, error) {
+func (s *scene) remove(ctx context.Context, rows []*row) (keptRows, error) {
 	return nil, s.call(ctx, "remove", func() {
 		for _, r := range rows {
 			if i := s.indexLocked(r); i >= 0 {
@@ -204,11 +206,16 @@ func (s *scene) reschedule(ctx context.Context, rows []*row) error {
 	return s.call(ctx, "reschedule", func() {
 		for _, r := range rows {
 			if i := s.indexLocked(r); i >= 0 {
-				undo, why := r.rescheduleValues()
+				undo, why := r.rescheduleValues(maxErrorLength)
 				s.rows[i].due, s.rows[i].attempts, s.rows[i].why = time.Now().Add(r.delay), s.rows[i].attempts-int(undo), why
+				s.rows[i].history = parseHistory(why)
 			}
 		}
 	})
+}
+
+func (s *scene) count(context.Context) (*status.OutboxRows, error) {
+	return &status.OutboxRows{}, s.countError
 }
 
 func (s *scene) close() {}

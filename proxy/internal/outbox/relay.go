@@ -29,11 +29,13 @@ const (
 	gatherLimit = maxHeld / 2
 	// pollPauseFactor keeps polling from using more than a tenth of a database's core, however bloated the table is.
 	pollPauseFactor = 10
+	// countInterval is the least time between two counts of the rows.
+	countInterval = 5 * time.Second
 )
 
 // Publisher sends messages to the broker.
 type Publisher interface {
-	Publish(ctx context.Context, m *outbound.Message) *outbound.Failure
+	PublishInOrder(ctx context.Context, m *outbound.Message, queued func()) *outbound.Failure
 	Status() *status.Publishing
 }
 
@@ -41,13 +43,16 @@ type Publisher interface {
 type storage interface {
 	// poll reports whether any row is due, and for how long the oldest row has been due.
 	poll(ctx context.Context) (due bool, lag time.Duration, err error)
-	// take leases up to limit due rows, the oldest first, and counts an attempt for each.
-	take(ctx context.Context, limit int, lease time.Duration) ([]*row, error)
+	// count counts the rows by state, at a cost that does not grow with the table.
+	count(ctx context.Context) (*status.OutboxRows, error)
+	// take leases up to limit due rows, in order, and counts an attempt for each. more says that further rows may be
+	// due. A row that the database refuses is returned with a failure, and is already scheduled for its retry.
+	take(ctx context.Context, limit int, lease time.Duration) (rows []*row, more bool, err error)
 	// read fills in a row's headers and payload. found is false if the row was deleted or edited since it was taken.
-	read(ctx context.Context, r *row) (found bool, err error)
-	// remove deletes the rows, except those that are locked or whose message has been edited. It returns the rows
-	// that a constraint kept from being deleted.
-	remove(ctx context.Context, rows []*row) (refused []*row, err error)
+	// A failure means that the database cannot return this row.
+	read(ctx context.Context, r *row) (found bool, failure *outbound.Failure, err error)
+	// remove deletes the rows, except those whose message has been edited. It returns those that it could not delete.
+	remove(ctx context.Context, rows []*row) (keptRows, error)
 	// reschedule makes each row due again after its delay, and stores its error.
 	reschedule(ctx context.Context, rows []*row) error
 	close()
@@ -67,10 +72,14 @@ type Relay struct {
 	senders sync.WaitGroup
 
 	// The goroutine of Run owns the remaining fields.
-	waiting          []*row // taken but not yet sent; large rows wait here for memory
+	waiting          []*row // taken but not yet sent, in order
 	inFlight         int
 	done             []*row // have an outcome that is not yet recorded in the table
 	stalls           stalls
+	routes           busyRoutes
+	undeleted        undeletedRows
+	largestConfirmed int64 // the bytes of the largest payload that the broker has accepted
+	nextCount        time.Time
 	rowsDue          bool // the table probably has due rows
 	nextPoll         time.Time
 	lastPollDuration time.Duration
@@ -85,16 +94,20 @@ func New(
 	registry prometheus.Registerer,
 	log *slog.Logger,
 ) *Relay {
+	telemetry := newTelemetry(registry, log)
+
 	return &Relay{
 		cfg:       cfg,
-		table:     &table{cfg: cfg.Outbox},
+		table:     newTable(cfg.Outbox, telemetry.warnOfSchema),
 		publisher: publisher,
 		memory:    memory,
-		telemetry: newTelemetry(registry, log),
+		telemetry: telemetry,
 		results:   make(chan result, maxHeld),
 		finish:    make(chan time.Time, 1),
 		ended:     make(chan struct{}),
 		stalls:    stalls{},
+		routes:    busyRoutes{},
+		undeleted: undeletedRows{},
 	}
 }
 
@@ -180,19 +193,19 @@ func (r *Relay) mayTake() bool {
 	return !r.finishing() || time.Now().Before(r.takeDeadline)
 }
 
-// step does one round of work: it records outcomes, polls the table, takes due rows and sends them.
-// Recording comes first, so that a relay that cannot delete rows takes no more.
+// step does one round of work: it polls the table, records outcomes, takes due rows and sends them.
+// In this order, a relay that cannot record still reports its lag, but takes no more rows.
 func (r *Relay) step(ctx context.Context) error {
-	if err := r.record(ctx); err != nil {
-		return err
-	}
-
 	// During a shutdown, the relay takes rows without polling first.
 	timeToPoll := !r.finishing() && !time.Now().Before(r.nextPoll)
 	if timeToPoll {
 		if err := r.poll(ctx); err != nil {
 			return err
 		}
+	}
+
+	if err := r.record(ctx); err != nil {
+		return err
 	}
 
 	if r.mayTake() {
@@ -209,6 +222,7 @@ func (r *Relay) poll(ctx context.Context) error {
 	began := time.Now()
 	due, lag, err := r.table.poll(ctx)
 	if err != nil {
+		r.telemetry.forgetFigures()
 		return err
 	}
 	duration := time.Since(began)
@@ -222,7 +236,23 @@ func (r *Relay) poll(ctx context.Context) error {
 	r.rowsDue = due
 	r.telemetry.setLag(lag)
 	r.stalls.forgetOld()
-	return nil
+	return r.countIfDue(ctx)
+}
+
+// countIfDue refreshes the counts of the table's rows from time to time. A slow count lengthens the pause.
+func (r *Relay) countIfDue(ctx context.Context) error {
+	began := time.Now()
+	if began.Before(r.nextCount) {
+		return nil
+	}
+
+	rows, err := r.table.count(ctx)
+	r.telemetry.setRows(rows) // nil after an error
+
+	// Pause after an error too, so that a count that always fails cannot stop publishing.
+	pause := max(countInterval, pollPauseFactor*time.Since(began))
+	r.nextCount = time.Now().Add(pause)
+	return err
 }
 
 // take leases as many due rows as the relay may hold, and adds them to r.waiting.
@@ -231,17 +261,23 @@ func (r *Relay) take(ctx context.Context) error {
 	lease := r.cfg.Timeout + leaseMargin
 	leaseEnd := time.Now().Add(lease)
 
-	rows, err := r.table.take(ctx, limit, lease)
+	rows, more, err := r.table.take(ctx, limit, lease)
 	if err != nil {
 		return err
 	}
 
 	for _, row := range rows {
+		if row.failure != nil { // not leased
+			r.telemetry.countOutcome(row)
+			continue
+		}
+
 		row.lease = lease
 		row.leaseEnd = leaseEnd
+		r.waiting = append(r.waiting, row)
 	}
-	r.waiting = append(r.waiting, rows...)
-	r.rowsDue = len(rows) == limit // a full result suggests that more rows are due
+
+	r.rowsDue = more
 	return nil
 }
 
@@ -269,7 +305,7 @@ func (r *Relay) record(ctx context.Context) error {
 }
 
 // removeConfirmed deletes the rows that the broker has confirmed, from the table and from r.done.
-// A row that a constraint keeps in the table counts as failed.
+// A row that stays in the table is remembered as published. Unless it is only locked, it also fails.
 func (r *Relay) removeConfirmed(ctx context.Context) error {
 	confirmed := make([]*row, 0, len(r.done))
 	for _, row := range r.done {
@@ -281,23 +317,32 @@ func (r *Relay) removeConfirmed(ctx context.Context) error {
 		return nil
 	}
 
-	refused, err := r.table.remove(ctx, confirmed)
+	kept, err := r.table.remove(ctx, confirmed)
 	if err != nil {
 		return err
 	}
 	r.done = slices.DeleteFunc(r.done, (*row).confirmed)
 
-	for _, row := range refused {
-		r.fail(row, outbound.Failf(outbound.Invalid,
-			"the row is published at every retry, because another refers to it: drop that foreign key"))
+	for _, row := range confirmed {
+		failure, isKept := kept[row]
+		if !isKept {
+			delete(r.undeleted, row.fingerprint)
+			continue
+		}
+
+		r.undeleted.add(row)
+		if failure != nil {
+			row.history.published = row.fingerprint
+			r.fail(row, failure)
+		}
 	}
 	return nil
 }
 
-// waitForWork returns when there is an outcome to record, or it is time to poll.
+// waitForWork returns when there is an outcome to record or a row to take, or when it is time to poll.
 func (r *Relay) waitForWork(ctx context.Context) {
 	pause := time.Until(r.nextPoll)
-	if len(r.done) > 0 { // outcomes are ready to be recorded
+	if len(r.done) > 0 || r.mayTake() {
 		pause = 0
 	} else if r.finishing() { // polling has stopped, so nextPoll is stale
 		pause = r.cfg.Outbox.Poll

@@ -71,7 +71,8 @@ func TestAFailedRowIsRetriedForEverAndStopsNoOther(t *testing.T) {
 				s.Errorf("pause %d is %v, want about %d s", i+1, pause, seconds)
 			}
 		}
-		const why = "unrouted: no queue took the message: create or bind one, or delete the row"
+		const why = `unrouted: no queue took the message with the routing key "bad": create or bind one, delete the row, ` +
+			"or discard such rows with PUBLISH_TABLE_UNROUTED_OK [since 2000-01-01T00:00:00Z]"
 		must.Equal(s, "errors", []string{why, "unrouted"}, []string{s.rows[0].why, r.Status().LastFailure.Reason})
 	})
 }
@@ -169,8 +170,8 @@ func TestLargeRowsShareThePublishingMemory(t *testing.T) {
 		s.insert("small", 1, maxSmallRow)
 		s.start()
 		s.at(500 * ms)
-		s.wantSent("small-0", 0)
-		must.Equal(s, "most at once, reads, left", []int{11, 50, 1}, []int{s.most, len(s.calls["read"]), len(s.rows)})
+		must.Equal(s, "last row sent", "small-0", s.sent[50].id)
+		must.Equal(s, "most at once, reads, left", []int{10, 50, 1}, []int{s.most, len(s.calls["read"]), len(s.rows)})
 		must.Contain(s, s.rows[0].why, "too-large", "PUBLISH_MAX_BODY")
 		must.Equal(s, "memory is free", true, s.memory.TryAcquire(10<<20))
 	})
@@ -241,4 +242,38 @@ func TestFinish(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheLagGrowsWhileNothingCanBeRecorded(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.broken["remove"] = errors.New("no answer")
+		s.insert("a", 150, 1)
+		r, _ := s.start()
+		s.at(time.Minute)
+		if state := r.Status(); state.LagSeconds < 55 || state.LagUnknown {
+			s.Errorf("status: %+v", state)
+		}
+	})
+}
+
+func TestACountThatFailsStopsNoRow(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.countError = errors.New("no answer")
+		s.insert("a", 1, 1)
+		s.start()
+		s.at(time.Second)
+		must.Equal(s, "rows left", 0, len(s.rows))
+	})
+}
+
+func TestARowThatClosedItsChannelIsRetriedAlone(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.insert("a", 5, 1)
+		s.rows[2].history.reason = outbound.AccessRefused
+		s.start()
+		s.at(time.Second)
+		for id, at := range map[string]time.Duration{"a-0": 0, "a-1": 0, "a-2": ms, "a-3": 2 * ms, "a-4": 2 * ms} {
+			s.wantSent(id, at)
+		}
+	})
 }

@@ -27,13 +27,20 @@ type names struct {
 	schema  string // may be empty
 	name    string // of the table
 	user    string // quoted
+
+	idColumn  string // holds the message's ID
+	keyColumn string // numbers the rows; known once the table has been examined
 }
+
+// idExpression returns the column of the message's ID, for a statement that calls the table o.
+func (n names) idExpression() string { return "o." + n.dialect.Quote(n.idColumn) }
 
 // table returns the table's quoted name for a statement.
 func (n names) table() string { return database.Location{Dialect: n.dialect}.Table(n.schema, n.name) }
 
 // plainName matches common names that need no quotes. No reserved word has this form.
-var plainName = regexp.MustCompile(`^(public|[a-z0-9_]*outbox[a-z0-9_]*)$`)
+var plainName = regexp.MustCompile(
+	`^(public|[a-z0-9_]*outbox[a-z0-9_]*|id|message_id|exchange|routing_key|headers|payload|due_at|attempts|error)$`)
 
 // printed returns a name for the SQL of a remedy. It quotes only where needed: quotes are hard to copy from a log.
 func (n names) printed(name string) string {
@@ -50,25 +57,31 @@ func (n names) printedTable() string {
 	return n.printed(n.schema) + "." + n.printed(n.name)
 }
 
+// choose returns the text for the table's dialect.
+func (n names) choose(forPostgres, forMySQL string) string {
+	if n.dialect == database.MySQL {
+		return forMySQL
+	}
+	return forPostgres
+}
+
 // forDialect chooses the format for the table's dialect, and fills in the table's name.
 func (n names) forDialect(postgresFormat, mySQLFormat string) string {
-	if n.dialect == database.MySQL {
-		return fmt.Sprintf(mySQLFormat, n.printedTable())
-	}
-	return fmt.Sprintf(postgresFormat, n.printedTable())
+	return fmt.Sprintf(n.choose(postgresFormat, mySQLFormat), n.printedTable())
 }
 
 // columnList returns the part of CREATE TABLE that follows the name.
 func (n names) columnList() string {
+	id := n.printed(n.idColumn)
 	if n.dialect == database.MySQL {
-		return "(seq bigint AUTO_INCREMENT PRIMARY KEY, id varchar(255) NOT NULL DEFAULT (uuid()), " +
+		return "(seq bigint AUTO_INCREMENT PRIMARY KEY, " + id + " varchar(255) NOT NULL DEFAULT (uuid()), " +
 			"exchange varchar(255) NOT NULL, routing_key varchar(255) NOT NULL, headers text, payload longblob NOT NULL, " +
 			"due_at timestamp(6) NOT NULL DEFAULT now(6), attempts int NOT NULL DEFAULT 0, error text, INDEX (due_at)) " +
 			"ENGINE=InnoDB CHARSET=utf8mb4 COLLATE=utf8mb4_bin"
 	}
-	return "(seq bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, id text NOT NULL DEFAULT gen_random_uuid(), " +
+	return "(seq bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, " + id + " text NOT NULL DEFAULT gen_random_uuid(), " +
 		"exchange text NOT NULL, routing_key text NOT NULL, headers text, payload text NOT NULL, " +
-		"due_at timestamptz NOT NULL DEFAULT now(), attempts int NOT NULL DEFAULT 0, error text)"
+		"due_at timestamptz NOT NULL DEFAULT clock_timestamp(), attempts int NOT NULL DEFAULT 0, error text)"
 }
 
 // definition returns the SQL that creates the table and grants the rights. The SQL also works if the table exists,
@@ -89,53 +102,6 @@ func (n names) grants() string {
 		return fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; %s", n.printed(cmp.Or(n.schema, "public")), n.user, grant)
 	}
 	return grant
-}
-
-// checkSchema returns an error for a table that would publish wrongly, and a warning for a table that is only slow.
-func (n names) checkSchema(schema tableSchema) (warnings []Problem, err error) {
-	const (
-		fillDueAt            = "UPDATE %[1]s SET due_at = now() WHERE due_at IS NULL; "
-		postgresRequireDueAt = fillDueAt + "ALTER TABLE %[1]s ALTER due_at SET DEFAULT now(), ALTER due_at SET NOT NULL;"
-		mySQLRedefineDueAt   = fillDueAt + "ALTER TABLE %[1]s MODIFY due_at timestamp(6) NOT NULL DEFAULT now(6);"
-		dropOtherKey         = "drop any other primary key; then, "
-	)
-
-	switch {
-	case !schema.transactional:
-		return nil, Problem{
-			Cause:  "the table is not an InnoDB table, so a rollback may not remove its rows",
-			Remedy: runAsOwner + "ALTER TABLE " + n.printedTable() + " ENGINE=InnoDB;",
-		}
-	case !schema.absoluteTime:
-		return nil, Problem{
-			Cause:  "the type of due_at depends on the writer's time zone",
-			Remedy: runAsOwner + n.forDialect("ALTER TABLE %s ALTER due_at TYPE timestamptz;", mySQLRedefineDueAt),
-		}
-	case schema.dueNullable:
-		return nil, Problem{
-			Cause:  "due_at can be NULL, and such a row is never due",
-			Remedy: runAsOwner + n.forDialect(postgresRequireDueAt, mySQLRedefineDueAt),
-		}
-	case schema.seqNullable:
-		return nil, Problem{
-			Cause: "seq can be NULL, and such a row cannot be taken",
-			Remedy: n.forDialect(
-				runAsOwner+"ALTER TABLE %s DROP seq, ADD seq bigint GENERATED ALWAYS AS IDENTITY UNIQUE;",
-				dropOtherKey+runAsOwner+"ALTER TABLE %s DROP seq, ADD seq bigint AUTO_INCREMENT PRIMARY KEY;",
-			),
-		}
-	case !schema.seqIndexed:
-		return nil, Problem{
-			Cause:  "seq is not the primary key",
-			Remedy: dropOtherKey + runAsOwner + "ALTER TABLE " + n.printedTable() + " ADD PRIMARY KEY (seq);",
-		}
-	case !schema.dueIndexed:
-		warnings = append(warnings, Problem{
-			Cause:  "due_at has no index, so every poll reads the whole table",
-			Remedy: runAsOwner + n.forDialect("CREATE INDEX ON %s (due_at);", "ALTER TABLE %s ADD INDEX (due_at);"),
-		})
-	}
-	return warnings, nil
 }
 
 // rowSecurityProblem describes a table with row security. Such a table is refused whatever its policies say, because
@@ -167,13 +133,15 @@ func (n names) remedy(err *database.Error) string {
 	switch {
 	case err.Kind == database.Denied && n.dialect == database.PostgreSQL:
 		// Unlike MySQL, PostgreSQL reports a missing table separately, so the grants are enough.
-		return runAsOwner + n.grants()
+		return "if a trigger or rule uses another table, grant the right on that table; otherwise, " + runAsOwner + n.grants()
 	case err.Kind == database.NoTable, err.Kind == database.Denied, knownUserLacksAccess:
 		return "correct PUBLISH_TABLE or the database in PUBLISH_TABLE_URL, or, " + runAsOwner + n.definition()
+	case err.Code == postgresRaisedException:
+		return "repair the table's trigger that raises this error"
 	case err.Code == mySQLSyntaxError:
 		return "the outbox needs SKIP LOCKED: use MariaDB 10.6, MySQL 8.0 or later"
 	case err.Kind == database.NoColumn, err.Kind == database.Invalid:
-		return "no constraint may prevent deleting a row, and the table needs these columns: " + n.columnList()
+		return "check the table's triggers and rules; the table needs these columns: " + n.columnList()
 	case err.Code == mySQLStatementLogImpossible:
 		return "set binlog_format to ROW in the server's configuration, " +
 			"and, as an administrator, run: SET GLOBAL binlog_format = 'ROW';"

@@ -29,7 +29,7 @@ const (
 type row struct {
 	// seq alone does not identify what was taken: a TRUNCATE or a restore gives the number to another row, and a row
 	// can be edited. Statements therefore also compare version and digest.
-	seq     int64
+	seq     int64  // the table's key
 	version string // changes with id and destination; in PostgreSQL, with every update
 	digest  string // changes with headers and payload; empty in PostgreSQL
 
@@ -40,15 +40,22 @@ type row struct {
 	payloadSize int64
 	lease       time.Duration
 	leaseEnd    time.Time
+	history     history
+
+	sendAlone      bool        // no other row may be in flight on its route
+	fingerprint    fingerprint // set once the content has been read
+	ignoredHeaders []string    // set with the message
 
 	// The content is empty until a large row is read, and again once the row is sent.
 	headers string
-	payload string
+	payload []byte
 
 	// The outcome. A row that has neither failed nor been postponed was confirmed.
-	failure   *outbound.Failure
-	postponed bool          // the row was not sent, so the attempt does not count
-	delay     time.Duration // until the row is due again
+	failure      *outbound.Failure
+	postponed    bool          // the row was not sent, so the attempt does not count
+	delay        time.Duration // until the row is due again
+	discarded    bool          // confirmed but unrouted, which PUBLISH_TABLE_UNROUTED_OK allows
+	mustBeLogged bool          // the failure is new, and cannot be stored in the table
 }
 
 type destination struct {
@@ -64,10 +71,26 @@ func (r *row) confirmed() bool { return r.failure == nil && !r.postponed }
 
 func (r *row) leaseExpired() bool { return time.Now().After(r.leaseEnd) }
 
+// setFailure notes the failure of the current attempt, and the time if it is the row's first.
+func (r *row) setFailure(failure *outbound.Failure) {
+	r.failure = failure
+	if r.history.failingSince.IsZero() {
+		r.history.failingSince = time.Now()
+	}
+}
+
+func keysOf(rows []*row) []int64 {
+	keys := make([]int64, len(rows))
+	for i, r := range rows {
+		keys[i] = r.seq
+	}
+	return keys
+}
+
 // dropContent frees the memory of headers and payload.
 func (r *row) dropContent() {
 	r.headers = ""
-	r.payload = ""
+	r.payload = nil
 }
 
 // checkSize returns a failure if the headers or the payload are too large. The content need not have been read.
@@ -79,31 +102,34 @@ func (r *row) checkSize(cfg *config.Publish) *outbound.Failure {
 	return publishrequest.CheckSize(cfg, r.payloadSize)
 }
 
-// message builds the row's message by the rules of POST /publish, with the column id as the Idempotency-Key.
+// message builds the row's message by the rules of POST /publish, with its ID as the Idempotency-Key.
 func (r *row) message(cfg *config.Publish) (*outbound.Message, *outbound.Failure) {
 	header, failure := parseHeaders(r.headers)
 	if failure != nil {
 		return nil, failure
 	}
 
+	r.ignoredHeaders = publishrequest.IgnoredBesideKey(header)
+
 	if r.id == "" { // a generated ID would differ each time the row is published
 		return nil, &outbound.Failure{Reason: publishrequest.MissingKey}
 	}
 	if len(r.id) > maxID {
-		return nil, outbound.Failf(outbound.Invalid, "the column id has more than %d bytes: shorten it", maxID)
+		return nil, outbound.Failf(outbound.Invalid,
+			"the column %s has more than %d bytes: shorten it", idColumn(cfg.Outbox), maxID)
 	}
 	header.Set("Idempotency-Key", url.PathEscape(r.id)) // publishrequest percent-decodes header values
 
-	return publishrequest.Message(cfg, r.destination.exchange, r.destination.key, header, []byte(r.payload))
+	return publishrequest.Message(cfg, r.destination.exchange, r.destination.key, header, r.payload)
 }
 
 // rescheduleValues returns what to write to a postponed or failed row: the number of attempts to subtract, and the
 // text of the column error. An empty text means that the column keeps its value.
-func (r *row) rescheduleValues() (refundedAttempts int64, errorText string) {
+func (r *row) rescheduleValues(errorLength int) (refundedAttempts int64, errorText string) {
 	if r.postponed {
 		return 1, ""
 	}
-	return 0, storable(explain(r.failure))
+	return 0, r.history.errorText(r.failure, errorLength)
 }
 
 // parseHeaders converts the column headers, a JSON object, to HTTP headers. Members that are null are left out.
@@ -127,7 +153,8 @@ func parseHeaders(text string) (http.Header, *outbound.Failure) {
 		}
 		if strings.EqualFold(name, "Idempotency-Key") {
 			return nil, outbound.Failf(outbound.Invalid,
-				"the column headers has an Idempotency-Key: move it to the column id")
+				"the column headers has an Idempotency-Key: "+
+					"move it to the column id, or the one that PUBLISH_TABLE_ID_COLUMN names")
 		}
 		header.Add(name, headerValue(raw))
 	}
@@ -142,34 +169,4 @@ func headerValue(raw json.RawMessage) string {
 		return strings.ReplaceAll(string(raw), "%", "%25") // header values are percent-decoded later
 	}
 	return value
-}
-
-// explain describes a failure for the column error. Advice that only suits an HTTP request is replaced by advice
-// for a row.
-func explain(failure *outbound.Failure) string {
-	detail := failure.Detail
-	switch failure.Reason {
-	case publishrequest.MissingKey:
-		detail = "the column id is blank or stands for an unset value, like undefined or null: set one that names the event"
-	case outbound.Unrouted, outbound.UnroutedCopy:
-		detail = "no queue took the message: create or bind one, or delete the row"
-	case outbound.UnroutedDelayed:
-		detail = "no queue took the message yet: remove the header x-delay and delay the row with due_at, or bind a queue"
-	}
-
-	return string(failure.Reason) + ": " + detail
-}
-
-// storable truncates text and reduces it to printable ASCII, which a column of any character set accepts.
-func storable(text string) string {
-	const maxLength = 500
-
-	text = strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' {
-			return '?'
-		}
-		return r
-	}, text)
-
-	return text[:min(len(text), maxLength)]
 }

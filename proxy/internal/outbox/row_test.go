@@ -33,7 +33,7 @@ func TestRefusedRows(t *testing.T) {
 		{"a", `{"RabbitMQ-Type": "b", "rabbitmq-type": "c"}`, "is repeated"},
 	} {
 		_, failure := (&row{id: c.id, destination: destination{"shop", "k"}, headers: c.headers}).message(generating)
-		if failure == nil || !strings.Contains(explain(failure), c.want) {
+		if failure == nil || !strings.Contains(explain(withRowAdvice(failure, destination{}, "id")), c.want) {
 			t.Errorf("%+v: %v", c, failure)
 		}
 	}
@@ -46,7 +46,7 @@ func FuzzRow(f *testing.F) {
 	f.Fuzz(func(t *testing.T, id, headers string) {
 		m, failure := (&row{id: id, destination: destination{"shop", "k"}, headers: headers}).message(generating)
 		if failure != nil {
-			if _, why := (&row{failure: failure}).rescheduleValues(); why == "" || strings.ContainsFunc(why, func(r rune) bool { return r < ' ' || r > '~' }) {
+			if _, why := (&row{failure: failure}).rescheduleValues(maxErrorLength); why == "" || strings.ContainsFunc(why, func(r rune) bool { return r < ' ' || r > '~' }) {
 				t.Errorf("error %q", why)
 			}
 		} else if utf8.ValidString(id) && len(id) <= 255 && m.MessageId != id {

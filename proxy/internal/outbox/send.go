@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -28,17 +29,26 @@ type result struct {
 	connectionStayedUp bool
 }
 
-// sendWaiting dispatches the rows in r.waiting. A row stays there if there is no memory for it yet.
+// sendWaiting dispatches the rows in r.waiting. A row that must wait stays there, with the later rows of its route.
 // After an error, the current row and all later rows stay too.
 func (r *Relay) sendWaiting(ctx context.Context) error {
 	var stillWaiting []*row
+	blocked := map[route]bool{}
+
 	for i, row := range r.waiting {
+		route := row.destination.route()
+		if blocked[route] {
+			stillWaiting = append(stillWaiting, row)
+			continue
+		}
+
 		dispatched, err := r.dispatch(ctx, row)
 		if err != nil {
 			r.waiting = slices.Concat(stillWaiting, r.waiting[i:])
 			return err
 		}
 		if !dispatched {
+			blocked[route] = true
 			stillWaiting = append(stillWaiting, row)
 		}
 	}
@@ -51,6 +61,7 @@ func (r *Relay) sendWaiting(ctx context.Context) error {
 func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err error) {
 	sizeFailure := row.checkSize(r.cfg)
 	stallDelay := r.stalls.delay(row.destination)
+	row.sendAlone = r.mayCloseChannel(row)
 
 	switch {
 	case sizeFailure != nil:
@@ -59,6 +70,8 @@ func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err er
 		r.postpone(row, stallDelay)
 	case time.Until(row.leaseEnd) < r.cfg.Timeout: // the lease could expire before the confirm
 		r.postpone(row, dueAtOnce)
+	case !r.routes.admits(row):
+		return false, nil
 	case row.isLarge():
 		return r.dispatchLarge(ctx, row)
 	default:
@@ -66,6 +79,15 @@ func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err er
 		r.send(ctx, row, reservedBytes)
 	}
 	return true, nil
+}
+
+// mayCloseChannel reports whether the broker might refuse the row by closing the channel. The other rows in flight on
+// that channel would lose their confirms, and be published twice.
+func (r *Relay) mayCloseChannel(row *row) bool {
+	refusedBefore := row.history.reason == outbound.TooLarge || row.history.reason == outbound.AccessRefused
+	// The broker does not announce its max_message_size.
+	sizeUntested := row.isLarge() && row.payloadSize > r.largestConfirmed
+	return refusedBefore || sizeUntested
 }
 
 // dispatchLarge reserves memory for a large row, reads its content from the table and sends it.
@@ -78,10 +100,15 @@ func (r *Relay) dispatchLarge(ctx context.Context, row *row) (dispatched bool, e
 		return false, nil
 	}
 
-	found, err := r.table.read(ctx, row)
+	found, failure, err := r.table.read(ctx, row)
 	if err != nil {
 		r.memory.Release(reservedBytes)
 		return false, err
+	}
+	if failure != nil {
+		r.memory.Release(reservedBytes)
+		r.fail(row, failure)
+		return true, nil
 	}
 	if !found { // deleted or edited since it was taken
 		r.memory.Release(reservedBytes)
@@ -93,26 +120,48 @@ func (r *Relay) dispatchLarge(ctx context.Context, row *row) (dispatched bool, e
 	return true, nil
 }
 
-// send publishes a row in a new goroutine, which puts the broker's answer on r.results. An invalid row fails at once.
-// Either way, reservedBytes of r.memory are released when the row has its result.
+// send publishes a row whose content has been read. An invalid row fails at once, and a row that was published before
+// is only deleted. In each case, reservedBytes of r.memory are released when the row has its result.
 func (r *Relay) send(ctx context.Context, row *row, reservedBytes int64) {
+	row.fingerprint = fingerprintOf(row)
+	publishedBefore := row.fingerprint == row.history.published || r.undeleted[row.fingerprint]
+
 	message, failure := row.message(r.cfg)
 	row.dropContent()
-	if failure != nil {
+	r.telemetry.warnOfIgnoredHeaders(row)
+
+	switch {
+	case publishedBefore:
+		r.memory.Release(reservedBytes)
+		r.done = append(r.done, row)
+	case failure != nil:
 		r.memory.Release(reservedBytes)
 		r.fail(row, failure)
-		return
+	default:
+		r.startPublish(ctx, row, message, reservedBytes)
 	}
+}
 
+// startPublish publishes a row in a new goroutine, which puts the broker's answer on r.results. The message is written
+// after that of the route's previous row, but does not wait for that row's confirm.
+func (r *Relay) startPublish(ctx context.Context, row *row, message *outbound.Message, reservedBytes int64) {
 	r.inFlight++
 	r.stalls.noteSent(row)
+
+	previousQueued, queued := r.routes.add(row)
+	letNextFollow := sync.OnceFunc(func() { close(queued) })
 
 	r.senders.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
 		defer cancel()
 
 		statusBefore := r.publisher.Status()
-		failure := r.publisher.Publish(ctx, message)
+		if previousQueued != nil {
+			<-previousQueued // at the latest when that row times out
+		}
+
+		failure := r.publisher.PublishInOrder(ctx, message, letNextFollow)
+		letNextFollow() // in case the message was never queued
 		r.memory.Release(reservedBytes)
 
 		// The status includes the time of its last change, so even a brief outage makes the two differ.
@@ -125,6 +174,7 @@ func (r *Relay) send(ctx context.Context, row *row, reservedBytes int64) {
 // handleResult marks a row as confirmed, postponed or failed, according to the broker's answer.
 func (r *Relay) handleResult(result result) {
 	r.inFlight--
+	r.routes.remove(result.row)
 
 	var reason outbound.Reason
 	if result.failure != nil {
@@ -139,10 +189,15 @@ func (r *Relay) handleResult(result result) {
 		r.stalls.end(result.row.destination)
 	}
 
-	switch reason {
-	case "": // confirmed
+	to := result.row.destination
+	switch {
+	case result.failure == nil:
+		r.largestConfirmed = max(r.largestConfirmed, result.row.payloadSize)
 		r.markDone(result.row)
-	case outbound.BrokerAway, outbound.BrokerBlocked: // not sent, so the attempt does not count
+	case isUnrouted(reason) && r.cfg.OutboxUnroutedOK.Allow(to.exchange, to.key):
+		result.row.discarded = true
+		r.markDone(result.row)
+	case reason == outbound.BrokerAway, reason == outbound.BrokerBlocked: // not sent, so the attempt does not count
 		r.postpone(result.row, dueAtOnce)
 	default:
 		r.fail(result.row, result.failure)
@@ -158,7 +213,7 @@ func (r *Relay) fail(row *row, failure *outbound.Failure) {
 	doublings := min(earlierAttempts, maxDoublings)
 	delay := min(firstRetry<<doublings, lastRetry)
 
-	row.failure = failure
+	row.setFailure(withRowAdvice(failure, row.destination, idColumn(r.cfg.Outbox)))
 	row.delay = backoff.Shortened(delay)
 	r.markDone(row)
 }

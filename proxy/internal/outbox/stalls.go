@@ -16,14 +16,18 @@ type stall struct {
 }
 
 // delay returns how long a row for this destination must be postponed, or 0 if the row may be sent.
-// The delay is half the age of the stall, so that a backlog is not rewritten every second.
 func (s stalls) delay(to destination) time.Duration {
 	stall := s[to]
 	if stall == nil || stall.probe == nil {
 		return 0
 	}
 
-	delay := max(time.Since(stall.since)/2, firstRetry)
+	return delayByAge(stall.since)
+}
+
+// delayByAge returns a retry delay of half the age of a problem, so that its rows are not rewritten every second.
+func delayByAge(since time.Time) time.Duration {
+	delay := max(time.Since(since)/2, firstRetry)
 	return min(delay, lastRetry)
 }
 

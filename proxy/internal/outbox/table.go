@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/dedup/database"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/outbound"
 )
 
 // dialect runs the SQL of one kind of database on one connection. Results are rows of cells as text.
@@ -14,26 +15,43 @@ type dialect interface {
 	describe(ctx context.Context) (tableSchema, error)
 	// poll returns one row, which parsePoll reads.
 	poll(ctx context.Context) ([][]string, error)
-	// take leases up to limit due rows, and returns the columns that parseRows reads.
-	take(ctx context.Context, limit int, lease time.Duration) ([][]string, error)
+	// sample returns a bounded number of rows, which parseCountedRow reads.
+	sample(ctx context.Context) ([][]string, error)
+	// listDue returns the keys of up to maxListed due rows.
+	listDue(ctx context.Context, except []int64) ([][]string, error)
+	// listUnlocked returns the keys of up to maxOffered due rows that no other transaction has locked.
+	listUnlocked(ctx context.Context, except []int64) ([][]string, error)
+	// take leases up to limit rows with these keys, the lowest first. It skips rows that are locked or not due.
+	take(ctx context.Context, keys []int64, limit int, lease time.Duration) ([]*row, error)
+	// peek returns the rows with these keys that are due within the given time, without leasing them.
+	peek(ctx context.Context, keys []int64, dueWithin time.Duration, maxContent int) ([]*row, error)
 	// read returns a row's headers, payload and digest, or nothing if the row was deleted or edited.
 	read(ctx context.Context, r *row) ([][]string, error)
-	// unlocked returns the seq of those rows that no other transaction has locked.
+	// unlocked returns the keys of those rows that no other transaction has locked.
 	unlocked(ctx context.Context, rows []*row) ([][]string, error)
 	// remove deletes the rows. It fails if a row stays locked for lockWait.
-	remove(ctx context.Context, rows []*row) error
+	remove(ctx context.Context, rows []*row) (changed int64, err error)
 	// reschedule updates due_at, attempts and error. It fails if a row stays locked for lockWait.
-	reschedule(ctx context.Context, rows []*row) error
+	reschedule(ctx context.Context, rows []*row) (changed int64, err error)
 }
 
 // table implements storage in a database. It connects and examines the table on first use, and again after an error.
 type table struct {
-	cfg config.Outbox
+	cfg  config.Outbox
+	warn func(Problem) // gets the schema's weaknesses on each new connection
 
 	conn     *database.Conn // nil while not connected
 	sql      dialect
 	names    names
-	warnings []Problem // of the latest examination
+	triggers []string
+
+	due                dueList
+	skipped            skippedRows
+	statementsWorkedAt time.Time // see isCausedByRow
+}
+
+func newTable(cfg config.Outbox, warn func(Problem)) *table {
+	return &table{cfg: cfg, warn: warn, skipped: skippedRows{}}
 }
 
 // withConnection connects if necessary, and calls do. A conflict between transactions is returned as it is.
@@ -63,6 +81,7 @@ func (t *table) close() {
 	if t.conn != nil {
 		t.conn.Close()
 		t.conn = nil
+		t.due = dueList{}
 	}
 }
 
@@ -85,29 +104,26 @@ func (t *table) poll(ctx context.Context) (due bool, lag time.Duration, err erro
 	return result.due, result.lag, err
 }
 
-// take leases up to limit due rows, the oldest first.
-func (t *table) take(ctx context.Context, limit int, lease time.Duration) (rows []*row, err error) {
+// read implements [storage].
+func (t *table) read(ctx context.Context, r *row) (found bool, failure *outbound.Failure, err error) {
 	err = t.withConnection(ctx, func() error {
-		cells, err := t.sql.take(ctx, limit, lease)
-		if err != nil {
-			return err
+		found, err = t.readContent(ctx, r)
+		if t.isCausedByRow(ctx, err) {
+			failure = t.names.notTakenFailure(r.seq, causeOf(err))
+			return nil
 		}
-
-		rows, err = parseRows(cells)
 		return err
 	})
-	return rows, err
+	return found, failure, err
 }
 
-// read fills in the content of a large row. found is false if the row was deleted or edited since it was taken.
-func (t *table) read(ctx context.Context, r *row) (found bool, err error) {
-	err = t.withConnection(ctx, func() error {
-		cells, err := t.sql.read(ctx, r)
-		found = len(cells) > 0
-		if found {
-			r.scanContent(&scanner{cells: cells[0]})
-		}
-		return err
-	})
-	return found, err
+// readContent fills in the content of a large row. found is false if the row has been deleted or edited.
+func (t *table) readContent(ctx context.Context, r *row) (found bool, err error) {
+	cells, err := t.sql.read(ctx, r)
+	if err != nil || len(cells) == 0 {
+		return false, err
+	}
+
+	r.scanContent(&scanner{cells: cells[0]})
+	return true, nil
 }

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -20,14 +21,15 @@ const warnInterval = 10 * time.Second
 type telemetry struct {
 	log       *slog.Logger
 	database  *flow.Dependency
-	lag       prometheus.Gauge
 	published prometheus.Counter
 	failed    prometheus.Counter
 	postponed prometheus.Counter
+	discarded prometheus.Counter
 
 	mu       sync.Mutex
 	state    status.Outbox
 	warnedAt map[outbound.Reason]time.Time
+	warnedOf map[string]bool // the subjects of the warnings that are logged only once
 }
 
 func newTelemetry(registry prometheus.Registerer, log *slog.Logger) *telemetry {
@@ -38,22 +40,23 @@ func newTelemetry(registry prometheus.Registerer, log *slog.Logger) *telemetry {
 	})
 	rows := factory.NewCounterVec(prometheus.CounterOpts{
 		Name: "rabbitonce_outbox_rows_total",
-		Help: "Rows taken from the outbox.",
+		Help: "Attempts to publish a row of the outbox.",
 	}, []string{"outcome"})
-	lag := factory.NewGauge(prometheus.GaugeOpts{
-		Name: "rabbitonce_outbox_lag_seconds",
-		Help: "How long the oldest due row has been due.",
-	})
 
-	return &telemetry{
+	t := &telemetry{
 		log:       log,
 		database:  flow.NewDependency("outbox", log, up),
-		lag:       lag,
 		published: rows.WithLabelValues("published"),
 		failed:    rows.WithLabelValues("failed"),
 		postponed: rows.WithLabelValues("postponed"),
+		discarded: rows.WithLabelValues("discarded"),
+		state:     status.Outbox{LagUnknown: true},
 		warnedAt:  map[outbound.Reason]time.Time{},
+		warnedOf:  map[string]bool{},
 	}
+
+	registry.MustRegister(newTableGauges(t.status))
+	return t
 }
 
 func (t *telemetry) setLag(lag time.Duration) {
@@ -61,10 +64,55 @@ func (t *telemetry) setLag(lag time.Duration) {
 	defer t.mu.Unlock()
 
 	t.state.LagSeconds = lag.Seconds()
-	t.lag.Set(lag.Seconds())
+	t.state.LagUnknown = false
 }
 
-// countOutcome counts a row as postponed, published or failed.
+func (t *telemetry) setRows(rows *status.OutboxRows) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.state.Rows = rows
+}
+
+// forgetFigures marks the lag and the counts as unknown, because the table cannot be read.
+func (t *telemetry) forgetFigures() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.state.LagUnknown = true
+	t.state.Rows = nil
+}
+
+// warnOfSchema logs a weakness of the table once.
+func (t *telemetry) warnOfSchema(warning Problem) {
+	t.warnOnce(warning.Cause, "the outbox table has a weakness", "problem", warning.Cause, "hint", warning.Remedy)
+}
+
+// warnOfIgnoredHeaders logs each name in the column headers that has no effect, once.
+func (t *telemetry) warnOfIgnoredHeaders(r *row) {
+	const hint = "write Content-Type for the content type and RabbitMQ-Header-NAME for your own header; " +
+		"the message's ID belongs in the column that PUBLISH_TABLE_ID_COLUMN names"
+
+	for _, name := range r.ignoredHeaders {
+		shortName := fmt.Sprintf("%.80s", name)
+		t.warnOnce(shortName, "a header of an outbox row is ignored", "header", shortName, "id", r.id, "hint", hint)
+	}
+}
+
+// warnOnce logs a warning, unless its subject has been logged before.
+func (t *telemetry) warnOnce(subject, message string, attributes ...any) {
+	const maxSubjects = 100 // rows can have any number of header names
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if !t.warnedOf[subject] && len(t.warnedOf) < maxSubjects {
+		t.warnedOf[subject] = true
+		t.log.Warn(message, attributes...)
+	}
+}
+
+// countOutcome counts a row as postponed, discarded, published or failed.
 func (t *telemetry) countOutcome(r *row) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,6 +120,10 @@ func (t *telemetry) countOutcome(r *row) {
 	switch {
 	case r.postponed:
 		t.postponed.Inc()
+	case r.failure == nil && r.discarded:
+		t.discarded.Inc()
+		t.state.Discarded++
+		t.log.Debug("unrouted outbox row discarded", "id", r.id, "routing_key", r.destination.key)
 	case r.failure == nil:
 		t.published.Inc()
 		t.state.Published++
@@ -88,10 +140,11 @@ func (t *telemetry) countFailureLocked(r *row) {
 	t.state.Failed++
 	t.state.LastFailure = &status.OutboxFailure{At: time.Now().UTC(), Reason: string(reason)}
 
-	if time.Since(t.warnedAt[reason]) >= warnInterval {
+	if r.mustBeLogged || time.Since(t.warnedAt[reason]) >= warnInterval {
 		t.warnedAt[reason] = time.Now()
 		t.log.Warn("a row of the outbox failed",
-			"id", r.id, "exchange", r.destination.exchange, "attempts", r.attempts, "error", explain(r.failure))
+			"row", r.seq, "id", r.id, "exchange", r.destination.exchange, "routing_key", r.destination.key,
+			"attempts", r.attempts, "error", explain(r.failure))
 	}
 }
 

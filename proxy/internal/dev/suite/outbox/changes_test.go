@@ -116,7 +116,7 @@ func TestAForeignKeyToOneRowStopsNoOthers(t *testing.T) {
 		s.exec("CREATE TABLE audit (seq bigint, CONSTRAINT kept FOREIGN KEY (seq) REFERENCES outbox (seq)); " +
 			insert("good", "referenced", "neighbour") + "INSERT INTO audit VALUES (1)")
 		s.StartReplica(servers.Binary, s.settings())
-		s.waitFor("SELECT id, position('drop that foreign key' IN error) > 0 FROM outbox", "referenced "+s.either("t", "1"))
+		s.waitFor("SELECT id, position('foreign key constraint' IN error) > 0 FROM outbox", "referenced "+s.either("t", "1"))
 		s.exec(insert("good", "later"))
 		s.waitFor("SELECT id FROM outbox", "referenced")
 		s.exec("ALTER TABLE audit DROP CONSTRAINT kept")

@@ -11,9 +11,14 @@ import (
 )
 
 // check returns the lines of `rabbitonce check` about the outbox, as they are printed.
-func (s *shop) check(more ...env) (lines string) {
+func (s *shop) check(more ...env) string {
 	s.Helper()
-	r := s.StartReplica(servers.Binary, s.settings(more...), "check", "--timeout", "2m")
+	return s.checkWith(servers.Binary, more...)
+}
+
+func (s *shop) checkWith(binary *testkit.Binary, more ...env) (lines string) {
+	s.Helper()
+	r := s.StartReplica(binary, s.settings(more...), "check", "--timeout", "2m")
 	code, err := r.Wait(s.Ctx)
 	s.Must(err)
 	for line := range strings.Lines(r.Logs.Text()) {

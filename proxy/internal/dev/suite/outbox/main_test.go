@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -121,7 +122,7 @@ func (s *shop) waitStatus(r *testkit.Replica, part string) {
 func (s *shop) waitMetric(r *testkit.Replica, name string, least float64) {
 	s.Helper()
 	s.Eventually(name, func() error {
-		if all, err := r.Metrics(s.Ctx); err != nil || all["rabbitonce_"+name] < least {
+		if all, err := r.Metrics(s.Ctx); err != nil || all["rabbitonce_"+name] < least || math.IsNaN(all["rabbitonce_"+name]) {
 			return fmt.Errorf("it is %v (%v), want %v", all["rabbitonce_"+name], err, least)
 		}
 		return nil
