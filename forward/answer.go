@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/forward/internal/readable"
 	"rabbitonce/forward/internal/suspicious"
+	"rabbitonce/forward/proxies"
 )
 
 const (
@@ -136,8 +138,25 @@ func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Re
 		result.override(Unknown, ErrAmbiguous503)
 	}
 
-	result.Excerpt = p.excerpt(body)
+	if result.Outcome != Done && result.Status >= http.StatusBadRequest {
+		result.Excerpt = p.errorExcerpt(header, body)
+	} else {
+		result.Excerpt = p.excerpt(body)
+	}
 	return result
+}
+
+// errorExcerpt is like excerpt, but first makes the body of an error response readable for an operator.
+func (p *post) errorExcerpt(header http.Header, body []byte) []byte {
+	text := readable.Decode(header, body, p.request.answerLimit())
+
+	// Callers recognise a proxy by the exact text of its page.
+	if p.request.Diagnose || len(text) <= maxExcerpt || proxies.IsStockPage(text) {
+		return p.excerpt(text)
+	}
+
+	redacted := redactReportURL(text, p.request.ReportURL) // first, because condensing could split the secret
+	return p.excerpt(readable.Condense(redacted, maxExcerpt))
 }
 
 // failTextApplies reports whether FORWARD_FAIL_TEXT may turn an answer into a failure. There are three exceptions:

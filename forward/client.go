@@ -79,6 +79,7 @@ type Result struct {
 	RetryAfter time.Duration
 	// Excerpt is the start of the answer's body, at most 1 KiB unless Request.Diagnose or Request.Batch is set.
 	// If FORWARD_FAIL_TEXT comes late in the body, the excerpt starts there.
+	// The body of an error status is unpacked and converted to UTF-8. A long web page loses its styles and scripts.
 	// With FastCGI, the excerpt also has PHP's errors unless the request succeeded.
 	Excerpt []byte
 	// ContentType is that of the answer. It may be missing for the success of a single message, except with

@@ -77,3 +77,6 @@ func (c Command) checkArgumentCount(count int) error {
 	}
 	return fmt.Errorf("%s takes %d argument(s), not %d", c.Name, allowed, count)
 }
+
+// isInvalidValue reports whether a known flag has refused its value. Package flag has no error type for that.
+func isInvalidValue(err error) bool { return strings.HasPrefix(err.Error(), "invalid value ") }

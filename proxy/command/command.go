@@ -141,7 +141,9 @@ func (c Command) execute(ctx context.Context, args []string, call *invocation) i
 			call.json = true // parsing may have stopped before this flag
 		}
 		call.printError(err)
-		_, _ = fmt.Fprint(call.stderr, c.help())
+		if !isInvalidValue(err) { // that error says what is valid, and the help would push it off the screen
+			_, _ = fmt.Fprint(call.stderr, c.help())
+		}
 		return ExitUsage
 	}
 

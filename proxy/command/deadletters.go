@@ -86,23 +86,28 @@ func withQueue(flags *flag.FlagSet, call *deadLetterCall, run deadLetterAction) 
 	flags.StringVar(&call.from, "from", "", fromUsage)
 
 	return func(ctx context.Context, c *invocation) error {
-		cfg, queue, err := c.loadQueue()
-		if err != nil {
+		if err := call.open(c); err != nil {
 			return err
 		}
-
-		call.invocation = c
-		call.queue, err = deadletters.Open(cfg, queue, deadletters.Options{
-			From: call.from,
-			Log:  slog.New(slog.NewTextHandler(c.stderr, nil)),
-		})
-		if err != nil {
-			return err
-		}
-
-		signal.Ignore(syscall.SIGPIPE) // after "| head", reading the queue must still end cleanly
 		return run(ctx, call)
 	}
+}
+
+// open prepares the call for the dead letters of the queue that the command's first argument names.
+func (c *deadLetterCall) open(command *invocation) error {
+	cfg, queue, err := command.loadQueue()
+	if err != nil {
+		return err
+	}
+
+	signal.Ignore(syscall.SIGPIPE) // after "| head", reading the queue must still end cleanly
+
+	c.invocation = command
+	c.queue, err = deadletters.Open(cfg, queue, deadletters.Options{
+		From: c.from,
+		Log:  slog.New(slog.NewTextHandler(c.stderr, nil)),
+	})
+	return err
 }
 
 // withSelector is like withQueue, but also declares the options that select dead letters. An argument after the queue
@@ -219,6 +224,9 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 	if scan.Arrived > 0 {
 		c.printNote(fmt.Sprintf("left out: %d dead letter(s) that came after the command began, by this host's clock",
 			scan.Arrived))
+	}
+	if scan.Unsearched > 0 {
+		c.printNote(letter.UnsearchedNotice(scan.Unsearched))
 	}
 
 	if scan.Held {

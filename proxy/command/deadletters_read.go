@@ -19,7 +19,7 @@ func groupsAction() Command {
 		Name:      "groups",
 		Arguments: "QUEUE",
 		Short:     "count the dead letters by cause",
-		Long: "Groups by reason, HTTP status and the response's first line or title, with * for numbers and IDs. " +
+		Long: "Groups by reason, HTTP status and the error in the response, with * for numbers and IDs. " +
 			"Changes nothing.",
 		setup: func(flags *flag.FlagSet) action { return withSelector(flags, printGroups) },
 	}

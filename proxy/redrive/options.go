@@ -47,14 +47,17 @@ func (o *Options) Validate(syntax answer.Syntax) error {
 	return reader.CheckRate(o.Rate, syntax)
 }
 
-// selects reports whether a dead letter meets all conditions of the options.
-func (o *Options) selects(dead republish.DeadLetter) bool {
+// match tells whether a dead letter meets all conditions of the options.
+func (o *Options) match(dead republish.DeadLetter) letter.Match {
 	byReasonAndID := letter.Selector{Reasons: o.Reasons, IDs: o.IDs}
-	if !byReasonAndID.Matches(dead) || !o.Selector.Matches(dead) {
-		return false
+	if !byReasonAndID.Matches(dead) {
+		return letter.NotSelected
+	}
+	if o.Body != "" && o.Body != digest(dead) {
+		return letter.NotSelected
 	}
 
-	return o.Body == "" || o.Body == digest(dead)
+	return o.Selector.Match(dead)
 }
 
 func (o *Options) reallyDeletes() bool { return o.Delete && !o.DryRun }

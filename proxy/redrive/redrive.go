@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/republish"
@@ -16,6 +17,8 @@ import (
 // Redrive is one run over a dead-letter queue.
 type Redrive struct {
 	Report Report
+
+	unsearched int // dead letters whose bodies could not be searched for a text
 
 	options Options
 	syntax  answer.Syntax
@@ -99,6 +102,10 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 		return err
 	}
 
+	if r.unsearched > 0 {
+		r.out.printWarning(letter.UnsearchedNotice(r.unsearched))
+	}
+
 	// The dry run of a deletion fails if it has found several bodies for one ID.
 	return r.bodies.checkUnambiguous(r.syntax)
 }
@@ -130,7 +137,11 @@ func (r *Redrive) newPass() *reader.Pass {
 
 // selects reports whether the run applies to a dead letter. A deletion applies only to what findBodies has found.
 func (r *Redrive) selects(dead republish.DeadLetter) bool {
-	if !r.options.selects(dead) {
+	match := r.options.match(dead)
+	if match == letter.Unsearched {
+		r.unsearched++
+	}
+	if match != letter.Selected {
 		return false
 	}
 	if r.options.reallyDeletes() {

@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/deadletters/letter"
 	"rabbitonce/proxy/internal/format"
 )
 
@@ -218,6 +219,7 @@ func scanNotes(scan deadletters.Scan) g.Node {
 	return g.Group{
 		g.If(scan.Held, warningBox(deadletters.HeldNotice)),
 		g.If(scan.Arrived > 0, warningBox(arrived)),
+		g.If(scan.Unsearched > 0, warningBox(letter.UnsearchedNotice(scan.Unsearched))),
 		g.If(scan.OtherQueues > 0, sideNote(otherQueues)),
 	}
 }

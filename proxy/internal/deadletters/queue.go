@@ -112,6 +112,8 @@ type Scan struct {
 	OtherQueues int `json:"other_queues"` // how many of Read belong to another or an unknown queue
 	Arrived     int `json:"arrived"`      // dead-lettered during the pass, and left out
 
+	Unsearched int `json:"unsearched,omitempty"` // left out because their bodies could not be searched for a text
+
 	// Held is true if another reader holds dead letters, which the pass has not seen. Show HeldNotice then, and never
 	// say that there are no dead letters.
 	Held bool `json:"held"`
@@ -124,16 +126,27 @@ const noLimit = 0
 func (q *Queue) browse(
 	ctx context.Context, selector Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
 ) (Scan, error) {
+	unsearched := 0
+	selects := func(dead republish.DeadLetter) bool {
+		match := selector.Match(dead)
+		if match == letter.Unsearched {
+			unsearched++
+		}
+		return match == letter.Selected
+	}
+
 	plan := reader.Plan{
 		ReadOnly: true,
 		Limit:    limit,
-		Selects:  selector.Matches,
+		Selects:  selects,
 		Visit: func(dead republish.DeadLetter) (reader.Step, error) {
 			return reader.Keep(), visit(dead)
 		},
 	}
 
-	return q.runPass(ctx, plan, onProgress)
+	scan, err := q.runPass(ctx, plan, onProgress)
+	scan.Unsearched = unsearched
+	return scan, err
 }
 
 // runPass waits until no other call of q reads the dead-letter queue, and then makes one pass over it.

@@ -46,18 +46,20 @@ func unpack(message *broker.Delivery) Body {
 }
 
 // decompress unpacks gzip or deflate. It stops one byte after maxUnpacked, so the caller can see that there is more.
-func decompress(compressed []byte, compression string) (content []byte, err error) {
-	var decompressor io.Reader
-	if compression == compressionGzip {
-		decompressor, err = gzip.NewReader(bytes.NewReader(compressed))
-	} else {
-		decompressor, err = zlib.NewReader(bytes.NewReader(compressed))
-	}
+func decompress(compressed []byte, compression string) ([]byte, error) {
+	decompressor, err := newDecompressor(compressed, compression)
 	if err != nil {
 		return nil, err
 	}
 
 	return io.ReadAll(io.LimitReader(decompressor, maxUnpacked+1))
+}
+
+func newDecompressor(compressed []byte, compression string) (io.Reader, error) {
+	if compression == compressionGzip {
+		return gzip.NewReader(bytes.NewReader(compressed))
+	}
+	return zlib.NewReader(bytes.NewReader(compressed))
 }
 
 // detectCompression returns how body is compressed, or "". It goes by the first two bytes, because publishers label

@@ -4,102 +4,100 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
-	"html"
-	"regexp"
 	"strings"
-	"unicode"
+	"sync"
 
-	"rabbitonce/proxy/answer"
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/deadletters/cause"
 	"rabbitonce/proxy/republish"
 )
+
+// maxResponseBytes is the length at which a replica cuts the response in a dead letter.
+const maxResponseBytes = 1 << 10
+
+// rejectedWithoutResponse is the cause of a dead letter that was made from the record alone, which holds no response.
+const rejectedWithoutResponse = "duplicate of a rejected message, or the response was not kept"
 
 // Kind is what the dead letters of one group have in common.
 type Kind struct {
 	Reason string
 	Status int    // the HTTP status of the last response, or 0
-	Cause  string // with * in place of IDs, numbers and addresses
+	Cause  string // with * in place of IDs, numbers and addresses; shortened for a list
+
+	fullCause string // Cause before it was shortened
 }
 
 // KindOf returns the values by which a dead letter is grouped.
 func KindOf(dead republish.DeadLetter) Kind {
-	// Mask before shortening. Otherwise the place of the cut would depend on the lengths of the numbers.
-	masked := maskVariableWords(fullCause(dead), dead.ID)
+	bodyText := sync.OnceValue(func() string { return decodedBodyStart(dead) }) // most causes do not need it
+	masked := cause.Mask(fullCause(dead), cause.Message{
+		ID:       dead.ID,
+		HasValue: func(text string) bool { return hasValue(bodyText(), text) },
+	})
+
+	// Where a response was cut depends on the lengths of its numbers, so its end must not count.
+	if len(Annotation(dead, "response")) >= maxResponseBytes {
+		masked = string(firstBytes([]byte(masked), maxResponseBytes/2))
+	}
 
 	return Kind{
-		Reason: republish.Shorten(dead.Reason),
-		Status: Status(dead),
-		Cause:  answer.FirstLine(masked),
+		Reason:    republish.Shorten(dead.Reason),
+		Status:    Status(dead),
+		Cause:     shortenCause(masked),
+		fullCause: masked,
 	}
 }
 
 // Key returns the 8 hexadecimal digits by which an operator selects the group.
 func (k Kind) Key() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %q", k.Reason, k.Status, k.Cause))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %d %q", k.Reason, k.Status, k.fullCause))
 	return hex.EncodeToString(sum[:4])
 }
 
-// Cause returns the title or the first line of the service's response, or else of the error, shortened for a list.
-func Cause(dead republish.DeadLetter) string {
-	return strings.Clone(answer.FirstLine(fullCause(dead)))
-}
+// Cause returns the error that the service's response names, or else the error of the request, shortened for a list.
+func Cause(dead republish.DeadLetter) string { return shortenCause(fullCause(dead)) }
 
-// A response is cut after 1 KiB, so it cannot be parsed as JSON or HTML.
-var (
-	htmlTitle = regexp.MustCompile(`(?is)<(?:title|h1)[^>]*>\s*([^<\s][^<]*)`)
-	jsonTitle = regexp.MustCompile(`"(?:title|message|error|detail)"\s*:\s*"((?:[^"\\]|\\.)+)"`)
-)
-
-// fullCause reduces the service's response, or else the error, to one line of any length.
+// fullCause reduces the service's response, or else the error, to one line.
 func fullCause(dead republish.DeadLetter) string {
 	text := cmp.Or(Annotation(dead, "response"), Annotation(dead, "error"))
-	text = strings.TrimSpace(text)
 
-	switch {
-	case strings.HasPrefix(text, "<"): // HTML
-		if match := htmlTitle.FindStringSubmatch(text); match != nil {
-			text = html.UnescapeString(match[1])
-		}
-	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["): // JSON
-		if titles := joinJSONTitles(text); titles != "" {
-			text = titles
-		}
-	default:
-		text, _, _ = strings.Cut(text, "\n")
+	hasNoAnswer := text == "" && Status(dead) == 0
+	if hasNoAnswer && dead.Reason == dedup.ReasonRejected.String() {
+		return rejectedWithoutResponse
 	}
 
-	return strings.Join(strings.Fields(text), " ") // collapses white space
+	bounded := firstBytes([]byte(text), maxResponseBytes) // an imported dead letter may have a longer header
+	return cause.Of(string(bounded))
 }
 
-// joinJSONTitles joins the first members of a JSON response that describe an error. It returns "" if there are none.
-func joinJSONTitles(response string) string {
-	const maxTitles = 3
+// shortenCause leaves out the middle of a long cause, because two causes often differ only at their end.
+func shortenCause(text string) string {
+	const keptAtEachEnd = 100
 
-	var titles []string
-	for _, match := range jsonTitle.FindAllStringSubmatch(response, maxTitles) {
-		titles = append(titles, unescapeJSON(match[1]))
+	runes := []rune(strings.ToValidUTF8(text, "?"))
+	if len(runes) <= 2*keptAtEachEnd {
+		return string(runes)
+	}
+	return string(runes[:keptAtEachEnd]) + "..." + string(runes[len(runes)-keptAtEachEnd:])
+}
+
+// decodedBodyStart returns the beginning of a dead letter's body, without escapes.
+func decodedBodyStart(dead republish.DeadLetter) string {
+	content := unpack(Original(dead)).Content
+	all := decodings(string(firstBytes(content, windowSize)))
+
+	return all[len(all)-1]
+}
+
+// hasValue reports whether text is a whole value in a body of JSON, XML or form fields, and not a field's name.
+func hasValue(body, text string) bool {
+	if strings.Contains(body, `"`+text+`":`) {
+		return false
 	}
 
-	return strings.Join(titles, ": ")
-}
-
-// wordPattern matches letters and digits, with the punctuation inside an ID, a number, a time or an address.
-var wordPattern = regexp.MustCompile(`[\pL\pN]+(?:[-_.:@+][\pL\pN]+)*`)
-
-// maskVariableWords puts * in place of the words that vary between messages: the ID, addresses, and words with a digit.
-func maskVariableWords(text, messageID string) string {
-	return wordPattern.ReplaceAllStringFunc(text, func(word string) string {
-		if word == messageID || strings.Contains(word, "@") || strings.ContainsFunc(word, unicode.IsDigit) {
-			return "*"
-		}
-		return word
-	})
-}
-
-// unescapeJSON undoes the escapes of a JSON string that is given without its quotes.
-func unescapeJSON(escaped string) string {
-	text := escaped
-	_ = json.Unmarshal([]byte(`"`+escaped+`"`), &text) // an invalid string leaves text unchanged
-	return text
+	inJSON := strings.Contains(body, `"`+text+`"`)
+	inXML := strings.Contains(body, ">"+text+"<")
+	inForm := strings.Contains(body, "="+text+"&") || strings.HasSuffix(body, "="+text)
+	return inJSON || inXML || inForm
 }

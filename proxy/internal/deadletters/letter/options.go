@@ -26,8 +26,8 @@ func Options() []Option {
 		{"id-contains", "select only IDs that contain this `text`"},
 		{"status", "select only these HTTP `statuses`, comma-separated"},
 		{"since", "select only dead letters from this `time` on: 2026-03-01T09:00:00Z, 2026-03-01 (UTC), or an age such as 90m or 7d"},
-		{"until", "select only dead letters before this `time`"},
-		{"text", "select only dead letters with this `text` in the ID, body, headers or response, in any case"},
+		{"until", "select only dead letters before this `time`; a date excludes that day"},
+		{"text", "select only dead letters with this `text` in the ID, body, headers, properties or response, in any case"},
 		{"group", "select only these `groups`, comma-separated"},
 		{"name", "select only the dead letters with these `names`, comma-separated"},
 	}
@@ -38,25 +38,54 @@ var groupKey = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
 // Set parses text as the value of one of Options, and adds that condition. An option that takes a list can be set
 // repeatedly, which extends the list. The error does not name the option.
-func (s *Selector) Set(option, text string) (err error) {
+func (s *Selector) Set(option, text string) error {
 	if text == "" { // an unset variable in a script must not select everything
 		return errors.New("it is empty")
 	}
 
 	switch option {
 	case "id-contains":
-		s.IDPart = text
+		return setText(&s.IDPart, text)
 	case "text":
-		s.Text = text
+		return setText(&s.Text, text)
 	case "since":
-		s.Since, err = parseTime(text)
+		return s.setTime(&s.Since, text)
 	case "until":
-		s.Until, err = parseTime(text)
+		return s.setTime(&s.Until, text)
 	default:
-		err = s.addList(option, text)
+		return s.addList(option, text)
+	}
+}
+
+// errRepeated refuses a second value. Dropping the first would select dead letters that the operator has excluded.
+var errRepeated = errors.New("it is given more than once, but takes only one value")
+
+// setText sets a condition that takes one text.
+func setText(condition *string, text string) error {
+	if *condition != "" && *condition != text {
+		return errRepeated
 	}
 
-	return err
+	*condition = text
+	return nil
+}
+
+// setTime sets bound, which is s.Since or s.Until. It fails if no time lies between the two.
+func (s *Selector) setTime(bound *time.Time, text string) error {
+	parsed, err := parseTime(text)
+	if err != nil {
+		return err
+	}
+	if !bound.IsZero() && !bound.Equal(parsed) {
+		return errRepeated
+	}
+	*bound = parsed
+
+	if !s.Until.IsZero() && !s.Since.Before(s.Until) {
+		return errors.New("the range is empty: since must be earlier than until. " +
+			"A date means the start of that day, and an age counts back from now")
+	}
+	return nil
 }
 
 // addList adds the entries of a comma-separated list to an option. It stops at the first invalid entry.
@@ -140,7 +169,8 @@ func SplitList(text string) (entries []string, err error) {
 
 // parseTime parses a time, a date, or an age such as 90m or 7d, which is counted back from now.
 func parseTime(text string) (time.Time, error) {
-	for _, layout := range []string{time.RFC3339, time.DateOnly} {
+	layouts := []string{time.RFC3339, time.DateOnly, time.DateTime, time.DateTime + " UTC", "2006-01-02 15:04"}
+	for _, layout := range layouts {
 		parsed, err := time.Parse(layout, text)
 		if err == nil && parsed.Year() >= 1970 {
 			return parsed, nil

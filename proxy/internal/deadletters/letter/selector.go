@@ -16,7 +16,7 @@ type Selector struct {
 	IDPart   string
 	Since    time.Time // dead-lettered at or after
 	Until    time.Time // dead-lettered before
-	Text     string    // in the ID, body, a header, the response or the error, in any case
+	Text     string    // in the ID, body, a header, a property, the response or the error, in any case
 	Groups   []string  // by Kind.Key
 	Names    Names     // nil selects all, and an empty set none
 }
@@ -35,7 +35,21 @@ func (s Selector) IsZero() bool {
 }
 
 // Matches reports whether a dead letter meets all conditions of s.
-func (s Selector) Matches(dead republish.DeadLetter) bool {
+func (s Selector) Matches(dead republish.DeadLetter) bool { return s.Match(dead) == Selected }
+
+// Match is like Matches, but also tells if the search for Text was incomplete.
+func (s Selector) Match(dead republish.DeadLetter) Match {
+	switch {
+	case !s.matchesApartFromText(dead):
+		return NotSelected
+	case s.Text == "":
+		return Selected
+	default:
+		return search(dead, s.Text)
+	}
+}
+
+func (s Selector) matchesApartFromText(dead republish.DeadLetter) bool {
 	if !isAllowed(s.Reasons, dead.Reason) || !isAllowed(s.Statuses, Status(dead)) {
 		return false
 	}
@@ -43,15 +57,11 @@ func (s Selector) Matches(dead republish.DeadLetter) bool {
 		return false
 	}
 
-	// The remaining conditions hash or search the message, so they come last.
+	// The remaining conditions hash or parse the message, so they come last.
 	if s.Names != nil && !s.Names[NameOf(dead)] {
 		return false
 	}
-	if len(s.Groups) > 0 && !slices.Contains(s.Groups, KindOf(dead).Key()) {
-		return false
-	}
-
-	return s.Text == "" || containsText(dead, s.Text)
+	return len(s.Groups) == 0 || slices.Contains(s.Groups, KindOf(dead).Key())
 }
 
 // matchesID applies IDs and IDPart. A list of IDs never selects a message that has no ID.

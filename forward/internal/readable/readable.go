@@ -1,0 +1,101 @@
+// Package readable prepares the body of an error response for an operator, who gets to see only its beginning.
+package readable
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"io"
+	"mime"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+)
+
+// Decode returns a body as UTF-8, unpacked to at most limit bytes. What it cannot decode stays as it is.
+func Decode(header http.Header, body []byte, limit int) []byte {
+	unpacked := unpack(header.Get("Content-Encoding"), body, limit)
+
+	decoder := charsetOf(header.Get("Content-Type"), unpacked).NewDecoder()
+	text, err := decoder.Bytes(unpacked)
+	if err != nil {
+		return unpacked
+	}
+	return text
+}
+
+// unpack undoes gzip and deflate, which some servers apply although the request does not ask for them.
+func unpack(contentEncoding string, body []byte, limit int) []byte {
+	var reader io.Reader
+	var err error
+	switch strings.ToLower(contentEncoding) {
+	case "gzip", "x-gzip":
+		reader, err = gzip.NewReader(bytes.NewReader(body))
+	case "deflate":
+		reader, err = zlib.NewReader(bytes.NewReader(body))
+	default:
+		return body
+	}
+	if err != nil {
+		return body
+	}
+
+	// A long body was not read to its end. Unpacking then fails, but yields the beginning.
+	unpacked, _ := io.ReadAll(io.LimitReader(reader, int64(limit)))
+	return unpacked
+}
+
+// charsetOf returns the character set of a body. The bytes count for more than the label, because servers add a default
+// label to whatever the handler writes.
+func charsetOf(contentType string, body []byte) encoding.Encoding {
+	hasZeros := bytes.IndexByte(body, 0) >= 0 // binary, or UTF-16
+	if utf8.Valid(body) && !hasZeros {
+		return encoding.Nop
+	}
+
+	_, parameters, _ := mime.ParseMediaType(contentType) // nil if malformed
+	declared, err := htmlindex.Get(parameters["charset"])
+	if err == nil && declared != unicode.UTF8 {
+		return declared
+	}
+
+	isMultiByte := func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }
+	isDamagedUTF8 := bytes.ContainsFunc(body, isMultiByte)
+	if hasZeros || isDamagedUTF8 {
+		return encoding.Nop
+	}
+	return charmap.Windows1252 // includes the letters of Latin-1
+}
+
+const tracebackStart = "Traceback (most recent call last):"
+
+// decoration matches the parts of a web page that hold no text, and indentation.
+var decoration = regexp.MustCompile(
+	`(?ism)<style\b.*?(</style>|\z)|<script\b.*?(</script>|\z)|<svg\b.*?(</svg>|\z)|<(meta|link)\b[^>]*>|^\s+`)
+
+// Condense tries to bring the error within the first size bytes of a longer body. It removes the styles and scripts of
+// a web page, and the outer frames of a Python traceback. Other bodies stay as they are.
+func Condense(body []byte, size int) []byte {
+	switch {
+	case len(body) <= size:
+		return body
+
+	case bytes.HasPrefix(body, []byte(tracebackStart)):
+		const heading = tracebackStart + "\n  ..."
+		tailSize := size - len(heading)
+		return slices.Concat([]byte(heading), body[len(body)-tailSize:])
+
+	case bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")):
+		return decoration.ReplaceAll(body, []byte(" "))
+
+	default:
+		return body
+	}
+}

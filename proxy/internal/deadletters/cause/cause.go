@@ -1,0 +1,118 @@
+// Package cause finds the error in a service's response, and masks what varies between messages with that error.
+//
+// A dead letter holds only the beginning of a response, so every parser here accepts a text that breaks off.
+// In doubt, two errors stay different: an operator may discard a whole group after looking at one dead letter.
+package cause
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Of reduces a response in JSON, HTML, XML or plain text to one line of any length.
+func Of(response string) string {
+	const byteOrderMark = "\ufeff"
+	text := strings.TrimSpace(strings.TrimPrefix(response, byteOrderMark))
+
+	var found string
+	switch {
+	case strings.HasPrefix(text, "<"):
+		found = ofMarkup(text)
+	case jsonStart.MatchString(text):
+		found = ofJSON(text)
+	default:
+		found = ofPlainText(text)
+	}
+
+	return collapseSpace(cmp.Or(found, text))
+}
+
+// ofPlainText returns the line of a text that names the error, which is ordinarily the first.
+func ofPlainText(text string) string {
+	lines := strings.Split(text, "\n")
+	first := strings.TrimSpace(lines[0])
+
+	switch {
+	case first == "Traceback (most recent call last):":
+		return cmp.Or(lastException(lines), first)
+	case introduction.MatchString(first) && len(lines) > 1:
+		return first + " " + lines[1]
+	default:
+		return shortenSpringValidation(first)
+	}
+}
+
+// introduction matches a line that leaves the error to the next: "Invalid order:", or Django's "KeyError at /orders".
+var introduction = regexp.MustCompile(`:$|^\w+ at /\S*$`)
+
+// lastException returns the line after the last indented frame of a Python traceback, or "".
+func lastException(lines []string) string {
+	for i := len(lines) - 1; i > 0; i-- {
+		followsFrame := strings.HasPrefix(lines[i-1], " ")
+		if followsFrame && !strings.HasPrefix(lines[i], " ") {
+			return lines[i]
+		}
+	}
+	return ""
+}
+
+// springFieldError captures the field and the constraint from the text of a Spring FieldError.
+var springFieldError = regexp.MustCompile(`on field '([^']+)': rejected value \[.*?\]; codes \[(\w+)[.,\]]`)
+
+// shortenSpringValidation reduces Spring's validation text to its fields and constraints. It returns other text as it is.
+func shortenSpringValidation(text string) string {
+	var violations []string
+	for _, match := range springFieldError.FindAllStringSubmatch(text, -1) {
+		violations = append(violations, match[1]+": "+match[2])
+	}
+
+	if len(violations) == 0 {
+		return text
+	}
+	return "Validation failed: " + joinSorted(violations)
+}
+
+// joinSorted lists errors without repetitions. It sorts them, because some validators report them in random order.
+func joinSorted(errors []string) string {
+	listed := slices.DeleteFunc(errors, func(text string) bool { return text == "" })
+	slices.Sort(listed)
+
+	return strings.Join(slices.Compact(listed), "; ")
+}
+
+// appendPart adds the next part of an error, unless it is empty or repeats the previous part. A part that contains the
+// previous part replaces it.
+func appendPart(parts []string, part string) []string {
+	if part == "" {
+		return parts
+	}
+	if len(parts) == 0 {
+		return []string{part}
+	}
+
+	last := len(parts) - 1
+	switch {
+	case strings.HasSuffix(parts[last], part):
+		return parts
+	case strings.Contains(part, parts[last]):
+		return append(parts[:last], part)
+	default:
+		return append(parts, part)
+	}
+}
+
+// joinParts joins the parts of one error with colons, which replace the punctuation between them.
+func joinParts(parts []string) string {
+	var text string
+	for _, part := range parts {
+		if text != "" {
+			text = strings.TrimRight(text, ".:") + ": "
+		}
+		text += part
+	}
+	return text
+}
+
+func collapseSpace(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -1,0 +1,42 @@
+package cause
+
+import (
+	"html"
+	"regexp"
+	"strings"
+)
+
+var (
+	invisible = regexp.MustCompile(`(?is)<!--.*?(-->|$)|<style\b.*?(</style>|$)|<script\b.*?(</script>|$)`)
+	inlineTag = regexp.MustCompile(`(?i)</?(a|b|i|em|strong|code|span)(\s[^>]*)?>|<!\[CDATA\[|\]\]>`)
+	anyTag    = regexp.MustCompile(`<[^>]*(>|$)`)
+
+	// boilerplate matches the texts that Spring, ASP.NET and Rails put before every error.
+	boilerplate = regexp.MustCompile(`^(Whitelabel Error Page|This application has no explicit mapping|` +
+		`\w{3} \w{3} \d\d [\d:]{8} \S+ \d{4}$|An unhandled exception occurred while|Action Controller: Exception caught)`)
+
+	// debugDetails matches the beginning of what follows the error on a debug page.
+	debugDetails = regexp.MustCompile(`^(at \S.*:\d|Stack( trace:)?$|Request Method:|Extracted source|Rails\.root:)`)
+)
+
+// ofMarkup returns the title and the first paragraphs of a web page, or the first texts of an XML document.
+// The title alone would not do: many frameworks give every error the same one.
+func ofMarkup(page string) string {
+	const maxParagraphs = 5
+
+	visible := invisible.ReplaceAllString(page, "")
+	visible = inlineTag.ReplaceAllString(visible, "")
+
+	var parts []string
+	for _, escaped := range anyTag.Split(visible, -1) {
+		paragraph := collapseSpace(html.UnescapeString(escaped))
+		if len(parts) == maxParagraphs || debugDetails.MatchString(paragraph) {
+			break
+		}
+		if !boilerplate.MatchString(paragraph) {
+			parts = appendPart(parts, shortenSpringValidation(paragraph))
+		}
+	}
+
+	return strings.TrimSpace(joinParts(parts))
+}
