@@ -244,6 +244,9 @@ components:
         hint: {type: string, description: "what the service's answers suggest to change"}
         messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
         dead_letters_waiting: {type: integer, description: "messages in the dead-letter queue at the last reading; absent while that queue is missing or was not read"}
+        dead_letters_being_read: {type: boolean, description: "present while a client reads the dead-letter queue; dead_letters_waiting may then be the count from before"}
+        dead_letters_shared_by: {type: array, items: {type: string}, description: "the queues of this replica that share the dead-letter queue and its count; only if there are several"}
+        messages_in_wait_queues: {type: integer, description: "read with messages_ready while this replica sees retries; only when there are any"}
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}

@@ -34,12 +34,38 @@ func countReady(conn *Connection, queue string, needed Access) (ready int, err e
 	return ready, err
 }
 
-// QueueDepths returns how many messages are ready in each queue. It omits queues that it could not read before ctx
-// ended.
+// QueueCount is what AMQP tells about the content of a queue. It does not count unacknowledged messages.
+type QueueCount struct {
+	Ready     int
+	Consumers int
+}
+
+// QueueCounts holds the counts of queues by their names. It is nil if the broker could not be reached.
+type QueueCounts map[string]QueueCount
+
+// Depths returns how many messages are ready in each queue, or nil if c is nil.
+func (c QueueCounts) Depths() map[string]int {
+	if c == nil {
+		return nil
+	}
+
+	depths := make(map[string]int, len(c))
+	for queue, count := range c {
+		depths[queue] = count.Ready
+	}
+	return depths
+}
+
+// QueueDepths is like CountQueues, but returns only how many messages are ready.
+func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]int {
+	return b.CountQueues(ctx, queues).Depths()
+}
+
+// CountQueues counts the messages and consumers of each queue. It omits queues that it could not read before ctx ended.
 //
 // It needs only the read permission, which a consumer has anyway. It uses a connection of its own, because the
 // broker answers some refusals, such as a channel limit, by closing the connection.
-func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]int {
+func (b *Broker) CountQueues(ctx context.Context, queues []string) QueueCounts {
 	conn, err := b.Dial(ctx, "status")
 	if err != nil {
 		return nil
@@ -49,15 +75,15 @@ func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]in
 	stop := context.AfterFunc(ctx, func() { Disconnect(conn) })
 	defer stop()
 
-	depths := make(map[string]int, len(queues))
+	counts := make(QueueCounts, len(queues))
 	for _, queue := range queues {
-		ready, err := countReady(conn, queue, AccessRead)
+		ready, consumers, err := CountQueue(conn, queue, AccessRead)
 		if err != nil {
 			continue // the queue's consumer reports what is wrong
 		}
-		depths[queue] = ready
+		counts[queue] = QueueCount{Ready: ready, Consumers: consumers}
 	}
-	return depths
+	return counts
 }
 
 // Count counts the ready messages and the consumers of the consumer's queue. Any goroutine may call it. Calls that

@@ -17,6 +17,12 @@ const (
 	maxQueueNameLength  = 255
 )
 
+// ReadersMarker returns the name of the marker queue for the readers of queue. ok is false if that name is too long.
+func ReadersMarker(queue string) (name string, ok bool) {
+	name = queue + readersSuffix
+	return name, len(name) <= maxQueueNameLength
+}
+
 // Announce makes this reader visible to other readers, and waits up to timeout for them to end. It returns how many
 // messages are ready then, and whether another reader may hold more. Call it before the first Take.
 func (s *Source) Announce(ctx context.Context, timeout time.Duration) (ready int, others bool, err error) {
@@ -50,8 +56,8 @@ func (s *Source) joinReaders() (readers int, leave func()) {
 	const maxTries = 3
 
 	// Readers are counted as the consumers of an empty marker queue. A quorum queue counts its readers itself.
-	marker := s.queue + readersSuffix
-	if len(marker) > maxQueueNameLength || s.isQuorum() {
+	marker, ok := ReadersMarker(s.queue)
+	if !ok || s.isQuorum() {
 		return 0, func() {}
 	}
 

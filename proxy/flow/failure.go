@@ -16,8 +16,9 @@ type Failure struct {
 	Began   time.Time       // start of the request
 	OfJob   bool            // a job reported the outcome, or it is unknown because the job fell silent
 
-	location string // the target of a redirect
-	err      error
+	location  string // the target of a redirect
+	err       error
+	explained bool // the response is a 422 with a reason of the handler's own
 
 	shape      uint64 // the message's shape: see shapes.go
 	unfamiliar bool   // the message may be the cause, and no message of its shape has succeeded
@@ -26,11 +27,12 @@ type Failure struct {
 // failureOf describes a failed request that started at began.
 func failureOf(res forward.Result, began time.Time) Failure {
 	return Failure{
-		Outcome:  res.Outcome,
-		Status:   res.Status,
-		Began:    began,
-		location: res.Location,
-		err:      res.Err,
+		Outcome:   res.Outcome,
+		Status:    res.Status,
+		Began:     began,
+		location:  res.Location,
+		err:       res.Err,
+		explained: isExplained422(res),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"regexp"
 	"time"
 
 	"rabbitonce/dedup"
@@ -118,6 +119,9 @@ func (f Failure) statusHint() string {
 	case http.StatusBadRequest:
 		return rejectHint + ". " + forward.HostHint
 	case http.StatusUnprocessableEntity:
+		if f.explained {
+			return rejectHint
+		}
 		return rejectHint + ". Or, as in Rails, " + csrfHint
 	case statusPageExpired:
 		return csrfHint
@@ -150,4 +154,12 @@ func (f Failure) statusHint() string {
 		return rejectHint
 	}
 	return "the service fails: look at its log"
+}
+
+// railsCSRFResponse matches what Rails answers to a missing CSRF token: a web page, the exception, or the status text.
+var railsCSRFResponse = regexp.MustCompile(`(?i)<html|csrf|authenticity|unprocessable`)
+
+// isExplained422 reports whether a response is a 422 whose body rules out the CSRF protection of Rails.
+func isExplained422(res forward.Result) bool {
+	return res.Status == http.StatusUnprocessableEntity && len(res.Excerpt) > 0 && !railsCSRFResponse.Match(res.Excerpt)
 }

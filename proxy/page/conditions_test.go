@@ -35,6 +35,15 @@ func TestConditions(t *testing.T) {
 	withoutID := func(d time.Duration, chosen bool) func(snapshot) {
 		return func(s snapshot) { s.WithoutID = &status.WithoutID{Deliveries: 20, Last: *ago(d), Chosen: chosen} }
 	}
+	failing := func(retrying int, lastMinute, sums status.Counts) func(snapshot) {
+		return func(s snapshot) {
+			s.Retrying = retrying
+			s.Recent = status.Recent{LastMinute: lastMinute, Sums: sums}
+			s.Recent.Rates[status.TallyDone] = 1
+		}
+	}
+	bad := status.Counts{status.TallyDone: 4, status.TallyFailed: 68}
+	good := status.Counts{status.TallyDone: 4, status.TallyFailed: 1}
 	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
@@ -48,7 +57,7 @@ func TestConditions(t *testing.T) {
 		"all well":                {func(snapshot) {}, "", consumed, nil},
 		"paused":                  {paused("admin", halted), "paused", stopped, []string{"rabbitonce pause", "rabbitonce resume orders"}},
 		"deleted during a pause":  {paused("admin", downWith("no queue", "queue-missing")), "paused broker", stopped, []string{"1 more problem", "are lost"}},
-		"drained":                 {paused("drain", halted), "paused", stopped, []string{"rabbitonce drain", "rabbitonce drain --undo"}},
+		"drained":                 {paused("drain", halted), "paused", stopped, []string{"rabbitonce drain", "rabbitonce drain <span>--undo"}},
 		"before the service ends": {paused("pre-stop", halted), "paused", stopped, []string{"GET /drain", "by itself"}},
 		"shutting down":           {func(s snapshot) { s.State, s.Store, s.InFlight = status.StateDraining, refused, 2 }, "", "Shutting down: 2 requests", nil},
 		"policy":                  {func(s snapshot) { s.Refused, s.Consumer = "the policy slow", notYet }, "policy", stopped, []string{"policy", "the policy slow"}},
@@ -70,7 +79,7 @@ func TestConditions(t *testing.T) {
 		"service never there":   {func(s snapshot) { s.Service, s.Consumer = refused, notYet }, "service", stopped, []string{"cannot be reached"}},
 		"service not asked":     {func(s snapshot) { s.Service = notYet }, "service", stopped, []string{"not answered yet"}},
 		"service just back":     {func(s snapshot) { s.Consumer = givenUp }, "broker", stopped, []string{"resuming"}},
-		"brake":                 {func(s snapshot) { s.Brake = &brake }, "brake", slowed, []string{"answers 404", "Check FORWARD_URL.", "00:01:00 UTC", "rabbitonce resume orders --release-brake"}},
+		"brake":                 {func(s snapshot) { s.Brake = &brake }, "brake", slowed, []string{"answers 404", "Check FORWARD_URL.", "00:01:00 UTC", "rabbitonce resume orders <span>--release-brake"}},
 		"none succeeds":         {func(s snapshot) { s.Retrying = 1 }, "waiting", consumed, []string{"No message succeeded", "503", "rabbitonce inspect orders"}},
 		"some succeed":          {func(s snapshot) { s.Retrying, s.Recent.Rates[status.TallyDone] = 16, 1 }, "", consumed, nil},
 		"hanging":               {func(s snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Minute), 4, 12 }, "hanging", consumed, []string{"does not answer", "FORWARD_TIMEOUT", "rabbitonce inspect orders", "4 of 4", "1 min"}},
@@ -92,6 +101,12 @@ func TestConditions(t *testing.T) {
 		"too large":         {func(s snapshot) { s.SetAside = 1 }, "set-aside", consumed, []string{"too large", "max_message_size"}},
 		"no memory":         {func(s snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} }, "memory", slowed, []string{"memory", "GOMEMLIMIT", "mails holds 28.0 MiB"}},
 
+		"most fail":        {failing(30, bad, bad), "failing", consumed, []string{"Most requests fail", "68 failed"}},
+		"long pauses":      {failing(30, good, bad), "failing", consumed, []string{"Most requests fail", "succeeded in the last 15"}},
+		"nearly recovered": {failing(1, good, bad), "", consumed, nil},
+		"recovered":        {failing(0, bad, bad), "", consumed, nil},
+		"held from start":  {func(s snapshot) { s.DeadLettersBeingRead = true }, "", consumed, []string{"", "are not counted", `"top"><span class="mark info`}},
+
 		"no ID":           {withoutID(23*time.Hour, false), "missing-id", consumed, []string{"without an ID", "DEDUP_ID_FROM", "20 since the start"}},
 		"no ID, chosen":   {withoutID(0, true), "missing-id-chosen", consumed, []string{"The queue is consumed", "without an ID"}},
 		"no ID yesterday": {withoutID(25*time.Hour, false), "", consumed, nil},
@@ -107,7 +122,7 @@ func TestConditions(t *testing.T) {
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},
 		"letters gone": {waiting(0), "", consumed, nil},
-		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders --from"}},
+		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders <span>--from"}},
 		"conflicts":    {dead("orders.dead", map[string]uint64{"conflict": 1}), "dead-letters", consumed, []string{"dead-lettered", "new ID", "different body"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,21 +17,9 @@ func (v *view) noticeSection(notice noticeGroup) g.Node {
 			v.queueNames(notice.queues),
 			g.If(!notice.Since.IsZero(), g.Text(" · for "+v.since(notice.Since))),
 		),
-		remedyParagraph(notice),
+		remedySteps(notice),
 		labelledParagraph("Meanwhile", notice.Meanwhile),
 		g.Map(notice.errors, errorQuote),
-	)
-}
-
-// remedyParagraph says what to do about a notice. A remedy that names a queue is shown for the first affected queue.
-func remedyParagraph(notice noticeGroup) g.Node {
-	remedy := notice.RemedyFor(notice.queues[0])
-	isQueueSpecific := remedy != notice.Remedy
-	prose := strings.TrimSuffix(remedy, notice.Command) // the command is shown as code
-
-	return labelledParagraph("What to do", prose,
-		g.If(notice.Command != "", h.Code(g.Text(notice.Command))),
-		g.If(isQueueSpecific && len(notice.queues) > 1, g.Text(" Do the same for the other affected queues.")),
 	)
 }
 

@@ -48,8 +48,15 @@ func queueFigures(q queueView) g.Group {
 	if q.Depth != nil { // the length of the queue is known
 		figures = append(figures, figure(format.Number(*q.Depth), "in RabbitMQ"))
 	}
+	if q.InWaitQueues > 0 {
+		figures = append(figures, figure(format.Number(q.InWaitQueues), "in wait queues"))
+	}
 	if q.DeadLettersWaiting != nil && *q.DeadLettersWaiting > 0 {
-		figures = append(figures, figure(format.Number(*q.DeadLettersWaiting), "dead"))
+		label := "dead"
+		if len(q.DeadLettersSharedBy) > 0 {
+			label = "dead (shared)"
+		}
+		figures = append(figures, figure(format.Number(*q.DeadLettersWaiting), label))
 	}
 
 	return figures

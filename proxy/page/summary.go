@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"rabbitonce/proxy/answer"
@@ -23,6 +24,8 @@ func (v *view) headline() (status.Severity, string) {
 		return state.severity, state.headline
 	case v.hasQueueProblem():
 		return v.queueProblemHeadline()
+	case v.mayMissDeadLetters():
+		return status.SeverityInfo, v.queueStatesText()
 	default:
 		return status.SeverityOK, v.queueStatesText()
 	}
@@ -60,6 +63,12 @@ func (v *view) hasQueueProblem() bool {
 	return len(v.notices) > 0 && isWorse(v.notices[0].Severity, status.SeverityInfo)
 }
 
+// mayMissDeadLetters reports whether a client may hold dead letters that no count shows. That is no warning, because a
+// team's own consumer of the dead-letter queue looks the same.
+func (v *view) mayMissDeadLetters() bool {
+	return slices.ContainsFunc(v.queues, func(q queueView) bool { return q.DeadLettersBeingRead })
+}
+
 // isWorseThanQueues reports whether a problem of this severity is worse than every problem of a queue.
 func (v *view) isWorseThanQueues(severity status.Severity) bool {
 	return !v.hasQueueProblem() || isWorse(severity, v.notices[0].Severity)
@@ -75,6 +84,8 @@ func (v *view) subheading() string {
 			"Requests in flight finish within SHUTDOWN_GRACE."
 	case v.hasQueueProblem():
 		return v.queueStatesText() + ". " + v.activity()
+	case v.mayMissDeadLetters():
+		return v.activity() + " A client is reading dead letters, and those that it holds are not counted."
 	default:
 		return v.activity()
 	}

@@ -102,7 +102,7 @@ func TestCommandsNameTheQueue(t *testing.T) {
 		other.Name = "refunds"
 		for _, queues := range [][]status.Snapshot{{q}, {q, other}} {
 			text := html.UnescapeString(htmlOf(t, viewOf(queues...)))
-			must.Contain(t, text, "rabbitonce resume "+argument+" ")
+			must.Contain(t, text, "rabbitonce resume "+argument+"</code>")
 			must.Omit(t, text, "QUEUE")
 			must.Equal(t, "mentions other queues", len(queues) > 1, strings.Contains(text, "other affected queues"))
 		}

@@ -116,7 +116,8 @@ func (v *view) addNotice(queue string, notice status.Notice) {
 	group := v.findOrAddGroup(notice)
 	group.queues = append(group.queues, queue)
 
-	if !notice.Since.IsZero() && notice.Since.Before(group.Since) {
+	isEarlier := !notice.Since.IsZero() && notice.Since.Before(group.Since)
+	if isEarlier || group.Since.IsZero() {
 		group.Since = notice.Since
 	}
 

@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/status"
 )
 
 const (
@@ -20,6 +22,10 @@ const (
 	// such reading as an error. A dead-letter queue is missing until its first dead letter.
 	maxAbsentInterval  = 15 * time.Minute
 	maxAbsentDoublings = 4
+
+	// maxHoldTime is how long a reader is assumed to hold the dead letters that are no longer ready. It is the broker's
+	// default consumer timeout: a consumer that stays longer has acknowledged them.
+	maxHoldTime = 30 * time.Minute
 )
 
 // readTrigger says why dead-letter queues are read.
@@ -30,9 +36,12 @@ const (
 	onDemand               // an operator is looking
 )
 
+// queueCounter asks the broker about queues. See broker.Broker.CountQueues.
+type queueCounter func(ctx context.Context, queues []string) broker.QueueCounts
+
 // deadLetterWatch knows how many dead letters wait in each dead-letter queue. It is safe for concurrent use.
 type deadLetterWatch struct {
-	readDepths depthReader
+	countQueues queueCounter
 
 	mu     sync.Mutex
 	queues map[string]*watchedQueue // by the name of the dead-letter queue, which source queues can share
@@ -40,15 +49,20 @@ type deadLetterWatch struct {
 
 // watchedQueue is what is known about one dead-letter queue.
 type watchedQueue struct {
+	sources         []string        // the source queues
 	publishCounters []func() uint64 // count this replica's dead letters, one for each source queue
 	lastPublished   uint64          // their sum before the last reading
 	lastTried       time.Time
 	depth           *int // nil if unknown
 	refusals        int  // readings in a row that the broker refused
+
+	beingRead       bool // a client may hold dead letters, which the broker does not count as ready
+	lastFullCount   int  // the depth when no client was reading
+	lastFullCountAt time.Time
 }
 
-func newDeadLetterWatch(readDepths depthReader) *deadLetterWatch {
-	return &deadLetterWatch{readDepths: readDepths, queues: map[string]*watchedQueue{}}
+func newDeadLetterWatch(countQueues queueCounter) *deadLetterWatch {
+	return &deadLetterWatch{countQueues: countQueues, queues: map[string]*watchedQueue{}}
 }
 
 // add watches the dead-letter queue of a source queue, and registers a gauge of its depth. published returns how many
@@ -59,6 +73,7 @@ func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() u
 		queue = &watchedQueue{}
 		w.queues[deadLetterQueue] = queue
 	}
+	queue.sources = append(queue.sources, source)
 	queue.publishCounters = append(queue.publishCounters, published)
 
 	opts := prometheus.GaugeOpts{
@@ -84,19 +99,45 @@ func (w *deadLetterWatch) run(ctx context.Context) {
 		}
 
 		readCtx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
-		depths := w.readDepths(readCtx, due)
-		w.recordDepths(readCtx, due, depths)
+		counts := w.countQueues(readCtx, due)
+		w.addMarkedReaders(readCtx, due, counts)
+		w.recordCounts(readCtx, due, counts)
 		cancel()
 	}
 }
 
-// readOnDemand returns the depths of the source queues for an operator. It refreshes the dead-letter queues on the same
+// readOnDemand returns the depths of the given queues for an operator. It refreshes the dead-letter queues on the same
 // connection.
-func (w *deadLetterWatch) readOnDemand(ctx context.Context, sourceQueues []string) map[string]int {
+func (w *deadLetterWatch) readOnDemand(ctx context.Context, queues []string) map[string]int {
 	due := w.takeDue(onDemand)
-	depths := w.readDepths(ctx, slices.Concat(sourceQueues, due))
-	w.recordDepths(ctx, due, depths)
-	return depths
+	counts := w.countQueues(ctx, slices.Concat(queues, due))
+	w.addMarkedReaders(ctx, due, counts)
+	w.recordCounts(ctx, due, counts)
+
+	return counts.Depths()
+}
+
+// addMarkedReaders adds the commands and consoles that read the named queues to their consumers in counts. A classic
+// queue does not count them itself, so they consume from a marker queue.
+//
+// It asks only about a queue that has shrunk, because the broker logs each reading of a missing marker as an error.
+func (w *deadLetterWatch) addMarkedReaders(ctx context.Context, names []string, counts broker.QueueCounts) {
+	for _, name := range names {
+		count, found := counts[name]
+		previous := w.depth(name)
+		hasShrunk := found && previous != nil && count.Ready < *previous
+		marker, canHaveMarker := broker.ReadersMarker(name)
+		if !hasShrunk || count.Consumers > 0 || !canHaveMarker {
+			continue
+		}
+
+		// Count the queue again too, in case its reader has just ended.
+		again := w.countQueues(ctx, []string{marker, name})
+		counts[name] = broker.QueueCount{
+			Ready:     max(count.Ready, again[name].Ready),
+			Consumers: again[marker].Consumers,
+		}
+	}
 }
 
 // takeDue returns the dead-letter queues to read now, and marks them as tried. Their order is random, so that a queue
@@ -120,23 +161,25 @@ func (w *deadLetterWatch) takeDue(trigger readTrigger) (due []string) {
 	return due
 }
 
-// recordDepths stores the result of reading the named queues. A queue that the broker's answer lacks counts as refused.
+// recordCounts stores the result of reading the named queues. A queue that the broker's answer lacks counts as refused.
 // If the broker gave no answer, the last depth is kept, because an outage removes no dead letter.
 // ctx is the context of the reading: if it has ended, the answer may be incomplete.
-func (w *deadLetterWatch) recordDepths(ctx context.Context, names []string, depths map[string]int) {
+func (w *deadLetterWatch) recordCounts(ctx context.Context, names []string, counts broker.QueueCounts) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	for _, name := range names {
 		queue := w.queues[name]
-		depth, found := depths[name]
-		brokerAnswered := depths != nil && ctx.Err() == nil
+		count, found := counts[name]
+		brokerAnswered := counts != nil && ctx.Err() == nil
 
 		if found {
-			queue.depth = &depth
+			queue.record(count)
 			queue.refusals = 0
 		} else if brokerAnswered {
 			queue.depth = nil
+			queue.beingRead = false
+			queue.lastFullCount = 0
 			queue.refusals++
 		}
 	}
@@ -151,6 +194,38 @@ func (w *deadLetterWatch) depth(name string) *int {
 		return queue.depth
 	}
 	return nil
+}
+
+// report adds what is known about its dead-letter queue to the status of a source queue.
+func (w *deadLetterWatch) report(source *status.Queue) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	queue := w.queues[source.DeadLetterQueue]
+	if queue == nil { // DEADLETTER_MODE=reject
+		return
+	}
+
+	source.DeadLettersWaiting = queue.depth
+	source.DeadLettersBeingRead = queue.beingRead
+	if len(queue.sources) > 1 {
+		source.DeadLettersSharedBy = queue.sources
+	}
+}
+
+// record stores a reading. While a client reads the queue, the depth does not fall below the count from before.
+func (q *watchedQueue) record(count broker.QueueCount) {
+	depth := count.Ready
+	q.beingRead = count.Consumers > 0
+
+	if !q.beingRead {
+		q.lastFullCount = depth
+		q.lastFullCountAt = time.Now()
+	} else if time.Since(q.lastFullCountAt) < maxHoldTime {
+		depth = max(depth, q.lastFullCount)
+	}
+
+	q.depth = &depth
 }
 
 // published returns how many dead letters this replica has published to the queue.

@@ -79,14 +79,15 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	publisher.Alarm = p.reportBrokerAlarm
 
 	shared := p.newShared(publisher)
-	p.deadLetters = newDeadLetterWatch(broker.New(cfg).QueueDepths)
+	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
 	if err := p.addQueues(shared, metrics); err != nil {
 		return nil, err
 	}
 
 	p.preStop = newPreStop(p.Queues)
 	p.History = newHistory(p.Queues)
-	p.depths = newDepthCache(p.deadLetters.readOnDemand, cfg.QueueNames)
+	readDepths := withWaitQueues(p.deadLetters.readOnDemand, p.waitQueuesInUse)
+	p.depths = newDepthCache(readDepths, cfg.QueueNames)
 	p.components = p.listComponents(shared, publisher)
 	return p, nil
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"strings"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/failure"
@@ -37,7 +38,11 @@ func deadLetters(s Snapshot) *Notice {
 	switch {
 	case depthKnown && *s.DeadLettersWaiting > 0:
 		notice.What = "dead letters are waiting"
-		notice.Said = fmt.Sprintf("%d in %s", *s.DeadLettersWaiting, s.DeadLetterQueue)
+		notice.Said = describeDeadLetterCount(s)
+		if len(s.DeadLettersSharedBy) > 0 {
+			notice.What += " in a shared queue"
+			notice.Meanwhile += " They may all belong to one of the queues that share it."
+		}
 	case !depthKnown && s.Recent.Sums[TallyDeadLetters] > 0:
 		notice.What = "messages were dead-lettered in the last 15 minutes"
 	default:
@@ -53,4 +58,17 @@ func deadLetters(s Snapshot) *Notice {
 			failure.ConflictAdvice + "."
 	}
 	return notice
+}
+
+// describeDeadLetterCount says how many dead letters wait, and what that count covers. The count must be known.
+func describeDeadLetterCount(s Snapshot) string {
+	text := fmt.Sprintf("%d in %s", *s.DeadLettersWaiting, s.DeadLetterQueue)
+
+	if len(s.DeadLettersSharedBy) > 0 {
+		text += ", shared by " + strings.Join(s.DeadLettersSharedBy, ", ")
+	}
+	if s.DeadLettersBeingRead {
+		text += "; a client is reading them, so the count may be out of date"
+	}
+	return text
 }

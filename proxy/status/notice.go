@@ -105,6 +105,7 @@ func Conditions() []Condition {
 		{"unlisted-2xx", SeverityWarning, unlistedAnswers},
 		{"hanging", SeverityWarning, hangingRequests},
 		{"waiting", SeverityWarning, onlyRetries},
+		{"failing", SeverityWarning, mostRequestsFail},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
 		{"missing-id", SeverityWarning, missingIDObserved},
 		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},

@@ -59,6 +59,11 @@ type Queue struct {
 
 	DeadLettersWaiting *int `json:"dead_letters_waiting,omitempty"` // in DeadLetterQueue at the last reading; nil when unknown
 
+	DeadLettersBeingRead bool     `json:"dead_letters_being_read,omitempty"` // a client may hold some, so the count is uncertain
+	DeadLettersSharedBy  []string `json:"dead_letters_shared_by,omitempty"`  // the source queues that the count covers, if several
+
+	InWaitQueues int `json:"messages_in_wait_queues,omitempty"` // read with Depth, while this replica sees retries
+
 	WithoutID *WithoutID `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
