@@ -21,13 +21,15 @@ func inspectCommand() Command {
 	return Command{
 		Name:      "inspect",
 		Arguments: "QUEUE [ID]",
-		Short:     "show the record of a message ID; without ID, a queue's problems and recent failures",
-		Long: `With ID, reads the record from the store and shows where the message may be. This needs the environment of the rabbitonce
-process. Without ID, or with DEDUP_STORE=memory, queries the process at ADMIN_ADDR. Changes nothing.
+		Short:     "show the record and dead letters of a message ID; without ID, a queue's problems and recent failures",
+		Long: `With ID, reads the record from the store and the dead letters from the broker, and names the next step. This needs the
+environment of the rabbitonce process. Dead letters are read as by dead-letters list; if that fails, the rest is still shown.
+Without ID, or with DEDUP_STORE=memory, queries the process at ADMIN_ADDR. Changes nothing.
 QUEUE is one of QUEUES. ID is looked up under every entry of DEDUP_ID_FROM. Put "--" before an ID that starts with a hyphen.
-Exit code 0 if there is a record; 1 if there is none or the store is unreachable; 2 for invalid arguments or configuration.`,
+Exit code 0 if there is a record or a dead letter; 1 if there is neither or the store is unreachable; 2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {
 			source := flags.String("source", "", sourceUsage)
+			from := flags.String("from", "", fromUsage)
 
 			return func(ctx context.Context, c *invocation) error {
 				hasID := len(c.args) == 2
@@ -35,33 +37,53 @@ Exit code 0 if there is a record; 1 if there is none or the store is unreachable
 					return inspectQueue(ctx, c)
 				}
 				return withQuery(c, *source, func(query *inspect.Query, store recordStore) error {
-					return inspectMessage(ctx, c, query, store)
+					return inspectMessage(ctx, c, query, store, *from)
 				})
 			}
 		},
 	}
 }
 
-// inspectMessage prints the records of one message ID, and what the running process knows of that message.
-// If there is no record, it still prints what the process knows, and then returns the NotFoundError.
-func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, store recordStore) error {
+// messageReport is everything that inspect knows about one message ID.
+type messageReport struct {
+	admin.RecordsAnswer
+	deadLetterFindings
+}
+
+// inspectMessage prints the records and dead letters of one message ID, and what the running process knows of it.
+// If there is neither a record nor a dead letter, it prints the rest and returns a NotFoundError.
+// from is the option --from.
+func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, store recordStore, from string) error {
 	records, err := store.Records(ctx)
-	_, notFound := errors.AsType[answer.NotFoundError](err)
-	if err != nil && !notFound {
+	_, noRecord := errors.AsType[answer.NotFoundError](err)
+	if err != nil && !noRecord {
 		return err
 	}
 
-	result := admin.RecordsAnswer{Queue: query.Queue.Name, ID: query.ID, Records: records}
-	addReplicaState(ctx, c.environ, &result)
+	var report messageReport
+	report.RecordsAnswer = admin.RecordsAnswer{Queue: query.Queue.Name, ID: query.ID, Records: records}
+	addReplicaState(ctx, c.environ, &report.RecordsAnswer)
+	report.deadLetterFindings = findDeadLetters(ctx, c, from, query.ID, records)
+
+	onlyDeadLetters := noRecord && len(report.DeadLetters) > 0
+	if onlyDeadLetters {
+		err = nil // dead-lettering ordinarily deletes the record
+	}
+
 	if c.json {
-		printErr := answer.PrintJSON(c, result)
+		printErr := answer.PrintJSON(c, report)
 		return errors.Join(err, printErr)
 	}
 
+	if onlyDeadLetters {
+		c.printf("queue %s, message ID %s: no record, so a duplicate would be processed as if it were new\n\n",
+			report.Queue, answer.Printable(report.ID))
+	}
 	for _, record := range records {
 		c.printf("%s\n", record.Text(query.Queue))
 	}
-	printReplicaState(c, result, time.Now())
+	printDeadLetterFindings(c, report.deadLetterFindings, time.Now())
+	printReplicaState(c, report.RecordsAnswer, time.Now())
 	return err
 }
 

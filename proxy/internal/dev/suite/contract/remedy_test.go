@@ -194,7 +194,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	output = b.inspect(settings.with(b.admin()), 0)
 	id := strings.Fields(lineWith(output, []string{"two", "never", "rejected (status 422)"}))[0]
 	_, output = b.execute(settings, "inspect", b.queue, id) // the record may be deleted by now
-	redrive := arguments(t, submatch(t, output, `(rabbitonce redrive \S+ --id \w+)`), "rabbitonce")
+	redrive := arguments(t, submatch(t, output, `(rabbitonce dead-letters retry \S+ --name \w+)`), "rabbitonce")
 	b.wantCommand(settings, redrive, 0)
 	b.waitOutcomes(map[string]float64{"done": 2, "dead_letter": 1})
 }

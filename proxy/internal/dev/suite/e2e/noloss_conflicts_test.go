@@ -80,7 +80,8 @@ func TestNoLossOfAnEventWhoseIDAnotherHasUsedSince(t *testing.T) {
 			s.publishOrderSeven("paid")
 			r.WaitLog("settled", "fate", "dead_letter")
 			s.UntilEvery(fixture.SlowPoll, "the dead record is deleted", func() (bool, error) {
-				return strings.Contains(s.run(nil, "inspect", s.Queue, "7").notes, "as if it were new"), nil
+				got := s.run(nil, "inspect", s.Queue, "7")
+				return strings.Contains(got.out+got.notes, "as if it were new"), nil
 			})
 
 			s.Service.Behave(nil)

@@ -42,7 +42,9 @@ func TestPrintedCommandsCanBePasted(t *testing.T) {
 		return strings.Contains(overview, "rabbitonce dead-letters"), nil
 	})
 	paste(overview, `(rabbitonce dead-letters .*?) does that`, "2 dead letter(s)")
-	list := paste(s.run(settings, "inspect", "--", s.Queue, "b").notes, `to look there: (.*)\)\.\n`, "looked at: 2 of 2")
+	paste(s.run(settings, "inspect", "--", s.Queue, "b").out, `details +(.*)`, "broker-rejected")
+	withoutBroker := s.Settings(settings, env{"RABBITMQ_URL": s.unreachableBroker()})
+	list := paste(s.run(withoutBroker, "inspect", "--", s.Queue, "b").notes, `to look there: (.*)\)\.\n`, "looked at: 2 of 2")
 	paste(list, `(rabbitonce forget .*)`, "in queue "+s.Queue+", so there is nothing to forget")
 	record := paste(overview, `one message: (.*)`, "message ID -Vx3")
 	paste(record, "`([^`]*--delete[^`]*)`", "deleted: 1")

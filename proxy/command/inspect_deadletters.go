@@ -1,0 +1,158 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/failure"
+)
+
+const (
+	inspectSearchTimeout    = 20 * time.Second
+	maxInspectedDeadLetters = 20
+)
+
+// deadLetterFindings is what the dead-letter queue holds for one message ID.
+type deadLetterFindings struct {
+	DeadLetters []foundDeadLetter `json:"dead_letters"`
+	Problem     string            `json:"dead_letters_problem,omitempty"` // why there may be more
+
+	queue         string // the dead-letter queue
+	searchCommand string // searches the dead letters for the ID as a text
+}
+
+// foundDeadLetter is a dead letter with the operator's next step.
+type foundDeadLetter struct {
+	deadletters.Summary
+	Show string `json:"show"` // the command that prints it in full
+	ToDo string `json:"to_do"`
+}
+
+// findDeadLetters reads the dead letters with one ID, and leaves them in their queue. from is the option --from, and
+// records are those of the ID. A failure is only noted in the result, because inspect must work without the broker.
+func findDeadLetters(
+	ctx context.Context, c *invocation, from, messageID string, records []inspect.RecordInfo,
+) deadLetterFindings {
+	findings := deadLetterFindings{DeadLetters: []foundDeadLetter{}}
+
+	call := &deadLetterCall{from: from}
+	if err := call.open(c); err != nil {
+		findings.Problem = err.Error()
+		return findings
+	}
+	findings.queue = call.queue.DeadLetterQueue()
+	findings.searchCommand = call.commandFor("list", "--text", messageID)
+
+	summaries, err := call.listWithID(ctx, messageID)
+	findings.Problem = answer.ErrText(err)
+	for _, dead := range summaries {
+		findings.DeadLetters = append(findings.DeadLetters, foundDeadLetter{
+			Summary: dead,
+			Show:    call.commandFor("show", dead.Name.String()),
+			ToDo:    call.nextStep(dead, records),
+		})
+	}
+
+	return findings
+}
+
+// listWithID returns the dead letters with one ID, as far as it could read them. An error says why there may be more.
+func (c *deadLetterCall) listWithID(ctx context.Context, messageID string) ([]deadletters.Summary, error) {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, inspectSearchTimeout)
+	defer cancel()
+
+	listAll := c.commandFor("list", "--id-contains", messageID)
+	err := c.queue.CheckHarmlessToRead(ctx)
+	if errors.Is(err, deadletters.ErrDeliveryLimit) {
+		return nil, fmt.Errorf("%w. Remove the limit as rabbitonce check advises, or, if it is 3 or more, run: %s", err, listAll)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	const offset = 0
+	selector := deadletters.Selector{IDs: []string{messageID}}
+	listing, err := c.queue.List(ctx, selector, offset, maxInspectedDeadLetters, c.printProgress)
+
+	switch {
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		err = fmt.Errorf("reading took more than %v. To read without a time limit: %s", inspectSearchTimeout, listAll)
+	case err == nil && listing.Held:
+		err = errors.New(deadletters.HeldNotice)
+	case err == nil && listing.Total > maxInspectedDeadLetters:
+		err = fmt.Errorf("%d have this ID. To list them: %s", listing.Total, listAll)
+	}
+
+	return listing.DeadLetters, err
+}
+
+// nextStep tells the operator what to do with a dead letter, given the records of its ID.
+func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.RecordInfo) string {
+	command := func(action string) string { return "`" + c.commandFor(action, "--name", dead.Name.String()) + "`" }
+
+	if dead.Reason == dedup.ReasonConflict.String() {
+		return "compare it with the first message that had this ID. " + failure.ConflictAdvice
+	}
+
+	for _, record := range records {
+		switch record.State {
+		case dedup.StateDone.String():
+			return "a message with this ID has succeeded. If this is the same event, run " + command("discard")
+		case dedup.StateProcessing.String(), dedup.StateWaiting.String():
+			return "a message with this ID is being processed: wait for its outcome"
+		}
+		if record.EverUnknown {
+			return record.ToDo
+		}
+	}
+
+	switch dead.Reason {
+	case dedup.ReasonRejected.String():
+		return "fix the service and run " + command("retry") + ", or correct the message with " + command("edit")
+	case dedup.ReasonMissingID.String():
+		return "DEDUP_ID_FROM finds its ID now: run " + command("retry")
+	default: // without a record, an unknown outcome cannot be ruled out
+		return "check whether the service processed the message. If so, run " + command("discard") +
+			". If not, fix the cause and run " + command("retry")
+	}
+}
+
+// printDeadLetterFindings prints the dead letters of an ID. It also says if there are none, or may be more.
+func printDeadLetterFindings(c *invocation, findings deadLetterFindings, now time.Time) {
+	printField := func(name, value string) {
+		if value != "" {
+			c.printf("  %-16s %s\n", name, answer.Escape(value))
+		}
+	}
+
+	for _, dead := range findings.DeadLetters {
+		c.printf("dead letter %s in %s\n", dead.Name, findings.queue)
+		printField("reason", dead.Reason)
+		if !dead.DeadAt.IsZero() {
+			printField("dead", dead.DeadAt.Format(time.RFC3339)+", "+answer.RelativeTime(dead.DeadAt, now))
+		}
+		if dead.Status != 0 {
+			printField("status", strconv.Itoa(dead.Status))
+		}
+		printField("cause", dead.Cause)
+		printField("details", dead.Show)
+		printField("to do", dead.ToDo)
+		c.printf("\n")
+	}
+
+	switch {
+	case findings.Problem != "":
+		c.printf("Could not see all dead letters: %s\n", answer.Escape(findings.Problem))
+	case len(findings.DeadLetters) == 0:
+		c.printf("No dead letter in %s has this ID. To search their content: %s\n", findings.queue, findings.searchCommand)
+	}
+}
