@@ -9,7 +9,7 @@ import (
 // The members of an error object that tell its cause, by name. Others, such as a time or the rejected value, are ignored.
 var (
 	messageMember = regexp.MustCompile(
-		`(?i)^(title|msg|error|detail|reason|exception|(error_?|default|exception)?(message|description))$`)
+		`(?i)^(title|msg|error|detail|reason|cause|exception|(error_?|default|exception)?(message|description))$`)
 	listMember = regexp.MustCompile(
 		`(?i)^((field_?|validation_?)?errors|details|messages|issues|violations|invalid.?params|modelstate)$`)
 	fieldMember = regexp.MustCompile(`(?i)^(field|loc|param|path|pointer|source|property(name|path)?|instancepath)$`)
@@ -17,7 +17,7 @@ var (
 )
 
 // echoMember matches the members that repeat the request or hold details for debugging.
-var echoMember = regexp.MustCompile(`(?i)^(input|(rejected)?value|request|payload|body|headers|ctx|context|traces)$`)
+var echoMember = regexp.MustCompile(`(?i)^(input|(rejected)?value|request|payload|body|headers|ctx|context|traces?|.*stack.*|backtrace)$`)
 
 // ofJSON returns the errors in a JSON response, or "" if it recognises none.
 func ofJSON(text string) string {
@@ -65,8 +65,9 @@ func isErrorsByField(value node) bool {
 func describeByField(object node) string {
 	var errors []string
 	for _, field := range object.children {
-		if text := describeErrors(field); text != "" {
-			errors = append(errors, field.name+": "+text)
+		text := describeErrors(field)
+		if text != "" {
+			errors = append(errors, joinParts([]string{field.name, text}))
 		}
 	}
 	return joinSorted(errors)
@@ -97,7 +98,11 @@ func describeError(object node) string {
 			field = fieldPath(member)
 		case member.name == "trace" && member.kind == stringNode: // in Spring, it pushes the message beyond the cut
 			parts = appendPart(parts, ofPlainText(member.text))
-		case member.kind == objectNode && !echoMember.MatchString(member.name):
+		case echoMember.MatchString(member.name):
+			continue
+		case isListOfSentences(member): // the errors of a field, beside a general message
+			parts = appendPart(parts, member.name+": "+describe(member))
+		case member.kind == objectNode:
 			parts = appendPart(parts, describe(member)) // an error may be wrapped, as in {"data": {"message": ...}}
 		}
 	}
@@ -113,6 +118,11 @@ func describeError(object node) string {
 		text += " [code " + code + "]" // Mask keeps a number in this form
 	}
 	return text
+}
+
+func isListOfSentences(value node) bool {
+	isSentence := func(element node) bool { return strings.Contains(element.text, " ") }
+	return value.kind == arrayNode && slices.ContainsFunc(value.children, isSentence)
 }
 
 // fieldPath formats the name of a field. A list such as ["body", "email"] becomes body.email.

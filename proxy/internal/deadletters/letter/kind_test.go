@@ -23,6 +23,8 @@ func TestMaskingKeepsCodesAndFieldNames(t *testing.T) {
 		"SQLSTATE[23505]: Key (name)=(Özlem) exists":         "SQLSTATE[23505]: Key (name)=(*) exists",
 		"address_line1 and 'vat19' are required":             "address_line1 and 'vat19' are required",
 		"user17 can't have E12 or 'Özlem' in zip code 10115": "* can't have * or '*' in zip code *",
+		`{"error":"invalid","sku":["is taken"]}`:             "invalid: sku: is taken",
+		`{"errors":[{"sku":"taken"}]}`:                       "sku: taken",
 		"total -5, not 1,200.50":                             "total *, not *",
 		"[error] no stock\ndetails":                          "[error] no stock",
 	} {
@@ -51,4 +53,8 @@ func TestACauseSurvivesACutAnywhereAfterIt(t *testing.T) {
 			must.Omit(t, found, "{", "<")
 		}
 	}
+}
+
+func TestADeeplyNestedResponseHasACause(t *testing.T) {
+	must.Equal(t, "cause", "deep", kindOfResponse(`{"error":"deep","errors":`+strings.Repeat(`{"a":`, 190)).Cause)
 }
