@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/failover"
 	"rabbitonce/proxy/pipeline/internal/longwork"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/service"
@@ -38,6 +39,9 @@ type Queue struct {
 	member    *replicas.Member
 	features  *[]feature        // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler // nil without FORWARD_WORK_MAX
+
+	sourceFailover *failover.Watch // nil if RABBITMQ_URL has one host
+	workFailover   *failover.Watch // also nil without FORWARD_WORK_MAX
 }
 
 // feature is an optional part with goroutines and a status of its own.
@@ -59,6 +63,13 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 
 	stopWatch := q.source.WatchWhileIdle(abortCtx)
 	defer stopWatch()
+
+	for _, watch := range []*failover.Watch{q.sourceFailover, q.workFailover} {
+		if watch != nil {
+			awaitEnd := watch.Start(drainCtx)
+			defer awaitEnd()
+		}
+	}
 
 	// On return, the features finish first, then the limiter stops, and then the handlers finish.
 	var runningFeatures sync.WaitGroup

@@ -16,26 +16,26 @@ func (w *wiring) addFailover() {
 		w.shared.cluster = failover.NewCluster(broker.New(w.shared.Cfg))
 	}
 
-	w.addFeature(&failover.Watch{
+	w.queue.sourceFailover = &failover.Watch{
 		Queue:      w.cfg.Name,
 		Broker:     w.keeper.Broker,
 		Cluster:    w.shared.cluster,
 		Log:        w.log,
 		Deliveries: w.queue.source.Progress.Deliveries,
 		MustStay:   w.queue.source.MoveCouldBreakOrder,
-	})
+	}
 
 	if w.queue.longWork == nil {
 		return
 	}
 	workQueue := w.queue.longWork.WorkQueue
 
-	w.addFeature(&failover.Watch{
+	w.queue.workFailover = &failover.Watch{
 		Queue:      config.WorkQueueName(w.cfg.Name),
 		Broker:     workQueue.Broker,
 		Cluster:    w.shared.cluster,
 		Log:        w.log,
 		Deliveries: workQueue.Progress.Deliveries,
 		MustStay:   func() bool { return false }, // a work queue has no order
-	})
+	}
 }

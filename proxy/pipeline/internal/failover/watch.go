@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/status"
 )
 
 const (
@@ -44,37 +44,47 @@ type Watch struct {
 	unanswered *broker.Connection // a count over this connection has timed out, and may still occupy a channel
 }
 
-// Run watches the queue's connection until drainCtx ends.
-func (w *Watch) Run(_, drainCtx context.Context) {
-	defer w.Cluster.disconnect() // the watches of all queues end together
+// Start watches the queue's connection until drainCtx ends, and keeps no goroutine between two checks. Call awaitEnd
+// after the end of drainCtx.
+func (w *Watch) Start(drainCtx context.Context) (awaitEnd func()) {
+	var running sync.WaitGroup
+	var deliveries uint64 // as of the end of the latest check
 
-	for {
-		deliveries := w.Deliveries()
-		if err := backoff.Sleep(drainCtx, checkInterval); err != nil {
-			return
-		}
+	backoff.Every(drainCtx, checkInterval, &running, func() {
+		w.moveIfCutOff(drainCtx, deliveries)
+		deliveries = w.Deliveries()
+	})
 
-		conn := w.Broker.LatestConnection()
-		mayMove := func() bool { return w.Deliveries() == deliveries && !w.MustStay() }
-		if conn == nil || !mayMove() {
-			continue
-		}
+	// The watches of all queues end together. They disconnect during the drain, so that the exit need not wait for it.
+	running.Add(1)
+	context.AfterFunc(drainCtx, func() {
+		defer running.Done()
+		w.Cluster.disconnect()
+	})
 
-		cutOff := w.compareHosts(drainCtx, conn)
-		if !cutOff || !mayMove() { // the comparison takes some seconds
-			continue
-		}
-
-		w.Log.Warn("the broker's node is cut off from the queue: moving to another host",
-			"host", broker.HostOf(conn), "affected_queue", w.Queue,
-			"hint", "run rabbitmq-diagnostics cluster_status, and check the network between the nodes")
-		w.leaveHostOf(conn)
-		_ = backoff.Sleep(drainCtx, restAfterMove) // if this is interrupted, so is the next sleep
-	}
+	return running.Wait
 }
 
-// AddStatus adds nothing, because the queue's consumer reports its connection.
-func (w *Watch) AddStatus(*status.Queue) {}
+// moveIfCutOff leaves the queue's host if that host is cut off. It does nothing if the queue has got a delivery since
+// the previous check, which counted earlierDeliveries.
+func (w *Watch) moveIfCutOff(ctx context.Context, earlierDeliveries uint64) {
+	conn := w.Broker.LatestConnection()
+	mayMove := func() bool { return w.Deliveries() == earlierDeliveries && !w.MustStay() }
+	if conn == nil || !mayMove() {
+		return
+	}
+
+	cutOff := w.compareHosts(ctx, conn)
+	if !cutOff || !mayMove() { // ask again, because the comparison takes some seconds
+		return
+	}
+
+	w.Log.Warn("the broker's node is cut off from the queue: moving to another host",
+		"host", broker.HostOf(conn), "affected_queue", w.Queue,
+		"hint", "run rabbitmq-diagnostics cluster_status, and check the network between the nodes")
+	w.leaveHostOf(conn)
+	_ = backoff.Sleep(ctx, restAfterMove) // delays the next check, unless the watch ends
+}
 
 // leaveHostOf demotes the host of conn, and closes the queue's connection to that host. The queue may have replaced
 // conn during the comparison.
