@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"rabbitonce/dedup/database"
 	"rabbitonce/dedup/secure"
@@ -150,6 +151,16 @@ func (c *Config) validateSQL() (problems problemList) {
 	}
 
 	return problems
+}
+
+// IgnoredTLSVariables returns the REDIS_TLS_ variables that seem to be meant for the SQL store, which ignores them:
+// they serve no rediss:// URL, and DEDUP_URL does not verify its server by itself.
+func (c *Config) IgnoredTLSVariables() []string {
+	meantForRedis := strings.HasPrefix(c.RedisURL.Reveal(), "rediss://")
+	if c.Store != StoreSQL || meantForRedis || c.database().VerifiesServer() {
+		return nil
+	}
+	return c.tlsFiles().SetVariables()
 }
 
 func (c *Config) database() database.Config {

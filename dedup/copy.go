@@ -44,9 +44,34 @@ func Copy(ctx context.Context, from, to *Store, prefixes ...string) (Copied, err
 	}
 
 	if isPermissionDenied(err) {
-		err = fmt.Errorf("copying also needs +scan and +pttl: %w", err)
+		err = withCopyPermissions(err, prefixes)
 	}
 	return copier.total, wrap("read the records in Redis", err)
+}
+
+// withCopyPermissions replaces the advice in a refusal by Redis, which is for replicas, with that for a copy.
+func withCopyPermissions(err error, prefixes []string) error {
+	refusal, ok := errors.AsType[redis.Error](err)
+	if !ok {
+		return err
+	}
+
+	rules := "+scan +get +pttl +time +select +cluster|slots"
+	sorted := slices.Sorted(slices.Values(prefixes))
+	for _, prefix := range slices.Compact(sorted) {
+		rules += " ~" + keyPattern(prefix)
+	}
+	return fmt.Errorf("%w (copying needs +scan and +pttl, and reads all keys below DEDUP_PREFIX: "+
+		"run ACL SETUSER with the user's name and %s)", refusal, rules)
+}
+
+// keyPattern returns the glob pattern that matches all keys of a prefix.
+func keyPattern(prefix string) string {
+	const anyConsumer = ""
+
+	keyStart := id.ConsumerBase(prefix, anyConsumer)
+	escaped := globCharacter.ReplaceAllString(keyStart, `\$0`) // puts a backslash before each match
+	return escaped + "*"
 }
 
 // copier copies keys from Redis into a table. The primaries of a cluster are copied concurrently.
@@ -80,14 +105,10 @@ var globCharacter = regexp.MustCompile(`[*?\[\]\\]`)
 // copyNode scans one server for the keys of a prefix, and copies them page by page.
 func (c *copier) copyNode(ctx context.Context, node *redis.Client, prefix string) error {
 	const pageSize = 500
-	const anyConsumer = ""
-
-	keyStart := id.ConsumerBase(prefix, anyConsumer)
-	escapedPrefix := globCharacter.ReplaceAllString(keyStart, `\$0`) // puts a backslash before each match
 
 	var cursor uint64
 	for {
-		keys, nextCursor, err := node.ScanType(ctx, cursor, escapedPrefix+"*", pageSize, "string").Result()
+		keys, nextCursor, err := node.ScanType(ctx, cursor, keyPattern(prefix), pageSize, "string").Result()
 		if err != nil {
 			return err
 		}

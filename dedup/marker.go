@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // markerLifetime is how long a marker key lives after its last renewal. It is the same for all deployments, because
@@ -56,6 +58,30 @@ func (s *Store) ReadMarker(ctx context.Context, prefix string) (marker Marker, e
 	}
 
 	return marker, wrap("read marker", firstError(errs))
+}
+
+// Renewal says when a marker was last renewed, which a running replica does every few seconds.
+type Renewal struct {
+	At  time.Time // by the store's clock; zero if there is no marker
+	Age time.Duration
+}
+
+// LastRenewal returns the latest renewal among the markers of the prefixes. It changes nothing. A Redis user without
+// +pttl finds none.
+func (s *Store) LastRenewal(ctx context.Context, prefixes ...string) (latest Renewal, err error) {
+	for _, prefix := range prefixes {
+		raw, err := s.backend.read(ctx, id.MarkerKey(prefix, 0)) // a cluster's further markers are renewed with the first
+		if err != nil {
+			return Renewal{}, wrap("read marker", err)
+		}
+
+		age := markerLifetime - raw.ttl
+		renewedAt := time.UnixMilli(raw.now).Add(-age)
+		if raw.ttl > 0 && renewedAt.After(latest.At) {
+			latest = Renewal{At: renewedAt, Age: age}
+		}
+	}
+	return latest, nil
 }
 
 // merge adds the value of one marker key. The result has the latest creation and the latest loss of all keys.

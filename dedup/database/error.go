@@ -70,7 +70,8 @@ func TooManyConnections(err error) bool {
 
 // In remedies, {URL} stands for Config.Variable.
 const (
-	remedyServer  = "check that the database is running and the table is not locked, then host, port and TLS in {URL}"
+	remedyServer = "check that the database is running and the table is not locked, then host, port and TLS in {URL}, " +
+		"and whether a pooler such as PgBouncer has run out of connections"
 	remedyLogin   = "check user, password and database in {URL}"
 	remedyPrimary = "name the primary in {URL}"
 	remedyTable   = "create the table, or correct its name or the database in {URL}"

@@ -42,6 +42,7 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 	for _, warning := range report.Warnings {
 		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}
+	findings = append(findings, adviseCopy(ctx, cfg, store)...)
 	return append(findings, forecastMemory(cfg, []dedup.Server{server}, rate)...)
 }
 
@@ -55,4 +56,17 @@ func probeSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store) 
 		return claimtable.Report{}, err
 	}
 	return dedup.TableOf(store).Examine(ctx)
+}
+
+// adviseCopy warns if the table may lack records that are still in Redis.
+func adviseCopy(ctx context.Context, cfg *config.Config, store *dedup.Store) []finding {
+	renewal, err := store.LastRenewal(ctx, config.KeyPrefixes(cfg.Queues)...)
+	if err != nil {
+		return []finding{storeSubject.failWith(err)}
+	}
+
+	if warning := config.UncopiedRecords(cfg, renewal); warning != "" {
+		return []finding{storeSubject.warn(warning, noRemedy)}
+	}
+	return nil
 }

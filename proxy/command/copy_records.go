@@ -3,8 +3,11 @@ package command
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 )
 
@@ -21,12 +24,12 @@ of the rabbitonce process, with both URLs, and the Redis permissions +scan and +
 Stop or drain every replica first: what succeeds in Redis after the copy can be processed again.
 It may be repeated until the new settings are rolled out: of two records of one ID, the one that has come further is kept.
 It removes nothing from the table.
-Exit code 0 if all are copied; 1 if it failed, or found a message in flight; 2 if the configuration is invalid.`,
+Exit code 0 if all are copied; 1 if it failed, or found a message in flight or a consuming replica; 2 if the configuration is invalid.`,
 		setup: withoutFlags(copyRecords),
 	}
 }
 
-// copyRecords copies the records of all queues from Redis to the SQL store. If a message may still be in flight,
+// copyRecords copies the records of all queues from Redis to the SQL store. If a replica may still be at work,
 // it prints the counts and then fails, because the copy is incomplete.
 func copyRecords(ctx context.Context, c *invocation) error {
 	cfg, err := config.Load(c.environ, c.version)
@@ -46,10 +49,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 	}
 	defer func() { _ = sqlStore.Close() }()
 
-	var prefixes []string
-	for _, queue := range cfg.Queues {
-		prefixes = append(prefixes, queue.Dedup.Prefix)
-	}
+	prefixes := config.KeyPrefixes(cfg.Queues)
 
 	counts, err := dedup.Copy(ctx, redisStore, sqlStore, prefixes...)
 	total := counts.Copied + counts.Kept // Kept counts the records that the table already had
@@ -68,5 +68,78 @@ func copyRecords(ctx context.Context, c *invocation) error {
 	if counts.Live > 0 {
 		return fmt.Errorf(incompleteCopyFormat, counts.Live)
 	}
+	if err := refuseConsumingReplica(ctx, c, cfg, redisStore); err != nil {
+		return fmt.Errorf("copy-records: %w", err)
+	}
+
+	// The marker tells check and the first replica that the records were copied.
+	if _, err := sqlStore.Mark(ctx, prefixes...); err != nil {
+		return fmt.Errorf("copy-records: %w", err)
+	}
 	return nil
+}
+
+// refuseConsumingReplica fails if a replica still uses Redis and a queue has a consumer. Without a consumer it only
+// warns, because the replica may be drained, or belong to another deployment with the same DEDUP_PREFIX.
+func refuseConsumingReplica(ctx context.Context, c *invocation, cfg *config.Config, redisStore *dedup.Store) error {
+	inUse, err := markerIsBeingRenewed(ctx, redisStore, config.KeyPrefixes(cfg.Queues))
+	if err != nil || !inUse {
+		return err
+	}
+
+	if queue := findConsumedQueue(ctx, cfg); queue != "" {
+		return fmt.Errorf("a replica still uses Redis, and queue %q has a consumer, so its next messages would be "+
+			"missing from the copy: stop every replica, then copy again", queue)
+	}
+
+	_, _ = fmt.Fprintln(c.stderr, "warning: a replica still uses Redis with this DEDUP_PREFIX. "+
+		"If it serves these queues, stop it and copy again, because it may consume again.")
+	return nil
+}
+
+// markerIsBeingRenewed reports whether a running replica renews the store's marker. If the marker is recent, it waits
+// for the next renewal.
+func markerIsBeingRenewed(ctx context.Context, store *dedup.Store, prefixes []string) (bool, error) {
+	const longestPause = 10 * time.Second // replicas renew every 5 seconds; the rest allows for a slow store
+
+	first, err := store.LastRenewal(ctx, prefixes...)
+	if err != nil || first.At.IsZero() {
+		return false, err
+	}
+
+	latest := first
+	for latest.Age < longestPause && !latest.At.IsZero() {
+		if err := backoff.Sleep(ctx, time.Second); err != nil {
+			return false, err
+		}
+
+		latest, err = store.LastRenewal(ctx, prefixes...)
+		if err != nil {
+			return false, err
+		}
+		if latest.At.Sub(first.At) > time.Second { // two readings of one renewal can differ slightly
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// findConsumedQueue returns a queue that has a consumer. It returns "" if there is none, or the broker does not say.
+func findConsumedQueue(ctx context.Context, cfg *config.Config) string {
+	conn, err := broker.New(cfg).Dial(ctx, "status")
+	if err != nil {
+		return ""
+	}
+	defer broker.Disconnect(conn)
+
+	stop := context.AfterFunc(ctx, func() { broker.Disconnect(conn) })
+	defer stop()
+
+	for _, queue := range cfg.QueueNames {
+		_, consumers, err := broker.CountQueue(conn, queue, broker.AccessRead)
+		if err == nil && consumers > 0 {
+			return queue
+		}
+	}
+	return ""
 }

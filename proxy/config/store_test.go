@@ -18,3 +18,17 @@ func TestTheURLOfTheSQLStore(t *testing.T) {
 	must.Equal(t, "problems and warnings", 0, len(problems)+len(cfg.Warnings))
 	must.Omit(t, fmt.Sprintf("%+v %+v", cfg, ListSettings(environ, true)), "hunter2")
 }
+
+func TestRedisTLSSettingsDoNotPassForTheSQLStores(t *testing.T) {
+	warnings := func(more ...string) string {
+		environ := []string{"RABBITMQ_URL=amqp://broker/", "QUEUES=orders", "FORWARD_URL=http://service/", "DEDUP_STORE=sql", "REDIS_TLS_CA_FILE=/tls/ca.crt"}
+		cfg, _ := Parse(append(environ, more...))
+		return fmt.Sprint(cfg.Warnings)
+	}
+
+	const url = "DEDUP_URL=postgres://u:p@db/orders"
+	const remedy = "sslmode=verify-full&sslrootcert=/tls/ca.crt"
+	must.Contain(t, warnings(url), "ignores REDIS_TLS_CA_FILE", remedy)
+	must.Equal(t, "warnings after the remedy", "[]", warnings(url+"?"+remedy))
+	must.Equal(t, "warnings during a move from Redis", "[]", warnings(url, "REDIS_URL=rediss://redis"))
+}

@@ -16,7 +16,7 @@ import (
 
 // ErrNotKnown means that the store has not answered since the process began.
 var ErrNotKnown = errors.New("cannot tell whether jobs are running: the store has not answered since the start. " +
-	"Check REDIS_URL, and drain again")
+	"Check REDIS_URL or DEDUP_URL, and drain again")
 
 const (
 	// indexPageSize is how many rows are read together. An empty page ends the index.

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/status"
 )
 
 func TestOnlyLastingFailuresOfCleaningAreLogged(t *testing.T) {
 	var log strings.Builder
-	report, denied := logCleaning(slog.New(slog.NewTextHandler(&log, nil))), errors.New("denied")
+	report, denied := newCleaningWatch(slog.New(slog.NewTextHandler(&log, nil))).record, errors.New("denied")
 	for _, err := range []error{denied, denied, nil, denied, denied} {
 		report(err)
 	}
@@ -20,4 +21,20 @@ func TestOnlyLastingFailuresOfCleaningAreLogged(t *testing.T) {
 		report(denied)
 	}
 	must.Equal(t, "warnings in 63 minutes", 2, strings.Count(log.String(), "error=denied"))
+}
+
+func TestLastingFailuresOfCleaningAreInTheStatusUntilOneSucceeds(t *testing.T) {
+	watch := newCleaningWatch(slog.New(slog.DiscardHandler))
+	warningsAfter := func(err error) string {
+		var s status.Status
+		watch.record(err)
+		watch.report(&s)
+		return strings.Join(s.Warnings, "\n")
+	}
+
+	denied := errors.New("denied")
+	must.Equal(t, "after one failure", "", warningsAfter(denied))
+	must.Equal(t, "after two failures", "", warningsAfter(denied))
+	must.Contain(t, warningsAfter(denied), "table grows: denied")
+	must.Equal(t, "after a success", "", warningsAfter(nil))
 }

@@ -54,19 +54,23 @@ func (p *Process) listComponents(shared *pipeline.Shared, publisher *publish.Pub
 }
 
 // monitoringComponents returns the components that watch the store, the broker's policies and the depths of the queues.
-// It also registers the gauge of lost records.
+// It also registers the gauges of lost records and failed cleanings.
 func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
 	losses := newLossWatch(p.Store.Mark, p.Cfg.Queues, p.Log)
-	p.Registry.MustRegister(losses.gauge())
+	p.Registry.MustRegister(losses.gauge(), p.cleaning.gauge)
 
 	pingStore := func(ctx context.Context) { p.StoreGate.Watch(ctx, p.Store.Ping) }
-	watchLosses := func(ctx context.Context) { losses.run(ctx, p.StoreGate) }
+	watchLosses := func(ctx context.Context) {
+		p.logLastUseOfTable(ctx)
+		losses.run(ctx, p.StoreGate)
+	}
 	reportPolicies := func(s *status.Status) { s.Warnings = append(s.Warnings, shared.Policies.Warnings()...) }
 
 	return []component{
 		{untilExit: p.StoreGate.Run, report: p.reportStore},
 		{untilDrain: pingStore},
-		{untilExit: p.logStoreAdvice},
+		p.storeAdviceComponent(),
+		{report: p.cleaning.report},
 		{untilDrain: watchLosses, report: losses.report},
 		{untilDrain: shared.Policies.Run, report: reportPolicies},
 		{untilDrain: p.depths.run},

@@ -42,6 +42,7 @@ type Process struct {
 	started     time.Time
 	components  []component
 	preStop     *preStop
+	cleaning    *cleaningWatch
 	depths      *depthCache
 	deadLetters *deadLetterWatch
 	draining    atomic.Bool
@@ -53,7 +54,8 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics := pipeline.NewMetrics(registry, cfg.Version)
 
-	store, err := config.OpenStore(cfg, dedup.WithRegisterer(registry), dedup.WithCleaningReport(logCleaning(log)))
+	cleaning := newCleaningWatch(log)
+	store, err := config.OpenStore(cfg, dedup.WithRegisterer(registry), dedup.WithCleaningReport(cleaning.record))
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +67,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 		Store:    store,
 		Holder:   cfg.Holder(),
 		started:  time.Now(),
+		cleaning: cleaning,
 	}
 	if cfg.PublishesOnly() {
 		registry.Unregister(metrics.StoreUp)

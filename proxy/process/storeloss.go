@@ -3,7 +3,6 @@ package process
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -45,14 +44,10 @@ type lossWatch struct {
 
 // newLossWatch returns a watch over the distinct key prefixes of the queues.
 func newLossWatch(mark markFunc, queues []config.Queue, log *slog.Logger) *lossWatch {
-	w := &lossWatch{mark: mark, log: log}
+	w := &lossWatch{mark: mark, log: log, prefixes: config.KeyPrefixes(queues)}
 	for _, queue := range queues {
-		w.prefixes = append(w.prefixes, queue.Dedup.Prefix)
 		w.retention = max(w.retention, queue.Dedup.Retention)
 	}
-
-	slices.Sort(w.prefixes)
-	w.prefixes = slices.Compact(w.prefixes)
 	return w
 }
 
@@ -76,11 +71,33 @@ func (w *lossWatch) run(ctx context.Context, store *flow.Gate) {
 		marker := w.renewMarkers(ctx)
 		w.recordLoss(marker)
 
-		// Sleep for markInterval, or until an outage begins.
-		intervalCtx, cancel := context.WithTimeout(ctx, markInterval)
-		_ = store.WaitOutage(intervalCtx, 0) // 0: an outage of any length
-		cancel()
+		if w.failuresInARow > 0 {
+			closeIfProbeFails(ctx, store)
+		}
+
+		sleepUnlessOutage(ctx, store, markInterval)
 	}
+}
+
+// closeIfProbeFails closes the gate of a store that refuses claims. While the queues are idle, nothing else would
+// notice a store that has turned read-only, because it still answers pings.
+func closeIfProbeFails(ctx context.Context, store *flow.Gate) {
+	probeCtx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+
+	err := store.Probe(probeCtx)
+	shuttingDown := ctx.Err() != nil
+	if err != nil && !shuttingDown {
+		store.Close(err)
+	}
+}
+
+// sleepUnlessOutage returns after the interval, when an outage begins, or when ctx ends.
+func sleepUnlessOutage(ctx context.Context, gate *flow.Gate, interval time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, interval)
+	defer cancel()
+
+	_ = gate.WaitOutage(ctx, 0) // 0: an outage of any length
 }
 
 // renewMarkers writes the markers to the store, and returns what they show. It logs a warning if that keeps failing.

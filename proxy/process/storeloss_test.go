@@ -40,6 +40,7 @@ func onLossStand(t *testing.T, test func(*lossStand)) {
 		queues := []config.Queue{{Dedup: dedup.QueueConfig{Retention: 2 * time.Hour}}, {Dedup: dedup.QueueConfig{Retention: time.Hour}}}
 		s.lossWatch = newLossWatch(mark, queues, slog.New(slog.NewTextHandler(s, nil)))
 		s.gate = flow.NewGate(flow.NewDependency("store", slog.New(slog.DiscardHandler), prometheus.NewGauge(prometheus.GaugeOpts{})), nil)
+		s.gate.Probe = func(context.Context) error { return nil }
 		s.gate.Open()
 		go s.run(t.Context(), s.gate)
 		synctest.Wait()

@@ -21,6 +21,10 @@ func TestNoLossBesideReleasedVersions(t *testing.T) {
 			must.Succeed(t, err)
 			t.Cleanup(func() { _ = released.Remove() })
 
+			if hasSQLStore := commit[:7] == "da987b6"; hasSQLStore {
+				t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
+			}
+
 			for name, test := range map[string]func(*testing.T){
 				"mended":       func(t *testing.T) { mendReleasedDeadLetters(t, released) },
 				"from the old": func(t *testing.T) { serveWhatAnotherVersionLeft(t, released, shared.Binary) },
