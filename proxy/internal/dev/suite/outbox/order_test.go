@@ -43,11 +43,12 @@ func TestTheOrderIsNotThatInWhichTransactionsBegan(t *testing.T) {
 	s := newShop(t, &databases, testkit.PostgreSQL).withOutbox()
 	s.exec("ALTER TABLE outbox ALTER due_at SET DEFAULT now(), ALTER exchange SET DEFAULT 'SHOP'")
 	early := s.session("BEGIN")
-	s.exec(insert("good", "first", "second"))
-	s.Must(early.Exec(s.Ctx, "INSERT INTO outbox (id, routing_key, payload) VALUES ('third', 'good', ''); COMMIT"))
+	first := fixture.IDs("first", 150) // more than one take
+	s.exec(insert("good", first...))
+	s.Must(early.Exec(s.Ctx, "INSERT INTO outbox (id, routing_key, payload) VALUES ('last', 'good', ''); COMMIT"))
 	s.start()
 	s.waitEmpty()
-	s.arrivedInOrder([]string{"first", "second", "third"})
+	s.arrivedInOrder(append(first, "last"))
 }
 
 func TestThousandsOfLockedRowsStopNoOthers(t *testing.T) {
