@@ -48,7 +48,7 @@ func placeOrders(ctx context.Context, url string, numbers *orderNumbers) {
 func placeOrder(ctx context.Context, session *testkit.SQLSession, n int64) error {
 	testkit.Sleep(ctx, rand.N(100*time.Millisecond))
 	err := session.Exec(ctx, fmt.Sprintf(`BEGIN; INSERT INTO orders VALUES (%d);
-		INSERT INTO outbox (exchange, routing_key, payload) VALUES ('amq.default', '%s', '%[1]d')`, n, ordersQueue))
+		INSERT INTO outbox (exchange, routing_key, payload) VALUES ('amq.default', '%s', '%[1]d');`, n, ordersQueue)+spoilRow(n))
 	switch {
 	case err != nil:
 		return err

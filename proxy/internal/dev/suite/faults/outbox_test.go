@@ -21,7 +21,8 @@ import (
 const ordersQueue = "outbox-orders"
 
 // TestOutboxToInbox sends orders from the transactions of service A to those of service B, and kills everything in between, each at
-// least once. It runs for FAULTS_SECONDS, but for at most 10 if that is 60 or less. Only the final content of the tables is judged.
+// least once. It runs for FAULTS_SECONDS, but for at most 10 if that is 60 or less. Only the content of the tables is judged.
+// Some rows are bad, and are repaired only after all good rows have left.
 func TestOutboxToInbox(t *testing.T) {
 	length := time.Duration(setting(t, "FAULTS_SECONDS", 60)) * time.Second
 	brief := length <= time.Minute
@@ -33,8 +34,10 @@ func TestOutboxToInbox(t *testing.T) {
 	c := newOrderChain(fixture.Test{T: t, Ctx: ctx})
 	c.disturb(length)
 	if brief {
-		c.query(c.a, "UPDATE outbox SET due_at = now()") // saves waiting for the leases of killed relays
+		c.query(c.a, "UPDATE outbox SET due_at = now() WHERE flaw IS NULL") // saves waiting for the leases of killed relays
 	}
+	c.awaitGoodRows()
+	c.query(c.a, repairBadRows)
 	c.settle()
 	orders := c.query(c.a, "SELECT n FROM orders ORDER BY n")
 	must.Equal(t, "shipments", orders, c.query(c.b, "SELECT n FROM shipments ORDER BY n"))
@@ -65,6 +68,7 @@ func newOrderChain(t fixture.Test) *orderChain {
 	c := &orderChain{Test: t, limit: &stage{servers: &shared, mix: mix{deliveryLimit: setting(t.T, "FAULTS_DELIVERY_LIMIT", 0)}}}
 	c.a, c.b = c.newDatabase("orders"), c.newDatabase("shipments")
 	c.Must(outboxtest.Create(c.Ctx, c.a.ReaderURL(c.a.Addr), c.a.OwnerURL()))
+	c.query(c.a, allowBadRows)
 	c.withClient(func(client *testkit.Client) error {
 		return errors.Join(c.limit.setLimit(client), client.DeclareQuorum(ordersQueue, nil), client.DeclareQuorum(deadLetters(ordersQueue), nil))
 	})
@@ -87,7 +91,7 @@ func newOrderChain(t fixture.Test) *orderChain {
 	toTable.Delay(30 * time.Millisecond)
 	for i := range 2 {
 		c.addReplica(i, "relay", map[string]string{
-			"PUBLISH_TO": "amq.default/" + ordersQueue, "PUBLISH_TABLE_URL": c.a.ReaderURL(toTable.Addr), "SIDECAR_ADDR": "none",
+			"PUBLISH_TO": "amq.default/nowhere,amq.default/" + ordersQueue, "PUBLISH_TABLE_URL": c.a.ReaderURL(toTable.Addr), "SIDECAR_ADDR": "none",
 			"RABBITMQ_URL": shared.Broker.URLVia(toBroker.Addr),
 		})
 		c.addReplica(2+i, "consumer", map[string]string{
