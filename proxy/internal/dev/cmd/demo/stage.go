@@ -163,12 +163,13 @@ func (s *stage) equip() error {
 	return nil
 }
 
-// forget removes the records of all orders.
+// forget removes the records of all orders, and the list of replicas.
 func (s *stage) forget() error {
 	if s.servers.Redis != nil {
 		return nil // it goes as a whole
 	}
-	keys := []string{id.MarkerKey(s.name, 0)}
+	memos := id.MemoBase(s.name, consumerName)
+	keys := []string{id.MarkerKey(s.name, 0), memos + "members", memos + "member:1", memos + "member:2"} // the story has one restart
 	for number := range s.orders {
 		messageID := id.ID{Value: newOrder(number + 1).MessageID}
 		keys = append(keys, id.Key(s.name, consumerName, messageID))

@@ -141,11 +141,14 @@ func (b *queueTest) wantNoQueue(names ...string) {
 	}
 }
 
-// wantNoRecords allows only the marker that detects a loss of records.
+// wantNoRecords allows only the marker that detects a loss of records, and the list of replicas.
 func (b *queueTest) wantNoRecords() {
 	b.Helper()
 	keys, err := shared.store.Keys(b.Ctx, b.queue+":*").Result()
-	if keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(key, ":%marker:") }); len(keys) > 0 || err != nil {
+	keys = slices.DeleteFunc(keys, func(key string) bool {
+		return strings.Contains(key, ":%marker:") || strings.Contains(key, "%memo:member")
+	})
+	if len(keys) > 0 || err != nil {
 		b.Errorf("records are left: %q (%v)", keys, err)
 	}
 }
