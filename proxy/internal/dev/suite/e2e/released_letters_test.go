@@ -26,9 +26,10 @@ func TestNoLossBesideReleasedVersions(t *testing.T) {
 			}
 
 			for name, test := range map[string]func(*testing.T){
-				"mended":       func(t *testing.T) { mendReleasedDeadLetters(t, released) },
-				"from the old": func(t *testing.T) { serveWhatAnotherVersionLeft(t, released, shared.Binary) },
-				"from the new": func(t *testing.T) { serveWhatAnotherVersionLeft(t, shared.Binary, released) },
+				"all replicas paused": func(t *testing.T) { pauseBesideRelease(t, released) },
+				"mended":              func(t *testing.T) { mendReleasedDeadLetters(t, released) },
+				"from the old":        func(t *testing.T) { serveWhatAnotherVersionLeft(t, released, shared.Binary) },
+				"from the new":        func(t *testing.T) { serveWhatAnotherVersionLeft(t, shared.Binary, released) },
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()

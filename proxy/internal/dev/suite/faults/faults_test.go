@@ -27,7 +27,7 @@ func TestFaults(t *testing.T) {
 	defer func() { _ = jumping.Remove() }()
 	queues := mix{
 		ordering: setting(t, "FAULTS_ORDERING", 0) > 0, autoDelete: setting(t, "FAULTS_AUTO_DELETE", 0) > 0, jobs: setting(t, "FAULTS_JOBS", 1) > 0,
-		listings: true, batch: setting(t, "FAULTS_BATCH", 0), deliveryLimit: setting(t, "FAULTS_DELIVERY_LIMIT", 0),
+		listings: true, pauses: true, batch: setting(t, "FAULTS_BATCH", 0), deliveryLimit: setting(t, "FAULTS_DELIVERY_LIMIT", 0),
 	}
 	if queues.deliveryLimit == 1 {
 		t.Fatal("FAULTS_DELIVERY_LIMIT is 1: the program supports 2 or more")

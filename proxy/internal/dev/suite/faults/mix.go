@@ -19,6 +19,7 @@ type mix struct {
 	autoDelete bool
 	jobs       bool // three more queues, with long work
 	listings   bool // of dead letters
+	pauses     bool // of all replicas
 
 	batch         int // FORWARD_BATCH of the queues that allow it
 	deliveryLimit int // of a policy on all queues; 0: no policy
@@ -101,7 +102,7 @@ func (s *stage) awaitConsumers() error {
 	return nil
 }
 
-// lanes adds the listings. It leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.
+// lanes adds the listings and pauses. It leaves out the faults that end all connections to the broker at once, which no auto-delete queue survives.
 func (m mix) lanes() []lane {
 	all := lanes()
 	for i, l := range all {
@@ -111,6 +112,9 @@ func (m mix) lanes() []lane {
 	}
 	if m.listings {
 		all = append(all, listingLane())
+	}
+	if m.pauses {
+		all = append(all, pauseLane())
 	}
 	return all
 }

@@ -63,7 +63,7 @@ func (s *stage) fill(h *check.History) error {
 	var err error
 	h.Requests, err = joined(h.Requests, entries)
 	s.service.jobs.takeInto(h.Requests, entries)
-	return errors.Join(err, s.measure())
+	return errors.Join(err, s.checkPauses(h.Requests), s.measure())
 }
 
 func letterOf(id check.ID, d amqp.Delivery) check.Letter {

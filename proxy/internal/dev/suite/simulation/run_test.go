@@ -63,11 +63,13 @@ func simulate(t *testing.T, s *schedule, loud bool) simResult {
 	w.service = newSimService(w)
 	w.Declare(world.Queue, amqp.Table{"x-queue-type": map[bool]string{true: "quorum", false: "classic"}[s.quorum]})
 	w.Net.Serve(world.ServiceAddress, w.service.serve)
+	w.ageReplicaList()
 	for slot := range w.slots {
 		w.start(slot, nil)
 	}
 	w.work.Go(func() { defer close(w.published); w.publish() })
 	w.plant()
+	w.playPauses()
 	w.settle()
 	w.end()
 	return w.judge()

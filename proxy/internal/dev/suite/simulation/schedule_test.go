@@ -21,6 +21,7 @@ type schedule struct {
 	replicas   int
 	messages   []simMessage
 	faults     []simFault
+	pauses     []simPause
 	slowCommit bool
 	braked     bool
 	batches    bool

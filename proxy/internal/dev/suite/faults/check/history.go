@@ -102,11 +102,12 @@ type Process struct {
 type Part string
 
 const (
-	PartProcess Part = "process"
-	PartBroker  Part = "broker" // the broker, or the network to it
-	PartStore   Part = "store"
-	PartService Part = "service"
-	PartLetters Part = "letters" // the dead-letter queues
+	PartProcess  Part = "process"
+	PartBroker   Part = "broker" // the broker, or the network to it
+	PartStore    Part = "store"
+	PartService  Part = "service"
+	PartLetters  Part = "letters"  // the dead-letter queues
+	PartOperator Part = "operator" // a command, which excuses nothing
 )
 
 // Fault is one that was injected.
