@@ -130,7 +130,10 @@ func (o *Operator) Resume(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the queue is resumed, but its replicas cannot be listed: %w", err)
 	}
-	return o.newReport(found), nil
+
+	report := o.newReport(found)
+	report.Notes = []string{"the replicas resume within a few seconds, unless they have a pause of their own"}
+	return report, nil
 }
 
 // write stores the result of change under a new generation. It returns the state of the memos after the write.
