@@ -1,7 +1,7 @@
 package dedup
 
 import (
-	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -12,7 +12,8 @@ import (
 const checksPerTimeout = 10
 
 // SucceedThen is an asynchronous Succeed for the holder of a lease. It calls the callback exactly once: with the
-// result, or with context.DeadlineExceeded. The timeout may be noticed up to 10% late. The callback must not block.
+// result, or with an error that wraps context.DeadlineExceeded. The timeout may be noticed up to 10% late. The callback
+// must not block.
 func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout time.Duration, callback func(error)) {
 	req := s.batcher.newRequest()
 	req.op = succeedOperation(lease.key, status, fp, lease.retention)
@@ -31,6 +32,18 @@ func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout
 	}
 }
 
+// ShortenTimeouts lowers the timeout of all pending and future calls of [Store.SucceedThen] to limit. It is meant for
+// the end of a shutdown, which cannot wait for a slow store.
+func ShortenTimeouts(store *Store, limit time.Duration) {
+	requests := store.async
+
+	requests.mu.Lock()
+	requests.maxTimeout = limit
+	requests.mu.Unlock()
+
+	requests.expire(limit / checksPerTimeout)
+}
+
 // asyncRequests tracks the requests that no goroutine waits for, and times them out with one shared timer.
 type asyncRequests struct {
 	batcher *batcher
@@ -40,19 +53,22 @@ type asyncRequests struct {
 	mu              sync.Mutex
 	callbacks       map[*request]pendingCallback // the goroutine that removes an entry must call the callback
 	expiryScheduled bool                         // a timer will call expire
+	maxTimeout      time.Duration                // see ShortenTimeouts
 }
 
 // pendingCallback waits for the result of an asynchronous request.
 type pendingCallback struct {
-	call     func(error)
-	deadline time.Time
+	call    func(error)
+	began   time.Time
+	timeout time.Duration
 }
 
 func newAsyncRequests(batcher *batcher, metrics *metrics) *asyncRequests {
 	requests := &asyncRequests{
-		batcher:   batcher,
-		metrics:   metrics,
-		callbacks: map[*request]pendingCallback{},
+		batcher:    batcher,
+		metrics:    metrics,
+		callbacks:  map[*request]pendingCallback{},
+		maxTimeout: math.MaxInt64,
 	}
 	requests.onDone = requests.handleResult
 
@@ -61,7 +77,7 @@ func newAsyncRequests(batcher *batcher, metrics *metrics) *asyncRequests {
 
 // add registers the callback of a request, and starts the request's timeout.
 func (a *asyncRequests) add(req *request, timeout time.Duration, call func(error)) {
-	callback := pendingCallback{call: call, deadline: time.Now().Add(timeout)}
+	callback := pendingCallback{call: call, began: time.Now(), timeout: timeout}
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -77,7 +93,8 @@ func (a *asyncRequests) scheduleExpiryLocked(interval time.Duration) {
 	}
 
 	a.expiryScheduled = true
-	time.AfterFunc(interval, func() { a.expire(interval) })
+	delay := min(interval, a.maxTimeout/checksPerTimeout)
+	time.AfterFunc(delay, func() { a.expire(interval) })
 }
 
 // handleResult completes a request that the batcher has run. A request that timed out is not recycled, because expire
@@ -110,7 +127,8 @@ func (a *asyncRequests) expire(interval time.Duration) {
 	// cancelled below.
 	a.mu.Lock()
 	for req, callback := range a.callbacks {
-		if !time.Now().Before(callback.deadline) {
+		callback.timeout = min(callback.timeout, a.maxTimeout)
+		if time.Since(callback.began) >= callback.timeout {
 			expired[req] = callback
 			delete(a.callbacks, req)
 		}
@@ -121,7 +139,7 @@ func (a *asyncRequests) expire(interval time.Duration) {
 
 	for req, callback := range expired {
 		a.batcher.cancel(req)
-		a.notify(req, callback, context.DeadlineExceeded)
+		a.notify(req, callback, timeoutError(callback.timeout))
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 const (
 	batchSize         = 128                   // bounds how long a batch blocks the store's other clients
-	batchTimeout      = 3 * time.Second       // covers waiting for a connection, dialing, writing and reading
 	slowAfter         = 25 * time.Millisecond // how long pending requests wait for a batch in flight
 	maxInFlight       = 3                     // concurrent batches, and so connections
 	workerIdleTimeout = time.Second           // how long an idle worker waits for another batch
@@ -43,8 +42,9 @@ func (r *request) fail(err error) {
 }
 
 // batcher lets concurrent operations share round trips (group commit). A request is sent at once if no batch is in
-// flight. Otherwise it waits until that batch returns, but at most slowAfter (unless maxInFlight batches are running),
-// so that one slow batch does not block the others.
+// flight. Otherwise it waits until that batch returns, but at most maxWait (unless maxInFlight batches are running),
+// so that one slow batch does not block the others. If more requests wait than fit into a batch, claims go last.
+// batcher_pacing.go adapts the waits and sizes to a slow store.
 //
 // The auto-pipelining of go-redis is no substitute: it cannot send one WAIT for a batch, or withdraw a call that is not
 // sent yet. The cost of the batcher is a goroutine switch for an operation that comes alone.
@@ -52,23 +52,34 @@ func (r *request) fail(err error) {
 // Workers are reused, because a new goroutine spends more on growing its stack than on a single operation.
 type batcher struct {
 	backend     backend
+	timeout     time.Duration // of one batch
+	errTimeout  error
 	workers     sync.WaitGroup
 	wakeup      chan struct{} // one value wakes one idle worker
 	closed      chan struct{}
 	requestPool sync.Pool // a request that was cancelled or timed out is never reused
+	latency     latencyMeter
 
 	mu          sync.Mutex
 	pending     []*request  // not sent yet
 	slowTimer   *time.Timer // set while requests wait behind a batch
 	busyWorkers int         // each has one batch in flight
 	idleWorkers int         // does not count those for which a wakeup was sent
+
+	// After a large batch has timed out, batches have at most reducedSize requests until reducedUntil. Guarded by mu.
+	reducedSize  int
+	reducedUntil time.Time
 }
 
 func newBatcher(backend backend) *batcher {
+	timeout := batchTimeoutOf(backend)
+
 	return &batcher{
-		backend: backend,
-		wakeup:  make(chan struct{}, maxInFlight),
-		closed:  make(chan struct{}),
+		backend:    backend,
+		timeout:    timeout,
+		errTimeout: timeoutError(timeout),
+		wakeup:     make(chan struct{}, maxInFlight),
+		closed:     make(chan struct{}),
 		requestPool: sync.Pool{
 			New: func() any { return &request{done: make(chan struct{}, 1)} },
 		},
@@ -127,7 +138,7 @@ func (b *batcher) submit(req *request) error {
 
 	// A busy worker takes the request when its batch returns. The timer limits that wait.
 	if b.slowTimer == nil {
-		b.slowTimer = time.AfterFunc(slowAfter, b.onSlowBatch)
+		b.slowTimer = time.AfterFunc(b.maxWait(), b.onSlowBatch)
 	}
 	return nil
 }
@@ -143,7 +154,7 @@ func (b *batcher) cancel(req *request) {
 }
 
 // onSlowBatch starts another worker for the requests that wait behind a slow batch, if maxInFlight allows it.
-// It runs again after slowAfter as long as requests are pending.
+// It runs again after maxWait as long as requests are pending.
 func (b *batcher) onSlowBatch() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -156,7 +167,7 @@ func (b *batcher) onSlowBatch() {
 	if b.busyWorkers < maxInFlight {
 		b.startWorkerLocked()
 	}
-	b.slowTimer = time.AfterFunc(slowAfter, b.onSlowBatch)
+	b.slowTimer = time.AfterFunc(b.maxWait(), b.onSlowBatch)
 }
 
 // startWorkerLocked wakes an idle worker, or starts a new worker if none is idle.
@@ -200,7 +211,7 @@ func (b *batcher) work() {
 	}
 }
 
-// nextBatch takes up to batchSize pending requests. If there are none, it marks the worker idle and returns an empty
+// nextBatch takes a batch of pending requests. If there are none, it marks the worker idle and returns an empty
 // batch. The memory of the worker's previous batch is reused for the requests that arrive next.
 func (b *batcher) nextBatch(previous []*request) []*request {
 	// On a busy processor more requests are about to join. Without yielding to them, the benchmark is 8% slower.
@@ -211,9 +222,10 @@ func (b *batcher) nextBatch(previous []*request) []*request {
 	defer b.mu.Unlock()
 
 	batch := b.pending
-	if len(batch) > batchSize {
-		b.pending = slices.Clone(batch[batchSize:])
-		return slices.Clip(batch[:batchSize])
+	if size := b.maxBatchSizeLocked(); len(batch) > size {
+		ordered := claimsLast(batch)
+		b.pending = ordered[size:]
+		return slices.Clip(ordered[:size])
 	}
 
 	// The batch has every pending request, so none is left waiting.
@@ -246,12 +258,15 @@ func (b *batcher) retireWorker() bool {
 
 // runBatch lets the backend execute a batch, and then notifies the submitter of each request.
 func (b *batcher) runBatch(batch []*request) {
-	ctx, cancel := context.WithTimeout(context.Background(), batchTimeout)
+	sentAt := time.Now()
+	ctx, cancel := context.WithDeadlineCause(context.Background(), sentAt.Add(b.timeout), b.errTimeout)
 	defer cancel()
 
 	b.backend.run(ctx, batch)
+	b.noteDuration(batch, time.Since(sentAt))
 
 	for _, req := range batch {
+		req.reply.sentAt = sentAt
 		if req.onDone != nil {
 			req.onDone(req)
 		} else {

@@ -75,9 +75,9 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	}
 	op.deadID, op.hasDeadID = parseDeadID(req.DeadID)
 
-	sentAt := time.Now()
+	calledAt := time.Now()
 	result, err := s.do(ctx, op)
-	s.metrics.claimSeconds.Observe(time.Since(sentAt).Seconds())
+	s.metrics.claimSeconds.Observe(time.Since(calledAt).Seconds())
 	if err != nil {
 		return Claim{}, err
 	}
@@ -95,7 +95,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	}
 	switch verdict {
 	case Claimed:
-		claim.Lease = s.renewer.track(&req, sentAt, result.record)
+		claim.Lease = s.renewer.track(&req, result.sentAt, result.record)
 	case Busy:
 		claim.Wait = claim.Record.BusyUntil().Sub(claim.Now)
 	case Waiting:

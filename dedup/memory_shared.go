@@ -41,9 +41,17 @@ func reliableNetwork(_ context.Context, trip func()) error {
 // By returns a view of the same records that is reached through way.
 func (m *Memory) By(way Way) *Memory { return &Memory{records: m.records, network: way} }
 
+// roundTrip passes trip to the simulated network, with the timeout that applies to a real server.
+func (m *Memory) roundTrip(ctx context.Context, trip func()) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, replyTimeout, timeoutError(replyTimeout))
+	defer cancel()
+
+	return m.network(ctx, trip)
+}
+
 // run executes a batch through the simulated network. A network error fails every request, even if it was executed.
 func (m *Memory) run(ctx context.Context, batch []*request) {
-	err := m.network(ctx, func() { m.records.run(ctx, batch) })
+	err := m.network(ctx, func() { m.records.run(ctx, batch) }) // batchTimeoutOf limits ctx to one round trip
 	if err != nil {
 		failAll(batch, err)
 	}
@@ -51,7 +59,7 @@ func (m *Memory) run(ctx context.Context, batch []*request) {
 
 // read reads a key through the simulated network.
 func (m *Memory) read(ctx context.Context, key string) (raw rawRecord, err error) {
-	networkErr := m.network(ctx, func() {
+	networkErr := m.roundTrip(ctx, func() {
 		raw, err = m.records.read(ctx, key)
 	})
 	if networkErr != nil {
@@ -61,7 +69,7 @@ func (m *Memory) read(ctx context.Context, key string) (raw rawRecord, err error
 	return raw, err
 }
 
-func (m *Memory) ping(ctx context.Context) error            { return m.network(ctx, func() {}) }
+func (m *Memory) ping(ctx context.Context) error            { return m.roundTrip(ctx, func() {}) }
 func (m *Memory) examine(context.Context) ([]Server, error) { return nil, nil }
 func (m *Memory) close() error                              { return nil }
 func (m *Memory) warnings(context.Context) []string         { return nil }

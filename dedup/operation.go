@@ -120,6 +120,8 @@ type reply struct {
 	now    int64   // the store's clock
 	record *record // after the operation; nil if there is none
 	memo   string  // before the operation
+
+	sentAt time.Time // by the local clock, when the operation left the batcher's queue
 }
 
 // settlement translates the reply's code. kind names the operation in the error for an unexpected code.

@@ -42,7 +42,7 @@ func decideClaim(found *record, op *operation, now int64) decision {
 	if found.heldBy(op.token) {
 		repeated := *found
 		repeated.leaseUntil = max(found.leaseUntil, now+op.lease)
-		repeated.deadline = now + op.deadline
+		repeated.deadline = max(found.deadline, now+op.deadline)
 		return changed(codeClaimed, &repeated)
 	}
 

@@ -119,6 +119,10 @@ func (b *redisBackend) runOnServer(ctx context.Context, server *redis.Client, ba
 	if len(plain) == 0 {
 		return scriptHealthy
 	}
+	if !scriptHealthy && isTimeout(scripted[0].err) { // do not wait for a silent server twice
+		failAll(plain, scripted[0].err)
+		return false
+	}
 
 	needScript, plainHealthy := b.runPlain(ctx, server, plain)
 	fallbackHealthy := b.runScript(ctx, server, b.replicas, needScript)

@@ -17,8 +17,7 @@ import (
 const (
 	redisPort      = "6379"
 	sentinelPort   = "26379"
-	dialTimeout    = 2 * time.Second
-	replyTimeout   = time.Second
+	dialTimeout    = replyTimeout           // connecting takes one round trip
 	replicaTimeout = 500 * time.Millisecond // of WAIT; counts towards replyTimeout
 	bufferSize     = 16 << 10               // a full batch takes only a few reads or writes
 	maxRedirects   = 3
@@ -80,7 +79,7 @@ func fixedRedisOptions() redis.UniversalOptions {
 		MaxRedirects:  maxRedirects,
 
 		ContextTimeoutEnabled: true,
-		DialTimeout:           dialTimeout,
+		DialTimeout:           dialTimeout + replyTimeout, // includes the TLS handshake
 		ReadTimeout:           replyTimeout,
 		WriteTimeout:          replyTimeout,
 		PoolTimeout:           replyTimeout,

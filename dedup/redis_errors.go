@@ -38,6 +38,12 @@ func needsReconnect(err error) bool {
 	return !serverReplied || strings.Contains(err.Error(), "READONLY ")
 }
 
+// isTimeout reports whether the server has not answered in time. It accepts nil.
+func isTimeout(err error) bool {
+	netErr, ok := errors.AsType[net.Error](err)
+	return ok && netErr.Timeout()
+}
+
 // isRedirect reports whether a cluster node has replied that another node serves the key.
 func isRedirect(err error) bool {
 	_, moved := redis.IsMovedError(err)
@@ -67,8 +73,8 @@ func withRemedy(err error) error {
 		return fmt.Errorf("redis closed the connection: %w (if this persists, check whether the port uses TLS "+
 			"and the server accepts REDIS_TLS_CERT_FILE)", err)
 	}
-	if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
-		return fmt.Errorf("redis did not answer in time: %w", err)
+	if isTimeout(err) {
+		return fmt.Errorf("redis did not answer in time: %w (check its load and the network)", err)
 	}
 
 	return err

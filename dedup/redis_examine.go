@@ -81,6 +81,7 @@ func (b *redisBackend) examine(ctx context.Context) (servers []Server, err error
 // examineServer measures a server's round trip and clock by the fastest of several samples, and adds what INFO says.
 func examineServer(ctx context.Context, node *redis.Client) (Server, error) {
 	const samples = 5 // the first may include connecting
+	const tooSlowToRepeat = 200 * time.Millisecond
 
 	server := Server{Address: node.Options().Addr}
 	for i := range samples {
@@ -95,6 +96,9 @@ func examineServer(ctx context.Context, node *redis.Client) (Server, error) {
 			halfway := start.Add(roundTrip / 2) // about when the server read its clock
 			server.RoundTrip = roundTrip
 			server.Ahead = serverTime.Sub(halfway)
+		}
+		if i > 0 && server.RoundTrip > tooSlowToRepeat {
+			break
 		}
 	}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/fips140"
 	_ "embed"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -110,11 +111,12 @@ func execute(ctx context.Context, server executor, commands []redis.Cmder) {
 
 // splitIntoCalls splits a batch into groups, each of which becomes one call of the script.
 //
-// A single call is cheapest, but in a cluster all keys of a call must share a slot. There, only consecutive requests
+// Few calls are cheapest, but a call blocks the server's other clients, so it gets at most batchSize requests.
+// In a cluster all keys of a call must share a slot. There, only consecutive requests
 // on the same key stay together, so that nothing can run between them.
 func (b *redisBackend) splitIntoCalls(batch []*request) [][]*request {
 	if b.cluster == nil {
-		return [][]*request{batch}
+		return slices.Collect(slices.Chunk(batch, batchSize))
 	}
 
 	groups := make([][]*request, 0, len(batch))

@@ -163,7 +163,7 @@ func (r *renewer) checkLease(lease *Lease, now time.Time) (next time.Time, held 
 func (r *renewer) renewLocked(lease *Lease, now time.Time) {
 	renewal := &request{
 		op:     lease.operation(opRenew),
-		onDone: func(done *request) { r.applyRenewal(lease, done, now) },
+		onDone: func(done *request) { r.applyRenewal(lease, done, done.reply.sentAt) },
 	}
 	renewal.op.lease = milliseconds(lease.length)
 

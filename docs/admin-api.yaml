@@ -240,6 +240,7 @@ components:
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
+        slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
         messages_ready: {type: integer, description: "messages waiting in RabbitMQ; present for 15 seconds after the status page has read it, so request / first"}
@@ -258,6 +259,13 @@ components:
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
         jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}
         table: {$ref: '#/components/schemas/Table', description: "only with FORWARD_ON_UNKNOWN=table"}
+    SlowStore:
+      type: object
+      required: [since, claim_ms, remedy]
+      properties:
+        since: {type: string, format: date-time}
+        claim_ms: {type: integer, description: "how long the store takes to answer a claim"}
+        remedy: {type: string}
     Unlisted:
       description: "The latest 2xx that FORWARD_STATUS_DONE does not list, and that no outage explains"
       type: object

@@ -95,6 +95,7 @@ func (c *tableConn) examine(ctx context.Context, report *Report) error {
 
 // measureClock sets the report's RoundTrip and Ahead from the fastest of several reads.
 func (c *tableConn) measureClock(ctx context.Context, report *Report) error {
+	const tooSlowToRepeat = 200 * time.Millisecond
 	const samples = 5
 
 	for i := range samples {
@@ -109,6 +110,9 @@ func (c *tableConn) measureClock(ctx context.Context, report *Report) error {
 			halfway := start.Add(roundTrip / 2) // about when the server read its clock
 			report.RoundTrip = roundTrip
 			report.Ahead = time.UnixMilli(serverTime).Sub(halfway)
+		}
+		if i > 0 && report.RoundTrip > tooSlowToRepeat {
+			break
 		}
 	}
 

@@ -189,7 +189,12 @@ local function operate()
     -- 1. Our own claim, repeated: its reply was lost, or the holder verifies
     -- its lease. Renew the times; keep the attempt count and the undo.
     if token_found == token then
-      local record = string.sub(found, 1, 33) .. renewed(found, lease) .. string.sub(times, 6) .. string.sub(found, 44)
+      -- The deadline never shrinks: a delayed claim must not cut the later
+      -- deadline that its repeat got.
+      local recorded = nearest((struct.unpack('>I5', found, 39)))
+      local requested = nearest((struct.unpack('>I5', times, 6)))
+      local deadline = struct.pack('>I5', math.max(recorded, requested))
+      local record = string.sub(found, 1, 33) .. renewed(found, lease) .. deadline .. string.sub(found, 44)
       redis.call('SET', key, record, 'PX', retention)
       return reply('c', record)
     end

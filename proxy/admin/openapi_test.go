@@ -60,6 +60,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Queues": reflect.TypeFor[QueuesAnswer](), "Queue": reflect.TypeFor[QueueAnswer](), "QueueStatus": reflect.TypeFor[statuspkg.Queue](),
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
 		"Unlisted":  reflect.TypeFor[statuspkg.Unlisted](),
+		"SlowStore": reflect.TypeFor[statuspkg.SlowStore](),
 		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Suspicion": reflect.TypeFor[forward.Suspicion](),

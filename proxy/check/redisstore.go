@@ -16,14 +16,14 @@ import (
 func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store, rate float64) (findings []finding) {
 	probeErr := store.Probe(ctx, config.ProbeKey(cfg))
 	if probeErr != nil {
-		findings = append(findings, storeSubject.failWith(probeErr))
+		findings = append(findings, storeSubject.failWith(blameTimeout(ctx, probeErr)))
 	} else {
 		findings = append(findings, storeSubject.ok(acceptsClaims))
 	}
 
 	servers, err := store.Examine(ctx)
 	if err != nil && probeErr == nil { // report only the first failure
-		findings = append(findings, storeSubject.failWith(err))
+		findings = append(findings, storeSubject.failWith(blameTimeout(ctx, err)))
 	}
 
 	for _, server := range servers {
@@ -38,10 +38,10 @@ func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store
 
 // adviseServer describes one Redis server, and reports whatever could make it refuse claims or lose records.
 func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config) []finding {
-	const tripsPerMessage = "two"
+	const tripsPerClaim = 1
 
 	findings := []finding{subject.ok("%s", describeServer(server))}
-	findings = append(findings, adviseTiming(subject, server, tripsPerMessage)...)
+	findings = append(findings, adviseTiming(subject, server, tripsPerClaim)...)
 	if !server.Told { // the server did not answer INFO
 		return append(findings, subject.info(
 			"cannot read version, role, persistence and memory without the +info permission (optional)"))

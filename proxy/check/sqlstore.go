@@ -37,8 +37,8 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 		subject.ok("%s %s, primary, %s, %s", report.Product, report.Version, describeTiming(server), transport),
 	}
 
-	const tripsPerMessage = "four"
-	findings = append(findings, adviseTiming(subject, server, tripsPerMessage)...)
+	const tripsPerClaim = 2
+	findings = append(findings, adviseTiming(subject, server, tripsPerClaim)...)
 	for _, warning := range report.Warnings {
 		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
 	}

@@ -17,6 +17,8 @@ const (
 
 	storeSubject  = findingSubject("store")
 	acceptsClaims = "accepts claims and results"
+
+	slowStoreRemedy = "use a store that is nearer, or raise FORWARD_CONCURRENCY as far as the service allows"
 )
 
 // checkStore checks that the store accepts claims, and how its servers are configured. rate is the expected number of
@@ -48,12 +50,13 @@ func checkStore(ctx context.Context, cfg *config.Config, rate float64) []finding
 	}
 }
 
-// adviseTiming warns of a slow round trip to a server and of clock skew. tripsPerMessage is a number in words.
-func adviseTiming(subject findingSubject, server dedup.Server, tripsPerMessage string) (findings []finding) {
+// adviseTiming warns of a slow round trip to a server and of clock skew. A claim takes tripsPerClaim round trips.
+func adviseTiming(subject findingSubject, server dedup.Server, tripsPerClaim int) (findings []finding) {
 	if server.RoundTrip > slowRoundTrip {
-		message := fmt.Sprintf("a round trip takes %v, and each message needs %s",
-			server.RoundTrip.Round(time.Millisecond), tripsPerMessage)
-		findings = append(findings, subject.warn(message, "use a store that is nearer"))
+		claimsPerSecond := 1 / (float64(tripsPerClaim) * server.RoundTrip.Seconds())
+		message := fmt.Sprintf("a round trip takes %v, which limits a queue to about %.1f x FORWARD_CONCURRENCY requests a second",
+			server.RoundTrip.Round(time.Millisecond), claimsPerSecond)
+		findings = append(findings, subject.warn(message, slowStoreRemedy))
 	}
 
 	if skew := server.Ahead.Abs(); skew > maxClockSkew {
@@ -62,6 +65,18 @@ func adviseTiming(subject findingSubject, server dedup.Server, tripsPerMessage s
 			"set the clocks; claims use only the store's clock, but times in dead letters and logs will not match"))
 	}
 	return findings
+}
+
+// blameTimeout returns the error of --timeout if that time is over, and otherwise err. A socket can notice the deadline
+// of ctx just before ctx itself does, and would report it in other words.
+func blameTimeout(ctx context.Context, err error) error {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline || time.Now().Before(deadline) {
+		return err
+	}
+
+	<-ctx.Done()
+	return context.Cause(ctx)
 }
 
 // describeTiming formats a server's round-trip time and the offset of its clock.

@@ -42,7 +42,8 @@ type jobIndex struct {
 // AwaitKnown waits until the jobs of the replica's previous process are counted. It returns ErrNotKnown if that takes
 // too long.
 func (t *Tracker) AwaitKnown(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*storeTimeout, ErrNotKnown)
+	const maxWait = 10 * time.Second
+	ctx, cancel := context.WithTimeoutCause(ctx, maxWait, ErrNotKnown)
 	defer cancel()
 
 	return wait.For(ctx, t.index.loaded)

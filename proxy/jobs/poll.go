@@ -16,7 +16,7 @@ const (
 	minPollsPerSilence = 6           // in each period of FORWARD_SILENCE
 
 	// storeTimeout limits one round of store calls in the background.
-	storeTimeout = 5 * time.Second
+	storeTimeout = dedup.CallTimeout
 )
 
 // pollScope says which records a poll reads.

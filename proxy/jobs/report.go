@@ -16,8 +16,11 @@ import (
 // ReportPath precedes the encoded attempt in Delivery-Report. Jobs outlive upgrades, so it must not change.
 const ReportPath = "/reports/"
 
-// reportTimeout is how long a report waits for the store.
-const reportTimeout = 2 * time.Second
+// reportTimeout returns how long a report waits for the store. It is short, because the job waits for the answer, but
+// it leaves a slow store time for a read and a write.
+func (t *Tracker) reportTimeout() time.Duration {
+	return 2*time.Second + 3*dedup.LatencyOf(t.opts.Store).Slowest
+}
 
 // Word is what a report says about its job. It is the last segment of a report's URL.
 type Word string
@@ -100,7 +103,7 @@ func (t *Tracker) Report(ctx context.Context, report *Report) (code int, ours bo
 // storeReport writes a report to its job's record. It ignores the cancellation of ctx, which means that the service
 // has hung up: the write may already have happened, and the caller needs its result.
 func (t *Tracker) storeReport(ctx context.Context, report *Report) (dedup.Receipt, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.reportTimeout())
 	defer cancel()
 
 	cfg := t.opts.Queue
@@ -175,7 +178,7 @@ func (t *Tracker) applyReport(ctx context.Context, report *Report, messageID str
 
 // noteUntrackedWorking starts to count an unknown job that has reported Working, if this replica owns or adopts it.
 func (t *Tracker) noteUntrackedWorking(ctx context.Context, attempt dedup.Attempt, receipt dedup.Receipt, now time.Time) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	ctx, cancel := context.WithTimeout(ctx, t.reportTimeout())
 	defer cancel()
 
 	responsible := t.liveness.ownOrAdopt(ctx, attempt.Owner())

@@ -222,7 +222,7 @@ func (t *Tracker) jobFromRecord(attempt dedup.Attempt, record dedup.Record, stor
 
 	// The record does not hold the job's start, but its deadline was set to opts.Deadline after that start.
 	deadlineLeft := record.Deadline.Sub(storeNow)
-	age := t.opts.Deadline - deadlineLeft
+	age := max(t.opts.Deadline-deadlineLeft, 0) // a claim on a slow store has a later deadline
 
 	return &trackedJob{
 		Job:     status.Job{ID: messageID, Since: time.Now().UTC().Add(-age), Attempt: record.Attempts},

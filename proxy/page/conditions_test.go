@@ -111,6 +111,12 @@ func TestConditions(t *testing.T) {
 		"no ID, chosen":   {withoutID(0, true), "missing-id-chosen", consumed, []string{"The queue is consumed", "without an ID"}},
 		"no ID yesterday": {withoutID(25*time.Hour, false), "", consumed, nil},
 
+		"slow store": {
+			func(s snapshot) { s.SlowStore = &status.SlowStore{ClaimMillis: 550, Remedy: "raise PREFETCH"} },
+			"slow-store", consumed,
+			[]string{"limits the queue", "550 ms", "PREFETCH"},
+		},
+
 		"suspicious": {
 			func(s snapshot) {
 				s.Suspicious = []forward.Suspicion{{Kind: "web-page", What: "a page counted", Remedy: "set 204", Count: 3}}

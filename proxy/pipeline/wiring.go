@@ -76,6 +76,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 	}
 
 	w.addCore()
+	w.addSlowStoreWatch()
 	w.addOutageWatch()
 
 	if cfg.Ordering.Enabled() {
@@ -238,6 +239,7 @@ func (w *wiring) addBatches() {
 		Service:  w.service,
 		Limiter:  w.limiter,
 		Waits:    w.waits,
+		Records:  w.records,
 		Outages:  w.queue.deliverer.Outages,
 		Handlers: w.handlers,
 	}

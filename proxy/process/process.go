@@ -101,7 +101,9 @@ func (p *Process) newStoreGate(storeUp prometheus.Gauge) *flow.Gate {
 	probeKey := config.ProbeKey(p.Cfg)
 	probe := func(ctx context.Context) error { return store.Probe(ctx, probeKey) }
 
-	return flow.NewGate(flow.NewDependency("store", p.Log, storeUp), probe)
+	gate := flow.NewGate(flow.NewDependency("store", p.Log, storeUp), probe)
+	gate.Timeout = dedup.CallTimeout // a probe takes several round trips, and the store limits each of them
+	return gate
 }
 
 // newShared builds the parts that all queues have in common.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/pipeline"
 )
 
@@ -119,6 +120,10 @@ func (p *Process) stopWork(running *tasks, budget shutdownBudget) {
 
 	p.Log.Warn("SHUTDOWN_GRACE is almost over: requests in flight are cut off; their outcome is unknown")
 	running.abort(pipeline.ErrGraceOver)
+
+	// If the store is silent, successes must still be acked, so they may wait for only a part of the time that is left.
+	dedup.ShortenTimeouts(p.Store, budget.abort*4/5)
+
 	stopped := waitAtMost(&running.work, budget.abort)
 	if !stopped {
 		p.Log.Warn("exiting with work unfinished: unacknowledged deliveries go back to their queues")

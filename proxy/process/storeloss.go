@@ -102,7 +102,7 @@ func sleepUnlessOutage(ctx context.Context, gate *flow.Gate, interval time.Durat
 
 // renewMarkers writes the markers to the store, and returns what they show. It logs a warning if that keeps failing.
 func (w *lossWatch) renewMarkers(ctx context.Context) dedup.Marker {
-	ctx, cancel := context.WithTimeout(ctx, flow.ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dedup.CallTimeout)
 	defer cancel()
 
 	marker, err := w.mark(ctx, w.prefixes...)

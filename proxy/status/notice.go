@@ -104,6 +104,7 @@ func Conditions() []Condition {
 		{"set-aside", SeverityWarning, setAsideMessages},
 		{"unlisted-2xx", SeverityWarning, unlistedAnswers},
 		{"hanging", SeverityWarning, hangingRequests},
+		{"slow-store", SeverityWarning, storeLimitsSpeed},
 		{"waiting", SeverityWarning, onlyRetries},
 		{"failing", SeverityWarning, mostRequestsFail},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},

@@ -9,15 +9,20 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
-// flushDelay is how long the first entry of a batch waits for the claims of the other entries. It is part of the
-// second that a claim allows before its POST.
-const flushDelay = 250 * time.Millisecond
+const minFlushDelay = 250 * time.Millisecond
+
+// flushDelay returns how long the first entry of a batch waits for the claims of the other entries. Those may have to
+// wait for one round trip to the store, and then make their own. The delay is part of the slack in a claim's deadline.
+func flushDelay(latency dedup.Latency) time.Duration {
+	return max(minFlushDelay, 2*latency.Slowest)
+}
 
 // batch collects the entries of one request, and sends it. It owns a worker slot.
 type batch struct {
@@ -34,7 +39,7 @@ type batch struct {
 
 // newBatch returns a batch that expects size entries.
 func newBatch(handler *Handler, slot flow.Slot, size int) *batch {
-	flushTimer := time.NewTimer(flushDelay)
+	flushTimer := time.NewTimer(minFlushDelay)
 	flushTimer.Stop() // add starts it
 
 	return &batch{
@@ -58,7 +63,8 @@ func (b *batch) add(e *entry) bool {
 
 	b.entries = append(b.entries, e)
 	if len(b.entries) == 1 {
-		b.flushTimer.Reset(flushDelay) // the delay runs from the first entry
+		latency := dedup.LatencyOf(b.handler.Records.Store)
+		b.flushTimer.Reset(flushDelay(latency)) // the delay runs from the first entry
 	}
 
 	b.decrementPendingLocked()

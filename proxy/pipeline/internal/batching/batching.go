@@ -41,6 +41,7 @@ type Options struct {
 	Service  *service.Service
 	Limiter  *flow.Limiter
 	Waits    *retry.Waits
+	Records  *delivery.Records
 	Outages  delivery.Outages
 	Handlers *delivery.Handlers
 }
@@ -99,6 +100,10 @@ func (h *Handler) Handle(attempt *delivery.Attempt) message.Next {
 	if !m.Alone {
 		e.size = entrySize(m) // measured now, because an ordered message may free its body while it waits
 		m.Alone = e.size > maxBytes
+	}
+
+	if !m.Alone { // a batch is full by its number of messages or by its bytes
+		attempt.RequestShare = max(1/float64(h.Cfg.Forward.Batch), float64(e.size)/maxBytes)
 	}
 
 	return attempt.Run(e)

@@ -5,8 +5,9 @@
 //     messages behind it (waitlist.go).
 //  2. Each message claims its ID, and then adds its entry to the batch or drops out (entry.go). So no claim grows old
 //     in the wait list, and no timer waits for more messages to arrive. Claiming before the wait would be no faster.
-//  3. The batch is flushed when no entry is pending, or 250 ms after the first entry was added (batch.go). A claim that
+//  3. The batch is flushed when no entry is pending, or flushDelay after the first entry was added (batch.go). A claim that
 //     is late, or whose deadline would not cover the request, is released, because a takeover could overlap the request.
+//     Its message joins a later batch.
 //  4. Each message records its own result.
 //
 // A message that has failed, was deferred twice or ever had an unknown outcome is sent alone, so that it cannot make

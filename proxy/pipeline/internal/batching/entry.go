@@ -105,18 +105,33 @@ func (e *entry) sendInBatch() message.Next {
 	e.leftPending = true
 	added := e.batch.add(e)
 	if !added { // the batch was flushed without this entry
-		return e.retryAlone()
+		return e.retryInNextBatch()
 	}
 
 	<-e.wake // the batch has now either sent the entry or left it out
 	if !e.sent {
-		return e.retryAlone()
+		return e.retryInNextBatch()
 	}
 	return e.recordAnswer()
 }
 
-// retryAlone releases the claim of a message that was not sent. Its next attempt is made alone, so that it cannot miss
-// one batch after another.
+// retryInNextBatch releases the claim of a message that has missed its batch. The message joins another batch, because
+// single requests would burden a slow store even more. Only a message that keeps missing batches is sent alone.
+func (e *entry) retryInNextBatch() message.Next {
+	const maxMissedBatches = 3
+	e.handler.Records.SlowStore.NoteLateClaim()
+
+	m := e.attempt.Message
+	m.MissedBatches++
+	if m.MissedBatches >= maxMissedBatches {
+		return e.retryAlone()
+	}
+
+	e.attempt.ReleaseClaim()
+	return message.Again()
+}
+
+// retryAlone releases the claim of a message that was not sent. Its next attempt is made alone.
 func (e *entry) retryAlone() message.Next {
 	e.attempt.Message.Alone = true
 	e.attempt.ReleaseClaim()

@@ -19,6 +19,9 @@ type Attempt struct {
 	DrainCtx context.Context //nolint:containedctx // an attempt is one call
 	Claim    dedup.Claim     // the store's latest answer; Claim.Lease is nil unless the claim was granted
 
+	// RequestShare is the part of a full request that the message takes up. It is 1, unless the message may join a batch.
+	RequestShare float64
+
 	claimer  claimer
 	lookup   lookup
 	Sender   Sender
@@ -35,10 +38,11 @@ type Attempt struct {
 // end of abortCtx cuts a running request off.
 func newAttempt(abortCtx, drainCtx context.Context, d *Deliverer, m *message.Message) *Attempt {
 	a := &Attempt{
-		Message:   m,
-		AbortCtx:  abortCtx,
-		DrainCtx:  drainCtx,
-		deliverer: d,
+		Message:      m,
+		AbortCtx:     abortCtx,
+		DrainCtx:     drainCtx,
+		RequestShare: 1,
+		deliverer:    d,
 	}
 	a.work = plainWork{attempt: a}
 	a.slot = &a.ownSlot

@@ -3,32 +3,17 @@ package delivery
 import (
 	"context"
 	"errors"
-	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
-const (
-	// claimSlack is the time allowed between a claim and its POST.
-	claimSlack = time.Second
-	// claimsPerWarning is how many claims of one attempt lead to a warning that the store is too slow.
-	claimsPerWarning = 10
-)
+// claimsPerWarning is how many late claims of one attempt lead to a warning that the store is too slow.
+const claimsPerWarning = 5
 
 var errContinueUnclaimed = errors.New("the store is down, and the queue continues without it")
-
-// Deadline returns how long after a claim no other POST may begin, even if this process dies. With long work it
-// includes FORWARD_SILENCE, because nothing is written to the store when the service accepts a job.
-func Deadline(cfg *config.Queue) time.Duration {
-	if cfg.Forward.LongWork() {
-		return claimSlack + cfg.Forward.Timeout + cfg.Forward.Silence
-	}
-	return claimSlack + cfg.Forward.Timeout
-}
 
 // claimer is the part of an Attempt that claims the message ID in the store.
 type claimer struct {
@@ -86,7 +71,6 @@ func (c *claimer) afterFailedClaim(err error) message.Next {
 func (c *claimer) claim() (Decision, error) {
 	a := c.attempt
 	records := a.deliverer.Records
-	request := c.request()
 	heldLease := a.Claim.Lease // the latest granted lease; nil at first, unless a lookup came before
 
 	continuesWithoutStore := records.Optional && !records.Gate.IsOpen()
@@ -95,8 +79,9 @@ func (c *claimer) claim() (Decision, error) {
 		return Decision{}, errContinueUnclaimed
 	}
 
-	for claims := 1; ; claims++ {
-		decision, claimErr := c.claimOnce(request)
+	lateClaims := 0
+	for {
+		decision, claimErr := c.claimOnce()
 		if a.Claim.Lease != nil {
 			heldLease = a.Claim.Lease
 		}
@@ -116,19 +101,23 @@ func (c *claimer) claim() (Decision, error) {
 		}
 
 		// Only a POST needs a fresh claim. A lookup is followed by another claim anyway.
-		if decision.Step != StepPost || isFresh(a.Claim.Lease, request) {
+		if decision.Step != StepPost || isFresh(a.Claim.Lease, a.deliverer.Cfg) {
 			return decision, nil
 		}
-		if claims%claimsPerWarning == 0 {
-			c.warnOfSlowStore(claims)
+
+		lateClaims++
+		records.SlowStore.NoteLateClaim()
+		if lateClaims >= claimsPerWarning {
+			records.SlowStore.NoteShortLease()
 		}
 	}
 }
 
-// request returns the parameters of the attempt's claims.
+// request returns the parameters of the attempt's next claim.
 func (c *claimer) request() dedup.ClaimRequest {
 	cfg := c.attempt.deliverer.Cfg
 	m := c.attempt.Message
+	latency := dedup.LatencyOf(c.attempt.deliverer.Records.Store)
 
 	return dedup.ClaimRequest{
 		Key:         m.Key,
@@ -137,7 +126,7 @@ func (c *claimer) request() dedup.ClaimRequest {
 		DeadID:      m.DeadID(),
 		Compare:     cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
 		Lease:       cfg.Dedup.Lease,
-		Deadline:    Deadline(cfg),
+		Deadline:    claimSlack(cfg, latency) + requestTime(cfg),
 		Reports:     cfg.Forward.LongWork(),
 		Retention:   cfg.Dedup.Retention,
 	}
@@ -145,11 +134,11 @@ func (c *claimer) request() dedup.ClaimRequest {
 
 // claimOnce sends one claim to the store, sets the attempt's Claim, and decides what follows. After an error, the store
 // may still have granted the claim.
-func (c *claimer) claimOnce(request dedup.ClaimRequest) (Decision, error) {
+func (c *claimer) claimOnce() (Decision, error) {
 	a := c.attempt
 
 	var err error
-	a.Claim, err = a.deliverer.Records.Store.Claim(a.AbortCtx, request)
+	a.Claim, err = a.deliverer.Records.claim(a.AbortCtx, c.request(), a.RequestShare)
 	if err != nil {
 		return Decision{}, err
 	}
@@ -233,20 +222,6 @@ func (c *claimer) abandon(heldLease *dedup.Lease, claimErr error) {
 	case claimErr != nil:
 		records.releaseUnanswered(a.Message, c.request())
 	}
-}
-
-func (c *claimer) warnOfSlowStore(claims int) {
-	log := c.attempt.deliverer.Log
-	log.Warn("the store is too slow: claims expire before the request can start. It must answer within a second, and DEDUP_LEASE should be 2s or more",
-		"id", c.attempt.Message.LogID(), "claims", claims)
-}
-
-// isFresh reports whether a POST may start under a lease: enough of the lease is left to renew it in time, and the
-// POST will end before the recorded deadline.
-func isFresh(lease *dedup.Lease, request dedup.ClaimRequest) bool {
-	timeToRenew := request.Lease / 3
-	timeToPost := request.Deadline - claimSlack
-	return lease.Left() >= timeToRenew && lease.DeadlineLeft() >= timeToPost
 }
 
 // foundUnfinishedWork reports whether a claim found that work on its ID has begun and not succeeded. The delivery that

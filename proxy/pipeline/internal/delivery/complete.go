@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/session"
@@ -45,7 +46,7 @@ func (c *Completer) recordAndAck(a *Attempt, status int) {
 	}
 
 	c.Handlers.enter() // a pause or a shutdown now waits until finishSuccess has run
-	c.Records.Store.SucceedThen(a.Claim.Lease, status, m.Fingerprint, message.RecordTimeout, func(err error) {
+	c.Records.Store.SucceedThen(a.Claim.Lease, status, m.Fingerprint, dedup.CallTimeout, func(err error) {
 		// This runs in a goroutine of the store, which must not block on retries, or on a log whose reader has stalled.
 		mayBlock := err != nil || c.Log.Enabled(a.AbortCtx, slog.LevelDebug)
 		if mayBlock {
@@ -125,8 +126,8 @@ func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 	c.settle(m, message.Ack(message.Done))
 }
 
-// recordLate records a success in the background, as soon as the store is up. Successes beyond maxUnrecordedSuccesses, and
-// those still pending at shutdown, stay unrecorded.
+// recordLate records a success in the background, as soon as the store is up. The success stays unrecorded if
+// maxUnrecordedSuccesses are waiting already, if its key holds foreign data, or if the process ends first.
 func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint id.Fingerprint, status int) {
 	pending := c.unrecordedSuccesses.Add(1)
 	if pending > maxUnrecordedSuccesses {
@@ -144,11 +145,12 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 			if err == nil {
 				return
 			}
-			c.Records.closeGateOn(err)
 
-			if err := backoff.Sleep(abortCtx, delays.Next()); err != nil {
+			mayRetry := c.awaitNextWrite(abortCtx, err, &delays)
+			if !mayRetry {
 				c.Telemetry.CountUnrecorded()
-				c.Log.Error("the success of a message stays unrecorded: a duplicate would be processed again", "key", key)
+				c.Log.Error("the success of a message stays unrecorded: a duplicate would be processed again",
+					"key", key, "error", err.Error())
 				return
 			}
 		}
@@ -157,7 +159,7 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 
 // writeDone tries once to record a success. It needs no claim, because a success replaces whatever the record says.
 func (c *Completer) writeDone(ctx context.Context, key string, fingerprint id.Fingerprint, status int) error {
-	ctx, cancel := context.WithTimeout(ctx, message.RecordTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dedup.CallTimeout)
 	defer cancel()
 
 	return c.Records.Store.Succeed(ctx, key, status, fingerprint, c.Cfg.Dedup.Retention)

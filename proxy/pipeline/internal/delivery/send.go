@@ -37,7 +37,7 @@ func (s *Sender) MaySend() bool {
 	if a.DrainCtx.Err() != nil || a.Claim.Lease.IsLost() {
 		return false
 	}
-	return isFresh(a.Claim.Lease, a.claimer.request())
+	return isFresh(a.Claim.Lease, a.deliverer.Cfg)
 }
 
 // followsUnknownOutcome reports whether an earlier request may have done the work. That includes requests without a

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/slowstore"
 )
 
 // These errors say why a write under a lease had no effect, although the store answered.
@@ -20,11 +21,28 @@ var (
 
 // Records gives a queue access to the store. It retries writes, and closes the store's gate when the store fails.
 type Records struct {
-	Store    *dedup.Store
-	Holder   dedup.Holder
-	Gate     *flow.Gate
-	Optional bool // the queue continues while the store is down
-	Log      *slog.Logger
+	Store     *dedup.Store
+	Holder    dedup.Holder
+	Gate      *flow.Gate
+	Optional  bool // the queue continues while the store is down
+	Log       *slog.Logger
+	SlowStore *slowstore.Watch
+}
+
+// claim sends one claim. If the store is slow, it tells SlowStore how long the message has waited.
+func (r *Records) claim(ctx context.Context, request dedup.ClaimRequest, requestShare float64) (dedup.Claim, error) {
+	if !r.SlowStore.IsSlow() {
+		return r.Store.Claim(ctx, request)
+	}
+
+	began := time.Now()
+	claim, err := r.Store.Claim(ctx, request)
+	if err != nil {
+		return claim, err
+	}
+
+	r.SlowStore.NoteClaim(time.Since(began), requestShare)
+	return claim, nil
 }
 
 // markWaiting ends a claim, and records that a retry is due after delay. It returns nil if the write took effect.

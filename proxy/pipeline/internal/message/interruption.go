@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 )
 
@@ -16,17 +17,12 @@ var (
 	ErrConsumerTimeout = errors.New("half of the consumer timeout is over")
 )
 
-const (
-	// ShutdownReserve is the longest part of SHUTDOWN_GRACE that is kept for the time after abortCtx has ended. Half of it
-	// is for recording outcomes, and the rest for closing connections.
-	ShutdownReserve = 3 * time.Second
-	// RecordTimeout limits one try to write a result. It fits into half of the shutdown reserve (unless SHUTDOWN_GRACE
-	// is under 9 s), so a success is still acked in time when the store hangs.
-	RecordTimeout = ShutdownReserve * 4 / 10
-)
+// ShutdownReserve is the longest part of SHUTDOWN_GRACE that is kept for the time after abortCtx has ended. Half of it
+// is for recording outcomes, and the rest for closing connections.
+const ShutdownReserve = 3 * time.Second
 
 // RecordContext returns the context for one call to the store. Only its timeout ends it, so that the outcome of a POST
 // that a shutdown has cut off is still recorded.
 func RecordContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), RecordTimeout)
+	return context.WithTimeout(context.Background(), dedup.CallTimeout)
 }

@@ -52,16 +52,17 @@ type Message struct {
 	FirstSeen time.Time // when the message first arrived; kept across wait queues
 
 	// What the message carries from one attempt to the next:
-	Expiry    Expiry
-	BusySince time.Time       // when a claim first found another holder
-	Polls     backoff.Backoff // the delays between polls of a record that another holder has
-	Unclaimed dedup.Record    // counts the attempts made without a claim
-	DueAt     time.Time       // when the next attempt without a claim is due
-	Lookups   int             // counts the inconclusive lookups
-	Request   Request         // the latest POST
-	Counted   bool            // the message was claimed or counted as a duplicate, and is not counted again
-	Alone     bool            // the message must not join a batch
-	Job       Job
+	Expiry        Expiry
+	BusySince     time.Time       // when a claim first found another holder
+	Polls         backoff.Backoff // the delays between polls of a record that another holder has
+	Unclaimed     dedup.Record    // counts the attempts made without a claim
+	DueAt         time.Time       // when the next attempt without a claim is due
+	Lookups       int             // counts the inconclusive lookups
+	Request       Request         // the latest POST
+	Counted       bool            // the message was claimed or counted as a duplicate, and is not counted again
+	Alone         bool            // the message must not join a batch
+	MissedBatches uint8           // how many batches were sent without the message, although it had joined them
+	Job           Job
 
 	onEntered func() // nil after MarkEntered
 }

@@ -42,6 +42,7 @@ type queueMetrics struct {
 	requests    map[forward.Outcome]*histogram
 	missingID   *counter
 	unrecorded  *counter
+	lateClaims  *counter
 	endToEnd    *histogram
 }
 
@@ -65,6 +66,7 @@ func newQueueMetrics(r *Registry, queue string, longWork bool) *queueMetrics {
 		requests: seriesByLabel(queue, "outcome", requestOutcomes, r.newHistogram,
 			"request_seconds", "Duration of requests to the service, by outcome."),
 
+		lateClaims: r.newCounter("late_claims_total", "Claims on a slow store that were too old or missed their batch.", labels),
 		missingID:  r.newCounter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", labels),
 		unrecorded: r.newCounter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", labels),
 		endToEnd:   r.newHistogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", labels),
@@ -91,6 +93,9 @@ func seriesByLabel[Value labelValue, Series any](
 	}
 	return byValue
 }
+
+// CountLateClaim counts a claim that has to be made again because the store is slow.
+func (t *Telemetry) CountLateClaim() { t.metrics.lateClaims.Inc() }
 
 // Counts returns the queue's totals since the process started.
 func (t *Telemetry) Counts() status.Counts {

@@ -30,7 +30,7 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 		world.RunCase(t, name, batchOptions("FORWARD_BATCH=130", "FORWARD_RATE=0.5"), func(_ *testing.T, w *world.World) {
 			handleBatches(w, func(entries []batchEntry) world.Reply {
 				for _, e := range entries {
-					w.WantDuration("the time until a takeover of "+e.Key, time.Until(w.Record(e.Key).BusyUntil()), "60s..61s")
+					w.WantDuration("the time until a takeover of "+e.Key, time.Until(w.Record(e.Key).BusyUntil()), "60s..65.25s")
 				}
 				return listed(entries)
 			})
@@ -46,7 +46,7 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 				return nil
 			})
 			time.Sleep(1500 * time.Millisecond) // so that no reading of the pause falls among the claims
-			w.StartAdjusted("first", func(cfg *config.Config) { cfg.Dedup.Memory = func() *dedup.Memory { return slowStore } })
+			r := w.StartAdjusted("first", func(cfg *config.Config) { cfg.Dedup.Memory = func() *dedup.Memory { return slowStore } })
 			w.Publish("filler")
 			w.Until(10 * time.Second)
 			ids := world.IDs("m", 130)
@@ -54,7 +54,8 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			_, at := sentBatches(w)
 			w.WantDuration("the departure", at[0], c.leaves)
-			w.Want("the requests after it", slices.Compact(batchSizes(w)[1:]), []int{1})
+			w.Want("those left behind share requests", len(at) > 1 && len(at) <= 4, true)
+			w.Want("they are counted", r.Metric("rabbitonce_late_claims_total") > 0, true)
 			w.Want("entries", sentEntries(w), slices.Sorted(slices.Values(ids)))
 			w.WantFinished()
 		})

@@ -73,9 +73,9 @@ func TestTheBrakeHoldsBackAMessageThatIsClaimedAlready(t *testing.T) {
 	})
 }
 
-// The deadline on record allows one second between a claim and its request.
+// The deadline on record allows one second between a claim and its request. The repeated claim allows more.
 func TestAClaimWhoseReplyIsLateIsMadeAgain(t *testing.T) {
-	for reply, want := range map[time.Duration]string{999 * time.Millisecond: "a #1 200 @1999ms", 1001 * time.Millisecond: "a #1 200 @4003ms"} {
+	for reply, want := range map[time.Duration]string{999 * time.Millisecond: "a #1 200 @1999ms", 1001 * time.Millisecond: "a #1 200 @3002ms"} {
 		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 			slowFor3Seconds := func(_ context.Context, trip func()) error {
 				if trip(); w.Elapsed() >= time.Second && w.Elapsed() < 4*time.Second {

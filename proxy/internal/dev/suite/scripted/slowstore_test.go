@@ -1,0 +1,259 @@
+package scripted
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const (
+	storeErrors      = `rabbitonce_store_operations_total{result="error"}`
+	storeLimitsSpeed = "rabbitonce_store_limits_speed"
+)
+
+// startWithStoreDelay starts a replica whose round trips to the store take what delay returns at their beginning.
+func startWithStoreDelay(w *world.World, name string, delay func() time.Duration, settings ...string) *world.Replica {
+	store := w.Store.By(func(ctx context.Context, trip func()) error {
+		oneWay := delay() / 2
+		if err := backoff.Sleep(ctx, oneWay); err != nil {
+			return err
+		}
+		trip()
+		return backoff.Sleep(ctx, oneWay)
+	})
+
+	return w.StartAdjusted(name, func(cfg *config.Config) {
+		cfg.Dedup.Memory = func() *dedup.Memory { return store }
+	}, settings...)
+}
+
+func constantDelay(delay time.Duration) func() time.Duration {
+	return func() time.Duration { return delay }
+}
+
+// acceptEachOnce makes every request succeed after a delay. It fails the test if a message is repeated or flagged, or
+// if a request could outlast the deadline on record.
+func acceptEachOnce(t *testing.T, w *world.World, delay time.Duration) {
+	var seen sync.Map
+	w.Handle(func(r world.Request) world.Reply {
+		entries := []batchEntry{{Key: r.ID, Unknown: r.Header.Get("Delivery-Outcome-Unknown") == "true"}}
+		if r.ID == "" {
+			entries = entriesOf(r)
+		}
+
+		for _, e := range entries {
+			_, repeated := seen.LoadOrStore(e.Key, true)
+			if repeated || e.Unknown {
+				t.Errorf("%v is repeated or flagged", e)
+			}
+		}
+		w.WantDuration("the time until the deadline", time.Until(w.Record(entries[0].Key).Deadline), "59.999s..75s")
+		return world.Reply{Body: listed(entries).Body, Delay: delay}
+	})
+}
+
+func TestASlowStoreAllowsHalfOfTheIdealSpeed(t *testing.T) {
+	for _, c := range []struct {
+		roundTrip          time.Duration
+		concurrency, batch int
+	}{
+		{20 * time.Millisecond, 8, 0},
+		{550 * time.Millisecond, 32, 0},
+		{300 * time.Millisecond, 1, 900},
+		{400 * time.Millisecond, 6, 150},
+		{1020 * time.Millisecond, 4, 0},
+		{2900 * time.Millisecond, 2, 100},
+	} {
+		name := fmt.Sprintf("%v, %d x %d", c.roundTrip, c.concurrency, c.batch)
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			const rounds = 4
+			acceptEachOnce(t, w, time.Millisecond)
+			r := startWithStoreDelay(w, "first", constantDelay(c.roundTrip),
+				fmt.Sprint("FORWARD_CONCURRENCY=", c.concurrency), fmt.Sprint("FORWARD_BATCH=", c.batch))
+			w.Publish(world.IDs("warm-up", 10)...)
+			w.Until(time.Minute)
+
+			messages := rounds * c.concurrency * max(c.batch, 1)
+			w.Publish(world.IDs("m", messages)...)
+			ideal := (rounds + 1) * c.roundTrip // the last round trip only records
+			time.Sleep(2 * ideal)
+
+			r.WantMetric(doneDeliveries, float64(10+messages))
+			r.WantMetric(storeErrors, 0)
+			r.WantMetric("rabbitonce_late_claims_total", 0)
+		})
+	}
+}
+
+func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
+	const (
+		jumpsEnd    = time.Minute
+		serviceTime = time.Second
+		fullSpeed   = 2 * 10 // messages a second: two replicas, with ten at a time each
+	)
+	for name, settings := range map[string][]string{
+		"single":  {"FORWARD_CONCURRENCY=10"},
+		"batches": {"FORWARD_CONCURRENCY=2", "FORWARD_BATCH=5"},
+	} {
+		for seed, period := range []time.Duration{time.Millisecond, time.Second, 7 * time.Second} {
+			world.RunCase(t, fmt.Sprint(name, " every ", period), world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
+				jumping := func() time.Duration {
+					coin := rand.New(rand.NewPCG(uint64(seed), uint64(w.Elapsed()/period)))
+					if w.Elapsed() < jumpsEnd && coin.IntN(2) == 0 {
+						return 2 * time.Second
+					}
+					return time.Millisecond
+				}
+				acceptEachOnce(t, w, serviceTime)
+				ids := world.IDs("m", 1400)
+				w.Publish(ids[:30]...) // duplicates
+				w.Publish(ids...)
+				first := startWithStoreDelay(w, "first", jumping)
+				second := startWithStoreDelay(w, "second", jumping)
+				total := func(metric string) int { return int(first.Metric(metric) + second.Metric(metric)) }
+
+				w.Until(jumpsEnd + 5*time.Second)
+				before := total(doneDeliveries)
+				time.Sleep(5100 * time.Millisecond)
+				if done := total(doneDeliveries) - before; done < 5*fullSpeed {
+					t.Errorf("%d messages in five seconds after the jumps, want %d", done, 5*fullSpeed)
+				}
+
+				w.Until(5 * time.Minute)
+				w.Want("done", total(doneDeliveries), len(ids))
+				w.Want("failed operations", total(storeErrors), 0)
+				w.Want("lost leases", total("rabbitonce_lease_lost_total"), 0)
+				w.WantFinished()
+			})
+		}
+	}
+}
+
+func TestRetriesAndDeadLettersWorkOnASlowStore(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Script("retried", world.Reply{Status: 500}, world.Reply{})
+		w.Script("rejected", world.Reply{Status: 422})
+		r := startWithStoreDelay(w, "first", constantDelay(2*time.Second))
+		w.Publish("retried", "rejected")
+		w.Until(2 * time.Minute)
+
+		w.Want("requests", len(w.Requests()), 3)
+		w.WantRecord("retried", dedup.StateDone)
+		w.WantRecord("rejected", 0)
+		r.WantMetric("rabbitonce_dead_letters_total", 1)
+		r.WantMetric(storeErrors, 0)
+	})
+}
+
+func TestJobsWorkOnASlowStore(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_WORK_MAX=1h"}}, func(_ *testing.T, w *world.World) {
+		w.Handle(world.AcceptFirst)
+		r := startWithStoreDelay(w, "first", constantDelay(2500*time.Millisecond))
+		w.Until(time.Minute)
+		w.Publish("a")
+		time.Sleep(15 * time.Second)
+
+		job := w.Job("a", 1)
+		job.WantReport("working", 204)
+		job.WantReport("done", 204)
+		w.Until(3 * time.Minute)
+		w.Want("requests", len(w.Requests()), 1)
+		r.WantMetric(storeErrors, 0)
+		w.WantFinished()
+	})
+}
+
+func TestAStoreIsReportedOnlyWhileItLimitsTheSpeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		setting  string
+		messages int
+		service  time.Duration
+		remedy   string // empty if the store is not the limit
+	}{
+		"concurrency":  {"FORWARD_CONCURRENCY=4", 400, 0, "raise FORWARD_CONCURRENCY"},
+		"batches":      {"FORWARD_CONCURRENCY=1 FORWARD_BATCH=8", 400, 0, "raise FORWARD_CONCURRENCY"},
+		"prefetch":     {"PREFETCH=4", 200, 0, "raise PREFETCH"},
+		"rate":         {"FORWARD_RATE=10", 100, 0, "add replicas"},
+		"ordering":     {"ORDERING=queue", 50, 0, "nearer"},
+		"short lease":  {"DEDUP_LEASE=1s", 20, 0, "DEDUP_LEASE=8s"},
+		"slow service": {"FORWARD_CONCURRENCY=4", 100, 3 * time.Second, ""},
+		"low rate":     {"FORWARD_RATE=0.5", 50, 0, ""},
+		"little work":  {"FORWARD_CONCURRENCY=4", 20, 0, ""},
+	} {
+		world.RunCase(t, name, world.Options{Environ: strings.Fields(c.setting)}, func(t *testing.T, w *world.World) {
+			acceptEachOnce(t, w, c.service)
+			w.Publish(world.IDs("m", c.messages)...)
+			r := startWithStoreDelay(w, "first", func() time.Duration {
+				if w.Elapsed() < 40*time.Second {
+					return 800 * time.Millisecond
+				}
+				return time.Millisecond
+			})
+			w.Until(39 * time.Second)
+
+			log := fmt.Sprint(w.Logs())
+			if c.remedy == "" {
+				must.Omit(t, log, "claim_takes")
+				r.WantMetric(storeLimitsSpeed, 0)
+				return
+			}
+			state, err := json.Marshal(r.Status())
+			must.Succeed(t, err)
+			must.Contain(t, string(state), `"claim_ms":800`, c.remedy)
+			must.Contain(t, log, "800ms", c.remedy)
+			w.Want("warnings", strings.Count(log, "claim_takes"), 1)
+			r.WantMetric(storeLimitsSpeed, 1)
+
+			w.Until(time.Minute)
+			r.WantMetric(storeLimitsSpeed, 0)
+			w.WantFinished()
+		})
+	}
+}
+
+func TestASilentStoreIsDownAfterThreeSeconds(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Delay: time.Second})
+		r := w.Start("first")
+		w.Publish("a")
+		w.Until(500 * time.Millisecond)
+		w.SetStore(world.StoreHangs)
+
+		w.Until(4010 * time.Millisecond)
+		r.WantState("waiting", "store")
+		w.WantText("the problem", r.Status().Store.Problem, "did not answer within 3s")
+		w.SetStore(world.StoreUp)
+	})
+}
+
+func TestASuccessWithoutAClaimIsNotRetriedOnAForeignKey(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		other, err := dedup.New(dedup.Config{Store: dedup.StoreMemory, Memory: func() *dedup.Memory { return w.Store }})
+		must.Succeed(t, err)
+		must.Succeed(t, dedup.NewMemos(other, "").Put(t.Context(), w.Key("a"), "another program's data", time.Hour))
+		must.Succeed(t, other.Close())
+
+		w.SetStoreDown(true)
+		r := w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
+		w.Publish("a")
+		w.Until(time.Second)
+		w.SetStoreDown(false)
+		w.Until(time.Minute)
+
+		r.WantMetric("rabbitonce_unrecorded_total", 1)
+		failed := r.Metric(storeErrors)
+		w.Until(2 * time.Minute)
+		r.WantMetric(storeErrors, failed)
+	})
+}

@@ -1,0 +1,28 @@
+package status
+
+import (
+	"fmt"
+	"time"
+)
+
+// SlowStore describes a store that answers, but limits the speed of a queue.
+type SlowStore struct {
+	Since       time.Time `json:"since"`
+	ClaimMillis int64     `json:"claim_ms"` // how long the store takes to answer a claim
+	Remedy      string    `json:"remedy"`
+}
+
+// storeLimitsSpeed returns a notice if the queue spends most of its time waiting for a store that is up.
+func storeLimitsSpeed(s Snapshot) *Notice {
+	if s.SlowStore == nil || !s.Store.Up {
+		return nil
+	}
+
+	return &Notice{
+		What: "the store (" + s.StoreName() + ") limits the queue's speed",
+		Meanwhile: fmt.Sprintf("The store takes %d ms to answer, and is asked before and after each request. "+
+			"Nothing is lost: messages wait in the queue.", s.SlowStore.ClaimMillis),
+		Remedy: "To speed the queue up, " + s.SlowStore.Remedy + ".",
+		Since:  s.SlowStore.Since,
+	}
+}
