@@ -200,6 +200,7 @@ bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=bina
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
 	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
 	@[[ ! instructions =~ ^($(SCENARIO))$$ ]] || .ci/install valgrind
+	@[[ ! round-trips =~ ^($(SCENARIO))$$ ]] || .ci/install postgres
 	@[[ ! outbox =~ ^($(SCENARIO))$$ ]] || .ci/install postgres
 	@[[ ! stores =~ ^($(SCENARIO))$$ && ! cleaning =~ ^($(SCENARIO))$$ ]] || .ci/install databases
 	@[[ ! batch-php =~ ^($(SCENARIO))$$ ]] || .ci/install fpm

@@ -21,6 +21,9 @@ type ledger struct {
 	first    atomic.Int64 // nanoseconds since 1970, as is the next
 	last     atomic.Int64
 
+	warmUp   int64        // how many messages come before the measurement; 0 if all count
+	warmedUp atomic.Int64 // when the last of them came, in nanoseconds since 1970
+
 	sent  []atomic.Int64 // by message, when it was published; nil when latency is not measured
 	taken []atomic.Int64 // how long until its first POST; nil likewise
 }
@@ -72,7 +75,10 @@ func (l *ledger) note(key []byte, now time.Time) {
 		if l.sent != nil {
 			l.taken[n].Store(at - l.sent[n].Load())
 		}
-		l.distinct.Add(1)
+		distinct := l.distinct.Add(1)
+		if distinct == l.warmUp {
+			l.warmedUp.Store(at)
+		}
 	}
 	l.posts.Add(1)
 }

@@ -153,7 +153,7 @@ func (r *run) drain(ctx context.Context) error {
 // awaitDone returns when every message was POSTed and the queue is empty. What is not acknowledged yet by then is looked
 // at in finish.
 func (r *run) awaitDone(ctx context.Context, f *fleet) (time.Time, error) {
-	patience := runPatience + time.Duration(r.load.total()/slowest)*time.Second
+	patience := runPatience + time.Duration(r.load.total()/slowest)*time.Second + 60*r.load.roundTrip
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("not done after %v", patience))
 	defer cancel()
 	t := tenths{run: r, fleet: f}

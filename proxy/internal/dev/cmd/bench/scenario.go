@@ -41,6 +41,7 @@ type load struct {
 	counted     bool              // run under Valgrind, which counts instructions
 	env         map[string]string // further settings
 	sql         sqlLoad           // the store, unless it is Redis
+	roundTrip   time.Duration     // added to every reply of the store
 	publishing  bool              // the service publishes instead of consuming
 	batch       int               // FORWARD_BATCH
 	php         bool              // the service is php-fpm

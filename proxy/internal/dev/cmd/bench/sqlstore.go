@@ -34,6 +34,7 @@ func storeScenarios() []scenario {
 				on("PostgreSQL, 1,000,000 records", standard(), sqlLoad{dialect: testkit.PostgreSQL, live: million}),
 			},
 		},
+		roundTripScenario(),
 		{
 			name: "cleaning", about: "500 messages a second for 20 seconds, while 1,000,000 expired records are removed", maxRounds: 1,
 			programs: alone, columns: []measure{medianLatency, tailLatency, cleaned},

@@ -121,6 +121,8 @@ func (s *session) run(ctx context.Context, p program, l load) (result sample, er
 		err = r.publishing(ctx)
 	case l.deadLetters:
 		err = r.groupDeadLetters(ctx)
+	case l.roundTrip > 0:
+		err = r.drainWithDistantStore(ctx)
 	case l.idle > 0:
 		err = r.idle(ctx)
 	case l.rate > 0:
