@@ -10,7 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/batchcodec"
@@ -134,6 +136,10 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 		return nil, err
 	}
 
+	if waiting == &h.batchable && h.Records.SlowStore.IsSlow() {
+		h.awaitFullBatch(ctx)
+	}
+
 	mustGoAlone := waiting == &h.alone || h.sendsAllAlone()
 	if mustGoAlone {
 		waiting.remove(first)
@@ -151,6 +157,20 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 	abortCtx := first.attempt.AbortCtx
 	h.Handlers.Go(func() { formed.run(abortCtx) })
 	return first, nil
+}
+
+// awaitFullBatch waits for more messages, for at most a third of the store's claim time. A worker slot often becomes
+// free just before the broker refills the prefetch, and a nearly empty batch would occupy it for a whole claim time.
+func (h *Handler) awaitFullBatch(ctx context.Context) {
+	const checks = 8
+	maxWait := dedup.LatencyOf(h.Records.Store).Median / 3
+
+	for range checks {
+		if h.batchable.fillsBatch(h.limit.get()) {
+			return
+		}
+		_ = backoff.Sleep(ctx, maxWait/checks) // returns at once after ctx has ended
+	}
 }
 
 // slotWaitContext returns the context for the wait for a worker slot. It times out when the delivery should move to a

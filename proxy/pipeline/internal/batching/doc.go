@@ -2,9 +2,9 @@
 // in a plain attempt.
 //
 //  1. Messages wait in a wait list, without a claim. The first waits for a worker slot, and then forms a batch with the
-//     messages behind it (waitlist.go).
+//     messages behind it (waitlist.go). Only with a slow store does it wait for more messages to arrive.
 //  2. Each message claims its ID, and then adds its entry to the batch or drops out (entry.go). So no claim grows old
-//     in the wait list, and no timer waits for more messages to arrive. Claiming before the wait would be no faster.
+//     in the wait list. Claiming before the wait would be no faster.
 //  3. The batch is flushed when no entry is pending, or flushDelay after the first entry was added (batch.go). A claim that
 //     is late, or whose deadline would not cover the request, is released, because a takeover could overlap the request.
 //     Its message joins a later batch.

@@ -73,6 +73,16 @@ func (l *waitList) formBatch(first *entry, maxEntries int, create func(size int)
 	return formed
 }
 
+// fillsBatch reports whether no further entry would fit into the next batch. The list must not be empty.
+func (l *waitList) fillsBatch(maxEntries int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	first := l.entries.Front().Value.(*entry)
+	size := l.batchSizeLocked(first, maxEntries)
+	return size == maxEntries || size < l.entries.Len()
+}
+
 // batchSizeLocked returns how many entries, from first on, fit within maxEntries and maxBytes. The result is at least 1.
 func (l *waitList) batchSizeLocked(first *entry, maxEntries int) int {
 	count := 1

@@ -140,6 +140,22 @@ func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
 	}
 }
 
+func TestABatchWaitsForMoreMessagesOnASlowStore(t *testing.T) {
+	world.Run(t, batchOptions(), func(_ *testing.T, w *world.World) {
+		listOutcomes(w)
+		startWithStoreDelay(w, "first", constantDelay(600*time.Millisecond))
+		w.Publish(world.IDs("filler", 30)...)
+		w.Until(time.Minute)
+
+		for _, id := range []string{"a", "b", "c"} {
+			w.Publish(id)
+			time.Sleep(50 * time.Millisecond)
+		}
+		w.Until(2 * time.Minute)
+		wantBatches(w, "a b c")
+	})
+}
+
 func TestRetriesAndDeadLettersWorkOnASlowStore(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Script("retried", world.Reply{Status: 500}, world.Reply{})
