@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,6 +95,11 @@ func (o *Operator) Pause(ctx context.Context, opts PauseOptions) (*Report, error
 		report, err = o.List(ctx)
 	}
 
+	if report == nil && opts.Progress != nil { // the pause stays, and so do its risks
+		for _, note := range slices.Concat(risks.losses, risks.cautions) {
+			opts.Progress(note)
+		}
+	}
 	if report != nil {
 		report.Notes = append(report.Notes, risks.losses...)
 		report.Notes = append(report.Notes, risks.cautions...)

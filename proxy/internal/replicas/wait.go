@@ -37,6 +37,11 @@ func (w *waiter) run(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 
+	// A row that confirms the pause may still count a consumer that is closing, which would hide one that does not obey.
+	if err := backoff.Sleep(ctx, rowLag); err != nil {
+		return nil, err
+	}
+
 	report, err := w.operator.list(ctx, w.obeys)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,7 @@ func (w allReplicas) pauseTakes(least time.Duration) *replicas.Report {
 	w.t.Helper()
 	began := time.Now()
 	report := w.pause(replicas.PauseOptions{Wait: true, Timeout: time.Hour})
+	least += 4 * time.Second // the rows settle before other consumers are counted
 	if took := time.Since(began); took < least || took > least+5*time.Second {
 		w.t.Errorf("the wait took %v, want about %v", took, least)
 	}
