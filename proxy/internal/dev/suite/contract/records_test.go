@@ -272,7 +272,7 @@ func TestInspectForeignKey(t *testing.T) {
 		if n, err := shared.store.Exists(b.Ctx, key).Result(); err != nil || n != 1 {
 			t.Errorf("%s: %d keys left (%v)", name, n, err)
 		}
-		words := arguments(t, strings.TrimSpace(output), "redis-cli")
+		words := arguments(t, submatch(t, output, `(redis-cli .*)`), "redis-cli")
 		if n, err := shared.store.Do(b.Ctx, words[0], words[1]).Int(); err != nil || n != 1 || len(words) != 2 {
 			t.Errorf("%s: %q deleted %d keys (%v)", name, words, n, err)
 		}
