@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/policy"
 )
@@ -20,6 +21,9 @@ const (
 
 	// deliveryTimeout ends the wait for messages that have expired or were taken since they were counted.
 	deliveryTimeout = 2 * time.Second
+
+	// sessionTimeout is ample time for a session to start again once the broker is reachable.
+	sessionTimeout = 15 * time.Second
 )
 
 // refresher restarts the expiry time of each queue that can expire and has no consumer
@@ -105,9 +109,12 @@ func (r *refresher) refreshAll(ctx context.Context, limitsByQueue map[string]pol
 // without consumers is also consumed for a moment.
 func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue string) {
 	source := r.keeper.opts.Queue
+	ordered := queue == source.Name && source.Ordering.Enabled()
 	prefetch := 1
 
-	if queue == source.Name && source.Ordering.Enabled() {
+	if ordered {
+		r.awaitSession(ctx, conn, queue)
+
 		// A quorum queue redelivers messages in the order of their return, and a session may have returned a whole
 		// prefetch. Taking and returning only the first of those messages would put it behind the others.
 		prefetch = source.Prefetch
@@ -132,13 +139,41 @@ func (r *refresher) refresh(ctx context.Context, conn *broker.Connection, queue 
 	}
 
 	version := broker.VersionNumber(broker.ServerVersion(conn))
-	method := r.keeper.opts.Guard.Verdict().Limits[queue].Refresh(version)
+	limits := r.keeper.opts.Guard.Verdict().Limits[queue]
+	method := limits.Refresh(version)
 	if method == policy.RefreshIfEmpty && ready > 0 { // a consumer would use up the messages' delivery limit
 		return
 	}
 
+	// Without a delivery limit, a nack puts messages at the end of the queue
+	// (https://www.rabbitmq.com/docs/quorum-queues#repeated-requeues).
+	if ordered && method == policy.RefreshByNack && limits.Unlimited() {
+		method = policy.RefreshByClose
+	}
+
 	expectedDeliveries := min(ready, prefetch)
 	consumeBriefly(conn, queue, method, expectedDeliveries, prefetch)
+}
+
+// awaitSession lets a session that is about to start go first, as after a broker outage. Its consumer makes the refresh
+// unnecessary. That matters if policies are unchecked: a nack may then change the order, and closing the channel may
+// use up a delivery limit.
+func (r *refresher) awaitSession(ctx context.Context, conn *broker.Connection, queue string) {
+	if r.keeper.opts.Guard.Verdict().Limits[queue].Checked {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, min(sessionTimeout, r.interval))
+	defer cancel()
+
+	for ctx.Err() == nil && !r.keeper.opts.Idle() {
+		_, consumers, err := r.count(conn, queue)
+		if err != nil || consumers > 0 {
+			return
+		}
+
+		_ = backoff.Sleep(ctx, time.Second)
+	}
 }
 
 // count counts a queue's ready messages and consumers. It tells the Keeper if a wait or dead-letter queue that had
@@ -179,6 +214,7 @@ func (r *refresher) probeQuorum(conn *broker.Connection, queue string) bool {
 
 // consumeBriefly starts a consumer, waits for the expected number of deliveries, and cancels the consumer. It requeues
 // the deliveries with a nack, because closing the channel would count towards the delivery limit in every version.
+// Only RefreshByClose leaves them to the closing channel.
 func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh, expected, prefetch int) {
 	arguments := broker.Table{}
 	if method == policy.RefreshWithoutCredit {
@@ -194,6 +230,10 @@ func consumeBriefly(conn *broker.Connection, queue string, method policy.Refresh
 	defer func() { _ = ch.Close() }()
 
 	lastTag := awaitDeliveries(deliveries, expected)
+	if method == policy.RefreshByClose {
+		return
+	}
+
 	if err := ch.Cancel(consumerTag, awaitReply); err != nil {
 		return
 	}

@@ -101,6 +101,7 @@ const (
 	RefreshWithoutCredit Refresh = iota // a consumer that receives nothing
 	RefreshByNack                       // a consumer that returns what it receives, which does not count
 	RefreshIfEmpty                      // every return would count towards a delivery limit
+	RefreshByClose                      // a consumer that closes its channel, which counts, but keeps the order
 )
 
 // Refresh returns how to restart the queue's expiry on this version of the broker without using up a delivery limit.

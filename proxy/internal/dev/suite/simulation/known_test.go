@@ -2,9 +2,7 @@ package simulation
 
 import (
 	"cmp"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
@@ -81,11 +79,7 @@ func TestKnownDangersLoseNothingUnannounced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := &test.scenario
 			s.version, s.source, s.dead, s.management = cmp.Or(s.version, "4.3.6"), cmp.Or(s.source, "quorum"), "declared", !test.blind
-			synctest.Test(t, func(t *testing.T) {
-				if problems, log := playScenario(t, s); len(problems) > 0 {
-					t.Errorf("%v%s\n%s", s, strings.Join(problems, "\n"), lastLines(log))
-				}
-			})
+			wantNoProblems(t, s)
 		})
 	}
 }
