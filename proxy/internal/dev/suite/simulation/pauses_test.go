@@ -83,3 +83,16 @@ func (w *simulation) wantQuietSince(from time.Time) {
 		}
 	}
 }
+
+// setAllPaused pauses or resumes all replicas of a scenario.
+func (p *play) setAllPaused(paused bool) {
+	var err error
+	if paused {
+		_, err = p.Operator().Pause(context.Background(), replicas.PauseOptions{Force: true})
+	} else {
+		_, err = p.Operator().Resume(context.Background())
+	}
+	if err != nil {
+		p.failf("set the pause of all replicas to %t: %v", paused, err)
+	}
+}

@@ -145,6 +145,8 @@ func (p *play) begin(kind stepKind) (end func()) {
 	switch kind {
 	case stepPause:
 		set = p.replica.SetPaused
+	case stepPauseAll:
+		set = p.setAllPaused
 	case stepService:
 		set = func(down bool) { p.SetDown(world.ServiceAddress, down) }
 	case stepManagement:

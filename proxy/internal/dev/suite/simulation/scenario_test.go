@@ -40,6 +40,7 @@ const (
 	stepIdle       stepKind = "idle"
 	stepListing    stepKind = "listing"
 	stepPause      stepKind = "pause"
+	stepPauseAll   stepKind = "pause of all replicas"
 	stepService    stepKind = "service outage"
 	stepStore      stepKind = "store outage"
 	stepManagement stepKind = "management outage"
@@ -158,7 +159,7 @@ func (s *scenario) addPolicy(pattern string, d definition) {
 
 func drawStep(t *rapid.T) step {
 	fates := rapid.SliceOfN(rapid.SampledFrom([]fate{fateRejected, fateDeferred, fateRetried, fateFailing, fateDone}), 0, 4)
-	kinds := []stepKind{stepIdle, stepListing, stepPause, stepService, stepStore, stepManagement, stepBroker, stepRestart, stepCrash}
+	kinds := []stepKind{stepIdle, stepListing, stepPause, stepPauseAll, stepService, stepStore, stepManagement, stepBroker, stepRestart, stepCrash}
 	st := step{kind: rapid.Permutation(kinds).Draw(t, "kinds")[0], before: fates.Draw(t, "before"), times: oneOf(t, "times", 1, 7, 2)}
 	switch st.kind {
 	case stepListing:
