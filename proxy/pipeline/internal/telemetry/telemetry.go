@@ -126,7 +126,7 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	t.metrics.deliveries[outcome].Inc()
 	if outcome == message.Done {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
-		t.logFirstSuccess(m)
+		t.logFirstSuccess()
 	}
 	skippedRebusDeferral := outcome == message.Duplicate && m.Headers[rebusDeferrals] != nil
 	if skippedRebusDeferral {
@@ -144,9 +144,9 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 }
 
 // logFirstSuccess shows that the whole way from the queue to the service works. Only its first call logs.
-func (t *Telemetry) logFirstSuccess(m *message.Message) {
+func (t *Telemetry) logFirstSuccess() {
 	t.loggedFirstSuccess.Do(func() {
-		t.log.Info("the first message succeeded: LOG_LEVEL=debug logs every message", "id", m.LogID())
+		t.log.Info("the first message succeeded: LOG_LEVEL=debug logs every message")
 	})
 }
 
