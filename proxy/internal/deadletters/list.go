@@ -20,7 +20,7 @@ type Summary struct {
 	Status   int       `json:"status,omitempty"`   // of the last HTTP response; 0 if there was none
 	Attempts int       `json:"attempts,omitempty"` // 0 if unknown
 	DeadAt   time.Time `json:"dead_at,omitzero"`
-	Cause    string    `json:"cause"`            // the response's first line or title, or else the error
+	Cause    string    `json:"cause"`            // the error text of the response, or else the error
 	Group    string    `json:"group"`            // the Key of its Group
 	Size     int       `json:"size"`             // of the stored body, in bytes
 	Copies   int       `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them

@@ -46,7 +46,7 @@ func TestFortyDeadLettersAreUnderstoodAndHandled(t *testing.T) {
 		for _, g := range overview.Groups {
 			rows = append(rows, fmt.Sprint(g.Count, " ", g.Reason, " ", g.Status, " ", g.Cause))
 		}
-		must.Equal(t, "groups", []string{"27 rejected 422 unknown customer *", "12 rejected 410 No tests & trials", "1 rejected 400 bad currency in *"}, rows)
+		must.Equal(t, "groups", []string{"27 rejected 422 unknown customer *", "12 rejected 410 No tests & trials: *", "1 rejected 400 bad currency in *"}, rows)
 		w.Want("the body", o.show("text=euro").Body.Text, "{\n  \"currency\": \"EURO\"\n}")
 
 		w.Handle(world.Always(world.Reply{Status: 200}))
