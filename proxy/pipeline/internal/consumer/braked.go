@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/policy"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
@@ -37,7 +39,7 @@ func (q *Source) watchBrake(ctx context.Context, s *Session) {
 			return
 		}
 
-		if !q.brakeHoldsDeliveries() || time.Since(countedAt) < othersInterval {
+		if !q.brakeHoldsDeliveries() || !q.canYieldSafely() || time.Since(countedAt) < othersInterval {
 			return
 		}
 		countedAt = time.Now()
@@ -55,6 +57,14 @@ func (q *Source) watchBrake(ctx context.Context, s *Session) {
 			s.Drain(retry.ErrBrakeChanged)
 		}
 	})
+}
+
+// canYieldSafely reports whether returning the deliveries loses nothing. Under a TTL, the broker could delete a message
+// whose work has begun. The attempts of a message without a claim are counted only in its delivery.
+func (q *Source) canYieldSafely() bool {
+	messagesExpire := q.Limits().MessageTTL != policy.Never
+	sendsUnclaimed := q.Cfg.Dedup.OnMissingID == dedup.MissingForward || q.Cfg.Dedup.Mode == dedup.ModeObserve
+	return !messagesExpire && !sendsUnclaimed
 }
 
 // brakeHoldsDeliveries reports whether the brake has been on for RETRY_HOLD, and will keep deliveries waiting.

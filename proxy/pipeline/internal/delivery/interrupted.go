@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/pipeline/internal/retry"
 )
 
 // A shutdown, a pause, an outage of the service and the end of the session all interrupt a delivery by ending its
@@ -20,7 +21,7 @@ import (
 //   - A claim under which nothing was sent is released, so it uses up no attempt.
 //   - A dead letter that is being published gets two more seconds for its confirm. Without a confirm, the message's
 //     next consumer publishes the dead letter.
-//   - A move to a wait queue that has begun gets up to five more seconds.
+//   - A move to a wait queue that has begun gets up to five more seconds, unless the message can expire.
 //   - Every other wait ends, and the delivery is requeued, unless returnToBroker finds a requeue unsafe. Under
 //     ORDERING, a pause holds the delivery instead.
 
@@ -64,6 +65,9 @@ func (d *Deliverer) shouldMove(m *message.Message, interruption error) bool {
 	}
 	if errors.Is(interruption, message.ErrConsumerTimeout) {
 		return true // a delivery that has waited this long leaves through a wait queue
+	}
+	if errors.Is(interruption, retry.ErrBrakeChanged) && m.Unclaimed.Attempts > 0 {
+		return true // only a copy keeps the count of these attempts
 	}
 
 	nearDeliveryLimit := broker.DeliveryCount(m.Delivery) >= d.Guard.Verdict().Source.ReturnsLimit()

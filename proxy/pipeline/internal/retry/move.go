@@ -95,7 +95,11 @@ func (mv *Mover) TryMoveWithin(drainCtx context.Context, m *message.Message, ste
 		return false
 	}
 
-	confirmCtx, cancelConfirm := ConfirmContext(drainCtx, moveTimeout)
+	grace := moveTimeout
+	if m.Expiry == message.ExpiryBegun {
+		grace = 0 // the rest of a shutdown is needed to save the message from expiring
+	}
+	confirmCtx, cancelConfirm := ConfirmContext(drainCtx, grace)
 	defer cancelConfirm()
 
 	ctx, cancel := context.WithTimeoutCause(confirmCtx, timeout, fmt.Errorf("no confirm within %v", timeout))

@@ -111,6 +111,27 @@ func TestABrakedReplicaKeepsItsMessagesWhenItIsAlone(t *testing.T) {
 	})
 }
 
+func TestABrakedReplicaKeepsMessagesThatAReturnCouldHarm(t *testing.T) {
+	for name, options := range map[string]world.Options{
+		"TTL":        {Arguments: amqp.Table{"x-message-ttl": int64(30_000)}},
+		"missing ID": {Environ: []string{"DEDUP_ON_MISSING_ID=forward"}},
+		"observe":    {Environ: []string{"DEDUP_MODE=observe"}},
+	} {
+		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
+			breakServiceOf(w, "broken")
+			broken := w.Start("broken")
+			w.Start("healthy")
+			time.Sleep(time.Second)
+
+			w.Publish(world.IDs("order", 200)...)
+			time.Sleep(time.Minute)
+
+			broken.WantMetric(brakeMetric, 1)
+			w.WantLogged(0, brakeYields)
+		})
+	}
+}
+
 func TestTheHintFor403NamesTheHostHeader(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusForbidden}))
