@@ -91,6 +91,7 @@ groups:
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceTableUnreadable.md
 
       # The replicas take turns with a failing row, so the alert is about the job.
+      # Rows are counted up to 1000. That many unrouted ones can hide a row that fails for another reason.
       - alert: RabbitonceOutboxStuck
         expr: |
           count by (job) (
@@ -99,7 +100,7 @@ groups:
             or rabbitonce_outbox_oldest_seconds{state="failing"} > 60
             or (
               increase(rabbitonce_outbox_rows_total{outcome="failed"}[3m]) > 0
-              unless on (job) rabbitonce_outbox_table_rows{state="unrouted"} > 0
+              unless on (job) rabbitonce_outbox_table_rows{state="unrouted"} > 0 < 1000
             )
           )
         for: 10m

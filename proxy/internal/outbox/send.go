@@ -86,7 +86,9 @@ func (r *Relay) dispatch(ctx context.Context, row *row) (dispatched bool, err er
 func (r *Relay) mayCloseChannel(row *row) bool {
 	refusedBefore := row.history.reason == outbound.TooLarge || row.history.reason == outbound.AccessRefused
 	// The broker does not announce its max_message_size.
-	sizeUntested := row.isLarge() && row.payloadSize > r.largestConfirmed
+	// A row for a stalled destination gets no confirm, so sending it alone would hold up its whole exchange.
+	stalled := r.stalls[row.destination] != nil
+	sizeUntested := row.isLarge() && row.payloadSize > r.largestConfirmed && !stalled
 	return refusedBefore || sizeUntested
 }
 

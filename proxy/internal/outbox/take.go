@@ -11,17 +11,14 @@ import (
 const (
 	// maxListed is how many keys are listed at once.
 	maxListed = 5000
-	// maxListAge is how long a list is used.
-	maxListAge = 5 * time.Second
 	// maxOffered is how many keys one statement chooses from. It exceeds maxHeld, because other replicas take rows too.
 	maxOffered = 5 * maxHeld
 )
 
 // dueList holds the keys of rows that were due recently, and that this replica has not tried to take yet.
 type dueList struct {
-	keys     []int64 // ascending
-	listedAt time.Time
-	offered  int // how many keys the next statement gets; halved by a refusal and doubled by a success
+	keys    []int64 // ascending
+	offered int     // how many keys the next statement gets; halved by a refusal and doubled by a success
 }
 
 // take implements [storage].
@@ -38,7 +35,8 @@ func (t *table) take(ctx context.Context, limit int, lease time.Duration) (rows 
 
 // listAndTake takes rows from the current list, or else from a new one. more says that further rows may be due.
 func (t *table) listAndTake(ctx context.Context, limit int, lease time.Duration) (rows []*row, more bool, err error) {
-	if time.Since(t.due.listedAt) < maxListAge {
+	// A list is used to its end. Failing rows have the lowest keys, so they would lead each new list and starve the others.
+	if len(t.due.keys) > 0 {
 		rows, err = t.takeListed(ctx, limit, lease)
 		if err != nil || len(rows) > 0 {
 			return rows, true, err
@@ -77,7 +75,7 @@ func (t *table) list(ctx context.Context, query func(ctx context.Context, except
 	}
 
 	slices.Sort(keys)
-	t.due = dueList{keys: keys, listedAt: time.Now(), offered: maxOffered}
+	t.due = dueList{keys: keys, offered: maxOffered}
 	return nil
 }
 
