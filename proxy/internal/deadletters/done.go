@@ -70,7 +70,7 @@ func (q *Queue) recordSuccess(
 
 const (
 	missingRecordRefusal = "its record is not in this store. Check that DEDUP_ID_FROM, DEDUP_PREFIX, DEDUP_CONSUMER " +
-		"and the store's URL are those of the rabbitonce process. If they are, the record was forgotten or lost: " +
+		"and the store's URL are those of the rabbitonce process. If they are, the record was forgotten, lost or never written: " +
 		"use dead-letters done with --force"
 	lostIDRefusal = "it had an ID, but DEDUP_ID_FROM=%s finds none. Use the settings with which it was dead-lettered"
 )

@@ -40,7 +40,7 @@ func UnsearchedNotice(count int) string {
 // search looks for text in the message, the service's response and the error. It ignores case and encoding.
 func search(dead republish.DeadLetter, text string) Match {
 	term := searchTerm(fold(repairUTF8(text)))
-	if slices.ContainsFunc(searchedFields(dead), term.occursIn) {
+	if slices.ContainsFunc(searchedFields(dead), term.occursIn) || slices.ContainsFunc(labels(dead), term.equals) {
 		return Selected
 	}
 
@@ -63,19 +63,41 @@ func searchedFields(dead republish.DeadLetter) []string {
 
 	for _, property := range Properties(dead) {
 		isNumeric := slices.Contains([]string{"timestamp", "expiration", "priority"}, property.Name)
-		if !isNumeric {
+		if !isNumeric && !isLabel(property.Name) {
 			texts = append(texts, property.Value)
 		}
 	}
 	for _, header := range Headers(dead) {
-		texts = append(texts, header.Name, header.Value)
+		texts = append(texts, header.Value)
 	}
 
 	return texts
 }
 
+// labels returns the texts that many messages have in common: the names of the headers, and properties such as the content
+// type. They match only as a whole, because a part such as "test" in x-test would select unrelated dead letters.
+func labels(dead republish.DeadLetter) []string {
+	var texts []string
+	for _, property := range Properties(dead) {
+		if isLabel(property.Name) {
+			texts = append(texts, property.Value)
+		}
+	}
+	for _, header := range Headers(dead) {
+		texts = append(texts, header.Name)
+	}
+	return texts
+}
+
+func isLabel(property string) bool {
+	return slices.Contains([]string{"exchange", "content_type", "content_encoding", "reply_to", "user_id", "app_id"}, property)
+}
+
 // searchTerm is a text to search for, as fold returns it.
 type searchTerm string
+
+// equals reports whether text is the term, ignoring case.
+func (t searchTerm) equals(text string) bool { return fold(text) == string(t) }
 
 // occursIn reports whether text contains the term, as it is or with its escapes undone.
 func (t searchTerm) occursIn(text string) bool {

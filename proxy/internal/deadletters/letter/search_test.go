@@ -55,7 +55,7 @@ func TestSearchCoversPropertiesHeaderNamesAndLargeBodies(t *testing.T) {
 		Body:      Body{Unpacked: "gzip"}.Pack([]byte(strings.Repeat(" ", maxUnpacked+1) + "zipword")),
 	}, func(id.Envelope) string { return "" })
 
-	for text, want := range map[string]bool{"checkout": true, "replies": true, "tenant": true, "zipword": true, "2001": false} {
+	for text, want := range map[string]bool{"checkout": true, "replies": true, "tenant": true, "zipword": true, "2001": false, "check": false, "nant": false} {
 		must.Equal(t, text, want, Selector{Text: text}.Matches(dead))
 	}
 }
