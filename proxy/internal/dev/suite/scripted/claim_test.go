@@ -75,7 +75,8 @@ func TestTheBrakeHoldsBackAMessageThatIsClaimedAlready(t *testing.T) {
 
 // The deadline on record allows one second between a claim and its request. The repeated claim allows more.
 func TestAClaimWhoseReplyIsLateIsMadeAgain(t *testing.T) {
-	for reply, want := range map[time.Duration]string{999 * time.Millisecond: "a #1 200 @1999ms", 1001 * time.Millisecond: "a #1 200 @3002ms"} {
+	// The second claim can wait briefly behind the reading of the pause, which is due just before it.
+	for reply, want := range map[time.Duration]string{999 * time.Millisecond: "1999ms", 1001 * time.Millisecond: "3002ms..3052ms"} {
 		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 			slowFor3Seconds := func(_ context.Context, trip func()) error {
 				if trip(); w.Elapsed() >= time.Second && w.Elapsed() < 4*time.Second {
@@ -89,7 +90,8 @@ func TestAClaimWhoseReplyIsLateIsMadeAgain(t *testing.T) {
 			w.Until(time.Second)
 			w.Publish("a")
 			w.Until(time.Minute)
-			w.WantRequests(want)
+			w.WantRequests("a #1 200")
+			w.WantDuration("the start of the request", w.Requests()[0].At.Sub(w.Began), want)
 		})
 	}
 }
