@@ -39,7 +39,9 @@ func (b *batcher) maxWait() time.Duration {
 
 // noteDuration learns from how long a finished batch has taken.
 func (b *batcher) noteDuration(batch []*request, took time.Duration) {
-	if slices.ContainsFunc(batch, isAnsweredClaim) {
+	// A backlog of results keeps claims out of the batches, so a full batch has to count too.
+	answeredBacklog := len(batch) >= batchSize && !slices.ContainsFunc(batch, hasFailed)
+	if answeredBacklog || slices.ContainsFunc(batch, isAnsweredClaim) {
 		b.latency.add(took)
 	}
 

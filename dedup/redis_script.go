@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/fips140"
 	_ "embed"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -111,18 +110,19 @@ func execute(ctx context.Context, server executor, commands []redis.Cmder) {
 
 // splitIntoCalls splits a batch into groups, each of which becomes one call of the script.
 //
-// Few calls are cheapest, but a call blocks the server's other clients, so it gets at most batchSize requests.
-// In a cluster all keys of a call must share a slot. There, only consecutive requests
-// on the same key stay together, so that nothing can run between them.
+// Few calls are cheapest, but a call blocks the server's other clients, so it ends after batchSize requests.
+// In a cluster all keys of a call must share a slot, so it ends with its key. Consecutive requests
+// on the same key always stay together, so that nothing can run between them.
 func (b *redisBackend) splitIntoCalls(batch []*request) [][]*request {
-	if b.cluster == nil {
-		return slices.Collect(slices.Chunk(batch, batchSize))
+	if len(batch) == 0 {
+		return nil
 	}
 
-	groups := make([][]*request, 0, len(batch))
+	var groups [][]*request
 	start := 0
 	for i, req := range batch {
-		if req.op.key != batch[start].op.key {
+		callIsFull := b.cluster != nil || i-start >= batchSize
+		if i > 0 && callIsFull && req.op.key != batch[i-1].op.key {
 			groups = append(groups, batch[start:i])
 			start = i
 		}

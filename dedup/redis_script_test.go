@@ -1,12 +1,27 @@
 package dedup
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
+
+// A release that is repeated apart from the claim after it would delete that claim.
+func TestOperationsOnOneKeyStayInOneCall(t *testing.T) {
+	batch := make([]*request, 2*batchSize)
+	for i := range batch {
+		batch[i] = &request{}
+		batch[i].op.key = strconv.Itoa((i + 1) / 2) // one request, and then pairs
+	}
+
+	calls := new(redisBackend).splitIntoCalls(batch)
+	if len(calls) != 2 || len(calls[0]) != batchSize+1 {
+		t.Errorf("%d calls, the first with %d requests, want 2 and %d", len(calls), len(calls[0]), batchSize+1)
+	}
+}
 
 // Operations of one call of the script are carried out in order, each for itself: one on a key that holds something else fails alone,
 // and one on a key that came before finds what that left.
