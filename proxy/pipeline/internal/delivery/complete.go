@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
@@ -139,9 +140,16 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 	c.Handlers.Go(func() {
 		defer c.unrecordedSuccesses.Add(-1)
 
+		// At a shutdown, the write must end in time for the log to name the key.
+		const lastWriteTimeout = message.ShutdownReserve * 4 / 10
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		stopWatching := context.AfterFunc(abortCtx, func() { time.AfterFunc(lastWriteTimeout, cancel) })
+		defer stopWatching()
+
 		delays := message.StoreBackoff()
 		for {
-			err := c.writeDone(context.Background(), key, fingerprint, status)
+			err := c.writeDone(ctx, key, fingerprint, status)
 			if err == nil {
 				return
 			}
