@@ -60,7 +60,8 @@ func roundTripStep(dialect testkit.Dialect, roundTrip time.Duration, concurrency
 	l.roundTrip = roundTrip
 	l.concurrency = concurrency
 	l.batch = batch
-	l.env = map[string]string{"FORWARD_CONCURRENCY": strconv.Itoa(concurrency), "PREFETCH": "0"}
+	l.prefetch = 0 // the default
+	l.env = map[string]string{"FORWARD_CONCURRENCY": strconv.Itoa(concurrency)}
 
 	oneSecond := int(l.storeLimit())
 	l.messages = warmUpWaves*l.wave() + max(measuredWaves*l.wave(), oneSecond)
