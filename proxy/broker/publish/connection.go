@@ -100,11 +100,14 @@ func (p *Publisher) dialBroker(ctx context.Context) (*connection, error) {
 // timeOut closes timedOut after confirmTimeout, unless done is closed first. Time during a broker alarm does not count.
 // It tells the watchdog itself, because the publish may be stuck in a call to the broker.
 func (c *connection) timeOut(done <-chan struct{}, timedOut chan struct{}) {
+	overdue := time.AfterFunc(confirmOverdue, c.watchdog.NoteFailure)
+	defer overdue.Stop()
+
 	c.alarm.TimeOut(confirmTimeout, done, timedOut)
 
 	select {
 	case <-timedOut:
-		c.watchdog.NoteFailure()
+		c.watchdog.NoteFailure() // again, in case the confirm of another message has cleared the suspicion
 	default:
 	}
 }

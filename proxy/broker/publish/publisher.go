@@ -13,6 +13,9 @@ import (
 const (
 	// confirmTimeout is when a publish and its channel are given up. Time during a broker alarm does not count.
 	confirmTimeout = 15 * time.Second
+	// confirmOverdue is when the watchdog learns of a missing confirm. The watchdog's own wait then ends just after
+	// confirmTimeout, so that the repeat of the publish goes to another host.
+	confirmOverdue = 6 * time.Second
 	// maxInFlightPerQueue keeps a queue that does not confirm, such as a quorum queue without a majority, from delaying
 	// others.
 	maxInFlightPerQueue = 4
