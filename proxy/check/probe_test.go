@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/publishconn"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -38,7 +39,7 @@ func TestProbes(t *testing.T) {
 	t.Run("nothing is taken", func(t *testing.T) { nothingIsTaken(t, conn) })
 	t.Run("would declare", func(t *testing.T) { declarationsAreForeseen(t, conn) })
 	t.Run("publishing", func(t *testing.T) {
-		if err := tryPublishing(ctx, conn); err != nil {
+		if err := publishconn.Probe(ctx, conn); err != nil {
 			t.Error(err)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/publishconn"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -81,7 +82,7 @@ func probeTarget(
 	case refusal = <-closed:
 	case alarm := <-blocked:
 		if alarm.Active {
-			return nil, fmt.Errorf("%w (%s): free memory or disk on the broker", errPublishersBlocked, alarm.Reason)
+			return nil, fmt.Errorf("%w (%s): free memory or disk on the broker", publishconn.ErrProbeBlocked, alarm.Reason)
 		}
 	}
 

@@ -69,6 +69,19 @@ func TestFortyDeadLettersAreUnderstoodAndHandled(t *testing.T) {
 	})
 }
 
+func TestReadingAQuorumQueueIsNotHarmlessDuringAnAlarm(t *testing.T) {
+	options := world.Options{Broker: fakebroker.Options{Version: "3.10.8"}}
+	world.Run(t, options, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 1, "")
+		o := newOperator(t, w, "operator")
+		must.Succeed(t, o.CheckHarmlessToRead(t.Context()))
+
+		w.Broker.SetAlarm(true)
+		defer w.Broker.SetAlarm(false)
+		must.Contain(t, fmt.Sprint(o.CheckHarmlessToRead(t.Context())), "the broker blocks publishers")
+	})
+}
+
 // Catches: a return beyond the delivery limit, a lost ack of a moved dead letter, and a name or an order that a move changes.
 func TestReadingChangesNothing(t *testing.T) {
 	for _, version := range []string{"3.10.8", "4.0.5", "4.3.6"} {

@@ -32,7 +32,7 @@ import (
 // Neither publisher leaves its host because of an alarm (Watchdog).
 //
 // The check command reads the notices on its own connections, and reports an alarm as a failure (check/publishing.go,
-// check/targets.go).
+// check/targets.go). inspect finds an alarm with [Probe], and then leaves a quorum dead-letter queue unread.
 //
 // Consumers do not react. Their connections never publish, so deliveries and acks continue. Readiness does not change.
 
