@@ -72,6 +72,8 @@ func (in *Intake) startHandlersLocked() {
 	for in.entering < minEntering && in.firstUntaken < len(in.backlog) {
 		arrival := in.popLocked()
 		in.startGoroutine(func() {
+			growStack()
+
 			for more := true; more; {
 				in.handle(arrival)
 				arrival, more = in.pop()
