@@ -17,10 +17,12 @@ func freePort() (string, error) {
 	defer syscall.ForkLock.RUnlock()
 	for range 500 {
 		port := strconv.Itoa(lowest + rand.IntN(highest-lowest))
-		lock, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+		lock, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 		if err != nil {
 			return "", err
 		}
+		syscall.CloseOnExec(lock)
+
 		if syscall.Bind(lock, &syscall.SockaddrUnix{Name: "@rabbitonce-testkit-port-" + port}) == nil {
 			if probe, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
 				return port, probe.Close()
