@@ -22,7 +22,8 @@ type pageRow struct {
 
 var pageTables = []pageTable{
 	{"Speed and memory", []measure{speed, cost, peak}, []pageRow{
-		{"default settings", "growth-queues", "1", programRabbitonce},
+		{"default settings", "defaults", "", programRabbitonce},
+		{"default settings, a plain Go consumer without deduplication", "defaults", "", programBaseline},
 		{"default settings, 200 queues", "growth-queues", "200", programRabbitonce},
 		{"concurrency 64", "standard", "", programRabbitonce},
 		{"concurrency 64, a plain Go consumer without deduplication", "standard", "", programBaseline},

@@ -107,6 +107,11 @@ func boundedScenarios() []scenario {
 			programs: trio, steps: one(standard()), columns: usual, bounds: loadBounds(),
 		},
 		{
+			name: "defaults", about: "the same with the default settings: concurrency 4, prefetch 16", quick: true,
+			programs: pair, columns: usual,
+			steps: one(standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 20_000, 4, 16 })),
+		},
+		{
 			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original", quick: true, maxRounds: 3,
 			programs: trio, steps: one(standard().with(func(l *load) { l.copies = 30 })), columns: usual, bounds: noWorse(),
 		},
