@@ -61,6 +61,11 @@ func TestTwoNodesAreLost(t *testing.T) {
 
 	s.begun(map[string]int{"fail-held": 2})
 	s.progress()
+
+	// A dead letter can be in its queue while the replica still lacks the confirm. Only the ack ends its copies.
+	s.load.finish()
+	s.emptied()
+
 	letters := map[string]int{}
 	for letters["reject-now"] == 0 || letters["reject-held"] == 0 {
 		for _, l := range s.lettersNow() {

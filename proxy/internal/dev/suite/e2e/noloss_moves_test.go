@@ -17,6 +17,14 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
+// newStandThatCountsReturns has a quorum queue for dead letters, also in a run on classic queues, which count no returns.
+func newStandThatCountsReturns(t *testing.T) *stand {
+	t.Helper()
+	s := newStand(t, nil)
+	s.redeclare(s.Dead, s.Client.DeclareQuorum, nil)
+	return s
+}
+
 // useUpReturns drops a connection twice while it holds the first count dead letters. That counts on every version of
 // RabbitMQ, so the next reading moves them to the end of the queue.
 func (s *stand) useUpReturns(count int) {
@@ -42,7 +50,7 @@ func (s *stand) useUpReturns(count int) {
 // From RabbitMQ 4.0 on, copies with a high priority overtake the dead letters that are still unread.
 func TestNoLossOfPropertiesInAMove(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, nil)
+	s := newStandThatCountsReturns(t)
 	want := s.publishVariedDeadLetters(60)
 	s.useUpReturns(1)
 
@@ -58,7 +66,7 @@ func TestNoLossOfPropertiesInAMove(t *testing.T) {
 
 func TestNoLossOfAnotherUsersID(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, nil)
+	s := newStandThatCountsReturns(t)
 	user := "operator-" + strconv.FormatInt(time.Now().UnixNano(), 10)
 	s.ctl("add_user", user, "secret")
 	s.ctl("set_permissions", user, ".*", ".*", ".*")
@@ -86,7 +94,7 @@ func TestNoLossOfAnotherUsersID(t *testing.T) {
 // A closing terminal sends SIGHUP twice. Here the signals arrive while a copy is on its way.
 func TestNoLossOrCopyAfterRepeatedSignals(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, nil)
+	s := newStandThatCountsReturns(t)
 	all := fixture.IDs("a", 3)
 	s.publishLetters(all...)
 	s.useUpReturns(1)
