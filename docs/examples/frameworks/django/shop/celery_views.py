@@ -15,7 +15,7 @@ from django.views.decorators.http import require_POST
 from kombu.utils import json
 
 from .celery import app
-from .revoked import is_revoked
+from .revoked import is_revoked, revoked_stamps
 from .time_limits import TimeLimitError, time_limits
 from .views import failure, message_view
 
@@ -39,6 +39,9 @@ def run_task(request: HttpRequest) -> HttpResponse:
     if is_revoked(task_id):
         task.backend.mark_as_revoked(task_id, "revoked", request=Context(context))
         return HttpResponse(status=204)
+    if stamps := revoked_stamps(context.get("stamps")):
+        task.backend.mark_as_revoked(task_id, "revoked", request=Context(context))
+        return HttpResponse(f"{name}: revoked by its stamp {stamps[0]}", status=422, content_type="text/plain")
     if seconds_until(context.get("expires")) < 0:
         task.backend.mark_as_revoked(task_id, "expired", request=Context(context))
         return HttpResponse(f"{name}: expired", status=422, content_type="text/plain")

@@ -6,7 +6,7 @@ use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\{ManuallyFailedException, Worker, WorkerOptions};
 use Illuminate\Queue\Events\Looping;
 use Illuminate\Queue\Jobs\Job;
-use Illuminate\Support\Facades\{Cache, Event, Queue};
+use Illuminate\Support\Facades\{Cache, Event, Log, Queue};
 use Throwable;
 
 /**
@@ -34,6 +34,8 @@ class DeliveredJob extends Job implements JobContract
     // Passes the job to Laravel's worker, if it is due and its queue is not paused.
     public function process(WorkerOptions $options): void
     {
+        $began = microtime(true);
+
         try {
             [$this->releases, $this->dueAt] = Cache::get($this->cacheKey(), [0, 0]);
             if ($this->isPaused($options)) {
@@ -52,6 +54,7 @@ class DeliveredJob extends Job implements JobContract
         }
 
         rescue($this->saveReleases(...)); // a failure of the cache must not hide the job's result
+        rescue(fn () => $this->warnOfTimeout(microtime(true) - $began, $options), report: false);
     }
 
     public function secondsLeft(): int
@@ -94,6 +97,16 @@ class DeliveredJob extends Job implements JobContract
         }
 
         return (Worker::$pausable ?? false) && Queue::isPaused($this->connectionName, $this->queue);
+    }
+
+    // php-fpm cannot interrupt a job. Failing it afterwards would repeat finished work.
+    private function warnOfTimeout(float $seconds, WorkerOptions $options): void
+    {
+        $timeout = $this->timeout() ?? $options->timeout;
+
+        if ($timeout > 0 && $seconds > $timeout) {
+            Log::warning("{$this->resolveName()} ran on after its timeout of $timeout s", ['uuid' => $this->uuid()]);
+        }
     }
 
     private function saveReleases(): void

@@ -3,7 +3,7 @@
 namespace App;
 
 use Illuminate\Contracts\Queue\Job;
-use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\{DB, Log};
 use LogicException;
 use Throwable;
 
@@ -52,8 +52,11 @@ class Inbox
             return $next($command);
         }
 
+        $isRepeat = true;
+
         try {
-            self::once($job->uuid(), $job->getQueue(), function () use ($command, $next, $job): void {
+            self::once($job->uuid(), $job->getQueue(), function () use ($command, $next, $job, &$isRepeat): void {
+                $isRepeat = false;
                 $next($command);
 
                 if ($job->isReleased() || $job->hasFailed()) { // the job must be able to run again
@@ -63,6 +66,12 @@ class Inbox
             });
         } catch (FailedAfterCommit $error) {
             $job->fail($error);
+        }
+
+        // Nothing tells whether the first run got as far, so Laravel must go on.
+        if ($isRepeat && (!empty($command->chained) || isset($command->batchId))) {
+            $warning = "{$job->resolveName()} may advance its chain or batch twice";
+            rescue(fn () => Log::warning($warning, ['uuid' => $job->uuid()]), report: false);
         }
 
         return null;

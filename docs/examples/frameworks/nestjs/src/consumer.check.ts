@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Injectable, type OnApplicationBootstrap, type Type } from '@nestjs/common';
+import { Injectable, type INestMicroservice, type OnApplicationBootstrap, type Type } from '@nestjs/common';
 import { ApplicationConfig, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { InvalidMessage } from './inbox.js';
 
-/** The classes of your pipes, guards and interceptors that messages can do without. */
+/** The names of your pipes, guards, interceptors and pre-request hooks that messages can do without. */
 const NOT_NEEDED: string[] = ['LoginGuard'];
 
 const WILDCARD = /(^|\.)[*#](\.|$)/;
@@ -24,18 +24,15 @@ export class ConsumerCheck implements OnApplicationBootstrap {
 
   /** An enhancer that is global, or belongs to a wildcard, can concern any message. So it stops the start. */
   onApplicationBootstrap(): void {
-    const { config } = this;
-    refuse([...config.getGlobalPipes(), ...config.getGlobalGuards(), ...config.getGlobalInterceptors()]);
-
-    const scoped = [
-      ...config.getGlobalRequestPipes(),
-      ...config.getGlobalRequestGuards(),
-      ...config.getGlobalRequestInterceptors(),
-    ];
-    refuse(scoped.map((provider) => provider.metatype!));
+    refuse(globalsOf(this.config));
 
     const wildcards = this.handlers.filter(({ pattern }) => typeof pattern === 'string' && WILDCARD.test(pattern));
     refuse(wildcards.flatMap((handler) => handler.enhancers));
+  }
+
+  /** A microservice has global enhancers of its own, unless it inherits the application's. */
+  checkMicroservice(consumer: INestMicroservice): void {
+    refuse(globalsOf(Reflect.get(consumer, 'applicationConfig')));
   }
 
   check(pattern: unknown): void {
@@ -46,6 +43,22 @@ export class ConsumerCheck implements OnApplicationBootstrap {
 
     refuse(handlers.flatMap((handler) => handler.enhancers));
   }
+}
+
+function globalsOf(config: ApplicationConfig): object[] {
+  const scoped = [
+    ...config.getGlobalRequestPipes(),
+    ...config.getGlobalRequestGuards(),
+    ...config.getGlobalRequestInterceptors(),
+  ];
+
+  return [
+    ...(Reflect.get(config, 'globalPreRequestHooks') ?? []), // older releases have none
+    ...config.getGlobalPipes(),
+    ...config.getGlobalGuards(),
+    ...config.getGlobalInterceptors(),
+    ...scoped.map((provider) => provider.metatype!),
+  ];
 }
 
 function handlersOf(controller: Type): Handler[] {
@@ -72,6 +85,9 @@ function refuse(enhancers: object[]): void {
     .map((enhancer) => (typeof enhancer === 'function' ? enhancer.name : enhancer.constructor.name))
     .filter((name) => !NOT_NEEDED.includes(name));
 
+  if (needed.includes('')) {
+    throw new InvalidMessage('an unnamed hook would not see the message: give the function a name');
+  }
   if (needed.length > 0) {
     const remedy = 'move what messages need into the work, then add the name to NOT_NEEDED';
     throw new InvalidMessage(`${needed.join(', ')} would not see the message: ${remedy}`);

@@ -99,7 +99,11 @@ func (q *recipeQueue) nestRefusesEnhancers() {
 	must.Equal(q, "status", "422", status)
 	must.Contain(q, answer, "TenantGuard, DefaultValuePipe, TenantInterceptor, ParseIntPipe would not see the message")
 
-	for _, enhancer := range []string{"ParseIntPipe", "TenantGuard", "TenantInterceptor", "WildcardGuard"} {
+	must.Equal(q, "without enhancers", "accepted", q.remote("construct", "kind=none"))
+	must.Contain(q, q.remote("construct", "kind=unnamed"), "give the function a name")
+
+	unfit := []string{"ParseIntPipe", "TenantGuard", "TenantInterceptor", "WildcardGuard", "ConsumerGuard", "tenantHook"}
+	for _, enhancer := range unfit {
 		must.Contain(q, q.remote("construct", "kind="+enhancer), enhancer+" would not see the message")
 	}
 }

@@ -34,6 +34,7 @@ var celeryBooks = []string{
 	"result: 42",
 	"revoke: TaskRevokedError",
 	"soft_time_limit",
+	"stamp july: TaskRevokedError", "stamp may: ()",
 	"time_limit: TimeLimitExceeded", "time_limit: on_failure",
 	"types: (Decimal('1.10'), datetime.date(2030, 1, 2))",
 	"worker_process_init: open",
@@ -59,7 +60,7 @@ func TestWorkerCelery(t *testing.T) {
 		q.callCeleryJobs("publish()")
 
 		var causes []string
-		for range 6 {
+		for range 7 {
 			status, answer := q.deadLetter()
 			firstLine, _, _ := strings.Cut(answer, "\n")
 			causes = append(causes, status+" "+firstLine)
@@ -68,6 +69,7 @@ func TestWorkerCelery(t *testing.T) {
 		must.Equal(t, "dead letters", []string{
 			"422 shop.jobs.never_stops: TimeLimitError: stopped by its time limit of 3 s",
 			"422 shop.jobs.note: expired",
+			"422 shop.jobs.note: revoked by its stamp batch=july",
 			"422 shop.jobs.rejects: Reject: ('no such customer', False)",
 			"422 shop.jobs.swallows_everything: TimeLimitError: stopped by its time limit of 1 s",
 			`500 shop.jobs.bad_query: ProgrammingError: syntax error at or near "bad"`,
@@ -92,6 +94,14 @@ func TestWorkerCelery(t *testing.T) {
 		status, answer = q.deadLetter()
 		must.Equal(t, "status", "422", status)
 		must.Contain(t, answer, "rate_limit needs a worker")
+	})
+
+	t.Run("terminate warns", func(t *testing.T) {
+		q := newCeleryQueue(t, postgres, "celery-terminate", "")
+
+		q.callCeleryJobs("terminate()")
+
+		q.wantCeleryBooks("a task that already runs in the route is not terminated")
 	})
 
 	t.Run("time limits are refused in a thread", func(t *testing.T) {

@@ -18,9 +18,27 @@ create table jobs (
 
 func TestWorkerOfLaravel(t *testing.T) {
 	t.Parallel()
+	laravelComparison().run(t)
+}
+
+func TestWorkerWarningsOfLaravel(t *testing.T) {
+	t.Parallel()
+	comparison := laravelComparison()
+	comparison.dispatch = "php artisan deliver-twice"
+
+	q := comparison.dispatchJobs(t, "worker")
+
+	warnings := q.query("select distinct order_id from invoices where amount < 0 order by 1")
+	must.Equal(t, "warnings", []string{
+		"chained may advance its chain or batch twice",
+		"slowParent ran on after its timeout of 1 s",
+	}, strings.Split(warnings, "\n"))
+}
+
+func laravelComparison() phpComparison {
 	const provider = "app/Providers/AppServiceProvider.php"
 
-	phpComparison{
+	return phpComparison{
 		stack:    laravelStack,
 		route:    laravelJobs,
 		jobs:     "laravel-jobs",
@@ -78,7 +96,7 @@ func TestWorkerOfLaravel(t *testing.T) {
 			"Allowed memory size",
 		},
 		leftLocks: "select key from cache_locks where owner <> 'another job'",
-	}.run(t)
+	}
 }
 
 func TestWorkerPausesOfLaravel(t *testing.T) {

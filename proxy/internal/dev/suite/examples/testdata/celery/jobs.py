@@ -7,6 +7,7 @@ import os
 import time
 from datetime import UTC, datetime
 from decimal import Decimal
+from unittest import TestCase
 
 from celery import Task, chord, current_task, signals
 from celery.exceptions import Ignore, MaxRetriesExceededError, Reject, SoftTimeLimitExceeded
@@ -210,3 +211,16 @@ def publish():
     revoked = note.apply_async(kwargs={"label": "revoked"}, task_id="task-3", countdown=2)
     double.apply_async([1], countdown=3).get()  # by now, the revoked task was due
     book(f"revoke: {type(revoked.get(propagate=False)).__name__}")
+
+    app.control.revoke_by_stamped_headers({"batch": ["june", "july"]})
+    stamped = {
+        month: note.s(label=f"stamp {month}").stamp(batch=month).apply_async(countdown=2) for month in ["july", "may"]
+    }
+    stamped["may"].get()
+    book(f"stamp july: {type(stamped['july'].get(propagate=False)).__name__}")
+
+
+def terminate():
+    with TestCase().assertLogs("shop.revoked") as logs:
+        app.control.terminate("task-4")
+    book(logs.records[0].getMessage().partition(":")[0])

@@ -1,12 +1,15 @@
 <?php
 // Ordinary jobs, which write what happens to them into the table invoices. The example's provider loads this file.
 
+use App\DeliveredJob;
 use App\Models\Invoice;
 use Illuminate\Contracts\Queue\{ShouldBeEncrypted, ShouldBeUnique, ShouldBeUniqueUntilProcessing, ShouldQueue};
 use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Log\Events\MessageLogged;
 use Illuminate\Queue\Events\JobProcessing;
 use Illuminate\Queue\Middleware\{FailOnException, ThrottlesExceptions, WithoutOverlapping};
-use Illuminate\Support\Facades\{Artisan, Bus, Cache, Context, DB, Queue};
+use Illuminate\Queue\WorkerOptions;
+use Illuminate\Support\Facades\{Artisan, Bus, Cache, Context, DB, Log, Queue};
 
 require __DIR__ . '/rabbitmq.php';
 
@@ -24,6 +27,7 @@ class OrdinaryJob implements ShouldQueue
         public ?int $backoff = null,
         public ?int $maxExceptions = null,
         public ?int $retryUntil = null,
+        public ?int $timeout = null,
     ) {}
 
     public function handle(): void
@@ -212,6 +216,21 @@ Artisan::command('dispatch-jobs', function (): void {
     dispatch($overlapping)->through([$alone]);
 
     OrdinaryJob::dispatch('slowParent'); // last, so that its child does not wait behind other jobs
+});
+
+// Books the warnings of jobs that are delivered twice, while the log is broken.
+Artisan::command('deliver-twice', function (): void {
+    Log::listen(fn (MessageLogged $line) => Invoice::forceCreate(['order_id' => $line->message, 'amount' => -1]));
+    Log::listen(fn () => throw new RuntimeException('the disk is full'));
+
+    OrdinaryJob::dispatch('plain', timeout: 0);
+    Bus::chain([new OrdinaryJob('chained'), new OrdinaryJob('next')])->dispatch();
+    OrdinaryJob::dispatch('slowParent', timeout: 1);
+
+    foreach (DB::table('jobs')->pluck('payload') as $payload) {
+        (new DeliveredJob($payload, 'rabbitmq', 'orders'))->process(new WorkerOptions());
+        (new DeliveredJob($payload, 'rabbitmq', 'orders'))->process(new WorkerOptions());
+    }
 });
 
 Artisan::command('work-off', function (): void {

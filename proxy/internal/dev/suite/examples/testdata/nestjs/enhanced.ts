@@ -20,6 +20,7 @@ class TenantInterceptor {
   }
 }
 
+class ConsumerGuard extends TenantGuard {}
 class WildcardGuard extends TenantGuard {}
 
 @Controller()
@@ -49,12 +50,17 @@ export class Enhanced {
   /** Returns why an application with this enhancer does not start. */
   @Get('construct')
   async construct(@Query('kind') kind: string): Promise<string> {
-    const { providers = [], controllers = [] } = UNFIT[kind];
+    const { providers = [], controllers = [] } = UNFIT[kind] ?? {};
 
     @Module({ providers: [ConsumerCheck, ...providers], controllers })
     class Unfit {}
 
     const app = await NestFactory.create(Unfit, { abortOnError: false });
-    return app.init().then(() => 'accepted', String);
+    const consumer = app.connectMicroservice({}, { deferInitialization: true });
+    if (kind === 'ConsumerGuard') consumer.useGlobalGuards(new ConsumerGuard());
+    if (kind === 'tenantHook') consumer.registerPreRequestHook(function tenantHook(_, next) { return next(); });
+    if (kind === 'unnamed') consumer.registerPreRequestHook((_, next) => next());
+
+    return app.init().then(() => app.get(ConsumerCheck).checkMicroservice(consumer)).then(() => 'accepted', String);
   }
 }
