@@ -17,6 +17,7 @@ func TestNoLossBesideReleasedVersions(t *testing.T) {
 		"da987b6e2b961e5404d3cdf4a83f5ce082ac2f19",
 	} {
 		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
 			released, err := testkit.BuildCommit(t.Context(), commit)
 			must.Succeed(t, err)
 			t.Cleanup(func() { _ = released.Remove() })
