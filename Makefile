@@ -34,6 +34,14 @@ PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
 QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
 REST = $$(go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)' | grep -vE '$(OWN_TARGET)')
 
+# CI runs make test in two parts. The packages of the first compute for long and ignore the real clock, so they can
+# crawl along in the idle time of other suites.
+COMPUTING := /(dedup/advice|proxy/internal/deadletters|proxy/internal/dev/suite/scripted)$$
+PART := all
+PART_all = -p 3 $(QUICK)
+PART_computing = -p 2 -timeout 80m $$(printf '%s\n' $(QUICK) | grep -E '$(COMPUTING)')
+PART_other = -p 3 $$(printf '%s\n' $(QUICK) | grep -vE '$(COMPUTING)')
+
 # gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
 # detector sleeps for a second before a program exits. With default.pgo, every library would be compiled once more.
 GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off -pgo=off -shuffle=$(SHUFFLE)
@@ -56,9 +64,9 @@ test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ a
 	@.ci/install rabbitmq redis compiler
 	@[[ "$(FULL)" != 1 && "$(origin TEST)" == file ]] || .ci/install databases
 	@echo "==> building and testing; the first build takes a few minutes" >&2
-	@$(RACE_TEST) $(or $(CHOSEN),$(if $(filter 1,$(FULL)),,-short)) -p 3 $(QUICK)
+	@$(RACE_TEST) $(or $(CHOSEN),$(if $(filter 1,$(FULL)),,-short)) $(or $(PART_$(PART)),$(error PART must be all, computing or other))
 
-test-all: $(GOTESTSUM) ## run what CI runs besides make test FULL=1; needs root (LANES=2)
+test-all: $(GOTESTSUM) ## run what CI runs before its last part of make test; needs root (LANES=2)
 	@.ci/test-all
 
 format: $(GOFUMPT) ## format the Go files
