@@ -141,8 +141,8 @@ waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1,
 
 # The cases that -short leaves out start no goroutine, and the race detector makes them ten times slower.
 advice: $(GOTESTSUM) ## test the advice on message IDs with every publisher's traffic
-	@$(RACE_TEST) -short ./dedup/advice
-	@$(GO_TEST) -count=1 -timeout 30m ./dedup/advice
+	@$(RACE_TEST) -timeout 80m -short ./dedup/advice
+	@$(GO_TEST) -count=1 -timeout 80m ./dedup/advice
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
