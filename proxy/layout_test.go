@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -97,9 +98,20 @@ func TestLibrariesStayInTheirPackages(t *testing.T) {
 // notProduct is the folder of test helpers, test suites and tools.
 const notProduct = "proxy/internal/dev"
 
-// productFiles parses the Go files of the product, without tests and test programs. Keys are paths from the root.
+// productFiles returns the Go files of the product, without tests and test programs. Keys are paths from the root.
+// All tests share the result.
 func productFiles(t *testing.T) map[string]*ast.File {
 	t.Helper()
+	files, err := parseProduct()
+	must.Succeed(t, err)
+
+	if len(files) < 30 {
+		t.Fatalf("found only %d files", len(files))
+	}
+	return files
+}
+
+var parseProduct = sync.OnceValues(func() (map[string]*ast.File, error) {
 	files := map[string]*ast.File{}
 	for _, tree := range []string{"proxy", "dedup", "forward"} {
 		err := filepath.WalkDir("../"+tree, func(file string, _ fs.DirEntry, err error) error {
@@ -112,13 +124,12 @@ func productFiles(t *testing.T) map[string]*ast.File {
 			}
 			return err
 		})
-		must.Succeed(t, err)
+		if err != nil {
+			return nil, err
+		}
 	}
-	if len(files) < 30 {
-		t.Fatalf("found only %d files", len(files))
-	}
-	return files
-}
+	return files, nil
+})
 
 func importsOf(file *ast.File) []string {
 	var paths []string

@@ -121,7 +121,10 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 			}
 
 			repair()
-			w.Await("all successes", func() bool { return countSuccesses(w) >= 10 })
+			w.Await("all successes", func() bool {
+				time.Sleep(time.Second) // the wait takes minutes, and each count copies all requests
+				return countSuccesses(w) >= 10
+			})
 			time.Sleep(time.Second)
 			w.Want("successes", countSuccesses(w), 10)
 			w.WantFinished()

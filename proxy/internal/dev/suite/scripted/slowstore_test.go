@@ -64,6 +64,8 @@ func acceptEachOnce(t *testing.T, w *world.World, delay time.Duration) {
 }
 
 func TestASlowStoreAllowsHalfOfTheIdealSpeed(t *testing.T) {
+	skipIfShort(t)
+
 	for _, c := range []struct {
 		roundTrip          time.Duration
 		concurrency, batch int
