@@ -19,8 +19,15 @@ type terminal struct {
 	folder string
 }
 
+// newTerminal removes the default delivery limit of the dead letters where reading counts towards it, as the manual advises.
+// Otherwise inspect refuses to read them.
 func newTerminal(t *testing.T) terminal {
-	return terminal{stand: newStand(t, nil), folder: t.TempDir()}
+	s := newStand(t, nil)
+	if s.hasDefaultLimit() && s.countsReturns() {
+		s.redeclare(s.Dead, s.Client.DeclareQuorum, amqp.Table{"x-delivery-limit": int64(-1)})
+	}
+
+	return terminal{stand: s, folder: t.TempDir()}
 }
 
 // enter runs a line and wants these texts in its output, which ends with "exit" and the exit code.
