@@ -16,8 +16,12 @@ def reload_outbox
   ActiveRecord::SchemaDumper.ignore_tables = connection.tables - ["outbox"]
   File.open("schema.rb", "w") { |file| ActiveRecord::SchemaDumper.dump(connection.pool, file) }
 
+  migrated = connection.columns(:outbox).map(&:sql_type)
   connection.drop_table(:outbox)
   load "./schema.rb"
+
+  loaded = connection.columns(:outbox).map(&:sql_type)
+  raise "schema.rb changed the types from #{migrated} to #{loaded}" if loaded != migrated
 end
 
 if ARGV == ["migrate"]
