@@ -54,7 +54,7 @@ func TestHealthNamesNoMessage(t *testing.T) {
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
 	b.start(env{"FORWARD_URL": serviceURL(b.Service.Addr) + "/customers/{id}"})
-	const id, body = "customer-4711-", "payload-4711"
+	const id, body = "customer-zanzibar-", "payload-zanzibar"
 	b.publish(text(id+"bad", body), text(id+"worse", body), text(id+"later", body))
 	b.waitMissing("dead letters", "length limit")
 	b.waitMissing("wait queues", "other arguments")
@@ -62,7 +62,7 @@ func TestHealthNamesNoMessage(t *testing.T) {
 	b.publish(text(id+"down", body))
 	b.waitMissing("service", "refused")
 	for _, path := range []string{"/", "/status", "/metrics", "/readyz"} {
-		must.Omit(t, b.get(path), "4711")
+		must.Omit(t, b.get(path), "zanzibar")
 	}
 	must.Contain(t, b.inspect(b.admin(), 0), "rejected (status 400), not published yet", id+"later")
 }
