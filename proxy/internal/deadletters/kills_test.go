@@ -93,14 +93,9 @@ func (c doomedConn) Write(b []byte) (int, error) {
 
 // atEachMoment runs a world for each moment of an action, until the action ends before it is killed.
 func atEachMoment(t *testing.T, test func(t *testing.T, w *world.World, first *doomed)) {
-	step := int32(1)
-	if testing.Short() { // make test FULL=1 tries every moment
-		step = 3
-	}
-
 	moment := int32(0)
 	for killed := true; killed && !t.Failed(); {
-		moment += step
+		moment++
 		world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

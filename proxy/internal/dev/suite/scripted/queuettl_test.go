@@ -26,8 +26,6 @@ func forAMinute(set func(w *world.World, r *world.Replica, on bool)) func(*world
 }
 
 func TestInterruptionsUnderATTLOfHoursLeaveNoDeadLetter(t *testing.T) {
-	skipIfShort(t)
-
 	for name, interrupt := range map[string]func(*world.World, *world.Replica) *world.Replica{
 		"restart":         restartAfterAMinute,
 		"pause":           forAMinute(func(_ *world.World, r *world.Replica, on bool) { r.SetPaused(on) }),

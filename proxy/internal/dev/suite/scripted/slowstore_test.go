@@ -64,8 +64,6 @@ func acceptEachOnce(t *testing.T, w *world.World, delay time.Duration) {
 }
 
 func TestASlowStoreAllowsHalfOfTheIdealSpeed(t *testing.T) {
-	skipIfShort(t)
-
 	for _, c := range []struct {
 		roundTrip          time.Duration
 		concurrency, batch int

@@ -61,8 +61,6 @@ func (f *front) showPageToNextPosts(posts int) {
 }
 
 func TestAStrangersPageHoldsTheQueueUntilItEnds(t *testing.T) {
-	skipIfShort(t)
-
 	for _, replicas := range []int{1, 3} {
 		for _, length := range []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute} {
 			runWith204(t, fmt.Sprint(replicas, " replicas, ", length), nil, func(w *world.World, f *front) {
@@ -99,8 +97,6 @@ func TestAStrangersPageHoldsTheQueueUntilItEnds(t *testing.T) {
 }
 
 func TestAStrangersPageIsNeverTheLastAttempt(t *testing.T) {
-	skipIfShort(t)
-
 	const once = "RETRY_MAX_ATTEMPTS=1"
 	for name, settings := range map[string][]string{
 		"defaults":        nil,

@@ -29,8 +29,6 @@ func noticesOnThePage(r *world.Replica) (all []string) {
 }
 
 func TestWaitingLettersShowAfterARestartAndUntilTheyAreGone(t *testing.T) {
-	skipIfShort(t)
-
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 422}))
 		first := w.Start("first")
@@ -66,8 +64,6 @@ func TestWaitingLettersShowAfterARestartAndUntilTheyAreGone(t *testing.T) {
 }
 
 func TestWaitingLettersOfAnotherReplicaAreFound(t *testing.T) {
-	skipIfShort(t)
-
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		watched, unwatched := w.Start("watched"), w.Start("unwatched")
 		w.Until(time.Hour)
@@ -85,8 +81,6 @@ func TestWaitingLettersOfAnotherReplicaAreFound(t *testing.T) {
 
 // The broker logs each look at a missing queue as an error.
 func TestAMissingDeadLetterQueueIsRarelyAskedForAndNeverDeclared(t *testing.T) {
-	skipIfShort(t)
-
 	for mode, most := range map[string]int{"queue": 4*3 + 4, "reject": 0} {
 		settings := []string{"DEADLETTER_MODE=" + mode, "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress} // no keep-alive looks
 		world.RunCase(t, mode, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {

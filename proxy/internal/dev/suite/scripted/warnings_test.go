@@ -119,8 +119,6 @@ func TestTheWarningOfTheHeadersFileNamesItsCurrentProblem(t *testing.T) {
 // Messages that move between the queue and its wait queues look like progress to RabbitonceStuck. So
 // RabbitonceStoreDown must fire, which needs this series without a gap.
 func TestAnUnreadablePauseShowsInTheMetricWithoutAGap(t *testing.T) {
-	skipIfShort(t)
-
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := w.Start("first")
 		time.Sleep(5 * time.Second)
