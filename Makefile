@@ -35,12 +35,12 @@ QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
 REST = $$(go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)' | grep -vE '$(OWN_TARGET)')
 
 # CI runs make test in two parts. The packages of the first compute for long and ignore the real clock, so they can
-# crawl along in the idle time of other suites. So does dedup/advice, which make advice tests.
-COMPUTING := /proxy/internal/(deadletters|dev/suite/scripted)$$
+# crawl along in the idle time of other suites.
+COMPUTING := /(dedup/advice|proxy/internal/deadletters|proxy/internal/dev/suite/scripted)$$
 PART := all
 PART_all = -p 3 $(QUICK)
 PART_computing = -p 2 -timeout 80m $$(printf '%s\n' $(QUICK) | grep -E '$(COMPUTING)')
-PART_other = -p 3 $$(printf '%s\n' $(QUICK) | grep -vE '$(COMPUTING)|/dedup/advice$$')
+PART_other = -p 3 $$(printf '%s\n' $(QUICK) | grep -vE '$(COMPUTING)')
 
 # gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
 # detector sleeps for a second before a program exits. With default.pgo, every library would be compiled once more.
@@ -50,7 +50,7 @@ RACE_TEST = $(GO_TEST) -race -count=1 -timeout 30m
 CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
 
 .PHONY: check test test-all format demo servers build help \
-	lint e2e contract test-rest no-loss faults mutations simulate waits advice model services examples outbox page alerts charts docs-commands install-check \
+	lint e2e contract test-rest no-loss faults mutations simulate waits model services examples outbox page alerts charts docs-commands install-check \
 	matrix kube image workers records fuzz coverage bench compare \
 	docs-check vulnerabilities reference pgo packages clean
 
@@ -138,11 +138,6 @@ simulate: ## simulate random schedules of messages, faults and policies (SCHEDUL
 
 waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1, TEST=regexp)
 	go test -count=1 -timeout 1h -v -run '^Test(Waiting|Broken)' $(CHOSEN) ./proxy/internal/dev/suite/simulation $(if $(ALL),-simulation.waits)
-
-# The cases that -short leaves out start no goroutine, and the race detector makes them ten times slower.
-advice: $(GOTESTSUM) ## test the advice on message IDs with every publisher's traffic
-	@$(RACE_TEST) -timeout 80m -short ./dedup/advice
-	@$(GO_TEST) -count=1 -timeout 80m ./dedup/advice
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
