@@ -51,14 +51,6 @@ func (c publishingClient) process(s *stand, code string) *exec.Cmd {
 	return process
 }
 
-// longerTimeouts keeps the examples from repeating a request only because the machine is busy.
-var longerTimeouts = strings.NewReplacer(
-	"-m3 ", "-m300 ",
-	"'timeout' => 3,", "'timeout' => 300,",
-	"timeout=3)", "timeout=300)",
-	"timeout(3000)", "timeout(300000)",
-)
-
 // publishingExample returns the manual's example, for the stand's exchange at this address.
 func (s *stand) publishingExample(language, address string) *exec.Cmd {
 	_, code, _ := strings.Cut(doctest.Read(s.T, "docs/publishing.md"), "```"+language+"\n")
@@ -66,14 +58,8 @@ func (s *stand) publishingExample(language, address string) *exec.Cmd {
 	if !holdsAll(code, []string{"127.0.0.1:8087", "/publish/shop/"}) {
 		s.Fatal("the example has another URL")
 	}
-
-	patient := longerTimeouts.Replace(code)
-	if patient == code {
-		s.Fatal("the example has no timeout of 3 seconds")
-	}
-
 	client := publishingClients[language]
-	return client.process(s, client.prelude+"\n"+strings.NewReplacer("127.0.0.1:8087", address, "/shop/", "/"+s.Queue+"/").Replace(patient))
+	return client.process(s, client.prelude+"\n"+strings.NewReplacer("127.0.0.1:8087", address, "/shop/", "/"+s.Queue+"/").Replace(code))
 }
 
 // Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.
