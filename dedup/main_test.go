@@ -21,7 +21,7 @@ var (
 // needsSeveralServers leaves a test to make test FULL=1: a cluster, sentinels or databases take seconds to start.
 func needsSeveralServers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("make test FULL=1 runs it")
+		t.Skip("it starts several servers: make test FULL=1 runs it")
 	}
 }
 
