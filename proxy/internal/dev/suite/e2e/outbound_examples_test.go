@@ -63,8 +63,9 @@ func (s *stand) publishingExample(language, address string) *exec.Cmd {
 }
 
 // Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.
+//
+// It does not share the broker with parallel tests, because the examples also repeat a request that takes 3 seconds.
 func TestOutboundExamples(t *testing.T) {
-	t.Parallel()
 	for language, client := range publishingClients {
 		t.Run(language, func(t *testing.T) {
 			s := newStand(t, nil)
