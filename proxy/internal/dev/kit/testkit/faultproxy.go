@@ -40,8 +40,6 @@ type FaultProxy struct {
 	takeTurns  bool               // see WatchRequests
 	closed     bool
 	work       sync.WaitGroup // accept loop and links
-
-	halfOpenTimes []HalfOpen // those that have ended; guarded by mu
 }
 
 // directionFaults is what is wrong with one direction. Guarded by FaultProxy.mu.
@@ -77,12 +75,7 @@ func (p *FaultProxy) Cut() {
 // Reset ends all open connections with RST. With a direction, only the receiver of that direction gets the RST; the other
 // end is left with a connection that looks alive.
 func (p *FaultProxy) Reset(directions ...Direction) {
-	links := p.openLinks()
-	if slices.Equal(directions, []Direction{ToServer}) {
-		p.beginHalfOpen(links)
-	}
-
-	for _, l := range links {
+	for _, l := range p.openLinks() {
 		l.reset(directions...)
 	}
 }
@@ -196,7 +189,6 @@ func (p *FaultProxy) serve(client *net.TCPConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.links, l)
-	p.endHalfOpenLocked(l)
 }
 
 // showFirst lets the watchers see what a client sends that has no server. Clients of all protocols here speak first; one that
