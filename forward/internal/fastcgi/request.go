@@ -19,6 +19,8 @@ type Request struct {
 	Host          string
 	Header        []Field // without Host and Content-Length
 	ContentLength int
+
+	skipsPathCache bool // php-fpm must look for the script on disk
 }
 
 // Field is an HTTP header.
@@ -68,7 +70,7 @@ func (r *Request) params() []byte {
 	add("GATEWAY_INTERFACE", "CGI/1.1")
 	add("REMOTE_ADDR", "127.0.0.1")
 
-	add("SCRIPT_FILENAME", r.Script.File)
+	add("SCRIPT_FILENAME", r.scriptFilename())
 	add("DOCUMENT_ROOT", path.Dir(r.Script.File))
 	add("SCRIPT_NAME", r.Script.scriptName())
 
@@ -81,6 +83,18 @@ func (r *Request) params() []byte {
 	}
 
 	return encoded
+}
+
+// scriptFilename returns the value of SCRIPT_FILENAME.
+//
+// A worker remembers for realpath_cache_ttl that a file exists. Only for a name that ends in a slash does it always ask
+// the file system: see init_request_info in sapi/fpm/fpm/fpm_main.c. The slash must not affect DOCUMENT_ROOT, by which
+// the worker finds the .user.ini that it keeps for later requests.
+func (r *Request) scriptFilename() string {
+	if r.skipsPathCache {
+		return r.Script.File + "/"
+	}
+	return r.Script.File
 }
 
 // paramName returns the CGI name of an HTTP header. Its prefix keeps any header from becoming PHP_VALUE, which changes

@@ -60,7 +60,8 @@ func (t *Transport) Find(ctx context.Context, script Script) error {
 		return errors.ErrUnsupported
 	}
 
-	answer, err = t.send(ctx, &Request{Script: script, URI: "/"})
+	withoutRoute := Script{File: script.File}
+	answer, err = t.send(ctx, &Request{Script: withoutRoute, URI: "/", skipsPathCache: true})
 	if err == nil && answer.Status == http.StatusNotFound {
 		return ErrScript
 	}

@@ -9,16 +9,19 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// breakableApp is a front controller that fails while the file "broken" exists.
+// breakableApp is a front controller that fails while the file "broken" exists. It also fails if a probe has made
+// its worker overlook .user.ini.
 const breakableApp = `<?php
 if (function_exists('opcache_invalidate')) {
     opcache_invalidate(__FILE__, true); // a cached script would outlast its file
 }
-if (file_exists(__DIR__ . '/broken')) {
+if (file_exists(__DIR__ . '/broken') || ini_get('memory_limit') !== '77M') {
     http_response_code(500);
 } elseif ($_SERVER['REQUEST_METHOD'] === 'POST') {
     require __DIR__ . '/service.php';
@@ -49,6 +52,7 @@ func startBreakableApp(t *testing.T, health string) *serverTest {
 	h := newHost(t)
 	runPHPFPM(h)
 	app := h.write("app.php", breakableApp)
+	h.write(".user.ini", "memory_limit = 77M\n")
 
 	return newServerTest(t, h, env{
 		"FORWARD_URL":         "fastcgi+unix:" + filepath.Join(h.dir, "fpm.sock") + ":" + app + "/work",
@@ -72,6 +76,14 @@ func testBrokenApp(health string, damage func(*serverTest) (repair func())) func
 		s := startBreakableApp(t, health)
 		s.awaitMetric(serviceUp, 1) // or the first probe would find the damage
 
+		// As in production, every worker has run the script, and has its path in the realpath cache.
+		earlier := s.batch("earlier", 2*workers, amqp.Table{"sleep": "200"})
+		s.publish(earlier...)
+		s.finished(len(earlier))
+		for _, m := range earlier {
+			must.Equal(t, "attempt of "+m.id, "1", s.story(m.id).requests[0].Attempt)
+		}
+
 		repair := damage(s)
 		orders := s.batch("meanwhile", 3, nil)
 		s.publish(orders...)
@@ -82,7 +94,7 @@ func testBrokenApp(health string, damage func(*serverTest) (repair func())) func
 		must.Equal(t, "service_up", 0.0, s.metric(serviceUp))
 
 		repair()
-		s.finished(len(orders))
+		s.finished(len(earlier) + len(orders))
 		s.doneOnce(orders)
 	}
 }
