@@ -28,15 +28,15 @@ GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 
 # Every package is in exactly one of QUICK, the suites with a target of their own, and REST.
 TOOLING := /proxy/internal/dev/
-QUICK_TOOLING := /proxy/internal/dev/(kit/(fakebroker|simnet|world)|suite/(guarantees|scripted|simulation))(/|$$)
-OWN_TARGET := /proxy/internal/dev/suite/(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
+QUICK_TOOLING := /proxy/internal/dev/(kit/(fakebroker|simnet|world)|suite/(servers/guarantees|virtual))(/|$$)
+OWN_TARGET := /proxy/internal/dev/suite/([a-z]+/)?(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
 PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
 QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
 REST = $$(go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)' | grep -vE '$(OWN_TARGET)')
 
 # CI runs make test in two parts. The packages of the first compute for long and ignore the real clock, so they can
 # crawl along in the idle time of other suites.
-COMPUTING := /(dedup/advice|proxy/internal/deadletters|proxy/internal/dev/suite/scripted)$$
+COMPUTING := /(dedup/advice|proxy/internal/tools/deadletters|proxy/internal/dev/suite/virtual/scripted)$$
 PART := all
 PART_all = -p 3 $(QUICK)
 PART_computing = -p 2 -timeout 80m $$(printf '%s\n' $(QUICK) | grep -E '$(COMPUTING)')
@@ -58,7 +58,7 @@ CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
 
 check: lint $(GOTESTSUM) ## run lint and the quick tests of every product package
 	@.ci/install redis
-	@$(GO_TEST) -short -p 3 ./proxy/internal/dev/suite/scripted/... $(PRODUCT)
+	@$(GO_TEST) -short -p 3 ./proxy/internal/dev/suite/virtual/scripted/... $(PRODUCT)
 
 test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (TEST=regexp, FULL=1, SHUFFLE=on)
 	@.ci/install rabbitmq redis compiler
@@ -102,12 +102,12 @@ lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck
 e2e: $(GOTESTSUM) ## test the built binary through crashes and outages (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/e2e
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/servers/e2e
 
 contract: $(GOTESTSUM) ## test what the built binary promises to services and operators (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/contract
+	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/servers/contract
 
 test-rest: $(GOTESTSUM) ## test the kit, the tools, and the suites without a target of their own
 	@.ci/install
@@ -120,7 +120,7 @@ no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; ne
 	@.ci/install databases
 	@.ci/servers sid
 	RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
-		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/dev/suite/e2e ./proxy/internal/dev/kit/fakebroker
+		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/dev/suite/servers/e2e ./proxy/internal/dev/kit/fakebroker
 
 faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED, FAULTS_STORE=postgres, FAULTS_BATCH=100)
 	@.ci/install
@@ -134,10 +134,10 @@ mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
 	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/dev/suite/faults
 
 simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, TEST=regexp)
-	go test -count=1 -timeout 5h $(CHOSEN) ./proxy/internal/dev/suite/simulation -simulation.schedules=$(SCHEDULES)
+	go test -count=1 -timeout 5h $(CHOSEN) ./proxy/internal/dev/suite/virtual/simulation -simulation.schedules=$(SCHEDULES)
 
 waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1, TEST=regexp)
-	go test -count=1 -timeout 1h -v -run '^Test(Waiting|Broken)' $(CHOSEN) ./proxy/internal/dev/suite/simulation $(if $(ALL),-simulation.waits)
+	go test -count=1 -timeout 1h -v -run '^Test(Waiting|Broken)' $(CHOSEN) ./proxy/internal/dev/suite/virtual/simulation $(if $(ALL),-simulation.waits)
 
 model: ## check the claim protocol's model with spin
 	@.ci/model
@@ -145,7 +145,7 @@ model: ## check the claim protocol's model with spin
 services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
 	@.ci/install
 	@.ci/install services
-	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/dev/suite/services
+	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/dev/suite/stacks/services
 
 examples: ## test the example services under crashes; needs root (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
 	@.ci/install
@@ -153,18 +153,18 @@ examples: ## test the example services under crashes; needs root (ORDERS=2000, E
 	@.ci/servers frameworks
 	@.ci/python
 	@.ci/install nginx
-	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -parallel 6 -timeout 45m -v -skip '^TestWorker' ./proxy/internal/dev/suite/examples
+	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -parallel 6 -timeout 45m -v -skip '^TestWorker' ./proxy/internal/dev/suite/stacks/examples
 
 outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB; needs root (TEST=regexp)
 	@.ci/install
 	@.ci/install outbox
 	@.ci/servers frameworks
-	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/dev/suite/outbox
+	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/dev/suite/servers/outbox
 
 page: ## test the status page in a browser; screenshots go to .cache/page
 	@.ci/install
 	@.ci/install browser
-	go test -count=1 -timeout 10m ./proxy/internal/dev/suite/browser
+	go test -count=1 -timeout 10m ./proxy/internal/dev/suite/stacks/browser
 
 alerts: ## test the alert rules and dashboard queries
 	@.ci/install promtool
@@ -176,11 +176,11 @@ charts: ## check the charts, Kustomize component and admission policy
 docs-commands: ## run the manual's commands; needs root
 	@.ci/install rabbitmq redis php node curl clients
 	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
-	GOFLAGS="$$(go env GOFLAGS) -pgo=off" go test -count=1 -timeout 10m -v ./proxy/internal/dev/suite/docscheck
+	GOFLAGS="$$(go env GOFLAGS) -pgo=off" go test -count=1 -timeout 10m -v ./proxy/internal/dev/suite/release/docscheck
 
 install-check: ## test go install and the packages; needs root
 	@.ci/install rabbitmq redis packages
-	go test -count=1 -timeout 20m ./proxy/internal/dev/suite/install
+	go test -count=1 -timeout 20m ./proxy/internal/dev/suite/release/install
 
 ##@ Longer tests and measurements
 
@@ -192,14 +192,14 @@ kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
 
 image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
-	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/dev/suite/image
+	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/dev/suite/release/image
 
 workers: ## compare the recipes with their frameworks' own workers (TEST=regexp)
 	@.ci/install
 	@.ci/install examples
 	@.ci/servers frameworks
 	@.ci/python
-	go test -count=1 -parallel 6 -timeout 30m -v -run '^TestWorker.*($(TEST))' ./proxy/internal/dev/suite/examples
+	go test -count=1 -parallel 6 -timeout 30m -v -run '^TestWorker.*($(TEST))' ./proxy/internal/dev/suite/stacks/examples
 
 records: ## compare all stores on random histories (SEQUENCES=10000)
 	@.ci/install redis
@@ -216,7 +216,7 @@ coverage: ## measure statement coverage of the product by test, test-rest, e2e a
 	@.ci/install
 	@.ci/install databases
 	@.ci/install fpm php-mysql
-	@.ci/coverage ./proxy/internal/dev/suite/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
+	@.ci/coverage ./proxy/internal/dev/suite/servers/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
 
 bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/redrive"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/demotion"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/demotion"
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 // Types of the AMQP library, for packages that may not import it.

@@ -2,7 +2,7 @@ package broker
 
 import (
 	"rabbitonce/proxy/broker/internal/wire"
-	"rabbitonce/proxy/internal/deliverylimit"
+	"rabbitonce/proxy/internal/rabbit/deliverylimit"
 )
 
 // These counts keep a message below the delivery limit of a quorum queue: see package deliverylimit.

@@ -17,7 +17,7 @@ import (
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/demotion"
+	"rabbitonce/proxy/internal/base/demotion"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )

@@ -7,5 +7,5 @@
 // then gets a connection of its own.
 //
 // "Memory" in this package is the process's own. For the broker's memory and disk alarms, see
-// proxy/internal/publishconn/alarm.go.
+// proxy/internal/rabbit/publishconn/alarm.go.
 package broker

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/demotion"
+	"rabbitonce/proxy/internal/base/demotion"
 )
 
 func TestEveryConnectionTriesDemotedHostsLastForAWhile(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/internal/bodies"
-	"rabbitonce/proxy/internal/deliverylimit"
+	"rabbitonce/proxy/internal/rabbit/deliverylimit"
 )
 
-// This file is about the process's own memory. For the broker's memory alarm, see proxy/internal/publishconn/alarm.go.
+// This file is about the process's own memory. For the broker's memory alarm, see proxy/internal/rabbit/publishconn/alarm.go.
 
 // memoryWaitTimeout is how long a queue waits for free memory before the wait is reported, and before the queue may go
 // on with its other messages.

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 // PoolSize is how many connections the consumers of a process share. Up to this many consumers have a connection each.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/batchcodec"
+	"rabbitonce/proxy/internal/request/batchcodec"
 )
 
 // postDryBatch sends the dry request as a batch of one message, and judges whether the handler understands batches:

@@ -5,7 +5,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/tempconn"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
 const forChecking broker.Purpose = "check"

@@ -12,9 +12,9 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/batchcodec"
-	"rabbitonce/proxy/internal/hint"
-	"rabbitonce/proxy/internal/random"
+	"rabbitonce/proxy/internal/base/random"
+	"rabbitonce/proxy/internal/request/batchcodec"
+	"rabbitonce/proxy/internal/request/hint"
 )
 
 // sendDryRequest POSTs body as a test message (--dry-request), and reports what the response would mean for a real

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/outbox"
+	"rabbitonce/proxy/internal/publish/outbox"
 )
 
 // checkOutbox examines the outbox table in the same way as the running process does on each new connection.

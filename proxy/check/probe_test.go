@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )

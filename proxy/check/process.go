@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/tempconn"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
 	"rabbitonce/proxy/status"
 )
 

@@ -3,7 +3,7 @@ package check
 import (
 	"context"
 
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // sendOutageProbe sends the probe with which the process detects an outage behind a proxy. It returns an empty result

@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 func TestWhatCheckSaysOfTheOutageProbe(t *testing.T) {

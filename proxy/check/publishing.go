@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishconn"
-	"rabbitonce/proxy/internal/tempconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
 // blockedBuffer is the capacity of a channel that receives the broker's blocked and unblocked notices.

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/configtest"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 func TestAdviseSource(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline"
 )
 

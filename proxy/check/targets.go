@@ -7,8 +7,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/publishconn"
-	"rabbitonce/proxy/internal/tempconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
 	"rabbitonce/proxy/outbound"
 )
 

@@ -16,7 +16,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/console"
+	"rabbitonce/proxy/internal/tools/console"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/status"
 )
 

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
 // bulkAction is an action that changes all selected dead letters.

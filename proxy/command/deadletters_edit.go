@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
 const editHelp = "Opens the body in VISUAL, EDITOR or vi, unless --file or --keep-body is given. " +

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
 
 // editor returns the command line of the operator's editor, or "". On a terminal, the default is vi.

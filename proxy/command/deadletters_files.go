@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
 func exportAction() Command {

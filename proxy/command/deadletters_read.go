@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
 func groupsAction() Command {

@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
 )

@@ -10,8 +10,8 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
-	"rabbitonce/proxy/internal/deadletters"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
 const (

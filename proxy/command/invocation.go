@@ -12,7 +12,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/verify"
+	"rabbitonce/proxy/internal/tools/verify"
 )
 
 // invocation is the input and output of one run of a command. Writing to it prints the command's result.

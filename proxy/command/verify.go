@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/verify"
+	"rabbitonce/proxy/internal/tools/verify"
 )
 
 // exitIncomplete is the exit code of a verify that has found no flaw, but has not tested everything.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/secure"
-	"rabbitonce/proxy/internal/demotion"
+	"rabbitonce/proxy/internal/base/demotion"
 )
 
 // BrokerConfig says how to connect to RabbitMQ. It is reloaded for each connection, so that credentials can be rotated.

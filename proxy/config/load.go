@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/demotion"
+	"rabbitonce/proxy/internal/base/demotion"
 )
 
 // Error lists every problem of a configuration. Each begins with its variable and contains no secret.

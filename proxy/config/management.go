@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"rabbitonce/proxy/internal/management"
+	"rabbitonce/proxy/internal/base/management"
 )
 
 // checkManagement clears an unusable RABBITMQ_MANAGEMENT_URL and adds a warning. The process still starts, because it

@@ -9,7 +9,7 @@ import (
 	"rabbitonce/dedup/secure"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/demotion"
+	"rabbitonce/proxy/internal/base/demotion"
 	"rabbitonce/proxy/table"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 )
 
 // exemptionTime ends an exemption that no success has ended, in case the operator was wrong and the service is broken.

@@ -9,7 +9,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 )
 
 // Failures of requests that were in flight when the brake engaged do not lengthen its pause.

@@ -6,8 +6,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/brake"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/brake"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // Failure describes why a message did not succeed.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/backoff"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/status"
 )
 

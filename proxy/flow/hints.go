@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/hint"
+	"rabbitonce/proxy/internal/request/hint"
 )
 
 // MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/backoff"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 // pacerSlack is how much time lost to a busy machine or a slow store the pacer makes up for.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/brake"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/hint"
+	"rabbitonce/proxy/internal/request/brake"
+	"rabbitonce/proxy/internal/request/hint"
 )
 
 // earlyFailures turn the brake on before the first success.

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 // ErrNotKnown means that the store has not answered since the process began.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/random"
+	"rabbitonce/proxy/internal/base/random"
 )
 
 // telemetryTimeout limits the store calls that only serve the log and the metrics. It is short, because a message is

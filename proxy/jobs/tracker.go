@@ -14,8 +14,8 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/random"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/random"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/status"
 )
 

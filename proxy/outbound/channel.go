@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 	"rabbitonce/proxy/republish"
 )
 

@@ -11,7 +11,7 @@
 // Any call to the AMQP library can hang in the socket, so callers of Publish make none. Each channel has one goroutine
 // that opens it and writes, one that reads returns, and one for each unconfirmed message. Run waits for all of them.
 //
-// During the broker's memory or disk alarm, Publish fails at once (proxy/internal/publishconn/alarm.go).
+// During the broker's memory or disk alarm, Publish fails at once (proxy/internal/rabbit/publishconn/alarm.go).
 //
 // Before a direct reply, a second connection asks the broker whether the requester is there.
 package outbound

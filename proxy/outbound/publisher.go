@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 	"rabbitonce/proxy/status"
 )
 

@@ -6,7 +6,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/status"
 )
 

@@ -3,7 +3,7 @@ package page
 import (
 	"strconv"
 
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
 )
 
 // formatRate formats a rate per second, with one decimal below 100/s.

@@ -5,8 +5,8 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // deadLetterTable shows how many messages were dead-lettered for each reason. It is nil if there were none.

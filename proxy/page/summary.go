@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/status"
 )
 

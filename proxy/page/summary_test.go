@@ -10,7 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/status"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/status"
 )
 

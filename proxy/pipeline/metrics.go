@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/republish"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/warning"
 )
 
 const (

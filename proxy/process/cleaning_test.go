@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/warning"
 )
 
 func TestOnlyLastingFailuresOfCleaningAreLogged(t *testing.T) {

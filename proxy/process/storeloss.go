@@ -11,8 +11,8 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/logthrottle"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/logthrottle"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/status"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/warning"
 )
 
 func TestOnlyACompleteExaminationEndsAWarningOfTheStore(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
-	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 

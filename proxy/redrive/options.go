@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters/letter"
-	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 

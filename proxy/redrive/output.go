@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 

@@ -8,16 +8,16 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/deadletters/letter"
-	"rabbitonce/proxy/internal/deadletters/reader"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 
 // Redrive is one run over a dead-letter queue, for `redrive` and the admin API. It selects while it reads, so it needs
 // no list of names, and it sends every copy. Without a selection it takes all dead letters. It can also stop at a
 // limit, only list, or delete by ID without a backup. With --json it prints one object per line, and the summary last.
-// proxy/internal/deadletters/retry.go says how `dead-letters retry` differs.
+// proxy/internal/tools/deadletters/retry.go says how `dead-letters retry` differs.
 type Redrive struct {
 	Report Report
 

@@ -10,8 +10,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/deadletters/letter"
-	"rabbitonce/proxy/internal/deadletters/reader"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/deadletters/reader"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )
 

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"strconv"
 
-	"rabbitonce/proxy/internal/publishrequest"
+	"rabbitonce/proxy/internal/publish/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"rabbitonce/proxy/internal/publishrequest"
+	"rabbitonce/proxy/internal/publish/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 

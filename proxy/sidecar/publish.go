@@ -12,7 +12,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/guard"
-	"rabbitonce/proxy/internal/publishrequest"
+	"rabbitonce/proxy/internal/publish/publishrequest"
 	"rabbitonce/proxy/outbound"
 )
 

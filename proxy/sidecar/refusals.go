@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/logthrottle"
+	"rabbitonce/proxy/internal/base/logthrottle"
 )
 
 // refusalCauses maps each status that permanently refuses a report to its log value and metric label.

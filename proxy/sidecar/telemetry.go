@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/logthrottle"
+	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/outbound"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // ConditionDeadLetters names the condition of a queue whose dead letters need an operator.

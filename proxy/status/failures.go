@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // The conditions in this file are messages that fail or hang.

@@ -1,6 +1,6 @@
 package status
 
-import "rabbitonce/proxy/internal/proxyprobe"
+import "rabbitonce/proxy/internal/request/proxyprobe"
 
 // holds lists the conditions in which rabbitonce itself stops a queue: a requested pause, and each hold of
 // pipeline/holds.go. The only other condition that stops a queue is ConditionBroker.

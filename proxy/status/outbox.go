@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/proxy/internal/format"
+	"rabbitonce/proxy/internal/base/format"
 )
 
 // Outbox is the table from which rows are published.

@@ -5,7 +5,7 @@ import (
 
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // Status is the response of /status.

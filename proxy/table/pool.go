@@ -10,7 +10,7 @@ import (
 
 	"rabbitonce/dedup/database"
 	"rabbitonce/dedup/secure"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 const (

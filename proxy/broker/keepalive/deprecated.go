@@ -5,7 +5,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // Redeclare starts the remedy for a risky declaration.

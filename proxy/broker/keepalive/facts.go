@@ -2,7 +2,7 @@ package keepalive
 
 import (
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // Facts are how a queue was declared. Policies can override that: see package policy for what is in force.

@@ -10,8 +10,8 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/policy"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // probeInterval spaces the probes for a missing dead-letter exchange, each of which the broker logs as an error.

@@ -7,8 +7,8 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/policy"
-	"rabbitonce/proxy/internal/tempconn"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
 const (

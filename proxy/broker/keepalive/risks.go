@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // Risk is a way in which the broker can delete messages.

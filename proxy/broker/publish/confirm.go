@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
 // Why a publish failed. The caller must not ack the original message after any of these.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
 // SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ

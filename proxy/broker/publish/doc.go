@@ -2,5 +2,5 @@
 //
 // It has a connection of its own for dead letters, wait queues and redrives. Unlike package outbound, it gives each
 // message or batch a channel to itself, and waits until a memory or disk alarm is over
-// (proxy/internal/publishconn/alarm.go).
+// (proxy/internal/rabbit/publishconn/alarm.go).
 package publish

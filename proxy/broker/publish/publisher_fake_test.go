@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
 // fakeBroker makes conns whose queues answer as a test says. Its methods are for the test's goroutine and the

@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/publishconn"
+	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
 var errConnLost = errors.New("connection lost")

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/deliverylimit"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/deliverylimit"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // ErrEnded cancels the deliveries of a session that has ended.

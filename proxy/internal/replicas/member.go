@@ -13,9 +13,9 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/random"
-	"rabbitonce/proxy/internal/wait"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/random"
+	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/status"
 )
 

@@ -8,7 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // OthersRemedy says what to do about consumers that are not registered in the store.

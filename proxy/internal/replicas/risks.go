@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // risks are what the broker can do to a queue that is not consumed.

@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/table"
 )

@@ -12,7 +12,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batchcodec"
+	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 

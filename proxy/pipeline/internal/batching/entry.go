@@ -9,7 +9,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/batchcodec"
+	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"

@@ -11,7 +11,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/batchcodec"
+	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 

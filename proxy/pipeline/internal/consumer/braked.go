@@ -7,8 +7,8 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/brake"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )
 

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/warning"
 )
 
 // ReplyWatch warns of callers that wait for a reply which the service has no way to publish.

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/message"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 

@@ -9,7 +9,7 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )

@@ -7,7 +7,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 )

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/rescue"

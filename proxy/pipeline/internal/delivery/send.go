@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/brake"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/service"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/policy"
+	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // Expiry says whether a delivery may be requeued. The broker deletes a message that is requeued after its expiration

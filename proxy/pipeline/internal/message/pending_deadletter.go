@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/republish"
 )
 

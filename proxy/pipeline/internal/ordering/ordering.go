@@ -16,7 +16,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/deliverylimit"
+	"rabbitonce/proxy/internal/rabbit/deliverylimit"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/message"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // ProbeGate is the probe of the service's gate. During an outage it keeps the gate closed, except while a trial is due:

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // probeTrigger is the reason for which a probe is sent.

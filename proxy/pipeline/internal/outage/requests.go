@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 )

@@ -6,8 +6,8 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
-	"rabbitonce/proxy/internal/proxyprobe"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // retestInterval is how often a probe that has proved wrong is tested again.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/batchcodec"
-	"rabbitonce/proxy/internal/proxyprobe"
+	"rabbitonce/proxy/internal/request/batchcodec"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/status"
 )

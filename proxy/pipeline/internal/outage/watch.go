@@ -11,9 +11,9 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/proxyprobe"
-	"rabbitonce/proxy/internal/wait"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/service"
 	"rabbitonce/proxy/status"
 )

@@ -14,8 +14,8 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/deliverylimit"
-	"rabbitonce/proxy/internal/logthrottle"
+	"rabbitonce/proxy/internal/base/logthrottle"
+	"rabbitonce/proxy/internal/rabbit/deliverylimit"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/wait"
+	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"

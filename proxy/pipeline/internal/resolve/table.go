@@ -8,7 +8,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/table"

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/random"
+	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"

@@ -10,7 +10,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/status"
 )

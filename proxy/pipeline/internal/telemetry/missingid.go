@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/logthrottle"
+	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/republish"
 	"rabbitonce/proxy/status"

@@ -10,8 +10,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/warning"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 

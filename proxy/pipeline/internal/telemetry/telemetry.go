@@ -18,9 +18,9 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/failure"
-	"rabbitonce/proxy/internal/logthrottle"
-	"rabbitonce/proxy/internal/warning"
+	"rabbitonce/proxy/internal/base/logthrottle"
+	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/internal/failure"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/status"
 )
 

@@ -10,7 +10,7 @@ import (
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
-	"rabbitonce/proxy/internal/outbox"
+	"rabbitonce/proxy/internal/publish/outbox"
 )
 
 // Create makes the table outbox for the user of relayURL.

@@ -1,0 +1,105 @@
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
+)
+
+var (
+	simSeed  = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
+	simCount = flag.Int("simulation.schedules", defaultSchedules(), "how many schedules to run")
+)
+
+// defaultSchedules is lower with the race detector, which makes a schedule about ten times as costly. 250 still have each kind of
+// fault some thirty times.
+func defaultSchedules() int {
+	if testkit.RaceEnabled {
+		return 250
+	}
+	return 2000
+}
+
+// TestSimulation runs random schedules of messages and faults on the whole pipeline: real replicas, a fake broker, a simulated
+// service and store, in simulated time. A schedule that breaks a promise prints its seed.
+func TestSimulation(t *testing.T) { runSchedules(t, draw, *simCount) }
+
+func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
+	if *simSeed != 0 {
+		replay(t, draw(*simSeed))
+		return
+	}
+	if testing.Short() {
+		count = min(count, 20)
+	}
+	usual := debug.SetGCPercent(400) // a sixth of the time
+	t.Cleanup(func() { debug.SetGCPercent(usual) })
+	first := uint64(time.Now().UnixNano())
+	t.Logf("%d schedules, the first is %d", count, first)
+	var next atomic.Int64
+	var failed atomic.Int64
+	for range 2 {
+		t.Run("schedules", func(t *testing.T) {
+			t.Parallel()
+			for i := next.Add(1); i <= int64(count) && failed.Load() < 3; i = next.Add(1) {
+				if !runSchedule(t, draw(first+uint64(i-1)), false) {
+					failed.Add(1)
+				}
+			}
+		})
+	}
+}
+
+// replay runs one schedule and prints its trace. Pauses are jittered and goroutine scheduling varies, so it tries until a
+// guarantee is violated again.
+func replay(t *testing.T, s *schedule) {
+	for range 50 {
+		if !runSchedule(t, s, true) {
+			return
+		}
+	}
+}
+
+// runSchedule reports whether all guarantees held.
+func runSchedule(t *testing.T, s *schedule, loud bool) bool {
+	seed := s.seed
+	var result simResult
+	watchdog := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("schedule %d stands still", seed)) })
+	defer watchdog.Stop()
+	func() {
+		defer func() {
+			if p := recover(); p != nil {
+				result.problems = append(result.problems, fmt.Sprint(p))
+				if loud {
+					stacks := make([]byte, 1<<20)
+					t.Logf("goroutines:\n%s", stacks[:runtime.Stack(stacks, true)])
+				}
+			}
+		}()
+		synctest.Test(t, func(t *testing.T) { result = simulate(t, s, loud) })
+	}()
+	if len(result.problems) == 0 {
+		return true
+	}
+	test, _, _ := strings.Cut(t.Name(), "/")
+	t.Errorf("schedule %d broke:\n  %s\nreplay it with: go test -race ./proxy/internal/dev/suite/virtual/simulation -run %s -simulation.seed=%d",
+		seed, strings.Join(result.problems, "\n  "), test, seed)
+	if loud {
+		t.Logf("settings: %s\n%s", strings.Join(s.environ, " "), strings.Join(result.story, "\n"))
+		for _, r := range slices.Sorted(maps.Keys(result.report.Remarks)) {
+			t.Logf("%6d %s", result.report.Remarks[judge.Remark(r)], r)
+		}
+	}
+	return false
+}

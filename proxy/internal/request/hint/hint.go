@@ -1,0 +1,180 @@
+// Package hint names the likely cause of a failed request, and the setting to check. A hint leads with the likeliest
+// remedy, and leaves out those that the settings or the answer rule out.
+package hint
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/batchcodec"
+	"rabbitonce/proxy/internal/request/proxyprobe"
+)
+
+// Conflict explains the status 409.
+const Conflict = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
+	"Only if your service answers 409 solely for finished work, add 409 to your successes, " +
+	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
+
+const (
+	wrongPath   = "the service does not know the path or does not accept POST there: check FORWARD_URL"
+	csrf        = "CSRF protection refuses the POST: exempt the route from it"
+	credentials = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
+
+	statusPageExpired  = 419 // Laravel's status for a missing CSRF token
+	statusClientClosed = 499 // Traefik's status when its own read timeout ends a request
+)
+
+// Setup is what is known besides the answer. The zero value rules nothing out.
+type Setup struct {
+	Target        string // FORWARD_URL, without secrets
+	HasHealthPath bool
+	HasWorked     bool // a message has succeeded with these settings
+}
+
+// For returns the hint for a request that was sent and failed. It goes by the error, or else by the status.
+func (s Setup) For(result forward.Result) string {
+	if hint := forward.FastCGIHint(result.Err); hint != "" {
+		return hint
+	}
+
+	connectionBroke := result.Status == 0 && result.Err != nil && !errors.Is(result.Err, forward.ErrTimeout)
+
+	switch {
+	case errors.Is(result.Err, batchcodec.ErrNotListed):
+		return batchcodec.NotListedRemedy
+	case result.IsUnlisted2xx():
+		return s.forUnlisted()
+	case errors.Is(result.Err, forward.ErrFailText):
+		return "the service's responses contain FORWARD_FAIL_TEXT: look at its log"
+
+	case errors.Is(result.Err, forward.ErrAmbiguous503):
+		return s.forGatewayError()
+	case errors.Is(result.Err, forward.ErrNotHTTP):
+		return "the response is not HTTP: check the port of FORWARD_URL, and use https:// if that port requires TLS"
+	case connectionBroke && s.HasWorked:
+		return "the connection ends without a complete response: check the service's log for a crash"
+	case connectionBroke:
+		return "the connection ends without a complete response: check the service's log, " +
+			"and use https:// in FORWARD_URL if the port requires TLS, or fastcgi:// if it speaks FastCGI"
+	default:
+		return s.forStatus(result)
+	}
+}
+
+func (s Setup) forStatus(result forward.Result) string {
+	switch result.Status {
+	case 0: // no response
+		return "the service sends no complete response: " +
+			"check its log, and set FORWARD_TIMEOUT longer than the service's own timeout"
+
+	case http.StatusNotFound:
+		return s.forNotFound(result.Excerpt)
+	case http.StatusMethodNotAllowed, http.StatusGone:
+		return wrongPath
+
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return s.forRefusedAccess(result)
+	case http.StatusProxyAuthRequired:
+		return credentials
+	case statusPageExpired:
+		return csrf
+	case http.StatusBadRequest, http.StatusUnprocessableEntity:
+		return s.forRejection(result)
+
+	case http.StatusMisdirectedRequest:
+		return "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"
+	case http.StatusConflict:
+		return Conflict
+	case http.StatusUnsupportedMediaType:
+		return "the service does not accept this content type: " +
+			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +
+			"(FORWARD_CONTENT_TYPE applies only to messages without a type)"
+	case http.StatusRequestEntityTooLarge, http.StatusRequestHeaderFieldsTooLarge:
+		return "the request is too large for the service or a proxy in front of it: raise its limit"
+
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther,
+		http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		return s.forRedirect(result.Location)
+
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusTooEarly:
+		return "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
+	case statusClientClosed, http.StatusBadGateway, http.StatusGatewayTimeout:
+		return s.forGatewayError()
+	}
+
+	if result.Outcome == forward.Reject {
+		return s.forRejection(result)
+	}
+	return "the service fails: look at its log"
+}
+
+func (s Setup) forUnlisted() string {
+	const hint = "FORWARD_STATUS_DONE does not list this status: " +
+		"answer a listed one after the commit, and send no output before it"
+
+	if s.HasHealthPath {
+		return hint
+	}
+	return hint + ". If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"
+}
+
+func (s Setup) forGatewayError() string {
+	const hint = "a proxy in front of the service gets no response from it: check the service and the proxy's timeout"
+
+	if s.HasHealthPath {
+		return hint
+	}
+	return hint + ". If the service is down, the probe has missed that: " + proxyprobe.HealthRemedy
+}
+
+func (s Setup) forNotFound(page []byte) string {
+	mayBeTraefik := string(page) == "404 page not found\n"
+
+	switch {
+	case mayBeTraefik && !s.HasHealthPath:
+		return wrongPath + ". Behind Traefik, a stopped service gets 404 too: set FORWARD_HEALTH_PATH"
+	case s.HasWorked:
+		return "the service accepted earlier messages: its response shows what it cannot find. " +
+			"If the route has moved, check FORWARD_URL"
+	}
+	return wrongPath
+}
+
+// namesCSRF matches a page that gives a missing CSRF token as the cause.
+var namesCSRF = regexp.MustCompile(`(?i)csrf (verification|token)|InvalidAuthenticityToken`)
+
+func (s Setup) forRefusedAccess(result forward.Result) string {
+	switch {
+	case namesCSRF.Match(result.Excerpt):
+		return csrf
+	case s.HasWorked:
+		return "the service accepted earlier messages: look at its log. " +
+			"The handler may fail, and its error page need a login. Or the credentials in FORWARD_HEADERS have expired"
+	case result.Status == http.StatusUnauthorized:
+		return credentials
+	}
+	return credentials + ". Or, as in Django and Spring, " + csrf + ". " +
+		"If the service refuses the host name, as Rails does outside config.hosts, set Host in FORWARD_HEADERS"
+}
+
+// mayBeRailsCSRF matches what Rails answers to a missing CSRF token: nothing, a web page, the exception, or the status
+// text.
+var mayBeRailsCSRF = regexp.MustCompile(`(?i)^$|<html|csrf|authenticity|unprocessable`)
+
+func (s Setup) forRejection(result forward.Result) string {
+	const hint = "the service rejects the messages: " +
+		"check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+
+	switch {
+	case s.HasWorked:
+		return "the service rejects these messages, although it accepted earlier ones: " +
+			"its response shows whether the messages or a change of the service are the cause"
+	case result.Status == http.StatusBadRequest:
+		return hint + ". " + forward.HostHint
+	case result.Status == http.StatusUnprocessableEntity && mayBeRailsCSRF.Match(result.Excerpt):
+		return hint + ". Or, as in Rails, " + csrf
+	}
+	return hint
+}

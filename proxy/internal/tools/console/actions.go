@@ -1,0 +1,148 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/deadletters"
+)
+
+// actionFunc changes dead letters. It runs as a task, and never returns nil.
+type actionFunc func(context.Context, deadletters.ProgressFunc) *actionResult
+
+// actionResult is what an action has done.
+type actionResult struct {
+	title   string
+	notes   []string
+	err     error
+	nextURL string // the page above which the result is shown
+	draft   *draft // set if an edit was not sent
+
+	outcomeURL string // set if messages were sent: the page that shows whether they have failed again
+}
+
+// startPlan starts a plan that the operator has confirmed. A second click starts nothing, and leads to the same action.
+func (c *Console) startPlan(w http.ResponseWriter, r *http.Request) error {
+	p, err := c.plans.byID(r.PostForm.Get("plan"))
+	if err != nil {
+		return err
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.taskID != "" { // already started
+		http.Redirect(w, r, withQuery("/action", "task", p.taskID), http.StatusSeeOther)
+		return nil
+	}
+
+	var rate int
+	if p.action == retryAction {
+		rate, err = strconv.Atoi(r.PostForm.Get("rate"))
+		if err != nil || rate < 1 {
+			return answer.Usagef("the rate must be a whole number of at least 1: go back and correct it")
+		}
+	}
+
+	// Discard only what was exported, unless the operator has chosen to do without an export.
+	selected := p.selected
+	if p.action == discardAction && !r.PostForm.Has("unsaved") {
+		if p.exported.Count == 0 {
+			return answer.RefusedError{Text: "nothing was discarded: " +
+				"go back and download the export first, or tick “Discard without an export”"}
+		}
+		selected = p.exported
+	}
+
+	run := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
+		return p.execute(ctx, selected, float64(rate), onProgress)
+	}
+	p.taskID, err = c.startAction(w, r, withCount(p.action.progressTitle, selected.Count), run)
+	return err
+}
+
+// startAction runs an action as a task, redirects the browser to its progress, and returns the task's ID.
+// The action continues if the browser leaves.
+func (c *Console) startAction(w http.ResponseWriter, r *http.Request, title string, run actionFunc) (string, error) {
+	t := &task{kind: actionTask, url: "/action", title: title}
+	err := c.tasks.start(t, func(ctx context.Context) error {
+		t.result = run(ctx, t.setProgress)
+		return t.result.err
+	})
+
+	// A busyError would show the progress of the other task, which the operator would mistake for this action.
+	if errors.As(err, new(busyError)) {
+		text := err.Error() + ". Nothing was started: go back, and try again when that has ended"
+		return "", answer.RefusedError{Text: text}
+	}
+	if err != nil {
+		return "", err
+	}
+
+	http.Redirect(w, r, t.resultURL(), http.StatusSeeOther)
+	return t.id, nil
+}
+
+// showAction shows the progress of an action. Once the action has ended, it redirects to the page with the result.
+func (c *Console) showAction(w http.ResponseWriter, r *http.Request) error {
+	t := c.tasks.byID(r.Form.Get("task"))
+	if t == nil || t.kind != actionTask {
+		return answer.NotFoundError{Text: "this action has ended: the console's terminal shows what it did"}
+	}
+
+	finished := t.await(r.Context(), progressDelay)
+	if !finished {
+		c.render(w, r, progressScreen(t, t.resultURL()))
+		return nil
+	}
+
+	http.Redirect(w, r, withQuery(t.result.nextURL, "after", t.id), http.StatusSeeOther)
+	return nil
+}
+
+// lastActionResult returns the result of the action that led to a request, or nil. The parameter "after" names its task.
+func (c *Console) lastActionResult(r *http.Request) *actionResult {
+	t := c.tasks.byID(r.URL.Query().Get("after"))
+	if t == nil || !t.isDone() {
+		return nil
+	}
+
+	return t.result
+}
+
+// banner shows the result at the top of a page. It returns nil if r is nil, as on a page that follows no action.
+func (r *actionResult) banner() g.Node {
+	if r == nil {
+		return nil
+	}
+
+	resultMark := markOK
+	if r.err != nil {
+		resultMark = markWarning
+	}
+
+	problem := answer.ErrText(r.err)
+	if errors.Is(r.err, deadletters.ErrInterrupted) {
+		problem = "cancelled: nothing is lost, and the others stay"
+	}
+
+	paragraphs := g.Group{
+		h.P(h.B(g.Text(r.title))),
+		g.If(problem != "", h.P(h.Class("lines"), g.Text(answer.Sentence(problem)))),
+	}
+	for _, note := range r.notes {
+		paragraphs = append(paragraphs, h.P(g.Text(answer.Sentence(note))))
+	}
+	if r.outcomeURL != "" {
+		link := h.A(h.Href(r.outcomeURL), g.Text("Check the outcome"))
+		paragraphs = append(paragraphs, h.P(g.Text("A message that fails again returns as a dead letter. "), link))
+	}
+
+	return h.Section(h.Class("outcome "+resultMark.class), h.Role("status"), resultMark.icon(), h.Div(paragraphs))
+}

@@ -1,0 +1,128 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/deadletters"
+)
+
+func TestASlowReadCanBeCancelledAndIsKeptUntilAnAction(t *testing.T) {
+	world.Run(t, world.Options{Latency: slowNetwork}, func(t *testing.T, w *world.World) {
+		addDeadLetters(w, "rejected", "a", "b")
+		v := visit(t, w)
+		running := v.send(ordersPage, nil).wants(200, "Reading orders.dead", "<progress")
+		w.Want("the task after a reload", v.send(ordersPage, nil).field("task"), running.field("task"))
+		cancelled := v.settle(v.post("/cancel", "task", running.field("task"))).wants(200, "Cancelled")
+		v.open(cancelled.link("Try again")).wants(200, "2 dead letters are waiting")
+
+		addDeadLetters(w, "rejected", "c")
+		kept := v.send(ordersPage, nil).wants(200, "2 dead letters are waiting")
+		fresh := v.open(kept.link("Read again")).wants(200, "3 dead letters are waiting")
+		v.settle(v.post("/act", "plan", v.open(fresh.link("Retry all")).field("plan"), "rate", "100")).wants(200, "Retried 3", "No dead letters")
+	})
+}
+
+func TestPagesOfAList(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		addDeadLetters(w, "rejected", world.IDs("a", 70)...)
+		v := visit(t, w)
+		first := v.open(ordersPage).wants(200, "1 to 50 of 70")
+		second := v.open(first.link("Newer")).wants(200, "51 to 70 of 70", "Older")
+		for _, id := range world.IDs("a", 70) {
+			w.Want("rows of "+id, strings.Count(first.text+second.text, ">"+id+"</a>"), 1)
+		}
+	})
+}
+
+func TestALongQueueIsReadOnceForItsGroups(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		addDeadLetters(w, "rejected", world.IDs("a", maxForSecondPass+1)...)
+		must.Omit(t, visit(t, w).open(ordersPage).wants(200, "2,001 dead letters", "1 cause", "List the oldest").text, "<table")
+	})
+}
+
+func TestSeveralQueues(t *testing.T) {
+	settings := []string{"QUEUES=orders,mails,legacy", "DEADLETTER_QUEUE=orders.dead", "QUEUE_LEGACY_DEADLETTER_MODE=reject"}
+	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
+		addDeadLetters(w, "rejected", "order-1", "order-2")
+		w.Start("first")
+		w.PublishTo("mails", world.Message("order-1"))
+		time.Sleep(time.Second)
+		v := visit(t, w)
+		v.open("/").wants(200, "2 dead letters are waiting", "share it", "--from")
+		v.open("/queue?queue=mails").wants(200, "No dead letters", "2 messages of other")
+		found := v.open("/search?text=order-1").wants(200, ">order-1</a>", ">mails</a>", "<dd>done</dd>")
+		must.Omit(t, found.text, "order-2")
+	})
+}
+
+func TestDeadLettersThatAnotherReaderHoldsAreNotCalledNone(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, amqp.Table{"x-queue-type": "classic"})
+		w.PublishTo(world.DeadLetterQueue, deadLetter("a", "rejected", make([]byte, 1<<17))) // more than an export buffers
+		v, other := visit(t, w), visit(t, w)
+		holding, release := make(chan struct{}, 2), make(chan struct{})
+		go func() {
+			_, _, _ = other.queues[0].deadLetters.Export(t.Context(), deadletters.Selector{}, blockingWriter{holding, release}, nil)
+		}()
+		<-holding
+		for _, address := range []string{"/", ordersPage, "/export?queue=orders"} {
+			page := v.open(address)
+			must.Contain(t, page.text, "reader holds dead letters")
+			must.Omit(t, page.text, "No dead letters")
+		}
+		close(release)
+	})
+}
+
+type blockingWriter struct{ holding, release chan struct{} }
+
+func (w blockingWriter) Write([]byte) (int, error) {
+	w.holding <- struct{}{}
+	<-w.release
+	return 0, errors.New("full")
+}
+
+func TestAnUnusedConsoleEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, began := New(nil, Options{}), time.Now()
+		must.Succeed(t, c.tasks.start(&task{kind: actionTask}, func(context.Context) error { time.Sleep(2 * time.Hour); return nil }))
+		c.container = nil // the machine's memory is not under test
+		err := c.supervise(t.Context(), nil)
+		if idle := time.Since(began) - 2*time.Hour; !errors.Is(err, ErrIdle) || (idle-IdleLimit).Abs() > time.Minute {
+			t.Errorf("%v, %v after the action", err, idle)
+		}
+	})
+}
+
+func TestTheConsoleEndsBeforeItsContainerIsFull(t *testing.T) {
+	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
+	for name, c := range map[string]struct {
+		files fstest.MapFS
+		want  error
+	}{
+		"no cgroup":  {fstest.MapFS{}, ErrIdle},
+		"no limit":   {fstest.MapFS{"memory.max": file("max\n"), "memory.stat": file("anon 999999999\n")}, ErrIdle},
+		"file cache": {fstest.MapFS{"memory.max": file("67108864\n"), "memory.stat": file("anon 30000000\nfile 37000000\ninactive_anon 60000000\n")}, ErrIdle},
+		"full":       {fstest.MapFS{"memory.max": file("67108864\n"), "memory.stat": file("file 0\nanon 60000000\n")}, errLowMemory},
+		"version 1":  {fstest.MapFS{"memory/memory.limit_in_bytes": file("67108864\n"), "memory/memory.stat": file("total_rss 60000000\n")}, errLowMemory},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			console := &Console{container: findContainer(c.files)}
+			time.AfterFunc(time.Second, func() { console.lastUsed.Store(0) })
+			if err := console.supervise(t.Context(), nil); !errors.Is(err, c.want) {
+				t.Errorf("%s: %v, want %v", name, err, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,42 @@
+package console
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"rabbitonce/proxy/internal/tools/deadletters"
+)
+
+// withQuery adds alternating names and values to the query of an address. It leaves out empty values.
+func withQuery(address string, namesAndValues ...string) string {
+	for pair := range slices.Chunk(namesAndValues, 2) {
+		name := pair[0]
+		value := pair[1]
+		if value == "" {
+			continue
+		}
+
+		separator := "?"
+		if strings.Contains(address, "?") {
+			separator = "&"
+		}
+		address += separator + name + "=" + url.QueryEscape(value)
+	}
+
+	return address
+}
+
+// listURL returns the address of the page that lists the dead letters of q.
+func (q *queue) listURL() string { return withQuery("/queue", "queue", q.Name) }
+
+// link shows the name of q as a link to its dead letters.
+func (q *queue) link() g.Node { return h.A(h.Class("name"), h.Href(q.listURL()), g.Text(q.Name)) }
+
+// deadLetterURL returns the address of a page about one dead letter.
+func (q *queue) deadLetterURL(path string, name deadletters.Name) string {
+	return withQuery(path, "queue", q.Name, "name", name.String())
+}

@@ -1,0 +1,40 @@
+package deadletters
+
+import (
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/republish"
+)
+
+// comparesBodies reports whether the queue treats a known ID with another body as a conflict instead of a duplicate.
+func (q *Queue) comparesBodies() bool {
+	return q.settings.Dedup.OnConflict != dedup.ConflictDuplicate
+}
+
+// isConflict reports whether a message with another body has used the dead letter's ID. The reason alone does not tell:
+// the broker's dead letters have reasons of their own, and the other message may have come later.
+func isConflict(dead republish.DeadLetter, stored recordLookup) bool {
+	anotherSucceeded := stored.hasState(dedup.StateDone) && !stored.hasBodyOf(dead)
+	return anotherSucceeded || letter.HasReason(dead, dedup.ReasonConflict)
+}
+
+// explainConflict tells the operator what became of the other message with the same ID, and how to decide.
+func explainConflict(stored recordLookup) string {
+	var state string
+	switch {
+	case stored.hasState(dedup.StateDone):
+		state = "succeeded at " + stored.Record.At.UTC().Format(time.RFC3339)
+	case stored.hasState(dedup.StateDead):
+		state = "is a dead letter too"
+	case stored.Found:
+		state = "is being processed"
+	default:
+		state = "may have succeeded: its record is not available"
+	}
+
+	return "a message with this ID and a different body " + state +
+		". One may be a resend or a correction of the other, so compare them in the service. " + failure.ConflictAdvice
+}

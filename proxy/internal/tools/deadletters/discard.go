@@ -1,0 +1,61 @@
+package deadletters
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
+	"rabbitonce/proxy/republish"
+)
+
+// Backup receives the export that precedes a deletion. *os.File implements it.
+type Backup interface {
+	io.Writer
+	Sync() error
+}
+
+// ForDeletion returns the same queue for the calls of a discard. They begin even during a broker alarm, because the
+// operator may be discarding to end it.
+func (q *Queue) ForDeletion() *Queue {
+	deleting := *q // shares passLock
+	deleting.forDeletion = true
+	return &deleting
+}
+
+// Discard deletes dead letters. With a backup, they are exported first, and only the exported ones are deleted.
+// backup may be nil.
+func (q *Queue) Discard(ctx context.Context, names Names, backup Backup, onProgress ProgressFunc) (Result, error) {
+	discard := action{name: "discard", names: names}
+	deletable := names
+
+	if backup != nil && len(names) > 0 {
+		saved, scan, err := q.writeBackup(ctx, names, backup, onProgress)
+		if err != nil {
+			return Result{Scan: scan}, fmt.Errorf("nothing was discarded, because the backup is incomplete: %w", err)
+		}
+
+		deletable = saved
+		discard.sawOtherReader = scan.Held
+	}
+
+	discard.decide = func(dead republish.DeadLetter) (reader.Step, error) {
+		if !deletable[letter.NameOf(dead)] {
+			return reader.Keep(), refusef("it is not in the backup, because another reader held it: discard it again")
+		}
+		return reader.Remove(), nil
+	}
+
+	return q.runAction(ctx, discard, onProgress)
+}
+
+// writeBackup exports dead letters and syncs the backup. It returns the names that it has saved.
+func (q *Queue) writeBackup(ctx context.Context, names Names, to Backup, onProgress ProgressFunc) (Names, Scan, error) {
+	saved, scan, err := q.Export(ctx, Selector{Names: names}, to, onProgress)
+	if err != nil {
+		return nil, scan, err
+	}
+
+	return saved.Names, scan, to.Sync()
+}

@@ -1,0 +1,143 @@
+package deadletters
+
+import (
+	"errors"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/republish"
+)
+
+// The values of EditRule.Caution.
+const (
+	noRecordCaution = "its record is not available, so an earlier attempt may have had an unknown outcome: " +
+		"check in the service first"
+	hashedIDCaution = "its ID is a hash of the content and changes with the body, " +
+		"so a duplicate of the original would be processed too"
+)
+
+// EditRule tells the operator in advance what Edit would do with a dead letter.
+type EditRule struct {
+	// Refusal says why the dead letter cannot be edited. It is "" if it can.
+	Refusal string `json:"refusal,omitempty"`
+	// NewID is the ID under which the message is sent, unless the new body has another. It is "" if the ID stays.
+	NewID string `json:"new_id,omitempty"`
+	// Place is where NewID is written, in the syntax of DEDUP_ID_FROM.
+	Place string `json:"place,omitempty"`
+	// Caution is what the operator should know first.
+	Caution string `json:"caution,omitempty"`
+	// Risks say how a new ID can repeat or spoil the work. The operator must confirm them.
+	Risks []string `json:"risks,omitempty"`
+}
+
+// editRule predicts what Edit would do with a dead letter, given its record.
+func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRule {
+	if err := q.checkEditable(dead, stored); err != nil {
+		return EditRule{Refusal: answer.ErrText(err)}
+	}
+	if needsNewID(dead, stored) {
+		return q.newIDRule(dead, stored)
+	}
+
+	// Only the record knows of earlier unknown outcomes. Even a dead letter with a single attempt may have had some,
+	// because a retry by the operator resets the count.
+	unreadableOrExpired := stored.err != nil || letter.IsOlderThan(dead, q.settings.Dedup.Retention)
+	if !stored.Found && unreadableOrExpired {
+		return EditRule{Caution: noRecordCaution}
+	}
+
+	if q.bothIDsAreHashes(stored.id, dead) {
+		return EditRule{Caution: hashedIDCaution}
+	}
+
+	return EditRule{}
+}
+
+// newIDRule returns the EditRule for a dead letter that needs a new ID. To learn the place and the risks of that ID,
+// it builds a replacement with the unchanged body, which is not sent.
+func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup) EditRule {
+	trial, err := q.replacementWithNewID(dead, stored, letter.Original(dead))
+	if err != nil { // no refusal, because the operator can still write an ID into the body
+		return EditRule{Caution: err.Error(), Risks: trial.risks}
+	}
+
+	rule := EditRule{
+		NewID: newID(dead),
+		Place: trial.place,
+		Risks: trial.risks,
+	}
+	if q.mayHaveUnrecordedAttempts(dead) {
+		rule.Caution = noRecordCaution
+	}
+
+	return rule
+}
+
+// mayHaveUnrecordedAttempts reports whether the service may have received earlier requests for a dead letter, of which
+// no record tells. A message that was dead-lettered for a missing ID or a conflict was not sent.
+func (q *Queue) mayHaveUnrecordedAttempts(dead republish.DeadLetter) bool {
+	if dead.ID == "" && hadRecord(dead) { // the current DEDUP_ID_FROM does not find that record
+		return true
+	}
+	if dead.ID == "" { // it never had a record
+		hadOnlyOneAttempt := dead.Attempts == 1 // whose outcome the dead letter itself tells
+		return !letter.HasReason(dead, dedup.ReasonMissingID) && !hadOnlyOneAttempt
+	}
+
+	recordExpired := letter.IsOlderThan(dead, q.settings.Dedup.Retention)
+	return recordExpired && !letter.HasReason(dead, dedup.ReasonConflict)
+}
+
+// needsNewID reports whether an edit must send the message under another ID. A conflict cannot be processed under its
+// own. A message without an ID needs one, because a repeated edit would otherwise repeat the work.
+func needsNewID(dead republish.DeadLetter, stored recordLookup) bool {
+	return dead.ID == "" || isConflict(dead, stored)
+}
+
+const overtakenUnknownRefusal = "an outcome was unknown, and a different body has used its ID since. " +
+	"Check in the service: if its work was done, discard it. Otherwise publish it again with a new ID"
+
+const unknownOutcomeRefusal = "an outcome was unknown, so the service may have processed the original body. " +
+	"Check in the service, then mark it as done or retry it unchanged"
+
+const waitingRefusal = "a message with its ID is being processed, and waits for a retry. Try again when that has ended. " +
+	"If that message is in no queue any more, as after another consumer took it, delete its record: %s"
+
+// checkEditable returns a RefusedError if sending a changed body could repeat the work of a dead letter. If the record
+// could not be read, it returns the store's error.
+func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) error {
+	conflict := isConflict(dead, stored)
+	sameBody := stored.hasBodyOf(dead)
+	endedUnknown := letter.HasReason(dead, dedup.ReasonUnknownOutcome)
+
+	// The record of another message says nothing about the requests for this one.
+	recordIsOfOtherMessage := conflict && !sameBody && q.comparesBodies()
+	recordedUnknown := stored.everUnknown() && !recordIsOfOtherMessage
+
+	switch {
+	case letter.HasReason(dead, dedup.ReasonConflict) && !sameBody:
+		return nil // the service has never seen this message
+
+	case stored.hasState(dedup.StateDone) && sameBody:
+		return refusef("a message with its ID and body has succeeded since. Discard it")
+
+	case endedUnknown && conflict:
+		return refusef(overtakenUnknownRefusal)
+
+	case endedUnknown || recordedUnknown:
+		return refusef(unknownOutcomeRefusal)
+
+	case stored.hasState(dedup.StateWaiting):
+		return refusef(waitingRefusal, answer.Command("forget", []string{q.Name(), dead.ID}))
+
+	case stored.hasState(dedup.StateProcessing):
+		return refusef("a message with its ID is being processed. Try again when that has ended")
+
+	case errors.Is(stored.err, errMemoryStore):
+		return nil // safe without the record: if the running process has one, the changed body is a conflict
+
+	default:
+		return stored.err // nil if the store could be read
+	}
+}

@@ -1,0 +1,166 @@
+package deadletters
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/republish"
+)
+
+// Summary describes a dead letter in a list. Equal copies share one Summary.
+type Summary struct {
+	Name     Name      `json:"name"`
+	ID       string    `json:"id"` // "" if it has none; shortened beyond 512 bytes
+	Reason   string    `json:"reason"`
+	Status   int       `json:"status,omitempty"`   // of the last HTTP response; 0 if there was none
+	Attempts int       `json:"attempts,omitempty"` // 0 if unknown
+	DeadAt   time.Time `json:"dead_at,omitzero"`
+	Cause    string    `json:"cause"`            // the error text of the response, or else the error
+	Group    string    `json:"group"`            // the Key of its Group
+	Size     int       `json:"size"`             // of the stored body, in bytes
+	Copies   int       `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them
+}
+
+func summarize(dead republish.DeadLetter) Summary {
+	return Summary{
+		Name:     letter.NameOf(dead),
+		ID:       republish.Shorten(dead.ID),
+		Reason:   dead.Reason,
+		Status:   letter.Status(dead),
+		Attempts: int(max(dead.Attempts, 0)), // -1 means unknown
+		DeadAt:   dead.DeadAt.UTC(),
+		Cause:    letter.Cause(dead),
+		Group:    letter.KindOf(dead).Key(),
+		Size:     len(dead.Body),
+	}
+}
+
+// Listing is one page of the selected dead letters, oldest first.
+type Listing struct {
+	DeadLetters []Summary `json:"letters"`
+	Total       int       `json:"total"` // all that are selected, counted as in a Selection
+	Rows        int       `json:"-"`     // of all pages together: one for each name
+	Scan
+}
+
+// List returns up to limit selected dead letters, oldest first, after skipping offset of them. The limit 0 returns all.
+// It reads the whole queue, and its memory grows with offset+limit.
+func (q *Queue) List(
+	ctx context.Context, selector Selector, offset, limit int, onProgress ProgressFunc,
+) (Listing, error) {
+	if offset < 0 || limit < 0 {
+		return Listing{}, answer.Usagef("the offset and the limit of a list must be 0 or more")
+	}
+
+	collector := newPageCollector(offset, limit)
+	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		collector.add(dead)
+		return nil
+	})
+
+	return collector.listing(scan), err
+}
+
+// FindID returns up to limit dead letters with an ID, and up to limit longer IDs of dead letters that contain it.
+func (q *Queue) FindID(
+	ctx context.Context, id string, limit int, onProgress ProgressFunc,
+) (exact Listing, longerIDs []string, err error) {
+	const offset = 0
+	collector := newPageCollector(offset, limit)
+
+	scan, err := q.browse(ctx, Selector{IDPart: id}, noLimit, onProgress, func(dead republish.DeadLetter) error {
+		if dead.ID == id {
+			collector.add(dead)
+		} else if len(longerIDs) < limit && !slices.Contains(longerIDs, dead.ID) {
+			longerIDs = append(longerIDs, dead.ID)
+		}
+		return nil
+	})
+
+	return collector.listing(scan), longerIDs, err
+}
+
+// pageCollector finds one page of a list among dead letters that arrive in any order.
+type pageCollector struct {
+	offset int
+	limit  int // 0 is unlimited
+
+	candidates []Summary      // includes all that can be on the page or before it
+	copies     map[Name]int32 // how often each name was seen
+	total      int
+}
+
+func newPageCollector(offset, limit int) *pageCollector {
+	return &pageCollector{
+		offset:     offset,
+		limit:      limit,
+		candidates: []Summary{},
+		copies:     map[Name]int32{},
+	}
+}
+
+// listing returns the result of the scan that has filled c.
+func (c *pageCollector) listing(scan Scan) Listing {
+	return Listing{
+		DeadLetters: c.page(),
+		Total:       c.total,
+		Rows:        len(c.copies),
+		Scan:        scan,
+	}
+}
+
+// add counts a dead letter, and makes it a candidate for the page unless it is a copy.
+func (c *pageCollector) add(dead republish.DeadLetter) {
+	name := letter.NameOf(dead)
+	c.copies[name]++
+
+	isFirst := c.copies[name] == 1
+	if isFirst || letter.HasAmbiguousName(dead) {
+		c.total++
+	}
+	if !isFirst {
+		return
+	}
+
+	c.candidates = append(c.candidates, summarize(dead))
+
+	// Sorting is costly, so let the candidates grow to twice the number that is needed.
+	hasTwiceTheNeeded := c.isBeyondPage(len(c.candidates) / 2)
+	if hasTwiceTheNeeded {
+		c.sortAndTrim()
+	}
+}
+
+// isBeyondPage reports whether the nth oldest dead letter comes after the end of the page.
+func (c *pageCollector) isBeyondPage(n int) bool {
+	return c.limit > 0 && n-c.offset > c.limit
+}
+
+// sortAndTrim sorts the candidates by time and then by name, and drops those after the end of the page.
+func (c *pageCollector) sortAndTrim() {
+	slices.SortFunc(c.candidates, func(a, b Summary) int {
+		return cmp.Or(a.DeadAt.Compare(b.DeadAt), bytes.Compare(a.Name[:], b.Name[:]))
+	})
+
+	if c.isBeyondPage(len(c.candidates)) {
+		c.candidates = c.candidates[:c.offset+c.limit]
+	}
+}
+
+// page returns the dead letters of the page, with the number of their copies. Call it after the last add.
+func (c *pageCollector) page() []Summary {
+	c.sortAndTrim()
+
+	start := min(c.offset, len(c.candidates))
+	summaries := c.candidates[start:]
+	for i := range summaries {
+		summaries[i].Copies = int(c.copies[summaries[i].Name])
+	}
+
+	return summaries
+}

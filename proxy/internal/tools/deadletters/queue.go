@@ -1,0 +1,193 @@
+package deadletters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/deadletters/reader"
+	"rabbitonce/proxy/republish"
+)
+
+// Types of package letter that callers need.
+type (
+	Name     = letter.Name
+	Names    = letter.Names
+	Selector = letter.Selector
+	Body     = letter.Body
+)
+
+// ParseName reads the text of a Name, or returns a UsageError.
+func ParseName(text string) (Name, error) { return letter.ParseName(text) }
+
+// How long a call waits for another reader of the dead-letter queue to end.
+const (
+	otherReaderTimeout         = reader.DefaultOtherReaderTimeout
+	otherReaderTimeoutForDepth = otherReaderTimeout / 10
+)
+
+// HeldNotice explains Scan.Held to the operator.
+const HeldNotice = reader.HeldNotice
+
+// ErrInterrupted is wrapped by the error of a call whose context has ended.
+var ErrInterrupted = reader.ErrInterrupted
+
+// Options configure Open. The zero value is valid.
+type Options struct {
+	From  string       // overrides DEADLETTER_QUEUE
+	Log   *slog.Logger // gets one line for each dead letter that an action changes; may be nil
+	Store *dedup.Store // if nil, a call that needs records opens the configured store
+}
+
+// Queue gives access to the dead letters of one source queue. It is safe for concurrent use. Its calls read the
+// dead-letter queue one at a time, so use a single Queue for each source queue.
+type Queue struct {
+	cfg      *config.Config
+	settings config.Queue // of the source queue
+	log      *slog.Logger
+	store    *dedup.Store
+	passLock wait.Semaphore // held during a pass
+
+	forDeletion bool
+}
+
+// Open returns the dead letters of queue, one of cfg.Queues, or a UsageError. It does no I/O, and there is nothing to
+// close.
+func Open(cfg *config.Config, queue config.Queue, options Options) (*Queue, error) {
+	settings, err := reader.Locate(queue, options.From, answer.OnCommandLine)
+	if err != nil {
+		return nil, err
+	}
+
+	return &Queue{
+		cfg:      cfg,
+		settings: settings,
+		log:      cmp.Or(options.Log, slog.New(slog.DiscardHandler)),
+		store:    options.Store,
+		passLock: make(wait.Semaphore, 1),
+	}, nil
+}
+
+// Name returns the name of the source queue.
+func (q *Queue) Name() string { return q.settings.Name }
+
+// DeadLetterQueue returns the name of the queue that is read.
+func (q *Queue) DeadLetterQueue() string { return q.settings.DeadLetterQueue }
+
+// Retention returns how long the store keeps the records of the source queue.
+func (q *Queue) Retention() time.Duration { return q.settings.Dedup.Retention }
+
+// ReturnWarning says why the broker may drop a message that fails again after Retry or Edit, or returns "".
+// Show the warning before those actions.
+func (q *Queue) ReturnWarning(ctx context.Context) string {
+	return policy.ReturnWarning(ctx, q.cfg, &q.settings)
+}
+
+// Depth counts the ready messages of the dead-letter queue without reading them. The count includes copies and the dead
+// letters of other source queues. held is true if another reader may hold further messages.
+func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
+	source, _, err := reader.Connect(q.cfg, q.settings).OpenSource(ctx, q.settings.DeadLetterQueue)
+	if broker.HasCode(err, broker.NotFound) && q.isDeclaredOnDemand() {
+		return 0, false, nil // nothing was dead-lettered yet
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	defer source.Abort()
+
+	cancelAbort := context.AfterFunc(ctx, source.Abort)
+	defer cancelAbort()
+
+	// Announce makes this reader known, waits briefly for another reader to end, and counts the messages.
+	return source.Announce(ctx, otherReaderTimeoutForDepth)
+}
+
+// Scan says how much of the dead-letter queue a pass has covered.
+type Scan struct {
+	Read        int `json:"read"`
+	OtherQueues int `json:"other_queues"` // how many of Read belong to another or an unknown queue
+	Arrived     int `json:"arrived"`      // dead-lettered during the pass, and left out
+
+	Unsearched int `json:"unsearched,omitempty"` // left out because their bodies could not be searched for a text
+
+	// Held is true if another reader holds dead letters, which the pass has not seen. Show HeldNotice then, and never
+	// say that there are no dead letters.
+	Held bool `json:"held"`
+}
+
+// noLimit makes browse read the whole queue.
+const noLimit = 0
+
+// browse calls visit for the first limit selected dead letters, copies included. It leaves all of them in the queue.
+func (q *Queue) browse(
+	ctx context.Context, selector Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
+) (Scan, error) {
+	unsearched := 0
+	selects := func(dead republish.DeadLetter) bool {
+		match := selector.Match(dead)
+		if match == letter.Unsearched {
+			unsearched++
+		}
+		return match == letter.Selected
+	}
+
+	plan := reader.Plan{
+		ReadOnly: true,
+		Limit:    limit,
+		Selects:  selects,
+		Visit: func(dead republish.DeadLetter) (reader.Step, error) {
+			return reader.Keep(), visit(dead)
+		},
+	}
+
+	scan, err := q.runPass(ctx, plan, onProgress)
+	scan.Unsearched = unsearched
+	return scan, err
+}
+
+// runPass waits until no other call of q reads the dead-letter queue, and then makes one pass over it.
+func (q *Queue) runPass(ctx context.Context, plan reader.Plan, onProgress ProgressFunc) (Scan, error) {
+	if err := q.passLock.Take(ctx); err != nil {
+		return Scan{}, ErrInterrupted
+	}
+	defer q.passLock.Release()
+
+	progress := progressReporter{onProgress: onProgress}
+	pass := &reader.Pass{Plan: plan}
+	pass.Queue = q.settings
+	pass.ForDeletion = q.forDeletion
+	pass.CannotLoop = true // actions select by name, and a new dead letter has a new name
+	pass.OtherReaderTimeout = otherReaderTimeout
+	pass.Alarm = progress.setAlarm
+	pass.Progress = func(time.Duration) {
+		progress.setCounts(pass.LookedAt, pass.Total, pass.Settled)
+	}
+
+	err := pass.Run(ctx, q.cfg)
+	if errors.Is(err, reader.ErrNoQueue) && q.isDeclaredOnDemand() {
+		err = nil // nothing was dead-lettered yet
+	}
+
+	return Scan{
+		Read:        pass.LookedAt,
+		OtherQueues: pass.OtherQueues,
+		Arrived:     pass.Arrived,
+		Held:        pass.OtherReader,
+	}, err
+}
+
+// isDeclaredOnDemand reports whether q reads the configured dead-letter queue. rabbitonce declares that queue with the
+// first dead letter, so it counts as empty while it is missing.
+func (q *Queue) isDeclaredOnDemand() bool {
+	configured, err := q.cfg.QueueNamed(q.settings.Name)
+	return err == nil && configured.DeadLetterQueue == q.settings.DeadLetterQueue
+}

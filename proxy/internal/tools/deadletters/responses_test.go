@@ -1,0 +1,168 @@
+package deadletters_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/deadletters"
+)
+
+// errorResponses imitate what frameworks answer. FIELD is the cause. NUMBER, NAME and DAY differ between messages.
+// STYLE and FRAMES stand for more text than a dead letter keeps.
+var errorResponses = map[string]struct{ response, cause string }{
+	"Laravel JSON": {
+		`{"message":"The given data was invalid.","errors":{"items.NUMBER.FIELD":["It is required."]}}`,
+		"The given data was invalid: items.*.FIELD: It is required.",
+	},
+	"Laravel debug JSON": {
+		`{"message":"No FIELD for NUMBER","exception":"App\\Invalid","file":"/a.php","line":NUMBER,"trace":[{"file":"STYLE"}]}`,
+		`No FIELD for *: App\Invalid`,
+	},
+	"Laravel HTML": {
+		`<!DOCTYPE html><html lang="en"><head><title>Forbidden</title>STYLE</head><body><div>403</div><div>No FIELD for NUMBER</div>`,
+		"Forbidden: *: No FIELD for *",
+	},
+	"Rails JSON": {`{"title":["is too long"],"FIELD":["can't be blank"]}`, "FIELD: can't be blank; title: is too long"},
+	"Rails debug JSON": {
+		`{"status":422,"error":"Unprocessable Entity","exception":"#\u003cRecordInvalid: FIELD is taken\u003e",` +
+			`"traces":{"Application Trace":[{"exception_object_id":NUMBER,"trace":"STYLE"}]}}`,
+		"Unprocessable Entity: #<RecordInvalid: FIELD is taken>",
+	},
+	"Rails HTML": {
+		`<!DOCTYPE html><html><head><title>Action Controller: Exception caught</title>STYLE<script>if (a<b) {}</script></head>` +
+			`<body><h1>RecordInvalid in OrdersController#create</h1><div class="message">FIELD can&#39;t be NUMBER</div>` +
+			`<div>Extracted source (around line <strong>#3</strong>):</div><pre>NAME</pre>`,
+		"RecordInvalid in OrdersController#create: FIELD can't be *",
+	},
+	"Django REST framework JSON": {
+		`{"items":[{},{"FIELD":["\"NAME\" is not a valid choice."]}]}`, `items: FIELD: "*" is not a valid choice.`,
+	},
+	"Django REST framework HTML": {
+		"<!DOCTYPE html><html><head><title>KeyError\n at /orders/NUMBER</title>STYLE</head><body><h1>KeyError at /orders/NUMBER</h1>" +
+			`<pre class="exception_value">&#x27;FIELD&#x27;</pre><table><tr><th>Request Method:</th><td>NAME</td>`,
+		"KeyError at /orders/*: 'FIELD'",
+	},
+	"Django text": {"KeyError at /orders\n'FIELD'\n\nRequest Method: POST", "KeyError at /orders 'FIELD'"},
+	"Spring JSON": {
+		`{"timestamp":NUMBER,"status":400,"error":"Bad Request","errors":[{"codes":["Size.order.FIELD"],"arguments":[{"code":"x"}],` +
+			`"defaultMessage":"is too short","field":"FIELD","rejectedValue":"NAME","code":"Size"}],"path":"/orders/NAME"}`,
+		"Bad Request: FIELD: is too short [code Size]",
+	},
+	"Spring text": {
+		"Validation failed for argument [0] in public org.springframework.http.ResponseEntity<java.lang.Void> " +
+			"com.example.shop.orders.OrderController.create(com.example.shop.orders.OrderRequest): [Field error in object 'order' " +
+			"on field 'FIELD': rejected value [NAME]; codes [Size.order.FIELD,Size]; default message [is too short]]",
+		"Validation failed: FIELD: Size",
+	},
+	"Spring HTML": {
+		"<html><body><h1>Whitelabel Error Page</h1><p>This application has no explicit mapping for /error.</p>" +
+			"<div id='created'>DAY 01 09:00:00 UTC 2026</div><div>There was an unexpected error (status=400).</div><div>no FIELD</div>",
+		"There was an unexpected error (status=*): no FIELD",
+	},
+	"Express JSON": {
+		`{"errors":[{"type":"field","value":"NAME","msg":"Invalid value","path":"FIELD","location":"body"}]}`, "FIELD: Invalid value",
+	},
+	"Express HTML": {
+		"<!DOCTYPE html>\n<html>\n<head>\n<title>Error</title>\n</head>\n<body>\n<pre>Error: no FIELD in NUMBER<br> &nbsp;at NAME (/a.js:1:2)</pre>",
+		"Error: no FIELD in *",
+	},
+	"ASP.NET JSON": {
+		`{"title":"One or more validation errors occurred.","status":400,"errors":{"FIELD":["Required."]},"traceId":"00-NUMBER"}`,
+		"One or more validation errors occurred: FIELD: Required.",
+	},
+	"ASP.NET HTML": {
+		`<!DOCTYPE html><html><head><title>Internal Server Error</title>STYLE</head><body><h1>An unhandled exception occurred while ` +
+			`processing the request.</h1><div class="titleerror">ArgumentException: no FIELD</div><ul><li>Stack</li><li>NAME</li>`,
+		"Internal Server Error: ArgumentException: no FIELD",
+	},
+	"NestJS": {`{"message":["FIELD is empty"],"error":"Bad Request","statusCode":400}`, "FIELD is empty: Bad Request"},
+	"OAuth":  {`{"error":"invalid_request","error_description":"no FIELD"}`, "invalid_request: no FIELD"},
+	"FastAPI": {
+		`{"detail":[{"type":"missing","loc":["body","FIELD"],"msg":"Field required","input":{"title":"NAME","a":"STYLE"}}]}`,
+		"body.FIELD: Field required",
+	},
+	"Flask":     {"<!doctype html>\n<title>400 Bad Request</title>\n<h1>Bad Request</h1>\n<p>no FIELD</p>", "* Bad Request: no FIELD"},
+	"traceback": {"Traceback (most recent call last):\nFRAMESValueError: FIELD is NUMBER\n", "ValueError: FIELD is *"},
+	"text":      {`customer "NAME" has no FIELD since DAY 01`, `customer "*" has no FIELD since *`},
+}
+
+func TestGroupsSeparateCausesAndIgnoreValues(t *testing.T) {
+	values := [][]string{{"NUMBER", "7", "NAME", "Anna", "DAY", "Sun Mar"}, {"NUMBER", "4711", "NAME", "Bo Li", "DAY", "Wed Apr"}}
+	fillers := []string{
+		"STYLE", "<style>" + strings.Repeat("p { margin: 0 } ", 200) + "</style>",
+		"FRAMES", strings.Repeat("  File \"a.py\", line 1, in f\n    f()\n", 50),
+	}
+
+	for name, c := range errorResponses {
+		world.RunCase(t, name, world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0"}}, func(t *testing.T, w *world.World) {
+			w.Start("first")
+			want := map[string]int{}
+			for _, field := range []string{"email", "amount"} {
+				want[strings.ReplaceAll(c.cause, "FIELD", field)] = len(values)
+				for i, value := range values {
+					fill := strings.NewReplacer(slices.Concat(value, fillers, []string{"FIELD", field})...).Replace
+					id := fmt.Sprint(field, "-", i)
+					w.Script(id, world.Reply{Status: 422, Body: fill(c.response)})
+					w.PublishTo(world.Queue, message(id, fill(`{"email":"NAME","amount":NUMBER}`)))
+				}
+			}
+			time.Sleep(time.Minute)
+
+			o := newOperator(t, w, "laptop")
+			overview, err := o.Groups(t.Context(), deadletters.Selector{}, nil)
+			must.Succeed(t, err)
+			got := map[string]int{}
+			for _, group := range overview.Groups {
+				got[group.Cause] = len(o.list("group=" + group.Key))
+			}
+			must.Equal(t, "groups", want, got)
+		})
+	}
+}
+
+func TestResponsesAreStoredAsText(t *testing.T) {
+	const latin1 = "Gr\xf6\xdfe ung\xfcltig"
+	pack := func(compression, text string) string {
+		return string(deadletters.Body{Unpacked: compression}.Pack([]byte(text)))
+	}
+
+	for name, c := range map[string]struct{ encoding, charset, body, want string }{
+		"gzip":                    {"gzip", "utf-8", pack("gzip", "Größe ungültig"), "Größe ungültig"},
+		"deflate":                 {"deflate", "iso-8859-1", pack("deflate", latin1), "Größe ungültig"},
+		"Cyrillic":                {"", "windows-1251", "\xc8\xe2\xe0\xed", "Иван"},
+		"Latin-1 labelled UTF-8":  {"", "utf-8", latin1, "Größe ungültig"},
+		"UTF-8 with wrong labels": {"gzip", "iso-8859-1", "Größe ungültig", "Größe ungültig"},
+		"huge when unpacked":      {"gzip", "", pack("gzip", strings.Repeat("x", 1<<20)), strings.Repeat("x", 1<<10)},
+	} {
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			header := http.Header{"Content-Encoding": {c.encoding}, "Content-Type": {"text/plain; charset=" + c.charset}}
+			w.Handle(world.Always(world.Reply{Status: 422, Header: header, Body: c.body}))
+			w.Start("first")
+			w.Publish("a")
+			time.Sleep(time.Minute)
+
+			must.Equal(t, "response", c.want, newOperator(t, w, "laptop").show("text="+c.want).Response)
+		})
+	}
+}
+
+func TestTheDuplicateOfARejectedMessageHasACause(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Status: 422, Body: "no stock"}))
+		w.Start("first")
+		for range 2 {
+			w.Publish("a")
+			time.Sleep(2 * time.Second)
+		}
+
+		listed := newOperator(t, w, "laptop").list()
+		must.Equal(t, "first cause", "no stock", listed[0].Cause)
+		must.Contain(t, listed[1].Cause, "duplicate of a rejected message")
+	})
+}

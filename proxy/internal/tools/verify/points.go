@@ -1,0 +1,183 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/tools/verify/testdb"
+)
+
+// glance is how long an answer that is already on its way may take.
+const glance = 30 * time.Millisecond
+
+var errNotReached = errors.New("a message did not reach a write that earlier ones had made")
+
+// findPoints finds the writes and commits at which the handler can be held, by trying each.
+func (r *run) findPoints(ctx context.Context) error {
+	for _, table := range r.written {
+		for _, operation := range testdb.Operations() {
+			if err := r.tryPoint(ctx, testdb.Point{Table: table, Operation: operation}); err != nil {
+				return err
+			}
+		}
+
+		found := slices.ContainsFunc(r.points, func(point testdb.Point) bool { return point.Table == table })
+		if !found && r.isWork(table) {
+			r.report.addLine(levelOpen, "effect", fmt.Sprintf("writes to %s are not disturbed, because they fire no "+
+				"trigger: if a cascade changes it, name the cascade's source in --work instead", table))
+		}
+	}
+
+	for _, point := range r.writes() {
+		if r.db.CheckCommit(point.Table) != nil {
+			continue // the trial "commit" says why
+		}
+
+		point.Commit = true
+		if err := r.tryPoint(ctx, point); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tryPoint adds a point to r.points if a message reaches it.
+func (r *run) tryPoint(ctx context.Context, point testdb.Point) error {
+	s, err := r.newSample(ctx, 1)
+	if err != nil {
+		return err
+	}
+
+	h, err := r.hold(ctx, s, point, testdb.Continue)
+	if errors.Is(err, errNotReached) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	r.points = append(r.points, point)
+
+	if err := r.spring(ctx, h); err != nil {
+		return err
+	}
+	_, err = r.observe(ctx, s, 1) // work that follows the answer must not count for the next message
+	return err
+}
+
+func (r *run) writes() []testdb.Point {
+	return slices.DeleteFunc(slices.Clone(r.points), func(point testdb.Point) bool { return point.Commit })
+}
+
+func (r *run) commits() []testdb.Point {
+	return slices.DeleteFunc(slices.Clone(r.points), func(point testdb.Point) bool { return !point.Commit })
+}
+
+// step tests the handler with one disturbance.
+type step func(ctx context.Context, point testdb.Point, fate testdb.Fate) error
+
+// atEach runs a step for each point and fate, up to the first finding.
+func (r *run) atEach(ctx context.Context, points []testdb.Point, try step, fates ...testdb.Fate) error {
+	if !slices.ContainsFunc(points, func(point testdb.Point) bool { return r.isWork(point.Table) }) {
+		return errors.New("verify could not hold the handler at a table of --work: " +
+			"connect as the service's own user, and check that triggers are enabled for it")
+	}
+
+	for _, point := range points {
+		for _, fate := range fates {
+			if !r.db.Supports(point, fate) {
+				continue
+			}
+
+			err := try(ctx, point, fate)
+			occasional := errors.Is(err, errNotReached) && !r.isWork(point.Table) // such as deleting old keys
+			if err != nil && !occasional {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// heldRequest is a request whose writer waits in a trap.
+type heldRequest struct {
+	trap    *testdb.Trap
+	fate    testdb.Fate
+	request inFlight
+}
+
+// hold sends the first message of a sample, and returns when the handler waits at the point.
+func (r *run) hold(ctx context.Context, s sample, point testdb.Point, fate testdb.Fate) (heldRequest, error) {
+	trap, err := r.db.Arm(ctx, point, fate)
+	if err != nil {
+		return heldRequest{}, err
+	}
+	h := heldRequest{trap: trap, fate: fate}
+	m := s.messages[0]
+
+	// A request can fail before the point, as on a pooled connection that an earlier step has ended.
+	var held bool
+	_, err = poll(ctx, r.service.patience(), func() (_ bool, err error) {
+		h.request = r.service.start(ctx, m)
+		held, err = r.awaitWriter(ctx, s, h)
+		return held || err != nil || m.succeeded() || m.rejected() || m.result.Outcome == forward.Unreachable, err
+	})
+
+	switch {
+	case held || err != nil:
+		return h, err
+	case m.succeeded():
+		return h, fmt.Errorf("%w, %s: let every message do the same work", errNotReached, point)
+	default:
+		return h, r.stoppedError(m)
+	}
+}
+
+// awaitWriter reports whether the trap has caught a writer. If not, and without an error, the request has ended.
+func (r *run) awaitWriter(ctx context.Context, s sample, h heldRequest) (held bool, err error) {
+	for interval := firstPollInterval; !h.request.endsWithin(interval); interval = min(2*interval, glance) {
+		held, err = h.trap.Holds(ctx)
+		if held || err != nil {
+			return held, err
+		}
+	}
+	if !s.messages[0].succeeded() {
+		return false, nil
+	}
+
+	// The handler may write after its answer, so watch until all that a message changes is there.
+	_, err = poll(ctx, r.lateTime(), func() (_ bool, err error) {
+		if err := backoff.Sleep(ctx, glance); err != nil {
+			return false, err
+		}
+		held, err = h.trap.Holds(ctx)
+		if held || err != nil {
+			return held, err
+		}
+
+		changes, err := r.changes(ctx, s)
+		return len(r.effect.deviations(changes, 1)) == 0, err
+	})
+	return held, err
+}
+
+// spring gives the held writer its fate, and waits for the end of its request.
+func (r *run) spring(ctx context.Context, h heldRequest) error {
+	if err := h.trap.Spring(ctx); err != nil {
+		return err
+	}
+
+	if h.fate == testdb.Crash {
+		h.request.endsWithin(defaultWait) // a handler may also retry until it can write again
+		if err := r.db.Disarm(ctx); err != nil {
+			return err
+		}
+	}
+
+	<-h.request
+	return ctx.Err()
+}
