@@ -1,3 +1,5 @@
+//go:build stacks
+
 package services
 
 // kind is a server that people run services on, set up as its operators would.
