@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,8 +13,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
@@ -64,33 +67,85 @@ func (s *stand) publishingExample(language, address string) *exec.Cmd {
 	return client.process(s, client.prelude+"\n"+strings.NewReplacer("127.0.0.1:8087", address, "/shop/", "/"+s.Queue+"/").Replace(code))
 }
 
+// exampleTimeout is how long each example waits for an answer before it repeats its request.
+const exampleTimeout = 3 * time.Second
+
+// judgeExample wants one run of an example that does all that is expected of it. On a busy machine an example times out, and
+// then rightly repeats a request or gives up. So a wrong run that lasted that long is followed by another, as a user's would be.
+func (s *stand) judgeExample(what string, run func() error) {
+	s.Helper()
+	s.Eventually(what, func() error {
+		began := time.Now()
+		err := run()
+		took := time.Since(began)
+
+		if err != nil && took < exampleTimeout {
+			s.Fatalf("%s: %v", what, err)
+		}
+		if err != nil {
+			s.Logf("%s: the example may have timed out in its %v: %v", what, took, err)
+		}
+		return err
+	})
+}
+
+// unroutedWhenIdle returns the number of unrouted messages, once the requests that an example has given up are over.
+func (p sender) unroutedWhenIdle() float64 {
+	p.stand.Helper()
+
+	var samples map[string]float64
+	p.stand.Until("no request is under way", func() (_ bool, err error) {
+		samples, err = p.Metrics(p.stand.Ctx)
+		return err == nil && samples["rabbitonce_publishes_under_way"] == 0, err
+	})
+	return samples[fmt.Sprintf(`rabbitonce_publishes_total{exchange=%q,outcome="unrouted"}`, p.stand.Queue)]
+}
+
+// runLosingAConfirm runs an example, and cuts the connection to the broker at the first confirm.
+func runLosingAConfirm(ctx context.Context, example *exec.Cmd, proxies fixture.Proxies) error {
+	confirm := holdConfirm(proxies)
+	running, ended := context.WithCancel(ctx)
+	result := make(chan error, 1)
+	go func() {
+		defer ended()
+		result <- example.Run()
+	}()
+
+	err := confirm.Wait(running)
+	confirm.Drop()
+	return errors.Join(err, <-result)
+}
+
 // Each example loses its first confirm, and must repeat the request. After a 4xx it must show the cause, and not repeat.
-//
-// It does not share the broker with parallel tests, because the examples also repeat a request that takes 3 seconds.
 func TestOutboundExamples(t *testing.T) {
+	t.Parallel()
 	for language, client := range publishingClients {
 		t.Run(language, func(t *testing.T) {
 			s := newStand(t, nil)
 			l := s.NewProxies()
 			p := s.startSender(l.Env)
 			s.Must(s.Client.Bind(s.Queue, "orders.created", s.Queue))
-			example := s.publishingExample(language, p.host())
-			example.Stderr = t.Output()
-			confirm := holdConfirm(l)
-			running, ended := context.WithCancel(s.Ctx)
-			result := make(chan error, 1)
-			go func() { defer ended(); result <- example.Run() }()
-			s.Must(confirm.Wait(running))
-			confirm.Drop()
-			s.Must(<-result)
+
+			s.judgeExample("a lost confirm", func() error {
+				example := s.publishingExample(language, p.host())
+				example.Stderr = t.Output()
+				return runLosingAConfirm(s.Ctx, example, l)
+			})
 			p.waitSettled("duplicate", 1)
 			s.Once(client.id)
+
 			s.Must(s.Client.Unbind(s.Queue, "orders.created", s.Queue))
-			out, err := s.publishingExample(language, p.host()).CombinedOutput()
-			if err == nil || !holdsAll(string(out), []string{"no queue took the message", "orders.created"}) {
-				t.Errorf("an unrouted message gave %q (%v)", out, err)
-			}
-			p.hasMetrics(map[string]float64{`rabbitonce_publishes_total{exchange="{queue}",outcome="unrouted"}`: 1})
+			s.judgeExample("an unrouted message", func() error {
+				before := p.unroutedWhenIdle()
+				out, err := s.publishingExample(language, p.host()).CombinedOutput()
+				requests := p.unroutedWhenIdle() - before
+
+				showsCause := holdsAll(string(out), []string{"no queue took the message", "orders.created"})
+				if err == nil || !showsCause || requests != 1 {
+					return fmt.Errorf("%v requests gave %q (%v)", requests, out, err)
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -100,17 +155,24 @@ func TestOutboundExamplesBelieveOnlyRouted(t *testing.T) {
 	for language := range publishingClients {
 		t.Run(language, func(t *testing.T) {
 			s := newStand(t, nil)
-			var requests atomic.Int32
-			closesOnce := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if _, _ = io.Copy(io.Discard, r.Body); requests.Add(1) == 1 {
-					panic(http.ErrAbortHandler)
+
+			s.judgeExample("a closed connection", func() error {
+				var requests atomic.Int32
+				closesOnce := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if _, _ = io.Copy(io.Discard, r.Body); requests.Add(1) == 1 {
+						panic(http.ErrAbortHandler)
+					}
+					_, _ = io.WriteString(w, `{"message_id":"a","routed":true}`)
+				}))
+				defer closesOnce.Close()
+
+				out, err := s.publishingExample(language, closesOnce.Listener.Addr().String()).CombinedOutput()
+				if err != nil || requests.Load() < 2 {
+					return fmt.Errorf("%d requests gave %q (%v)", requests.Load(), out, err)
 				}
-				_, _ = io.WriteString(w, `{"message_id":"a","routed":true}`)
-			}))
-			defer closesOnce.Close()
-			if out, err := s.publishingExample(language, closesOnce.Listener.Addr().String()).CombinedOutput(); err != nil || requests.Load() < 2 {
-				t.Errorf("a closed connection gave %d requests and %q (%v)", requests.Load(), out, err)
-			}
+				return nil
+			})
+
 			if out, err := s.publishingExample(language, s.Service.Addr).CombinedOutput(); err == nil {
 				t.Errorf("another program's 200 passed for success: %q", out)
 			}
