@@ -123,7 +123,7 @@ func TestEditDeletesADeadRecord(t *testing.T) {
 }
 
 func TestEditChecksAndPacksTheBody(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"DEDUP_ID_FROM=json:/id"}}, func(t *testing.T, w *world.World) {
+	world.RunCase(t, "checks", world.Options{Environ: []string{"DEDUP_ID_FROM=json:/id"}}, func(t *testing.T, w *world.World) {
 		fill(w, "quorum", 0, "")
 		m := stored(0, "", "", nil)
 		m.Body = []byte(`{"id":"a"}`)
@@ -136,7 +136,7 @@ func TestEditChecksAndPacksTheBody(t *testing.T) {
 		w.WantQueue(world.DeadLetterQueue, 1, 0)
 		w.WantQueue(world.Queue, 0, 0)
 	})
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.RunCase(t, "packs", world.Options{}, func(t *testing.T, w *world.World) {
 		fill(w, "quorum", 0, "")
 		var packed bytes.Buffer
 		z := gzip.NewWriter(&packed)

@@ -96,7 +96,7 @@ func atEachMoment(t *testing.T, test func(t *testing.T, w *world.World, first *d
 	moment := int32(0)
 	for killed := true; killed && !t.Failed(); {
 		moment++
-		world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		world.RunSerially(t, world.Options{}, func(t *testing.T, w *world.World) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			first, cfg := &doomed{ctx: ctx, kill: func() { w.Net.Kill("first"); cancel() }}, w.Config("first")

@@ -103,7 +103,7 @@ func costsWith(t *testing.T, count int) map[string]cost {
 		return func() time.Duration { return time.Millisecond }
 	}
 
-	world.Run(t, world.Options{Latency: latency}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, world.Options{Latency: latency}, func(t *testing.T, w *world.World) {
 		fill(w, "classic", count, "unknown-outcome")
 		w.PublishTo(world.DeadLetterQueue, stored(0, "last", "", nil))
 		o := newOperator(t, w, "operator")

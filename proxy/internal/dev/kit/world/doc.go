@@ -14,7 +14,8 @@
 //	})
 //
 // Settings are environment variables, as for the program. The end of the test stops everything, and the bubble finds goroutines
-// that are left. A test that fails prints the requests and the end of the log.
+// that are left. A test that fails prints the requests and the end of the log. Tests run in parallel, unless they
+// call [RunSerially].
 //
 // Commands, the health listener and the export of traces open real sockets, so they do not run here. [Replica.Admin] calls the
 // handler of the admin API, and the embedded process has what the health listener serves: Status, NotReady and PreStop.

@@ -73,8 +73,16 @@ type World struct {
 	storeChanged chan struct{}
 }
 
-// Run runs a test in a bubble, in a world in which QUEUES are declared as quorum queues.
+// Run runs a test in a bubble, in a world in which QUEUES are declared as quorum queues. It calls t.Parallel.
 func Run(t *testing.T, options Options, test func(t *testing.T, w *World)) {
+	t.Helper()
+	t.Parallel()
+	RunSerially(t, options, test)
+}
+
+// RunSerially is Run without t.Parallel. It is for a test that reads or changes the state of the whole process, and for
+// a test that runs one world after another.
+func RunSerially(t *testing.T, options Options, test func(t *testing.T, w *World)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := New(t, options)
@@ -92,7 +100,7 @@ func Run(t *testing.T, options Options, test func(t *testing.T, w *World)) {
 	})
 }
 
-// RunCase is Run in a subtest.
+// RunCase is Run in a subtest. It returns before the subtest has run.
 func RunCase(t *testing.T, name string, options Options, test func(t *testing.T, w *World)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { Run(t, options, test) })

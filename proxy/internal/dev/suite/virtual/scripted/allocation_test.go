@@ -32,7 +32,7 @@ func productAllocations() (total int64) {
 
 // Not parallel: the profile is that of the whole process.
 func TestAllocationsOfAMessage(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, world.Options{}, func(t *testing.T, w *world.World) {
 		const messages = 100
 		most := int64(70)        // 65 are needed
 		if testkit.RaceEnabled { // it makes pools drop what they are given, at random

@@ -57,7 +57,7 @@ func TestRedrivenMessagesTravelAlone(t *testing.T) {
 
 // The prefetch would hold 20 of them.
 func TestBatchesStayWithinTheMemoryForLargeMessages(t *testing.T) {
-	world.Run(t, batchOptions(), func(_ *testing.T, w *world.World) {
+	world.RunSerially(t, batchOptions(), func(_ *testing.T, w *world.World) {
 		listSlowly(w, time.Second)
 		ids := world.IDs("m", 30)
 		publishSized(w, world.Queue, block+1, ids...)

@@ -78,7 +78,7 @@ func TestAClaimWhoseReplyIsLateIsMadeAgain(t *testing.T) {
 	// The pause is read at even seconds. Both claims start between two readings, so neither waits behind one.
 	const publishAt = 500 * time.Millisecond
 	for reply, want := range map[time.Duration]string{999 * time.Millisecond: "a #1 200 @1499ms", 1001 * time.Millisecond: "a #1 200 @2502ms"} {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, reply.String(), world.Options{}, func(_ *testing.T, w *world.World) {
 			slowFor3Seconds := func(_ context.Context, trip func()) error {
 				if trip(); w.Elapsed() >= publishAt && w.Elapsed() < publishAt+3*time.Second {
 					time.Sleep(reply)
@@ -98,7 +98,7 @@ func TestAClaimWhoseReplyIsLateIsMadeAgain(t *testing.T) {
 
 func TestNoRequestBeginsInTheLastTenthOfALease(t *testing.T) {
 	for connecting, want := range map[time.Duration]int{26 * time.Second: 1, 27500 * time.Millisecond: 0} {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, connecting.String(), world.Options{}, func(_ *testing.T, w *world.World) {
 			w.StartAdjusted("first", func(cfg *config.Config) {
 				dial := cfg.Queues[0].Forward.Dial
 				cfg.Queues[0].Forward.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -178,7 +178,7 @@ func TestKeptCopiesStopTheQueueOnlyAtAFullBudget(t *testing.T) {
 		"full": {size: 2 * block, requestsMeanwhile: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+			world.RunSerially(t, world.Options{}, func(_ *testing.T, w *world.World) {
 				w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
 				r := startWithRoom(w, 8)
 				w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Expiration: "2000", Body: make([]byte, c.size)})
@@ -206,7 +206,7 @@ func TestKeptCopyThatNoQueueCanTakeIsGivenUp(t *testing.T) {
 		Arguments: amqp.Table{"x-dead-letter-exchange": "unbound"},
 	}
 
-	world.Run(t, options, func(_ *testing.T, w *world.World) {
+	world.RunSerially(t, options, func(_ *testing.T, w *world.World) {
 		w.Broker.DeclareExchange("unbound", "direct")
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second})
 		r := startWithRoom(w, 8)

@@ -60,15 +60,19 @@ func TestASkippedDeferralOfRebusIsPointedOut(t *testing.T) {
 			deliver(w, m)
 		}
 	}
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
-		run(w)
-		w.WantLogged(1, warning, "level=WARN", "id=a")
-		w.WantText("the hint", fmt.Sprint(w.Logged(warning)), remedy)
+	t.Run("by default", func(t *testing.T) {
+		runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+			run(w)
+			w.WantLogged(1, warning, "level=WARN", "id=a")
+			w.WantText("the hint", fmt.Sprint(w.Logged(warning)), remedy)
+		})
 	})
-	runUnbraked(t, []string{remedy}, func(w *world.World, _ *world.Replica) {
-		run(w)
-		wantKeys(w, "a", "a+1", "a+2")
-		w.WantLogged(0, warning)
+	t.Run("after the remedy", func(t *testing.T) {
+		runUnbraked(t, []string{remedy}, func(w *world.World, _ *world.Replica) {
+			run(w)
+			wantKeys(w, "a", "a+1", "a+2")
+			w.WantLogged(0, warning)
+		})
 	})
 }
 

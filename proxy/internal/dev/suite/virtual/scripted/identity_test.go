@@ -70,25 +70,27 @@ func TestIDsAreByteExact(t *testing.T) {
 			return amqp.Publishing{Body: body}
 		},
 	} {
-		runUnbraked(t, []string{"DEDUP_ID_FROM=" + from}, func(w *world.World, r *world.Replica) {
-			var want, got []string
-			for _, id := range oddIDs() {
-				if len(id) > 255 && !strings.Contains(from, ":") { // more than a property can hold
-					continue
+		t.Run(from, func(t *testing.T) {
+			runUnbraked(t, []string{"DEDUP_ID_FROM=" + from}, func(w *world.World, r *world.Replica) {
+				var want, got []string
+				for _, id := range oddIDs() {
+					if len(id) > 255 && !strings.Contains(from, ":") { // more than a property can hold
+						continue
+					}
+					w.PublishTo(world.Queue, message(id), message(id))
+					if len(url.PathEscape(id)) > 512 {
+						id = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(id)))
+					}
+					want = append(want, id)
 				}
-				w.PublishTo(world.Queue, message(id), message(id))
-				if len(url.PathEscape(id)) > 512 {
-					id = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(id)))
+				time.Sleep(time.Minute)
+				for _, request := range w.Requests() {
+					id, _ := url.PathUnescape(request.ID)
+					got = append(got, id)
 				}
-				want = append(want, id)
-			}
-			time.Sleep(time.Minute)
-			for _, request := range w.Requests() {
-				id, _ := url.PathUnescape(request.ID)
-				got = append(got, id)
-			}
-			w.Want("IDs from "+from, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
-			r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, float64(len(want)))
+				w.Want("IDs from "+from, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
+				r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, float64(len(want)))
+			})
 		})
 	}
 }
@@ -165,24 +167,28 @@ func TestQueuesOfOneNameInTwoVirtualHostsKeepSeparateRecords(t *testing.T) {
 // An ID that comes with another body is a publisher's mistake. The first message is not disturbed, whether in flight or done.
 func TestAnotherBodyUnderOneIDIsAConflict(t *testing.T) {
 	original, other := world.Message("a"), amqp.Publishing{MessageId: "a", Body: []byte("another")}
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
-		w.Start("second") // knows the original only from the store
-		w.Script("a", world.Reply{Delay: 10 * time.Second})
-		w.Publish("a")
-		time.Sleep(time.Second)
-		deliver(w, other, other, original)
-		w.WantDeadLetters("a conflict", "a conflict")
-		record, dead := w.Record("a"), w.Broker.Messages(world.DeadLetterQueue)[0]
-		deliver(w, other, original, dead.Publishing)
-		w.WantDeadLetters(slices.Repeat([]string{"a conflict"}, 4)...)
-		w.Want("the record", w.Record("a"), record)
-		w.Want("bodies", []string{w.Requests()[0].Body, string(dead.Body)}, []string{"body of a", "another"})
-		w.WantOnce("a")
-		w.WantSettled()
+	t.Run("by default", func(t *testing.T) {
+		runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+			w.Start("second") // knows the original only from the store
+			w.Script("a", world.Reply{Delay: 10 * time.Second})
+			w.Publish("a")
+			time.Sleep(time.Second)
+			deliver(w, other, other, original)
+			w.WantDeadLetters("a conflict", "a conflict")
+			record, dead := w.Record("a"), w.Broker.Messages(world.DeadLetterQueue)[0]
+			deliver(w, other, original, dead.Publishing)
+			w.WantDeadLetters(slices.Repeat([]string{"a conflict"}, 4)...)
+			w.Want("the record", w.Record("a"), record)
+			w.Want("bodies", []string{w.Requests()[0].Body, string(dead.Body)}, []string{"body of a", "another"})
+			w.WantOnce("a")
+			w.WantSettled()
+		})
 	})
-	runUnbraked(t, []string{"DEDUP_ON_CONFLICT=duplicate"}, func(w *world.World, _ *world.Replica) {
-		deliver(w, original, other)
-		w.WantOnce("a")
-		w.WantFinished()
+	t.Run("as a duplicate", func(t *testing.T) {
+		runUnbraked(t, []string{"DEDUP_ON_CONFLICT=duplicate"}, func(w *world.World, _ *world.Replica) {
+			deliver(w, original, other)
+			w.WantOnce("a")
+			w.WantFinished()
+		})
 	})
 }

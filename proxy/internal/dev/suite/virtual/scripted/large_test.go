@@ -18,10 +18,15 @@ import (
 const block = 128 << 10
 
 // startWithRoom starts a replica with room for so many blocks of large messages, which is half of its memory limit. The limit is
-// that of the whole test process for a moment, so no test that calls this may be parallel.
+// that of the whole test process for a moment, so a test that calls this must use world.RunSerially.
 func startWithRoom(w *world.World, blocks int64, settings ...string) *world.Replica {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 * blocks * block))
 	return w.Start("limited", settings...)
+}
+
+func runCaseSerially(t *testing.T, name string, options world.Options, test func(*testing.T, *world.World)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { world.RunSerially(t, options, test) })
 }
 
 func sizedBody(id string, size int) string { return strings.Repeat(id+" ", size/len(id))[:size] }
@@ -47,7 +52,7 @@ var (
 )
 
 func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
-	world.Run(t, world.Options{Arguments: limitOfThree}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, world.Options{Arguments: limitOfThree}, func(t *testing.T, w *world.World) {
 		w.Handle(steadyService)
 		r := startWithRoom(w, 28, "PREFETCH=6")
 		publishSized(w, world.Queue, 15*block, world.IDs("largest", 3)...)
@@ -65,7 +70,7 @@ func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
 }
 
 func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
-	world.Run(t, world.Options{Arguments: limitOfThree, Environ: []string{"QUEUES=orders,other"}}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, world.Options{Arguments: limitOfThree, Environ: []string{"QUEUES=orders,other"}}, func(t *testing.T, w *world.World) {
 		w.Handle(steadyService)
 		a, b := world.IDs("a", 3), world.IDs("b", 3)
 		publishSized(w, world.Queue, 9*block, a...)
@@ -79,7 +84,7 @@ func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
 
 func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 	for _, prefetch := range []string{"1", "16"} {
-		world.RunCase(t, "prefetch "+prefetch, world.Options{}, func(t *testing.T, w *world.World) {
+		runCaseSerially(t, "prefetch "+prefetch, world.Options{}, func(t *testing.T, w *world.World) {
 			small := world.IDs("small", 40)
 			publishSized(w, world.Queue, 13*block, "huge")
 			w.Publish(small...)
@@ -99,7 +104,7 @@ func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 // A session that is blocked by a body that never fits must not be taken for a consumer that the broker has forgotten.
 func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 	for name, arguments := range map[string]amqp.Table{"one consumer": nil, "single active": singleActive} {
-		world.RunCase(t, name, orderedBy("queue", arguments), func(t *testing.T, w *world.World) {
+		runCaseSerially(t, name, orderedBy("queue", arguments), func(t *testing.T, w *world.World) {
 			w.Handle(steadyService)
 			all := world.IDs("m", 20)
 			for i, size := range []int{7 * block, 100, 7 * block, 100, 7 * block, 100, 13 * block} {
@@ -122,7 +127,7 @@ func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 // Each body that does not fit yet is fetched again by a new session, which returns all messages.
 func TestOrderedLargeBodiesLoseNoMessageToNewSessions(t *testing.T) {
 	for _, danger := range []string{"auto-delete", "delivery limit"} {
-		world.RunCase(t, danger, orderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
+		runCaseSerially(t, danger, orderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
 			if w.Handle(steadyService); danger == "auto-delete" {
 				declareAutoDelete(t, w, nil, world.Queue)
 			}
@@ -178,7 +183,7 @@ func TestLargeMessagesThatWaitMakeRoom(t *testing.T) {
 		"paused":                {"queue", 1, "4s..5s"},
 		"unordered":             {"none", 2, "4s..8s"},
 	} {
-		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+		runCaseSerially(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			held := world.IDs("held", c.messages)
 			r := crowdOut(w, c.ordering, held)
 			if name == "paused" {
@@ -198,7 +203,7 @@ func TestLargeMessagesThatWaitMakeRoom(t *testing.T) {
 
 // The held messages have no return left, so they cannot make room.
 func TestSmallMessagesPassOneThatWaitsForMemory(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, world.Options{Environ: []string{"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}}, func(t *testing.T, w *world.World) {
 		w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: "^orders$", Definition: map[string]any{"delivery-limit": 0}})
 		held, small := world.IDs("held", 2), world.IDs("small", 40)
 		r := crowdOut(w, "queue", held)

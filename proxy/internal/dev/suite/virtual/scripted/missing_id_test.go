@@ -69,19 +69,21 @@ func TestMessagesWithoutAnIDBecomeDeadLetters(t *testing.T) {
 
 func TestMessagesWithoutAnIDAreHashedOrForwardedOnRequest(t *testing.T) {
 	for policy, want := range map[string]struct{ Requests, KeyLength, Flagged int }{"hash": {1, 64, 0}, "forward": {2, 0, 2}} {
-		runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy}, func(w *world.World, _ *world.Replica) {
-			deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
-			for _, m := range messagesWithoutID() {
-				var got struct{ Requests, KeyLength, Flagged int }
-				for _, r := range w.Requests() {
-					if r.Body == string(m.Body) && r.Attempt == 1 {
-						got.Requests, got.KeyLength = got.Requests+1, len(r.ID)
-						got.Flagged += len(r.Header["Delivery-Outcome-Unknown"])
+		t.Run(policy, func(t *testing.T) {
+			runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy}, func(w *world.World, _ *world.Replica) {
+				deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
+				for _, m := range messagesWithoutID() {
+					var got struct{ Requests, KeyLength, Flagged int }
+					for _, r := range w.Requests() {
+						if r.Body == string(m.Body) && r.Attempt == 1 {
+							got.Requests, got.KeyLength = got.Requests+1, len(r.ID)
+							got.Flagged += len(r.Header["Delivery-Outcome-Unknown"])
+						}
 					}
+					w.Want(policy+" of "+string(m.Body), got, want)
 				}
-				w.Want(policy+" of "+string(m.Body), got, want)
-			}
-			w.WantFinished()
+				w.WantFinished()
+			})
 		})
 	}
 }
@@ -91,14 +93,16 @@ func TestPlaceholderValuesAreNoIDs(t *testing.T) {
 	const zero = "00000000-0000-0000-0000-000000000000"
 	values := []string{zero, "{" + zero + "}", "URN:UUID:" + zero, strings.Repeat("0", 32), "undefined", "NULL", "None", "nil", "NaN", "[object Object]"}
 	for policy, outcome := range map[string]string{"deadletter": "dead_letter", "hash": "done"} {
-		runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id"}, func(w *world.World, r *world.Replica) {
-			for _, v := range values {
-				for n := range 2 {
-					deliver(w, amqp.Publishing{MessageId: v, Headers: amqp.Table{"x-id": v}, Body: fmt.Appendf(nil, `{"id":%q,"n":%d}`, v, n)})
+		t.Run(policy, func(t *testing.T) {
+			runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id"}, func(w *world.World, r *world.Replica) {
+				for _, v := range values {
+					for n := range 2 {
+						deliver(w, amqp.Publishing{MessageId: v, Headers: amqp.Table{"x-id": v}, Body: fmt.Appendf(nil, `{"id":%q,"n":%d}`, v, n)})
+					}
+					w.WantLogged(2, "", "value="+v)
 				}
-				w.WantLogged(2, "", "value="+v)
-			}
-			r.WantMetric(`rabbitonce_deliveries_total{outcome="`+outcome+`"}`, float64(2*len(values)))
+				r.WantMetric(`rabbitonce_deliveries_total{outcome="`+outcome+`"}`, float64(2*len(values)))
+			})
 		})
 	}
 }

@@ -14,26 +14,30 @@ import (
 
 // At debug there is one line for each delivery, with its ID and how it ended, and never its body.
 func TestEachDeliveryIsLoggedOnce(t *testing.T) {
-	runUnbraked(t, []string{"LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
-		w.Script("bad", world.Reply{Status: 418})
-		for _, id := range []string{"good", "line\r\nbreak", "bad", "", "é\xff", "good"} {
-			deliver(w, world.Message(id))
-		}
-		var fates []string
-		for _, l := range w.Logged("", "level=DEBUG", "queue=orders") {
-			if l.Fields["fate"] != nil {
-				fates = append(fates, fmt.Sprint(l.Fields["id"], ": ", l.Fields["fate"]))
+	t.Run("debug", func(t *testing.T) {
+		runUnbraked(t, []string{"LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+			w.Script("bad", world.Reply{Status: 418})
+			for _, id := range []string{"good", "line\r\nbreak", "bad", "", "é\xff", "good"} {
+				deliver(w, world.Message(id))
 			}
-		}
-		w.Want("fates", fates, []string{"good: done", "line\r\nbreak: done", "bad: dead_letter", ": dead_letter", "é?: done", "good: duplicate"})
-		w.Want("a body is in the log", strings.Contains(fmt.Sprint(w.Logs()), "body of"), false)
+			var fates []string
+			for _, l := range w.Logged("", "level=DEBUG", "queue=orders") {
+				if l.Fields["fate"] != nil {
+					fates = append(fates, fmt.Sprint(l.Fields["id"], ": ", l.Fields["fate"]))
+				}
+			}
+			w.Want("fates", fates, []string{"good: done", "line\r\nbreak: done", "bad: dead_letter", ": dead_letter", "é?: done", "good: duplicate"})
+			w.Want("a body is in the log", strings.Contains(fmt.Sprint(w.Logs()), "body of"), false)
+		})
 	})
-	runUnbraked(t, []string{"LOG_LEVEL=warn"}, func(w *world.World, _ *world.Replica) {
-		w.Script("bad", world.Reply{Status: 418})
-		deliver(w, world.Message("bad"))
-		w.WantLogged(1, "", "id=bad")
-		w.WantLogged(1, "", "level=WARN", "id=bad", "queue=orders", "reason=rejected", "attempts=1", "status=418")
-		w.WantLogged(len(w.Logs()), "", "level=WARN")
+	t.Run("warn", func(t *testing.T) {
+		runUnbraked(t, []string{"LOG_LEVEL=warn"}, func(w *world.World, _ *world.Replica) {
+			w.Script("bad", world.Reply{Status: 418})
+			deliver(w, world.Message("bad"))
+			w.WantLogged(1, "", "id=bad")
+			w.WantLogged(1, "", "level=WARN", "id=bad", "queue=orders", "reason=rejected", "attempts=1", "status=418")
+			w.WantLogged(len(w.Logs()), "", "level=WARN")
+		})
 	})
 }
 
@@ -46,10 +50,12 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 		419: {"CSRF", "exempt the route"},
 		422: {"CSRF", "exempt the route"},
 	} {
-		runUnbraked(t, []string{"FORWARD_BRAKE_AFTER=1"}, func(w *world.World, _ *world.Replica) {
-			w.Handle(world.Always(world.Reply{Status: code, Header: http.Header{"Location": {"/login;jsessionid=1?token=2"}}}))
-			deliver(w, world.Message("a"))
-			w.WantText(fmt.Sprint("the warnings after ", code), fmt.Sprint(w.Logged("", "level=WARN")), words...)
+		t.Run(fmt.Sprint(code), func(t *testing.T) {
+			runUnbraked(t, []string{"FORWARD_BRAKE_AFTER=1"}, func(w *world.World, _ *world.Replica) {
+				w.Handle(world.Always(world.Reply{Status: code, Header: http.Header{"Location": {"/login;jsessionid=1?token=2"}}}))
+				deliver(w, world.Message("a"))
+				w.WantText(fmt.Sprint("the warnings after ", code), fmt.Sprint(w.Logged("", "level=WARN")), words...)
+			})
 		})
 	}
 }

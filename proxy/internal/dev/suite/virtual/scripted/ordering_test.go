@@ -341,7 +341,7 @@ func TestWhichMessagesShareAnOrderingKey(t *testing.T) {
 // Another queue's failure can close a shared connection, and an ordered queue has no remedy for what that costs.
 func TestOrderedQueuesShareNoConnection(t *testing.T) {
 	for ordering, shares := range map[string]bool{"none": true, "queue": false} {
-		world.Run(t, world.Options{Environ: []string{"QUEUES=a,b,c,d,e", "ORDERING=" + ordering}}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, ordering, world.Options{Environ: []string{"QUEUES=a,b,c,d,e", "ORDERING=" + ordering}}, func(_ *testing.T, w *world.World) {
 			r := w.Start("first")
 			time.Sleep(time.Second)
 			most := 0

@@ -80,7 +80,7 @@ func (c refusalCase) deadLetterAfter(t *testing.T, refusal time.Duration, restar
 	options.Written = func(change dedup.Written) {
 		dead[change.Key] = change.Record != nil && change.Record.State == dedup.StateDead
 	}
-	world.Run(t, options, func(_ *testing.T, w *world.World) {
+	world.RunSerially(t, options, func(_ *testing.T, w *world.World) {
 		makeRoom := blockDeadLetterQueue(w)
 		w.Script("taken", world.Reply{})
 		w.Publish("taken")
@@ -118,6 +118,8 @@ func TestARefusedDeadLetterEndsAsItWouldHaveAtOnce(t *testing.T) {
 		"unclaimed":  {"", "DEDUP_ON_MISSING_ID=forward", 400},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
 			want, wantRequests, wantKept := c.deadLetterAfter(t, 0)
 			late, requests, kept := c.deadLetterAfter(t, 90*time.Second)
 			withoutRecord, moreRequests, _ := c.deadLetterAfter(t, 90*time.Second, "DEDUP_PREFIX=empty")

@@ -3,6 +3,7 @@ package scripted
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -181,20 +182,22 @@ func TestAllReplicasRestoreWhatTheStoreHasLost(t *testing.T) {
 
 func TestAllReplicasAreListedOnceDespiteALostReply(t *testing.T) {
 	for lost := range int64(16) {
-		runWithOperator(t, world.Options{}, func(w allReplicas) {
-			var trips atomic.Int64
-			r := w.startVia("first", func(_ context.Context, trip func()) error {
-				trip()
-				if trips.Add(1) == lost+1 {
-					return errors.New("reply lost")
-				}
-				return nil
-			})
+		t.Run(fmt.Sprint("reply ", lost), func(t *testing.T) {
+			runWithOperator(t, world.Options{}, func(w allReplicas) {
+				var trips atomic.Int64
+				r := w.startVia("first", func(_ context.Context, trip func()) error {
+					trip()
+					if trips.Add(1) == lost+1 {
+						return errors.New("reply lost")
+					}
+					return nil
+				})
 
-			time.Sleep(time.Minute)
-			w.wantListed("first consuming")
-			r.Stop()
-			w.wantListed("")
+				time.Sleep(time.Minute)
+				w.wantListed("first consuming")
+				r.Stop()
+				w.wantListed("")
+			})
 		})
 	}
 }
@@ -217,23 +220,25 @@ func TestAllReplicasAreListedWithTheirState(t *testing.T) {
 
 func TestAllReplicasLeaveTheListOnASlowStore(t *testing.T) {
 	for _, roundTrip := range []time.Duration{600 * time.Millisecond, 2 * time.Second} {
-		runWithOperator(t, world.Options{}, func(w allReplicas) {
-			var exited atomic.Bool
-			r := w.startVia("first", func(_ context.Context, trip func()) error {
-				time.Sleep(roundTrip)
-				if exited.Load() {
-					return errors.New("the process has exited")
-				}
-				trip()
-				return nil
-			})
-			time.Sleep(time.Minute)
-			w.wantListed("first consuming")
+		t.Run(roundTrip.String(), func(t *testing.T) {
+			runWithOperator(t, world.Options{}, func(w allReplicas) {
+				var exited atomic.Bool
+				r := w.startVia("first", func(_ context.Context, trip func()) error {
+					time.Sleep(roundTrip)
+					if exited.Load() {
+						return errors.New("the process has exited")
+					}
+					trip()
+					return nil
+				})
+				time.Sleep(time.Minute)
+				w.wantListed("first consuming")
 
-			r.Terminate()
-			w.Await("the exit", func() bool { return len(w.Logged("stopped")) > 0 })
-			exited.Store(true)
-			w.wantListed("")
+				r.Terminate()
+				w.Await("the exit", func() bool { return len(w.Logged("stopped")) > 0 })
+				exited.Store(true)
+				w.wantListed("")
+			})
 		})
 	}
 }
@@ -255,14 +260,16 @@ func TestAStartDuringAnOutageNamesOnlyItsCause(t *testing.T) {
 
 func TestAllReplicasNeedForceIfThePauseCanLoseMessages(t *testing.T) {
 	for _, argument := range []string{"x-message-ttl", "x-max-length", "x-max-length-bytes"} {
-		runWithOperator(t, world.Options{Arguments: amqp.Table{argument: int64(4000)}}, func(w allReplicas) {
-			w.Start("first")
-			w.pauseFails(replicas.PauseOptions{}, "nothing was changed", argument, "--force")
-			time.Sleep(5 * time.Second)
-			w.wantListed("first consuming")
+		t.Run(argument, func(t *testing.T) {
+			runWithOperator(t, world.Options{Arguments: amqp.Table{argument: int64(4000)}}, func(w allReplicas) {
+				w.Start("first")
+				w.pauseFails(replicas.PauseOptions{}, "nothing was changed", argument, "--force")
+				time.Sleep(5 * time.Second)
+				w.wantListed("first consuming")
 
-			report := w.pause(replicas.PauseOptions{Force: true})
-			w.WantText("the notes", strings.Join(report.Notes, "\n"), argument, "RETRY_MAX_AGE", "do not obey")
+				report := w.pause(replicas.PauseOptions{Force: true})
+				w.WantText("the notes", strings.Join(report.Notes, "\n"), argument, "RETRY_MAX_AGE", "do not obey")
+			})
 		})
 	}
 }

@@ -88,40 +88,44 @@ func TestAllReplicasAreAwaitedUntilTheirJobsEnd(t *testing.T) {
 // The store answers slowly, so that the pause falls between any two steps of a start.
 func TestAllReplicasIncludeOneThatStartsDuringTheWait(t *testing.T) {
 	for lead := time.Duration(0); lead < 1500*time.Millisecond; lead += 70 * time.Millisecond {
-		runWithOperator(t, world.Options{}, func(w allReplicas) {
-			w.Publish(world.IDs("order", 5)...)
-			w.startVia("late", func(_ context.Context, trip func()) error {
-				time.Sleep(100 * time.Millisecond)
-				trip()
-				time.Sleep(100 * time.Millisecond)
-				return nil
-			})
-			time.Sleep(lead)
+		t.Run(lead.String(), func(t *testing.T) {
+			runWithOperator(t, world.Options{}, func(w allReplicas) {
+				w.Publish(world.IDs("order", 5)...)
+				w.startVia("late", func(_ context.Context, trip func()) error {
+					time.Sleep(100 * time.Millisecond)
+					trip()
+					time.Sleep(100 * time.Millisecond)
+					return nil
+				})
+				time.Sleep(lead)
 
-			w.pauseTakes(0)
-			before := len(w.Requests())
-			time.Sleep(20 * time.Second)
-			w.Want(fmt.Sprint("requests after a lead of ", lead), len(w.Requests()), before)
+				w.pauseTakes(0)
+				before := len(w.Requests())
+				time.Sleep(20 * time.Second)
+				w.Want(fmt.Sprint("requests after a lead of ", lead), len(w.Requests()), before)
+			})
 		})
 	}
 }
 
 func TestAllReplicasIncludeOneThatWasCutOffFromTheStore(t *testing.T) {
 	for outage := 20 * time.Second; outage < 22*time.Second; outage += 250 * time.Millisecond {
-		runWithOperator(t, world.Options{}, func(w allReplicas) {
-			w.Start("first")
-			time.Sleep(time.Second)
-			w.SetStore(world.StoreDown, "first")
-			w.Publish("a")
-			w.pause(replicas.PauseOptions{})
+		t.Run(outage.String(), func(t *testing.T) {
+			runWithOperator(t, world.Options{}, func(w allReplicas) {
+				w.Start("first")
+				time.Sleep(time.Second)
+				w.SetStore(world.StoreDown, "first")
+				w.Publish("a")
+				w.pause(replicas.PauseOptions{})
 
-			time.Sleep(outage)
-			w.SetStoreDown(false) // the claim may now succeed before the next regular reading
-			time.Sleep(10 * time.Second)
-			w.WantRequests()
+				time.Sleep(outage)
+				w.SetStoreDown(false) // the claim may now succeed before the next regular reading
+				time.Sleep(10 * time.Second)
+				w.WantRequests()
 
-			w.resume()
-			w.WantRequests("a #1 200")
+				w.resume()
+				w.WantRequests("a #1 200")
+			})
 		})
 	}
 }

@@ -49,7 +49,7 @@ func TestTheNextAttemptIsReportedWithTheBrakeInMind(t *testing.T) {
 
 func TestAPlain202IsWarnedOfOnceWithLongWork(t *testing.T) {
 	for setting, want := range map[string]int{world.LongWork: 1, "FORWARD_WORK_MAX=": 0} {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, setting, world.Options{}, func(_ *testing.T, w *world.World) {
 			const warning = "a 202 counted as done"
 			w.Handle(world.Always(world.Reply{Status: 202}))
 			w.Script("job", world.Accept)

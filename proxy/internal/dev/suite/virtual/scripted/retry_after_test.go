@@ -51,16 +51,18 @@ func TestOnlyARequestedWaitIsNoProblem(t *testing.T) {
 		"503 with Retry-After": {retryAfter(http.StatusServiceUnavailable, "200"), true},
 		"500":                  {world.Reply{Status: http.StatusInternalServerError}, true},
 	} {
-		runUnbraked(t, nil, func(w *world.World, r *world.Replica) {
-			w.Script("a", c.reply)
-			w.Publish("a")
+		t.Run(name, func(t *testing.T) {
+			runUnbraked(t, nil, func(w *world.World, r *world.Replica) {
+				w.Script("a", c.reply)
+				w.Publish("a")
 
-			// By the second moment, the message has returned from its first wait queue before it is due.
-			for _, moment := range []time.Duration{10 * time.Second, 130 * time.Second} {
-				w.Until(moment)
-				shown := strings.Contains(strings.ToLower(r.Admin("GET /queues/orders/messages").Body), notice)
-				w.Want(fmt.Sprintf("%s is a problem at %v", name, moment), shown, c.isProblem)
-			}
+				// By the second moment, the message has returned from its first wait queue before it is due.
+				for _, moment := range []time.Duration{10 * time.Second, 130 * time.Second} {
+					w.Until(moment)
+					shown := strings.Contains(strings.ToLower(r.Admin("GET /queues/orders/messages").Body), notice)
+					w.Want(fmt.Sprintf("%s is a problem at %v", name, moment), shown, c.isProblem)
+				}
+			})
 		})
 	}
 }

@@ -3,6 +3,7 @@ package scripted
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -152,8 +153,8 @@ func TestASlowNetworkIsNotTakenForADeadOne(t *testing.T) {
 
 // Hosts are tried in random order, each for 3 seconds.
 func TestASilentOrRefusingHostDoesNotEndTheSearch(t *testing.T) {
-	for range 5 {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	for round := range 5 {
+		world.RunCase(t, fmt.Sprint("round ", round), world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Net.Serve("silent:5672", func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
 			w.Publish("a")
 			w.Start("first", "RABBITMQ_URL=amqp://guest:guest@silent:5672,refusing:5672,"+world.BrokerAddress+"/")
@@ -187,7 +188,8 @@ func TestReconnectingNeverEndsAndPausesAtMostFiveSeconds(t *testing.T) {
 // Not parallel: it counts the goroutines of the process.
 func TestManyReconnectsLeaveNothingBehind(t *testing.T) {
 	queues := []string{"a", "b", "c", "d"}
-	world.Run(t, world.Options{Environ: []string{"QUEUES=a,b,c,d", "FORWARD_TIMEOUT=5m"}}, func(t *testing.T, w *world.World) {
+	// Not parallel: it counts the goroutines of the whole process.
+	world.RunSerially(t, world.Options{Environ: []string{"QUEUES=a,b,c,d", "FORWARD_TIMEOUT=5m"}}, func(t *testing.T, w *world.World) {
 		publish := func(id string) {
 			for _, queue := range queues {
 				w.PublishTo(queue, world.Message(id))

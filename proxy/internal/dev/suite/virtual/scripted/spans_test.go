@@ -200,7 +200,7 @@ func TestATraceContinuesThroughAWaitQueueIntoTheDeadLetter(t *testing.T) {
 func TestATraceThatIsNotRecordedIsPassedOn(t *testing.T) {
 	receiver := newSpanReceiver(t, 0)
 	for setting, parent := range map[string]string{receiver.setting: strings.TrimSuffix(sampledParent, "1") + "0", "OTEL_SDK_DISABLED=": sampledParent} {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunSerially(t, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Start("first", setting)
 			w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Headers: amqp.Table{"traceparent": parent}})
 			time.Sleep(time.Minute)
@@ -217,7 +217,7 @@ func TestATraceThatIsNotRecordedIsPassedOn(t *testing.T) {
 func TestABusyReceiverGetsSpansLaterAndHoldsUpNothing(t *testing.T) {
 	for refusals, want := range map[int]int{1: 40, 1000: 0} {
 		receiver := newSpanReceiver(t, refusals)
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, fmt.Sprint(refusals, " refusals"), world.Options{}, func(_ *testing.T, w *world.World) {
 			r := w.Start("first", receiver.setting)
 			w.Publish(world.IDs("m", 20)...)
 			w.Until(time.Second)

@@ -70,7 +70,7 @@ func TestAnUnknownOutcomeWithoutAClaimIsNotLookedUp(t *testing.T) {
 
 func TestAMessageWithoutAClaimKeepsItsAgeThroughAWaitQueue(t *testing.T) {
 	for _, ordering := range []string{"none", "queue", "key:header:n"} {
-		world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, ordering, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: 503}))
 			w.Start("first", "ORDERING="+ordering, "DEDUP_ON_MISSING_ID=forward", "RETRY_MAX_AGE=30m")
 			w.PublishTo(world.Queue, republish.DelayedCopy(&broker.Delivery{Headers: amqp.Table{"n": int32(1)}}, time.Now().Add(-time.Hour)))

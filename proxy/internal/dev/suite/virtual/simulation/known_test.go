@@ -77,6 +77,8 @@ func TestKnownDangersLoseNothingUnannounced(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
 			s := &test.scenario
 			s.version, s.source, s.dead, s.management = cmp.Or(s.version, "4.3.6"), cmp.Or(s.source, "quorum"), "declared", !test.blind
 			wantNoProblems(t, s)

@@ -31,20 +31,27 @@ func TestRetriedMessageSurvivesATeamsDeadLetterExchange(t *testing.T) {
 			continue
 		}
 
-		warned, hasChoice := false, false
-		c.run(t, "as it is", func(team *team) {
-			team.retryAndEnd(true)
-			warned = len(team.Logged(policy.RiskMessage)) > 0
-			if c.isSound() {
-				team.WantLogged(0, policy.RiskMessage)
-			}
+		t.Run(c.name(), func(t *testing.T) {
+			t.Parallel()
+			c.runStages(t)
 		})
-		if warned {
-			c.run(t, "after the remedies", func(team *team) { hasChoice = team.remedyAndPlay(false) })
+	}
+}
+
+func (c teamCase) runStages(t *testing.T) {
+	warned, hasChoice := false, false
+	c.run(t, "as it is", func(team *team) {
+		team.retryAndEnd(true)
+		warned = len(team.Logged(policy.RiskMessage)) > 0
+		if c.isSound() {
+			team.WantLogged(0, policy.RiskMessage)
 		}
-		if hasChoice {
-			c.run(t, "after the other remedies", func(team *team) { team.remedyAndPlay(true) })
-		}
+	})
+	if warned {
+		c.run(t, "after the remedies", func(team *team) { hasChoice = team.remedyAndPlay(false) })
+	}
+	if hasChoice {
+		c.run(t, "after the other remedies", func(team *team) { team.remedyAndPlay(true) })
 	}
 }
 
@@ -122,17 +129,22 @@ type team struct {
 
 type teamBinding struct{ exchange, key, queue string }
 
+func (c teamCase) name() string {
+	return fmt.Sprintf("%s/%s/key=%s,policy=%t,%s", c.topology.name, c.ending.name, c.fixedKey, c.byPolicy, c.version)
+}
+
 func (c teamCase) run(t *testing.T, stage string, test func(*team)) {
-	name := fmt.Sprintf("%s/%s/key=%s,policy=%t,%s/%s", c.topology.name, c.ending.name, c.fixedKey, c.byPolicy, c.version, stage)
 	options := world.Options{
 		NoQueue: true,
 		Broker:  fakebroker.Options{Version: c.version},
 		Environ: []string{"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress, "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2"},
 	}
-	world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
-		team := &team{World: w, teamCase: c, t: t, arguments: amqp.Table{}, policies: map[string]definition{}}
-		team.setUp()
-		test(team)
+	t.Run(stage, func(t *testing.T) {
+		world.RunSerially(t, options, func(t *testing.T, w *world.World) {
+			team := &team{World: w, teamCase: c, t: t, arguments: amqp.Table{}, policies: map[string]definition{}}
+			team.setUp()
+			test(team)
+		})
 	})
 }
 
