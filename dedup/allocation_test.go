@@ -9,7 +9,7 @@ import (
 // that answers at once.
 func TestMessageAllocations(t *testing.T) {
 	s := NewMemory()
-	defer s.Close() //nolint:errcheck // nothing to lose
+	defer s.Close()
 	got := testing.AllocsPerRun(1000, func() {
 		key := testKeyOf(NewDeadID())
 		claim, err := s.Claim(t.Context(), ClaimRequest{

@@ -88,7 +88,7 @@ func TestAsyncSuccess(t *testing.T) {
 // The end of its time and the store's answer come together, again and again.
 func TestAsyncSuccessEndsOnce(t *testing.T) {
 	s := NewMemory()
-	defer s.Close() //nolint:errcheck // nothing to lose
+	defer s.Close()
 	var all sync.WaitGroup
 	for i := range 20_000 {
 		all.Add(1) // Done panics when it is called once more

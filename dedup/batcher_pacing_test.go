@@ -57,7 +57,7 @@ func (d distant) run(ctx context.Context, batch []*request) {
 func TestBatchesGrowForABacklogOfResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(distant{newMemory()}, nil)
-		defer s.Close() //nolint:errcheck // nothing to lose
+		defer s.Close()
 
 		const backlog = 4000
 		var recorded atomic.Int64
@@ -91,7 +91,7 @@ func (o overloaded) run(ctx context.Context, batch []*request) {
 func TestBatchesShrinkUntilAnOverloadedStoreAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(overloaded{newMemory()}, nil)
-		defer s.Close() //nolint:errcheck // nothing to lose
+		defer s.Close()
 
 		for range 4 {
 			results := claims(t.Context(), s, 2000)

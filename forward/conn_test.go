@@ -97,7 +97,7 @@ func TestStaleConnection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			must(t, err)
-			defer listener.Close() //nolint:errcheck // nothing to lose
+			defer listener.Close()
 			near, err := net.Dial("tcp", listener.Addr().String())
 			must(t, err)
 			far, err := listener.Accept()

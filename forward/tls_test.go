@@ -91,7 +91,7 @@ func dialUnverified(client *Client) func(context.Context) (*conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		over := tls.Client(socket, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // no secret here
+		over := tls.Client(socket, &tls.Config{InsecureSkipVerify: true}) // no secret here
 		return newConn(over, socket), over.HandshakeContext(ctx)
 	}
 }

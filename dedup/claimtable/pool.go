@@ -32,7 +32,7 @@ type pool struct {
 	active atomic.Int32  // the connections that are open or opening
 
 	mu       sync.Mutex      // keeps a login from starting while the pool is being closed
-	lifetime context.Context //nolint:containedctx // a signal: it ends when the pool is closed
+	lifetime context.Context // a signal: it ends when the pool is closed
 	end      context.CancelFunc
 	logins   sync.WaitGroup
 }

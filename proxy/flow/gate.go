@@ -45,7 +45,7 @@ type Gate struct {
 
 	mu         sync.Mutex
 	opened     chan struct{}   // a signal: receiving succeeds while the gate is open
-	closed     context.Context //nolint:containedctx // a signal: it has ended while the gate is closed
+	closed     context.Context // a signal: it has ended while the gate is closed
 	markClosed context.CancelFunc
 	openedAt   time.Time
 	wasStable  atomic.Bool // the gate had been open for stableAfter when it last closed

@@ -30,7 +30,7 @@ type uploader struct {
 	userAgent string
 	receiver  *flow.Dependency
 	client    *http.Client
-	abortCtx  context.Context //nolint:containedctx // the library does not cancel uploads at shutdown
+	abortCtx  context.Context // the library does not cancel uploads at shutdown
 	abort     context.CancelFunc
 }
 
@@ -157,7 +157,7 @@ func (u *uploader) send(ctx context.Context, body []byte) (retryAfter time.Durat
 	if err != nil {
 		return 0, true, err
 	}
-	defer response.Body.Close()                                                 //nolint:errcheck // it was read
+	defer response.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, maxResponseBytes)) // so that the connection can be reused
 
 	if response.StatusCode >= http.StatusOK && response.StatusCode < http.StatusMultipleChoices {

@@ -16,8 +16,8 @@ import (
 // parts do the work: they claim the ID, look up earlier requests, send the request and record the answer.
 type Attempt struct {
 	Message  *message.Message
-	AbortCtx context.Context //nolint:containedctx // an attempt is one call
-	DrainCtx context.Context //nolint:containedctx // an attempt is one call
+	AbortCtx context.Context // an attempt is one call
+	DrainCtx context.Context // an attempt is one call
 	Claim    dedup.Claim     // the store's latest answer; Claim.Lease is nil unless the claim was granted
 
 	// RequestShare is the part of a full request that the message takes up. It is 1, unless the message may join a batch.

@@ -19,8 +19,8 @@ import (
 
 // Arrival is a delivery that has no handler yet. [Message] documents the fields that both types have.
 type Arrival struct {
-	AbortCtx    context.Context //nolint:containedctx // passed on to the handler's goroutine
-	DrainCtx    context.Context //nolint:containedctx // passed on to the handler's goroutine
+	AbortCtx    context.Context // passed on to the handler's goroutine
+	DrainCtx    context.Context // passed on to the handler's goroutine
 	Session     *session.Session
 	Delivery    *broker.Delivery
 	Delivered   RoutingKeys

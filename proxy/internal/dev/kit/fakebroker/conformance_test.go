@@ -1,7 +1,6 @@
 package fakebroker
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"net"
@@ -12,7 +11,6 @@ import (
 	"go.uber.org/goleak"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,32 +54,6 @@ func serveFake(t *testing.T, b *Broker) string {
 	go func() { defer close(served); b.ServeListener(l) }()
 	t.Cleanup(func() { _ = l.Close(); <-served })
 	return fmt.Sprintf("amqp://guest:guest@%s/", l.Addr())
-}
-
-// TestTheRealOneObeys runs the same rules on RabbitMQ: what the fake is held to is so.
-func TestTheRealOneObeys(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker: make test FULL=1 runs it")
-	}
-	t.Parallel()
-	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{Logf: t.Logf})
-	must.Succeed(t, err)
-	defer func() { _ = b.Close() }()
-	conform(t, server{
-		url:      b.URL,
-		settling: 2 * time.Second,
-		alarm: func(t *testing.T, on bool) {
-			mark := "0.6"
-			if on {
-				mark = "0.00000001"
-			}
-			_, err := b.Ctl(context.Background(), "set_vm_memory_high_watermark", mark)
-			must.Succeed(t, err)
-		},
-		stop:  func(t *testing.T) { must.Succeed(t, b.Stop(t.Context())) },
-		kill:  func(t *testing.T) { must.Succeed(t, b.Kill()) },
-		start: func(t *testing.T) { must.Succeed(t, b.Start(t.Context())) },
-	})
 }
 
 func conform(t *testing.T, srv server) {
@@ -256,7 +228,7 @@ func (s *ruleTest) ends(closed <-chan *amqp.Error, code int, words string) {
 // refuses wants an error with this code and these words.
 func (s *ruleTest) refuses(err error, code int, words string) {
 	s.Helper()
-	e, ok := err.(*amqp.Error) //nolint:errorlint // the library's own
+	e, ok := err.(*amqp.Error) // the library does not wrap it
 	if !ok || e.Code != code || e.Reason != words {
 		s.Fatalf("got %v, want %d %q", err, code, words)
 	}

@@ -13,7 +13,7 @@ var connectionRules = []rule{
 		_, err := amqp.DialConfig(strings.Replace(s.url, "guest:guest", "guest:wrong", 1), amqp.Config{
 			SASL: []amqp.Authentication{&amqp.PlainAuth{Username: "guest", Password: "wrong"}},
 		})
-		if e, ok := err.(*amqp.Error); !ok || e.Code != amqp.AccessRefused { //nolint:errorlint // the library's own
+		if e, ok := err.(*amqp.Error); !ok || e.Code != amqp.AccessRefused { // the library does not wrap it
 			s.Errorf("got %v", err)
 		}
 	}},

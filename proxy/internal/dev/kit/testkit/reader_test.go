@@ -8,7 +8,7 @@ import (
 func TestReaderThatHasGone(t *testing.T) {
 	near, far, err := os.Pipe()
 	must(t, err)
-	defer far.Close() //nolint:errcheck // nothing to lose
+	defer far.Close()
 	gone := 0
 	r := Reader{far, func() { gone++ }}
 	if _, err := r.Write([]byte("a line\n")); err != nil || gone != 0 {

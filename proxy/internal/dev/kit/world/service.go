@@ -214,7 +214,7 @@ func serveHTTP(handler http.Handler) func(net.Conn) {
 	return func(conn net.Conn) {
 		defer func() {
 			_ = conn.Close()
-			if p := recover(); p != nil && p != http.ErrAbortHandler { //nolint:errorlint // as net/http does
+			if p := recover(); p != nil && p != http.ErrAbortHandler { // as net/http does
 				panic(p)
 			}
 		}()
