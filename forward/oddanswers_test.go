@@ -1,9 +1,10 @@
 package forward
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"rabbitonce/internal/testseed"
 )
 
 const (
@@ -82,7 +83,7 @@ func TestSeveralActionsMustAgree(t *testing.T) {
 }
 
 func TestNoTrailerLineHidesAnActionOrUndoesAnAnswer(t *testing.T) {
-	draw := rand.New(rand.NewPCG(1, 2))
+	draw := testseed.Rand(t)
 	pieces := []string{"a", ":", " ", "\x00", "\rb", "0", "c\nd", "e\r\nf", strings.Repeat("x", 4095)}
 
 	for range 100 {

@@ -3,11 +3,12 @@ package forward
 import (
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+
+	"rabbitonce/internal/testseed"
 )
 
 // way is a way in which a service answers a request whose key is to be the answer's body. It returns whether the connection may
@@ -19,10 +20,22 @@ type way struct {
 	do      func(c *rawConn, text string) bool
 }
 
-func ways() []way {
+// sharedRandom returns IntN of the test's generator, for concurrent use.
+func sharedRandom(t *testing.T) func(n int) int {
+	var mu sync.Mutex
+	random := testseed.Rand(t)
+
+	return func(n int) int {
+		mu.Lock()
+		defer mu.Unlock()
+		return random.IntN(n)
+	}
+}
+
+func ways(intN func(int) int) []way {
 	inPieces := func(c *rawConn, text string) bool {
 		for len(text) > 0 {
-			n := 1 + rand.IntN(len(text))
+			n := 1 + intN(len(text))
 			c.send(text[:n])
 			text = text[n:]
 		}
@@ -38,7 +51,7 @@ func ways() []way {
 		}},
 		{"and the end", true, false, func(c *rawConn, text string) bool { c.send(text); return false }},
 		{"not at all", false, false, func(*rawConn, string) bool { return false }},
-		{"in part", false, false, func(c *rawConn, text string) bool { c.send(text[:rand.IntN(len(text))]); return false }},
+		{"in part", false, false, func(c *rawConn, text string) bool { c.send(text[:intN(len(text))]); return false }},
 		{"and a reset", false, false, func(c *rawConn, text string) bool { c.send(text); c.reset(); return false }},
 		{"before the body is read", true, true, func(c *rawConn, text string) bool { c.send(text); return true }},
 	}
@@ -48,14 +61,15 @@ func ways() []way {
 func TestEachRequestHasItsOwnAnswer(t *testing.T) {
 	var mu sync.Mutex
 	came := map[string][]way{}
-	all := ways()
+	intN := sharedRandom(t)
+	all := ways(intN)
 	serve := func(c *rawConn) {
 		for {
 			r, err := http.ReadRequest(c.reader)
 			if err != nil {
 				return
 			}
-			key, answer := r.Header.Get("Idempotency-Key"), all[rand.IntN(len(all))]
+			key, answer := r.Header.Get("Idempotency-Key"), all[intN(len(all))]
 			mu.Lock()
 			came[key] = append(came[key], answer)
 			mu.Unlock()
@@ -88,7 +102,7 @@ func TestEachRequestHasItsOwnAnswer(t *testing.T) {
 				workers.Go(func() {
 					for i := range 500 {
 						key := fmt.Sprintf("%s-%d-%d", network, w, i)
-						body := make([]byte, []int{0, 10, maxSmallBody, 20 * maxSmallBody}[rand.IntN(4)])
+						body := make([]byte, []int{0, 10, maxSmallBody, 20 * maxSmallBody}[intN(4)])
 						result := client.Post(t.Context(), &Request{IdempotencyKey: key, Body: body})
 						mu.Lock()
 						came := came[key]

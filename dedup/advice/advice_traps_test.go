@@ -2,18 +2,18 @@ package advice
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 )
 
 // Queues whose messages seem to have an ID, and whose work would be lost or done twice by it. What is wrong with it may only
 // come later: an order that is placed now is paid after 3,000 other messages.
 func TestAdviceTraps(t *testing.T) {
-	random := rand.New(rand.NewPCG(5, 6))
+	random := testseed.Rand(t)
 	customers := func(of int) string { return fmt.Sprint(1 + random.IntN(of)) }
 	for name, c := range map[string]struct {
 		messages int
@@ -177,6 +177,7 @@ func TestAdviceTraps(t *testing.T) {
 		}, Undecided, "header:id"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			random = testseed.Rand(t) // so that the order of the cases does not matter
 			l := NewLearner(id.ParseSources("message-id,header:x-message-id"))
 			for n := range c.messages {
 				e := c.message(n)

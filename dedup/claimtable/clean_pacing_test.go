@@ -1,9 +1,10 @@
 package claimtable
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
+
+	"rabbitonce/internal/testseed"
 )
 
 func TestPortionsFollowTheWorkOfTheDatabaseAndNotItsDistance(t *testing.T) {
@@ -26,7 +27,7 @@ func TestPortionsFollowTheWorkOfTheDatabaseAndNotItsDistance(t *testing.T) {
 		"very slow table":    {near, near, 40 * time.Millisecond, 50, 70},
 	} {
 		t.Run(name, func(t *testing.T) {
-			random := rand.New(rand.NewPCG(1, 2))
+			random := testseed.Rand(t)
 			limit := deleteLimit{rows: minDeleteRows}
 
 			overhead := c.first

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -56,7 +57,7 @@ func TestMissingQueuesMentionPublishing(t *testing.T) {
 }
 
 func TestPublishPatternsMatchLikeARegularExpression(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		pattern := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "*", "#"}), 0, 5).Draw(t, "pattern")
 		key := rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b"}), 0, 6).Draw(t, "key")
 		expression := strings.NewReplacer("*", ".", "#", ".*").Replace(strings.Join(pattern, ""))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -50,8 +51,9 @@ func TestDryRunSurvivesOddDeathHeaders(t *testing.T) {
 // Copies with a priority overtake the rest of the queue. The dead letters have random priorities, delivery counts and
 // equal twins.
 func TestMovedPrioritiesHideNoDeadLetter(t *testing.T) {
+	stream := testseed.Get(t)
 	for seed := range uint64(300) {
-		random := rand.New(rand.NewPCG(seed, 0))
+		random := rand.New(rand.NewPCG(seed, stream))
 		var letters []broker.Delivery
 		var ids []string
 		priorities := map[string]uint8{}

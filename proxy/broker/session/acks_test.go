@@ -7,13 +7,14 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // TestAckBatcher settles deliveries in any order and plays the broker: an ack with `multiple` settles every outstanding
 // tag up to its own. No tag may be settled before its delivery was finished, and in the end each is settled once.
 func TestAckBatcher(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 40).Draw(t, "deliveries")
 		order := rapid.Permutation(tagsTo(n)).Draw(t, "order")
 		batcher := newAckBatcher()

@@ -10,12 +10,13 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/dedup"
+	"rabbitonce/internal/testseed"
 )
 
 func drawTime(t *rapid.T) time.Time { return fromMillis(rapid.Int64Range(0, 1<<45).Draw(t, "time")) }
 
 func TestAnyRowFitsAMemoAndIsReadBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		text := strings.Repeat(rapid.String().Draw(t, "text"), 20)
 		count := rapid.IntRange(0, 1_000_000).Draw(t, "count")
 		want := row{
@@ -43,7 +44,7 @@ func TestAnyRowFitsAMemoAndIsReadBack(t *testing.T) {
 }
 
 func TestAnyPauseFitsAMemoAndIsReadBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		want := pause{
 			generation: toMillis(drawTime(t)),
 			paused:     rapid.Bool().Draw(t, "paused"),

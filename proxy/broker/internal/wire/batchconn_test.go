@@ -16,6 +16,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
@@ -29,7 +30,7 @@ func batchPipe(t interface{ Cleanup(func()) }) (*BatchConn, net.Conn) {
 }
 
 func TestBatchConnSendsEveryByteInOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		var writes [][]byte
 		random := rand.NewChaCha8([32]byte{})
 		for _, size := range rapid.SliceOf(rapid.IntRange(0, 3*batchBytes)).Draw(t, "sizes") {

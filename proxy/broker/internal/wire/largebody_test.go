@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -33,7 +34,7 @@ func tinyAllocator() *bodies.Allocator {
 // Catches: a body that is changed, swapped or cut, however it is divided into frames and reads.
 func TestBodiesArriveWholeOrAreSkipped(t *testing.T) {
 	const heartbeatFrame = 8
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		var all [][]byte
 		var sent []byte
 		for _, size := range rapid.SliceOfN(rapid.IntRange(0, 200), 1, 8).Draw(t, "sizes") {

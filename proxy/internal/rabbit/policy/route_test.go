@@ -2,12 +2,12 @@ package policy
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
@@ -154,7 +154,7 @@ func TestOnlyAnArgumentAllowsARejectBeforeTheFirstReading(t *testing.T) {
 }
 
 func TestTopicsMatchAsARegularExpressionDoes(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := testseed.Rand(t)
 	some := func(words ...string) string {
 		picked := make([]string, random.IntN(5))
 		for i := range picked {

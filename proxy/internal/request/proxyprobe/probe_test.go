@@ -2,13 +2,13 @@ package proxyprobe
 
 import (
 	"context"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
 
 	"rabbitonce/forward"
 	"rabbitonce/forward/proxies"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
@@ -50,7 +50,7 @@ func TestTheProbeAsksForASibling(t *testing.T) {
 }
 
 func TestASiblingIsNeverBelowAScriptOrAPlaceholder(t *testing.T) {
-	random, parts := rand.New(rand.NewPCG(1, 2)), []string{"/", "/", "a", ".php", "{id}", "%2F", "."}
+	random, parts := testseed.Rand(t), []string{"/", "/", "a", ".php", "{id}", "%2F", "."}
 	for range 5000 {
 		path := "/"
 		for range random.IntN(9) {

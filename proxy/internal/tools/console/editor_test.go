@@ -1,11 +1,11 @@
 package console
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
@@ -45,7 +45,7 @@ func editorOf(body string) editor {
 }
 
 func TestTheEditorKeepsEveryOtherByteOfJSONOrSaysSo(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := testseed.Rand(t)
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	part := func() string {
 		return pick("ü", "\u200d", `\u200d`, `\\u200c`, "\u200c", `\\`, `\"`, ", ", "\U000e0067")

@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"rabbitonce/internal/testseed"
 )
 
 // TestWaitLists joins and leaves in any order: in each list the earliest entry that has not left is at the head and no other
 // is, and a list that all have left is gone.
 func TestWaitLists(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		var l waitLists
 		waiting := map[string][]*entry{} // those that have not left, in order
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -70,7 +71,7 @@ var sameBits = cmp.Options{
 
 // The export goes through the escaping of standard output.
 func TestEverythingIsRestored(t *testing.T) {
-	g, file := generator{rand.New(rand.NewPCG(1, 2))}, new(bytes.Buffer)
+	g, file := generator{testseed.Rand(t)}, new(bytes.Buffer)
 	w := NewWriter(answer.EscapingWriter{To: file})
 	var all []*broker.Delivery
 	for range 2000 {
@@ -92,7 +93,7 @@ func TestEverythingIsRestored(t *testing.T) {
 
 // A damaged line is refused or is a message that can be published.
 func TestDamagedLines(t *testing.T) {
-	g := generator{rand.New(rand.NewPCG(3, 4))}
+	g := generator{testseed.Rand(t)}
 	for range 3000 {
 		var file bytes.Buffer
 		w := NewWriter(&file)

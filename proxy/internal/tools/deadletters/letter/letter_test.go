@@ -3,13 +3,13 @@ package letter
 import (
 	"bytes"
 	"maps"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -106,7 +106,7 @@ func TestBodies(t *testing.T) {
 }
 
 func TestAnyDeadLetterCanBeShown(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := testseed.Rand(t)
 	pieces := []string{"{", "[", "]", "}", `"error":"`, `"`, `\`, "<title>", "\x1f\x8b", "x\x9c", "\xff", "\n", " ", "1", "é", "\ufeff"}
 	for range 3000 {
 		var text bytes.Buffer

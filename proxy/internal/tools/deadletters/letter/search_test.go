@@ -2,7 +2,6 @@ package letter
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/url"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"unicode/utf16"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -61,7 +61,7 @@ func TestSearchCoversPropertiesHeaderNamesAndLargeBodies(t *testing.T) {
 }
 
 func TestAnyEscapedTextIsFoundAcrossWindows(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := testseed.Rand(t)
 	alphabet := []rune(`aZ9 +%&"\/<ÖßΣИ订😀`)
 
 	for range 60 {

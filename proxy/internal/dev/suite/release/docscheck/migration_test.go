@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 
@@ -31,7 +32,10 @@ func testMigration(t *testing.T, s *manualSetup, page []block) {
 	enforce := maps.Clone(observe)
 	delete(enforce, "DEDUP_MODE")
 	shop := startMigratingShop(t, observe["FORWARD_URL"])
-	orders := &orders{test: s, queue: observe["QUEUES"], name: fmt.Sprintf("order-%d", time.Now().Unix()), later: map[int][]int{}}
+	orders := &orders{
+		test: s, queue: observe["QUEUES"], name: fmt.Sprintf("order-%d", time.Now().Unix()),
+		later: map[int][]int{}, random: testseed.Rand(t),
+	}
 	s.declare(t, orders.queue)
 
 	old := startOldConsumer(t, s, orders.queue, shop)
@@ -85,6 +89,8 @@ type orders struct {
 	later map[int][]int // copies by the number of the message that they come after
 	batch []amqp.Publishing
 	sent  int
+
+	random *rand.Rand
 }
 
 func (o *orders) id(number int) string { return fmt.Sprintf("%s-%d", o.name, number) }
@@ -94,8 +100,8 @@ func (o *orders) publish(t *testing.T) {
 	t.Helper()
 	for range stage {
 		o.send(t, o.next)
-		for range rand.IntN(3) {
-			due := o.next + 1 + rand.IntN(copiesWithin)
+		for range o.random.IntN(3) {
+			due := o.next + 1 + o.random.IntN(copiesWithin)
 			o.later[due] = append(o.later[due], o.next)
 		}
 		o.sendCopies(t)

@@ -3,9 +3,9 @@
 package guarantees
 
 import (
-	"math/rand/v2"
 	"testing"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
@@ -17,10 +17,11 @@ func TestG3ManyMessagesOnTwoReplicas(t *testing.T) {
 	d := fixture.Deploy(t, shared, nil)
 	orders := fixture.IDs("order", 5000)
 	stream := append([]string{}, orders...)
-	for _, i := range rand.Perm(len(orders))[:len(orders)/5] {
+	random := testseed.Rand(t)
+	for _, i := range random.Perm(len(orders))[:len(orders)/5] {
 		stream = append(stream, orders[i])
 	}
-	rand.Shuffle(len(stream), func(i, j int) { stream[i], stream[j] = stream[j], stream[i] })
+	random.Shuffle(len(stream), func(i, j int) { stream[i], stream[j] = stream[j], stream[i] })
 	settings := fixture.Env{"FORWARD_CONCURRENCY": "8", "PREFETCH": "64", "LOG_LEVEL": "info"}
 	d.Start(settings).WaitConsuming()
 	d.Start(settings).WaitConsuming()

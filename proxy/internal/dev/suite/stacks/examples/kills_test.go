@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
@@ -202,16 +203,10 @@ func (s *stage) isAnswerLost(c *contender, answer *testkit.Barrier) bool {
 	}
 }
 
-// underKills does something while everything is killed at random, in an order that EXAMPLES_SEED repeats.
+// underKills does something while everything is killed at random, in an order that the seed decides.
 func (s *stage) underKills(do func() error) {
 	s.t.Helper()
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv("EXAMPLES_SEED"); text != "" {
-		var err error
-		seed, err = strconv.ParseUint(text, 10, 64)
-		must.Succeed(s.t, err)
-	}
-	s.t.Logf("EXAMPLES_SEED=%d", seed)
+	seed := testseed.Get(s.t)
 	over := make(chan struct{})
 	var lanes sync.WaitGroup
 	var mu sync.Mutex

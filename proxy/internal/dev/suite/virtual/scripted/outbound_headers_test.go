@@ -15,6 +15,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/redrive"
@@ -130,7 +131,7 @@ func setByPublisher(t *testing.T, header http.Header) map[string][]string {
 func TestWhatAPublisherSetSurvivesBeingPassedOn(t *testing.T) {
 	const n = 300
 	world.Run(t, withPassedOn, func(t *testing.T, w *world.World) {
-		random := rand.New(rand.NewPCG(1, 2))
+		random := testseed.Rand(t)
 		w.Handle(func(r world.Request) world.Reply {
 			if r.Earlier == 0 && strings.HasSuffix(r.Body, "odd") {
 				return world.Reply{Status: http.StatusUnprocessableEntity}

@@ -9,6 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -141,10 +142,11 @@ func TestOverlappingPausesResumesAndDrainsLoseAndRepeatNothing(t *testing.T) {
 		r := w.Start("first", "PREFETCH=20")
 		orders := world.IDs("order", 100)
 		w.Publish(orders...)
+		seed := testseed.Get(t)
 		var operators sync.WaitGroup
 		for i, request := range []string{pauseRequest, pauseAndWait, resumeRequest, "POST /drain", "DELETE /drain"} {
 			operators.Go(func() {
-				random := rand.New(rand.NewPCG(1, uint64(i)))
+				random := rand.New(rand.NewPCG(seed, uint64(i)))
 				for range 40 {
 					time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 					r.Admin(request)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -128,10 +129,11 @@ func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
 		"single":  {"FORWARD_CONCURRENCY=10"},
 		"batches": {"FORWARD_CONCURRENCY=2", "FORWARD_BATCH=5"},
 	} {
-		for seed, period := range []time.Duration{time.Millisecond, time.Second, 7 * time.Second} {
+		for _, period := range []time.Duration{time.Millisecond, time.Second, 7 * time.Second} {
 			world.RunCase(t, fmt.Sprint(name, " every ", period), world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
+				seed := testseed.Rand(t).Uint64()
 				jumping := func() time.Duration {
-					coin := rand.New(rand.NewPCG(uint64(seed), uint64(w.Elapsed()/period)))
+					coin := rand.New(rand.NewPCG(seed, uint64(w.Elapsed()/period)))
 					if w.Elapsed() < jumpsEnd && coin.IntN(2) == 0 {
 						return 2 * time.Second
 					}
