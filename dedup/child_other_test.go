@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build (servers || e2e) && !linux
 
 package dedup
 

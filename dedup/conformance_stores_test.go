@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/redis/go-redis/v9"
 )
 
 // bench is one store under test, and one key in it.
@@ -14,34 +13,41 @@ type bench struct {
 	*testing.T
 	store  *Store
 	key    string
-	config Config // of a database
+	config Config
 	// raw and put look behind the store's back; put keeps the key's expiry.
 	raw func(key string) (string, bool)
 	put func(key, value string)
 }
 
-// eachStore runs a test on every kind of store. A new store joins the conformance suite here: add a subtest that
-// builds a bench for it, as memoryBench does. backend.go has the other steps.
+// storeKind is a store that the conformance suite runs on.
+type storeKind struct {
+	name  string
+	bench func(*testing.T) *bench
+}
+
+// storeKinds grows with the build tags: servers adds Redis, and e2e adds a cluster, sentinels and the databases. A new
+// store joins the conformance suite here, with a function like memoryBench. backend.go has the other steps.
+var storeKinds = []storeKind{{"memory", memoryBench}}
+
+// eachStore runs a test on every kind of store.
 func eachStore(t *testing.T, test func(*bench)) {
 	t.Helper()
-	t.Run("memory", func(t *testing.T) { test(memoryBench(t)) })
-	t.Run("redis", func(t *testing.T) { test(redisBench(t)) })
-	t.Run("cluster", func(t *testing.T) {
-		c := sharedCluster.get(t)
-		test(benchOn(t, c.config(), c.client()))
-	})
-	t.Run("sentinel", func(t *testing.T) {
-		tr := sharedTrio.get(t)
-		test(benchOn(t, tr.config(), tr.primary.client()))
-	})
-	eachDatabase(t, test)
+	eachKind(t, storeKinds, test)
+}
+
+func eachKind(t *testing.T, kinds []storeKind, test func(*bench)) {
+	t.Helper()
+	for _, kind := range kinds {
+		t.Run(kind.name, func(t *testing.T) { test(kind.bench(t)) })
+	}
 }
 
 func memoryBench(t *testing.T) *bench {
-	s := openStore(t, Config{Store: StoreMemory})
+	cfg := Config{Store: StoreMemory}
+	s := openStore(t, cfg)
 	m := s.backend.(*memoryBackend)
 	return &bench{
-		T: t, store: s, key: testKey(t),
+		T: t, store: s, key: testKey(t), config: cfg,
 		raw: func(key string) (string, bool) {
 			raw, _ := m.read(context.Background(), key)
 			return raw.value, raw.found
@@ -50,28 +56,6 @@ func memoryBench(t *testing.T) *bench {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			m.entries[key] = entry{value, m.entries[key].expires}
-		},
-	}
-}
-
-func redisBench(t *testing.T) *bench {
-	return benchOn(t, shared.config(), shared.client())
-}
-
-// benchOn looks behind the store's back with a client of its own.
-func benchOn(t *testing.T, cfg Config, client redis.UniversalClient) *bench {
-	t.Cleanup(func() { must(t, client.Close()) })
-	return &bench{
-		T: t, store: openStore(t, cfg), key: testKey(t),
-		raw: func(key string) (string, bool) {
-			value, err := client.Get(context.Background(), key).Result()
-			if err != nil && err != redis.Nil {
-				t.Fatal(err)
-			}
-			return value, err == nil
-		},
-		put: func(key, value string) {
-			must(t, client.Set(context.Background(), key, value, redis.KeepTTL).Err())
 		},
 	}
 }

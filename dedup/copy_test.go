@@ -1,3 +1,5 @@
+//go:build e2e
+
 package dedup
 
 import (
@@ -48,7 +50,7 @@ func TestACopyHasTheSameRecordsAndLifetimes(t *testing.T) {
 		from.key = id.Key(prefix, "orders", id.ID{Source: "probe", Value: "1"})
 		from.claim(Claimed)
 		others = append(others, from.key, id.MarkerKey(prefix, 0), at(prefix, "foreign"))
-		must(b, newClient(b.T, shared).Set(b.Context(), from.key, "garbage", keep).Err())
+		must(b, newClient(b.T, sharedRedis.get(b.T)).Set(b.Context(), from.key, "garbage", keep).Err())
 		must(b, errOf(from.store.Mark(b.Context(), prefix)))
 
 		wantCopied(b, from.store, Copied{Copied: 5, Live: 1}, prefix, prefix)

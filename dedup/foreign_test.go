@@ -25,10 +25,6 @@ func TestAForeignValueIsAnErrorAndStays(t *testing.T) {
 			wantEqual(b, "the value afterwards", foreign, value)
 		}
 	})
-	b, client := redisBench(t), newClient(t, shared)
-	must(t, client.RPush(t.Context(), b.key, "x").Err())
-	defer client.Del(t.Context(), b.key)
-	wantForeign(b, "a list")
 }
 
 // wantForeign demands errors that are not taken for a failure of the store.

@@ -1,3 +1,5 @@
+//go:build servers
+
 package dedup
 
 import (
@@ -43,9 +45,13 @@ func holder(task string) int {
 // TestAStoppedProcessLosesItsLease stops a real process, takes its claim over,
 // and lets it go on.
 func TestAStoppedProcessLosesItsLease(t *testing.T) {
-	key := testKey(t)
-	process := exec.Command(os.Args[0])
-	process.Env = append(os.Environ(), holderVariable+"="+shared.address+" "+key)
+	if task := os.Getenv(holderVariable); task != "" {
+		os.Exit(holder(task))
+	}
+
+	server, key := sharedRedis.get(t), testKey(t)
+	process := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	process.Env = append(os.Environ(), holderVariable+"="+server.address+" "+key)
 	process.SysProcAttr = endingWithTheTest()
 	output, err := process.StdoutPipe()
 	must(t, err)
@@ -53,7 +59,7 @@ func TestAStoppedProcessLosesItsLease(t *testing.T) {
 	lines := bufio.NewReader(output)
 	expectLine(t, lines, "claimed <nil>\n")
 	must(t, process.Process.Signal(syscall.SIGSTOP))
-	s := openStore(t, shared.config())
+	s := openStore(t, server.config())
 	ours := claimWhenFree(t, s, ClaimRequest{Key: key, Token: NewToken(), Lease: lease, Retention: keep})
 	if !ours.Record.EverUnknown || ours.Record.Attempts != 2 {
 		t.Errorf("taken over: %+v", ours.Record)

@@ -138,33 +138,6 @@ func TestAHolderThatWasForgottenLosesItsRecord(t *testing.T) {
 	})
 }
 
-func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
-	ctx := context.Background()
-	server := newServer(t)
-	client := newClient(t, server)
-	must(t, client.Do(ctx, documentedUser(t)...).Err())
-	cfg := server.config()
-	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
-	s := openStore(t, cfg)
-	r := claimRequest("rabbitonce:c:" + NewDeadID())
-	must(t, errOf(s.Claim(ctx, r)))
-	seen, err := s.Look(ctx, r.Key)
-	if err != nil || !seen.Found || seen.Left != 0 {
-		t.Errorf("without +pttl: %+v, %v", seen, err)
-	}
-	if forgotten, err := s.Forget(ctx, seen); err != nil || !forgotten {
-		t.Errorf("forget: %v, %v", forgotten, err)
-	}
-	if n, err := client.Exists(ctx, r.Key).Result(); err != nil || n != 0 {
-		t.Errorf("%d keys left, %v", n, err)
-	}
-	must(t, client.Do(ctx, "ACL", "SETUSER", "rabbitonce", "+pttl").Err())
-	must(t, errOf(s.Claim(ctx, r)))
-	if seen, err := s.Look(ctx, r.Key); err != nil || seen.Left <= 0 {
-		t.Errorf("with +pttl: %+v, %v", seen, err)
-	}
-}
-
 func TestCandidates(t *testing.T) {
 	config := func(from string, missing MissingPolicy) *QueueConfig {
 		return &QueueConfig{IDFrom: id.ParseSources(from), OnMissingID: missing}

@@ -1,3 +1,5 @@
+//go:build servers
+
 package dedup
 
 import (
@@ -8,34 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/redis/go-redis/v9"
 )
-
-// wantLoss marks until the store answers, and demands this cause, or no loss for "".
-func wantLoss(t *testing.T, s *Store, cause string) (marker Marker) {
-	t.Helper()
-	err := within(patience, func() (err error) {
-		marker, err = s.Mark(context.Background(), "p")
-		return err
-	})
-	if err != nil || marker.Cause != cause || marker.Lost.IsZero() != (cause == "") || marker.Since.IsZero() {
-		t.Fatalf("marker: %+v, %v; want the cause %q", marker, err, cause)
-	}
-	return marker
-}
-
-func order(t *testing.T, client *redis.Client, command string) {
-	t.Helper()
-	var words []any
-	for word := range strings.FieldsSeq(command) {
-		words = append(words, word)
-	}
-	if err := client.Do(context.Background(), words...).Err(); err != nil {
-		t.Fatalf("%s: %v", command, err)
-	}
-}
 
 func crashAndStart(t *testing.T, server *redisServer) {
 	t.Helper()
@@ -66,7 +41,7 @@ func TestAllReplicasReportOneLoss(t *testing.T) {
 	if second := wantLoss(t, b, "emptied"); !second.Lost.After(first.Lost) || wantLoss(t, a, "emptied") != second {
 		t.Errorf("%+v is no second loss after %+v", second, first)
 	}
-	must(t, everyKeyExpires(context.Background(), server))
+	must(t, everyKeyExpires(server))
 }
 
 func TestASnapshotLosesLaterWrites(t *testing.T) {
@@ -109,48 +84,6 @@ func TestEvictionIsALoss(t *testing.T) {
 	last := wantLoss(t, s, "evicted")
 	if got := wantLoss(t, s, "evicted"); got != last || got.Since != first.Since {
 		t.Errorf("%+v after %+v, without further evictions", got, last)
-	}
-}
-
-func TestEachPrimaryOfAClusterHasAMarker(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 0)
-	s := openStore(t, c.config())
-	before := wantLoss(t, s, "")
-	for i, primary := range c.primaries {
-		order(t, newClient(t, primary), "FLUSHALL")
-		time.Sleep(2 * time.Millisecond) // the resolution of a loss's time
-		got := wantLoss(t, s, "emptied")
-		read, err := openStore(t, c.config()).ReadMarker(context.Background(), "p")
-		if !got.Lost.After(before.Lost) || read != got || err != nil {
-			t.Errorf("primary %d: %+v after %+v; read %+v, %v", i, got, before, read, err)
-		}
-		before = got
-	}
-}
-
-func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
-	t.Parallel()
-	tr := newTrio(t)
-	cfg := tr.config()
-	cfg.WaitReplicas = 1
-	s := openStore(t, cfg)
-	wantLoss(t, s, "")
-	if err := within(patience, func() error { return s.Probe(context.Background(), testKey(t)) }); err != nil { // waits for the replica
-		t.Fatal(err)
-	}
-	must(t, tr.primary.kill())
-	wantLoss(t, s, "")
-	order(t, newClient(t, tr.replica), "FLUSHALL")
-	wantLoss(t, s, "emptied")
-}
-
-func TestTheMemoryStoreHasNoMarker(t *testing.T) {
-	s := openStore(t, Config{Store: StoreMemory})
-	marked, markErr := s.Mark(context.Background(), "p")
-	read, readErr := s.ReadMarker(context.Background(), "p")
-	if marked != (Marker{}) || read != (Marker{}) || markErr != nil || readErr != nil {
-		t.Error(marked, markErr, read, readErr)
 	}
 }
 

@@ -59,3 +59,12 @@ func TestStoresShareAMemory(t *testing.T) {
 	wantEqual(t, "written", []State{StateProcessing, StateProcessing, StateDone}, states)
 	must(t, one.Ping(t.Context()))
 }
+
+func TestTheMemoryStoreHasNoMarker(t *testing.T) {
+	s := openStore(t, Config{Store: StoreMemory})
+	marked, markErr := s.Mark(context.Background(), "p")
+	read, readErr := s.ReadMarker(context.Background(), "p")
+	if marked != (Marker{}) || read != (Marker{}) || markErr != nil || readErr != nil {
+		t.Error(marked, markErr, read, readErr)
+	}
+}

@@ -8,8 +8,12 @@ import (
 )
 
 func TestMetricsExistFromTheStart(t *testing.T) {
+	wantMetricsFromTheStart(t, Config{Store: StoreMemory})
+}
+
+func wantMetricsFromTheStart(t *testing.T, cfg Config) {
 	registry := prometheus.NewPedanticRegistry()
-	s := openStore(t, shared.config(), WithRegisterer(registry))
+	s := openStore(t, cfg, WithRegisterer(registry))
 	want := map[string]float64{"rabbitonce_claim_seconds": 0, "rabbitonce_lease_lost_total": 0}
 	for _, w := range opKinds() {
 		want["rabbitonce_store_operations_total "+string(w)+" ok"] = 0

@@ -1,84 +1,16 @@
 package dedup
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
-
-// TestRedisAndMemoryAgree drives the script and the Go protocol with the same
-// random operations, time jumps and late arrivals, and compares every answer
-// and every stored byte. Redis keeps its own clock: after each operation the
-// memory store runs the same one at the time that Redis answered with.
-func TestRedisAndMemoryAgree(t *testing.T) { agreeWithMemory(redisBench(t)) }
-
-func TestDatabasesAndMemoryAgree(t *testing.T) { eachDatabase(t, agreeWithMemory) }
-
-func agreeWithMemory(b *bench) {
-	ctx, real := context.Background(), b.store.backend
-	rapid.Check(b.T, func(t *rapid.T) {
-		key := "test:model:" + NewDeadID()
-		twin := newMemory()
-		var now int64
-		twin.clock = func() int64 { return now }
-
-		for range rapid.IntRange(1, 25).Draw(t, "operations") {
-			if jump := rapid.SampledFrom([]int64{0, 0, 0, 50, 5_000, 100_000}).Draw(t, "jump"); jump > 0 {
-				travelBoth(t, b, twin, key, jump)
-			}
-			op := drawOperation(t, key)
-			op.expected = drawExpected(t, twin.entries[key].value)
-			if r, err := parseRecord(twin.entries[key].value, now); err == nil && r.state == StateProcessing && op.kind == opSucceed {
-				op.created = r.createdByClaim() // as its holder knows
-			}
-			first := &request{op: op}
-			real.run(ctx, []*request{first})
-			if first.err != nil {
-				t.Fatal(first.err)
-			}
-			now = first.reply.now
-			second := &request{op: op}
-			twin.run(ctx, []*request{second})
-			if diff := cmp.Diff(first.reply, second.reply, cmp.AllowUnexported(reply{}, record{})); diff != "" {
-				t.Fatalf("%+v: answers differ (-store +memory):\n%s", op, diff)
-			}
-			raw, err := real.read(ctx, key)
-			if err != nil {
-				t.Fatal(err)
-			}
-			stored := raw.value
-			if twinStored := twin.entries[key].value; stored != twinStored {
-				t.Fatalf("%+v: it stores %x, memory %x", op, stored, twinStored)
-			}
-			if first.reply.record != nil && string(appendRecord(nil, first.reply.record)) != stored {
-				t.Fatalf("%+v: answered %+v, but stores %x", op, first.reply.record, stored)
-			}
-		}
-	})
-}
-
-// travelBoth moves the key's times into the past in both stores.
-func travelBoth(t *rapid.T, b *bench, twin *memoryBackend, key string, ms int64) {
-	now := time.Now().UnixMilli()
-	e, found := twin.entries[key]
-	if !found {
-		return
-	}
-	r, err := parseRecord(e.value, now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.shift(ms)
-	e.value = string(appendRecord(nil, r))
-	twin.entries[key] = e
-	b.put(key, e.value)
-}
 
 // recordOperations leaves out memos, whose keys never hold a record. conformance_memo_test.go tests them on every store.
 func recordOperations() []opKind {
@@ -111,7 +43,7 @@ func drawOperation(t *rapid.T, key string) operation {
 // TestTheProtocolKeepsItsPromises checks, over random histories, what the
 // guarantees say about any two neighbouring states of a record.
 func TestTheProtocolKeepsItsPromises(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		var found *record
 		now := int64(1_000_000)
 		for range rapid.IntRange(1, 40).Draw(t, "operations") {

@@ -1,7 +1,9 @@
 package dedup
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -33,4 +35,21 @@ func wantClaim(t testing.TB, s *Store, r ClaimRequest, want Verdict) Claim {
 		t.Fatalf("claim: %v, %v; want %v (record %+v)", c.Verdict, err, want, c.Record)
 	}
 	return c
+}
+
+// patience is how long a fail-over may take on a busy machine.
+const patience = 30 * time.Second
+
+// wantError demands an error with this text in it, or one of several, which |
+// separates, where it is not certain which comes first.
+func wantError(t *testing.T, what string, err error, want string) {
+	t.Helper()
+	if err != nil {
+		for text := range strings.SplitSeq(want, "|") {
+			if strings.Contains(err.Error(), text) {
+				return
+			}
+		}
+	}
+	t.Errorf("%s: %v; want %q", what, err, want)
 }

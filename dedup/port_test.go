@@ -1,3 +1,5 @@
+//go:build servers || e2e
+
 package dedup
 
 import (

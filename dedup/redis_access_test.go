@@ -1,75 +1,14 @@
+//go:build servers
+
 package dedup
 
 import (
 	"context"
 	"errors"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 )
-
-// documentedUser is the line of docs/stores.md that makes a user who may do
-// what is needed and nothing else, without its name.
-func documentedUser(t *testing.T) []any {
-	t.Helper()
-	page, err := os.ReadFile("../docs/stores.md")
-	must(t, err)
-	line := regexp.MustCompile(`(?m)^ACL SETUSER (.+)$`).FindSubmatch(page)
-	if line == nil {
-		t.Fatal("docs/stores.md has no ACL SETUSER line")
-	}
-	args := []any{"ACL", "SETUSER"}
-	for word := range strings.FieldsSeq(string(line[1])) {
-		args = append(args, word)
-	}
-	return args
-}
-
-func TestTheDocumentedUserMayDoEnough(t *testing.T) {
-	ctx := context.Background()
-	user := documentedUser(t)
-	tr := newTrio(t)
-	c := newCluster(t, 0)
-	servers := append(c.nodes(), newServer(t), tr.primary)
-	for _, server := range servers {
-		client := newClient(t, server)
-		must(t, client.Do(ctx, user...).Err())
-		// Without a name one may be a replica, and nothing else.
-		must(t, client.Do(ctx, "ACL", "SETUSER", "default", "-@all", "+psync", "+replconf", "+ping").Err())
-	}
-	single := servers[3].config()
-	waiting := tr.config()
-	waiting.WaitReplicas = 1
-	for name, cfg := range map[string]Config{"one server": single, "sentinel": waiting, "cluster": c.config()} {
-		t.Run(name, func(t *testing.T) {
-			cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
-			s := openStore(t, cfg)
-			r := claimRequest("rabbitonce:c:" + NewDeadID())
-			claim := eventually(t, s, r, Claimed)
-			must(t, s.Ping(ctx))
-			if _, _, err := s.Inspect(ctx, r.Key); err != nil {
-				t.Error(err)
-			}
-			must(t, errOf(s.Wait(ctx, claim.Lease, 0, WaitFailed)))
-			id := NewDeadID()
-			must(t, errOf(s.Bury(ctx, eventually(t, s, r, Claimed).Lease, ReasonRejected, id, false)))
-			must(t, s.Undead(ctx, r.Key, id))
-			must(t, errOf(s.Release(ctx, eventually(t, s, r, Claimed).Lease)))
-			must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
-			must(t, s.Succeed(ctx, r.Key, 200, payload, keep))
-			must(t, errOf(s.Mark(ctx, "rabbitonce")))
-			if marker, err := s.ReadMarker(ctx, "rabbitonce"); err != nil || marker.Since.IsZero() {
-				t.Errorf("marker: %+v, %v", marker, err)
-			}
-			r.Key = "another:c:id"
-			_, err := s.Claim(ctx, r)
-			wantError(t, "another prefix", err, "NOPERM")
-		})
-	}
-}
 
 // TestCredentialsThatChange replaces the password of a running server.
 func TestCredentialsThatChange(t *testing.T) {
@@ -102,16 +41,29 @@ func TestCredentialsThatChange(t *testing.T) {
 	}
 }
 
-func TestSentinelsThatWantAPassword(t *testing.T) {
-	tr := newTrio(t)
+func TestLookWithoutPermissionForTheExpiry(t *testing.T) {
 	ctx := context.Background()
-	cfg := tr.config()
-	for _, sentinel := range tr.sentinels {
-		must(t, newClient(t, sentinel).Do(ctx, "ACL", "SETUSER", "default", "resetpass", ">of sentinels").Err())
-	}
+	server := newServer(t)
+	client := newClient(t, server)
+	must(t, client.Do(ctx, documentedUser(t)...).Err())
+	cfg := server.config()
+	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	s := openStore(t, cfg)
-	_, err := s.Claim(ctx, claimRequest(testKey(t)))
-	wantError(t, "without a password", err, "REDIS_SENTINEL_PASSWORD")
-	cfg.RedisSentinelPassword = "of sentinels"
-	eventually(t, openStore(t, cfg), claimRequest(testKey(t)), Claimed)
+	r := claimRequest("rabbitonce:c:" + NewDeadID())
+	must(t, errOf(s.Claim(ctx, r)))
+	seen, err := s.Look(ctx, r.Key)
+	if err != nil || !seen.Found || seen.Left != 0 {
+		t.Errorf("without +pttl: %+v, %v", seen, err)
+	}
+	if forgotten, err := s.Forget(ctx, seen); err != nil || !forgotten {
+		t.Errorf("forget: %v, %v", forgotten, err)
+	}
+	if n, err := client.Exists(ctx, r.Key).Result(); err != nil || n != 0 {
+		t.Errorf("%d keys left, %v", n, err)
+	}
+	must(t, client.Do(ctx, "ACL", "SETUSER", "rabbitonce", "+pttl").Err())
+	must(t, errOf(s.Claim(ctx, r)))
+	if seen, err := s.Look(ctx, r.Key); err != nil || seen.Left <= 0 {
+		t.Errorf("with +pttl: %+v, %v", seen, err)
+	}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package dedup
 
 import (
@@ -8,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -115,24 +118,75 @@ func (tr *trio) config() Config {
 // newTrio starts a trio for one test.
 func newTrio(t *testing.T, args ...string) *trio {
 	t.Helper()
-	needsSeveralServers(t)
 	tr, err := startTrio(t.TempDir(), args...)
 	must(t, err)
 	t.Cleanup(func() { must(t, tr.stop()) })
 	return tr
 }
 
-// within asks until there is no error, for so long at most.
-func within(limit time.Duration, ask func() error) error {
-	deadline := time.Now().Add(limit)
-	for {
-		err := ask()
-		if err == nil {
-			return nil
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("after %s: %w", limit, err)
-		}
-		<-time.After(20 * time.Millisecond) // there is no event to wait for
+func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
+	t.Parallel()
+	tr := newTrio(t)
+	cfg := tr.config()
+	cfg.WaitReplicas = 1
+	s := openStore(t, cfg)
+	wantLoss(t, s, "")
+	if err := within(patience, func() error { return s.Probe(context.Background(), testKey(t)) }); err != nil { // waits for the replica
+		t.Fatal(err)
 	}
+	must(t, tr.primary.kill())
+	wantLoss(t, s, "")
+	order(t, newClient(t, tr.replica), "FLUSHALL")
+	wantLoss(t, s, "emptied")
+}
+
+func TestSentinelsThatWantAPassword(t *testing.T) {
+	tr := newTrio(t)
+	ctx := context.Background()
+	cfg := tr.config()
+	for _, sentinel := range tr.sentinels {
+		must(t, newClient(t, sentinel).Do(ctx, "ACL", "SETUSER", "default", "resetpass", ">of sentinels").Err())
+	}
+	s := openStore(t, cfg)
+	_, err := s.Claim(ctx, claimRequest(testKey(t)))
+	wantError(t, "without a password", err, "REDIS_SENTINEL_PASSWORD")
+	cfg.RedisSentinelPassword = "of sentinels"
+	eventually(t, openStore(t, cfg), claimRequest(testKey(t)), Claimed)
+}
+
+func TestASuccessOutlivesAFailover(t *testing.T) {
+	tr := newTrio(t)
+	cfg := tr.config()
+	cfg.WaitReplicas = 1
+	s, other := openStore(t, cfg), openStore(t, cfg)
+	ctx := context.Background()
+	r := claimRequest(testKey(t))
+	lease := eventually(t, s, r, Claimed).Lease
+
+	// The replica does not answer, so the success is recorded but not replicated. Every retry, by any client, reports that.
+	tr.replica.signal(t, syscall.SIGSTOP)
+	const unsafe = "only 0 of DEDUP_WAIT_REPLICAS=1"
+	wantError(t, "succeed", succeedUnder(s, lease, 200), unsafe)
+	wantError(t, "the repeat", s.Succeed(ctx, r.Key, 200, payload, keep), unsafe)
+	wantError(t, "the repeat of another", other.Succeed(ctx, r.Key, 200, payload, keep), unsafe)
+	wantError(t, "probe", s.Probe(ctx, testKey(t)), unsafe)
+	// Only a success waits for the replica.
+	stats := newClient(t, tr.primary)
+	must(t, stats.ConfigResetStat(ctx).Err())
+	wantClaim(t, s, claimRequest(r.Key), Done)
+	if calls, err := stats.Info(ctx, "commandstats").Result(); err != nil || strings.Contains(calls, "cmdstat_wait:") {
+		t.Errorf("a claim waited for the replica (%v):\n%s", err, calls)
+	}
+	tr.replica.signal(t, syscall.SIGCONT)
+	must(t, within(patience, func() error { return s.Succeed(ctx, r.Key, 200, payload, keep) }))
+
+	must(t, s.Probe(ctx, testKey(t)))
+
+	must(t, tr.primary.kill())
+	eventually(t, s, claimRequest(r.Key), Done)
+	eventually(t, other, claimRequest(testKey(t)), Claimed) // the new primary takes writes
+
+	wantError(t, "succeed without a replica", within(0, func() error {
+		return s.Succeed(ctx, testKey(t), 200, payload, keep)
+	}), unsafe)
 }

@@ -1,3 +1,5 @@
+//go:build servers || e2e
+
 package dedup
 
 import (
@@ -10,11 +12,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
-	"rabbitonce/dedup/id"
 	"rabbitonce/dedup/secure"
 
 	"github.com/redis/go-redis/v9"
@@ -141,34 +144,35 @@ func newClient(t *testing.T, s *redisServer) *redis.Client {
 	return client
 }
 
-// openStore returns a store that is closed with the test. It does not run, so
-// no lease is renewed behind the test's back.
-func openStore(t *testing.T, cfg Config, opts ...Option) *Store {
+func order(t *testing.T, client *redis.Client, command string) {
 	t.Helper()
-	if problems := cfg.Validate(); len(problems) > 0 {
-		t.Fatal(problems)
+	var words []any
+	for word := range strings.FieldsSeq(command) {
+		words = append(words, word)
 	}
-	s, err := New(cfg, opts...)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
-	return s
+	if err := client.Do(context.Background(), words...).Err(); err != nil {
+		t.Fatalf("%s: %v", command, err)
+	}
 }
 
-// run runs the store until the test ends.
-func run(t *testing.T, s *Store) {
+func (s *redisServer) signal(t *testing.T, signal syscall.Signal) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
+	must(t, s.process.Process.Signal(signal))
 }
 
-// testKey returns a key that no other test uses.
-func testKey(t *testing.T) string {
-	return id.Key("test", strings.ReplaceAll(t.Name(), "/", "."), id.ID{Value: NewDeadID()})
+// documentedUser is the line of docs/stores.md that makes a user who may do
+// what is needed and nothing else, without its name.
+func documentedUser(t *testing.T) []any {
+	t.Helper()
+	page, err := os.ReadFile("../docs/stores.md")
+	must(t, err)
+	line := regexp.MustCompile(`(?m)^ACL SETUSER (.+)$`).FindSubmatch(page)
+	if line == nil {
+		t.Fatal("docs/stores.md has no ACL SETUSER line")
+	}
+	args := []any{"ACL", "SETUSER"}
+	for word := range strings.FieldsSeq(string(line[1])) {
+		args = append(args, word)
+	}
+	return args
 }

@@ -1,8 +1,11 @@
+//go:build servers
+
 package dedup
 
 import (
 	"context"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -11,15 +14,8 @@ import (
 	"rabbitonce/dedup/secure"
 )
 
-func claimRequest(key string) ClaimRequest {
-	return ClaimRequest{
-		Key: key, Token: NewToken(), Fingerprint: payload, Compare: true,
-		Lease: lease, Deadline: deadline, Retention: keep,
-	}
-}
-
 func TestAClaimWhoseAnswerWasLostIsOurs(t *testing.T) {
-	proxy := newLossyProxy(t, shared.address)
+	proxy := newLossyProxy(t, sharedRedis.get(t).address)
 	t.Cleanup(proxy.close)
 	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("redis://" + proxy.listener.Addr().String())})
 	r := claimRequest(testKey(t))
@@ -120,8 +116,8 @@ func TestARestartedServer(t *testing.T) {
 }
 
 func TestOneBadKeyFailsAlone(t *testing.T) {
-	s := openStore(t, shared.config())
-	client := newClient(t, shared)
+	s := openStore(t, sharedRedis.get(t).config())
+	client := newClient(t, sharedRedis.get(t))
 	ctx := context.Background()
 	foreign, good := testKey(t), testKey(t)
 	must(t, client.LPush(ctx, foreign, "x").Err())
@@ -143,7 +139,7 @@ func TestOneBadKeyFailsAlone(t *testing.T) {
 
 func TestEveryWriteSetsTheExpiry(t *testing.T) {
 	b := redisBench(t)
-	client := newClient(t, shared)
+	client := newClient(t, sharedRedis.get(t))
 	ctx := context.Background()
 	expires := func(after string) {
 		t.Helper()
@@ -189,6 +185,64 @@ func TestEveryWriteSetsTheExpiry(t *testing.T) {
 }
 
 func TestAUnixSocket(t *testing.T) {
-	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("unix://" + filepath.Join(shared.dir, "redis.sock"))})
+	s := openStore(t, Config{Store: StoreRedis, RedisURL: secure.Secret("unix://" + filepath.Join(sharedRedis.get(t).dir, "redis.sock"))})
 	wantClaim(t, s, claimRequest(testKey(t)), Claimed)
+}
+
+func TestAKeyOfAnotherTypeIsForeign(t *testing.T) {
+	b, client := redisBench(t), newClient(t, sharedRedis.get(t))
+	must(t, client.RPush(t.Context(), b.key, "x").Err())
+	defer client.Del(t.Context(), b.key)
+	wantForeign(b, "a list")
+}
+
+// Operations of one call of the script are carried out in order, each for itself: one on a key that holds something else fails alone,
+// and one on a key that came before finds what that left.
+func TestOperationsTogether(t *testing.T) {
+	for _, reverse := range []bool{false, true} {
+		options, err := redisOptions(sharedRedis.get(t).config())
+		must(t, err)
+		b := newRedis(sharedRedis.get(t).config(), options)
+		t.Cleanup(func() { _ = b.close() })
+		ctx := t.Context()
+		fresh, list, text := testKey(t)+"fresh", testKey(t)+"list", testKey(t)+"text"
+		must(t, b.single.LPush(ctx, list, "x").Err())
+		b.single.Expire(ctx, list, time.Hour)
+		must(t, b.single.Set(ctx, text, "no record", time.Hour).Err())
+		claim := func(key string) *request {
+			return &request{op: operation{kind: opClaim, key: key, token: NewToken(), fingerprint: payload, compare: true, lease: 30_000, deadline: 60_000, retention: 60_000}}
+		}
+		first, second, onList, onText := claim(fresh), claim(fresh), claim(list), claim(text)
+		done := &request{op: operation{kind: opSucceed, key: fresh, status: 200, fingerprint: payload, retention: 60_000}}
+		third := claim(fresh)
+		batch := []*request{onList, first, onText, second, done, third}
+		if reverse { // the failures last
+			batch = []*request{first, second, done, third, onList, onText}
+		}
+		b.runScript(ctx, b.single, 0, batch)
+		for name, want := range map[string]struct {
+			call   *request
+			letter replyCode
+			failed string
+		}{
+			"a claim":                  {first, codeClaimed, ""},
+			"a second claim":           {second, codeBusy, ""},
+			"a success":                {done, codeApplied, ""},
+			"a claim after it":         {third, codeDone, ""},
+			"a key of another type":    {onList, 0, "WRONGTYPE Operation against a key holding the wrong kind of value"},
+			"a key of another program": {onText, 0, "NORECORD invalid record"},
+		} {
+			got := want.call
+			if got.reply.code != want.letter || (got.err == nil) != (want.failed == "") || (got.err != nil && !strings.HasPrefix(got.err.Error(), want.failed)) {
+				t.Errorf("%s: letter %q, error %v", name, got.reply.code, got.err)
+			}
+			if got.err != nil && needsReconnect(got.err) {
+				t.Errorf("%s: %v is taken for the wrong server's", name, got.err)
+			}
+		}
+	}
+}
+
+func TestMetricsOfRedisExistFromTheStart(t *testing.T) {
+	wantMetricsFromTheStart(t, sharedRedis.get(t).config())
 }

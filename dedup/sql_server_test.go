@@ -1,3 +1,5 @@
+//go:build e2e
+
 package dedup
 
 import (
@@ -15,7 +17,7 @@ import (
 	"rabbitonce/dedup/secure"
 )
 
-var sharedDatabases = lazy[*databases]{start: startDatabases}
+var sharedDatabases = shared[*databases]{start: startDatabases, stop: (*databases).stop}
 
 // databases are run by a program, because the kit that knows them is internal to another tree.
 type databases struct {
@@ -44,25 +46,35 @@ func startDatabases() (*databases, error) {
 
 func (d *databases) stop() error { return errors.Join(d.input.Close(), d.program.Wait()) }
 
-// eachDatabase runs a test on every kind of SQL store. make matrix puts MySQL in MariaDB's place.
+// eachDatabase runs a test on every kind of SQL store.
 func eachDatabase(t *testing.T, test func(*bench)) {
 	t.Helper()
+	eachKind(t, databaseKinds(), test)
+}
+
+// databaseKinds returns the SQL stores. make matrix puts MySQL in MariaDB's place.
+func databaseKinds() []storeKind {
+	var kinds []storeKind
 	for _, name := range []string{"postgres", "pgbouncer", "mariadb"} {
-		t.Run(name, func(t *testing.T) {
-			cfg := Config{Store: StoreSQL, URL: sharedDatabases.get(t).urls[name]}
-			behind := TableOf(openStore(t, cfg))
-			test(&bench{
-				T: t, store: openStore(t, cfg), key: testKey(t), config: cfg,
-				raw: func(key string) (string, bool) {
-					value, _, err := behind.Read(t.Context(), key)
-					must(t, err)
-					return value.Text, value.Expires != 0
-				},
-				put: func(key, value string) {
-					changeRow(t, behind, key, func(v *claimtable.Value) { v.Text = value })
-				},
-			})
-		})
+		kinds = append(kinds, storeKind{name, func(t *testing.T) *bench { return databaseBench(t, name) }})
+	}
+	return kinds
+}
+
+func databaseBench(t *testing.T, name string) *bench {
+	cfg := Config{Store: StoreSQL, URL: sharedDatabases.get(t).urls[name]}
+	behind := TableOf(openStore(t, cfg))
+
+	return &bench{
+		T: t, store: openStore(t, cfg), key: testKey(t), config: cfg,
+		raw: func(key string) (string, bool) {
+			value, _, err := behind.Read(t.Context(), key)
+			must(t, err)
+			return value.Text, value.Expires != 0
+		},
+		put: func(key, value string) {
+			changeRow(t, behind, key, func(v *claimtable.Value) { v.Text = value })
+		},
 	}
 }
 
