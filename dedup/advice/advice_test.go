@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/id"
+	"rabbitonce/internal/testseed"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -108,6 +109,9 @@ func (tr *traffic) truth(place string) error {
 	return nil
 }
 
+// isLongRun is set by the build tag long.
+var isLongRun bool
+
 // Every publisher's messages, with copies of every kind among them: advice is never wrong, and where copies keep their ID it is
 // given.
 func TestAdviceIsNeverWrong(t *testing.T) {
@@ -123,7 +127,7 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 			continue
 		}
 		tried[fmt.Sprint(m.envelope)] = true
-		if testing.Short() && len(tried)%16 != 1 { // make test FULL=1 runs all publishers
+		if !isLongRun && len(tried)%16 != 1 { // a sample of the publishers
 			continue
 		}
 		if m.envelope.Body == nil { // nothing but an ID
@@ -143,7 +147,7 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 		} {
 			t.Run(m.publisher+" "+m.from+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				tr.random, tr.shape = rand.New(rand.NewPCG(1, 2)), m.envelope
+				tr.random, tr.shape = testseed.Rand(t), m.envelope
 				if m.want != publisherUUID && tr.again || strings.HasPrefix(m.from, "message-id,header") {
 					return // this shape has one ID, and the publisher keeps it
 				}
@@ -172,7 +176,7 @@ func TestAdviceIsNeverWrong(t *testing.T) {
 
 // Queues that look as if they had an ID, or as if they had none.
 func TestAdviceOnOddQueues(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := testseed.Rand(t)
 	for name, c := range map[string]struct {
 		message func(n int) id.Envelope
 		want    Verdict
@@ -223,6 +227,7 @@ func TestAdviceOnOddQueues(t *testing.T) {
 		}, Use, "message-id", "all 2000"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			random = testseed.Rand(t) // so that the order of the cases does not matter
 			l := NewLearner(id.ParseSources("message-id,header:x-message-id"))
 			messages := 2000
 			if c.want == Learning {

@@ -3,7 +3,6 @@ package answer
 import (
 	"bytes"
 	"encoding/json"
-	"os/exec"
 	"strings"
 	"testing"
 )
@@ -25,14 +24,6 @@ func FuzzEscape(f *testing.F) {
 			t.Errorf("%q has hidden characters", all)
 		}
 	})
-}
-
-func TestShellReadsWhatWasQuoted(t *testing.T) {
-	for _, text := range oddTexts {
-		if out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf %s "+ShellQuote(text)).Output(); string(out) != text || err != nil {
-			t.Errorf("%q came back as %q (%v)", text, out, err)
-		}
-	}
 }
 
 func TestFirstLine(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package check
 
 import (
@@ -19,9 +21,6 @@ import (
 
 // TestProbes uses a real broker: versions differ in their error texts and in the order of their checks.
 func TestProbes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker: make test FULL=1 runs it")
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	server, err := testkit.StartBroker(ctx, testkit.BrokerOptions{})

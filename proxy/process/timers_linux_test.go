@@ -1,3 +1,5 @@
+//go:build e2e
+
 package process
 
 import (
@@ -10,9 +12,6 @@ import (
 
 // The test needs a process whose timers no other test has relaxed, built without cgo like a release.
 func TestOnlyOneCoreRelaxesTimers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the program once more: make test FULL=1 runs it")
-	}
 	const alone = "RABBITONCE_TEST_ALONE"
 	if os.Getenv(alone) == "" {
 		again := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-run", "^"+t.Name()+"$", ".")

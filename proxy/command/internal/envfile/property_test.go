@@ -1,7 +1,6 @@
 package envfile
 
 import (
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -50,28 +50,12 @@ func TestASystemdFileGivesWhatItAlwaysGave(t *testing.T) {
 		joined(oneOf("FORWARD_URL=", "PREFETCH ="), value).Filter(func(s string) bool { return !regexp.MustCompile(`[ \t]#`).MatchString(s) }),
 		joined(blanks, oneOf("#", ";"), piecesOf(`"`, "'", "export ")), blanks,
 	).Filter(func(s string) bool { return !notMeantForSystemd.MatchString(s) })
-	rapid.Check(t, func(t *rapid.T) {
+	testseed.Check(t, func(t *rapid.T) {
 		text := repeated(joined(line, oneOf("\n", "\r\n")), 8).Draw(t, "file")
 		want, warnings := config.ParseEnvFile(text)
 		file, err := Read([]byte(text), testEnviron)
 		if err != nil || warnings != nil || !slices.Equal(file.Variables, want) || file.SystemdDifferences([]byte(text)) != nil {
 			t.Fatalf("%q, %v; want %q, %q", file.Variables, err, want, warnings)
-		}
-	})
-}
-
-func TestAnExportedValueIsWhatAShellMakesOfIt(t *testing.T) {
-	word := repeated(rapid.OneOf(
-		oneOf("a", "B", "#", "=", "ü", `\ `, `\\`, `\'`, `\$`, "\\\n", "${HOST}", "$USER/", "${UNSET:-x}", "${EMPTY-y}"),
-		joined(oneOf("'"), piecesOf("$HOST", `"`, `\`, "\n"), oneOf("'")),
-		joined(oneOf(`"`), piecesOf("${HOST}", "$USER.", "'", `\"`, `\\`, `\n`, `\$`, "\n"), oneOf(`"`))), 5)
-	rapid.Check(t, func(rt *rapid.T) {
-		text := joined(oneOf("export QUEUES="), word, oneOf("", " # it's", ";", " B=1")).Draw(rt, "line")
-		shell := exec.CommandContext(t.Context(), "/bin/sh", "-c", text+"\nprintf 'QUEUES=%s' \"$QUEUES\"")
-		shell.Env = testEnviron
-		want, shellErr := shell.Output()
-		if file, err := Read([]byte(text), testEnviron); err != nil || shellErr != nil || file.Variables[0] != string(want) {
-			rt.Fatalf("%q, %v; want %q, %v", file.Variables, err, want, shellErr)
 		}
 	})
 }

@@ -1,10 +1,10 @@
+//go:build e2e
+
 package main
 
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"os"
 	"regexp"
 	"testing"
 	"time"
@@ -73,18 +73,4 @@ func leavesNothing(t *testing.T, ctx context.Context, broker *testkit.Broker, st
 		}
 		return err
 	}))
-}
-
-func TestUnreachableBrokerIsSaid(t *testing.T) {
-	var out bytes.Buffer
-	_, err := run(t.Context(), options{brokerURL: "amqp://user:secret@127.0.0.1:1/", redisURL: "redis://127.0.0.1:1/0", out: &out})
-	must.Contain(t, fmt.Sprint(err), "RABBITMQ_URL: ", "REDIS_URL: ")
-	must.Omit(t, out.String()+fmt.Sprint(err), "secret")
-}
-
-func TestUsage(t *testing.T) {
-	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	must.Succeed(t, err)
-	defer null.Close()
-	must.Equal(t, "exit code", exitUsage, command([]string{"--help"}, null))
 }

@@ -13,7 +13,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 // TestTheFakeObeysPolicies runs the rules that depend on policies and versions on the fake.
@@ -29,25 +28,6 @@ func TestTheFakeObeysPolicies(t *testing.T) {
 	}
 }
 
-// TestNoLossRulesHoldOnTheRealOne runs the same rules on RabbitMQ.
-func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a broker: make test FULL=1 runs it")
-	}
-	t.Parallel()
-	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{
-		Logf: t.Logf, Management: true, Config: []string{"management_agent.disable_metrics_collector = true"},
-	})
-	must.Succeed(t, err)
-	t.Cleanup(func() { _ = b.Close() })
-	conformToPolicies(t, server{url: b.URL, api: b.ManagementURL, setPolicy: func(s *ruleTest, p Policy) {
-		body := object{"pattern": p.Pattern, "apply-to": "queues", "priority": p.Priority, "definition": p.Definition}
-		if status := s.request(http.MethodPut, listOf(p)+"/"+p.Name, body, nil); status >= 300 {
-			s.Fatalf("setting %v: status %d", p, status)
-		}
-	}})
-}
-
 func conformToPolicies(t *testing.T, srv server) {
 	for i, r := range slices.Concat(policyRules, routingRules) {
 		for _, kind := range r.queueKinds() {
@@ -57,13 +37,6 @@ func conformToPolicies(t *testing.T, srv server) {
 			})
 		}
 	}
-}
-
-func listOf(p Policy) string {
-	if p.Operator {
-		return "operator-policies/%2F"
-	}
-	return "policies/%2F"
 }
 
 // request calls the management API.

@@ -2,6 +2,7 @@ package testkit
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -43,4 +44,16 @@ func closing(t *testing.T, closer interface{ Close() error }) {
 			t.Errorf("close: %v", err)
 		}
 	})
+}
+
+// beParent starts a child with a grandchild, prints their group, and waits to be killed. It returns the exit code.
+func beParent() int {
+	p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & sleep 1000"}}.start()
+	if err != nil {
+		fmt.Println(err)
+		return 1
+	}
+	fmt.Println(p.group)
+	<-p.done
+	return 0
 }

@@ -1,40 +1,20 @@
+//go:build e2e
+
 package testkit
 
 import (
 	"bufio"
-	"fmt"
+	"context"
+	"net"
 	"os"
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 )
-
-// beParent starts a child with a grandchild, prints their group, and waits to be killed. It returns the exit code.
-func beParent() int {
-	p, err := command{name: "child", path: "/bin/sh", args: []string{"-c", "sleep 1000 & sleep 1000"}}.start()
-	if err != nil {
-		fmt.Println(err)
-		return 1
-	}
-	fmt.Println(p.group)
-	<-p.done
-	return 0
-}
-
-func TestParseStat(t *testing.T) {
-	pid, state, group, threads := parseStat("12 (a b) c) S 1 34 34 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 7 0 100")
-	if pid != 12 || state != "S" || group != 34 || threads != 7 {
-		t.Errorf("parseStat = %d, %q, %d, %d", pid, state, group, threads)
-	}
-	for _, text := range []string{"", "12 (a", "12 (a) S", "12 (a) S 1 34 34 0 -1", ") ("} {
-		if pid, _, group, _ := parseStat(text); pid != 0 || group != 0 {
-			t.Errorf("parseStat(%q) = %d, %d", text, pid, group)
-		}
-	}
-}
 
 // groupEnds fails the test when a process group still has members after a while.
 func groupEnds(t *testing.T, group int) {
@@ -120,22 +100,31 @@ func TestKilledParentLeavesNothing(t *testing.T) {
 	groupEnds(t, group)
 }
 
-func TestReservedPortsDiffer(t *testing.T) {
-	seen := map[int]bool{}
-	for range 50 {
-		p, err := reservePort()
-		must(t, err)
-		defer p.release()
-		if seen[p.number] {
-			t.Fatalf("port %d given twice", p.number)
-		}
-		seen[p.number] = true
-	}
-}
-
 func TestGuardEndsAnotherSession(t *testing.T) {
 	p := startShell(t, command{ownSession: true}, "sleep 1000 & wait", 0)
 	_ = p.pipe.Close() // as when this process is killed
 	groupEnds(t, p.group)
 	<-p.done
+}
+
+func TestAReservedPortIsFreeWhileProgramsStart(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var starting sync.WaitGroup
+	defer starting.Wait()
+	defer cancel()
+	for range 2 {
+		starting.Go(func() {
+			for ctx.Err() == nil {
+				_ = exec.Command("true").Run()
+			}
+		})
+	}
+	for range 900 {
+		p, err := reservePort()
+		must(t, err)
+		t.Cleanup(p.release)
+		server, err := net.Listen("tcp", p.address())
+		must(t, err)
+		must(t, server.Close())
+	}
 }

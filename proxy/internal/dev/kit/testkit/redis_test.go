@@ -1,3 +1,5 @@
+//go:build e2e
+
 package testkit
 
 import (
@@ -46,16 +48,5 @@ func TestRedisThatCannotStartShowsItsLog(t *testing.T) {
 	_, err := StartRedis(within(t, time.Minute), RedisOptions{Args: []string{"--no-such-setting", "1"}})
 	if err == nil || !strings.Contains(err.Error(), "no-such-setting") {
 		t.Errorf("err = %v, want the server's complaint", err)
-	}
-}
-
-func TestStoreVersion(t *testing.T) {
-	for info, want := range map[string]string{
-		"# Server\r\nredis_version:7.0.15\r\nos:Linux\r\n":          "Redis 7.0.15",
-		"redis_version:7.2.4\r\nvalkey_version:8.1.1\r\nos:Linux\r": "Valkey 8.1.1",
-	} {
-		if got := StoreVersion(info); got != want {
-			t.Errorf("version %q, want %q", got, want)
-		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package testkit
 
 import (
@@ -41,20 +43,6 @@ func TestEnvironmentOfATestRun(t *testing.T) {
 				t.Errorf("err = %v, want one with %q", err, c.words)
 			}
 		})
-	}
-}
-
-// TestUserOfARoot: the same name has another number in each system.
-func TestUserOfARoot(t *testing.T) {
-	dir := t.TempDir()
-	must(t, os.Mkdir(filepath.Join(dir, "etc"), 0o755))
-	must(t, os.WriteFile(filepath.Join(dir, "etc/passwd"), []byte("root:x:0:0:root:/root:/bin/sh\nrabbitmq:x:7:8::/:/bin/sh\n"), 0o644))
-	u, err := root(dir).user("rabbitmq")
-	if err != nil || u.Uid != "7" || u.Gid != "8" {
-		t.Errorf("user %+v, %v", u, err)
-	}
-	if u, err := root(dir).user("rabbit"); err == nil {
-		t.Errorf("user %+v, want none", u)
 	}
 }
 

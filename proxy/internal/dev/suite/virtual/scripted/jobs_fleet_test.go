@@ -12,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -53,16 +54,22 @@ type fleetJob struct {
 
 var fleetRuns = flag.Uint64("scripted.fleets", 0, "how many random runs of long work each test makes; 0: a small sample")
 
-// fleetSeeds returns how many seeds a test tries. full is the number for make test FULL=1.
-func fleetSeeds(full uint64) uint64 {
+// fleetSeeds returns the seeds that a test tries. inLongRun is their number with the build tag long.
+func fleetSeeds(t *testing.T, inLongRun uint64) []uint64 {
+	count := uint64(2)
 	switch {
 	case *fleetRuns > 0:
-		return *fleetRuns
-	case testing.Short():
-		return 2
-	default:
-		return full
+		count = *fleetRuns
+	case isLongRun:
+		count = inLongRun
 	}
+
+	first := testseed.Get(t)
+	var seeds []uint64
+	for i := range count {
+		seeds = append(seeds, first+i)
+	}
+	return seeds
 }
 
 // The delivery limit leaves room for the returns that the restarts themselves cause.
@@ -71,7 +78,7 @@ func TestThreeReplicasShareLongWork(t *testing.T) {
 		Environ:   []string{world.LongWork, fmt.Sprint("FORWARD_WORK_CONCURRENCY=", fleetLimit)},
 		Arguments: amqp.Table{"x-delivery-limit": int64(3)},
 	}
-	for seed := range fleetSeeds(10) {
+	for _, seed := range fleetSeeds(t, 10) {
 		world.RunCase(t, fmt.Sprint("seed ", seed), options, func(t *testing.T, w *world.World) {
 			newJobFleet(t, w, seed).run()
 		})

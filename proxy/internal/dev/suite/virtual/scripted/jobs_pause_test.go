@@ -61,8 +61,8 @@ func TestAllReplicasAreAwaitedForAJobThatBeganJustBeforeAKill(t *testing.T) {
 func TestThreeReplicasShareLongWorkUnderRandomPauses(t *testing.T) {
 	versions := []string{"4.3.6", "3.10.8", "4.3.6", "4.0.5"}
 
-	for seed := range fleetSeeds(4) {
-		version := versions[int(seed)%len(versions)]
+	for i, seed := range fleetSeeds(t, 4) {
+		version := versions[i%len(versions)]
 		options := world.Options{
 			Environ:   []string{world.LongWork, fmt.Sprint("FORWARD_WORK_CONCURRENCY=", fleetLimit)},
 			Broker:    fakebroker.Options{Version: version},

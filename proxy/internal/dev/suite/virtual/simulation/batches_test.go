@@ -13,7 +13,7 @@ import (
 )
 
 // TestBatchSimulation is TestSimulation with batches. Its schedules are longer, so there are fewer.
-func TestBatchSimulation(t *testing.T) { runSchedules(t, drawWithBatches, *simCount/8) }
+func TestBatchSimulation(t *testing.T) { runSchedules(t, drawWithBatches, featureSchedules()) }
 
 // drawWithBatches adds bursts of messages to the schedule of a seed.
 func drawWithBatches(seed uint64) *schedule {

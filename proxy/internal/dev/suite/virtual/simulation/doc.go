@@ -4,4 +4,6 @@
 // TestBatchSimulation does so with FORWARD_BATCH.
 // TestNothingIsLostUnannounced runs one replica under random policies, pauses, outages and listings, and accounts for every message.
 // TestRetriedMessageSurvivesATeamsDeadLetterExchange tries every kind of dead-letter exchange, and follows the remedies for each.
+//
+// By default each test runs a small sample. The build tag long makes the samples large.
 package simulation

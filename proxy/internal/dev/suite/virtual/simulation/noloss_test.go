@@ -11,8 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -20,12 +20,12 @@ import (
 // listings and idle hours, listings add no copy, and each message is done, waiting or a dead letter, unless a warning named that
 // queue and that policy key beforehand.
 //
-// It runs a fixed sample. For more, add -rapid.checks=5000 -rapid.seed=0, where 0 picks a random seed.
+// It runs a sample. For more, add -rapid.checks=5000.
 func TestNothingIsLostUnannounced(t *testing.T) {
-	useFixedSample(t)
+	useSample(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a second core only adds wake-ups
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	rapid.Check(t, func(rt *rapid.T) {
+	testseed.Check(t, func(rt *rapid.T) {
 		s := drawScenario(rt)
 		var problems []string
 		var log []world.Line
@@ -37,14 +37,14 @@ func TestNothingIsLostUnannounced(t *testing.T) {
 	})
 }
 
-// useFixedSample makes rapid repeat the same cases, unless the command line says otherwise.
-func useFixedSample(t *testing.T) {
-	checks := "80"
-	if testkit.RaceEnabled { // the detector makes a scenario about ten times as costly
-		checks = "10"
+// useSample makes rapid try few cases, because each is costly. The command line wins.
+func useSample(t *testing.T) {
+	checks := "4"
+	if isLongRun {
+		checks = "80"
 	}
+
 	defaultFlag(t, "rapid.checks", checks)
-	defaultFlag(t, "rapid.seed", "1")
 	defaultFlag(t, "rapid.nofailfile", "true")
 }
 

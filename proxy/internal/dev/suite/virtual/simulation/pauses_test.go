@@ -10,7 +10,7 @@ import (
 )
 
 // TestPauseSimulation adds pauses of all replicas to the faults. No request may be sent after a successful --wait.
-func TestPauseSimulation(t *testing.T) { runSchedules(t, drawWithPauses, *simCount/8) }
+func TestPauseSimulation(t *testing.T) { runSchedules(t, drawWithPauses, featureSchedules()) }
 
 // simPause is one pause of all replicas.
 type simPause struct {

@@ -14,7 +14,6 @@ import (
 
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/internal/rabbit/policy"
 )
@@ -27,7 +26,7 @@ import (
 //   - Following the remedies ends the warnings and all loss, and the team's own rejects arrive where they did before.
 func TestRetriedMessageSurvivesATeamsDeadLetterExchange(t *testing.T) {
 	for i, c := range teamCases() {
-		if testkit.RaceEnabled && i%23 != 0 { // a sample, by a step that divides no dimension
+		if !isLongRun && i%23 != 0 { // a sample, by a step that divides no dimension
 			continue
 		}
 

@@ -13,39 +13,45 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/internal/testseed"
 	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
 var (
 	simSeed  = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
-	simCount = flag.Int("simulation.schedules", defaultSchedules(), "how many schedules to run")
+	simCount = flag.Int("simulation.schedules", 0, "how many schedules to run; 0: 20, or 2000 with the build tag long")
 )
 
-// defaultSchedules is lower with the race detector, which makes a schedule about ten times as costly. 250 still have each kind of
-// fault some thirty times.
-func defaultSchedules() int {
-	if testkit.RaceEnabled {
-		return 250
+// fewSchedules is the size of a quick run.
+const fewSchedules = 20
+
+// schedules returns how many schedules TestSimulation runs.
+func schedules() int {
+	switch {
+	case *simCount > 0:
+		return *simCount
+	case isLongRun:
+		return 2000
+	default:
+		return fewSchedules
 	}
-	return 2000
 }
+
+// featureSchedules returns how many schedules the simulation of one feature runs.
+func featureSchedules() int { return max(schedules()/8, fewSchedules) }
 
 // TestSimulation runs random schedules of messages and faults on the whole pipeline: real replicas, a fake broker, a simulated
 // service and store, in simulated time. A schedule that breaks a promise prints its seed.
-func TestSimulation(t *testing.T) { runSchedules(t, draw, *simCount) }
+func TestSimulation(t *testing.T) { runSchedules(t, draw, schedules()) }
 
 func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
 	if *simSeed != 0 {
 		replay(t, draw(*simSeed))
 		return
 	}
-	if testing.Short() {
-		count = min(count, 20)
-	}
 	usual := debug.SetGCPercent(400) // a sixth of the time
 	t.Cleanup(func() { debug.SetGCPercent(usual) })
-	first := uint64(time.Now().UnixNano())
+	first := testseed.Rand(t).Uint64()
 	t.Logf("%d schedules, the first is %d", count, first)
 	var next atomic.Int64
 	var failed atomic.Int64

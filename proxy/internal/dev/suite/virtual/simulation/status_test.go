@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
@@ -49,14 +50,14 @@ type statusStep struct {
 // Whenever ready messages go unsent for 30 seconds although no request is in flight, the status names a cause, and
 // every cause that it names is true. Obstacles overlap, and the replica also starts in the middle of them.
 func TestTheStatusNamesATrueCause(t *testing.T) {
-	useFixedSample(t)
+	useSample(t)
 
 	changes := append(slices.Sorted(maps.Keys(obstacles)), restartStep)
 	drawStep := rapid.Custom(func(t *rapid.T) statusStep {
 		return statusStep{rapid.Permutation(changes).Draw(t, "changes")[0], oneOf(t, "seconds", 50, 5, 100)}
 	})
 
-	rapid.Check(t, func(draw *rapid.T) {
+	testseed.Check(t, func(draw *rapid.T) {
 		settings := oneOf(draw, "settings",
 			"", "ORDERING=queue", "FORWARD_WORK_MAX=1h", "DEDUP_ON_STORE_DOWN=forward",
 			"FORWARD_ON_UNKNOWN=table "+world.TableURL)

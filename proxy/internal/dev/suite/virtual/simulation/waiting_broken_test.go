@@ -1,4 +1,4 @@
-//go:build !race
+//go:build long
 
 package simulation
 
@@ -16,12 +16,12 @@ import (
 )
 
 // These tests hold the other side of the waiting property: what the brake lets through when everything fails.
-// They take too long under the race detector: `make waits` runs them.
 
 func TestBrokenFromTheStart(t *testing.T) {
 	for _, f := range []flaw{"500", "422", lacksID, breaks, hangs} {
-		for _, replicas := range sample(1, 2) {
-			for _, retries := range sample(0, 30) {
+		random := randomFor(t, f)
+		for _, replicas := range sample(random, 1, 2) {
+			for _, retries := range sample(random, 0, 30) {
 				runDay(t, fmt.Sprintf("%s with %d last attempts due", f, retries), replicas, world.Options{}, func(d *day) {
 					d.failWith(everyMessage("500"))
 					d.meetBad(retries, fromZero)
@@ -36,7 +36,8 @@ func TestBrokenFromTheStart(t *testing.T) {
 }
 
 func TestBrokenForTwoHours(t *testing.T) {
-	traffics := sample(
+	random := randomFor(t)
+	traffics := sample(random,
 		traffic{count: 10}, traffic{count: 12}, traffic{count: 30},
 		traffic{count: 12, gap: 10 * time.Minute}, traffic{count: 24, gap: 5 * time.Minute},
 	)
@@ -45,7 +46,7 @@ func TestBrokenForTwoHours(t *testing.T) {
 	}
 
 	for _, good := range traffics {
-		for _, how := range sample(atStart, afterSuccess) {
+		for _, how := range sample(random, atStart, afterSuccess) {
 			runDay(t, fmt.Sprintf("%v %s", good, how), 1, world.Options{}, func(d *day) {
 				d.meetBad(0, how)
 				d.failWith(everyMessage("500"))
@@ -78,7 +79,7 @@ func TestBrokenUnderLimits(t *testing.T) {
 			Arguments: c.arguments,
 			Environ:   strings.Fields(c.settings),
 		}
-		for _, replicas := range sample(1, 2) {
+		for _, replicas := range sample(randomFor(t, name), 1, 2) {
 			runDay(t, name, replicas, options, func(d *day) {
 				if c.prepare != nil {
 					c.prepare(d)

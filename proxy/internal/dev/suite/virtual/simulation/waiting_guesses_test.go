@@ -41,8 +41,9 @@ type guess struct {
 func (g guess) run(t *testing.T, mislead func(*day)) {
 	options := world.Options{Environ: strings.Fields(g.settings)}
 
-	for _, replicas := range sample(1, 2) {
-		for _, good := range sample(backlog, traffic{count: 8, gap: 10 * time.Second}) {
+	random := randomFor(t, g)
+	for _, replicas := range sample(random, 1, 2) {
+		for _, good := range sample(random, backlog, traffic{count: 8, gap: 10 * time.Second}) {
 			runDay(t, fmt.Sprintf("%s, %v", g.name, good), replicas, options, func(d *day) {
 				mislead(d)
 				d.publishGood(good)

@@ -3,42 +3,49 @@ package simulation
 import (
 	"flag"
 	"fmt"
+	"hash/fnv"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/redrive"
 )
 
 var allWaits = flag.Bool("simulation.waits", false, "run every case of the tests of waiting, instead of a sample")
 
-// sample returns one of the values at random, or all of them with -simulation.waits. A quick run takes the first.
-func sample[T any](values ...T) []T {
+// randomFor returns the generator that samples one row of a test's table. It does not depend on the order of the rows.
+func randomFor(t *testing.T, row ...any) *rand.Rand {
+	t.Helper()
+
+	name := fnv.New64a()
+	fmt.Fprint(name, t.Name(), row)
+	return rand.New(rand.NewPCG(testseed.Get(t), name.Sum64()))
+}
+
+// sample returns the first value. With the build tag long it returns one at random, and with -simulation.waits all.
+func sample[T any](random *rand.Rand, values ...T) []T {
 	switch {
 	case *allWaits:
 		return values
-	case isQuickRun():
-		return values[:1]
+	case isLongRun:
+		return []T{pick(random, values...)}
 	default:
-		return []T{values[rand.IntN(len(values))]}
+		return values[:1]
 	}
 }
 
-// rows returns the cases of a table. A quick run takes only the first.
+// rows returns the cases of a table. A quick run takes only the first: hours of retries are costly.
 func rows[T any](table []T) []T {
-	if isQuickRun() {
-		return sample(table...)
+	if isLongRun || *allWaits {
+		return table
 	}
-	return table
+	return table[:1]
 }
-
-// isQuickRun includes the race detector, under which hours of retries cost minutes. `make waits` runs without it.
-func isQuickRun() bool { return testing.Short() || testkit.RaceEnabled }
 
 var (
 	quiet   = traffic{count: 15, gap: time.Minute}
@@ -103,8 +110,9 @@ type waitCase struct {
 }
 
 func (c waitCase) run(t *testing.T) {
-	for _, replicas := range sample(1, 2) {
-		for _, good := range sample(steady, quiet, backlog) {
+	random := randomFor(t, c)
+	for _, replicas := range sample(random, 1, 2) {
+		for _, good := range sample(random, steady, quiet, backlog) {
 			name := fmt.Sprintf("%d x %s %s %s, %v", c.bad, c.flaw, c.arrival, c.settings, good)
 			runDay(t, name, replicas, world.Options{Environ: strings.Fields(c.settings)}, func(d *day) {
 				d.failWith(badMessages(c.flaw))
@@ -127,8 +135,9 @@ func TestWaitingBehindPromptFailures(t *testing.T) {
 		{arrival: atStart, settings: "DEDUP_MODE=observe DEDUP_ID_FROM=header:absent"},
 	}) {
 		c.bound = 5 * time.Second
-		for _, c.flaw = range sample[flaw]("500", "404", "409", "429") {
-			for _, c.bad = range sample(30, 3, 7, 300) {
+		random := randomFor(t, c)
+		for _, c.flaw = range sample[flaw](random, "500", "404", "409", "429") {
+			for _, c.bad = range sample(random, 30, 3, 7, 300) {
 				c.run(t)
 			}
 		}
@@ -152,7 +161,7 @@ func TestWaitingBehindCostlyFailures(t *testing.T) {
 }
 
 func TestWaitingBesideMessagesThatCrashTheService(t *testing.T) {
-	for _, bad := range sample(7, 30) {
+	for _, bad := range sample(randomFor(t), 7, 30) {
 		runDay(t, fmt.Sprint(bad), 1, world.Options{}, func(d *day) {
 			d.failWith(badMessages(crashes))
 			d.meetBad(bad, afterSuccess)
@@ -201,8 +210,9 @@ func TestWaitingAmongPoisonRetries(t *testing.T) {
 		{"cut off", []flaw{breaks}, 6 * time.Minute},
 		{"cut off by a deploy", []flaw{hangs}, 6 * time.Minute},
 	}) {
-		for _, replicas := range sample(1, 2) {
-			for _, bad := range sample(30, 300) {
+		random := randomFor(t, c.name)
+		for _, replicas := range sample(random, 1, 2) {
+			for _, bad := range sample(random, 30, 300) {
 				runDay(t, fmt.Sprintf("%s among %d", c.name, bad), replicas, world.Options{}, func(d *day) {
 					d.failWith(func(r world.Request) flaw {
 						if strings.HasPrefix(r.ID, "good") && r.Earlier < len(c.flaws) {
@@ -242,7 +252,7 @@ func TestWaitingAsTheServiceAsked(t *testing.T) {
 }
 
 func TestWaitingBesideABrokenReplica(t *testing.T) {
-	for _, good := range sample(steady, quiet, backlog) {
+	for _, good := range sample(randomFor(t), steady, quiet, backlog) {
 		runDay(t, good.String(), 2, world.Options{}, func(d *day) {
 			d.deploy()
 			d.warmUp()

@@ -1,0 +1,5 @@
+//go:build long
+
+package advice
+
+func init() { isLongRun = true }

@@ -1,0 +1,5 @@
+//go:build long
+
+package scripted
+
+func init() { isLongRun = true }

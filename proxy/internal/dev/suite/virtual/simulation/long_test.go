@@ -1,0 +1,5 @@
+//go:build long
+
+package simulation
+
+func init() { isLongRun = true }
