@@ -1,212 +1,57 @@
 package admin
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
-	"rabbitonce/dedup/secure"
-	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/tools/adminclient"
 )
 
 // CallTimeout is the timeout for calls that the process answers at once.
-const CallTimeout = 10 * time.Second
-
-// healthTimeout is the timeout for calls to HEALTH_ADDR.
-const healthTimeout = 3 * time.Second
+const CallTimeout = adminclient.CallTimeout
 
 // QueuePath returns the path of a queue in the admin API.
-func QueuePath(queue string) string { return "/queues/" + url.PathEscape(queue) }
+func QueuePath(queue string) string { return adminclient.QueuePath(queue) }
 
 // Call sends a request to the admin API that environ configures, and decodes the JSON response into result.
 // body is sent as JSON unless it is nil. A timeout of 0 means no timeout.
 func Call(ctx context.Context, environ []string, timeout time.Duration, method, path string, body, result any) error {
-	client, err := openAdmin(environ)
-	if err != nil {
-		return err
-	}
-
-	if timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
-		defer cancel()
-	}
-
-	var content []byte
-	if body != nil {
-		if content, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("encode request: %w", err)
-		}
-	}
-
-	code, response, err := client.do(ctx, method, path, content)
-	if err != nil {
-		// If ctx has ended, its cause explains more than the request's error.
-		return firstError(context.Cause(ctx), err)
-	}
-
-	if code == http.StatusOK {
-		if err := json.Unmarshal(response, result); err == nil {
-			return nil
-		}
-	}
-	return client.responseError(code, response) // also for a 200 whose body cannot be decoded
-}
-
-// responseError converts a failed or unreadable response of the admin API to an error for the command line.
-func (c *client) responseError(code int, body []byte) error {
-	var failure answer.Error
-	err := json.Unmarshal(body, &failure)
-	// Every error of the admin API is JSON with a text, so anything else comes from another server.
-	if err != nil || failure.Error == "" {
-		return fmt.Errorf("the server at %s (ADMIN_ADDR) is not this program: %d %s", c.address, code, http.StatusText(code))
-	}
-
-	switch code {
-	case http.StatusNotFound:
-		return notFoundError{answer.UsageError{Text: failure.Error}}
-	case http.StatusBadRequest:
-		return answer.UsageError{Text: failure.Error}
-	case http.StatusUnauthorized:
-		tokenDescription := "another one"
-		if c.token == "" {
-			tokenDescription = "none"
-		}
-		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: "+
-			"give it the environment of the process", tokenDescription)
-	}
-	return errors.New(failure.Error)
-}
-
-// openAdmin returns a client for the ADMIN_ADDR and ADMIN_TOKEN in environ.
-func openAdmin(environ []string) (*client, error) {
-	cfg, err := config.LoadAdmin(environ)
-	switch {
-	case err != nil:
-		return nil, err
-	case cfg.AdminAddr == config.AdminOff:
-		return nil, answer.Usagef("ADMIN_ADDR=none: the admin API is off")
-	case strings.HasSuffix(cfg.AdminAddr, ":0"):
-		return nil, answer.Usagef(`ADMIN_ADDR: port 0 lets the system choose a port: use the one in the log line "started"`)
-	}
-	return newClient("ADMIN_ADDR", cfg.AdminAddr, cfg.AdminToken)
+	return adminclient.Process{Environ: environ}.Call(ctx, timeout, method, path, body, result)
 }
 
 // HealthClient reads from the health listener of a running process.
-type HealthClient struct{ *client }
+type HealthClient = adminclient.HealthClient
 
 // OpenHealth returns a client for the HEALTH_ADDR in environ.
 func OpenHealth(environ []string) (HealthClient, error) {
-	const noToken = ""
-	c, err := newClient("HEALTH_ADDR", config.HealthAddr(environ), noToken)
-	return HealthClient{c}, err
+	return adminclient.Process{Environ: environ}.OpenHealth()
 }
 
-// Get returns the body at path. Any status but 200 is an error.
-func (c HealthClient) Get(ctx context.Context, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-
-	code, body, err := c.do(ctx, http.MethodGet, path, nil)
-	if err != nil {
-		return nil, err
-	}
-	if code != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %d %s", path, code, http.StatusText(code))
-	}
-	return body, nil
+// RemoteQuery runs an [inspect.Query] in the running process, through the admin API.
+// Its errors are worded for the command line.
+type RemoteQuery struct {
+	Environ []string
+	Queue   string
+	ID      string
+	Source  string
 }
 
-// Status fetches and decodes /status.
-func (c HealthClient) Status(ctx context.Context) (status.Status, error) {
-	body, err := c.Get(ctx, "/status")
-	if err != nil {
-		return status.Status{}, err
-	}
-
-	var current status.Status
-	err = json.Unmarshal(body, &current)
-	return current, err
+// Records returns the message's records, like [inspect.Query.Records].
+func (q RemoteQuery) Records(ctx context.Context) ([]inspect.RecordInfo, error) {
+	return q.query().Records(ctx)
 }
 
-// Missing returns the reasons why the process is not ready, or nil if it is ready.
-// Unless processOnly is set, every queue must also have its consumer.
-func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
-	if _, err := c.Get(ctx, "/readyz"); err != nil {
-		return []string{err.Error()}
-	}
-	if processOnly {
-		return nil
-	}
-
-	current, err := c.Status(ctx)
-	if err != nil {
-		return []string{err.Error()}
-	}
-	if len(current.Queues) == 0 { // the process only publishes
-		return current.Missing
-	}
-
-	for _, queue := range current.Queues {
-		if !queue.Consumer.Up {
-			return append([]string{}, current.Missing...) // not nil, even if /status names no reason
-		}
-	}
-	return nil
+// Forget deletes the message's record and returns it, like [inspect.Query.Forget].
+func (q RemoteQuery) Forget(ctx context.Context, options inspect.ForgetOptions) (inspect.RecordInfo, error) {
+	return q.query().Forget(ctx, options)
 }
 
-// client calls one listener of a running process.
-type client struct {
-	variable string // the setting that address came from, for errors
-	address  string
-	token    secure.Secret
-}
-
-// newClient returns a client for a listener. A listener on all interfaces is reached through loopback.
-// variable names the setting that listenAddress came from.
-func newClient(variable, listenAddress string, token secure.Secret) (*client, error) {
-	host, port, err := net.SplitHostPort(listenAddress)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", variable, err)
+func (q RemoteQuery) query() adminclient.Query {
+	return adminclient.Query{
+		Process: adminclient.Process{Environ: q.Environ},
+		Queue:   q.Queue,
+		ID:      q.ID,
+		Source:  q.Source,
 	}
-
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1" // not localhost: a scratch image has no /etc/hosts
-	}
-	return &client{variable: variable, address: net.JoinHostPort(host, port), token: token}, nil
-}
-
-// do sends one request, and returns the status and the body of the response.
-func (c *client) do(ctx context.Context, method, path string, content []byte) (code int, body []byte, err error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.address+path, bytes.NewReader(content))
-	if err != nil {
-		return 0, nil, err
-	}
-	if c.token != "" {
-		request.Header.Set("Authorization", "Bearer "+c.token.Reveal())
-	}
-
-	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // ignores HTTP_PROXY
-	response, err := direct.Do(request)
-	if err != nil {
-		cause := errors.Unwrap(err) // without the method and the URL
-		return 0, nil, fmt.Errorf("%w; is rabbitonce running, with this %s?", cause, c.variable)
-	}
-	defer func() { _ = response.Body.Close() }()
-
-	body, err = io.ReadAll(response.Body)
-	if err != nil {
-		return 0, nil, fmt.Errorf("read the response of %s: %w", c.address, err)
-	}
-	return response.StatusCode, body, nil
 }

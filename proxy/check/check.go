@@ -13,6 +13,8 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/tools/adminclient"
+	"rabbitonce/proxy/internal/tools/host"
 	"rabbitonce/proxy/table"
 )
 
@@ -27,6 +29,9 @@ type Options struct {
 	EnvFileMistakes []string
 	// EnvFileWarnings are like EnvFileMistakes, but leave the configuration valid.
 	EnvFileWarnings []string
+
+	// Host is the machine to check from. Only this module's tests set it.
+	Host host.Host
 
 	dryRequest bool // off by default, because no request is harmless to every service
 	dryBody    []byte
@@ -49,11 +54,12 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 	ctx, cancel := context.WithTimeoutCause(ctx, options.Timeout, errTimeout)
 	defer cancel()
 
-	cfg, problems := config.Parse(environ)
+	cfg, problems := options.Host.Parse(environ)
 	cfg.Version = version
 	cfg.Warnings = slices.Concat(options.EnvFileWarnings, cfg.Warnings)
 	problems = slices.Concat(options.EnvFileMistakes, problems)
 
+	process := adminclient.Process{Environ: environ, Dial: options.Host.Dial}
 	tables := table.NewPool()
 	defer tables.Close()
 
@@ -68,8 +74,8 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 		checks = append(checks, func() []finding { return checkService(ctx, queue, options) })
 		checks = append(checks, func() []finding { return checkTable(ctx, tables, queue) })
 	}
-	checks = append(checks, func() []finding { return checkProcess(ctx, environ, cfg) })
-	checks = append(checks, func() []finding { return checkConsumers(ctx, environ, cfg) })
+	checks = append(checks, func() []finding { return checkProcess(ctx, process, cfg) })
+	checks = append(checks, func() []finding { return checkConsumers(ctx, process, cfg) })
 
 	findings := inParallel(checks)
 	report := newReport(findings)

@@ -12,17 +12,18 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/rabbit/tempconn"
+	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/status"
 )
 
 // checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
-func checkProcess(ctx context.Context, environ []string, cfg *config.Config) (findings []finding) {
+func checkProcess(ctx context.Context, process adminclient.Process, cfg *config.Config) (findings []finding) {
 	const timeout = 2 * time.Second // short, because the process need not be running
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	for _, queue := range cfg.QueueNames {
-		state, err := fetchQueueState(ctx, environ, queue)
+		state, err := fetchQueueState(ctx, process, queue)
 		if err != nil {
 			return append(findings, findingSubject("process").info("not checked: %v", err))
 		}
@@ -75,12 +76,12 @@ func needsAttention(n status.Notice) bool { return n.Name != status.ConditionMis
 
 // checkConsumers fails for each queue that the running process believes it consumes, while the broker knows of no
 // consumer.
-func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (findings []finding) {
+func checkConsumers(ctx context.Context, process adminclient.Process, cfg *config.Config) (findings []finding) {
 	const timeout = 5 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	if !processConsumesAny(ctx, environ, cfg.QueueNames...) {
+	if !processConsumesAny(ctx, process, cfg.QueueNames...) {
 		return nil
 	}
 
@@ -91,7 +92,7 @@ func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (
 	defer disconnect()
 
 	for _, queue := range cfg.QueueNames {
-		if isConsumerLost(ctx, environ, conn, queue) {
+		if isConsumerLost(ctx, process, conn, queue) {
 			const message = "the process reports a consumer, but the broker has none on this queue"
 			const remedy = "the process starts a new one within 30 seconds once messages wait. " +
 				"If this persists, check the broker's nodes and restart it"
@@ -103,8 +104,8 @@ func checkConsumers(ctx context.Context, environ []string, cfg *config.Config) (
 
 // isConsumerLost reports whether the running process claims to consume a queue on which the broker has no consumer.
 // It asks the broker both before and after the process, because a session may just be starting or ending.
-func isConsumerLost(ctx context.Context, environ []string, conn *broker.Connection, queue string) bool {
-	return hasNoConsumer(conn, queue) && processConsumesAny(ctx, environ, queue) && hasNoConsumer(conn, queue)
+func isConsumerLost(ctx context.Context, process adminclient.Process, conn *broker.Connection, queue string) bool {
+	return hasNoConsumer(conn, queue) && processConsumesAny(ctx, process, queue) && hasNoConsumer(conn, queue)
 }
 
 // hasNoConsumer reports whether the broker counts no consumer on a queue. It is false if the count fails.
@@ -114,9 +115,9 @@ func hasNoConsumer(conn *broker.Connection, queue string) bool {
 }
 
 // processConsumesAny reports whether a running process says that it consumes at least one of queues.
-func processConsumesAny(ctx context.Context, environ []string, queues ...string) bool {
+func processConsumesAny(ctx context.Context, process adminclient.Process, queues ...string) bool {
 	for _, queue := range queues {
-		state, err := fetchQueueState(ctx, environ, queue)
+		state, err := fetchQueueState(ctx, process, queue)
 		if err == nil && state.Consuming {
 			return true
 		}
@@ -125,8 +126,10 @@ func processConsumesAny(ctx context.Context, environ []string, queues ...string)
 }
 
 // fetchQueueState asks the admin API of the running process for the state of a queue.
-func fetchQueueState(ctx context.Context, environ []string, queue string) (state admin.FailuresAnswer, err error) {
+func fetchQueueState(
+	ctx context.Context, process adminclient.Process, queue string,
+) (state admin.FailuresAnswer, err error) {
 	const noTimeout = 0 // ctx has a deadline
-	err = admin.Call(ctx, environ, noTimeout, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
+	err = process.Call(ctx, noTimeout, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
 	return state, err
 }

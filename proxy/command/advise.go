@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/status"
 )
@@ -23,7 +22,7 @@ Exit code 0 for any advice; 1 if the process is unreachable or does not observe 
 
 // advise prints the running process's recommendation for a queue's ID source, and the counts behind it.
 func advise(ctx context.Context, c *invocation) error {
-	client, err := admin.OpenHealth(c.environ)
+	client, err := c.process().OpenHealth()
 	if err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ func runChecks(ctx context.Context, c *invocation, options check.Options) error 
 		return answer.Usagef("--timeout must be longer than 0, and --rate must not be negative")
 	}
 
+	options.Host = c.host
 	options.EnvFileErr = c.envFileErr
 	options.EnvFileMistakes = c.envFileMistakes
 	options.EnvFileWarnings = c.envFileWarnings

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/host"
 )
 
 // Exit codes of the program.
@@ -72,8 +73,16 @@ func Commands() []Command {
 
 // Execute runs the command that args name, by default "run", and returns the exit code.
 func Execute(ctx context.Context, version string, args, environ []string, stdout, stderr io.Writer) int {
+	return ExecuteOn(ctx, host.Host{}, version, args, environ, stdout, stderr)
+}
+
+// ExecuteOn is Execute on a simulated machine. It is only for this module's tests.
+func ExecuteOn(
+	ctx context.Context, machine host.Host, version string, args, environ []string, stdout, stderr io.Writer,
+) int {
 	// All output, including the log, is escaped so that untrusted text cannot control the terminal.
 	call := &invocation{
+		host:    machine,
 		environ: environ,
 		version: version,
 		stdout:  answer.EscapingWriter{To: stdout},

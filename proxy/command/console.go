@@ -8,10 +8,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"runtime/debug"
 	"strconv"
-	"syscall"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
@@ -87,9 +85,9 @@ func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) 
 func serveConsole(
 	ctx context.Context, c *invocation, cfg *config.Config, options console.Options, listener net.Listener,
 ) error {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
-	signal.Ignore(syscall.SIGPIPE) // a retry or discard must end cleanly even if the terminal is gone
+	c.host.SurviveClosedOutput() // a retry or discard must end cleanly even if the terminal is gone
 
 	// Keep the heap small, because the console may share its container's memory with the sidecar.
 	if os.Getenv("GOGC") == "" {
@@ -116,7 +114,7 @@ func (c *invocation) loadConsoleQueues() (*config.Config, []config.Queue, error)
 		return cfg, []config.Queue{queue}, err
 	}
 
-	cfg, err := config.Load(c.environ, c.version)
+	cfg, err := c.loadConfig()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -23,7 +23,7 @@ const controlExitCodes = "\nExit code 0 on success; 1 if the process is unreacha
 func controlQueue(ctx context.Context, c *invocation, timeout time.Duration, route string) (status.Queue, error) {
 	var response admin.QueueAnswer
 	path := admin.QueuePath(c.args[0]) + route
-	if err := admin.Call(ctx, c.environ, timeout, http.MethodPost, path, nil, &response); err != nil {
+	if err := c.process().Call(ctx, timeout, http.MethodPost, path, nil, &response); err != nil {
 		return status.Queue{}, err
 	}
 
@@ -47,7 +47,7 @@ func callAdmin[T any](
 	ctx context.Context, c *invocation, timeout time.Duration, method, path string, body any, printText func(T),
 ) error {
 	var response T
-	if err := admin.Call(ctx, c.environ, timeout, method, path, body, &response); err != nil {
+	if err := c.process().Call(ctx, timeout, method, path, body, &response); err != nil {
 		return err
 	}
 

@@ -33,7 +33,7 @@ Exit code 0 if all are copied; 1 if it failed, or found a message in flight or a
 // copyRecords copies the records of all queues from Redis to the SQL store. If a replica may still be at work,
 // it prints the counts and then fails, because the copy is incomplete.
 func copyRecords(ctx context.Context, c *invocation) error {
-	cfg, err := config.Load(c.environ, c.version)
+	cfg, err := c.loadConfig()
 	if err != nil {
 		return err
 	}

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/tools/deadletters"
@@ -100,7 +98,7 @@ func (c *deadLetterCall) open(command *invocation) error {
 		return err
 	}
 
-	signal.Ignore(syscall.SIGPIPE) // after "| head", reading the queue must still end cleanly
+	command.host.SurviveClosedOutput() // after "| head", reading the queue must still end cleanly
 
 	c.invocation = command
 	c.queue, err = deadletters.Open(cfg, queue, deadletters.Options{
@@ -236,7 +234,7 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 // readSelection finds the selected dead letters, and sets c.incompleteErr if another reader holds some.
 // An empty result is an error if it is incomplete, or if the operator gave a condition that nothing matches.
 func (c *deadLetterCall) readSelection(ctx context.Context) (deadletters.Selection, error) {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	selected, scan, err := c.queue.Select(ctx, c.selector, c.printProgress)
@@ -261,7 +259,7 @@ func (c *deadLetterCall) selectOne(ctx context.Context) (deadletters.Detail, err
 		return deadletters.Detail{}, err
 	}
 
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	return c.queue.Show(ctx, name, c.printProgress)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
+	"io"
 	"slices"
 	"strings"
 
@@ -47,7 +47,7 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 		return err
 	}
 
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	result, err := b.run(ctx, c, selected)
@@ -116,11 +116,11 @@ func (b *bulkAction) resultText(result deadletters.Result) string {
 
 // confirm asks a question on the terminal, and returns an error unless the operator answers yes.
 func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	_, _ = fmt.Fprint(c.stderr, question, " [y/N] ")
-	line, err := readLine(ctx)
+	line, err := readLine(ctx, c.host.Stdin())
 	reply := strings.ToLower(strings.TrimSpace(line))
 
 	switch {
@@ -139,12 +139,12 @@ func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
 
 // readLine reads a line from standard input, or returns when ctx ends. The read itself cannot be cancelled, and then
 // ends with the process.
-func readLine(ctx context.Context) (string, error) {
+func readLine(ctx context.Context, stdin io.Reader) (string, error) {
 	var line string
 	readErr := make(chan error, 1)
 	go func() {
 		var err error
-		line, err = bufio.NewReader(os.Stdin).ReadString('\n')
+		line, err = bufio.NewReader(stdin).ReadString('\n')
 		readErr <- err
 	}()
 

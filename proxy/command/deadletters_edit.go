@@ -93,7 +93,7 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 
 // sendFile sends the body that the option --file names.
 func (o *editOptions) sendFile(ctx context.Context, c *deadLetterCall, detail deadletters.Detail) error {
-	content, err := readInput(o.file)
+	content, err := c.readInput(o.file)
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 func sendCorrection(
 	ctx context.Context, c *deadLetterCall, name deadletters.Name, correction deadletters.Correction,
 ) error {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	edited, err := c.queue.Edit(ctx, name, correction, c.printProgress)
@@ -213,8 +213,8 @@ func sendCorrection(
 }
 
 // readInput reads a whole file, or standard input for the path "-".
-func readInput(path string) ([]byte, error) {
-	input, err := openInput(path)
+func (c *invocation) readInput(path string) ([]byte, error) {
+	input, err := c.openInput(path)
 	if err != nil {
 		return nil, err
 	}

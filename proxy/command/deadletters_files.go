@@ -62,7 +62,7 @@ func runExport(ctx context.Context, c *deadLetterCall, path string) error {
 
 // writeExport writes the selected dead letters, and returns their number. Equal copies count once.
 func writeExport(ctx context.Context, c *deadLetterCall, to io.Writer) (int, error) {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	exported, scan, err := c.queue.Export(ctx, c.selector, to, c.printProgress)
@@ -85,13 +85,13 @@ func importAction() Command {
 
 // runImport imports the file that the second argument names, and prints the counts even after an error.
 func runImport(ctx context.Context, c *deadLetterCall) error {
-	input, err := openInput(c.args[1])
+	input, err := c.openInput(c.args[1])
 	if err != nil {
 		return err
 	}
 	defer func() { _ = input.Close() }()
 
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	result, err := c.queue.Import(ctx, input, c.printProgress)
@@ -102,9 +102,9 @@ func runImport(ctx context.Context, c *deadLetterCall) error {
 }
 
 // openInput opens a file, or standard input for the path "-". A failure is a UsageError.
-func openInput(path string) (io.ReadCloser, error) {
+func (c *invocation) openInput(path string) (io.ReadCloser, error) {
 	if path == "-" {
-		return io.NopCloser(os.Stdin), nil
+		return io.NopCloser(c.host.Stdin()), nil
 	}
 
 	file, err := os.Open(path)

@@ -27,7 +27,7 @@ func groupsAction() Command {
 
 // printGroups reads the selected dead letters and prints their counts by cause.
 func printGroups(ctx context.Context, c *deadLetterCall) error {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	overview, err := c.queue.Groups(ctx, c.selector, c.printProgress)
@@ -105,7 +105,7 @@ func listAction() Command {
 
 // printList prints up to limit selected dead letters, oldest first. The limit 0 prints all.
 func printList(ctx context.Context, c *deadLetterCall, limit int) error {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	const offset = 0

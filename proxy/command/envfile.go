@@ -50,13 +50,13 @@ func (c *invocation) needsPackagedFile(command, path string) bool {
 	if command == "run" || command == "verify" || command == "version" {
 		return false
 	}
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || c.host.NoPackagedSettings {
 		return false
 	}
 
 	// If the environment is a valid configuration by itself, it belongs to a different sidecar than the file does.
 	// Adding the file's settings, such as DEDUP_PREFIX, would make the command look at the wrong records.
-	_, err := config.Load(c.environ, c.version)
+	_, err := c.loadConfig()
 	environmentIncomplete := err != nil
 	return environmentIncomplete
 }

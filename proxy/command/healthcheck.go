@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 )
 
@@ -20,7 +19,7 @@ func healthcheckCommand() Command {
 
 // healthcheck fails unless the running process is alive. It prints a result only with --json.
 func healthcheck(ctx context.Context, c *invocation) error {
-	err := probeLiveness(ctx, c.environ)
+	err := probeLiveness(ctx, c)
 	result := map[string]any{"alive": err == nil}
 	if err != nil {
 		err = fmt.Errorf("healthcheck: %w", err)
@@ -35,8 +34,8 @@ func healthcheck(ctx context.Context, c *invocation) error {
 }
 
 // probeLiveness requests /livez from the process at HEALTH_ADDR.
-func probeLiveness(ctx context.Context, environ []string) error {
-	client, err := admin.OpenHealth(environ)
+func probeLiveness(ctx context.Context, c *invocation) error {
+	client, err := c.process().OpenHealth()
 	if err != nil {
 		return err
 	}

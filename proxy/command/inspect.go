@@ -63,7 +63,7 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 
 	var report messageReport
 	report.RecordsAnswer = admin.RecordsAnswer{Queue: query.Queue.Name, ID: query.ID, Records: records}
-	addReplicaState(ctx, c.environ, &report.RecordsAnswer)
+	addReplicaState(ctx, c, &report.RecordsAnswer)
 	report.deadLetterFindings = findDeadLetters(ctx, c, from, query.ID, records)
 
 	onlyDeadLetters := noRecord && len(report.DeadLetters) > 0
@@ -100,14 +100,14 @@ func partialIDError(query *inspect.Query, commands []string) error {
 }
 
 // addReplicaState adds the message's request in flight, its job and its last failure, if a running process knows them.
-func addReplicaState(ctx context.Context, environ []string, result *admin.RecordsAnswer) {
+func addReplicaState(ctx context.Context, c *invocation, result *admin.RecordsAnswer) {
 	// This information is optional, so the timeout is short and a failure is ignored.
 	// The process may need half a second to ask the broker.
 	const timeout = time.Second
 
 	var state admin.FailuresAnswer
 	path := admin.QueuePath(result.Queue) + "/messages"
-	if err := admin.Call(ctx, environ, timeout, http.MethodGet, path, nil, &state); err != nil {
+	if err := c.process().Call(ctx, timeout, http.MethodGet, path, nil, &state); err != nil {
 		return
 	}
 

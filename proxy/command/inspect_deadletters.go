@@ -70,7 +70,7 @@ func findDeadLetters(
 // listWithID returns the dead letters with one ID and the longer IDs that contain it, as far as it could read them.
 // An error says why there may be more.
 func (c *deadLetterCall) listWithID(ctx context.Context, messageID string) ([]deadletters.Summary, []string, error) {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, inspectSearchTimeout)
 	defer cancel()

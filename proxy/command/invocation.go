@@ -12,11 +12,14 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/tools/adminclient"
+	"rabbitonce/proxy/internal/tools/host"
 	"rabbitonce/proxy/internal/tools/verify"
 )
 
 // invocation is the input and output of one run of a command. Writing to it prints the command's result.
 type invocation struct {
+	host    host.Host
 	environ []string
 	version string
 	args    []string // the positional arguments
@@ -97,9 +100,17 @@ func (c *invocation) printTable(rows []string) error {
 	return cmp.Or(writeErr, flushErr)
 }
 
+// process returns the way to the running process.
+func (c *invocation) process() adminclient.Process {
+	return adminclient.Process{Environ: c.environ, Dial: c.host.Dial}
+}
+
+// loadConfig loads the configuration. Commands read their settings through the host, never from package config.
+func (c *invocation) loadConfig() (*config.Config, error) { return c.host.Load(c.environ, c.version) }
+
 // loadQueue loads the configuration, and the settings of the queue that the first argument names.
 func (c *invocation) loadQueue() (*config.Config, config.Queue, error) {
-	cfg, err := config.Load(c.environ, c.version)
+	cfg, err := c.loadConfig()
 	if err != nil {
 		return nil, config.Queue{}, err
 	}

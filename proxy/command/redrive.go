@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"os/signal"
-	"syscall"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/redrive"
@@ -67,9 +65,9 @@ func redriveQueue(ctx context.Context, c *invocation, options *redrive.Options) 
 		return err
 	}
 
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := c.untilSignal(ctx)
 	defer stop()
-	signal.Ignore(syscall.SIGPIPE) // the run must end cleanly even if its output is closed, as by "| head"
+	c.host.SurviveClosedOutput() // the run must end cleanly even if its output is closed, as by "| head"
 
 	output := &redrive.Output{Out: c, Notes: c.stderr, JSON: c.json}
 	runErr := redriver.Run(ctx, cfg, output)

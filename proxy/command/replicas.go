@@ -24,7 +24,7 @@ Exit code 0 on success; 1 if the store is unreachable; 2 for invalid arguments o
 
 // listReplicas prints the replicas of the named queue, or of all queues.
 func listReplicas(ctx context.Context, c *invocation) error {
-	cfg, err := config.Load(c.environ, c.version)
+	cfg, err := c.loadConfig()
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func run(ctx context.Context, c *invocation) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 
-	cfg, err := config.Load(c.environ, c.version)
+	cfg, err := c.loadConfig()
 	if err != nil {
 		return logConfigError(c, err)
 	}

@@ -16,8 +16,8 @@ const cleanupTime = reader.InterruptGrace + time.Second
 // untilSignal returns a context that ends with the first SIGINT, SIGTERM or SIGHUP. Further signals are ignored until
 // stop is called, because they often come in pairs, as from a closing terminal. If the command is still stuck after
 // cleanupTime, another signal ends the process.
-func untilSignal(ctx context.Context) (_ context.Context, stop func()) {
-	ctx, restoreDefault := signal.NotifyContext(ctx, append(endSignals(), syscall.SIGINT)...)
+func (c *invocation) untilSignal(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, restoreDefault := c.host.NotifyContext(ctx, append(endSignals(), syscall.SIGINT)...)
 	stopWatching := context.AfterFunc(ctx, func() { time.AfterFunc(cleanupTime, restoreDefault) })
 
 	return ctx, func() {

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/tools/adminclient"
 )
 
 // openStoreAs opens the store of the given kind, Redis or SQL, regardless of DEDUP_STORE and DEDUP_WAIT_REPLICAS.
@@ -54,8 +54,8 @@ func withQuery(c *invocation, source string, use func(*inspect.Query, recordStor
 	}
 
 	if cfg.Dedup.Store == dedup.StoreMemory { // only the running process has the records
-		return use(query, admin.RemoteQuery{
-			Environ: c.environ,
+		return use(query, adminclient.Query{
+			Process: c.process(),
 			Queue:   queue.Name,
 			ID:      query.ID,
 			Source:  source,

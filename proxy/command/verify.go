@@ -35,7 +35,7 @@ Exit code 0 if it passed; 1 for a flaw; 2 if it could not start; 3 for an open q
 			cleanUp := flags.Bool("clean-up", false, "only remove the triggers that a killed run has left")
 
 			return func(ctx context.Context, c *invocation) error {
-				ctx, stop := untilSignal(ctx)
+				ctx, stop := c.untilSignal(ctx)
 				defer stop()
 
 				options.Environ = c.environ

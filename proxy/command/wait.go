@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 )
@@ -37,7 +36,7 @@ func waitReady(ctx context.Context, c *invocation, timeout time.Duration, proces
 	if timeout <= 0 {
 		return answer.Usagef("--timeout must be longer than 0")
 	}
-	client, err := admin.OpenHealth(c.environ)
+	client, err := c.process().OpenHealth()
 	if err != nil {
 		return err
 	}

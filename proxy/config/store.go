@@ -15,6 +15,10 @@ import (
 // OpenStore opens the claim store. The credentials are reloaded for each new connection.
 func OpenStore(c *Config, options ...dedup.Option) (*dedup.Store, error) {
 	cfg := c.Dedup
+	if cfg.Memory != nil { // only a simulation sets it, where it stands in for a store of any kind
+		cfg.Store = dedup.StoreMemory
+	}
+
 	cfg.Credentials = func(context.Context) (username, password string, err error) {
 		current, err := c.reloadStore()
 		if err != nil {

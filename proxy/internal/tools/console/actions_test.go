@@ -1,4 +1,4 @@
-package console
+package console_test
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/console"
 )
 
 func TestDiscardWaitsForTheExportAndSparesLaterArrivals(t *testing.T) {
@@ -65,7 +66,7 @@ func TestALongActionShowsProgressAndCanBeCancelled(t *testing.T) {
 		if retried < 10 || retried > 20 {
 			t.Errorf("%d were retried", retried)
 		}
-		ended.wants(200, withCount(retryAction.resultTitle, retried), waitingText(100-retried))
+		ended.wants(200, console.RetriedText(retried), console.WaitingText(100-retried))
 		w.WantQueue(world.DeadLetterQueue, 100-retried, 0)
 	})
 }
@@ -132,7 +133,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		v.open("/letter?queue=orders&name=000000000000").wants(404, "already handled")
 		v.open("/act").wants(405)
 		v.post("/act", "plan", "old").wants(404, "nothing was changed")
-		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", maxRequestBytes)).wants(400, "2 MiB")
+		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", console.MaxRequestBytes)).wants(400, "2 MiB")
 		w.WantDeadLetters("a rejected")
 	})
 }

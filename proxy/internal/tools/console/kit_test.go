@@ -1,4 +1,4 @@
-package console
+package console_test
 
 import (
 	"html"
@@ -15,11 +15,12 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/console"
 )
 
 // visitor is a browser without a script, which has opened the console's URL.
 type visitor struct {
-	*Console
+	*console.Console
 	t       *testing.T
 	handler http.Handler
 }
@@ -32,9 +33,9 @@ func visitFrom(t *testing.T, w *world.World, from string) visitor {
 	cfg.Dedup.Memory = func() *dedup.Memory { return w.Store }
 	store, err := dedup.New(cfg.Dedup)
 	must.Succeed(t, err)
-	c := New(cfg, Options{Queues: cfg.Queues, Store: store, From: from})
-	t.Cleanup(func() { c.tasks.close(); _ = store.Close() })
-	return visitor{c, t, c.routes()}
+	c := console.New(cfg, console.Options{Queues: cfg.Queues, Store: store, From: from})
+	t.Cleanup(func() { c.CloseTasks(); _ = store.Close() })
+	return visitor{c, t, c.Routes()}
 }
 
 // response is a page, with its entities decoded.
@@ -52,7 +53,7 @@ func (v visitor) send(address string, form url.Values) response {
 		r = httptest.NewRequest(http.MethodPost, "http://localhost:9999"+address, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	r.AddCookie(&http.Cookie{Name: v.access.cookieName, Value: v.access.token})
+	r.AddCookie(v.Cookie())
 	recorder := httptest.NewRecorder()
 	v.handler.ServeHTTP(recorder, r)
 	if recorder.Code == http.StatusSeeOther {

@@ -1,4 +1,4 @@
-package console
+package console_test
 
 import (
 	"testing"
@@ -13,9 +13,9 @@ func TestTheListIsReadAfterASlowDownload(t *testing.T) {
 		v := visit(t, w)
 
 		v.open("/export?queue=orders").wants(200)
-		download := v.tasks.recent[0]
+		download := v.FirstResultURL()
 
 		v.open(ordersPage).wants(200, "1 dead letter is waiting")
-		v.open(download.resultURL()).wants(200, "1 dead letter is waiting")
+		v.open(download).wants(200, "1 dead letter is waiting")
 	})
 }

@@ -1,17 +1,18 @@
 //go:build long
 
-package console
+package console_test
 
 import (
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/console"
 )
 
 func TestTheLastPossiblePageOffersNoNewerPage(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		addDeadLetters(w, "rejected", world.IDs("a", maxPages*pageSize+1)...)
+		addDeadLetters(w, "rejected", world.IDs("a", console.MaxPages*console.PageSize+1)...)
 
 		page := visit(t, w).open(ordersPage + "&page=100")
 		must.Omit(t, page.text, ">Newer<")

@@ -1,7 +1,12 @@
 package world
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"io"
+	"net"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
@@ -44,4 +49,38 @@ func (r *Replica) WantAdmin(request string, status int, parts ...string) {
 		r.world.t.Errorf("%s answers %d, want %d: %s", request, got.Status, status, got.Body)
 	}
 	r.world.WantText(request, got.Body, parts...)
+}
+
+// adminAddress is where commands reach the admin API of the replica of this name.
+func adminAddress(replica string) string { return replica + ":8086" }
+
+// serveAdmin answers the one request that a command sends on a connection. As in net/http, the request's context ends when the
+// client leaves.
+func (r *Replica) serveAdmin(conn net.Conn) {
+	defer conn.Close()
+
+	reader := bufio.NewReader(conn)
+	request, err := http.ReadRequest(reader)
+	if err != nil {
+		return
+	}
+	body, err := io.ReadAll(request.Body)
+	if err != nil {
+		return
+	}
+	request.Body = io.NopCloser(bytes.NewReader(body))
+
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		_, _ = io.Copy(io.Discard, reader)
+		cancel()
+	}()
+
+	recorder := httptest.NewRecorder()
+	r.admin().ServeHTTP(recorder, request.WithContext(ctx))
+
+	if r.world.runningReplica(r) != nil {
+		_ = recorder.Result().Write(conn)
+	}
 }

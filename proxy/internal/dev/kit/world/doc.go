@@ -17,6 +17,20 @@
 // that are left. A test that fails prints the requests and the end of the log. Tests run in parallel, unless they
 // call [RunSerially].
 //
-// Commands, the health listener and the export of traces open real sockets, so they do not run here. [Replica.Admin] calls the
-// handler of the admin API, and the embedded process has what the health listener serves: Status, NotReady and PreStop.
+// # Commands
+//
+// [World.Command] runs the real command line, from its arguments to its exit code:
+//
+//	result := w.Command("dead-letters", "retry", "orders", "--all")
+//
+// A command has the world's settings, and [SharedStore] unless they name a store. It reaches the broker, the store and the
+// service, and at ADMIN_ADDR the first replica that runs. [Replica.Command] chooses the replica. [World.StartCommand] adds
+// settings, standard input and Ctrl-C. Files are real, so name them in t.TempDir.
+//
+// # What does not run here
+//
+// The health listener, the outbox and the export of traces open real sockets, as do the commands run, console, verify,
+// create-store and copy-records. The editor of dead-letters edit needs a real terminal. The commands wait, healthcheck and advise
+// find nothing at HEALTH_ADDR. [Replica.Admin] calls the handler of the admin API, and the embedded process has what the health
+// listener serves: Status, NotReady and PreStop.
 package world

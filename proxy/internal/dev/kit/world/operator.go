@@ -24,6 +24,7 @@ func (w *World) Memos() dedup.Memos {
 func (w *World) operatorStore() *dedup.Store {
 	host := &Replica{Name: operatorHost, world: w}
 	settings := w.config.Dedup
+	settings.Store = dedup.StoreMemory
 	settings.Memory = func() *dedup.Memory { return w.Store.By(host.reachStore) }
 
 	store, err := dedup.New(settings)

@@ -47,6 +47,7 @@ func (w *World) StartAdjusted(name string, adjust func(*config.Config), settings
 		w.t.Fatal(err)
 	}
 	r.serveReports()
+	w.Net.Serve(adminAddress(name), r.serveAdmin)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.replicas = append(w.replicas, r)

@@ -46,9 +46,14 @@ func (w *World) SetStoreDown(down bool) {
 }
 
 func (r *Replica) reachStore(ctx context.Context, trip func()) error {
+	return r.reachStoreAs(ctx, r.Name, trip)
+}
+
+// reachStoreAs is the way to the store, in the state that SetStore has set for a name.
+func (r *Replica) reachStoreAs(ctx context.Context, name string, trip func()) error {
 	w := r.world
 	w.mu.Lock()
-	state, own := w.storeStates[r.Name]
+	state, own := w.storeStates[name]
 	if !own {
 		state = w.storeStates[""]
 	}
@@ -60,7 +65,7 @@ func (r *Replica) reachStore(ctx context.Context, trip func()) error {
 	case state == StoreHangs:
 		select {
 		case <-changed:
-			return r.reachStore(ctx, trip)
+			return r.reachStoreAs(ctx, name, trip)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -79,6 +84,7 @@ func (w *World) Key(value string) string {
 func (w *World) Record(id string) dedup.Record {
 	w.t.Helper()
 	settings := w.config.Dedup
+	settings.Store = dedup.StoreMemory
 	settings.Memory = func() *dedup.Memory { return w.Store }
 	store, err := dedup.New(settings)
 	must.Succeed(w.t, err)

@@ -35,6 +35,9 @@ const (
 	ServiceAddress    = "service:8080"
 )
 
+// version is that of the simulated program.
+const version = "simulated"
+
 // Options are for Run and New. The zero value is one queue with default settings, and a service that answers 200.
 type Options struct {
 	Environ   []string // NAME=VALUE, which override the defaults
@@ -58,12 +61,13 @@ type World struct {
 	t       *testing.T
 	options Options
 	config  config.Config
-	running sync.WaitGroup // replicas
+	running sync.WaitGroup // replicas and commands
 	closing sync.Once
 	ended   chan struct{} // closed when the replicas have ended
 
 	mu           sync.Mutex
 	replicas     []*Replica
+	commands     []*RunningCommand
 	lines        []Line
 	requests     []Request
 	seen         map[subject]int
@@ -126,23 +130,33 @@ func New(t *testing.T, options Options) *World {
 	return w
 }
 
-// parse reads the defaults, the world's settings and these. Of two with one name, the later holds.
-func (w *World) parse(settings []string) config.Config {
-	w.t.Helper()
+// environ returns the defaults, these further defaults, the world's settings and these settings. Of two with one name, the
+// later holds.
+func (w *World) environ(moreDefaults, settings []string) []string {
 	defaults := []string{
 		"RABBITMQ_URL=amqp://guest:guest@" + BrokerAddress + "/", "QUEUES=" + Queue, "DEDUP_STORE=memory",
 		"FORWARD_URL=http://" + ServiceAddress + "/messages",
 	}
 	byName := map[string]string{}
-	for _, setting := range slices.Concat(defaults, w.options.Environ, settings) {
+	for _, setting := range slices.Concat(defaults, moreDefaults, w.options.Environ, settings) {
 		name, _, _ := strings.Cut(setting, "=")
 		byName[name] = setting
 	}
-	cfg, problems := config.Parse(slices.Sorted(maps.Values(byName))) // unlike Load, without reloads
+
+	if byName["DEDUP_STORE"] == SharedStore && byName["REDIS_URL"] == "" {
+		byName["REDIS_URL"] = "REDIS_URL=redis://store:6379/0" // never dialled
+	}
+	return slices.Sorted(maps.Values(byName))
+}
+
+// parse reads the defaults, the world's settings and these.
+func (w *World) parse(settings []string) config.Config {
+	w.t.Helper()
+	cfg, problems := config.Parse(w.environ(nil, settings)) // unlike Load, without reloads
 	if len(problems) > 0 {
 		w.t.Fatal(problems)
 	}
-	cfg.Version = "simulated"
+	cfg.Version = version
 	return *cfg
 }
 
@@ -154,6 +168,12 @@ func (w *World) Config(host string, settings ...string) *config.Config {
 		cfg = w.parse(settings)
 	}
 	cfg.Hostname, cfg.Queues = host, slices.Clone(cfg.Queues)
+	w.connect(&cfg, host)
+	return &cfg
+}
+
+// connect makes a configuration reach the broker, the service and its table from a host of the network.
+func (w *World) connect(cfg *config.Config, host string) {
 	cfg.SetBrokerDialer(func(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -163,7 +183,6 @@ func (w *World) Config(host string, settings ...string) *config.Config {
 		cfg.Queues[i].Forward.Dial = func(ctx context.Context, _, address string) (net.Conn, error) { return w.Net.Dial(ctx, host, address) }
 		cfg.Queues[i].Table.Dial = tableDialer{w, host}
 	}
-	return &cfg
 }
 
 func (w *World) locked(f func()) {
@@ -256,12 +275,15 @@ func (w *World) SetDown(address string, down bool) {
 // lastWords is longer than any goroutine outlives its process.
 const lastWords = 5 * time.Minute
 
-// Close shuts the replicas down, and then the servers. The broker's queues can still be read.
+// Close kills the commands, shuts the replicas down, and then the servers. The broker's queues can still be read.
 func (w *World) Close() {
 	w.closing.Do(func() {
 		w.mu.Lock()
-		replicas := w.replicas
+		replicas, commands := w.replicas, w.commands
 		w.mu.Unlock()
+		for _, c := range commands {
+			c.exit(ExitInterrupted)
+		}
 		for _, r := range replicas {
 			r.Terminate()
 		}

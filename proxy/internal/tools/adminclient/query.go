@@ -1,4 +1,4 @@
-package admin
+package adminclient
 
 import (
 	"context"
@@ -12,42 +12,47 @@ import (
 	"rabbitonce/proxy/inspect"
 )
 
-// RemoteQuery runs an [inspect.Query] in the running process, through the admin API.
-// Its errors are worded for the command line.
-type RemoteQuery struct {
-	Environ []string
+// Query runs an [inspect.Query] in the running process, through the admin API.
+type Query struct {
+	Process Process
 	Queue   string
 	ID      string
 	Source  string
 }
 
 // Records returns the message's records, like [inspect.Query.Records].
-func (q RemoteQuery) Records(ctx context.Context) ([]inspect.RecordInfo, error) {
-	result := RecordsAnswer{Records: []inspect.RecordInfo{}}
+func (q Query) Records(ctx context.Context) ([]inspect.RecordInfo, error) {
+	var result struct {
+		Records []inspect.RecordInfo `json:"records"`
+	}
+	result.Records = []inspect.RecordInfo{} // never null in JSON
+
 	err := q.call(ctx, http.MethodGet, url.Values{}, &result)
 	return result.Records, err
 }
 
 // Forget deletes the message's record and returns it, like [inspect.Query.Forget].
-func (q RemoteQuery) Forget(ctx context.Context, options inspect.ForgetOptions) (inspect.RecordInfo, error) {
+func (q Query) Forget(ctx context.Context, options inspect.ForgetOptions) (inspect.RecordInfo, error) {
 	query := url.Values{
 		"force": {strconv.FormatBool(options.Force)},
 		"done":  {strconv.FormatBool(options.Done)},
 	}
 
-	var result forgottenAnswer
+	var result struct {
+		Was inspect.RecordInfo `json:"was"`
+	}
 	err := q.call(ctx, http.MethodDelete, query, &result)
 	return result.Was, err
 }
 
 // call sends a request about the message to the admin API, and decodes the response into result.
-func (q RemoteQuery) call(ctx context.Context, method string, query url.Values, result any) error {
+func (q Query) call(ctx context.Context, method string, query url.Values, result any) error {
 	if q.Source != "" {
 		query.Set("source", q.Source)
 	}
 	path := QueuePath(q.Queue) + "/messages/" + url.PathEscape(q.ID) + "?" + query.Encode()
 
-	if err := Call(ctx, q.Environ, CallTimeout, method, path, nil, result); err != nil {
+	if err := q.Process.Call(ctx, CallTimeout, method, path, nil, result); err != nil {
 		return forCommandLine(err)
 	}
 	return nil
