@@ -9,7 +9,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	_ "rabbitonce/proxy" // go test's cache does not see the binary that TestMain builds
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
