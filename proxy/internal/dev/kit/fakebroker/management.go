@@ -50,6 +50,8 @@ func (b *Broker) answer(r *http.Request) (status int, body any) {
 			body = b.listBindings(func(o object) bool { return o["destination"] == name && o["destination_type"] == "queue" })
 		case name == "" && resource == "exchanges":
 			body = b.listExchanges()
+		case name == "" && resource == "vhost-limits":
+			body = []object{} // the vhost has none
 		}
 	}
 	if body == nil {

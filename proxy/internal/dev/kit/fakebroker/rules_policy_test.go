@@ -302,6 +302,11 @@ var policyRules = []rule{
 			}
 		}
 	}},
+	{"the management API lists no limits for a vhost without any", []string{quorum}, func(s *ruleTest) {
+		var limits []object
+		must.Equal(s, "status", http.StatusOK, s.request(http.MethodGet, "vhost-limits/%2F", nil, &limits))
+		must.Equal(s, "limits", []object{}, limits)
+	}},
 }
 
 // lists wants this entry in a list of the management API, and finds it by one field.
