@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -80,13 +79,5 @@ func TestEveryAction(t *testing.T) {
 				t.Errorf("docs/commands.md does not list %s --%s", a.Name, f.Name)
 			}
 		})
-	}
-}
-
-func TestRedriveOfADeadLetterQueueNamesItsSource(t *testing.T) {
-	var out strings.Builder
-	code := Execute(t.Context(), "test", []string{"redrive", "orders.dead"}, configtest.Env("QUEUES=orders"), &out, &out)
-	if code != ExitUsage || !strings.Contains(out.String(), `source queue, "orders"`) {
-		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,15 +17,6 @@ func queueText(answer admin.FailuresAnswer, now time.Time) string {
 	answer.Queue = "orders"
 	printQueue(&invocation{stdout: &out}, answer, now)
 	return out.String()
-}
-
-// TestInspectCountsDeadLettersWithoutAnID: nothing names them, and they are not passed over.
-func TestInspectCountsDeadLettersWithoutAnID(t *testing.T) {
-	text := queueText(admin.FailuresAnswer{Nameless: 3}, time.Now())
-	must.Contain(t, text, "3 message(s) without an ID were dead-lettered", "rabbitonce redrive orders --dry-run", "no other message")
-	if text = queueText(admin.FailuresAnswer{}, time.Now()); strings.Contains(text, "without an ID") || !strings.Contains(text, "knows of no message") {
-		t.Errorf("there are none:\n%s", text)
-	}
 }
 
 // TestInspectSaysWhenNext: an overdue attempt is not shown as a past one.

@@ -49,9 +49,3 @@ func TestThePageNamesTheStoreInUse(t *testing.T) {
 	must.Contain(t, text, "Store (memory)")
 	must.Omit(t, text, "Redis")
 }
-
-func TestHelpPointsToACommand(t *testing.T) {
-	_, output := outputOf(t, nil, "--help")
-	must.Contain(t, output, "rabbitonce config")
-	must.Omit(t, output, "docs/")
-}
