@@ -25,7 +25,7 @@ import (
 const copiesWithin, stage = 40, 100
 
 // testMigration switches with the settings of docs/migration.md and rolls back, as a team that removes its duplicate check in between.
-// Every message must be processed once, by either consumer. Package e2e runs the page's commands and PHP.
+// Every message must be processed once, by either consumer. Package rollouts runs the page's commands and PHP.
 // Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
 func testMigration(t *testing.T, s *manualSetup, page []block) {
 	observe := migrationSettings(t, page)

@@ -1,2 +1,2 @@
-// Package databases tests package table against PostgreSQL, PgBouncer and MariaDB. The whole program's tests are in suite e2e.
+// Package databases tests package table against PostgreSQL, PgBouncer and MariaDB. The whole program's tests are in package store.
 package databases

@@ -1,0 +1,102 @@
+//go:build e2e
+
+package service
+
+import (
+	"html"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+const badRunAnswer = `{"error":"customer <b>77</b> is unknown"}`
+
+// startBadRun lets one message succeed, and then publishes 200 that the service rejects and ten good ones.
+func startBadRun(t *testing.T) (r *fixture.Replica, bad, good []string) {
+	d := fixture.NewDeployment(t, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusUnprocessableEntity, Body: []byte(badRunAnswer)}))
+	bad, good = fixture.IDs("bad", 200), fixture.IDs("good", 10)
+	var all []amqp.Publishing
+	for _, id := range slices.Concat([]string{"first"}, bad, good) {
+		p := fixture.Message(id)
+		if p.Body = []byte(`{"customer":1}`); slices.Contains(bad, id) {
+			p.Body = []byte(`{"customer":77}`)
+		}
+		all = append(all, p)
+	}
+	r = d.Start(fixture.Env{"LOG_LEVEL": "info"})
+	d.Must(d.Client.PublishTo(d.Ctx, d.Queue, all[0]))
+	r.WaitSettled("done", 1)
+	d.Must(d.Client.PublishTo(d.Ctx, d.Queue, all[1:]...))
+	return r, bad, good
+}
+
+// Catches: a brake that hides the service's response from the operator or shows it to everyone, blames a setting that has worked, or needs
+// a restart to let bad messages pass.
+func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
+	t.Parallel()
+	r, bad, good := startBadRun(t)
+	d := r.Deployment
+	d.Until("20 messages have failed in a row", func() (bool, error) {
+		var status struct {
+			Queues []struct {
+				Brake struct {
+					InARow int `json:"in_a_row"`
+				}
+			}
+		}
+		err := r.Status(d.Ctx, &status)
+		return err == nil && status.Queues[0].Brake.InARow >= 20, err
+	})
+	var markup string
+	d.Until("the page shows the response", func() (bool, error) {
+		markup = statusPage(r, "")
+		return strings.Contains(html.UnescapeString(markup), badRunAnswer), nil
+	})
+	must.Omit(t, markup, "<b>77", "CSRF") // the response as markup, or blame for a setting that has worked
+	_, status, err := r.Get(d.Ctx, "/status")
+	d.Must(err)
+	must.Omit(t, statusPage(r, "pod.example")+string(status)+r.Logs.Text(), "customer")
+	r.WantCommand(nil, 0, "or later; response: "+badRunAnswer, "inspect", d.Queue)
+
+	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
+	command := regexp.MustCompile(`dead-lettered, (rabbitonce .*?) lets them pass`).FindStringSubmatch(text)
+	if command == nil {
+		t.Fatalf("the page has no command for bad messages:\n%s", text)
+	}
+	shell := exec.CommandContext(d.Ctx, "sh", "-c", command[1])
+	shell.Env = []string{"PATH=" + filepath.Dir(fixture.Shared.Binary.Path), "ADMIN_ADDR=" + r.AdminAddr()}
+	if out, err := shell.CombinedOutput(); err != nil || strings.Contains(string(out), "brake is on") {
+		t.Fatalf("%s: %v\n%s", command[1], err, out)
+	}
+	d.Answered(good...)
+	must.Equal(t, "dead letters", len(bad), len(d.DeadLetters(len(bad))))
+	for _, id := range slices.Concat(bad, good) {
+		d.Posts(id, 1)
+	}
+}
+
+// statusPage gets the status page, with another Host header if one is given.
+func statusPage(r *fixture.Replica, host string) string {
+	d := r.Deployment
+	d.Helper()
+	request, err := http.NewRequestWithContext(d.Ctx, http.MethodGet, r.HealthURL+"/", nil)
+	d.Must(err)
+	request.Host, request.Close = host, true
+	response, err := http.DefaultClient.Do(request)
+	d.Must(err)
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	d.Must(err)
+	return string(body)
+}

@@ -1,0 +1,3 @@
+// Package service tests what passes between the built binary and the service: requests and the brake, jobs and their reports,
+// and publishing. It validates that traffic against the OpenAPI files in docs. The manual's examples need curl, PHP, Python and Node.
+package service

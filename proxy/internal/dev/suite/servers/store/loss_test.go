@@ -1,0 +1,48 @@
+//go:build e2e
+
+package store
+
+import (
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// Catches: a Redis that comes back empty while log, page and commands say that all is well, and an alarm at a first start.
+func TestLostRecordsAreReported(t *testing.T) {
+	t.Parallel()
+	const lost, metric = "lost records", "rabbitonce_store_loss_timestamp_seconds"
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
+	d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, nil)
+	all := d.Settings()
+	r := d.Start()
+	d.Publish("a", "b")
+	r.WaitSettled("done", 2)
+	d.Until("a marker", func() (bool, error) {
+		return strings.Contains(r.RunCommand(all, "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
+	})
+	r.WantMetrics(map[string]float64{metric: 0})
+
+	d.Must(redis.Kill())
+	d.Must(redis.Start(d.Ctx))
+	d.Publish("a")
+	r.WaitSettled("done", 3)
+	reports := func(r *fixture.Replica) {
+		t.Helper()
+		r.WaitLog("the store lost records: finished messages that arrive again are processed again")
+		r.WaitMetric(metric, 1)
+		for path, want := range map[string]string{"/": lost, "/status": `"emptied"`} {
+			if _, body, err := r.Get(d.Ctx, path); err != nil || !strings.Contains(string(body), want) {
+				t.Errorf("%s lacks %q (%v):\n%s", path, want, err, body)
+			}
+		}
+		r.WantCommand(all, 0, lost, "inspect", d.Queue)
+	}
+	reports(r)
+	r.WantCommand(all, 0, lost, "inspect", d.Queue, "a")
+	r.WantCommand(all, 1, lost, "inspect", d.Queue, "b")
+	r.Terminate()
+	reports(d.Start())
+}

@@ -1,0 +1,126 @@
+//go:build e2e
+
+package store
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+func publishAndSettle(d *fixture.Deployment, ids []string) {
+	d.Helper()
+	d.Publish(ids...)
+	d.Answered(ids...)
+	d.Emptied()
+}
+
+func TestAnUnreadablePauseIsNamedUntilItIsMended(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		says  string
+		setUp func(*fixture.Deployment) (settings fixture.Env, mend func())
+	}{
+		"a foreign key": {"WRONGTYPE", func(d *fixture.Deployment) (fixture.Env, func()) {
+			server := redisWithUser(d, testkit.RedisOptions{})
+			askRedis(d, server, "RPUSH", pauseKey(d), "foreign")
+			return asManualUser(server), func() { askRedis(d, server, "DEL", pauseKey(d)) }
+		}},
+		"an ACL for records only": {"DEDUP_PREFIX", func(d *fixture.Deployment) (fixture.Env, func()) {
+			server := redisWithUser(d, testkit.RedisOptions{})
+			records := id.ConsumerBase("rabbitonce", consumerName(d)) + ":*"
+			askRedis(d, server, "ACL SETUSER rabbitonce resetkeys ~*probe* ~*%marker* ~"+records)
+			return asManualUser(server), func() { askRedis(d, server, manualCommand(d, "ACL SETUSER")) }
+		}},
+		"a migrating slot without ASKING": {"+asking", func(d *fixture.Deployment) (fixture.Env, func()) {
+			nodes := migratingCluster(d)
+			askRedis(d, nodes[1], "ACL SETUSER rabbitonce -asking")
+			return inCluster(nodes[0]), func() { askRedis(d, nodes[1], "ACL SETUSER rabbitonce +asking") }
+		}},
+		"its node is unreachable": {"refused", func(d *fixture.Deployment) (fixture.Env, func()) {
+			nodes := migratingCluster(d)
+			askRedis(d, nodes[0], "CONFIG SET cluster-require-full-coverage no")
+			d.Must(nodes[1].Kill())
+			return inCluster(nodes[0]), func() {
+				askRedis(d, nodes[0], "CLUSTER SETSLOT", askRedis(d, nodes[0], "CLUSTER KEYSLOT", pauseKey(d)), "STABLE")
+			}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := fixture.NewDeployment(t, nil)
+			settings, mend := c.setUp(d)
+
+			r := d.Start(settings)
+			d.Publish("a")
+			r.WaitMissing(c.says)
+			r.WaitMissing("registration of queue")
+			r.WaitMetric(`rabbitonce_queue_paused{queue="{queue}",why="registration"}`, 1)
+			r.WantCommand(nil, 0, "cannot register", "inspect", d.Queue)
+			r.WantCommand(d.Settings(settings), 1, "no message is sent, because", "check", "--timeout", "1m")
+			r.WantCommand(d.Settings(settings), 1, c.says, "replicas", d.Queue)
+			d.Posts("a", 0)
+
+			mend()
+			r.WaitConsuming()
+			d.Answered("a")
+			d.Settled()
+		})
+	}
+}
+
+func TestRiskySettingsOfRedisAreShownWhileTheyLast(t *testing.T) {
+	t.Parallel()
+	d := fixture.NewDeployment(t, nil)
+	server := d.StartRedis(testkit.RedisOptions{})
+	askRedis(d, server, "CONFIG SET maxmemory-policy allkeys-lru")
+	r := d.Start(fixture.Env{"REDIS_URL": server.URL})
+
+	awaitPage := func(warns bool) {
+		d.Until(fmt.Sprint("the page warns: ", warns), func() (bool, error) {
+			_, page, err := r.Get(d.Ctx, "/")
+			return err == nil && strings.Contains(string(page), "allkeys-lru") == warns, err
+		})
+	}
+	awaitPage(true)
+	r.WantCommand(nil, 0, "maxmemory-policy noeviction", "inspect", d.Queue)
+
+	d.Must(server.Stop(d.Ctx)) // it restarts with the default policy
+	r.WaitMissing("store: ")
+	d.Must(server.Start(d.Ctx))
+	awaitPage(false)
+}
+
+func TestAPlannedFailoverAsInTheManualRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	d := fixture.NewDeployment(t, nil)
+
+	options := testkit.RedisOptions{Volatile: true, Args: []string{"--repl-diskless-sync-delay", "0"}}
+	primary := redisWithUser(d, options)
+	for range 2 {
+		standby := redisWithUser(d, options)
+		askRedis(d, standby, "REPLICAOF", hostAndPort(primary))
+		awaitRedis(d, standby, "INFO replication", "master_link_status:up")
+	}
+	sentinel := d.StartRedis(testkit.RedisOptions{SentinelOf: primary})
+	awaitRedis(d, sentinel, "INFO sentinel", "slaves=2")
+
+	d.Start(bySentinel(sentinel), fixture.Env{"DEDUP_WAIT_REPLICAS": "1", "FORWARD_RATE": "50"})
+	ids := fixture.IDs("order", 200)
+	d.Publish(ids...)
+	d.Answered(ids[:50]...)
+
+	askRedis(d, primary, manualCommand(d, "CLIENT PAUSE"))
+	awaitRedis(d, sentinel, manualCommand(d, "SENTINEL FAILOVER"), "OK")
+	d.Answered(ids...)
+
+	publishAndSettle(d, ids)
+	for _, messageID := range ids {
+		d.Posts(messageID, 1)
+	}
+}
