@@ -90,7 +90,8 @@ func TestDeletedQueueIsReportedAsLoss(t *testing.T) {
 	must.Contain(t, told[0], "rabbitmqctl import_definitions")
 	script := `ctl=$1; rabbitmqctl() { sh -c "$ctl" rabbitmqctl "$@"; }; ` + fixture.Submatch(t, told[1], `(f=.* import_definitions .* rm "\$f")`)
 	follow := func() {
-		if output, err := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", fixture.Shared.Broker.CtlScript()).CombinedOutput(); err != nil {
+		shell := fixture.InOwnSession(exec.CommandContext(t.Context(), "sh", "-c", script, "sh", fixture.Shared.Broker.CtlScript()))
+		if output, err := shell.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, output)
 		}
 	}

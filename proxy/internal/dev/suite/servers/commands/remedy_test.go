@@ -26,6 +26,8 @@ type fault struct {
 // followRemedy demands that the check finds this and nothing else that fails, and that all is well once its line was followed.
 func followRemedy(d *fixture.Deployment, a fault) {
 	d.Helper()
+	d.Test = fixture.New(d.T) // a deadline for each remedy: some tests follow more than a dozen in turn
+
 	_, output := d.Check(a.settings, a.args...)
 	line := fixture.LineWith(output, a.line)
 	if line == "" {

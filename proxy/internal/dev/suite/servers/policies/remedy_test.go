@@ -23,7 +23,7 @@ func follow(d *fixture.Deployment, line string) string {
 	d.Helper()
 	dir := d.TempDir()
 	d.Must(os.WriteFile(filepath.Join(dir, "rabbitmqctl"), []byte(d.Broker.CtlScript()), 0o755))
-	shell := exec.CommandContext(d.Ctx, "sh", "-ec", line)
+	shell := fixture.InOwnSession(exec.CommandContext(d.Ctx, "sh", "-ec", line))
 	shell.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 	out, err := shell.CombinedOutput()
 	if err != nil {

@@ -100,7 +100,7 @@ func (g *migrationGuide) try(commands string, sidecar *fixture.Replica) (string,
 		settings["HEALTH_ADDR"] = strings.TrimPrefix(sidecar.HealthURL, "http://")
 	}
 
-	shell := d.Process(settings, "sh", "-ec", g.names.Replace(commands))
+	shell := fixture.InOwnSession(d.Process(settings, "sh", "-ec", g.names.Replace(commands)))
 	shell.Dir = d.TempDir() // for the export
 
 	out, err := shell.CombinedOutput()
