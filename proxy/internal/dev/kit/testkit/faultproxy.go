@@ -40,6 +40,8 @@ type FaultProxy struct {
 	takeTurns  bool               // see WatchRequests
 	closed     bool
 	work       sync.WaitGroup // accept loop and links
+
+	halfOpenTimes []HalfOpen // those that have ended; guarded by mu
 }
 
 // directionFaults is what is wrong with one direction. Guarded by FaultProxy.mu.
@@ -75,7 +77,12 @@ func (p *FaultProxy) Cut() {
 // Reset ends all open connections with RST. With a direction, only the receiver of that direction gets the RST; the other
 // end is left with a connection that looks alive.
 func (p *FaultProxy) Reset(directions ...Direction) {
-	for _, l := range p.openLinks() {
+	links := p.openLinks()
+	if slices.Equal(directions, []Direction{ToServer}) {
+		p.beginHalfOpen(links)
+	}
+
+	for _, l := range links {
 		l.reset(directions...)
 	}
 }
@@ -189,6 +196,7 @@ func (p *FaultProxy) serve(client *net.TCPConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.links, l)
+	p.endHalfOpenLocked(l)
 }
 
 // showFirst lets the watchers see what a client sends that has no server. Clients of all protocols here speak first; one that

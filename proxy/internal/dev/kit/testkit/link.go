@@ -20,6 +20,7 @@ type link struct {
 	discard   [2]atomic.Bool  // by Direction: read on, forward nothing
 	done      chan struct{}   // closed when the link is to end: nothing waits any longer
 	doneOnce  sync.Once
+	halfOpen  *HalfOpen // shared by the links of one Reset(ToServer); guarded by FaultProxy.mu
 
 	takeTurns bool // see FaultProxy.WatchRequests
 	mu        sync.Mutex

@@ -38,6 +38,7 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	if unsettled != "" {
 		s.logf("not everything has settled:\n%s", unsettled)
 	}
+	setHalfOpenEnds(faults, s.storeHalfOpenTimes())
 	h := &check.History{Queues: map[string]check.Queue{}, Publications: p.written, Faults: faults, End: time.Now()}
 	for _, q := range s.mix.queues() {
 		h.Queues[q] = queueOf(q)
