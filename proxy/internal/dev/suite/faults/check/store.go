@@ -34,13 +34,22 @@ func (c *checker) afterDone(s *story) {
 
 // overtaken tells whether the success of an earlier request was recorded between a request's claim and the request itself,
 // which its lease bounds: its holder had been stopped past its lease, or could not reach the store for so long, or it was a
-// job that reported late.
+// job that reported late. Or the store had forgotten its claim, which other rules report.
 func (c *checker) overtaken(s *story, r *Request, done int) bool {
 	at := s.writes[done].At
-	if !r.Unknown || s.claim(r) < 0 || !r.Sent.Before(at.Add(s.queue.Lease)) {
+	if s.claim(r) < 0 || !r.Sent.Before(at.Add(s.queue.Lease)) {
 		return false
 	}
-	return slices.ContainsFunc(s.requests, func(e *Request) bool {
+
+	wasForgotten := func(e *Request) bool {
+		isRepeated := e.Worked && e.Sent.Before(at) && r.Attempt <= e.Attempt
+		return isRepeated && s.claim(e) < 0 && c.trouble.storeAway(e.Process, 0, e.Sent, at)
+	}
+	if slices.ContainsFunc(s.requests, wasForgotten) {
+		return true
+	}
+
+	return r.Unknown && slices.ContainsFunc(s.requests, func(e *Request) bool {
 		return e.Worked && (c.fellSilent(s, e) || c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
 			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at))
 	})

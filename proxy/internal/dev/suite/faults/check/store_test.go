@@ -61,6 +61,29 @@ func TestOvertaken(t *testing.T) {
 	})
 }
 
+// A fail-over loses the first claim, so a copy is claimed as new. The first success arrives before the copy is sent.
+func TestOvertakenAfterAForgottenClaim(t *testing.T) {
+	const story = `
+fault fail-over store all 119 125 0
+= retry/x
+pub 119
+send 119.5 b 1 119.5 119.8 200 worked
+claim 120.3 1 B
+done 120.4
+send 120.5 c 1 120.5 120.6 200 worked`
+
+	repeated := []Rule{AttemptRepeated, TooEarly, Unflagged}
+	afterDone := []Rule{AttemptRepeated, TooEarly, Unflagged, AfterDone}
+
+	rejected(t, []forgery{
+		{"it is a repeat", story, "", "", repeated},
+		{"the store knew the first claim", story, "pub 119", "pub 119\nclaim 119.4 1 A", afterDone},
+		{"the store had no fault", story, "store all 119 125", "broker all 119 125", afterDone},
+		{"the copy had no claim", story, "claim 120.3 1 B", "", afterDone},
+		{"claimed after the success", story, "claim 120.3 1 B\ndone 120.4", "done 120.3\nclaim 120.4 1 B", afterDone},
+	})
+}
+
 func TestUnrecorded(t *testing.T) {
 	unrecorded := `
 process e 0 60 killed
