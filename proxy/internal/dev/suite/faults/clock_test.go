@@ -20,6 +20,7 @@ func TestClockJumps(t *testing.T) {
 		must.Succeed(t, r.setClock(seconds))
 		env := environment("x", "amqp://127.0.0.1:1/", "redis://127.0.0.1:1/", "127.0.0.1:1")
 		env[clockVariable], env["LOG_LEVEL"] = r.clock, "info"
+		before := time.Now().Truncate(time.Second)
 		p, err := testkit.StartReplica(binary.Path, env)
 		must.Succeed(t, err)
 		line, err := p.Logs.Wait(t.Context(), func(testkit.LogLine) bool { return true })
@@ -27,8 +28,9 @@ func TestClockJumps(t *testing.T) {
 		must.Succeed(t, p.Close())
 		text, _ := line.Fields["time"].(string)
 		at, err := time.Parse(time.RFC3339Nano, text)
-		if wrong := time.Until(at).Round(time.Minute); err != nil || wrong != time.Duration(seconds)*time.Second {
-			t.Errorf("its clock is wrong by %v, want %d s (%v): %s", wrong, seconds, err, line.Text)
+		corrected := at.Add(-time.Duration(seconds) * time.Second)
+		if err != nil || corrected.Before(before) || corrected.After(time.Now()) {
+			t.Errorf("started at %v, want a clock that is wrong by %d s (%v): %s", before, seconds, err, line.Text)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 	if err := p.master.Kill(); err != nil {
 		return err
 	}
-	if _, err := p.replica.Ask("REPLICAOF NO ONE"); err != nil {
+	if _, err := askPatiently(ctx, p.replica, "REPLICAOF NO ONE"); err != nil {
 		return err
 	}
 	for _, r := range s.replicas {
@@ -102,7 +102,7 @@ func awaitSuccesses(ctx context.Context, store *testkit.Redis, least int) (int, 
 	const count = `EVAL "local n = 0 for _, key in ipairs(redis.call('KEYS', '*')) do ` +
 		`if redis.call('GETRANGE', key, 0, 0):lower() == 'd' then n = n + 1 end end return n" 0`
 	for {
-		answer, err := store.Ask(count)
+		answer, err := askPatiently(ctx, store, count)
 		if err != nil {
 			return 0, err
 		}
@@ -115,6 +115,12 @@ func awaitSuccesses(ctx context.Context, store *testkit.Redis, least int) (int, 
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
+}
+
+// ping asks both stores, since either may be in use.
+func (p *pair) ping() {
+	_, _ = p.master.Ask("PING")
+	_, _ = p.replica.Ask("PING")
 }
 
 func (p *pair) lanes() []lane {

@@ -5,6 +5,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,35 +31,46 @@ func TestFailOver(t *testing.T) {
 			s, err := newStage(&servers, programs{binary: shared.Binary.Path, settings: map[string]string{"DEDUP_WAIT_REPLICAS": fmt.Sprint(waits)}}, 3, t.Logf)
 			must.Succeed(t, err)
 			defer func() { must.Succeed(t, s.close()) }()
-			s.log = newStoreLog(p.replica)
-			seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
-			t.Logf("FAULTS_SEED=%d", seed)
-			h, err := s.round(seed, 20*time.Second, p.lanes())
+			s.log, s.store.ping = newStoreLog(p.replica), p.ping
+			h, err := s.round(firstSeed(t), 20*time.Second, p.lanes())
 			must.Succeed(t, err)
-			broken := map[check.Rule]int{}
-			report := check.Check(h)
-			for _, v := range report.Violations {
-				broken[v.Rule]++
-			}
-			t.Logf("%s; %v", roundLine(h, report), broken)
-			judgeFailOver(t, waits, broken, explain(h, report))
+			judgeFailOver(t, waits, h)
 		})
 	}
 }
 
 // judgeFailOver: what a forgotten record costs is allowed. Whatever has its ID is a new message then, also what would have been
 // a conflict.
-func judgeFailOver(t *testing.T, waits int, broken map[check.Rule]int, story string) {
+func judgeFailOver(t *testing.T, waits int, h *check.History) {
 	t.Helper()
-	for _, rule := range []check.Rule{check.Lost, check.LeftBehind, check.NeverPublished, check.AfterDone, check.LetterChanged} {
-		if broken[rule] > 0 {
-			t.Errorf("%s: %d times\n%s", rule, broken[rule], story)
+
+	mayBeForgotten := map[check.ID]bool{}
+	for _, p := range h.Publications {
+		if p.At.Before(h.Faults[0].Span.To) {
+			mayBeForgotten[p.ID] = true
 		}
 	}
-	switch lost := broken[check.Unrecorded]; {
-	case waits > 0 && lost > 0:
-		t.Errorf("%d successes were forgotten\n%s", lost, story)
-	case waits == 0 && lost == 0:
+
+	neverAllowed := []check.Rule{check.Lost, check.LeftBehind, check.NeverPublished, check.AfterDone, check.LetterChanged}
+	if waits > 0 {
+		neverAllowed = append(neverAllowed, check.Unrecorded)
+	}
+
+	report := check.Check(h)
+	broken := map[check.Rule]int{}
+	var forbidden check.Report
+	for _, v := range report.Violations {
+		broken[v.Rule]++
+		if !mayBeForgotten[v.ID] || slices.Contains(neverAllowed, v.Rule) {
+			forbidden.Violations = append(forbidden.Violations, v)
+		}
+	}
+	t.Logf("%s; %v", roundLine(h, report), broken)
+
+	if len(forbidden.Violations) > 0 {
+		t.Errorf("the fail-over does not explain:\n%s", explain(h, forbidden))
+	}
+	if waits == 0 && broken[check.Unrecorded] == 0 {
 		t.Error("inconclusive: without waiting, no success was forgotten")
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
-// TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (the
-// time). FAULTS_ORDERING=1, FAULTS_AUTO_DELETE=1 and FAULTS_JOBS=0 change the mix of queues. FAULTS_DELIVERY_LIMIT (none) puts
+// TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (see
+// firstSeed). FAULTS_ORDERING=1, FAULTS_AUTO_DELETE=1 and FAULTS_JOBS=0 change the mix of queues. FAULTS_DELIVERY_LIMIT (none) puts
 // them under a policy, and FAULTS_BATCH (none) sets FORWARD_BATCH where it is allowed. FAULTS_STORE is redis, postgres or mariadb.
 // FAULTS_BESIDE (none) is the commit of an earlier release, which one replica then runs.
 // Everything has to settle after each round of FAULTS_ROUND_SECONDS (180).
@@ -25,7 +25,7 @@ import (
 func TestFaults(t *testing.T) {
 	left := time.Duration(setting(t, "FAULTS_SECONDS", 60)) * time.Second
 	roundLength := time.Duration(max(1, setting(t, "FAULTS_ROUND_SECONDS", 180))) * time.Second
-	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
+	seed := firstSeed(t)
 	jumping, err := buildJumping(t.Context())
 	must.Succeed(t, err)
 	defer func() { _ = jumping.Remove() }()
@@ -45,7 +45,6 @@ func TestFaults(t *testing.T) {
 	}
 
 	s := newTestStage(t, run, setting(t, "FAULTS_REPLICAS", 3))
-	t.Logf("FAULTS_SEED=%d", seed)
 	sum := summary{mix: queues}
 	for ; left > 0; left -= roundLength {
 		d := min(left, roundLength)
@@ -73,6 +72,15 @@ func newTestStage(t *testing.T, run programs, replicas int) *stage {
 	must.Succeed(t, err)
 	t.Cleanup(func() { must.Succeed(t, s.close()) })
 	return s
+}
+
+// firstSeed is FAULTS_SEED, else RABBITONCE_TEST_SEED, else a constant.
+func firstSeed(t *testing.T) uint64 {
+	t.Helper()
+
+	seed := setting(t, "FAULTS_SEED", setting(t, "RABBITONCE_TEST_SEED", 1))
+	t.Logf("FAULTS_SEED=%d", seed)
+	return uint64(seed)
 }
 
 // setting reads a whole number from the environment.

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -85,7 +84,7 @@ func (s *stage) listOnce(queue string, flags []string) error {
 	return errors.Join(err, alarmIn("a listing of "+queue, process, printed), process.Close())
 }
 
-// awaitReaders waits a while until the queue has seen the end of the listings' channels. Their acks are on its disk then, and
+// awaitReaders waits until the queue has seen the end of the listings' channels. Their acks are on its disk then, and
 // survive a kill of the broker.
 func (s *stage) awaitReaders(queue string) {
 	client, err := testkit.Dial(s.servers.Broker.URL)
@@ -93,7 +92,7 @@ func (s *stage) awaitReaders(queue string) {
 		return
 	}
 	defer func() { _ = client.Close() }()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := within()
 	defer cancel()
 	_ = testkit.Poll(ctx, 50*time.Millisecond, func() (bool, error) {
 		ready, consumers, err := client.Depth(deadLetters(queue))

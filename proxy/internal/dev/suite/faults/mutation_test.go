@@ -38,7 +38,7 @@ func TestMutationsAreCaught(t *testing.T) {
 			must.Succeed(t, err)
 			defer func() { _ = binary.Remove() }()
 			s := newTestStage(t, programs{binary: binary.Path, mix: m.mix}, 3)
-			seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
+			seed := firstSeed(t)
 			for n := range mutationRounds {
 				h, err := s.round(seed+uint64(n), mutationRound, m.lanes())
 				must.Succeed(t, err)
@@ -62,10 +62,12 @@ func TestTheProgramWithstandsTheFaultsOfMutations(t *testing.T) {
 		}
 	}
 	s := newTestStage(t, programs{binary: shared.Binary.Path}, 3)
-	seed := uint64(setting(t, "FAULTS_SEED", int(time.Now().Unix())))
+	seed := firstSeed(t)
 	h, err := s.round(seed, 2*mutationRound, own)
 	must.Succeed(t, err)
-	if report := check.Check(h); len(report.Violations) > 0 {
+	report := check.Check(h)
+	t.Log(roundLine(h, report))
+	if len(report.Violations) > 0 {
 		t.Errorf("FAULTS_SEED=%d:\n%s", seed, explain(h, report))
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -32,14 +31,14 @@ const maxAhead = 1000
 type orderNumbers struct{ begun, received atomic.Int64 }
 
 // placeOrders is one worker of service A. It commits each order together with its event, whose ID the table chooses.
-func placeOrders(ctx context.Context, url string, numbers *orderNumbers) {
+func placeOrders(ctx context.Context, seed, url string, numbers *orderNumbers) {
 	for ctx.Err() == nil {
 		if session, err := testkit.OpenSQL(ctx, url); err == nil {
 			for err == nil {
 				for numbers.begun.Load()-numbers.received.Load() > maxAhead && ctx.Err() == nil {
 					testkit.Sleep(ctx, 50*time.Millisecond)
 				}
-				err = placeOrder(ctx, session, numbers.begun.Add(1))
+				err = placeOrder(ctx, seed, session, numbers.begun.Add(1))
 			}
 			session.Close()
 		}
@@ -47,8 +46,8 @@ func placeOrders(ctx context.Context, url string, numbers *orderNumbers) {
 	}
 }
 
-func placeOrder(ctx context.Context, session *testkit.SQLSession, n int64) error {
-	testkit.Sleep(ctx, rand.N(100*time.Millisecond))
+func placeOrder(ctx context.Context, seed string, session *testkit.SQLSession, n int64) error {
+	testkit.Sleep(ctx, between(chance(seed, "order", fmt.Sprint(n)), 0, 100*time.Millisecond))
 	err := session.Exec(ctx, fmt.Sprintf(`BEGIN; INSERT INTO orders VALUES (%d);
 		INSERT INTO outbox (exchange, routing_key, payload) VALUES ('amq.default', '%s', '%[1]d');`, n, ordersQueue)+spoilRow(n))
 	switch {
@@ -65,9 +64,10 @@ func placeOrder(ctx context.Context, session *testkit.SQLSession, n int64) error
 }
 
 // shipOrders is service B. Only its inbox keeps an order from being shipped twice. While mortal, it dies before and after commits.
-func shipOrders(url string, numbers *orderNumbers, mortal *atomic.Bool) http.HandlerFunc {
+func shipOrders(seed, url string, numbers *orderNumbers, mortal *atomic.Bool) http.HandlerFunc {
+	var steps atomic.Int64
 	mayDie := func() {
-		if mortal.Load() && rand.N(40) == 0 {
+		if mortal.Load() && chance(seed, "step", fmt.Sprint(steps.Add(1))).IntN(40) == 0 {
 			panic(http.ErrAbortHandler)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -51,6 +50,7 @@ func TestOutboxToInbox(t *testing.T) {
 // orderChain is service A with its database and two relays, and service B with its database and two consumers.
 type orderChain struct {
 	fixture.Test
+	seed      string
 	a, b      testkit.Inbox
 	limit     *stage               // only for the delivery limit
 	victims   map[string]*casualty // by name
@@ -67,7 +67,7 @@ type casualty struct {
 }
 
 func newOrderChain(t fixture.Test) *orderChain {
-	c := &orderChain{Test: t, limit: &stage{servers: &shared, mix: mix{deliveryLimit: setting(t.T, "FAULTS_DELIVERY_LIMIT", 0)}}}
+	c := &orderChain{Test: t, seed: fmt.Sprint(firstSeed(t.T)), limit: &stage{servers: &shared, mix: mix{deliveryLimit: setting(t.T, "FAULTS_DELIVERY_LIMIT", 0)}}}
 	c.a, c.b = c.newDatabase("orders"), c.newDatabase("shipments")
 	c.Must(outboxtest.Create(c.Ctx, c.a.ReaderURL(c.a.Addr), c.a.OwnerURL()))
 	c.query(c.a, allowBadRows)
@@ -76,7 +76,7 @@ func newOrderChain(t fixture.Test) *orderChain {
 	})
 	t.Cleanup(func() { c.Must(c.limit.clearLimit()) })
 	c.Must(shared.Broker.SaveQueues(c.Ctx))
-	service := httptest.NewServer(shipOrders(c.b.OwnerURL(), &c.numbers, &c.mortal))
+	service := httptest.NewServer(shipOrders(c.seed, c.b.OwnerURL(), &c.numbers, &c.mortal))
 	t.Cleanup(service.Close)
 	front, store := c.StartFaultProxy(service.Listener.Addr().String(), testkit.Raw), c.StartRedis(testkit.RedisOptions{})
 	starting := func(start func(context.Context) error) func() error { return func() error { return start(c.Ctx) } }
@@ -160,7 +160,7 @@ func (c *orderChain) disturb(length time.Duration) {
 	defer workers.Wait()
 	defer stopOrdering()
 	for range 3 {
-		workers.Go(func() { placeOrders(ordering, c.a.OwnerURL(), &c.numbers) })
+		workers.Go(func() { placeOrders(ordering, c.seed, c.a.OwnerURL(), &c.numbers) })
 	}
 	c.Eventually("first shipment", func() error {
 		if len(c.query(c.b, "SELECT n FROM shipments LIMIT 1")) == 0 {
@@ -174,15 +174,16 @@ func (c *orderChain) disturb(length time.Duration) {
 	defer stopKilling()
 	for name, v := range c.victims {
 		killers.Go(func() {
+			draw := chance(c.seed, name)
 			kills := 0
-			for testkit.Sleep(killing, rand.N(min(2*v.every, length/2)+1)); kills == 0 || killing.Err() == nil; kills++ {
+			for testkit.Sleep(killing, between(draw, 0, min(2*v.every, length/2)+1)); kills == 0 || killing.Err() == nil; kills++ {
 				err := v.kill()
-				testkit.Sleep(killing, rand.N(time.Second))
+				testkit.Sleep(killing, between(draw, 0, time.Second))
 				if err := errors.Join(err, v.start()); err != nil {
 					c.Errorf("%s: %v", name, err)
 					return
 				}
-				testkit.Sleep(killing, rand.N(2*v.every))
+				testkit.Sleep(killing, between(draw, 0, 2*v.every))
 			}
 			c.Logf("%s: killed %d times", name, kills)
 		})

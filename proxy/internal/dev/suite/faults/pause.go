@@ -104,13 +104,19 @@ func (s *stage) operate(args ...string) (succeeded bool, output string, err erro
 }
 
 // checkPauses fails if a request was sent during one of the round's drained pauses, and forgets those pauses.
-func (s *stage) checkPauses(requests []check.Request) error {
+func (s *stage) checkPauses(h *check.History) error {
 	var errs []error
 	for _, pause := range s.pauses.take() {
 		s.logf("%s was paused and drained for %v", pause.queue, pause.span.To.Sub(pause.span.From).Round(time.Second))
 
-		for _, r := range requests {
-			if r.ID.Queue == pause.queue && r.Sent.After(pause.span.From) && r.Sent.Before(pause.span.To) {
+		for _, r := range h.Requests {
+			if r.ID.Queue != pause.queue || !r.Sent.After(pause.span.From) || !r.Sent.Before(pause.span.To) {
+				continue
+			}
+
+			// A request that timed out before the pause is noted during it only if the lag has lasted throughout.
+			since := check.Span{From: pause.span.From.Add(-timeout), To: r.Sent}
+			if h.Lagged(r.Process, since) < since.To.Sub(since.From) {
 				errs = append(errs, fmt.Errorf("%s sent %v at %v, although all replicas were paused", r.Process, r.ID, r.Sent))
 			}
 		}

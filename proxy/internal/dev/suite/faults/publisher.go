@@ -23,6 +23,8 @@ const (
 	batchEvery = 50 * time.Millisecond
 	// copies of one message come up to that much later.
 	copyWithin = 5 * time.Second
+	// laggingRate applies while the service lags. At the full rate, a busy machine would only build a backlog that no fault hits.
+	laggingRate = rate / 4
 )
 
 // publisher sends messages, some of them twice, and all that was not confirmed again, as a publisher does that must lose
@@ -30,6 +32,7 @@ const (
 type publisher struct {
 	url     string
 	service *service
+	meter   *lagMeter
 	draw    *rand.Rand
 	prefix  string // of the IDs of a round
 	bodies  int    // bytes of the largest body
@@ -55,7 +58,7 @@ func (p *publisher) run(ctx context.Context, patience time.Duration) error {
 	defer tick.Stop()
 	for began := time.Now(); ctx.Err() == nil; {
 		<-tick.C
-		for p.number < int(rate*time.Since(began).Seconds()) {
+		for due := messagesDue(time.Since(began), p.meter.serviceLagged()); p.number < due; {
 			p.create()
 		}
 		p.send(time.Now())
@@ -69,6 +72,11 @@ func (p *publisher) run(ctx context.Context, patience time.Duration) error {
 		<-tick.C
 	}
 	return nil
+}
+
+// messagesDue is how many new messages are due after a time, of which the service lagged for a part.
+func messagesDue(elapsed, lagged time.Duration) int {
+	return int(rate*(elapsed-lagged).Seconds() + laggingRate*lagged.Seconds())
 }
 
 // create makes a new message, and perhaps a copy of it, or one with the same ID and another payload.

@@ -1,12 +1,12 @@
 package faults
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/testkit"
@@ -24,6 +24,7 @@ type replica struct {
 	broker, store, service *testkit.FaultProxy
 	sidecarAddr            string // kept over restarts; empty without long work
 	releaseAddr            func()
+	answered               atomic.Pointer[testkit.Replica] // the last process that has answered a probe
 
 	mu        sync.Mutex
 	running   *testkit.Replica
@@ -64,11 +65,11 @@ func (r *replica) process() string {
 	return r.lives[len(r.lives)-1].Name
 }
 
-// born is when the one that runs was started.
-func (r *replica) born() time.Time {
+// signalled records that the one that runs has got SIGTERM.
+func (r *replica) signalled() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.lives[len(r.lives)-1].Life.From
+	r.lives[len(r.lives)-1].Signalled = time.Now()
 }
 
 // during returns the names of the processes that lived then.
@@ -110,9 +111,10 @@ func (r *replica) kill(pause time.Duration) error {
 // terminate ends the process with SIGTERM, and starts another after a pause.
 func (r *replica) terminate(pause time.Duration) error {
 	running := r.current()
-	young := time.Since(r.born()) < time.Second
+	young := r.answered.Load() != running
 	err := running.Term()
-	ctx, cancel := context.WithTimeout(context.Background(), grace+5*time.Second)
+	r.signalled()
+	ctx, cancel := within() // checkShutdowns judges the time
 	defer cancel()
 	code, waited := running.Wait(ctx)
 	if waited == nil && code != 0 && !(code == -1 && young) { // ended by the signal, before it could ask for it
@@ -120,6 +122,26 @@ func (r *replica) terminate(pause time.Duration) error {
 	}
 	r.ended(false, waited)
 	return errors.Join(err, r.next(pause))
+}
+
+// longestShutdown is the time from SIGTERM to the exit, without lag.
+const longestShutdown = grace + 5*time.Second
+
+// checkShutdowns fails if a process outlived SIGTERM for too long.
+func checkShutdowns(h *check.History) error {
+	var errs []error
+	for _, p := range h.Processes {
+		if p.Signalled.IsZero() {
+			continue
+		}
+
+		took := p.Life.To.Sub(p.Signalled)
+		lag := h.Lagged(p.Name, check.Span{From: p.Signalled, To: p.Life.To})
+		if took-lag > longestShutdown {
+			errs = append(errs, fmt.Errorf("%s exited %v after SIGTERM, with a lag of %v", p.Name, took, lag))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (r *replica) next(pause time.Duration) error {

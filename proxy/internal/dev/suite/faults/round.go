@@ -18,11 +18,13 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	if err != nil {
 		return nil, err
 	}
+	meter := startLagMeter(s.probes()...)
+	defer meter.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	p := &publisher{
 		url: s.servers.Broker.URL, service: s.service, draw: chance(fmt.Sprint(seed), "publisher"), prefix: fmt.Sprintf("s%d", seed), bodies: 1500,
-		jobs: s.mix.jobs,
+		jobs: s.mix.jobs, meter: meter,
 	}
 	defer p.close()
 	published := make(chan error, 1)
@@ -39,7 +41,7 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 		s.logf("not everything has settled:\n%s", unsettled)
 	}
 	setHalfOpenEnds(faults, s.storeHalfOpenTimes())
-	h := &check.History{Queues: map[string]check.Queue{}, Publications: p.written, Faults: faults, End: time.Now()}
+	h := &check.History{Queues: map[string]check.Queue{}, Publications: p.written, Faults: faults, Lags: meter.stop(), End: time.Now()}
 	for _, q := range s.mix.queues() {
 		h.Queues[q] = queueOf(q)
 	}
@@ -64,7 +66,7 @@ func (s *stage) fill(h *check.History) error {
 	var err error
 	h.Requests, err = joined(h.Requests, entries)
 	s.service.jobs.takeInto(h.Requests, entries)
-	return errors.Join(err, s.checkPauses(h.Requests), s.measure())
+	return errors.Join(err, s.checkPauses(h), checkShutdowns(h), s.measure())
 }
 
 func letterOf(id check.ID, d amqp.Delivery) check.Letter {

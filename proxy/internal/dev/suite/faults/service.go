@@ -110,7 +110,8 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 type service struct {
 	*testkit.Service
 	jobs   *jobRunner
-	hidden atomic.Bool // a stranger answers in its place
+	hidden atomic.Bool  // a stranger answers in its place
+	seen   atomic.Int64 // IDs that have had a request
 
 	mu   sync.Mutex
 	hung chan struct{} // closed when the service works again; nil: it works
@@ -128,6 +129,9 @@ func startService() (*service, error) {
 }
 
 func (s *service) behave(r testkit.Received) testkit.Action {
+	if r.Number == 1 {
+		s.seen.Add(1)
+	}
 	if s.hidden.Load() {
 		return strangersAction()
 	}

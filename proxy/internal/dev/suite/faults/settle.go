@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// settling bounds the time from the last fault until every queue is empty, on a busy machine, too.
+	// settling bounds the time until every queue is empty. It counts from the last fault or from the last ID's first request,
+	// so that a backlog may take as long as the machine needs.
 	settling = 5 * time.Minute
 	// quietTimes is how often all must be found at rest, half a second apart. A broker that has just started counts wrong.
 	quietTimes = 4
@@ -18,15 +19,18 @@ const (
 // settle returns when nothing is left to do: every process consumes every queue, no message is in a queue but dead letters,
 // and no request is in flight. On timeout it returns the current state, and the checker finds what is left.
 func (s *stage) settle() (unsettled string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), settling)
-	defer cancel()
+	seen, progressed := s.service.seen.Load(), time.Now()
 	for quiet := 0; quiet < quietTimes; {
-		busy, err := s.busy(ctx)
+		busy, err := s.busy()
+		if now := s.service.seen.Load(); now > seen {
+			seen, progressed = now, time.Now()
+		}
+
 		switch {
-		case ctx.Err() != nil:
-			return s.describe()
 		case err != nil:
 			return "", err
+		case busy && time.Since(progressed) > settling:
+			return s.describe()
 		case busy:
 			quiet = 0
 		default:
@@ -58,7 +62,10 @@ func (s *stage) describe() (string, error) {
 	return text, nil
 }
 
-func (s *stage) busy(ctx context.Context) (bool, error) {
+func (s *stage) busy() (bool, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), settling)
+	defer cancel()
+
 	if s.service.working("") > 0 || s.service.jobs.busy() {
 		return true, nil
 	}

@@ -22,6 +22,7 @@ type stage struct {
 	mix      mix
 	service  *service
 	wire     *wire
+	prober   *prober
 	store    store
 	log      changeLog
 	replicas []*replica
@@ -74,6 +75,9 @@ func (s *stage) open(run programs, n int) error {
 	}
 	var err error
 	if s.service, err = startService(); err != nil {
+		return err
+	}
+	if s.prober, err = newProber(s.service.Addr); err != nil {
 		return err
 	}
 	if s.dir, err = os.MkdirTemp("", "rabbitonce-faults-"); err != nil {
@@ -181,6 +185,9 @@ func (s *stage) close() error {
 	err := s.clearLimit()
 	for _, r := range s.replicas {
 		err = errors.Join(err, r.close())
+	}
+	if s.prober != nil {
+		err = errors.Join(err, s.prober.close())
 	}
 	if s.service != nil {
 		err = errors.Join(err, s.service.Close())

@@ -1,8 +1,10 @@
 package faults
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/suite/faults/check"
@@ -14,6 +16,7 @@ type store struct {
 	addr     string
 	protocol testkit.Protocol
 	urlVia   func(addr string) string
+	ping     func() // returns when the store has answered or refused
 	close    func() error
 }
 
@@ -26,7 +29,7 @@ type changeLog interface {
 // openStore takes a value of FAULTS_STORE. It starts a database, or uses the Redis that is given.
 func openStore(name string, redis *testkit.Redis) (store, changeLog, error) {
 	if name == "" || name == "redis" {
-		return store{redis, redis.Addr, testkit.RESP, redis.URLVia, func() error { return nil }}, newStoreLog(redis), nil
+		return openRedis(redis)
 	}
 	dialect, known := map[string]testkit.Dialect{"postgres": testkit.PostgreSQL, "mariadb": testkit.MariaDB}[name]
 	if !known {
@@ -42,5 +45,68 @@ func openStore(name string, redis *testkit.Redis) (store, changeLog, error) {
 	if err != nil {
 		return store{}, nil, errors.Join(err, servers.Close())
 	}
-	return store{servers.Server(dialect), in.Addr, testkit.Raw, in.ReaderURL, servers.Close}, &tableLog{in: in}, nil
+
+	pinger := &databasePinger{url: in.OwnerURL()}
+	closeAll := func() error {
+		pinger.close()
+		return servers.Close()
+	}
+	return store{servers.Server(dialect), in.Addr, testkit.Raw, in.ReaderURL, pinger.ping, closeAll}, &tableLog{in: in}, nil
+}
+
+// databasePinger keeps its session, because a login would take long enough to count as lag.
+type databasePinger struct {
+	url     string
+	session *testkit.SQLSession // nil after an error
+}
+
+func (p *databasePinger) ping() {
+	ctx, cancel := within()
+	defer cancel()
+
+	if p.session == nil {
+		session, err := testkit.OpenSQL(ctx, p.url)
+		if err != nil {
+			return
+		}
+		p.session = session
+	}
+
+	if err := p.session.Exec(ctx, "SELECT 1"); err != nil {
+		p.close()
+	}
+}
+
+func (p *databasePinger) close() {
+	if p.session != nil {
+		p.session.Close()
+		p.session = nil
+	}
+}
+
+// openRedis removes what earlier runs have left, because runs with the same seed use the same IDs.
+func openRedis(redis *testkit.Redis) (store, changeLog, error) {
+	ctx, cancel := within()
+	defer cancel()
+	if _, err := askPatiently(ctx, redis, "FLUSHALL"); err != nil {
+		return store{}, nil, err
+	}
+
+	log := newStoreLog(redis)
+	if _, err := log.take(nil); err != nil {
+		return store{}, nil, err
+	}
+
+	ping := func() { _, _ = redis.Ask("PING") }
+	return store{redis, redis.Addr, testkit.RESP, redis.URLVia, ping, func() error { return nil }}, log, nil
+}
+
+// askPatiently repeats a command that times out.
+func askPatiently(ctx context.Context, redis *testkit.Redis, command string) (string, error) {
+	for {
+		answer, err := redis.Ask(command)
+		if !os.IsTimeout(err) || ctx.Err() != nil {
+			return answer, err
+		}
+	}
 }

@@ -115,8 +115,21 @@ func (s *summary) conclusive() error {
 }
 
 func roundLine(h *check.History, r check.Report) string {
-	return fmt.Sprintf("%d publications, %d requests, %d faults, %d letters, %d violations",
-		len(h.Publications), len(h.Requests), len(h.Faults), len(h.Letters), len(r.Violations))
+	longest, total := serviceLag(h)
+	return fmt.Sprintf("%d publications, %d requests, %d faults, %d letters, %d violations; lag: %v at most, for %v in all",
+		len(h.Publications), len(h.Requests), len(h.Faults), len(h.Letters), len(r.Violations),
+		longest.Round(time.Millisecond), total.Round(time.Second))
+}
+
+// serviceLag sums up the lags of the service, which no fault delays.
+func serviceLag(h *check.History) (longest, total time.Duration) {
+	for _, lag := range h.Lags {
+		if lag.Part == check.PartService {
+			length := lag.Span.To.Sub(lag.Span.From)
+			longest, total = max(longest, length), total+length
+		}
+	}
+	return longest, total
 }
 
 // mostExplained bounds how many violations of a rule are printed with their history.
@@ -179,6 +192,7 @@ func story(b *strings.Builder, h *check.History, id check.ID) {
 				tell(f.Span.To, "fault ends: %s %s", f.Kind, f.Process)
 			}
 		}
+		fmt.Fprintf(b, "    the service or a process lagged for %v of this time\n", h.Lagged("", check.Span{From: from, To: to}))
 	}
 	slices.SortStableFunc(events, byTime)
 	for _, e := range events {

@@ -10,9 +10,10 @@ import (
 
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
-// maxGoodWait leaves room for an overloaded machine: the simulation has the exact bounds. A brake that makes good
+// maxGoodWait does not count the measured lag. The simulation has the exact bounds. A brake that makes good
 // messages take turns with 30 bad ones needs over an hour.
 const maxGoodWait = time.Minute
 
@@ -46,16 +47,26 @@ func TestGoodMessagesDoNotWait(t *testing.T) {
 		r.WaitMetric(`rabbitonce_queue_paused{queue="{queue}",why="brake"}`, 1)
 
 		good := fixture.IDs(fmt.Sprint("order", i), 3)
-		published := time.Now()
-		d.Publish(good...)
-		d.Answered(good...)
+		waited, lag := timeWithLag(func() {
+			d.Publish(good...)
+			d.Answered(good...)
+		})
 
-		waited := time.Since(published)
-		t.Logf("after %s, good messages waited %v", event.name, waited.Round(time.Millisecond))
-		if waited > maxGoodWait {
+		t.Logf("after %s, good messages waited %v, with a lag of %v", event.name, waited.Round(time.Millisecond), lag.Round(time.Millisecond))
+		if waited-lag > maxGoodWait {
 			t.Errorf("after %s, good messages waited longer than %v", event.name, maxGoodWait)
 		}
 	}
 
 	d.NoDeadLetters()
+}
+
+// timeWithLag returns how long a function took, and for how much of that time the test's own timers were late.
+func timeWithLag(run func()) (took, lag time.Duration) {
+	meter := startLagMeter(func() check.Lag { return check.Lag{Part: check.PartService} })
+	defer meter.stop()
+
+	began := time.Now()
+	run()
+	return time.Since(began), meter.serviceLagged()
 }

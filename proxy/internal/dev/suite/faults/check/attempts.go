@@ -46,7 +46,7 @@ func (c *checker) explain(s *story, rule Rule, numbers int, from, to time.Time, 
 	if numbers <= 0 {
 		return
 	}
-	causes := c.trouble.wasted(s.queue.Lease, from, to)
+	causes := c.wasted(s, from, to)
 	if len(causes) < numbers {
 		c.violate(rule, s.id, "%d too many, %d explained since %s: %s", numbers, len(causes), clock(from), what)
 		return
@@ -54,6 +54,11 @@ func (c *checker) explain(s *story, rule Rule, numbers int, from, to time.Time, 
 	for _, cause := range causes[:numbers] {
 		c.remark(cause)
 	}
+}
+
+// wasted is what can have used up an attempt of an ID without a request in that time, once each.
+func (c *checker) wasted(s *story, from, to time.Time) []Remark {
+	return append(c.trouble.wasted(s.queue.Lease, from, to), c.lostToLag(s, from, to)...)
 }
 
 // attemptsSpent: a message dead-lettered for too many attempts had that many requests; the claim that found that may count

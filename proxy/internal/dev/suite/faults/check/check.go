@@ -62,12 +62,19 @@ func (c *checker) ended(r *Request) time.Time {
 	return r.Ended
 }
 
-// begun is when the program began a request, by which its deadline counts: before a stop from which it woke up only to send.
+// begun is when the program began a request, by which its deadline counts: before a stop from which it woke up only to send,
+// and earlier by the lag since its claim.
 func (c *checker) begun(s *story, r *Request) time.Time {
-	if stop, woke := c.trouble.wokeTo(r); woke && s.claimedBefore(r, stop.To) {
-		return stop.From
+	begun := r.Sent
+	if stop, woke := c.trouble.wokeTo(s, r); woke {
+		begun = stop.From
 	}
-	return r.Sent
+
+	claimed, found := s.claimedAt(r)
+	if !found {
+		return begun
+	}
+	return begun.Add(-c.trouble.lag(r.Process, claimed, begun))
 }
 
 // deadline is the end of a request for the program.

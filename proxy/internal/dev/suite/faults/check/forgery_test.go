@@ -73,6 +73,6 @@ func leftOpen() []Remark {
 	return []Remark{
 		AtOnceStopped, AtOncePastDeadline, Stray, AfterDoneOvertaken, LookupTooSoon, SkippedKilled, SkippedStopped, SkippedStore,
 		SkippedTerminated, UnknownRequest, UnknownLost, UnknownClaim, UnknownWire, UnknownThoughDone, UnknownLastAttempt, LetterRepeated, UnrecordedStore,
-		AtOnceSilent, UnknownSilent, ListingFailedCopy, OverDeliveryLimit,
+		AtOnceSilent, UnknownSilent, ListingFailedCopy, OverDeliveryLimit, SkippedLag, UnknownLag,
 	}
 }

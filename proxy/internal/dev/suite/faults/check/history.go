@@ -9,6 +9,7 @@ type History struct {
 	Requests     []Request // in the order of Sent
 	Processes    []Process
 	Faults       []Fault
+	Lags         []Lag
 	Writes       []Write // in the store's order
 	Letters      []Letter
 	Left         []Left
@@ -96,6 +97,8 @@ type Process struct {
 	Life   Span
 	Killed bool   // with SIGKILL; else it ended by SIGTERM, or lives
 	Stops  []Span // SIGSTOP to SIGCONT
+
+	Signalled time.Time // when it got SIGTERM; zero: it did not
 }
 
 // Part is what a fault hits.

@@ -15,6 +15,7 @@ import (
 //	process NAME FROM TO|- [killed]
 //	stop NAME FROM TO|-
 //	fault KIND PART PROCESS|all FROM TO|- INFLIGHT
+//	lag PART PROCESS|all FROM TO
 //	= QUEUE/ID [reject|exhaust]                          the lines below are about this ID
 //	pub AT [unconfirmed] [conflict]
 //	claim AT ATTEMPT TOKEN [unknown]
@@ -72,6 +73,8 @@ func (j *journal) add(kind string, words []string) {
 			f.Process = ""
 		}
 		j.Faults = append(j.Faults, f)
+	case "lag":
+		j.Lags = append(j.Lags, Lag{Part: Part(words[0]), Process: words[1], Span: span(words[2:])})
 	case "=":
 		queue, value, _ := strings.Cut(words[0], "/")
 		j.id, j.destiny = ID{queue, value}, ToBeDone

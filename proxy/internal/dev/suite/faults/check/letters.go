@@ -8,11 +8,16 @@ import (
 // lettersChanged: a dead letter has the payload that was published; one for a conflict has that of the conflict.
 func (c *checker) lettersChanged(s *story) {
 	for _, l := range s.letters {
+		rule := LetterChanged
+		if s.hasConflict(l.Payload) || s.original != nil && l.Payload == s.original.Payload {
+			rule = LetterSwapped
+		}
+
 		if !isConflict(l) && s.original != nil && l.Payload != s.original.Payload {
-			c.violate(LetterChanged, s.id, "letter %s: %+v, published %+v", l.Reason, l.Payload, s.original.Payload)
+			c.violate(rule, s.id, "letter %s: %+v, published %+v", l.Reason, l.Payload, s.original.Payload)
 		}
 		if isConflict(l) && len(s.conflicts) > 0 && !s.hasConflict(l.Payload) {
-			c.violate(LetterChanged, s.id, "letter %s: %+v, published by none that is a conflict", l.Reason, l.Payload)
+			c.violate(rule, s.id, "letter %s: %+v, published by none that is a conflict", l.Reason, l.Payload)
 		}
 	}
 }
@@ -108,7 +113,7 @@ func (c *checker) unknownOutcome(s *story, l *Letter) (Remark, bool) {
 		if c.lostOnWire(s, 0) {
 			return UnknownWire, true
 		}
-		lost := c.trouble.wasted(s.queue.Lease, s.since(), s.deadAt())
+		lost := c.wasted(s, s.since(), s.deadAt())
 		return UnknownClaim, len(lost) > 0
 	case Retry:
 		if s.original.Destiny != ToExhaust || len(s.requests) == 0 {
@@ -136,11 +141,19 @@ func (c *checker) unknownRequest(s *story, r *Request) (Remark, bool) {
 		return UnknownRequest, true
 	}
 	gone, _ := c.trouble.endOf(r.Process)
-	lost := between(gone, r.Sent, deadline) ||
-		c.trouble.serviceAway(r.Process, r.Sent, deadline) ||
-		c.trouble.storeAway(r.Process, 0, r.Sent, deadline) ||
-		c.trouble.stopped(r.Process, s.queue.Lease/2, r.Sent, deadline) || c.stoppedAt(r, deadline)
-	return UnknownLost, lost
+	from, to := c.begun(s, r), r.Sent.Add(s.queue.Timeout) // the request ran within these
+	lost := between(gone, from, to) ||
+		c.trouble.serviceAway(r.Process, from, to) ||
+		c.trouble.storeAway(r.Process, 0, from, to) ||
+		c.trouble.stopped(r.Process, s.queue.Lease/2, from, to) || c.stoppedAt(r, deadline)
+	if lost {
+		return UnknownLost, true
+	}
+
+	lag := c.trouble.lag(r.Process, r.Sent, deadline)
+	readLate := c.ended(r).Add(lag).After(deadline.Add(-deadlineSlack))
+	recordedLate := c.trouble.laggedPast(r.Process, s.queue.Lease/2, r.Sent, c.ended(r).Add(s.queue.Lease))
+	return UnknownLag, readLate || recordedLate
 }
 
 // lostOnWire reports whether the last claim, of at least that many attempts, was for a request that the journal of the network

@@ -8,8 +8,8 @@ import (
 func TestLettersKeepThePayload(t *testing.T) {
 	rejected(t, []forgery{
 		{"other body", "", "letter attempts-exhausted 3", "letter attempts-exhausted 3 changed", []Rule{LetterChanged}},
-		{"body of the conflict", "= retry/x reject\npub 40\npub 41 conflict\nletter conflict 0 conflict\nletter rejected 1 conflict", "", "", []Rule{LetterChanged}},
-		{"conflict with the original's body", "", "letter conflict 0 conflict", "letter conflict 0 conflict\nletter conflict 0", []Rule{LetterChanged}},
+		{"body of the conflict", "= retry/x reject\npub 40\npub 41 conflict\nletter conflict 0 conflict\nletter rejected 1 conflict", "", "", []Rule{LetterSwapped}},
+		{"conflict with the original's body", "", "letter conflict 0 conflict", "letter conflict 0 conflict\nletter conflict 0", []Rule{LetterSwapped}},
 		{"unknown-outcome", "", "letter unknown-outcome 1", "letter unknown-outcome 1 changed", []Rule{LetterChanged}},
 	})
 	h := parse(t, honest)

@@ -110,7 +110,7 @@ func (c *checker) judgeLookup(s *story, r *Request, worked []*Request) {
 		switch {
 		case !r.Worked && !c.ended(w).Before(r.Sent):
 		case s.strays[r]: // counted as that
-		case c.arrivedLate(s, w) && c.lookedUp(s, r).Sent.Before(w.Began.Add(lookupTime)):
+		case c.arrivedLate(s, w) && c.askedBefore(c.lookedUp(s, r), w.Began):
 			excused = true
 		default:
 			c.violate(TwiceLookup, s.id, "%s; after %s", describe(r), describe(w))
@@ -120,6 +120,11 @@ func (c *checker) judgeLookup(s *story, r *Request, worked []*Request) {
 	if excused {
 		c.remark(LookupTooSoon)
 	}
+}
+
+// askedBefore reports whether the lookup that allowed a request can have been before a time.
+func (c *checker) askedBefore(r *Request, t time.Time) bool {
+	return r.Sent.Before(t.Add(lookupTime + c.trouble.lag(r.Process, t, r.Sent)))
 }
 
 // lookedUp is the latest request, up to r, that a lookup had to allow: the outcome of the one before was unknown.

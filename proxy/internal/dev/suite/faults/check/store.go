@@ -33,17 +33,20 @@ func (c *checker) afterDone(s *story) {
 }
 
 // overtaken tells whether the success of an earlier request was recorded between a request's claim and the request itself,
-// which its lease bounds: its holder had been stopped past its lease, or could not reach the store for so long, or it was a
-// job that reported late. Or the store had forgotten its claim, which other rules report.
+// which its lease bounds: its holder had been stopped past its lease, or could not reach the store for so long, or lagged,
+// or it was a job that reported late. Or the store had forgotten one of the two claims, which other rules report.
 func (c *checker) overtaken(s *story, r *Request, done int) bool {
 	at := s.writes[done].At
-	if s.claim(r) < 0 || !r.Sent.Before(at.Add(s.queue.Lease)) {
+	claim := s.claim(r)
+	latest := at.Add(s.queue.Lease + c.trouble.lag(r.Process, at, r.Sent))
+	if claim < 0 || claim > done || !r.Sent.Before(latest) {
 		return false
 	}
 
 	wasForgotten := func(e *Request) bool {
-		isRepeated := e.Worked && e.Sent.Before(at) && r.Attempt <= e.Attempt
-		return isRepeated && s.claim(e) < 0 && c.trouble.storeAway(e.Process, 0, e.Sent, at)
+		isRepeated := e != r && e.Worked && e.Sent.Before(at) && r.Attempt <= e.Attempt
+		lacksOwnClaim := s.claim(e) < 0 || s.writes[s.claim(e)].Token == s.writes[claim].Token && e.Process != r.Process
+		return isRepeated && lacksOwnClaim && c.trouble.storeAway(e.Process, 0, e.Sent.Add(-s.queue.Lease), at)
 	}
 	if slices.ContainsFunc(s.requests, wasForgotten) {
 		return true
@@ -51,7 +54,8 @@ func (c *checker) overtaken(s *story, r *Request, done int) bool {
 
 	return r.Unknown && slices.ContainsFunc(s.requests, func(e *Request) bool {
 		return e.Worked && (c.fellSilent(s, e) || c.trouble.stopped(e.Process, s.queue.Lease, e.Sent, at) ||
-			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at))
+			c.trouble.storeAway(e.Process, s.queue.Lease-time.Second, e.Sent, at) ||
+			c.trouble.laggedPast(e.Process, s.queue.Lease-time.Second, c.begun(s, e), at))
 	})
 }
 
@@ -77,6 +81,9 @@ func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time
 		return false
 	}
 	if c.trouble.storeAway(process, s.queue.Lease-time.Second, sent, ended.Add(2*s.queue.Lease)) {
+		return true
+	}
+	if at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.laggedPast(process, s.queue.Lease-time.Second, ended, ended.Add(s.queue.Lease)) {
 		return true
 	}
 	wentSilent := at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.storeAway(process, 0, sent, ended)

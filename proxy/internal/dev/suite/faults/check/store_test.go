@@ -77,10 +77,23 @@ send 120.5 c 1 120.5 120.6 200 worked`
 
 	rejected(t, []forgery{
 		{"it is a repeat", story, "", "", repeated},
+		{"the first was sent after the copy's claim", story, "send 119.5 b 1 119.5 119.8", "send 120.31 b 1 120.31 120.35", repeated},
 		{"the store knew the first claim", story, "pub 119", "pub 119\nclaim 119.4 1 A", afterDone},
 		{"the store had no fault", story, "store all 119 125", "broker all 119 125", afterDone},
 		{"the copy had no claim", story, "claim 120.3 1 B", "", afterDone},
-		{"claimed after the success", story, "claim 120.3 1 B\ndone 120.4", "done 120.3\nclaim 120.4 1 B", afterDone},
+		{"claimed after the success", story, "claim 120.3 1 B\ndone 120.4", "done 120.3\nclaim 120.4 1 B", append(afterDone, AfterDone)},
+	})
+}
+
+// A half-open connection counts with its true length, and excuses no more than any other outage of that length.
+func TestOvertakenAfterAHalfOpenConnection(t *testing.T) {
+	accepted(t, []excuse{
+		{"it lasted for a lease", overtook + "fault half-open store e 119.6 124.6 0", []Remark{AfterDoneOvertaken}, []forgery{
+			{"it was noticed at once", "", "119.6 124.6 0", "119.6 119.601 0", []Rule{AfterDone}},
+			{"claimed after the success", "", "claim 129.99 2 B unknown\ndone 130.01", "done 130.01\nclaim 130.1 2 B unknown", []Rule{AfterDone, AfterDone}},
+			{"not flagged", "", "send 130.2 c 2 flagged", "send 130.2 c 2", []Rule{AfterDone, Unflagged}},
+			{"never recorded", "", "done 130.01", "", []Rule{Unrecorded}},
+		}},
 	})
 }
 

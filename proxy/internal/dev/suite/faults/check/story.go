@@ -114,15 +114,21 @@ func (s *story) claim(r *Request) int {
 	return -1
 }
 
-// claimedBefore reports whether the claim that a request was sent under began before t.
-func (s *story) claimedBefore(r *Request, t time.Time) bool {
+// claimedAt is when the claim began that a request was sent under.
+func (s *story) claimedAt(r *Request) (at time.Time, found bool) {
 	i := s.claim(r)
 	for _, w := range s.writes[:i+1] {
 		if w.Token == s.writes[i].Token {
-			return !w.At.After(t.Add(storeSlack))
+			return w.At, true
 		}
 	}
-	return false
+	return time.Time{}, false
+}
+
+// claimedBefore reports whether the claim that a request was sent under began before t.
+func (s *story) claimedBefore(r *Request, t time.Time) bool {
+	at, found := s.claimedAt(r)
+	return found && !at.After(t.Add(storeSlack))
 }
 
 // done is the first write of a success; -1: there is none.

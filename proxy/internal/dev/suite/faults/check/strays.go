@@ -16,14 +16,16 @@ func (c *checker) findStrays(s *story) {
 	for _, r := range s.requests {
 		if c.isStray(s, r) {
 			s.strays[r] = true
-			c.strays = append(c.strays, stray{s.id, r})
 			c.remark(Stray)
+			if !c.laggedWhenStopped(s, r) {
+				c.strays = append(c.strays, stray{s.id, r})
+			}
 		}
 	}
 }
 
 func (c *checker) isStray(s *story, r *Request) bool {
-	stop, woke := c.trouble.wokeTo(r)
+	stop, woke := c.trouble.wokeTo(s, r)
 	if !woke || stop.length() < s.queue.Lease || !s.claimedBefore(r, stop.From) {
 		return false
 	}
@@ -34,6 +36,13 @@ func (c *checker) isStray(s *story, r *Request) bool {
 		}
 	}
 	return false
+}
+
+// laggedWhenStopped reports whether a stray's two steps were far apart for lag, so that it is no rare chance. The stop itself is
+// measured as a lag too, from a little before it.
+func (c *checker) laggedWhenStopped(s *story, r *Request) bool {
+	stop, _ := c.trouble.wokeTo(s, r)
+	return c.trouble.lag(r.Process, stop.From.Add(-2*deadlineSlack), stop.From) > deadlineSlack
 }
 
 func (c *checker) strayLimit() {

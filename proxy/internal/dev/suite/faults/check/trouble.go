@@ -11,10 +11,16 @@ type trouble struct {
 	byName    map[string]int
 	store     []Fault
 	service   []Fault
+
+	lags, lagsWithStore map[string]timeline // by the name of a process; the empty name has those of all
 }
 
 func newTrouble(h *History) *trouble {
-	t := &trouble{byName: map[string]int{}}
+	t := &trouble{
+		byName:        map[string]int{},
+		lags:          map[string]timeline{"": lagOf(h.Lags, "", false)},
+		lagsWithStore: map[string]timeline{"": lagOf(h.Lags, "", true)},
+	}
 	for i, p := range h.Processes {
 		stops := make([]Span, len(p.Stops))
 		for j, stop := range p.Stops {
@@ -23,6 +29,8 @@ func newTrouble(h *History) *trouble {
 		p.Stops = stops
 		t.processes = append(t.processes, p)
 		t.byName[p.Name] = i
+		t.lags[p.Name] = lagOf(h.Lags, p.Name, false)
+		t.lagsWithStore[p.Name] = lagOf(h.Lags, p.Name, true)
 	}
 	for _, f := range h.Faults {
 		f.Span = closed(f.Span, h.End)
@@ -56,10 +64,12 @@ func (t *trouble) stops(process string) []Span {
 	return nil
 }
 
-// wokeTo is the stop that the request's process woke up from right before it sent it.
-func (t *trouble) wokeTo(r *Request) (Span, bool) {
+// wokeTo is the first stop that the request's process woke up from right before it sent it, and after it had claimed it.
+func (t *trouble) wokeTo(s *story, r *Request) (Span, bool) {
 	for _, stop := range t.stops(r.Process) {
-		if between(stop.To, r.Sent.Add(-wakeTime), r.Sent.Add(storeSlack)) {
+		earliest := r.Sent.Add(-wakeTime - t.lag(r.Process, stop.To, r.Sent))
+		latest := r.Sent.Add(storeSlack)
+		if between(stop.To, earliest, latest) && s.claimedBefore(r, stop.To) {
 			return stop, true
 		}
 	}
