@@ -69,23 +69,23 @@ func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 	if p.next != nil {
 		return nil // it happens once
 	}
-	ctx, cancel := within()
-	defer cancel()
-	if _, err := awaitSuccesses(ctx, p.replica, rate); err != nil {
+	if _, err := awaitSuccesses(p.replica, rate); err != nil {
 		return err
 	}
 	p.between.Stall()
 	time.Sleep(500 * time.Millisecond)
-	known, err := awaitSuccesses(ctx, p.replica, 0)
+	known, err := awaitSuccesses(p.replica, 0)
 	if err != nil {
 		return err
 	}
-	if _, err := awaitSuccesses(ctx, p.master, known+p.behind); err != nil {
+	if _, err := awaitSuccesses(p.master, known+p.behind); err != nil {
 		return err
 	}
 	if err := p.master.Kill(); err != nil {
 		return err
 	}
+	ctx, cancel := within()
+	defer cancel()
 	if _, err := askPatiently(ctx, p.replica, "REPLICAOF NO ONE"); err != nil {
 		return err
 	}
@@ -97,24 +97,34 @@ func (p *pair) failOver(s *stage, _ *replica, _ *rand.Rand) error {
 	return err
 }
 
-// awaitSuccesses returns how many records of a store say done, as soon as there are enough.
-func awaitSuccesses(ctx context.Context, store *testkit.Redis, least int) (int, error) {
-	const count = `EVAL "local n = 0 for _, key in ipairs(redis.call('KEYS', '*')) do ` +
-		`if redis.call('GETRANGE', key, 0, 0):lower() == 'd' then n = n + 1 end end return n" 0`
+// awaitSuccesses returns how many records of a store say done, as soon as there are enough. It waits as long as they grow.
+func awaitSuccesses(store *testkit.Redis, least int) (int, error) {
+	most, grown := 0, time.Now()
 	for {
-		answer, err := askPatiently(ctx, store, count)
-		if err != nil {
-			return 0, err
-		}
-		n, err := strconv.Atoi(strings.Trim(answer, ":\r\n"))
-		if err != nil || n >= least {
+		n, err := countSuccesses(store)
+		switch {
+		case err != nil || n >= least:
 			return n, err
-		}
-		if ctx.Err() != nil {
-			return n, fmt.Errorf("%d of %d successes are recorded: %w", n, least, context.Cause(ctx))
+		case n > most:
+			most, grown = n, time.Now()
+		case time.Since(grown) > settling:
+			return n, fmt.Errorf("%d of %d successes are recorded, and none for %v", n, least, settling)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
+}
+
+func countSuccesses(store *testkit.Redis) (int, error) {
+	const count = `EVAL "local n = 0 for _, key in ipairs(redis.call('KEYS', '*')) do ` +
+		`if redis.call('GETRANGE', key, 0, 0):lower() == 'd' then n = n + 1 end end return n" 0`
+
+	ctx, cancel := within()
+	defer cancel()
+	answer, err := askPatiently(ctx, store, count)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.Trim(answer, ":\r\n"))
 }
 
 // ping asks both stores, since either may be in use.

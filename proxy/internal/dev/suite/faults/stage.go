@@ -102,10 +102,9 @@ func (s *stage) open(run programs, n int) error {
 			return err
 		}
 	}
-	if s.mix.autoDelete { // the first fault must not hit the only consumer
-		return s.awaitConsumers()
-	}
-	return nil
+
+	// On a busy machine the first faults would otherwise hit no work, or the only consumer of an auto-delete queue.
+	return s.awaitConsumers()
 }
 
 // declare recreates all queues. The wait queues are as the program would declare them: one that it declares just before the
