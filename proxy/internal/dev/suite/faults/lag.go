@@ -26,8 +26,9 @@ type lagMeter struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu   sync.Mutex
-	lags []check.Lag
+	mu            sync.Mutex
+	lags          []check.Lag
+	serviceLagged time.Time // the end of its last lag
 }
 
 func startLagMeter(probes ...probe) *lagMeter {
@@ -51,25 +52,27 @@ func (m *lagMeter) repeat(ctx context.Context, ask probe, last time.Time) {
 		last = lag.Span.To
 
 		if lag.Span.To.Sub(lag.Span.From) > probeOnTime {
-			m.mu.Lock()
-			m.lags = append(m.lags, lag)
-			m.mu.Unlock()
+			m.add(lag)
 		}
 	}
 }
 
-// serviceLagged returns for how long the service has lagged so far.
-func (m *lagMeter) serviceLagged() time.Duration {
+func (m *lagMeter) add(lag check.Lag) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	var total time.Duration
-	for _, lag := range m.lags {
-		if lag.Part == check.PartService {
-			total += lag.Span.To.Sub(lag.Span.From)
-		}
+	m.lags = append(m.lags, lag)
+	if lag.Part == check.PartService {
+		m.serviceLagged = lag.Span.To
 	}
-	return total
+}
+
+// serviceLaggedSince reports whether a lag of the service has ended after a time.
+func (m *lagMeter) serviceLaggedSince(t time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	return m.serviceLagged.After(t)
 }
 
 // stop ends the probes, and returns the lags. It may be called again.

@@ -31,9 +31,23 @@ func TestOnlyALateProbeIsALag(t *testing.T) {
 	})
 }
 
-func TestThePublisherSlowsDownOnlyWhileTheServiceLags(t *testing.T) {
-	must.Equal(t, "without lag", 10*rate, messagesDue(10*time.Second, 0))
-	must.Equal(t, "with lag", 6*rate+4*laggingRate, messagesDue(10*time.Second, 4*time.Second))
+func TestThePublisherHoldsBackOnlyAfterALag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &publisher{
+			service: &service{seen: map[string]int{}},
+			meter:   &lagMeter{},
+			created: map[string]int{retryQueue: mostAhead, deadQueue: mostAhead},
+		}
+		p.service.see(deadQueue)
+		must.Equal(t, "without lag", false, p.isTooFarAhead(retryQueue))
+
+		p.meter.add(check.Lag{Part: check.PartService, Span: check.Span{To: time.Now()}})
+		must.Equal(t, "after a lag", true, p.isTooFarAhead(retryQueue))
+		must.Equal(t, "of a queue that keeps up", false, p.isTooFarAhead(deadQueue))
+
+		time.Sleep(lagMemory)
+		must.Equal(t, "later", false, p.isTooFarAhead(retryQueue))
+	})
 }
 
 func TestAShutdownMayBeLateByTheLag(t *testing.T) {

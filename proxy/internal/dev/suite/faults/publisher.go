@@ -23,8 +23,10 @@ const (
 	batchEvery = 50 * time.Millisecond
 	// copies of one message come up to that much later.
 	copyWithin = 5 * time.Second
-	// laggingRate applies while the service lags. At the full rate, a busy machine would only build a backlog that no fault hits.
-	laggingRate = rate / 4
+	// mostAhead bounds a queue's IDs without a request, for lagMemory after each lag. A busy machine would otherwise build a
+	// backlog that no fault hits, and whose requests all time out.
+	mostAhead = 10
+	lagMemory = 3 * time.Second
 )
 
 // publisher sends messages, some of them twice, and all that was not confirmed again, as a publisher does that must lose
@@ -40,7 +42,8 @@ type publisher struct {
 
 	client  *testkit.Client // nil after an error
 	number  int
-	pending []parcel // to be sent when their time has come
+	created map[string]int // IDs by queue
+	pending []parcel       // to be sent when their time has come
 	written []check.Publication
 }
 
@@ -58,7 +61,7 @@ func (p *publisher) run(ctx context.Context, patience time.Duration) error {
 	defer tick.Stop()
 	for began := time.Now(); ctx.Err() == nil; {
 		<-tick.C
-		for due := messagesDue(time.Since(began), p.meter.serviceLagged()); p.number < due; {
+		for p.number < int(rate*time.Since(began).Seconds()) {
 			p.create()
 		}
 		p.send(time.Now())
@@ -74,9 +77,10 @@ func (p *publisher) run(ctx context.Context, patience time.Duration) error {
 	return nil
 }
 
-// messagesDue is how many new messages are due after a time, of which the service lagged for a part.
-func messagesDue(elapsed, lagged time.Duration) int {
-	return int(rate*(elapsed-lagged).Seconds() + laggingRate*lagged.Seconds())
+// isTooFarAhead reports whether a queue's next message is to be left out.
+func (p *publisher) isTooFarAhead(queue string) bool {
+	ahead := p.created[queue] - p.service.seenOf(queue)
+	return ahead >= mostAhead && p.meter.serviceLaggedSince(time.Now().Add(-lagMemory))
 }
 
 // create makes a new message, and perhaps a copy of it, or one with the same ID and another payload.
@@ -89,6 +93,11 @@ func (p *publisher) create() {
 	if p.jobs && p.draw.IntN(10) == 0 {
 		id.Queue = jobQueueNames[p.draw.IntN(len(jobQueueNames))]
 	}
+	if p.isTooFarAhead(id.Queue) {
+		return
+	}
+	p.created[id.Queue]++
+
 	now := time.Now()
 	first := parcel{id: id, message: p.message(id), due: now}
 	p.pending = append(p.pending, first)

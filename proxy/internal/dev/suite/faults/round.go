@@ -18,18 +18,22 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	if err != nil {
 		return nil, err
 	}
+	s.service.beginRound()
 	meter := startLagMeter(s.probes()...)
 	defer meter.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	p := &publisher{
 		url: s.servers.Broker.URL, service: s.service, draw: chance(fmt.Sprint(seed), "publisher"), prefix: fmt.Sprintf("s%d", seed), bodies: 1500,
-		jobs: s.mix.jobs, meter: meter,
+		jobs: s.mix.jobs, meter: meter, created: map[string]int{},
 	}
 	defer p.close()
 	published := make(chan error, 1)
-	go func() { published <- p.run(ctx, settling) }()
+	publishing, stopPublishing := context.WithCancel(context.Background())
+	go func() { published <- p.run(publishing, settling) }()
 	faults, err := s.chaos(ctx, seed, lanes)
+	<-ctx.Done()
+	stopPublishing() // only now, because the last fault may wait for work
 	if err := errors.Join(err, <-published); err != nil {
 		return nil, err
 	}

@@ -110,16 +110,16 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 type service struct {
 	*testkit.Service
 	jobs   *jobRunner
-	hidden atomic.Bool  // a stranger answers in its place
-	seen   atomic.Int64 // IDs that have had a request
+	hidden atomic.Bool // a stranger answers in its place
 
 	mu   sync.Mutex
-	hung chan struct{} // closed when the service works again; nil: it works
-	more time.Duration // every request takes that much longer
+	hung chan struct{}  // closed when the service works again; nil: it works
+	more time.Duration  // every request takes that much longer
+	seen map[string]int // by queue, the IDs of this round that have had a request
 }
 
 func startService() (*service, error) {
-	s := &service{jobs: newJobRunner()}
+	s := &service{jobs: newJobRunner(), seen: map[string]int{}}
 	var err error
 	s.Service, err = testkit.StartService(s.behave)
 	if err == nil {
@@ -130,7 +130,7 @@ func startService() (*service, error) {
 
 func (s *service) behave(r testkit.Received) testkit.Action {
 	if r.Number == 1 {
-		s.seen.Add(1)
+		s.see(r.Queue)
 	}
 	if s.hidden.Load() {
 		return strangersAction()
@@ -150,6 +150,30 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 	}
 	action.Delay += s.more
 	return action
+}
+
+func (s *service) see(queue string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.seen[queue]++
+}
+
+// seenOf returns how many IDs of these queues have had a request in this round.
+func (s *service) seenOf(queues ...string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	n := 0
+	for _, queue := range queues {
+		n += s.seen[queue]
+	}
+	return n
+}
+
+func (s *service) beginRound() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.seen)
 }
 
 // get answers every request that is no POST.

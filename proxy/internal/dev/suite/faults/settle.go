@@ -19,10 +19,10 @@ const (
 // settle returns when nothing is left to do: every process consumes every queue, no message is in a queue but dead letters,
 // and no request is in flight. On timeout it returns the current state, and the checker finds what is left.
 func (s *stage) settle() (unsettled string, err error) {
-	seen, progressed := s.service.seen.Load(), time.Now()
+	seen, progressed := s.service.seenOf(s.mix.queues()...), time.Now()
 	for quiet := 0; quiet < quietTimes; {
 		busy, err := s.busy()
-		if now := s.service.seen.Load(); now > seen {
+		if now := s.service.seenOf(s.mix.queues()...); now > seen {
 			seen, progressed = now, time.Now()
 		}
 

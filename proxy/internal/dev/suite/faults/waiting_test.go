@@ -68,5 +68,8 @@ func timeWithLag(run func()) (took, lag time.Duration) {
 
 	began := time.Now()
 	run()
-	return time.Since(began), meter.serviceLagged()
+	took = time.Since(began)
+
+	_, lag = serviceLag(&check.History{Lags: meter.stop()})
+	return took, lag
 }
