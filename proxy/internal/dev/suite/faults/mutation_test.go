@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	mutationRound  = 12 * time.Second
-	mutationRounds = 8
+	mutationRound = 12 * time.Second
+	// mutationIDs are those of eight rounds. A busy machine needs more rounds for as many.
+	mutationIDs = 8 * rate * int(mutationRound/time.Second)
 )
 
 // TestMutationsFit finds out at once when a line that a mutation replaces has changed.
@@ -39,15 +40,17 @@ func TestMutationsAreCaught(t *testing.T) {
 			defer func() { _ = binary.Remove() }()
 			s := newTestStage(t, programs{binary: binary.Path, mix: m.mix}, 3)
 			seed := firstSeed(t)
-			for n := range mutationRounds {
+			for n, ids := 0, 0; ids < mutationIDs; n++ {
 				h, err := s.round(seed+uint64(n), mutationRound, m.lanes())
 				must.Succeed(t, err)
-				if found := m.caught(check.Check(h)); len(found) > 0 {
+				report := check.Check(h)
+				ids += report.Remarks[check.IDs]
+				if found := m.caught(report); len(found) > 0 {
 					t.Logf("round %d: %v", n+1, found[0])
 					return
 				}
 			}
-			t.Errorf("not caught in %d rounds from FAULTS_SEED=%d on", mutationRounds, seed)
+			t.Errorf("not caught with %d IDs from FAULTS_SEED=%d on", mutationIDs, seed)
 		})
 	}
 }
