@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/suite/faults/check"
@@ -74,11 +75,11 @@ func newTestStage(t *testing.T, run programs, replicas int) *stage {
 	return s
 }
 
-// firstSeed is FAULTS_SEED, else RABBITONCE_TEST_SEED, else a constant.
+// firstSeed is FAULTS_SEED, or else the seed of this test run.
 func firstSeed(t *testing.T) uint64 {
 	t.Helper()
 
-	seed := setting(t, "FAULTS_SEED", setting(t, "RABBITONCE_TEST_SEED", 1))
+	seed := setting(t, "FAULTS_SEED", int(testseed.Get(t)))
 	t.Logf("FAULTS_SEED=%d", seed)
 	return uint64(seed)
 }
