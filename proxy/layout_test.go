@@ -15,35 +15,76 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// documentedPackages reads the order of the table of packages.
-func documentedPackages(t *testing.T) (order []string) {
+// room is a row of the table of rooms in docs/architecture.md.
+type room struct {
+	name      string
+	folders   []string
+	mayImport []string // names of other rooms
+}
+
+func documentedRooms(t *testing.T) []room {
 	t.Helper()
-	for _, row := range pageRows(t, "docs/architecture.md", "## Packages") {
-		if name, ok := quoted(row[0]); ok {
-			order = append(order, name)
+
+	const headRows = 2
+	var rooms []room
+	for _, row := range pageRows(t, "docs/architecture.md", "## Rooms")[headRows:] {
+		folders := strings.ReplaceAll(row[2], "`", "")
+		rooms = append(rooms, room{name: row[0], folders: strings.Split(folders, ", "), mayImport: strings.Split(row[3], ", ")})
+	}
+	return rooms
+}
+
+// roomOf returns the room that lists the package, or else the nearest folder above it.
+func roomOf(rooms []room, pkg string) (room, bool) {
+	if pkg == "proxy" {
+		pkg = "proxy/command" // listing the entry point's folder would put every new package into its room
+	}
+
+	for folder := pkg; folder != "."; folder = path.Dir(folder) {
+		for _, candidate := range rooms {
+			if slices.Contains(candidate.folders, folder) {
+				return candidate, true
+			}
 		}
 	}
-	return order
+	return room{}, false
 }
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
 func TestImportsPointOneWay(t *testing.T) {
-	order := documentedPackages(t)
+	rooms := documentedRooms(t)
+
 	for name, file := range productFiles(t) {
-		tree, _, _ := strings.Cut(name, "/")
-		if !slices.Contains(order, path.Dir(name)) {
-			t.Errorf("the table of packages lacks that of %s", name)
+		from, found := roomOf(rooms, path.Dir(name))
+		if !found {
+			t.Errorf("%s is in no room of docs/architecture.md", name)
+			continue
 		}
-		allowed := order[:max(slices.Index(order, path.Dir(name)), 0)]
+
+		tree, _, _ := strings.Cut(name, "/")
 		for _, imported := range importsOf(file) {
-			to, ours := strings.CutPrefix(imported, "rabbitonce/")
+			pkg, ours := strings.CutPrefix(imported, "rabbitonce/")
+			to, _ := roomOf(rooms, pkg)
+
 			switch {
 			case !ours:
-			case tree != "proxy" && !within(to, tree):
-				t.Errorf("%s imports %s: dedup and forward know neither each other nor proxy", name, to)
-			case to != "docs" && !slices.Contains(allowed, to):
-				t.Errorf("%s imports %s, which the table of packages does not list before it", name, to)
+			case tree != "proxy" && !within(pkg, tree):
+				t.Errorf("%s imports %s: dedup and forward know neither each other nor proxy", name, pkg)
+			case pkg != "docs" && to.name != from.name && !slices.Contains(from.mayImport, to.name):
+				t.Errorf("%s imports %s, which docs/architecture.md does not allow the room %q", name, pkg, from.name)
+			}
+		}
+	}
+}
+
+func TestRoomsImportOnlyThoseAboveThem(t *testing.T) {
+	rooms := documentedRooms(t)
+
+	for i, importer := range rooms {
+		for _, below := range rooms[i:] {
+			if slices.Contains(importer.mayImport, below.name) {
+				t.Errorf("the room %q may import %q, which is not above it", importer.name, below.name)
 			}
 		}
 	}
