@@ -16,6 +16,7 @@ var released = []string{
 	"8829d9d9f280aef161d26e78307912fabf7dde3c",
 	"da987b6e2b961e5404d3cdf4a83f5ce082ac2f19",
 	"514b47b571c28828469312ae2e84a4b5db4bca33",
+	"260109143852f2f5342ba628c1c421318daea7b4",
 }
 
 func TestReleasedAPIStillCompiles(t *testing.T) {
