@@ -26,7 +26,7 @@ jobs:
           : "${KEY:?add the secret RELEASE_SIGNING_KEY: see docs/CONTRIBUTING.md}"
           mkdir -p .cache
           (umask 077 && printenv KEY >.cache/signing-key)
-          .ci/in-debian env SIGNING_KEY=.cache/signing-key .ci/release
+          .ci/in-debian env SIGNING_KEY=.cache/signing-key RELEASE_TAG="$GITHUB_REF_NAME" .ci/release
 
       - name: Push the image and the charts
         env:
