@@ -12,11 +12,11 @@ FUZZTIME ?= 10s
 SEQUENCES ?= 10000
 SERVER ?= .
 SCENARIO ?= .
-TEST ?= .
 SCHEDULES ?= 100000
 MUTATION ?= .
 ROUNDS ?= 9
-SHUFFLE ?= off
+ORDERS ?= 2000
+FAULTS_SECONDS ?= 300
 
 # Tools are built once for each version, theirs and Go's.
 TOOLS := .cache/bin/$(shell go env GOVERSION)
@@ -26,48 +26,35 @@ GOTESTSUM := $(TOOLS)/$(GOTESTSUM_VERSION)/gotestsum
 
 GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 
-# Every package is in exactly one of QUICK, the suites with a target of their own, and REST.
-TOOLING := /proxy/internal/dev/
-QUICK_TOOLING := /proxy/internal/dev/(kit/(fakebroker|simnet|world)|suite/(servers/guarantees|virtual))(/|$$)
-OWN_TARGET := /proxy/internal/dev/suite/([a-z]+/)?(e2e|contract|cluster|services|examples|outbox|faults|browser|docscheck|kube|image|install)$$
-PRODUCT = $$(go list ./... | grep -vE '$(TOOLING)')
-QUICK = $$(go list ./... | grep -E '$(QUICK_TOOLING)') $(PRODUCT)
-REST = $$(go list ./... | grep -E '$(TOOLING)' | grep -vE '$(QUICK_TOOLING)' | grep -vE '$(OWN_TARGET)')
+DEV := ./proxy/internal/dev
+SUITE := $(DEV)/suite
 
-# CI runs make test in two parts. The packages of the first compute for long and ignore the real clock, so they can
-# crawl along in the idle time of other suites.
-COMPUTING := /(dedup/advice|proxy/internal/tools/deadletters|proxy/internal/dev/suite/virtual/scripted)$$
-PART := all
-PART_all = -p 3 $(QUICK)
-PART_computing = -p 2 -timeout 80m $$(printf '%s\n' $(QUICK) | grep -E '$(COMPUTING)')
-PART_other = -p 3 $$(printf '%s\n' $(QUICK) | grep -vE '$(COMPUTING)')
+# Every build tag of the tests. docs/CONTRIBUTING.md says what each stands for.
+TAGS := long,servers,e2e,cluster,stacks,release,image,kube,faults
 
 # gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
 # detector sleeps for a second before a program exits. With default.pgo, every library would be compiled once more.
-GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped -- -vet=off -pgo=off -shuffle=$(SHUFFLE)
-# go test's cache does not see the binaries that tests build.
-RACE_TEST = $(GO_TEST) -race -count=1 -timeout 30m
-CHOSEN = $(if $(filter file,$(origin TEST)),,-run '$(TEST)')
+GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped -- \
+	-vet=off -pgo=off -timeout 30m $(if $(SHUFFLE),-shuffle=$(SHUFFLE))
+# go test's cache sees neither the programs that these tests build nor the servers that they start.
+SERVER_TEST = $(GO_TEST) -count=1
+CHOSEN = $(if $(TEST),-run '$(TEST)')
 
-.PHONY: check test test-all format demo servers build help \
-	lint e2e contract test-rest no-loss faults mutations simulate waits model services examples outbox page alerts charts docs-commands install-check \
-	matrix kube image workers records fuzz coverage bench compare \
-	docs-check vulnerabilities reference pgo packages clean
+.PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
 
 ##@ Every day
 
-check: lint $(GOTESTSUM) ## run lint and the quick tests of every product package
-	@.ci/install redis
-	@$(GO_TEST) -short -p 3 ./proxy/internal/dev/suite/virtual/scripted/... $(PRODUCT)
+check: lint $(GOTESTSUM) ## run lint and the tests that need only Go
+	@$(GO_TEST) ./...
 
-test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (TEST=regexp, FULL=1, SHUFFLE=on)
+test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (TEST=regexp, SHUFFLE=on)
+ifdef TEST
+	@packages=$$(.ci/prepare-test '$(TEST)'); $(GO_TEST) -race -tags servers $(CHOSEN) $$packages
+else
 	@.ci/install rabbitmq redis compiler
-	@[[ "$(FULL)" != 1 && "$(origin TEST)" == file ]] || .ci/install databases
 	@echo "==> building and testing; the first build takes a few minutes" >&2
-	@$(RACE_TEST) $(or $(CHOSEN),$(if $(filter 1,$(FULL)),,-short)) $(or $(PART_$(PART)),$(error PART must be all, computing or other))
-
-test-all: $(GOTESTSUM) ## run what CI runs before its last part of make test; needs root (LANES=2)
-	@.ci/test-all
+	@$(GO_TEST) -race -tags servers -p 3 ./...
+endif
 
 format: $(GOFUMPT) ## format the Go files
 	$(GOFUMPT) -w $(GO_FILES)
@@ -89,134 +76,174 @@ build: ## build the static binary ./rabbitonce
 	CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o rabbitonce .
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-##@ Parts of make test-all
+##@ The jobs of CI, which .ci/run runs; most need root
 
-lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck
+job-lint: lint names alerts charts ## check the source, the released names, the alerts and the charts
+
+job-test: test ## run make test
+
+job-virtual: SCHEDULES = 250
+job-virtual: RACE = 1
+job-virtual: long simulate model ## run what needs no server, but computes for long
+
+job-servers: e2e outbox ## test on Debian's RabbitMQ, Redis and databases
+
+job-newest-broker: newest-broker ## test on the newest RabbitMQ
+
+job-stacks: SCENARIO = ^(names|body|burst|short-outage|killer-503|(recipe|hazard|stranger)-.*)$$
+job-stacks: ORDERS = 300
+job-stacks: services php-fpm examples page ## test beside HTTP servers, frameworks and a browser
+
+job-release: docs-commands install-check ## run the manual's commands, and install the packages
+
+job-faults: MUTATION = ^(ack-before-record|unknown-repeated-before-its-deadline|any-2xx-accepted)$$
+job-faults: FAULTS_SECONDS = 60
+job-faults: mutations faults ## test under random faults, briefly
+
+##@ Parts of the jobs
+
+# Without tags too, because a file may be built only without one.
+lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck, and check that every test is in a job
 	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \
 	if [[ -n "$$unformatted" ]]; then printf 'not formatted (make format):\n%s\n' "$$unformatted" >&2; exit 1; fi
+	go vet -pgo=off -tags $(TAGS) ./...
 	go vet -pgo=off ./...
+	$(STATICCHECK) -tags $(TAGS) ./...
 	$(STATICCHECK) ./...
+	go test -count=1 -tags release $(SUITE)/release/workflows
 
-e2e: $(GOTESTSUM) ## test the built binary through crashes and outages (TEST=regexp)
-	@.ci/install
-	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/servers/e2e
+names: $(GOTESTSUM) ## compare the exported names with those of the releases
+	@$(GO_TEST) -count=1 -tags release $(SUITE)/release/compat
 
-contract: $(GOTESTSUM) ## test what the built binary promises to services and operators (TEST=regexp)
-	@.ci/install
-	@.ci/install databases
-	@$(RACE_TEST) $(CHOSEN) ./proxy/internal/dev/suite/servers/contract
-
-test-rest: $(GOTESTSUM) ## test the kit, the tools, and the suites without a target of their own
-	@.ci/install
-	@.ci/install databases
-	@.ci/install fpm php-mysql
-	@$(RACE_TEST) -p 2 $(REST)
-
-no-loss: ## test that nothing is lost on the newest RabbitMQ, under policies; needs root
-	@.ci/install
-	@.ci/install databases
-	@.ci/servers sid
-	RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
-		go test -race -count=1 -timeout 20m -run '^TestNoLoss' ./proxy/internal/dev/suite/servers/e2e ./proxy/internal/dev/kit/fakebroker
-
-faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED, FAULTS_STORE=postgres, FAULTS_BATCH=100)
-	@.ci/install
-	@.ci/install postgres
-	@[[ "$${FAULTS_STORE:-redis}" == redis ]] || .ci/install databases
-	FAULTS_SECONDS=$${FAULTS_SECONDS:-300} go test -race -count=1 -timeout 12h -v -skip Mutations \
-		$(if $(filter-out redis,$(FAULTS_STORE)),-run '^Test(Faults|StoreLog)') ./proxy/internal/dev/suite/faults
-
-mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
-	@.ci/install
-	go test -race -count=1 -timeout 60m -v -run 'Mutations/$(MUTATION)' ./proxy/internal/dev/suite/faults
-
-simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, TEST=regexp)
-	go test -count=1 -timeout 5h $(CHOSEN) ./proxy/internal/dev/suite/virtual/simulation -simulation.schedules=$(SCHEDULES)
-
-waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1, TEST=regexp)
-	go test -count=1 -timeout 1h -v -run '^Test(Waiting|Broken)' $(CHOSEN) ./proxy/internal/dev/suite/virtual/simulation $(if $(ALL),-simulation.waits)
-
-model: ## check the claim protocol's model with spin
-	@.ci/model
-
-services: ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
-	@.ci/install
-	@.ci/install services
-	traefik=$$(.ci/traefik); TRAEFIK=$$traefik go test -race -count=1 -timeout 20m -v -run 'TestServers/$(SERVER)/$(SCENARIO)' ./proxy/internal/dev/suite/stacks/services
-
-examples: ## test the example services under crashes; needs root (ORDERS=2000, EXAMPLES=regexp, EXAMPLES_SEED)
-	@.ci/install
-	@.ci/install examples
-	@.ci/servers frameworks
-	@.ci/python
-	@.ci/install nginx
-	dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$${ORDERS:-2000} go test -count=1 -parallel 6 -timeout 45m -v -skip '^TestWorker' ./proxy/internal/dev/suite/stacks/examples
-
-outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB; needs root (TEST=regexp)
-	@.ci/install
-	@.ci/install outbox
-	@.ci/servers frameworks
-	@$(GO_TEST) -count=1 -parallel 6 $(CHOSEN) ./proxy/internal/dev/suite/servers/outbox
-
-page: ## test the status page in a browser; screenshots go to .cache/page
-	@.ci/install
-	@.ci/install browser
-	go test -count=1 -timeout 10m ./proxy/internal/dev/suite/stacks/browser
-
-alerts: ## test the alert rules and dashboard queries
+alerts: $(GOTESTSUM) ## test the alert rules and dashboard queries
 	@.ci/install promtool
 	@.ci/alerts
 
 charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
 
+long: $(GOTESTSUM) ## run the tests that need only Go, with those that compute for long (TEST=regexp)
+	@$(GO_TEST) -tags long $(CHOSEN) ./...
+
+simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, RACE=1, TEST=regexp)
+	go test $(if $(RACE),-race) -count=1 -timeout 5h -tags long -run '$(or $(TEST),Simulation)' $(SUITE)/virtual/simulation -simulation.schedules=$(SCHEDULES)
+
+waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1, TEST=regexp)
+	go test -count=1 -timeout 1h -tags long -v -run '$(or $(TEST),^Test(Waiting|Broken))' $(SUITE)/virtual/simulation $(if $(ALL),-simulation.waits)
+
+model: ## check the claim protocol's model with spin
+	@.ci/model
+
+e2e: $(GOTESTSUM) ## test the built binary, the stores and the kit on real servers (TEST=regexp)
+	@.ci/install
+	@.ci/install databases
+	@$(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
+		$(SUITE)/servers/broker $(SUITE)/servers/commands $(SUITE)/servers/service $(SUITE)/servers/store \
+		$(SUITE)/servers/deadletters $(SUITE)/servers/databases $(SUITE)/servers/verify \
+		./dedup ./proxy/check ./proxy/process $(DEV)/cmd/demo $(DEV)/kit/fakebroker $(DEV)/kit/testkit
+
+newest-broker: $(GOTESTSUM) ## test dead letters, policies and rollouts on the newest RabbitMQ; needs root (TEST=regexp)
+	@.ci/install
+	@.ci/install databases
+	@.ci/servers sid
+	@RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
+		$(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
+		$(SUITE)/servers/deadletters $(SUITE)/servers/policies $(SUITE)/servers/rollouts $(DEV)/kit/fakebroker
+
+outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB; needs root (TEST=regexp)
+	@.ci/install
+	@.ci/install outbox
+	@.ci/servers frameworks
+	@$(SERVER_TEST) -tags e2e -parallel 6 $(CHOSEN) $(SUITE)/servers/outbox
+
+services: $(GOTESTSUM) ## test against real HTTP servers (SERVER=nginx, SCENARIO=reload)
+	@.ci/install
+	@.ci/install services
+	@traefik=$$(.ci/traefik); TRAEFIK=$$traefik \
+		$(SERVER_TEST) -race -tags stacks -run 'TestServers/$(SERVER)/$(SCENARIO)' $(SUITE)/stacks/services
+
+php-fpm: $(GOTESTSUM) ## test FastCGI against php-fpm (TEST=regexp)
+	@.ci/install compiler fpm
+	@$(SERVER_TEST) -race -tags stacks $(CHOSEN) $(SUITE)/stacks/phpfpm
+
+examples: $(GOTESTSUM) ## test the example services under crashes; needs root (ORDERS=2000, EXAMPLES=regexp)
+	@.ci/install
+	@.ci/install examples
+	@.ci/servers frameworks
+	@.ci/python
+	@.ci/install nginx
+	@dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$(ORDERS) \
+		$(SERVER_TEST) -tags stacks -parallel 6 -timeout 45m -skip '^TestWorker' $(SUITE)/stacks/examples
+
+page: $(GOTESTSUM) ## test the status page in a browser; screenshots go to .cache/page
+	@.ci/install
+	@.ci/install browser
+	@$(SERVER_TEST) -tags stacks $(SUITE)/stacks/browser
+
 docs-commands: ## run the manual's commands; needs root
 	@.ci/install rabbitmq redis php node curl clients
 	@[[ -d .cache/clients/node_modules/amqplib ]] || npm install --silent --no-fund --no-audit --prefix .cache/clients amqplib@0.10.9
-	GOFLAGS="$$(go env GOFLAGS) -pgo=off" go test -count=1 -timeout 10m -v ./proxy/internal/dev/suite/release/docscheck
+	MAKEFLAGS= GOFLAGS="$$(go env GOFLAGS) -pgo=off" go test -count=1 -timeout 20m -tags release -v $(SUITE)/release/docscheck
 
-install-check: ## test go install and the packages; needs root
+install-check: $(GOTESTSUM) ## test go install, the packages, and the files for Docker and Kubernetes; needs root
 	@.ci/install rabbitmq redis packages
-	go test -count=1 -timeout 20m ./proxy/internal/dev/suite/release/install
+	@$(SERVER_TEST) -tags release -p 1 $(SUITE)/release/install $(SUITE)/release/packaging
+
+mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
+	@.ci/install
+	go test -race -count=1 -timeout 60m -tags faults -v -run 'Mutations/$(MUTATION)' $(SUITE)/faults
+
+faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_SEED, FAULTS_STORE=postgres, FAULTS_BATCH=100)
+	@.ci/install
+	@.ci/install postgres
+	@[[ "$${FAULTS_STORE:-redis}" == redis ]] || .ci/install databases
+	FAULTS_SECONDS=$(FAULTS_SECONDS) go test -race -count=1 -timeout 12h -tags faults -v -skip Mutations \
+		$(if $(filter-out redis,$(FAULTS_STORE)),-run '^Test(Faults|StoreLog)') $(SUITE)/faults
 
 ##@ Longer tests and measurements
 
 matrix: ## test every supported server version; needs root (MATRIX_ONLY="4.3 quorum")
 	@.ci/matrix
 
+cluster: $(GOTESTSUM) ## test on a cluster of three RabbitMQ nodes (TEST=regexp)
+	@.ci/install rabbitmq redis compiler
+	@$(SERVER_TEST) -race -tags cluster $(CHOSEN) $(SUITE)/servers/cluster
+
 kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
-	@.ci/kube '$(TEST)'
+	@.ci/install
+	go test -race -tags kube -c -o .cache/bin/kube.test $(SUITE)/release/kube
+	@.ci/kube .cache/bin/kube.test '$(TEST)'
 
 image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
-	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -v ./proxy/internal/dev/suite/release/image
+	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -tags image -v $(SUITE)/release/image
 
 workers: ## compare the recipes with their frameworks' own workers (TEST=regexp)
 	@.ci/install
 	@.ci/install examples
 	@.ci/servers frameworks
 	@.ci/python
-	go test -count=1 -parallel 6 -timeout 30m -v -run '^TestWorker.*($(TEST))' ./proxy/internal/dev/suite/stacks/examples
+	go test -count=1 -parallel 6 -timeout 30m -tags stacks -v -run '^TestWorker.*($(TEST))' $(SUITE)/stacks/examples
 
 records: ## compare all stores on random histories (SEQUENCES=10000)
 	@.ci/install redis
 	@.ci/install databases
-	go test -count=1 -timeout 60m -run 'AndMemoryAgree|TestTheProtocolKeepsItsPromises' -v ./dedup -rapid.checks=$(SEQUENCES)
+	go test -count=1 -timeout 60m -tags servers,e2e -run 'AndMemoryAgree|TestTheProtocolKeepsItsPromises' -v ./dedup -rapid.checks=$(SEQUENCES)
 
 fuzz: ## run each fuzz test (FUZZTIME=10s)
-	@grep -roH --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed 's/:func /:/' | while IFS=: read -r file name; do \
+	@git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's/:func /:/' | while IFS=: read -r file name; do \
 		echo "$$(dirname "$$file") $$name"; \
-		go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) "$$(dirname "$$file")" </dev/null; \
+		go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) "./$$(dirname "$$file")" </dev/null; \
 	done
 
-coverage: ## measure statement coverage of the product by test, test-rest, e2e and contract
+coverage: ## measure statement coverage of the product by the tests in virtual time and on Debian's servers
 	@.ci/install
+	@.ci/install outbox
 	@.ci/install databases
-	@.ci/install fpm php-mysql
-	@.ci/coverage ./proxy/internal/dev/suite/servers/{e2e,contract} $$(go list ./... | grep -vE '$(OWN_TARGET)')
+	@.ci/servers frameworks
+	@.ci/coverage -tags long,servers,e2e ./...
 
 bench: ## measure speed, CPU and memory (SCENARIO=regexp, ROUNDS=9, AGAINST=binary, BENCH_RECORD=1, BENCH_STRICT=1)
 	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq

@@ -14,11 +14,19 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [lint, test, virtual, servers, newest-broker, stacks, release, faults]
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # tests build earlier releases
           persist-credentials: false
-      - run: .ci/in-debian .ci/run
+      - uses: ./.github/actions/cache
+        with:
+          job: ${{ matrix.job }}
+      - run: .ci/in-debian .ci/run ${{ matrix.job }}

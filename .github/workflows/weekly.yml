@@ -8,14 +8,18 @@ on:
 permissions:
   contents: read
 
+env:
+  RABBITONCE_TEST_SEED: ${{ github.run_id }} # fresh each week, and the same when a run is repeated
+
 jobs:
   make:
+    name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        target: [vulnerabilities, faults, mutations, simulate, records, fuzz, services, workers, matrix, image]
+        target: [vulnerabilities, test, long, faults, mutations, simulate, records, fuzz, services, examples, workers, matrix, cluster, image, kube]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -35,8 +35,8 @@ func TestTheRealOneObeys(t *testing.T) {
 	})
 }
 
-// TestNoLossRulesHoldOnTheRealOne runs the same rules on RabbitMQ.
-func TestNoLossRulesHoldOnTheRealOne(t *testing.T) {
+// TestPolicyRulesHoldOnTheRealOne runs the same rules on RabbitMQ.
+func TestPolicyRulesHoldOnTheRealOne(t *testing.T) {
 	t.Parallel()
 	b, err := testkit.StartBroker(t.Context(), testkit.BrokerOptions{
 		Logf: t.Logf, Management: true, Config: []string{"management_agent.disable_metrics_collector = true"},

@@ -23,7 +23,7 @@ case "$1 $2 $3 $4" in
 esac
 echo "kubectl $1 $2: it needs a cluster" >>"$LEFT_OUT"`,
 	"docker":    `echo "docker $1: it needs a Docker daemon" >>"$LEFT_OUT"`,
-	"helm":      `echo "helm $1: it needs a cluster; make test renders the chart" >>"$LEFT_OUT"`,
+	"helm":      `echo "helm $1: it needs a cluster; make charts renders the chart" >>"$LEFT_OUT"`,
 	"install":   `echo "install: it would change this machine" >>"$LEFT_OUT"`,
 	"systemctl": `echo "systemctl: it would change this machine" >>"$LEFT_OUT"`,
 	"createdb":  `echo "createdb: it needs PostgreSQL" >>"$LEFT_OUT"`,

@@ -1,0 +1,5 @@
+// Package workflows checks that GitHub's workflows and .ci/run leave nothing out: every test is in a job, and lint sees
+// every file. A mistyped build tag would otherwise hide a file from both.
+//
+// It asks make what each job would run, and reads the go commands in the answer. `make lint` runs it.
+package workflows
