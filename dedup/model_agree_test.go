@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"rabbitonce/internal/testseed"
+	"rabbitonce/dedup/internal/testseed"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

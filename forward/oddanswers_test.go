@@ -3,8 +3,6 @@ package forward
 import (
 	"strings"
 	"testing"
-
-	"rabbitonce/internal/testseed"
 )
 
 const (
@@ -83,7 +81,7 @@ func TestSeveralActionsMustAgree(t *testing.T) {
 }
 
 func TestNoTrailerLineHidesAnActionOrUndoesAnAnswer(t *testing.T) {
-	draw := testseed.Rand(t)
+	draw := seededRand(t)
 	pieces := []string{"a", ":", " ", "\x00", "\rb", "0", "c\nd", "e\r\nf", strings.Repeat("x", 4095)}
 
 	for range 100 {

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"rabbitonce/internal/testseed"
 )
 
 // way is a way in which a service answers a request whose key is to be the answer's body. It returns whether the connection may
@@ -23,7 +21,7 @@ type way struct {
 // sharedRandom returns IntN of the test's generator, for concurrent use.
 func sharedRandom(t *testing.T) func(n int) int {
 	var mu sync.Mutex
-	random := testseed.Rand(t)
+	random := seededRand(t)
 
 	return func(n int) int {
 		mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
+	"rabbitonce/dedup/internal/testseed"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
+	"rabbitonce/dedup/internal/testseed"
 )
 
 // Queues whose messages seem to have an ID, and whose work would be lost or done twice by it. What is wrong with it may only

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/internal/testseed"
+	"rabbitonce/dedup/internal/testseed"
 )
 
 func TestPortionsFollowTheWorkOfTheDatabaseAndNotItsDistance(t *testing.T) {

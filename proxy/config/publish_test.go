@@ -7,10 +7,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 func TestPublishRefusals(t *testing.T) {

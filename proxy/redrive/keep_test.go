@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
 )

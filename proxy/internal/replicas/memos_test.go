@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rabbitonce/dedup"
-	"rabbitonce/internal/testseed"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 func drawTime(t *rapid.T) time.Time { return fromMillis(rapid.Int64Range(0, 1<<45).Draw(t, "time")) }

@@ -16,8 +16,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 // batchPipe returns a BatchConn and its other end, where each Read gets at most one write to the socket.

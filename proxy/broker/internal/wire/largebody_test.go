@@ -12,9 +12,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 func headerFrame(size int) []byte {

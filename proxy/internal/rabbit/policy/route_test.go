@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/forward/proxies"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 // fixedServer gives one answer, and notes what it was asked.

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 // TestWaitLists joins and leaves in any order: in each list the earliest entry that has not left is at the head and no other

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/republish"
 )
 

@@ -9,10 +9,10 @@ import (
 	"unicode/utf8"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/republish"
 )
 

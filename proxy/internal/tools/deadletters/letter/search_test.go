@@ -9,10 +9,10 @@ import (
 	"unicode/utf16"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/republish"
 )
 

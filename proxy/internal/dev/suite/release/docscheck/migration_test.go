@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 var operatorSteps = flag.Int("operators.steps", 12, "how many commands each of two operators runs")

@@ -5,9 +5,9 @@ package guarantees
 import (
 	"testing"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 // Catches: anything that lets one message in thousands through twice or not at all: a claim in two steps, an ack of the wrong delivery, a

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 // patience bounds the test, on a busy machine too.

@@ -12,7 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/internal/testseed"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 

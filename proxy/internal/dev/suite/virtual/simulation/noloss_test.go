@@ -11,8 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 

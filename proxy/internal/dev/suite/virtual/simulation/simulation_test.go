@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rabbitonce/internal/testseed"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 

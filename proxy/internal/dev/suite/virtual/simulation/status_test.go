@@ -12,8 +12,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
 )

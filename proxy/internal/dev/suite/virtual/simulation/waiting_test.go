@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/internal/testseed"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/redrive"
 )
