@@ -80,9 +80,16 @@ func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time
 	if !at.After(ended) {
 		return false
 	}
-	if c.trouble.storeAway(process, s.queue.Lease-time.Second, sent, ended.Add(2*s.queue.Lease)) {
+
+	// The part of a fault after a kill explains nothing, and on a busy machine the restart makes that part long.
+	latestStart := ended.Add(2 * s.queue.Lease)
+	if beforeKill := at.Add(-(s.queue.Lease - time.Second)); killed && beforeKill.Before(latestStart) {
+		latestStart = beforeKill
+	}
+	if c.trouble.storeAway(process, s.queue.Lease-time.Second, sent, latestStart) {
 		return true
 	}
+
 	if at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.laggedPast(process, s.queue.Lease-time.Second, ended, ended.Add(s.queue.Lease)) {
 		return true
 	}

@@ -116,6 +116,7 @@ send 40 e 1 40 41 200 worked
 			{"afterwards", "", "store e 51 55 0", "store e 51.01 59 0", []Rule{Unrecorded}},
 			{"for another", "", "store e 51 55 0", "store c 51 55 0", []Rule{Unrecorded}},
 			{"the process lives", "", "process e 0 60 killed", "process e 0 -", []Rule{Unrecorded}},
+			{"the fault went on after the kill", "", "process e 0 60 killed", "process e 0 54.9 killed", []Rule{Unrecorded}},
 			{"the process had ended before", "", "process e 0 60 killed", "process e 0 41 killed", []Rule{Unrecorded}},
 			{"no work", "", "41 200 worked", "41 200", []Rule{Lost}},
 		}},
