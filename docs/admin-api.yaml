@@ -388,7 +388,7 @@ components:
         dead_letters_by_reason: {type: object, additionalProperties: {type: integer}, description: "since the start"}
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
-        brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
+        brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}

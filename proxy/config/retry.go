@@ -9,7 +9,7 @@ import (
 
 // Retry says when a failed message is retried.
 type Retry struct {
-	// Backoff lists the pauses between attempts, each with 20% jitter; the last one repeats.
+	// Backoff lists the pauses between attempts; the last one repeats. Pauses after deferrals can be shorter.
 	Backoff Ladder `env:"RETRY_BACKOFF, default=1s,5s,30s,2m,10m"`
 	// MaxAttempts is how many counted attempts a message has; deferred ones do not count.
 	MaxAttempts int `env:"RETRY_MAX_ATTEMPTS, default=6"`

@@ -78,7 +78,7 @@ func (w *wiring) addBrakeGauges() {
 		labels := prometheus.Labels{"queue": w.cfg.Name, "what": level.String()}
 
 		w.metrics.GaugeFunc("brake_holds", "1 while the brake holds only retries, or all messages.", labels, func() float64 {
-			if w.limiter.Holds.Level() == level {
+			if state := w.limiter.Brake(); state != nil && state.Holds == level.String() {
 				return 1
 			}
 			return 0

@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 	"rabbitonce/proxy/status"
@@ -49,7 +50,7 @@ func (q *Queue) activity() replicas.Activity {
 		activity.State = replicas.Paused
 	case !hasSession || q.loop.Idle():
 		activity.State = replicas.Waiting
-	case q.loop.Limiter.Brake() != nil:
+	case q.loop.Limiter.Holds.Level() != brake.Off: // also while it holds nothing, so that no replica yields to this one
 		activity.State = replicas.Braked
 	default:
 		activity.State = replicas.Consuming

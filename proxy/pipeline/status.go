@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"time"
 
 	"rabbitonce/proxy/answer"
@@ -27,7 +28,7 @@ func (q *Queue) Status() status.Queue {
 		HeldBy:             q.heldBy(),
 		Paused:             q.pauseStatus(),
 		Brake:              q.loop.Limiter.Brake(),
-		Hint:               q.loop.Limiter.Hint(),
+		Hint:               cmp.Or(q.loop.Limiter.Hint(), q.deliverer.Refusals.Hint()),
 		GoesOnWithoutStore: q.deliverer.Records.Optional,
 
 		InFlight: int64(len(requests)),
@@ -96,11 +97,17 @@ func (q *Queue) RecentFailures() []status.RecentFailure {
 	failures := q.source.Telemetry.Failures.List()
 
 	// The brake may delay a retry beyond the time at which it is due.
+	nextTurn := q.loop.Limiter.Holds.State().NextRetry.UTC()
 	for i, failure := range failures {
-		if failure.Next != nil {
-			nextAttempt := q.loop.Limiter.NextAttempt(*failure.Next)
-			failures[i].Next = &nextAttempt
+		if failure.Next == nil {
+			continue
 		}
+
+		nextAttempt := q.loop.Limiter.NextAttempt(*failure.Next)
+		if failure.Failure.Braked && nextTurn.After(nextAttempt) {
+			nextAttempt = nextTurn
+		}
+		failures[i].Next = &nextAttempt
 	}
 
 	return failures

@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -97,6 +98,7 @@ type wiring struct {
 	outages    *outage.Watch
 	waits      *retry.Waits
 	limiter    *flow.Limiter
+	refusals   *refusal.Budget
 	keptCopies *rescue.Budget
 	loop       *consumer.Loop
 
@@ -139,6 +141,7 @@ func (w *wiring) build() (err error) {
 	w.outages = w.newOutageWatch()
 	w.waits = w.newWaits()
 	w.limiter = w.newLimiter()
+	w.refusals = refusal.NewBudget(w.log)
 	w.keptCopies = rescue.NewBudget(w.memory, len(w.shared.Cfg.Queues), w.log)
 	w.loop = w.newLoop()
 

@@ -104,6 +104,7 @@ func (w *wiring) newLongWork() *longwork.Handler {
 		Service:     w.service,
 		Telemetry:   w.telemetry,
 		Limiter:     w.limiter,
+		Refusals:    w.refusals,
 		Waits:       w.waits,
 		Completer:   w.completer,
 		Loop:        w.loop,

@@ -31,8 +31,12 @@ func brakeOn(s Snapshot) *Notice {
 	}
 
 	cause := brake.Failure.Cause()
-	details := fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later",
-		brake.InARow, brake.Last, Clock(brake.Next))
+	details := fmt.Sprintf("%d in a row; the last: %s", brake.InARow, brake.Last)
+	if time.Now().Before(brake.Next) {
+		details += "; next attempt at " + Clock(brake.Next) + " or later"
+	} else {
+		details += "; next attempt as soon as one is due"
+	}
 
 	// Quote the service's response to the latest failure with the same cause.
 	latest := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })

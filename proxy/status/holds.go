@@ -13,6 +13,8 @@ import "rabbitonce/proxy/internal/request/proxyprobe"
 //   - Unanswered requests take all worker slots ("hanging").
 //   - All messages wait for a retry ("waiting"), their key ("unclaimable") or the service's table ("table-unreadable",
 //     "table-transaction"). Under ORDERING, a message that waits holds those behind it.
+//   - Deferred messages wait for the budget for refusals, which lets one pass each second ("waiting", or "hint" if
+//     others succeed).
 //
 // These waits are normal, and have no notice: for FORWARD_RATE, for a batch to fill, for a running job's slot, and as
 // the standby of a single active consumer.

@@ -14,6 +14,7 @@ const (
 
 // Attempt describes a request by its message's record, so that all replicas judge it alike, also after a restart.
 type Attempt struct {
+	Key     string        // of the record; empty if the message has none
 	Number  int           // from 1; deferrals do not count
 	Age     time.Duration // since the message's first attempt
 	Repeat  bool          // the message was sent before

@@ -2,23 +2,24 @@ package brake
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"time"
 )
 
 const (
-	// unprovenFailures are too many before the first success, when a wrong setting is their likeliest cause.
+	// unprovenFailures are too many before the first success, when a wrong setting is their likeliest cause. The retries
+	// of one bad message count once.
 	unprovenFailures = 3
 	// UnprovenSlots limits the messages in flight plus the failed ones before the first success.
 	UnprovenSlots = 4
 
-	// maxFailedMessages is how many new messages may fail in a row, however cheaply. It bounds the load of their retries
-	// on the service and on the wait queues.
-	maxFailedMessages = 500
-
 	// A service that has worked is probably right to reject a content. That is a guess, so it holds only so often.
 	shortPause     = time.Second
 	maxShortPauses = 500
+
+	// returnSlack is how late an expected retry may be before the brake assumes that another replica has it.
+	returnSlack = time.Minute
 )
 
 // Level says what the brake holds.
@@ -46,17 +47,19 @@ type Brake struct {
 
 // streak is the state since the last success or release.
 type streak struct {
-	failures       int
-	costly         int
-	failedMessages int // failures of first requests
-	shortPauses    int
-	budget         budget
+	failures    int
+	costly      int
+	failedKeys  []string // of the first different messages that failed, at most unprovenFailures
+	shortPauses int
+	budget      budget
 
 	level      Level
 	since      time.Time
 	retryPause pause // no retry has a turn during it
 	fullPause  pause // no message is tried during it
 	newestNext bool
+
+	expectedAt time.Time // when the last of the waiting retries returns
 }
 
 // New returns a brake that comes on after this many failures in a row, or never for 0.
@@ -70,6 +73,10 @@ type State struct {
 	Since     time.Time
 	Next      time.Time // when a held message may be tried
 	NextRetry time.Time // when a retry may be tried; never before Next
+
+	// Holding is false while the brake is off, and while it is on but has nothing to hold, as when the failed messages
+	// have all become dead letters. It still applies to the next ones, because no success has shown a repair.
+	Holding bool
 
 	// NewestNext says that the newest waiting message is tried next, because it may lie beyond a run of bad messages.
 	// It takes turns with the oldest.
@@ -88,6 +95,7 @@ func (b *Brake) State() State {
 		Since:      b.since,
 		Next:       b.retryPause.until,
 		NextRetry:  b.retryPause.until,
+		Holding:    b.isHoldingLocked(),
 		NewestNext: b.newestNext,
 	}
 	if b.level == All {
@@ -97,6 +105,30 @@ func (b *Brake) State() State {
 		state.NextRetry = state.Next
 	}
 	return state
+}
+
+func (b *Brake) isHoldingLocked() bool {
+	if b.level == Off {
+		return false
+	}
+
+	retriesWait := b.turnTaken || time.Since(b.expectedAt) < returnSlack
+	queueWaits := b.level == All && time.Since(b.fullPause.until) < returnSlack
+	return retriesWait || queueWaits
+}
+
+// Expect notes that a retry, or the replica itself, waits for so long. That keeps [State.Holding] set.
+func (b *Brake) Expect(wait time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.expectLocked(wait)
+}
+
+func (b *Brake) expectLocked(wait time.Duration) {
+	if at := time.Now().Add(wait); at.After(b.expectedAt) {
+		b.expectedAt = at
+	}
 }
 
 // Level returns what the brake holds now.
@@ -123,7 +155,7 @@ func (b *Brake) Slots() (limit int, pauseLeft time.Duration) {
 	case b.level == Retries: // only costly failures can still add dead letters
 		return UnprovenSlots - b.costly, 0
 	default:
-		return UnprovenSlots - b.failures, 0
+		return UnprovenSlots - b.suspectsLocked(), 0
 	}
 }
 
@@ -178,7 +210,8 @@ func (b *Brake) RecordFailure(a Attempt, kind Kind) {
 	defer b.mu.Unlock()
 
 	b.countLocked(a, kind)
-	if !b.isTooManyLocked(b.failures) {
+	b.expectLocked(0) // the pause of its retry is not known yet
+	if !b.isTooManyLocked(b.failures, b.suspectsLocked()) {
 		return
 	}
 
@@ -191,9 +224,8 @@ func (b *Brake) RecordFailure(a Attempt, kind Kind) {
 		b.retryPause.begin()
 	}
 
-	tooCostly := isCostly(a, kind) && (b.level == All || b.isTooManyLocked(b.costly))
-	tooManyMessages := !a.Repeat && b.failedMessages >= maxFailedMessages
-	if tooCostly || tooManyMessages {
+	tooCostly := isCostly(a, kind) && (b.level == All || b.isTooManyLocked(b.costly, b.costly))
+	if tooCostly {
 		b.holdAllLocked(kind)
 	}
 
@@ -209,8 +241,10 @@ func (b *Brake) countLocked(a Attempt, kind Kind) {
 	if costly {
 		b.costly++
 	}
-	if !a.Repeat {
-		b.failedMessages++
+
+	isAnotherMessage := a.Key == "" || !slices.Contains(b.failedKeys, a.Key)
+	if isAnotherMessage && len(b.failedKeys) < unprovenFailures {
+		b.failedKeys = append(b.failedKeys, a.Key)
 	}
 
 	hasBudget := !b.proven && b.after > 0
@@ -219,13 +253,17 @@ func (b *Brake) countLocked(a Attempt, kind Kind) {
 	}
 }
 
-// isTooManyLocked reports whether this many failures without a success call for the brake.
-func (b *Brake) isTooManyLocked(failures int) bool {
+// suspectsLocked counts the failures that point to a wrong setting: those of different messages, or the costly ones.
+func (b *Brake) suspectsLocked() int { return max(len(b.failedKeys), b.costly) }
+
+// isTooManyLocked reports whether this many failures without a success call for the brake. Before the first success,
+// the suspects among them are enough.
+func (b *Brake) isTooManyLocked(failures, suspects int) bool {
 	if b.after == 0 {
 		return false
 	}
 
-	failsFromTheStart := !b.proven && failures >= unprovenFailures
+	failsFromTheStart := !b.proven && suspects >= unprovenFailures
 	return failures >= b.after || failsFromTheStart
 }
 

@@ -28,17 +28,19 @@ func TestWhatFailuresHold(t *testing.T) {
 		brake *Brake
 		want  Level
 	}{
-		"two rejections":            {afterFailures(2, first, Rejected), Off},
-		"three rejections":          {afterFailures(3, first, Rejected), All},
-		"rejected retries":          {afterFailures(3, third, BadContent), All},
-		"499 new messages":          {afterFailures(499, first, Failed), Retries},
-		"500 new messages":          {afterFailures(500, first, Failed), All},
-		"any number of retries":     {afterFailures(5000, third, Failed), Retries},
-		"last retries":              {afterFailures(4, last, Failed), Retries},
-		"failed only attempts":      {afterFailures(3, only, Failed), All},
-		"deferred only attempts":    {afterFailures(30, only, Deferred), Retries},
-		"first unknown outcomes":    {afterFailures(3, first, Unknown), All},
-		"repeated unknown outcomes": {afterFailures(30, Attempt{Number: 2, Repeat: true, InDoubt: true}, Unknown), Retries},
+		"two rejections":             {afterFailures(2, first, Rejected), Off},
+		"three rejections":           {afterFailures(3, first, Rejected), All},
+		"rejected retries":           {afterFailures(3, third, BadContent), All},
+		"any number of new messages": {afterFailures(5000, first, Failed), Retries},
+		"19 attempts of one message": {afterFailures(19, Attempt{Key: "a", Number: 2, Repeat: true}, Failed), Off},
+		"20 attempts of one message": {afterFailures(20, Attempt{Key: "a", Number: 2, Repeat: true}, Failed), Retries},
+		"one ID, rejected thrice":    {afterFailures(3, Attempt{Key: "a", Number: 1}, Rejected), All},
+		"any number of retries":      {afterFailures(5000, third, Failed), Retries},
+		"last retries":               {afterFailures(4, last, Failed), Retries},
+		"failed only attempts":       {afterFailures(3, only, Failed), All},
+		"deferred only attempts":     {afterFailures(30, only, Deferred), Retries},
+		"first unknown outcomes":     {afterFailures(3, first, Unknown), All},
+		"repeated unknown outcomes":  {afterFailures(30, Attempt{Number: 2, Repeat: true, InDoubt: true}, Unknown), Retries},
 	} {
 		t.Run(name, func(t *testing.T) { must.Equal(t, "level", c.want, c.brake.Level()) })
 	}

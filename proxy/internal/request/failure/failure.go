@@ -46,6 +46,8 @@ type Failure struct {
 
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool
+	// Braked means that the brake has held the retry, which then waits for its turn.
+	Braked bool
 }
 
 // OfRequest describes a request that did not succeed.

@@ -118,6 +118,7 @@ func (q *Source) awaitBrake(ctx context.Context) (fetchSingly bool, err error) {
 			return true, nil
 		}
 
+		q.Loop.Limiter.Holds.Expect(0) // the status must say why this replica does not consume
 		if err := backoff.Sleep(ctx, min(pauseLeft, brakeCheckInterval)); err != nil {
 			return false, err
 		}

@@ -209,7 +209,7 @@ func (c *claimer) admit(step Step, heldLease *dedup.Lease) error {
 		return err
 	}
 	if step == StepLookup { // a held retry would otherwise be looked up at each return
-		return a.Sender.checkBrake(a.Claim.Record, age(a.Claim))
+		return a.Sender.checkHeld(a.Claim.Record, age(a.Claim))
 	}
 	return a.Sender.admit(a.Claim.Record, age(a.Claim), a.rules())
 }

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
@@ -25,6 +26,7 @@ type Completer struct {
 	Log        *slog.Logger
 	Telemetry  *telemetry.Telemetry
 	Limiter    *flow.Limiter
+	Refusals   *refusal.Budget
 	Records    *Records
 	Handlers   *Handlers
 	Tombstones Tombstones
@@ -171,8 +173,10 @@ func (c *Completer) writeDone(ctx context.Context, key string, fingerprint id.Fi
 	return c.Records.Store.Succeed(ctx, key, status, fingerprint, c.Cfg.Dedup.Retention)
 }
 
-// CountSuccess releases the brake, and takes the message off the list of recent failures.
+// CountSuccess releases the brake, adds to the budget for refusals, and takes the message off the list of recent
+// failures.
 func (c *Completer) CountSuccess(key string) {
 	c.Limiter.RecordSuccess()
+	c.Refusals.RecordSuccess()
 	c.Telemetry.Failures.Forget(key)
 }

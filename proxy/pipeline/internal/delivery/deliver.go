@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/rescue"
@@ -34,6 +35,7 @@ type Deliverer struct {
 	Telemetry   *telemetry.Telemetry
 	Guard       *policy.Guard
 	Limiter     *flow.Limiter
+	Refusals    *refusal.Budget
 	Records     *Records
 	Memos       dedup.Memos
 	Service     *service.Service
@@ -69,7 +71,9 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 		case message.KindWait:
 			next = d.Waits.Wait(drainCtx, m, next)
 		case message.KindHold:
-			next = d.Waits.Hold(drainCtx, m, d.Limiter.Holds)
+			next = d.Waits.Hold(drainCtx, m, brakeHolder{d}, d.Limiter.Holds.Level())
+		case message.KindAwaitBudget:
+			next = d.Waits.Hold(drainCtx, m, budgetHolder{d}, d.Limiter.Holds.Level())
 		}
 	}
 	m.MarkEntered() // lets the consumer start another delivery, if no attempt has done so

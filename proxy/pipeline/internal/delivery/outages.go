@@ -89,6 +89,8 @@ func (s *Sender) afterNotAdmitted(err error) message.Next {
 	switch {
 	case errors.Is(err, errRetryHeld):
 		return message.Hold()
+	case errors.Is(err, errBudgetSpent):
+		return message.AwaitBudget()
 	case errors.Is(err, errNoRoomForRepeat) && time.Since(m.Received) > retry.MaxLocalWait:
 		return message.Wait(config.ReturnStep) // in a wait queue, before the broker's consumer timeout
 	case errors.Is(err, errNoRoomForRepeat):

@@ -25,9 +25,10 @@ type Sender struct {
 	cause       Cause // how Outages has explained the answer
 }
 
-// admit fails if the brake, other repeats or an outage forbid a POST now. The record already counts this attempt.
+// admit fails if the brake, the budget for refusals, other repeats or an outage forbid a POST now. The record already
+// counts this attempt.
 func (s *Sender) admit(record dedup.Record, age time.Duration, r rules) error {
-	if err := s.checkBrake(record, age); err != nil {
+	if err := s.checkHeld(record, age); err != nil {
 		return err
 	}
 	if err := s.checkRepeat(record.Unknown); err != nil {

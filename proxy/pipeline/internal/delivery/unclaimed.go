@@ -75,6 +75,11 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 	}
 
 	// Only StepRetry is left.
+	requestDeadline := began.Add(d.Cfg.Forward.Timeout)
+	retryLater := d.Waits.Draw(decision.Delay).AfterUnclaimed(requestDeadline)
+	m.DueAt = time.Now().Add(retryLater.Delay)
+
+	r.noteRetry(result, m.Unclaimed, retryLater.Delay)
 	r.noteDeferral(decision, m.Unclaimed)
 	switch decision.recordedClass() {
 	case dedup.WaitDeferred:
@@ -82,10 +87,6 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 	case dedup.WaitUnknown:
 		m.Unclaimed.Unknown++
 	}
-
-	requestDeadline := began.Add(d.Cfg.Forward.Timeout)
-	retryLater := decision.Delay.AfterUnclaimed(requestDeadline)
-	m.DueAt = time.Now().Add(retryLater.Delay)
 
 	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, failure.OfRequest(result), retryLater.Delay)
 	return retryLater

@@ -18,6 +18,7 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -37,6 +38,7 @@ type Options struct {
 	Service   *service.Service
 	Telemetry *telemetry.Telemetry
 	Limiter   *flow.Limiter
+	Refusals  *refusal.Budget
 	Waits     *retry.Waits
 	Completer *delivery.Completer
 	Loop      *consumer.Loop
@@ -118,12 +120,15 @@ func (h *Handler) AddStatus(s *status.Queue) {
 	s.Jobs.Consumer = h.WorkState.Status()
 }
 
-// decideReport decides whether a job that has reported no success is retried or dead-lettered.
+// decideReport decides whether a job that has reported no success is retried or dead-lettered. It also counts a
+// deferral against the budget for refusals, which needs the record.
 func (h *Handler) decideReport(result forward.Result, record dedup.Record, now time.Time) dedup.Retry {
+	h.Refusals.RecordAnswer(result, refusal.Count(record.Deferred, now.Sub(record.FirstClaimed)))
+
 	decision := delivery.DecideReport(h.Cfg, result, record, now)
 
 	return dedup.Retry{
-		Delay:  decision.Delay.Jittered(),
+		Delay:  h.Waits.Draw(decision.Delay).Jittered(),
 		Class:  decision.Delay.Class,
 		Reason: decision.Reason,
 	}
@@ -132,7 +137,7 @@ func (h *Handler) decideReport(result forward.Result, record dedup.Record, now t
 // canStartJobs reports whether this replica could start a job that another replica passes on. It is false for every
 // replica of a queue with a single active consumer, because the standby replicas are not meant to start work.
 func (h *Handler) canStartJobs() bool {
-	ableToWork := !h.Loop.Idle() && h.Limiter.Brake() == nil
+	ableToWork := !h.Loop.Idle() && h.Limiter.Holds.Level() == brake.Off
 	consuming := h.WorkState.Status().Up && h.SourceState.Status().Up
 	if !ableToWork || !consuming {
 		return false
@@ -170,12 +175,14 @@ func (h *Handler) noteJobEnded(ending jobs.Ending) {
 		// The ending does not say how earlier attempts ended. A silent retry has most likely been silent before.
 		repeatsSilentJobs := h.Cfg.Forward.OnUnknown != forward.UnknownDeadLetter
 		attempt := brake.Attempt{
+			Key:     ending.Key,
 			InDoubt: outcome == forward.Unknown && ending.Attempt > 1 && repeatsSilentJobs,
 			Number:  ending.Attempt,
 			Repeat:  ending.Attempt > 1,
 			Last:    ending.Attempt >= h.Cfg.Retry.MaxAttempts,
 		}
 		h.Limiter.RecordFailure(flow.Failure{Outcome: outcome, Began: ending.Since, OfJob: true, Attempt: attempt})
+		h.Limiter.Holds.Expect(ending.RetryIn)
 	}
 
 	if ending.RetryIn > 0 {

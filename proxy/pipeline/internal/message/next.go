@@ -30,14 +30,15 @@ type Kind uint8
 
 // The kinds.
 const (
-	KindRequeue  Kind = iota // return the delivery to the broker
-	KindAgain                // make the next attempt at once
-	KindWait                 // make the next attempt after a delay
-	KindHold                 // make the next attempt when the brake may admit a retry
-	KindSucceed              // record the success, then ack
-	KindAck                  // ack: the message is done already, or the broker has confirmed a copy
-	KindReject               // reject the delivery to the queue's own dead-letter exchange
-	KindSetAside             // keep the delivery outside the prefetch and requeue it later: see package oversized
+	KindRequeue     Kind = iota // return the delivery to the broker
+	KindAgain                   // make the next attempt at once
+	KindWait                    // make the next attempt after a delay
+	KindHold                    // make the next attempt when the brake may admit a retry
+	KindAwaitBudget             // make the next attempt when the budget for refusals may admit it
+	KindSucceed                 // record the success, then ack
+	KindAck                     // ack: the message is done already, or the broker has confirmed a copy
+	KindReject                  // reject the delivery to the queue's own dead-letter exchange
+	KindSetAside                // keep the delivery outside the prefetch and requeue it later: see package oversized
 )
 
 // Requeue returns the delivery to the broker.
@@ -54,6 +55,9 @@ func WaitHere(delay time.Duration) Next { return Next{Kind: KindWait, Delay: del
 
 // Hold asks for the next attempt when the brake may admit a retry.
 func Hold() Next { return Next{Kind: KindHold} }
+
+// AwaitBudget asks for the next attempt when the budget for refusals may admit it.
+func AwaitBudget() Next { return Next{Kind: KindAwaitBudget} }
 
 // Succeed asks for a success to be recorded, and for the delivery to be acked.
 func Succeed(status int) Next { return Next{Kind: KindSucceed, Status: status} }

@@ -17,7 +17,8 @@ const (
 	ClockSlack = 5 * time.Millisecond
 )
 
-// Delay is the wait that an outcome calls for: a step of RETRY_BACKOFF, or the service's Retry-After.
+// Delay is the wait that an outcome calls for: a step of RETRY_BACKOFF, the pause after a deferral, or the service's
+// Retry-After.
 type Delay struct {
 	Class     dedup.WaitClass
 	Nominal   time.Duration // before jitter

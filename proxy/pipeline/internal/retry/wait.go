@@ -34,7 +34,7 @@ const (
 // A message waits in a wait queue, {queue}.wait.{TTL}:
 //   - for a later retry, which here would use up the prefetch and run into the broker's consumer timeout;
 //   - for an earlier retry too, if waiting messages fill half of the prefetch, its memory is wanted or it could expire;
-//   - while the brake holds retries, or when the brake has kept it from a slot for too long;
+//   - while the brake or the budget for refusals holds it, or when the brake has kept it from a slot for too long;
 //   - when the broker refuses its dead letter.
 //
 // After the TTL, the broker dead-letters the copy back to the source queue. The due time is in the record, so a message
@@ -47,7 +47,7 @@ type Waits struct {
 	memory      *broker.Memory
 	pool        pool
 	waiting     atomic.Int64
-	retryAtHand atomic.Bool // a retry that the brake holds stays in this process: see Hold
+	retryAtHand atomic.Bool // a held retry stays in this process: see Hold
 }
 
 // NewWaits returns the Waits of a queue. It reports to state whether messages can be moved to wait queues.
@@ -98,6 +98,15 @@ func (w *Waits) Wait(drainCtx context.Context, m *message.Message, next message.
 	remaining := min(time.Until(due), MaxLocalWait)
 	movable := next.Nominal >= minEvictableWait
 	return w.waitHere(drainCtx, m, remaining, movable)
+}
+
+// UntilReturn lengthens a wait to the TTL of the wait queue that [Waits.Wait] will choose for it. A wait queue has no
+// jitter, and the record and the log must say when the retry really comes.
+func (w *Waits) UntilReturn(next message.Next) message.Next {
+	if !w.cfg.Ordering.Enabled() {
+		next.Delay = max(next.Delay, w.StepFor(next.Nominal))
+	}
+	return next
 }
 
 // shouldFreeMemory reports whether a message should spend even a short wait in a wait queue, because other messages

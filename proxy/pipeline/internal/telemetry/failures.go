@@ -60,6 +60,23 @@ func (f *Failures) AddDeadLetter(m *message.Message, dead message.DeadLetter, ki
 	f.Add(m, dead.Attempts, why, dead.Response, 0)
 }
 
+// Postpone notes that the retry of a listed message is held, and returns after wait. It is then later than the service
+// has asked for.
+func (f *Failures) Postpone(key string, wait time.Duration, byBrake bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	entry, listed := f.byKey[key]
+	if !listed || entry.Next == nil {
+		return
+	}
+
+	entry.Next = new(time.Now().UTC().Add(wait))
+	entry.Failure.Scheduled = false
+	entry.Failure.Braked = byBrake
+	f.byKey[key] = entry
+}
+
 // isScheduled reports whether the service has asked for the wait of a record that is not due yet. A replica that has
 // not seen the answer assumes so if every attempt was deferred.
 func (f *Failures) isScheduled(key string, record dedup.Record) bool {

@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"encoding/json"
 	"net/http"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -122,5 +124,31 @@ func TestAConnectionThatBreaksInARequestIsAnUnknownOutcome(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		w.WantRequests("warm #1 200", "a #1 unanswered", "a #2 flagged unanswered +61s..62s", "a #3 flagged 200 +61s..66s")
 		w.WantFinished()
+	})
+}
+
+// The first use of a wait queue takes publish.SettlingTime longer.
+func TestARetryComesWhenItWasAnnounced(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Status: http.StatusInternalServerError})
+		r := w.Start("first")
+		w.Publish("a")
+
+		for attempt, pause := range []string{"30s", "2m0s", "10m0s"} {
+			w.AwaitRequest("a", attempt+3)
+			time.Sleep(time.Second)
+
+			var listing struct{ Messages []struct{ Next time.Time } }
+			must.Succeed(t, json.Unmarshal([]byte(r.Admin("GET /queues/orders/messages").Body), &listing))
+			recorded := w.Record("a").NotBefore
+			time.Sleep(time.Until(recorded))
+
+			came := w.AwaitRequest("a", attempt+4).At
+			w.WantDuration("the lateness by the record", came.Sub(recorded), "0s..2.1s")
+			w.WantDuration("the lateness by the listing", came.Sub(listing.Messages[0].Next), "0s..2.1s")
+			if attempt > 0 { // the log has one line in ten seconds
+				w.WantLogged(1, "an attempt failed and will be retried", "again_in="+pause)
+			}
+		}
 	})
 }

@@ -279,7 +279,7 @@ func TestWaitingBesideABrokenReplica(t *testing.T) {
 func TestWaitingAfterTheLastWorkingReplicaStops(t *testing.T) {
 	runDay(t, "a braked one remains", 1, world.Options{}, func(d *day) {
 		d.failWith(badMessages("500"))
-		d.meetBad(1, atStart)
+		d.meetBad(3, atStart)
 		time.Sleep(5 * time.Minute)
 		d.publish("bad", 1)
 		time.Sleep(time.Second)
