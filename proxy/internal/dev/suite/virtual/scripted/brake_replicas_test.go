@@ -73,7 +73,7 @@ func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
 func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		breakServiceOf(w, "broken")
-		broken := w.Start("broken")
+		broken := w.Start("broken", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("first")
 		w.AwaitRequest("first", 1)
 		w.Start("healthy")
@@ -88,7 +88,7 @@ func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
 func TestAnIdleBrakedReplicaDoesNotYieldToAnotherProgram(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("poison", world.Reply{Status: http.StatusInternalServerError})
-		r := w.Start("ours")
+		r := w.Start("ours", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("poison")
 		w.AwaitRequest("poison", 1)
 		w.Start("unlisted", "DEDUP_PREFIX=other") // like a team's own consumer, it is not in the list of replicas
