@@ -40,10 +40,10 @@ static class Messages
             }
         });
 
-        messages.MapGet("/health", (HttpResponse response) =>
+        messages.MapGet("/health", async (HttpResponse response, DatabaseCheck database) =>
         {
             response.Headers.CacheControl = "no-store";
-            return Results.NoContent();
+            return Results.StatusCode(await database.IsUp() ? 204 : 503);
         });
     }
 

@@ -9,6 +9,7 @@ builder.Services.AddAuthorizationBuilder()
     .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireAuthenticatedUser().Build());
 builder.Services.AddSingleton(NpgsqlDataSource.Create(builder.Configuration.GetConnectionString("Orders")!));
 builder.Services.AddSingleton<Inbox>();
+builder.Services.AddSingleton<DatabaseCheck>();
 
 var app = builder.Build();
 app.UseWhen(context => !context.Request.Path.StartsWithSegments("/messages"), site => site.UseHttpsRedirection());

@@ -37,3 +37,23 @@ async function runGuarded(db, work) {
     throw hasEnded ? new TransactionEnded('remove COMMIT and ROLLBACK from the work', { cause }) : cause;
   }
 }
+
+/**
+ * Opens a connection of its own, because the pool may be busy.
+ * @type {() => Promise<boolean>}
+ */
+export async function isDatabaseUp() {
+  const { password } = pool.options; // hidden from the spread below
+  const db = new pg.Client({ ...pool.options, password, connectionTimeoutMillis: 2000 });
+  db.on('error', console.error);
+
+  try {
+    await db.connect();
+    return true;
+  } catch (error) {
+    console.error(`database is down: ${error.message || error.code}`);
+    return false;
+  } finally {
+    void db.end();
+  }
+}

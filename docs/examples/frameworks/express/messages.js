@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import express from 'express';
-import { once, TransactionEnded } from './inbox.js';
+import { isDatabaseUp, once, TransactionEnded } from './inbox.js';
 import { parseOrder, placeOrder } from './orders.js'; // your work
 
 /** @type {(text: string) => Buffer} */
@@ -36,4 +36,6 @@ messages.post('/orders', express.text({ limit: '16mb', type: () => true }), asyn
   }
 });
 
-messages.get('/health', (request, response) => response.set('Cache-Control', 'no-store').sendStatus(204));
+messages.get('/health', async (request, response) => {
+  response.set('Cache-Control', 'no-store').sendStatus((await isDatabaseUp()) ? 204 : 503);
+});

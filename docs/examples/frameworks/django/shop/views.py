@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from django.contrib.auth.decorators import login_not_required
 from django.core.exceptions import ValidationError
-from django.db import transaction
+from django.db import connection, transaction
 from django.http import HttpRequest, HttpResponse
 from django.utils.crypto import constant_time_compare
 from django.views.decorators.csrf import csrf_exempt
@@ -56,4 +56,15 @@ def orders(request: HttpRequest) -> HttpResponse:
 
 @message_view
 def health(request: HttpRequest) -> HttpResponse:
-    return HttpResponse(status=204, headers={"Cache-Control": "no-store"})
+    return HttpResponse(status=204 if is_database_up() else 503, headers={"Cache-Control": "no-store"})
+
+
+def is_database_up() -> bool:
+    """Opens a connection of its own, because a pool may be busy."""
+    settings = connection.get_connection_params() | {"connect_timeout": 2}
+    try:
+        connection.Database.connect(**settings).close()
+    except connection.Database.Error as error:
+        logging.getLogger(__name__).warning("database is down: %s", error)
+        return False
+    return True

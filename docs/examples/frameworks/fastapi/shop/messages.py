@@ -7,6 +7,7 @@ from fastapi import Depends, FastAPI, Header, HTTPException, Request, Response
 from fastapi.responses import PlainTextResponse
 from pydantic import ValidationError
 
+from .database import is_database_up
 from .inbox import once
 from .orders import Order, place_order  # your work
 
@@ -39,7 +40,8 @@ async def orders(request: Request) -> Response:
 
 @messages.get("/health")
 async def health() -> Response:
-    return Response(status_code=204, headers={"Cache-Control": "no-store"})
+    status = 204 if await is_database_up() else 503
+    return Response(status_code=status, headers={"Cache-Control": "no-store"})
 
 
 def failure(status: int, error: Exception) -> Response:

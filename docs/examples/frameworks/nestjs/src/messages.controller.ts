@@ -3,6 +3,7 @@ import { json } from 'node:stream/consumers';
 import { Controller, Get, Logger, Post, Req, Res } from '@nestjs/common';
 import type { Request, Response } from 'express';
 import { ConsumerCheck } from './consumer.check.js';
+import { DatabaseCheck } from './database.check.js';
 import { Inbox, InvalidMessage, type Work } from './inbox.js';
 import { Public } from './login.guard.js'; // whatever exempts a controller from your global guards
 import { OrdersService } from './orders.service.js'; // your work
@@ -16,6 +17,7 @@ export class MessagesController {
     private readonly inbox: Inbox,
     private readonly orders: OrdersService,
     private readonly consumer: ConsumerCheck,
+    private readonly database: DatabaseCheck,
   ) {}
 
   private workFor({ pattern, data }: Packet): Work {
@@ -51,8 +53,14 @@ export class MessagesController {
   }
 
   @Get('health')
-  health(@Req() request: Request, @Res() response: Response): void {
-    response.set('Cache-Control', 'no-store').sendStatus(hasToken(request) ? 204 : 401);
+  async health(@Req() request: Request, @Res() response: Response): Promise<void> {
+    response.set('Cache-Control', 'no-store');
+    if (!hasToken(request)) {
+      response.sendStatus(401);
+      return;
+    }
+
+    response.sendStatus((await this.database.isUp()) ? 204 : 503);
   }
 }
 

@@ -18,10 +18,22 @@ class MessagesController < ActionController::API
 
   #: () -> void
   def health
-    head 204, cache_control: "no-store"
+    head database_up? ? 204 : 503, cache_control: "no-store"
   end
 
   private
+
+  # Opens a connection of its own, because the pool may be busy.
+  #: () -> bool
+  def database_up?
+    config = ProcessedMessage.connection_db_config.configuration_hash.compact
+    settings = config.transform_keys(username: :user, database: :dbname).slice(*PG::Connection.conndefaults_hash.keys)
+    PG.connect(settings.merge(connect_timeout: 2)).close
+    true
+  rescue PG::Error => error
+    logger.warn("database is down: #{error.message}")
+    false
+  end
 
   #: () -> Hash[String, untyped]
   def parse_order

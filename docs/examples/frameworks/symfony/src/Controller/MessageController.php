@@ -2,7 +2,7 @@
 
 namespace App\Controller;
 
-use App\Delivery;
+use App\{DatabaseCheck, Delivery};
 use Symfony\Component\DependencyInjection\Attribute\Autowire;
 use Symfony\Component\HttpFoundation\{Request, Response};
 use Symfony\Component\HttpKernel\Exception\HttpException;
@@ -21,11 +21,11 @@ class MessageController
     }
 
     #[Route('/messages/health', methods: 'GET')]
-    public function health(Request $request): Response
+    public function health(Request $request, DatabaseCheck $database): Response
     {
         $this->checkToken($request);
 
-        return new Response(status: 204, headers: ['Cache-Control' => 'no-store']);
+        return new Response(status: $database->isUp() ? 204 : 503, headers: ['Cache-Control' => 'no-store']);
     }
 
     private function checkToken(Request $request): void

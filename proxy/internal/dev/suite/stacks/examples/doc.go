@@ -9,9 +9,9 @@
 //
 // TestABatchCommitsExactlyWhatItListsAsDone and TestAFailedPHPScriptIsNeverASuccess add failing work to copies of the examples.
 //
-// TestRecipes runs the applications of docs/recipes on their frameworks: first single messages, then ORDERS orders under a
-// lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes share, and each
-// framework has a file stack_*.
+// TestRecipes runs the applications of docs/recipes on their frameworks: first single messages and the health path, then
+// ORDERS orders under a lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes
+// share, and each framework has a file stack_*.
 //
 // The tests named TestWorker* run the same jobs under a framework's own worker and under its recipe, and compare the
 // results. They are slow, so only `make workers` runs them.

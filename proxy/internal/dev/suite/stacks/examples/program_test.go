@@ -90,6 +90,16 @@ type service struct {
 // startService runs an example on a database that has its tables. Without postgres it has none.
 func startService(t *testing.T, l language, source string, postgres *testkit.Postgres, database string) *service {
 	t.Helper()
+	env := map[string]string{}
+	if postgres != nil {
+		env = postgres.Environment(database)
+	}
+	return startServiceWith(t, l, source, env, database)
+}
+
+// startServiceWith takes libpq's variables for the database, and adds the service's other variables to them.
+func startServiceWith(t *testing.T, l language, source string, env map[string]string, database string) *service {
+	t.Helper()
 	addr := reserveAddr(t)
 	if !filepath.IsAbs(source) {
 		source = filepath.Join(folder, source)
@@ -99,10 +109,6 @@ func startService(t *testing.T, l language, source string, postgres *testkit.Pos
 	_, port, err := net.SplitHostPort(addr)
 	must.Succeed(t, err)
 	dir := t.TempDir()
-	env := map[string]string{}
-	if postgres != nil {
-		env = postgres.Environment(database)
-	}
 	env["DATABASE_URL"] = "jdbc:postgresql://" + net.JoinHostPort(env["PGHOST"], env["PGPORT"]) + "/" + database + "?user=" + env["PGUSER"]
 	env["ConnectionStrings__Orders"] = fmt.Sprintf("Host=%s;Port=%s;Username=%s;Database=%s", env["PGHOST"], env["PGPORT"], env["PGUSER"], database)
 	maps.Copy(env, map[string]string{"PATH": os.Getenv("PATH"), "HOME": dir, "TMPDIR": dir, "LANG": "C.UTF-8", "PORT": port, "PYTHONDONTWRITEBYTECODE": "1", "PHP_CLI_SERVER_WORKERS": "4"})

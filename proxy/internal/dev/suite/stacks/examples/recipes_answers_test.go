@@ -51,6 +51,10 @@ func (r *recipe) testAnswers(t *testing.T) {
 	for header, status := range r.stack.refusals {
 		run("no "+header, func(q *recipeQueue) { q.wantRefusal(header, "", status) })
 	}
+	if r.route.name == r.stack.routes[0].name { // the routes of a stack share its health path
+		run("health path", (*recipeQueue).healthFollowsTheDatabase)
+		run("busy pool", (*recipeQueue).healthPassesWhileThePoolIsBusy)
+	}
 	if r.stack.private != "" {
 		run("login", (*recipeQueue).otherRoutesNeedTheirLogin)
 	}

@@ -4,6 +4,7 @@ package examples
 
 import (
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
@@ -35,7 +37,9 @@ type stack struct {
 	exception string
 	// private is a path that needs the application's login, if it has one.
 	private string
-	routes  []route
+	// pool is the size of the application's connection pool, or 0 if each request opens its own connection.
+	pool   int
+	routes []route
 }
 
 // route is one kind of message that a stack handles.
@@ -87,6 +91,8 @@ type recipe struct {
 	source   string
 	service  *service
 	postgres *testkit.Postgres
+
+	toDatabase *testkit.FaultProxy // from the application to postgres
 }
 
 // start runs a copy of the example, with a database that is named after the route.
@@ -94,9 +100,16 @@ func (k stack) start(t *testing.T, postgres *testkit.Postgres, route route) *rec
 	t.Helper()
 	createDatabase(t, postgres, route.name)
 
+	toDatabase := fixture.New(t).StartFaultProxy(postgres.Addr, testkit.Raw)
+	_, port, err := net.SplitHostPort(toDatabase.Addr)
+	must.Succeed(t, err)
+
+	env := postgres.Environment(route.name)
+	env["PGPORT"] = port
+
 	source := k.copyExample(t)
-	service := startService(t, k.language, source, postgres, route.name)
-	return &recipe{stack: k, route: route, source: source, service: service, postgres: postgres}
+	service := startServiceWith(t, k.language, source, env, route.name)
+	return &recipe{stack: k, route: route, source: source, service: service, postgres: postgres, toDatabase: toDatabase}
 }
 
 var (

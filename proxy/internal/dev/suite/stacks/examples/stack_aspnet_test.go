@@ -14,5 +14,6 @@ var aspNetStack = stack{
 	refusals:  map[string]string{"Host": "400"},
 	exception: "InvalidOperationException",
 	private:   "/account",
+	pool:      10, // in the stand-in for Npgsql
 	routes:    []route{{name: "aspnet", encode: order.asJSON}},
 }

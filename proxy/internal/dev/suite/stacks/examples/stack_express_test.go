@@ -15,6 +15,7 @@ var expressStack = stack{
 		if (/^(COMMIT|ROLLBACK)/.test(order.orderId)) return db.query(order.orderId);
 		if (order.orderId === 'swallowed') return db.query('bad').catch(() => {});`}},
 	exception: "LedgerError",
+	pool:      10,
 	routes: []route{{
 		name:   "express",
 		encode: order.asJSON,

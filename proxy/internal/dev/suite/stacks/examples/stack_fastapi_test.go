@@ -43,6 +43,7 @@ async def login(request, call_next):
 	refusals:  map[string]string{"Host": "400"},
 	exception: "LookupError",
 	private:   "/account",
+	pool:      15,
 	routes: []route{{
 		name:     "fastapi",
 		encode:   order.asJSON,

@@ -51,6 +51,7 @@ var nestStack = stack{
 	refusals:  map[string]string{"Content-Type": "422"},
 	exception: "LedgerError",
 	private:   "/admin",
+	pool:      10,
 	routes: []route{{
 		name:     "nestjs",
 		encode:   order.asNestEvent,

@@ -43,21 +43,24 @@ var railsStack = stack{
 	},
 	exception: "KeyError",
 	refusals:  map[string]string{"Host": "403", "X-Forwarded-Proto": "308"},
+	pool:      5,
 	routes: []route{{
 		name:     "rails",
 		encode:   order.asJSON,
 		old:      &bunnyConsumer,
 		failures: map[string]string{"rollback": "500", "return": "500", "early": "500"},
 		tests: map[string]func(*recipeQueue){
+			"database outage":  (*recipeQueue).messagesOutlastADatabaseOutage,
 			"failed follow-up": (*recipeQueue).failedFollowUpIsADeadLetter,
 			"isolation":        (*recipeQueue).railsInboxSetsTheIsolationLevel,
 		},
 	}},
 }
 
+// runPuma has more threads than the pool has connections.
 func runPuma(t *testing.T, source, addr string) (string, []string) {
 	t.Helper()
-	command := testkit.InFrameworks(t, source, "puma", "--environment", "production", "--bind", "tcp://"+addr)
+	command := testkit.InFrameworks(t, source, "puma", "--environment", "production", "--threads", "0:8", "--bind", "tcp://"+addr)
 	return command[0], command[1:]
 }
 

@@ -70,6 +70,7 @@ var springStack = stack{
 	},
 	exception: "IllegalStateException",
 	private:   "/admin",
+	pool:      5,
 	routes: []route{{
 		name:   "spring",
 		encode: order.asSpringMessage,

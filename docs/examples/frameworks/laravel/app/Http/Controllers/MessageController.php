@@ -6,6 +6,9 @@ use App\{DeliveredJob, FailedAfterCommit, Inbox};
 use App\Models\Invoice;
 use Illuminate\Http\{Request, Response};
 use Illuminate\Queue\WorkerOptions;
+use Illuminate\Support\Facades\{DB, Log};
+use PDO;
+use PDOException;
 use Throwable;
 
 class MessageController
@@ -47,7 +50,26 @@ class MessageController
     {
         $this->checkToken($request);
 
-        return response()->noContent()->header('Cache-Control', 'no-store');
+        return response()->noContent($this->isDatabaseUp() ? 204 : 503)->header('Cache-Control', 'no-store');
+    }
+
+    // Opens a connection of its own, with a short timeout.
+    private function isDatabaseUp(): bool
+    {
+        $config = array_replace_recursive(DB::connection()->getConfig(), [
+            'options' => [PDO::ATTR_TIMEOUT => 2, PDO::ATTR_PERSISTENT => false],
+            'search_path' => null, // setting it would be a query, which has no timeout
+        ]);
+
+        try {
+            DB::connectUsing('health', $config)->getPdo();
+            return true;
+        } catch (PDOException $error) {
+            Log::warning("database is down: {$error->getMessage()}");
+            return false;
+        } finally {
+            DB::purge('health');
+        }
     }
 
     private function failure(Throwable $error, int $status): Response

@@ -5,16 +5,39 @@ using System.Runtime.InteropServices;
 
 namespace Npgsql;
 
-public sealed class NpgsqlDataSource(string settings)
+public sealed class NpgsqlConnectionStringBuilder(string? connectionString)
 {
-    public static NpgsqlDataSource Create(string connectionString) => new(connectionString
-        .Replace("Host=", "host=").Replace("Port=", "port=").Replace("Username=", "user=").Replace("Database=", "dbname=").Replace(';', ' '));
+    public bool Pooling { get; set; } = true;
+    public int Timeout { get; set; } = 15;
 
-    // A connection that failed reports so at its first statement.
-    public Task<NpgsqlConnection> OpenConnectionAsync() => Libpq.Blocking(() => new NpgsqlConnection(Libpq.PQconnectdb(settings)));
+    internal string ForLibpq => $"{connectionString};connect_timeout={Timeout}"
+        .Replace("Host=", "host=").Replace("Port=", "port=").Replace("Username=", "user=").Replace("Database=", "dbname=").Replace(';', ' ');
 }
 
-public sealed class NpgsqlConnection(nint handle) : IAsyncDisposable
+public sealed class NpgsqlDataSource(NpgsqlConnectionStringBuilder settings)
+{
+    const int PoolSize = 10;
+
+    // A pool only limits the open connections here, and reuses none.
+    readonly SemaphoreSlim free = new(settings.Pooling ? PoolSize : int.MaxValue);
+
+    public static NpgsqlDataSource Create(string connectionString) => Create(new NpgsqlConnectionStringBuilder(connectionString));
+    public static NpgsqlDataSource Create(NpgsqlConnectionStringBuilder settings) => new(settings);
+
+    public async Task<NpgsqlConnection> OpenConnectionAsync()
+    {
+        await free.WaitAsync();
+        var handle = await Libpq.Blocking(() => Libpq.PQconnectdb(settings.ForLibpq));
+        var connection = new NpgsqlConnection(handle, free);
+        if (Libpq.PQstatus(handle) == Libpq.ConnectionOk) return connection;
+
+        var cause = Marshal.PtrToStringUTF8(Libpq.PQerrorMessage(handle));
+        await connection.DisposeAsync();
+        throw new InvalidOperationException(cause);
+    }
+}
+
+public sealed class NpgsqlConnection(nint handle, SemaphoreSlim free) : IAsyncDisposable
 {
     public async Task<NpgsqlTransaction> BeginTransactionAsync()
     {
@@ -41,6 +64,7 @@ public sealed class NpgsqlConnection(nint handle) : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         Libpq.PQfinish(handle);
+        free.Release();
         return default;
     }
 }
@@ -81,12 +105,13 @@ public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, Npgsq
 static class Libpq
 {
     const string Library = "libpq.so.5";
-    public const int CommandOk = 1, TuplesOk = 2;
+    public const int ConnectionOk = 0, CommandOk = 1, TuplesOk = 2;
 
     // Calls that wait for a row lock must not use up the thread pool.
     public static Task<T> Blocking<T>(Func<T> call) => Task.Factory.StartNew(call, TaskCreationOptions.LongRunning);
 
     [DllImport(Library)] public static extern nint PQconnectdb(string settings);
+    [DllImport(Library)] public static extern int PQstatus(nint connection);
     [DllImport(Library)] public static extern nint PQexecParams(nint connection, string sql, int count, nint types, string?[] values, nint lengths, nint formats, int resultFormat);
     [DllImport(Library)] public static extern nint PQerrorMessage(nint connection);
     [DllImport(Library)] public static extern void PQfinish(nint connection);

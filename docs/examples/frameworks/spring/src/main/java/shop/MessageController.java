@@ -18,11 +18,14 @@ public class MessageController {
 
     private final OrderListener listener;
     private final MessageConverter converter; // the one that your listener uses
+    private final DatabaseCheck database;
     private final String token;
 
-    MessageController(OrderListener listener, MessageConverter converter, @Value("${MESSAGE_TOKEN}") String token) {
+    MessageController(OrderListener listener, MessageConverter converter, DatabaseCheck database,
+            @Value("${MESSAGE_TOKEN}") String token) {
         this.listener = listener;
         this.converter = converter;
+        this.database = database;
         this.token = token;
     }
 
@@ -51,7 +54,7 @@ public class MessageController {
 
     @GetMapping("/health")
     public ResponseEntity<Void> health() {
-        return ResponseEntity.noContent().cacheControl(CacheControl.noStore()).build();
+        return ResponseEntity.status(database.isUp() ? 204 : 503).cacheControl(CacheControl.noStore()).build();
     }
 
     /** If type is null, the message's __TypeId__ decides. */
