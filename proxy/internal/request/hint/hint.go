@@ -107,7 +107,17 @@ func (s Setup) forStatus(result forward.Result) string {
 	if result.Outcome == forward.Reject {
 		return s.forRejection(result)
 	}
-	return "the service fails: look at its log"
+	return s.forFailure()
+}
+
+func (s Setup) forFailure() string {
+	const hint = "the service fails: look at its log. If its database is down, "
+	const benefit = ": the queue then waits, and resumes within seconds of the repair"
+
+	if s.HasHealthPath {
+		return hint + "make the health path check the database" + benefit
+	}
+	return hint + "set FORWARD_HEALTH_PATH to a path that checks the database" + benefit
 }
 
 func (s Setup) forUnlisted() string {
