@@ -16,8 +16,9 @@ const brakeCommands = " rabbitonce inspect QUEUE lists the failures with the ser
 	"If the messages themselves are at fault and may be dead-lettered, " +
 	"rabbitonce resume QUEUE --release-brake lets them pass."
 
-const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
-	"dead-letter the whole queue. The first success releases the brake."
+const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes. " +
+	"Each can still become a dead letter, unless you pause the queue. " +
+	"The first success releases the brake."
 
 const heldRetriesEffect = "Either the service is broken, or only bad messages have arrived. " +
 	"New messages are sent at once. Retries take turns, with pauses of up to 5 minutes, " +
