@@ -26,8 +26,8 @@ type backend interface {
 	// Each operation must be atomic on its key, and timed by the store's clock.
 	//
 	// The rule of opMemo is memoChange.appliesTo, and the rules of all other operations are in decide. A value has at
-	// most MaxMemo bytes. It expires op.retention after it was written or, after opWait, after the retry is due. The
-	// backend must treat an expired value as absent, and eventually delete it.
+	// most MaxMemo bytes. It expires op.retention after it was written or, after opWait, after the retry is due.
+	// opHasten keeps the expiry. The backend must treat an expired value as absent, and eventually delete it.
 	run(ctx context.Context, batch []*request)
 
 	// read returns the stored bytes of a key without changing them. A missing key is not an error.

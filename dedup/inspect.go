@@ -95,18 +95,22 @@ func (s *Store) LookAll(ctx context.Context, keys []string) ([]Sighting, []error
 	snapshots := make([]Sighting, len(keys))
 	for i, result := range replies {
 		errs[i] = s.countAndWrap(&ops[i], errs[i])
-
-		snapshot := Sighting{Key: keys[i], Now: time.UnixMilli(result.now)}
-		if result.record != nil {
-			snapshot.Found = true
-			snapshot.Record = result.record.export()
-			snapshot.Holder = result.record.token.holder()
-			snapshot.value = result.record.encode()
-		}
-		snapshots[i] = snapshot
+		snapshots[i] = result.sighting(keys[i])
 	}
 
 	return snapshots, errs
+}
+
+// sighting returns the snapshot of the key that a reply carries.
+func (r reply) sighting(key string) Sighting {
+	snapshot := Sighting{Key: key, Now: time.UnixMilli(r.now)}
+	if r.record != nil {
+		snapshot.Found = true
+		snapshot.Record = r.record.export()
+		snapshot.Holder = r.record.token.holder()
+		snapshot.value = r.record.encode()
+	}
+	return snapshot
 }
 
 // Inspect returns the record of a key, and false if there is none.

@@ -104,8 +104,11 @@ func (m *memoryBackend) writeLocked(op *operation, rec *record, now int64) {
 	}
 
 	expires := now + op.retention
-	if op.kind == opWait {
+	switch op.kind {
+	case opWait:
 		expires = rec.notBefore + op.retention // the retention begins when the retry is due
+	case opHasten:
+		expires = m.entries[op.key].expires
 	}
 	m.entries[op.key] = entry{value: rec.encode(), expires: expires}
 }

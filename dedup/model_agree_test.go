@@ -26,8 +26,10 @@ func agreeWithMemory(b *bench) {
 			}
 			op := drawOperation(t, key)
 			op.expected = drawExpected(t, twin.entries[key].value)
-			if r, err := parseRecord(twin.entries[key].value, now); err == nil && r.state == StateProcessing && op.kind == opSucceed {
-				op.created = r.createdByClaim() // as its holder knows
+			found, _ := parseRecord(twin.entries[key].value, now) // nil if there is none
+			op.ownWait = drawOwnWait(t, found)
+			if found != nil && found.state == StateProcessing && op.kind == opSucceed {
+				op.created = found.createdByClaim() // as its holder knows
 			}
 			first := &request{op: op}
 			real.run(ctx, []*request{first})

@@ -21,7 +21,7 @@ func recordOperations() []opKind {
 // meet often.
 func drawOperation(t *rapid.T, key string) operation {
 	return operation{
-		kind:        rapid.SampledFrom(append(recordOperations(), opClaim, opClaim, opClaim, opClaim, opWait, opMarkDead)).Draw(t, "operation"),
+		kind:        rapid.SampledFrom(append(recordOperations(), opClaim, opClaim, opClaim, opClaim, opWait, opMarkDead, opHasten)).Draw(t, "operation"),
 		key:         key,
 		token:       Token{rapid.ByteRange(0, 3).Draw(t, "token")},
 		fingerprint: rapid.SampledFrom([]id.Fingerprint{payload, payload, payload, otherPayload}).Draw(t, "payload"),
@@ -50,6 +50,7 @@ func TestTheProtocolKeepsItsPromises(t *testing.T) {
 			now += rapid.SampledFrom([]int64{0, 1, 500, 20_000, 80_000}).Draw(t, "passes")
 			op := drawOperation(t, "key")
 			op.expected = drawExpected(t, stored(found))
+			op.ownWait = drawOwnWait(t, found)
 			before := copied(found)
 			d := decide(found, &op, now)
 			if diff := cmp.Diff(before, found, cmp.AllowUnexported(record{})); diff != "" {
@@ -67,6 +68,31 @@ func TestTheProtocolKeepsItsPromises(t *testing.T) {
 func drawExpected(t *rapid.T, stored string) string {
 	older := string(appendRecord(nil, &record{state: StateWaiting, attempts: 1}))
 	return rapid.SampledFrom([]string{stored, stored, older, ""}).Draw(t, "expected")
+}
+
+// drawOwnWait draws the record's wait, that of an earlier attempt or an earlier record, or none.
+func drawOwnWait(t *rapid.T, r *record) WaitID {
+	if r == nil {
+		return WaitID{}
+	}
+	return rapid.SampledFrom([]WaitID{
+		{r.firstClaimed, r.attempts}, {r.firstClaimed, r.attempts - 1}, {r.firstClaimed - 1, r.attempts}, {},
+	}).Draw(t, "own wait")
+}
+
+// checkHasten checks that the operation changes nothing but the due time, and only of a wait that may be shortened.
+func checkHasten(t *rapid.T, before, after *record, op *operation, now int64) {
+	want := copied(before)
+	if before != nil && before.state == StateWaiting {
+		mayBeImposed := before.deferred > 0 || before.unknowns > 0
+		if !mayBeImposed || op.ownWait == before.export().WaitID() {
+			want.notBefore = min(now, before.notBefore)
+		}
+	}
+
+	if stored(after) != stored(want) {
+		t.Fatalf("hasten made %+v of %+v", after, before)
+	}
 }
 
 func stored(r *record) string {
@@ -98,6 +124,8 @@ func checkPromises(t *rapid.T, before *record, op *operation, d decision, now in
 	granted := d.code == codeClaimed
 	own := before != nil && before.state == StateProcessing && before.token == op.token
 	switch {
+	case op.kind == opHasten:
+		checkHasten(t, before, after, op, now)
 	case op.kind == opForget && d.write != (before != nil && stored(before) == op.expected):
 		t.Fatal("forget deletes what was seen, and nothing else")
 	case op.kind == opRead && d.write:

@@ -20,6 +20,7 @@ const (
 	opClear      opKind = "clear"   // resets the unknown outcomes
 	opDeleteDead opKind = "undead"  // deletes a dead record
 	opForget     opKind = "forget"  // deletes the record that an operator saw
+	opHasten     opKind = "hasten"  // makes a retry due now
 	opExtend     opKind = "extend"  // extends a job's lease
 	opFinish     opKind = "finish"  // records a job's success
 	opRead       opKind = "read"    // returns the record
@@ -30,7 +31,7 @@ const (
 func opKinds() []opKind {
 	return []opKind{
 		opClaim, opRenew, opSucceed, opWait, opMarkDead, opRelease, opClear,
-		opDeleteDead, opForget, opExtend, opFinish, opRead, opMemo,
+		opDeleteDead, opForget, opHasten, opExtend, opFinish, opRead, opMemo,
 	}
 }
 
@@ -55,6 +56,7 @@ type operation struct {
 	deadID      deadID         // opClaim, opMarkDead, opDeleteDead, opFinish
 	hasDeadID   bool           // opClaim: deadID is set
 	expected    string         // opForget: the stored bytes to delete
+	ownWait     WaitID         // opHasten: a wait that may be shortened
 	created     int64          // opSucceed: when our claim created the record; 0 if it may have changed since
 	memo        *memoChange    // opMemo
 

@@ -25,6 +25,8 @@ func decide(found *record, op *operation, now int64) decision {
 		return decideDeleteDead(found, op)
 	case opForget:
 		return decideForget(found, op)
+	case opHasten:
+		return decideHasten(found, op, now)
 	default:
 		return decideForHolder(found, op, now)
 	}
@@ -143,6 +145,23 @@ func decideForget(found *record, op *operation) decision {
 	return notApplied(found)
 }
 
+// decideHasten makes a retry due now, if the record has had only failures, or the operation names its wait.
+func decideHasten(found *record, op *operation, now int64) decision {
+	if found == nil || found.state != StateWaiting {
+		return notApplied(found)
+	}
+
+	onlyFailures := found.deferred == 0 && found.unknowns == 0
+	isOwnWait := op.ownWait == WaitID{firstClaimed: found.firstClaimed, attempt: found.attempts}
+	if !onlyFailures && !isOwnWait {
+		return notApplied(found)
+	}
+
+	hastened := *found
+	hastened.notBefore = min(now, found.notBefore)
+	return changed(codeApplied, &hastened)
+}
+
 // decideForHolder decides the operations that require the token of the claim that holds the record.
 func decideForHolder(found *record, op *operation, now int64) decision {
 	// Marking a record dead again needs no token, and only restarts the retention.
@@ -241,7 +260,7 @@ func decideRelease(found *record) decision {
 	}
 }
 
-// changed returns the decision to write a record, which also restarts its retention.
+// changed returns the decision to write a record, which also restarts its retention, except after opHasten.
 func changed(code replyCode, rec *record) decision {
 	return decision{code: code, record: rec, write: true}
 }

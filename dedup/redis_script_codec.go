@@ -58,6 +58,10 @@ func appendArguments(buf []byte, op *operation) []byte {
 	case opForget:
 		return append(buf, op.expected...)
 
+	case opHasten:
+		buf = appendTime(buf, op.ownWait.firstClaimed)
+		return binary.BigEndian.AppendUint16(buf, op.ownWait.attempt)
+
 	case opRead:
 		return buf
 

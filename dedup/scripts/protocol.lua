@@ -14,6 +14,7 @@
 --     release  token, retention
 --     undead   dead-id
 --     forget   the expected record
+--     hasten   the first claim (5 bytes) and the attempt (2) of a wait that may be shortened
 --     extend   token, retention, lease, longest work
 --     finish   token, retention, the dead-id of the token
 --     read     none
@@ -31,9 +32,9 @@
 -- The record's form is described in dedup/codec.go. Three rules hold throughout:
 --   * All times are this server's clock. Replicas of the sidecar need not agree
 --     on the time.
---   * Every write sets the expiry to the retention. The lease is a field and
---     not the expiry, so the attempts and unknown outcomes survive an expired lease.
---   * Only the holder changes a record, proven by its token. The exception is a
+--   * Every write but "hasten" sets the expiry to the retention. The lease is a field
+--     and not the expiry, so the attempts and unknown outcomes survive an expired lease.
+--   * Only the holder changes a claimed record, proven by its token. The exception is a
 --     success, which is true regardless of who holds the lease.
 
 local clock = redis.call('TIME')
@@ -266,6 +267,21 @@ local function operate()
     if found == payload then
       redis.call('DEL', key)
       return reply('a', '')
+    end
+    return reply(kind == 'd' and 'd' or 'n', found or '')
+  end
+
+  if operation == 'hasten' then
+    -- An operator wants the retry now. The wait after a Retry-After or an unknown
+    -- outcome must stay, but the record does not say what came last. So either it
+    -- has had only failures, or the caller vouches for this very wait.
+    local only_failures = deferred == 0 and unknowns == 0
+    if kind == 'w' and (only_failures or string.sub(found, 2, 6) .. string.sub(found, 13, 14) == payload) then
+      local not_before = math.min(now, nearest((struct.unpack('>I5', found, 18))))
+      local record = string.sub(found, 1, 17) .. struct.pack('>I5', not_before)
+      -- The message may still stay in its wait queue, so the record must live as long.
+      redis.call('SET', key, record, 'KEEPTTL')
+      return reply('a', record)
     end
     return reply(kind == 'd' and 'd' or 'n', found or '')
   end

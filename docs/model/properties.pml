@@ -18,10 +18,12 @@
  *   stays_dead       long work, expiry: no copy of a message is POSTed after its dead letter
  *   within_cap       long work: no POST exceeds FORWARD_WORK_CONCURRENCY, counting the jobs of the replica's earlier processes
  *   drained          long work: when the drain answers, none of those jobs is running
+ *   not_early        retry now: no POST before the time that a Retry-After has named
+ *   one_copy         retry now: the command leaves no second copy of a message
  *   enough_dead_ids  of the model itself: its bound was not met
  */
 mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, flagged, second_unknown, once_only, letter_final, not_blamed,
-          settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained, outlasts_page };
+          settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained, outlasts_page, not_early, one_copy };
 
 #ifndef ONLY
 #define ONLY everything
