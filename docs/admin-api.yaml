@@ -65,6 +65,24 @@ paths:
               schema: {$ref: '#/components/schemas/Queue'}
         "4XX": {$ref: '#/components/responses/Problem'}
         "502": {$ref: '#/components/responses/Problem'}
+  /queues/{queue}/retry-now:
+    post:
+      summary: "End the brake's pause and the waits of retries, on all replicas"
+      operationId: retryNow
+      parameters:
+        - {name: queue, in: path, required: true, schema: {type: string}}
+        - {name: force, in: query, schema: {type: boolean}, description: "even though the queue's TTL or length limit can delete the returning messages"}
+      responses:
+        "200":
+          description: "what was brought forward, and what still waits; the run stops when the client disconnects"
+          headers:
+            Cache-Control: {$ref: '#/components/headers/NoStore'}
+            X-Content-Type-Options: {$ref: '#/components/headers/NoSniff'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RetryNow'}
+        "4XX": {$ref: '#/components/responses/Problem'}
+        "502": {$ref: '#/components/responses/Problem'}
   /queues/{queue}/redrive:
     post:
       summary: "Put dead letters back into their queue"
@@ -675,6 +693,18 @@ components:
         held: {type: boolean, description: "another reader holds dead letters, which are left out"}
         warning: {type: string, description: "why the broker may drop a message that is dead-lettered again"}
         error: {type: string}
+    RetryNow:
+      type: object
+      required: [queue, brought_forward, deferred, unknown_outcome, others, unread, replicas]
+      properties:
+        queue: {type: string}
+        brought_forward: {type: integer, description: "message IDs in wait queues that are due now"}
+        deferred: {type: integer, description: "keep waiting, because the service has deferred them and may have named the time"}
+        unknown_outcome: {type: integer, description: "keep waiting, because a request had an unknown outcome"}
+        others: {type: integer, description: "have no retry in the store, such as duplicates and messages sent without a claim"}
+        unread: {type: integer, description: "because the run has stopped early"}
+        replicas: {type: integer, description: "that have ended the brake's pause and the waits inside their process"}
+        notes: {type: array, items: {type: string}, description: "replicas that have not, and what keeps the retries from being sent"}
     Level:
       type: object
       required: [level]

@@ -22,6 +22,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
+	"rabbitonce/proxy/internal/tools/retrynow"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
 )
@@ -70,6 +71,7 @@ func apiSchemas() map[string]reflect.Type {
 		"RedriveRequest": reflect.TypeFor[redriveRequest](), "RedriveEnd": reflect.TypeFor[redrive.Answer](), "RedriveSummary": reflect.TypeFor[redrive.Report](),
 		"Level": reflect.TypeFor[LevelAnswer](), "Stopping": reflect.TypeFor[stoppingAnswer](), "Error": reflect.TypeFor[answer.Error](),
 
+		"RetryNow":      reflect.TypeFor[retrynow.Report](),
 		"Status":        reflect.TypeFor[statuspkg.Status](),
 		"Publishing":    reflect.TypeFor[statuspkg.Publishing](),
 		"StoreLoss":     reflect.TypeFor[statuspkg.StoreLoss](),

@@ -48,11 +48,8 @@ func (a *api) redrive(processCtx context.Context, r *request) error {
 
 	clearDeadlines(r.w) // a redrive may outlast the server's timeouts
 
-	// ctx ends with the request or with the process, whichever ends first.
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	stopWatchingProcess := context.AfterFunc(processCtx, cancel)
-	defer stopWatchingProcess()
+	ctx, release := r.contextWithin(processCtx)
+	defer release()
 
 	a.process.Log.Info("redrive on request",
 		"queue", prepared.Report.Queue, "from", prepared.Report.DeadLetterQueue,

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -88,6 +89,17 @@ func parseOptions(query string, allowed []string) (url.Values, error) {
 		}
 	}
 	return options, nil
+}
+
+// contextWithin returns a context that ends with the request or with processCtx, whichever ends first.
+func (r *request) contextWithin(processCtx context.Context) (ctx context.Context, release func()) {
+	ctx, cancel := context.WithCancel(r.Context())
+	stopWatchingProcess := context.AfterFunc(processCtx, cancel)
+
+	return ctx, func() {
+		stopWatchingProcess()
+		cancel()
+	}
 }
 
 // option parses a query option into a *[]string, *string, *bool, *int or *float64.

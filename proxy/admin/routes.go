@@ -53,6 +53,7 @@ func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
 
 	// The strings after each handler are the query options that it accepts.
 	redrive := func(r *request) (any, error) { return nil, a.redrive(ctx, r) }
+	retryNow := func(r *request) (any, error) { return a.retryNow(ctx, r) }
 	router.Post("/queues/{queue}/redrive", a.handle(redrive,
 		"from", "reason", "id", "body", "limit", "rate", "dry_run", "delete",
 		"id_contains", "status", "since", "until", "text", "group", "name"))
@@ -64,6 +65,7 @@ func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
 		r.Get("/queues", a.handle(a.listQueues))
 		r.Post("/queues/{queue}/pause", a.handle(a.pause, "wait"))
 		r.Post("/queues/{queue}/resume", a.handle(a.resume, "release_brake"))
+		r.Post("/queues/{queue}/retry-now", a.handle(retryNow, "force"))
 		r.Get("/queues/{queue}/messages", a.handle(a.listFailures))
 		r.Get("/queues/{queue}/messages/{id}", a.handle(a.inspect, "source"))
 		r.Delete("/queues/{queue}/messages/{id}", a.handle(a.forget, "source", "force", "done"))

@@ -60,6 +60,7 @@ func Commands() []Command {
 		adviseCommand(),
 		pauseCommand(),
 		resumeCommand(),
+		retryNowCommand(),
 		drainCommand(),
 		replicasCommand(),
 		logLevelCommand(),

@@ -15,6 +15,10 @@ import (
 // a recent reading of that pause no session opens, attempts wait (memberAdmission), and no request starts
 // (gatedTransport).
 func (w *wiring) newMember() *replicas.Member {
+	limiter := w.limiter
+	refusals := w.refusals
+	hastener := w.waits.Hastener
+
 	return replicas.NewMember(replicas.Options{
 		Cfg:           w.shared.Cfg,
 		Queue:         w.cfg,
@@ -26,6 +30,11 @@ func (w *wiring) newMember() *replicas.Member {
 		StoreGate:     w.shared.StoreGate,
 		StoreOptional: w.isStoreOptional(),
 		Pause:         w.pause,
+		RetryNow: func() {
+			limiter.SkipBrakeWait()
+			refusals.Refill()
+			hastener.Request()
+		},
 	})
 }
 

@@ -137,11 +137,11 @@ func (w *wiring) build() (err error) {
 
 	// When work may start.
 	w.pause = flow.NewPause()
-	w.member = w.newMember()
 	w.outages = w.newOutageWatch()
 	w.waits = w.newWaits()
 	w.limiter = w.newLimiter()
 	w.refusals = refusal.NewBudget(w.log)
+	w.member = w.newMember()
 	w.keptCopies = rescue.NewBudget(w.memory, len(w.shared.Cfg.Queues), w.log)
 	w.loop = w.newLoop()
 

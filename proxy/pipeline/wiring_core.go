@@ -136,7 +136,7 @@ func (w *wiring) newWaits() *retry.Waits {
 	up := w.gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.")
 	state := flow.NewQuietDependency("wait queues", w.log, up)
 
-	return retry.NewWaits(w.cfg, w.publisher, state, w.memory)
+	return retry.NewWaits(w.cfg, w.publisher, state, w.memory, w.shared.Store)
 }
 
 func (w *wiring) newLimiter() *flow.Limiter {

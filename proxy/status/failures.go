@@ -12,7 +12,7 @@ import (
 // The conditions in this file are messages that fail or hang.
 
 const brakeCommands = " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
-	"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
+	"After the fix, rabbitonce retry-now QUEUE ends the pause on all replicas. " +
 	"If the messages themselves are at fault and may be dead-lettered, " +
 	"rabbitonce resume QUEUE --release-brake lets them pass."
 

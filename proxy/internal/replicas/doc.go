@@ -2,7 +2,8 @@
 //
 // Each replica runs a [Member] for each queue. The member keeps a row in the store, and reads the pause regularly. It
 // permits requests only for a short time after each reading, so even a replica that is cut off from the store stops
-// within a known time. The commands use an [Operator], and need no running replica.
+// within a known time. The commands use an [Operator], and need no running replica. The same readings bring a replica
+// the request to retry now (retrynow.go).
 //
 // Every write is a compare-and-swap, and every stored time is by the store's clock. docs/model/pause.pml models the
 // rules, and shows what fails without each.

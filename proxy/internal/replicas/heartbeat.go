@@ -27,6 +27,8 @@ type heartbeat struct {
 	clock    storeClock
 	leasedAt time.Time // when the latest reading was sent that permits requests; zero if there is none
 
+	retryRequest int64 // the newest that this process has read
+
 	failingSince time.Time // zero after a successful round
 }
 
@@ -110,6 +112,7 @@ func (h *heartbeat) read(ctx context.Context) (reading, error) {
 	if found.pause.generation >= h.known.generation {
 		h.known = found.pause
 	}
+	h.obeyRetryRequest(found)
 
 	if h.joined && !found.members.covers(h.row.number) { // the store has lost data
 		h.loseMembership()
@@ -196,7 +199,8 @@ func (h *heartbeat) renewRow(ctx context.Context) error {
 	isOld := time.Since(h.row.writtenAt) >= writeInterval
 	stateChanged := current.generation != stored.generation || current.activity != stored.activity
 	requestsEnded := h.member.Pause() != nil && current.inFlight != stored.inFlight
-	if !isOld && !stateChanged && !requestsEnded {
+	retried := current.retryRequest != stored.retryRequest
+	if !isOld && !stateChanged && !requestsEnded && !retried {
 		return nil
 	}
 
@@ -229,6 +233,8 @@ func (h *heartbeat) describe() row {
 		activity:   h.activity(),
 		inFlight:   requests.inFlight,
 		unanswered: requests.unanswered,
+
+		retryRequest: h.retryRequest,
 	}
 	if time.Now().Before(requests.busyUntil) {
 		current.busyUntil = h.clock.atMost(requests.busyUntil)

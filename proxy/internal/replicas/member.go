@@ -38,6 +38,7 @@ type Options struct {
 	StoreGate     *flow.Gate
 	StoreOptional bool // the queue continues while the store is down
 	Pause         *flow.Pause
+	RetryNow      func() // ends the brake's pause and the waits of retries; must not block
 }
 
 // Member registers one queue of this replica in the store, and makes it obey the pause of all replicas. It is safe for

@@ -14,6 +14,7 @@ import (
 const (
 	pauseMemo   = "pause"
 	membersMemo = "members"
+	retryMemo   = "retry-now"
 	noMemo      = ""
 )
 
@@ -140,6 +141,8 @@ type row struct {
 	inFlight   int
 	unanswered int       // recent requests with an unknown outcome
 	busyUntil  time.Time // the latest deadline of those requests; may be zero
+
+	retryRequest int64 // the latest request to retry now that the replica has seen, or ignoresRetryRequests
 }
 
 func (r row) text() string {
@@ -149,6 +152,7 @@ func (r row) text() string {
 		toMillis(r.seen), r.generation,
 		r.activity.State, r.activity.Jobs, r.activity.Consumers,
 		r.inFlight, r.unanswered, toMillis(r.busyUntil),
+		r.retryRequest,
 	)
 	return strings.TrimSuffix(line, "\n")
 }
@@ -157,7 +161,8 @@ func (r row) text() string {
 func parseRow(text string) row {
 	var r row
 	var timeout, seen, busyUntil int64
-	_, err := fmt.Sscan(text,
+	fields := strings.NewReader(text)
+	_, err := fmt.Fscan(fields,
 		&r.processID, &r.name, &r.host, &r.version,
 		&timeout, &r.storeOptional,
 		&seen, &r.generation,
@@ -166,6 +171,10 @@ func parseRow(text string) row {
 	)
 	if err != nil {
 		return row{name: "unreadable"}
+	}
+
+	if _, err := fmt.Fscan(fields, &r.retryRequest); err != nil {
+		r.retryRequest = ignoresRetryRequests
 	}
 
 	r.timeout = time.Duration(timeout) * time.Millisecond

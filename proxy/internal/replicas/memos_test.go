@@ -32,6 +32,7 @@ func TestAnyRowFitsAMemoAndIsReadBack(t *testing.T) {
 			inFlight:      count + 1,
 			unanswered:    maxUnanswered,
 			busyUntil:     drawTime(t),
+			retryRequest:  toMillis(drawTime(t)),
 		}
 
 		stored := want.text()
@@ -41,6 +42,13 @@ func TestAnyRowFitsAMemoAndIsReadBack(t *testing.T) {
 			t.Fatalf("%q (%d bytes) was read as %+v", stored, len(stored), got)
 		}
 	})
+}
+
+func TestARowOfAVersionWithoutRetryNowIsRead(t *testing.T) {
+	got := parseRow("process name host 0.4.0 60000 false 1000 0 braked 0 1 0 0 0")
+	if got.activity.State != Braked || got.retryRequest != ignoresRetryRequests {
+		t.Errorf("got %+v", got)
+	}
 }
 
 func TestAnyPauseFitsAMemoAndIsReadBack(t *testing.T) {

@@ -160,8 +160,20 @@ func (o *Operator) Resume(ctx context.Context) (*Report, error) {
 	}
 
 	report := o.newReport(found)
-	report.Notes = []string{"the replicas resume within a few seconds, unless they have a pause of their own"}
+	report.Notes = o.resumeNotes(found)
 	return report, nil
+}
+
+// resumeNotes says what the end of the pause does, and that it does not end the brake's pause.
+func (o *Operator) resumeNotes(found reading) []string {
+	notes := []string{"replicas that this pause has stopped resume within a few seconds, unless they have a pause of their own"}
+
+	isBraked := func(r row) bool { return r.activity.State == Braked }
+	if slices.ContainsFunc(found.liveRows(), isBraked) {
+		notes = append(notes, "the brake is on, and this command does not end its pause. After a repair, run: "+
+			RetryNowCommand(o.queue.Name))
+	}
+	return notes
 }
 
 // write stores the result of change under a new generation. It returns the state of the memos after the write.

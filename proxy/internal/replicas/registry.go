@@ -43,14 +43,15 @@ type reading struct {
 	pauseText   string
 	members     members
 	membersText string
+	retryText   string
 	rows        []row // set only by readAll
 }
 
-// read reads the pause and the members memo in one round trip.
+// read reads the pause, the members memo and the request to retry now, in one round trip.
 func (r registry) read(ctx context.Context) (reading, error) {
-	texts, now, err := r.memos.ReadWithClock(ctx, pauseMemo, membersMemo)
+	texts, now, err := r.memos.ReadWithClock(ctx, pauseMemo, membersMemo, retryMemo)
 	if err != nil {
-		return reading{}, fmt.Errorf("keys %q and %q: %w", r.base+pauseMemo, r.base+membersMemo, err)
+		return reading{}, fmt.Errorf("keys %q, %q and %q: %w", r.base+pauseMemo, r.base+membersMemo, r.base+retryMemo, err)
 	}
 
 	return reading{
@@ -59,6 +60,7 @@ func (r registry) read(ctx context.Context) (reading, error) {
 		pauseText:   texts[0],
 		members:     parseMembers(texts[1]),
 		membersText: texts[1],
+		retryText:   texts[2],
 	}, nil
 }
 

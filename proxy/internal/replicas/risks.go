@@ -18,15 +18,42 @@ type risks struct {
 // readRisks asks the broker about the queue. What cannot be read becomes a caution, because a pause must also be
 // possible while the broker is down.
 func (o *Operator) readRisks(ctx context.Context) risks {
+	verdict, known, unread := o.judge(ctx)
+
+	isQuorum := known.Queues[o.queue.Name].Type == broker.TypeQuorum
+	expiresDespiteReplicas := isQuorum && verdict.Source.Refresh(known.Version) == policy.RefreshIfEmpty
+
+	found := risksOf(verdict, o.queue.Name, expiresDespiteReplicas)
+	found.cautions = append(found.cautions, unread...)
+	return found
+}
+
+// Deletions describes the TTL and the length limits by which the queue deletes messages, as far as they can be read.
+func (o *Operator) Deletions(ctx context.Context) (deletions []string) {
+	verdict, _, _ := o.judge(ctx)
+	for _, danger := range verdict.Dangers {
+		if danger.Queue == o.queue.Name && deletesMessages(danger.Key) {
+			deletions = append(deletions, danger.Error())
+		}
+	}
+	return deletions
+}
+
+// deletesMessages reports whether a danger with this key deletes messages that stay in their queue.
+func deletesMessages(key string) bool {
+	return key == "message-ttl" || key == "max-length" || key == "max-length-bytes"
+}
+
+// judge reads the queue's arguments and policies. The cautions say what could not be read.
+func (o *Operator) judge(ctx context.Context) (verdict *policy.Verdict, known policy.Broker, cautions []string) {
 	const unchecked = "the queue's %s could not be checked for a TTL or a length limit: %v"
-	var cautions []string
 
 	policies, err := o.readPolicies(ctx)
 	if err != nil {
 		cautions = append(cautions, fmt.Sprintf(unchecked, "policies", err))
 	}
 
-	known := policy.Broker{Vhost: o.cfg.Vhost(), HasAPI: o.cfg.ManagementURL != ""}
+	known = policy.Broker{Vhost: o.cfg.Vhost(), HasAPI: o.cfg.ManagementURL != ""}
 	err = o.withBroker(ctx, func(_ context.Context, conn *broker.Connection) error {
 		declared, err := readDeclared(conn, o.queue.Name)
 		known.Version = broker.VersionNumber(broker.ServerVersion(conn))
@@ -37,13 +64,7 @@ func (o *Operator) readRisks(ctx context.Context) risks {
 		cautions = append(cautions, fmt.Sprintf(unchecked, "arguments", err))
 	}
 
-	verdict := policy.Judge(policies, o.queue, known)
-	isQuorum := known.Queues[o.queue.Name].Type == broker.TypeQuorum
-	expiresDespiteReplicas := isQuorum && verdict.Source.Refresh(known.Version) == policy.RefreshIfEmpty
-
-	found := risksOf(verdict, o.queue.Name, expiresDespiteReplicas)
-	found.cautions = append(found.cautions, cautions...)
-	return found
+	return policy.Judge(policies, o.queue, known), known, cautions
 }
 
 func (o *Operator) readPolicies(ctx context.Context) (*policy.Reading, error) {
@@ -83,11 +104,10 @@ func risksOf(verdict *policy.Verdict, queue string, expiresDespiteReplicas bool)
 			continue
 		}
 
-		deletesMessages := danger.Key == "message-ttl" || danger.Key == "max-length" || danger.Key == "max-length-bytes"
 		expires := danger.Key == "expires"
 
 		switch {
-		case deletesMessages, expires && expiresDespiteReplicas:
+		case deletesMessages(danger.Key), expires && expiresDespiteReplicas:
 			found.losses = append(found.losses, danger.Error())
 		case expires, danger.Key == "auto-delete":
 			found.cautions = append(found.cautions, danger.What+". Do not scale to zero during the pause")

@@ -60,6 +60,14 @@ func (b *Budget) RecordSuccess() {
 	b.inUse.Store(b.tokens < maxTokens)
 }
 
+// Refill fills the budget, for an operator who has repaired the service.
+func (b *Budget) Refill() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.addLocked(maxDebt + maxTokens)
+}
+
 // RecordAnswer counts the answer to a message that had so many refusals before it.
 func (b *Budget) RecordAnswer(result forward.Result, earlierRefusals int) {
 	if earlierRefusals == 0 || !isRefusal(result) {

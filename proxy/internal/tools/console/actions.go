@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
-// actionFunc changes dead letters. It runs as a task, and never returns nil.
+// actionFunc changes dead letters, or brings retries forward. It runs as a task, and never returns nil.
 type actionFunc func(context.Context, deadletters.ProgressFunc) *actionResult
 
 // actionResult is what an action has done.

@@ -36,6 +36,7 @@ type Options struct {
 
 // Console serves the web pages for the dead letters of some queues.
 type Console struct {
+	cfg    *config.Config
 	access access
 	queues []*queue
 	store  *dedup.Store
@@ -58,6 +59,7 @@ type queue struct {
 // New returns a console that has not connected to anything.
 func New(cfg *config.Config, options Options) *Console {
 	c := &Console{
+		cfg:           cfg,
 		access:        newAccess(),
 		store:         options.Store,
 		saveOriginals: options.SaveOriginals,

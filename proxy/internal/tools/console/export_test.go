@@ -21,6 +21,7 @@ func WaitingText(count int) string { return waitingText(count) }
 
 func (c *Console) Routes() http.Handler           { return c.routes() }
 func (c *Console) CloseTasks()                    { c.tasks.close() }
+func (c *Console) DropStore()                     { c.store = nil }
 func (c *Console) FirstResultURL() string         { return c.tasks.recent[0].resultURL() }
 func (c *Console) FirstQueue() *deadletters.Queue { return c.queues[0].deadLetters }
 

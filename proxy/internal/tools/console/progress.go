@@ -26,7 +26,7 @@ const (
 func progressScreen(t *task, next string) screen {
 	effect := "This changes nothing, and you can cancel it."
 	if t.kind == actionTask {
-		effect = "If you cancel, nothing is lost: the remaining dead letters stay."
+		effect = "If you cancel, nothing is lost: the remaining messages stay where they are."
 	}
 
 	progress := t.lastProgress()

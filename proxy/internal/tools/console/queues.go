@@ -16,12 +16,13 @@ import (
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
-// queuesPage is the first page. It lists all queues with the number of their dead letters.
+// queuesPage is the first page. It lists all queues with the number of their dead letters, and the waiting retries.
 type queuesPage struct {
 	depths            []queueDepth // largest first
 	total             int
 	incomplete        bool           // some dead letters could not be counted
 	sourceQueueCounts map[string]int // for each dead-letter queue, how many source queues use it
+	retries           retriesSection
 }
 
 // queueDepth is the length of one queue's dead-letter queue.
@@ -37,7 +38,7 @@ func (c *Console) showQueues(w http.ResponseWriter, r *http.Request) error {
 	return c.readAndShow(w, r, "Counting dead letters", c.countDeadLetters)
 }
 
-// countDeadLetters asks the broker for the length of each dead-letter queue, without reading any message.
+// countDeadLetters asks the broker for the length of each dead-letter queue and wait queue, without reading any message.
 func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
 	page := &queuesPage{sourceQueueCounts: map[string]int{}}
 
@@ -56,7 +57,10 @@ func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.P
 
 	slices.SortStableFunc(page.depths, func(a, b queueDepth) int { return cmp.Compare(b.waiting, a.waiting) })
 	page.computeTotals()
-	return page.screen, nil
+
+	var err error
+	page.retries, err = c.countRetries(ctx)
+	return page.screen, err
 }
 
 // affectsAllQueues reports whether err, the result of reading one queue, makes it pointless to read the others.
@@ -99,6 +103,7 @@ func (p *queuesPage) screen(*actionResult) screen {
 		body: g.Group{
 			heading(icon, title, g.Text(subtitle)),
 			h.Ul(h.Class("rows"), g.Map(p.depths, p.row)),
+			p.retries.node(),
 		},
 	}
 }
@@ -152,7 +157,7 @@ func (p *queuesPage) row(depth queueDepth) g.Node {
 	)
 }
 
-// failedQueueRow shows why the dead letters of a queue could not be counted.
+// failedQueueRow shows why the messages of a queue could not be counted.
 func failedQueueRow(name string, err error) g.Node {
 	return h.Li(
 		markStopped.icon(),

@@ -39,6 +39,7 @@ func (c *Console) routes() http.Handler {
 
 	mux.Handle("POST /act", c.handler(c.startPlan))
 	mux.Handle("POST /edit", c.handler(c.startEdit))
+	mux.Handle("POST /retry-now", c.handler(c.startRetryNow))
 	mux.Handle("POST /cancel", c.handler(c.cancelTask))
 
 	return c.access.protect(mux)

@@ -62,6 +62,13 @@ func (a *Attempt) Run(work Work) message.Next {
 	m := a.Message
 	a.work = work
 
+	if remaining := time.Until(m.DueAt); remaining > 0 {
+		// A wait queue has returned the message early, and no record knows of its last request.
+		// Cap the wait: DueAt is from a header, which a publisher can set.
+		m.DueAt = time.Now().Add(min(remaining, d.Cfg.Retry.MaxAge))
+		return retry.UntilUnclaimedIsDue(time.Until(m.DueAt))
+	}
+
 	if err := a.acquireLockAndSlot(); err != nil {
 		return d.Waits.AfterSlotError(a.DrainCtx, m, err)
 	}

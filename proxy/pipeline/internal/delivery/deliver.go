@@ -71,7 +71,7 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 		case message.KindWait:
 			next = d.Waits.Wait(drainCtx, m, next)
 		case message.KindHold:
-			next = d.Waits.Hold(drainCtx, m, brakeHolder{d}, d.Limiter.Holds.Level())
+			next = d.Waits.HoldForBrake(drainCtx, m, brakeHolder{d}, d.Limiter.Holds)
 		case message.KindAwaitBudget:
 			next = d.Waits.Hold(drainCtx, m, budgetHolder{d}, d.Limiter.Holds.Level())
 		}

@@ -8,7 +8,6 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
-	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
@@ -21,12 +20,6 @@ func (s *Sender) sendUnclaimed() message.Next {
 	d := a.deliverer
 	m := a.Message
 	a.Claim = dedup.Claim{} // forgets any claim that was refused or released
-
-	if remaining := time.Until(m.DueAt); remaining > 0 {
-		// A wait queue has returned the message early. Cap the wait: DueAt is from a header, which a publisher can set.
-		m.DueAt = time.Now().Add(min(remaining, d.Cfg.Retry.MaxAge))
-		return retry.UntilUnclaimedIsDue(time.Until(m.DueAt))
-	}
 
 	if err := a.slot.Admit(a.DrainCtx); err != nil {
 		return d.Waits.AfterSlotError(a.DrainCtx, m, err)

@@ -44,6 +44,12 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 		case <-follower.refreshDue:
 			h.Tracker.Refresh(m.Key)
 
+		case <-h.Waits.Hastener.Requested():
+			hastened := h.Waits.Hastener.Hasten(a.DrainCtx, m)
+			if hastened {
+				h.Tracker.Refresh(m.Key)
+			}
+
 		case <-follower.turnEnds:
 			follower.turnEnds = time.After(turnWhenCrowded)
 			if h.isWorkPrefetchFull() { // other messages may be waiting for a place

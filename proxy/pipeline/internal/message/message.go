@@ -69,6 +69,8 @@ type Message struct {
 
 	// DeferredAttempt is the number of the latest request, if the service has deferred it after an earlier failure.
 	DeferredAttempt int
+	// OwnWait names the latest wait if `retry-now` may shorten it, and the record does not show that.
+	OwnWait dedup.WaitID
 
 	onEntered func() // nil after MarkEntered
 }
@@ -112,6 +114,7 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 		m.DueAt = earlier.DueAt
 		m.Lookups = earlier.Lookups
 		m.DeferredAttempt = earlier.DeferredAttempt
+		m.OwnWait = earlier.OwnWait
 	}
 	return m
 }

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/request/ownwait"
 	"rabbitonce/proxy/republish"
 )
 
@@ -47,6 +48,8 @@ func (m *Message) WaitingCopy() broker.Publishing {
 		msg.Headers[inDoubtHeader] = true
 	}
 
+	ownwait.Mark(msg.Headers, m.OwnWait)
+
 	switch {
 	case m.Job.Following:
 		msg.Headers[republish.JobHeader] = int64(m.Job.Attempt)
@@ -75,6 +78,8 @@ func (m *Message) takeStateHeaders(queue *config.Queue) {
 
 	m.InDoubt, _ = m.Headers[inDoubtHeader].(bool)
 	delete(m.Headers, inDoubtHeader)
+
+	m.OwnWait = ownwait.Take(m.Headers)
 
 	if queue.Forward.LongWork() {
 		m.restoreJob()

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
@@ -44,6 +45,8 @@ const (
 type Waits struct {
 	*Mover // embedded for the callers that choose a wait queue themselves
 
+	Hastener *Hastener
+
 	memory      *broker.Memory
 	pool        pool
 	waiting     atomic.Int64
@@ -51,11 +54,14 @@ type Waits struct {
 }
 
 // NewWaits returns the Waits of a queue. It reports to state whether messages can be moved to wait queues.
-func NewWaits(cfg *config.Queue, publisher Publisher, state *flow.Dependency, memory *broker.Memory) *Waits {
+func NewWaits(
+	cfg *config.Queue, publisher Publisher, state *flow.Dependency, memory *broker.Memory, store *dedup.Store,
+) *Waits {
 	return &Waits{
-		Mover:  newMover(cfg, publisher, state),
-		memory: memory,
-		pool:   pool{prefetch: cfg.Prefetch},
+		Mover:    newMover(cfg, publisher, state),
+		Hastener: NewHastener(store),
+		memory:   memory,
+		pool:     pool{prefetch: cfg.Prefetch},
 	}
 }
 
@@ -139,6 +145,12 @@ func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay tim
 
 		case <-drainCtx.Done():
 			return message.Requeue()
+
+		case <-w.Hastener.Requested():
+			hastened := w.Hastener.Hasten(drainCtx, m)
+			if hastened {
+				return message.Again()
+			}
 
 		case <-recheck:
 			evicted = waiter.Evicted

@@ -249,6 +249,7 @@ func TestOpenAPIAdmin(t *testing.T) {
 		{200, "POST", queue + "/pause?wait=true", ""},
 		{200, "GET", b.HealthURL + "/status", ""},
 		{200, "POST", queue + "/resume", ""},
+		{200, "POST", queue + "/retry-now", ""},
 		{200, "POST", admin + "/drain", ""},
 		{200, "DELETE", admin + "/drain", ""},
 		{200, "GET", admin + "/log-level", ""},

@@ -1,0 +1,83 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"net/http"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/tools/retrynow"
+)
+
+const retryNowHelp = `Run it after you have repaired the service. On all replicas, it ends the brake's pause and the waits of retries.
+Each retry uses an attempt as usual. The wait after a Retry-After or an unknown outcome is never shortened.
+Needs the environment of the rabbitonce process; with DEDUP_STORE=memory, also the process. It is safe to interrupt or repeat.
+Exit code 0 on success; 1 after an interruption or a failure, or if --force is needed; 2 for invalid arguments or configuration.`
+
+func retryNowCommand() Command {
+	return Command{
+		Name:      "retry-now",
+		Arguments: "QUEUE",
+		Short:     "after a repair, send the waiting retries now, on all replicas",
+		Long:      retryNowHelp,
+		setup: func(flags *flag.FlagSet) action {
+			force := flags.Bool("force", false, "retry although the queue's TTL or length limit can delete the returning messages")
+
+			return func(ctx context.Context, c *invocation) error { return retryNow(ctx, c, *force) }
+		},
+	}
+}
+
+// retryNow brings the queue's retries forward. It prints what was done even if the run fails or is interrupted.
+func retryNow(ctx context.Context, c *invocation, force bool) error {
+	cfg, queue, err := c.loadQueue()
+	if err != nil {
+		return err
+	}
+	if cfg.Dedup.Store == dedup.StoreMemory { // only the running process has the records
+		return retryNowInProcess(ctx, c, queue.Name, force)
+	}
+
+	store, err := config.OpenStore(cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = store.Close() }()
+
+	ctx, stop := c.untilSignal(ctx)
+	defer stop()
+
+	report, runErr := retrynow.Run(ctx, cfg, &queue, store, retrynow.Options{Force: force})
+	if report == nil {
+		return runErr
+	}
+	if c.json {
+		return errors.Join(runErr, answer.PrintJSON(c, report))
+	}
+
+	printRetryNow(c, report)
+	return runErr
+}
+
+// retryNowInProcess leaves the work to the process at ADMIN_ADDR.
+func retryNowInProcess(ctx context.Context, c *invocation, queue string, force bool) error {
+	const noTimeout = 0
+
+	path := admin.QueuePath(queue) + "/retry-now"
+	if force {
+		path += "?force=true"
+	}
+	return callAdmin(ctx, c, noTimeout, http.MethodPost, path, nil, func(report retrynow.Report) { printRetryNow(c, &report) })
+}
+
+func printRetryNow(c *invocation, report *retrynow.Report) {
+	c.printf("queue %s: %s\n", answer.Printable(report.Queue), report.Headline())
+	for _, line := range report.Details() {
+		c.printf("  %s\n", line)
+	}
+	printNotes(c, report.Notes)
+}

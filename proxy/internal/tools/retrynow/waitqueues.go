@@ -1,0 +1,64 @@
+package retrynow
+
+import (
+	"context"
+	"fmt"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/tempconn"
+)
+
+// waitQueue is a wait queue that holds messages.
+type waitQueue struct {
+	broker.Destination
+	ready int
+}
+
+// countWaitQueues returns the wait queues that hold retries, shortest wait first, and the sum of their messages.
+func countWaitQueues(conn *broker.Connection, queue *config.Queue) (inUse []waitQueue, total int, err error) {
+	if queue.Ordering.Enabled() { // its wait queue holds only dead letters that the broker has refused
+		return nil, 0, nil
+	}
+
+	for _, step := range config.WaitSteps(queue.Retry.Backoff, queue.Retry.Hold) {
+		wait := broker.WaitQueue(queue.Name, step)
+
+		ready, _, err := broker.CountQueue(conn, wait.Queue, broker.AccessRead)
+		if broker.HasCode(err, broker.NotFound) { // it is declared with its first message
+			continue
+		}
+		if err != nil {
+			return nil, 0, fmt.Errorf("check queue %s: %w", wait.Queue, err)
+		}
+
+		if ready > 0 {
+			inUse = append(inUse, waitQueue{Destination: wait, ready: ready})
+			total += ready
+		}
+	}
+	return inUse, total, nil
+}
+
+// Waiting is how many messages the wait queues of one queue hold, or why they could not be counted.
+type Waiting struct {
+	Count int
+	Err   error
+}
+
+// CountWaiting returns a result for each queue. It reads no message.
+func CountWaiting(ctx context.Context, cfg *config.Config, queues []*config.Queue) ([]Waiting, error) {
+	client := broker.New(cfg)
+	conn, disconnect, err := tempconn.Dial(ctx, client, purpose)
+	if err != nil {
+		return nil, err
+	}
+	defer disconnect()
+
+	results := make([]Waiting, len(queues))
+	for i, queue := range queues {
+		_, count, err := countWaitQueues(conn, queue)
+		results[i] = Waiting{Count: count, Err: client.Advise(err)}
+	}
+	return results, ctx.Err()
+}
