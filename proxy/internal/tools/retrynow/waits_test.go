@@ -15,7 +15,7 @@ func TestWhichWaitsEnd(t *testing.T) {
 	cases := []struct {
 		name    string
 		replies []world.Reply
-		wait    string // the last
+		wait    string // the last; after an unknown outcome, up to a step beyond the deadline
 	}{
 		{"a failure", []world.Reply{failed}, "0s..15s"},
 		{"a deferral", []world.Reply{deferred}, "0s..15s"},
@@ -23,8 +23,8 @@ func TestWhichWaitsEnd(t *testing.T) {
 		{"a failure after an unknown outcome", []world.Reply{unknown, failed}, "0s..15s"},
 		{"a Retry-After", []world.Reply{scheduled}, "20m..20m5s"},
 		{"a Retry-After after a deferral", []world.Reply{deferred, scheduled}, "20m..20m5s"},
-		{"an unknown outcome", []world.Reply{unknown}, "8m..10m5s"},
-		{"an unknown outcome after a deferral", []world.Reply{deferred, unknown}, "8m..10m5s"},
+		{"an unknown outcome", []world.Reply{unknown}, "8m..11m10s"},
+		{"an unknown outcome after a deferral", []world.Reply{deferred, unknown}, "8m..11m10s"},
 	}
 
 	for place, settings := range places {
