@@ -64,19 +64,20 @@ func TestJobsThatReportADeferralSpendTheBudget(t *testing.T) {
 
 	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
-		w.Start("first", "FORWARD_WORK_CONCURRENCY=100")
+		w.Start("first", "FORWARD_WORK_CONCURRENCY=4")
 		w.Publish(world.IDs("order", messages)...)
 
 		reported := 0
 		for w.Elapsed() < seconds*time.Second {
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond)
 			for _, request := range w.Requests()[reported:] {
 				w.JobOf(request).WantReport("defer", http.StatusNoContent)
 				reported++
 			}
 		}
 
-		if most := 2*messages + 50 + seconds + 30; reported > most || reported < 3*messages {
+		const running = 4
+		if most := 2*messages + 50 + seconds + running + 1; reported > most || reported < 3*messages {
 			t.Errorf("%d jobs, want %d to %d", reported, 3*messages, most)
 		}
 	})

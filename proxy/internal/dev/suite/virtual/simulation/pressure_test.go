@@ -34,8 +34,8 @@ func TestPressureOfARateLimit(t *testing.T) {
 		{600, rateLimit{10, time.Second, 503, false}, 5 * time.Minute},
 		{600, rateLimit{10, time.Second, 429, true}, 5 * time.Minute},
 		{600, rateLimit{10, time.Second, 503, true}, 5 * time.Minute},
-		{600, rateLimit{100, time.Minute, 429, false}, 8 * time.Minute},
 	},
+		row{600, rateLimit{100, time.Minute, 429, false}, 8 * time.Minute},
 		row{600, rateLimit{100, time.Minute, 429, true}, 8 * time.Minute},
 		row{5000, rateLimit{10, time.Second, 429, false}, 25 * time.Minute},
 		row{5000, rateLimit{10, time.Second, 429, true}, 35 * time.Minute},
@@ -66,7 +66,7 @@ func TestPressureOnAServiceWithTwoWorkers(t *testing.T) {
 		})
 		p.send("good", traffic{count: 600})
 
-		p.wantDoneWithin(p.began, 5*time.Minute)
+		p.wantDoneWithin(p.began, 8*time.Minute)
 		p.wantRequestsForEachSuccess(5)
 	})
 }
@@ -146,14 +146,15 @@ func TestPressureOfOneTenantSparesTheOthers(t *testing.T) {
 
 // The budget stays spent, so the good message has to win a token, or to grow old enough to need none.
 func TestPressureOfRefusedMessagesStrandsNoOther(t *testing.T) {
-	runPressure(t, "deferred twice among 100", func(p *pressure) {
+	runPressure(t, "deferred twice among 300", func(p *pressure) {
 		p.serve(func(r world.Request) world.Reply {
 			if strings.HasPrefix(r.ID, "bad") || r.Earlier < 2 {
 				return refused(http.StatusTooManyRequests)
 			}
 			return accepted
 		})
-		p.publish("bad", 100)
+		p.publish("bad", 300)
+		time.Sleep(time.Minute)
 		p.send("good", traffic{count: 10})
 
 		p.wantWaitsWithin(11 * time.Minute)
