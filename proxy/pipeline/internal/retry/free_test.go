@@ -41,7 +41,7 @@ func TestTheLongestPauseAfterADeferral(t *testing.T) {
 }
 
 func TestADrawnPauseStaysHereOrFitsAWaitQueue(t *testing.T) {
-	w := NewWaits(&config.Queue{Retry: defaultRetry}, nil, nil, nil)
+	w := NewWaits(&config.Queue{Retry: defaultRetry}, nil, nil, nil, nil)
 
 	moved := map[time.Duration]bool{}
 	for range 1000 {
