@@ -389,7 +389,7 @@ components:
     QueueStatus:
       description: "One queue in this replica, with the settings in effect"
       type: object
-      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, counts, rates, dead_letters_by_reason]
+      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, symptoms, counts, rates, dead_letters_by_reason]
       properties:
         name: {type: string}
         consumer: {$ref: '#/components/schemas/Part', description: "up while the queue is consumed"}
@@ -416,7 +416,8 @@ components:
         dead_letters_waiting: {type: integer, description: "messages in the dead-letter queue at the last reading; absent while that queue is missing or was not read"}
         dead_letters_being_read: {type: boolean, description: "present while a client reads the dead-letter queue; dead_letters_waiting may then be the count from before"}
         dead_letters_shared_by: {type: array, items: {type: string}, description: "the queues of this replica that share the dead-letter queue and its count; only if there are several"}
-        messages_in_wait_queues: {type: integer, description: "read with messages_ready while this replica sees retries; only when there are any"}
+        messages_in_wait_queues: {type: integer, description: "at the last count, including scheduled tasks; only when there are any"}
+        symptoms: {$ref: '#/components/schemas/Symptoms'}
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
@@ -469,6 +470,19 @@ components:
         count: {type: integer, description: "answers of this kind"}
         since: {type: string, format: date-time}
         last: {type: string, format: date-time}
+    Symptoms:
+      description: "How late the work is, and what share of requests succeeds; see docs/monitoring.md#symptoms"
+      type: object
+      required: [lateness_seconds, late_messages, succeeded, failed, period_seconds, most_requests_fail, slow_failure_ratio]
+      properties:
+        lateness_seconds: {type: number, description: "the age of the oldest unfinished message; 0 without any"}
+        late_messages: {type: integer, description: "unfinished for 5 minutes or more; 10 at most"}
+        succeeded: {type: integer, description: "requests in the period"}
+        failed: {type: integer, description: "requests in the period, also rejected or refused ones, and unknown outcomes"}
+        period_seconds: {type: number, description: "about a minute, or up to 5 if there are few requests"}
+        success_ratio: {type: number, description: "from 0 to 1; absent without requests"}
+        most_requests_fail: {type: boolean, description: "true while the page and the log warn of that"}
+        slow_failure_ratio: {type: number, description: "the part of the slots' time in the last 3 minutes that failed requests took; 0 if they took under 5 seconds on average"}
     Batches:
       type: object
       required: [limit, requests, messages, singly]

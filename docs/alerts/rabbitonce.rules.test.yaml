@@ -248,6 +248,195 @@ tests:
       - eval_time: 16m
         alertname: RabbitonceWaitQueuesNotPublished
         exp_alerts: []
+  - name: 'RabbitonceNothingSucceeds: all fail, until the repair'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 10x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x12 60+60x12'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+60x12 720x12'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'Almost nothing succeeds on queue orders'
+              description: 'At least 10 messages of the queue orders are late, and hardly any request has succeeded in 5 minutes.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceNothingSucceeds.md'
+      - eval_time: 14m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+  - name: 'RabbitonceNothingSucceeds: all wait, without a request'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 10x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '30x25'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'Almost nothing succeeds on queue orders'
+              description: 'At least 10 messages of the queue orders are late, and hardly any request has succeeded in 5 minutes.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceNothingSucceeds.md'
+  - name: 'RabbitonceNothingSucceeds: a few bad messages on a quiet queue'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 9x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+9x25'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+  - name: 'RabbitonceNothingSucceeds: another replica succeeds'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 10x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+60x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="b:8085", queue="orders", result="succeeded"}'
+        values: '0+60x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="b:8085", queue="orders", result="failed"}'
+        values: '0x25'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+  - name: 'RabbitonceNothingSucceeds: a job runs'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 10x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '30x25'
+      - series: 'rabbitonce_jobs{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '1x25'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+  - name: 'RabbitonceNothingSucceeds: one replica is paused, and then both'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_late_messages{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 10x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x25'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '30x25'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="orders", why="admin"}'
+        values: '1x25'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="b:8085", queue="orders", why="admin"}'
+        values: '0x10 1x15'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'Almost nothing succeeds on queue orders'
+              description: 'At least 10 messages of the queue orders are late, and hardly any request has succeeded in 5 minutes.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceNothingSucceeds.md'
+      - eval_time: 20m
+        alertname: RabbitonceNothingSucceeds
+        exp_alerts: []
+  - name: 'RabbitonceWorkLate: one alert for all replicas, and an end'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_lateness_seconds{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0+60x10 0x10'
+      - series: 'rabbitonce_lateness_seconds{job="rabbitonce", instance="b:8085", queue="orders"}'
+        values: '0+60x10 0x10'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RabbitonceWorkLate
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: RabbitonceWorkLate
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Work of queue orders is late'
+              description: 'A message of the queue orders has been unfinished for 8m 0s.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceWorkLate.md'
+      - eval_time: 13m
+        alertname: RabbitonceWorkLate
+        exp_alerts: []
+  - name: 'RabbitonceWorkLate: paused'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_lateness_seconds{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0+60x20'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="orders", why="admin"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RabbitonceWorkLate
+        exp_alerts: []
+  - name: 'RabbitonceMostRequestsFail: three of four, until the repair'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0+30x10 420+120x10'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+90x10 900x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RabbitonceMostRequestsFail
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: RabbitonceMostRequestsFail
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Most requests of queue orders fail'
+              description: 'For 5 minutes, more requests of the queue orders have failed or been refused than have succeeded.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceMostRequestsFail.md'
+      - eval_time: 13m
+        alertname: RabbitonceMostRequestsFail
+        exp_alerts: []
+  - name: 'RabbitonceMostRequestsFail: one bad message'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+2x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RabbitonceMostRequestsFail
+        exp_alerts: []
+  - name: 'RabbitonceMostRequestsFail: one of four'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="succeeded"}'
+        values: '0+90x20'
+      - series: 'rabbitonce_request_results_total{job="rabbitonce", instance="a:8085", queue="orders", result="failed"}'
+        values: '0+30x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: RabbitonceMostRequestsFail
+        exp_alerts: []
   - name: 'RabbitonceStuck: held, and none ends'
     interval: 1m
     input_series:
@@ -347,7 +536,7 @@ tests:
       - eval_time: 7m
         alertname: RabbitonceRetriesHeld
         exp_alerts:
-          - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', what: 'retries', severity: 'critical'}
+          - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', what: 'retries', severity: 'warning'}
             exp_annotations:
               summary: 'The brake holds the retries of queue orders'
               description: 'Every attempt of the queue orders has failed for 5 minutes. a:8085 holds the retries, and still sends new messages. Either the service is broken, or only bad messages have arrived.'

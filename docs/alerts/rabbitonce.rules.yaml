@@ -1,4 +1,4 @@
-# Alerts on stopped queues, work that may have been done twice, and dead letters.
+# A critical alert means that work is not being done, or is at risk. Bad messages among good ones raise warnings.
 # Each has a runbook. The durations are long enough to ignore a rollout or a short outage.
 #
 # Load it as a rule file of Prometheus, or paste the groups into a PrometheusRule. "instance" is one replica: nothing here
@@ -46,6 +46,46 @@ groups:
           description: '{{ $labels.instance }} gets no answer from the store. Without a claim nothing is sent (unless DEDUP_ON_STORE_DOWN=forward); messages wait in their queues.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceStoreDown.md
 
+      # The next three rules need no known cause, and judge all replicas of a queue together. A job that runs is work
+      # being done, although its success may be hours away.
+      - alert: RabbitonceNothingSucceeds
+        expr: |
+          max by (job, queue) (max_over_time(rabbitonce_late_messages[1m])) >= 10
+            and 20 * sum by (job, queue) (increase(rabbitonce_request_results_total{result="succeeded"}[5m]))
+              <= sum by (job, queue) (increase(rabbitonce_request_results_total{result="failed"}[5m]))
+            unless min_over_time(sum by (job, queue) (rabbitonce_jobs)[5m:30s]) > 0
+            unless min by (job, queue) (max without (why) (rabbitonce_queue_paused{why=~"admin|drain|pre-stop"})) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Almost nothing succeeds on queue {{ $labels.queue }}
+          description: 'At least 10 messages of the queue {{ $labels.queue }} are late, and hardly any request has succeeded in 5 minutes.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceNothingSucceeds.md
+
+      # max_over_time bridges a restart, and the moment in which one replica takes a message over from another.
+      - alert: RabbitonceWorkLate
+        expr: |
+          max by (job, queue) (max_over_time(rabbitonce_lateness_seconds[1m])) >= 300
+            unless min by (job, queue) (max without (why) (rabbitonce_queue_paused{why=~"admin|drain|pre-stop"})) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Work of queue {{ $labels.queue }} is late
+          description: 'A message of the queue {{ $labels.queue }} has been unfinished for {{ $value | humanizeDuration }}.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceWorkLate.md
+
+      - alert: RabbitonceMostRequestsFail
+        expr: |
+          sum by (job, queue) (increase(rabbitonce_request_results_total{result="failed"}[3m])) >= 10
+            > sum by (job, queue) (increase(rabbitonce_request_results_total{result="succeeded"}[3m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Most requests of queue {{ $labels.queue }} fail
+          description: 'For 5 minutes, more requests of the queue {{ $labels.queue }} have failed or been refused than have succeeded.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceMostRequestsFail.md
+
+      # A move to a wait queue counts as progress here, because a scheduled task makes no other.
       - alert: RabbitonceStuck
         expr: |
           sum by (job, instance, queue) (rabbitonce_waiting + rabbitonce_posts_in_flight) > 0
@@ -72,7 +112,7 @@ groups:
       - alert: RabbitonceRetriesHeld
         expr: rabbitonce_brake_holds{what="retries"} == 1
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: The brake holds the retries of queue {{ $labels.queue }}
           description: 'Every attempt of the queue {{ $labels.queue }} has failed for 5 minutes. {{ $labels.instance }} holds the retries, and still sends new messages. Either the service is broken, or only bad messages have arrived.'

@@ -22,6 +22,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/internal/tools/retrynow"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
@@ -61,6 +62,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
 		"Unlisted":  reflect.TypeFor[statuspkg.Unlisted](),
 		"SlowStore": reflect.TypeFor[statuspkg.SlowStore](),
+		"Symptoms":  reflect.TypeFor[symptom.Report](),
 		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Suspicion": reflect.TypeFor[forward.Suspicion](),

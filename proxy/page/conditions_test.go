@@ -8,6 +8,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/status"
 )
 
@@ -34,15 +35,10 @@ func TestConditions(t *testing.T) {
 	withoutID := func(d time.Duration, chosen bool) func(snapshot) {
 		return func(s snapshot) { s.WithoutID = &status.WithoutID{Deliveries: 20, Last: *ago(d), Chosen: chosen} }
 	}
-	failing := func(retrying int, lastMinute, sums status.Counts) func(snapshot) {
-		return func(s snapshot) {
-			s.Retrying = retrying
-			s.Recent = status.Recent{LastMinute: lastMinute, Sums: sums}
-			s.Recent.Rates[status.TallyDone] = 1
-		}
+	showing := func(symptoms symptom.Report) func(snapshot) { return func(s snapshot) { s.Symptoms = symptoms } }
+	slowFailures := func(waiting int64) func(snapshot) {
+		return func(s snapshot) { s.Symptoms.SlowFailureRatio, s.InFlight, s.Waiting = 0.9, 4, waiting }
 	}
-	bad := status.Counts{status.TallyDone: 4, status.TallyFailed: 68}
-	good := status.Counts{status.TallyDone: 4, status.TallyFailed: 1}
 	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
@@ -110,11 +106,22 @@ func TestConditions(t *testing.T) {
 		"too large":         {func(s snapshot) { s.SetAside = 1 }, "set-aside", consumed, []string{"too large", "max_message_size"}},
 		"no memory":         {func(s snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} }, "memory", slowed, []string{"memory", "GOMEMLIMIT", "mails holds 28.0 MiB"}},
 
-		"most fail":        {failing(30, bad, bad), "failing", consumed, []string{"Most requests fail", "68 failed"}},
-		"long pauses":      {failing(30, good, bad), "failing", consumed, []string{"Most requests fail", "succeeded in the last 15"}},
-		"nearly recovered": {failing(1, good, bad), "", consumed, nil},
-		"recovered":        {failing(0, bad, bad), "", consumed, nil},
-		"held from start":  {func(s snapshot) { s.DeadLettersBeingRead = true }, "", consumed, []string{"", "are not counted", `"top"><span class="mark info`}},
+		"most fail": {
+			showing(symptom.Report{Succeeded: 4, Failed: 68, PeriodSeconds: 60, MostRequestsFail: true}),
+			"failing", consumed,
+			[]string{"Most requests fail", "68 failed and 4 succeeded in the last 1 min", "<b>5%</b> succeed", "5% of 72"},
+		},
+		"one is late": {
+			showing(symptom.Report{LatenessSeconds: 420, LateMessages: 1}),
+			"late", consumed,
+			[]string{"Work is late", "1 message, unfinished for up to 7 min", "<b>7 min</b> late"},
+		},
+		"many are late":    {showing(symptom.Report{LatenessSeconds: 420, LateMessages: 10}), "late", consumed, []string{"", "at least 10"}},
+		"not late yet":     {showing(symptom.Report{LatenessSeconds: 120}), "", consumed, []string{"", "<b>2 min</b> late"}},
+		"slow failures":    {slowFailures(12), "slow-failures", consumed, []string{"Slow failures", "FORWARD_CONCURRENCY", "90%"}},
+		"slow, none waits": {slowFailures(0), "", consumed, nil},
+
+		"held from start": {func(s snapshot) { s.DeadLettersBeingRead = true }, "", consumed, []string{"", "are not counted", `"top"><span class="mark info`}},
 
 		"no ID":           {withoutID(23*time.Hour, false), "missing-id", consumed, []string{"without an ID", "DEDUP_ID_FROM", "20 since the start"}},
 		"no ID, chosen":   {withoutID(0, true), "missing-id-chosen", consumed, []string{"The queue is consumed", "without an ID"}},

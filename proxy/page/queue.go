@@ -9,6 +9,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/status"
 )
 
@@ -51,6 +52,12 @@ func queueFigures(q queueView) g.Group {
 	if q.InWaitQueues > 0 {
 		figures = append(figures, figure(format.Number(q.InWaitQueues), "in wait queues"))
 	}
+	if q.Symptoms.Lateness() >= time.Minute {
+		figures = append(figures, latenessFigure(q.Symptoms.Lateness()))
+	}
+	if q.Symptoms.Failed > 0 {
+		figures = append(figures, figure(successPercent(q.Symptoms), "succeed"))
+	}
 	if q.DeadLettersWaiting != nil && *q.DeadLettersWaiting > 0 {
 		label := "dead"
 		if len(q.DeadLettersSharedBy) > 0 {
@@ -72,6 +79,15 @@ func doneFigure(recent status.Recent) g.Node {
 	return figure(format.Number(recent.LastMinute[status.TallyDone]), "done in 1 min")
 }
 
+// latenessFigure shows whole minutes or hours, which fit the narrowest column.
+func latenessFigure(lateness time.Duration) g.Node {
+	unit := time.Minute
+	if lateness >= time.Hour {
+		unit = time.Hour
+	}
+	return figure(format.Duration(lateness.Truncate(unit)), "late")
+}
+
 // figure shows a bold value followed by its label.
 func figure(value, label string) g.Node { return h.Span(h.B(g.Text(value)), g.Text(" "+label)) }
 
@@ -85,7 +101,11 @@ func (v *view) queueFacts(q queueView) g.Node {
 		facts = append(facts, definition("Table", v.tableText(q.Table)))
 	}
 
-	facts = append(facts, definition("In flight", inFlightText(q)))
+	facts = append(facts,
+		definition("Requests", requestsText(q.Symptoms)),
+		definition("Lateness", latenessText(q.Symptoms)),
+		definition("In flight", inFlightText(q)),
+	)
 	if q.Batches != nil {
 		facts = append(facts, definition("Batches", batchesText(q.Batches)))
 	}
@@ -98,6 +118,30 @@ func (v *view) queueFacts(q queueView) g.Node {
 	facts = append(facts, definition("Waiting here", waiting), definition("Dead-letter queue", deadLetterQueue))
 
 	return h.Dl(h.Class("facts"), facts)
+}
+
+// successPercent returns the share of the recent requests that succeeded, rounded down. There must be some.
+func successPercent(symptoms symptom.Report) string {
+	return fmt.Sprintf("%d%%", 100*symptoms.Succeeded/(symptoms.Succeeded+symptoms.Failed))
+}
+
+// requestsText says how many of the recent requests have succeeded.
+func requestsText(symptoms symptom.Report) string {
+	requests := symptoms.Succeeded + symptoms.Failed
+	if requests == 0 {
+		return "none has succeeded or failed recently"
+	}
+
+	period := format.Duration(max(symptoms.Period(), time.Second))
+	return fmt.Sprintf("%s of %s succeeded in the last %s", successPercent(symptoms), format.Number(requests), period)
+}
+
+// latenessText says for how long the oldest message has been unfinished.
+func latenessText(symptoms symptom.Report) string {
+	if symptoms.Lateness() == 0 {
+		return "none"
+	}
+	return "the oldest message has been unfinished for " + format.Duration(symptoms.Lateness())
 }
 
 // inFlightText says how many requests are in flight, and for how long.

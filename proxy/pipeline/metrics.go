@@ -68,6 +68,7 @@ func (w *wiring) addMetrics() {
 		return unclaimable
 	})
 
+	w.addSymptomMetrics()
 	w.addPauseCauses()
 	w.addBrakeGauges()
 }

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -39,6 +40,7 @@ type Queue struct {
 	source    *consumer.Source
 	deliverer *delivery.Deliverer
 	member    *replicas.Member
+	symptoms  *symptom.Queue
 	features  *[]feature          // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler   // nil without FORWARD_WORK_MAX
 	workQueue *longwork.WorkQueue // likewise

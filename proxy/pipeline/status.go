@@ -50,6 +50,8 @@ func (q *Queue) Status() status.Queue {
 		s.Memory = &memory
 	}
 
+	s.Symptoms = q.symptoms.Report()
+	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.WithoutID = q.source.Telemetry.WithoutID()
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.SlowStore = q.deliverer.Records.SlowStore.Status()

@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/refusal"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -43,7 +44,8 @@ type Shared struct {
 	Memory    *broker.Memory // nil if memory is not limited
 	Tables    *table.Pool
 	Pool      broker.Pool
-	Policies  *policy.Reader // nil if policies are not checked
+	Policies  *policy.Reader   // nil if policies are not checked
+	Symptoms  *symptom.Monitor // may be nil
 
 	probeTests wait.Semaphore    // see outage.Options
 	cluster    *failover.Cluster // nil if RABBITMQ_URL has one host
@@ -69,6 +71,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		source:         w.source,
 		deliverer:      w.deliverer,
 		member:         w.member,
+		symptoms:       w.symptoms,
 		features:       new(w.features()),
 		longWork:       w.longWork,
 		workQueue:      w.workQueue,
@@ -106,6 +109,7 @@ type wiring struct {
 	keeper      *keepalive.Keeper
 	oversized   *oversized.Tracker
 
+	symptoms       *symptom.Queue
 	telemetry      *telemetry.Telemetry
 	records        *delivery.Records
 	batchTransport *batching.Transport
@@ -151,7 +155,8 @@ func (w *wiring) build() (err error) {
 	w.oversized = w.newOversizedTracker()
 
 	// What happens to a delivery.
-	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics, w.limiter.NextAttempt)
+	w.symptoms = w.newSymptoms()
+	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics, w.symptoms, w.limiter.NextAttempt)
 	w.records = w.newRecords()
 	w.batchTransport = w.newBatchTransport()
 	w.service = w.newService()

@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/internal/publish/outbox"
 	"rabbitonce/proxy/pipeline"
@@ -53,14 +54,15 @@ func (p *Process) listComponents(shared *pipeline.Shared, publisher *publish.Pub
 	return components
 }
 
-// monitoringComponents returns the components that watch the store, the broker's policies and the depths of the queues.
-// It also registers the gauges of lost records and failed cleanings.
+// monitoringComponents returns the components that watch the store, the broker's policies, and the queues' depths and
+// symptoms. It also registers the gauges of lost records and failed cleanings.
 func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
 	losses := newLossWatch(p.Store.Mark, p.Cfg.Queues, p.Log, p.Warnings)
 	p.Registry.MustRegister(losses.gauge(), p.cleaning.gauge)
 
 	pingStore := func(ctx context.Context) { p.StoreGate.Watch(ctx, p.Store.Ping) }
 	watchSettings := func(ctx context.Context) { p.watchStoreSettings(ctx, p.Store.Warnings) }
+	watchSymptoms := func(ctx context.Context) { shared.Symptoms.Run(ctx, broker.New(p.Cfg).QueueDepths) }
 	watchLosses := func(ctx context.Context) {
 		p.reportLastUseOfTable(ctx)
 		losses.run(ctx, p.StoreGate)
@@ -74,6 +76,7 @@ func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
 		{untilDrain: shared.Policies.Run},
 		{untilDrain: p.depths.run},
 		{untilDrain: p.deadLetters.run},
+		{untilDrain: watchSymptoms, close: shared.Symptoms.HandOver},
 	}
 }
 

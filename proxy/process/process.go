@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/sidecar"
@@ -96,7 +97,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 
 	p.preStop = newPreStop(p.Queues)
 	p.History = newHistory(p.Queues)
-	readDepths := withWaitQueues(p.deadLetters.readOnDemand, p.waitQueuesInUse)
+	readDepths := shared.Symptoms.WithWaitQueues(p.deadLetters.readOnDemand)
 	p.depths = newDepthCache(readDepths, cfg.QueueNames)
 	p.components = p.listComponents(shared, publisher)
 	return p, nil
@@ -124,6 +125,7 @@ func (p *Process) newShared(publisher *publish.Publisher) *pipeline.Shared {
 		Memory:    bodyMemory(p.Cfg),
 		Publisher: publisher,
 		Traces:    tracing.New(&p.Cfg.Traces, p.Cfg.Version, p.Log),
+		Symptoms:  new(symptom.Monitor),
 		Tables:    table.NewPool(),
 		Policies:  policy.NewReader(p.Cfg, p.Log, p.Warnings, p.Registry),
 	}

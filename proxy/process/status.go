@@ -75,7 +75,6 @@ func (p *Process) reportQueue(s *status.Status, index int) {
 	queue := p.Queues[index].Status()
 	queue.Rates = p.History.Recent(index).RatesByName()
 	queue.Depth = p.depths.get(queue.Name)
-	queue.InWaitQueues = p.countInWaitQueues(&p.Cfg.Queues[index])
 	p.deadLetters.report(&queue)
 	s.Queues = append(s.Queues, queue)
 

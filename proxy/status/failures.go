@@ -147,43 +147,6 @@ func (s Snapshot) scheduledRetries() (count int) {
 	return count
 }
 
-// mostRequestsFail returns a notice if messages wait for a retry, and occasional successes hide that most requests fail.
-func mostRequestsFail(s Snapshot) *Notice {
-	hasOtherNotice := s.Brake != nil || !s.Service.Up || onlyRetries(s) != nil
-	messagesWait := s.Retrying > 0 || s.InWaitQueues > 0 || s.Waiting > 0
-	if hasOtherNotice || !messagesWait {
-		return nil
-	}
-
-	counts := s.Recent.LastMinute
-	period := "minute"
-	// Long pauses between attempts can leave a minute without failures.
-	manyRetriesPending := uint64(s.Retrying) > counts[TallyDone]
-	if !counts.areMostlyFailures() && manyRetriesPending {
-		counts = s.Recent.Sums
-		period = "15 minutes"
-	}
-	if !counts.areMostlyFailures() {
-		return nil
-	}
-
-	return &Notice{
-		What:      "most requests fail",
-		Meanwhile: "Each message is retried with growing pauses, and dead-lettered after RETRY_MAX_ATTEMPTS.",
-		Remedy:    "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log.",
-		Said:      fmt.Sprintf("%d failed and %d succeeded in the last %s", counts.failures(), counts[TallyDone], period),
-	}
-}
-
-// failures counts the requests that failed or had an unknown outcome. A deferral is the service's choice, and no failure.
-func (c Counts) failures() uint64 { return c[TallyFailed] + c[TallyUnknown] }
-
-func (c Counts) areMostlyFailures() bool {
-	const minFailures = 10 // fewer may be the attempts of one bad message on a quiet queue
-
-	return c.failures() >= minFailures && c.failures() > c[TallyDone]
-}
-
 const setAsideEffect = "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +
 	"A delivery limit may drop them " +
 	"in the end. Other messages are processed, unless ORDERING makes them wait."

@@ -6,6 +6,7 @@ import (
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/symptom"
 )
 
 // Status is the response of /status.
@@ -66,7 +67,9 @@ type Queue struct {
 	DeadLettersBeingRead bool     `json:"dead_letters_being_read,omitempty"` // a client may hold some, so the count is uncertain
 	DeadLettersSharedBy  []string `json:"dead_letters_shared_by,omitempty"`  // the source queues that the count covers, if several
 
-	InWaitQueues int `json:"messages_in_wait_queues,omitempty"` // read with Depth, while this replica sees retries
+	InWaitQueues int `json:"messages_in_wait_queues,omitempty"` // at the latest count
+
+	Symptoms symptom.Report `json:"symptoms"`
 
 	WithoutID *WithoutID `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 

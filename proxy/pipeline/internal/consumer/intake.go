@@ -57,6 +57,14 @@ func (in *Intake) Add(arrival message.Arrival) {
 	in.startHandlersLocked()
 }
 
+// Backlog returns how many deliveries have no handler yet.
+func (in *Intake) Backlog() int {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	return len(in.backlog) - in.firstUntaken
+}
+
 // handlerEntered notes that a handler no longer waits for its first worker slot, so that another may start.
 func (in *Intake) handlerEntered() {
 	in.mu.Lock()

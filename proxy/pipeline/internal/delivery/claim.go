@@ -94,6 +94,7 @@ func (c *claimer) claim() (Decision, error) {
 
 		if foundUnfinishedWork(a.Claim) {
 			a.Message.MarkBegun() // the message must no longer expire
+			c.trackLateness()
 		}
 		if err := c.admit(decision.Step, heldLease); err != nil {
 			c.abandon(heldLease, nil) // no claim error: the store has answered
@@ -110,6 +111,18 @@ func (c *claimer) claim() (Decision, error) {
 		if lateClaims >= claimsPerWarning {
 			records.SlowStore.NoteShortLease()
 		}
+	}
+}
+
+// trackLateness reports the unfinished work that the claim has found. A dead letter is not late, and neither is a job
+// that may be reporting on time.
+func (c *claimer) trackLateness() {
+	a := c.attempt
+	d := a.deliverer
+
+	mayBeRunningJob := a.Claim.Verdict == dedup.Busy && d.Cfg.Forward.LongWork()
+	if a.Claim.Verdict != dedup.Dead && !mayBeRunningJob {
+		d.Telemetry.FoundUnfinished(a.Message, a.Claim)
 	}
 }
 

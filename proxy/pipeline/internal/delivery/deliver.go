@@ -148,6 +148,8 @@ func (d *Deliverer) beforeFirstAttempt(drainCtx context.Context, m *message.Mess
 		d.Telemetry.MissingID(m)
 		d.hashMissingID(m)
 	}
+
+	d.Telemetry.Arrived(m)
 	return message.Again()
 }
 

@@ -81,6 +81,7 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 		m.Unclaimed.Unknown++
 	}
 
+	d.Telemetry.WillRetry(m, r.attempt.Claim, result, decision.recordedClass())
 	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, failure.OfRequest(result), retryLater.Delay)
 	return retryLater
 }

@@ -36,6 +36,7 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 	for {
 		select {
 		case stored := <-watch.Seen():
+			h.Telemetry.JobSeen(m, stored)
 			next, finished := follower.onRecord(a, stored)
 			if finished {
 				return next

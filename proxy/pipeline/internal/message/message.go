@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/republish"
 )
 
@@ -51,6 +52,9 @@ type Message struct {
 
 	Received  time.Time // when this delivery arrived
 	FirstSeen time.Time // when the message first arrived; kept across wait queues
+
+	Progress symptom.Progress // from when the message is late; kept across wait queues
+	WaitStep time.Duration    // the TTL of the wait queue that has taken a copy; 0 if none has
 
 	// What the message carries from one attempt to the next:
 	Expiry        Expiry
@@ -111,6 +115,7 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 	if earlier := arrival.Interrupted; earlier != nil {
 		m.Unclaimed = earlier.Unclaimed
 		m.InDoubt = earlier.InDoubt
+		m.Progress = earlier.Progress
 		m.DueAt = earlier.DueAt
 		m.Lookups = earlier.Lookups
 		m.DeferredAttempt = earlier.DeferredAttempt

@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/ownwait"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/republish"
 )
 
@@ -20,6 +21,8 @@ const (
 	deadIDHeader = republish.HeaderPrefix + "dead-id"
 	// inDoubtHeader carries Message.InDoubt through a wait queue.
 	inDoubtHeader = republish.HeaderPrefix + "parked-outcome-unknown"
+	// progressHeader carries Message.Progress through a wait queue.
+	progressHeader = republish.HeaderPrefix + "parked-progress"
 )
 
 // notStarted, as the value of republish.JobHeader, marks a message that was passed on before it had a job. An older
@@ -49,6 +52,10 @@ func (m *Message) WaitingCopy() broker.Publishing {
 	}
 
 	ownwait.Mark(msg.Headers, m.OwnWait)
+
+	if m.Progress.IsTracked() {
+		msg.Headers[progressHeader] = m.Progress.Encode(m.FirstSeen)
+	}
 
 	switch {
 	case m.Job.Following:
@@ -80,6 +87,11 @@ func (m *Message) takeStateHeaders(queue *config.Queue) {
 	delete(m.Headers, inDoubtHeader)
 
 	m.OwnWait = ownwait.Take(m.Headers)
+
+	if text, ok := m.Headers[progressHeader].(string); ok {
+		m.Progress = symptom.DecodeProgress(text, m.FirstSeen)
+		delete(m.Headers, progressHeader)
+	}
 
 	if queue.Forward.LongWork() {
 		m.restoreJob()

@@ -147,7 +147,8 @@ func (mv *Mover) Move(ctx context.Context, m *message.Message, step time.Duratio
 
 	msg := m.WaitingCopy()
 	destination := broker.WaitQueue(mv.cfg.Name, step)
-	if m.Job.Following || m.Job.PassedOn {
+	toWorkQueue := m.Job.Following || m.Job.PassedOn
+	if toWorkQueue {
 		destination = broker.WorkQueue(mv.cfg.Name)
 	}
 
@@ -162,6 +163,9 @@ func (mv *Mover) Move(ctx context.Context, m *message.Message, step time.Duratio
 
 	err = mv.publisher.Publish(ctx, destination, msg)
 	mv.recordResult(err)
+	if err == nil && !toWorkQueue {
+		m.WaitStep = step
+	}
 	return err
 }
 

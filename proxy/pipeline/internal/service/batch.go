@@ -52,6 +52,7 @@ func (s *Service) PostBatch(
 	s.InFlight.Remove(inFlight)
 	for i, entry := range entries {
 		tracing.EndPost(spans[i], results[i])
+		entry.Message.Request.Since = inFlight.Since
 		s.noteResult(abortCtx, entry.Message, results[i])
 	}
 

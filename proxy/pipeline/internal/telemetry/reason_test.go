@@ -19,7 +19,7 @@ func TestDeadLetterWithTheReasonOfANewerVersionIsLogged(t *testing.T) {
 	var logged strings.Builder
 	log := slog.New(slog.NewTextHandler(&logged, nil))
 	whenDue := func(due time.Time) time.Time { return due }
-	telemetry := New(&config.Queue{Name: "orders"}, log, warning.NewBoard(log), NewRegistry(prometheus.NewRegistry()), whenDue)
+	telemetry := New(&config.Queue{Name: "orders"}, log, warning.NewBoard(log), NewRegistry(prometheus.NewRegistry()), nil, whenDue)
 
 	telemetry.DeadLettered(&message.Message{Delivery: &broker.Delivery{}}, message.DeadLetter{Reason: 99}, "orders.dead")
 

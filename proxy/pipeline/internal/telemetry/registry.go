@@ -53,6 +53,11 @@ func (r *Registry) GaugeFunc(name, help string, labels prometheus.Labels, value 
 	r.addSeries(name, help, labels, computedGauge(value))
 }
 
+// CounterFunc registers a counter that is computed for each scrape.
+func (r *Registry) CounterFunc(name, help string, labels prometheus.Labels, value func() uint64) {
+	r.addSeries(name, help, labels, computedCounter{value: value, created: r.emptyHistogram.GetCreatedTimestamp()})
+}
+
 func (r *Registry) newCounter(name, help string, labels prometheus.Labels) *counter {
 	c := &counter{created: r.emptyHistogram.GetCreatedTimestamp()}
 	r.addSeries(name, help, labels, c)

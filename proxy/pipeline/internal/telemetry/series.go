@@ -68,6 +68,16 @@ func (c *counter) write(out *dto.Metric) {
 	out.Counter = &dto.Counter{Value: new(float64(c.Load())), CreatedTimestamp: c.created}
 }
 
+// computedCounter is a counter whose value is computed for each scrape.
+type computedCounter struct {
+	value   func() uint64
+	created *timestamppb.Timestamp
+}
+
+func (c computedCounter) write(out *dto.Metric) {
+	out.Counter = &dto.Counter{Value: new(float64(c.value())), CreatedTimestamp: c.created}
+}
+
 // gauge holds its value in a gauge of the Prometheus library. The name and labels come from the series.
 type gauge struct{ prometheus.Gauge }
 
@@ -96,6 +106,16 @@ func (h *histogram) Observe(seconds float64) {
 	h.allocate.Do(func() { h.buckets = newBuckets() })
 	h.buckets.Observe(seconds)
 	h.count.Add(1)
+}
+
+// total returns the number of durations, and their sum.
+func (h *histogram) total() (count uint64, seconds float64) {
+	if h.count.Load() == 0 {
+		return 0, 0
+	}
+
+	buckets := readBuckets(h.buckets)
+	return buckets.GetSampleCount(), buckets.GetSampleSum()
 }
 
 // write puts the current buckets into out. The creation time stays the same when the buckets are allocated.

@@ -21,6 +21,7 @@ import (
 	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
@@ -34,6 +35,8 @@ type Telemetry struct {
 	log           *slog.Logger
 	metrics       *queueMetrics
 	extraOutcomes extraOutcomes
+	refusals      atomic.Uint64 // deferrals that scheduled no task
+	symptoms      *symptom.Queue
 	warnings      *warning.Board
 	nextAttempt   func(due time.Time) time.Time
 	retryLog      logthrottle.Throttle
@@ -50,12 +53,13 @@ type Telemetry struct {
 // New returns the telemetry of a queue, and registers its metrics. nextAttempt returns when a retry with a given due
 // time can really start, which is later while the brake is on.
 func New(
-	cfg *config.Queue, log *slog.Logger, warnings *warning.Board, r *Registry,
+	cfg *config.Queue, log *slog.Logger, warnings *warning.Board, r *Registry, symptoms *symptom.Queue,
 	nextAttempt func(due time.Time) time.Time,
 ) *Telemetry {
 	t := &Telemetry{
 		log:         log,
 		metrics:     newQueueMetrics(r, cfg.Name, cfg.Forward.LongWork()),
+		symptoms:    symptoms,
 		warnings:    warnings,
 		nextAttempt: nextAttempt,
 		missingIDs: missingIDs{
@@ -129,6 +133,8 @@ func (t *Telemetry) WarnOfPlaceholder(setting, value string) {
 // Settled counts and logs how a delivery left this process, and ends its span.
 func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	t.metrics.deliveries[outcome].Inc()
+	t.release(m, outcome)
+
 	if outcome == message.Done {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
 		t.logFirstSuccess()

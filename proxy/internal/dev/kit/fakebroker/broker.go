@@ -151,6 +151,24 @@ func (b *Broker) Delete(name string) {
 	}
 }
 
+// Purge removes the ready messages of a queue, as an operator does, and returns their IDs. They are not among the Drops.
+func (b *Broker) Purge(name string) (ids []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	q := b.queues[name]
+	if q == nil {
+		return nil
+	}
+
+	for _, m := range slices.Concat(q.returned, q.ready) {
+		ids = append(ids, m.view().ID)
+	}
+	q.returned = nil
+	q.ready = nil
+	return ids
+}
+
 // Queues lists the existing queues.
 func (b *Broker) Queues() []string {
 	b.mu.Lock()

@@ -1,0 +1,212 @@
+//go:build release
+
+package alerts
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const (
+	nothingSucceeds  = "RabbitonceNothingSucceeds"
+	workLate         = "RabbitonceWorkLate"
+	mostRequestsFail = "RabbitonceMostRequestsFail"
+	unknownOutcomes  = "RabbitonceUnknownOutcomes"
+)
+
+// situation is something that happens to a queue with default settings, and the alerts that it must raise.
+type situation struct {
+	name     string
+	replicas int
+	play     func(*scene)
+
+	raises []string // within 10 minutes
+	never  string   // the severities that it must not raise at any time
+	ends   bool     // at the end, no alert fires except those that report past events
+}
+
+// Sets of severities, as regular expressions.
+const (
+	critical = "critical"
+	anyAlert = "warning|critical"
+)
+
+var (
+	success     = world.Reply{Status: http.StatusNoContent, Delay: 20 * time.Millisecond}
+	serverError = world.Reply{Status: http.StatusInternalServerError, Delay: 20 * time.Millisecond}
+	unavailable = world.Reply{Status: http.StatusServiceUnavailable, Delay: 20 * time.Millisecond}
+)
+
+var situations = []situation{
+	{name: "a rate limit", replicas: 1, play: rateLimit, never: critical, ends: true},
+	{
+		name: "503 to all", replicas: 2, play: outage(unavailable, 22*time.Minute, 2*time.Second),
+		raises: []string{nothingSucceeds, workLate, mostRequestsFail}, ends: true,
+	},
+	{
+		name: "500 to all", replicas: 1, play: outage(serverError, 12*time.Minute, 500*time.Millisecond),
+		raises: []string{nothingSucceeds, workLate, mostRequestsFail}, ends: true,
+	},
+	{
+		name: "every tenth hangs", replicas: 1, play: partialOutage(world.Reply{Hang: true}, 1, 10),
+		raises: []string{unknownOutcomes, workLate}, never: critical,
+	},
+	{
+		name: "every tenth fails after 30 s", replicas: 1,
+		play:   partialOutage(world.Reply{Status: http.StatusInternalServerError, Delay: 30 * time.Second}, 1, 10),
+		raises: []string{workLate}, never: critical,
+	},
+	{
+		name: "three of four fail", replicas: 2, play: partialOutage(serverError, 3, 4),
+		raises: []string{mostRequestsFail, workLate}, never: critical,
+	},
+	{name: "one bad message after a start", replicas: 1, play: oneBadMessage, raises: []string{workLate}, never: critical, ends: true},
+	{name: "eight bad messages on a quiet queue", replicas: 1, play: eightBadMessages, raises: []string{workLate}, never: critical},
+	{name: "a quiet night", replicas: 2, play: quietNight, never: anyAlert},
+	{name: "a rolling deploy", replicas: 2, play: rollingDeploy, never: anyAlert},
+	{name: "a backlog at full speed", replicas: 1, play: backlog, never: anyAlert},
+	{name: "scheduled tasks", replicas: 2, play: scheduledTasks, never: anyAlert},
+}
+
+// rateLimit accepts ten messages a second, and answers the rest 429 without Retry-After.
+func rateLimit(s *scene) {
+	var mu sync.Mutex
+	requestsBySecond := map[int64]int{}
+
+	s.Handle(func(r world.Request) world.Reply {
+		mu.Lock()
+		defer mu.Unlock()
+
+		requestsBySecond[r.At.Unix()]++
+		if requestsBySecond[r.At.Unix()] > 10 {
+			return world.Reply{Status: http.StatusTooManyRequests}
+		}
+		return success
+	})
+
+	s.publish(600)
+	s.pass(15 * time.Minute)
+	s.WantSettled()
+}
+
+// outage fails every request. After the repair, the traffic goes on.
+func outage(failure world.Reply, length, gap time.Duration) func(*scene) {
+	return func(s *scene) {
+		s.publishSteadily(10*time.Second, gap)
+
+		s.Handle(world.Always(failure))
+		s.publishSteadily(length, gap)
+
+		s.Handle(world.Always(success))
+		s.publishSteadily(13*time.Minute, 5*time.Second) // the last retries come after the longest pause
+	}
+}
+
+// partialOutage fails the last few of every so many messages, of which two arrive each second.
+func partialOutage(failure world.Reply, few, ofEvery int) func(*scene) {
+	return func(s *scene) {
+		s.Handle(func(r world.Request) world.Reply {
+			number, _ := strconv.Atoi(strings.TrimPrefix(r.ID, "m-"))
+			if number%ofEvery >= ofEvery-few {
+				return failure
+			}
+			return success
+		})
+		s.publishSteadily(11*time.Minute, 500*time.Millisecond)
+	}
+}
+
+func oneBadMessage(s *scene) {
+	s.Handle(world.Always(serverError))
+	s.publish(1)
+	s.pass(20 * time.Minute)
+}
+
+func eightBadMessages(s *scene) {
+	s.publishSteadily(10*time.Second, time.Second)
+
+	s.Handle(world.Always(serverError))
+	s.publish(8)
+	s.pass(45 * time.Minute)
+}
+
+func quietNight(s *scene) { s.publishSteadily(90*time.Minute, 45*time.Minute) }
+
+func rollingDeploy(s *scene) {
+	s.Handle(world.Always(world.Reply{Status: http.StatusNoContent, Delay: 2 * time.Second}))
+
+	for i, old := range s.replicas {
+		s.publishSteadily(2*time.Minute, time.Second)
+		next := s.Start(old.Name + "-new")
+		old.Stop()
+		s.replicas[i] = next
+	}
+	s.publishSteadily(8*time.Minute, time.Second)
+}
+
+// backlog takes 25 minutes.
+func backlog(s *scene) {
+	s.Handle(world.Always(world.Reply{Status: http.StatusNoContent, Delay: 4 * time.Second}))
+	s.publish(1500)
+	s.pass(27 * time.Minute)
+	s.WantSettled()
+}
+
+// scheduledTasks are due after 80 minutes, which takes two deferrals. Nothing else succeeds meanwhile.
+func scheduledTasks(s *scene) {
+	due := time.Now().Add(80 * time.Minute)
+
+	s.Handle(func(world.Request) world.Reply {
+		if !time.Now().Before(due) {
+			return success
+		}
+		seconds := strconv.Itoa(int(time.Until(due).Seconds()) + 1)
+		return world.Reply{Status: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {seconds}}}
+	})
+
+	s.publish(100)
+	s.pass(85 * time.Minute)
+	s.WantSettled()
+}
+
+// scene is a world whose replicas are scraped while time passes.
+type scene struct {
+	*world.World
+	t         *testing.T
+	recorder  *recorder
+	replicas  []*world.Replica
+	published int
+}
+
+// pass lets time pass, and makes the scrapes that are due meanwhile.
+func (s *scene) pass(d time.Duration) {
+	end := s.Elapsed() + d
+
+	for next := s.recorder.lastScrape() + scrapeInterval; next <= end; next += scrapeInterval {
+		s.Until(next)
+		must.Succeed(s.t, s.recorder.scrape(s.replicas))
+	}
+	s.Until(end)
+}
+
+func (s *scene) publish(count int) {
+	for range count {
+		s.PublishTo(world.Queue, world.Message(fmt.Sprint("m-", s.published)))
+		s.published++
+	}
+}
+
+func (s *scene) publishSteadily(length, gap time.Duration) {
+	for range length / gap {
+		s.publish(1)
+		s.pass(gap)
+	}
+}

@@ -1,0 +1,16 @@
+// Package symptom measures two things that need no known cause: how late a queue's work is, and what share of its
+// requests succeeds.
+//
+// A message is late from its first claim, or from the time for which the service has scheduled it (progress.go). Only a
+// message that has not succeeded at its first attempt is tracked, so the others cost nothing here.
+//
+// A replica knows the messages that it holds, and remembers the oldest of those that it has given back to the broker
+// (ledger.go). It cannot see what becomes of the latter, so a [Monitor] regularly asks:
+//
+//   - the store, whether another replica has finished or attempted them (shared.go);
+//   - the broker, whether they can still be in a queue (waitqueues.go).
+//
+// The replicas also share the oldest of them through memos, so that a restart hides nothing (shared.go).
+//
+// Nothing here changes what happens to a message.
+package symptom
