@@ -1,7 +1,6 @@
 package process
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,22 +28,5 @@ func TestALastingConsumerOfDeadLettersDoesNotKeepTheirCount(t *testing.T) {
 			queue.record(step.count)
 			must.Equal(t, step.what, step.want, *queue.depth)
 		}
-	})
-}
-
-func TestAMissingWaitQueueIsRarelyRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var asked []string
-		readBroker := func(_ context.Context, queues []string) map[string]int {
-			asked = append(asked, queues...)
-			return map[string]int{"present": 0}
-		}
-		read := withWaitQueues(readBroker, func() []string { return []string{"present", "missing"} })
-
-		for range 3 {
-			read(t.Context(), nil)
-			time.Sleep(missingWaitQueueInterval / 2)
-		}
-		must.Equal(t, "readings", []string{"present", "missing", "present", "present", "missing"}, asked)
 	})
 }

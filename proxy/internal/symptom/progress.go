@@ -47,6 +47,9 @@ func (p *Progress) NoteRecord(record dedup.Record, storeNow time.Time) {
 			p.since = now.Add(record.NotBefore.Sub(storeNow))
 		}
 	}
+	if hasUnseenDeferral && !fitsASchedule { // the next Retry-After is not the first
+		p.timeNamed = true
+	}
 
 	p.attempts = record.Attempts
 	p.deferrals = record.Deferred

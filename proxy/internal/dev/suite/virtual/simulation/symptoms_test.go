@@ -137,6 +137,28 @@ func TestTheOldestOfManyMessagesIsLate(t *testing.T) {
 	})
 }
 
+// The broker logs each count of a missing queue as an error.
+func TestOnlyWaitQueuesInUseAreCounted(t *testing.T) {
+	world.Run(t, noBrake, func(_ *testing.T, w *world.World) {
+		w.Script("a", serverError)
+		first := w.Start("first", "RETRY_BACKOFF=10m,20m")
+		w.Publish("a")
+		time.Sleep(5 * time.Second)
+
+		aboutWaitQueues := func() []string {
+			return slices.DeleteFunc(w.Broker.Refusals(), func(text string) bool { return !strings.Contains(text, ".wait.") })
+		}
+		before := aboutWaitQueues()
+
+		for range 20 {
+			_, queues := first.PageSnapshots()
+			w.Want("messages in wait queues", queues[0].InWaitQueues, 1)
+			time.Sleep(10 * time.Second)
+		}
+		w.Want("refusals", aboutWaitQueues(), before)
+	})
+}
+
 func TestLatenessIsSeenWithEveryFeature(t *testing.T) {
 	for _, setting := range []string{"FORWARD_BATCH=10", world.LongWork, "ORDERING=queue", "DEDUP_MODE=observe"} {
 		options := world.Options{Environ: []string{setting}, Arguments: map[string]any{"x-single-active-consumer": true}}
