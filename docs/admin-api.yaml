@@ -65,6 +65,24 @@ paths:
               schema: {$ref: '#/components/schemas/Queue'}
         "4XX": {$ref: '#/components/responses/Problem'}
         "502": {$ref: '#/components/responses/Problem'}
+  /queues/{queue}/retry-now:
+    post:
+      summary: "End the brake's pause and the waits of retries, on all replicas"
+      operationId: retryNow
+      parameters:
+        - {name: queue, in: path, required: true, schema: {type: string}}
+        - {name: force, in: query, schema: {type: boolean}, description: "even though the queue's TTL or length limit can delete the returning messages"}
+      responses:
+        "200":
+          description: "what was brought forward, and what still waits; the run stops when the client disconnects"
+          headers:
+            Cache-Control: {$ref: '#/components/headers/NoStore'}
+            X-Content-Type-Options: {$ref: '#/components/headers/NoSniff'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RetryNow'}
+        "4XX": {$ref: '#/components/responses/Problem'}
+        "502": {$ref: '#/components/responses/Problem'}
   /queues/{queue}/redrive:
     post:
       summary: "Put dead letters back into their queue"
@@ -371,7 +389,7 @@ components:
     QueueStatus:
       description: "One queue in this replica, with the settings in effect"
       type: object
-      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, counts, rates, dead_letters_by_reason]
+      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, symptoms, counts, rates, dead_letters_by_reason]
       properties:
         name: {type: string}
         consumer: {$ref: '#/components/schemas/Part', description: "up while the queue is consumed"}
@@ -388,7 +406,7 @@ components:
         dead_letters_by_reason: {type: object, additionalProperties: {type: integer}, description: "since the start"}
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
-        brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on"}
+        brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
@@ -398,7 +416,8 @@ components:
         dead_letters_waiting: {type: integer, description: "messages in the dead-letter queue at the last reading; absent while that queue is missing or was not read"}
         dead_letters_being_read: {type: boolean, description: "present while a client reads the dead-letter queue; dead_letters_waiting may then be the count from before"}
         dead_letters_shared_by: {type: array, items: {type: string}, description: "the queues of this replica that share the dead-letter queue and its count; only if there are several"}
-        messages_in_wait_queues: {type: integer, description: "read with messages_ready while this replica sees retries; only when there are any"}
+        messages_in_wait_queues: {type: integer, description: "at the last count, including scheduled tasks; only when there are any"}
+        symptoms: {$ref: '#/components/schemas/Symptoms'}
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
@@ -451,6 +470,19 @@ components:
         count: {type: integer, description: "answers of this kind"}
         since: {type: string, format: date-time}
         last: {type: string, format: date-time}
+    Symptoms:
+      description: "How late the work is, and what share of requests succeeds; see docs/monitoring.md#symptoms"
+      type: object
+      required: [lateness_seconds, late_messages, succeeded, failed, period_seconds, most_requests_fail, slow_failure_ratio]
+      properties:
+        lateness_seconds: {type: number, description: "the age of the oldest unfinished message; 0 without any"}
+        late_messages: {type: integer, description: "unfinished for 5 minutes or more; 10 at most"}
+        succeeded: {type: integer, description: "requests in the period"}
+        failed: {type: integer, description: "requests in the period, also rejected or refused ones, and unknown outcomes"}
+        period_seconds: {type: number, description: "about a minute, or up to 5 if there are few requests"}
+        success_ratio: {type: number, description: "from 0 to 1; absent without requests"}
+        most_requests_fail: {type: boolean, description: "true while the page and the log warn of that"}
+        slow_failure_ratio: {type: number, description: "the part of the slots' time in the last 3 minutes that failed requests took; 0 if they took under 5 seconds on average"}
     Batches:
       type: object
       required: [limit, requests, messages, singly]
@@ -675,6 +707,18 @@ components:
         held: {type: boolean, description: "another reader holds dead letters, which are left out"}
         warning: {type: string, description: "why the broker may drop a message that is dead-lettered again"}
         error: {type: string}
+    RetryNow:
+      type: object
+      required: [queue, brought_forward, deferred, unknown_outcome, others, unread, replicas]
+      properties:
+        queue: {type: string}
+        brought_forward: {type: integer, description: "message IDs in wait queues that are due now"}
+        deferred: {type: integer, description: "keep waiting, because the service has deferred them and may have named the time"}
+        unknown_outcome: {type: integer, description: "keep waiting, because a request had an unknown outcome"}
+        others: {type: integer, description: "have no retry in the store, such as duplicates and messages sent without a claim"}
+        unread: {type: integer, description: "because the run has stopped early"}
+        replicas: {type: integer, description: "that have ended the brake's pause and the waits inside their process"}
+        notes: {type: array, items: {type: string}, description: "replicas that have not, and what keeps the retries from being sent"}
     Level:
       type: object
       required: [level]

@@ -22,6 +22,8 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
+	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/tools/retrynow"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"
 )
@@ -60,6 +62,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
 		"Unlisted":  reflect.TypeFor[statuspkg.Unlisted](),
 		"SlowStore": reflect.TypeFor[statuspkg.SlowStore](),
+		"Symptoms":  reflect.TypeFor[symptom.Report](),
 		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Suspicion": reflect.TypeFor[forward.Suspicion](),
@@ -70,6 +73,7 @@ func apiSchemas() map[string]reflect.Type {
 		"RedriveRequest": reflect.TypeFor[redriveRequest](), "RedriveEnd": reflect.TypeFor[redrive.Answer](), "RedriveSummary": reflect.TypeFor[redrive.Report](),
 		"Level": reflect.TypeFor[LevelAnswer](), "Stopping": reflect.TypeFor[stoppingAnswer](), "Error": reflect.TypeFor[answer.Error](),
 
+		"RetryNow":      reflect.TypeFor[retrynow.Report](),
 		"Status":        reflect.TypeFor[statuspkg.Status](),
 		"Publishing":    reflect.TypeFor[statuspkg.Publishing](),
 		"StoreLoss":     reflect.TypeFor[statuspkg.StoreLoss](),

@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 	"rabbitonce/proxy/status"
@@ -14,6 +15,10 @@ import (
 // a recent reading of that pause no session opens, attempts wait (memberAdmission), and no request starts
 // (gatedTransport).
 func (w *wiring) newMember() *replicas.Member {
+	limiter := w.limiter
+	refusals := w.refusals
+	hastener := w.waits.Hastener
+
 	return replicas.NewMember(replicas.Options{
 		Cfg:           w.shared.Cfg,
 		Queue:         w.cfg,
@@ -25,6 +30,11 @@ func (w *wiring) newMember() *replicas.Member {
 		StoreGate:     w.shared.StoreGate,
 		StoreOptional: w.isStoreOptional(),
 		Pause:         w.pause,
+		RetryNow: func() {
+			limiter.SkipBrakeWait()
+			refusals.Refill()
+			hastener.Request()
+		},
 	})
 }
 
@@ -49,7 +59,7 @@ func (q *Queue) activity() replicas.Activity {
 		activity.State = replicas.Paused
 	case !hasSession || q.loop.Idle():
 		activity.State = replicas.Waiting
-	case q.loop.Limiter.Brake() != nil:
+	case q.loop.Limiter.Holds.Level() != brake.Off: // also while it holds nothing, so that no replica yields to this one
 		activity.State = replicas.Braked
 	default:
 		activity.State = replicas.Consuming

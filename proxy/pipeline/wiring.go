@@ -14,6 +14,8 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/refusal"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -42,7 +44,8 @@ type Shared struct {
 	Memory    *broker.Memory // nil if memory is not limited
 	Tables    *table.Pool
 	Pool      broker.Pool
-	Policies  *policy.Reader // nil if policies are not checked
+	Policies  *policy.Reader   // nil if policies are not checked
+	Symptoms  *symptom.Monitor // may be nil
 
 	probeTests wait.Semaphore    // see outage.Options
 	cluster    *failover.Cluster // nil if RABBITMQ_URL has one host
@@ -68,6 +71,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		source:         w.source,
 		deliverer:      w.deliverer,
 		member:         w.member,
+		symptoms:       w.symptoms,
 		features:       new(w.features()),
 		longWork:       w.longWork,
 		workQueue:      w.workQueue,
@@ -97,6 +101,7 @@ type wiring struct {
 	outages    *outage.Watch
 	waits      *retry.Waits
 	limiter    *flow.Limiter
+	refusals   *refusal.Budget
 	keptCopies *rescue.Budget
 	loop       *consumer.Loop
 
@@ -104,6 +109,7 @@ type wiring struct {
 	keeper      *keepalive.Keeper
 	oversized   *oversized.Tracker
 
+	symptoms       *symptom.Queue
 	telemetry      *telemetry.Telemetry
 	records        *delivery.Records
 	batchTransport *batching.Transport
@@ -135,10 +141,11 @@ func (w *wiring) build() (err error) {
 
 	// When work may start.
 	w.pause = flow.NewPause()
-	w.member = w.newMember()
 	w.outages = w.newOutageWatch()
 	w.waits = w.newWaits()
 	w.limiter = w.newLimiter()
+	w.refusals = refusal.NewBudget(w.log)
+	w.member = w.newMember()
 	w.keptCopies = rescue.NewBudget(w.memory, len(w.shared.Cfg.Queues), w.log)
 	w.loop = w.newLoop()
 
@@ -148,7 +155,8 @@ func (w *wiring) build() (err error) {
 	w.oversized = w.newOversizedTracker()
 
 	// What happens to a delivery.
-	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics, w.limiter.NextAttempt)
+	w.symptoms = w.newSymptoms()
+	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics, w.symptoms, w.limiter.NextAttempt)
 	w.records = w.newRecords()
 	w.batchTransport = w.newBatchTransport()
 	w.service = w.newService()

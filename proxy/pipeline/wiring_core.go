@@ -136,7 +136,7 @@ func (w *wiring) newWaits() *retry.Waits {
 	up := w.gauge("wait_queue_publishing_up", "0 while a message cannot be moved to a wait queue.")
 	state := flow.NewQuietDependency("wait queues", w.log, up)
 
-	return retry.NewWaits(w.cfg, w.publisher, state, w.memory)
+	return retry.NewWaits(w.cfg, w.publisher, state, w.memory, w.shared.Store)
 }
 
 func (w *wiring) newLimiter() *flow.Limiter {
@@ -204,6 +204,7 @@ func (w *wiring) newCompleter() *delivery.Completer {
 		Log:        w.log,
 		Telemetry:  w.telemetry,
 		Limiter:    w.limiter,
+		Refusals:   w.refusals,
 		Records:    w.records,
 		Handlers:   w.handlers,
 		Tombstones: w.tombstones(),
@@ -220,6 +221,7 @@ func (w *wiring) newDeliverer() *delivery.Deliverer {
 		Telemetry:   w.telemetry,
 		Guard:       w.guard,
 		Limiter:     w.limiter,
+		Refusals:    w.refusals,
 		Records:     w.records,
 		Memos:       w.memos(),
 		Service:     w.service,

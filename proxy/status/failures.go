@@ -12,12 +12,13 @@ import (
 // The conditions in this file are messages that fail or hang.
 
 const brakeCommands = " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
-	"After the fix, rabbitonce resume QUEUE tries the next message at once. " +
+	"After the fix, rabbitonce retry-now QUEUE ends the pause on all replicas. " +
 	"If the messages themselves are at fault and may be dead-lettered, " +
 	"rabbitonce resume QUEUE --release-brake lets them pass."
 
-const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes, so that a wrong setting does not " +
-	"dead-letter the whole queue. The first success releases the brake."
+const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes. " +
+	"Each can still become a dead letter, unless you pause the queue. " +
+	"The first success releases the brake."
 
 const heldRetriesEffect = "Either the service is broken, or only bad messages have arrived. " +
 	"New messages are sent at once. Retries take turns, with pauses of up to 5 minutes, " +
@@ -31,8 +32,12 @@ func brakeOn(s Snapshot) *Notice {
 	}
 
 	cause := brake.Failure.Cause()
-	details := fmt.Sprintf("%d in a row; the last: %s; next attempt at %s or later",
-		brake.InARow, brake.Last, Clock(brake.Next))
+	details := fmt.Sprintf("%d in a row; the last: %s", brake.InARow, brake.Last)
+	if time.Now().Before(brake.Next) {
+		details += "; next attempt at " + Clock(brake.Next) + " or later"
+	} else {
+		details += "; next attempt as soon as one is due"
+	}
 
 	// Quote the service's response to the latest failure with the same cause.
 	latest := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })
@@ -140,43 +145,6 @@ func (s Snapshot) scheduledRetries() (count int) {
 		}
 	}
 	return count
-}
-
-// mostRequestsFail returns a notice if messages wait for a retry, and occasional successes hide that most requests fail.
-func mostRequestsFail(s Snapshot) *Notice {
-	hasOtherNotice := s.Brake != nil || !s.Service.Up || onlyRetries(s) != nil
-	messagesWait := s.Retrying > 0 || s.InWaitQueues > 0 || s.Waiting > 0
-	if hasOtherNotice || !messagesWait {
-		return nil
-	}
-
-	counts := s.Recent.LastMinute
-	period := "minute"
-	// Long pauses between attempts can leave a minute without failures.
-	manyRetriesPending := uint64(s.Retrying) > counts[TallyDone]
-	if !counts.areMostlyFailures() && manyRetriesPending {
-		counts = s.Recent.Sums
-		period = "15 minutes"
-	}
-	if !counts.areMostlyFailures() {
-		return nil
-	}
-
-	return &Notice{
-		What:      "most requests fail",
-		Meanwhile: "Each message is retried with growing pauses, and dead-lettered after RETRY_MAX_ATTEMPTS.",
-		Remedy:    "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log.",
-		Said:      fmt.Sprintf("%d failed and %d succeeded in the last %s", counts.failures(), counts[TallyDone], period),
-	}
-}
-
-// failures counts the requests that failed or had an unknown outcome. A deferral is the service's choice, and no failure.
-func (c Counts) failures() uint64 { return c[TallyFailed] + c[TallyUnknown] }
-
-func (c Counts) areMostlyFailures() bool {
-	const minFailures = 10 // fewer may be the attempts of one bad message on a quiet queue
-
-	return c.failures() >= minFailures && c.failures() > c[TallyDone]
 }
 
 const setAsideEffect = "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +

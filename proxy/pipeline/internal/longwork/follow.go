@@ -36,6 +36,7 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 	for {
 		select {
 		case stored := <-watch.Seen():
+			h.Telemetry.JobSeen(m, stored)
 			next, finished := follower.onRecord(a, stored)
 			if finished {
 				return next
@@ -43,6 +44,12 @@ func (h *Handler) follow(a *delivery.Attempt) message.Next {
 
 		case <-follower.refreshDue:
 			h.Tracker.Refresh(m.Key)
+
+		case <-h.Waits.Hastener.Requested():
+			hastened := h.Waits.Hastener.Hasten(a.DrainCtx, m)
+			if hastened {
+				h.Tracker.Refresh(m.Key)
+			}
 
 		case <-follower.turnEnds:
 			follower.turnEnds = time.After(turnWhenCrowded)

@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/symptom"
 	"rabbitonce/proxy/republish"
 )
 
@@ -52,6 +53,9 @@ type Message struct {
 	Received  time.Time // when this delivery arrived
 	FirstSeen time.Time // when the message first arrived; kept across wait queues
 
+	Progress symptom.Progress // from when the message is late; kept across wait queues
+	WaitStep time.Duration    // the TTL of the wait queue that has taken a copy; 0 if none has
+
 	// What the message carries from one attempt to the next:
 	Expiry        Expiry
 	BusySince     time.Time       // when a claim first found another holder
@@ -69,6 +73,8 @@ type Message struct {
 
 	// DeferredAttempt is the number of the latest request, if the service has deferred it after an earlier failure.
 	DeferredAttempt int
+	// OwnWait names the latest wait if `retry-now` may shorten it, and the record does not show that.
+	OwnWait dedup.WaitID
 
 	onEntered func() // nil after MarkEntered
 }
@@ -109,9 +115,11 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 	if earlier := arrival.Interrupted; earlier != nil {
 		m.Unclaimed = earlier.Unclaimed
 		m.InDoubt = earlier.InDoubt
+		m.Progress = earlier.Progress
 		m.DueAt = earlier.DueAt
 		m.Lookups = earlier.Lookups
 		m.DeferredAttempt = earlier.DeferredAttempt
+		m.OwnWait = earlier.OwnWait
 	}
 	return m
 }
