@@ -117,9 +117,10 @@ lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck, an
 names: $(GOTESTSUM) ## compare the exported names with those of the releases
 	@$(GO_TEST) -count=1 -tags release $(SUITE)/release/compat
 
-alerts: $(GOTESTSUM) ## test the alert rules and dashboard queries
+alerts: $(GOTESTSUM) ## test the alert rules, also on recorded incidents, and the dashboard's queries
 	@.ci/install promtool
 	@.ci/alerts
+	@$(GO_TEST) -count=1 -tags release $(SUITE)/release/alerts
 
 charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
@@ -131,7 +132,7 @@ simulate: ## simulate random schedules of messages, faults and policies (SCHEDUL
 	go test $(if $(RACE),-race) -count=1 -timeout 5h -tags long -run '$(or $(TEST),Simulation)' $(SUITE)/virtual/simulation -simulation.schedules=$(SCHEDULES)
 
 waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1, TEST=regexp)
-	go test -count=1 -timeout 1h -tags long -v -run '$(or $(TEST),^Test(Waiting|Broken))' $(SUITE)/virtual/simulation $(if $(ALL),-simulation.waits)
+	go test -count=1 -timeout 1h -tags long -v -run '$(or $(TEST),^Test(Waiting|Broken|Pressure))' $(SUITE)/virtual/simulation $(if $(ALL),-simulation.waits)
 
 model: ## check the claim protocol's model with spin
 	@.ci/model

@@ -559,7 +559,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', why: 'brake', severity: 'critical'}
             exp_annotations:
               summary: 'Queue orders is slowed down by the brake'
-              description: 'Many messages of the queue orders failed in a row. a:8085 processes one at a time, up to 5 minutes apart, so that a wrong setting does not dead-letter the whole queue.'
+              description: 'Many messages of the queue orders failed in a row. a:8085 processes one at a time, up to 5 minutes apart, until one succeeds.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceBrakeOn.md'
       - eval_time: 10m
         alertname: RabbitonceBrakeOn

@@ -106,7 +106,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Queue {{ $labels.queue }} is slowed down by the brake
-          description: 'Many messages of the queue {{ $labels.queue }} failed in a row. {{ $labels.instance }} processes one at a time, up to 5 minutes apart, so that a wrong setting does not dead-letter the whole queue.'
+          description: 'Many messages of the queue {{ $labels.queue }} failed in a row. {{ $labels.instance }} processes one at a time, up to 5 minutes apart, until one succeeds.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceBrakeOn.md
 
       - alert: RabbitonceRetriesHeld

@@ -39,7 +39,7 @@ func TestConditions(t *testing.T) {
 	slowFailures := func(waiting int64) func(snapshot) {
 		return func(s snapshot) { s.Symptoms.SlowFailureRatio, s.InFlight, s.Waiting = 0.9, 4, waiting }
 	}
-	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Unix(60, 0)}
+	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Date(2100, 1, 1, 0, 1, 0, 0, time.UTC)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
 	tried := map[string]bool{}
