@@ -22,7 +22,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/internal/tools/retrynow"
 	"rabbitonce/proxy/redrive"
 	statuspkg "rabbitonce/proxy/status"

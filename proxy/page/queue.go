@@ -9,7 +9,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/internal/base/format"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/status"
 )
 

@@ -10,7 +10,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/replicas"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 )
 
 // newSymptoms returns the part that measures how late the queue's work is, and what share of its requests succeeds.

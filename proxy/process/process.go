@@ -17,7 +17,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/rabbit/policy"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/sidecar"

@@ -6,7 +6,7 @@ import (
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 )
 
 // Status is the response of /status.

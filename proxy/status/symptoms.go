@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"rabbitonce/proxy/internal/base/format"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 )
 
 // The conditions in this file need no known cause. Package symptom measures them.

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/republish"
 )
 

@@ -8,7 +8,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/ownwait"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/republish"
 )
 

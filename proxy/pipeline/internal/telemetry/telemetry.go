@@ -21,7 +21,7 @@ import (
 	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/symptom"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
