@@ -29,8 +29,13 @@ func (o *Operator) readRisks(ctx context.Context) risks {
 }
 
 // Deletions describes the TTL and the length limits by which the queue deletes messages, as far as they can be read.
+// If the management API is set, a failure to read them counts as one.
 func (o *Operator) Deletions(ctx context.Context) (deletions []string) {
-	verdict, _, _ := o.judge(ctx)
+	verdict, known, unread := o.judge(ctx)
+	if known.HasAPI {
+		deletions = unread
+	}
+
 	for _, danger := range verdict.Dangers {
 		if danger.Queue == o.queue.Name && deletesMessages(danger.Key) {
 			deletions = append(deletions, danger.Error())

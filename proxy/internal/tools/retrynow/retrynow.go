@@ -40,6 +40,13 @@ type run struct {
 // Run brings the retries of a queue forward. The report is nil if nothing was changed, and otherwise says what was
 // done, also after an error.
 func Run(ctx context.Context, cfg *config.Config, queue *config.Queue, store *dedup.Store, opts Options) (*Report, error) {
+	// There no record sends a returned message back, so every wait would end.
+	if queue.Dedup.Mode == dedup.ModeObserve {
+		return nil, answer.RefusedError{Text: "nothing was changed: with DEDUP_MODE=observe, this would also end the waits " +
+			"after a Retry-After or an unknown outcome. To end the brake's pause, run on each replica: " +
+			answer.Command("resume", []string{queue.Name})}
+	}
+
 	stepCtx, release := reader.WithGrace(ctx) // lets an interrupted run finish its message
 	defer release()
 

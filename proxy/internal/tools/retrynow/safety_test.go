@@ -128,6 +128,35 @@ func TestAQueueThatDeletesMessagesNeedsForce(t *testing.T) {
 	}
 }
 
+func TestUnreadablePoliciesNeedForce(t *testing.T) {
+	world.Run(t, withLongWaits("RABBITMQ_MANAGEMENT_URL=http://broker:1"), func(t *testing.T, w *world.World) {
+		parkAndStop(w, "a")
+
+		_, err := w.RetryNow(t.Context(), retrynow.Options{})
+		must.Contain(t, fmt.Sprint(err), "policies could not be checked", "rabbitonce retry-now orders --force")
+		w.WantQueue(longWaitQueue, 1, 0)
+
+		report, err := w.RetryNow(t.Context(), retrynow.Options{Force: true})
+		must.Succeed(t, err)
+		w.Want("report", counts(report), "forward=1")
+	})
+}
+
+func TestObserveModeKeepsItsWaits(t *testing.T) {
+	world.Run(t, withLongWaits("DEDUP_MODE=observe"), func(t *testing.T, w *world.World) {
+		w.Start("replica")
+		w.Script("a", scheduled, succeeded)
+		w.Publish("a")
+		time.Sleep(10 * time.Second)
+
+		_, err := w.RetryNow(t.Context(), retrynow.Options{Force: true})
+		must.Contain(t, fmt.Sprint(err), "nothing was changed", "DEDUP_MODE=observe", "rabbitonce resume orders")
+
+		time.Sleep(time.Minute)
+		w.WantRequests("a #1 429")
+	})
+}
+
 func TestAQueueThatOnlyHasAWaitQueuesNameIsNotRead(t *testing.T) {
 	world.Run(t, withLongWaits(), func(t *testing.T, w *world.World) {
 		w.Declare(longWaitQueue, nil)
