@@ -36,13 +36,16 @@ type reading struct {
 // rulesOut reports whether a parked message had left the broker at the time of the reading. Then it was either purged,
 // or delivered to a replica, which tracks it.
 func (r reading) rulesOut(w work) bool {
+	hadReturned := r.at.Sub(w.returnsAt()) > transitTime
+
+	// Only a record can tell that another replica has finished a message. One without it would stay late for as long as
+	// the backlog lasts, so it counts again only when it is delivered.
 	if r.backlog {
-		return false
+		return hadReturned && !w.recorded
 	}
 
 	waiting, wasCounted := r.waiting[w.step]
 	wasEmpty := wasCounted && waiting == 0 && r.at.Sub(w.parkedAt) > transitTime
-	hadReturned := r.at.Sub(w.returnsAt()) > transitTime
 	return wasEmpty || hadReturned
 }
 
