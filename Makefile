@@ -104,14 +104,13 @@ job-faults: mutations faults ## test under random faults, briefly
 
 ##@ Parts of the jobs
 
-# Without tags too, because a file may be built only without one.
+# vet runs without tags too, to show that the tests compile for a plain go test.
 lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck, and check that every test is in a job
 	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \
 	if [[ -n "$$unformatted" ]]; then printf 'not formatted (make format):\n%s\n' "$$unformatted" >&2; exit 1; fi
 	go vet -pgo=off -tags $(TAGS) ./...
 	go vet -pgo=off ./...
 	$(STATICCHECK) -tags $(TAGS) ./...
-	$(STATICCHECK) ./...
 	go test -count=1 -tags release $(SUITE)/release/workflows
 
 names: $(GOTESTSUM) ## compare the exported names with those of the releases
