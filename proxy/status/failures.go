@@ -124,6 +124,11 @@ func onlyRetries(s Snapshot) *Notice {
 		return nil
 	}
 
+	// This replica still lists the failures that another one has finished.
+	if s.Symptoms.IsCaughtUp() {
+		return nil
+	}
+
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",

@@ -5,7 +5,7 @@ import "time"
 // The remedies, for the log and for the notices. QUEUE stands for the queue's name.
 const (
 	LateRemedy = "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log. " +
-		"If the service works, look for a backlog in front of the retries."
+		"After a repair, rabbitonce retry-now QUEUE ends the waits. Otherwise look for a backlog in front of the retries."
 	FailureRemedy = "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log."
 )
 

@@ -76,6 +76,20 @@ func TestLatenessEndsWithItsCause(t *testing.T) {
 	}
 }
 
+func TestNoWarningOutlastsARetryThatAnotherReplicaHasFinished(t *testing.T) {
+	world.Run(t, noBrake, func(_ *testing.T, w *world.World) {
+		first := startWithALateMessage(w)
+		w.Start("second", "DEDUP_MODE=observe") // sends a duplicate at once
+		first.SetPaused(true)
+		w.Publish("a")
+		time.Sleep(10 * time.Second)
+		first.SetPaused(false)
+
+		time.Sleep(2 * time.Minute)
+		w.Want("warnings", warningsOf(first), []string(nil))
+	})
+}
+
 func TestLatenessOutlastsItsReplica(t *testing.T) {
 	for name, replace := range map[string]func(*world.World, *world.Replica) *world.Replica{
 		"a restart": func(_ *world.World, first *world.Replica) *world.Replica {
