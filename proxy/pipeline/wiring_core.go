@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"math"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -55,11 +56,11 @@ func (w *wiring) newOutageWatch() *outage.Watch {
 	}
 
 	up := w.gauge("service_up", "1 while the queue's service answers.")
-	unlisted := w.metrics.Factory.NewCounter(prometheus.CounterOpts{
-		Name:        "rabbitonce_unlisted_2xx_total",
-		Help:        "2xx answers that confirm nothing: FORWARD_STATUS_DONE lacks the status, or a batch got no list.",
-		ConstLabels: prometheus.Labels{"queue": w.cfg.Name},
-	})
+
+	unlisted := new(atomic.Uint64)
+	w.metrics.CounterFunc("unlisted_2xx_total",
+		"2xx answers that confirm nothing: FORWARD_STATUS_DONE lacks the status, or a batch got no list.",
+		prometheus.Labels{"queue": w.cfg.Name}, unlisted.Load)
 
 	return outage.NewWatch(outage.Options{
 		Cfg:          &w.cfg.Forward,

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/dedup"
@@ -33,7 +34,8 @@ type Options struct {
 	Log           *slog.Logger
 	Warnings      *warning.Board
 	Metrics       promauto.Factory
-	Name          string // of the replica, as in /status
+	PausedUntil   prometheus.Gauge // shows when the pause of all replicas ends
+	Name          string           // of the replica, as in /status
 	Store         *dedup.Store
 	StoreGate     *flow.Gate
 	StoreOptional bool // the queue continues while the store is down
@@ -68,7 +70,7 @@ func NewMember(opts Options) *Member {
 	return &Member{
 		Gate:      Gate{created: time.Now(), timeout: opts.Queue.Forward.Timeout},
 		opts:      opts,
-		metrics:   newMetrics(opts.Metrics, opts.Queue.Name),
+		metrics:   newMetrics(opts.Metrics, opts.PausedUntil, opts.Queue.Name),
 		registry:  newRegistry(opts.Store, opts.Queue),
 		processID: random.ID(),
 	}

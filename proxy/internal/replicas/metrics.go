@@ -15,7 +15,7 @@ type metrics struct {
 	until prometheus.Gauge
 }
 
-func newMetrics(factory promauto.Factory, queue string) metrics {
+func newMetrics(factory promauto.Factory, until prometheus.Gauge, queue string) metrics {
 	labels := prometheus.Labels{"queue": queue}
 	m := metrics{
 		since: factory.NewGaugeVec(prometheus.GaugeOpts{
@@ -23,11 +23,7 @@ func newMetrics(factory promauto.Factory, queue string) metrics {
 			Help:        "When all replicas were paused, with the operator's reason; 0 without such a pause.",
 			ConstLabels: labels,
 		}, []string{"reason"}),
-		until: factory.NewGauge(prometheus.GaugeOpts{
-			Name:        "rabbitonce_queue_pause_until_timestamp_seconds",
-			Help:        "When the pause of all replicas ends; 0 without --for.",
-			ConstLabels: labels,
-		}),
+		until: until,
 	}
 
 	m.show(status.Pause{})

@@ -25,7 +25,7 @@ func confirmsNothing(result forward.Result) bool {
 // explainUnlisted returns the cause of a 2xx that confirms nothing. If the health path fails, something other than the
 // service has answered. Otherwise the status page shows the answer, because FORWARD_STATUS_DONE may be incomplete.
 func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) delivery.Cause {
-	w.unlistedTotal.Inc()
+	w.unlistedTotal.Add(1)
 
 	if w.probe.UsesHealthPath() && w.IsDown(ctx) {
 		return delivery.CauseOtherPage

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/flow"
@@ -42,7 +41,7 @@ type Options struct {
 	// Tests is shared by the whole process, so that hundreds of queues do not test their probes at once.
 	Tests wait.Semaphore
 	// Unlisted counts the 2xx answers that confirm nothing.
-	Unlisted prometheus.Counter
+	Unlisted *atomic.Uint64
 }
 
 // Watch notices the outages of one queue's service. It implements delivery.Outages, and is safe for concurrent use.
@@ -54,7 +53,7 @@ type Watch struct {
 	log           *slog.Logger
 	testSlots     wait.Semaphore
 	testDue       chan struct{}
-	unlistedTotal prometheus.Counter
+	unlistedTotal *atomic.Uint64
 	warnings      *warning.Board
 
 	probeLock      wait.Semaphore // allows one probe at a time, and guards the next two fields

@@ -83,7 +83,7 @@ func (r *Registry) addSeries(name, help string, labels prometheus.Labels, value 
 		}
 	}
 
-	added := series{desc: metric.desc, value: value}
+	added := series{value: value}
 	for i, labelName := range labelNames {
 		added.labels[i] = r.sharedLabelPair(labelName, labels[labelName])
 	}

@@ -25,15 +25,20 @@ func (f *family) Describe(out chan<- *prometheus.Desc) { out <- f.desc }
 // Collect implements prometheus.Collector.
 func (f *family) Collect(out chan<- prometheus.Metric) {
 	for i := range f.series {
-		out <- &f.series[i]
+		out <- describedSeries{desc: f.desc, series: &f.series[i]}
 	}
 }
 
 // series is one time series of a family.
 type series struct {
-	desc   *prometheus.Desc
 	labels [2]*dto.LabelPair // sorted by name; the unused ones are nil
 	value  seriesValue
+}
+
+// describedSeries is a series during a scrape.
+type describedSeries struct {
+	*series
+	desc *prometheus.Desc
 }
 
 // seriesValue is the counter, gauge or histogram behind a series.
@@ -43,7 +48,7 @@ type seriesValue interface {
 }
 
 // Desc implements prometheus.Metric.
-func (s *series) Desc() *prometheus.Desc { return s.desc }
+func (s describedSeries) Desc() *prometheus.Desc { return s.desc }
 
 // Write implements prometheus.Metric.
 func (s *series) Write(out *dto.Metric) error {
