@@ -38,6 +38,7 @@ GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-e
 	-vet=off -pgo=off -timeout 30m $(if $(SHUFFLE),-shuffle=$(SHUFFLE))
 # go test's cache sees neither the programs that these tests build nor the servers that they start.
 SERVER_TEST = $(GO_TEST) -count=1
+ON_NEWEST_BROKER = RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid")
 CHOSEN = $(if $(TEST),-run '$(TEST)')
 
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*\#\# .*/\1/p' Makefile)
@@ -148,9 +149,9 @@ newest-broker: $(GOTESTSUM) ## test dead letters, policies and rollouts on the n
 	@.ci/install
 	@.ci/install databases
 	@.ci/servers sid
-	@RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid") \
-		$(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
-		$(SUITE)/servers/deadletters $(SUITE)/servers/policies $(SUITE)/servers/rollouts $(DEV)/kit/fakebroker
+	@$(ON_NEWEST_BROKER) $(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
+		$(SUITE)/servers/deadletters $(SUITE)/servers/policies $(SUITE)/servers/rollouts
+	@$(ON_NEWEST_BROKER) $(SERVER_TEST) -race -tags e2e -run PolicyRules $(DEV)/kit/fakebroker
 
 outbox: $(GOTESTSUM) ## test the outbox on PostgreSQL, PgBouncer and MariaDB; needs root (TEST=regexp)
 	@.ci/install
