@@ -2,6 +2,7 @@ package wire
 
 import (
 	"net"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -66,6 +67,10 @@ type pacedConn struct {
 
 // Read implements net.Conn. After a pause it renews the deadline, so that the pause does not look like a silent broker.
 func (c pacedConn) Read(p []byte) (int, error) {
+	// While the socket has data, the library's goroutines hand the processor only to each other. The one that counts
+	// the backlog must get a turn too.
+	runtime.Gosched()
+
 	waited := c.backlog.waitWhileFull()
 	if waited {
 		_ = c.SetReadDeadline(time.Now().Add(SilenceLimit(Heartbeat)))

@@ -76,8 +76,12 @@ func TestRedriveMemory(t *testing.T) {
 	letter := fixture.NewDeadLetter(d.Queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
 	letter.Body = make([]byte, 100_000)
 	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
+
+	// The hardest case, as on one core or a busy machine: reading competes with counting what was read.
+	oneThread := fixture.Env{"GOMAXPROCS": "1"}
+
 	for _, flags := range []string{"--dry-run", "--reason conflict --rate 0", "--reason max-age --rate 0"} {
-		command := d.Launch(fixture.PlainBinary(t), d.Settings(), append([]string{"redrive", d.Queue}, strings.Fields(flags)...)...)
+		command := d.Launch(fixture.PlainBinary(t), d.Settings(oneThread), append([]string{"redrive", d.Queue}, strings.Fields(flags)...)...)
 		peak := 0
 		d.Must(testkit.Poll(d.Ctx, 5*time.Millisecond, func() (bool, error) {
 			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", command.PID()))
