@@ -48,13 +48,14 @@ CHOSEN = $(if $(TEST),-run '$(TEST)')
 check: lint $(GOTESTSUM) ## run lint and the tests that need only Go
 	@$(GO_TEST) ./...
 
+# The longest package is named first, so that the others run beside it.
 test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (TEST=regexp, SHUFFLE=on)
 ifdef TEST
 	@packages=$$(.ci/prepare-test '$(TEST)'); $(GO_TEST) -race -tags servers $(CHOSEN) $$packages
 else
 	@.ci/install rabbitmq redis compiler
 	@echo "==> building and testing; the first build takes a few minutes" >&2
-	@$(GO_TEST) -race -tags servers -p 3 ./...
+	@$(GO_TEST) -race -tags servers -p 3 $(SUITE)/virtual/scripted ./...
 endif
 
 format: $(GOFUMPT) ## format the Go files
@@ -126,7 +127,7 @@ charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
 
 long: $(GOTESTSUM) ## run the tests that need only Go, with those that compute for long (TEST=regexp)
-	@$(GO_TEST) -tags long $(CHOSEN) ./...
+	@$(GO_TEST) -tags long $(CHOSEN) $(SUITE)/virtual/simulation ./...
 
 simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, RACE=1, TEST=regexp)
 	go test $(if $(RACE),-race) -count=1 -timeout 5h -tags long -run '$(or $(TEST),Simulation)' $(SUITE)/virtual/simulation -simulation.schedules=$(SCHEDULES)
