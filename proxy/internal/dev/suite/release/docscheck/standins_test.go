@@ -37,7 +37,7 @@ $REAL_MAKE --directory "$REPOSITORY" --dry-run "$@" >"$BIN/make.log" || exit
 echo "make $*: there is such a target; it takes minutes, and is run by itself" >>"$LEFT_OUT"`,
 	"go": `
 case $1 in
-test) for word; do case $word in ./*) [ -d "$REPOSITORY/$word" ] || { echo "no package $word" >&2; exit 2; } ;; esac; done ;;
+test) for word; do case $word in ./*) [ -d "$REPOSITORY/${word%...}" ] || { echo "no package $word" >&2; exit 2; } ;; esac; done ;;
 *) echo "the page does more than go test" >&2; exit 2 ;;
 esac
 echo "go test: it is run by make test, and by hand" >>"$LEFT_OUT"`,
