@@ -50,6 +50,9 @@ func (q *Queue) Report() Report {
 		PeriodSeconds:    math.Round(time.Since(recent.at).Seconds()),
 		SlowFailureRatio: roundRatio(q.samples.slowFailureShare(totals, q.opts.Slots)),
 	}
+	if lateness > 0 { // 0 means that no message is unfinished
+		report.LatenessSeconds = max(report.LatenessSeconds, 1)
+	}
 	if requests := recent.Succeeded + recent.Failed; requests > 0 {
 		report.SuccessRatio = new(roundRatio(float64(recent.Succeeded) / float64(requests)))
 	}
