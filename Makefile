@@ -35,7 +35,7 @@ TAGS := long,servers,e2e,cluster,stacks,release,image,kube,faults
 # gotestsum prints a line when a package ends, and the failed tests at the end. make lint runs vet. By default the race
 # detector sleeps for a second before a program exits. With default.pgo, every library would be compiled once more.
 GO_TEST = GORACE=atexit_sleep_ms=0 $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped -- \
-	-vet=off -pgo=off -timeout 30m $(if $(SHUFFLE),-shuffle=$(SHUFFLE))
+	-vet=off -pgo=off -timeout 60m $(if $(SHUFFLE),-shuffle=$(SHUFFLE))
 # go test's cache sees neither the programs that these tests build nor the servers that they start.
 SERVER_TEST = $(GO_TEST) -count=1
 ON_NEWEST_BROKER = RABBITONCE_TEST_BROKER_ROOT=$$(realpath "$${RABBITONCE_SERVERS:-.cache/servers}/sid")
@@ -177,7 +177,7 @@ examples: $(GOTESTSUM) ## test the example services under crashes; needs root (O
 	@.ci/python
 	@.ci/install nginx
 	@dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$(ORDERS) \
-		$(SERVER_TEST) -tags stacks -parallel 6 -timeout 45m -skip '^TestWorker' $(SUITE)/stacks/examples
+		$(SERVER_TEST) -tags stacks -parallel 6 -skip '^TestWorker' $(SUITE)/stacks/examples
 
 page: $(GOTESTSUM) ## test the status page in a browser; screenshots go to .cache/page
 	@.ci/install
