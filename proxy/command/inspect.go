@@ -147,6 +147,10 @@ func printReplicaState(c *invocation, result admin.RecordsAnswer, now time.Time)
 // explanation, because the failure and the record then belong to different messages.
 func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := answer.RelativeTime(last.At, now)
+	if last.Why == failure.NotDueText || last.Why == failure.BusyText {
+		return "This replica received it " + ago + ", and did not send it: " + last.Why
+	}
+
 	reason, unpublished := strings.CutSuffix(last.Why, status.UnpublishedSuffix)
 	isConflict := reason == status.DeadLetterPrefix+dedup.ReasonConflict.String()
 	if !isConflict {

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/status"
 )
 
@@ -139,6 +140,11 @@ func printFailures(c *invocation, failures []status.RecentFailure, now time.Time
 			answer.Printable(failed.ID), tried, failed.Attempts, next, failureText(failed)))
 	}
 	_ = c.printTable(rows)
+
+	isOverdue := func(f status.RecentFailure) bool { return f.Next != nil && now.Sub(*f.Next) > failure.OverdueAfter }
+	if slices.ContainsFunc(failures, isOverdue) {
+		c.printf("\nAnother replica may have finished a message that is listed as due. Its details show that.\n")
+	}
 }
 
 // exampleID returns the ID for an example command: normally the placeholder "ID". If a listed ID looks like a flag,

@@ -30,6 +30,8 @@ const (
 	DeadLetterPrefix  = "dead letter: "
 	UnpublishedSuffix = ", not published yet"
 	SilentJobText     = "unknown (silent job)"
+	BusyText          = "a request for it may still be in flight"
+	NotDueText        = "it waits for its next attempt"
 	ForeignKeyText    = "its key in the store holds what another program wrote"
 )
 
@@ -72,9 +74,9 @@ func (f Failure) String() string {
 	case UnpublishedDeadLetter:
 		return DeadLetterPrefix + f.withStatus(f.Reason) + UnpublishedSuffix
 	case Busy:
-		return "a request for it may still be in flight"
+		return BusyText
 	case NotDue:
-		return "it waits for its next attempt"
+		return NotDueText
 	case ForeignKey:
 		return ForeignKeyText
 	default:

@@ -239,7 +239,7 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 			"and keep the store and DEDUP_PREFIX: see docs/moving.md. Otherwise the store has lost the record")
 }
 
-// Retrying logs that a failed attempt will be repeated after delay. It logs at most one line in ten seconds.
+// Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.
 func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failure, delay time.Duration) {
 	now := time.Now()
 	suppressed, mayLog := t.retryLog.Admit()
@@ -247,8 +247,13 @@ func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failur
 		return
 	}
 
+	event := "an attempt failed and will be retried"
+	if why.Scheduled {
+		event = "the service has asked for a message at a later time"
+	}
+
 	retryAt := t.nextAttempt(now.Add(delay))
-	t.log.Info("an attempt failed and will be retried",
+	t.log.Info(event,
 		"id", m.LogID(),
 		"outcome", why.Outcome.String(),
 		"status", why.Status,

@@ -51,6 +51,27 @@ func TestInspectOfAQueueWithoutFailures(t *testing.T) {
 	})
 }
 
+func TestInspectOfARetryThatLeftTheReplica(t *testing.T) {
+	record(t, "inspect_retry_elsewhere", world.Options{}, func(term *terminal) {
+		term.Script("task-1", world.Reply{Status: 429, Header: http.Header{"Retry-After": {"120"}}}, world.Reply{Status: 204})
+		term.start("first")
+		term.Publish("task-1")
+		term.wait(10 * time.Second)
+		term.WantLogged(1, "the service has asked for a message at a later time", "id=task-1")
+
+		term.Publish("task-1")
+		term.wait(10 * time.Second)
+		term.note("A duplicate of a scheduled task has arrived early.")
+		term.run("inspect orders task-1")
+
+		term.run("pause orders")
+		term.start("second")
+		term.wait(5 * time.Minute)
+		term.note("The second replica has done the task.")
+		term.run("inspect orders")
+	})
+}
+
 func TestInspectOfAnID(t *testing.T) {
 	record(t, "inspect_ids", world.Options{}, func(term *terminal) {
 		publishEachKind(term)
