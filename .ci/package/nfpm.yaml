@@ -12,6 +12,10 @@ contents:
   - {src: rabbitonce.service, dst: /usr/lib/systemd/system/rabbitonce.service}
   - {src: environment, dst: /etc/rabbitonce/environment, type: config|noreplace, file_info: {mode: 0600}}
   - {src: rabbitonce.1.gz, dst: /usr/share/man/man1/rabbitonce.1.gz}
+  - {src: completions/rabbitonce.bash, dst: /usr/share/bash-completion/completions/rabbitonce}
+  - {src: completions/rabbitonce.fish, dst: /usr/share/fish/vendor_completions.d/rabbitonce.fish}
+  - {src: completions/rabbitonce.zsh, dst: /usr/share/zsh/vendor-completions/_rabbitonce, packager: deb}
+  - {src: completions/rabbitonce.zsh, dst: /usr/share/zsh/site-functions/_rabbitonce, packager: rpm}
   - {src: LICENSE, dst: /usr/share/doc/rabbitonce/copyright}
 scripts:
   postinstall: postinstall

@@ -15,18 +15,22 @@ const defaultCheckTimeout = 10 * time.Second
 func checkCommand() Command {
 	return Command{
 		Name:  "check",
-		Short: "check configuration, broker, queues, permissions, store and service",
+		Short: "check the settings, broker, queues, store and service",
 		Long: `Needs the environment of the rabbitonce process, and also queries that process if it is running. Consumes no message and
-changes nothing except a temporary key in the store. Without --dry-request, the service gets only GET requests.
+changes nothing except a temporary key in the store.
+
+The service gets GET requests. Without FORWARD_HEALTH_PATH, it also gets PROBE /rabbitonce-no-such-path, which runs a
+handler that ignores both method and path. Only --dry-request sends a POST.
+
 All checks run, even after a failure. Levels: ok, info, warn (works, but is risky), FAIL (does not work).
 Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is invalid.`,
 		setup: func(flags *flag.FlagSet) action {
 			var options check.Options
 			flags.DurationVar(&options.Timeout, "timeout", defaultCheckTimeout, "time limit for all checks")
 			flags.Float64Var(&options.Rate, "rate", 0,
-				"messages per second over all queues, to forecast the store's size")
+				"`N` messages per second over all queues, to forecast the store's size")
 			flags.Func("dry-request",
-				"POST this body (or @FILE) to each service, with the header "+check.DryHeader+": true",
+				"POST this `BODY` (or @FILE) to each service, with the header "+check.DryHeader+": true",
 				options.SetDryRequest)
 
 			return func(ctx context.Context, c *invocation) error { return runChecks(ctx, c, options) }

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/tools/host"
@@ -25,12 +22,13 @@ type Command struct {
 	Name      string
 	Arguments string // as in the usage line: "QUEUE ID", or "[LEVEL]" if optional
 	Short     string // shown in the list of commands
-	Long      string // shown in the command's help
+	Long      string // shown in the command's help, wrapped; an indented paragraph is an example, and stays as it is
 
 	// setup declares the command's flags, except --json and --env-file, and returns the function to run once they are
 	// parsed.
 	setup   func(*flag.FlagSet) action
 	noJSON  bool      // the command has no --json
+	hidden  bool      // no list shows the command
 	actions []Command // subcommands, each with its full name, such as "dead-letters list"
 }
 
@@ -45,31 +43,33 @@ func withoutFlags(run action) func(*flag.FlagSet) action {
 // errLogged marks a failure that the command has already logged, so that it is not printed again.
 var errLogged = errors.New("see the log")
 
+// group is a heading in the list of commands.
+type group struct {
+	title    string
+	commands []Command
+}
+
+// groups returns all commands except help, by their purpose.
+func groups() []group {
+	return []group{
+		{"Set up and run", []Command{runCommand(), checkCommand(), verifyCommand(), configCommand(), adviseCommand()}},
+		{"Look into messages, and repair them", []Command{
+			inspectCommand(), deadLettersCommand(), consoleCommand(), redriveCommand(), retryNowCommand(), forgetCommand(),
+		}},
+		{"Control replicas", []Command{pauseCommand(), resumeCommand(), drainCommand(), replicasCommand(), logLevelCommand()}},
+		{"For scripts and containers", []Command{waitCommand(), healthcheckCommand()}},
+		{"The SQL store", []Command{createStoreCommand(), copyRecordsCommand()}},
+		{"The program", []Command{completionCommand(), versionCommand()}},
+	}
+}
+
 // Commands returns all commands except help, in the order in which help lists them.
 func Commands() []Command {
-	return []Command{
-		runCommand(),
-		checkCommand(),
-		verifyCommand(),
-		configCommand(),
-		inspectCommand(),
-		forgetCommand(),
-		deadLettersCommand(),
-		consoleCommand(),
-		redriveCommand(),
-		adviseCommand(),
-		pauseCommand(),
-		resumeCommand(),
-		retryNowCommand(),
-		drainCommand(),
-		replicasCommand(),
-		logLevelCommand(),
-		waitCommand(),
-		healthcheckCommand(),
-		createStoreCommand(),
-		copyRecordsCommand(),
-		versionCommand(),
+	var commands []Command
+	for _, group := range groups() {
+		commands = append(commands, group.commands...)
 	}
+	return commands
 }
 
 // Execute runs the command that args name, by default "run", and returns the exit code.
@@ -90,78 +90,18 @@ func ExecuteOn(
 		stderr:  answer.EscapingWriter{To: stderr},
 	}
 
-	// Neither "rabbitonce" nor "rabbitonce --env-file FILE" names a command.
-	if len(args) == 0 || strings.HasPrefix(args[0], "--env-file") {
-		args = append([]string{"run"}, args...)
+	chosen, err := newParser(call).parse(args)
+	if err != nil {
+		return call.reportMistake(err)
 	}
-
-	name := strings.TrimPrefix(args[0], "--") // allows --help and --version
-	if name == "help" || name == "h" || name == "-h" {
-		if len(args) == 1 {
-			_, _ = fmt.Fprint(call.stdout, introduction, usage())
-			return ExitOK
-		}
-
-		// Turn "help COMMAND" into "COMMAND --help".
-		name = args[1]
-		args = append(slices.Clone(args[1:]), "--help")
-	}
-
-	for _, command := range Commands() {
-		if command.Name == name {
-			chosen, rest := command.chooseSubcommand(args[1:])
-			return chosen.execute(ctx, rest, call)
-		}
-	}
-
-	_, _ = fmt.Fprintf(call.stderr, "there is no command %q\n%s", args[0], usage())
-	return ExitUsage
-}
-
-// chooseSubcommand returns the subcommand that the first positional argument names, and args without that argument.
-// If there is no such subcommand, it returns c and args unchanged.
-func (c Command) chooseSubcommand(args []string) (Command, []string) {
-	hasSubcommands := c.actions != nil
-	if !hasSubcommands {
-		return c, args
-	}
-
-	// Parse only to skip the leading flags. execute parses again and reports any error.
-	flags, _ := c.declareFlags(new(invocation))
-	_ = flags.Parse(args)
-	fullName := c.Name + " " + flags.Arg(0)
-	nameIndex := len(args) - flags.NArg() // the position of flags.Arg(0) in args
-
-	for _, subcommand := range c.actions {
-		if subcommand.Name == fullName {
-			return subcommand, slices.Concat(args[:nameIndex], args[nameIndex+1:])
-		}
-	}
-	return c, args
-}
-
-// execute parses args into call, reads the settings file, runs the command and returns its exit code.
-func (c Command) execute(ctx context.Context, args []string, call *invocation) int {
-	run, err := c.parse(args, call)
-	if errors.Is(err, flag.ErrHelp) {
-		call.printf("%s", c.help())
+	if chosen.run == nil {
 		return ExitOK
 	}
-	if err != nil {
-		if !c.noJSON && slices.Contains(args, "--json") {
-			call.json = true // parsing may have stopped before this flag
-		}
-		call.printError(err)
-		if !isInvalidValue(err) { // that error says what is valid, and the help would push it off the screen
-			_, _ = fmt.Fprint(call.stderr, c.help())
-		}
-		return ExitUsage
-	}
 
-	if err := call.addSettingsFromFile(c.Name, packagedEnvFile); err != nil {
+	if err := call.addSettingsFromFile(chosen.name, packagedEnvFile); err != nil {
 		return call.reportFailure(err)
 	}
-	if err := run(ctx, call); err != nil {
+	if err := chosen.run(ctx, call); err != nil {
 		return call.reportFailure(err)
 	}
 	return ExitOK

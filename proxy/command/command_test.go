@@ -22,7 +22,7 @@ func TestEveryCommand(t *testing.T) {
 			}
 			flags, _ := c.declareFlags(new(invocation))
 			if flags.Lookup("json") == nil {
-				if c.Name != "run" { // which writes a log
+				if c.Name != "run" && c.Name != "completion" { // which write a log and a script
 					t.Error("has no --json")
 				}
 				return

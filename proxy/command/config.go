@@ -14,9 +14,10 @@ import (
 func configCommand() Command {
 	return Command{
 		Name:  "config",
-		Short: "list every variable with its default, meaning and current value",
+		Short: "list every setting with its default, meaning and value",
 		Long: `Reads the environment and connects to nothing. Secrets and values from files are shown as ***.
-Use "rabbitonce check" to validate the values. Exit code 0.`,
+Use "rabbitonce check" to validate the values.
+Exit code 0.`,
 		setup: func(flags *flag.FlagSet) action {
 			onlySet := flags.Bool("set", false, "list only variables that are set")
 

@@ -37,7 +37,7 @@ func TestConfigListsEveryVariable(t *testing.T) {
 	if diff := cmp.Diff(want, listed); diff != "" {
 		t.Errorf("variables (-structs +command):\n%s", diff)
 	}
-	must.Contain(t, configOf(t, nil), "FORWARD_TIMEOUT (default: 60s, also for one queue)\n  Time limit of a whole request.")
+	must.Contain(t, configOf(t, nil), "FORWARD_TIMEOUT (default: 60s; can be set per queue)\n  Time limit of a whole request.")
 	must.Equal(t, "the list when nothing is set", "", configOf(t, nil, "--set"))
 }
 

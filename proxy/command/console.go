@@ -25,6 +25,7 @@ const (
 )
 
 const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
+
 Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
 Saves the original of a corrected dead letter in the current folder, if it can.
 Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.

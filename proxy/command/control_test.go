@@ -27,7 +27,7 @@ func TestCommandsWithoutTheProcess(t *testing.T) {
 		"stranger, 404":   {[]string{"log-level", "info"}, []string{"ADMIN_ADDR=" + address(missing)}, ExitFailed, "is not this program"},
 		"too many":        {[]string{"log-level", "info", "warn"}, nil, ExitUsage, "takes 0 to 1 argument(s), not 2"},
 		"too many, JSON":  {[]string{"check", "--json", "all"}, nil, ExitUsage, "takes 0 argument(s), not 1"},
-		"misspelt, JSON":  {[]string{"pause", "orders", "--wiat", "--json"}, nil, ExitUsage, "not defined: -wiat"},
+		"misspelt, JSON":  {[]string{"pause", "orders", "--wiat", "--json"}, nil, ExitUsage, "pause has no option --wiat: did you mean --wait?"},
 		"no number, JSON": {[]string{"wait", "--timeout=soon", "--json"}, nil, ExitUsage, "invalid value"},
 		"no queue":        {[]string{"pause"}, nil, ExitUsage, "takes 1 argument(s), not 0"},
 		"wait, nobody":    {[]string{"wait", "--timeout=300ms"}, []string{"HEALTH_ADDR=127.0.0.1:1"}, ExitFailed, "is rabbitonce running, with this HEALTH_ADDR?"},

@@ -19,9 +19,10 @@ const incompleteCopyFormat = "copy-records: %d message(s) may still be in flight
 func copyRecordsCommand() Command {
 	return Command{
 		Name:  "copy-records",
-		Short: "copy the records from Redis to the database, to move to DEDUP_STORE=sql",
+		Short: "copy the records from Redis, to move to DEDUP_STORE=sql",
 		Long: `Copies the records of each queue's DEDUP_PREFIX from REDIS_URL to DEDUP_URL, with their remaining lifetimes. Needs the environment
 of the rabbitonce process, with both URLs, and the Redis permissions +scan and +pttl. Changes nothing in Redis.
+
 Stop or drain every replica first: what succeeds in Redis after the copy can be processed again.
 It may be repeated until the new settings are rolled out: of two records of one ID, the one that has come further is kept.
 It removes nothing from the table.

@@ -20,6 +20,7 @@ const (
 	rateUsage = "at most `N` dead letters per second; 0 is unlimited and does not keep the order"
 
 	deadLettersExitCodes = `
+
 Needs the environment of the rabbitonce process, but not the process. It is safe to interrupt, and to run again.
 Reading a quorum queue can republish dead letters to its end, to protect them from a delivery limit.
 Exit code 0; 1 after a failure, a refusal or an interruption, or if dead letters were not found or another reader holds some;
@@ -41,13 +42,6 @@ func deadLettersCommand() Command {
 		importAction(),
 	}
 
-	var help strings.Builder
-	help.WriteString("Without an action, shows the groups. For the others: rabbitonce dead-letters ACTION QUEUE\n")
-	for _, action := range actions {
-		fmt.Fprintf(&help, "  %-21s %s\n", action.Name+" "+action.Arguments, action.Short)
-	}
-	help.WriteString("Help for one action: rabbitonce help dead-letters ACTION" + deadLettersExitCodes)
-
 	// The help of each action shows its full name and the exit codes.
 	for i := range actions {
 		actions[i].Name = "dead-letters " + actions[i].Name
@@ -57,10 +51,11 @@ func deadLettersCommand() Command {
 	return Command{
 		Name:      "dead-letters",
 		Arguments: "QUEUE",
-		Short:     "group, list, show, retry, edit, discard, export or import the dead letters of a queue",
-		Long:      help.String(),
-		setup:     groups.setup,
-		actions:   actions,
+		Short:     "list, retry, correct, discard or export the dead letters",
+		Long: "Without an action, shows the groups. For the others: rabbitonce dead-letters ACTION QUEUE\n\n" +
+			"Help for one action: rabbitonce help dead-letters ACTION" + deadLettersExitCodes,
+		setup:   groups.setup,
+		actions: actions,
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 func drainCommand() Command {
 	return Command{
 		Name:  "drain",
-		Short: "stop consuming all queues in one replica, and wait until it has no request in flight",
+		Short: "pause all queues in one replica, and wait for its requests",
 		Long: `Calls the process at ADMIN_ADDR and returns when every request and every accepted job is finished and recorded. The process keeps
 running, with /readyz at 503, until SIGTERM, "rabbitonce drain --undo", or "rabbitonce resume QUEUE" for each queue. A restart resumes.
 Exit code 0 once drained; 1 if the process is unreachable, a queue was resumed meanwhile, or --timeout expired (the queues stay

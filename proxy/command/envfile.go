@@ -46,8 +46,8 @@ func (c *invocation) addSettingsFromFile(command, packagedPath string) error {
 // needsPackagedFile reports whether a command without --env-file should read the packaged settings file at path.
 func (c *invocation) needsPackagedFile(command, path string) bool {
 	// "run" never reads the file unasked, so that a second sidecar cannot start on the first one's queues by accident.
-	// "version" needs no settings, and "verify" must not get those of production.
-	if command == "run" || command == "verify" || command == "version" {
+	// "verify" must not get the settings of production, and the others need none.
+	if slices.Contains([]string{"run", "verify", "version", "help", "completion", "manpage"}, command) {
 		return false
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || c.host.NoPackagedSettings {

@@ -60,6 +60,7 @@ func TestCheckSaysWhereSystemdReadsThePackagedFileDifferently(t *testing.T) {
 		var out strings.Builder
 		call := &invocation{environ: unreachable, stdout: &out, stderr: &out}
 		flags, action := c.declareFlags(call)
+		declareEnvFile(flags, call)
 		must.Succeed(t, flags.Parse(args))
 		must.Succeed(t, call.addSettingsFromFile(c.Name, writeFile(t, packaged, "QUEUES=orders\n"+text)))
 		_ = action(t.Context(), call)

@@ -13,7 +13,7 @@ func forgetCommand() Command {
 	return Command{
 		Name:      "forget",
 		Arguments: "QUEUE ID",
-		Short:     "delete the record of a message ID, so that the message is processed as new",
+		Short:     "delete the record of an ID, so that its message counts as new",
 		Long: `Lets a dead-lettered or delayed message be processed at once, and resets its attempts and unknown outcomes. Moves no message.
 Needs --force if a request may be in flight, and --done if the message has succeeded.
 If a replica changes the record meanwhile, the record is checked again before it is deleted.

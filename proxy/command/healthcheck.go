@@ -12,7 +12,7 @@ func healthcheckCommand() Command {
 	return Command{
 		Name:  "healthcheck",
 		Short: "check that the process at HEALTH_ADDR is alive",
-		Long:  "Requests /livez, for images without a shell. Exit code 0 if the process is alive; 1 if not.",
+		Long:  "Requests /livez, for images without a shell.\nExit code 0 if the process is alive; 1 if not.",
 		setup: withoutFlags(healthcheck),
 	}
 }

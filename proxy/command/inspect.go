@@ -22,10 +22,14 @@ func inspectCommand() Command {
 	return Command{
 		Name:      "inspect",
 		Arguments: "QUEUE [ID]",
-		Short:     "show the record and dead letters of a message ID; without ID, a queue's problems and recent failures",
+		Short:     "show what became of a message, or what is wrong with a queue",
 		Long: `With ID, reads the record from the store and the dead letters from the broker, and names the next step. This needs the
-environment of the rabbitonce process. Dead letters are read as by dead-letters list, which can republish them; if that fails, the rest is still shown.
-Without ID, or with DEDUP_STORE=memory, queries the process at ADMIN_ADDR. Changes no record.
+environment of the rabbitonce process. Dead letters are read as by dead-letters list, which can republish them; if that fails,
+the rest is still shown.
+
+Without ID, shows the queue's problems and recent failures. For that, and with DEDUP_STORE=memory, it queries the process at
+ADMIN_ADDR. It changes no record.
+
 QUEUE is one of QUEUES. ID is looked up under every entry of DEDUP_ID_FROM. Put "--" before an ID that starts with a hyphen.
 Exit code 0 if there is a record or a dead letter; 1 if there is neither or the store is unreachable; 2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {

@@ -73,6 +73,15 @@ func (c *invocation) printError(err error) {
 	_, _ = fmt.Fprintln(c.stderr, err)
 }
 
+// reportMistake prints an error in the command line, and returns its exit code.
+func (c *invocation) reportMistake(err error) int {
+	c.printError(err)
+	if m, ok := errors.AsType[mistake](err); ok {
+		_, _ = fmt.Fprint(c.stderr, m.usage)
+	}
+	return ExitUsage
+}
+
 // reportFailure prints the error that ended a command, unless it was logged already, and returns its exit code.
 func (c *invocation) reportFailure(err error) int {
 	if !errors.Is(err, errLogged) {

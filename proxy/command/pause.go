@@ -16,9 +16,10 @@ func pauseCommand() Command {
 	return Command{
 		Name:      "pause",
 		Arguments: "QUEUE",
-		Short:     "stop consuming a queue until it is resumed, in one replica or in all",
+		Short:     "stop consuming a queue, in one replica or in all",
 		Long: `Calls the process at ADMIN_ADDR. Requests in flight finish and are recorded and acknowledged; waiting deliveries return to
 the queue. Other replicas keep consuming, and a restart ends the pause.
+
 With --all-replicas, writes the pause to the store instead, where it outlasts restarts and applies to new replicas too.
 That needs the environment of the rabbitonce process, but no running process. Repeating it replaces --reason and --for.
 Exit code 0 on success; 1 if the process or the store is unreachable, --force is needed, or --wait fails or finds consumers

@@ -11,8 +11,10 @@ import (
 
 const redriveHelp = `Publishes each dead letter of QUEUE to QUEUE, oldest first, and acknowledges it once the broker has confirmed the copy.
 Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or belong to other queues, stay.
+
 Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
+
 The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
 --id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
 Exit code 0; 1 after an interruption or a failure, if an --id was not found, or if another reader holds dead letters;

@@ -14,7 +14,7 @@ func replicasCommand() Command {
 	return Command{
 		Name:      "replicas",
 		Arguments: "[QUEUE]",
-		Short:     "list the replicas that serve each queue, and show whether all are paused",
+		Short:     "list the replicas of each queue, and whether all are paused",
 		Long: `Reads the store, and counts the broker's consumers that are not registered there. Needs the environment of the rabbitonce
 process, but no running process. The counts of a replica can be 12 seconds old. Changes nothing.
 Exit code 0 on success; 1 if the store is unreachable; 2 for invalid arguments or configuration, or DEDUP_STORE=memory.`,

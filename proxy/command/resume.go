@@ -15,9 +15,10 @@ func resumeCommand() Command {
 	return Command{
 		Name:      "resume",
 		Arguments: "QUEUE",
-		Short:     "resume a paused or drained queue; if the brake is on, try the next message now",
+		Short:     "resume a queue that is paused, drained or braked",
 		Long: `Calls the process at ADMIN_ADDR and ends that replica's own pauses of the queue, if it has any. If the next message is delayed
 because too many failed in a row (the brake), it is tried at once.
+
 With --all-replicas, ends the pause in the store instead, and leaves each replica's own pauses and brake alone:
 retry-now ends the brake's pause on all replicas.
 Exit code 0 on success; 1 if the process or the store is unreachable, or all replicas are still paused; 2 for invalid arguments

@@ -15,6 +15,7 @@ import (
 
 const retryNowHelp = `Run it after you have repaired the service. On all replicas, it ends the brake's pause and the waits of retries.
 Each retry uses an attempt as usual. The wait after a Retry-After or an unknown outcome is never shortened.
+
 Needs the environment of the rabbitonce process; with DEDUP_STORE=memory, also the process. It is safe to interrupt or repeat.
 Exit code 0 on success; 1 after an interruption or a failure, or if --force is needed; 2 for invalid arguments or configuration.`
 

@@ -36,7 +36,7 @@ type recordStore interface {
 	Forget(context.Context, inspect.ForgetOptions) (inspect.RecordInfo, error)
 }
 
-const sourceUsage = "look only under this entry of DEDUP_ID_FROM: " +
+const sourceUsage = "look only under this `entry` of DEDUP_ID_FROM: " +
 	"message-id, correlation-id, header:NAME, json:/POINTER, hash"
 
 // withQuery builds the query for the arguments QUEUE ID, and calls use with it and the store that holds its records.

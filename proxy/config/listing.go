@@ -147,11 +147,14 @@ func urlWithoutSecrets(text string) string {
 func (s Setting) Print(out io.Writer) {
 	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
 
-	scope := ""
-	if s.PerQueue {
-		scope = ", also for one queue"
+	note := "default: " + s.Default
+	if strings.HasPrefix(s.Default, "required") {
+		note = s.Default
 	}
-	printLine("%s (default: %s%s)", s.Name, s.Default, scope)
+	if s.PerQueue {
+		note += "; can be set per queue"
+	}
+	printLine("%s (%s)", s.Name, note)
 
 	if s.Set != nil {
 		printLine("  set to %s by %s", s.Set.Value, s.Set.By)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func TestPackages(t *testing.T) {
 	t.Run("archive", func(t *testing.T) {
 		dir := t.TempDir()
 		expect(t, dir, `tar xf `+dist+`/*1.0.0*.tar.gz; echo "<" * ">"`, "< rabbitonce-1.0.0-linux-"+runtime.GOARCH+" >")
-		expect(t, dir, `cd *; test -s rabbitonce.service; ./rabbitonce config --env-file environment`, "127.0.0.1:8080/orders")
+		expect(t, dir, `cd *; test -s rabbitonce.service -a -s rabbitonce.1 -a -s completions/rabbitonce.zsh; ./rabbitonce config --env-file environment`, "127.0.0.1:8080/orders")
 	})
 	for format, manager := range map[string]struct{ install, remove string }{
 		"deb": {`dpkg --root=$PWD --log=/dev/null --path-include='*' --install `, `dpkg --root=$PWD --log=/dev/null --remove rabbitonce`},
@@ -40,8 +41,11 @@ func TestPackages(t *testing.T) {
 			expect(t, root, manager.install+dist+"/*1.0.0*."+format, "Edit /etc/rabbitonce/environment")
 			expect(t, root, `cat usr/lib/systemd/system/rabbitonce.service`, "\nEnvironmentFile=/etc/rabbitonce/environment\n")
 			for _, c := range command.Commands() {
-				expect(t, root, `zcat usr/share/man/man1/rabbitonce.1.gz`, ".TP\n.B "+c.Name)
+				expect(t, root, `zcat usr/share/man/man1/rabbitonce.1.gz`, ".TP\n.B "+strings.ReplaceAll(c.Name, "-", `\-`))
 			}
+			expect(t, root, `cat usr/share/bash-completion/completions/rabbitonce`, "__start_rabbitonce")
+			expect(t, root, `cat usr/share/zsh/*/_rabbitonce`, "#compdef rabbitonce")
+			expect(t, root, `cat usr/share/fish/vendor_completions.d/rabbitonce.fish`, "complete -c rabbitonce")
 			useInstalled(t, root, format)
 
 			shell(t, root, `rm systemctl.log; `+manager.install+dist+"/*1.0.1*."+format)

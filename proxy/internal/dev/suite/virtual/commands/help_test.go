@@ -12,6 +12,9 @@ func TestHelp(t *testing.T) {
 	record(t, "help", world.Options{}, func(term *terminal) {
 		term.run("--help")
 		term.run("version")
+		term.run("help FORWARD_URL")
+		term.run("QUEUE_ORDERS_FORWARD_TIMEOUT=5s help queue_orders_forward_timeout")
+		term.run("help RABBITMQ_URL_FILE")
 	})
 }
 
@@ -39,7 +42,13 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		term.run("replicas --all --json")
 		term.run("resume")
 		term.run("check --timeout soon")
-		term.run("dead-letters lsit orders")
+		term.run("check --timeout")
+		term.run("pause orders --all")
+		term.run("inspect orders -4711")
+		term.run("help FORWARD_ULR")
+		term.run("completion tcsh")
+		term.run("dead-letters lsit orders --limit 5")
+		term.run("dead-letters orders list")
 		term.run("inspect order order-1")
 		term.run("redrive orders.dead")
 	})
