@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -108,6 +109,7 @@ func withDeath(m *message, queue, reason string) properties {
 	for _, d := range deaths {
 		if old, ok := d.(amqp.Table); ok && old["queue"] == queue && old["reason"] == reason {
 			n, _ := old["count"].(int64)
+			event = maps.Clone(old) // a repeat keeps the exchange, the keys and the time of the first
 			event["count"] = n + 1
 			continue
 		}
