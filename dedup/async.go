@@ -15,8 +15,13 @@ const checksPerTimeout = 10
 // result, or with an error that wraps context.DeadlineExceeded. The timeout may be noticed up to 10% late. The callback
 // must not block.
 func (s *Store) SucceedThen(lease *Lease, status int, fp id.Fingerprint, timeout time.Duration, callback func(error)) {
+	s.SucceedAsThen(lease, Success{Status: status, Fingerprint: fp}, timeout, callback)
+}
+
+// SucceedAsThen is like SucceedThen, and can also record the kind of the message.
+func (s *Store) SucceedAsThen(lease *Lease, success Success, timeout time.Duration, callback func(error)) {
 	req := s.batcher.newRequest()
-	req.op = succeedOperation(lease.key, status, fp, lease.retention)
+	req.op = success.operation(lease.key, lease.retention)
 	req.onDone = s.async.onDone
 
 	alreadyLost := lease.expectOwnResult(FoundDone)

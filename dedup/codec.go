@@ -18,7 +18,7 @@ import (
 //	dead        head, counters, reason 1, dead-id 8, at 5, not before 5
 //
 // The state is p, w, d or x, in upper case if an outcome was ever unknown. A time is the low 40 bits of Unix
-// milliseconds.
+// milliseconds. The status can also hold the kind of the message: see success.go.
 //
 // Most records are done, with few attempts and no other counts. Those take 20 bytes, the most that Redis fits into an
 // allocation of 40 bytes (48 with allocators that lack this size).

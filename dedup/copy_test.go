@@ -154,7 +154,7 @@ func TestAnInterruptedCopyOfAClusterIsRepeated(t *testing.T) {
 		from, keys, ops := openStore(b.T, cfg), make([]string, records), make([]operation, records)
 		for i := range keys {
 			keys[i] = id.Key(prefix, "orders", id.ID{Value: strconv.Itoa(i)})
-			ops[i] = succeedOperation(keys[i], 200, payload, keep.Milliseconds())
+			ops[i] = Success{Status: 200, Fingerprint: payload}.operation(keys[i], keep.Milliseconds())
 		}
 		_, errs := from.batcher.doAll(b.Context(), ops)
 		for _, err := range errs {

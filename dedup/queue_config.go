@@ -27,13 +27,13 @@ const (
 	MissingForward    MissingPolicy = "forward"    // forward it without a claim
 )
 
-// ConflictPolicy is what happens to a message whose ID was already used with a different body.
+// ConflictPolicy is what happens to a message whose ID was already used with a different body, routing key or type.
 type ConflictPolicy string
 
 // The values of DEDUP_ON_CONFLICT.
 const (
 	ConflictDeadletter ConflictPolicy = "deadletter" // dead-letter it with reason conflict
-	ConflictDuplicate  ConflictPolicy = "duplicate"  // do not compare bodies
+	ConflictDuplicate  ConflictPolicy = "duplicate"  // compare nothing but the ID
 )
 
 const (
@@ -54,7 +54,7 @@ type QueueConfig struct {
 	Consumer string `env:"DEDUP_CONSUMER"`
 
 	// IDFrom lists the sources of the ID, in order: message-id, correlation-id, header:NAME, json:/POINTER, hash.
-	// Default message-id,header:x-message-id.
+	// + joins them, also with routing-key and type. Default message-id,header:x-message-id.
 	IDFrom id.Sources `env:"DEDUP_ID_FROM, default=message-id,header:x-message-id"`
 
 	// OnMissingID is deadletter, hash or forward. Default deadletter.
@@ -86,6 +86,9 @@ func (c *QueueConfig) Validate() []error {
 	}
 	for _, problem := range c.IDFrom.Problems() {
 		problems.addf("DEDUP_ID_FROM: %s", problem)
+	}
+	for _, source := range c.IDFrom.KindOnly() {
+		problems.addf("DEDUP_ID_FROM: %q is the same for many messages; join it with a field, as in %[1]s+json:/orderId", source)
 	}
 
 	if !slices.Contains([]Mode{"", ModeEnforce, ModeObserve}, c.Mode) {

@@ -13,7 +13,7 @@ const (
 	ReasonMaxAge            Reason = 3 // RETRY_MAX_AGE was reached
 	ReasonUnknownOutcome    Reason = 4 // the service may or may not have processed the message
 	ReasonMissingID         Reason = 5 // the message has no ID
-	ReasonConflict          Reason = 6 // the ID was used with a different body
+	ReasonConflict          Reason = 6 // the ID was used with a different body, routing key or type
 )
 
 // Reasons lists every reason, in order.

@@ -44,13 +44,14 @@ type Record struct {
 	FirstClaimed time.Time
 	Fingerprint  id.Fingerprint
 
-	LeaseUntil time.Time // processing
-	Deadline   time.Time // processing: when the HTTP request has certainly ended
-	NotBefore  time.Time // waiting: when the retry is due; dead: when a redrive may reopen the record
-	At         time.Time // done, dead: when the state was reached
-	Status     int       // done: the HTTP status; 0 if unknown
-	Reason     Reason    // dead
-	DeadID     string    // dead: 16 hexadecimal digits
+	LeaseUntil time.Time  // processing
+	Deadline   time.Time  // processing: when the HTTP request has certainly ended
+	NotBefore  time.Time  // waiting: when the retry is due; dead: when a redrive may reopen the record
+	At         time.Time  // done, dead: when the state was reached
+	Status     int        // done: the HTTP status; 0 if unknown
+	Kind       id.KindTag // done: 0 if unknown
+	Reason     Reason     // dead
+	DeadID     string     // dead: 16 hexadecimal digits
 }
 
 // BusyUntil is when a processing record may be taken over. Both the lease and the deadline must have passed, because
@@ -80,7 +81,7 @@ type record struct {
 	previous   *record // processing with undoRestore: the record before the claim
 	notBefore  int64   // waiting, dead
 	at         int64   // done, dead
-	status     uint16  // done
+	status     uint16  // done: see Success.statusField
 	reason     Reason  // dead
 	deadID     deadID  // dead
 }
@@ -136,7 +137,7 @@ func (r *record) export() Record {
 		exported.NotBefore = time.UnixMilli(r.notBefore)
 	case StateDone:
 		exported.At = time.UnixMilli(r.at)
-		exported.Status = int(r.status)
+		exported.Status, exported.Kind = splitStatusField(r.status)
 	case StateDead:
 		exported.At = time.UnixMilli(r.at)
 		exported.NotBefore = time.UnixMilli(r.notBefore)

@@ -38,7 +38,7 @@ func TestARenewalWithTheSuccess(t *testing.T) {
 	s := openStore(t, sharedRedis.get(t).config())
 	c, err := s.Claim(t.Context(), claimRequest(testKey(t)))
 	must(t, err)
-	done := &request{op: succeedOperation(c.Lease.key, 200, payload, c.Lease.retention)}
+	done := &request{op: Success{Status: 200, Fingerprint: payload}.operation(c.Lease.key, c.Lease.retention)}
 	done.op.created = c.Lease.created
 	renewal := &request{op: c.Lease.operation(opRenew)}
 	s.backend.run(context.Background(), []*request{done, renewal})

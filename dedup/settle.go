@@ -39,26 +39,22 @@ func (c WaitClass) String() string {
 // Succeed records a success, regardless of who holds the record. Retry until it returns nil, then drop the lease.
 // It also fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
 func (s *Store) Succeed(ctx context.Context, key string, status int, fp id.Fingerprint, keep time.Duration) error {
-	op := succeedOperation(key, status, fp, retentionMillis(keep))
-	_, err := s.settle(ctx, op)
+	_, err := s.SucceedAs(ctx, key, Success{Status: status, Fingerprint: fp}, keep)
 	return err
 }
 
-// succeedOperation returns the operation that records a success. An invalid HTTP status is recorded as 0.
-func succeedOperation(key string, status int, fingerprint id.Fingerprint, retention int64) operation {
-	const maxHTTPStatus = 999
-	if status < 0 || status > maxHTTPStatus {
-		status = 0
+// SucceedAs is like Succeed, and can also record the kind of the message. It returns the done record, which is that of
+// an earlier success if there was one.
+func (s *Store) SucceedAs(ctx context.Context, key string, success Success, keep time.Duration) (Record, error) {
+	result, err := s.do(ctx, success.operation(key, retentionMillis(keep)))
+	if err != nil {
+		return Record{}, err
 	}
 
-	return operation{
-		kind:            opSucceed,
-		key:             key,
-		status:          uint16(status),
-		fingerprint:     fingerprint,
-		retention:       retention,
-		waitForReplicas: true,
+	if _, err := result.settlement(opSucceed); err != nil || result.record == nil {
+		return Record{}, err
 	}
+	return result.record.export(), nil
 }
 
 // Wait ends the claim and allows the next one after the delay. With WaitUnknown the next claim also has to wait for the

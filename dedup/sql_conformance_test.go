@@ -22,7 +22,7 @@ func TestOperationsOnOneKeyInABatchKeepTheirOrder(t *testing.T) {
 		for _, op := range []operation{
 			claim(b.key, 1), claim(b.key, 2), claim(b.key+"other", 2),
 			{kind: opRelease, key: b.key, token: Token{1}, retention: 60_000},
-			claim(b.key, 3), succeedOperation(b.key, 200, payload, 60_000), claim(b.key, 4),
+			claim(b.key, 3), Success{Status: 200, Fingerprint: payload}.operation(b.key, 60_000), claim(b.key, 4),
 		} {
 			batch = append(batch, &request{op: op})
 		}

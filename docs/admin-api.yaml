@@ -94,6 +94,8 @@ paths:
         - {name: id, in: query, schema: {type: string}, description: "repeatable"}
         - {name: body, in: query, schema: {type: string}, description: "the first 12 digits of the body's SHA-256"}
         - {name: id_contains, in: query, schema: {type: string}}
+        - {name: routing_key, in: query, schema: {type: string}, description: "repeatable"}
+        - {name: type, in: query, schema: {type: string}, description: "repeatable"}
         - {name: status, in: query, schema: {type: string}, description: "repeatable"}
         - {name: since, in: query, schema: {type: string}}
         - {name: until, in: query, schema: {type: string}}
@@ -408,6 +410,7 @@ components:
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
+        shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
@@ -526,6 +529,16 @@ components:
         until: {type: string, format: date-time, description: "only for all-replicas with --for"}
         reason: {type: string, description: "only for all-replicas with --reason"}
         since: {type: string, format: date-time}
+    SharedIDs:
+      description: "Conflicts since the start, see docs/message-ids.md#shared-ids"
+      type: object
+      required: [other_body, other_kind, last, handling]
+      properties:
+        other_body: {type: integer, description: "messages with a used ID and another body"}
+        other_kind: {type: integer, description: "messages with a used ID and the same body, but another routing key or type"}
+        last: {type: string, format: date-time}
+        handling: {type: string, enum: [dead-lettered, rejected, copied, sent], description: "with DEDUP_MODE=observe they are sent, and copied to the dead letters unless DEADLETTER_MODE=reject"}
+        id_from: {type: string, description: "a DEDUP_ID_FROM that tells them apart; only if one is known"}
     WithoutID:
       type: object
       required: [deliveries, last, chosen]
@@ -598,6 +611,8 @@ components:
         since: {type: string, format: date-time, description: "when it was sent"}
         attempt: {type: integer, description: "as in Delivery-Attempt"}
         others: {type: integer, description: "further messages in the same batch"}
+        routing_key: {type: string, description: "the first; absent for the default exchange and for a batch"}
+        type: {type: string, description: "the property, or else a framework's header; absent for a batch"}
     UndoneMessage:
       description: "A message that did not succeed when this process last tried it"
       type: object
@@ -607,6 +622,8 @@ components:
         at: {type: string, format: date-time}
         attempts: {type: integer}
         why: {type: string}
+        routing_key: {type: string, description: "the first; absent for the default exchange"}
+        type: {type: string, description: "the property, or else a framework's header"}
         response: {type: string, description: "the first line of the service's response, if it had a body"}
         next: {type: [string, "null"], format: date-time, description: "estimated time of the next attempt, including the brake's pause; null for a dead letter"}
     Notice:
@@ -670,6 +687,8 @@ components:
         rate: {type: number, description: "dead letters per second, 100 unless given, 0 as fast as the broker confirms"}
         reason: {type: array, items: {type: string}, description: "only dead letters of these reasons"}
         id_contains: {type: string, description: "only IDs that contain this"}
+        routing_key: {type: array, items: {type: string}, description: "only these first routing keys"}
+        type: {type: array, items: {type: string}, description: "only these message types"}
         status: {type: array, items: {type: string}, description: "only these HTTP statuses"}
         since: {type: string, description: "a time, or an age such as 90m"}
         until: {type: string, description: "likewise"}

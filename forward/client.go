@@ -59,6 +59,15 @@ type Request struct {
 	Headers map[string]any
 	// Body is sent unchanged.
 	Body []byte
+	// Message fills the placeholders {json:/POINTER} and {hash}, for which Body need not be enough. Without it, they have
+	// no value.
+	Message Places
+}
+
+// Places reads values from the whole message.
+type Places interface {
+	// ValueAt returns the text at a place such as json:/type, or "" if there is none.
+	ValueAt(place string) string
 }
 
 // Lease is the right to keep a request running.

@@ -49,7 +49,7 @@ const sampleQueue = "queue"
 // It has many fields because each FORWARD_* setting is one.
 type Config struct {
 	// URL is where messages are POSTed: http://, https://, unix:/path/to.sock:/http/path, or for php-fpm fastcgi:// and fastcgi+unix:.
-	// Required. Its path and query may contain {queue}, {routing_key}, {type}, {id} and {header:NAME}.
+	// Required. Its path and query may contain {queue}, {id} and a place of a message, such as {routing-key}.
 	// It may contain credentials: never print it.
 	URL string `env:"FORWARD_URL"`
 	// Timeout limits a whole request. It should exceed the service's own limit, because a timeout here is an unknown outcome.

@@ -48,7 +48,7 @@ func TestConfigValidate(t *testing.T) {
 		"headers, kept":    {func(c *Config) { c.Headers = "Connection: keep-alive" }, []string{"FORWARD_HEADERS sets Connection, which belongs to the connection and not to the message"}},
 		"headers, closed":  {func(c *Config) { c.Headers = "connection: {id}" }, []string{"FORWARD_HEADERS sets connection, which belongs to the connection and not to the message"}},
 		"headers, twice":   {func(c *Config) { c.Headers = "A: b\na: c" }, []string{"FORWARD_HEADERS sets a twice: keep one line"}},
-		"headers, unknown": {func(c *Config) { c.Headers = "A: {routing-key}" }, []string{"FORWARD_HEADERS: A has a placeholder that does not exist: use {queue}, {routing_key}, {type}, {id} or {header:NAME}"}},
+		"headers, unknown": {func(c *Config) { c.Headers = "A: {routingkey}" }, []string{"FORWARD_HEADERS: A has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, {message-id}, {correlation-id}, {header:NAME}, {json:/POINTER} or {hash}"}},
 		"headers, bytes":   {func(c *Config) { c.Headers = "A: s\x01cret" }, []string{"FORWARD_HEADERS sets A to a value with characters that HTTP cannot carry: percent-encode them"}},
 		"headers, host":    {func(c *Config) { c.Headers = "Host: a b/c" }, []string{"FORWARD_HEADERS sets Host to an invalid value: use a host name with an optional port, the same for all messages"}},
 		"health":           {func(c *Config) { c.HealthPath = "healthz" }, []string{errHealthPath.Error()}},

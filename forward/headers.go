@@ -3,6 +3,7 @@ package forward
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,6 +55,11 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 	c.writeContentHeaders(w, headers.contentType, r)
 
 	for _, header := range headers.dynamic {
+		// A key such as {queue}:{id} would be the same for all messages without an ID.
+		if r.IdempotencyKey == "" && slices.Contains(header.value.placeholders(), "id") {
+			continue
+		}
+
 		c.warnings.checkHeaderCase(header.value, r)
 		value := header.value.fill(r, encodeValue)
 		if len(value) > maxCustomValue {

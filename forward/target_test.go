@@ -85,7 +85,7 @@ func TestNewTargetRefuses(t *testing.T) {
 }
 
 func TestNewTargetUnknownPlaceholder(t *testing.T) {
-	for _, place := range []string{"{routing-key}", "{Type}", "{ID}", "{header:}", "{header}", "{Queue}", "{}"} {
+	for _, place := range []string{"{routingkey}", "{Type}", "{ID}", "{header:}", "{header}", "{Queue}", "{}"} {
 		for _, raw := range []string{"http://app/{queue}/" + place, "http://app/?a=" + place, "unix:/s.sock:/" + place} {
 			_, err := newTarget("FORWARD_URL", raw, "q")
 			if err == nil || !strings.Contains(err.Error(), "placeholder that does not exist") || !strings.HasPrefix(err.Error(), "FORWARD_URL ") {

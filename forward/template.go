@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// template is a text with placeholders for values of a message: {routing_key}, {type}, {id} and {header:NAME}.
+// template is a text with placeholders for values of a message: {id}, and the places that an ID can come from.
 type template []templatePart
 
 // templatePart is literal text followed by a placeholder. The last part of a template has no placeholder.
@@ -20,10 +20,12 @@ type templatePart struct {
 var (
 	textInBraces = regexp.MustCompile(`\{[^{}]*\}`)
 	// placeholderName tells a misspelled placeholder from other text in braces, such as JSON in a header value.
-	placeholderName = regexp.MustCompile(`^[A-Za-z_-]+$|^header:`)
+	placeholderName = regexp.MustCompile(`^[A-Za-z_-]+$|^header:|^json:`)
+	// jsonPlace matches json: with a valid pointer (RFC 6901).
+	jsonPlace = regexp.MustCompile(`^json:/(?:[^~]|~[01])*$`)
 
-	errPlaceholder = errors.New(
-		"has a placeholder that does not exist: use {queue}, {routing_key}, {type}, {id} or {header:NAME}")
+	errPlaceholder = errors.New("has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, " +
+		"{message-id}, {correlation-id}, {header:NAME}, {json:/POINTER} or {hash}")
 	errNoURL = errors.New("cannot build the URL for this message")
 )
 
@@ -58,10 +60,15 @@ func parseTemplate(text, queue string, escape func(string) string) (parsed templ
 
 // isMessagePlaceholder reports whether {name} stands for a value of the message.
 func isMessagePlaceholder(name string) bool {
+	switch name {
+	case "id", "routing-key", "routing_key", "type", "message-id", "correlation-id", "hash":
+		return true
+	}
+
 	if header, ok := strings.CutPrefix(name, "header:"); ok {
 		return header != ""
 	}
-	return name == "routing_key" || name == "type" || name == "id"
+	return jsonPlace.MatchString(name)
 }
 
 // expand replaces each placeholder with the result of value.
@@ -123,17 +130,27 @@ func (t template) placeholders() (names []string) {
 // placeholderValue returns the message's value for {name}, or "" if it has none.
 func (r *Request) placeholderValue(name string) string {
 	switch name {
-	case "routing_key":
+	case "routing-key", "routing_key":
 		return r.RoutingKey
 	case "type":
 		return r.Type
 	case "id":
 		return r.IdempotencyKey
+	case "message-id":
+		return r.MessageID
+	case "correlation-id":
+		return r.CorrelationID
 	}
-	if value := r.Headers[strings.TrimPrefix(name, "header:")]; value != nil {
-		return valueText(value)
+
+	header, isHeader := strings.CutPrefix(name, "header:")
+	switch {
+	case isHeader && r.Headers[header] != nil:
+		return valueText(r.Headers[header])
+	case !isHeader && r.Message != nil:
+		return r.Message.ValueAt(name)
+	default:
+		return ""
 	}
-	return ""
 }
 
 // caseHint returns a hint for the operator if {header:NAME} is empty, but the message has that header in another letter

@@ -53,6 +53,29 @@ func TestURLFor(t *testing.T) {
 	wantEqual(t, "shown", "http://app/a/{header:tenant}", target.String())
 }
 
+// places is a message whose values are the names of their places.
+type places struct{}
+
+func (places) ValueAt(place string) string { return "at " + place }
+
+func TestEveryPlaceIsAPlaceholder(t *testing.T) {
+	message := &Request{RoutingKey: "k", MessageID: "m", CorrelationID: "c", Message: places{}}
+
+	target, err := newTarget("FORWARD_URL", "http://app/{routing-key}/{message-id}/{correlation-id}/{json:/a/b~1c}?h={hash}", "q")
+	must(t, err)
+	got, err := target.urlFor(message)
+	must(t, err)
+	wantEqual(t, "URL", "/k/m/c/at%20json:%2Fa%2Fb~1c?h=at+hash", got.RequestURI())
+
+	for _, placeholder := range []string{"{json:}", "{json:type}", "{json:/a~2}"} {
+		_, urlErr := newTarget("FORWARD_URL", "http://app/"+placeholder, "q")
+		_, headerErr := parseCustomHeaders("X-Type: "+placeholder, "q")
+		if !errors.Is(urlErr, errPlaceholder) || !errors.Is(headerErr, errPlaceholder) {
+			t.Errorf("%s: %v, %v", placeholder, urlErr, headerErr)
+		}
+	}
+}
+
 // FuzzURLFor: whatever a message holds stays one segment and one value.
 func FuzzURLFor(f *testing.F) {
 	for _, text := range []string{"orders", "..", ".", "", "a/b", "a?b=c&d", "%2e%2e", "é", "{id}", "\r\nHost: x", "#"} {

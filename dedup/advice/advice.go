@@ -1,6 +1,9 @@
 package advice
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // minMessages is how many messages are needed for any advice.
 const minMessages = 500
@@ -39,6 +42,13 @@ func advise(messages uint64, contentRepeats matches, facts []PlaceFacts) Advice 
 			advice.Verdict = None
 			advice.Text = explainNone(messages, facts)
 		}
+		return advice
+	}
+
+	// If the apparent message ID is shared only by different kinds, adding the kind is enough.
+	mending := slices.IndexFunc(facts, func(place PlaceFacts) bool { return place.base == candidates[0].Place })
+	if mending >= 0 {
+		advice.Text = explainDoubtful(facts[mending], duplicates.total())
 		return advice
 	}
 

@@ -7,6 +7,7 @@
 //
 // Places are message_id, correlation_id, headers, and the fields of a JSON body up to 64 KiB, four levels deep, without
 // lists. A header or field that fewer than half of the messages have is not listed, because its name may be data.
+// A field that is named like an ID is also tried together with the routing key, and with the type.
 // Redeliveries, retries and redriven messages are ignored, because they say nothing about the publisher.
 //
 // A place is recommended only if it is meant for message IDs: message_id, a header like x-message-id, or the id of a

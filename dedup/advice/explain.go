@@ -2,6 +2,7 @@ package advice
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -57,13 +58,18 @@ func explainUse(messages uint64, facts PlaceFacts) string {
 // explainDoubtful describes a place whose values are unique so far but may not identify the message.
 // repeated counts the suspected duplicates.
 func explainDoubtful(facts PlaceFacts, repeated uint64) string {
-	const mayBeEntity = "may identify an entity, such as an order: " +
-		"it is safe only if this queue never gets two messages for one entity"
+	mayBeEntity := "may identify an entity, such as an order"
+	if facts.Place != "message-id" { // which may also name the event, as in order-placed/17
+		mayBeEntity += ": it is safe only if this queue never gets two messages for one entity"
+	}
 
 	namedLikeMessageID := hasMessageIDName(facts.Place, nil) // nil: without any framework's conventions
 
 	text := facts.Place + " differs whenever the content differs, but "
 	switch {
+	case facts.base != "":
+		text += facts.base + " alone does not: " +
+			"it is safe only if each kind of event happens once for an entity, unlike two updates of one order"
 	case facts.Place == "correlation-id":
 		text += "the messages of a conversation share it: " +
 			"it is safe only if each message gets a new one and this queue gets no replies"
@@ -76,10 +82,20 @@ func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 		text += mayBeEntity
 	}
 
+	var ifDuplicates string
 	if repeated > 0 {
-		text += fmt.Sprintf(", and if the %d messages that repeat earlier content are duplicates", repeated)
+		ifDuplicates = fmt.Sprintf(", and if the %d messages that repeat earlier content are duplicates", repeated)
 	}
-	return text + ". It is better to have the publisher send a unique message_id"
+
+	switch {
+	case facts.Place == "message-id":
+		return text + ". Read the publisher's code. If each event gets its own ID, also a later event of the same entity, " +
+			"and a resend keeps it" + ifDuplicates + ", use DEDUP_ID_FROM=message-id"
+	case facts.base != "":
+		return text + ifDuplicates + ". If so, use DEDUP_ID_FROM=" + facts.Place
+	default:
+		return text + ifDuplicates + ". It is better to have the publisher send a unique message_id"
+	}
 }
 
 // explainNone lists what is wrong with up to four places that are named like an ID.
@@ -107,6 +123,11 @@ func explainNone(messages uint64, facts []PlaceFacts) string {
 	if len(reasons) > 0 {
 		text += ": " + strings.Join(reasons, "; ")
 	}
-	return text + ". Have the publisher send a message_id. If two values together name one event, " +
-		"join them in DEDUP_ID_FROM instead, as in json:/type+json:/orderId"
+
+	request := "Have the publisher send a message_id"
+	isSentAlways := func(place PlaceFacts) bool { return place.Place == "message-id" && place.Carried == messages }
+	if slices.ContainsFunc(facts, isSentAlways) {
+		request = "Have the publisher give each event its own ID"
+	}
+	return text + ". " + request + ". If two values together name one event, join them with + in DEDUP_ID_FROM instead"
 }

@@ -19,7 +19,7 @@ var (
 	// messageName matches message IDs. It excludes job and task, which can have one message for the start and one for
 	// the end.
 	messageName = regexp.MustCompile(`(?i)^(?:x-)?(?:[a-z]+\.)?(?:cap-)?` +
-		`(?:(?:message|msg|event|command|cloudEvents)[-_:.]?(?:id|uuid|guid|ulid)|(?:dedup|deduplication)[-_.]?(?:id|key))$`)
+		`(?:(?:message|msg|event|command|cloudEvents|ce)[-_:.]?(?:id|uuid|guid|ulid)|(?:dedup|deduplication)[-_.]?(?:id|key))$`)
 	// causeName matches IDs of an event or a command, which may cause several messages.
 	causeName = regexp.MustCompile(`(?i)(?:event|command)[-_.]?(?:id|uuid|guid|ulid)$`)
 	// conversationName matches references to the first message of a conversation, which in that message equal its own

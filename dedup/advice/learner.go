@@ -47,6 +47,7 @@ func NewLearner(from id.Sources) *Learner {
 func (l *Learner) Learn(e *id.Envelope) (due bool) {
 	content := contentHash(e)
 	fields := fieldsOf(e)
+	joined := joinedFieldsOf(e, fields)
 	frameworkPlaces := frameworkIDPlaces(fields)
 
 	l.mu.Lock()
@@ -76,6 +77,13 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 			} else {
 				stats.overlaps = overlaps
 			}
+		}
+	}
+
+	for _, field := range joined {
+		if stats := l.trackPlaceLocked(field.place); stats != nil {
+			stats.base = field.base
+			stats.add(xxhash.Sum64String(field.value), content, minute)
 		}
 	}
 
@@ -118,6 +126,7 @@ func (l *Learner) Advice() Advice {
 		}
 		facts = append(facts, stats.facts(place, l.messages))
 	}
+	facts = withoutNeedlessJoins(facts)
 	slices.SortFunc(facts, l.comparePlaces)
 
 	advice := advise(l.messages, l.contents.repeats, facts)
@@ -129,18 +138,26 @@ func (l *Learner) Advice() Advice {
 func (l *Learner) comparePlaces(a, b PlaceFacts) int {
 	return cmp.Or(
 		cmp.Compare(b.Verdict, a.Verdict), // a higher verdict is better
-		cmp.Compare(l.rank(a.Place), l.rank(b.Place)),
+		cmp.Compare(l.rank(a), l.rank(b)),
 		cmp.Compare(len(a.Place), len(b.Place)),
 		cmp.Compare(a.Place, b.Place),
 	)
 }
 
 // rank orders places with the same verdict, lowest first: the current setting, and then the others by how likely they
-// are meant for a message ID.
-func (l *Learner) rank(place string) int {
-	if place == l.configuredPlace {
+// are meant for a message ID. Joined places come last, those with the routing key first.
+func (l *Learner) rank(place PlaceFacts) int {
+	kinds := []string{"message-id", "header", "correlation-id", "json"}
+
+	switch {
+	case place.Place == l.configuredPlace:
 		return -1
+	case strings.HasPrefix(place.Place, id.PlaceRoutingKey):
+		return len(kinds)
+	case place.base != "":
+		return len(kinds) + 1
 	}
-	kind, _, _ := strings.Cut(place, ":")
-	return slices.Index([]string{"message-id", "header", "correlation-id", "json"}, kind)
+
+	kind, _, _ := strings.Cut(place.Place, ":")
+	return slices.Index(kinds, kind)
 }

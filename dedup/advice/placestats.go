@@ -12,6 +12,7 @@ type placeStats struct {
 	lateRepeats uint64  // repeats after lateMinutes or more
 	ownIDs      uint64  // messages for which isOwnID was true
 	overlaps    string  // another place that held a part of the value, such as the customer
+	base        string  // if the place joins a field with the routing key or type: the place of that field
 
 	current    map[uint64]occurrence // the newer half of the window
 	previous   map[uint64]occurrence // the older half of the window
@@ -113,6 +114,7 @@ func (p *placeStats) facts(place string, messages uint64) PlaceFacts {
 		Conflicts:   p.conflicts.total(),
 		ownID:       p.ownIDs == messages,
 		overlaps:    p.overlaps,
+		base:        p.base,
 		recurring:   p.recurring,
 		lateRepeats: p.lateRepeats,
 		matches: matches{

@@ -219,9 +219,10 @@ func eventMessages() []publisherMessage {
 		}
 	}
 	return []publisherMessage{
-		{"CloudEvents, structured mode", "json:/id", structured, publisherUUID},
-		{"CloudEvents, binary mode", "header:cloudEvents:id", binary("cloudEvents:"), publisherUUID},
-		{"CloudEvents, binary mode", "header:cloudEvents_id", binary("cloudEvents_"), publisherUUID},
+		{"CloudEvents, structured mode", "json:/source+json:/id", structured, "/shop+" + publisherUUID},
+		{"CloudEvents, binary mode", "header:cloudEvents:source+header:cloudEvents:id", binary("cloudEvents:"), "/shop+" + publisherUUID},
+		{"CloudEvents, binary mode", "header:cloudEvents_source+header:cloudEvents_id", binary("cloudEvents_"), "/shop+" + publisherUUID},
+		{"CloudEvents, binary mode", "header:ce-source+header:ce-id", binary("ce-"), "/shop+" + publisherUUID},
 		{"NestJS", "message-id", id.Envelope{MessageID: publisherUUID}, publisherUUID},
 		{"NestJS", "json:/pattern+json:/data/orderId", id.Envelope{
 			Body: []byte(`{"pattern":"order.placed","data":{"orderId":42}}`),

@@ -1,6 +1,9 @@
 package advice
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Verdict is the conclusion for a queue.
 type Verdict uint8
@@ -74,6 +77,7 @@ type PlaceFacts struct {
 
 	ownID       bool    // isOwnID was true for every message
 	overlaps    string  // another place that held a part of the value
+	base        string  // see placeStats
 	recurring   bool    // a value occurred more than maxOccurrences times
 	lateRepeats uint64  // repeats after lateMinutes or more
 	matches     matches // repeats and conflicts
@@ -88,7 +92,7 @@ func (f *PlaceFacts) classify(messages uint64) PlaceVerdict {
 		return PlaceShared
 	case f.Repeats > f.Carried/2:
 		return PlaceConstant
-	case !hasIDName(f.Place):
+	case !hasIDName(cmp.Or(f.base, f.Place)):
 		return PlaceOther
 	}
 	return PlaceFits

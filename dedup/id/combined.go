@@ -6,7 +6,7 @@ import (
 )
 
 // placeStart matches what follows a + that separates places. Any other + is part of a name.
-var placeStart = regexp.MustCompile(`^(?:json:/|header:.|(?:message|correlation)-id$)`)
+var placeStart = regexp.MustCompile(`^(?:json:/|header:.|(?:message-id|correlation-id|routing-key|type)$)`)
 
 // partEscaper keeps the parts of a combined ID apart: "a+b" and "c" differ from "a" and "b+c".
 var partEscaper = strings.NewReplacer("~", "~0", "+", "~1")

@@ -39,7 +39,7 @@ func (s Sources) Explain(e Envelope) string {
 
 // valueOf reads one place of a message. The results are those of a finder.
 func valueOf(place string, e *Envelope) (string, bool) {
-	find, err := parsePlace(place)
+	find, err := finderOf(place)
 	if err != nil {
 		return "", false
 	}
@@ -50,12 +50,14 @@ func valueOf(place string, e *Envelope) (string, bool) {
 func explainPlace(place string, e *Envelope) string {
 	value, found := valueOf(place, e)
 	kind, name, _ := strings.Cut(place, ":")
-	isUnsetProperty := name == "" && value == "" // message-id and correlation-id count as found even if empty
+	isUnsetProperty := name == "" && value == "" // properties count as found even if empty
 	isZeroNumber := !found && value != ""        // every other value that is not found is empty
 
 	switch {
 	case IsPlaceholder(value):
 		return fmt.Sprintf("`%s` is what a publisher sends for an unset value", trimValue(value))
+	case place == PlaceRoutingKey && value == "" && e.RoutingKey != "":
+		return "the message first came through the default exchange, whose key is only the queue's name"
 	case found && IsBlank(value) && !isUnsetProperty:
 		return "the value is blank"
 	case found:

@@ -9,6 +9,12 @@ import (
 // SourceHash is the source that identifies a message by its content, and so always finds an ID.
 const SourceHash = "hash"
 
+// These places name the kind of a message. They can be part of an ID, but are no ID by themselves.
+const (
+	PlaceRoutingKey = "routing-key"
+	PlaceType       = "type"
+)
+
 // Envelope holds the parts of a message that an ID can be read from.
 type Envelope struct {
 	MessageID     string
@@ -18,6 +24,18 @@ type Envelope struct {
 	RoutingKey    string
 	Headers       map[string]any
 	Body          []byte
+
+	// FirstRoutingKey is the key with which the message first reached its queue, even if a dead-letter exchange has
+	// changed RoutingKey since. It is "" for the default exchange, whose key is only the queue's name.
+	FirstRoutingKey string
+	// Rerouted means that the message may have been published with yet another key before, as for a delayed retry.
+	Rerouted bool
+}
+
+// ValueAt returns the text at a single place, such as json:/type. It is "" if there is none, or the place is invalid.
+func (e *Envelope) ValueAt(place string) string {
+	value, _ := valueOf(place, e)
+	return value
 }
 
 // Sources is the parsed DEDUP_ID_FROM: where to look for an ID, in order. The zero value finds none.
@@ -68,6 +86,26 @@ func (s *Sources) EnvDecode(text string) error {
 
 // Problems describes the invalid entries.
 func (s Sources) Problems() []string { return s.problems }
+
+// Places lists the single places of all sources.
+func (s Sources) Places() (places []string) {
+	for _, name := range s.names {
+		places = append(places, splitPlaces(name)...)
+	}
+	return places
+}
+
+// KindOnly lists the sources that consist only of the routing key and the type.
+func (s Sources) KindOnly() (names []string) {
+	isNotKind := func(place string) bool { return place != PlaceRoutingKey && place != PlaceType }
+
+	for _, name := range s.names {
+		if !slices.ContainsFunc(splitPlaces(name), isNotKind) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
 
 func (s Sources) String() string { return strings.Join(s.names, ",") }
 
@@ -132,12 +170,20 @@ func parsePlace(place string) (finder, error) {
 	if err := checkTypos(place); err != nil {
 		return nil, err
 	}
+	return finderOf(place)
+}
 
+// finderOf is parsePlace without the search for typos.
+func finderOf(place string) (finder, error) {
 	switch place {
 	case "message-id":
 		return func(e *Envelope) (string, bool) { return e.MessageID, true }, nil
 	case "correlation-id":
 		return func(e *Envelope) (string, bool) { return e.CorrelationID, true }, nil
+	case PlaceRoutingKey:
+		return func(e *Envelope) (string, bool) { return e.FirstRoutingKey, true }, nil
+	case PlaceType:
+		return func(e *Envelope) (string, bool) { return e.Type, true }, nil
 	case SourceHash:
 		return func(e *Envelope) (string, bool) { return Hash(*e).Value, true }, nil
 	}
@@ -155,7 +201,8 @@ func parsePlace(place string) (finder, error) {
 	}
 
 	return nil, fmt.Errorf(
-		"%q is not an ID source; use message-id, correlation-id, header:NAME, json:/POINTER or hash", place)
+		"%q is not an ID source; use message-id, correlation-id, routing-key, type, header:NAME, json:/POINTER or hash",
+		place)
 }
 
 // HeaderText returns a header value as an ID. Only strings and integers have a text that all publishers agree on.

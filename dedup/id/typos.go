@@ -28,6 +28,11 @@ var typos = []struct {
 		problem:    "lacks a comma",
 	},
 	{
+		pattern:    regexp.MustCompile(`(^|\+)routing_key(\+|$)`),
+		correction: "${1}routing-key${2}",
+		problem:    "has an underscore",
+	},
+	{
 		pattern:    regexp.MustCompile(`\s*;\s*hash$`),
 		correction: ",hash",
 		problem:    "lacks a comma",

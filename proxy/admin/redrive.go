@@ -25,6 +25,8 @@ type redriveRequest struct {
 
 	// These filters make up the selector.
 	IDContains string   `json:"id_contains"`
+	RoutingKey []string `json:"routing_key"`
+	Type       []string `json:"type"`
 	Status     []string `json:"status"`
 	Since      string   `json:"since"`
 	Until      string   `json:"until"`
@@ -143,6 +145,8 @@ func (r *redriveRequest) filters() map[string][]string {
 	}
 
 	return map[string][]string{
+		"routing_key": r.RoutingKey,
+		"type":        r.Type,
 		"status":      r.Status,
 		"group":       r.Group,
 		"name":        r.Name,

@@ -56,7 +56,7 @@ func Routes(ctx context.Context, p *process.Process, quit func()) http.Handler {
 	retryNow := func(r *request) (any, error) { return a.retryNow(ctx, r) }
 	router.Post("/queues/{queue}/redrive", a.handle(redrive,
 		"from", "reason", "id", "body", "limit", "rate", "dry_run", "delete",
-		"id_contains", "status", "since", "until", "text", "group", "name"))
+		"id_contains", "routing_key", "type", "status", "since", "until", "text", "group", "name"))
 	router.Put("/log-level", a.handle(a.setLevel))
 
 	router.Group(func(r chi.Router) {

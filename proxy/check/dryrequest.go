@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
@@ -27,6 +28,7 @@ func sendDryRequest(
 		RoutingKey:     queue.Name,
 		Attempt:        1,
 		Body:           body,
+		Message:        &id.Envelope{Body: body},
 		Diagnose:       true,
 		MessageID:      "rabbitonce-check",
 		IdempotencyKey: "rabbitonce-check-" + random.ID(),

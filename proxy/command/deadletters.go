@@ -219,6 +219,9 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 	if scan.Unsearched > 0 {
 		c.printNote(letter.UnsearchedNotice(scan.Unsearched))
 	}
+	if scan.SentCopies > 0 {
+		c.printNote(letter.SentCopiesNotice(scan.SentCopies))
+	}
 
 	if scan.Held {
 		return errors.New(deadletters.HeldNotice)

@@ -20,6 +20,7 @@ type bulkAction struct {
 	question    string // a format for the count and the queue; "" if the action needs no confirmation
 	warning     string // printed before the question
 	deletes     bool
+	retries     bool
 	run         func(context.Context, *deadLetterCall, deadletters.Selection) (deadletters.Result, error)
 
 	all bool // the option --all
@@ -40,6 +41,9 @@ func (b *bulkAction) declare(flags *flag.FlagSet) action {
 func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error {
 	if b.deletes {
 		c.queue = c.queue.ForDeletion()
+	}
+	if b.retries {
+		c.selector = c.selector.ForRetry()
 	}
 
 	selected, err := b.selectAndConfirm(ctx, c)
@@ -172,6 +176,7 @@ func setupRetryAction(flags *flag.FlagSet) action {
 
 	retry := bulkAction{
 		resultLabel: "retried",
+		retries:     true,
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			c.printReturnWarning(ctx)
 			c.printWarning(selected.RetryWarning())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
@@ -52,7 +53,7 @@ func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
 		return nil
 	}
 
-	rows := []string{"GROUP\tCOUNT\tREASON\tSTATUS\tLATEST\tCAUSE"}
+	rows := []string{"GROUP\tCOUNT\tREASON\tSTATUS\tLATEST\tEVENTS\tCAUSE"}
 	for _, group := range overview.Groups {
 		rows = append(rows, joinCells(
 			group.Key,
@@ -60,10 +61,11 @@ func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
 			group.Reason,
 			numberOrNone(group.Status),
 			timeOrNone(group.Last),
+			group.DescribeEvents(),
 			group.Cause,
 		))
 	}
-	err := c.printTable(rows)
+	err := c.printTable(withoutEmptyColumn(rows, "EVENTS"))
 
 	if overview.Ungrouped > 0 {
 		c.printf("%d more have other causes: narrow the selection to see them\n", overview.Ungrouped)
@@ -131,9 +133,9 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 		return nil
 	}
 
-	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tCAUSE"}
+	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tEVENT\tBODY\tCAUSE"}
 	for _, dead := range listing.DeadLetters {
-		id := answer.DisplayID(dead.ID)
+		id := answer.DisplayID(format.ListedID(dead.ID))
 		if dead.Copies > 1 {
 			id += fmt.Sprintf(" (%d copies)", dead.Copies)
 		}
@@ -144,10 +146,13 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 			dead.Reason,
 			numberOrNone(dead.Status),
 			id,
+			dead.Event().String(),
+			dead.BodyStart,
 			dead.Cause,
 		))
 	}
-	err := c.printTable(rows)
+	rows = withoutEmptyColumn(rows, "EVENT")
+	err := c.printTable(withoutEmptyColumn(rows, "BODY"))
 
 	if more := listing.Rows - len(listing.DeadLetters); more > 0 {
 		c.printf("and %d more: --limit 0 lists all\n", more)

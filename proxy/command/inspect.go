@@ -35,11 +35,15 @@ Exit code 0 if there is a record or a dead letter; 1 if there is neither or the 
 		setup: func(flags *flag.FlagSet) action {
 			source := flags.String("source", "", sourceUsage)
 			from := flags.String("from", "", fromUsage)
+			events := declareEventFilter(flags)
 
 			return func(ctx context.Context, c *invocation) error {
 				hasID := len(c.args) == 2
 				if !hasID {
-					return inspectQueue(ctx, c)
+					return inspectQueue(ctx, c, *events)
+				}
+				if !events.IsZero() {
+					return answer.Usagef("--routing-key and --type select among the messages of a queue: leave out the ID")
 				}
 				return withQuery(c, *source, func(query *inspect.Query, store recordStore) error {
 					return inspectMessage(ctx, c, query, store, *from)
@@ -147,7 +151,7 @@ func printReplicaState(c *invocation, result admin.RecordsAnswer, now time.Time)
 	}
 }
 
-// lastTryText describes the last failure of a message ID. A conflict (the same ID with another body) gets its own
+// lastTryText describes the last failure of a message ID. A conflict (another message with the ID) gets its own
 // explanation, because the failure and the record then belong to different messages.
 func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := answer.RelativeTime(last.At, now)
@@ -156,6 +160,10 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 	}
 
 	reason, unpublished := strings.CutSuffix(last.Why, status.UnpublishedSuffix)
+	if strings.HasPrefix(reason, status.DeadLetterPrefix+failure.ConflictSent) {
+		return "This replica sent another message with this ID " + ago + ", in observe mode. " + failure.ConflictSentAdvice
+	}
+
 	isConflict := reason == status.DeadLetterPrefix+dedup.ReasonConflict.String()
 	if !isConflict {
 		return "This replica tried it " + ago + " without success: " + failureText(last)
@@ -166,7 +174,7 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 		event = "is being dead-lettered"
 	}
 	const explanation = "The record belongs to the message that came first. " +
-		"Another message, with the same ID and a different body, "
+		"Another message, with the same ID and a different body, routing key or type, "
 	return explanation + event + " (conflict). " + failure.ConflictAdvice
 }
 

@@ -106,6 +106,9 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 	if dead.Reason == dedup.ReasonConflict.String() {
 		return "compare it with the first message that had this ID. " + failure.ConflictAdvice
 	}
+	if dead.Reason == failure.ConflictSent {
+		return "observe mode has sent it, although another message had this ID. " + failure.ConflictSentAdvice
+	}
 
 	for _, record := range records {
 		switch record.State {
@@ -147,6 +150,7 @@ func printDeadLetterFindings(c *invocation, findings deadLetterFindings, now tim
 
 	for _, dead := range findings.DeadLetters {
 		c.printf("dead letter %s in %s\n", dead.Name, findings.queue)
+		printField("event", dead.Event().String())
 		printField("reason", dead.Reason)
 		if !dead.DeadAt.IsZero() {
 			printField("dead", dead.DeadAt.Format(time.RFC3339)+", "+answer.RelativeTime(dead.DeadAt, now))

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -11,15 +12,61 @@ import (
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/event"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/status"
 )
 
+// declareEventFilter declares the options that select the messages which inspect lists.
+func declareEventFilter(flags *flag.FlagSet) *event.Filter {
+	filter := new(event.Filter)
+	addTo := func(list *[]string) func(string) error {
+		return func(text string) error {
+			entries, err := letter.SplitList(text)
+			*list = append(*list, entries...)
+			return err
+		}
+	}
+
+	flags.Func("routing-key", "without ID, list only these first routing `keys`, comma-separated", addTo(&filter.RoutingKeys))
+	flags.Func("type", "without ID, list only these message `types`, comma-separated", addTo(&filter.Types))
+	return filter
+}
+
 // inspectQueue implements inspect without an ID: it prints what the running process knows of a queue.
-func inspectQueue(ctx context.Context, c *invocation) error {
+func inspectQueue(ctx context.Context, c *invocation, events event.Filter) error {
+	var state admin.FailuresAnswer
 	path := admin.QueuePath(c.args[0]) + "/messages"
-	printText := func(state admin.FailuresAnswer) { printQueue(c, state, time.Now()) }
-	return callAdmin(ctx, c, admin.CallTimeout, http.MethodGet, path, nil, printText)
+	if err := c.process().Call(ctx, admin.CallTimeout, http.MethodGet, path, nil, &state); err != nil {
+		return err
+	}
+
+	listed := len(state.Requests) + len(state.Messages)
+	state.Requests = slices.DeleteFunc(state.Requests, func(r status.InFlightRequest) bool {
+		return !events.Matches(eventOfRequest(r))
+	})
+	state.Messages = slices.DeleteFunc(state.Messages, func(f status.RecentFailure) bool {
+		return !events.Matches(eventOfFailure(f))
+	})
+	if c.json {
+		return answer.PrintJSON(c, state)
+	}
+
+	printQueue(c, state, time.Now())
+	if leftOut := listed - len(state.Requests) - len(state.Messages); leftOut > 0 {
+		c.printf("Left out: %d message(s) with another routing key or type\n", leftOut)
+	}
+	return nil
+}
+
+func eventOfRequest(r status.InFlightRequest) event.Name {
+	return event.Name{RoutingKey: r.RoutingKey, Type: r.Type}
+}
+
+func eventOfFailure(f status.RecentFailure) event.Name {
+	return event.Name{RoutingKey: f.RoutingKey, Type: f.Type}
 }
 
 // printQueue prints a queue's notices, requests in flight, running jobs and recent failures.
@@ -73,15 +120,16 @@ func printNotice(c *invocation, queue string, notice status.Notice) {
 func printRequests(c *invocation, requests []status.InFlightRequest, now time.Time) {
 	c.printf("\nRequests in flight, oldest first:\n")
 
-	rows := []string{"message ID\tsent\tattempt"}
+	rows := []string{"message ID\tevent\tsent\tattempt"}
 	for _, request := range requests {
-		ids := answer.Printable(request.ID)
+		ids := answer.Printable(format.ListedID(request.ID))
 		if request.Others > 0 { // a batch
 			ids += fmt.Sprintf(" and %d more", request.Others)
 		}
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%d", ids, answer.RelativeTime(request.Since, now), request.Attempt))
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%d",
+			ids, answer.Escape(eventOfRequest(request).String()), answer.RelativeTime(request.Since, now), request.Attempt))
 	}
-	_ = c.printTable(rows)
+	_ = c.printTable(withoutEmptyColumn(rows, "event"))
 }
 
 func printJobs(c *invocation, jobs []status.Job, now time.Time) {
@@ -90,7 +138,7 @@ func printJobs(c *invocation, jobs []status.Job, now time.Time) {
 	rows := []string{"message ID\tstarted\tattempt\tlast report"}
 	for _, job := range jobs {
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s",
-			answer.Printable(job.ID), answer.RelativeTime(job.Since, now), job.Attempt, lastReportText(job, now)))
+			answer.Printable(format.ListedID(job.ID)), answer.RelativeTime(job.Since, now), job.Attempt, lastReportText(job, now)))
 	}
 	_ = c.printTable(rows)
 }
@@ -126,7 +174,7 @@ func printNoFailures(c *invocation, state admin.FailuresAnswer) {
 func printFailures(c *invocation, failures []status.RecentFailure, now time.Time) {
 	c.printf("\n%d message(s) did not succeed when this replica last tried them, latest first:\n", len(failures))
 
-	rows := []string{"message ID\ttried\tattempts\tnext\twhy"}
+	rows := []string{"message ID\tevent\ttried\tattempts\tnext\twhy"}
 	for _, failed := range failures {
 		next := "due"
 		if failed.Next == nil {
@@ -136,10 +184,15 @@ func printFailures(c *invocation, failures []status.RecentFailure, now time.Time
 		}
 
 		tried := answer.RelativeTime(failed.At, now)
-		rows = append(rows, fmt.Sprintf("%s\t%s\t%d\t%s\t%s",
-			answer.Printable(failed.ID), tried, failed.Attempts, next, failureText(failed)))
+		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s",
+			answer.Printable(format.ListedID(failed.ID)), answer.Escape(eventOfFailure(failed).String()),
+			tried, failed.Attempts, next, failureText(failed)))
 	}
-	_ = c.printTable(rows)
+	_ = c.printTable(withoutEmptyColumn(rows, "event"))
+
+	if slices.ContainsFunc(failures, func(f status.RecentFailure) bool { return format.ListedID(f.ID) != f.ID }) {
+		c.printf("\nLong IDs are shortened. To see them, add --json.\n")
+	}
 
 	isOverdue := func(f status.RecentFailure) bool { return f.Next != nil && now.Sub(*f.Next) > failure.OverdueAfter }
 	if slices.ContainsFunc(failures, isOverdue) {

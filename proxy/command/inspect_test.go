@@ -34,8 +34,8 @@ func TestInspectSaysWhenNext(t *testing.T) {
 func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
 	now := time.Now()
 	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: status.DeadLetterPrefix + pipeline.DeadLetterInfo{Reason: dedup.ReasonConflict}.Cause()}
-	must.Contain(t, lastTryText(conflict, now), "the message that came first", "different body, was dead-lettered 5s ago", "new ID")
+	must.Contain(t, lastTryText(conflict, now), "the message that came first", "routing key or type, was dead-lettered 5s ago", "new ID")
 	conflict.Why += status.UnpublishedSuffix
-	must.Contain(t, lastTryText(conflict, now), "different body, is being dead-lettered")
+	must.Contain(t, lastTryText(conflict, now), "routing key or type, is being dead-lettered")
 	must.Contain(t, lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now), "without success: fail (status 500)")
 }

@@ -39,6 +39,9 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 		c.checkBatchPrefetch(&q)
 	}
 
+	c.checkPlaces(name, "DEDUP_ID_FROM", q.Dedup.IDFrom)
+	c.checkPlaces(name, "ORDERING", q.Ordering.Keys)
+
 	if q.Ordering.Enabled() {
 		c.explainOrdering(&q)
 	}

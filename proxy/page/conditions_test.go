@@ -8,6 +8,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/status"
 )
@@ -146,6 +147,15 @@ func TestConditions(t *testing.T) {
 			"suspicious-answers", consumed,
 			[]string{"page counted", "Set 204", "web-page: 3", "--done"},
 		},
+
+		"shared ID": {
+			func(s snapshot) {
+				s.SharedIDs = &sharedid.Report{OtherKind: 7, Last: *ago(time.Hour), Handling: sharedid.Copied, Cure: "type+message-id"}
+			},
+			"shared-id", consumed,
+			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type"},
+		},
+		"shared ID, long ago": {func(s snapshot) { s.SharedIDs = &sharedid.Report{Last: *ago(25 * time.Hour)} }, "", consumed, nil},
 
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},

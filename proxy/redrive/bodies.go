@@ -14,6 +14,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
@@ -34,15 +35,16 @@ type bodyInfo struct {
 	digest string
 	reason string // of the first dead letter with this body
 	size   int
+	kind   string // see letter.EventKey
 }
 
 // bodiesByID holds the different bodies of the dead letters that a deletion selects.
 type bodiesByID map[string][]bodyInfo
 
-// has reports whether a dead letter with the same ID and body was added.
+// has reports whether a dead letter with the same ID, body and kind was added.
 func (b bodiesByID) has(dead republish.DeadLetter) bool {
-	wanted := digest(dead)
-	return slices.ContainsFunc(b[dead.ID], func(known bodyInfo) bool { return known.digest == wanted })
+	wanted, kind := digest(dead), letter.EventKey(dead)
+	return slices.ContainsFunc(b[dead.ID], func(known bodyInfo) bool { return known.digest == wanted && known.kind == kind })
 }
 
 // add notes the body of a dead letter under its ID, unless it is already known.
@@ -55,13 +57,19 @@ func (b bodiesByID) add(dead republish.DeadLetter) {
 		digest: digest(dead),
 		reason: dead.Reason,
 		size:   len(dead.Body),
+		kind:   letter.EventKey(dead),
 	})
 }
 
-// checkUnambiguous returns a UsageError for the first ID that has several bodies.
+// checkUnambiguous returns a UsageError for the first ID that has several bodies or kinds.
 func (b bodiesByID) checkUnambiguous(syntax answer.Syntax) error {
 	for _, id := range slices.Sorted(maps.Keys(b)) {
 		bodies := b[id]
+		isOtherBody := func(body bodyInfo) bool { return body.digest != bodies[0].digest }
+		if len(bodies) > 1 && !slices.ContainsFunc(bodies, isOtherBody) {
+			return answer.Usagef("nothing was deleted: the dead letters with the ID %s are %d different events. "+
+				"Choose one by its routing key or type", answer.DisplayID(id), len(bodies))
+		}
 		if len(bodies) > 1 {
 			return answer.Usagef("nothing was deleted: the dead letters with the ID %s have %d different bodies. "+
 				"Choose one with %sreason, or with %s",

@@ -1,9 +1,11 @@
 package redrive
 
 import (
+	"slices"
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
@@ -57,7 +59,11 @@ func (o *Options) match(dead republish.DeadLetter) letter.Match {
 		return letter.NotSelected
 	}
 
-	return o.Selector.Match(dead)
+	selector := o.Selector
+	if !o.Delete && !slices.Contains(o.Reasons, failure.ConflictSent) {
+		selector = selector.ForRetry()
+	}
+	return selector.Match(dead)
 }
 
 func (o *Options) reallyDeletes() bool { return o.Delete && !o.DryRun }

@@ -41,14 +41,21 @@ type listEntry struct {
 	DeadAt   string `json:"dead_at"`
 	DeadID   string `json:"dead_id"`
 	Response string `json:"response,omitempty"` // only the first line
+
+	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
+	Type       string `json:"type,omitempty"`
 }
 
 func newListEntry(dead republish.DeadLetter) listEntry {
+	name := letter.EventOf(dead)
 	entry := listEntry{
 		ID:       dead.ID,
 		Reason:   dead.Reason,
 		DeadID:   letter.Annotation(dead, "dead-id"),
 		Response: answer.FirstLine(letter.Annotation(dead, "response")),
+
+		RoutingKey: name.RoutingKey,
+		Type:       name.Type,
 	}
 
 	if dead.Attempts >= 0 { // -1 means unknown
@@ -81,6 +88,9 @@ func (o *Output) printDeadLetter(dead republish.DeadLetter) error {
 	}
 
 	idAndResponse := answer.DisplayID(entry.ID)
+	if name := letter.EventOf(dead).String(); name != "" {
+		idAndResponse += "  event: " + answer.Escape(name)
+	}
 	if entry.Response != "" {
 		idAndResponse += "  response: " + answer.Escape(entry.Response)
 	}

@@ -15,13 +15,15 @@ import (
 )
 
 // Redrive is one run over a dead-letter queue, for `redrive` and the admin API. It selects while it reads, so it needs
-// no list of names, and it sends every copy. Without a selection it takes all dead letters. It can also stop at a
-// limit, only list, or delete by ID without a backup. With --json it prints one object per line, and the summary last.
+// no list of names, and it sends every copy. Without a selection it takes all dead letters, apart from the copies of
+// observe mode. It can also stop at a limit,
+// only list, or delete by ID without a backup. With --json it prints one object per line, and the summary last.
 // proxy/internal/tools/deadletters/retry.go says how `dead-letters retry` differs.
 type Redrive struct {
 	Report Report
 
 	unsearched int // dead letters whose bodies could not be searched for a text
+	sentCopies int // dead letters that were left out because observe mode has sent them
 
 	options Options
 	syntax  answer.Syntax
@@ -108,6 +110,9 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 	if r.unsearched > 0 {
 		r.out.printWarning(letter.UnsearchedNotice(r.unsearched))
 	}
+	if r.sentCopies > 0 {
+		r.out.printWarning(letter.SentCopiesNotice(r.sentCopies))
+	}
 
 	// The dry run of a deletion fails if it has found several bodies for one ID.
 	return r.bodies.checkUnambiguous(r.syntax)
@@ -144,6 +149,9 @@ func (r *Redrive) selects(dead republish.DeadLetter) bool {
 	match := r.options.match(dead)
 	if match == letter.Unsearched {
 		r.unsearched++
+	}
+	if match == letter.SentCopy {
+		r.sentCopies++
 	}
 	if match != letter.Selected {
 		return false

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 )
 
 // DeadLetterHeaders are the headers that a redrive removes, named without HeaderPrefix. Two others stay: dead-id, which
@@ -110,6 +111,11 @@ func (l *DeadLetter) restoreOriginal(death broker.Table) *broker.Delivery {
 	}
 	if user := l.ownHeader("user-id"); user != "" {
 		original.UserId = user
+	}
+
+	// The x-death of a copy from a wait queue has the queue's name as its key.
+	if _, isCopy := original.Headers[delayedPrefix+"exchange"]; !isCopy {
+		firstkey.NoteIfChanged(l.Queue, &original)
 	}
 
 	restoreHeaders(original.Headers)

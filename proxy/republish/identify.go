@@ -4,6 +4,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 )
 
 // Identifier returns a function that finds a message's ID by the queue's settings, or returns "" if there is none.
@@ -19,6 +20,8 @@ func Identifier(cfg dedup.QueueConfig) func(id.Envelope) string {
 
 // Envelope returns the parts of d that an ID can come from.
 func Envelope(d *broker.Delivery) id.Envelope {
+	firstKey, rerouted := firstkey.Of(d)
+
 	return id.Envelope{
 		MessageID:     d.MessageId,
 		CorrelationID: d.CorrelationId,
@@ -27,5 +30,8 @@ func Envelope(d *broker.Delivery) id.Envelope {
 		RoutingKey:    d.RoutingKey,
 		Headers:       d.Headers,
 		Body:          d.Body,
+
+		FirstRoutingKey: firstKey,
+		Rerouted:        rerouted,
 	}
 }

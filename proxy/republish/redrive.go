@@ -14,7 +14,7 @@ func RedriveReasons() []string {
 	for _, reason := range dedup.Reasons() {
 		reasons = append(reasons, reason.String())
 	}
-	return append(reasons, "broker-rejected", "broker-expired", "broker-maxlen", "broker-delivery-limit")
+	return append(reasons, "conflict-sent", "broker-rejected", "broker-expired", "broker-maxlen", "broker-delivery-limit")
 }
 
 // Redriven returns the message to publish to the source queue. It is packed like a copy from a wait queue, so that the

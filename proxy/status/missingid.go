@@ -8,8 +8,8 @@ import (
 // ConditionMissingIDChosen names the condition of a queue that forwards messages without an ID because it is set to.
 const ConditionMissingIDChosen = "missing-id-chosen"
 
-// missingIDShownFor covers the day of observing that docs/migration.md advises, so that one nightly message is noticed.
-const missingIDShownFor = 24 * time.Hour
+// idProblemShownFor covers the day of observing that docs/migration.md advises, so that one nightly message is noticed.
+const idProblemShownFor = 24 * time.Hour
 
 // WithoutID describes the messages that a queue has forwarded without an ID, and therefore without deduplication.
 type WithoutID struct {
@@ -44,9 +44,9 @@ func missingIDChosen(s Snapshot) *Notice {
 	return s.WithoutID.notice()
 }
 
-// notice describes the messages without an ID. It returns nil if the latest is older than missingIDShownFor.
+// notice describes the messages without an ID. It returns nil if the latest is older than idProblemShownFor.
 func (w *WithoutID) notice() *Notice {
-	if time.Since(w.Last) > missingIDShownFor {
+	if time.Since(w.Last) > idProblemShownFor {
 		return nil
 	}
 	return &Notice{

@@ -61,7 +61,7 @@ func (n Notice) RemedyFor(queue string) string {
 }
 
 // queuePlaceholder matches a command for QUEUE with its options, or QUEUE alone.
-var queuePlaceholder = regexp.MustCompile(`rabbitonce [a-z-]+ QUEUE\b(?: --[a-z-]+(?: [A-Z]+\b)?)*|\bQUEUE\b`)
+var queuePlaceholder = regexp.MustCompile(`rabbitonce [a-z-]+ QUEUE\b(?: --reason [a-z-]+| --[a-z-]+(?: [A-Z]+\b)?)*|\bQUEUE\b`)
 
 // withQueueName replaces the placeholder QUEUE in text with the queue's name, quoted for a shell.
 func withQueueName(text, queue string) string {
@@ -111,6 +111,7 @@ func Conditions() []Condition {
 		{"waiting", SeverityWarning, onlyRetries},
 		{"failing", SeverityWarning, mostRequestsFail},
 		{"late", SeverityWarning, workIsLate},
+		{"shared-id", SeverityWarning, sharedIDs},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
 		{"missing-id", SeverityWarning, missingIDObserved},
 		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},

@@ -6,6 +6,7 @@ import (
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 )
 
@@ -71,7 +72,8 @@ type Queue struct {
 
 	Symptoms symptom.Report `json:"symptoms"`
 
-	WithoutID *WithoutID `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
+	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
+	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute
@@ -151,6 +153,9 @@ type InFlightRequest struct {
 	Since   time.Time `json:"since"`
 	Attempt int       `json:"attempt"`          // as in Delivery-Attempt
 	Others  int       `json:"others,omitempty"` // further messages in its batch
+
+	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
+	Type       string `json:"type,omitempty"`
 }
 
 // RecentFailure is a message whose latest attempt did not succeed.
@@ -160,6 +165,9 @@ type RecentFailure struct {
 	Attempts int        `json:"attempts"`
 	Why      string     `json:"why"`
 	Next     *time.Time `json:"next"` // the approximate time of the retry; nil for a dead letter
+
+	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
+	Type       string `json:"type,omitempty"`
 
 	// Response is the first line of the response. It may hold payload, so not every client of HEALTH_ADDR may see it.
 	Response string `json:"response,omitempty"`

@@ -68,11 +68,11 @@ func OfRequest(result forward.Result) Failure {
 func (f Failure) String() string {
 	switch f.Kind {
 	case Unsent:
-		return f.withStatus(f.Reason)
+		return f.withStatus(ReasonName(f.Reason, f.Status))
 	case DeadLetter:
-		return DeadLetterPrefix + f.withStatus(f.Reason)
+		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status))
 	case UnpublishedDeadLetter:
-		return DeadLetterPrefix + f.withStatus(f.Reason) + UnpublishedSuffix
+		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status)) + UnpublishedSuffix
 	case Busy:
 		return BusyText
 	case NotDue:
@@ -96,14 +96,14 @@ func (f Failure) describeOutcome() string {
 	case unanswered:
 		return f.Outcome.String() + " (no complete response)"
 	default:
-		return f.withStatus(f.Outcome)
+		return f.withStatus(f.Outcome.String())
 	}
 }
 
 // withStatus formats a reason or an outcome, followed by the HTTP status if there was a response.
-func (f Failure) withStatus(what fmt.Stringer) string {
+func (f Failure) withStatus(what string) string {
 	if f.Status == 0 {
-		return what.String()
+		return what
 	}
 	return fmt.Sprintf("%s (status %d)", what, f.Status)
 }

@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/tools/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
 
 // confirmPage asks the operator to confirm a plan.
@@ -92,6 +93,9 @@ func (c *Console) createPlan(
 func (p *confirmPage) readSelection(
 	ctx context.Context, selector deadletters.Selector, onProgress deadletters.ProgressFunc,
 ) (deadletters.Selection, deadletters.Scan, error) {
+	if p.action == retryAction {
+		selector = selector.ForRetry()
+	}
 	if p.action != doneAction {
 		return p.queue.deadLetters.Select(ctx, selector, onProgress)
 	}
@@ -125,9 +129,10 @@ func (p *confirmPage) screen(*actionResult) screen {
 
 	if p.count == 0 {
 		reason := g.Text("They were handled, or dead-lettered again under new names.")
+		areGone := !p.scan.Held && p.scan.SentCopies == 0 // Held: another reader may have them
 		content.title = "These dead letters are not available"
 		content.body = g.Group{
-			heading(markWarning, content.title, g.If(!p.scan.Held, reason)), // Held: another reader may have them
+			heading(markWarning, content.title, g.If(areGone, reason)),
 			scanNotes(p.scan),
 			buttonRow(primaryButton(p.queue.listURL(), "Back to the queue")),
 		}
@@ -146,11 +151,12 @@ func (p *confirmPage) screen(*actionResult) screen {
 
 // warnings shows what the operator must know before confirming.
 func (p *confirmPage) warnings() g.Node {
-	countChanged := p.expected > 0 && p.expected != p.count+p.refused
+	countChanged := p.expected > 0 && p.expected != p.count+p.refused+p.scan.SentCopies
 
 	return g.Group{
 		g.If(countChanged, warningBox("the number has changed: the list that you saw had "+format.Number(p.expected))),
 		g.If(p.scan.Held, warningBox(deadletters.HeldNotice)),
+		g.If(p.scan.SentCopies > 0, warningBox(letter.SentCopiesNotice(p.scan.SentCopies))),
 		g.Map(p.cautions, warningBox),
 	}
 }

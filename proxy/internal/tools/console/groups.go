@@ -8,6 +8,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters"
@@ -40,10 +41,12 @@ func groupRow(group deadletters.Group, parent *selection) g.Node {
 	cause := cmp.Or(group.Cause, failure.ExplainReason(group.Reason))
 
 	title := h.Span(h.Class("cause"), g.Text(cause))
+	events := g.Text(answer.Escape(group.DescribeEvents()))
 	var buttons g.Node
 	if parent != nil {
 		selected := parent.inGroup(group.Key)
 		title = h.A(h.Class("cause"), h.Href(selected.url("/queue")), g.Text(cause))
+		events = eventLinks(group, selected)
 		buttons = selected.groupButtons(group.Count, cause)
 	}
 
@@ -52,9 +55,19 @@ func groupRow(group deadletters.Group, parent *selection) g.Node {
 		h.Div(h.Class("who"),
 			title,
 			h.Small(reasonTag(group.Reason, group.Status), g.Text(formatPeriod(group))),
+			g.If(len(group.Events) > 0, h.P(h.Class("detail"), events)),
 		),
 		buttons,
 	)
+}
+
+// eventLinks counts the events of a group, each as a link to its part of the group.
+func eventLinks(group deadletters.Group, inGroup selection) g.Node {
+	var links g.Group
+	for _, counted := range group.Events {
+		links = append(links, inGroup.eventLink(counted.Event(), fmt.Sprint(counted.Count, " ", counted.Event())))
+	}
+	return append(links, g.If(group.OtherEvents > 0, g.Textf("%d others", group.OtherEvents)))
 }
 
 // formatPeriod says when the messages of a group were dead-lettered.

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -140,6 +142,9 @@ func (p *listPage) headline() (icon mark, title string, subtitle g.Node) {
 		return p.emptyHeadline(location)
 	case selector.Text != "":
 		return markWarning, count + " with “" + selector.Text + "”", location
+	case !selector.Events.IsZero():
+		names := slices.Concat(selector.Events.RoutingKeys, selector.Events.Types)
+		return markWarning, count + " of " + answer.Escape(strings.Join(names, ", ")), location
 	case len(selector.Groups) > 0 && len(p.rows) > 0:
 		return markWarning, count + " of one cause", g.Text(failure.ExplainReason(p.rows[0].Reason))
 	case len(p.overview.Groups) > 0:
@@ -161,7 +166,7 @@ func (p *listPage) emptyHeadline(location g.Node) (icon mark, title string, subt
 		noRecord := len(p.records.found) == 0 && p.records.problem == ""
 		subtitle = g.If(noRecord, g.Text("No record has this ID either. "+nothingFoundHint))
 		return markQuestion, "No dead letter contains “" + selector.Text + "”", subtitle
-	case !selector.IsZero(): // a group or names were selected
+	case !selector.IsZero(): // a group, an event or names were selected
 		return markOK, "These dead letters are gone", nil
 	default:
 		return markOK, "No dead letters are waiting", location
@@ -221,6 +226,7 @@ func scanNotes(scan deadletters.Scan) g.Node {
 		g.If(scan.Held, warningBox(deadletters.HeldNotice)),
 		g.If(scan.Arrived > 0, warningBox(arrived)),
 		g.If(scan.Unsearched > 0, warningBox(letter.UnsearchedNotice(scan.Unsearched))),
+		g.If(scan.SentCopies > 0, warningBox(letter.SentCopiesNotice(scan.SentCopies))),
 		g.If(scan.OtherQueues > 0, sideNote(otherQueues)),
 	}
 }

@@ -9,7 +9,9 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/tools/deadletters"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
 
 // selection is the dead letters of a queue that a request is about.
@@ -18,7 +20,7 @@ type selection struct {
 	selector deadletters.Selector
 }
 
-// requestedSelection reads a selection from the parameters queue, group, text and name.
+// requestedSelection reads a selection from the parameters queue, group, text, routing-key, type and name.
 func (c *Console) requestedSelection(r *http.Request) (selection, error) {
 	q, err := c.requestedQueue(r)
 	if err != nil {
@@ -26,7 +28,7 @@ func (c *Console) requestedSelection(r *http.Request) (selection, error) {
 	}
 
 	var selector deadletters.Selector
-	for _, option := range []string{"group", "text", "name"} {
+	for _, option := range []string{"group", "text", "routing-key", "type", "name"} {
 		for _, value := range r.Form[option] {
 			if err := selector.Set(option, strings.TrimSpace(value)); err != nil {
 				return selection{}, answer.Usagef("%s: %v", option, err)
@@ -42,13 +44,15 @@ func (c *Console) requestedSelection(r *http.Request) (selection, error) {
 	return selection{queue: q, selector: selector}, nil
 }
 
-// url returns the address of a page about the selection's queue, groups and text, but not its names.
+// url returns the address of a page about the selection's queue, groups, text and events, but not its names.
 // parameters are further names and values for the query.
 func (s selection) url(path string, parameters ...string) string {
 	address := withQuery(path,
 		"queue", s.queue.Name,
 		"group", strings.Join(s.selector.Groups, ","),
-		"text", s.selector.Text)
+		"text", s.selector.Text,
+		"routing-key", letter.JoinList(s.selector.Events.RoutingKeys),
+		"type", letter.JoinList(s.selector.Events.Types))
 
 	return withQuery(address, parameters...)
 }
@@ -57,6 +61,12 @@ func (s selection) url(path string, parameters ...string) string {
 func (s selection) inGroup(key string) selection {
 	s.selector.Groups = []string{key}
 	return s
+}
+
+// eventLink shows an event as a link to those of the selected dead letters that have its routing key and type.
+func (s selection) eventLink(name event.Name, text string) g.Node {
+	s.selector.Events = event.Filter{RoutingKeys: []string{name.RoutingKey}, Types: []string{name.Type}} // url omits ""
+	return h.A(h.Class("event"), h.Href(s.url("/queue")), g.Text(answer.Escape(text)))
 }
 
 // confirmURL returns the address of the page that confirms an action on the selection. count is the number of dead

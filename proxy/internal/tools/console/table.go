@@ -5,6 +5,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
@@ -34,18 +35,23 @@ func columnHeader(name string) g.Node {
 
 // row shows one dead letter, with a link to its own page.
 func (t deadLetterTable) row(dead deadletters.Summary) g.Node {
-	id := answer.DisplayID(dead.ID)
+	id := answer.DisplayID(format.ListedID(dead.ID))
 	checkBox := h.Input(h.Type("checkbox"), h.Name("name"), h.Value(dead.Name.String()), h.Aria("label", "Tick "+id))
 	link := h.A(h.Class("name"), h.Href(t.queue.deadLetterURL("/letter", dead.Name)), g.Text(id))
+
+	eventName := dead.Event().String()
+	eventLink := selection{queue: t.queue}.eventLink(dead.Event(), eventName)
 
 	return h.Tr(h.Role("row"),
 		h.Th(h.Scope("row"), h.Role("rowheader"), h.Div(
 			g.If(t.checkBoxes, checkBox),
 			link,
 			g.If(dead.Copies > 1, h.Small(g.Textf("%d copies", dead.Copies))),
-		)),
+		), g.If(eventName != "", h.P(h.Class("detail"), eventLink))),
 		h.Td(h.Role("cell"), reasonTag(dead.Reason, dead.Status)),
-		h.Td(h.Role("cell"), h.Class("answer"), g.Text(dead.Cause)),
+		h.Td(h.Role("cell"), h.Class("answer"), g.Text(dead.Cause),
+			g.If(dead.BodyStart != "", h.P(h.Class("detail"), g.Text("Body: "+answer.Escape(dead.BodyStart)))),
+		),
 		h.Td(h.Role("cell"), h.Class("time"), g.Text(formatTime(dead.DeadAt))),
 	)
 }

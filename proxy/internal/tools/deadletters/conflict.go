@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
@@ -14,15 +15,15 @@ func (q *Queue) comparesBodies() bool {
 	return q.settings.Dedup.OnConflict != dedup.ConflictDuplicate
 }
 
-// isConflict reports whether a message with another body has used the dead letter's ID. The reason alone does not tell:
+// isConflict reports whether another message has used the dead letter's ID. The reason alone does not tell:
 // the broker's dead letters have reasons of their own, and the other message may have come later.
 func isConflict(dead republish.DeadLetter, stored recordLookup) bool {
-	anotherSucceeded := stored.hasState(dedup.StateDone) && !stored.hasBodyOf(dead)
-	return anotherSucceeded || letter.HasReason(dead, dedup.ReasonConflict)
+	anotherSucceeded := stored.hasState(dedup.StateDone) && !stored.belongsTo(letter.Original(dead))
+	return anotherSucceeded || letter.WasConflict(dead)
 }
 
 // explainConflict tells the operator what became of the other message with the same ID, and how to decide.
-func explainConflict(stored recordLookup) string {
+func explainConflict(dead republish.DeadLetter, stored recordLookup) string {
 	var state string
 	switch {
 	case stored.hasState(dedup.StateDone):
@@ -35,6 +36,15 @@ func explainConflict(stored recordLookup) string {
 		state = "may have succeeded: its record is not available"
 	}
 
-	return "a message with this ID and a different body " + state +
+	difference := "a different body"
+	if stored.hasState(dedup.StateDone) && stored.Record.Fingerprint == id.FingerprintOf(letter.Original(dead).Body) {
+		difference = "the same body, but another routing key or type,"
+	}
+
+	text := "a message with this ID and " + difference + " " + state +
 		". One may be a resend or a correction of the other, so compare them in the service. " + failure.ConflictAdvice
+	if letter.IsSentCopy(dead) {
+		text += ", but only if your service stores keys: observe mode has already sent it"
+	}
+	return text
 }

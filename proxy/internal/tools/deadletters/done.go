@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/internal/tools/deadletters/reader"
@@ -60,8 +61,10 @@ func (q *Queue) recordSuccess(
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 
-	const noHTTPStatus = 0
-	err := records.store.Succeed(ctx, stored.Key, noHTTPStatus, fingerprint(dead), q.settings.Dedup.Retention)
+	envelope := republish.Envelope(letter.Original(dead))
+	success := dedup.Success{Fingerprint: id.FingerprintOf(envelope.Body), Kind: id.KindOf(&envelope).Tag(stored.id)}
+
+	_, err := records.store.SucceedAs(ctx, stored.Key, success, q.settings.Dedup.Retention)
 	if err != nil {
 		return fmt.Errorf("record the success in the store: %w", err)
 	}
@@ -93,7 +96,7 @@ func (q *Queue) checkCanBeDone(dead republish.DeadLetter, stored recordLookup) e
 
 // checkMayHaveSucceeded returns an error if the service cannot have done the work, or if that cannot be recorded.
 func (q *Queue) checkMayHaveSucceeded(dead republish.DeadLetter, stored recordLookup) error {
-	recordHasOtherBody := stored.Found && !stored.hasBodyOf(dead)
+	recordIsOfOther := stored.Found && !stored.belongsTo(letter.Original(dead))
 	mayHaveSucceeded := letter.HasReason(dead, dedup.ReasonUnknownOutcome) ||
 		stored.everUnknown() ||
 		stored.hasState(dedup.StateDone)
@@ -107,8 +110,9 @@ func (q *Queue) checkMayHaveSucceeded(dead republish.DeadLetter, stored recordLo
 		return refusef(lostIDRefusal, q.settings.Dedup.IDFrom)
 	case letter.HasReason(dead, dedup.ReasonConflict):
 		return refusef("it is a conflict: another message had its ID first. %s", failure.ConflictAdvice)
-	case recordHasOtherBody && q.comparesBodies(): // with DEDUP_ON_CONFLICT=duplicate, the body does not matter
-		return refusef("the record of its ID belongs to a message with another body. Discard it if its work was done")
+	case recordIsOfOther && q.comparesBodies(): // with DEDUP_ON_CONFLICT=duplicate, the body does not matter
+		return refusef("the record of its ID belongs to a message with another body, routing key or type. " +
+			"Discard it if its work was done")
 	case !mayHaveSucceeded:
 		return refusef("no unknown outcome is known for it (its reason is %s). Retry, edit or discard it", dead.Reason)
 	default:

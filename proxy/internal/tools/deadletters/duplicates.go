@@ -4,10 +4,11 @@ import (
 	"hash/maphash"
 	"strings"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/republish"
 )
 
-// duplicateFinder finds the dead letters that have the ID and body of another: a message that was published twice
+// duplicateFinder finds the dead letters that have the ID, body and kind of another: a message that was published twice
 // leaves two. It keeps only a hash and the name of each.
 type duplicateFinder struct {
 	seed maphash.Seed
@@ -31,7 +32,8 @@ func (f *duplicateFinder) add(name Name, dead republish.DeadLetter) {
 func (f *duplicateFinder) hash(dead republish.DeadLetter) uint64 {
 	idHash := maphash.String(f.seed, dead.ID)
 	bodyHash := maphash.Bytes(f.seed, dead.Body)
-	return maphash.Comparable(f.seed, [2]uint64{idHash, bodyHash})
+	kindHash := maphash.String(f.seed, id.KindOf(new(republish.Envelope(dead.Original()))).String())
+	return maphash.Comparable(f.seed, [3]uint64{idHash, bodyHash, kindHash})
 }
 
 // warning names the duplicates of a dead letter that was corrected. It is "" if there are none.

@@ -210,7 +210,7 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 	}
 
 	// If an interrupted edit has sent this body under the old ID, a new ID would repeat the work.
-	isRepeat := isRepeatedEdit(dead, stored, message.Body)
+	isRepeat := isRepeatedEdit(dead, stored, &message)
 	if needsNewID(dead, stored) && !isRepeat {
 		return q.replacementWithNewID(dead, stored, &message)
 	}
@@ -228,12 +228,12 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 
 // isRepeatedEdit reports whether the record shows that an interrupted edit has already sent this body. The record of a
 // conflict's ID cannot show that, because it belongs to another message.
-func isRepeatedEdit(dead republish.DeadLetter, stored recordLookup, body []byte) bool {
-	if !stored.Found || stored.hasState(dedup.StateDead) || letter.HasReason(dead, dedup.ReasonConflict) {
+func isRepeatedEdit(dead republish.DeadLetter, stored recordLookup, edited *broker.Delivery) bool {
+	if stored.hasState(dedup.StateDead) || letter.WasConflict(dead) {
 		return false
 	}
 
-	return stored.Record.Fingerprint == id.FingerprintOf(body)
+	return stored.belongsTo(edited)
 }
 
 // replacementWithNewID gives message a new ID, unless the operator has written one into its body.
@@ -243,7 +243,7 @@ func (q *Queue) replacementWithNewID(
 ) (replacement, error) {
 	var risks []string
 	if isConflict(dead, stored) {
-		risks = append(risks, explainConflict(stored))
+		risks = append(risks, explainConflict(dead, stored))
 	}
 
 	currentID := identify(q.settings.Dedup, message).Value

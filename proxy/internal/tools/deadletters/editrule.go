@@ -108,18 +108,18 @@ const waitingRefusal = "a message with its ID is being processed, and waits for 
 // could not be read, it returns the store's error.
 func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) error {
 	conflict := isConflict(dead, stored)
-	sameBody := stored.hasBodyOf(dead)
+	recordIsOwn := stored.belongsTo(letter.Original(dead))
 	endedUnknown := letter.HasReason(dead, dedup.ReasonUnknownOutcome)
 
 	// The record of another message says nothing about the requests for this one.
-	recordIsOfOtherMessage := conflict && !sameBody && q.comparesBodies()
+	recordIsOfOtherMessage := conflict && !recordIsOwn && q.comparesBodies()
 	recordedUnknown := stored.everUnknown() && !recordIsOfOtherMessage
 
 	switch {
-	case letter.HasReason(dead, dedup.ReasonConflict) && !sameBody:
-		return nil // the service has never seen this message
+	case letter.WasConflict(dead) && !recordIsOwn:
+		return nil // no outcome of this message is unknown
 
-	case stored.hasState(dedup.StateDone) && sameBody:
+	case stored.hasState(dedup.StateDone) && recordIsOwn:
 		return refusef("a message with its ID and body has succeeded since. Discard it")
 
 	case endedUnknown && conflict:

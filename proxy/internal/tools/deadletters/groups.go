@@ -3,15 +3,21 @@ package deadletters
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
 // maxGroups bounds the memory of Groups when all responses differ.
 const maxGroups = 1000
+
+// maxEventsOfGroup is how many events a group counts, because routing keys can have any number of values.
+const maxEventsOfGroup = 5
 
 // Group describes the dead letters that have the same reason, status and cause.
 type Group struct {
@@ -23,6 +29,46 @@ type Group struct {
 	First   time.Time `json:"first,omitzero"`
 	Last    time.Time `json:"last,omitzero"`
 	Example Name      `json:"example"`
+
+	Events      []EventCount `json:"events,omitempty"`       // the first few that were seen
+	OtherEvents int          `json:"other_events,omitempty"` // dead letters of further events
+}
+
+// EventCount is the number of a group's dead letters with one routing key and type.
+type EventCount struct {
+	RoutingKey string `json:"routing_key,omitempty"`
+	Type       string `json:"type,omitempty"`
+	Count      int    `json:"letters"`
+}
+
+// Event returns the routing key and the type.
+func (c EventCount) Event() event.Name { return event.Name{RoutingKey: c.RoutingKey, Type: c.Type} }
+
+// DescribeEvents returns a text such as "20 order.paid, 7 order.shipped", or "" if the dead letters name no event.
+func (g *Group) DescribeEvents() string {
+	var parts []string
+	for _, counted := range g.Events {
+		parts = append(parts, fmt.Sprint(counted.Count, " ", counted.Event()))
+	}
+	if g.OtherEvents > 0 {
+		parts = append(parts, fmt.Sprint(g.OtherEvents, " others"))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// addEvent counts the event of a dead letter, if it names one.
+func (g *Group) addEvent(name event.Name) {
+	index := slices.IndexFunc(g.Events, func(counted EventCount) bool { return counted.Event() == name })
+
+	switch {
+	case name == event.Name{}:
+	case index >= 0:
+		g.Events[index].Count++
+	case len(g.Events) < maxEventsOfGroup:
+		g.Events = append(g.Events, EventCount{RoutingKey: name.RoutingKey, Type: name.Type, Count: 1})
+	default:
+		g.OtherEvents++
+	}
 }
 
 // add counts a message that was dead-lettered at the given time.
@@ -105,4 +151,5 @@ func (c *groupCollector) add(dead republish.DeadLetter) {
 	}
 
 	c.groups[index].add(dead.DeadAt.UTC())
+	c.groups[index].addEvent(letter.EventOf(dead))
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/event"
+	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
@@ -24,9 +26,23 @@ type Summary struct {
 	Group    string    `json:"group"`            // the Key of its Group
 	Size     int       `json:"size"`             // of the stored body, in bytes
 	Copies   int       `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them
+
+	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
+	Type       string `json:"type,omitempty"`
+	BodyStart  string `json:"-"` // only if a list cannot show the whole ID
 }
 
+// Event returns the routing key and the type.
+func (s Summary) Event() event.Name { return event.Name{RoutingKey: s.RoutingKey, Type: s.Type} }
+
 func summarize(dead republish.DeadLetter) Summary {
+	name := letter.EventOf(dead)
+
+	var bodyStart string
+	if format.ListedID(dead.ID) != dead.ID {
+		bodyStart = letter.BodyStart(dead)
+	}
+
 	return Summary{
 		Name:     letter.NameOf(dead),
 		ID:       republish.Shorten(dead.ID),
@@ -37,6 +53,10 @@ func summarize(dead republish.DeadLetter) Summary {
 		Cause:    letter.Cause(dead),
 		Group:    letter.KindOf(dead).Key(),
 		Size:     len(dead.Body),
+
+		RoutingKey: name.RoutingKey,
+		Type:       name.Type,
+		BodyStart:  bodyStart,
 	}
 }
 

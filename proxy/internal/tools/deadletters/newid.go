@@ -18,15 +18,16 @@ import (
 // newID returns the ID under which an edit sends a dead letter that cannot keep its own. The ID is derived from the
 // dead letter's name, so that a repeated edit is a duplicate. It is a UUID, which fits every database column for IDs.
 func newID(dead republish.DeadLetter) string {
-	// Conflicts with the same ID and body are one message and must get the same new ID. The name is a hash that
-	// includes the time and the reason, so give both a fixed value.
+	// Conflicts with the same ID, body and kind are one message and must get the same new ID. The name is a hash that
+	// includes how and when it was dead-lettered, so give that fixed values.
 	normalized := dead
 	if dead.ID != "" {
 		normalized.DeadAt = time.Time{}
 		normalized.Reason = dedup.ReasonConflict.String()
+		normalized.ByBroker = false
 	}
 
-	sum := sha256.Sum256([]byte("dead letter " + letter.NameOf(normalized).String()))
+	sum := sha256.Sum256([]byte("dead letter " + letter.NameOf(normalized).String() + letter.EventKey(dead)))
 	sum[6] = sum[6]&0x0f | 0x80 // UUID version 8
 	sum[8] = sum[8]&0x3f | 0x80 // the standard UUID variant
 

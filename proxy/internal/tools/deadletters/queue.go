@@ -117,7 +117,8 @@ type Scan struct {
 	OtherQueues int `json:"other_queues"` // how many of Read belong to another or an unknown queue
 	Arrived     int `json:"arrived"`      // dead-lettered during the pass, and left out
 
-	Unsearched int `json:"unsearched,omitempty"` // left out because their bodies could not be searched for a text
+	Unsearched int `json:"unsearched,omitempty"`  // left out because their bodies could not be searched for a text
+	SentCopies int `json:"sent_copies,omitempty"` // left out of a retry: see letter.Selector.ForRetry
 
 	// Held is true if another reader holds dead letters, which the pass has not seen. Show HeldNotice then, and never
 	// say that there are no dead letters.
@@ -131,12 +132,10 @@ const noLimit = 0
 func (q *Queue) browse(
 	ctx context.Context, selector Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
 ) (Scan, error) {
-	unsearched := 0
+	matches := map[letter.Match]int{}
 	selects := func(dead republish.DeadLetter) bool {
 		match := selector.Match(dead)
-		if match == letter.Unsearched {
-			unsearched++
-		}
+		matches[match]++
 		return match == letter.Selected
 	}
 
@@ -150,7 +149,8 @@ func (q *Queue) browse(
 	}
 
 	scan, err := q.runPass(ctx, plan, onProgress)
-	scan.Unsearched = unsearched
+	scan.Unsearched = matches[letter.Unsearched]
+	scan.SentCopies = matches[letter.SentCopy]
 	return scan, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
@@ -101,14 +102,13 @@ func (l recordLookup) everUnknown() bool { return l.Found && l.Record.EverUnknow
 // hasState reports whether there is a record in the given state.
 func (l recordLookup) hasState(state dedup.State) bool { return l.Found && l.Record.State == state }
 
-// hasBodyOf reports whether there is a record, and it was written for the body of this dead letter.
-func (l recordLookup) hasBodyOf(dead republish.DeadLetter) bool {
-	return l.Found && l.Record.Fingerprint == fingerprint(dead)
-}
-
-// fingerprint returns the fingerprint of the body that the message had before it was dead-lettered.
-func fingerprint(dead republish.DeadLetter) id.Fingerprint {
-	return id.FingerprintOf(letter.Original(dead).Body)
+// belongsTo reports whether there is a record, and it may be that of this message: it has the same body, and names no
+// other event.
+func (l recordLookup) belongsTo(message *broker.Delivery) bool {
+	if !l.Found || l.Record.Fingerprint != id.FingerprintOf(message.Body) {
+		return false
+	}
+	return !sharedid.IsOtherEvent(new(republish.Envelope(message)), l.id, l.Record.Kind)
 }
 
 // identify returns the ID under which a message is claimed. Its Value is "" if there is none.

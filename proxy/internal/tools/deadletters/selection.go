@@ -3,6 +3,7 @@ package deadletters
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/base/format"
@@ -18,6 +19,7 @@ type Selection struct {
 	MissingIDs []string // set by Select: those of Selector.IDs that no selected dead letter has
 
 	unknownOutcomes int
+	sentCopies      int
 }
 
 // add puts a dead letter into the selection. It returns false for a copy, which does not count.
@@ -36,18 +38,28 @@ func (s *Selection) add(dead republish.DeadLetter) bool {
 	if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 		s.unknownOutcomes++
 	}
+	if letter.IsSentCopy(dead) {
+		s.sentCopies++
+	}
 
 	return true
 }
 
-// RetryWarning says that a retry can repeat work. It is "" if no dead letter has the reason unknown-outcome.
+// RetryWarning says that a retry can repeat work. It is "" if no dead letter has the reason unknown-outcome or
+// conflict-sent.
 func (s *Selection) RetryWarning() string {
-	if s.unknownOutcomes == 0 {
+	var causes []string
+	if s.unknownOutcomes > 0 {
+		causes = append(causes, "the outcome of "+format.Plural(s.unknownOutcomes, "message")+" is unknown")
+	}
+	if s.sentCopies > 0 {
+		causes = append(causes, "observe mode has already sent "+format.Plural(s.sentCopies, "message"))
+	}
+	if len(causes) == 0 {
 		return ""
 	}
 
-	return "the outcome of " + format.Plural(s.unknownOutcomes, "message") + " is unknown: " +
-		"a retry can repeat the work, so check in the service first"
+	return strings.Join(causes, ", and ") + ": a retry can repeat the work, so check in the service first"
 }
 
 // Select returns the selected dead letters, whose names an action then takes.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
@@ -188,6 +189,7 @@ func (s *service) newRequest(m *message) (*forward.Request, error) {
 		ContentType:    contentType,
 		Headers:        headers,
 		Body:           body,
+		Message:        &id.Envelope{Body: whole},
 	}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/republish"
 )
@@ -30,7 +31,7 @@ func Compose(
 	delete(headers, prefix+"left-out")
 	delete(headers, prefix+"status")
 
-	headers[prefix+"reason"] = info.Reason.String()
+	headers[prefix+"reason"] = failure.ReasonName(info.Reason, info.Status)
 	headers[prefix+"attempts"] = int64(info.Attempts)
 	headers[prefix+"queue"] = queue
 	headers[prefix+"first-seen"] = republish.FormatTime(info.FirstSeen)

@@ -137,7 +137,7 @@ func (c *claimer) request() dedup.ClaimRequest {
 		Token:       c.token,
 		Fingerprint: m.Fingerprint,
 		DeadID:      m.DeadID(),
-		Compare:     cfg.Dedup.OnConflict == dedup.ConflictDeadletter,
+		Compare:     detectsConflicts(cfg),
 		Lease:       cfg.Dedup.Lease,
 		Deadline:    claimSlack(cfg, latency) + requestTime(cfg),
 		Reports:     cfg.Forward.LongWork(),
@@ -159,6 +159,7 @@ func (c *claimer) claimOnce() (Decision, error) {
 	if err := c.applyTombstone(); err != nil {
 		return Decision{}, err
 	}
+	c.compareKind()
 	c.noteDoubt()
 
 	rules := a.rules()

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
@@ -47,7 +46,7 @@ func (c *Completer) recordAndAck(a *Attempt, status int) {
 	}
 
 	c.Handlers.enter() // a pause or a shutdown now waits until finishSuccess has run
-	c.Records.Store.SucceedThen(a.Claim.Lease, status, m.Fingerprint, dedup.CallTimeout, func(err error) {
+	c.Records.Store.SucceedAsThen(a.Claim.Lease, m.Success(status), dedup.CallTimeout, func(err error) {
 		// This runs in a goroutine of the store, which must not block on retries, or on a log whose reader has stalled.
 		mayBlock := err != nil || c.Log.Enabled(a.AbortCtx, slog.LevelDebug)
 		if mayBlock {
@@ -84,7 +83,7 @@ func (c *Completer) finishSuccess(a *Attempt, status int, writeErr error) {
 		}
 
 		// The retry ends with AbortCtx, because a shutdown has no time for a store that has already failed.
-		err := c.writeDone(a.AbortCtx, m.Key, m.Fingerprint, status)
+		_, err := c.writeDone(a.AbortCtx, m.Key, m.Success(status))
 		cutOff := err != nil && a.AbortCtx.Err() != nil
 		if !cutOff { // otherwise keep the store's own error for the log
 			writeErr = err
@@ -120,7 +119,7 @@ func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 	m := a.Message
 	c.CountSuccess(m.Key)
 	if m.Key != "" { // a message without an ID has no record
-		c.recordLate(a.AbortCtx, m.Key, m.Fingerprint, status)
+		c.recordLate(a.AbortCtx, m.Key, m.Success(status))
 	}
 
 	a.close()
@@ -129,7 +128,7 @@ func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 
 // recordLate records a success in the background, as soon as the store is up. The success stays unrecorded if
 // maxUnrecordedSuccesses are waiting already, if its key holds foreign data, or if the process ends first.
-func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint id.Fingerprint, status int) {
+func (c *Completer) recordLate(abortCtx context.Context, key string, success dedup.Success) {
 	pending := c.unrecordedSuccesses.Add(1)
 	if pending > maxUnrecordedSuccesses {
 		c.unrecordedSuccesses.Add(-1)
@@ -149,7 +148,7 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 
 		delays := message.StoreBackoff()
 		for {
-			err := c.writeDone(ctx, key, fingerprint, status)
+			_, err := c.writeDone(ctx, key, success)
 			if err == nil {
 				return
 			}
@@ -165,12 +164,13 @@ func (c *Completer) recordLate(abortCtx context.Context, key string, fingerprint
 	})
 }
 
-// writeDone tries once to record a success. It needs no claim, because a success replaces whatever the record says.
-func (c *Completer) writeDone(ctx context.Context, key string, fingerprint id.Fingerprint, status int) error {
+// writeDone tries once to record a success. It needs no claim, because a success replaces whatever the record says,
+// apart from an earlier success. It returns the done record.
+func (c *Completer) writeDone(ctx context.Context, key string, success dedup.Success) (dedup.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, dedup.CallTimeout)
 	defer cancel()
 
-	return c.Records.Store.Succeed(ctx, key, status, fingerprint, c.Cfg.Dedup.Retention)
+	return c.Records.Store.SucceedAs(ctx, key, success, c.Cfg.Dedup.Retention)
 }
 
 // CountSuccess releases the brake, adds to the budget for refusals, and takes the message off the list of recent

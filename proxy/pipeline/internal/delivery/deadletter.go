@@ -9,7 +9,6 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/flow"
-	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
@@ -133,7 +132,7 @@ func (r *Recorder) replaceDeadWithDone() message.Next {
 	d := r.attempt.deliverer
 	m := r.attempt.Message
 
-	if err := d.Completer.writeDone(context.Background(), m.Key, m.Fingerprint, message.NoStatus); err != nil {
+	if _, err := d.Completer.writeDone(context.Background(), m.Key, m.Success(message.NoStatus)); err != nil {
 		d.Records.closeGateOn(err)
 		return retry.AfterLookup(d.Cfg, m)
 	}
@@ -141,24 +140,6 @@ func (r *Recorder) replaceDeadWithDone() message.Next {
 	d.logFoundDone(m)
 	d.Completer.CountSuccess(m.Key)
 	return message.Ack(message.Done)
-}
-
-// deadLetterConflict dead-letters a message whose ID was already used with a different body. The record belongs to the
-// earlier message, and stays as it is.
-func (r *Recorder) deadLetterConflict(reason dedup.Reason) message.Next {
-	a := r.attempt
-	d := a.deliverer
-
-	a.slot.RecordFailure(flow.Failure{Reason: dedup.ReasonConflict})
-	a.releaseSlots()
-	d.Telemetry.CountDuplicate(telemetry.DuplicateConflict)
-
-	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
-		Reason:    reason,
-		Attempts:  a.Claim.Record.Attempts,
-		FirstSeen: a.Claim.Record.FirstClaimed,
-		Problem:   "this message ID was already used with a different body. " + failure.ConflictAdvice,
-	})
 }
 
 // deadLetterMissingID dead-letters a message without an ID. The attempt must hold a worker slot, so that the brake

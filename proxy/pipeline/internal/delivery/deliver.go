@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
@@ -97,26 +98,31 @@ func (d *Deliverer) identify(arrival *message.Arrival) *message.Message {
 		m.Span = d.Tracer.StartDelivery(d.Cfg.Name, m.Delivery, m.Session.Consumer.Address(), m.Received)
 	}
 
-	messageID, placeholder, found := d.Cfg.Dedup.IDFrom.Search(republish.Envelope(m.Delivery))
+	envelope := republish.Envelope(m.Delivery)
+	m.Event = event.Of(&envelope)
+
+	messageID, placeholder, found := d.Cfg.Dedup.IDFrom.Search(envelope)
 	d.Telemetry.WarnOfPlaceholder("DEDUP_ID_FROM", placeholder)
 	if found {
-		d.setID(m, messageID)
+		d.setID(m, &envelope, messageID)
 	}
 
 	return m
 }
 
-// setID gives a message its ID, the key of its record and the fingerprint of its body.
-func (d *Deliverer) setID(m *message.Message, messageID id.ID) {
+// setID gives a message its ID, the key of its record, the fingerprint of its body and the tag of its kind.
+func (d *Deliverer) setID(m *message.Message, envelope *id.Envelope, messageID id.ID) {
 	m.ID = messageID
 	m.Key = id.Key(d.Cfg.Dedup.Prefix, d.Cfg.Dedup.Consumer, messageID)
 	m.Fingerprint = id.FingerprintOf(m.Body)
+	m.Kind = id.KindOf(envelope).Tag(messageID)
 }
 
 // hashMissingID uses the hash of a message as its ID, if it has no ID and DEDUP_ON_MISSING_ID is hash.
 func (d *Deliverer) hashMissingID(m *message.Message) {
 	if m.Key == "" && d.Cfg.Dedup.OnMissingID == dedup.MissingHash {
-		d.setID(m, id.Hash(republish.Envelope(m.Delivery)))
+		envelope := republish.Envelope(m.Delivery)
+		d.setID(m, &envelope, id.Hash(envelope))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
-	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // sendUnclaimed makes an attempt without a claim, and counts it in Message.Unclaimed instead of the store. It serves:
@@ -84,31 +83,4 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 	d.Telemetry.WillRetry(m, r.attempt.Claim, result, decision.recordedClass())
 	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, failure.OfRequest(result), retryLater.Delay)
 	return retryLater
-}
-
-// sendDespiteVerdict implements DEDUP_MODE=observe for a message whose claim would not have led to a POST. It releases
-// a granted claim, counts a duplicate, and sends the message without a claim.
-func (s *Sender) sendDespiteVerdict() message.Next {
-	a := s.attempt
-	d := a.deliverer
-
-	if a.Claim.Lease != nil {
-		d.Records.release(a.AbortCtx, a.Claim.Lease)
-	}
-
-	duplicateKinds := map[dedup.Verdict]telemetry.Duplicate{
-		dedup.Done:     telemetry.DuplicateDone,
-		dedup.Busy:     telemetry.DuplicateBusy,
-		dedup.Waiting:  telemetry.DuplicateWaiting,
-		dedup.Dead:     telemetry.DuplicateDead,
-		dedup.Conflict: telemetry.DuplicateConflict,
-	}
-	if kind, isDuplicate := duplicateKinds[a.Claim.Verdict]; isDuplicate {
-		counted := d.Telemetry.CountDuplicateOnce(a.Message, kind)
-		if counted {
-			d.Log.Debug("observed a duplicate", "id", a.Message.LogID(), "kind", kind.String())
-		}
-	}
-
-	return s.sendUnclaimed()
 }

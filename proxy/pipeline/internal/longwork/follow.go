@@ -82,13 +82,13 @@ func decideFollowed(stored dedup.Sighting, m *message.Message) (step delivery.St
 	}
 
 	record := stored.Record
-	sameBody := record.Fingerprint == m.Fingerprint
+	isOwn := m.Matches(record)
 	redriven := record.DeadID == m.DeadID()
 
 	switch {
-	case record.State == dedup.StateDone && sameBody:
+	case record.State == dedup.StateDone && isOwn:
 		return delivery.StepAck, 0
-	case record.State == dedup.StateDead && sameBody && !redriven:
+	case record.State == dedup.StateDead && isOwn && !redriven:
 		return delivery.StepRepublish, 0
 	case record.State == dedup.StateProcessing:
 		untilClaimEnds := record.BusyUntil().Sub(stored.Now)

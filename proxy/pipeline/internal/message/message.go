@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/republish"
 )
@@ -49,6 +50,8 @@ type Message struct {
 	ID          id.ID
 	Key         string // the key of the message's record in the store; "" without an ID
 	Fingerprint id.Fingerprint
+	Kind        id.KindTag
+	Event       event.Name
 
 	Received  time.Time // when this delivery arrived
 	FirstSeen time.Time // when the message first arrived; kept across wait queues

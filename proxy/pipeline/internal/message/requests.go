@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/status"
 )
 
@@ -14,7 +15,13 @@ type Request struct {
 	Since   time.Time
 	Attempt int
 	Others  int // the number of other messages in the same batch
+	event   event.Name
 	index   int // the position in Requests.all
+}
+
+// NewRequest returns a request for the message that begins now.
+func (m *Message) NewRequest(attempt int) Request {
+	return Request{ID: m.ID.Value, Since: time.Now(), Attempt: attempt, event: m.Event}
 }
 
 // Requests is a set of POSTs in flight, which shows an operator what hangs. It is safe for concurrent use.
@@ -56,6 +63,9 @@ func (s *Requests) List() []status.InFlightRequest {
 			Since:   r.Since.UTC(),
 			Attempt: r.Attempt,
 			Others:  r.Others,
+
+			RoutingKey: r.event.RoutingKey,
+			Type:       r.event.Type,
 		}
 	}
 	s.mu.Unlock()

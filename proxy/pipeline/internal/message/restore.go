@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 	"rabbitonce/proxy/internal/request/ownwait"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/republish"
@@ -148,6 +149,7 @@ func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore 
 	}
 
 	redriven := RestoreRedriven(queue, d)
+	firstkey.Note(queue, d)
 	return firstSeen, redriven || fromWaitQueue || d.Redelivered
 }
 

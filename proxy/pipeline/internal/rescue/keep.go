@@ -19,6 +19,7 @@ const tryInterval = time.Second
 type identity struct {
 	key         string
 	fingerprint id.Fingerprint
+	kind        id.KindTag
 	deadID      string
 }
 
@@ -27,7 +28,7 @@ func (r *Rescuer) keep(abortCtx context.Context, t *task) {
 	m := t.message
 
 	if m.Key != "" {
-		same := identity{key: m.Key, fingerprint: m.Fingerprint, deadID: m.DeadID()}
+		same := identity{key: m.Key, fingerprint: m.Fingerprint, kind: m.Kind, deadID: m.DeadID()}
 		_, alreadyKept := r.kept.LoadOrStore(same, nil)
 		if alreadyKept { // the original has come again, and was interrupted again
 			r.end(t, nil)
@@ -84,5 +85,5 @@ func (r *Rescuer) isDone(ctx context.Context, m *message.Message) bool {
 	defer cancel()
 
 	record, found, err := r.Store.Inspect(ctx, m.Key)
-	return err == nil && found && record.State == dedup.StateDone && record.Fingerprint == m.Fingerprint
+	return err == nil && found && record.State == dedup.StateDone && m.Matches(record)
 }

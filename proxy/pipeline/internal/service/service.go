@@ -2,6 +2,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/random"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 	"rabbitonce/proxy/republish"
@@ -67,10 +69,12 @@ func (s *Service) NewRequest(m *message.Message, attempt int, outcomeUnknown boo
 		headers = republish.PlainHeaders(m.Headers)
 	}
 
+	firstKey, _ := firstkey.Of(m.Delivery)
+
 	return &forward.Request{
 		Queue:      s.cfg.Name,
 		Exchange:   m.Exchange,
-		RoutingKey: m.RoutingKey,
+		RoutingKey: cmp.Or(firstKey, m.RoutingKey),
 
 		IdempotencyKey: m.ID.Value,
 		Attempt:        attempt,
@@ -90,13 +94,14 @@ func (s *Service) NewRequest(m *message.Message, attempt int, outcomeUnknown boo
 
 		Headers: headers,
 		Body:    body,
+		Message: m,
 	}, nil
 }
 
 // Post sends and measures one request. It closes the gate if the service is unreachable.
 func (s *Service) Post(abortCtx context.Context, m *message.Message, request *forward.Request) forward.Result {
 	span := s.tracer.StartPost(m.Span, request, s.spanTarget)
-	m.Request = message.Request{ID: m.ID.Value, Since: time.Now(), Attempt: request.Attempt}
+	m.Request = m.NewRequest(request.Attempt)
 	s.InFlight.Add(&m.Request)
 
 	result := s.Transport.Post(abortCtx, request)

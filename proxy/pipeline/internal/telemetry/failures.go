@@ -47,6 +47,9 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 		Why:      why.String(),
 		Failure:  why,
 		Response: answer.FirstLine(string(response)),
+
+		RoutingKey: m.Event.RoutingKey,
+		Type:       m.Event.Type,
 	}
 	if delay > 0 {
 		entry.Next = new(entry.At.Add(delay))

@@ -32,6 +32,7 @@ const rebusDeferrals = "rbs2-defer-count"
 type Telemetry struct {
 	Failures Failures
 
+	cfg           *config.Queue
 	log           *slog.Logger
 	metrics       *queueMetrics
 	extraOutcomes extraOutcomes
@@ -42,6 +43,7 @@ type Telemetry struct {
 	retryLog      logthrottle.Throttle
 	lostRecordLog logthrottle.Throttle
 	missingIDs    missingIDs
+	sharedIDs     sharedIDs
 
 	loggedFirstSuccess sync.Once
 
@@ -57,6 +59,7 @@ func New(
 	nextAttempt func(due time.Time) time.Time,
 ) *Telemetry {
 	t := &Telemetry{
+		cfg:         cfg,
 		log:         log,
 		metrics:     newQueueMetrics(r, cfg.Name, cfg.Forward.LongWork()),
 		symptoms:    symptoms,
@@ -94,6 +97,7 @@ func (t *Telemetry) Posted(m *message.Message, attempt int, res forward.Result, 
 
 	t.log.Log(context.Background(), level, text,
 		"id", m.LogID(),
+		m.Event.LogFields(),
 		"outcome", res.Outcome.String(),
 		"status", res.Status,
 		"attempt", attempt,
@@ -143,6 +147,9 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	if skippedRebusDeferral {
 		t.warnOnceOfRebus(m)
 	}
+	if outcome == message.Duplicate {
+		t.warnOfSkippedCall(m)
+	}
 
 	if m.Span != nil {
 		m.Span.SetAttributes(attribute.String("rabbitonce.outcome", outcome.String()))
@@ -150,7 +157,8 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	}
 
 	if t.log.Enabled(context.Background(), slog.LevelDebug) {
-		t.log.Debug("settled", "id", m.LogID(), "fate", outcome.String(), "took", time.Since(m.Received).String())
+		t.log.Debug("settled",
+			"id", m.LogID(), m.Event.LogFields(), "fate", outcome.String(), "took", time.Since(m.Received).String())
 	}
 }
 
@@ -202,7 +210,7 @@ func (t *Telemetry) CountDuplicateOnce(m *message.Message, kind Duplicate) (coun
 
 // DeadLettered counts, lists and logs a dead letter that the broker has accepted, and marks its span as failed.
 func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, deadLetterQueue string) {
-	reason := dead.Reason.String()
+	reason := failure.ReasonName(dead.Reason, dead.Status)
 	// A dead record that a newer version wrote can have a reason for which this version has no counter.
 	if counter := t.metrics.deadLetters[dead.Reason]; counter != nil {
 		counter.Inc()
@@ -219,6 +227,7 @@ func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, de
 	t.Failures.AddDeadLetter(m, dead, failure.DeadLetter)
 	t.log.Warn("dead letter",
 		"id", m.LogID(),
+		m.Event.LogFields(),
 		"reason", reason,
 		"attempts", dead.Attempts,
 		"status", dead.Status,
@@ -247,14 +256,15 @@ func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failur
 		return
 	}
 
-	event := "an attempt failed and will be retried"
+	text := "an attempt failed and will be retried"
 	if why.Scheduled {
-		event = "the service has asked for a message at a later time"
+		text = "the service has asked for a message at a later time"
 	}
 
 	retryAt := t.nextAttempt(now.Add(delay))
-	t.log.Info(event,
+	t.log.Info(text,
 		"id", m.LogID(),
+		m.Event.LogFields(),
 		"outcome", why.Outcome.String(),
 		"status", why.Status,
 		"attempt", attempt,

@@ -93,6 +93,24 @@ func BodyOf(dead republish.DeadLetter) Body {
 	return body
 }
 
+// BodyStart returns the beginning of a dead letter's body on one line, or "" if the body is no plain text.
+func BodyStart(dead republish.DeadLetter) string {
+	const maxBytes = 60
+
+	start := firstBytes(dead.Body, maxBytes)
+	text := strings.ToValidUTF8(string(start), "")
+	isBinary := len(text) <= len(start)-utf8.UTFMax || bytes.IndexByte(start, 0) >= 0 // the cut may split one character
+	if isBinary {
+		return ""
+	}
+
+	text = strings.Join(strings.Fields(text), " ")
+	if len(dead.Body) > maxBytes {
+		text += "..."
+	}
+	return text
+}
+
 // firstBytes returns at most the first n bytes of data.
 func firstBytes(data []byte, n int) []byte {
 	return data[:min(len(data), n)]

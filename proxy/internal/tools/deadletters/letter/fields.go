@@ -49,6 +49,9 @@ func Properties(dead republish.DeadLetter) []Field {
 		{"app_id", original.AppId},
 	}
 
+	if firstKey := EventOf(dead).RoutingKey; firstKey != original.RoutingKey {
+		fields = append(fields, Field{"first_routing_key", firstKey})
+	}
 	if original.Priority != 0 {
 		fields = append(fields, Field{"priority", strconv.Itoa(int(original.Priority))})
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/republish"
 )
@@ -26,6 +27,12 @@ func NameOf(dead republish.DeadLetter) Name {
 		original := dead.Original()
 		_, _ = fmt.Fprintf(hash, "%q %q %q %q %v ",
 			original.Exchange, original.RoutingKey, original.Type, original.CorrelationId, original.Headers)
+	}
+
+	// The broker's time has only seconds, in which two events with the same ID and body may have died.
+	if dead.ByBroker {
+		envelope := republish.Envelope(dead.Original())
+		hash.Write([]byte(id.KindOf(&envelope).String()))
 	}
 
 	hash.Write(dead.Body)

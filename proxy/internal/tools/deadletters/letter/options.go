@@ -24,6 +24,8 @@ func Options() []Option {
 		{"reason", "select only these `reasons`, comma-separated: " + strings.Join(republish.RedriveReasons(), ", ")},
 		{"id", "select only these message `IDs`, comma-separated (\\, for a comma in an ID); repeatable"},
 		{"id-contains", "select only IDs that contain this `text`"},
+		{"routing-key", "select only these first routing `keys`, comma-separated"},
+		{"type", "select only these message `types`, comma-separated (\\, for a comma in a type)"},
 		{"status", "select only these HTTP `statuses`, comma-separated"},
 		{"since", "select only dead letters from this `time` on: 2026-03-01T09:00:00Z, 2026-03-01 (UTC), or an age such as 90m or 7d"},
 		{"until", "select only dead letters before this `time`; a date excludes that day"},
@@ -115,6 +117,14 @@ func (s *Selector) addEntry(option, entry string) error {
 		s.IDs = append(s.IDs, entry)
 		return nil
 
+	case "routing-key":
+		s.Events.RoutingKeys = append(s.Events.RoutingKeys, entry)
+		return nil
+
+	case "type":
+		s.Events.Types = append(s.Events.Types, entry)
+		return nil
+
 	case "status":
 		status, err := strconv.Atoi(entry)
 		if err != nil || status < 100 || status > 999 {
@@ -165,6 +175,15 @@ func SplitList(text string) (entries []string, err error) {
 	}
 
 	return entries, nil
+}
+
+// JoinList is the inverse of SplitList.
+func JoinList(entries []string) string {
+	escaped := make([]string, len(entries))
+	for i, entry := range entries {
+		escaped[i] = strings.ReplaceAll(entry, ",", `\,`)
+	}
+	return strings.Join(escaped, ",")
 }
 
 // parseTime parses a time, a date, or an age such as 90m or 7d, which is counted back from now.

@@ -1,10 +1,13 @@
 package letter
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"rabbitonce/proxy/internal/base/event"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/republish"
 )
 
@@ -19,6 +22,24 @@ type Selector struct {
 	Text     string    // in the ID, body, a header, a property, the response or the error, in any case
 	Groups   []string  // by Kind.Key
 	Names    Names     // nil selects all, and an empty set none
+	Events   event.Filter
+
+	omitsSentCopies bool // see ForRetry
+}
+
+// ForRetry returns s without the copies of messages that observe mode has sent, unless s asks for them by reason, group or
+// name. Retrying those would repeat the work of a service that stores no keys.
+func (s Selector) ForRetry() Selector {
+	asksForCopies := slices.Contains(s.Reasons, failure.ConflictSent) || len(s.Groups) > 0 || s.Names != nil
+	s.omitsSentCopies = !asksForCopies
+	return s
+}
+
+// SentCopiesNotice tells the operator that count dead letters were a SentCopy.
+func SentCopiesNotice(count int) string {
+	return fmt.Sprintf("left out: %d dead letter(s) with the reason %[2]s, which observe mode has already sent. "+
+		"Only if your service stores keys, and has therefore skipped them, correct DEDUP_ID_FROM and "+
+		"select them by that reason or their group", count, failure.ConflictSent)
 }
 
 // IsZero reports whether s has no condition.
@@ -31,22 +52,28 @@ func (s Selector) IsZero() bool {
 		s.Until.IsZero() &&
 		s.Text == "" &&
 		len(s.Groups) == 0 &&
-		s.Names == nil
+		s.Names == nil &&
+		s.Events.IsZero()
 }
 
 // Matches reports whether a dead letter meets all conditions of s.
 func (s Selector) Matches(dead republish.DeadLetter) bool { return s.Match(dead) == Selected }
 
-// Match is like Matches, but also tells if the search for Text was incomplete.
+// Match is like Matches, but also tells what the operator should know of a dead letter that is not selected.
 func (s Selector) Match(dead republish.DeadLetter) Match {
-	switch {
-	case !s.matchesApartFromText(dead):
+	if !s.matchesApartFromText(dead) {
 		return NotSelected
-	case s.Text == "":
-		return Selected
-	default:
-		return search(dead, s.Text)
 	}
+
+	match := Selected
+	if s.Text != "" {
+		match = search(dead, s.Text)
+	}
+
+	if match == Selected && s.omitsSentCopies && IsSentCopy(dead) {
+		return SentCopy
+	}
+	return match
 }
 
 func (s Selector) matchesApartFromText(dead republish.DeadLetter) bool {
@@ -54,6 +81,9 @@ func (s Selector) matchesApartFromText(dead republish.DeadLetter) bool {
 		return false
 	}
 	if !s.matchesID(dead.ID) || !s.matchesTime(dead.DeadAt) {
+		return false
+	}
+	if !s.Events.IsZero() && !s.Events.Matches(EventOf(dead)) {
 		return false
 	}
 

@@ -1,0 +1,61 @@
+package dedup
+
+import (
+	"slices"
+
+	"rabbitonce/dedup/id"
+)
+
+// Success is what a done record keeps of its message.
+type Success struct {
+	Status      int // the HTTP status; 0 if there was none
+	Fingerprint id.Fingerprint
+	Kind        id.KindTag // 0 if unknown
+}
+
+// The status field of a done record has 16 bits, and an HTTP status is at most maxHTTPStatus. A larger value is an
+// id.KindTag, followed by an index into statusesBesideKind. The script only copies the field, and older versions only
+// display it.
+const (
+	maxHTTPStatus   = 999
+	statusIndexBits = 3
+)
+
+// statusesBesideKind are the statuses that a record with a kind can hold. Any other is recorded as 0. The order is a
+// stored format.
+var statusesBesideKind = [1 << statusIndexBits]int{0, 200, 201, 202, 204, 205, 208, 409}
+
+// operation returns the operation that records the success.
+func (s Success) operation(key string, retention int64) operation {
+	return operation{
+		kind:            opSucceed,
+		key:             key,
+		status:          s.statusField(),
+		fingerprint:     s.Fingerprint,
+		retention:       retention,
+		waitForReplicas: true,
+	}
+}
+
+// statusField packs status and kind. An invalid HTTP status is recorded as 0.
+func (s Success) statusField() uint16 {
+	switch {
+	case s.Kind != 0:
+		index := max(slices.Index(statusesBesideKind[:], s.Status), 0)
+		return uint16(s.Kind)<<statusIndexBits | uint16(index)
+	case s.Status < 0 || s.Status > maxHTTPStatus:
+		return 0
+	default:
+		return uint16(s.Status)
+	}
+}
+
+// splitStatusField is the inverse of Success.statusField.
+func splitStatusField(field uint16) (status int, kind id.KindTag) {
+	if field <= maxHTTPStatus {
+		return int(field), 0
+	}
+
+	index := field % (1 << statusIndexBits)
+	return statusesBesideKind[index], id.KindTag(field >> statusIndexBits)
+}

@@ -1,0 +1,83 @@
+package sharedid
+
+import (
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/config"
+)
+
+// Handling is what a queue does with a message whose ID another message has used.
+type Handling string
+
+// The handlings.
+const (
+	DeadLettered Handling = "dead-lettered"
+	Rejected     Handling = "rejected" // DEADLETTER_MODE=reject
+	Copied       Handling = "copied"   // DEDUP_MODE=observe: sent, with a copy among the dead letters
+	Sent         Handling = "sent"     // both modes: sent, without a copy
+)
+
+// HandlingOf returns the handling that a queue's settings lead to.
+func HandlingOf(cfg *config.Queue) Handling {
+	observes := cfg.Dedup.Mode == dedup.ModeObserve
+	rejects := cfg.DeadLetterMode == config.DeadLetterByReject
+
+	switch {
+	case observes && rejects:
+		return Sent
+	case observes:
+		return Copied
+	case rejects:
+		return Rejected
+	default:
+		return DeadLettered
+	}
+}
+
+// Report describes the messages of a queue whose ID another message had used, since the start.
+type Report struct {
+	OtherBody uint64    `json:"other_body"`
+	OtherKind uint64    `json:"other_kind"` // the same body, but another routing key or type
+	Last      time.Time `json:"last"`
+	Handling  Handling  `json:"handling"`
+	Cure      string    `json:"id_from,omitempty"` // a DEDUP_ID_FROM that tells them apart, if one is known
+}
+
+// Effect says what happens to the messages.
+func (r *Report) Effect() string {
+	const sent = "The later ones are sent with the used Idempotency-Key, so a service that stores keys skips their work. "
+	const unseen = " If another consumer took the first message, rabbitonce sees no conflict."
+
+	switch r.Handling {
+	case Copied:
+		return sent + "The dead letters keep a copy of each, with the reason conflict-sent." + unseen
+	case Sent:
+		return sent + "With DEADLETTER_MODE=reject, no copy is kept." + unseen
+	default:
+		return "The later ones become dead letters, without a request." + unseen
+	}
+}
+
+// Remedy says how to end the conflicts and finish their work. QUEUE stands for the queue's name.
+func (r *Report) Remedy() string {
+	setting := "DEDUP_ID_FROM to what names one event"
+	if r.Cure != "" {
+		setting = "DEDUP_ID_FROM=" + r.Cure
+	}
+	text := "If they are different events, set " + setting + " and restart all replicas. "
+
+	switch r.Handling {
+	case Copied:
+		text += "If your service stores keys, then run rabbitonce redrive QUEUE --reason conflict-sent to do the skipped work. " +
+			"If it stores none, or they are resends of one event, discard the copies: a retry would repeat the work."
+	case Sent:
+		text += "If your service stores keys, then publish the skipped events again."
+	case Rejected:
+		text += "Then retry their dead letters. If they are resends of one event, discard those instead."
+	default:
+		text += "Then run rabbitonce redrive QUEUE --reason conflict to do their work. " +
+			"If they are resends of one event, discard their dead letters instead."
+	}
+	return text + " Read docs/message-ids.md#shared-ids first."
+}

@@ -1,0 +1,69 @@
+// Package sharedid recognises different messages that share an ID, and says what to do about them.
+//
+// The store compares the bodies. If they are equal, the kind in a done record can still tell two events apart.
+package sharedid
+
+import (
+	"slices"
+	"strings"
+
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/advice"
+	"rabbitonce/dedup/id"
+)
+
+// IsOtherEvent reports whether a message is another event than the one with the same ID and body that has left this tag.
+// With a trusted ID it is not, because one event can be published under several keys.
+func IsOtherEvent(e *id.Envelope, messageID id.ID, recorded id.KindTag) bool {
+	return id.KindOf(e).Differs(recorded, messageID) && !advice.IsTrusted(e, messageID)
+}
+
+// KindThatCounts returns what tells a message from others with its ID and body, or "" if nothing does.
+func KindThatCounts(e *id.Envelope, messageID id.ID) string {
+	kind := id.KindOf(e).String()
+	if kind == "" || advice.IsTrusted(e, messageID) {
+		return ""
+	}
+	return kind
+}
+
+// Cure returns a DEDUP_ID_FROM that tells a message from the one that has left this tag. It is "" if they are not known to
+// differ in kind.
+func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.KindTag) string {
+	if !id.KindOf(e).Differs(recorded, messageID) {
+		return ""
+	}
+
+	// The tag does not say which of its parts differs.
+	var places []string
+	if recorded.HasKey() {
+		places = append(places, id.PlaceRoutingKey)
+	}
+	if recorded.HasType() {
+		_, place := id.TypeOf(e)
+		places = append(places, place)
+	}
+	return Extend(cfg, messageID, places...)
+}
+
+// Extend returns DEDUP_ID_FROM, with places added to the source that has found an ID.
+func Extend(cfg *dedup.QueueConfig, messageID id.ID, places ...string) string {
+	source := cfg.Place(messageID)
+	present := id.ParseSources(source).Places()
+	added := slices.DeleteFunc(slices.Clone(places), func(place string) bool { return slices.Contains(present, place) })
+
+	// hash must come first in its source, and stays as the fallback for messages that lack the places.
+	var replacement []string
+	if slices.Contains(present, id.SourceHash) {
+		replacement = []string{strings.Join(append([]string{source}, added...), "+"), source}
+	} else {
+		replacement = []string{strings.Join(append(added, source), "+")}
+	}
+
+	sources := strings.Split(cfg.IDFrom.String(), ",")
+	index := slices.Index(sources, source)
+	if index < 0 { // DEDUP_ON_MISSING_ID=hash has made the ID
+		return strings.Join(slices.Concat(sources, replacement), ",")
+	}
+	return strings.Join(slices.Replace(sources, index, index+1, replacement...), ",")
+}

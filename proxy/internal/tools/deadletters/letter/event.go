@@ -1,0 +1,28 @@
+package letter
+
+import (
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/internal/base/event"
+	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/sharedid"
+	"rabbitonce/proxy/republish"
+)
+
+// EventOf returns the first routing key and the type of a dead letter's message.
+func EventOf(dead republish.DeadLetter) event.Name {
+	return event.Of(new(republish.Envelope(dead.Original())))
+}
+
+// EventKey returns a text that differs between dead letters with the same ID and body if they are different events.
+func EventKey(dead republish.DeadLetter) string {
+	return sharedid.KindThatCounts(new(republish.Envelope(Original(dead))), id.ID{Value: dead.ID})
+}
+
+// IsSentCopy reports whether a dead letter is only the copy of a conflict that observe mode has sent.
+func IsSentCopy(dead republish.DeadLetter) bool { return dead.Reason == failure.ConflictSent }
+
+// WasConflict reports whether a replica has found that another message had used the dead letter's ID.
+func WasConflict(dead republish.DeadLetter) bool {
+	return HasReason(dead, dedup.ReasonConflict) || IsSentCopy(dead)
+}

@@ -1,0 +1,85 @@
+package telemetry
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/internal/request/sharedid"
+	"rabbitonce/proxy/pipeline/internal/message"
+)
+
+// sharedIDLogInterval is long, because each conflict has a line of its own as a dead letter.
+const sharedIDLogInterval = time.Hour
+
+// sharedIDs counts the messages whose ID another message had used.
+type sharedIDs struct {
+	mu       sync.Mutex
+	report   sharedid.Report
+	loggedAt time.Time
+}
+
+// Conflict counts a message whose ID the message of another record has used. It warns of that once an hour, and as soon
+// as it first knows a setting that tells them apart.
+func (t *Telemetry) Conflict(m *message.Message, other dedup.Record) {
+	t.CountDuplicate(DuplicateConflict)
+
+	sameBody := other.Fingerprint == m.Fingerprint
+	cure := sharedid.Cure(&t.cfg.Dedup, m.Envelope(), m.ID, other.Kind)
+
+	if mayLog := t.sharedIDs.add(sameBody, cure); mayLog {
+		t.log.Warn("different messages share an ID",
+			"id", m.LogID(), m.Event.LogFields(), "same_body", sameBody, "hint", t.SharedIDs().Remedy())
+	}
+}
+
+// SharedIDs describes the conflicts so far. It returns nil if there were none.
+func (t *Telemetry) SharedIDs() *sharedid.Report {
+	t.sharedIDs.mu.Lock()
+	defer t.sharedIDs.mu.Unlock()
+
+	if t.sharedIDs.report.Last.IsZero() {
+		return nil
+	}
+
+	report := t.sharedIDs.report
+	report.Handling = sharedid.HandlingOf(t.cfg)
+	return &report
+}
+
+// add counts a conflict, and reports whether a warning is due. cure may be "".
+func (s *sharedIDs) add(sameBody bool, cure string) (mayLog bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if sameBody {
+		s.report.OtherKind++
+	} else {
+		s.report.OtherBody++
+	}
+	s.report.Last = time.Now()
+
+	isFirstCure := s.report.Cure == "" && cure != ""
+	s.report.Cure = cmp.Or(cure, s.report.Cure)
+
+	mayLog = isFirstCure || time.Since(s.loggedAt) >= sharedIDLogInterval
+	if mayLog {
+		s.loggedAt = time.Now()
+	}
+	return mayLog
+}
+
+// warnOfSkippedCall warns if a caller has asked the same question again, and the hash has made that a duplicate.
+func (t *Telemetry) warnOfSkippedCall(m *message.Message) {
+	isNewCall := m.ReplyTo != "" && m.CorrelationId != "" && !m.SeenBefore
+	if !isNewCall || t.cfg.Dedup.Place(m.ID) != id.SourceHash {
+		return
+	}
+
+	t.warnings.Warn("a message with reply_to was skipped as a duplicate: hash ignores its correlation_id",
+		"id", m.LogID(),
+		"hint", "its caller gets no reply. If each call has its own correlation_id, set DEDUP_ID_FROM="+
+			sharedid.Extend(&t.cfg.Dedup, m.ID, "correlation-id"))
+}
