@@ -229,6 +229,11 @@ workers: ## compare the recipes with their frameworks' own workers (TEST=regexp)
 	@.ci/python
 	go test -count=1 -parallel 6 -timeout 30m -tags stacks -v -run '^TestWorker.*($(TEST))' $(SUITE)/stacks/examples
 
+identity: $(GOTESTSUM) ## test shared IDs with an inbox, idempotency libraries and version 0.4 (TEST=regexp)
+	@.ci/install
+	@.ci/install examples
+	@$(SERVER_TEST) -tags stacks $(CHOSEN) $(SUITE)/stacks/identity
+
 records: ## compare all stores on random histories (SEQUENCES=10000)
 	@.ci/install redis
 	@.ci/install databases

@@ -1,0 +1,8 @@
+// Package identity tests on real servers which messages count as the same.
+//
+// Run it with `make identity`. It has:
+//   - wrong IDs before the inbox of docs/examples/inbox, and the remedy that check prints;
+//   - duplicates that reach the queue through the broker's own tools;
+//   - an upgrade from, and a rollback to, the last version whose records have no kind;
+//   - the settings of docs/handlers.md for idempotency libraries and CloudEvents, with those libraries.
+package identity

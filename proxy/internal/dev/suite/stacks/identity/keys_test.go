@@ -1,0 +1,81 @@
+//go:build stacks
+
+package identity
+
+import (
+	"encoding/json"
+	"net/http"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/testkit"
+)
+
+// computeKey reads a message in the form of amqplib, and prints the value of an expression.
+const computeKey = `
+import { readFileSync } from 'node:fs';
+import { firstRoutingKey, hashKey, joinedKey, plainKey } from './keys.js';
+
+const { queue, ...message } = JSON.parse(readFileSync(0));
+message.content = Buffer.from(message.content, 'base64');
+const order = JSON.parse(message.content);
+process.stdout.write(`
+
+// A consumer computes the key of a new message, of one from its own retry loop, and of one that rabbitonce has redriven.
+func TestAConsumerComputesTheHandlersKey(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ from, expression string }{
+		"joined": {"routing-key+json:/orderId", "joinedKey(firstRoutingKey(message, queue), order.orderId)"},
+		"plain":  {"json:/orderId", "plainKey(order.orderId)"},
+		"hash":   {"hash", "hashKey(message)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := openShop(fixture.NewDeployment(t, fixture.Always(testkit.Action{Status: http.StatusUnprocessableEntity})))
+			s.Redeclare(s.Queue, s.Client.DeclareClassic, amqp.Table{"x-dead-letter-exchange": s.exchange, "x-dead-letter-routing-key": "retry"})
+			s.Must(s.Client.Bind(s.Queue, "#", s.exchange))
+			s.Defaults = fixture.Env{"DEDUP_ID_FROM": c.from}
+
+			channel, _ := s.OpenChannel()
+			nextKey := func() (string, amqp.Delivery) {
+				delivery := s.Get(channel)
+				return s.keyByExample(delivery, c.expression), delivery
+			}
+
+			m := s.event("order.paid", " Zürich+1~100% 🐇 ", 1)
+			m.Type = "Paid"
+			s.publish(m)
+			fresh, delivery := nextKey()
+			s.Must(delivery.Reject(false))
+			looped, delivery := nextKey()
+			s.Must(delivery.Reject(true))
+
+			r := s.Start()
+			r.WaitSettled("dead_letter", 1)
+			r.Terminate()
+			s.Posts(looped, 1)
+
+			s.Redrive()
+			redriven, delivery := nextKey()
+			s.Must(delivery.Ack(false))
+			must.Equal(t, "the key after a redrive", looped, redriven)
+			must.Equal(t, "a loop changes only a hash", name != "hash", fresh == looped)
+		})
+	}
+}
+
+func (s shop) keyByExample(d amqp.Delivery, expression string) string {
+	input, err := json.Marshal(fixture.Object{
+		"queue":      s.Queue,
+		"fields":     fixture.Object{"exchange": d.Exchange, "routingKey": d.RoutingKey},
+		"properties": fixture.Object{"type": d.Type, "headers": fixture.Object(d.Headers)},
+		"content":    d.Body,
+	})
+	s.Must(err)
+
+	example := testkit.RepositoryPath("docs/examples/frameworks/express")
+	return string(run(s.Test, example, string(input), "node", "--input-type=module", "--eval", computeKey+expression+")"))
+}
