@@ -54,13 +54,15 @@ func TestRedriveJSON(t *testing.T) {
 	out := &Output{Out: &text, JSON: true}
 	_ = out.printDeadLetter(republish.DeadLetter{
 		Delivery: &broker.Delivery{Headers: amqp.Table{"x-rabbitonce-dead-id": "00"}}, ID: "a", Reason: "rejected", Attempts: 2, DeadAt: time.Unix(1700000000, 0),
-	})
-	_ = out.printDeadLetter(republish.DeadLetter{Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1})
+	}.Replaced(&broker.Delivery{Exchange: "shop", RoutingKey: "order.paid", Type: "Paid"}))
+	_ = out.printDeadLetter(republish.DeadLetter{
+		Delivery: &broker.Delivery{}, ID: "b", Reason: "broker-expired", Attempts: -1,
+	}.Replaced(&broker.Delivery{}))
 	empty := newReport("orders", "orders.dead", Options{DryRun: true})
 	must.Succeed(t, out.Summary(&empty))
 	lines := strings.Split(strings.TrimSpace(text.String()), "\n")
 	want := []string{
-		`{"letter":{"id":"a","reason":"rejected","attempts":2,"dead_at":"2023-11-14T22:13:20Z","dead_id":"00"}}`,
+		`{"letter":{"id":"a","reason":"rejected","attempts":2,"dead_at":"2023-11-14T22:13:20Z","dead_id":"00","routing_key":"order.paid","type":"Paid"}}`,
 		`{"letter":{"id":"b","reason":"broker-expired","attempts":null,"dead_at":"","dead_id":""}}`,
 	}
 	must.Equal(t, "letters", want, lines[:2])

@@ -269,7 +269,7 @@ func TestRedriveDeletes(t *testing.T) {
 	letters[3].Body = []byte("came after the survey")
 	r, s, p := newRedrive(letters...)
 	r.options.IDs, r.options.Delete, r.Report.isDeletion = []string{"b"}, true, true
-	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]})
+	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]}.Replaced(&letters[1]))
 	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	var text strings.Builder
 	r.Report.writeText(&text)
